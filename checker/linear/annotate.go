@@ -15,6 +15,7 @@ import (
 // shows their details as plain text, unlike those of operations, so they must not be escaped.
 const (
 	rowWrong     = "0 wrong response"
+	rowStuck     = "0 "
 	rowLeader    = "1 leader"
 	rowCrash     = "2 down "
 	rowPartition = "3 partition "
@@ -100,7 +101,7 @@ func withFigure(all []porcupine.Annotation, f *figure.Figure, first, last int64)
 	}
 	all = append(all, clip(leaders, first, last)...)
 	if bar := f.Stuck; bar != nil {
-		all = append(all, porcupine.Annotation{Tag: bar.Row, Start: max(bar.Start, first), End: last,
+		all = append(all, porcupine.Annotation{Tag: rowStuck + bar.Row, Start: max(bar.Start, first), End: last,
 			Description: bar.Text, Details: bar.Details, BackgroundColor: conflictColor})
 	}
 

@@ -45,6 +45,10 @@ func Draw(h *History, report *Report, story Story, path string) error {
 	w := h.windowToDraw(report, story.At)
 	first, last := w.bounds()
 	if f := story.Figure; f != nil && f.Stuck != nil {
+		if report.Counterexample == nil {
+			w = h.windowBefore(f.Stuck.Start)
+			first, last = w.bounds()
+		}
 		last = max(last, min(f.Stuck.Start+drawn, int64(len(h.Events))))
 	}
 	m := model(w.initial)
@@ -179,6 +183,18 @@ func (h *History) windowToDraw(report *Report, at time.Duration) window {
 	}
 	if len(w.operations) == 0 { // Nothing was executed, so show the calls.
 		w.operations = p.operations[:min(len(p.operations), drawn)]
+	}
+	return w
+}
+
+// windowBefore returns the last operations before a call that never ends. They are few, so that the
+// row of that call is on the first screen.
+func (h *History) windowBefore(call int64) window {
+	const slots = visibleRows / 2
+	p := parse(h)
+	w := p.around(Options{}, h.decidedBy(h.Events[call].Time), slots-1, 1, nil)
+	if len(w.operations) == 0 {
+		w.operations = slices.DeleteFunc(p.operations, func(o Operation) bool { return o.Call != call })
 	}
 	return w
 }

@@ -132,7 +132,7 @@ func TestMutantsGetAReportOfTheStuckCall(t *testing.T) {
 	assert.Less(t, saved[0].Repro.Size(), 10, saved[0].Schedule)
 	page, err := os.ReadFile(dir + "/histories/out/" + names[0] + ".history.html")
 	require.NoError(t, err)
-	for _, want := range []string{`"open call"`, "Until the end:", "The steps that keep repeating"} {
+	for _, want := range []string{`"0 open call"`, "In the end:", "The steps that keep repeating"} {
 		assert.True(t, bytes.Contains(page, []byte(want)), "the page lacks %s", want)
 	}
 

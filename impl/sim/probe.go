@@ -19,14 +19,12 @@ type prober struct {
 	began    time.Duration   // when the stage began
 	delays   []time.Duration // of each link; see linkDelay
 	arrival  time.Duration   // when the last message in flight arrives
-	cluster  probe.Cluster
 	writers  []*client
 	caller   *client
 	leaders  []leaderWatch // by node
 	lastWork time.Duration // when a node last wrote a vote or a ballot
 	maxSteps int
-	pauses   uint64       // calls of runUntil; the pauseEvent of an earlier one is void
-	sent     []probe.Sent // the messages of this stage, except in a copy
+	pauses   uint64 // calls of runUntil; the pauseEvent of an earlier one is void
 }
 
 // maxProbeSteps ends a probe whose messages or timers multiply.
@@ -72,7 +70,7 @@ func (w *world) runFinalProbe() {
 // runProbe replaces the pending events, and runs the stages that next returns.
 func (w *world) runProbe(seed uint16, pending []timedEvent, next func(probe.Cluster) (probe.Stage, bool)) {
 	w.prober = &prober{
-		seed: seed, delays: make([]time.Duration, len(w.nodes)*len(w.nodes)), cluster: make(probe.Cluster, len(w.nodes)),
+		seed: seed, delays: make([]time.Duration, len(w.nodes)*len(w.nodes)),
 		leaders: make([]leaderWatch, len(w.nodes)), maxSteps: w.stats.Steps + maxProbeSteps,
 	}
 	w.probed, w.Learners, w.longFaults = &probe.Result{Event: View{w}.Events()}, false, nil
@@ -102,11 +100,13 @@ func (w *world) interrupted() bool {
 	return w.halted
 }
 
+// cluster returns the nodes as they are now. The next call overwrites the result.
 func (w *world) cluster() probe.Cluster {
+	w.roles = append(w.roles[:0], nil)
 	for _, n := range w.nodes[1:] {
-		w.prober.cluster[n.address] = n.paxos
+		w.roles = append(w.roles, n.paxos)
 	}
-	return w.prober.cluster
+	return w.roles
 }
 
 // drawPhases gives the events new times. Under a Scheduler, most are overdue.
@@ -136,7 +136,8 @@ func (w *world) drawPhases(pending []timedEvent) {
 func (w *world) beginStage(s probe.Stage) {
 	p := w.prober
 	w.dismissClients(s.Writer)
-	p.stage, p.began, p.sent = s, w.now, nil
+	p.stage, p.began = s, w.now
+	w.recent.reset(w.now)
 	w.setLinks()
 	for _, n := range w.nodes[1:] {
 		if down := s.Down.Has(n.address); down && n.up {
@@ -252,7 +253,7 @@ func (w *world) runUntil(end time.Duration, c *client) {
 			w.handle(&e)
 		}
 		if w.stats.Steps > p.maxSteps {
-			w.violate("Budget", "a probe has taken %d steps, and has not ended", maxProbeSteps)
+			w.failStuck("Budget", c, "a probe has taken %d steps, and has not ended", maxProbeSteps)
 		}
 	}
 }

@@ -22,12 +22,9 @@ func (w *world) awaitCall() {
 			if p.caller.isRead {
 				call = "read"
 			}
-			w.failProbe("the %s of client %d at %v has no response after %.1f leader timeouts, "+
+			w.failProbe(p.caller, "the %s of client %d at %v has no response after %.1f leader timeouts, "+
 				"although the majority %v is connected", call, p.caller.id, p.stage.Caller(),
 				probe.Timeouts(r.Took), w.cluster().Voters(r.Majority))
-			if r.Report != nil {
-				r.Report.Client = p.caller.id
-			}
 			return
 		}
 		w.runUntil(min(deadline, w.now+paxos.LeaderTimeout), p.caller)
@@ -51,7 +48,7 @@ func (w *world) awaitQuiet() {
 			return
 		}
 		if p.lastWork-start > call.Patience() {
-			w.failProbe("the cluster still votes or campaigns %.1f leader timeouts after the last call has ended",
+			w.failProbe(nil, "the cluster still votes or campaigns %.1f leader timeouts after the last call has ended",
 				probe.Timeouts(p.lastWork-start))
 			return
 		}
@@ -88,9 +85,6 @@ func (w *world) watchStep(n *node) {
 		if _, ok := w.out.Messages[i].Message.(paxos.Active); ok {
 			l.since = w.now
 		}
-		if !w.isCopy {
-			p.sent = append(p.sent, probe.Sent{Envelope: w.out.Messages[i], At: w.now, Event: View{w}.Events()})
-		}
 	}
 
 	if n.paxos.Leader == nil || n.paxos.Replica.Slot == l.slot {
@@ -101,16 +95,13 @@ func (w *world) watchStep(n *node) {
 	}
 	l.slot, l.executed = n.paxos.Replica.Slot, w.now
 	if w.now-l.since > maxUnannounced {
-		w.failProbe("%v has led and executed slots for %.1f leader timeouts without a heartbeat",
+		w.failProbe(nil, "%v has led and executed slots for %.1f leader timeouts without a heartbeat",
 			n.address, probe.Timeouts(w.now-l.since))
 	}
 }
 
-// failProbe ends the run, and describes its state.
-func (w *world) failProbe(format string, args ...any) {
-	w.violate(Progress, format, args...)
+// failProbe ends the run. c has the open call, or is nil.
+func (w *world) failProbe(c *client, format string, args ...any) {
+	w.failStuck(Progress, c, format, args...)
 	w.halted = true
-	if p := w.prober; !w.isCopy {
-		w.probed.Report = probe.NewReport(w.cluster(), &p.stage, p.sent, p.began, w.now)
-	}
 }

@@ -1,6 +1,6 @@
 // Package explain writes what surrounds Porcupine's drawing of a simulated run. The banner lists the
 // rules that broke, in their order. Beside the drawing is the table of a slot that was decided
-// twice, and below it the code of the first wrong step.
+// twice, or the state of a cluster that is stuck. Below it is the code of the first wrong step.
 package explain
 
 import (
@@ -29,7 +29,7 @@ type Run struct {
 	Report  *linear.Report
 	Trace   func() (*trace.Reader, error)
 	Notes   []string
-	Probe   *probe.Result // nil unless the run ends with a probe
+	Stuck   *probe.Report // nil unless the cluster is stuck
 
 	TracePage string // TracePage is the name of the trace page, if there is one.
 
@@ -69,7 +69,8 @@ type content struct {
 //go:embed page.html
 var pageText string
 
-var templates = template.Must(template.New("page").Funcs(template.FuncMap{"isComment": isComment}).Parse(pageText))
+var templates = template.Must(template.New("page").
+	Funcs(template.FuncMap{"isComment": isComment, "brief": abbrev.Tokens}).Parse(pageText))
 
 // isComment reports whether a line is part of the comment above an operator.
 func isComment(line string) bool { return strings.HasPrefix(line, `\*`) }
@@ -110,13 +111,13 @@ func (r Run) Story() (linear.Story, error) {
 	return story, nil
 }
 
-// stuckCall returns the bar of the call that a probe has waited for in vain, or nil.
+// stuckCall returns the bar of the call that the run has waited for in vain, or nil.
 func (r Run) stuckCall() *figure.Bar {
-	if r.Probe == nil || r.Probe.Report == nil {
+	if r.Stuck == nil {
 		return nil
 	}
 	for i, e := range slices.Backward(r.History.Events) {
-		if e.Kind == linear.Call && e.Client == uint64(r.Probe.Report.Client) {
+		if e.Kind == linear.Call && e.Client == uint64(r.Stuck.Client) {
 			return &figure.Bar{
 				Row: "open call", Start: int64(i), Details: fmt.Sprintf("called at %v", e.Time),
 				Text: fmt.Sprintf("c%d at %s: %.40s -> no response", e.Client, e.Node, abbrev.Tokens(e.Input)),

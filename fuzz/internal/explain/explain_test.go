@@ -12,6 +12,7 @@ import (
 	"multipaxos/fuzz/filed"
 	"multipaxos/fuzz/internal/explain"
 	"multipaxos/impl/trace"
+	"multipaxos/internal/failure/probe"
 )
 
 // In this run, two nodes lead at once, and each gets another deposit decided in slot 2. A client's
@@ -45,4 +46,23 @@ func TestStoryHasBothLeadersAndBothDecisions(t *testing.T) {
 		assert.Contains(t, part, "&lt;dave&gt;")
 		assert.NotContains(t, part, "<dave>")
 	}
+}
+
+func TestStoryHasTheStuckCallBesideTheDrawing(t *testing.T) {
+	f, err := filed.Read("../../../histories/lowest-vote.txtar")
+	require.NoError(t, err)
+	history, err := linear.Read(strings.NewReader(f.History), "history")
+	require.NoError(t, err)
+	history.Events = append(history.Events, linear.Event{Kind: linear.Call, Client: 99, Node: "N2", Input: "<dave>"})
+	story, err := explain.Run{
+		Verdict: page.Verdict{Findings: []page.Finding{{Property: "Liveness"}}},
+		History: history, Report: &linear.Report{},
+		Stuck: &probe.Report{Client: 99, Call: "<dave>", Nodes: []string{"N1 campaigns"}},
+		Trace: func() (*trace.Reader, error) { return trace.Read(strings.NewReader(f.Trace), "trace") },
+	}.Story()
+	require.NoError(t, err)
+
+	assert.Equal(t, "c99 at N2: <dave> -> no response", story.Figure.Stuck.Text)
+	assert.Contains(t, story.Explanation, "&lt;dave&gt;")
+	assert.Contains(t, story.Figure.Beside, "N1 campaigns")
 }

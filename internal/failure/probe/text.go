@@ -116,7 +116,10 @@ func (s *Stage) Describe() string {
 	for _, a := range s.Down.List() {
 		parts = append(parts, fmt.Sprintf("%v is down", a))
 	}
-	parts = append(parts, s.DescribeCuts(), fmt.Sprintf("a message takes up to %v", s.Delay))
+	parts = append(parts, s.DescribeCuts())
+	if s.Delay > 0 {
+		parts = append(parts, fmt.Sprintf("a message takes up to %v", s.Delay))
+	}
 	if s.Writer != 0 {
 		parts = append(parts, fmt.Sprintf("other clients keep writing at %v", s.Writer))
 	}

@@ -1,0 +1,53 @@
+package runs
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/impl/paxos"
+	"multipaxos/impl/sim"
+)
+
+// A tiredAcceptor votes only in the first slot.
+type tiredAcceptor struct{ *paxos.Acceptor }
+
+func (a tiredAcceptor) Deliver(out *paxos.Out, from paxos.Address, m paxos.Message) {
+	if accept, ok := m.(paxos.Accept); !ok || accept.Slot == 1 {
+		a.Acceptor.Deliver(out, from, m)
+	}
+}
+
+func TestEveryCheckDescribesAStuckCall(t *testing.T) {
+	roles := paxos.DefaultRoles()
+	roles.Acceptor = func(n *paxos.Node, d *paxos.Durable) paxos.Role { return tiredAcceptor{paxos.NewAcceptor(n, d)} }
+	probed := withStages(t, "delay=50ms write=N2")
+	probed.Roles, probed.Unrefined = roles, true
+	plain := Schedule{Machine: "kv", Nodes: 3, Clients: 1, Operations: 2, Roles: roles, Unrefined: true}
+	timed := Scenario{Machine: "kv", Nodes: 3, Clients: 1, Operations: 9, Roles: roles, Unrefined: true}
+
+	for _, c := range []struct {
+		name, property string
+		run            func() (*Outcome, error)
+	}{
+		{"probe", sim.Progress, func() (*Outcome, error) { return probed.Run(nil) }},
+		{"silence", sim.Progress, func() (*Outcome, error) { return timed.Run(nil, nil) }},
+		{"recovery", "Liveness", func() (*Outcome, error) { return plain.Run(nil) }},
+		{"budget", "Budget", func() (*Outcome, error) { return plain.RunWithin(2000, Follow(nil), nil) }},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			o, err := c.run()
+			require.NoError(t, err)
+			require.Equal(t, c.property, o.Property())
+			require.NotNil(t, o.Stuck)
+			for _, want := range []string{
+				fmt.Sprintf("open call: client %d at N", o.Stuck.Client), "all links work", "has executed 1 of",
+				": Accept ", "how it came about",
+			} {
+				assert.Contains(t, o.Verdict(), want)
+			}
+		})
+	}
+}

@@ -1,0 +1,134 @@
+package sim
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"multipaxos/internal/failure/probe"
+)
+
+// Several checks can find that a cluster is stuck: a probe, the limit on silence, the recovery, and
+// the budget of steps. All of them fail the run through failStuck, so that they give the same report.
+
+// recentMessages has all messages since some time, from which a report takes those that repeat.
+type recentMessages struct {
+	list  []probe.Sent
+	since time.Duration
+}
+
+// maxRecentMessages limits the memory of a run whose messages multiply.
+const maxRecentMessages = 1 << 16
+
+func (r *recentMessages) reset(now time.Duration) { r.list, r.since = r.list[:0], now }
+
+// noteMessages keeps the messages of the last step, if a report may need them.
+func (w *world) noteMessages() {
+	r := &w.recent
+	if w.isCopy || !w.mayBeStuck() {
+		r.reset(w.now)
+		return
+	}
+	if len(r.list) > maxRecentMessages {
+		r.list = slices.Delete(r.list, 0, len(r.list)/2)
+		r.since = r.list[0].At
+	}
+	for _, e := range w.out.Messages {
+		r.list = append(r.list, probe.Sent{Envelope: e, At: w.now, Event: View{w}.Events()})
+	}
+}
+
+// mayBeStuck reports whether some check is well on its way to failing the run.
+func (w *world) mayBeStuck() bool {
+	switch {
+	case w.prober != nil, w.MaxSteps > 0 && w.stats.Steps+w.acts > w.MaxSteps-w.MaxSteps/8:
+		return true
+	case w.healed:
+		return w.now-w.healedAt > HealBound/2
+	}
+	return w.MaxSilence > 0 && w.now-w.progress.lastResponse > w.MaxSilence/2
+}
+
+// failStuck violates a property, and describes the cluster. c has the open call, or is nil.
+func (w *world) failStuck(property string, c *client, format string, args ...any) {
+	w.violate(property, format, args...)
+	if w.isCopy || w.stuck != nil {
+		return
+	}
+
+	if p := w.prober; p != nil {
+		// What the nodes sent in the first half of the stage may have stopped.
+		w.stuck = probe.NewReport(w.cluster(), &p.stage, w.recent.list, max(w.recent.since, (p.began+w.now)/2), w.now)
+		w.stuck.Story = w.Probe.Narrate()
+	} else {
+		since := w.recent.since
+		if property == Progress {
+			since = max(since, w.now-w.MaxSilence/2) // earlier, there may have been no majority
+		}
+		w.stuck = probe.NewReport(w.cluster(), w.currentFaults(), w.recent.list, since, w.now)
+		w.stuck.Story = w.narrate()
+	}
+	if c != nil {
+		w.stuck.Client = c.id
+		w.stuck.Call = fmt.Sprintf("client %d at %v has waited for %v with %.200q",
+			c.id, c.node.address, (w.now - c.since).Round(time.Millisecond), c.input)
+	}
+}
+
+// failUnfinished fails a run that should have ended by now. when completes the sentence.
+func (w *world) failUnfinished(property, when string) {
+	c, what := w.longestWaiting(), "the run has not ended"
+	if c != nil {
+		what = fmt.Sprintf("the call of client %d at %v has no response", c.id, c.node.address)
+	} else if i := slices.IndexFunc(w.nodes[1:], w.isBehind); i >= 0 {
+		what = fmt.Sprintf("%v has not caught up", w.nodes[1+i].address)
+	}
+	w.failStuck(property, c, "%s %s", what, when)
+}
+
+// longestWaiting returns the client that has waited longest, or nil if no call is open. While there
+// are faults, only the time counts in which its node has reached a majority.
+func (w *world) longestWaiting() (longest *client) {
+	var earliest time.Duration
+	for _, c := range w.openClients() {
+		since := c.since
+		switch {
+		case !c.node.up:
+			since = w.now
+		case !w.healed:
+			since = max(since, w.hasQuorumSince(c.node))
+		}
+		if longest == nil || since < earliest {
+			longest, earliest = c, since
+		}
+	}
+	return longest
+}
+
+// currentFaults returns the nodes that are down and the links that are cut, as a stage has them.
+func (w *world) currentFaults() *probe.Stage {
+	var s probe.Stage
+	for _, n := range w.nodes[1:] {
+		if !n.up {
+			s.Down = s.Down.With(n.address)
+		}
+		for _, from := range w.cut[n.address].List() {
+			s.Cut = append(s.Cut, probe.Link{From: from, To: n.address})
+		}
+	}
+	return &s
+}
+
+// narrate sums up a run that has no probe.
+func (w *world) narrate() []string {
+	s := &w.stats
+	story := []string{fmt.Sprintf("Crashes: %d. Partitions: %d. Messages lost: %d. Elections won: %d",
+		s.Crashes, s.Partitions, s.Lost+s.Cut+s.Missed, s.Elections)}
+	if w.healed {
+		story = append(story, fmt.Sprintf("After %d steps, all faults end, and a new client calls at each node. "+
+			"The other %d steps wait for the cluster to recover", w.healedStep, s.Steps-w.healedStep))
+	} else if w.Faults != (Faults{}) {
+		story = append(story, fmt.Sprintf("Random faults go on: %v", w.Faults))
+	}
+	return story
+}
