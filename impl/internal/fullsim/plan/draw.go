@@ -16,8 +16,8 @@ import (
 const ms = time.Millisecond
 
 // Random returns the options that a seed names. Those of every tenth seed are small and
-// [Options.Traceable]. About one seed in twelve is [Loaded], and one in 24 is [WithUsers]. The others
-// take 107 scenarios in turn.
+// [Options.Traceable]. About one seed in twelve is [Loaded], one in 24 is [WithUsers], and one in
+// 60 is a [CrashLoop]. The others take 107 scenarios in turn.
 func Random(seed uint64) Options {
 	const stride = 18 // spreads the copies of a scenario
 	o := dice{sim.Seeded(seed)}.draw(seed, scenarios[seed*stride%uint64(len(scenarios))])
@@ -81,13 +81,15 @@ var scenarios = slices.Concat(times(13, dice.swarm), times(3, dice.slowLink),
 	[]scenario{dice.failingSnapshots, dice.longLogs, dice.damagedTransfer, dice.leaderChanges, dice.rollingOutage})
 
 func (d dice) draw(seed uint64, s scenario) Options {
-	// The period has no factor in common with the others that depend on the seed.
-	const loadedEvery = 11
+	// These periods have no factor in common with the others that depend on the seed.
+	const loadedEvery, crashLoopEvery = 11, 53
 	switch isTraced := seed%10 == 0; {
 	case seed%loadedEvery == 7 && !isTraced:
 		return d.drawLoaded(seed, seed/loadedEvery%5 >= 3)
 	case seed%(2*loadedEvery) == 3:
 		return d.drawUsers(seed)
+	case seed%crashLoopEvery == crashLoopEvery-1:
+		return CrashLoop(d, seed)
 	}
 
 	o := d.environment(seed)

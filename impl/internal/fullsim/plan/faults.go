@@ -22,6 +22,8 @@ type Fault struct {
 
 	// Repeat makes it begin again whenever it has ended or struck, for so long.
 	Repeat time.Duration `json:"repeat,omitzero"`
+	// Between is the time from each end to the next beginning. With 0, it is random.
+	Between time.Duration `json:"between,omitzero"`
 
 	// When delays it until some member is in that stage, for at most four seconds. With Follow, it
 	// then strikes that member in place of Node.
@@ -57,6 +59,9 @@ func (f Fault) String() string {
 	}
 	if f.Repeat > 0 {
 		text += fmt.Sprintf(", again and again for %v", f.Repeat)
+	}
+	if f.Between > 0 {
+		text += fmt.Sprintf(", with %v between", f.Between)
 	}
 	return text
 }

@@ -298,7 +298,7 @@ func Validate(o Options) error {
 			return fmt.Errorf("faults[%d]: no node %v in a cluster of %d", i, f.Node, o.Nodes)
 		case f.When != "" && f.When != CheckpointReady && !slices.Contains(Stages, f.When):
 			return fmt.Errorf("faults[%d]: unknown stage %q; the stages are %v", i, f.When, Stages)
-		case f.At < 0 || f.Past < 0 || f.For < 0 || f.Repeat < 0 || f.Then < 0:
+		case f.At < 0 || f.Past < 0 || f.For < 0 || f.Repeat < 0 || f.Between < 0 || f.Then < 0:
 			return fmt.Errorf("faults[%d]: at, past, for, repeat and then must not be negative", i)
 		}
 	}

@@ -1,6 +1,7 @@
 package workload
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -93,7 +94,7 @@ func (w *Workload) repeat(n *env.Node, f plan.Fault) {
 	}
 	for w.world.Now < until {
 		w.world.ActiveFaults++
-		w.world.Wait(time.Millisecond + w.world.UpTo(f.Repeat/25))
+		w.world.Wait(cmp.Or(f.Between, time.Millisecond+w.world.UpTo(f.Repeat/25)))
 		w.world.ActiveFaults--
 		w.inject(n, f)
 	}
