@@ -13,6 +13,7 @@ import (
 var (
 	progressCalls = flag.Int("calls", 4000, "number of calls for TestProgress")
 	progressFirst = flag.Uint64("first-walk", 1000, "seed of its first walk")
+	onlyEndless   = flag.Bool("endless", false, "leave out its walks whose last faults never change")
 )
 
 // TestProgress probes the states of walks, and leaves their other checks to FuzzSchedule. The summary
@@ -23,11 +24,16 @@ func TestProgress(t *testing.T) {
 	const callsPerLine = 20_000
 	var total probe.Tally
 	byNodes, wiped := map[int]int{}, 0
-	for seed := *progressFirst; total.Ended < *progressCalls; seed++ {
-		o, err := episode.Walk{Seed: seed, Machine: "kv", Adapt: func(s runs.Schedule) runs.Schedule {
+	kinds := []func(episode.Walk) episode.Walk{episode.Walk.WithProbes, episode.Walk.WithEndlessFaults}
+	if *onlyEndless {
+		kinds = kinds[1:]
+	}
+	for i := 0; total.Ended < *progressCalls; i++ {
+		seed, kind := *progressFirst+uint64(i/len(kinds)), kinds[i%len(kinds)]
+		o, err := kind(episode.Walk{Seed: seed, Machine: "kv", Adapt: func(s runs.Schedule) runs.Schedule {
 			s.Unrefined, s.Unjudged, s.ProbeEvery = true, true, s.ProbeEvery/2
 			return s
-		}}.WithProbes().Run()
+		}}).Run()
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -46,5 +52,6 @@ func TestProgress(t *testing.T) {
 		}
 	}
 	t.Logf("calls by the number of nodes: %v; %d during a membership change; %d disks lost", byNodes, total.Changing, wiped)
+	t.Logf("on short links, %d calls ended, and %d were outbid", total.Short, total.OutbidShort)
 	fmt.Println("progress:", total)
 }

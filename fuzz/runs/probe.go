@@ -48,7 +48,7 @@ type prober struct {
 
 func (p *prober) Next(v sim.View) (sim.Act, bool) {
 	if p.failed == nil && len(p.acts)%p.every == p.every-1 {
-		if r := v.Probe(uint64(p.digest)); r.Failure == "" {
+		if r := v.Probe(uint64(p.digest)); r.Failure == "" || r.Outbid {
 			p.tally.Count(r)
 		} else {
 			p.failed, p.prefix = &r, slices.Clone(p.Acts())

@@ -72,10 +72,11 @@ func (p *probeAtEnd) Next(v sim.View) (sim.Act, bool) {
 
 // The run itself also has trace validation, the linearizability check and a recovery.
 func TestProbeTakesTheSameStepsInACopy(t *testing.T) {
-	for seed := range uint64(60) {
+	for seed := range uint64(80) {
 		s := randomActs(seed)
 		first, p := s, &probeAtEnd{Scheduler: Follow(s.Acts), seed: seed}
 		first.ProbeEvery, first.Unrefined, first.Unjudged = 1, true, true
+		first.ProbeEndless = seed >= 40
 		_, err := first.RunBy(p, nil)
 		require.NoError(t, err)
 
@@ -84,7 +85,8 @@ func TestProbeTakesTheSameStepsInACopy(t *testing.T) {
 		require.NoError(t, err)
 		o, err := s.Run(nil)
 		require.NoError(t, err)
-		require.Empty(t, o.Failure(), "%v", s)
+		require.Equal(t, p.result.Outbid, o.Failure() != "", "%s\n%v", o.Failure(), s)
+		o.Probed.Failure = o.Failure()
 		o.Probed.Event, o.Probed.Plan = 0, p.result.Plan // a copy has no trace, and the text no empty lists
 		require.Equal(t, p.result, *o.Probed, "seed %d", seed)
 	}
@@ -113,6 +115,10 @@ func TestProbeJudgesOnlyACallerWithAMajority(t *testing.T) {
 		"down=N1,N3 ":         "[]",
 		"down=N1 cut=N3->N2 ": "[]",
 		"cut=N2->N1,N3->N2 ":  "[]",
+
+		"flap=N1:mute:1s:1s ":           "[N2 N3]",
+		"flap=N2:down:1s:1s ":           "[]",
+		"down=N3 flap=N1:paused:1s:1s ": "[]",
 	} {
 		o, err := withStages(t, "delay=50ms "+faults+"write=N2").Run(nil)
 		require.NoError(t, err)
@@ -171,6 +177,12 @@ func TestInvalidProbes(t *testing.T) {
 		"delay=1s write=N1 for=1h":            ":13: for must be between",
 		"delay=1s":                            ":14: the last stage of a probe must have either write or read",
 		"delay=1s cut=N1->N2 read=N1 for=10s": ":14: the last stage of a probe may set for= only",
+
+		"delay=1s flap=N1:down":               "expected NODE:KIND:OFF:ON",
+		"delay=1s flap=N4:down:1s:1s":         ":13: a cluster of 3 nodes has no N4",
+		"delay=1s flap=N1:wet:1s:1s":          `:13: unknown kind of flap "wet"`,
+		"delay=1s flap=N1:down:0s:1s":         ":13: the times of a flap must be between",
+		"delay=1s down=N1 flap=N1:down:1s:1s": ":13: a node may have only one flap",
 
 		strings.Join(slices.Repeat([]string{"delay=1s"}, 16), "\nstage "): "between 1 and 16 stages, not 17",
 	} {

@@ -23,7 +23,7 @@ func (a tiredAcceptor) Deliver(out *paxos.Out, from paxos.Address, m paxos.Messa
 func TestEveryCheckDescribesAStuckCall(t *testing.T) {
 	roles := paxos.DefaultRoles()
 	roles.Acceptor = func(n *paxos.Node, d *paxos.Durable) paxos.Role { return tiredAcceptor{paxos.NewAcceptor(n, d)} }
-	probed := withStages(t, "delay=50ms write=N2")
+	probed := withStages(t, "delay=50ms write=N1")
 	probed.Roles, probed.Unrefined = roles, true
 	plain := Schedule{Machine: "kv", Nodes: 3, Clients: 1, Operations: 2, Roles: roles, Unrefined: true}
 	timed := Scenario{Machine: "kv", Nodes: 3, Clients: 1, Operations: 9, Roles: roles, Unrefined: true}

@@ -83,10 +83,15 @@ func (m *mixed) walk() (*runs.Outcome, error) {
 // as hundreds of other runs, which find most mistakes.
 const probesWait = 200_000
 
-// probedWalk has its own seeds, so that it does not change the other runs of a search.
+// probedWalk has its own seeds, so that it does not change the other runs of a search. It takes
+// turns between the two kinds of probes.
 func (m *mixed) probedWalk() (*runs.Outcome, error) {
 	m.probed++
-	return episode.Walk{Seed: m.options.Seed<<32 + m.probed, Adapt: m.adapt}.WithProbes().Run()
+	w := episode.Walk{Seed: m.options.Seed<<32 + (m.probed+1)/2, Adapt: m.adapt}
+	if m.probed%2 == 0 {
+		return w.WithEndlessFaults().Run()
+	}
+	return w.WithProbes().Run()
 }
 
 func (m *mixed) plan() (*runs.Outcome, error) { return m.runToEnd(m.newPlan(4 + m.r.IntN(12))) }

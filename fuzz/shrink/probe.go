@@ -23,9 +23,10 @@ func (m *minimizer) minimizeProbe() {
 
 // newCluster returns a cluster like that of s, with the default settings and no acts.
 func newCluster(s runs.Schedule) runs.Schedule {
+	joiners := min(toInt(s.Probe.Learner() != 0), s.Nodes-1)
 	return runs.Schedule{
 		Machine: s.Machine, Nodes: s.Nodes, Clients: 1, Operations: 1, Reads: s.Reads, AskAhead: s.AskAhead,
-		Roles: s.Roles, Unrefined: s.Unrefined, Watch: s.Watch,
+		Roles: s.Roles, Unrefined: s.Unrefined, Watch: s.Watch, ProbeEndless: s.ProbeEndless, Joiners: joiners,
 	}
 }
 

@@ -10,7 +10,11 @@ import (
 // draws. It works on a copy, and leaves the run as it is. With the result's plan as Options.Probe,
 // a schedule that ends here takes the same steps. The nodes must have the default roles.
 func (v View) Probe(seed uint64) probe.Result {
-	planner := probe.NewPlanner(seed, v.w.Reads != nil)
+	newPlanner := probe.NewPlanner
+	if v.w.ProbeEndless {
+		newPlanner = probe.NewEndlessPlanner
+	}
+	planner := newPlanner(seed, v.w.Reads != nil)
 	c := v.w.copy()
 	func() {
 		defer c.reportPanic()

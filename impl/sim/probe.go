@@ -19,6 +19,7 @@ type prober struct {
 	began    time.Duration   // when the stage began
 	delays   []time.Duration // of each link; see linkDelay
 	arrival  time.Duration   // when the last message in flight arrives
+	flaps    flapState
 	writers  []*client
 	caller   *client
 	leaders  []leaderWatch // by node
@@ -60,9 +61,10 @@ func (w *world) runFinalProbe() {
 	}
 	if !w.halted {
 		w.dismissClients(0)
+		w.deferVoteOf(0)
 		w.prober = nil
 		w.queue.sortHeap()
-		w.queue.remove(func(e *event) bool { return e.kind == clientEvent })
+		w.queue.remove(func(e *event) bool { return e.kind == clientEvent || e.kind == flapEvent })
 		w.heal()
 	}
 }
@@ -72,21 +74,21 @@ func (w *world) runProbe(seed uint16, pending []timedEvent, next func(probe.Clus
 	w.prober = &prober{
 		seed: seed, delays: make([]time.Duration, len(w.nodes)*len(w.nodes)),
 		leaders: make([]leaderWatch, len(w.nodes)), maxSteps: w.stats.Steps + maxProbeSteps,
+		flaps: flapState{resumeAt: make([]time.Duration, len(w.nodes))},
 	}
 	w.probed, w.Learners, w.longFaults = &probe.Result{Event: View{w}.Events()}, false, nil
 	for _, n := range w.nodes[1:] {
 		w.clearNodeFaults(n)
-		if n.snapshot = nil; n.up {
-			n.paxos.DeferVote = false
-		}
+		n.snapshot = nil
 	}
 	w.drawPhases(pending)
 
 	for !w.interrupted() {
 		s, isLast := next(w.cluster())
+		wasSettled := isLast && w.isSettled()
 		w.beginStage(s)
 		if isLast {
-			w.awaitCall()
+			w.awaitCall(wasSettled)
 			w.awaitQuiet()
 			return
 		}
@@ -136,16 +138,21 @@ func (w *world) drawPhases(pending []timedEvent) {
 func (w *world) beginStage(s probe.Stage) {
 	p := w.prober
 	w.dismissClients(s.Writer)
+	if !slices.Equal(s.Flaps, p.stage.Flaps) {
+		w.replaceFlaps(s.Flaps)
+	}
 	p.stage, p.began = s, w.now
 	w.recent.reset(w.now)
+	w.setDelays()
 	w.setLinks()
 	for _, n := range w.nodes[1:] {
-		if down := s.Down.Has(n.address); down && n.up {
+		if down := s.Down.Has(n.address) || p.isFlappedDown(n.address); down && n.up {
 			w.crash(n, "for long")
 		} else if !down && !n.up {
 			w.startNode(n)
 		}
 	}
+	w.deferVoteOf(s.Learner)
 
 	if s.Writer != 0 && p.writers == nil {
 		for range probe.Writers {
@@ -167,6 +174,15 @@ func (w *world) beginStage(s probe.Stage) {
 	if s.Read != 0 {
 		p.caller = w.addClient(w.nodes[s.Read])
 		w.callWith(p.caller, w.ProbeRead, w.Reads != nil)
+	}
+}
+
+// deferVoteOf lets every node but the given one ask for a vote.
+func (w *world) deferVoteOf(learner paxos.NodeID) {
+	for _, n := range w.nodes[1:] {
+		if n.up {
+			n.paxos.DeferVote = n.address == learner
+		}
 	}
 }
 
@@ -198,23 +214,30 @@ func (w *world) writeSteadily(turn *event) {
 		return // it belongs to earlier writers
 	}
 	*w.queue.push(w.now + p.stage.Pace()) = *turn
+	if a := p.stage.Writer; p.isFlappedDown(a) || w.now < p.flaps.resumeAt[a] {
+		return
+	}
 	if i := slices.IndexFunc(p.writers, func(c *client) bool { return !c.open }); i >= 0 {
 		w.callWith(p.writers[i], w.ProbeWrite, false)
 	}
 }
 
-// setLinks cuts the links of the stage, and gives each a fixed delay. Delays that vary from message
-// to message would end a duel by luck.
-func (w *world) setLinks() {
+// setDelays gives each link a fixed delay. Delays that vary from message to message would end a duel
+// by luck.
+func (w *world) setDelays() {
 	p := w.prober
 	links := Seeded(uint64(p.seed) << 16)
 	spread := [...]int{1, 300, 500, 950}[p.seed%4] // in thousandths of the longest delay
 	for i := range p.delays {
 		p.delays[i] = p.stage.Delay - p.stage.Delay*time.Duration(links.Choose(spread))/1000
 	}
+}
 
+// setLinks cuts the links that are broken now, and restores the others.
+func (w *world) setLinks() {
+	broken := probe.Stage{Cut: w.brokenLinks()}
 	cut := make([]paxos.Addresses, len(w.nodes))
-	for _, l := range p.stage.Cut {
+	for _, l := range broken.Cut {
 		cut[l.To] = cut[l.To].With(l.From)
 	}
 	if w.isCopy {
@@ -222,7 +245,7 @@ func (w *world) setLinks() {
 	} else if !slices.Equal(cut, w.cut) {
 		w.healPartitions()
 		w.partitioned = cut
-		w.updateLinks(NotePartition, p.stage.DescribeCuts())
+		w.updateLinks(NotePartition, broken.DescribeCuts())
 	}
 }
 
@@ -249,8 +272,10 @@ func (w *world) runUntil(end time.Duration, c *client) {
 			return
 		case e.kind == clientEvent:
 			w.writeSteadily(&e)
+		case e.kind == flapEvent:
+			w.toggleFlap(&e)
 		case e.kind != restartEvent: // only a stage starts a node
-			w.handle(&e)
+			w.handleUnlessPaused(&e)
 		}
 		if w.stats.Steps > p.maxSteps {
 			w.failStuck("Budget", c, "a probe has taken %d steps, and has not ended", maxProbeSteps)

@@ -10,27 +10,47 @@ import (
 // This file has the three rules of a probe: its call ends, the cluster then falls quiet, and a
 // leader that serves sends heartbeats. Each is a part of the property Progress.
 
+// isSettled reports whether the cluster is settled, after a leader timeout without faults or work.
+func (w *world) isSettled() bool {
+	p := w.prober
+	s := &p.stage
+	return s.For >= paxos.LeaderTimeout && s.Delay <= probe.BoundedDelay && len(s.Cut)+len(s.Flaps) == 0 &&
+		w.now-p.lastWork >= paxos.LeaderTimeout && p.arrival <= w.now+s.Delay && w.cluster().IsSettled()
+}
+
 // awaitCall runs until the call of the last stage has ended, or has no majority.
-func (w *world) awaitCall() {
+//
+// A flapping node may take part in an election like any other, and then fail. So its campaign starts
+// the call's time again. A ballot that it starts in another way, as by restarting, is no excuse.
+func (w *world) awaitCall(wasSettled bool) {
 	p, r := w.prober, w.probed
-	r.Call = probe.NewCall(w.cluster(), &p.stage)
+	r.Call = probe.NewCall(w.cluster(), &p.stage, wasSettled)
 	start := max(w.now, p.arrival-p.stage.Delay) // earlier messages may be slower
 	for r.Majority != 0 && p.caller.open && !w.halted {
-		deadline := start + r.Limit()
-		if w.now >= deadline {
-			call := "write"
-			if p.caller.isRead {
-				call = "read"
-			}
-			w.failProbe(p.caller, "the %s of client %d at %v has no response after %.1f leader timeouts, "+
-				"although the majority %v is connected", call, p.caller.id, p.stage.Caller(),
-				probe.Timeouts(r.Took), w.cluster().Voters(r.Majority))
+		deadline := max(start, p.flaps.campaignedAt) + r.Limit()
+		if r.Outbid = p.flaps.campaignedAt > start+r.Limit(); r.Outbid || w.now >= deadline {
+			w.failCall()
 			return
 		}
 		w.runUntil(min(deadline, w.now+paxos.LeaderTimeout), p.caller)
 		r.Took = w.now - p.began
 		r.Update(w.cluster())
 	}
+}
+
+// failCall ends a run whose last call is overdue.
+func (w *world) failCall() {
+	c, r := w.prober.caller, w.probed
+	call, cause := "write", ""
+	if c.isRead {
+		call = "read"
+	}
+	if r.Outbid {
+		cause = "; a failing node keeps campaigning, which is a known defect"
+	}
+	w.failProbe(c, "the %s of client %d at %v has no response after %.1f leader timeouts, "+
+		"although the majority %v is connected%s",
+		call, c.id, c.node.address, probe.Timeouts(r.Took), w.cluster().Voters(r.Majority), cause)
 }
 
 // awaitQuiet runs without clients until no node has written a vote or a ballot for as long as the
@@ -79,6 +99,9 @@ func (w *world) watchStep(n *node) {
 	for _, write := range w.out.Writes {
 		if _, ok := write.(paxos.Checkpointed); !ok {
 			p.lastWork = w.now
+		}
+		if _, ok := write.(paxos.Scouted); ok && p.flaps.isElecting {
+			p.flaps.campaignedAt = w.now
 		}
 	}
 	for i := range w.out.Messages {

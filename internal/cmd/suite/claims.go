@@ -76,9 +76,14 @@ func describeSimulation(f *figures) (brief, sentence string) {
 
 func describeProgress(f *figures) (brief, sentence string) {
 	calls := f.sum(`^progress: (\d+) calls ended`)
-	return fmt.Sprintf("none of %v calls is stuck", calls), fmt.Sprintf("%v simulated calls, each from another state, "+
-		"ended at a connected majority although no fault was repaired; the %v on short links kept the bound that "+
-		"follows from the timers", calls, f.sum(`^progress: .* the (\d+) on short links`))
+	sentence = fmt.Sprintf("%v simulated calls, each from another state, ended at a connected majority although no "+
+		"fault was repaired; the %v on short links that have a bound kept it",
+		calls, f.sum(`^progress: .* the (\d+) on short links`))
+	if open := f.optional(`^progress: .* (\d+) stayed open`); open > 0 {
+		defect := fmt.Sprintf("; %v more met a known defect", open)
+		return fmt.Sprintf("%v calls end", calls) + defect, sentence + defect
+	}
+	return fmt.Sprintf("none of %v calls is stuck", calls), sentence
 }
 
 func describeCluster(f *figures) (brief, sentence string) {

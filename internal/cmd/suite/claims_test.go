@@ -72,6 +72,9 @@ func TestSummarySaysWhatWasEstablished(t *testing.T) {
 		"progress": {parts: []part{printing("progress", probed, "progress: "+probe.Tally{Ended: 4100, Bounded: 7}.String())},
 			want: "Probed: 4,100 simulated calls, each from another state, ended at a connected majority although no " +
 				"fault was repaired; the 7 on short links", forbid: "Not "},
+		"progress with a known defect": {
+			parts: []part{printing("progress", probed, "progress: "+probe.Tally{Ended: 9, Bounded: 7, Outbid: 2}.String())},
+			want:  "2 more met a known defect", forbid: "none of"},
 		"cluster": {parts: []part{printing("cluster", runForReal, clusterOutput)},
 			want: "Run for real: 5 nodes, each a process with its own files, served 2,199 linearizable operations amid " +
 				"4 crashes; the specification allows each of their 16,966 events, and TLC confirmed the first 2,000.",

@@ -32,6 +32,12 @@ import (
 // messages of a round. BoundedDelay leaves 2d more, for a command that has lost its slot. On slower
 // links, trials must first grow. Calls still end up to MaxDelay, where eight delays fill the longest
 // trial, but who wins an election depends on the timers' phases.
+//
+// In a plain failover, nodes of a settled cluster stop, and nothing else happens. That leaves the
+// election and one round. One route's timeout is added, which also covers a repeated message.
+//
+// There is no bound while a node flaps, since it can be a rival each time that it returns. Nor is
+// there one at a learner, which gets no heartbeats, and has to ask for every decision.
 
 // BoundedDelay is the longest one-way delay at which calls have a bound.
 const BoundedDelay = paxos.LeaderTimeout / 10
@@ -60,10 +66,14 @@ type Situation struct {
 	Rivals  int // running nodes that lack a link to that majority
 	Changes int // changes of the voters that some member of the majority has yet to complete
 	Rounds  int // rounds of work ahead of the call
+
+	Failover  bool // it is a plain failover, or there is no fault
+	Flaps     bool // some node flaps
+	AtLearner bool // the caller has no vote
 }
 
 // IsBounded reports whether Limit is a bound that follows from the timers.
-func (s Situation) IsBounded() bool { return s.Delay <= BoundedDelay }
+func (s Situation) IsBounded() bool { return s.Delay <= BoundedDelay && !s.Flaps && !s.AtLearner }
 
 // Limit returns the time within which the call must end.
 func (s Situation) Limit() time.Duration {
@@ -75,6 +85,9 @@ func (s Situation) Limit() time.Duration {
 		routes = 2 * s.Nodes
 	}
 	election := timeout + tick + times(s.Nodes, rankDelay) + 5*s.Delay
+	if s.Failover && s.Changes == 0 {
+		return election + routeTimeout + times(1+s.Rounds, 6*s.Delay)
+	}
 
 	trial := min(s.Trial, longestTrial)
 	leader := 2*trial + times(routes, routeTimeout) + election

@@ -12,16 +12,21 @@ type Call struct {
 	Majority paxos.Addresses // empty if the caller has no connected majority, or has lost it
 
 	caller  paxos.NodeID
-	lowest  paxos.Slot // the first slot that some node of the majority had not executed at the call
-	joining int        // voters of the majority that did not know of their vote then
+	learner paxos.NodeID // see Stage.Learner
+	lowest  paxos.Slot   // the first slot that some node of the majority had not executed at the call
+	joining int          // voters of the majority that did not know of their vote then
 }
 
-// NewCall describes the call that the stage s has just made in c.
-func NewCall(c Cluster, s *Stage) Call {
+// NewCall describes the call that the stage s has just made in c. wasSettled says whether the
+// cluster was settled until that stage, and had been quiet for a leader timeout.
+func NewCall(c Cluster, s *Stage, wasSettled bool) Call {
 	call := Call{Situation: Situation{Delay: s.Delay, Nodes: len(c) - 1}, Majority: c.Majority(s), caller: s.Caller()}
 	if call.Majority == 0 {
 		return call
 	}
+
+	call.learner, call.Flaps, call.AtLearner = s.Learner, len(s.Flaps) > 0, !c.Voters(call.Majority).Has(call.caller)
+	call.Failover = wasSettled && len(s.Cut) == 0 && s.Writer == 0 && s.Campaign == 0 && s.Burst == 0
 
 	executed, voters := c.furthest(call.Majority).Slot, c.Voters(call.Majority)
 	call.lowest, call.Cut, call.Rivals = executed, len(s.Cut) > 0, (c.running() &^ call.Majority).Len()
@@ -62,7 +67,7 @@ func NewCall(c Cluster, s *Stage) Call {
 // away the caller's vote, or its majority.
 func (call *Call) Update(c Cluster) {
 	voters := c.Voters(call.Majority)
-	if !voters.Has(call.caller) {
+	if !c.serves(call.Majority, call.caller, call.learner) {
 		call.Majority = 0
 		return
 	}

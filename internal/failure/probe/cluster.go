@@ -69,16 +69,41 @@ func (c Cluster) Voters(set paxos.Addresses) (voters paxos.Addresses) {
 }
 
 // Majority returns the largest set of running nodes that all reach each other in a last stage, and
-// whose Voters include its caller. It returns the empty set if there is none.
+// that can serve its caller. Nodes that flap are left out. It returns the empty set if there is none.
 func (c Cluster) Majority(s *Stage) (largest paxos.Addresses) {
-	running := c.running()
+	running := c.running() &^ s.Flapping()
 	for set := running; set != 0; set = (set - 1) & running {
 		isInside := func(l Link) bool { return set.Has(l.From) && set.Has(l.To) }
-		if set.Len() > largest.Len() && !slices.ContainsFunc(s.Cut, isInside) && c.Voters(set).Has(s.Caller()) {
+		if set.Len() > largest.Len() && !slices.ContainsFunc(s.Cut, isInside) && c.serves(set, s.Caller(), s.Learner) {
 			largest = set
 		}
 	}
 	return largest
+}
+
+// serves reports whether a set has a quorum and the caller, as a voter or as the given learner.
+func (c Cluster) serves(set paxos.Addresses, caller, learner paxos.NodeID) bool {
+	voters := c.Voters(set)
+	return voters.Has(caller) || voters != 0 && caller == learner && set.Has(caller) && c.isLearner(caller)
+}
+
+// isLearner reports whether a node has joined, and has no vote.
+func (c Cluster) isLearner(a paxos.NodeID) bool {
+	return c[a] != nil && c[a].Replica != nil && c[a].Acceptor == nil
+}
+
+// IsSettled reports whether all nodes run, vote, follow one leader, and have nothing to do.
+func (c Cluster) IsSettled() bool {
+	leader := c.leader()
+	if leader == 0 || c.Voters(c.all()) != c.all() {
+		return false
+	}
+	slot, ballot := c[leader].Replica.Slot, c[leader].Leader.BallotNum
+	return !slices.ContainsFunc(c[1:], func(n *paxos.Node) bool {
+		r := n.Replica
+		return n.Acceptor == nil || n.Acceptor.BallotNum != ballot || n.Acceptor.Accepted.Last() >= slot ||
+			r.Leader != leader || r.Slot != slot || r.NextSlot > slot || r.TimeoutFactor() > 1
+	})
 }
 
 // OnlyVotersRun reports whether every running node is a voter. Others get no heartbeats, and so keep

@@ -9,6 +9,8 @@ import (
 // This file draws the faults of a stage. Nodes that are simply dead are the easy case. The hard one
 // is a leader that works for some nodes and not for others, or that seems alive and does not work.
 
+func (p *Planner) drawLastFaults(c Cluster, s *Stage) { p.drawFaults(c, s, true) }
+
 // drawFaults breaks the nodes outside some set. The last faults spare a majority, with the focus.
 func (p *Planner) drawFaults(c Cluster, s *Stage, areLast bool) {
 	switch {
@@ -86,15 +88,21 @@ func (s *Stage) cut(a paxos.NodeID, to, from paxos.Addresses) {
 // drawMajority returns a majority that can spare no node, or all that run if they are none. Most
 // have no leader.
 func (p *Planner) drawMajority(c Cluster) paxos.Addresses {
-	set := c.running()
-	order := set.List()
+	order := c.running().List()
 	p.random.Shuffle(len(order), func(i, j int) { order[i], order[j] = order[j], order[i] })
 	if !p.oneIn(4) {
 		active := slices.DeleteFunc(slices.Clone(order), func(a paxos.NodeID) bool { return !c.isActive(a) })
 		order = slices.Concat([]paxos.NodeID{c.leader()}, active, order)
 	}
+	return p.majorityWithout(c, order)
+}
+
+// majorityWithout leaves out each of the nodes in turn, unless the majority needs it, or it is the
+// learner that will call.
+func (p *Planner) majorityWithout(c Cluster, order []paxos.NodeID) paxos.Addresses {
+	set := c.running()
 	for _, a := range order {
-		if rest := set &^ paxos.AddressesOf(a); rest != set && c.Voters(rest) != 0 {
+		if rest := set &^ paxos.AddressesOf(a); rest != set && a != p.learner && c.Voters(rest) != 0 {
 			set = rest
 		}
 	}

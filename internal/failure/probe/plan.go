@@ -4,8 +4,8 @@
 // The recovery at the end of a simulated run cannot show that. It repairs every node and link, and
 // then calls at every node, and each of these can rescue a cluster that is stuck. A probe instead
 // goes on from a copy of some state of the run. It keeps one majority connected, leaves the other
-// nodes healthy, dead or partly cut off for good, and makes a single call. [Situation.Limit] says
-// how long that call may take.
+// nodes healthy, dead, partly cut off or flapping for good, and makes a single call.
+// [Situation.Limit] says how long that call may take.
 //
 // A [Planner] draws the [Plan] of a probe, and package sim carries it out. Copies are not traced,
 // so that they are cheap. If one fails, its plan is run again at the end of a schedule, with all
@@ -27,13 +27,18 @@ type Plan struct {
 	Stages []Stage
 }
 
+// Learner returns the node that asks for no vote in the last stage, or 0.
+func (p *Plan) Learner() paxos.NodeID { return p.Stages[len(p.Stages)-1].Learner }
+
 // A Stage is a period in which the faults stay the same. When it begins, the clients of earlier
 // calls give up, since their retries could rescue the cluster. Only steady writers go on.
 type Stage struct {
-	Delay  time.Duration   // the longest one-way delay
-	Down   paxos.Addresses // these nodes crash or stay down, and all others run
-	Cut    []Link          // these links lose every message
-	Writer paxos.NodeID    // clients of this node write steadily, unless it is 0
+	Delay   time.Duration   // the longest one-way delay
+	Down    paxos.Addresses // these nodes crash or stay down, and all others run
+	Cut     []Link          // these links lose every message
+	Flaps   []Flap          // they keep their rhythm if the stage before had the same
+	Learner paxos.NodeID    // this node does not ask for a vote, unless it is 0
+	Writer  paxos.NodeID    // clients of this node write steadily, unless it is 0
 
 	// These happen at the beginning of the stage, each at the given node unless that is 0.
 	Campaign, Write, Read paxos.NodeID
@@ -69,9 +74,11 @@ func (s *Stage) Pace() time.Duration { return max(s.Delay*7/8, paxos.LeaderTimeo
 // Caller returns the node at which a last stage calls.
 func (s *Stage) Caller() paxos.NodeID { return max(s.Write, s.Read) }
 
-// cutsBothWays reports whether each link that is cut is also cut in the other direction.
-func (s *Stage) cutsBothWays() bool {
-	return !slices.ContainsFunc(s.Cut, func(l Link) bool { return !slices.Contains(s.Cut, Link{l.To, l.From}) })
+// canFallQuiet reports whether the faults let all nodes come to rest. One that reaches the leader
+// without hearing it keeps asking for no-ops, and so may one that flaps.
+func (s *Stage) canFallQuiet() bool {
+	isOneWay := func(l Link) bool { return !slices.Contains(s.Cut, Link{l.To, l.From}) }
+	return len(s.Flaps) == 0 && !slices.ContainsFunc(s.Cut, isOneWay)
 }
 
 // Validate returns an error unless the plan suits a cluster of this many nodes.
@@ -87,15 +94,14 @@ func (p *Plan) Validate(nodes int) error {
 	switch last := p.Stages[len(p.Stages)-1]; {
 	case (last.Write == 0) == (last.Read == 0):
 		return errors.New("the last stage of a probe must have either write or read")
-	case last.For > 0 && !last.cutsBothWays():
-		// A node that reaches the leader without hearing it keeps asking for no-ops.
-		return errors.New("the last stage of a probe may set for= only if it cuts links in both directions")
+	case last.For > 0 && !last.canFallQuiet():
+		return errors.New("the last stage of a probe may set for= only if it has no flap and no one-way cut")
 	}
 	return nil
 }
 
 func (s *Stage) validate(nodes int) error {
-	named := append(s.Down.List(), s.Writer, s.Campaign, s.Write, s.Read)
+	named := append((s.Down | s.Flapping()).List(), s.Learner, s.Writer, s.Campaign, s.Write, s.Read)
 	for _, l := range s.Cut {
 		if l.From == l.To {
 			return fmt.Errorf("cut must name two different nodes, not %v", l)
@@ -114,5 +120,5 @@ func (s *Stage) validate(nodes int) error {
 	case s.Burst > 0 && s.Write == 0:
 		return errors.New("burst needs write")
 	}
-	return nil
+	return s.validateFlaps()
 }

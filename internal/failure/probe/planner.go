@@ -25,12 +25,16 @@ type Planner struct {
 	reads   bool
 	spared  paxos.Addresses // these nodes stay connected under the current faults
 	focus   paxos.NodeID    // most things happen here, so that they meet
+
+	lastFaults   func(Cluster, *Stage)
+	wantsLearner bool
+	learner      paxos.NodeID // it makes the last call, unless it is 0
 }
 
 // NewPlanner returns the Planner of a seed. reads says whether the cluster serves quorum reads.
 func NewPlanner(seed uint64, reads bool) *Planner {
 	p := &Planner{random: rand.New(rand.NewPCG(seed, 0)), reads: reads}
-	p.Seed = uint16(p.random.Uint32())
+	p.Seed, p.lastFaults = uint16(p.random.Uint32()), p.drawLastFaults
 	p.delay, p.busy, p.waits = p.drawDelay(), p.oneIn(4), oneOf(p, 0, 0, 1, 1, 2)
 	p.opening = oneOf(p, [][]func(Cluster, *Stage){
 		{}, {}, {p.calm}, {p.calm}, {p.calm},
@@ -46,9 +50,13 @@ func (p *Planner) Next(c Cluster) (s Stage, isLast bool) {
 	s.Delay = p.delay
 	if i == 0 {
 		p.focus = p.anyNode(c)
+		if p.wantsLearner {
+			p.learner = p.drawLearner(c)
+		}
 	} else {
 		s.Writer = p.previous().Writer
 	}
+	s.Learner = p.learner
 	if p.busy && (i == 0 || p.oneIn(8)) {
 		s.Writer = p.anyNode(c)
 	}
@@ -57,9 +65,9 @@ func (p *Planner) Next(c Cluster) (s Stage, isLast bool) {
 	case i < len(p.opening):
 		p.opening[i](c, &s)
 	case i == len(p.opening):
-		p.drawFaults(c, &s, true)
+		p.lastFaults(c, &s)
 	default:
-		s.Down, s.Cut = p.previous().Down, p.previous().Cut
+		s.Down, s.Cut, s.Flaps = p.previous().Down, p.previous().Cut, p.previous().Flaps
 	}
 	if isLast = i == len(p.opening)+p.waits; isLast {
 		p.drawCall(c, &s)
@@ -175,13 +183,16 @@ func (p *Planner) drawCall(c Cluster, s *Stage) {
 	if voters := c.Voters(p.spared); voters != 0 && (!voters.Has(p.focus) || p.oneIn(4)) {
 		s.Write = oneOf(p, voters.List()...)
 	}
+	if c.isLearner(p.learner) {
+		s.Write = p.learner
+	}
 	if p.busy && p.oneIn(3) {
 		s.Campaign = s.Write // a transfer to a node that may be behind
 	}
 	if p.reads && p.oneIn(2) {
 		s.Write, s.Read = 0, s.Write
 	}
-	if s.Delay <= BoundedDelay && s.cutsBothWays() && p.oneIn(16) {
+	if s.Delay <= BoundedDelay && s.canFallQuiet() && p.oneIn(16) {
 		s.For = times(len(c), routeTimeout) // every node can try every route
 	}
 }

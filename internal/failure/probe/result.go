@@ -19,6 +19,10 @@ type Result struct {
 	Took    time.Duration // until the call ended, or the probe did
 	Steps   int
 	Failure string // the violation, or ""
+
+	// Outbid marks the failure as a known defect: a flapping node still campaigns after the call's
+	// limit, each time because a quorum is stalled. A search counts that, and goes on.
+	Outbid bool
 }
 
 // Summary describes a probe that has not failed.
@@ -30,23 +34,32 @@ func (r *Result) Summary() string {
 		Timeouts(r.Took), Timeouts(r.Limit()))
 }
 
-// A Tally counts the probes that have passed.
+// A Tally counts the probes that have passed, or were outbid.
 type Tally struct {
 	Ended    int // calls that ended at a member of a connected majority
-	Bounded  int // those of them that had a bound
+	Short    int // those of them on short links
+	Bounded  int // those that had a bound
 	Changing int // those that met a change of the voters
 	Excused  int // probes that had no such majority, and show nothing
 	Steps    int
 
+	Outbid, OutbidShort int // calls that did not end, and those of them on short links; see Result.Outbid
+
 	Longest, LongestBounded time.Duration
 }
 
-// Count adds a probe that has passed.
+// Count adds a probe that has passed, or was outbid.
 func (t *Tally) Count(r Result) {
 	one := Tally{Ended: 1, Changing: min(r.Changes, 1), Steps: r.Steps, Longest: r.Took}
-	if r.Majority == 0 {
+	if r.Delay <= BoundedDelay {
+		one.Short = 1
+	}
+	switch {
+	case r.Outbid:
+		one = Tally{Outbid: 1, OutbidShort: one.Short, Steps: r.Steps}
+	case r.Majority == 0:
 		one = Tally{Excused: 1, Steps: r.Steps}
-	} else if r.IsBounded() {
+	case r.IsBounded():
 		one.Bounded, one.LongestBounded = 1, r.Took
 	}
 	t.Add(one)
@@ -55,6 +68,9 @@ func (t *Tally) Count(r Result) {
 // Add adds the probes of u.
 func (t *Tally) Add(u Tally) {
 	t.Ended += u.Ended
+	t.Short += u.Short
+	t.Outbid += u.Outbid
+	t.OutbidShort += u.OutbidShort
 	t.Bounded += u.Bounded
 	t.Changing += u.Changing
 	t.Excused += u.Excused
@@ -63,9 +79,13 @@ func (t *Tally) Add(u Tally) {
 }
 
 func (t Tally) String() string {
-	return fmt.Sprintf("%d calls ended without a repair, within %.1f leader timeouts; "+
-		"the %d on short links within their bound, and %.1f at most; %d more had no majority",
+	text := fmt.Sprintf("%d calls ended without a repair, within %.1f leader timeouts; "+
+		"the %d on short links that had a bound kept it, and took %.1f at most; %d more had no majority",
 		t.Ended, Timeouts(t.Longest), t.Bounded, Timeouts(t.LongestBounded), t.Excused)
+	if t.Outbid > 0 {
+		text += fmt.Sprintf("; %d stayed open while a failing node kept campaigning, a known defect", t.Outbid)
+	}
+	return text
 }
 
 // Timeouts converts d to leader timeouts.

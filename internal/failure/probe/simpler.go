@@ -53,6 +53,8 @@ func (s Stage) simplifications() []func(*Stage) {
 		func(s *Stage) { s.Delay = BoundedDelay },
 		func(s *Stage) { s.Writer = 0 },
 		func(s *Stage) { s.Cut = nil },
+		func(s *Stage) { s.Learner = 0 },
+		func(s *Stage) { s.Down, s.Flaps = s.Down|s.Flapping(), nil },
 		func(s *Stage) { s.Campaign = 0 },
 		func(s *Stage) { s.Write, s.Burst = 0, 0 },
 		func(s *Stage) { s.Read = 0 },
@@ -65,6 +67,9 @@ func (s Stage) simplifications() []func(*Stage) {
 	for _, a := range s.Down.List() {
 		list = append(list, func(s *Stage) { s.Down &^= paxos.AddressesOf(a) })
 	}
+	for i := range s.Flaps {
+		list = append(list, func(s *Stage) { s.Flaps = slices.Concat(s.Flaps[:i], s.Flaps[i+1:]) })
+	}
 	for i := range s.Cut {
 		list = append(list, func(s *Stage) { s.Cut = slices.Concat(s.Cut[:i], s.Cut[i+1:]) })
 	}
@@ -76,6 +81,9 @@ func (s Stage) simplifications() []func(*Stage) {
 func (p *Plan) AfterBootstrap(leader paxos.NodeID) *Plan {
 	const delay = BoundedDelay / 10
 	first := []Stage{{Delay: delay, For: 3 * timeout}, {Delay: delay, Campaign: leader, For: timeout}}
+	for i := range first {
+		first[i].Learner = p.Learner()
+	}
 	return &Plan{Seed: p.Seed, Stages: append(first, p.Stages...)}
 }
 
@@ -93,11 +101,16 @@ func (p *Plan) Without(gone paxos.NodeID) *Plan {
 	q := &Plan{Seed: p.Seed}
 	for _, s := range p.Stages {
 		t := Stage{
-			Delay: s.Delay, Burst: s.Burst, For: s.For,
+			Delay: s.Delay, Burst: s.Burst, For: s.For, Learner: rename(s.Learner),
 			Writer: rename(s.Writer), Campaign: rename(s.Campaign), Write: rename(s.Write), Read: rename(s.Read),
 		}
 		for _, a := range (s.Down &^ paxos.AddressesOf(gone)).List() {
 			t.Down = t.Down.With(rename(a))
+		}
+		for _, f := range s.Flaps {
+			if f.Node = rename(f.Node); f.Node != 0 {
+				t.Flaps = append(t.Flaps, f)
+			}
 		}
 		for _, l := range s.Cut {
 			if l.From != gone && l.To != gone {

@@ -30,6 +30,8 @@ func (s Stage) String() string {
 	add(true, "delay", s.Delay)
 	add(s.Down != 0, "down", join(s.Down.List(), ","))
 	add(len(s.Cut) > 0, "cut", join(s.Cut, ","))
+	add(len(s.Flaps) > 0, "flap", join(s.Flaps, ","))
+	add(s.Learner != 0, "learner", s.Learner)
 	add(s.Writer != 0, "writer", s.Writer)
 	add(s.Campaign != 0, "campaign", s.Campaign)
 	add(s.Write != 0, "write", s.Write)
@@ -84,6 +86,16 @@ func (s *Stage) set(name, value string) (err error) {
 			from, to, _ := strings.Cut(link, "->")
 			s.Cut = append(s.Cut, Link{node(from), node(to)})
 		}
+	case "flap":
+		for text := range strings.SplitSeq(value, ",") {
+			f, err := parseFlap(text)
+			if err != nil {
+				return err
+			}
+			s.Flaps = append(s.Flaps, f)
+		}
+	case "learner":
+		s.Learner = node(value)
 	case "writer":
 		s.Writer = node(value)
 	case "campaign":
@@ -97,7 +109,7 @@ func (s *Stage) set(name, value string) (err error) {
 			return fmt.Errorf("expected a number, got %.40q", value)
 		}
 	default:
-		return fmt.Errorf("unknown field; use delay, down, cut, writer, campaign, write, burst, read or for")
+		return fmt.Errorf("unknown field; use delay, down, cut, flap, learner, writer, campaign, write, burst, read or for")
 	}
 	return err
 }
@@ -116,7 +128,15 @@ func (s *Stage) Describe() string {
 	for _, a := range s.Down.List() {
 		parts = append(parts, fmt.Sprintf("%v is down", a))
 	}
-	parts = append(parts, s.DescribeCuts())
+	for _, f := range s.Flaps {
+		parts = append(parts, f.Describe())
+	}
+	if len(s.Cut) > 0 || len(s.Flaps) == 0 {
+		parts = append(parts, s.DescribeCuts())
+	}
+	if s.Learner != 0 {
+		parts = append(parts, fmt.Sprintf("%v asks for no vote", s.Learner))
+	}
 	if s.Delay > 0 {
 		parts = append(parts, fmt.Sprintf("a message takes up to %v", s.Delay))
 	}

@@ -1,0 +1,91 @@
+package probe
+
+import (
+	"slices"
+	"time"
+
+	"multipaxos/impl/paxos"
+)
+
+// This file draws the plans that aim at elections: a minority that flaps without end, an outage that
+// outlasts every timeout, a caller that stays a learner, and a plain failover.
+
+// NewEndlessPlanner returns a Planner that draws those plans. It is separate from NewPlanner, whose
+// seeds must keep their plans for the saved inputs of the fuzzer.
+func NewEndlessPlanner(seed uint64, reads bool) *Planner {
+	p := NewPlanner(seed, reads)
+	p.wantsLearner, p.lastFaults = p.oneIn(3), p.drawFlaps
+	switch p.random.IntN(12) {
+	case 0:
+		p.opening = oneOf(p, [][]func(Cluster, *Stage){{p.calm, p.outage}, {p.calm, p.outage, p.outage}}...)
+		p.busy, p.lastFaults = false, oneOf(p, p.kill, p.kill, p.drawFlaps, p.drawLastFaults)
+	case 1, 2:
+		p.opening = []func(Cluster, *Stage){p.calm, p.rest}
+		p.busy, p.waits, p.lastFaults = false, 0, p.kill
+		p.delay = oneOf(p, BoundedDelay/10, p.delay)
+	case 3:
+		p.lastFaults = p.kill
+	case 4:
+		p.wantsLearner, p.lastFaults = true, p.drawLastFaults
+	}
+	return p
+}
+
+// drawLearner returns a running node that has no vote, or 0.
+func (p *Planner) drawLearner(c Cluster) paxos.NodeID {
+	learners := slices.DeleteFunc(c.running().List(), func(a paxos.NodeID) bool { return c[a].Acceptor != nil })
+	if len(learners) == 0 {
+		return 0
+	}
+	return oneOf(p, learners...)
+}
+
+// rest lets the cluster settle.
+func (p *Planner) rest(_ Cluster, s *Stage) {
+	s.Delay, s.For = min(s.Delay, BoundedDelay), 2*timeout+p.upTo(timeout)
+}
+
+// outage cuts all links for long, so that counters and timeouts grow as far as they can.
+func (p *Planner) outage(c Cluster, s *Stage) {
+	for _, a := range c.all().List() {
+		s.cut(a, c.all(), 0)
+	}
+	p.drawEvents(c, s)
+	s.For = maxLength - p.upTo(maxLength/2)
+}
+
+// kill stops all nodes but a bare majority. Ranks and ballots go by the nodes' IDs, so those that
+// stop often have the lowest or the highest.
+func (p *Planner) kill(c Cluster, s *Stage) {
+	p.spared = p.drawMajority(c)
+	if order := c.running().List(); p.oneIn(2) {
+		if p.oneIn(2) {
+			slices.Reverse(order)
+		}
+		p.spared = p.majorityWithout(c, order)
+	}
+	s.Down = c.all() &^ p.spared
+}
+
+// drawFlaps spares a bare majority. Most other nodes flap, and some also lose links for good.
+func (p *Planner) drawFlaps(c Cluster, s *Stage) {
+	p.spared = p.drawMajority(c)
+	for _, a := range (c.all() &^ p.spared).List() {
+		if p.oneIn(6) {
+			p.apply(p.drawFate(), c, s, a)
+		}
+		if !s.Down.Has(a) {
+			kind := oneOf(p, Down, oneOf(p, flapKinds...), oneOf(p, flapKinds...))
+			s.Flaps = append(s.Flaps, Flap{Node: a, Kind: kind, Off: p.drawPhase(s), On: p.drawPhase(s)})
+		}
+	}
+	if len(s.Flaps) > 0 && p.oneIn(4) { // its clients make it act as soon as it returns
+		s.Writer = oneOf(p, s.Flaps...).Node
+	}
+}
+
+// drawPhase returns a time around that of a few messages, or of one of the protocol's timers.
+func (p *Planner) drawPhase(s *Stage) time.Duration {
+	d := oneOf(p, 2*s.Delay, 4*s.Delay, rankDelay, tick, tick, timeout/2, timeout, routeTimeout, longestTrial)
+	return max(minPhase, (d/2 + p.upTo(d)).Truncate(time.Millisecond))
+}
