@@ -26,6 +26,9 @@ const (
 	// overlappedFsyncs is the round trip, in fsyncs, at which a second batch begins to pay: the disks
 	// idle for half an fsync, which is about what that batch waits for the one in progress.
 	overlappedFsyncs = 1.5
+	// minOverlappedRoundTrip leaves out fast clusters. A second batch would save them little time, and
+	// from smaller batches the load control learns later that commands have become costly.
+	minOverlappedRoundTrip = 3 * time.Millisecond
 	// saturatedCommits is the length of an fsync, in commits of an idle cluster, from which the disk
 	// writes nearly all the time.
 	saturatedCommits = 4
@@ -67,7 +70,7 @@ func (b *bottleneck) roundTripOutweighs(fsync time.Duration) bool {
 // leavesDisksIdle reports whether even the fastest batches leave the disks time for a second one. The
 // distance would mislead, because pings wait for fsyncs.
 func (b *bottleneck) leavesDisksIdle() bool {
-	return b.roundTrip.Get() >= max(2*minProposalGap, time.Duration(overlappedFsyncs*float64(b.fsync)))
+	return b.roundTrip.Get() >= max(minOverlappedRoundTrip, time.Duration(overlappedFsyncs*float64(b.fsync)))
 }
 
 // isDiskLatency reports whether saving an fsync gains more than starting early, even for full batches.
