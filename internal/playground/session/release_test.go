@@ -85,6 +85,19 @@ func TestLinkOfRelease8KeepsItsRules(t *testing.T) {
 	}
 }
 
+// In release 10, a proposal made a restarted leader campaign.
+func TestLinkOfRelease10KeepsItsRules(t *testing.T) {
+	const led = "cluster 3\nbootstrap clean\ncampaign N1 now\nsettle"
+	const restarted = led + "\ncrash N1\nstart N1\ninvoke N2 c1#1 \"add x 1\"\ndeliver Propose\ndeliver Prepare\nsettle"
+	for run, needsThem := range map[string]bool{led: false, restarted: true} {
+		imported := mustHandle(t, new(Session), Request{Op: "import", Run: run, Origin: "release 10"})
+		require.Equal(t, needsThem, strings.Contains(imported.Scenario, "release=10"), run)
+		opened := mustHandle(t, new(Session), Request{Op: "open", Run: imported.Scenario})
+		require.Zero(t, opened.Skipped)
+		require.Zero(t, opened.View.Spec.Position, opened.View.Spec.Text)
+	}
+}
+
 func TestMutantsPlayReleasedRunsAsBefore(t *testing.T) {
 	testenv.Long(t)
 	tests, err := zoo.BuildTestTogether(t.Context(), "../../..", t.TempDir(), "./internal/playground/session")
