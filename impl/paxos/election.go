@@ -124,3 +124,17 @@ func (r *Replica) Campaign(out *Out) {
 	r.node.Leader.HandlePreempted(r.node.Self, Preempted{PreemptedBy: r.node.Acceptor.BallotNum}, out)
 	r.node.Leader.startScout(out)
 }
+
+// resign makes a leader or candidate that has restarted follow a peer. Otherwise any proposal would
+// make it start a ballot, and if it kept crashing, nobody else would get a turn.
+//
+// It knows that its own ballot is dead, and the others may need its report. So it waits only as long
+// as a successor's heartbeat would take.
+//
+// Spec: ReplicaResign.
+func (r *Replica) resign(d *Durable) {
+	if r.Leader == r.node.Self && d.Scouted != NullBallot {
+		r.Leader = nextPeer(r.peers(), r.node.Self, r.Leader)
+		r.election.silentTicks += stallTicks / 2
+	}
+}

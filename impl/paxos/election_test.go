@@ -208,6 +208,15 @@ func TestWriteIsServedAfterAllNodesRestart(t *testing.T) {
 	c.serves(c.write(1), failover)
 }
 
+// N2 is stalled, and needs the report of N1, which need not wait a whole timeout for itself.
+func TestWriteThatNeedsARestartedLeaderWaitsLessThanATimeout(t *testing.T) {
+	c := newTestbed(t, 2)
+	c.crash(1)
+	c.wait(2 * LeaderTimeout)
+	c.start(1)
+	c.serves(c.write(2), LeaderTimeout)
+}
+
 // A node that has never campaigned may start by following itself.
 func TestFirstWriteOfAClusterDoesNotWait(t *testing.T) {
 	c := newLeaderless(t, 3)

@@ -24,7 +24,7 @@ package paxos
 //
 // A node also follows itself when a message shows a ballot of its own, and when it knows no other
 // node. It starts that way only if it is the only member, or if its disk has never campaigned; see
-// NewReplica.
+// resign.
 
 // A route is what a Replica knows of its way to the leader.
 type route struct {
