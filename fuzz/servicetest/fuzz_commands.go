@@ -30,8 +30,10 @@ func FuzzCommands[M paxos.StateMachine](f *testing.F, s Service[M]) {
 	}
 
 	const corpusSteps = 64 // enough for most kinds of command, in each version
+	added := map[string]bool{}
 	for i := 0; i < len(steps); i += 1 + len(steps)/corpusSteps {
-		if steps[i].Kind == machinecheck.Apply {
+		if steps[i].Kind == machinecheck.Apply && !added[steps[i].Input] {
+			added[steps[i].Input] = true
 			f.Add(uint8(i), steps[i].Input)
 		}
 	}
