@@ -71,7 +71,8 @@ func TestLearnerIsServedAfterAFailover(t *testing.T) {
 
 func TestOnlyAPlainFailoverHasTheTightBound(t *testing.T) {
 	for before, isPlain := range map[string]bool{"for=2s": true, "write=N2 for=20ms": false, "cut=N2->N3 for=2s": false} {
-		o := mustRun(t, withStages(t, "delay=10ms campaign=N3 for=1s", "delay=10ms "+before, "delay=10ms down=N3 write=N2"))
+		o := mustRun(t, withStages(t, "delay=10ms campaign=N3 for=1s", "delay=10ms "+before,
+			"delay=10ms down=N3 write=N2"))
 		assert.Empty(t, o.Failure(), before)
 		assert.Equal(t, isPlain, o.Probed.Limit() < 4*time.Second, before)
 	}

@@ -2,6 +2,7 @@ package probe
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -109,7 +110,8 @@ func (s *Stage) set(name, value string) (err error) {
 			return fmt.Errorf("expected a number, got %.40q", value)
 		}
 	default:
-		return fmt.Errorf("unknown field; use delay, down, cut, flap, learner, writer, campaign, write, burst, read or for")
+		return errors.New("unknown field; use delay, down, cut, flap, learner, writer, " +
+			"campaign, write, burst, read or for")
 	}
 	return err
 }
