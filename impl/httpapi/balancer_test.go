@@ -107,48 +107,70 @@ func TestOnlyAFailureAtAnUnreadyNodeEndsTheConnection(t *testing.T) {
 		"refusal at an unready node":       {time.Minute, member.ErrRemoved, true},
 		"timeout at an unready node":       {time.Minute, member.ErrUnknown, true},
 		"timeout under overload":           {0, member.ErrUnknown, false},
+		"timeout behind a slow command":    {3 * time.Second, member.ErrUnknown, false},
 		"success after a slow command":     {time.Minute, nil, false},
 		"full queue behind a slow command": {time.Minute, member.ErrBusy, false},
 		"too many bodies":                  {time.Minute, errOverloaded, false},
 		"the caller's mistake":             {time.Minute, member.ErrKeyReused, false},
 	} {
 		m, w := newFake(&echo{}), httptest.NewRecorder()
-		m.status.Stalled, m.failNext = test.stalled, test.err
+		m.status.LeaderTimeout, m.status.Stalled, m.failNext = 100*time.Millisecond, test.stalled, test.err
 		Handler(m, discardLog).ServeHTTP(w, httptest.NewRequest("POST", "/execute", strings.NewReader(`{"input": "a"}`)))
 		assert.Equal(t, test.err == nil, w.Code == http.StatusOK, name)
 		assert.Equal(t, test.closes, w.Header().Get("Connection") == "close", name)
 	}
 }
 
+func TestRemovedNodeEndsTheConnectionWithoutAStall(t *testing.T) {
+	m, w := newFake(&echo{}), httptest.NewRecorder()
+	m.status.Removed, m.failNext = true, member.ErrRemoved
+	Handler(m, discardLog).ServeHTTP(w, httptest.NewRequest("POST", "/execute", strings.NewReader(`{"input": "a"}`)))
+	assert.Equal(t, "close", w.Header().Get("Connection"))
+}
+
 // The second endpoint would respond at once.
 func TestClientLeavesABalancerOnlyIfThatIsSilent(t *testing.T) {
 	const takes = requestTimeout / 2
-	for isSilent, want := range map[bool]time.Duration{true: initialAttemptTimeout + retryDelay, false: takes} {
+	for name, test := range map[string]struct {
+		hangsAt, forbids string // paths
+		isAlone          bool
+		want             time.Duration
+	}{
+		"healthy":           {want: takes},
+		"silent":            {hangsAt: "/read /status", want: initialAttemptTimeout + retryDelay},
+		"forbids the probe": {forbids: "/status", want: takes},
+		"the only endpoint": {hangsAt: "/status", isAlone: true, want: takes},
+	} {
 		withEnv(t, func(t *testing.T, e *env) {
 			removed := busyNode(2, 0)
 			removed.status.Removed = true
 			slow, other := Handler(busyNode(1, takes), discardLog), Handler(removed, discardLog)
-			var isDown atomic.Bool
+			var isKnown atomic.Bool
 			c := e.client(e.serveFunc(func(w http.ResponseWriter, r *http.Request) {
 				switch {
-				case isDown.Load():
+				case isKnown.Load() && strings.Contains(test.hangsAt, r.URL.Path):
 					<-t.Context().Done()
+				case r.URL.Path == test.forbids:
+					w.WriteHeader(http.StatusForbidden)
 				case r.URL.Path == "/read":
 					slow.ServeHTTP(w, r)
 				default:
 					other.ServeHTTP(w, r)
 				}
 			}), e.serve(busyNode(3, 0)))
+			if test.isAlone {
+				c.Endpoints = c.Endpoints[:1]
+			}
 			_, err := c.Read(t.Context(), "quick")
 			require.NoError(t, err)
 			_, err = c.Execute(t.Context(), "reaches the other node")
 			require.NoError(t, err)
 
-			isDown.Store(isSilent)
+			isKnown.Store(true)
 			start := time.Now()
 			_, err = c.Read(t.Context(), "")
 			require.NoError(t, err)
-			assert.Equal(t, want, time.Since(start), "silent: %v", isSilent)
+			assert.Equal(t, test.want, time.Since(start), name)
 		})
 	}
 }

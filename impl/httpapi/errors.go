@@ -72,8 +72,19 @@ func (h *handler) writeError(w http.ResponseWriter, err error) {
 	// A balancer takes only a new connection to another node. Under overload, the handshakes would
 	// just add to the load.
 	isOverloaded := errors.Is(err, errOverloaded) || errors.Is(err, member.ErrBusy)
-	if code >= http.StatusServiceUnavailable && !isOverloaded && Unready(h.member.Status()) != "" {
+	if code >= http.StatusServiceUnavailable && !isOverloaded && shouldBeLeft(h.member.Status()) {
 		w.Header().Set("Connection", "close")
 	}
 	h.writeJSON(w, code, map[string]string{"error": err.Error()})
+}
+
+// shouldBeLeft reports whether a node's clients would probably fare better at another.
+func shouldBeLeft(s member.Status) bool {
+	// A slow command stalls all nodes at once, and only time tells it from one that hangs here. A
+	// request that has waited for the whole requestTimeout must still end its connection.
+	const longestSlowCommand = requestTimeout / 2
+	if s.Stalled < longestSlowCommand {
+		s.Stalled = 0
+	}
+	return Unready(s) != ""
 }
