@@ -59,9 +59,28 @@ func TestSearchEndsAtEachLimit(t *testing.T) {
 		"steps":  {Steps: 10_000},
 		"memory": {Steps: math.MaxInt, StateBytes: func(any) int { return 1 << 20 }},
 	} {
+		reached := "steps"
+		limits.OutOfMemory = func() { reached = "memory" }
 		got, _ := Search(register, history, limits)
 		assert.Equal(t, porcupine.Unknown, got, name)
+		assert.Equal(t, name, reached)
 	}
+}
+
+func TestOnlyAFullWindowCountsAsALackOfMemory(t *testing.T) {
+	isOutOfMemory := func(history []porcupine.Operation) (is bool) {
+		got, _ := searchWindows(register, history, Limits{Steps: math.MaxInt, OutOfMemory: func() { is = true }}, 8)
+		require.Equal(t, porcupine.Unknown, got)
+		return is
+	}
+	history := linearization(rand.New(rand.NewPCG(1, 0)), 20, 0)
+	history[19].Input, history[19].Output = nil, -1
+	assert.False(t, isOutOfMemory(history), "a later window has no order")
+
+	for i := range history {
+		history[i].Input, history[i].Output, history[i].Return = nil, -1, 100
+	}
+	assert.True(t, isOutOfMemory(history), "all operations are open at once")
 }
 
 func TestConfirmChecksEveryResponseAndTime(t *testing.T) {

@@ -101,6 +101,15 @@ func TestSecondBatchFollowsALoneCommandIfTheDisksWouldIdle(t *testing.T) {
 	}
 }
 
+func TestCommandBesideAnUrgentBatchIsNotAlone(t *testing.T) {
+	p := New(membertest.Env(), 7, 0)
+	completeAfter(p, 10*time.Millisecond, startBatchOf(p, 1))
+	startBatchOf(p, 1)
+	require.True(t, p.fitsSecondBatch())
+	p.StartBatch(func(calls []*call.Call, _ int) []*call.Call { return append(calls, &call.Call{Track: call.Urgent}) })
+	require.False(t, p.fitsSecondBatch())
+}
+
 func TestFullBatchWaitsOnlyWhileFsyncsTakeMostOfTheTime(t *testing.T) {
 	const fsync = 5 * time.Millisecond
 	for roundTrip, waits := range map[time.Duration]bool{0: false, 2 * fsync: true, 3 * fsync: false} {
