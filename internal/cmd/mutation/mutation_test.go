@@ -28,7 +28,9 @@ func f(n int) {
 	}
 }
 
-func (s *server) recoverFailure() { s.err = recover() }
+func g() bool {
+	return a && b && (c || err != nil)
+}
 `)
 	require.NoError(t, err)
 	var changed []string
@@ -36,9 +38,29 @@ func (s *server) recoverFailure() { s.err = recover() }
 		_, added, _ := strings.Cut(m.diff(), "\n+")
 		changed = append(changed, strings.TrimSpace(strings.Split(added, "\n")[0]))
 	}
-	require.Equal(t, []string{"if false && err != nil {", "case !(x <= n):", "case x < n:", "if false { n++ }"},
-		changed)
-	require.Equal(t, 9, mutations[2].anchor.Line, "coverage attributes a case's condition to its switch")
+	require.Equal(t, []string{"if false && err != nil {", "case !(x <= n):", "case x < n:", "if false { n++ }",
+		"return a && b && ((c || err != nil) || true)",
+		"return (a || true) && b && (c || err != nil)",
+		"return a && (b || true) && (c || err != nil)",
+		"return a && b && ((c && false) || err != nil)",
+		"return a && b && (c || false && err != nil)",
+	}, changed)
+}
+
+func writeFile(t *testing.T, root, name, text string) {
+	require.NoError(t, os.MkdirAll(filepath.Dir(filepath.Join(root, name)), 0o755))
+	require.NoError(t, os.WriteFile(filepath.Join(root, name), []byte(text), 0o644))
+}
+
+// newModule returns the root of a module that has only package toggle.
+func newModule(t *testing.T) string {
+	root := t.TempDir()
+	source, err := os.ReadFile("../../mutation/toggle/toggle.go")
+	require.NoError(t, err)
+	module, dir, _ := strings.Cut(togglePackage, "/internal/")
+	writeFile(t, root, "go.mod", "module "+module+"\n\ngo 1.26\n")
+	writeFile(t, root, "internal/"+dir+"/toggle.go", string(source))
+	return root
 }
 
 func TestEachComponentIsASubject(t *testing.T) {
@@ -88,22 +110,19 @@ func TestMutantsOfASmallModule(t *testing.T) {
 	testenv.Long(t)
 	defer func(d time.Duration) { minTimeout = d }(minTimeout)
 	minTimeout = time.Second
-	root := t.TempDir()
-	require.NoError(t, os.Mkdir(filepath.Join(root, "p"), 0o755))
+	root := newModule(t)
 	for name, text := range map[string]string{
-		"go.mod": "module m\n\ngo 1.26\n",
 		"p/p.go": `package p
 
 var calls int
 
 func Abs(n int) int {
+	calls++
 	for n < 0 {
 		n = -n
 	}
 	return n
 }
-
-func Unused() { calls++ }
 `,
 		"p/p_test.go": `package p
 
@@ -115,7 +134,7 @@ func TestAbs(t *testing.T) {
 	}
 }
 `} {
-		require.NoError(t, os.WriteFile(filepath.Join(root, name), []byte(text), 0o644))
+		writeFile(t, root, name, text)
 	}
 	c := config{root: root, cache: t.TempDir(), subjects: []subject{{"p", []string{"p"}}}, size: 10, seeds: 1}
 	var first, resumed strings.Builder
@@ -126,7 +145,13 @@ func TestAbs(t *testing.T) {
 		require.Contains(t, first.String(), want)
 		require.Contains(t, resumed.String(), want)
 	}
-	require.NotRegexp(t, "measuring|compiling", resumed.String())
+	require.NotContains(t, resumed.String(), "measuring")
+
+	var quick strings.Builder
+	c.quick, c.subjects = true, []subject{{"p", []string{"p", "missing"}}}
+	require.NoError(t, run(t.Context(), c, &quick), "-quick does not compile the tests of other packages")
+	require.Contains(t, quick.String(), "2 of 4 mutants were killed")
+	require.Contains(t, quick.String(), "mutation -quick -only p-")
 
 	c.only = "p-0"
 	require.ErrorContains(t, run(t.Context(), c, &first), `no mutant has the ID "p-0"`)

@@ -5,11 +5,13 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"time"
 
 	"multipaxos/internal/mutation/mutant"
+	"multipaxos/internal/mutation/toggle"
 )
 
 // A test that runs timeoutFactor times as long as it should, and at least for minTimeout, hangs.
@@ -20,35 +22,41 @@ var minTimeout = 10 * time.Second
 // A runner runs tests against the mutants of a sample.
 type runner struct {
 	config
-	out      io.Writer
-	mutants  []mutant.Mutant
-	scratch  string
-	suites   map[string]*suite         // by package
-	binaries map[string]*mutant.Binary // by package
+	out     io.Writer
+	scratch string
+	overlay string            // the file that adds the toggles to a build
+	suites  map[string]*suite // by package
 }
 
 func newRunner(c config, chosen []mutation, out io.Writer) (r *runner, err error) {
-	r = &runner{config: c, out: out, suites: map[string]*suite{}, binaries: map[string]*mutant.Binary{}}
-	for _, m := range chosen {
-		r.mutants = append(r.mutants, m.Mutant)
-	}
+	r = &runner{config: c, out: out, suites: map[string]*suite{}}
 	if err := os.MkdirAll(c.cache, 0o755); err != nil {
 		return nil, err
 	}
-	r.scratch, err = os.MkdirTemp("", "mutation-")
-	return r, err
+	if r.scratch, err = os.MkdirTemp("", "mutation-"); err != nil {
+		return nil, err
+	}
+	if r.overlay, err = writeOverlay(c.root, r.scratch, chosen); err != nil {
+		r.close()
+		return nil, err
+	}
+	return r, nil
 }
 
 func (r *runner) close() { _ = os.RemoveAll(r.scratch) } // it has only temporary files
 
 // test returns the test that kills a mutant, or "" and the number of tests that it survives.
 func (r *runner) test(ctx context.Context, m mutation) (killer string, survived int, err error) {
-	for _, pkg := range m.subject.testedBy {
+	packages := m.subject.testedBy
+	if r.quick {
+		packages = packages[:1]
+	}
+	for _, pkg := range packages {
 		s, err := r.suite(ctx, pkg)
 		if err != nil {
 			return "", 0, err
 		}
-		tests := slices.DeleteFunc(slices.Clone(s.Tests), func(t test) bool { return !s.reaches(t, m.anchor) })
+		tests := slices.DeleteFunc(slices.Clone(s.Tests), func(t test) bool { return !slices.Contains(t.Reached, m.ID) })
 		killer, known := s.Killers[m.ID]
 		if !known {
 			if killer, err = r.findKiller(ctx, pkg, tests, m.ID); err != nil {
@@ -70,7 +78,7 @@ func (r *runner) test(ctx context.Context, m mutation) (killer string, survived 
 func (r *runner) findKiller(ctx context.Context, pkg string, tests []test, id string) (string, error) {
 	for _, t := range tests {
 		for timeout := max(minTimeout, timeoutFactor*t.Took); ; {
-			o, err := r.runMutant(ctx, pkg, t.Name, id, timeout)
+			o, err := r.runTest(ctx, pkg, t.Name, toggle.Variable+"="+id, timeout)
 			if err != nil {
 				return "", err
 			}
@@ -79,7 +87,7 @@ func (r *runner) findKiller(ctx context.Context, pkg string, tests []test, id st
 			}
 			// The test must pass without the mutant in the same executable, at the machine's
 			// present load. Otherwise its failure says nothing.
-			control, err := r.runMutant(ctx, pkg, t.Name, mutant.None, timeoutFactor*timeout)
+			control, err := r.runTest(ctx, pkg, t.Name, toggle.Variable+"="+mutant.None, timeoutFactor*timeout)
 			switch {
 			case err != nil:
 				return "", err
@@ -96,28 +104,15 @@ func (r *runner) findKiller(ctx context.Context, pkg string, tests []test, id st
 	return "", nil
 }
 
-func (r *runner) runMutant(ctx context.Context, pkg, test, id string,
-	timeout time.Duration) (mutant.Outcome, error) {
-	if r.binaries[pkg] == nil {
-		dir, err := os.MkdirTemp(r.scratch, "")
-		if err != nil {
-			return mutant.Outcome{}, err
-		}
-		fmt.Fprintf(r.out, "compiling the tests of %s with all mutants\n", pkg)
-		target := mutant.Target{Root: r.root, Dir: dir, Package: "./" + pkg, Test: true}
-		if r.binaries[pkg], err = target.BuildAll(ctx, r.mutants); err != nil {
-			return mutant.Outcome{}, err
-		}
-	}
-	cmd, err := r.binaries[pkg].Command(ctx, id, r.testFlags(pkg, test)...)
-	if err != nil {
-		return mutant.Outcome{}, err
-	}
+// runTest runs one test, with a NAME=VALUE for package toggle in its environment.
+func (r *runner) runTest(ctx context.Context, pkg, test, env string, timeout time.Duration) (mutant.Outcome, error) {
+	cmd := exec.Command(r.suites[pkg].binary, r.testFlags(pkg, test)...)
+	cmd.Env = append(os.Environ(), env)
 	return mutant.RunTest(ctx, cmd, filepath.Join(r.root, pkg), timeout)
 }
 
 func (r *runner) testFlags(pkg, test string) []string {
-	flags := []string{"-test.run", "^" + test + "$", "-test.failfast", "-test.short=false"}
+	flags := []string{"-test.run", "^" + test + "$", "-test.failfast", fmt.Sprint("-test.short=", r.quick)}
 	if pkg == simulator {
 		flags = append(flags, "-seeds", fmt.Sprint(r.seeds), "-shrink", "0")
 	}

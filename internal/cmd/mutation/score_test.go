@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -34,43 +33,34 @@ func describe(n size, err error) (text string) {
 	switch {
 	case n >= 3 && err != nil:
 		text += fmt.Sprint(n <= 3, n > 3)
-	case n > 100:
+	case n > 100 || n == 2:
 		text += "b"
 	}
 	return text
 }
 
 func main() {
-	fmt.Println(describe(1, nil), describe(2, nil), describe(3, io.EOF))
+	fmt.Println(describe(1, nil), describe(2, nil), describe(2, io.EOF), describe(3, io.EOF))
 }
 `
 
 // TestMutantsEqualTheirToggles compares each toggle with the mutant that is printed for it.
 func TestMutantsEqualTheirToggles(t *testing.T) {
 	testenv.Long(t)
-	root := t.TempDir()
-	write := func(name, text string) {
-		require.NoError(t, os.MkdirAll(filepath.Dir(filepath.Join(root, name)), 0o755))
-		require.NoError(t, os.WriteFile(filepath.Join(root, name), []byte(text), 0o644))
-	}
-	source, err := os.ReadFile("../../mutation/toggle/toggle.go")
-	require.NoError(t, err)
-	module, dir, _ := strings.Cut(togglePackage, "/internal/")
-	write("go.mod", "module "+module+"\n\ngo 1.26\n")
-	write("internal/"+dir+"/toggle.go", string(source))
-	write("original/p.go", toggledProgram)
+	root := newModule(t)
+	writeFile(t, root, "original/p.go", toggledProgram)
 
 	mutations, err := mutateFile(subject{dir: "original"}, "original/p.go", toggledProgram)
 	require.NoError(t, err)
-	require.Len(t, mutations, 15)
+	require.Len(t, mutations, 18)
 	for _, m := range mutations {
 		edited, err := m.Apply(root)
 		require.NoError(t, err)
-		write(m.ID+"/p.go", edited["original/p.go"])
+		writeFile(t, root, m.ID+"/p.go", edited["original/p.go"])
 	}
 	toggled, err := withToggles(root, mutations)
 	require.NoError(t, err)
-	write("toggled/p.go", toggled["original/p.go"])
+	writeFile(t, root, "toggled/p.go", toggled["original/p.go"])
 
 	build := exec.Command("go", "build", "-ldflags=-s -w", "-o", "bin/", "./...")
 	build.Dir = root

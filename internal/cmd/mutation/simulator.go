@@ -12,7 +12,6 @@ import (
 	"regexp"
 	"time"
 
-	"multipaxos/checker/overlay"
 	"multipaxos/impl/fullsim"
 	"multipaxos/internal/mutation/mutant"
 	"multipaxos/internal/mutation/toggle"
@@ -47,11 +46,7 @@ type toggledSimulator struct {
 
 // buildSimulator compiles the executable into the directory scratch.
 func buildSimulator(ctx context.Context, c config, mutations []mutation, scratch string) (*toggledSimulator, error) {
-	files, err := withToggles(c.root, mutations)
-	if err != nil {
-		return nil, err
-	}
-	overlayFile, err := overlay.Write(c.root, scratch, "toggled", files)
+	overlayFile, err := writeOverlay(c.root, scratch, mutations)
 	if err != nil {
 		return nil, err
 	}

@@ -9,44 +9,29 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"multipaxos/internal/mutation/mutant"
+	"multipaxos/internal/mutation/toggle"
 	"multipaxos/internal/system/atomicfile"
+	"multipaxos/internal/testutil/testenv"
 )
 
 // A suite has what is known about the tests of one package. It is saved as JSON.
 type suite struct {
 	path    string
-	Blocks  []block           // the blocks of the coverage profile
-	Tests   []test            // sorted by duration
+	binary  string            // the tests, with a toggle for each mutant
+	Tests   []test            // sorted by CPU time
 	Killers map[string]string // the test that kills each mutant, or "" if none does
 }
 
 type test struct {
-	Name    string
-	Took    time.Duration
-	Covered []bool // indexed like suite.Blocks
-}
-
-// A block is a sequence of statements, from one line and column to another.
-type block struct {
-	File       string
-	Start, End [2]int
-}
-
-// reaches reports whether a test executes the statement at a position.
-func (s *suite) reaches(t test, p token.Position) bool {
-	at := []int{p.Line, p.Column}
-	for i, b := range s.Blocks {
-		if t.Covered[i] && strings.HasSuffix(b.File, "/"+p.Filename) &&
-			slices.Compare(b.Start[:], at) <= 0 && slices.Compare(at, b.End[:]) < 0 {
-			return true
-		}
-	}
-	return false
+	Name      string
+	Took, CPU time.Duration
+	Reached   []string // the mutants that would change its run
 }
 
 func (s *suite) save() error {
@@ -62,15 +47,10 @@ func (r *runner) suite(ctx context.Context, pkg string) (*suite, error) {
 	if s := r.suites[pkg]; s != nil {
 		return s, nil
 	}
-	var covered []string
-	for _, s := range r.subjects {
-		if slices.Contains(s.testedBy, pkg) {
-			covered = append(covered, "./"+s.dir)
-		}
-	}
-	binary := filepath.Join(r.scratch, "cover.test")
-	build := exec.CommandContext(ctx, "go", "test", "-c", "-vet=off", "-trimpath", "-ldflags=-s -w", "-covermode=set",
-		"-coverpkg", strings.Join(covered, ","), "-o", binary, "./"+pkg)
+	fmt.Fprintf(r.out, "compiling the tests of %s with all mutants\n", pkg)
+	binary := filepath.Join(r.scratch, fmt.Sprint(len(r.suites), ".test"))
+	build := exec.CommandContext(ctx, "go", "test", "-c", "-vet=off", "-ldflags=-s -w", "-overlay", r.overlay,
+		"-o", binary, "./"+pkg)
 	build.Dir = r.root
 	if output, err := build.CombinedOutput(); err != nil {
 		return nil, fmt.Errorf("compiling the tests of %s: %w\n%s", pkg, err, output)
@@ -80,64 +60,47 @@ func (r *runner) suite(ctx context.Context, pkg string) (*suite, error) {
 		return nil, err
 	}
 	key := digest(fmt.Sprint(r.testFlags(pkg, ""), string(code)))
-	s := &suite{path: filepath.Join(r.cache, filepath.Base(pkg)+"-"+key[:16]+".json"), Killers: map[string]string{}}
+	s := &suite{path: filepath.Join(r.cache, filepath.Base(pkg)+"-"+key[:16]+".json"), binary: binary,
+		Killers: map[string]string{}}
 	r.suites[pkg] = s
 	if saved, err := os.ReadFile(s.path); err == nil {
 		return s, json.Unmarshal(saved, s)
 	}
-	if err := r.measure(ctx, s, pkg, binary); err != nil {
+	if err := r.measure(ctx, s, pkg); err != nil {
 		return nil, err
 	}
 	return s, s.save()
 }
 
-// measure records the duration and the coverage of each test.
-func (r *runner) measure(ctx context.Context, s *suite, pkg, binary string) error {
+var longTest = regexp.MustCompile(testenv.LongTests)
+
+// measure records the duration of each test, and the mutants that it reaches.
+func (r *runner) measure(ctx context.Context, s *suite, pkg string) error {
 	dir := filepath.Join(r.root, pkg)
-	list, err := mutant.RunTest(ctx, exec.Command(binary, "-test.list", "^(Test|Fuzz|Example)"), dir, 0)
+	list, err := mutant.RunTest(ctx, exec.Command(s.binary, "-test.list", "^(Test|Fuzz|Example)"), dir, 0)
 	if err != nil || !list.Passed {
 		return cmp.Or(err, fmt.Errorf("cannot list the tests of %s:\n%s", pkg, list.Output))
 	}
-	// TestMutants compiles its own executable, which lacks our mutants. TestLong takes too long.
+	// The long tests take too long, or compile their own executable, which lacks our mutants.
 	names := slices.DeleteFunc(strings.Split(string(list.Output), "\n"), func(line string) bool {
-		return !token.IsIdentifier(line) || strings.HasPrefix(line, "TestMutants") || strings.HasPrefix(line, "TestLong")
+		return !token.IsIdentifier(line) || longTest.MatchString(line)
 	})
 	fmt.Fprintf(r.out, "measuring the %d tests of %s\n", len(names), pkg)
-	profile := filepath.Join(r.scratch, "cover.out")
+	log := filepath.Join(r.scratch, "reached")
 	for _, name := range names {
-		flags := append(r.testFlags(pkg, name), "-test.coverprofile", profile, "-test.timeout", "1h")
-		o, err := mutant.RunTest(ctx, exec.Command(binary, flags...), dir, 0)
+		if err := os.WriteFile(log, nil, 0o644); err != nil {
+			return err
+		}
+		o, err := r.runTest(ctx, pkg, name, toggle.LogVariable+"="+log, time.Hour)
 		if err != nil || !o.Passed {
 			return cmp.Or(err, fmt.Errorf("%s %s fails without a mutant:\n%s", pkg, name, o.Output))
 		}
-		t := test{Name: name, Took: o.Took}
-		if s.Blocks, t.Covered, err = readProfile(profile); err != nil {
+		reached, err := os.ReadFile(log)
+		if err != nil {
 			return err
 		}
-		s.Tests = append(s.Tests, t)
+		s.Tests = append(s.Tests, test{name, o.Took, o.CPU, strings.Fields(string(reached))})
 	}
-	slices.SortStableFunc(s.Tests, func(a, b test) int { return cmp.Compare(a.Took, b.Took) })
+	slices.SortStableFunc(s.Tests, func(a, b test) int { return cmp.Compare(a.CPU, b.CPU) })
 	return nil
-}
-
-// readProfile reads a coverage profile. Those of one binary all have the same blocks.
-func readProfile(path string) (blocks []block, covered []bool, err error) {
-	text, err := os.ReadFile(path)
-	if err != nil {
-		return nil, nil, err
-	}
-	lines := strings.Split(strings.TrimSpace(string(text)), "\n")[1:]
-	slices.Sort(lines)
-	for _, line := range lines {
-		var b block
-		var statements, count int
-		file, rest, _ := strings.Cut(line, ":")
-		if _, err := fmt.Sscanf(rest, "%d.%d,%d.%d %d %d", &b.Start[0], &b.Start[1], &b.End[0], &b.End[1],
-			&statements, &count); err != nil {
-			return nil, nil, fmt.Errorf("invalid line %q in a coverage profile: %w", line, err)
-		}
-		b.File = file
-		blocks, covered = append(blocks, b), append(covered, count > 0)
-	}
-	return blocks, covered, nil
 }

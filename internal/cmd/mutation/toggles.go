@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"multipaxos/checker/overlay"
 )
 
 // This file rewrites the source so that package toggle selects a mutant at run time. Unlike a
@@ -28,9 +30,10 @@ type wrapping struct {
 }
 
 var (
-	toggleDrop       = wrapping{before: "if !mutantToggle.On(@) { ", after: " }"}
-	toggleNegation   = wrapping{before: "(bool(", after: ") != mutantToggle.On(@))"}
-	toggleErrorCheck = wrapping{before: "(", after: " && !mutantToggle.On(@))"}
+	toggleDrop     = wrapping{before: "if !mutantToggle.On(@) { ", after: " }"}
+	toggleNegation = wrapping{before: "(bool(", after: ") != mutantToggle.On(@))"}
+	toggleTrue     = wrapping{before: "(", after: " || mutantToggle.On(@))"}
+	toggleFalse    = wrapping{before: "(", after: " && !mutantToggle.On(@))"}
 )
 
 // toggleBoundary returns the wrapping of a comparison whose operator is at an offset.
@@ -43,11 +46,20 @@ func toggleBoundary(operator token.Token, at int) wrapping {
 		operator: operator.String(), at: at}
 }
 
+// writeOverlay writes the files with toggles into dir, and returns the argument of go's -overlay.
+func writeOverlay(root, dir string, mutations []mutation) (string, error) {
+	files, err := withToggles(root, mutations)
+	if err != nil {
+		return "", err
+	}
+	return overlay.Write(root, dir, "toggled", files)
+}
+
 // withToggles returns the files that have mutants, by path, with a toggle for each.
 func withToggles(root string, mutations []mutation) (map[string]string, error) {
 	byFile := map[string][]mutation{}
 	for _, m := range mutations {
-		byFile[m.anchor.Filename] = append(byFile[m.anchor.Filename], m)
+		byFile[m.file] = append(byFile[m.file], m)
 	}
 
 	files := map[string]string{}
@@ -79,7 +91,7 @@ func addToggles(name, text string, mutations []mutation) (string, error) {
 	edits := []edit{{at: afterClause, text: fmt.Sprintf("; import mutantToggle %q", togglePackage)}}
 
 	// Nodes nest, so an outer toggle opens first and closes last. A comparison that is also a
-	// negated condition is the inner one.
+	// negated condition or a dropped clause is the inner one.
 	outerFirst := slices.SortedFunc(slices.Values(mutations), func(a, b mutation) int {
 		return cmp.Or(cmp.Compare(b.wrapping.end-b.wrapping.start, a.wrapping.end-a.wrapping.start),
 			cmp.Compare(a.wrapping.operator, b.wrapping.operator))

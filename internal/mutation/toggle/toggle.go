@@ -16,8 +16,13 @@ import (
 // Variable is the environment variable that names the active mutant, if there is one.
 const Variable = "TOGGLED_MUTANT"
 
+// LogVariable is the environment variable that names an existing file, to which each mutant is
+// appended when it is first reached. It serves test binaries, which do not call [Reached].
+const LogVariable = "TOGGLED_MUTANTS_LOG"
+
 var (
 	active = os.Getenv(Variable)
+	log    = openLog()
 
 	mu      sync.Mutex
 	reached = map[string]bool{}
@@ -30,8 +35,28 @@ func On(id string) bool {
 	}
 	mu.Lock()
 	defer mu.Unlock()
+	if reached[id] {
+		return false
+	}
 	reached[id] = true
+	if log != nil {
+		if _, err := log.WriteString(id + "\n"); err != nil {
+			panic(err)
+		}
+	}
 	return false
+}
+
+func openLog() *os.File {
+	name := os.Getenv(LogVariable)
+	if name == "" {
+		return nil
+	}
+	f, err := os.OpenFile(name, os.O_WRONLY|os.O_APPEND, 0)
+	if err != nil {
+		panic(err)
+	}
+	return f
 }
 
 // Compare is like cmp.Compare, but returns tie for equal operands if the mutant is active.
