@@ -2,6 +2,7 @@ package batch
 
 import (
 	"io"
+	"math"
 	"strings"
 	"testing"
 	"testing/iotest"
@@ -108,4 +109,21 @@ func TestBootstrapStartsTheSnapshotsVersionOrFails(t *testing.T) {
 	require.ErrorIs(t, bootstrap(New(&faulty{method: "Begin 1", fail: Halt}), 1), errLocal)
 	require.ErrorContains(t, bootstrap(New(&faulty{method: "RestoreFrom", fail: func(error) { panic("text") }}), 1),
 		"state machine panicked in RestoreFrom: text")
+}
+
+func TestWindowOfACommandDoesNotWrapAround(t *testing.T) {
+	require.Error(t, (&Command{Session: 1, Low: math.MaxUint64, Seq: 1}).Validate())
+}
+
+// A damaged snapshot must neither pass for a failure of the disk, nor exhaust the memory.
+func TestStreamWithTooFewBytesIsAnInvalidSnapshot(t *testing.T) {
+	m := New(&journal{})
+	execute(t, m, Command{})
+	output := execute(t, m, Command{Session: 1, Seq: 1, Low: 1, Input: "a command"})[0].Output
+	head := m.Head()
+	huge := string(number([]byte(strings.TrimSuffix(head, string(text(nil, output)))), 1<<60))
+	require.ErrorContains(t, m.RestoreFrom(strings.NewReader(huge)), "invalid snapshot")
+	for n := range len(head) {
+		require.ErrorContains(t, m.RestoreFrom(iotest.OneByteReader(strings.NewReader(head[:n]))), "invalid snapshot")
+	}
 }

@@ -263,6 +263,17 @@ func TestStreamMatchesSnapshot(t *testing.T) {
 	require.Equal(t, New(&journal{}).Snapshot(), m.Snapshot())
 }
 
+func TestRestoreSkipsOnlyTheSnapshotOfTheCurrentState(t *testing.T) {
+	m := New(&streamer{})
+	m.KeepIn(&shelf{})
+	execute(t, m, Command{})
+	earlier := m.Snapshot()
+	execute(t, m, Command{})
+	m.Snapshot()
+	require.NoError(t, m.Restore(earlier))
+	require.EqualValues(t, 1, m.Opened())
+}
+
 func TestBatchRoundTrip(t *testing.T) {
 	for seed := range uint64(100) {
 		c := clients{r: rand.New(rand.NewPCG(seed, 2))}

@@ -69,3 +69,19 @@ func TestControlEntriesTakeEffectOnce(t *testing.T) {
 	require.Equal(t, [][]string{{"a", "b"}, {"c"}}, marks)
 	require.EqualValues(t, 1, m.Upgrades())
 }
+
+// A binary that has dropped a version would execute its commands by other rules.
+func TestSnapshotOfADroppedVersionIsRefused(t *testing.T) {
+	snapshot := New(&later{lowest: 1, highest: 2}).Snapshot()
+	var unsupported *ErrVersion
+	require.ErrorAs(t, New(&later{lowest: 2, highest: 2}).Restore(snapshot), &unsupported)
+}
+
+// A Watcher would compare a state that belongs to no slot with those of healthy replicas.
+func TestMarksNeedNoWatcherAndDoNotComeFromAStoppedMachine(t *testing.T) {
+	m := New(&journal{})
+	execute(t, m, Mark("unwatched"))
+	m.Watch(Watcher{Marked: func(texts []string) { t.Errorf("got the marks %q", texts) }})
+	m.Apply(Encode([]Command{Mark("late"), Upgrade(2)}))
+	require.NotNil(t, m.Stopped())
+}

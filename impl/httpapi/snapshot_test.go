@@ -135,6 +135,15 @@ func TestBinaryStateIsNotSentAsJSON(t *testing.T) {
 	})
 }
 
+// The event loop may be blocked by this very snapshot, so a large state could never be backed up.
+func TestSnapshotOutlastsABlockedEventLoop(t *testing.T) {
+	withEnv(t, func(t *testing.T, e *env) {
+		m := &slowMember{fakeMember: newFake(&echo{"state"}), delay: 2 * maxUnreadyTicks * progressInterval}
+		m.status.Turn = time.Hour
+		e.do(e.serve(m), "GET /snapshot").expect(t, 200, "state")
+	})
+}
+
 func TestSnapshotFailsWithoutQuorum(t *testing.T) {
 	withEnv(t, func(t *testing.T, e *env) {
 		m := memberWithoutQuorum{newBank()}

@@ -141,3 +141,14 @@ func TestStallsAreIgnoredWhileAPromiseIsInFlight(t *testing.T) {
 	b.down = true
 	require.False(t, b.Ignores(r, paxos.Stalled{}), "the candidate has gone")
 }
+
+// The successor sends the same large command from its start, and must not be replaced meanwhile.
+func TestNewLeaderGetsItsOwnTimeForTheSameSlot(t *testing.T) {
+	b := newBulkTest(t, 2)
+	for _, leader := range []paxos.NodeID{2, 3} {
+		b.node.Replica.Leader = leader
+		require.False(t, b.suspended())
+		b.receivedBytes += maxCreditedBytes
+		require.True(t, b.suspended(), leader)
+	}
+}

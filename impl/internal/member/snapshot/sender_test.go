@@ -151,3 +151,14 @@ func TestSnapshotOfferIsRepeatedAndExpires(t *testing.T) {
 	s.Tick()
 	require.Nil(t, s.offers[2])
 }
+
+func TestRevokedOfferIsNotServed(t *testing.T) {
+	s := newSenderTest()
+	s.offer(11)
+	offer := s.finishTasks(t)[0].Message.(peermsg.SnapshotOffer).Offer
+	s.Revoke(2)
+	s.HandleChunkRequest(2, transfer.Want{Name: offer.Name()})
+	sent := s.finishTasks(t)
+	require.Len(t, sent, 1)
+	require.Equal(t, peermsg.SnapshotWithdrawn{Slot: 11}, sent[0].Message)
+}

@@ -1,0 +1,29 @@
+package admission
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/impl/internal/member/membertest"
+)
+
+// Otherwise a member stays throttled long after its commands have become cheap, or each odd command
+// throttles it.
+func TestQuotaFollowsTheRecentCostOfCommands(t *testing.T) {
+	quotaAfter := func(costs ...[]time.Duration) int {
+		w := NewWindow(membertest.Env())
+		w.SetPath(3, 0, 0, 0)
+		w.SetQuota(true)
+		for _, cost := range slices.Concat(costs...) {
+			w.ObserveApplied(1, cost)
+		}
+		return len(fill(w))
+	}
+	cheap, dear := slices.Repeat([]time.Duration{ms / 4}, 50_000), slices.Repeat([]time.Duration{4 * ms}, 50_000)
+	require.Less(t, quotaAfter(cheap, dear), quotaAfter(cheap)/4)
+	require.InEpsilon(t, quotaAfter(cheap), quotaAfter(dear, cheap), 0.25)
+	require.InEpsilon(t, quotaAfter(cheap), quotaAfter(cheap, dear[:1]), 0.25)
+}
