@@ -27,7 +27,7 @@ func findSubjects(root string) ([]subject, error) {
 		{"impl/batch", []string{"impl/batch", "impl/member", simulator}},
 		{"impl/transfer", []string{"impl/transfer", "impl/member", simulator}},
 		{"impl/transport", []string{"impl/transport", "impl/member", "impl/httpapi"}},
-		{"internal/system/pki", []string{"impl/transport", "impl/httpapi"}},
+		{"internal/system/pki", []string{"internal/system/pki", "impl/transport", "impl/httpapi"}},
 		{"impl/httpapi", []string{"impl/httpapi"}},
 		{"impl/internal/server/cowmap", []string{"impl/internal/server/cowmap", "impl/kv", "impl/bank"}},
 	}
