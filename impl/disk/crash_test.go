@@ -238,3 +238,30 @@ func storeSome(l *Log, writes []paxos.Write, texts map[string]string, random *ra
 	}
 	return nil
 }
+
+// A start may rely on a name that an earlier, failed start has not made durable.
+func TestPowerLossAfterTwoFailedStarts(t *testing.T) {
+	start := func(disk *fragile, operations int) error {
+		disk.left = operations
+		_, err := Open(disk, node)
+		if errors.Is(err, fs.ErrNotExist) {
+			_, err = Create(disk, node)
+		}
+		return err
+	}
+	random := rand.New(rand.NewPCG(1, 0))
+	for first := 0; ; first++ {
+		for second := 0; ; second++ {
+			disk := &fragile{files: map[string]*fragileFile{}}
+			if start(disk, first) == nil {
+				return
+			}
+			if start(disk, second) == nil {
+				break
+			}
+			for range 30 {
+				require.NoError(t, start(disk.crash(random), 1<<30), "after %d and %d operations", first, second)
+			}
+		}
+	}
+}

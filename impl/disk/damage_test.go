@@ -233,3 +233,13 @@ func TestRemovedDirectoryBreaksTheLog(t *testing.T) {
 		require.Error(t, log.Close(), name)
 	}
 }
+
+// A command may hold any bytes. If they passed for a later record, a crash would look like damage.
+func TestRecordWithinATornCommandIsNoSuccessor(t *testing.T) {
+	s := newStore(t)
+	inside := s.ends[len(s.ends)-2] + sector
+	forged := must(seal(append(make([]byte, headerSize), "content"...), checksumOf(s.bytes), inside))
+	recovered, err := s.reopen(t, append(s.bytes[:inside], forged...))
+	require.NoError(t, err)
+	require.Equal(t, len(s.states)-2, recovered)
+}

@@ -195,11 +195,17 @@ func TestInspectAgreesWithOpenOnMissingTruncatedAndForeignSegments(t *testing.T)
 }
 
 func TestOnlyAnotherConfigurationGetsTheHintAboutInitialMembers(t *testing.T) {
-	otherConfig, otherDisk := node, node
+	otherConfig := node
 	otherConfig.Config++
-	otherDisk.Disk++
 	require.ErrorContains(t, wrongIdentity(node, otherConfig), "InitialMembers")
-	require.NotContains(t, wrongIdentity(node, otherDisk).Error(), "InitialMembers")
+
+	otherDisk, otherCluster, otherNode := node, otherConfig, otherConfig
+	otherDisk.Disk++
+	otherCluster.Cluster += "2"
+	otherNode.Address++
+	for _, other := range []Identity{otherDisk, otherCluster, otherNode} {
+		require.NotContains(t, wrongIdentity(node, other).Error(), "InitialMembers")
+	}
 }
 
 func TestDirReportsErrorsOfTheFileSystem(t *testing.T) {

@@ -113,16 +113,34 @@ func TestReplacementByACopyBreaksTheLog(t *testing.T) {
 
 // The old format stores no decision, and must not lose the vote that one has replaced.
 func TestLatestSurvivesADecisionInTheOldFormat(t *testing.T) {
-	files := new(Memory)
-	log := must(CreateAged(files, node))
-	log.Append(vote(7))
-	require.NoError(t, log.Sync())
-	require.EqualValues(t, 7, log.Latest())
+	for _, slot := range []paxos.Slot{1, 7} {
+		files := new(Memory)
+		log := must(CreateAged(files, node))
+		log.Append(vote(slot))
+		require.NoError(t, log.Sync())
+		require.Equal(t, slot, log.Latest())
 
-	log.Append([]paxos.Write{paxos.Voted{Slot: 7, Vote: paxos.Vote{Proposal: paxos.NoopProposal}, Decided: 8}})
-	log.Rotate()
-	require.NoError(t, log.Close())
-	log = must(Open(files, node))
-	require.EqualValues(t, 7, log.Latest())
+		decision := paxos.Vote{Proposal: paxos.NoopProposal}
+		log.Append([]paxos.Write{paxos.Voted{Slot: slot, Vote: decision, Decided: slot + 1}})
+		log.Rotate()
+		require.NoError(t, log.Close())
+		votes := log.Durable().Accepted
+		held, _ := votes.Get(slot)
+		require.Equal(t, decision, held, "Renew would store the vote as the decision")
+		log = must(Open(files, node))
+		require.Equal(t, slot, log.Latest())
+		require.NoError(t, log.Close())
+	}
+}
+
+func TestUnknownFateOfAFileDoesNotStopTheNode(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "N1")
+	log := must(Create(Dir(dir), node))
+	require.NoError(t, os.Rename(dir, dir+".moved"))
+	require.NoError(t, os.Symlink(dir, dir)) // each stat fails, but not with ErrNotExist
+	require.NoError(t, log.Check())
+
+	require.NoError(t, os.Remove(dir))
+	require.NoError(t, os.Rename(dir+".moved", dir))
 	require.NoError(t, log.Close())
 }

@@ -2,6 +2,9 @@ package disk
 
 import (
 	"bytes"
+	"errors"
+	"fmt"
+	"io"
 	"io/fs"
 	"slices"
 	"testing"
@@ -127,4 +130,44 @@ func TestInspectDuringCheckpoint(t *testing.T) {
 	require.NoError(t, err)
 	require.Empty(t, r.Damage)
 	require.Equal(t, "later", r.Durable.State.Machine)
+}
+
+// A busyNode writes a checkpoint before each of some reads of its snapshot.
+type busyNode struct {
+	*Memory
+	log         *Log
+	checkpoints int
+}
+
+func (n *busyNode) Open(name string) (io.ReadCloser, error) {
+	if n.checkpoints > 0 {
+		n.checkpoints--
+		n.log.Append(checkpoint(n.log.Durable().Slot+1, fmt.Sprint("state ", n.checkpoints)))
+		if err := errors.Join(n.log.Sync(), n.log.RemoveObsolete()); err != nil {
+			return nil, err
+		}
+	}
+	return n.Memory.Open(name)
+}
+
+func TestInspectFollowsARunningNodeButNotForEver(t *testing.T) {
+	files, log := newParts(t)
+	require.Empty(t, must(Inspect(&busyNode{files, log, 1})).Damage)
+	require.NotEmpty(t, must(Inspect(&busyNode{files, log, 1000})).Damage)
+}
+
+// An operator who took it for a damaged or an empty log might discard it.
+func TestInspectRefusesANewerFormat(t *testing.T) {
+	files, _ := newParts(t)
+	newer := must(seal(append(make([]byte, headerSize), Version+1, wire.Version), 0, 0))
+	_, err := Inspect(files.with("log-4", newer))
+	require.ErrorContains(t, err, "a newer program wrote it")
+}
+
+func TestInspectNamesEachDamageOnce(t *testing.T) {
+	s := newStore(t)
+	requireRefused(t, s.withSegment(bytes.Replace(s.bytes, []byte("long"), []byte("LONG"), 1), s.closedName()),
+		"corrupt record")
+	files, _ := newParts(t)
+	requireRefused(t, files.with("log-2", []byte("garbage")), "the first record is corrupt")
 }

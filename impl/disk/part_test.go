@@ -102,3 +102,15 @@ func TestCorruptOldSegmentIsDetected(t *testing.T) {
 	}
 	require.Greater(t, refused, 8*len(whole)/2, "all but the space between records")
 }
+
+// Copying a long retained log would stall the node at each checkpoint.
+func TestVotesInManySegmentsAreNotCopied(t *testing.T) {
+	setLarge(t, 1000)
+	files := &Memory{}
+	log := must(Create(files, node))
+	for slot := paxos.Slot(1); slot <= 10; slot++ {
+		log.Append(append(voteFor(slot, strings.Repeat("x", large)), paxos.Checkpointed{Slot: slot, First: 1}))
+		require.NoError(t, log.Sync())
+		require.Less(t, len(must(files.Read(segmentName(log.Segment())))), 2*large)
+	}
+}

@@ -351,3 +351,46 @@ func TestOpenStateDetectsLaterDamage(t *testing.T) {
 		require.ErrorContains(t, err, "corrupt snapshot", name)
 	}
 }
+
+// A checkpoint that referred to a failed snapshot would break the log.
+func TestEachFailedSnapshotKeepsItsOwnError(t *testing.T) {
+	log := must(Create(&Memory{}, node))
+	first := log.Keep(func(io.Writer) error { return errDisk })
+	second := log.Keep(func(io.Writer) error { return errFull })
+	require.ErrorIs(t, log.Store(1, first), errDisk)
+	require.ErrorIs(t, log.Store(2, second), errFull)
+}
+
+func TestSnapshotThatOnlyBeginsLikeAReferenceIsText(t *testing.T) {
+	_, _, ok := Kept("\x00state 1 2 00000003 and more")
+	require.False(t, ok)
+}
+
+func TestOpenKeptRefersToASnapshotThatWasInline(t *testing.T) {
+	files := &Memory{}
+	log := must(Create(files, node))
+	log.Append(checkpoint(1, "state"))
+	require.NoError(t, log.Close())
+	setLarge(t, 1)
+	file := must(log.OpenState(must(OpenKept(files, node)).Durable().State.Machine))
+	require.NotNil(t, file)
+	require.Equal(t, "state", string(must(io.ReadAll(file))))
+}
+
+func TestObsoleteFilesAreRemovedOnceDespiteAFailure(t *testing.T) {
+	setLarge(t, 1)
+	files := &flaky{left: -1}
+	log := must(Create(files, node))
+	for range 2 {
+		require.NoError(t, log.Store(1, "the same state"))
+	}
+	log.Append(checkpoint(1, "the same state"))
+	require.NoError(t, log.Sync())
+	files.left = 0
+	require.ErrorIs(t, log.RemoveObsolete(), errDisk)
+	require.NoError(t, log.RemoveObsolete())
+	require.Len(t, must(files.List()), 3, "a head, a segment and a snapshot")
+
+	files.left = 0
+	require.NoError(t, log.RemoveObsolete(), "the work must not grow with each checkpoint")
+}

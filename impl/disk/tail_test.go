@@ -63,19 +63,21 @@ func TestClosedLogThatLacksItsEndIsRefused(t *testing.T) {
 // A release that does not know the file leaves it behind, and goes on to later segments.
 func TestMarkOfAnEarlierSegmentIsIgnored(t *testing.T) {
 	s := newStore(t)
-	files := s.withSegment(s.bytes, "closed-1-99999", "closed-2-99999.new", "closed-for-repairs")
+	files := s.withSegment(s.bytes, "closed-1-99999", "closed-2-99999.new", "closed-for-repairs", "closed-2-99999.bak")
 	require.Empty(t, must(Inspect(files)).Damage)
 	must(Open(files, node))
-	require.ElementsMatch(t, []string{"state-1", "log-3", "head-3", "closed-for-repairs"}, must(files.List()))
+	require.ElementsMatch(t, []string{"state-1", "log-3", "head-3", "closed-for-repairs", "closed-2-99999.bak"},
+		must(files.List()))
 }
 
 type tailRecorder struct {
 	Files
-	tails [][2]int
+	tails    [][2]int
+	unmarked error
 }
 
-func (r *tailRecorder) Unwrap() Files          { return r.Files }
-func (r *tailRecorder) CannotMarkClosed(error) {}
+func (r *tailRecorder) Unwrap() Files              { return r.Files }
+func (r *tailRecorder) CannotMarkClosed(err error) { r.unmarked = err }
 func (r *tailRecorder) DroppingTail(_ string, offset, size int) {
 	r.tails = append(r.tails, [2]int{offset, size})
 }
@@ -118,4 +120,36 @@ func TestCloseLeavesAReplacedDirectoryAlone(t *testing.T) {
 	require.NoError(t, os.CopyFS(dir, os.DirFS(dir+".old")))
 	require.NoError(t, log.Close())
 	require.NotContains(t, must(Dir(dir).List()), closedName(log.part))
+}
+
+func TestLatestMarkCountsInAnyOrder(t *testing.T) {
+	s := newStore(t)
+	for _, marks := range [][]string{{"closed-1-16", s.closedName()}, {s.closedName(), "closed-1-16"}} {
+		requireRefused(t, s.withSegment(s.bytes[:s.ends[1]], marks...), "the intact records end")
+	}
+}
+
+func TestBytesBehindAClosedLogAreNoDroppedTail(t *testing.T) {
+	s := newStore(t)
+	files := &tailRecorder{Files: s.withSegment(append(s.bytes, 1), s.closedName())}
+	must(Open(files, node))
+	require.Empty(t, files.tails)
+}
+
+// Each member's directory is observed. Its votes must not go to a file that has no name.
+func TestObservedLogNoticesThatItsSegmentIsRemoved(t *testing.T) {
+	dir := Dir(t.TempDir())
+	log := must(Create(&tailRecorder{Files: dir}, node))
+	require.NoError(t, dir.Remove("log-1"))
+	log.Append(vote(1))
+	require.ErrorContains(t, log.Close(), "removed while the node ran")
+}
+
+func TestFailedMarkGoesToTheObserver(t *testing.T) {
+	dir := &flaky{left: -1}
+	files := &tailRecorder{Files: dir}
+	log := must(Create(files, node))
+	dir.left = 0
+	require.NoError(t, log.Close())
+	require.ErrorIs(t, files.unmarked, errDisk)
 }

@@ -239,7 +239,7 @@ func TestWaitForSilentNodesBeginsWithTheMajority(t *testing.T) {
 	require.True(t, n.bootstrapsAfter(time.Hour))
 }
 
-func TestLongLeaderTimeoutDelaysAStartOnlyForConnectedNodes(t *testing.T) {
+func TestHighLeaderTimeoutDelaysAStartOnlyForConnectedNodes(t *testing.T) {
 	for _, atStart := range []bool{false, true} {
 		for _, down := range []bool{false, true} {
 			n := newNode(three, three)

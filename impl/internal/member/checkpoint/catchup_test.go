@@ -89,3 +89,12 @@ func TestOperatorLearnsOfEndlessRestores(t *testing.T) {
 	}
 	require.Contains(t, log.String(), "without catching up")
 }
+
+// A peer that lags by less than Options.Window must not need a snapshot.
+func TestWindowOfSmallCommandsStaysAsFarAsTheLogReaches(t *testing.T) {
+	c := checkpoint.New(membertest.Env(), checkpoint.Config{WAL: newDriver(t).wal, Window: 500})
+	for first, want := range map[paxos.Slot]paxos.Slot{1: 500, 900: 100} {
+		r := &paxos.Replica{First: first}
+		require.Equal(t, want, c.Commit(&checkpoint.Snapshot{Slot: 1000}, r, base.NoSlot, base.NoSlot))
+	}
+}

@@ -152,7 +152,7 @@ func TestOnlyANewUpgradeOutdatesTheCheckpoint(t *testing.T) {
 	require.True(t, d.LacksUpgrade())
 }
 
-func TestLongLogStopsCommandsOnlyWhileItsCheckpointIsLate(t *testing.T) {
+func TestLargeLogStopsCommandsOnlyWhileItsCheckpointIsLate(t *testing.T) {
 	d := newDriver(t)
 	d.machine.snapshot = largeState
 	d.decide(intervalBytes)
