@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
+	"io"
 	"net"
 	"os"
 	"path/filepath"
@@ -330,5 +331,52 @@ func TestRevocationClosesInboundConnection(t *testing.T) {
 		settle()
 		requireDisconnected(t, one)
 		assert.Regexp(t, "inbound connection closed.*is revoked", one.log.String())
+	})
+}
+
+func TestMutualServerAdmitsOnlyClientsOfItsAuthority(t *testing.T) {
+	withNet(t, func(t *testing.T, n testNet) {
+		ca, l := newCA(t), n.listen(address(1))
+		admits := func(mutual bool, issuer testCA) bool {
+			config, err := ca.write(ca.Issue("n1.test")).Server(mutual)
+			require.NoError(t, err)
+			dialed, err := n.Dialer(host(2))(t.Context(), "tcp", address(1))
+			require.NoError(t, err)
+			defer dialed.Close()
+			go io.Copy(io.Discard, dialTLS(t, dialed, ca.write(issuer.Issue("client"))))
+			accepted, err := l.Accept()
+			require.NoError(t, err)
+			defer accepted.Close()
+			return tls.Server(accepted, config).Handshake() == nil
+		}
+		require.True(t, admits(true, ca))
+		require.False(t, admits(true, newCA(t)))
+		require.True(t, admits(false, newCA(t)))
+	})
+}
+
+func TestMemberDoesNotStartWithoutOneOfItsFiles(t *testing.T) {
+	withNet(t, func(t *testing.T, n testNet) {
+		for i := range 3 {
+			o := n.options(1, 1)
+			newCA(t).secure(&o)
+			o.Listener = n.listen(address(paxos.NodeID(1 + i)))
+			missing := []string{o.TLS.CA, o.TLS.Cert, o.TLS.Key}[i]
+			require.NoError(t, os.Remove(missing))
+			_, err := Start(o, func(paxos.NodeID, []byte) {})
+			require.ErrorContains(t, err, missing)
+		}
+	})
+}
+
+// A member may have no new connection for months, and would then fail at its next restart.
+func TestIdleMemberWarnsOfALostCertificate(t *testing.T) {
+	withNet(t, func(t *testing.T, n testNet) {
+		one := n.start(1, 1, newCA(t).secure)
+		settle()
+		require.NoError(t, os.Remove(one.options.TLS.Cert))
+		time.Sleep(2 * day)
+		require.Contains(t, one.log.String(), "using the previous one")
+		require.Contains(t, one.log.String(), "cannot read certificate")
 	})
 }

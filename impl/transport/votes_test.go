@@ -55,6 +55,7 @@ func TestOldCopyIsRejectedAfterRestart(t *testing.T) {
 		one, two := n.start(1, 2, saving), n.start(2, 2, reporting(Votes{7, 150}))
 		settle()
 		require.FileExists(t, path, "a crash must not lose the reports")
+		require.NotContains(t, one.log.String(), "ignoring the saved vote reports", "a first start has none")
 		require.NoError(t, one.Close())
 		require.NoError(t, two.Close())
 

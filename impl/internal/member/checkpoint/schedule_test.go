@@ -3,6 +3,7 @@ package checkpoint_test
 import (
 	"fmt"
 	"io"
+	"log/slog"
 	"slices"
 	"strings"
 	"syscall"
@@ -32,6 +33,7 @@ type driver struct {
 	wal     *disk.Log
 	machine fixedState
 
+	log     strings.Builder
 	diskErr error
 	task    func() (finish func())
 	written *checkpoint.Snapshot
@@ -59,6 +61,7 @@ func newDriver(t *testing.T) *driver {
 	d.sync(paxos.Checkpointed{Slot: 1, First: 1, State: paxos.State{Voters: slices.Clone(d.node.Replica.Voters)}})
 
 	env := membertest.Env()
+	env.Log = slog.New(slog.NewTextHandler(&d.log, nil))
 	env.Limits.PinnedLogBytes = intervalBytes
 	d.Checkpointer = checkpoint.New(env, checkpoint.Config{WAL: d.wal, MaxBytes: intervalBytes,
 		Schedule:   func(_ time.Duration, t paxos.Timer) { d.timers = append(d.timers, t) },
@@ -165,6 +168,7 @@ func TestLargeLogStopsCommandsOnlyWhileItsCheckpointIsLate(t *testing.T) {
 	require.False(t, d.finish(base.NoSlot))
 	require.True(t, d.IsOverdue())
 	require.Equal(t, []paxos.Timer{timer}, d.timers, "it is tried again")
+	require.Contains(t, d.log.String(), syscall.ENOSPC.Error())
 
 	// A peer's snapshot makes that checkpoint needless. If its failure still counted, a long log
 	// would stop the commands without which no other becomes due.

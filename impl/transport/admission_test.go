@@ -1,0 +1,41 @@
+package transport
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/impl/paxos"
+)
+
+// Two processes that both spoke for N2 could vote differently in one slot.
+func TestOnlyOneProcessSpeaksForAPeer(t *testing.T) {
+	const superseded, voting, learning, copied = 7, 8, 9, 10
+	voters := paxos.Voters{{Address: 2, Disk: superseded}, {Address: 2, Disk: voting, From: 5}}
+	on := func(disk paxos.DiskID, process uint64) claim { return claim{process, Votes{Disk: disk}} }
+	for name, test := range map[string]struct {
+		first, second claim
+		refusal       string
+	}{
+		"copy of the voter":     {on(voting, 1), on(voting, 2), "two processes"},
+		"earlier releases":      {on(learning, 0), on(copied, 0), "two processes"},
+		"replaced machine":      {on(voting, 1), on(superseded, 2), "is superseded"},
+		"voter after a learner": {on(learning, 1), on(voting, 2), ""},
+	} {
+		withNet(t, func(t *testing.T, n testNet) {
+			one := n.start(1, 2, func(o *Options) { o.Voters = func() paxos.Voters { return voters } })
+			h := helloFromN2
+			h.claim = test.first
+			first, second := n.handshake(one, h), n.dial(one)
+			h.claim, h.Bulk = test.second, true
+			require.NoError(t, writeMessage(second, h))
+			if test.refusal != "" {
+				require.ErrorContains(t, replyError(second), test.refusal, name)
+				require.NoError(t, replyError(first), name)
+			} else {
+				require.NoError(t, replyError(second), name)
+				require.Error(t, replyError(first), name)
+			}
+		})
+	}
+}
