@@ -94,9 +94,11 @@ func (s *Set) spawn(c *child, l launch) (err error) {
 	c.cmd = exec.CommandContext(ctx, program, args...)
 	c.cmd.Env = slices.Concat(firstEnvironment, l.env,
 		[]string{childVariable + "=" + string(encoded), "TMPDIR=" + c.dir, "GOTMPDIR=" + c.dir})
+	start := (*exec.Cmd).Start
 	if c.cmd.Dir = firstDirectory; !s.Strict && l.program == "" {
 		// Nobody has said that the test's setup may run twice, so keep it from the parent's files.
 		c.cmd.Dir, c.cmd.Env = c.dir, append(c.cmd.Env, "PWD="+c.dir)
+		start = startConfined
 	}
 	leadGroup(c.cmd)
 
@@ -111,7 +113,7 @@ func (s *Set) spawn(c *child, l launch) (err error) {
 		return err
 	}
 	c.cmd.Stdout, c.cmd.Stderr, c.cmd.ExtraFiles = output, output, []*os.File{theirRequests, theirResponses}
-	if err := c.cmd.Start(); err != nil {
+	if err := start(c.cmd); err != nil {
 		return err
 	}
 	c.exited = make(chan struct{})
