@@ -32,8 +32,8 @@ const (
 // is shrunk, and a wrong response gets a Porcupine page in the temporary directory. Speed is not
 // judged, but a call that does not return is reported after 30 seconds.
 //
-// Some checks need child processes, which run the same test up to this call; see [Service.Strict]. If
-// a check cannot run, the test's log has a line that begins with "not checked".
+// Some checks need child processes, which run the same test up to this call; see [Service.Strict]. For
+// each check that is left out, the test's log has a line that begins with "not checked".
 //
 // The environment variable SERVICETEST_SEEDS selects other seeds: one, as in 17, or a range, as in
 // 0-199. SERVICETEST_PREVIOUS names the test binary of your last release, from go test -c. Both

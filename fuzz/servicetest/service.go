@@ -63,7 +63,8 @@ type Service[M paxos.StateMachine] struct {
 	//
 	//   - Child processes repeat the steps in another time zone and with another past. Each runs
 	//     TestMain, and the test up to this call, and is killed later. That setup must give the same
-	//     machine each time, and must not disturb the parent, as by deleting its files.
+	//     machine each time, and must not disturb the parent, as by deleting its files. The test
+	//     fails if a child cannot get that far.
 	//   - The Invariant also sees restored machines, so it must read only what is replicated, and
 	//     what Restore derives from that.
 	//   - One run of Test has up to 2^17 steps, to fill a large state and restore it.

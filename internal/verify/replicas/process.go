@@ -9,11 +9,6 @@ import (
 	"multipaxos/internal/verify/machinecheck"
 )
 
-type otherProcess struct {
-	child  *child
-	failed bool
-}
-
 var (
 	anyProcess = machinecheck.Cause{Rule: "must give the same results in each process",
 		Hint: "a seed of the process, as in hash/maphash; a global variable; a process ID, an address or a path;\n" +
@@ -41,36 +36,33 @@ func otherZone() string {
 func otherProcessors() string { return fmt.Sprint("GOMAXPROCS=", runtime.GOMAXPROCS(0)+1) }
 
 // CheckProcesses checks that the steps have the same results in a process with another time zone and
-// another past. It needs Strict, and a machine that is deterministic within this process.
+// another past. It needs Strict, and a machine that is deterministic within this process. The test
+// has asked for this check, so it fails if the child does.
 func (s *Set) CheckProcesses(steps []machinecheck.Step) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.other.failed {
-		return nil
-	}
 	switch v, err := s.compareProcesses(machinecheck.ThenRestore(steps)); {
 	case v != nil:
 		return v
 	case errors.Is(err, machinecheck.ErrBlocked), errors.Is(err, machinecheck.ErrNoReference):
 		return err // these are from this process
 	case err != nil:
-		s.notChecked("other processes", err)
-		s.other.failed = true
+		return fmt.Errorf("no verdict: %w\nStrict needs a test whose setup can run in several processes at once", err)
 	}
 	return nil
 }
 
 func (s *Set) compareProcesses(steps []machinecheck.Step) (v *machinecheck.Violation, err error) {
-	if s.other.child == nil {
-		s.other.child, err = s.start(launch{job: job{OtherPast: true}, env: []string{otherZone(), otherProcessors()}})
+	if s.other == nil {
+		s.other, err = s.start(launch{job: job{OtherPast: true}, env: []string{otherZone(), otherProcessors()}})
 		if err != nil {
 			return nil, err
 		}
-		if _, offset := time.Now().Zone(); s.other.child.ZoneOffset == offset {
+		if _, offset := time.Now().Zone(); s.other.ZoneOffset == offset {
 			s.notChecked("another time zone", otherZone()+" has no effect")
 		}
 	}
-	processes := machinecheck.Comparison{Cause: anyProcess, First: s.Checker.Replay, Second: s.other.child.replay}
+	processes := machinecheck.Comparison{Cause: anyProcess, First: s.Checker.Replay, Second: s.other.replay}
 	if v, err = processes.Compare(steps); v == nil {
 		return nil, err
 	}

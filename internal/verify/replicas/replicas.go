@@ -6,8 +6,8 @@
 //
 // Invariants:
 //   - Fake clocks run only in children, because testing/synctest can end a process.
-//   - A child that fails is no verdict on the machine. [Set.Close] names the checks that were lost.
-//     Only the check of an upgrade fails instead.
+//   - A child that fails is no verdict on the machine. A correct machine may fail on fake clocks,
+//     so [Set.Close] only names that lost check. The others return an error.
 //   - No child outlives Close, or this process.
 package replicas
 
@@ -48,7 +48,7 @@ type Set struct {
 	cannotStart error      // why this binary is of no use as a child
 	gaps        []string
 	clocks      fakeClocks
-	other       otherProcess
+	other       *child // in another time zone, and with another past
 	previous    previousRelease
 }
 
@@ -97,7 +97,7 @@ func (s *Set) Close() (gaps []string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.clocks.close()
-	s.other.child.close()
+	s.other.close()
 	s.previous.child.close()
 	if errors.Is(s.cannotStart, os.ErrDeadlineExceeded) {
 		setupBlocks.Store(true)

@@ -68,7 +68,9 @@ func open(t *testing.T, strict bool) *Set {
 func gapsOf(t *testing.T, s *Set) string {
 	_, err := s.CheckClocks(steps)
 	require.NoError(t, err)
-	require.NoError(t, s.CheckProcesses(steps))
+	if s.Strict {
+		require.NoError(t, s.CheckProcesses(steps))
+	}
 	return strings.Join(s.Close(), "\n")
 }
 
@@ -99,8 +101,20 @@ func TestSetupRunsAgainOnlyIfStrict(t *testing.T) {
 }
 
 func TestFailedSetupIsNamed(t *testing.T) {
-	require.Regexp(t, "not checked: fake clocks: .*port is in use.*\nnot checked: other processes: .*port is in use",
-		gapsOf(t, open(t, true)))
+	s := open(t, true)
+	require.Regexp(t, "^no verdict: .*port is in use", s.CheckProcesses(steps))
+	checked, err := s.CheckClocks(steps)
+	require.NoError(t, err)
+	require.False(t, checked)
+	require.Regexp(t, "not checked: fake clocks: .*port is in use", s.Close())
+}
+
+func TestLostChildIsNoPass(t *testing.T) {
+	s := open(t, true)
+	require.NoError(t, s.CheckProcesses(steps))
+	s.other.kill()
+	<-s.other.exited
+	require.Regexp(t, "^no verdict: .*has ended", s.CheckProcesses(steps))
 }
 
 func TestChildHasItsOwnDirectoriesUnlessStrict(t *testing.T) {
