@@ -39,3 +39,15 @@ func TestOnlyOneProcessSpeaksForAPeer(t *testing.T) {
 		})
 	}
 }
+
+// Nobody sends it the log any more, so it could not find out otherwise.
+func TestSupersededNodeIsToldSo(t *testing.T) {
+	withNet(t, func(t *testing.T, n testNet) {
+		voters := paxos.Voters{{Address: 2, Disk: 7}, {Address: 2, Disk: 8, From: 5}}
+		one := n.start(1, 2, func(o *Options) { o.Voters = func() paxos.Voters { return voters } })
+		two := n.start(2, 2, reporting(Votes{Disk: 7}))
+		settle()
+		requireDisconnected(t, one)
+		require.True(t, two.Status()[0].SupersedesSelf)
+	})
+}

@@ -26,6 +26,7 @@ func TestLeaderReordersOnlyForANearDeadline(t *testing.T) {
 		"cheap ones go together": {remaining: [4]time.Duration{2: 250 * ms, 250 * ms}, urgentCost: ms,
 			want: []uint64{2, 3, 0, 1}},
 		"new ones get no turn": {remaining: [4]time.Duration{250 * ms, 250 * ms}, want: []uint64{0, 1, 2, 3}},
+		"all are near":         {remaining: [4]time.Duration{ms, ms, ms, ms}, want: []uint64{0, 1, 2, 3}},
 		"nobody has given up":  {remaining: [4]time.Duration{ms, ms}, want: []uint64{0, 1, 2, 3}},
 		"callers give up":      {remaining: [4]time.Duration{ms, ms}, givingUp: true, want: []uint64{2, 3, 1, 0}},
 		"an outdated deadline": {remaining: [4]time.Duration{-time.Hour}, givingUp: true, want: []uint64{0, 1, 2, 3}},
