@@ -21,7 +21,8 @@ func TestHostIsCheckedOnlyOnLoopbackWithoutTLS(t *testing.T) {
 		{"http", "192.0.2.1", http.StatusOK},
 	} {
 		ctx := context.WithValue(t.Context(), http.LocalAddrContextKey, &net.TCPAddr{IP: net.ParseIP(test.listener)})
-		w, r := httptest.NewRecorder(), httptest.NewRequestWithContext(ctx, "GET", test.scheme+"://bank.test/status", nil)
+		w := httptest.NewRecorder()
+		r := httptest.NewRequestWithContext(ctx, "GET", test.scheme+"://bank.test/status", nil)
 		Handler(newBank(), discardLog).ServeHTTP(w, r)
 		require.Equal(t, test.want, w.Code, "%+v", test)
 	}

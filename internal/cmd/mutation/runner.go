@@ -56,7 +56,8 @@ func (r *runner) test(ctx context.Context, m mutation) (killer string, survived 
 		if err != nil {
 			return "", 0, err
 		}
-		tests := slices.DeleteFunc(slices.Clone(s.Tests), func(t test) bool { return !slices.Contains(t.Reached, m.ID) })
+		misses := func(t test) bool { return !slices.Contains(t.Reached, m.ID) }
+		tests := slices.DeleteFunc(slices.Clone(s.Tests), misses)
 		killer, known := s.Killers[m.ID]
 		if !known {
 			if killer, err = r.findKiller(ctx, pkg, tests, m.ID); err != nil {

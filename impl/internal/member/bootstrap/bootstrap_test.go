@@ -116,7 +116,8 @@ func TestBootstrapNeedsAMajorityAndEveryResponse(t *testing.T) {
 			for i, n := 0, len(behaviors); i < n*n*n; i++ {
 				a, b, c := behaviors[i%n], behaviors[i/n%n], behaviors[i/n/n]
 				name := fmt.Sprint(initial, r.Absent, r.AtStart, []string{a.name, b.name, c.name})
-				t.Run(name, func(t *testing.T) { checkAttempt(t, initial, r, map[paxos.NodeID]behavior{1: a, 3: b, 4: c}) })
+				peers := map[paxos.NodeID]behavior{1: a, 3: b, 4: c}
+				t.Run(name, func(t *testing.T) { checkAttempt(t, initial, r, peers) })
 			}
 		}
 	}
