@@ -122,7 +122,7 @@ type gobNode struct {
 func startGobNode(t *testing.T, dir string, id int, ports []string) gobNode {
 	program, err := os.Executable()
 	require.NoError(t, err)
-	cmd := exec.Command(program, "-test.run=^"+strings.ReplaceAll(t.Name(), "/", "$/^")+"$")
+	cmd := exec.Command(program, "-test.short=false", "-test.run=^"+strings.ReplaceAll(t.Name(), "/", "$/^")+"$")
 	cmd.Dir, cmd.Stderr = dir, t.Output()
 	cmd.Env = append(os.Environ(), fmt.Sprint(gobNodeVariable, "=", id, " ", strings.Join(ports, " ")))
 	requests, err := cmd.StdinPipe()
@@ -147,10 +147,8 @@ func startGobNode(t *testing.T, dir string, id int, ports []string) gobNode {
 }
 
 func TestLongSnapshotsMayVaryWithoutComparisons(t *testing.T) {
+	testenv.Long(t)
 	node := strings.Fields(os.Getenv(gobNodeVariable))
-	if len(node) == 0 {
-		testenv.Long(t)
-	}
 	for _, method := range []string{"Snapshot", "Stream"} {
 		t.Run(method, func(t *testing.T) {
 			if len(node) > 0 {

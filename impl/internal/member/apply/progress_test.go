@@ -20,7 +20,7 @@ func openApplier(t *testing.T, env *base.Env, machine paxos.StateMachine) (*Appl
 }
 
 // A member that reports no progress fails its readiness probe, and so loses its clients.
-func TestLongCheckpointCountsAsProgressUntilItIsStuck(t *testing.T) {
+func TestSlowCheckpointCountsAsProgressUntilItIsStuck(t *testing.T) {
 	env := membertest.Env()
 	a, config := openApplier(t, env, membertest.NewLedger())
 	config.NewMachine().(paxos.Forker).Fork()
