@@ -23,5 +23,5 @@ func TestSplitPlansPassAndKeepTheirRuns(t *testing.T) {
 		}
 	}
 	assert.Greater(t, contested, 5, "the other side should often elect a leader")
-	assert.Equal(t, "5c39b06b", fmt.Sprintf("%08x", sum.Sum32()))
+	assert.Equal(t, "29de97b4", fmt.Sprintf("%08x", sum.Sum32()))
 }

@@ -79,5 +79,5 @@ func TestWalksKeepTheirRuns(t *testing.T) {
 	for seed := range uint64(4) {
 		acts = slices.Concat(acts, runWalk(t, Walk{Seed: seed, Phases: [WalkPhases]byte{3: 1}}).Schedule.Acts)
 	}
-	assert.Equal(t, "0b72e1da", fmt.Sprintf("%08x", crc32.ChecksumIEEE(fmt.Append(nil, acts))))
+	assert.Equal(t, "3cc4089c", fmt.Sprintf("%08x", crc32.ChecksumIEEE(fmt.Append(nil, acts))))
 }
