@@ -25,12 +25,13 @@ var (
 		Labels: [2]string{"with this GOMAXPROCS", "with another"}}
 )
 
-// otherZone returns a zone that has other minutes than ours, and another date at midnight UTC.
+// otherZone returns a zone that has other minutes than ours, and another date at midnight UTC. It
+// has daylight saving time, without which AddDate mostly gives the same instant as in UTC.
 func otherZone() string {
 	if _, offset := time.Now().Zone(); offset < 0 {
-		return "TZ=Asia/Kathmandu"
+		return "TZ=Australia/Adelaide"
 	}
-	return "TZ=Pacific/Marquesas"
+	return "TZ=America/St_Johns"
 }
 
 func otherProcessors() string { return fmt.Sprint("GOMAXPROCS=", runtime.GOMAXPROCS(0)+1) }

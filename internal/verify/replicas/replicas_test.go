@@ -109,6 +109,13 @@ func TestFailedSetupIsNamed(t *testing.T) {
 	require.Regexp(t, "not checked: fake clocks: .*port is in use", s.Close())
 }
 
+func TestOtherZoneHasDaylightSavingTime(t *testing.T) {
+	zone, err := time.LoadLocation(strings.TrimPrefix(otherZone(), "TZ="))
+	require.NoError(t, err)
+	january := time.Date(2050, time.January, 15, 0, 0, 0, 0, zone)
+	require.NotEqual(t, january.IsDST(), january.AddDate(0, 6, 0).IsDST())
+}
+
 func TestLostChildIsNoPass(t *testing.T) {
 	s := open(t, true)
 	require.NoError(t, s.CheckProcesses(steps))
