@@ -8,6 +8,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -122,7 +123,34 @@ func (s *Set) spawn(c *child, l launch) (err error) {
 		killGroup(c.cmd.Process.Pid)
 		close(c.exited)
 	}()
+	if l.FakeClock {
+		go c.killIfCrashed()
+	}
 	return nil
+}
+
+var bubbleCrash = regexp.MustCompile(`fatal error: .*(synctest|bubble)`)
+
+// killIfCrashed ends a child that has printed a fatal error of synctest. Go's runtime can hang at
+// that point, and the child then no longer watches itself.
+func (c *child) killIfCrashed() {
+	output, err := os.Open(c.outputPath())
+	if err != nil {
+		return // the child is closed already
+	}
+	defer output.Close()
+	const overlap = 200 // bytes, for a line that was half written at the last look
+	var text []byte
+	for !bubbleCrash.Match(text) {
+		select {
+		case <-c.exited:
+			return
+		case <-time.After(time.Second):
+			more, _ := io.ReadAll(output)
+			text = append(text[max(0, len(text)-overlap):], more...)
+		}
+	}
+	c.kill()
 }
 
 // RunPattern returns the argument of go test -run that selects only the named test.
@@ -167,7 +195,7 @@ func (c *child) lastWords() string {
 	return fmt.Sprintf("%.200q", words)
 }
 
-// ask needs no timeout, because a child that is stuck ends by itself.
+// ask needs no timeout, because a child that is stuck ends by itself, or by killIfCrashed.
 func (c *child) ask(r request) (response response, err error) {
 	if json.NewEncoder(c.requests).Encode(r) != nil || c.decoder.Decode(&response) != nil {
 		words := c.lastWords()

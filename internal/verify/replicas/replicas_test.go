@@ -29,6 +29,9 @@ func TestMain(m *testing.M) {
 		switch ownJob.Test {
 		case "TestFailedSetupIsNamed":
 			log.Fatal("the port is in use")
+		case "TestChildThatHangsInItsCrashIsKilled":
+			fmt.Fprintln(os.Stderr, "fatal error: send on synctest channel from outside bubble")
+			time.Sleep(time.Hour)
 		case "TestStuckChildEndsWithItsParent":
 			time.Sleep(time.Hour)
 		}
@@ -114,6 +117,13 @@ func TestOtherZoneHasDaylightSavingTime(t *testing.T) {
 	require.NoError(t, err)
 	january := time.Date(2050, time.January, 15, 0, 0, 0, 0, zone)
 	require.NotEqual(t, january.IsDST(), january.AddDate(0, 6, 0).IsDST())
+}
+
+func TestChildThatHangsInItsCrashIsKilled(t *testing.T) {
+	c := new(child)
+	defer c.close()
+	require.NoError(t, open(t, true).spawn(c, launch{job: job{FakeClock: true}}))
+	await.Receive(t, "the child's end", c.exited)
 }
 
 func TestLostChildIsNoPass(t *testing.T) {
