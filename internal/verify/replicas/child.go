@@ -103,16 +103,22 @@ func (s *Set) spawn(c *child, l launch) (err error) {
 	}
 	leadGroup(c.cmd)
 
-	output, outputErr := os.Create(c.outputPath())
-	defer output.Close()
-	theirRequests, requests, requestsErr := os.Pipe()
-	defer theirRequests.Close()
-	responses, theirResponses, responsesErr := os.Pipe()
-	defer theirResponses.Close()
-	c.requests, c.responses, c.decoder = requests, responses, json.NewDecoder(responses)
-	if err := cmp.Or(outputErr, requestsErr, responsesErr); err != nil {
+	output, err := os.Create(c.outputPath())
+	if err != nil {
 		return err
 	}
+	defer output.Close()
+	theirRequests, requests, err := os.Pipe()
+	if err != nil {
+		return err
+	}
+	defer theirRequests.Close()
+	responses, theirResponses, err := os.Pipe()
+	if err != nil {
+		return errors.Join(err, requests.Close())
+	}
+	defer theirResponses.Close()
+	c.requests, c.responses, c.decoder = requests, responses, json.NewDecoder(responses)
 	c.cmd.Stdout, c.cmd.Stderr, c.cmd.ExtraFiles = output, output, []*os.File{theirRequests, theirResponses}
 	if err := start(c.cmd); err != nil {
 		return err
