@@ -2,7 +2,6 @@ package replicas
 
 import (
 	"bufio"
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
