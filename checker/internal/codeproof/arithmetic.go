@@ -99,6 +99,10 @@ func (x *executor) arithmetic(op token.Token, a, b value) value {
 		result = x.operator("*", intSort, a.term, b.term)
 	case token.QUO, token.REM:
 		x.mustHold("A divisor must not be 0.", x.not(x.equal(b.term, x.int(0))))
+		if op == token.REM && k.unsigned && b.term.number == nil {
+			rest := unknown().term // all that is known is that it is below the divisor
+			return value{typ: a.typ, term: x.ite(x.less(rest, b.term), rest, x.int(0))}
+		}
 		if b.term.number == nil || b.term.number.Sign() <= 0 {
 			return unknown()
 		}

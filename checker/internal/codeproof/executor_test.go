@@ -339,6 +339,19 @@ func TestLengthsAreBounded(t *testing.T) {
 	}
 }
 
+func TestRemainderByAVariableIsOnlyBounded(t *testing.T) {
+	for condition, want := range map[string]string{
+		"a%b >= b":                   "^proved",
+		"b > 1 && a%b == b-1":        "fails",
+		"b > 1 && a%b == 0":          "fails",
+		"b < 9 && int(a)%int(b) < 0": "fails",
+	} {
+		code := "func f(a, b uint64) { if b > 0 && " + condition + " { panic(0) } }"
+		theorem := theoremOf("f(arbitrary[uint64](), arbitrary[uint64]())")
+		assert.Regexp(t, want, verify(t, code, "//proof:total\n"+theorem, ""), condition)
+	}
+}
+
 // A counterexample is a verdict on the code only if no part of the proof is missing.
 func TestOutcomeOfCounterexample(t *testing.T) {
 	const count = "n := 0; for range s { n *= 2 }; "
