@@ -24,8 +24,8 @@ func TestContractsOfProgress(t *testing.T) {
 		runWatched(t, seed)
 	}
 
-	for _, file := range []string{"proof_trusted_progress_test.go", "proof_trusted_elections_test.go"} {
-		source, err := os.ReadFile(file)
+	for _, topic := range []string{"progress", "elections", "routes"} {
+		source, err := os.ReadFile("proof_trusted_" + topic + "_test.go")
 		require.NoError(t, err)
 		names := regexp.MustCompile(`example\("(.*?)"`).FindAllStringSubmatch(string(source), -1)
 		require.NotEmpty(t, names)
@@ -107,6 +107,10 @@ func (c *watchedCluster) takeStep(number uint64) {
 	c.carryOut(n, &out)
 	n.checkDuty(before, duty, &out, func() { testSubject = c.randomSubject(before, timer, number, &out) })
 	checkElection(before.Replica, n.Replica, e, timer)
+	if m, ok := e.Message.(Propose); ok && before.Leader != nil {
+		beforeRelaying(before.Leader, e.From, m)
+		afterRelaying(n.Leader, e.From, m)
+	}
 }
 
 // checkElection runs the hooks of the duties of elections around a step.

@@ -16,6 +16,7 @@ package paxos
 const (
 	longestSilence = 2 * stallTicks                        // after which a Replica must report a stall
 	longestTrial   = 2 * (1 + maxTrialFactor) * stallTicks // after which it must heed such reports
+	longestTimer   = 60 * LeaderTimeout
 )
 
 // silence returns the ticks since the last sign of progress, less those that a trial adds.
@@ -39,6 +40,15 @@ func couldLead(n *Node) bool {
 func runsPhase1(n *Node) bool {
 	l := n.Leader
 	return l != nil && l.Scout != nil && !coreLt(l.BallotNum, n.Acceptor.BallotNum)
+}
+
+// isDeposed reports whether the node has promised a ballot above b.
+func isDeposed(n *Node, b Ballot) bool { return n.Acceptor != nil && coreLt(b, n.Acceptor.BallotNum) }
+
+// isIdle reports whether neither the Replica nor its Leader waits for a decision.
+func isIdle(r *Replica) bool {
+	l := r.node.Leader
+	return r.NextSlot <= r.Slot && (l == nil || l.Commanders.Len() == 0)
 }
 
 // completesQuorum reports whether a quorum is stalled, once the Replica counts the report of from.
@@ -82,6 +92,8 @@ func afterTimer(_ *Node, _ *Out, owner Role) {
 	isTick, isElection, mayStart, mayFollowSelf = false, false, false, false
 }
 
+const heardRule = "A Replica must know who has reported a stall, until a sign of progress."
+
 //proof:before Replica.HandleStalled
 func beforeStalled(r *Replica, from Address) {
 	isOnTrial := r.trial.factor > 0 || r.trial.yields > 0
@@ -96,6 +108,7 @@ func beforeStalled(r *Replica, from Address) {
 func afterStalled(r *Replica, from Address) {
 	holds("A Replica must count each report of a stall.", !countDue || planDue || r.election.stalled.Has(from))
 	holds("A stalled quorum must lead to a campaign.", !planDue || r.election.plan == planned)
+	holds(heardRule, r.election.heard.Has(from))
 	reporter, mayPlan = 0, false
 }
 
@@ -104,7 +117,7 @@ func afterStalled(r *Replica, from Address) {
 var isSign bool
 
 //proof:before Replica.noteProgress
-func beforeProgress() { isSign = true }
+func beforeProgress(r *Replica, p Proposal) { isSign = p != Proposal{} || r.Proposals.Len() == 0 }
 
 //proof:after Replica.noteProgress
 func afterProgress() { isSign = false }
@@ -115,8 +128,8 @@ func beforeAccepting(_ *Replica, _ Address, m Accepting) {
 }
 
 //proof:before Replica.HandleActive
-func beforeHeartbeat(r *Replica, from Address) {
-	isSign, mayFollowSelf = r.NextSlot <= r.Slot, from == me.member
+func beforeHeartbeat(r *Replica, from Address, m Active) {
+	isSign, mayFollowSelf = isIdle(r) && m.Slot <= r.Slot && !isDeposed(r.node, m.BallotNum), from == me.member
 }
 
 //proof:after Replica.HandleAccepting
@@ -128,6 +141,40 @@ const signRule = "An election must be put off only by a decision, a new ballot, 
 //proof:assign Replica.trial
 func onTrialChanged(_ *Replica, before, after trial) {
 	holds(signRule, isSign || after.extraTicks <= before.extraTicks)
+	holds("Only a sign of progress must change the length of a trial, or end a node's yielding.",
+		isSign || after.factor == before.factor && (isTick || after.yields == before.yields))
+}
+
+// The signs themselves must be true.
+
+var lastPromise Ballot
+
+//proof:before Acceptor.HandlePrepare
+//proof:before Acceptor.HandleAccept
+func beforeRequest(a *Acceptor) { lastPromise, hasAnnounced = a.BallotNum, false }
+
+var hasAnnounced bool
+
+//proof:assign Out.local
+func onAnnouncement(_ *Out, before, after []Message) {
+	_, isAccepting := after[len(before)].(Accepting)
+	hasAnnounced = hasAnnounced || isAccepting
+}
+
+//proof:after Acceptor.HandlePrepare
+//proof:after Acceptor.HandleAccept
+func afterRequest(a *Acceptor) {
+	holds("An Acceptor must tell its Replica of each ballot that it promises, and only once.",
+		hasAnnounced == (a.BallotNum != lastPromise))
+}
+
+//proof:assign Out.Messages
+func onHeartbeatSent(_ *Out, before, after []Envelope) {
+	if m, ok := after[len(before)].Message.(Active); ok {
+		r := node.Replica
+		holds("A Leader must send no heartbeat if it is deposed, or its own Replica has given up on it.",
+			!isDeposed(node, m.BallotNum) && (r.Leader == me.member || !has(node.Leader.Commanders, r.Slot)))
+	}
 }
 
 // A ballot starts only in the listed ways.
@@ -150,6 +197,7 @@ func onElectionChanged(_ *Replica, before, after election) {
 	holds("A Replica must keep the reports of a stall until they expire, or are a quorum.",
 		isTick || mayPlan || isSign ||
 			after.prevStalled == before.prevStalled && (!before.stalled.Has(a) || after.stalled.Has(a)))
+	holds(heardRule, isSign || !before.heard.Has(a) || after.heard.Has(a))
 
 	holds(planRule, mayPlan || after.plan == before.plan || after.plan == calledOff ||
 		isElection && after.plan == unplanned)
@@ -160,7 +208,14 @@ func onElectionChanged(_ *Replica, before, after election) {
 
 //proof:assign Out.Alarms
 func onElectionAlarm(_ *Out, before, after []Alarm) {
-	holds(planRule, mayPlan || after[len(before)].Timer.Kind != ElectionTimeout)
+	a := after[len(before)]
+	holds(planRule, mayPlan || a.Timer.Kind != ElectionTimeout)
+	if a.Timer.Kind == ElectionTimeout {
+		holds("A planned campaign must start within a leader timeout for each member.",
+			len(node.Replica.members) > int(MaxAddress) || int(a.After/LeaderTimeout) <= len(node.Replica.members))
+	} else {
+		holds("A timer must not grow without a limit.", a.After <= longestTimer)
+	}
 }
 
 //proof:assign Out.Messages

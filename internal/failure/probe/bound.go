@@ -6,7 +6,7 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// This file derives how long a call may take from the timers in follow.go, trial.go and gap.go of
+// This file derives how long a call may take from the timers of elections, trials, routes and gaps in
 // package paxos. It is an argument that the probes test, not a proof. T is the leader timeout, and
 // d the longest one-way delay. A call waits for these things, at worst one after another:
 //
