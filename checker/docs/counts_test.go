@@ -26,9 +26,9 @@ func bugCounts(t *testing.T) string {
 	require.Equal(t, rare-byCorpus, number(`of the other (\d+) are found`), "fuzz/zoo/measured.md does not add up")
 
 	return fmt.Sprintf("- Without unit tests, the checkers find %d of %d [injected bugs](fuzz/zoo/measured.md). "+
-		"Some checks were written for their bugs.\n"+
+		"Some checks target a specific bug.\n"+
 		"- The fuzzer's corpus and %d CPU seconds of fuzzing find [%d of %d](fuzz/zoo/measured.md#fuzzing) rare, "+
-		"model-written bugs. It was tuned on them.\n",
+		"LLM-written bugs. It was tuned on them.\n",
 		number(`not counted: (\d+) of`), number(`not counted: \d+ of (\d+)`),
 		number(`are found in (\d+) CPU seconds`), byCorpus+number(`finds a median of (\d+)`), rare)
 }
