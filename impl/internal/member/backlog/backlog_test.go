@@ -59,3 +59,36 @@ func TestVoteThatFillsAGapIsAdmittedAtTheLimit(t *testing.T) {
 		require.Equal(t, want, a.AdmitVote(node, paxos.Accept{Slot: slot}), slot)
 	}
 }
+
+// The leader waits for a member that reports a backlog, so that report must match its votes.
+func TestMemberReportsItsBacklogUntilItVotesAgain(t *testing.T) {
+	const size, fitting = 10_000, 100
+	env := membertest.Env()
+	env.Limits.BacklogBytes = fitting * size
+	a, node := NewAdmission(env), membertest.Node()
+	accept := membertest.AcceptOfSize(1, size)
+	for ; accept.Slot < 2*fitting && a.AdmitVote(node, accept); accept.Slot++ {
+		require.False(t, a.RefusesVotes(node.Replica))
+		node.Acceptor.Accepted.Put(accept.Slot, paxos.Vote{Proposal: accept.Proposal})
+	}
+	require.InEpsilon(t, fitting, int(accept.Slot), 0.2)
+	require.True(t, a.AdmitVote(node, membertest.AcceptOfSize(accept.Slot-1, size)), "a new leader repeats it")
+	require.False(t, a.AdmitVote(node, membertest.AcceptOfSize(accept.Slot-1, 2*size)))
+
+	for ; a.RefusesVotes(node.Replica); node.Replica.Slot++ {
+		require.False(t, a.AdmitVote(node, accept))
+		require.Less(t, int(node.Replica.Slot), fitting*3/4)
+	}
+	require.True(t, a.AdmitVote(node, accept))
+}
+
+func TestFullBacklogAdmitsTheDecisionsThatProgressNeeds(t *testing.T) {
+	env := membertest.Env()
+	env.Limits.BacklogBytes = 1
+	a, r := NewAdmission(env), &paxos.Replica{Slot: 1}
+	r.Decisions.Put(9, paxos.Proposal{Input: "anne"})
+	require.False(t, a.AdmitDecision(r, 2, paxos.Decision{Slot: 2}))
+	require.True(t, a.AdmitDecision(r, 2, paxos.Decision{Slot: 1}), "it can be applied")
+	require.True(t, a.AdmitDecision(r, env.Self, paxos.Decision{Slot: 2}), "nobody would repeat it")
+	require.True(t, a.AdmitDecision(nil, 2, paxos.Decision{Slot: 2}), "the node has not joined")
+}

@@ -8,6 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/impl/batch"
+	"multipaxos/impl/internal/member/base"
 	"multipaxos/impl/internal/member/peermsg"
 )
 
@@ -40,4 +42,16 @@ func TestCallTableMatchesAMap(t *testing.T) {
 			require.Equal(t, model[id] != nil, ranges.Has(id))
 		}
 	}
+}
+
+// A count that drifts leaves the member busy for good, or without a limit.
+func TestDroppedInputIsUncountedOnce(t *testing.T) {
+	var table Table
+	canceled := &Call{ID: 1, Command: batch.Command{Input: "anne"}}
+	table.Add(canceled)
+	table.Add(&Call{ID: 2, Command: batch.Command{Input: "bob"}})
+	table.DropInput(canceled)
+	require.Equal(t, base.Usage{Calls: 2, Bytes: 3}, table.Usage())
+	table.Remove(canceled)
+	require.Equal(t, base.Usage{Calls: 1, Bytes: 3}, table.Usage())
 }

@@ -112,3 +112,16 @@ func TestRequestIsInterceptedUntilHalfOfTheResponseHasArrived(t *testing.T) {
 	o.MarkDrained(2, o.env.Now.Add(time.Second))
 	require.False(t, intercepts(1501), "it was lost")
 }
+
+func TestResponseGrowsOnlyIfItContinuesTheLastOne(t *testing.T) {
+	l := newLink(t, peermsg.Version)
+	ask := func(first, n int) int {
+		respondWithinWindow(l.Outbox, paxos.Slot(first), paxos.Slot(first+n), 4000)
+		return len(l.turn().data())
+	}
+	initial := ask(10_000, 1000)
+	require.Equal(t, initial, ask(20_000, initial))
+	require.Greater(t, ask(20_000+initial, 1000), initial)
+	require.Equal(t, initial, ask(1, 1000), "the peer has restarted, and asks several members")
+	require.True(t, l.InterceptCatchUp(2, paxos.Propose{Slot: 10_000}), "that response is still in flight")
+}

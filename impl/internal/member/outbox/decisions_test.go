@@ -99,3 +99,13 @@ func TestDecisionSharesItsCommandOnlyWithAnEqualVote(t *testing.T) {
 		require.Equal(t, size == 100, unsafe.StringData(got.Proposal.Input) == unsafe.StringData(vote.Input))
 	}
 }
+
+func TestNodeWithoutTheVoteInventsNoDecision(t *testing.T) {
+	for _, acceptor := range []*paxos.Acceptor{nil, {}} {
+		_, ok := ExpandDecision(acceptor, peermsg.VoteDecided{Slot: 5})
+		require.False(t, ok)
+		for _, m := range []paxos.Message{paxos.Active{}, paxos.Decision{Slot: 5}} {
+			require.Equal(t, m, InternDecision(acceptor, m))
+		}
+	}
+}

@@ -7,6 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/internal/member/base"
+	"multipaxos/impl/internal/member/membertest"
+	"multipaxos/impl/internal/member/peermsg"
 )
 
 func TestLeftoversArePingedWhenTheirPeerReturns(t *testing.T) {
@@ -20,4 +22,15 @@ func TestLeftoversArePingedWhenTheirPeerReturns(t *testing.T) {
 	o.env.Now = o.env.Now.Add(time.Minute)
 	o.PingInFlight(2)
 	require.True(t, o.peers[2].wantsPing, "otherwise commands wait for a ping when it leads again")
+}
+
+func TestLeftoversAreGoneBeforeTheRouteReturns(t *testing.T) {
+	l := newLink(t, peermsg.Version)
+	l.LeaveCommands(2, membertest.MaxCommand)
+	require.True(t, l.turn().pinged)
+	pingedAt := l.env.Now
+	l.wait(time.Second)
+	l.LeaveCommands(2, 0)
+	l.MarkDrained(2, pingedAt)
+	require.True(t, l.HasRoomForCommands(2))
 }

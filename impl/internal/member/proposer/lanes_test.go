@@ -2,6 +2,7 @@ package proposer
 
 import (
 	"math"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -69,4 +70,33 @@ func TestRefusedBatchIsRetriedUnderANewID(t *testing.T) {
 	require.NoError(t, p.TakeRefused(paxos.Answer{ClientID: b.Client, Seq: b.Seq}, expired, retry))
 	require.Equal(t, 2, retried)
 	require.False(t, expired.Forgot(startBatchOf(p, 2).Client))
+}
+
+// An output that nobody replaces stays in every snapshot.
+func TestLargeOutputIsReplacedByItsOwnerOrElseByTheLeader(t *testing.T) {
+	laneOf := func(disk paxos.DiskID) paxos.ClientID { return startBatchOf(New(membertest.Env(), disk, 0), 1).Client }
+	large := strings.Repeat("x", 1<<20)
+	for name, test := range map[string]struct {
+		client               paxos.ClientID
+		output               string
+		byFollower, byLeader bool
+	}{
+		"its own":             {laneOf(1), large, true, true},
+		"a small one":         {laneOf(1), "x", false, false},
+		"another voter's":     {laneOf(2), large, false, false},
+		"a lost directory's":  {laneOf(9), large, false, true},
+		"a similar directory": {laneOf(2 + base.MaxProposals<<32), large, false, true},
+	} {
+		r := membertest.Node().Replica
+		r.Sessions = paxos.Sessions{{ClientID: test.client, Seq: 4, Slot: 1, Output: test.output}}
+		for leading, want := range map[bool]bool{false: test.byFollower, true: test.byLeader} {
+			replaced := false
+			New(membertest.Env(), 1, 0).LargeOutputs(r, leading, func(client paxos.ClientID, seq uint64) {
+				require.Equal(t, test.client, client)
+				require.EqualValues(t, 5, seq, "the lane's next batch has 6")
+				replaced = true
+			})
+			require.Equal(t, want, replaced, "%s, leading: %v", name, leading)
+		}
+	}
 }

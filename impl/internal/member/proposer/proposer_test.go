@@ -22,11 +22,14 @@ func startBatchOf(p *Proposer, commands int) Batch {
 	})
 }
 
+func answerTo(b Batch) paxos.Answer {
+	return paxos.Answer{ClientID: b.Client, Seq: b.Seq, Output: batch.New(membertest.NewLedger()).Apply(b.Input)}
+}
+
 // completeAfter applies a batch, and reports whether the proposer was waiting for it.
 func completeAfter(p *Proposer, d time.Duration, b Batch) bool {
 	p.env.Now = p.env.Now.Add(d)
-	answer := paxos.Answer{ClientID: b.Client, Seq: b.Seq, Output: batch.New(membertest.NewLedger()).Apply(b.Input)}
-	_, _, ok := p.CompleteBatch(answer, func(*call.Call, batch.Answer) {})
+	_, _, ok := p.CompleteBatch(answerTo(b), func(*call.Call, batch.Answer) {})
 	return ok
 }
 
@@ -188,4 +191,24 @@ func TestAnswerToAnAbandonedBatchIsIgnored(t *testing.T) {
 	require.False(t, completeAfter(p, 0, abandoned))
 	require.True(t, completeAfter(p, 0, next))
 	require.Equal(t, Stats{Batches: 2, Commands: 3}, p.Stats())
+}
+
+func TestAnswerReachesOnlyTheCallsOfItsBatchAndOnlyOnce(t *testing.T) {
+	p := New(membertest.Env(), 7, 0)
+	startBatchOf(p, 1)
+	calls := []*call.Call{{ID: 1}, {ID: 2}, {ID: 3}, {ID: 4}, {ID: 5}, {ID: 6}, {ID: 7}, {ID: 8}, {ID: 9}}
+	b := p.StartBatch(func(empty []*call.Call, _ int) []*call.Call { return append(empty, calls...) })
+	var finished []*call.Call
+	for _, isAwaited := range []bool{true, false} {
+		_, _, ok := p.CompleteBatch(answerTo(b), func(c *call.Call, _ batch.Answer) {
+			require.True(t, c.SharesOutput, "a caller who keeps its output would retain all the others")
+			finished = append(finished, c)
+		})
+		require.Equal(t, isAwaited, ok)
+	}
+	require.ElementsMatch(t, calls, finished)
+
+	replaced := paxos.Sessions{{ClientID: b.Client, Seq: b.Seq + 1, Slot: 2}}
+	p.TakeStranded(replaced, func(Batch, []*call.Call) { t.Error("a completed batch is retried") })
+	require.Equal(t, 1, p.Stats().InFlight)
 }

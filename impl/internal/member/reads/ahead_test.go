@@ -80,3 +80,45 @@ func TestShortLinksHaveNoRoundAhead(t *testing.T) {
 	q.SetPath(3, 2*minRoundGap)
 	require.True(t, q.askAhead("c"))
 }
+
+func TestRoundAheadNeedsAReadInFlightAndAReader(t *testing.T) {
+	q := newDistantQueue(t)
+	idle := q.env.Now.Add(time.Hour)
+	require.Equal(t, idle, q.NextDeadline(idle))
+	require.NoError(t, q.CompleteQuorumRead(1))
+	require.False(t, q.askAhead("b"))
+}
+
+func TestLateRoundAheadIsKeptOnlyIfAMajorityHasResponded(t *testing.T) {
+	for responses, isKept := range map[paxos.NodeID]bool{1: false, 2: true} {
+		q := newDistantQueue(t)
+		require.True(t, q.askAhead("b"))
+		for i := range responses {
+			q.HoldResponse(1+i, paxos.Told{Number: 2})
+		}
+		require.NoError(t, q.CompleteQuorumRead(1))
+		require.True(t, q.startAfter(time.Minute))
+		require.Equal(t, isKept, q.IsNeedlessAsk(1, paxos.Ask{Number: 2}, testRoundTrip))
+		require.Equal(t, isKept, len(q.TakeResponses()) > 0)
+		require.False(t, q.IsNeedlessAsk(1, paxos.Ask{Number: 2}, testRoundTrip), "the node may need it again")
+
+		require.NoError(t, q.CompleteQuorumRead(q.Stats().LastID))
+		require.Equal(t, "ab", q.serve(9))
+		require.False(t, q.startAfter(0), "nobody waits")
+	}
+}
+
+func TestAskIsRepeatedOnlyOnceItsResponseIsOverdue(t *testing.T) {
+	for age, isNeedless := range map[time.Duration]bool{0: false, testRoundTrip / 2: true, 5 * testRoundTrip: false} {
+		q := newDistantQueue(t)
+		q.env.Now = q.env.Now.Add(age)
+		require.Equal(t, isNeedless, q.IsNeedlessAsk(2, paxos.Ask{Number: 1}, testRoundTrip), age)
+		require.False(t, q.IsNeedlessAsk(2, paxos.Ask{Number: 2}, testRoundTrip), "a round ahead")
+	}
+}
+
+func TestFailedMemberRespondsToTheRoundsAhead(t *testing.T) {
+	q := newDistantQueue(t)
+	require.True(t, q.askAhead("b"))
+	require.Len(t, q.Drain().Queries, 2)
+}

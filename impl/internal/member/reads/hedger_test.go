@@ -57,3 +57,18 @@ func TestThriftyReadsAskOnlyTheLastQuorum(t *testing.T) {
 	r.ObserveMessage(2, paxos.Told{Number: r.id})
 	require.Equal(t, []paxos.NodeID{2, 3}, start(6), "after a read that did not complete")
 }
+
+func TestHedgerDelaysOnlyTheCurrentRead(t *testing.T) {
+	env := membertest.Env()
+	h := NewHedger(env, func(paxos.NodeID, paxos.Message) { t.Error("a peer is asked twice") })
+	h.Start(7, 1)
+	h.ObserveMessage(2, paxos.Told{Number: 7})
+	h.Complete(7)
+	h.Start(8, 1)
+	require.True(t, h.Withhold(3, paxos.Ask{Number: 8}))
+	require.False(t, h.Withhold(3, paxos.Ask{Number: 9}), "a round ahead is sent only once")
+
+	h.Start(9, 1)
+	env.Now = env.Now.Add(time.Minute)
+	h.Tick()
+}

@@ -1,13 +1,17 @@
 package reads
 
 import (
+	"math"
+	"runtime"
 	"testing"
 	"time"
+	"weak"
 
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/batch"
 	"multipaxos/impl/internal/member/apply"
+	"multipaxos/impl/internal/member/base"
 	"multipaxos/impl/internal/member/call"
 	"multipaxos/impl/internal/member/membertest"
 	"multipaxos/impl/paxos"
@@ -15,11 +19,13 @@ import (
 
 type readQueueTest struct {
 	*Queue
-	t *testing.T
+	env *base.Env
+	t   *testing.T
 }
 
 func newReadQueueTest(t *testing.T) readQueueTest {
-	return readQueueTest{NewQueue(membertest.Env(), 0), t}
+	env := membertest.Env()
+	return readQueueTest{NewQueue(env, 0), env, t}
 }
 
 func (q readQueueTest) add(query string, age time.Duration) *call.Call {
@@ -32,6 +38,13 @@ func (q readQueueTest) add(query string, age time.Duration) *call.Call {
 func (q readQueueTest) startAfter(d time.Duration) bool {
 	q.env.Now = q.env.Now.Add(d)
 	return q.StartQuorumRead(func(overdue bool) bool { return overdue }, func(uint64) bool { return true })
+}
+
+// read runs a quorum read that takes some time.
+func (q readQueueTest) read(d time.Duration) {
+	require.True(q.t, q.startAfter(0))
+	q.env.Now = q.env.Now.Add(d)
+	require.NoError(q.t, q.CompleteQuorumRead(q.Stats().LastID))
 }
 
 // serve runs up to n ready queries, and returns those whose clients get a response.
@@ -144,4 +157,80 @@ func TestJobsTakeABoundedNumberOfQueries(t *testing.T) {
 	}
 	require.Len(t, q.serve(2*maxJobQueries), maxJobQueries)
 	require.Equal(t, "a", q.serve(9))
+}
+
+func TestLinearizableQueryNeedsItsOwnReadEvenIfNoTimeHasPassed(t *testing.T) {
+	q := newReadQueueTest(t)
+	q.add("a", math.MaxInt64)
+	require.Empty(t, q.serve(9), "the age of the state is unknown")
+	q.read(0)
+	q.add("b", 0)
+	require.Equal(t, "a", q.serve(9))
+}
+
+func TestLoneQueryFallsBackToTheLog(t *testing.T) {
+	q := newReadQueueTest(t)
+	q.add("a", 0)
+	q.startAfter(0)
+	q.startAfter(time.Minute)
+	require.True(t, q.NeedsBatch())
+}
+
+func TestBarrierIsPassedByTheFirstReadThatBeginsAfterIt(t *testing.T) {
+	q := newReadQueueTest(t)
+	var first, second Barrier
+	require.False(t, q.CatchUp(&first))
+	require.True(t, q.startAfter(0))
+	require.False(t, q.CatchUp(&second))
+	require.NoError(t, q.CompleteQuorumRead(q.Stats().LastID))
+	require.True(t, q.CatchUp(&first))
+	require.False(t, q.CatchUp(&second))
+
+	q.Drain() // a quarantine, which is then lifted
+	q.read(0)
+	require.True(t, q.CatchUp(&second))
+	require.False(t, q.startAfter(0), "nobody waits")
+}
+
+func TestBackupIsServedOnceAndWaitsForAReadUnlessItIsLocal(t *testing.T) {
+	q := newReadQueueTest(t)
+	local, current := &apply.BackupRequest{Local: true}, &apply.BackupRequest{}
+	q.AddBackup(local)
+	q.AddBackup(current)
+	require.Equal(t, 2, q.Len())
+	require.Equal(t, []*apply.BackupRequest{local}, q.TakeReady().Backups)
+	q.FinishServing(nil, call.NewResponseQueue(nil))
+	q.read(0)
+	require.Equal(t, []*apply.BackupRequest{current}, q.Drain().Backups)
+	require.Empty(t, q.TakeReady().Backups)
+}
+
+// Readiness and the metrics rest on these.
+func TestStatsShowWhetherQueriesAreServed(t *testing.T) {
+	q := newReadQueueTest(t)
+	arrivedAt := q.env.Now
+	q.add("a", 0)
+	q.add("b", 0)
+	require.NoError(t, q.AddQuery(&call.Call{Query: true, Barrier: true}))
+	q.read(time.Second)
+	q.Cancel(q.add("c", 0))
+	require.Equal(t, arrivedAt, q.Stats().WaitingSince)
+	q.serve(1)
+	require.Equal(t, q.env.Now, q.Stats().WaitingSince)
+	require.Equal(t, arrivedAt, q.Stats().QueuedSince)
+	q.serve(1)
+	q.serve(1)
+	s := q.Stats()
+	require.Zero(t, s.WaitingSince)
+	require.Equal(t, []uint64{2, 3, 1}, []uint64{s.Served, s.Completed, s.Canceled})
+}
+
+func TestIdleMemberRetainsNoQuery(t *testing.T) {
+	q := newReadQueueTest(t)
+	retained := weak.Make(q.add("a", 0))
+	q.read(0)
+	q.serve(1)
+	runtime.GC()
+	require.Nil(t, retained.Value())
+	runtime.KeepAlive(q)
 }

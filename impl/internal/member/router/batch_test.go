@@ -1,6 +1,7 @@
 package router
 
 import (
+	"math"
 	"strings"
 	"testing"
 
@@ -41,4 +42,23 @@ func TestLargeCommandTravelsAloneUnlessLanesAreScarce(t *testing.T) {
 		n, _ := r.NextBatch(r.BatchLimit(1<<20, test.spareLanes))
 		require.Equal(t, test.n, n, "%+v", test)
 	}
+}
+
+func TestBatchForReadersNeedsNoCommand(t *testing.T) {
+	r := newCluster(t, 1)
+	require.Empty(t, r.TakeBatch(nil, r.BatchLimit(1<<20, 3)))
+}
+
+// A proposed command cannot be taken back, however costly it turns out to be.
+func TestBurstOfUnknownCostIsNotProposedAtOnce(t *testing.T) {
+	const commands = 2000
+	r := newCluster(t, 1)
+	for range commands {
+		r.submit(1, 0)
+	}
+	var inFlight [call.NumTracks]int
+	for i := 0; i < commands && r.MayPropose(false, 0, inFlight); i++ {
+		inFlight[call.InOrder] += len(r.TakeBatch(nil, math.MaxInt))
+	}
+	require.True(t, r.HasQueued())
 }

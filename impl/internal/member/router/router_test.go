@@ -255,3 +255,47 @@ func TestOnlyANewLeaderMayLoseACommandOnce(t *testing.T) {
 		}
 	}
 }
+
+// Each new session holds up all commands, and evicts that of a client.
+func TestSessionIsReplacedOnlyIfItHasWithdrawnACommandOfTheMember(t *testing.T) {
+	r := newCluster(t, 1)
+	opens := func(session string) bool {
+		r.EnsureSession(func(uint64) bool { return false })
+		proposed := r.propose()
+		for _, c := range proposed {
+			r.Complete(c, batch.Answer{Output: session})
+		}
+		return len(proposed) > 0
+	}
+	require.True(t, opens("9"))
+	calls := []*call.Call{{MemberSession: true}, {Command: commandOf(1)}, {MemberSession: true}, {MemberSession: true}}
+	for _, c := range calls {
+		r.Submit(c)
+	}
+	r.propose()
+	withdrawn := batch.Answer{Status: batch.Withdrawn}
+	for i, a := range []batch.Answer{{}, withdrawn, withdrawn, withdrawn} {
+		r.HandleResponse(&peermsg.Response{ID: calls[i].ID, Answer: a})
+		require.Equal(t, i == 2, opens("10"), i)
+	}
+}
+
+func TestCanceledCommandDoesNotBlockThoseThatAwaitTheSession(t *testing.T) {
+	r := newCluster(t, 1)
+	r.env.Limits.Queue.Calls = 4
+	r.EnsureSession(nil)
+	r.Complete(r.propose()[0], batch.Answer{Output: "5"})
+	oldest := r.submit(1, 0)
+	for range 10 {
+		r.Complete(r.submit(1, 0), batch.Answer{})
+	}
+	r.propose()
+	calls := []*call.Call{{MemberSession: true}, {MemberSession: true}, {MemberSession: true}}
+	for _, c := range calls {
+		r.Submit(c)
+	}
+	r.Cancel(calls[0])
+	r.Complete(oldest, batch.Answer{})
+	r.EnsureSession(func(uint64) bool { return false })
+	require.Equal(t, calls[1:], r.propose())
+}

@@ -1,0 +1,25 @@
+package backlog
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/impl/internal/member/membertest"
+	"multipaxos/impl/paxos"
+)
+
+// Each copy fetches decisions again, but a proposal that never passed again could be lost for good.
+func TestEachProposalPassesOnceInAWhile(t *testing.T) {
+	env := membertest.Env()
+	f := NewProposeFilter(env)
+	for range 2 {
+		for _, passes := range []bool{true, false} {
+			require.Equal(t, passes, f.Admit(paxos.Proposal{Caller: 1, ClientID: 7, Seq: 2, Input: "anne"}))
+			require.Equal(t, passes, f.Admit(paxos.Proposal{Caller: 1, ClientID: 8, Seq: 2, Input: "bob"}))
+			require.False(t, f.Admit(paxos.NoopProposal))
+		}
+		env.Now = env.Now.Add(time.Minute)
+	}
+}
