@@ -18,10 +18,12 @@ import (
 // A bulkTest has the monitor of N1, and acts as its links.
 type bulkTest struct {
 	*BulkMonitor
+	env           *base.Env
 	outbox        *outbox.Outbox
 	network       membertest.Network
 	peers         *peers.Monitor
 	node          *paxos.Node
+	version       int // what the peers understand
 	down          bool
 	receivedBytes uint64
 }
@@ -30,7 +32,7 @@ func (b *bulkTest) Connected(paxos.NodeID) bool  { return !b.down }
 func (b *bulkTest) Received(paxos.NodeID) uint64 { return b.receivedBytes }
 func (b *bulkTest) suspended() bool              { return b.InTransit(b.node) }
 
-func (b *bulkTest) Understands(paxos.NodeID) int { return peermsg.Version }
+func (b *bulkTest) Understands(paxos.NodeID) int { return b.version }
 
 // send sends what the leader waits for.
 func (b *bulkTest) send(to paxos.NodeID) {
@@ -53,7 +55,7 @@ func (b *bulkTest) report(c peermsg.Condition) {
 
 func newBulkTest(t *testing.T, leader paxos.NodeID) *bulkTest {
 	env := membertest.Env()
-	b := &bulkTest{node: membertest.Node(), receivedBytes: 1 << 20}
+	b := &bulkTest{env: env, node: membertest.Node(), version: peermsg.Version, receivedBytes: 1 << 20}
 	b.node.Replica.Leader = leader
 	if leader == 1 {
 		membertest.Elect(t, b.node)
@@ -85,6 +87,7 @@ func TestArrivingBytesSuspendTheTimeoutUpToALimit(t *testing.T) {
 func TestSendingSuspendsTheTimeoutOnlyForALiveLeader(t *testing.T) {
 	b := newBulkTest(t, 2)
 	b.ObserveMessage(b.node.Replica, 2, paxos.Active{})
+	b.pong(peermsg.UrgentPing)
 	b.send(3)
 	require.False(t, b.suspended(), "that is not the leader")
 	b.send(2)
@@ -119,13 +122,32 @@ func TestLeaderWaitsForAFollowerWithABacklog(t *testing.T) {
 	b := newBulkTest(t, 1)
 	b.report(peermsg.Condition{Backlogged: true})
 	require.True(t, b.suspended())
+	b.node.Replica.Leader = 3
+	require.False(t, b.suspended(), "that is no reason to wait for another leader")
+	b.node.Replica.Leader = 1
+	b.env.Now = b.env.Now.Add(time.Minute)
+	require.False(t, b.suspended(), "the follower has fallen silent")
 }
 
 func TestBytesBehindAGapDoNotSuspendTheTimeout(t *testing.T) {
-	b := newBulkTest(t, 2)
-	b.receivedBytes += minBulkProgress
-	b.ObserveMessage(b.node.Replica, 2, paxos.Decision{Slot: 2})
-	require.False(t, b.suspended())
+	for _, test := range []struct {
+		from  paxos.NodeID
+		slots []paxos.Slot
+		want  bool
+	}{
+		{2, []paxos.Slot{6}, false},
+		{2, []paxos.Slot{6, 4}, false},
+		{2, []paxos.Slot{4}, true},
+		{3, []paxos.Slot{6}, true},
+	} {
+		b := newBulkTest(t, 2)
+		b.node.Replica.Slot = 5
+		b.receivedBytes += 1 << 20
+		for _, slot := range test.slots {
+			b.ObserveMessage(b.node.Replica, test.from, paxos.Decision{Slot: slot})
+		}
+		require.Equal(t, test.want, b.suspended(), test)
+	}
 }
 
 func TestStallsAreIgnoredWhileAPromiseIsInFlight(t *testing.T) {
@@ -140,6 +162,15 @@ func TestStallsAreIgnoredWhileAPromiseIsInFlight(t *testing.T) {
 
 	b.down = true
 	require.False(t, b.Ignores(r, paxos.Stalled{}), "the candidate has gone")
+
+	b.down, r.Leader = false, 3
+	require.False(t, b.Ignores(r, paxos.Stalled{}), "another member leads")
+
+	r.Leader = 2
+	for i := 0; b.suspended(); i++ {
+		require.Less(t, i, 100_000)
+	}
+	require.False(t, b.Ignores(r, paxos.Stalled{}), "the candidate has had its time")
 }
 
 // The successor sends the same large command from its start, and must not be replaced meanwhile.
@@ -151,4 +182,39 @@ func TestNewLeaderGetsItsOwnTimeForTheSameSlot(t *testing.T) {
 		b.receivedBytes += maxCreditedBytes
 		require.True(t, b.suspended(), leader)
 	}
+}
+
+// An older binary does not say what has arrived, so only its stall shows that an Accept was lost.
+func TestStallOfAnOlderFollowerLetsTheLeaderSendAgain(t *testing.T) {
+	for leader, copies := range map[paxos.NodeID]int{1: 2, 3: 1} {
+		b := newBulkTest(t, leader)
+		b.version = peermsg.OldestVersion
+		for range 2 {
+			b.outbox.SendMessage(2, membertest.AcceptOfSize(1, 100<<10), nil)
+			b.outbox.Flush()
+			b.ObserveMessage(b.node.Replica, 2, paxos.Stalled{})
+		}
+		require.Equal(t, copies, len(b.network.Bulk), leader)
+	}
+}
+
+func TestNodeWithoutAVoteSuspendsNothing(t *testing.T) {
+	b := newBulkTest(t, 1)
+	require.False(t, b.InTransit(&paxos.Node{Replica: b.node.Replica}))
+	b.ObserveMessage(nil, 1, paxos.Decision{Slot: 2})
+	require.False(t, b.Ignores(nil, paxos.Stalled{}))
+}
+
+// Such a follower stalls on a link that is merely slow, and copies would make that slower still.
+func TestStallShowsNoLossIfTheNetworkCountsNoBytes(t *testing.T) {
+	b := newBulkTest(t, 1)
+	out := outbox.New(b.env, outbox.Config{Network: &b.network, Reporter: struct{}{}, MaxFrame: math.MaxInt})
+	m := NewBulkMonitor(b.env, out, b.peers)
+	for range 2 {
+		out.SendMessage(2, membertest.AcceptOfSize(1, 100<<10), nil)
+		out.Flush()
+		m.InTransit(b.node)
+		m.ObserveMessage(b.node.Replica, 2, paxos.Stalled{})
+	}
+	require.Equal(t, 1, len(b.network.Bulk))
 }

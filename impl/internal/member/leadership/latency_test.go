@@ -117,3 +117,16 @@ func TestLoadedLeaderStepsAsideOnlyForAFasterDisk(t *testing.T) {
 		require.Equal(t, want, l.round(t, true, nil), remoteWait)
 	}
 }
+
+func TestOneHangingFsyncDoesNotMakeTheDiskSeemSlow(t *testing.T) {
+	l := newLatencyTest(time.Millisecond)
+	l.RecordFsync(time.Hour, false)
+	require.Less(t, l.MeanFsync(), 10*paxos.LeaderTimeout)
+}
+
+// A slow leader would take it for a fast successor.
+func TestFollowerWithoutAMajorityReportsNoCommitLatency(t *testing.T) {
+	l := newLatencyTest(time.Millisecond)
+	l.RecordFsync(9*time.Millisecond, false)
+	require.Zero(t, l.Report(membertest.ThreeMembers, false).Commit)
+}

@@ -29,6 +29,8 @@ type removalTest struct {
 	reads     *reads.Queue
 	transfers *leadership.Transferer
 	remover   *Remover
+	leader    paxos.NodeID    // it stays, however much time passes
+	older     paxos.Addresses // the peers with an older binary
 	own       peermsg.Condition
 	isBehind  bool    // no barrier is passed
 	removals  int     // counts the proposed removals
@@ -38,9 +40,9 @@ type removalTest struct {
 // newRemovalTest returns the test for a cluster with the given leader.
 func newRemovalTest(t *testing.T, leaderID paxos.NodeID) *removalTest {
 	env := membertest.Env()
-	a := &removalTest{t: t, env: env, node: membertest.Node(), reads: reads.NewQueue(env, 0)}
+	a := &removalTest{t: t, env: env, leader: leaderID, node: membertest.Node(), reads: reads.NewQueue(env, 0)}
 	a.own.CanLead = true
-	a.outbox = outbox.New(env, outbox.Config{Network: &a.network, MaxFrame: math.MaxInt})
+	a.outbox = outbox.New(env, outbox.Config{Network: &a.network, Reporter: a, MaxFrame: math.MaxInt})
 	a.peers = peers.NewMonitor(env, a.outbox, 1000)
 
 	tracker := leader.NewTracker(env, a.peers.LastQuorum)
@@ -67,12 +69,19 @@ func newRemovalTest(t *testing.T, leaderID paxos.NodeID) *removalTest {
 	a.remover = NewRemover(env, RemoverConfig{
 		Peers:      a.peers,
 		Transferer: a.transfers,
-		Leader:     tracker.LastConfirmed, // the leader stays, however much time passes
+		Leader:     func() paxos.NodeID { return a.leader },
 		CatchUp:    a.catchUpAtOnce,
 		Propose:    func(paxos.NodeID) { a.removals++ },
 		Local:      local,
 	})
 	return a
+}
+
+func (a *removalTest) Understands(peer paxos.NodeID) int {
+	if a.older.Has(peer) {
+		return peermsg.OldestVersion
+	}
+	return peermsg.Version
 }
 
 // catchUpAtOnce passes a barrier with a quorum read that takes no time, unless N1 is behind.

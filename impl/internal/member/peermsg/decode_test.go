@@ -82,3 +82,40 @@ func TestDecodeNeverPanics(t *testing.T) {
 	}
 	require.Greater(t, min(accepted, rejected), 1000, "the changes must lead to both outcomes")
 }
+
+// The receiver uses a node ID as an index, and a stamp to keep other clusters out.
+func TestInvalidValuesAreRejected(t *testing.T) {
+	for _, m := range []Message{
+		Greeting{Others: []AddressHint{{Node: 0}}},
+		Greeting{Others: []AddressHint{{Node: paxos.MaxAddress + 1}}},
+		Stamp{State: Unstamped},
+		Stamp{State: 99},
+	} {
+		_, err := Decode(2, m.Append(AppendHeader(nil, Version)))
+		require.Error(t, err, "%+v", m)
+	}
+
+	_, err := Decode(2, sample{golden: "ff050403"}.frame(t))
+	require.Error(t, err, "an unknown tag must not pass for a decision")
+}
+
+func TestGreetingOfRelease5IsAccepted(t *testing.T) {
+	parts, err := Decode(2, append(AppendHeader(nil, OldestVersion), 0x81, 0, 1, 6, 0, 1, 2, 3, 0, 0))
+	require.NoError(t, err)
+	require.Equal(t, []Part{{From: 2, Message: &Greeting{Nonce: 1, Echo: 2, Disk: 3}}}, parts)
+}
+
+func TestSnapshotIsFoundInEachOfItsForms(t *testing.T) {
+	offer := snapshotState.Offer
+	for _, part := range []Part{{Paxos: offer.Welcome}, {Message: SnapshotOffer{offer}}, {Message: FrameOffer{offer}}} {
+		require.Equal(t, &offer.Welcome, part.Welcome())
+	}
+	require.Nil(t, (&Part{Paxos: paxos.Ask{}}).Welcome())
+}
+
+func TestFalseCountCostsNoMemory(t *testing.T) {
+	frame := sample{golden: "810002050980808002"}.frame(t) // a PongHeld that lacks its four million bounds
+	var err error
+	require.Less(t, testing.AllocsPerRun(3, func() { _, err = Decode(2, frame) }), 25.0)
+	require.Error(t, err)
+}

@@ -53,3 +53,25 @@ func TestEveryMessageHasASampleAndARelease(t *testing.T) {
 		assert.True(t, hasRow, "%s is not in the table of releases in doc.go", kind)
 	}
 }
+
+// A follower never repeats a command that the leader claims to hold.
+func TestIDRangesHoldExactlyWhatWasAdded(t *testing.T) {
+	for set := range 1 << 6 {
+		var ranges IDRanges
+		for id := range uint64(6) {
+			if set>>id&1 == 1 {
+				ranges = ranges.With(id)
+			}
+		}
+		for id := range uint64(8) {
+			require.Equal(t, set>>id&1 == 1, ranges.Has(id), "%d in %b", id, set)
+		}
+	}
+}
+
+// A bootstrap beside such a node would create a second cluster.
+func TestNodeBelongsToAClusterWithOrWithoutAnID(t *testing.T) {
+	require.True(t, Stamp{State: StampWithID}.Belongs())
+	require.True(t, Stamp{State: StampWithoutID}.Belongs())
+	require.False(t, Stamp{State: StampEmpty}.Belongs())
+}

@@ -16,9 +16,12 @@ import (
 // A dialList is a network that remembers where it would dial each peer.
 type dialList map[paxos.NodeID]string
 
-func (dialList) Address() string { return "" }
+func (dialList) Address() string { return "self:1" }
 
 func (l dialList) SetAddress(peer paxos.NodeID, address string) bool {
+	if address == "refused" {
+		return false
+	}
 	l[peer] = address
 	return true
 }

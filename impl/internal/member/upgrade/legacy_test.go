@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -27,6 +28,9 @@ func TestSessionUpgradeNeedsAllMembersAtOnce(t *testing.T) {
 				for i, a := range slices.Sorted(maps.Keys(running)) {
 					u, leading := running[a], i == 0
 					for u.Tick(members, leading); applied[a] < len(log); applied[a]++ {
+						if len(log) > 10_000 {
+							t.Fatal("the members keep proposing")
+						}
 						u.HandleControlEntry(log[applied[a]].Input)
 						u.Tick(members, leading)
 					}
@@ -61,5 +65,34 @@ func TestSessionUpgradeNeedsAllMembersAtOnce(t *testing.T) {
 			}
 		}
 		require.Contains(t, log, batch.UpgradeSessions(0), "seed %d", seed)
+	}
+}
+
+// A member may miss a poll, and the cluster would then keep the old protocol for good.
+func TestPollIsRepeatedUnderANewName(t *testing.T) {
+	for name, test := range map[string]struct {
+		applied, leading bool
+		members          paxos.Addresses
+		repeats          bool
+	}{
+		"follower":       {true, false, membertest.ThreeMembers, false},
+		"leader":         {true, true, membertest.ThreeMembers, true},
+		"missed its own": {false, false, membertest.ThreeMembers, true},
+		"other members":  {true, false, paxos.AddressesOf(1, 2), true},
+	} {
+		var log []batch.Command
+		env := membertest.Env()
+		u := NewSessionUpgrader(env, 1, 1, 0, func(c batch.Command) { log = append(log, c) })
+		u.Tick(membertest.ThreeMembers, test.leading)
+		first := log[0]
+		if test.applied {
+			u.HandleControlEntry(first.Input)
+			u.Tick(membertest.ThreeMembers, test.leading)
+		}
+
+		log, env.Now = nil, env.Now.Add(time.Hour)
+		u.Tick(test.members, test.leading)
+		require.Equal(t, test.repeats, len(log) > 0, name)
+		require.NotContains(t, log, first, "old acknowledgements would count for it")
 	}
 }

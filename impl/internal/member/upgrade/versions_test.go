@@ -1,11 +1,13 @@
 package upgrade
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/batch"
+	"multipaxos/impl/internal/member/base"
 	"multipaxos/impl/internal/member/membertest"
 	"multipaxos/impl/internal/member/peermsg"
 	"multipaxos/impl/internal/member/reads"
@@ -71,4 +73,39 @@ func TestUpgradeOutlastsThePollOfAnotherUpgrade(t *testing.T) {
 	require.Empty(t, activated, "version 1 is still active")
 	u.Tick(2, true, members, 7)
 	require.Equal(t, []uint64{2}, activated)
+}
+
+func TestFailedUpgradeSaysWhetherItMayStillHappen(t *testing.T) {
+	for name, test := range map[string]struct {
+		active  uint64
+		members []paxos.NodeID
+		silent  paxos.Addresses
+		want    error
+	}{
+		"unanswered": {1, []paxos.NodeID{1, 2}, paxos.AddressesOf(2), base.ErrRemoved},
+		"not joined": {1, nil, 0, base.ErrRemoved},
+		"proposed":   {1, []paxos.NodeID{1}, 0, base.OutcomeUnknown(base.ErrRemoved)},
+		"up to date": {2, []paxos.NodeID{1}, 0,
+			fmt.Errorf("%w: version 2 is active, and they support N1 up to 2", base.ErrNoUpgrade)},
+	} {
+		var log []batch.Command
+		var results []error
+		u := NewUpgrader(membertest.Env(), 2, func(c batch.Command) { log = append(log, c) }, alreadyCaughtUp)
+		done := func(err error) { results = append(results, err) }
+		r, canceled := &Request{Done: done}, &Request{Done: done}
+		u.Add(r)
+		u.Add(canceled)
+		u.Cancel(canceled)
+		for slot := range paxos.Slot(5) {
+			u.FailAll(nil)
+			u.Tick(test.active, true, test.members, slot)
+			if int(slot) < len(log) {
+				u.HandleControlEntry(log[slot].Input, slot+1)
+			}
+		}
+		u.FailAll(base.ErrRemoved)
+		require.Equal(t, []error{test.want}, results, name)
+		require.Equal(t, test.silent, r.Silent(), name)
+		require.Zero(t, u.Pending(), name)
+	}
 }

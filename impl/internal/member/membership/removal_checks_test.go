@@ -1,0 +1,182 @@
+package membership
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/impl/internal/member/base"
+	"multipaxos/impl/internal/member/leadership"
+	"multipaxos/impl/internal/member/membertest"
+	"multipaxos/impl/internal/member/peermsg"
+	"multipaxos/impl/paxos"
+)
+
+// conditions are what the running members report.
+type conditions map[paxos.NodeID]peermsg.Condition
+
+// run runs turns for a while. The running peers respond to the probes, except in the first turn.
+func (a *removalTest) run(d time.Duration, running conditions) {
+	const step = paxos.LeaderTimeout / 4
+	a.own = running[1]
+	for i := range d / step {
+		a.after(step)
+		a.peers.Tick(membertest.ThreeMembers, false)
+		probed := len(a.network.Drain(a.t, a.outbox)) > 0
+		for from, c := range running {
+			if probed && i > 0 && from != 1 {
+				a.hear(from, c)
+			}
+		}
+	}
+}
+
+// remove starts a removal.
+func (a *removalTest) remove(member paxos.NodeID) *Removal {
+	r := &Removal{Member: member, Done: a.done}
+	a.remover.Add(r)
+	return r
+}
+
+// decide puts the removal of a member into the log. N1 is in slot 70.
+func (a *removalTest) decide(member paxos.NodeID, from paxos.Slot) {
+	r := a.node.Replica
+	r.Voters, r.Slot = slices.Insert(r.Voters, int(member), paxos.Voter{Address: member, From: from}), 70
+}
+
+func TestRemovalIsProposedOnlyIfAHealthyQuorumRemains(t *testing.T) {
+	bad := peermsg.Condition{Quarantined: true}
+	none, behind := func(*removalTest) {}, func(a *removalTest) { a.isBehind = true }
+	for name, test := range map[string]struct {
+		running  conditions
+		setup    func(*removalTest)
+		proposes bool
+		refusal  string
+	}{
+		"N3 is down":       {conditions{2: {}}, none, true, ""},
+		"N3 never joined":  {conditions{2: {}}, func(a *removalTest) { a.node.Replica.Voters.Put(3, 0) }, true, ""},
+		"N2 is down":       {conditions{3: {}}, none, false, "respond and have a vote"},
+		"N2 is older":      {conditions{1: bad}, func(a *removalTest) { a.older = paxos.AddressesOf(2) }, true, ""},
+		"one quarantined":  {conditions{2: bad, 3: {}}, none, true, ""},
+		"two quarantined":  {conditions{1: bad, 2: bad, 3: {}}, none, false, "are quarantined"},
+		"all quarantined":  {conditions{1: bad, 2: bad, 3: bad}, none, true, ""},
+		"decided already":  {conditions{2: {}}, func(a *removalTest) { a.decide(3, 99) }, false, ""},
+		"behind":           {conditions{2: {}}, behind, false, ""},
+		"behind and alone": {nil, behind, false, "respond and have a vote"},
+		"perhaps done":     {nil, func(a *removalTest) { behind(a); a.decide(3, 70) }, false, ""},
+	} {
+		a := newRemovalTest(t, 1)
+		test.setup(a)
+		r := a.remove(3)
+		a.run(3*base.ContactTimeout, test.running)
+		require.Equal(t, test.proposes, a.removals > 0, name)
+		if test.refusal == "" {
+			require.Empty(t, a.results, name)
+			a.remover.Cancel(r)
+		} else {
+			require.Len(t, a.results, 1, name)
+			require.ErrorIs(t, a.results[0], base.ErrFewVotes, name)
+			require.ErrorContains(t, a.results[0], test.refusal, name)
+		}
+		require.Zero(t, a.remover.Pending(), name)
+	}
+}
+
+func TestRemovalAcceptsAQuorumThatItSeesLate(t *testing.T) {
+	a := newRemovalTest(t, 1)
+	a.remove(3)
+	a.after(0)
+	a.hear(2, peermsg.Condition{})
+	a.after(base.ContactTimeout + 1)
+	require.Empty(t, a.results)
+	require.Positive(t, a.removals)
+}
+
+// A removed node cannot catch up, so another member may have joined again without its knowledge.
+func TestRemovedNodeConfirmsOnlyWhatItKnows(t *testing.T) {
+	for _, test := range []struct {
+		member   paxos.NodeID
+		isBehind bool
+		want     error
+	}{{1, true, nil}, {3, true, base.ErrRemoved}, {3, false, nil}} {
+		a := newRemovalTest(t, 2)
+		a.isBehind = test.isBehind
+		a.remove(test.member)
+		a.after(0)
+		a.decide(3, 69)
+		a.decide(1, 70)
+		a.hear(2, peermsg.Condition{Recoverable: 70})
+		a.remover.Tick(a.node, true)
+		require.Equal(t, []error{test.want}, a.results, test)
+	}
+}
+
+// The operator stops the member once the removal is done, and the others might still need it.
+func TestRemovalWaitsForTheCheckpointOfAnOlderBinary(t *testing.T) {
+	a, stored := newRemovalTest(t, 1), peermsg.Condition{Recoverable: 70}
+	a.hear(2, stored)
+	a.after(time.Minute) // that report no longer counts
+	a.older = paxos.AddressesOf(2)
+	a.decide(3, 70)
+	a.remove(3)
+	a.run(base.ContactTimeout/2, conditions{1: stored})
+	require.Empty(t, a.results)
+	a.run(4*base.ContactTimeout, conditions{1: stored})
+	require.Equal(t, []error{nil}, a.results)
+}
+
+// newLeaderRemoval returns a test in which the removal of the leader has just found a quorum.
+func newLeaderRemoval(t *testing.T, leaderID paxos.NodeID, older paxos.Addresses) *removalTest {
+	a := newRemovalTest(t, leaderID)
+	a.older = older
+	a.remove(leaderID)
+	a.hear(2, peermsg.Condition{CanLead: true})
+	a.hear(3, peermsg.Condition{CanLead: true})
+	a.after(0)
+	require.Zero(t, a.removals)
+	return a
+}
+
+// Without a transfer, the cluster would have no leader for a timeout.
+func TestLeaderIsRemovedOnceItsSuccessorLeadsOrHasHadItsTime(t *testing.T) {
+	require.Equal(t, 1, newLeaderRemoval(t, 1, 0).transfers.Pending(), "N1 steps down")
+	require.Equal(t, 1, newLeaderRemoval(t, 2, paxos.AddressesOf(2)).transfers.Pending(), "N1 chooses for N2")
+
+	a := newLeaderRemoval(t, 2, 0)
+	a.leader = 1
+	require.Empty(t, a.after(leadership.SuccessorTimeout), "the successor must stay")
+	require.Positive(t, a.removals)
+
+	a, running := newLeaderRemoval(t, 2, 0), conditions{3: {CanLead: true}}
+	a.run(leadership.UnattendedTimeout+leadership.SuccessorTimeout/2, running)
+	require.Zero(t, a.removals, "the second choice gets its own time")
+	a.run(2*leadership.UnattendedTimeout, running)
+	require.Positive(t, a.removals)
+}
+
+func TestFollowerRelaysOnlyACurrentRemovalToAKnownLeader(t *testing.T) {
+	removal := func(a paxos.NodeID, turn uint64) paxos.Message {
+		return paxos.Propose{Proposal: paxos.Proposal{Caller: a, Seq: turn}}
+	}
+	for name, test := range map[string]struct {
+		leader, route paxos.NodeID
+		fromN3        paxos.Message
+		want          int
+	}{
+		"current":       {2, 2, removal(2, 1), 1},
+		"late":          {2, 2, removal(2, 0), 0},
+		"of the sender": {2, 2, removal(3, 1), 0},
+		"of no member":  {2, 2, removal(4, 0), 0},
+		"to a guess":    {3, 2, removal(2, 1), 0},
+		"to itself":     {1, 1, removal(2, 1), 0},
+		"to the sender": {3, 3, removal(2, 1), 0},
+	} {
+		a := newRemovalTest(t, test.leader)
+		a.node.Replica.Leader = test.route
+		a.remover.Relay(nil, 3, test.fromN3)
+		a.remover.Relay(a.node.Replica, 3, test.fromN3)
+		require.Equal(t, test.want, a.removals, name)
+	}
+}
