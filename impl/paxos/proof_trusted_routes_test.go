@@ -72,7 +72,7 @@ func afterExecuted(r *Replica, p Proposal) {
 		mayTrust = l == nil || l.Active
 	}
 	holds("The commands of other nodes must not keep a Replica on a route that does not serve it.",
-		mayTrust || keepsRoute(r))
+		mayTrust || keepsRoute(r) && r.trial.extraTicks <= max(lastTrial.extraTicks, 0))
 	holds("A relay that has been served by another relay must try the leader again.",
 		!isOwn || lastLeader == r.node.Self || !lastRoute.hasDetoured || r.route.awaited == 0)
 	mayReroute = false

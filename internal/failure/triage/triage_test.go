@@ -6,7 +6,10 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
+	"multipaxos/fuzz/runs"
 	"multipaxos/fuzz/shrink"
+	"multipaxos/impl/sim"
+	"multipaxos/internal/failure/probe"
 )
 
 func TestLimitOnlyLowersBudgets(t *testing.T) {
@@ -19,4 +22,15 @@ func TestLimitOnlyLowersBudgets(t *testing.T) {
 		f.Limit(left)
 		assert.Equal(t, want, f, "%v", left)
 	}
+}
+
+// If only a membership change is stuck, the page of that run would show no client that suffers.
+func TestStallWithoutAnOpenCallNeedsAProbe(t *testing.T) {
+	var o runs.Outcome
+	o.Violation, o.Stuck = &sim.Violation{Property: "Liveness"}, new(probe.Result)
+	f := Schedule(runs.Schedule{}, &o, "found by a test")
+	assert.True(t, f.needsProbe())
+
+	o.Stuck.Client = 1
+	assert.False(t, f.needsProbe())
 }
