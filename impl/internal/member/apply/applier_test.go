@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/impl/batch"
 	"multipaxos/impl/internal/member/base"
 	"multipaxos/impl/internal/member/call"
 	"multipaxos/impl/internal/member/membertest"
@@ -106,4 +107,81 @@ func TestSlowJobsAreCountedAndLogged(t *testing.T) {
 	require.Equal(t, 3*time.Second, a.RecentDelay())
 	a.job = nil
 	require.Zero(t, a.RecentDelay())
+}
+
+// The log would otherwise outgrow a slow checkpoint.
+func TestHeldUpApplierServesOnlyQueries(t *testing.T) {
+	for warnings, hold := range []func(*Applier, bool){(*Applier).Pause, (*Applier).Suspend} {
+		f := startFollower(t, "plain", "anne")
+		f.receiveAll()
+		hold(f.applier, false)
+		for range 3 {
+			hold(f.applier, true)
+			f.query("anne")
+			require.Equal(t, "0", f.runJobs()[0].Responses[0].Answer.Output)
+		}
+		hold(f.applier, false)
+		f.runJobs()
+		require.EqualValues(t, 2, f.node.Replica.Slot)
+		require.Equal(t, warnings, strings.Count(f.log.String(), "WARN"))
+	}
+}
+
+// A lost timer would end all checkpoints.
+func TestDeferredTimerFiresOnceAfterTheJob(t *testing.T) {
+	f, timer := startFollower(t, "plain", "anne"), paxos.Timer{Kind: paxos.CheckpointTimeout}
+	f.receiveAll()
+	j := f.startJob(false)
+	f.applier.DeferTimer(timer)
+	require.Empty(t, f.applier.TakeTimers())
+	_, err := f.finishJob(j)
+	require.NoError(t, err)
+	require.Equal(t, []paxos.Timer{timer}, f.applier.TakeTimers())
+	require.Empty(t, f.applier.TakeTimers())
+}
+
+// The Replica asks for a missing decision only once it has a later one.
+func TestReplicaGetsTheDecisionsBehindAGap(t *testing.T) {
+	f := startFollower(t, "plain", "anne", "bob", "carl", "dora")
+	f.receive(f.history.decisions[1])
+	f.receive(f.history.decisions[3])
+	f.runJobs()
+	f.receive(f.history.decisions[4])
+	require.True(t, f.node.Replica.Decided(3) && f.node.Replica.Decided(4))
+	require.False(t, f.applier.HasBacklog())
+}
+
+// Otherwise the member would take the copy for a state that it has computed itself.
+func TestRestoreReportsItsSource(t *testing.T) {
+	f := startFollower(t, "plain", "anne", "bob")
+	f.receive(f.history.welcome(3))
+	result := f.runJobs()[0]
+	require.EqualValues(t, 2, result.RestoredFrom)
+	require.EqualValues(t, 3, result.RestoredSlot)
+}
+
+func TestStatsShowAnUpgrade(t *testing.T) {
+	f := startFollower(t, "plain")
+	require.EqualValues(t, 1, f.applier.Stats().Version)
+	f.history.decide(t, f.history.batchOf(7, "anne", batch.UpgradeSessions(9)))
+	f.receiveAll()
+	f.runJobs()
+	require.Equal(t, 2, f.applier.Stats().SessionProtocol)
+}
+
+// If the Replica had one of these decisions too early, it would call Apply in the event loop.
+func TestDecisionsAroundASnapshotAreAppliedInJobs(t *testing.T) {
+	f := startFollower(t, "plain", "anne", "bob", "carl", "dora", "emil")
+	f.hooks["Apply"] = func() { f.pass(time.Second) }
+	w := f.history.welcome(3)
+	w.Decisions.Put(4, f.history.decisions[4].Proposal)
+	f.receive(w)
+	j := f.startJob(false)
+	f.receive(f.history.decisions[3])
+	f.receive(f.history.decisions[4])
+	require.Nil(t, f.startJob(false))
+	_, err := f.finishJob(j)
+	require.NoError(t, err)
+	f.runJobs()
+	require.EqualValues(t, 5, f.node.Replica.Slot)
 }

@@ -2,6 +2,8 @@ package apply
 
 import (
 	"log/slog"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -31,4 +33,51 @@ func TestChecksAreBoundedInTime(t *testing.T) {
 		require.GreaterOrEqual(t, m.total, maxCheckTime)
 		require.Less(t, m.total, maxCheckTime+each)
 	}
+}
+
+// Without the report, these mistakes would first show in production, as members that differ.
+func TestMistakeInSnapshotOrRestoreIsReportedOnce(t *testing.T) {
+	const varies, forgets = "different bytes for the same state", "what Restore was just given"
+	for _, test := range []struct {
+		want         string
+		afterRestore bool
+		inSnapshot   func(*app)
+	}{
+		{varies, false, func(a *app) { a.ledger.Apply("noise") }},
+		{varies, true, func(a *app) { a.ledger.Apply("noise") }},
+		{forgets, true, func(a *app) { a.ledger.Lines["anne"] = 99 }},
+		{"", true, func(*app) { panic(errBroken) }}, // the next checkpoint reports that
+	} {
+		f := startFollower(t, "plain", "anne", "bob", "carl", "dora")
+		f.hooks["Snapshot"] = func() { test.inSnapshot(f.app()) }
+		if test.afterRestore {
+			f.receive(f.history.welcome(2))
+		}
+		f.receiveAll()
+		f.runJobs()
+		require.Contains(t, f.log.String(), test.want)
+		require.Equal(t, min(len(test.want), 1), strings.Count(f.log.String(), "ERROR"))
+	}
+}
+
+// Commands wait for each Snapshot.
+func TestLargeStateIsNotChecked(t *testing.T) {
+	f := startFollower(t, "plain", strings.Repeat("x", 300_000), "anne", "bob")
+	clear(f.calls)
+	f.receive(f.history.decisions[1])
+	f.runJobs()
+	f.receive(f.history.welcome(3))
+	f.receiveAll()
+	f.runJobs()
+	require.LessOrEqual(t, f.calls["Snapshot"], 1, "one shows that the state has grown")
+}
+
+func TestChecksBecomeRare(t *testing.T) {
+	const batches = 200
+	f := startFollower(t, "plain", slices.Repeat([]string{"anne"}, batches)...)
+	checked := map[int]bool{}
+	f.hooks["Snapshot"] = func() { checked[f.calls["Apply"]] = true }
+	f.receiveAll()
+	f.runJobs()
+	require.Less(t, len(checked), batches/4)
 }

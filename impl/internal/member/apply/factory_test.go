@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/impl/batch"
 	"multipaxos/impl/internal/member/membertest"
 	"multipaxos/impl/internal/member/store"
 	"multipaxos/impl/internal/server/storedirs"
@@ -50,4 +51,74 @@ func TestNearMissesOfAStoreAreLogged(t *testing.T) {
 	require.Equal(t, 2, strings.Count(text.String(), "\n"))
 	require.Contains(t, text.String(), "Read(string) string")
 	require.Contains(t, text.String(), "Versions() (uint64, uint64)")
+}
+
+type (
+	restoresOnly struct{ paxos.StateMachine }
+	wrongViewer  struct{ restoresOnly }
+	rightViewer  struct{ restoresOnly }
+)
+
+func (restoresOnly) RestoreFrom(io.Reader) error { return nil }
+func (wrongViewer) View() batch.View             { return nil }
+func (rightViewer) View() (batch.View, error)    { return nil, nil }
+
+func TestStartWarnsOnlyOfTheInterfaceThatWasMeant(t *testing.T) {
+	for want, machine := range map[string]paxos.StateMachine{
+		"batch.Streamer": restoresOnly{}, "batch.Viewer": &wrongViewer{}, "": rightViewer{},
+	} {
+		var text strings.Builder
+		f := NewFactory(func() paxos.StateMachine { return machine }, slog.New(slog.NewTextHandler(&text, nil)))
+		f.NewMachine()
+		f.NewMachine()
+		require.EqualValues(t, 1, f.HighestVersion())
+		require.Contains(t, text.String(), want)
+		require.Equal(t, min(len(want), 1), strings.Count(text.String(), "\n"))
+	}
+}
+
+// An instance may lock a database, which the next one, or the next start, needs.
+func TestStartLeavesOnlyTheMembersInstanceOpen(t *testing.T) {
+	for _, test := range []struct{ ofClose, ofStart, want error }{
+		{}, {ofStart: io.EOF, want: io.EOF}, {ofClose: errBroken, want: errBroken},
+	} {
+		owner := &follower{t: t, closeErr: test.ofClose}
+		f := NewFactory(func() paxos.StateMachine { return owner.newApp() }, membertest.Env().Log)
+		first, last := f.NewMachine().(*app), f.NewMachine().(*app)
+		require.True(t, first.isClosed)
+		require.ErrorIs(t, f.FinishStart(test.ofStart), test.want)
+		f.NewMachine()
+		require.Equal(t, test.want != nil, last.isClosed)
+	}
+}
+
+type mapMachine map[string]string
+
+func (mapMachine) Apply(string) string  { return "" }
+func (mapMachine) Snapshot() string     { return "" }
+func (mapMachine) Restore(string) error { return nil }
+func (mapMachine) Close() error         { return nil }
+
+// All pointers to a statelessMachine may be equal.
+type statelessMachine struct{}
+
+func (statelessMachine) Apply(string) string  { return "" }
+func (statelessMachine) Snapshot() string     { return "" }
+func (statelessMachine) Restore(string) error { return nil }
+func (statelessMachine) Close() error         { return nil }
+
+// Otherwise the member would fail much later, when it first installs a snapshot.
+func TestStartRefusesAnInstanceThatItHasClosed(t *testing.T) {
+	for _, test := range []struct {
+		machine   paxos.StateMachine
+		isRefused bool
+	}{
+		{(&follower{t: t}).newApp(), true}, {mapMachine{}, true},
+		{membertest.NewLedger(), false}, {statelessMachine{}, false}, {&statelessMachine{}, false},
+	} {
+		f := NewFactory(func() paxos.StateMachine { return test.machine }, membertest.Env().Log)
+		f.NewMachine()
+		f.NewMachine()
+		require.Equal(t, test.isRefused, f.FinishStart(nil) != nil, "%T", test.machine)
+	}
 }
