@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"io"
 	"log/slog"
+	"maps"
 	"strings"
 	"testing"
 	"time"
@@ -23,6 +24,26 @@ const exportSize = 3 << 20
 type smallDisk struct {
 	disk.Memory
 	capacity uint64
+	readers  []*fileReader
+}
+
+// A fileReader fails once it is closed.
+type fileReader struct {
+	*bytes.Reader
+	isClosed bool
+}
+
+func (r *fileReader) Close() error {
+	r.Reset(nil)
+	r.isClosed = true
+	return nil
+}
+
+func (d *smallDisk) Open(name string) (io.ReadCloser, error) {
+	data, err := d.Read(name)
+	r := &fileReader{Reader: bytes.NewReader(data)}
+	d.readers = append(d.readers, r)
+	return r, err
 }
 
 func (d *smallDisk) FreeSpace() (uint64, error) {
@@ -43,6 +64,8 @@ type exportTest struct {
 	replica   paxos.Replica // its Slot is that of the checkpoint
 	committed func(paxos.Slot, base.View)
 	released  int
+	pinned    paxos.Slot
+	written   int
 }
 
 func newExportTest(t *testing.T, capacity uint64) *exportTest {
@@ -58,7 +81,7 @@ func newExportTest(t *testing.T, capacity uint64) *exportTest {
 	e.store = Store{
 		ViewCheckpoint: func(done func(paxos.Slot, base.View)) { e.committed = done },
 		Repeat:         e.handle,
-		Pin:            func(paxos.NodeID, paxos.Slot) {},
+		Pin:            func(_ paxos.NodeID, slot paxos.Slot) { e.pinned = slot },
 	}
 	e.handle(2, paxos.Join{})
 	return e
@@ -79,7 +102,9 @@ func (e *exportTest) Release() { e.released++ }
 
 func (e *exportTest) WriteSnapshot(w io.Writer) (err error) {
 	for i := 0; i < 48 && err == nil; i++ {
-		_, err = w.Write(make([]byte, exportSize/48))
+		var n int
+		n, err = w.Write(make([]byte, exportSize/48))
+		e.written += n
 	}
 	return err
 }
@@ -104,6 +129,7 @@ func TestStoreIsExportedFromItsNextCommit(t *testing.T) {
 	require.Equal(t, peermsg.SnapshotPreparing{Slot: 10}, e.tickAfter(t, 0)[0].Message)
 	e.commit()
 	require.Equal(t, peermsg.SnapshotPreparing{Slot: 11}, e.tickAfter(t, 0)[0].Message)
+	require.EqualValues(t, 11, e.pinned, "the peer needs the log after the snapshot")
 	e.replica.First = 20
 	require.True(t, e.InterceptCatchUp(&e.replica, 2, paxos.Join{}), "an export is not started over")
 
@@ -130,6 +156,7 @@ func TestWithdrawnExportLeavesNothing(t *testing.T) {
 		steps(e)
 		require.Empty(t, e.finishTasks(t), name)
 		require.NotContains(t, e.log.String(), "WARN")
+		require.Less(t, e.written, exportSize, "Close would wait for the whole export")
 		e.requireNothingLeft(t, 1)
 	}
 }
@@ -164,6 +191,8 @@ func TestExportDoesNotFillTheDisk(t *testing.T) {
 
 		e.handle(2, paxos.Join{})
 		require.Empty(t, e.tickAfter(t, time.Second), "the peer is to ask another member")
+		e.handle(2, paxos.Join{})
+		require.Empty(t, e.tickAfter(t, 0))
 
 		e.disk.capacity = 3 * exportSize
 		e.tickAfter(t, time.Second)
@@ -190,6 +219,50 @@ func TestRevokedPeerCostsOneViewAndGetsNoSnapshot(t *testing.T) {
 			e.commit()
 		}
 		require.Empty(t, e.finishTasks(t))
+		require.Empty(t, maps.Collect(e.Offers), "the peer may ask again")
 		e.requireNothingLeft(t, 1)
 	}
+}
+
+func TestExportDoesNotBeginOnAFullDisk(t *testing.T) {
+	e := newExportTest(t, 1000)
+	e.commit()
+	e.finishTasks(t)
+	require.Zero(t, e.written)
+}
+
+// The peer would install a state under the wrong slot.
+func TestWelcomeIsNotCompletedFromAViewOfAnotherSlot(t *testing.T) {
+	e := newExportTest(t, 1<<30)
+	e.committed(e.replica.Slot+1, e)
+	require.Empty(t, e.finishTasks(t))
+	e.requireNothingLeft(t, 1)
+}
+
+// An open file keeps its space, although it has been removed.
+func TestFileIsClosedWhenItsOfferEnds(t *testing.T) {
+	for name, end := range map[string]func(*exportTest){
+		"replaced": func(e *exportTest) { e.offer(12) },
+		"outdated": func(e *exportTest) { e.replica.First = 20; e.handle(2, paxos.Join{}) },
+		"expired":  func(e *exportTest) { e.tickAfter(t, time.Hour) },
+	} {
+		e := newExportTest(t, 1<<30)
+		e.commit()
+		e.finishTasks(t)
+		end(e)
+		e.finishTasks(t)
+		require.True(t, e.disk.readers[0].isClosed, name)
+	}
+}
+
+func TestUnreadableSnapshotIsReportedAndNotSent(t *testing.T) {
+	e := newExportTest(t, 1<<30)
+	e.commit()
+	offer := e.finishTasks(t)[0].Message.(peermsg.SnapshotOffer).Offer
+	e.disk.readers[0].Reset(nil)
+	e.HandleChunkRequest(2, transfer.Want{Name: offer.Name()})
+	e.Offer(3, paxos.Welcome{Slot: 12, State: paxos.State{Machine: e.wal.NewState().Keep(errInjected)}})
+	require.Empty(t, e.finishTasks(t))
+	require.Contains(t, e.log.String(), "cannot read")
+	require.Contains(t, e.log.String(), errInjected.Error())
 }

@@ -40,9 +40,10 @@ func (r *receiverTest) passSecond() {
 type countingNetwork struct {
 	membertest.Network
 	received uint64
+	isDown   bool
 }
 
-func (*countingNetwork) Connected(paxos.NodeID) bool    { return true }
+func (n *countingNetwork) Connected(paxos.NodeID) bool  { return !n.isDown }
 func (n *countingNetwork) Received(paxos.NodeID) uint64 { return n.received }
 
 func TestSenderIsBelievedThatAChunkIsInFlightUnlessNoBytesArrive(t *testing.T) {
@@ -102,6 +103,7 @@ func TestRequestToAnOlderSenderIsRepeatedOnlyIfItIsLost(t *testing.T) {
 	require.True(t, r.Covers(paxos.Join{}))
 
 	r.HandleChunk(marker)
+	r.HandleChunk(transfer.Piece{Want: transfer.Want{Name: marker.Name, Offset: 1}}) // a late one of another round
 	require.Equal(t, 1, requestsIn(2, 100_000), "the marker has arrived without the chunk")
 	r.HandleChunk(marker)
 	require.Zero(t, requestsIn(10, 100_000), "that marker is older than the last request")
@@ -118,4 +120,27 @@ func TestReceiverDoesNotAskForWhatTheSnapshotCovers(t *testing.T) {
 	require.True(t, r.Covers(paxos.Propose{Slot: 11}))
 	require.False(t, r.Covers(paxos.Propose{Slot: 12}))
 	require.False(t, r.Covers(paxos.Accept{Slot: 11}), "others may still need that slot")
+}
+
+// Such a sender responds to each repeated request with another megabyte.
+func TestSteadyTransferFromAnOlderSenderRepeatsNothing(t *testing.T) {
+	const chunks, seconds = 8, 10 // for each chunk
+	f := newFetchTest(t, &disk.Memory{})
+	f.ignoresPings = true
+	offer := transfer.Offer{Welcome: paxos.Welcome{Slot: 12}, Size: 100 * transfer.PieceSize}
+	f.receiver.HandleOffer(2, offer)
+	for i := range uint64(chunks) {
+		for range 20 * seconds {
+			f.network.received += transfer.PieceSize / 20 / seconds
+			f.pass(time.Second / 20)
+		}
+		want := transfer.Want{Name: offer.Name(), Offset: i * transfer.PieceSize}
+		requests := map[bool]int{}
+		for _, part := range f.network.Drain(t, f.outbox) {
+			requests[part.Message.(peermsg.ChunkRequest).Want == want]++
+		}
+		require.LessOrEqual(t, requests[true], 1)
+		require.Less(t, requests[false], 5*seconds, "markers")
+		f.receiver.HandleChunk(transfer.Piece{Want: want, Text: largeText[:transfer.PieceSize]})
+	}
 }

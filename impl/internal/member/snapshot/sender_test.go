@@ -1,6 +1,8 @@
 package snapshot
 
 import (
+	"log/slog"
+	"maps"
 	"math"
 	"strings"
 	"testing"
@@ -9,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/disk"
+	"multipaxos/impl/internal/member/base"
 	"multipaxos/impl/internal/member/membertest"
 	"multipaxos/impl/internal/member/outbox"
 	"multipaxos/impl/internal/member/peermsg"
@@ -131,6 +134,9 @@ func TestSnapshotOfferIsRepeatedAndExpires(t *testing.T) {
 	require.True(t, s.InterceptCatchUp(r, 2, paxos.Prepare{Slot: 9}))
 	require.True(t, s.InterceptCatchUp(r, 2, paxos.Accept{Slot: 9}))
 	require.False(t, s.InterceptCatchUp(r, 2, paxos.Accept{Slot: 10}), "the log has that slot")
+	require.False(t, s.InterceptCatchUp(r, 2, paxos.Propose{Slot: 10}))
+	require.False(t, s.InterceptCatchUp(r, 2, paxos.Prepare{Slot: 10}))
+	require.False(t, s.InterceptCatchUp(nil, 2, paxos.Join{}))
 	require.False(t, s.InterceptCatchUp(r, 2, paxos.Stalled{}))
 	require.False(t, s.InterceptCatchUp(r, 3, paxos.Join{}))
 	require.False(t, s.isBeingFetched(s.offers[2]))
@@ -161,4 +167,47 @@ func TestRevokedOfferIsNotServed(t *testing.T) {
 	sent := s.finishTasks(t)
 	require.Len(t, sent, 1)
 	require.Equal(t, peermsg.SnapshotWithdrawn{Slot: 11}, sent[0].Message)
+}
+
+// The peer would otherwise ask another member too, or wait for ever behind a broken connection.
+func TestOfferIsAnnouncedOnlyWhileALinkHoldsItUp(t *testing.T) {
+	for name, end := range map[string]func(*senderTest, transfer.Offer){
+		"arrived":   func(s *senderTest, _ transfer.Offer) { s.outbox.MarkDrained(2, s.env.Now) },
+		"requested": func(s *senderTest, o transfer.Offer) { s.HandleChunkRequest(2, transfer.Want{Name: o.Name()}) },
+		"stuck":     func(s *senderTest, _ transfer.Offer) { s.env.Now = s.env.Now.Add(s.env.Limits.FetchTimeout) },
+	} {
+		s := newSenderTest()
+		s.offer(12)
+		offer := s.finishTasks(t)[0].Message.(peermsg.SnapshotOffer).Offer
+		for _, want := range []int{1, 0} {
+			s.env.Now = s.env.Now.Add(2 * base.ProbeInterval)
+			s.Tick()
+			s.Tick()
+			require.Len(t, s.sent(t), want, name)
+			end(s, offer)
+		}
+	}
+}
+
+func TestOfferEndsOnceItsOwnPeerHasFetchedAndStoredIt(t *testing.T) {
+	var log strings.Builder
+	s := newSenderTest()
+	s.env.Log = slog.New(slog.NewTextHandler(&log, nil))
+	s.offer(12)
+	s.HandleChunkRequest(2, transfer.Want{}) // of an earlier offer
+	s.sent(t)
+	offer := s.finishTasks(t)[0].Message.(peermsg.SnapshotOffer).Offer
+	s.Revoke(3)
+	s.ObserveStored(3, 12)
+	s.Offer(3, offer.Welcome)
+
+	for offset := range uint64(2) {
+		require.Len(t, maps.Collect(s.Offers), 2)
+		s.HandleChunkRequest(2, transfer.Want{Name: offer.Name(), Offset: offset * 50, Length: 50})
+		s.HandleChunkRequest(2, transfer.Want{Name: offer.Name(), Offset: offset * 60, Length: 40})
+		s.finishTasks(t)
+		s.ObserveStored(2, 12)
+	}
+	require.Equal(t, map[paxos.NodeID]int{3: 0}, maps.Collect(s.Offers))
+	require.Equal(t, 1, strings.Count(log.String(), "sent snapshot"))
 }
