@@ -3,6 +3,8 @@ package divergence
 import (
 	"errors"
 	"io"
+	"log/slog"
+	"strings"
 	"testing"
 	"time"
 
@@ -26,11 +28,13 @@ type detectorTest struct {
 	task     func() (finish func())
 	proposed []string
 	written  []string // the contents of QuarantineStateFile, for each write
+	log      strings.Builder
 }
 
-func newDetectorTest(interval time.Duration, s QuarantineState) *detectorTest {
-	d := &detectorTest{}
-	d.Detector = New(membertest.Env(), Config{
+func newDetectorTest(interval time.Duration, s QuarantineState, options ...func(*Config)) *detectorTest {
+	d, env := &detectorTest{}, membertest.Env()
+	env.Log = slog.New(slog.NewTextHandler(&d.log, nil))
+	config := Config{
 		Interval:        interval,
 		Disk:            7,
 		QuarantineState: s,
@@ -40,7 +44,11 @@ func newDetectorTest(interval time.Duration, s QuarantineState) *detectorTest {
 			d.written = append(d.written, text)
 			return nil
 		},
-	})
+	}
+	for _, option := range options {
+		option(&config)
+	}
+	d.Detector = New(env, config)
 	return d
 }
 
@@ -308,4 +316,36 @@ func TestLateReportQuarantinesAfterALaterComparisonWasUndecided(t *testing.T) {
 	d.HandleControlEntry(formatReport(10, 3, checksumReport{sum: 1}))
 	d.Evaluate(membertest.ThreeMembers)
 	require.True(t, d.IsQuarantined())
+}
+
+type textView struct {
+	text     string
+	released int
+}
+
+func (v *textView) WriteSnapshot(w io.Writer) error { return batch.WriteText(w, v.text) }
+func (v *textView) Release()                        { v.released++ }
+
+func TestChecksumDependsOnTheStateAndEndsWithTheMember(t *testing.T) {
+	reportOn := func(state string, stops bool) []string {
+		d, view := newDetectorTest(0, QuarantineState{}), &textView{text: state}
+		d.StartChecksum(5, view, 0)
+		if stops {
+			d.Stop()
+		}
+		finish := d.task()
+		finish()
+		require.Equal(t, 1, view.released)
+		return d.proposed
+	}
+	require.Equal(t, reportOn("anne", false), reportOn("anne", false))
+	require.NotEqual(t, reportOn("anne", false), reportOn("bob", false))
+	require.Empty(t, reportOn("anne", true))
+}
+
+// Peers pace their requests by the first, and take no quarantined member for a witness.
+func TestReportHasTheDurationAndTheQuarantine(t *testing.T) {
+	report := newDetectorTest(0, QuarantineState{Quarantined: true}).report(5, time.Second)
+	require.Equal(t, time.Second, report.took)
+	require.True(t, report.quarantined)
 }

@@ -77,3 +77,29 @@ func TestSuspensionDuringTheFirstChecksumDoesNotStopComparisons(t *testing.T) {
 	p.observeReport(3, time.Millisecond, now)
 	require.True(t, p.mayAsk(now.Add(2*p.interval)))
 }
+
+// A checksum that fails sends no report, but has cost as much.
+func TestMemberRestsAfterASlowChecksumWithoutAReport(t *testing.T) {
+	d := newDetectorTest(time.Second, QuarantineState{Quarantined: true})
+	d.StartChecksum(5, emptyView{}, time.Minute)
+	finish := d.task()
+	finish()
+	require.Empty(t, d.requests(true))
+}
+
+func TestSuspendedMemberStillTakesPart(t *testing.T) {
+	const fast, suspended = time.Millisecond, time.Hour
+	d := newDetectorTest(0, QuarantineState{})
+	d.peersReport(5)
+	for range 20 {
+		d.env.Now = d.env.Now.Add(time.Minute)
+		d.report(5, fast)
+	}
+	d.report(5, suspended)
+	require.True(t, d.WantsState(nil), "one long checksum says little")
+
+	d.report(5, suspended)
+	d.HandleControlEntry(formatReport(5, 2, checksumReport{took: fast}))
+	d.HandleControlEntry(formatReport(5, 3, checksumReport{took: fast}))
+	require.True(t, d.WantsState(nil), "the peers show what is typical")
+}

@@ -1,12 +1,16 @@
 package divergence
 
 import (
+	"encoding/json"
 	"io"
+	"reflect"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/batch"
+	"multipaxos/impl/disk"
 	"multipaxos/impl/paxos"
 )
 
@@ -59,5 +63,47 @@ func TestSoleMemberWithoutAStoreLeavesOnlyAfterHalt(t *testing.T) {
 		d.fail(err, 5, 6)
 		d.Evaluate(paxos.AddressesOf(1))
 		require.Equal(t, leaves, d.IsQuarantined(), err)
+	}
+}
+
+// A mistake in an encoder would otherwise stop a member whose data is intact.
+func TestSoleMemberWithAStoreLeavesUnlessItsEncoderFails(t *testing.T) {
+	for err, leaves := range map[error]bool{
+		io.ErrUnexpectedEOF:                                        true,
+		&json.UnsupportedValueError{}:                              false,
+		&json.UnsupportedTypeError{Type: reflect.TypeOf(t)}:        false,
+		&json.MarshalerError{Type: reflect.TypeOf(t), Err: io.EOF}: false,
+	} {
+		d := newDetectorTest(0, QuarantineState{}, func(c *Config) { c.HasStore = true })
+		d.fail(err, 5, 6)
+		d.Evaluate(paxos.AddressesOf(1))
+		require.Equal(t, leaves, d.IsQuarantined(), err)
+	}
+}
+
+func TestUnreadableStateIsRetriedAndThenQuarantinedDurably(t *testing.T) {
+	d := newDetectorTest(0, QuarantineState{})
+	d.report(4, 0)
+	d.fail(io.ErrUnexpectedEOF, 5)
+	require.Empty(t, d.Stats().Unreadable)
+	require.Positive(t, d.requests(false)[0], "an immediate retry would meet a transient cause again")
+	d.fail(io.ErrUnexpectedEOF, 6)
+	require.Contains(t, d.Stats().Unreadable, "encoder")
+
+	d.peersReport(6, 0)
+	d.peersReport(4, 0, 0) // an earlier state was right
+	require.Contains(t, d.Stats().Unreadable, "cannot read its state")
+	require.Equal(t, 1, strings.Count(d.log.String(), "quarantined:"))
+
+	require.NoError(t, d.Save())
+	files := &disk.Memory{}
+	file, err := files.Create(QuarantineStateFile)
+	require.NoError(t, err)
+	_, err = io.WriteString(file, d.written[0])
+	require.NoError(t, err)
+	for files, want := range map[disk.Files]bool{files: true, &disk.Memory{}: false} {
+		saved, err := ReadQuarantineState(files, 7)
+		require.NoError(t, err)
+		require.Equal(t, want, saved.Quarantined)
 	}
 }
