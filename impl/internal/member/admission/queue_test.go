@@ -147,6 +147,7 @@ func TestEachCallLeavesOnceUnlessItIsCanceled(t *testing.T) {
 		q.Cancel(c)
 		delete(waiting, c)
 		require.LessOrEqual(t, q.Len(), 2*len(waiting))
+		require.True(t, c.Abandoned)
 
 		n := random.IntN(4) / 2
 		next := q.AppendNext(nil, n)
@@ -159,6 +160,10 @@ func TestEachCallLeavesOnceUnlessItIsCanceled(t *testing.T) {
 
 	rest := q.Drain()
 	require.Len(t, rest, len(waiting))
+	q.Cancel(rest[0])
+	require.Zero(t, q.Len())
+	require.Same(t, push(q, 0, 0), q.Pop())
+	require.Nil(t, q.Pop())
 	for i := 1; i < len(rest); i++ {
 		require.False(t, rest[i].ArrivedAt.Before(rest[i-1].ArrivedAt))
 	}
@@ -175,4 +180,90 @@ func TestLatencyFollowsRareResponsesQuickly(t *testing.T) {
 	respond(latencySamples, ms)
 	respond(20, 400*ms)
 	require.Greater(t, q.forecast.latency.mean, 300*ms)
+}
+
+// observeLatency completes a batch of calls.
+func observeLatency(q *Queue, calls int, latency time.Duration) {
+	for range calls {
+		q.ObserveResponse(&call.Call{ArrivedAt: q.env.Now.Add(-latency), AdmittedAt: q.env.Now.Add(-latency)})
+	}
+}
+
+// passOver returns a queue that has passed over some calls, and those.
+func passOver(t *testing.T, n int) (q *Queue, late []*call.Call) {
+	q = NewQueue(membertest.Env())
+	observeLatency(q, 1000, 5*time.Second)
+	for range n {
+		late = append(late, push(q, ms, time.Second))
+	}
+	require.Same(t, push(q, 0, 0), q.Pop())
+	return q, late
+}
+
+func TestPassedCallReturnsWhenItsReasonEnds(t *testing.T) {
+	for name, end := range map[string]func(*Queue){
+		"the latency falls": func(q *Queue) { observeLatency(q, 1000, ms) },
+		"no control":        func(q *Queue) { q.env.NoLoadControl = true },
+	} {
+		q, late := passOver(t, 1)
+		end(q)
+		push(q, 0, 0)
+		require.Same(t, late[0], q.Pop(), name)
+	}
+}
+
+func TestCanceledCallsAreNeitherServedNorKeptAfterBeingPassedOver(t *testing.T) {
+	q, late := passOver(t, 100)
+	q.Cancel(late[0])
+	q.Cancel(late[99])
+	require.Same(t, late[1], q.Oldest())
+	require.Same(t, late[98], q.Pop())
+	for _, c := range late {
+		q.Cancel(c)
+	}
+	require.Less(t, q.Len(), 50)
+	require.Nil(t, q.Oldest())
+}
+
+// Rule 2. A pool of workers has a long queue that does not grow.
+func TestQueueThatKeepsMovingNeedsNoMargin(t *testing.T) {
+	q := NewQueue(membertest.Env())
+	oldest := push(q, 980*ms, time.Second)
+	for range 10 {
+		push(q, 0, time.Second)
+	}
+	observeLatency(q, 100, ms)
+	require.Same(t, oldest, q.Pop())
+}
+
+// Rule 3. Callers who have long gone must not decide for today's.
+func TestPresumptionFollowsTheCurrentCallers(t *testing.T) {
+	for name, forget := range map[string]func(*Queue){
+		"outlasted": func(q *Queue) { observeLatency(q, 1000, time.Minute) },
+		"long ago":  func(q *Queue) { q.env.Now = q.env.Now.Add(time.Hour) },
+	} {
+		q := NewQueue(membertest.Env())
+		hangUp(q, 100, 30*time.Second, 0)
+		forget(q)
+		hangUp(q, 12, time.Second, 0)
+		for _, stated := range []time.Duration{time.Hour, 200 * ms} {
+			timeout, _ := q.TimeoutOf(push(q, 0, stated))
+			require.InEpsilon(t, min(stated, time.Second), timeout, 0.5, name)
+		}
+	}
+}
+
+// Rule 3. A wrong presumption delays a call only once, however busy the queue is.
+func TestBusyQueueReviewsThePassedCalls(t *testing.T) {
+	q := NewQueue(membertest.Env())
+	observeLatency(q, 1000, 500*ms)
+	hangUp(q, 100, time.Second, 0)
+	patient := push(q, 900*ms, 0)
+	push(q, 600*ms, 700*ms)
+	for range 500 {
+		push(q, 0, 0)
+		q.Pop()
+		q.env.Now = q.env.Now.Add(5 * ms)
+	}
+	require.False(t, patient.Waiting)
 }
