@@ -267,3 +267,11 @@ func TestReadFields(t *testing.T) {
 		}
 	})
 }
+
+// A snapshot may be written several times, as for its size and then for its file.
+func TestStreamWritesTheTextEachTime(t *testing.T) {
+	var got strings.Builder
+	write := Stream(func(text Writer) { fmt.Fprint(text, "row ") })
+	require.NoError(t, errors.Join(write(&got), write(&got)))
+	require.Equal(t, "row row ", got.String())
+}
