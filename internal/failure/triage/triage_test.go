@@ -27,7 +27,7 @@ func TestLimitOnlyLowersBudgets(t *testing.T) {
 // If only a membership change is stuck, the page of that run would show no client that suffers.
 func TestStallWithoutAnOpenCallNeedsAProbe(t *testing.T) {
 	var o runs.Outcome
-	o.Violation, o.Stuck = &sim.Violation{Property: "Liveness"}, new(probe.Result)
+	o.Violation, o.Stuck = &sim.Violation{Property: "Liveness"}, new(probe.Report)
 	f := Schedule(runs.Schedule{}, &o, "found by a test")
 	assert.True(t, f.needsProbe())
 
