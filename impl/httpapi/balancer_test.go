@@ -133,20 +133,33 @@ func TestClientLeavesABalancerOnlyIfThatIsSilent(t *testing.T) {
 	const takes = requestTimeout / 2
 	for name, test := range map[string]struct {
 		hangsAt, forbids string // paths
-		isAlone          bool
-		want             time.Duration
+		isAlone, leaves  bool
+		probeTakes       [2]time.Duration // at each endpoint
+		maxConns         int
 	}{
-		"healthy":           {want: takes},
-		"silent":            {hangsAt: "/read /status", want: initialAttemptTimeout + retryDelay},
-		"forbids the probe": {forbids: "/status", want: takes},
-		"the only endpoint": {hangsAt: "/status", isAlone: true, want: takes},
+		"healthy":                        {},
+		"silent":                         {hangsAt: "/read /status", leaves: true},
+		"silent, with spare connections": {hangsAt: "/read /status", maxConns: 9, leaves: true},
+		"no connection for the probe":    {maxConns: 1},
+		"slow probe":                     {probeTakes: [2]time.Duration{initialAttemptTimeout * 6 / 10}},
+		"slow probes everywhere":         {probeTakes: [2]time.Duration{takes / 2, takes / 2}},
+		"forbids the probe":              {forbids: "/status"},
+		"the only endpoint":              {hangsAt: "/status", isAlone: true},
 	} {
 		withEnv(t, func(t *testing.T, e *env) {
 			removed := busyNode(2, 0)
 			removed.status.Removed = true
 			slow, other := Handler(busyNode(1, takes), discardLog), Handler(removed, discardLog)
+			e.http.Transport.(*http.Transport).MaxConnsPerHost = test.maxConns
+			serve := func(endpoint int, h http.HandlerFunc) string {
+				return e.serveFunc(func(w http.ResponseWriter, r *http.Request) {
+					if r.URL.Path != "/status" || sleepUntilDone(t.Context(), test.probeTakes[endpoint]) == nil {
+						h(w, r)
+					}
+				})
+			}
 			var isKnown atomic.Bool
-			c := e.client(e.serveFunc(func(w http.ResponseWriter, r *http.Request) {
+			c := e.client(serve(0, func(w http.ResponseWriter, r *http.Request) {
 				switch {
 				case isKnown.Load() && strings.Contains(test.hangsAt, r.URL.Path):
 					<-t.Context().Done()
@@ -157,7 +170,7 @@ func TestClientLeavesABalancerOnlyIfThatIsSilent(t *testing.T) {
 				default:
 					other.ServeHTTP(w, r)
 				}
-			}), e.serve(busyNode(3, 0)))
+			}), serve(1, Handler(busyNode(3, 0), discardLog).ServeHTTP))
 			if test.isAlone {
 				c.Endpoints = c.Endpoints[:1]
 			}
@@ -167,10 +180,15 @@ func TestClientLeavesABalancerOnlyIfThatIsSilent(t *testing.T) {
 			require.NoError(t, err)
 
 			isKnown.Store(true)
+			time.Sleep(takes) // The client is idle.
 			start := time.Now()
 			_, err = c.Read(t.Context(), "")
 			require.NoError(t, err)
-			assert.Equal(t, test.want, time.Since(start), name)
+			if test.leaves {
+				assert.Less(t, time.Since(start), initialAttemptTimeout*3/2, name)
+			} else {
+				assert.Equal(t, takes, time.Since(start), name)
+			}
 		})
 	}
 }
