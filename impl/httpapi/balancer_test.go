@@ -192,3 +192,38 @@ func TestClientLeavesABalancerOnlyIfThatIsSilent(t *testing.T) {
 		})
 	}
 }
+
+// On a kept connection, each balancer would answer as one wrong node for ever.
+func TestPromoteFindsItsNodeBehindTwoBalancers(t *testing.T) {
+	withEnv(t, func(t *testing.T, e *env) {
+		c := e.balancedClient(true, e.serve(busyNode(1, 0)), e.serve(busyNode(2, 0)), e.serve(busyNode(3, 0)))
+		for _, second := range []string{"http://127.0.0.3", "out of order"} {
+			c.Endpoints = []string{c.Endpoints[0], second}
+			for _, learner := range []paxos.NodeID{3, 2, 1} {
+				require.NoError(t, c.Promote(e.within(10*time.Second), learner), second)
+			}
+		}
+	})
+}
+
+func TestRetryAtTheOnlyEndpointReachesAnotherNode(t *testing.T) {
+	withEnv(t, func(t *testing.T, e *env) {
+		refusing := e.respond(http.StatusServiceUnavailable, `{"error": "busy"}`)
+		c := e.balancedClient(true, refusing, e.serve(busyNode(1, 0)))
+		_, err := c.Read(e.within(10*time.Second), "")
+		require.NoError(t, err)
+	})
+}
+
+func TestRetryAtAKnownBalancerReachesAnotherNode(t *testing.T) {
+	withEnv(t, func(t *testing.T, e *env) {
+		refusing := e.respond(http.StatusServiceUnavailable, `{"error": "busy"}`)
+		c := e.balancedClient(true, e.serve(busyNode(1, 0)), e.serve(busyNode(2, 0)), refusing)
+		c.Endpoints = slices.Repeat(c.Endpoints, 2)
+		for range 3 {
+			_, err := c.Read(e.within(10*time.Second), "")
+			require.NoError(t, err)
+			c.HTTP.CloseIdleConnections()
+		}
+	})
+}
