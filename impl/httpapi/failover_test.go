@@ -2,7 +2,11 @@ package httpapi
 
 import (
 	"context"
+	"net"
+	"net/http"
+	"net/http/httptrace"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -124,4 +128,68 @@ func TestCallThatRunsOutOfTimeDoesNotLeaveAServerThatServes(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A dial that hangs must not be mistaken for a probe that waits for a free connection.
+func TestDownloadSoonLeavesAHostThatHasLostPower(t *testing.T) {
+	for name, test := range map[string]struct {
+		maxConns     int
+		accepted     int32 // connections before the failure
+		reportsDials bool
+	}{
+		"before the request":      {maxConns: 1},
+		"with a program's dialer": {accepted: 1},
+		"with a spare connection": {maxConns: 9, accepted: 1, reportsDials: true},
+	} {
+		withEnv(t, func(t *testing.T, e *env) {
+			failed, web := e.silentURL(), e.http.Transport.(*http.Transport)
+			var dials atomic.Int32
+			web.MaxConnsPerHost = test.maxConns
+			web.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
+				trace := httptrace.ContextClientTrace(ctx)
+				if test.reportsDials && trace != nil && trace.ConnectStart != nil {
+					trace.ConnectStart(network, address)
+				}
+				if "http://"+address == failed && dials.Add(1) > test.accepted {
+					return nil, sleepUntilDone(t.Context(), time.Hour)
+				}
+				return e.Dialer("127.0.0.2")(ctx, network, address)
+			}
+			_, err := e.client(failed, e.serve(newBank())).Snapshot(e.within(3 * initialAttemptTimeout))
+			assert.NoError(t, err, name)
+		})
+	}
+}
+
+func TestDownloadSoonLeavesAServerThatHangsInAnError(t *testing.T) {
+	withEnv(t, func(t *testing.T, e *env) {
+		hanging := e.serveFunc(func(w http.ResponseWriter, r *http.Request) {
+			w.WriteHeader(http.StatusBadGateway)
+			w.(http.Flusher).Flush()
+			<-r.Context().Done()
+		})
+		_, err := e.client(hanging, e.serve(newBank())).Snapshot(e.within(3 * initialAttemptTimeout))
+		assert.NoError(t, err)
+	})
+}
+
+// http.Transport sends a request with a key again if a kept connection breaks.
+func TestProxyErrorAfterAHiddenRetryLeadsToTheNextServer(t *testing.T) {
+	withEnv(t, func(t *testing.T, e *env) {
+		m := newBank()
+		var requests atomic.Int32
+		proxy := e.serveFunc(func(w http.ResponseWriter, r *http.Request) {
+			switch requests.Add(1) {
+			case 1:
+				Handler(m, discardLog).ServeHTTP(w, r)
+			case 2:
+				panic(http.ErrAbortHandler)
+			default:
+				w.WriteHeader(http.StatusBadGateway)
+			}
+		})
+		output, err := e.client(proxy, e.serve(m)).Execute(e.within(time.Minute), "transfer alice bob 5")
+		require.NoError(t, err)
+		assert.Equal(t, "ok 95 105", output)
+	})
 }

@@ -80,6 +80,7 @@ func TestResponsesOfEveryRoute(t *testing.T) {
 			{`POST /init`, 501, `does not support`},
 			{`POST /promote/N2`, 421, `this is N1: send the request to N2 itself`},
 			{`POST /promote/N1`, 501, `does not support`},
+			{`POST /promote/1`, 400, `invalid member`},
 			{`POST /upgrade`, 200, `{"version":2}`},
 			{`POST /upgrade`, 409, member.ErrNoUpgrade.Error()},
 			{`GET /transfers`, 405, `/transfers does not support GET: use POST`},
@@ -94,6 +95,7 @@ func TestResponsesOfEveryRoute(t *testing.T) {
 			{`GET /status`, 200,
 				`"disk_hex":"9fd8ee3d76cba6c9","voters_hex":[{"address":"N1","disk_hex":"9fd8ee3d76cba6c9","from":3}]`},
 			{`GET /snapshot`, 200, ` alice=95 bob=105 carol=9"}`},
+			{`GET /snapshot?local=perhaps`, 400, `invalid value of local`},
 			{`GET /metrics`, 200, "\nmultipaxos_slot 7\n"},
 			{`GET /metrics`, 200, `multipaxos_request_seconds_count{code="409",request="POST /transfers"} 1`},
 		} {
@@ -152,6 +154,8 @@ func TestIdempotencyKey(t *testing.T) {
 			{a, "S", 400, "invalid Idempotency-Key"},
 			{a, "S/0", 400, "invalid Idempotency-Key"},
 			{a, "0/1", 400, "invalid Idempotency-Key"},
+			{a, "S/99999999999999999999", 400, "invalid Idempotency-Key"},
+			{a, "99999999999999999999/1", 400, "invalid Idempotency-Key"},
 		} {
 			key := strings.Replace(step.key, "S", opened.Session.String(), 1)
 			e.do(step.url, transferRequest, "Idempotency-Key", key).expect(t, step.code, step.body)
@@ -286,6 +290,7 @@ func TestDeclaredLargeBodyIsRejectedAtOnce(t *testing.T) {
 			_, err = io.ReadAll(response.Body)
 			require.NoError(t, err)
 			assert.Equal(t, 413, response.StatusCode)
+			assert.True(t, response.Close, "the rest of the body would be taken for a request")
 			assert.Zero(t, time.Since(start))
 		}
 		request := "POST /execute " + strings.Repeat(" ", maxBodySize+1)
@@ -296,6 +301,7 @@ func TestDeclaredLargeBodyIsRejectedAtOnce(t *testing.T) {
 func TestHealthChecks(t *testing.T) {
 	healthy := newBank().status
 	healthy.Stalled, healthy.Turn = 4*time.Second, 4*time.Second // as during an election
+	healthy.Unreadable = "no member can checksum its state"
 	assert.Empty(t, Unready(healthy))
 	for want, change := range map[string]func(s *member.Status){
 		"the disk failed": func(s *member.Status) { s.Error = "the disk failed" },
@@ -375,4 +381,22 @@ func TestBankRoutesRejectOutputThatIsNotABalance(t *testing.T) {
 			bank.Transfer("alice", "bob", 5), "from", "to")
 		assert.Equal(t, 500, statusCode(err), output)
 	}
+}
+
+func TestUnreadyQuotesOnlyARejectionThatStillHolds(t *testing.T) {
+	s := newBank().status
+	s.Members = []paxos.NodeID{1, 2, 3, 4, 5}
+	s.Peers = []transport.Peer{{Address: 2, Connected: true, LastError: "rejected by peer: earlier"},
+		{Address: 3, LastError: "i/o timeout"}, {Address: 4, LastError: "rejected by peer: old copy"}}
+	assert.Contains(t, Unready(s), "N4 rejects it: old copy")
+}
+
+// The client waits for 100 Continue, which would make it send a body that nobody needs.
+func TestRouteWithoutABodyDoesNotWaitForALargeOne(t *testing.T) {
+	withEnv(t, func(t *testing.T, e *env) {
+		c := e.dial(e.serve(newBank()))
+		fmt.Fprint(c, "POST /sessions HTTP/1.1\r\nHost: localhost\r\n"+
+			"Expect: 100-continue\r\nContent-Length: 1000000\r\n\r\n")
+		requireOK(t, c)
+	})
 }

@@ -201,6 +201,8 @@ func TestEndpointWithoutASchemeIsRefusedAtOnce(t *testing.T) {
 			_, err := e.client(endpoint).Execute(e.within(time.Minute), "a")
 			assert.ErrorContains(t, err, "http:// or https://")
 			assert.NotErrorIs(t, err, member.ErrUnknown)
+			err = e.client().Send(t.Context(), endpoint, "GET", "/status", "", nil, nil)
+			assert.ErrorContains(t, err, "has no scheme")
 			assert.Zero(t, time.Since(start))
 		}
 	})
@@ -215,6 +217,17 @@ func TestClientPassesOverAnEndpointWithoutAScheme(t *testing.T) {
 
 // Callers offer twice what the client's sessions can carry, and every twentieth has no deadline.
 func TestOverloadedClientKeepsItsGoodput(t *testing.T) {
+	t.Run("deadlines", func(t *testing.T) { checkGoodput(t, (*env).within) })
+	t.Run("hang-ups", func(t *testing.T) {
+		checkGoodput(t, func(e *env, d time.Duration) context.Context {
+			ctx, cancel := context.WithCancel(e.t.Context())
+			time.AfterFunc(d, cancel)
+			return ctx
+		})
+	})
+}
+
+func checkGoodput(t *testing.T, endAfter func(*env, time.Duration) context.Context) {
 	withEnv(t, func(t *testing.T, e *env) {
 		const sessions, delay, calls = 2, 100 * time.Millisecond, 400
 		c := e.client(e.serve(newBusy(delay, serving)))
@@ -224,7 +237,7 @@ func TestOverloadedClientKeepsItsGoodput(t *testing.T) {
 		for i := range calls {
 			ctx, patient := t.Context(), i%20 == 0
 			if !patient {
-				ctx = e.within(time.Second)
+				ctx = endAfter(e, time.Second)
 			}
 			wg.Go(func() {
 				start := time.Now()

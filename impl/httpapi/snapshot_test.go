@@ -132,6 +132,8 @@ func TestStreamedJSONMatchesEncoder(t *testing.T) {
 func TestBinaryStateIsNotSentAsJSON(t *testing.T) {
 	withEnv(t, func(t *testing.T, e *env) {
 		e.do(e.serve(newFake(&echo{"\xff"})), "GET /snapshot").expect(t, 406, "not valid UTF-8")
+		continuations := strings.Repeat("\x80", 2*chunkSize)
+		e.do(e.serve(newFake(&echo{continuations})), "GET /snapshot").expect(t, 406, "not valid UTF-8")
 	})
 }
 
@@ -223,5 +225,21 @@ func TestServerLogsAnAbortedDownload(t *testing.T) {
 		require.NoError(t, s.Close())
 		time.Sleep(time.Second)
 		require.Contains(t, e.log.String(), "cannot send snapshot")
+	})
+}
+
+type slowLocalMember struct{ *fakeMember }
+
+func (slowLocalMember) StreamLocalBackup(ctx context.Context) (func(io.Writer) error, int64, error) {
+	return func(io.Writer) error { return nil }, 0, sleepUntilDone(ctx, 10*time.Minute)
+}
+
+func TestLocalBackupNeedsAStateButNoLeader(t *testing.T) {
+	withEnv(t, func(t *testing.T, e *env) {
+		for joined, code := range map[bool]int{true: 200, false: 503} {
+			m := slowLocalMember{newBank()}
+			m.status.Leader, m.status.Joined = 0, joined
+			e.do(e.serve(m), "GET /snapshot?local=true", "User-Agent", "curl").expect(t, code, "")
+		}
 	})
 }

@@ -53,6 +53,9 @@ func TestClientStatesHowLongItWillWait(t *testing.T) {
 		}
 		assert.Equal(t, "none", stated(t.Context()))
 		assert.Equal(t, "3.001s", stated(e.within(3*time.Second)))
+		var sent struct{ Output string }
+		require.NoError(t, c.Send(e.within(3*time.Second), url, "POST", "/read", "", struct{}{}, &sent))
+		assert.Equal(t, "3.001s", sent.Output)
 
 		c.state().evidence.recordNode(url, "N2")
 		assert.Equal(t, "3.001s", stated(e.within(3*time.Second)), "behind a balancer")
