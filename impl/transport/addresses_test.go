@@ -22,6 +22,7 @@ func TestConfiguredAndLearnedAddressesAreBothTried(t *testing.T) {
 		n1 := n.start(1, 2)
 		require.False(t, n1.SetAddress(2, "0.0.0.0:7000"))
 		require.False(t, n1.SetAddress(2, "no port"))
+		require.Contains(t, n1.log.String(), "ignoring a peer's address")
 		require.True(t, n1.SetAddress(2, address(12)))
 		for _, at := range []string{address(12), address(2)} {
 			n2 := n.start(2, 2, func(o *Options) { o.Members[2] = at })
@@ -119,4 +120,33 @@ func TestExpiredCertificateIsLoggedOnce(t *testing.T) {
 			Detail: "current time " + now + " is after 2000-01-01T00:00:00Z"}
 		require.Equal(t, i == 0, l.allow(err))
 	}
+}
+
+// Only a configured address can be a tunnel that the peer's own address must not bypass.
+func TestUnlistedNodeIsFoundAtTheAddressThatItAdvertises(t *testing.T) {
+	withNet(t, func(t *testing.T, n testNet) {
+		n1 := n.start(1, 1)
+		n1.SetMembers(paxos.AddressesOf(1, 2))
+		for _, at := range []string{address(12), address(2)} {
+			o := n.options(2, 2)
+			o.Listener, o.Members[1] = n.listen(at), address(11) // It cannot announce itself to N1.
+			n2 := startNode(t, o)
+			require.True(t, n1.SetAddress(2, at))
+			settle()
+			requireDelivery(t, n1, n2, "frame", false)
+			require.NoError(t, n2.Close())
+		}
+	})
+}
+
+func TestStatusShowsThatANameDoesNotResolve(t *testing.T) {
+	defer func() { lookupIP = net.DefaultResolver.LookupIPAddr }()
+	lookupIP = func(_ context.Context, host string) ([]net.IPAddr, error) {
+		return nil, &net.DNSError{Err: "no such host", Name: host}
+	}
+	withNet(t, func(t *testing.T, n testNet) {
+		m := n.start(1, 2, func(o *Options) { o.Dial, o.Open, o.Members[2] = nil, true, "n2.invalid:7000" })
+		settle()
+		assert.Contains(t, m.Status()[0].LastError, "no such host")
+	})
 }

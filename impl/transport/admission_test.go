@@ -1,7 +1,9 @@
 package transport
 
 import (
+	"net"
 	"testing"
+	"testing/synctest"
 
 	"github.com/stretchr/testify/require"
 
@@ -49,5 +51,18 @@ func TestSupersededNodeIsToldSo(t *testing.T) {
 		settle()
 		requireDisconnected(t, one)
 		require.True(t, two.Status()[0].SupersedesSelf)
+	})
+}
+
+func TestLogSaysThatAPeerWasDisplaced(t *testing.T) {
+	withNet(t, func(t *testing.T, n testNet) {
+		n.fakePeer(func(c net.Conn, _ hello) { sendHeartbeats(t, c) })
+		voters := paxos.Voters{{Address: 2, Disk: 7}}
+		one, h := n.start(1, 2, func(o *Options) { o.Voters = func() paxos.Voters { return voters } }), helloFromN2
+		synctest.Wait()
+		h.Disk = 7
+		n.handshake(one, h)
+		synctest.Wait()
+		require.Contains(t, one.log.String(), "another process has taken the peer's place")
 	})
 }

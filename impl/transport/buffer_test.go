@@ -2,9 +2,13 @@ package transport
 
 import (
 	"bytes"
+	"log/slog"
 	"testing"
+	"testing/synctest"
 
 	"github.com/stretchr/testify/require"
+
+	"multipaxos/impl/paxos"
 )
 
 func TestSendBufferKeepsOnlyOnePiece(t *testing.T) {
@@ -28,4 +32,25 @@ func TestSendBufferKeepsOnlyOnePiece(t *testing.T) {
 		require.True(t, bytes.Equal(want[offset:], got), "frames of %d bytes", size)
 		require.Empty(t, bytes.Join(b.tail, nil))
 	}
+}
+
+// Otherwise each connection would hold the memory of its largest frame for good.
+func TestReceiverReleasesTheMemoryOfALargeFrame(t *testing.T) {
+	withNet(t, func(t *testing.T, n testNet) {
+		const large = 16 << 20
+		o, received := n.options(1, 2), make(chan []byte, 1)
+		o.Listener, o.Log = n.listen(address(1)), slog.New(slog.DiscardHandler)
+		m, err := Start(o, func(_ paxos.NodeID, frame []byte) { received <- frame })
+		require.NoError(t, err)
+		defer m.Close()
+		c := n.handshake(&node{Transport: m}, helloFromN2)
+		deliver := func(size int) []byte {
+			c.Write(appendFrame(nil, make([]byte, size)))
+			synctest.Wait()
+			require.Len(t, received, 1)
+			return <-received
+		}
+		deliver(large)
+		require.Less(t, cap(deliver(1)), large)
+	})
 }

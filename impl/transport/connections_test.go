@@ -5,13 +5,17 @@ import (
 	"errors"
 	"io"
 	"net"
+	"runtime"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
+	"weak"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"multipaxos/impl/paxos"
 )
 
 func countingDials(dials *atomic.Int32) func(*Options) {
@@ -230,4 +234,101 @@ func TestSmallFramesAreWrittenDirectly(t *testing.T) {
 		assert.EqualValues(t, 2, sent)
 		assert.Len(t, q.take(sendBatch{}).bytes.head, 2*frameHeaderSize+maxDirectWrite+11)
 	}
+}
+
+// An operator reads the status to find out why a connection has ended.
+func TestStatusTellsAHangUpFromAStalledFrame(t *testing.T) {
+	withNet(t, func(t *testing.T, n testNet) {
+		n.fakePeer(func(c net.Conn, _ hello) { sendHeartbeats(t, c) })
+		m := n.start(1, 2)
+		n.handshake(m, helloFromN2).Close()
+		synctest.Wait()
+		assert.Empty(t, m.Status()[0].LastError)
+
+		n.handshake(m, helloFromN2).Write(appendFrame(nil, []byte("frame"))[:3])
+		time.Sleep(time.Minute)
+		assert.Contains(t, m.Status()[0].LastError, "timeout")
+	})
+}
+
+type unwritableConn struct{ net.Conn }
+
+func (unwritableConn) Write([]byte) (int, error) { return 0, errors.New("broken pipe") }
+
+func TestFailedHelloIsReportedAtOnce(t *testing.T) {
+	withNet(t, func(t *testing.T, n testNet) {
+		n.listen(address(2))
+		m := n.start(1, 2, func(o *Options) {
+			o.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
+				c, err := n.Dialer(host(1))(ctx, network, address)
+				return unwritableConn{c}, err
+			}
+		})
+		synctest.Wait()
+		assert.Contains(t, m.Status()[0].LastError, "broken pipe")
+	})
+}
+
+func TestProcessThatDiesInItsHandshakeDoesNotKeepOutTheNext(t *testing.T) {
+	withNet(t, func(t *testing.T, n testNet) {
+		var hasDied atomic.Bool
+		m := n.startAccepting(func(l net.Listener) (net.Conn, error) {
+			c, err := l.Accept()
+			if !hasDied.Swap(true) {
+				c = unwritableConn{c}
+			}
+			return c, err
+		})
+		h := helloFromN2
+		h.Process = 1
+		require.NoError(t, writeMessage(n.dial(m), h))
+		synctest.Wait()
+		h.Process++
+		n.handshake(m, h)
+	})
+}
+
+// A node that joins needs a connection back, and may not listen yet when it is first dialed.
+func TestNonMemberIsDialedWhileEitherOfItsStreamsIsOpen(t *testing.T) {
+	for _, bulk := range []bool{false, true} {
+		withNet(t, func(t *testing.T, n testNet) {
+			m, h := n.start(1, 1), helloFromN2
+			h.At, h.Bulk = address(2), bulk
+			n.handshake(m, h)
+			synctest.Wait()
+			n.fakePeer(func(c net.Conn, _ hello) { sendHeartbeats(t, c) })
+			settle()
+			assert.True(t, m.Connected(2))
+		})
+	}
+}
+
+func TestUnchangedMembershipDoesNotDefeatTheBackoff(t *testing.T) {
+	withNet(t, func(t *testing.T, n testNet) {
+		var dials atomic.Int32
+		m := n.start(1, 2, countingDials(&dials))
+		synctest.Wait()
+		before := dials.Load()
+		m.SetMembers(paxos.AddressesOf(1, 2))
+		synctest.Wait()
+		assert.Equal(t, before, dials.Load())
+	})
+}
+
+// A peer that is rejected dials again every second, perhaps for months.
+func TestEndedConnectionIsFreed(t *testing.T) {
+	withNet(t, func(t *testing.T, n testNet) {
+		type trackedConn struct{ net.Conn }
+		accepted := make(chan weak.Pointer[trackedConn], 2)
+		m := n.startAccepting(func(l net.Listener) (net.Conn, error) {
+			c, err := l.Accept()
+			tracked := &trackedConn{c}
+			accepted <- weak.Make(tracked)
+			return tracked, err
+		})
+		n.dial(m).Close()
+		settle()
+		runtime.GC()
+		assert.True(t, (<-accepted).Value() == nil)
+	})
 }

@@ -115,6 +115,8 @@ func TestLimitsAreInclusive(t *testing.T) {
 	o := Options{Cluster: "test", Self: 1, Members: map[paxos.NodeID]string{1: address(1)},
 		Silence: time.Millisecond, MaxFrame: math.MaxInt32}
 	assert.NoError(t, o.Validate())
+	o.MaxFrame++
+	assert.ErrorContains(t, o.Validate(), "maximum frame size")
 	name := strings.Repeat("x", 253)
 	assert.NoError(t, (&Transport{options: Options{Open: true}}).checkAdvertised(name+":65535"))
 

@@ -150,3 +150,16 @@ func TestLateHelloIsNotLoggedAsAnOldCopy(t *testing.T) {
 		requireDelivery(t, two, one, "undisturbed", false)
 	})
 }
+
+func TestOldCopyOfTheVoterIsRejectedAmongOtherDisks(t *testing.T) {
+	withNet(t, func(t *testing.T, n testNet) {
+		voters := paxos.Voters{{Address: 2, Disk: 7}}
+		one := n.start(1, 2, func(o *Options) { o.Voters = func() paxos.Voters { return voters } })
+		for _, v := range []Votes{{6, 20}, {7, 150}, {8, 1}, {7, 149}} {
+			two := n.start(2, 2, reporting(v))
+			settle()
+			assert.Equal(t, v != Votes{7, 149}, one.Connected(2), v)
+			require.NoError(t, two.Close())
+		}
+	})
+}
