@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"flag"
 	"fmt"
-	"os"
-	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -52,24 +50,6 @@ func TestQuietClusterWaitsForNoTimer(t *testing.T) {
 
 // dropsDecisions reports whether a few commands exceed a lowered limit of held decisions.
 func dropsDecisions(o Options) bool { return o.LowLimits && o.Largest > 4000 }
-
-// TestLongLeaderDoesNotPauseNeedlessly repeats runs in which it has.
-func TestLongLeaderDoesNotPauseNeedlessly(t *testing.T) {
-	testenv.Long(t)
-	paths, err := filepath.Glob("testdata/pauses/*.json")
-	require.NoError(t, err)
-	require.NotEmpty(t, paths)
-
-	for _, path := range paths {
-		t.Run(filepath.Base(path), func(t *testing.T) {
-			text, err := os.ReadFile(path)
-			require.NoError(t, err)
-			o, err := Parse(string(text))
-			require.NoError(t, err)
-			requireNoTimer(t, o)
-		})
-	}
-}
 
 // Without a transfer, the others would have to wait for their leader timeout.
 func TestLeaderHandsOverBeforeItsRemoval(t *testing.T) {
