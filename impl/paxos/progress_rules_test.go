@@ -107,16 +107,16 @@ func (c *watchedCluster) takeStep(number uint64) {
 	c.carryOut(n, &out)
 	n.checkDuty(before, duty, &out, func() { testSubject = c.randomSubject(before, timer, number, &out) })
 	checkElection(before.Replica, n.Replica, e, timer)
-	if m, ok := e.Message.(Propose); ok && before.Leader != nil {
-		beforeRelaying(before.Leader, e.From, m)
-		afterRelaying(n.Leader, e.From, m)
-	}
 }
 
-// checkElection runs the hooks of the duties of elections around a step.
+// checkElection runs the hooks of the duties of elections and relays around a step.
 func checkElection(before, after *Replica, e Envelope, timer Timer) {
+	proposal, isProposal := e.Message.(Propose)
 	switch _, isReport := e.Message.(Stalled); {
 	case before == nil:
+	case isProposal && before.node.Leader != nil:
+		beforeRelaying(before.node.Leader, e.From, proposal)
+		afterRelaying(after.node.Leader, e.From, proposal)
 	case isReport:
 		beforeStalled(before, e.From)
 		afterStalled(after, e.From)
