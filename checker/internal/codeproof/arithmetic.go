@@ -99,9 +99,11 @@ func (x *executor) arithmetic(op token.Token, a, b value) value {
 		result = x.operator("*", intSort, a.term, b.term)
 	case token.QUO, token.REM:
 		x.mustHold("A divisor must not be 0.", x.not(x.equal(b.term, x.int(0))))
-		if op == token.REM && k.unsigned && b.term.number == nil {
-			rest := unknown().term // all that is known is that it is below the divisor
-			return value{typ: a.typ, term: x.ite(x.less(rest, b.term), rest, x.int(0))}
+		if op == token.REM && b.term.number == nil {
+			// All that is known is that the remainder is closer to 0 than a positive divisor.
+			rest, zero := unknown().term, x.int(0)
+			isCloser := x.and(x.less(x.subtract(zero, b.term), rest), x.less(rest, b.term))
+			return value{typ: a.typ, term: x.ite(x.or(x.less(b.term, zero), isCloser), rest, zero)}
 		}
 		if b.term.number == nil || b.term.number.Sign() <= 0 {
 			return unknown()

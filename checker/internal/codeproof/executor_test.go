@@ -341,10 +341,14 @@ func TestLengthsAreBounded(t *testing.T) {
 
 func TestRemainderByAVariableIsOnlyBounded(t *testing.T) {
 	for condition, want := range map[string]string{
-		"a%b >= b":                   "^proved",
-		"b > 1 && a%b == b-1":        "fails",
-		"b > 1 && a%b == 0":          "fails",
-		"b < 9 && int(a)%int(b) < 0": "fails",
+		"a%b >= b":                        "^proved",
+		"b > 1 && a%b == b-1":             "fails",
+		"b > 1 && a%b == 0":               "fails",
+		"b < 9 && int(a)%int(b) < 0":      "fails",
+		"b < 9 && int(a)%int(b) == -7":    "fails",
+		"b < 9 && int(a)%int(b) < -7":     "^proved",
+		"b < 9 && int(a)%int(b) > 7":      "^proved",
+		"b < 9 && int(a)%(0-int(b)) == 7": "fails",
 	} {
 		code := "func f(a, b uint64) { if b > 0 && " + condition + " { panic(0) } }"
 		theorem := theoremOf("f(arbitrary[uint64](), arbitrary[uint64]())")
