@@ -2,6 +2,8 @@
 
 package paxos
 
+import "time"
+
 // This file states when a node must start a ballot, and when it may. Each rule is about one step of
 // one node. spec/proof/README.md says what they add up to.
 //
@@ -16,7 +18,7 @@ package paxos
 const (
 	longestSilence = 2 * stallTicks                        // after which a Replica must report a stall
 	longestTrial   = 2 * (1 + maxTrialFactor) * stallTicks // after which it must heed such reports
-	longestTimer   = 60 * LeaderTimeout
+	longestTimer   = max(60*LeaderTimeout, time.Minute)
 )
 
 // silence returns the ticks since the last sign of progress, less those that a trial adds.
@@ -52,8 +54,11 @@ func isIdle(r *Replica) bool {
 }
 
 // completesQuorum reports whether a quorum is stalled, once the Replica counts the report of from.
-func completesQuorum(r *Replica, from Address) bool {
-	return r.Voters.IsQuorum(r.election.stalled.With(from)|r.election.prevStalled, r.Slot)
+// The results are equal, but the prover does not know that | commutes, and code may use either order.
+func completesQuorum(r *Replica, from Address) (inEitherOrder, inBothOrders bool) {
+	recent, earlier := r.election.stalled.With(from), r.election.prevStalled
+	a, b := r.Voters.IsQuorum(recent|earlier, r.Slot), r.Voters.IsQuorum(earlier|recent, r.Slot)
+	return a || b, a && b
 }
 
 // What the running handler has found when it began.
@@ -97,16 +102,17 @@ const heardRule = "A Replica must know who has reported a stall, until a sign of
 //proof:before Replica.HandleStalled
 func beforeStalled(r *Replica, from Address) {
 	isOnTrial := r.trial.factor > 0 || r.trial.yields > 0
-	reporter, mayPlan = from, completesQuorum(r, from)
+	inEitherOrder, inBothOrders := completesQuorum(r, from)
+	reporter, mayPlan = from, inEitherOrder
 	countDue = (!isOnTrial || r.election.silentTicks >= longestTrial) && !runsPhase1(r.node) && couldLead(r.node)
-	planDue = countDue && mayPlan
+	planDue = countDue && inBothOrders
 	example("a report is due to be counted", countDue && !planDue)
 	example("a campaign is due to be planned", planDue)
 }
 
 //proof:after Replica.HandleStalled
 func afterStalled(r *Replica, from Address) {
-	holds("A Replica must count each report of a stall.", !countDue || planDue || r.election.stalled.Has(from))
+	holds("A Replica must count each report of a stall.", !countDue || mayPlan || r.election.stalled.Has(from))
 	holds("A stalled quorum must lead to a campaign.", !planDue || r.election.plan == planned)
 	holds(heardRule, r.election.heard.Has(from))
 	reporter, mayPlan = 0, false

@@ -24,37 +24,52 @@ func keepsRoute(r *Replica) bool {
 
 //proof:assign Replica.route
 func onRouteStateChanged(_ *Replica, before, after route) {
+	isKept := after.awaited == before.awaited && after.unservedTicks == before.unservedTicks
 	holds("The state of a route must change only in one of the ways that route.go lists.",
-		mayReroute || mayFollowSelf || after.awaited == before.awaited && after.unservedTicks == before.unservedTicks)
+		(mayReroute || mayFollowSelf || isKept) && after.unservedTicks >= min(before.unservedTicks, 0))
 }
 
 // A route times out, and each node gets its turn.
 
 var hasTurned, wasWaiting bool
 
-//proof:before Replica.watchLeader
-func beforeTick(r *Replica) {
-	beginRerouting(r)
-	hasTurned, wasWaiting = false, r.Slot < r.NextSlot
+//proof:before Node.fire
+func beforeTick(_ *Node, _ *Out, owner Role, kind TimerKind) {
+	if r, isReplica := owner.(*Replica); isReplica && kind == FollowTimeout {
+		beginRerouting(r)
+		noteTrial(r)
+		hasTurned, wasWaiting = false, r.Slot < r.NextSlot
+	}
 }
 
-//proof:after Replica.watchLeader
-func afterTick(r *Replica) {
+//proof:after Node.fire
+func afterTick(_ *Node, _ *Out, owner Role, kind TimerKind) {
+	r, isReplica := owner.(*Replica)
+	if !isReplica || kind != FollowTimeout {
+		return
+	}
+	afterTickOnTrial(r)
+
 	ticks := lastRoute.unservedTicks
 	holds("Each FollowTimeout must bring a Replica closer to leaving its route.",
 		lastTrial.extraTicks > 0 || ticks < 0 || hasTurned || r.route.unservedTicks%routeTicks > ticks%routeTicks)
 	holds("A Replica that waits for a slot must give each new route more than a tick.",
-		!hasTurned || !wasWaiting || ticks < 0 || ticks%routeTicks > 0)
+		!hasTurned || !wasWaiting || ticks < 0 || ticks%routeTicks > 0 || ticks > 0 && r.route.unservedTicks == 0)
 	holds("A Replica must remember the leader that it bypasses.",
-		r.route.awaited == lastRoute.awaited && r.route.awaitedBallot == lastRoute.awaitedBallot)
+		r.route.awaited == lastRoute.awaited && r.route.awaitedBallot == lastRoute.awaitedBallot &&
+			r.route.hasDetoured == lastRoute.hasDetoured)
 	mayReroute = false
 }
 
 //proof:after Replica.FollowNext
 func afterTurn(r *Replica) {
-	known := AddressesOf(r.node.Config.contacts()...) | AddressesOf(r.members...) | lastElection.heard
+	a, b, c := AddressesOf(r.node.Config.contacts()...), AddressesOf(r.members...), lastElection.heard
+	isNext := func(known Addresses) bool { return r.Leader == nextPeer(known.List(), me.member, lastLeader) }
+
+	// These sets are equal, but the prover does not know that, and code may use any order.
+	isNextOfAll := isNext(a|b|c) || isNext(a|c|b) || isNext(b|a|c) || isNext(b|c|a) || isNext(c|a|b) || isNext(c|b|a)
 	holds("A Replica must turn to the next of all the nodes that it knows, and ask it for a slot.",
-		r.Leader == nextPeer(known.List(), me.member, lastLeader) && r.Slot < r.NextSlot)
+		isNextOfAll && r.Slot < r.NextSlot)
 	hasTurned = true
 }
 

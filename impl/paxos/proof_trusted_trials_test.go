@@ -17,7 +17,6 @@ var (
 //proof:before Replica.HandleAccepting
 //proof:before Replica.HandleStalled
 //proof:before Replica.noteProgress
-//proof:before Replica.watchLeader
 func noteTrial(r *Replica) {
 	lastTrial, lastSilentTicks, lastPlan = r.trial, r.election.silentTicks, r.election.plan
 }
@@ -59,7 +58,7 @@ func afterProgressOnTrial(r *Replica, p Proposal) {
 	holds("Progress must renew a trial that is kept.", !isKept || r.trial.keptTicks > 0 && silence(r) <= -added)
 }
 
-//proof:after Replica.watchLeader
+// afterTickOnTrial states what a FollowTimeout does to the trial.
 func afterTickOnTrial(r *Replica) {
 	isAlmostOver := lastTrial.factor > 0 && lastTrial.extraTicks <= 0 && r.election.silentTicks == trialTicks-1
 	holds("A candidate without a quorum must yield to each other member before its trial runs out.",
@@ -68,4 +67,6 @@ func afterTickOnTrial(r *Replica) {
 		r.node.Leader != nil && r.node.Leader.Scout != nil || r.trial.yields == lastTrial.yields)
 	holds("The ticks that a trial adds must not count as silence.",
 		lastTrial.extraTicks <= 0 || r.election.silentTicks == lastSilentTicks)
+	holds("A FollowTimeout must use up only one tick of a trial.",
+		silence(r) <= lastSilence+1 && r.trial.keptTicks >= lastTrial.keptTicks-1)
 }
