@@ -136,3 +136,28 @@ func TestForeignNodeCannotTakeAnAddress(t *testing.T) {
 		require.Contains(t, o3.Status().Foreign, ForeignPeer{1, reason})
 	})
 }
+
+// A stale copy of a directory has forgotten votes, so a quorum with it can lose commands.
+func TestPeersRememberAcrossARestartHowFarANodeHasVoted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, hosts := hostedCluster{t, memnet.New(), t.TempDir()}, map[paxos.NodeID]int{1: 1, 2: 2, 3: 3}
+		n1, n2, n3 := c.bootstrap(hosts)
+		require.NoError(t, errorOf(n1.Invoke(await.Context(t), "anne")))
+		time.Sleep(3 * time.Second)
+		for _, m := range []*Member{n1, n2, n3} {
+			require.NoError(t, m.Close())
+		}
+		require.Positive(t, c.start(1, hosts).Status().Peers[0].Voted)
+	})
+}
+
+func TestNodeWithOtherInitialMembersGetsNoConnection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, hosts := hostedCluster{t, memnet.New(), t.TempDir()}, map[paxos.NodeID]int{1: 1, 2: 2}
+		n1 := c.start(1, hosts)
+		c.start(2, hosts, func(o *Options) { o.InitialMembers = nil })
+		time.Sleep(time.Second)
+		require.False(t, n1.Status().Peers[0].Connected)
+		require.False(t, n1.Status().Removed)
+	})
+}

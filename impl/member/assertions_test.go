@@ -28,16 +28,22 @@ func TestAssertionsRejectWhatContradictsTheLog(t *testing.T) {
 		{voted(4, promised, b), voted(4, low, b)},
 		{voted(5, high, a), voted(5, high, b)},
 		{paxos.Checkpointed{Slot: 6, First: 3}, paxos.Checkpointed{Slot: 4, First: 3}},
+		{paxos.Checkpointed{Slot: 5, First: 3}, paxos.Checkpointed{Slot: 5, First: 2}},
 		{paxos.Checkpointed{Slot: 6, First: 6}, paxos.Checkpointed{Slot: 6, First: 7}},
 	} {
 		require.NoError(t, assertWrites(d, []paxos.Write{c.right}))
 		require.ErrorContains(t, assertWrites(d, []paxos.Write{c.right, c.wrong}), "contradicts the log", c.wrong)
 	}
+	learned := &paxos.Durable{Slot: 5}
+	learned.Accepted.Put(7, paxos.Vote{Proposal: a})
+	require.ErrorContains(t, assertWrites(learned, []paxos.Write{voted(7, high, b)}), "contradicts the log")
+
 	for _, c := range []struct{ right, wrong paxos.Message }{
 		{paxos.Prepare{BallotNum: low}, paxos.Prepare{BallotNum: high}},
 		{paxos.Accept{BallotNum: low}, paxos.Accept{BallotNum: high}},
 		{paxos.Promise{BallotNum: promised}, paxos.Promise{BallotNum: high}},
 		{paxos.Accepted{Slot: 6, BallotNum: promised}, paxos.Accepted{Slot: 7, BallotNum: promised}},
+		{paxos.Accepted{Slot: 6, BallotNum: promised}, paxos.Accepted{Slot: 5, BallotNum: promised}},
 		{paxos.Told{Slot: 7}, paxos.Told{Slot: 6}},
 	} {
 		require.NoError(t, assertStored(d, []paxos.Envelope{{Message: c.right}}))

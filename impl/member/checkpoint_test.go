@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -133,4 +134,24 @@ func TestSkippedCheckpointLeavesNoFile(t *testing.T) {
 	names, err := files.List()
 	require.NoError(t, err)
 	require.NotContains(t, strings.Join(names, " "), "state-")
+}
+
+// The log is also held in memory, and only a checkpoint truncates it.
+func TestLogStopsGrowingWhileACheckpointHangs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		gate := make(chan struct{})
+		defer close(gate)
+		m := newCluster(t, 1, func(o *Options) {
+			withLowLimits(o)
+			o.CheckpointBytes, o.CompareEvery = 1000, -1
+			o.simulation.BeforeSnapshotTask = func() { <-gate }
+			o.Machine = ballast{}.newMachine
+		}).start(1)
+		var err error
+		for i := 0; i < 40 && err == nil; i++ {
+			time.Sleep(DefaultLeaderTimeout)
+			_, err = m.Invoke(withinTimeouts(t, 10), strings.Repeat("x", lowLimits.PinnedLogBytes/4))
+		}
+		require.ErrorIs(t, err, ErrUnknown)
+	})
 }

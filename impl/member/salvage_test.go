@@ -290,3 +290,81 @@ func TestSalvageFailsIfTheStateMachineHalts(t *testing.T) {
 	require.ErrorIs(t, err, io.ErrShortWrite)
 	require.Nil(t, s)
 }
+
+// The operator decides from this report which commands to repeat, and which disks to look for.
+func TestSalvageSeparatesTheCertainFromTheLikely(t *testing.T) {
+	type logs = map[paxos.NodeID][]paxos.Write
+	checkpoint := func(slot paxos.Slot, text string, voters paxos.Voters) paxos.Write {
+		return paxos.Checkpointed{Slot: slot, First: slot,
+			State: paxos.State{Machine: batch.New(&tape{text}).Snapshot(), Voters: voters}}
+	}
+	a := voted(1, 1, "a", 1)
+	learned := paxos.Voted{Slot: 2, Vote: paxos.Vote{Proposal: commanded("d")}}
+	four := checkpoint(1, "", fiveVoters()[:4])
+	replaced := checkpoint(1, "", append(fiveVoters()[:1], paxos.Voter{Address: 2, Disk: 99}, paxos.Voter{Address: 3}))
+	leaving := checkpoint(1, "", append(fiveVoters()[:2], paxos.Voter{Address: 2, From: 60}))
+	for _, test := range []struct {
+		name                         string
+		logs                         logs
+		state, likely, perhaps, lost string
+	}{
+		{"half of the votes", logs{1: {four, a}, 2: {four, a}}, "", "a", "1[N1 N2]a", "[N3 N4]"},
+		{"a disk without a vote", logs{1: {replaced, a}, 2: {replaced, a}}, "", "a", "1[N1 N2]a", "[N2 N3]"},
+		{"a member leaves", logs{1: {leaving}, 2: {leaving}}, "", "", "", "[]"},
+		{"a gap", logs{1: {a}, 2: {voted(3, 1, "c", 1)}}, "", "a", "1[N1]a3[N2]c", "[N3 N4 N5]"},
+		{"a higher ballot", logs{1: {voted(1, 2, "b", 1)}, 2: {a}}, "", "b", "1[N1]b", "[N3 N4 N5]"},
+		{"a decision", logs{1: {a, voted(2, 1, "b", 1)}, 2: {learned}}, "", "ad", "1[N1]a2[N2]d", "[N3 N4 N5]"},
+		{"a halt", logs{1: {a, voted(2, 1, "halt", 1)}}, "", "", "1[N1]a2[N1]halt", "[N3 N4 N5]"},
+		{"a later snapshot", logs{1: {a}, 2: {checkpoint(9, "s", fiveVoters())}}, "s", "s", "", "[N3 N4 N5]"},
+	} {
+		all := disks(t, test.logs)
+		for _, files := range [][]disk.Files{{all[0], all[1]}, {all[1], all[0]}} {
+			s, err := salvage(files, func() paxos.StateMachine { return tapeThatHaltsAt("halt") }, base.DefaultLimits)
+			require.NoError(t, err, test.name)
+			var perhaps string
+			for _, p := range s.Perhaps {
+				perhaps += fmt.Sprintf("%d%v%s", p.Slot, p.Votes, p.Commands[0].Input)
+			}
+			assert.Equal(t, []string{test.state, test.likely, test.perhaps, test.lost},
+				[]string{s.State, s.Likely, perhaps, fmt.Sprint(s.Lost)}, test.name)
+			assert.Equal(t, s.Version, s.LikelyVersion, test.name)
+		}
+	}
+}
+
+// Restored under another version, the likely state would mean something else.
+func TestSalvageReportsTheVersionOfTheLikelyState(t *testing.T) {
+	var upgrades []paxos.Write
+	for i, text := range []string{"a", "b"} {
+		w := voted(paxos.Slot(i+1), 1, text, 1).(paxos.Voted)
+		w.Vote.Proposal.Input = batch.Encode([]batch.Command{batch.Upgrade(uint64(i + 2))})
+		upgrades = append(upgrades, w)
+	}
+	files := disks(t, map[paxos.NodeID][]paxos.Write{1: upgrades})
+	for _, highest := range []uint64{2, 3} {
+		s, err := salvage(files, func() paxos.StateMachine { return &growing{highest: highest} }, base.DefaultLimits)
+		require.NoError(t, err)
+		assert.Equal(t, []uint64{1, highest}, []uint64{s.Version, s.LikelyVersion})
+	}
+}
+
+func TestSalvageRejectsADirectoryThatDiffersOnlyInNameOrConfiguration(t *testing.T) {
+	for _, id := range []disk.Identity{{Cluster: "other", Config: 1}, {Cluster: "test", Config: 2}} {
+		id.Address, id.Disk = 1, 11
+		other := &disk.Memory{}
+		log, err := disk.Create(other, id)
+		require.NoError(t, err)
+		require.NoError(t, log.Close())
+		_, err = salvage(append(disks(t, nil), other), newTape, base.DefaultLimits)
+		assert.ErrorContains(t, err, "different clusters")
+	}
+}
+
+func TestSalvageClosesItsStateMachine(t *testing.T) {
+	var last string
+	_, err := salvage(disks(t, nil), func() paxos.StateMachine {
+		return &hookedLedger{newTape(), func(method, _ string) error { last = method; return nil }}
+	}, base.DefaultLimits)
+	require.NoError(t, err)
+	require.Equal(t, "Close", last)
+}

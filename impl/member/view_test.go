@@ -14,7 +14,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/batch"
+	"multipaxos/impl/internal/member/membertest"
 	"multipaxos/impl/paxos"
+	"multipaxos/internal/testutil/await"
 )
 
 // databaseStats are shared by all instances of a database.
@@ -213,5 +215,29 @@ func TestComparisonsTakeATenthOfTheTimeDespiteACrashLoop(t *testing.T) {
 		const burst = 4 * time.Second
 		require.LessOrEqual(t, reading, burst+time.Since(start)/10)
 		require.GreaterOrEqual(t, reading, 3*time.Second)
+	})
+}
+
+// Each open view keeps old pages of a database, and a server's context never ends.
+func TestBackupAndSnapshotCloseTheirViews(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var opened Store
+		c := newStoreCluster(t, 1, func(o *Options) {
+			o.CompareEvery = -1
+			o.Store = func(dir string) (_ Store, err error) {
+				opened, err = membertest.OpenFileStore(dir, new(ledger))
+				return opened, err
+			}
+		})
+		m := c.start(1)
+		require.NoError(t, m.Backup(await.Context(t), io.Discard))
+		require.NoError(t, errorOf(m.Snapshot(await.Context(t))))
+		synctest.Wait()
+		require.NoError(t, opened.Close(), "it only checks that no view is open")
+
+		write, err := m.Stream(await.Context(t))
+		require.NoError(t, err)
+		require.NoError(t, m.Close())
+		require.ErrorIs(t, write(io.Discard), ErrClosed)
 	})
 }
