@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"log/slog"
 	"maps"
 	"math/rand/v2"
 	"net/http"
@@ -13,6 +14,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
@@ -240,6 +242,30 @@ func TestLocalBackupNeedsAStateButNoLeader(t *testing.T) {
 			m := slowLocalMember{newBank()}
 			m.status.Leader, m.status.Joined = 0, joined
 			e.do(e.serve(m), "GET /snapshot?local=true", "User-Agent", "curl").expect(t, code, "")
+		}
+	})
+}
+
+// A brokenResponse accepts only the first bytes of its body.
+type brokenResponse struct{ *httptest.ResponseRecorder }
+
+func (r brokenResponse) Write(b []byte) (int, error) {
+	if r.Body.Len()+len(b) > 100 {
+		return 0, io.ErrClosedPipe
+	}
+	return r.Body.Write(b)
+}
+
+// The operator would look for damage in a state that has none.
+func TestDownloadThatBreaksWithinACharacterIsNotBlamedOnTheState(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for _, prefix := range []string{"", "x"} { // With one of them, a chunk ends within a character.
+			var log strings.Builder
+			m := newFake(&echo{prefix + strings.Repeat("ü", chunkSize)})
+			h := Handler(m, slog.New(slog.NewTextHandler(&log, nil)))
+			h.ServeHTTP(brokenResponse{httptest.NewRecorder()}, httptest.NewRequest("GET", "/snapshot", nil))
+			synctest.Wait()
+			require.Contains(t, log.String(), io.ErrClosedPipe.Error())
 		}
 	})
 }

@@ -11,7 +11,6 @@ import (
 	"multipaxos/impl/internal/member/base"
 	"multipaxos/impl/internal/member/peermsg"
 	"multipaxos/impl/paxos"
-	"multipaxos/impl/transfer"
 	"multipaxos/internal/testutil/await"
 )
 
@@ -186,16 +185,12 @@ func TestFollowerFetchesOneSnapshotThatHelpsIt(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			s := newScript(t, nil)
-			offer := func(slot paxos.Slot) any {
-				return peermsg.SnapshotOffer{Offer: transfer.NewState(paxos.Welcome{Slot: slot,
-					State: paxos.State{Machine: "text", Voters: s.member.Status().Voters}}).Offer}
-			}
-			s.repeat(1, 1, offer(s.slot))
+			s.repeat(1, 1, s.offer(s.slot))
 			require.Zero(t, countOf[peermsg.ChunkRequest](s), name)
 
-			s.send(3, offer(s.slot+100))
+			s.send(3, s.offer(s.slot+100))
 			s.send(3, test.news(s.slot+100))
-			s.repeat(1, 1, offer(s.slot+99))
+			s.repeat(1, 1, s.offer(s.slot+99))
 			_, to := sentOf[peermsg.ChunkRequest](s)
 			require.Contains(t, to, paxos.NodeID(3), name)
 			require.Equal(t, test.movesOn, slices.Contains(to, 1), name)

@@ -225,8 +225,10 @@ func TestJournalHasTheLinearizableCallsEvenFromBeforeTheBootstrap(t *testing.T) 
 		defer r.Close()
 		r.IncludeCalls()
 		var calls, outputs []string
+		synced := false
 		for record, err := r.Next(); !errors.Is(err, io.EOF); record, err = r.Next() {
 			require.NoError(t, err)
+			synced = synced || record.Synced
 			if record.Call != nil {
 				calls = append(calls, record.Call.Input)
 			} else if record.Response != nil {
@@ -235,6 +237,7 @@ func TestJournalHasTheLinearizableCallsEvenFromBeforeTheBootstrap(t *testing.T) 
 		}
 		require.ElementsMatch(t, []string{"command", "query"}, calls)
 		require.ElementsMatch(t, []string{"1", "0"}, outputs)
+		require.True(t, synced, "a checker would take no step for durable")
 
 		o := c.optionsOf(1)
 		o.Journal = paths[0]

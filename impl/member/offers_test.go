@@ -1,7 +1,10 @@
 package member
 
 import (
+	"io"
+	"io/fs"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -9,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/impl/disk"
 	"multipaxos/impl/internal/member/peermsg"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/transfer"
@@ -109,5 +113,38 @@ func TestBarredNodeCannotFetchWhatItsOldProcessWasOffered(t *testing.T) {
 		deliverOffer()
 		time.Sleep(5 * time.Second)
 		require.False(t, c.nodes[3].Status().Joined)
+	})
+}
+
+// A sender with a busy disk is slow with a chunk. To take another offer would be to start over.
+func TestFollowerStaysWithASlowSenderThatAnswersPings(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newScript(t, nil)
+		s.send(3, s.offer(s.slot+100))
+		s.repeat(int(transfer.Patience/2/DefaultLeaderTimeout), 1, s.offer(s.slot+99))
+		_, to := sentOf[peermsg.ChunkRequest](s)
+		require.Equal(t, []paxos.NodeID{3}, slices.Compact(to))
+	})
+}
+
+// An unopenableDir stores snapshots, but cannot read them back.
+type unopenableDir struct{ disk.Files }
+
+func (unopenableDir) Open(string) (io.ReadCloser, error) { return nil, fs.ErrPermission }
+
+// It would otherwise fetch the snapshot again and again, and tell nobody why.
+func TestNodeStopsIfItCannotReadTheSnapshotThatItHasFetched(t *testing.T) {
+	state := strings.Repeat("x", 2<<20) // large enough for a file of its own
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 2, func(o *Options) {
+			o.Machine = func() paxos.StateMachine { return &blob{text: state} }
+			if o.Self == 2 {
+				o.files = unopenableDir{o.files}
+			}
+		})
+		c.startAll()
+		await.Receive(t, "the stop", c.nodes[2].Done())
+		require.ErrorIs(t, c.nodes[2].Err(), ErrDisk)
+		require.ErrorIs(t, c.nodes[2].Err(), fs.ErrPermission)
 	})
 }

@@ -13,6 +13,7 @@ import (
 	"multipaxos/impl/internal/member/peermsg"
 	"multipaxos/impl/internal/server/simhook"
 	"multipaxos/impl/paxos"
+	"multipaxos/impl/transfer"
 	"multipaxos/impl/wire"
 )
 
@@ -104,6 +105,11 @@ func (s *script) accept(offset paxos.Slot, size int) paxos.Accept {
 	a := membertest.AcceptOfSize(s.slot+offset, size)
 	a.BallotNum = s.ballot
 	return a
+}
+
+func (s *script) offer(slot paxos.Slot) peermsg.SnapshotOffer {
+	return peermsg.SnapshotOffer{Offer: transfer.NewState(paxos.Welcome{Slot: slot,
+		State: paxos.State{Machine: "text", Voters: s.member.Status().Voters}}).Offer}
 }
 
 func (s *script) decideNoop() {

@@ -4,6 +4,7 @@ import (
 	"log/slog"
 	"maps"
 	"math"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -210,4 +211,27 @@ func TestOfferEndsOnceItsOwnPeerHasFetchedAndStoredIt(t *testing.T) {
 	}
 	require.Equal(t, map[paxos.NodeID]int{3: 0}, maps.Collect(s.Offers))
 	require.Equal(t, 1, strings.Count(log.String(), "sent snapshot"))
+}
+
+// The state may be larger than the memory.
+func TestSenderDoesNotKeepTheChunksThatItHasSent(t *testing.T) {
+	const size, length = 4 << 20, 32 << 10
+	liveBytes := func() int {
+		var stats runtime.MemStats
+		runtime.GC()
+		runtime.ReadMemStats(&stats)
+		return int(stats.HeapAlloc)
+	}
+	s := newSenderTest()
+	s.Offer(2, paxos.Welcome{Slot: 12, State: paxos.State{Machine: strings.Repeat("x", size)}})
+	offer := s.finishTasks(t)[0].Message.(peermsg.SnapshotOffer).Offer
+
+	before := liveBytes()
+	for offset := uint64(0); offset < size; offset += length {
+		s.HandleChunkRequest(2, transfer.Want{Name: offer.Name(), Offset: offset, Length: length})
+		require.IsType(t, peermsg.Chunk{}, s.finishTasks(t)[0].Message)
+		s.outbox.MarkDrained(2, s.env.Now)
+	}
+	require.Less(t, liveBytes()-before, size/2)
+	runtime.KeepAlive(s)
 }
