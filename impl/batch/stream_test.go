@@ -2,7 +2,6 @@ package batch
 
 import (
 	"io"
-	"runtime"
 	"strings"
 	"testing"
 
@@ -19,10 +18,6 @@ func TestLargeSnapshotIsNotCopiedRepeatedly(t *testing.T) {
 		"RestoreFrom": func() error { return RestoreFrom(silent{}, open()) },
 		"Text":        func() error { _, err := Text(write); return err },
 	} {
-		var before, after runtime.MemStats
-		runtime.ReadMemStats(&before)
-		require.NoError(t, run(), name)
-		runtime.ReadMemStats(&after)
-		require.Less(t, int(after.TotalAlloc-before.TotalAlloc), 3*size, name)
+		require.Less(t, allocatedBy(func() { require.NoError(t, run(), name) }), 3*size, name)
 	}
 }

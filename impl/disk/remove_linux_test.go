@@ -2,6 +2,7 @@ package disk
 
 import (
 	"os"
+	"path/filepath"
 	"testing"
 	"testing/synctest"
 
@@ -68,4 +69,20 @@ func TestLargeFileIsFreedAtOnceIfSpaceIsScarce(t *testing.T) {
 	info, err := f.Stat()
 	require.NoError(t, err)
 	require.Equal(t, size, info.Size(), "the file was freed in steps")
+}
+
+// An open file keeps its space, although it has no name.
+func TestRemovedFileDoesNotStayOpen(t *testing.T) {
+	d := Dir(t.TempDir())
+	path := filepath.Join(string(d), "large")
+	require.NoError(t, os.WriteFile(path, nil, 0o600))
+	require.NoError(t, os.Truncate(path, 2*freeAtOnce))
+	synctest.Test(t, func(t *testing.T) {
+		require.NoError(t, d.Remove("large"))
+		synctest.Wait()
+	})
+	for _, descriptor := range must(os.ReadDir("/proc/self/fd")) {
+		target, _ := os.Readlink("/proc/self/fd/" + descriptor.Name()) // That of ReadDir is closed by now.
+		require.NotContains(t, target, path)
+	}
 }

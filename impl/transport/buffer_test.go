@@ -2,9 +2,13 @@ package transport
 
 import (
 	"bytes"
+	"context"
 	"log/slog"
+	"net"
+	"sync"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -53,4 +57,83 @@ func TestReceiverReleasesTheMemoryOfALargeFrame(t *testing.T) {
 		deliver(large)
 		require.Less(t, cap(deliver(1)), large)
 	})
+}
+
+// A bufferLog notes the memory of the slices that it is shown.
+type bufferLog struct {
+	mu         sync.Mutex
+	capacities map[*byte]int
+}
+
+func (l *bufferLog) add(b []byte) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.capacities == nil {
+		l.capacities = map[*byte]int{}
+	}
+	l.capacities[&b[0]] = cap(b)
+}
+
+// take returns the total size of the distinct buffers since the last call.
+func (l *bufferLog) take() (size int) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, capacity := range l.capacities {
+		size += capacity
+	}
+	l.capacities = nil
+	return size
+}
+
+type bufferLogConn struct {
+	net.Conn
+	log *bufferLog
+}
+
+func (c bufferLogConn) Write(b []byte) (int, error) {
+	c.log.add(b)
+	return c.Conn.Write(b)
+}
+
+func TestBuffersAreReusedUnderLoadAndReleasedAfterIt(t *testing.T) {
+	withNet(t, func(t *testing.T, n testNet) {
+		const frames, size = 100, 20_000
+		var sent, received bufferLog
+		o := n.options(2, 2)
+		o.Listener, o.Log = n.listen(address(2)), slog.New(slog.DiscardHandler)
+		receiver, err := Start(o, func(_ paxos.NodeID, frame []byte) { received.add(frame) })
+		require.NoError(t, err)
+		defer receiver.Close()
+		m := n.start(1, 2, func(o *Options) {
+			o.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
+				c, err := n.Dialer(host(1))(ctx, network, address)
+				return bufferLogConn{c, &sent}, err
+			}
+		})
+		settle()
+
+		for range frames {
+			require.True(t, m.Send(2, make([]byte, size), true))
+			time.Sleep(DefaultSilence / heartbeatsPerTimeout / 3)
+		}
+		time.Sleep(10 * DefaultSilence)
+		require.Less(t, sent.take(), frames*size/10)
+		require.Less(t, received.take(), frames*size/10)
+		settle()
+		require.Less(t, sent.take(), size, "heartbeats need no large buffer")
+	})
+}
+
+func TestLargeFramesShareTheirPieces(t *testing.T) {
+	frame, seen := make([]byte, writeSize), map[*byte]bool{}
+	// A pool may drop a piece at any time, so one that returns is enough.
+	for isReused := false; !isReused; {
+		require.Less(t, len(seen), 100)
+		var b sendBuffer
+		b.appendFrame(frame)
+		require.NoError(t, b.drain(0, func(piece []byte) error {
+			isReused, seen[&piece[0]] = isReused || seen[&piece[0]], true
+			return nil
+		}))
+	}
 }

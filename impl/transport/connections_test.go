@@ -332,3 +332,27 @@ func TestEndedConnectionIsFreed(t *testing.T) {
 		assert.True(t, (<-accepted).Value() == nil)
 	})
 }
+
+// The stream must reconnect at once, or it would lose further frames or send them after a gap.
+func TestFrameThatCannotBeEncryptedOrCompletedIsAnError(t *testing.T) {
+	listeners, addresses := tcpListeners(t, 1)
+	raw, err := net.Dial("tcp", addresses[1])
+	require.NoError(t, err)
+	defer raw.Close()
+	peer, err := listeners[1].Accept()
+	require.NoError(t, err)
+	defer peer.Close()
+	c, _ := secureBothEnds(t, raw, peer)
+	q := newSendQueue(DefaultMaxQueue)
+	q.setConn(c)
+	send := func(to net.Conn) error {
+		require.True(t, q.put([]byte("frame")))
+		defer q.finishWrite()
+		return q.write(to, q.take(sendBatch{}))
+	}
+
+	require.NoError(t, raw.SetWriteDeadline(time.Unix(1, 0))) // The direct write leaves all bytes.
+	require.ErrorContains(t, send(unwritableConn{raw}), "broken pipe")
+	require.NoError(t, c.CloseWrite())
+	require.Error(t, send(raw))
+}

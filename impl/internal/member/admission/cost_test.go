@@ -27,3 +27,15 @@ func TestQuotaFollowsTheRecentCostOfCommands(t *testing.T) {
 	require.InEpsilon(t, quotaAfter(cheap), quotaAfter(dear, cheap), 0.25)
 	require.InEpsilon(t, quotaAfter(cheap), quotaAfter(cheap, dear[:1]), 0.25)
 }
+
+// Otherwise each batch would take longer than the last, until all responses are late.
+func TestBatchesShrinkSoonerWhileCostsKeepRising(t *testing.T) {
+	batchAfter := func(first, second time.Duration) int {
+		w := NewWindow(membertest.Env())
+		w.ObserveApplied(100, ms)
+		w.ObserveApplied(1, first)
+		w.ObserveApplied(1, second)
+		return w.BatchCommands()
+	}
+	require.Less(t, batchAfter(50*ms, 100*ms), batchAfter(100*ms, 50*ms))
+}

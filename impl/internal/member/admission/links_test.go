@@ -74,6 +74,7 @@ func TestWindowStaysNarrowUntilLinksAreClearAndNothingIsWasted(t *testing.T) {
 	for name, rounds := range map[string][]linkRound{
 		"a queue":            {queuedLink},
 		"a queue at times":   {queuedLink, clearLink},
+		"a queue for some":   {queuedLink, {ping: ms, latency: ms}},
 		"waste":              {clearLink.wasted()},
 		"waste now and then": {clearLink, clearLink.wasted()},
 	} {

@@ -240,3 +240,12 @@ func TestDeadlineIsNearSoonerWhileCallersGiveUp(t *testing.T) {
 	}
 	require.Greater(t, countUrgent(true), countUrgent(false))
 }
+
+// An urgent command overtakes anyway, by rule 4.
+func TestUrgentCommandDoesNotUseUpTheShareOfALightMember(t *testing.T) {
+	l := newLeaderModel(100 * ms)
+	l.addMany(100, 1, 0)
+	l.pass(5 * time.Second)
+	urgent, patient := l.add(2, 150*ms), l.add(2, 0)
+	require.Subset(t, l.reorder()[:10], []*call.Call{urgent, patient})
+}

@@ -2,8 +2,10 @@ package admission
 
 import (
 	"math/rand/v2"
+	"runtime"
 	"testing"
 	"time"
+	"weak"
 
 	"github.com/stretchr/testify/require"
 
@@ -266,4 +268,41 @@ func TestBusyQueueReviewsThePassedCalls(t *testing.T) {
 		q.env.Now = q.env.Now.Add(5 * ms)
 	}
 	require.False(t, patient.Waiting)
+}
+
+func TestCallsThatLeftTogetherCountWithTheirOwnLatencies(t *testing.T) {
+	q := NewQueue(membertest.Env())
+	observeLatency(q, 1, 0)
+	q.env.Now = q.env.Now.Add(5 * time.Second)
+	observeLatency(q, 1000, 5*time.Second)
+	push(q, ms, time.Second)
+	require.Same(t, push(q, 0, 0), q.Pop())
+}
+
+// Otherwise an overloaded member would spend its time on the calls that it cannot serve.
+func TestPassedCallsAreNotCopiedForEachCallThatLeaves(t *testing.T) {
+	for hangUps, interval := range map[int]time.Duration{0: time.Second, 100: 3 * ms} {
+		allocations := func(passed int) float64 {
+			q, _ := passOver(t, passed)
+			hangUp(q, hangUps, time.Minute, 0)
+			return testing.AllocsPerRun(200, func() {
+				q.env.Now = q.env.Now.Add(interval)
+				push(q, 0, 0)
+				q.Pop()
+			})
+		}
+		require.LessOrEqual(t, allocations(1000), allocations(0)+2, "%d hang-ups", hangUps)
+	}
+}
+
+func TestQueueDoesNotKeepACallThatHasLeft(t *testing.T) {
+	for _, leaving := range []int{1, 2} {
+		q := NewQueue(membertest.Env())
+		first := weak.Make(push(q, ms, 0))
+		push(q, 0, 0)
+		q.AppendNext(nil, leaving)
+		runtime.GC()
+		require.Nil(t, first.Value())
+		require.Len(t, q.Drain(), 2-leaving)
+	}
 }

@@ -81,3 +81,24 @@ func TestChecksBecomeRare(t *testing.T) {
 	f.runJobs()
 	require.Less(t, len(checked), batches/4)
 }
+
+// By then the state may be large, and commands would wait for its Snapshot.
+func TestChecksEndAfterTheFirstBatches(t *testing.T) {
+	f := startFollower(t, "plain", slices.Repeat([]string{"anne"}, 2*maxCheckedBatches)...)
+	lastChecked := 0
+	f.hooks["Snapshot"] = func() { lastChecked = f.calls["Apply"] }
+	f.receiveAll()
+	f.runJobs()
+	require.LessOrEqual(t, lastChecked, maxCheckedBatches)
+}
+
+func TestChecksEndWithTheFirstMistake(t *testing.T) {
+	f := startFollower(t, "plain", "anne", "bob")
+	f.hooks["Snapshot"] = func() { f.app().ledger.Lines["anne"] = 99 }
+	f.receive(f.history.welcome(2))
+	f.runJobs()
+	clear(f.calls)
+	f.receiveAll()
+	f.runJobs()
+	require.Zero(t, f.calls["Snapshot"])
+}

@@ -157,3 +157,20 @@ func TestCloseReleasesWhatAnUnfinishedJobHasOpened(t *testing.T) {
 		f.close()
 	}
 }
+
+// A reason is logged only once, so the operator would never get its stack trace.
+func TestPanicThatFirstOccursInAFloodIsLoggedWithItsStack(t *testing.T) {
+	const flood = 500
+	f := startFollower(t, "plain")
+	f.hooks["Read"] = func() {
+		if f.calls["Read"] < flood {
+			panic("common")
+		}
+		panic("rare")
+	}
+	for _, queries := range []int{flood, 1} {
+		f.query(slices.Repeat([]string{"anne"}, queries)...)
+		f.runJobs()
+	}
+	require.Regexp(t, `reason=rare .*failure_test\.go`, f.log.String())
+}

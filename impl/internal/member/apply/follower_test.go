@@ -148,6 +148,8 @@ func (f *follower) open(d paxos.Durable) (err error) {
 			return viewerApp{f.newApp()}
 		case "store":
 			return f.stores.NewMachine()
+		case "echo":
+			return echoApp{f.newApp()}
 		case "no reader":
 			return struct{ paxos.StateMachine }{f.newApp()}
 		}
@@ -272,6 +274,10 @@ func (a *app) Close() error {
 	a.isClosed = true
 	return a.f.closeErr
 }
+
+type echoApp struct{ *app }
+
+func (echoApp) Read(query string) string { return query }
 
 type forkerApp struct{ *app }
 

@@ -2,9 +2,13 @@ package apply
 
 import (
 	"log/slog"
+	"runtime"
 	"slices"
+	"strings"
 	"testing"
 	"time"
+	"unsafe"
+	"weak"
 
 	"github.com/stretchr/testify/require"
 
@@ -120,4 +124,14 @@ func TestJobMakesProgressInAStarvedProcess(t *testing.T) {
 	f.receiveAll()
 	f.startJob(false).Run(func() time.Time { f.pass(time.Second); return f.env.Now })
 	require.Equal(t, 1, f.calls["Apply"])
+}
+
+func TestQueryAndItsResponseAreFreedAfterTheirJob(t *testing.T) {
+	f, query := startFollower(t, "echo"), strings.Repeat("x", 1000)
+	text := weak.Make(unsafe.StringData(query))
+	f.query(query)
+	f.runJobs()
+	runtime.GC()
+	require.Nil(t, text.Value())
+	f.close()
 }

@@ -1,8 +1,11 @@
 package backlog
 
 import (
+	"runtime"
 	"testing"
 	"time"
+	"unsafe"
+	"weak"
 
 	"github.com/stretchr/testify/require"
 
@@ -22,4 +25,14 @@ func TestEachProposalPassesOnceInAWhile(t *testing.T) {
 		}
 		env.Now = env.Now.Add(time.Minute)
 	}
+}
+
+// They count against no limit there, and would stay for as long as the filter is not needed again.
+func TestFilterDoesNotKeepBatches(t *testing.T) {
+	f, p := NewProposeFilter(membertest.Env()), membertest.AcceptOfSize(1, 1000).Proposal
+	input := weak.Make(unsafe.StringData(p.Input))
+	require.True(t, f.Admit(p))
+	runtime.GC()
+	require.Nil(t, input.Value())
+	runtime.KeepAlive(f)
 }

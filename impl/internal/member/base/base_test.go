@@ -5,6 +5,7 @@ import (
 	"io"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -46,4 +47,21 @@ func TestNodeThatHasNotJoinedKnowsNoMembersAndDoesNotLead(t *testing.T) {
 
 func TestSnapshotInMemoryCountsWithItsLength(t *testing.T) {
 	require.Equal(t, 5, SnapshotSize("state"))
+}
+
+func TestCandidateDoesNotLead(t *testing.T) {
+	require.False(t, IsLeading(&paxos.Node{Leader: new(paxos.Leader)}))
+}
+
+func TestFilterKeepsTheNodesThatMeetTheCondition(t *testing.T) {
+	isOdd := func(a paxos.NodeID) bool { return a%2 == 1 }
+	require.Equal(t, paxos.AddressesOf(1, 5), Filter(paxos.AddressesOf(1, 2, 5), isOdd))
+}
+
+func TestEarliestAndLatestTakeTimesInEitherOrder(t *testing.T) {
+	early, late := time.Unix(1, 0), time.Unix(2, 0)
+	for a, b := range map[time.Time]time.Time{early: late, late: early} {
+		require.Equal(t, early, Earliest(a, b))
+		require.Equal(t, late, Latest(a, b))
+	}
 }

@@ -42,6 +42,7 @@ func TestFailuresCountOnlyInARowAndForOneInstance(t *testing.T) {
 	for _, between := range []func(*detectorTest){
 		func(d *detectorTest) { d.report(6, 0) },
 		func(d *detectorTest) { d.ObserveSnapshot(2, 7); d.fail(io.ErrUnexpectedEOF, 6) },
+		func(d *detectorTest) { d.ObserveSnapshot(2, 7); d.fail(io.ErrUnexpectedEOF, 7) },
 	} {
 		d := newDetectorTest(0, QuarantineState{})
 		d.fail(io.ErrUnexpectedEOF, 5)

@@ -112,3 +112,15 @@ func TestLeaderComparesAfterASnapshotOnlyForNewCommands(t *testing.T) {
 	d.ObserveApplied(3)
 	require.NotEmpty(t, d.requests(true))
 }
+
+func TestLatestComparisonOutlastsReportsAboutEarlierSlots(t *testing.T) {
+	d := newDetectorTest(0, QuarantineState{})
+	for slot := range paxos.Slot(40) {
+		if slot == 20 {
+			d.report(100, 0)
+		}
+		d.compare(1+slot, 0, 0)
+	}
+	d.peersReport(100, 1, 1)
+	require.True(t, d.IsQuarantined())
+}

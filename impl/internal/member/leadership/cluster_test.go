@@ -19,8 +19,8 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// A cluster has the Transferer of N1, which has priority 1 and leads at first. It acts as the event
-// loop, the network and the peers.
+// A cluster has the Transferer of N1, which leads at first and usually has priority 1. It acts as
+// the event loop, the network and the peers.
 type cluster struct {
 	*Transferer
 	t       *testing.T
@@ -51,7 +51,9 @@ const (
 	forever = 1000 * paxos.LeaderTimeout
 )
 
-func newCluster(t *testing.T) *cluster {
+func newCluster(t *testing.T) *cluster { return newClusterWithPriority(t, 1) }
+
+func newClusterWithPriority(t *testing.T, priority int) *cluster {
 	env := membertest.Env()
 	c := &cluster{t: t, env: env, node: membertest.Node(),
 		running: map[paxos.NodeID]peermsg.Condition{1: caughtUp, 2: caughtUp, 3: caughtUp}}
@@ -60,7 +62,7 @@ func newCluster(t *testing.T) *cluster {
 	c.tracker = leader.NewTracker(env, func(*paxos.Node) time.Time { return env.Now })
 	c.latency = NewLatencyTracker(env, c.monitor.Health)
 	c.Transferer = NewTransferer(env, Config{
-		Outbox: c.outbox, Latency: c.latency, Leader: c.tracker, Peers: c.monitor, Priority: 1,
+		Outbox: c.outbox, Latency: c.latency, Leader: c.tracker, Peers: c.monitor, Priority: priority,
 		Pause:    func(until time.Time) { c.pausedUntil = until },
 		CatchUp:  func(*reads.Barrier) bool { return !c.isBehind },
 		Campaign: func() { c.asked = append(c.asked, ask{1, 1}) },
@@ -100,11 +102,7 @@ func (c *cluster) turn(d time.Duration) {
 			c.monitor.HandleCondition(a, peermsg.PongCondition{Number: probe, Condition: condition})
 		}
 	}
-	if a := c.heartbeats; a != 0 {
-		c.tracker.ObserveMessage(c.node, a, paxos.Active{BallotNum: paxos.Ballot{N: 9, Leader: a}})
-	}
-	c.tracker.Update(c.node)
-	c.tracker.CheckQuorum(c.node, c.heartbeats == 1)
+	c.trackLeader()
 	c.Tick(c.node)
 	c.monitor.Tick(membertest.ThreeMembers, false)
 	c.outbox.Flush()
@@ -112,6 +110,14 @@ func (c *cluster) turn(d time.Duration) {
 	if !c.sleeps() {
 		c.t.Fatal("the event loop would spin")
 	}
+}
+
+func (c *cluster) trackLeader() {
+	if a := c.heartbeats; a != 0 {
+		c.tracker.ObserveMessage(c.node, a, paxos.Active{BallotNum: paxos.Ballot{N: 9, Leader: a}})
+	}
+	c.tracker.Update(c.node)
+	c.tracker.CheckQuorum(c.node, c.heartbeats == 1)
 }
 
 // runUntil runs turns until done, but no longer than limit. It returns how long that took.

@@ -107,3 +107,52 @@ func TestLeaderPausesOnlyForAVoterThatKeepsPace(t *testing.T) {
 		require.Equal(t, test.want, c.isPaused(), name)
 	}
 }
+
+func TestWaitingTransferGoesOnAsSoonAsAPauseEnds(t *testing.T) {
+	for name, end := range map[string]func(*cluster, *Request){
+		"expired":  func(c *cluster, _ *Request) { c.env.Now = c.pausedUntil },
+		"canceled": (*cluster).Cancel,
+	} {
+		c := newCluster(t)
+		c.propose(1)
+		first := c.request(2)
+		c.running[2] = peermsg.Condition{}
+		c.node.Replica.Slot++
+		c.turn(moment)
+		c.request(3)
+		c.turn(c.pausedUntil.Sub(c.env.Now) - moment)
+		end(c, first)
+		c.CompleteRequests(c.node)
+		require.False(t, c.sleeps(), name)
+		c.turn(0)
+		require.True(t, c.isPaused(), name)
+	}
+}
+
+func TestSearchForASuccessorRestsDuringTheDrainOfAnotherTransfer(t *testing.T) {
+	const turns = 100
+	c := newCluster(t)
+	c.greet(3, 1)
+	c.running[3] = peermsg.Condition{} // The search waits a little for this member.
+	c.propose(2 * turns)
+	c.request(0)
+	c.request(2)
+	for range turns {
+		c.node.Replica.Slot++
+		c.turn(2 * base.ContactTimeout / turns)
+	}
+	require.Empty(t, c.results)
+	require.Less(t, c.probes, turns)
+}
+
+// It would reject the whole frame, with the decisions in it.
+func TestSuccessorThatIsRolledBackDuringThePauseGetsNoRequest(t *testing.T) {
+	c := newCluster(t)
+	c.propose(1)
+	target := c.request(0).Target
+	require.True(t, c.isPaused())
+	c.older = paxos.AddressesOf(target)
+	c.node.Replica.Slot++
+	c.turn(moment)
+	require.NotContains(t, c.asked, ask{target, target})
+}

@@ -113,3 +113,19 @@ func TestOnlyRequestsForTheSameTargetAreMerged(t *testing.T) {
 		require.Equal(t, want, c.Pending(), targets)
 	}
 }
+
+func TestTransferToALeaderThatWasDeposedInThisTurnHasNotSucceeded(t *testing.T) {
+	c := newCluster(t)
+	c.AddUnattended(1)
+	c.node.Leader.Active = false
+	c.CompleteRequests(c.node)
+	require.Equal(t, 1, c.Pending())
+}
+
+// Without a pause of the new leader, the campaign would fail under load.
+func TestOutdatedLeaderAsksItsSuccessorForLeadership(t *testing.T) {
+	c := newCluster(t)
+	c.heartbeats, c.node.Replica.Leader = 2, 2
+	c.request(1)
+	require.Equal(t, []ask{{2, 1}}, c.asked)
+}

@@ -101,3 +101,35 @@ func TestLeaderMakesWayOnlyForAFollowerThatHasAppliedMore(t *testing.T) {
 		require.Equal(t, test.want, c.asked, name)
 	}
 }
+
+func TestLeaderThatStepsDownAtOnceDoesNotBlameItsPredecessor(t *testing.T) {
+	c := newClusterWithPriority(t, 2)
+	c.greet(2, 1)
+	c.reportLatency(3, time.Millisecond)
+	c.elect(2)
+	c.heartbeats, c.node.Replica.Leader, c.node.Leader.Active = 1, 1, true
+	c.trackLeader()
+	require.EqualValues(t, 2, c.request(0).Target)
+}
+
+func TestStuckLeaderDoesNotMakeWayForAFollowerThatIsStuckToo(t *testing.T) {
+	c := newCluster(t)
+	c.running[2] = peermsg.Condition{CanLead: true, Ahead: true}
+	c.ObserveWaitingFollower(c.node, 2, c.running[2])
+	c.remove(2)
+	c.run(4 * base.ContactTimeout)
+	c.ObserveWaitingFollower(c.node, 3, c.running[3])
+	require.Zero(t, c.Pending())
+}
+
+func TestStuckLeaderWaitsBeforeItRepeatsAFailedTransfer(t *testing.T) {
+	c := newCluster(t)
+	c.running[2], c.older = peermsg.Condition{CanLead: true, Ahead: true}, paxos.AddressesOf(2)
+	transfers := func() bool {
+		c.ObserveWaitingFollower(c.node, 2, c.running[2])
+		return !c.isIdle()
+	}
+	require.Less(t, c.runUntil(forever, transfers), forever)
+	c.turn(moment)
+	require.False(t, transfers())
+}

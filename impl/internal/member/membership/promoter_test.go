@@ -124,3 +124,13 @@ func TestBarrierOfACanceledPromotionDoesNotCountForTheNext(t *testing.T) {
 	p.Add(&Promotion{})
 	require.False(t, p.ShouldAsk(node))
 }
+
+func TestFirstBarrierMayTakeALeaderTimeout(t *testing.T) {
+	for lag, asks := range map[time.Duration]bool{paxos.LeaderTimeout: true, paxos.LeaderTimeout * 3 / 2: false} {
+		env, node, passed := membertest.Env(), newOutsider(), false
+		p := NewPromoter(env, false, func(*reads.Barrier) bool { return passed })
+		require.False(t, p.ShouldAsk(node))
+		env.Now, passed = env.Now.Add(lag), true
+		require.Equal(t, asks, p.ShouldAsk(node), lag)
+	}
+}

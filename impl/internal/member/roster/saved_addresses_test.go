@@ -52,3 +52,9 @@ func TestRestartFindsAPeerThatMovedBackAfterAFailedWrite(t *testing.T) {
 		require.Equal(t, address, restarted[2])
 	}
 }
+
+func TestSavedLinesThatNameNoPossibleNodeAreSkipped(t *testing.T) {
+	dialed := dialList{}
+	New(membertest.Env(), Config{Network: dialed, Saved: "N200 far:1\nnonsense\nN2 away:1\n"})
+	require.Equal(t, dialList{2: "away:1"}, dialed)
+}

@@ -4,6 +4,7 @@ import (
 	"math"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -61,4 +62,24 @@ func TestBurstOfUnknownCostIsNotProposedAtOnce(t *testing.T) {
 		inFlight[call.InOrder] += len(r.TakeBatch(nil, math.MaxInt))
 	}
 	require.True(t, r.HasQueued())
+}
+
+// The responses of a batch leave only at its end.
+func TestCommandThatTakesLongHasABatchOfItsOwn(t *testing.T) {
+	r := newCluster(t, 1)
+	r.Window().ObserveApplied(1, time.Minute)
+	r.submit(1, 0)
+	r.submit(1, 0)
+	require.Len(t, r.TakeBatch(nil, math.MaxInt), 1)
+}
+
+func TestUrgencyUnderAnEarlierLeaderDoesNotSplitABatch(t *testing.T) {
+	r := newCluster(t, 1)
+	r.submit(1, time.Second)
+	r.submit(1, 0)
+	r.admitAfter(time.Second - time.Millisecond)
+	r.Redirect(2)
+	r.ForwardQueued()
+	r.Redirect(1)
+	require.Len(t, r.TakeBatch(nil, math.MaxInt), 2)
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/batch"
+	"multipaxos/impl/internal/member/base"
 	"multipaxos/impl/internal/member/call"
 	"multipaxos/impl/internal/member/peermsg"
 	"multipaxos/impl/paxos"
@@ -42,6 +43,7 @@ func TestQueueThatMovesIsNoFailure(t *testing.T) {
 	require.Len(t, s.hops, commands)
 	require.Zero(t, s.probes+s.stalls)
 	require.Positive(t, s.pings, "the window must learn that the link is not the cause")
+	require.Less(t, s.pings, int(2*commands*turnLength/base.ProbeInterval), "each ping costs the leader a list")
 	r.serve(2)
 	require.Zero(t, r.run(longRun), "the leader owes nothing")
 }

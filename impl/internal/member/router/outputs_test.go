@@ -66,3 +66,19 @@ func TestCanceledCommandsOfAPeerDoNotPileUp(t *testing.T) {
 	}
 	require.Less(t, r.Stats().Queued, 500)
 }
+
+// Otherwise new outputs could take all room on the link, and the waiting ones would starve.
+func TestOutputDoesNotOvertakeThoseThatWait(t *testing.T) {
+	r := newCluster(t, 1)
+	r.env.Limits.BacklogBytes, r.env.Limits.MaxWindow = 10_000, 0
+	for id := range uint64(3) {
+		r.accept(2, 1+id, 1)
+	}
+	proposed, answer := r.propose(), batch.Answer{Output: filler[:10_000]}
+	r.Complete(proposed[0], answer)
+	r.Complete(proposed[1], answer)
+	r.flush()
+	r.outbox.MarkDrained(2, r.env.Now)
+	r.Complete(proposed[2], answer)
+	require.Equal(t, []uint64{2, 3}, r.drainOutputs())
+}

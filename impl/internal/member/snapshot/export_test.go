@@ -266,3 +266,20 @@ func TestUnreadableSnapshotIsReportedAndNotSent(t *testing.T) {
 	require.Contains(t, e.log.String(), "cannot read")
 	require.Contains(t, e.log.String(), errInjected.Error())
 }
+
+func TestRequestOfAnEarlierTurnStartsNoExport(t *testing.T) {
+	e := newExportTest(t, 1<<30)
+	e.WithdrawAll()
+	e.Tick()
+	e.Export(2, paxos.Welcome{Slot: e.replica.Slot})
+	require.Empty(t, maps.Collect(e.Offers))
+}
+
+func TestFailureOfARevokedExportIsReportedAndNotRepeatedAtOnce(t *testing.T) {
+	e := newExportTest(t, 1000)
+	e.commit()
+	e.Revoke(2)
+	e.finishTasks(t)
+	require.Contains(t, e.log.String(), "not enough free space")
+	require.True(t, e.InterceptCatchUp(&e.replica, 2, paxos.Join{}))
+}

@@ -235,3 +235,28 @@ func TestSenderDoesNotKeepTheChunksThatItHasSent(t *testing.T) {
 	require.Less(t, liveBytes()-before, size/2)
 	runtime.KeepAlive(s)
 }
+
+// A bufferSet is a network that notes the memory of each frame.
+type bufferSet map[*byte]bool
+
+func (s bufferSet) Send(_ paxos.NodeID, frame []byte, _ bool) bool {
+	s[&frame[0]] = true
+	return true
+}
+
+// Their garbage would add up to the size of the state.
+func TestChunksShareTheirMemory(t *testing.T) {
+	const chunks, length = 100, 1000
+	env, buffers := membertest.Env(), bufferSet{}
+	atOnce := func(task func() (finish func())) { task()() }
+	s := NewSender(env, SenderConfig{WAL: &disk.Log{}, Background: atOnce, ChunkIO: atOnce,
+		Outbox: outbox.New(env, outbox.Config{Network: buffers, MaxFrame: math.MaxInt})})
+	w := paxos.Welcome{Slot: 12, State: paxos.State{Machine: strings.Repeat("x", chunks*length)}}
+	s.Offer(2, w)
+	name := transfer.NewState(w).Offer.Name()
+	for i := range uint64(chunks) {
+		s.HandleChunkRequest(2, transfer.Want{Name: name, Offset: i * length, Length: length})
+	}
+	require.NotEmpty(t, buffers)
+	require.Less(t, len(buffers), chunks/2)
+}
