@@ -7,6 +7,7 @@ import (
 	"net/http/httptest"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -136,11 +137,13 @@ func TestClientLeavesABalancerOnlyIfThatIsSilent(t *testing.T) {
 		isAlone, leaves  bool
 		probeTakes       [2]time.Duration // at each endpoint
 		maxConns         int
+		queues           bool
 	}{
 		"healthy":                        {},
 		"silent":                         {hangsAt: "/read /status", leaves: true},
 		"silent, with spare connections": {hangsAt: "/read /status", maxConns: 9, leaves: true},
 		"no connection for the probe":    {maxConns: 1},
+		"the transport holds the probe":  {queues: true},
 		"slow probe":                     {probeTakes: [2]time.Duration{initialAttemptTimeout * 6 / 10}},
 		"slow probes everywhere":         {probeTakes: [2]time.Duration{takes / 2, takes / 2}},
 		"forbids the probe":              {forbids: "/status"},
@@ -171,6 +174,10 @@ func TestClientLeavesABalancerOnlyIfThatIsSilent(t *testing.T) {
 					other.ServeHTTP(w, r)
 				}
 			}), serve(1, Handler(busyNode(3, 0), discardLog).ServeHTTP))
+			if test.queues {
+				queue := queueingTransport{e.http.Transport, c.Endpoints[0], make(chan struct{}, 1)}
+				c.HTTP = &http.Client{Transport: queue}
+			}
 			if test.isAlone {
 				c.Endpoints = c.Endpoints[:1]
 			}
@@ -225,5 +232,135 @@ func TestRetryAtAKnownBalancerReachesAnotherNode(t *testing.T) {
 			require.NoError(t, err)
 			c.HTTP.CloseIdleConnections()
 		}
+	})
+}
+
+// The idle node gets all requests for the status, so only the probes of the download meet another.
+func TestBalancerThatADownloadHasRevealedKeepsASlowCall(t *testing.T) {
+	withEnv(t, func(t *testing.T, e *env) {
+		slow, idle := Handler(busyNode(2, requestTimeout/2), discardLog), Handler(newBank(), discardLog)
+		spare := busyNode(3, 0)
+		c := e.client(e.serveFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.URL.Path == "/status" {
+				idle.ServeHTTP(w, r)
+			} else {
+				slow.ServeHTTP(w, r)
+			}
+		}), e.serve(spare))
+		_, err := c.Snapshot(e.within(requestTimeout))
+		require.NoError(t, err)
+		_, err = c.Read(e.within(requestTimeout), "")
+		require.NoError(t, err)
+		assert.Zero(t, spare.calls.Load())
+	})
+}
+
+// Each new connection costs a busy node a handshake, and may lead a probe to a node that hangs. The
+// calls last beyond balancerMemory, and would start again if the client forgot the balancer.
+func TestSlowCallsAtAKnownBalancerSeldomConnect(t *testing.T) {
+	withEnv(t, func(t *testing.T, e *env) {
+		const takes, calls = requestTimeout * 71 / 100, 10
+		var urls []string
+		for id := range paxos.NodeID(3) {
+			m := busyNode(id+1, takes)
+			m.describe = func(s *member.Status, _ time.Duration) { s.Stalled = time.Duration(m.pending.Load()) }
+			urls = append(urls, e.serve(m))
+		}
+		c := e.balancedClient(true, append(urls, slices.Repeat(urls[1:], 100)...)...)
+		c.Endpoints = append(c.Endpoints, "http://127.0.0.3")
+		_, err := c.Read(t.Context(), "quick")
+		require.NoError(t, err)
+
+		var dials atomic.Int32
+		web := c.HTTP.Transport.(*http.Transport)
+		dial := web.DialContext
+		web.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
+			dials.Add(1)
+			return dial(ctx, network, address)
+		}
+		c.HTTP.Transport = namelessTransport{web}
+		for range calls {
+			_, err := c.Read(e.within(takes+retryDelay), "")
+			require.NoError(t, err)
+		}
+		assert.Less(t, int(dials.Load()), 2*calls)
+	})
+}
+
+// A queueingTransport sends one request at a time to a URL, as a program's own limiter might.
+type queueingTransport struct {
+	http.RoundTripper
+	url  string
+	turn chan struct{}
+}
+
+func (q queueingTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	if "http://"+r.URL.Host == q.url {
+		select {
+		case q.turn <- struct{}{}:
+			defer func() { <-q.turn }()
+		case <-r.Context().Done():
+			return nil, r.Context().Err()
+		}
+	}
+	return q.RoundTripper.RoundTrip(r)
+}
+
+// A namelessTransport makes nodes name themselves only in their status, as earlier releases do.
+type namelessTransport struct{ http.RoundTripper }
+
+func (n namelessTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	response, err := n.RoundTripper.RoundTrip(r)
+	if err == nil {
+		response.Header.Del(nodeHeader)
+	}
+	return response, err
+}
+
+// A call that leaves takes its probe along, which must not make the others wait for new evidence.
+func TestAllCallsSoonLeaveASilentBalancerThroughAWrappedTransport(t *testing.T) {
+	withEnv(t, func(t *testing.T, e *env) {
+		c := e.client(e.silentURL(), e.serve(busyNode(3, 0)))
+		c.HTTP = &http.Client{Transport: struct{ http.RoundTripper }{e.http.Transport}}
+		c.state().evidence.recordNode(c.Endpoints[0], "N1")
+		c.state().evidence.recordNode(c.Endpoints[0], "N2")
+		var callers sync.WaitGroup
+		firstLeavesAt := time.Now().Add(initialAttemptTimeout + probeInterval)
+		for range 20 {
+			callers.Go(func() {
+				_, err := c.Read(e.within(max(time.Until(firstLeavesAt), initialAttemptTimeout)+2*retryDelay), "")
+				assert.NoError(t, err)
+			})
+			time.Sleep(initialAttemptTimeout / 27)
+		}
+		callers.Wait()
+	})
+}
+
+// A large response can fill the link, so that no probe gets through.
+func TestBalancerThatHasJustFinishedAResponseIsNotSilent(t *testing.T) {
+	withEnv(t, func(t *testing.T, e *env) {
+		var reads atomic.Int32
+		spare := busyNode(3, 0)
+		c := e.client(e.serveFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.URL.Path == "/status" {
+				<-t.Context().Done()
+				return
+			}
+			n := reads.Add(1)
+			w.Header().Set(nodeHeader, paxos.NodeID(n).String())
+			w.(http.Flusher).Flush()
+			sleepUntilDone(t.Context(), time.Duration(n)*initialAttemptTimeout*8/10)
+			w.Write([]byte("{}"))
+		}), e.serve(spare))
+		var callers sync.WaitGroup
+		for range 2 {
+			callers.Go(func() {
+				_, err := c.Read(e.within(requestTimeout), "")
+				assert.NoError(t, err)
+			})
+		}
+		callers.Wait()
+		assert.Zero(t, spare.calls.Load())
 	})
 }
