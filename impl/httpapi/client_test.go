@@ -18,6 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/member"
+	"multipaxos/internal/testutil/testenv"
 )
 
 const deadURL = "http://127.0.0.1:1" // Nothing listens there on the in-memory network.
@@ -255,5 +256,20 @@ func TestDeprecatedFieldsStillWork(t *testing.T) {
 		require.NoError(t, err)
 		assert.Equal(t, "state", state)
 		assert.True(t, heard)
+	})
+}
+
+// Each retry would download the response again. This test needs about 1 GB of memory.
+func TestLongResponseBeyondTheLimitEndsTheCall(t *testing.T) {
+	testenv.Long(t)
+	withEnv(t, func(t *testing.T, e *env) {
+		huge := e.serveFunc(func(w http.ResponseWriter, _ *http.Request) {
+			chunk := make([]byte, 1<<20)
+			for range maxResponseSize/len(chunk) + 1 {
+				w.Write(chunk)
+			}
+		})
+		_, err := e.client(huge, e.serve(newBank())).Read(e.within(time.Minute), "get-balance bob")
+		assert.ErrorContains(t, err, "exceeds the limit")
 	})
 }

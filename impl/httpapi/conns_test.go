@@ -7,6 +7,8 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -148,5 +150,48 @@ func TestCloseRejectsWaitingConnectionAndAbortsRequestsAtItsDeadline(t *testing.
 		require.ErrorIs(t, <-closed, context.DeadlineExceeded)
 		require.True(t, isClosed(t, busy))
 		require.NotContains(t, e.log.String(), "level=ERROR")
+	})
+}
+
+// Once isFull is set, a write to the first connection blocks, as if the client had stopped reading.
+type congestedListener struct {
+	net.Listener
+	first  sync.Once
+	isFull atomic.Bool
+}
+
+type congestedConn struct {
+	net.Conn
+	isFull *atomic.Bool
+}
+
+func (l *congestedListener) Accept() (net.Conn, error) {
+	c, err := l.Listener.Accept()
+	l.first.Do(func() { c = congestedConn{c, &l.isFull} })
+	return c, err
+}
+
+func (c congestedConn) Write(b []byte) (int, error) {
+	if c.isFull.Load() {
+		time.Sleep(5 * time.Second)
+	}
+	return c.Conn.Write(b)
+}
+
+func TestTLSClientThatHasStoppedReadingDoesNotDelayTheNext(t *testing.T) {
+	withEnv(t, func(t *testing.T, e *env) {
+		ca, l := newCA(t), &congestedListener{Listener: e.listen()}
+		files, url := ca.write(ca.Issue("127.0.0.1")), "https://"+l.Addr().String()
+		s, err := Open(Options{Listener: l, TLS: files, MaxConnections: 1, Log: discardLog}, newBank())
+		require.NoError(t, err)
+		defer s.Close(t.Context())
+		send(t, e.tlsClient(files, true), url, "GET /healthz").expect(t, 200, "")
+		time.Sleep(time.Minute)
+
+		l.isFull.Store(true)
+		start := time.Now()
+		send(t, e.tlsClient(files, true), url, "GET /healthz").expect(t, 200, "")
+		require.Less(t, time.Since(start), time.Second)
+		time.Sleep(time.Minute) // The blocked write ends.
 	})
 }

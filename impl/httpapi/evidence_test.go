@@ -75,3 +75,16 @@ func TestStatusDecidesWhetherASlowCallStartsAgain(t *testing.T) {
 		})
 	}
 }
+
+func TestSlowCallAtAReadyNodeDoesNotLoadTheOthers(t *testing.T) {
+	withEnv(t, func(t *testing.T, e *env) {
+		var requests atomic.Int32
+		failed := e.serveFunc(func(w http.ResponseWriter, _ *http.Request) {
+			requests.Add(1)
+			w.WriteHeader(http.StatusBadGateway)
+		})
+		_, err := e.client(failed, e.serve(busyNode(1, requestTimeout/2))).Read(e.within(requestTimeout), "")
+		require.NoError(t, err)
+		assert.LessOrEqual(t, int(requests.Load()), 1)
+	})
+}
