@@ -134,6 +134,7 @@ func TestForeignNodeCannotTakeAnAddress(t *testing.T) {
 		require.NoFileExists(t, filepath.Join(c.dir, "N1", "addresses"))
 		reason := identity.OtherCluster(n1.Status().ClusterID, o3.Status().ClusterID)
 		require.Contains(t, o3.Status().Foreign, ForeignPeer{1, reason})
+		require.Equal(t, n1.Status().ClusterID, o3.Status().Peers[0].ForeignCluster)
 	})
 }
 
@@ -159,5 +160,56 @@ func TestNodeWithOtherInitialMembersGetsNoConnection(t *testing.T) {
 		time.Sleep(time.Second)
 		require.False(t, n1.Status().Peers[0].Connected)
 		require.False(t, n1.Status().Removed)
+	})
+}
+
+func TestEmptyNodesLearnAddressesFromACommonContact(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := hostedCluster{t, memnet.New(), t.TempDir()}
+		c.start(1, map[paxos.NodeID]int{1: 1, 2: 2, 3: 3})
+		c.start(3, map[paxos.NodeID]int{1: 1, 3: 3})
+		m := c.start(2, map[paxos.NodeID]int{1: 1, 2: 2})
+		await.Until(t, "a connection to N3", func() bool {
+			peers := m.Status().Peers
+			return len(peers) == 2 && peers[1].Connected
+		})
+	})
+}
+
+// A replaced process that connected during a long replay would keep its successor out.
+func TestRestartedMemberKnowsAReplacedPeerBeforeItHasReplayedItsLog(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, hosts := hostedCluster{t, memnet.New(), t.TempDir()}, map[paxos.NodeID]int{1: 1, 2: 2, 3: 3}
+		n1, n2, old := c.bootstrap(hosts)
+		require.NoError(t, old.Close())
+		successor := hostedCluster{t, c.network, t.TempDir()}.start(3, map[paxos.NodeID]int{1: 1, 2: 2, 3: 13})
+		c.awaitVotes(successor)
+		slot := successor.Status().Slot
+		await.Until(t, "a checkpoint", func() bool { return n1.Status().Checkpoint+paxos.DefaultWindow/2 > slot })
+		for _, m := range []*Member{n1, n2, successor} {
+			require.NoError(t, m.Close())
+		}
+
+		replayed := make(chan struct{})
+		defer close(replayed)
+		c.start(1, hosts, func(o *Options) { withSlowSteps(o); o.simulation.AfterStep = func() { <-replayed } })
+		require.FileExists(t, filepath.Join(c.dir, "N1", "addresses"))
+		old = c.start(3, hosts)
+		time.Sleep(3 * DefaultLeaderTimeout)
+		require.True(t, old.Status().Superseded)
+	})
+}
+
+// A cluster that is tuned for a fast failover must not wait long on a dead connection.
+func TestDeadConnectionIsNoticedAtThePaceOfTheLeaderTimeout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, hosts := hostedCluster{t, memnet.New(), t.TempDir()}, map[paxos.NodeID]int{1: 1, 2: 2}
+		fast := func(o *Options) { o.LeaderTimeout = minLeaderTimeout }
+		c.start(2, hosts, fast)
+		m := c.start(1, hosts, fast)
+		await.Until(t, "a connection", func() bool { return m.Status().Peers[0].Connected })
+		c.network.Block("127.0.0.2", "127.0.0.1")
+		time.Sleep(40 * minLeaderTimeout)
+		require.False(t, m.Status().Peers[0].Connected)
 	})
 }

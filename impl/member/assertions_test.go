@@ -38,7 +38,10 @@ func TestAssertionsRejectWhatContradictsTheLog(t *testing.T) {
 	learned.Accepted.Put(7, paxos.Vote{Proposal: a})
 	require.ErrorContains(t, assertWrites(learned, []paxos.Write{voted(7, high, b)}), "contradicts the log")
 
+	d.Accepted.Put(3, paxos.Vote{BallotNum: high, Proposal: a}) // The log lacks its promise.
 	for _, c := range []struct{ right, wrong paxos.Message }{
+		{paxos.Accepted{Slot: 5, BallotNum: low}, paxos.Accepted{Slot: 3, BallotNum: high}},
+		{paxos.Accepted{Slot: 5, BallotNum: low}, paxos.Accepted{Slot: 7}},
 		{paxos.Prepare{BallotNum: low}, paxos.Prepare{BallotNum: high}},
 		{paxos.Accept{BallotNum: low}, paxos.Accept{BallotNum: high}},
 		{paxos.Promise{BallotNum: promised}, paxos.Promise{BallotNum: high}},

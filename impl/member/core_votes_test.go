@@ -31,5 +31,6 @@ func TestOnlyWhatDependsOnAnAcceptStaysBehindIt(t *testing.T) {
 			require.True(t, q.hold(&peermsg.Part{Paxos: paxos.Accept{Slot: slot}}))
 		}
 		require.Equal(t, test.waits, q.hold(&test.part), "%+v", test)
+		require.False(t, q.hold(&peermsg.Part{Paxos: paxos.Decision{Slot: 4}}), "after %+v", test)
 	}
 }

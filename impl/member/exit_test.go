@@ -49,3 +49,33 @@ func TestPingsAndResultsWaitForTheSync(t *testing.T) {
 		require.NoError(t, m.Err())
 	})
 }
+
+// The check asks the log itself, so it also holds if the gate has missed a write.
+func TestFrameBehindAnUnsyncedWriteReachesNoPeer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newScript(t, nil)
+		s.ballot.N++
+		require.NoError(t, s.member.inbox.post(action(func(c *core) {
+			c.wal.Append([]paxos.Write{paxos.Promised{BallotNum: s.ballot}})
+			c.outbox.SendUrgent(1, peermsg.LeadRequest{Target: 1})
+			c.outbox.Flush()
+		})))
+		require.Zero(t, countOf[peermsg.LeadRequest](s))
+		require.ErrorContains(t, s.member.Err(), "before the log is synced")
+	})
+}
+
+// No bulk ping is answered here, so a Promise that the network had taken would count as in flight.
+func TestPromiseThatTheNetworkHasRefusedIsSentAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newScript(t, nil)
+		s.send(1, s.accept(0, 100_000))
+		s.ballot.N++
+		for _, refuses := range []bool{true, false} {
+			before := countOf[paxos.Promise](s)
+			s.set(s.cut, 1, refuses)
+			s.repeat(1, 1, paxos.Prepare{BallotNum: s.ballot, Slot: s.slot})
+			require.Greater(t, countOf[paxos.Promise](s), before)
+		}
+	})
+}

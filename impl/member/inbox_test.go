@@ -35,6 +35,13 @@ func TestInboxDefersCommandsThatCannotBeProposed(t *testing.T) {
 	require.True(t, woken(), "a message came after the command")
 	require.NoError(t, b.post(callCanceled{}))
 	require.True(t, woken())
+	require.NoError(t, b.postCall(&call.Call{Query: true}))
+	require.True(t, woken(), "a query needs no proposal")
+	require.NoError(t, b.postRequest(action(nil)))
+	require.True(t, woken(), "nor does an administrative request")
+	putCommand()
+	b.deferCommands(true)
+	require.False(t, woken(), "the command still cannot be proposed")
 	putCommand()
 	b.deferCommands(false)
 	require.True(t, woken(), "the command can be proposed now")
@@ -58,4 +65,7 @@ func TestInboxLimitCountsOnlyQueuedFrames(t *testing.T) {
 	items, err := b.takeAll(nil)
 	require.NoError(t, err)
 	require.Len(t, items, 2, "what this process says is never lost")
+
+	b.close(ErrDisk)
+	require.ErrorIs(t, b.putFrame(1, frame), ErrDisk, "a member that has failed keeps no frames")
 }

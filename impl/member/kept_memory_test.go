@@ -6,6 +6,7 @@ import (
 	"sync"
 	"testing"
 	"testing/synctest"
+	"time"
 	"unsafe"
 	"weak"
 
@@ -64,4 +65,23 @@ func TestClosedMemberIsFreedByTheNextCollection(t *testing.T) {
 	})
 	runtime.GC()
 	require.True(t, closed.Value() == nil, "the member is still in memory")
+}
+
+// Either may be as large as the state.
+func TestIdleMemberKeepsNeitherItsBackupNorTheOutputOfAQuery(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var backup weak.Pointer[strings.Reader]
+		m := newCluster(t, 1, func(o *Options) {
+			r := strings.NewReader("empty")
+			o.Machine, o.RestoreFrom, backup = func() paxos.StateMachine { return parrot{} }, r, weak.Make(r)
+		}).start(1)
+		text, err := m.Read(t.Context(), strings.Repeat("x", 1000))
+		require.NoError(t, err)
+		output := weak.Make(unsafe.StringData(text))
+
+		time.Sleep(time.Second)
+		runtime.GC()
+		assert.True(t, backup.Value() == nil, "the backup is still in memory")
+		assert.True(t, output.Value() == nil, "the output is still in memory")
+	})
 }

@@ -76,6 +76,11 @@ func TestFreshlyRestoredNodeIgnoresTheSnapshotOfAnotherFollower(t *testing.T) {
 // Options.Removed keeps the cluster's state from an empty node, even if an offer for its old data
 // directory arrives late.
 func TestBarredNodeCannotFetchWhatItsOldProcessWasOffered(t *testing.T) {
+	t.Run("it greets", func(t *testing.T) { offerToBarredNode(t, true) })
+	t.Run("it only asks to join", func(t *testing.T) { offerToBarredNode(t, false) })
+}
+
+func offerToBarredNode(t *testing.T, greets bool) {
 	synctest.Test(t, func(t *testing.T) {
 		var barred []paxos.NodeID
 		c := newStoreCluster(t, 3, func(o *Options) {
@@ -108,8 +113,15 @@ func TestBarredNodeCannotFetchWhatItsOldProcessWasOffered(t *testing.T) {
 		deliverOffer := await.Receive(t, "an offer", held)
 
 		c.wipe(3)
-		c.setFilter(nil)
+		c.setFilter(func(from, _ paxos.NodeID, frame []byte) bool {
+			_, isGreeting := messageIn[*peermsg.Greeting](frame)
+			_, isOffer := messageIn[peermsg.SnapshotOffer](frame)
+			return !greets && (from == 3 && isGreeting || isOffer)
+		})
 		c.start(3)
+		if !greets {
+			time.Sleep(5 * DefaultLeaderTimeout)
+		}
 		deliverOffer()
 		time.Sleep(5 * time.Second)
 		require.False(t, c.nodes[3].Status().Joined)

@@ -2,9 +2,12 @@ package member
 
 import (
 	"errors"
+	"fmt"
+	"hash/crc32"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -129,6 +132,14 @@ func TestSalvageOfDamagedStores(t *testing.T) {
 		{name: "empty directory", err: "no write-ahead log", change: func(r *remains) { r.addOlder(); r.remove("*") }},
 		{name: "quarantined", state: "Oa", likely: "Oab", damage: "quarantined",
 			change: func(r *remains) { r.addOlder(); r.quarantine() }},
+		{name: "cannot commit", err: errStoreFull.Error(), change: func(r *remains) {
+			open := r.options.Store
+			r.options.State, r.options.Likely = nil, nil
+			r.options.Store = func(dir string) (Store, error) {
+				s, err := open(dir)
+				return uncommittableStore{s}, err
+			}
+		}},
 		{name: "corrupt mark", err: "mark is corrupt", change: func(r *remains) {
 			require.NoError(r.t, os.WriteFile(storedirs.In(r.dir).Path(1)+"/state", []byte(`"bad"`), 0o600))
 		}},
@@ -183,4 +194,53 @@ func TestSalvageFailsIfOnlySomeStoresCanBeCopied(t *testing.T) {
 		storeSource{storedirs.In(b.dir), &b.options}}
 	_, err := salvageStores([]disk.Files{disk.Dir(a.dir), disk.Dir(b.dir)}, sources, a.options, base.DefaultLimits)
 	require.ErrorIs(t, err, fs.ErrNotExist)
+}
+
+type uncommittableStore struct{ Store }
+
+func (uncommittableStore) Commit(string) error { return errStoreFull }
+
+// Without the log, only the store's mark says to which disk the quarantine applies.
+func TestSalvageReportsTheQuarantineOfAStoreWithoutALog(t *testing.T) {
+	const line = "disk b quarantined true source 0 slot 0"
+	r := newRemains(t)
+	r.remove("*")
+	r.putStore(1, "t", 11, 9, fiveVoters())
+	text := fmt.Appendf(nil, "%s crc %08x\n", line, crc32.Checksum([]byte(line), base.Castagnoli))
+	require.NoError(t, os.WriteFile(filepath.Join(r.dir, divergence.QuarantineStateFile), text, 0o600))
+
+	s, err := SalvageStores([]string{r.dir, folderWith(t, 2)}, r.options)
+	require.NoError(t, err)
+	require.EqualValues(t, 1, s.Slot)
+	require.ErrorContains(t, errors.Join(s.From[0].Damage...), "quarantined")
+}
+
+// A wearingDir can be listed only so often.
+type wearingDir struct {
+	disk.Files
+	listings int
+}
+
+func (d *wearingDir) List() ([]string, error) {
+	if d.listings--; d.listings < 0 {
+		return nil, fs.ErrPermission
+	}
+	return d.Files.List()
+}
+
+// To go on would ignore a log or a quarantine that exists.
+func TestSalvageFailsWheneverADirectoryCannotBeRead(t *testing.T) {
+	r := newRemains(t)
+	sources := []store.Source{storeSource{storedirs.In(r.dir), &r.options}}
+	run := func(dir disk.Files) error {
+		return errorOf(salvageStores([]disk.Files{dir}, sources, r.options, base.DefaultLimits))
+	}
+	for n := range 6 {
+		dir := &wearingDir{disk.Dir(r.dir), n}
+		err := run(dir)
+		require.Equal(t, dir.listings < 0, errors.Is(err, fs.ErrPermission), "after %d listings: %v", n, err)
+	}
+	logs, _ := filepath.Glob(filepath.Join(r.dir, "log-*"))
+	dir := &faultyDir{Files: disk.Dir(r.dir), unreadable: filepath.Base(slices.Max(logs))}
+	require.ErrorIs(t, run(dir), fs.ErrPermission)
 }

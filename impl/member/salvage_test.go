@@ -314,6 +314,7 @@ func TestSalvageSeparatesTheCertainFromTheLikely(t *testing.T) {
 		{"a gap", logs{1: {a}, 2: {voted(3, 1, "c", 1)}}, "", "a", "1[N1]a3[N2]c", "[N3 N4 N5]"},
 		{"a higher ballot", logs{1: {voted(1, 2, "b", 1)}, 2: {a}}, "", "b", "1[N1]b", "[N3 N4 N5]"},
 		{"a decision", logs{1: {a, voted(2, 1, "b", 1)}, 2: {learned}}, "", "ad", "1[N1]a2[N2]d", "[N3 N4 N5]"},
+		{"a decision after a gap", logs{2: {learned}}, "", "", "2[N2]d", "[N3 N4 N5]"},
 		{"a halt", logs{1: {a, voted(2, 1, "halt", 1)}}, "", "", "1[N1]a2[N1]halt", "[N3 N4 N5]"},
 		{"a later snapshot", logs{1: {a}, 2: {checkpoint(9, "s", fiveVoters())}}, "s", "s", "", "[N3 N4 N5]"},
 	} {
@@ -367,4 +368,12 @@ func TestSalvageClosesItsStateMachine(t *testing.T) {
 	}, base.DefaultLimits)
 	require.NoError(t, err)
 	require.Equal(t, "Close", last)
+}
+
+func TestSalvageDoesNotTakeAMissingVoteForOneForANoop(t *testing.T) {
+	noop := paxos.Voted{Slot: 1, Vote: paxos.Vote{BallotNum: paxos.Ballot{N: 1, Leader: 1}}}
+	s, err := salvage(disks(t, map[paxos.NodeID][]paxos.Write{2: {noop}}), newTape, base.DefaultLimits)
+	require.NoError(t, err)
+	require.Len(t, s.Perhaps, 1)
+	require.Equal(t, []paxos.NodeID{2}, s.Perhaps[0].Votes)
 }

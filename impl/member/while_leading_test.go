@@ -11,6 +11,7 @@ import (
 
 	"multipaxos/impl/internal/member/peermsg"
 	"multipaxos/impl/paxos"
+	"multipaxos/impl/wire"
 	"multipaxos/internal/testutil/await"
 )
 
@@ -119,5 +120,49 @@ func TestWhileLeadingWaitsForItsTask(t *testing.T) {
 		err := m.WhileLeading(ctx, func(context.Context, paxos.Ballot) { time.Sleep(time.Minute) })
 		require.ErrorIs(t, err, context.DeadlineExceeded)
 		require.Equal(t, time.Minute, time.Since(start))
+	})
+}
+
+// The member knows that the token is stale, so the task must not go on until its evidence expires.
+func TestLeaderTaskIsCanceledAtOnceByACloseOrAHigherBallot(t *testing.T) {
+	for name, end := range map[string]func(*cluster){
+		"close": func(c *cluster) { c.kill(1) },
+		"ballot": func(c *cluster) {
+			s := c.nodes[1].Status()
+			prepare := paxos.Prepare{BallotNum: paxos.Ballot{N: s.Ballot.N + 1, Leader: 2}, Slot: s.Slot}
+			c.receive[1](2, frameOf(wire.AppendMessage(nil, prepare)))
+		},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			c, tasks := ledBy(t, 1, nil), make(chan context.Context, 9)
+			go c.nodes[1].WhileLeading(t.Context(), func(ctx context.Context, _ paxos.Ballot) { tasks <- ctx })
+			task := await.Receive(t, "a task", tasks)
+			end(c)
+			time.Sleep(DefaultLeaderTimeout / 10)
+			require.ErrorIs(t, context.Cause(task), ErrLeadershipLost, name)
+		})
+	}
+}
+
+// A sluggishContext delays the goroutine that checks it, as a busy scheduler might.
+type sluggishContext struct{ context.Context }
+
+func (c sluggishContext) Err() error {
+	select {
+	case <-c.Done():
+	case <-time.After(10 * DefaultLeaderTimeout):
+	}
+	return c.Context.Err()
+}
+
+// A resource that has seen the other leader's token would reject the old task for ever.
+func TestLeaderTaskGetsANewTokenEvenIfTheOtherTermWentUnnoticed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m, tokens := ledBy(t, 1, nil).nodes[1], make(chan paxos.Ballot, 9)
+		go m.WhileLeading(sluggishContext{t.Context()}, func(_ context.Context, token paxos.Ballot) { tokens <- token })
+		first := await.Receive(t, "a task", tokens)
+		require.NoError(t, m.TransferLeadership(await.Context(t), 2))
+		require.NoError(t, m.TransferLeadership(await.Context(t), 1))
+		require.True(t, first.Less(await.Receive(t, "another task", tokens)))
 	})
 }

@@ -1,0 +1,161 @@
+package member
+
+import (
+	"math"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/impl/internal/member/peermsg"
+	"multipaxos/impl/paxos"
+	"multipaxos/impl/transport"
+	"multipaxos/impl/wire"
+	"multipaxos/internal/testutil/await"
+)
+
+// deliverStamped gives a member one message with a stamp of the test's choice.
+func (c *cluster) deliverStamped(from, to paxos.NodeID, stamp peermsg.Stamp, message paxos.Message) {
+	c.receive[to](from, stamp.Append(frameOf(wire.AppendMessage(nil, message))))
+	time.Sleep(DefaultLeaderTimeout)
+}
+
+func (s *script) currentStamp() peermsg.Stamp {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.stamp
+}
+
+// A foreignReportingLink knows from a handshake that N9 belongs to another cluster.
+type foreignReportingLink struct{ Network }
+
+func (foreignReportingLink) Status() []transport.Peer {
+	return []transport.Peer{{Address: 9, ForeignCluster: "other"}}
+}
+
+// decorateNetwork replaces the member's network by what wrap makes of it.
+func decorateNetwork(o *Options, wrap func(Network) Network) {
+	connect := o.Connect
+	o.Connect = func(receive func(paxos.NodeID, []byte)) (Network, error) {
+		n, err := connect(receive)
+		return wrap(n), err
+	}
+}
+
+// Without a response, the stranger could not tell its operator why it is ignored.
+func TestStrangerIsGreetedAndListedOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newScript(t, func(o *Options) {
+			decorateNetwork(o, func(n Network) Network { return foreignReportingLink{n} })
+		})
+		stamp := s.currentStamp()
+		stamp.Value++
+		s.deliverStamped(9, 2, stamp, paxos.Stalled{})
+		_, to := sentOf[*peermsg.Greeting](s)
+		require.Contains(t, to, paxos.NodeID(9))
+		require.Len(t, s.member.Status().Foreign, 1)
+	})
+}
+
+// A copy of a decision would capture an empty node, and a joining one would lag without them.
+func TestOnlyANodeThatIsJoiningAsksForCopiesOfDecisions(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const joining = peermsg.Learner | peermsg.Joining
+		s := newScript(t, nil)
+		flags := func() peermsg.Flags {
+			before := countOf[*peermsg.Greeting](s)
+			await.Until(t, "a greeting", func() bool { return countOf[*peermsg.Greeting](s) > before })
+			greetings, _ := sentOf[*peermsg.Greeting](s)
+			return greetings[before].Flags & joining
+		}
+		require.Zero(t, flags())
+
+		stamp := s.currentStamp()
+		s.wipe(2)
+		m := s.start(2)
+		require.Zero(t, flags())
+
+		s.deliverStamped(1, 2, stamp, paxos.Decision{Slot: s.slot})
+		require.Equal(t, joining, flags())
+		require.Equal(t, s.member.Status().ClusterID, m.Status().ClusterID)
+	})
+}
+
+// A quarantined sender still answers pings, so the follower would wait long for its chunks.
+func TestFollowerLeavesASenderThatSaysItIsQuarantined(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newScript(t, nil)
+		s.send(3, peermsg.Greeting{Nonce: 1, Disk: 1}, s.offer(s.slot+100))
+		s.send(3, peermsg.Greeting{Nonce: 1, Disk: 1, Flags: peermsg.Quarantined})
+		s.repeat(1, 1, s.offer(s.slot+99))
+		_, to := sentOf[peermsg.ChunkRequest](s)
+		require.Equal(t, []paxos.NodeID{3, 1}, slices.Compact(to))
+	})
+}
+
+// The leader could otherwise hand leadership to a member that is shutting down.
+func TestMemberThatResignsAnnouncesItAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newScript(t, func(o *Options) { o.Priority = 1 })
+		s.send(1) // This turn sends what is due anyway.
+		inBackground(func() error { return s.member.TransferLeadership(t.Context(), 0) })
+		greetings, _ := sentOf[*peermsg.Greeting](s)
+		require.NotEmpty(t, greetings)
+		require.Zero(t, greetings[len(greetings)-1].Priority)
+	})
+}
+
+// A quorum may need a leaving disk until its removal takes effect. A new disk must get its
+// connection before that, and a client may read the tolerance at any time.
+func TestPendingChangesOfVotersReachTheTransportAndTheStatus(t *testing.T) {
+	for _, newDisk := range []paxos.DiskID{0, 99} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newScript(t, nil)
+			voters := s.member.voterHistory()
+			proposal := paxos.Proposal{Caller: 3, Seq: voters.Turn(3), Disk: newDisk}
+			for range 2 * paxos.DefaultWindow {
+				s.send(1, paxos.Decision{Slot: s.slot, Proposal: proposal})
+				s.slot, proposal = s.slot+1, paxos.NoopProposal
+				s.await(2, "the decision", func(status Status) bool { return status.Slot == s.slot })
+
+				status := s.member.Status()
+				isNeeded := newDisk == 0 && slices.Contains(status.Members, 3)
+				stage := s.member.voterHistory().Stage(3, voters.DiskOf(3), math.MaxUint64)
+				require.Equal(t, isNeeded, stage == paxos.StageVoter)
+				require.NotNil(t, status.Tolerance)
+			}
+		})
+	}
+}
+
+// A removed member may stay on as a learner. An ID of 0 in the list bars nobody.
+func TestLearnerThatIsListedAsRemovedKeepsServing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 1, func(o *Options) { o.Learner = o.Self == 2 })
+		c.addrs[2] = "in memory 2"
+		c.startAll()
+		c.invoke(2, "anne")
+		c.kill(1)
+		c.options = func(o *Options) { o.Removed = []paxos.NodeID{0, 2} }
+		c.start(1)
+		time.Sleep(time.Second)
+		require.Equal(t, "2", c.invoke(2, "anne"))
+		require.False(t, c.nodes[2].Status().Removed)
+	})
+}
+
+// The member may be all that is left of a deleted cluster, which must capture no new node.
+func TestMemberWithoutALeaderHelpsOnlyAnInitialMemberToJoin(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newScript(t, func(o *Options) { o.InitialMembers = []paxos.NodeID{1, 2, 3, 4} })
+		s.await(2, "the loss of the leader", func(s Status) bool { return s.Leader == 0 })
+		s.send(4, paxos.Join{Disk: 44})
+		s.send(5, paxos.Join{Disk: 55})
+		s.lead(10, 0)
+		require.Zero(t, countOf[paxos.Welcome](s))
+		proposes, _ := sentOf[paxos.Propose](s)
+		require.True(t, slices.ContainsFunc(proposes, func(p paxos.Propose) bool { return p.Proposal.Disk == 44 }))
+	})
+}

@@ -1,0 +1,178 @@
+package member
+
+import (
+	"errors"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/impl/internal/member/divergence"
+	"multipaxos/impl/internal/server/simhook"
+	"multipaxos/impl/journal"
+	"multipaxos/impl/paxos"
+	"multipaxos/impl/wire"
+	"multipaxos/internal/testutil/await"
+)
+
+// withSlowSteps lets calls arrive before a member's first turn.
+func withSlowSteps(o *Options) {
+	o.simulation = &simhook.Env{AfterStep: func() { time.Sleep(time.Microsecond) }, BeforeSnapshotTask: func() {}}
+}
+
+// Peers would reject a node that claimed an ID, instead of telling it that the cluster exists.
+func TestNodeThatIsAboutToBootstrapHasNoClusterID(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		require.Empty(t, newCluster(t, 3, withSlowSteps).start(1).Status().ClusterID)
+	})
+}
+
+func TestBootstrapAcceptsTheHighestNodeIDAsAbsent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 1, onlyJoin)
+		c.addrs[paxos.MaxAddress] = "in memory"
+		require.NoError(t, c.start(1).Bootstrap(await.Context(t), paxos.MaxAddress))
+	})
+}
+
+// The operator must not be told to repeat a restore that is running, or is obsolete.
+func TestBootstrapAtARestoringNodeNamesTheRealObstacle(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 2, func(o *Options) { o.Restore = "anne 5\n" })
+		require.ErrorContains(t, c.start(1).Bootstrap(await.Context(t)), "already trying")
+		c.kill(1)
+
+		c.options = onlyJoin
+		m := c.start(1)
+		c.receive[1](2, frameOf(wire.AppendMessage(nil, paxos.Decision{Slot: 1})))
+		require.ErrorContains(t, m.Bootstrap(await.Context(t)), "already belongs")
+	})
+}
+
+// The wrong one of the two may be an old copy.
+func TestStartRefusesAPathThatMayMeanTwoDirectories(t *testing.T) {
+	root := t.TempDir()
+	for _, dir := range []string{"data/old", "far/data/new", "far/away"} {
+		require.NoError(t, os.MkdirAll(filepath.Join(root, dir), 0o700))
+	}
+	require.NoError(t, os.Symlink(filepath.Join(root, "far/away"), filepath.Join(root, "link")))
+	o := newCluster(t, 1, nil).optionsOf(1)
+	o.Dir = root + "/link/../data"
+	require.ErrorContains(t, errorOf(Start(o)), "ambiguous")
+}
+
+// The member knows from its own log that it must not serve. Callers can safely turn to another.
+func TestRestartedMemberThatIsOutOfServiceRefusesItsFirstCall(t *testing.T) {
+	for want, end := range map[error]func(*cluster){
+		ErrRemoved: func(c *cluster) {
+			require.NoError(c.t, c.nodes[1].Remove(await.Context(c.t), 2))
+			time.Sleep(5 * time.Second)
+			c.kill(2)
+		},
+		ErrDiffers: func(c *cluster) { // It loses power before it has stored the verdict.
+			c.invoke(1, "anne")
+			c.awaitDiffer(2)
+			c.invoke(1, "ANNE")
+			time.Sleep(DefaultLeaderTimeout)
+			c.kill(2)
+			require.NoError(c.t, c.disks[2].Remove(divergence.QuarantineStateFile))
+		},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			options := func(o *Options) {
+				if o.CompareEvery, o.minCheckpointBytes = time.Second, 1<<20; o.Self == 2 {
+					o.Machine = func() paxos.StateMachine { return &upperLedger{newLedger()} }
+				}
+			}
+			c := ledBy(t, 1, options)
+			end(c)
+			c.set(c.cut, 2, true)
+			c.options = func(o *Options) { options(o); withSlowSteps(o) }
+			_, err := c.start(2).Invoke(withinTimeouts(t, 1), "anne")
+			require.ErrorIs(t, err, want)
+			require.NotErrorIs(t, err, ErrUnknown)
+		})
+	}
+}
+
+// recordOneLife starts N1 with a new journal, calls use, stops N1, and reads the journal.
+func (c *cluster) recordOneLife(use func(*Member)) (header journal.Header, records []journal.Record) {
+	o := c.optionsOf(1)
+	o.Journal, o.MachineName = c.t.TempDir(), "test"
+	m, err := Start(o)
+	require.NoError(c.t, err)
+	c.nodes[1] = m
+	use(m)
+	c.kill(1)
+
+	paths, _ := filepath.Glob(filepath.Join(o.Journal, "*"+journal.Suffix))
+	require.Len(c.t, paths, 1)
+	r, err := journal.Open(paths[0])
+	require.NoError(c.t, err)
+	defer r.Close()
+	for record, err := r.Next(); !errors.Is(err, io.EOF); record, err = r.Next() {
+		require.NoError(c.t, err)
+		records = append(records, record)
+	}
+	return r.Header(), records
+}
+
+// A checker has only the journals, from which it must order a node's lives and rebuild each start.
+func TestJournalBeginsWithAllThatItsReplayNeeds(t *testing.T) {
+	state := strings.Repeat("x", 1<<20) // It gets a file of its own.
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 1, func(o *Options) {
+			onlyJoin(o)
+			o.Machine = func() paxos.StateMachine { return &forkingText{state} }
+		})
+		first, records := c.recordOneLife(func(m *Member) { require.NoError(t, m.Bootstrap(await.Context(t))) })
+		require.True(t, strings.Contains(first.Initial, state))
+		require.True(t, records[0].Founds)
+
+		second, records := c.recordOneLife(func(*Member) { c.invoke(1, "anne") })
+		require.Greater(t, second.Life, first.Life)
+		require.NotNil(t, records[0].Durable)
+		require.True(t, strings.Contains(records[0].Durable.State.Machine, state))
+		require.WithinDuration(t, time.Now(), records[0].At, time.Minute)
+	})
+}
+
+// Without these settings, a replay would send other messages than the node has sent.
+func TestJournalOfAJoiningNodeHasItsContactsAndItsRequestForAVote(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := ledBy(t, 2, nil)
+		c.wipe(1)
+		c.options = func(o *Options) { onlyJoin(o); o.Members = map[paxos.NodeID]string{1: "in memory", 9: "gone"} }
+		_, records := c.recordOneLife(func(*Member) { c.joined() })
+
+		var contacts []paxos.NodeID
+		var deferred []bool
+		for _, r := range records {
+			contacts = append(contacts, r.Contacts...)
+			if r.DeferVote != nil {
+				deferred = append(deferred, *r.DeferVote)
+			}
+		}
+		require.NotZero(t, paxos.AddressesOf(contacts...)&paxos.AddressesOf(2, 3))
+		require.Equal(t, []bool{true, false}, deferred)
+	})
+}
+
+// The checker's state machine would not halt, so it would take the step for a violation.
+func TestJournalOmitsAStartInWhichTheStateMachineHalts(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 1, func(o *Options) { o.Machine, o.minCheckpointBytes = newTape, 1<<20 })
+		c.start(1)
+		c.invoke(1, "a")
+		c.invoke(1, "b")
+		c.kill(1)
+		c.options = func(o *Options) { o.Machine = func() paxos.StateMachine { return tapeThatHaltsAt("a") } }
+		_, records := c.recordOneLife(func(m *Member) { await.Receive(t, "the stop", m.Done()) })
+		require.Empty(t, records)
+	})
+}
