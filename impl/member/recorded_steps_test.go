@@ -1,0 +1,157 @@
+package member
+
+import (
+	"errors"
+	"io"
+	"path/filepath"
+	"slices"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/checker/merge"
+	"multipaxos/impl/batch"
+	"multipaxos/impl/journal"
+	"multipaxos/impl/paxos"
+	"multipaxos/impl/wire"
+	"multipaxos/internal/testutil/await"
+)
+
+// journalsBelow gives each member a directory of its own for its journal.
+type journalsBelow string
+
+func (dir journalsBelow) attach(o *Options) {
+	o.Journal, o.MachineName = filepath.Join(string(dir), o.Self.String()), "ledger"
+}
+
+// steps returns the steps that have reached a member's file.
+func (dir journalsBelow) steps(t *testing.T, a paxos.NodeID) (steps []journal.Record) {
+	paths, _ := filepath.Glob(filepath.Join(string(dir), a.String(), "*"+journal.Suffix))
+	require.Len(t, paths, 1)
+	r, err := journal.Open(paths[0])
+	require.NoError(t, err)
+	defer r.Close()
+	for record, err := r.Next(); !errors.Is(err, io.EOF); record, err = r.Next() {
+		if err != nil {
+			t.Fatal(err)
+		}
+		if !record.Synced {
+			steps = append(steps, record)
+		}
+	}
+	return steps
+}
+
+// If one step were missing, the checker would report a violation in a correct run.
+func TestJournalsWithEachKindOfStepReplay(t *testing.T) {
+	dir := journalsBelow(t.TempDir())
+	synctest.Test(t, func(t *testing.T) {
+		c := ledBy(t, 1, func(o *Options) { small(o); dir.attach(o) })
+		c.slowDown(2, 10*time.Millisecond, 1e9)
+		time.Sleep(20 * time.Second) // N2 learns that its links are long, and then overlaps its reads.
+		for range 5 {
+			go c.nodes[2].Read(t.Context(), "anne")
+			time.Sleep(5 * time.Millisecond)
+		}
+
+		// N1 abandons a batch.
+		c.set(c.cut, 1, true)
+		result := inBackground(func() error { return errorOf(c.nodes[1].Invoke(await.Context(t), "anne")) })
+		c.invoke(3, "ben")
+		c.set(c.cut, 1, false)
+		require.NoError(t, <-result)
+
+		require.NoError(t, c.nodes[1].Remove(await.Context(t), 2))
+		time.Sleep(time.Second)
+		for _, m := range c.nodes {
+			require.NoError(t, m.Close())
+		}
+	})
+
+	machineOf := func(string) (func() paxos.Machine, error) {
+		return func() paxos.Machine { return batch.New(newLedger()) }, nil
+	}
+	result, err := merge.Dir(string(dir), io.Discard, merge.Options{Machine: machineOf})
+	require.NoError(t, err)
+	require.Nil(t, result.Wrong)
+	require.Empty(t, result.Partial)
+	require.Positive(t, result.Steps)
+}
+
+// After a crash, the log or a peer would otherwise show the effect of a step that nobody recorded.
+func TestEachStepIsRecordedBeforeItsFrameOrFsync(t *testing.T) {
+	dir := journalsBelow(t.TempDir())
+	s := newStepper(t, dir.attach)
+	checkedTurn := func(a paxos.NodeID) {
+		s.onOutput = func() {
+			recorded := len(dir.steps(t, a))
+			require.NoError(t, s.journals[a].Flush())
+			require.Equal(t, recorded, len(dir.steps(t, a)))
+		}
+		require.True(t, s.turn(a).synced)
+		s.onOutput()
+	}
+	s.command(2, "anne")
+	checkedTurn(2)
+	s.post(1, 3, paxos.Ask{Number: 1}, s.prepareOfN1())
+	checkedTurn(3)
+}
+
+// Later steps have no effect, so a replay would send messages that never left.
+func TestJournalEndsWithTheFailureOfItsMember(t *testing.T) {
+	dir := journalsBelow(t.TempDir())
+	s := newStepper(t, dir.attach)
+	s.promiseWithoutAWrite()
+	s.post(2, 3, paxos.Ask{Number: 1})
+	require.Error(t, s.tryTurn(3))
+	steps := dir.steps(t, 3)
+	require.Equal(t, wire.AppendMessage(nil, s.prepareOfN1()), steps[len(steps)-1].Message)
+	require.True(t, s.cores[3].Report().Unrecorded)
+}
+
+// Waking the event loop would take longer than the step.
+func TestAskNeedsNoTurnButIsRecorded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var turns, steps atomic.Int64
+		dir := journalsBelow(t.TempDir())
+		s := newScript(t, func(o *Options) {
+			dir.attach(o)
+			withLowLimits(o)
+			o.simulation.AfterTurn, o.simulation.AfterStep = func() { turns.Add(1) }, func() { steps.Add(1) }
+			o.simulation.Record = func(h journal.Header) (*journal.Recorder, error) {
+				return journal.Create(o.Journal, h, 0)
+			}
+		})
+		s.lead(1, 0)
+		time.Sleep(time.Millisecond)
+		synctest.Wait()
+		turns.Store(0)
+		steps.Store(0)
+		s.send(3, paxos.Ask{Number: 1})
+		require.Equal(t, 1, countOf[paxos.Told](s))
+		require.Zero(t, turns.Load())
+		require.Positive(t, steps.Load(), "the simulator checks its properties after each step")
+
+		recorded := dir.steps(t, 2)
+		last := recorded[len(recorded)-1]
+		require.Equal(t, wire.AppendMessage(nil, paxos.Ask{Number: 1}), last.Message)
+		require.WithinDuration(t, time.Now(), last.At, 10*time.Microsecond)
+	})
+}
+
+// The step has had no effect, and could not be replayed without its snapshot.
+func TestBootstrapThatCannotStoreItsSnapshotIsNotRecorded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		dir := journalsBelow(t.TempDir())
+		c := newCluster(t, 3, func(o *Options) { dir.attach(o); o.Machine = ballast{size: 2 << 20}.newMachine })
+		m := c.start(1)
+		c.disks[1].crash()
+		c.start(2)
+		await.Receive(t, "the stop", m.Done())
+		require.ErrorIs(t, m.Err(), ErrDisk)
+		require.False(t, slices.ContainsFunc(dir.steps(t, 1), func(r journal.Record) bool { return r.From == 2 }))
+	})
+}

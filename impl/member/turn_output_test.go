@@ -1,0 +1,223 @@
+package member
+
+import (
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+	"unsafe"
+
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/impl/disk"
+	"multipaxos/impl/internal/member/base"
+	"multipaxos/impl/internal/member/peermsg"
+	"multipaxos/impl/paxos"
+	"multipaxos/internal/testutil/await"
+)
+
+// The followers would otherwise wake up twice for each command of a lone client.
+func TestDecisionSharesAFrameWithTheNextCommand(t *testing.T) {
+	s := newStepper(t, nil)
+	s.serve(s.command(2, "anne"))
+	require.False(t, s.cores[2].Next(s.now.Add(time.Hour)).After(s.now), "no command may follow")
+
+	s.command(2, "anne")
+	require.True(t, slices.ContainsFunc(s.turn(2).frames, func(frame []any) bool {
+		return allOfType[peermsg.VoteDecided](frame) != nil && allOfType[paxos.Accept](frame) != nil
+	}))
+}
+
+func TestFramesWaitOnlyOnceAndForFewLocalClients(t *testing.T) {
+	s := newStepper(t, nil)
+	s.serve(s.query(2, 0))
+	s.round()
+	s.query(2, time.Hour)
+	s.post(1, 2, paxos.Ask{Number: 1})
+	require.NotEmpty(t, allOfType[paxos.Told](s.turn(2).all), "without a decision")
+
+	s.command(1, "anne")
+	require.NotEmpty(t, allOfType[*peermsg.Response](s.turn(1, 2, 1, 2).all), "without a local client")
+
+	s.serve(s.command(2, "anne"))
+	s.query(2, time.Hour)
+	require.NotEmpty(t, allOfType[peermsg.VoteDecided](s.turn(2).all), "in the second turn")
+
+	s.command(2, "anne")
+	s.turn(2, 1)
+	for range 500 {
+		s.query(2, time.Hour)
+	}
+	require.NotEmpty(t, allOfType[peermsg.VoteDecided](s.turn(2).all), "with many clients")
+}
+
+func TestSmallMessagesShareAFrameAndPrecedeALaterFsync(t *testing.T) {
+	s := newStepper(t, nil)
+	s.post(1, 3, paxos.Ask{Number: 1}, paxos.Ask{Number: 2}, s.prepareOfN1())
+	out := s.turn(3)
+	require.True(t, out.synced)
+	require.Len(t, allOfType[paxos.Told](out.early), 2)
+	require.Len(t, allOfType[paxos.Told](out.frames[0]), 2)
+}
+
+func (s *stepper) prepareOfN1() paxos.Prepare {
+	status := s.cores[2].Report()
+	return paxos.Prepare{BallotNum: paxos.Ballot{N: status.Ballot.N + 1, Leader: 1}, Slot: status.Slot}
+}
+
+func TestLeaderRespondsBeforeItSyncsTheNextBatch(t *testing.T) {
+	s := newStepper(t, nil)
+	first := s.command(2, "anne")
+	s.turn(2, 1)
+	s.command(2, "ben "+strings.Repeat("x", base.DefaultLimits.FullBatchBytes()))
+	out := s.turn(2)
+	require.True(t, out.synced)
+	require.True(t, slices.Contains(allOfType[*Call](out.early), first))
+}
+
+// The links would otherwise seem longer by one fsync.
+func TestLeaderProbesBeforeItsFsync(t *testing.T) {
+	s := newStepper(t, nil)
+	s.now = s.now.Add(DefaultLeaderTimeout)
+	s.command(2, "anne")
+	require.True(t, slices.ContainsFunc(allOfType[peermsg.Ping](s.turn(2).early),
+		func(p peermsg.Ping) bool { return p.Number&peermsg.UrgentPing != 0 }))
+}
+
+// A follower can start on the first frame, but each frame costs it an fsync.
+func TestLargeBatchesShareAFrameOnlyIfFsyncsAreSlow(t *testing.T) {
+	const burst = 3
+	for _, fsync := range []time.Duration{0, 10 * time.Millisecond} {
+		s := newStepper(t, nil)
+		s.fsyncTime = fsync
+		for range 40 {
+			s.serve(s.command(2, "anne"))
+		}
+		most := 0
+		for range 15 {
+			var calls []*Call
+			for range burst {
+				calls = append(calls, s.command(2, "anne "+strings.Repeat("x", base.LargeMessage)))
+			}
+			for _, frame := range s.turn(2).frames {
+				most = max(most, len(allOfType[paxos.Accept](frame)))
+			}
+			s.serve(calls...)
+		}
+		require.Equal(t, fsync > 0, most == burst, "%d with fsyncs of %v", most, fsync)
+	}
+}
+
+func TestTransferReturnsInTheTurnThatWinsTheElection(t *testing.T) {
+	s, done := newStepper(t, nil), false
+	s.inboxes[1] = append(s.inboxes[1], Lead(1, func(err error) { done = err == nil }))
+	s.runUntil("the election", func() bool { return s.cores[1].Report().Leads })
+	require.True(t, done)
+}
+
+// After a long turn, the timers expire while the leader's messages are already in the inbox.
+func TestFollowerDoesNotComplainOfADecisionThatIsInItsInbox(t *testing.T) {
+	const never = 100
+	for name, isComplaint := range map[string]func(any) bool{
+		"request": implements[paxos.Propose], "stall": implements[paxos.Stalled],
+	} {
+		firstComplaint := func(arrival int) int {
+			s := newStepper(t, nil)
+			status := s.cores[2].Report()
+			for turn := range never {
+				s.post(2, 1, paxos.Active{BallotNum: status.Ballot, Slot: status.Slot + 1})
+				if turn == arrival {
+					s.post(2, 1, paxos.Accept{BallotNum: status.Ballot, Slot: status.Slot},
+						paxos.Decision{Slot: status.Slot})
+				}
+				if slices.ContainsFunc(s.runAlone(1, stepperTick), isComplaint) {
+					return turn
+				}
+			}
+			return never
+		}
+		lastChance := firstComplaint(never)
+		require.Less(t, lastChance, never, name)
+		require.Equal(t, never, firstComplaint(lastChance), name)
+	}
+}
+
+// Its vote still counts, and the reads of the others may need it.
+func TestLeaderWithoutAQuorumWithholdsOnlyItsHeartbeats(t *testing.T) {
+	s := newStepper(t, nil)
+	for i := 0; i < 1000 && s.cores[2].Report().Leads; i++ {
+		s.runAlone(2, stepperTick)
+	}
+	s.post(1, 2, paxos.Ask{Number: 1})
+	out := s.runAlone(2, DefaultLeaderTimeout)
+	require.NotEmpty(t, allOfType[paxos.Told](out))
+	require.Empty(t, allOfType[paxos.Active](out))
+}
+
+// The Accept has left, so the caller must not conclude that it is safe to repeat the command.
+func TestCommandOfTheLastTurnHasAnUnknownOutcome(t *testing.T) {
+	s := newStepper(t, nil)
+	c := s.command(2, "anne")
+	inputs := s.inboxes[2]
+	s.turn(2)
+	s.cores[2].End(ErrDisk, inputs)
+	require.ErrorIs(t, s.results[c], ErrUnknown)
+}
+
+// promiseWithoutAWrite injects a bug: in its next turn, N3 makes a promise that its log lacks.
+func (s *stepper) promiseWithoutAWrite() {
+	prepare := s.prepareOfN1()
+	s.cores[3].Node().Acceptor.BallotNum = prepare.BallotNum
+	s.post(1, 3, prepare)
+}
+
+func TestPromiseThatTheLogLacksNeverLeaves(t *testing.T) {
+	s := newStepper(t, nil)
+	s.promiseWithoutAWrite()
+	require.Error(t, s.tryTurn(3))
+	require.Empty(t, allOfType[paxos.Promise](s.output.all))
+}
+
+func TestReadThatMayBeStaleStopsTheMember(t *testing.T) {
+	s := newStepper(t, nil)
+	c := s.query(1, 0)
+	s.turn(1, 2, 3)
+	c.LastRead += 100 // This injects a bug: the query has joined a read that began before it arrived.
+	require.Error(t, s.tryTurn(1))
+	require.Empty(t, s.results)
+}
+
+func TestVoteAndDecisionShareTheMemoryOfTheirCommand(t *testing.T) {
+	s := newStepper(t, nil)
+	s.command(2, "anne")
+	accept := allOfType[paxos.Accept](s.turn(2).all)[0]
+	s.post(2, 1, paxos.Decision{Slot: accept.Slot, Proposal: accept.Proposal})
+	s.turn(1)
+	vote, _ := s.cores[1].Node().Acceptor.Accepted.Get(accept.Slot)
+	decided, _ := s.cores[1].Node().Replica.Decisions.Get(accept.Slot)
+	require.Equal(t, accept.Proposal, decided)
+	require.Same(t, unsafe.StringData(vote.Proposal.Input), unsafe.StringData(decided.Input))
+}
+
+// A lookupCountingDir counts how often the member checks that its files still exist.
+type lookupCountingDir struct {
+	disk.Files
+	lookups *atomic.Int64
+}
+
+func (d lookupCountingDir) Missing(string) bool { d.lookups.Add(1); return false }
+
+func TestReadsCostNoLookupInTheFileSystem(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const reads = 100
+		var lookups atomic.Int64
+		c := newCluster(t, 1, func(o *Options) { o.files = lookupCountingDir{o.files, &lookups} })
+		c.joined()
+		for range reads {
+			require.NoError(t, c.nodes[1].Barrier(await.Context(t)))
+		}
+		require.Less(t, lookups.Load(), int64(reads/2))
+	})
+}
