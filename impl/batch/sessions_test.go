@@ -125,3 +125,12 @@ func (s *service) cost() (memory, checkpoint int) {
 	runtime.ReadMemStats(&m)
 	return int(m.HeapAlloc), len(wire.AppendState(nil, &s.checkpoint))
 }
+
+func TestOutputIsCachedUntilItIsAcknowledged(t *testing.T) {
+	m := New(constant{text: "output"})
+	m.Apply(Encode([]Command{{}, {Session: 1, Seq: 1, Low: 1}, {Session: 1, Seq: 2, Low: 2}}))
+	require.Equal(t, "output", m.CachedOutput(1, 2))
+	require.Empty(t, m.CachedOutput(1, 1), "acknowledged")
+	require.Empty(t, m.CachedOutput(1, 3), "not executed")
+	require.Empty(t, m.CachedOutput(2, 2), "no such session")
+}

@@ -30,6 +30,7 @@ type stepper struct {
 
 	output   turnOutput // of the current turn
 	onOutput func()     // is called before each frame and each fsync
+	onAnswer func(output string)
 }
 
 // turnOutput is what a member has done in a turn. A *Call stands for its response.
@@ -89,7 +90,8 @@ func (l stepperLink) Send(to paxos.NodeID, frame []byte, _ bool) bool {
 
 // newStepper returns an idle cluster that N2 leads.
 func newStepper(t *testing.T, options func(*Options)) *stepper {
-	s := &stepper{t: t, now: time.Unix(1e9, 0), results: map[*Call]error{}, onOutput: func() {}}
+	s := &stepper{t: t, now: time.Unix(1e9, 0), results: map[*Call]error{}, onOutput: func() {},
+		onAnswer: func(string) {}}
 	for a := paxos.NodeID(1); a <= 3; a++ {
 		s.open(newCluster(t, 3, options).optionsOf(a))
 	}
@@ -115,7 +117,11 @@ func (s *stepper) open(o Options) {
 		Files: files, Disk: paxos.DiskID(a), Network: stepperLink{s: s, self: a},
 		Clock:  func() time.Time { return s.now },
 		Beside: func(task func() Input) { s.inboxes[a] = append(s.inboxes[a], task()) },
-		Answer: func(c *Call, _ string, err error) { s.results[c] = err; s.output.add(c) },
+		Answer: func(c *Call, output string, err error) {
+			s.results[c] = err
+			s.output.add(c)
+			s.onAnswer(output)
+		},
 		Record: func(h journal.Header) (_ *journal.Recorder, err error) {
 			s.journals[a], err = journal.Create(o.Journal, h, 0)
 			s.t.Cleanup(func() { _ = s.journals[a].Close() })
