@@ -6,9 +6,9 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// This file derives how long a call may take from the timers of elections, trials, routes and gaps in
-// package paxos. It is an argument that the probes test, not a proof. T is the leader timeout, and
-// d the longest one-way delay. A call waits for these things, at worst one after another:
+// This file derives how long a call may take from the timers of elections, trials, routes and gaps
+// in package paxos. It is an argument that the probes test, not a proof. T is the leader timeout,
+// and d the longest one-way delay. A call waits for these things, at worst one after another:
 //
 //  1. The ballot on trial. It gets TimeoutFactor times T, and twice that from a node that yields.
 //  2. Routes. A node that is not served tries the next one every 2T. If all links work, only the
