@@ -71,3 +71,43 @@ func TestLargeOutputsCostNoMoreInOneBatchThanAlone(t *testing.T) {
 	together := allocatedBy("a", "b", "c")
 	require.Less(t, together, 3*allocatedBy("a")+size)
 }
+
+// If a snapshot skips a batch that was decided behind a gap, only a retry finds the response. Its
+// timer may expire during a job, when the sessions' copies of the outputs are out of reach.
+func TestLargeOutputsAreDeliveredWhileTheStateMachineIsBusy(t *testing.T) {
+	const size = 20_000
+	s := newRepeaters(t, size)
+	gap := s.cores[2].Node().Replica.Slot
+	s.post(1, 2, paxos.Propose{Slot: gap, Proposal: paxos.NoopProposal})
+	s.runAlone(2, stepperTick)
+	var want, got []string
+	for _, input := range []string{"a", "b", "c"} {
+		s.command(2, input)
+		want = append(want, strings.Repeat(input, size))
+	}
+	s.turn(2, 1, 3, 2)
+
+	// The others fill the gap while N2 is cut off.
+	r := s.cores[1].Node().Replica
+	for rounds := 0; r.Slot <= gap+1; rounds++ {
+		require.Less(t, rounds, 10_000)
+		s.now = s.now.Add(stepperTick)
+		s.turn(1, 3)
+	}
+	s.inboxes[2] = nil
+	state := paxos.State{Machine: r.Machine.Snapshot(), Sessions: r.Sessions, Voters: r.Voters}
+	s.post(1, 2, paxos.Welcome{Slot: r.Slot, State: state})
+	s.turn(2)
+
+	// The job for the next slot begins, and does not end.
+	s.post(1, 2, paxos.Decision{Slot: r.Slot, Proposal: paxos.NoopProposal})
+	m := s.cores[2].core
+	m.beginTurn(s.now, s.inboxes[2])
+	require.NotNil(t, m.nextJob())
+	require.NoError(t, m.endTurn())
+
+	s.onAnswer = func(output string) { got = append(got, output) }
+	s.inboxes[2] = nil
+	s.runAlone(2, 2*DefaultLeaderTimeout)
+	require.ElementsMatch(t, want, got)
+}

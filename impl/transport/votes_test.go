@@ -127,13 +127,25 @@ func TestOldCopyUnderAnEarlierRelease(t *testing.T) {
 		defer respond(150).Close()
 		overtaken := helloFromN2
 		overtaken.Votes = Votes{7, 149}
-		n.handshake(one, overtaken)
+		inbound := n.handshake(one, overtaken)
+
+		// A slow receiver makes the reader outlive its connection. That must not let the copy in.
+		for range cap(one.received) {
+			one.received <- "unread"
+		}
+		var frames sendBuffer
+		frames.appendFrame([]byte("waits"))
+		_, err := inbound.Write(frames.head)
+		require.NoError(t, err)
+		synctest.Wait()
 
 		defer respond(149).Close()
-		requireDisconnected(t, one)
 		c := n.dial(one)
 		require.NoError(t, writeMessage(c, overtaken))
 		require.ErrorContains(t, replyError(c), oldCopyError)
+		<-one.received
+		synctest.Wait()
+		requireDisconnected(t, one)
 	})
 }
 

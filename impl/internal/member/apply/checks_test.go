@@ -102,3 +102,16 @@ func TestChecksEndWithTheFirstMistake(t *testing.T) {
 	f.runJobs()
 	require.Zero(t, f.calls["Snapshot"])
 }
+
+// The order of a map varies only once it has a second key, which may take many commands.
+func TestMistakeThatShowsLateInTheFirstBatchesIsReported(t *testing.T) {
+	f := startFollower(t, "plain", slices.Repeat([]string{"anne"}, maxCheckedBatches)...)
+	f.hooks["Snapshot"] = func() {
+		if f.calls["Apply"] > maxCheckedBatches/2 {
+			f.app().ledger.Apply("noise")
+		}
+	}
+	f.receiveAll()
+	f.runJobs()
+	require.Contains(t, f.log.String(), "different bytes for the same state")
+}

@@ -122,3 +122,12 @@ func TestStartRefusesAnInstanceThatItHasClosed(t *testing.T) {
 		require.Equal(t, test.isRefused, f.FinishStart(nil) != nil, "%T", test.machine)
 	}
 }
+
+func TestStartAcceptsInstancesOfDifferentTypes(t *testing.T) {
+	var next paxos.StateMachine = mapMachine{}
+	f := NewFactory(func() paxos.StateMachine { return next }, membertest.Env().Log)
+	f.NewMachine()
+	next = struct{ mapMachine }{mapMachine{}}
+	require.NotPanics(t, func() { f.NewMachine() })
+	require.NoError(t, f.FinishStart(nil))
+}
