@@ -262,7 +262,8 @@ func (p *program) mentioned(in ast.Node) (list []*function) {
 // readOnlyCalls are the functions of Go and of its library that change no argument. fmt calls
 // String methods, which are classified themselves. slices.Compact is not among them.
 var readOnlyCalls = []string{"len", "min", "max", "panic", "fmt.Sprint", "fmt.Sprintf", "fmt.Errorf", "strconv.Itoa",
-	"strconv.FormatUint", "slices.Clone", "slices.Contains", "slices.IsSorted", "sort.Search"}
+	"strconv.FormatUint", "slices.Clone", "slices.Contains", "slices.IsSorted", "slices.BinarySearchFunc",
+	"sort.Search", "cmp.Compare"}
 
 // isReadOnly reports whether a function evidently assigns only to its own variables. running lists
 // the functions that are being examined.
