@@ -7,22 +7,9 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"multipaxos/internal/system/usage"
 )
-
-func allocatedBy(run func()) int {
-	var before, after runtime.MemStats
-	runtime.ReadMemStats(&before)
-	run()
-	runtime.ReadMemStats(&after)
-	return int(after.TotalAlloc - before.TotalAlloc)
-}
-
-func liveBytes() int {
-	var stats runtime.MemStats
-	runtime.GC()
-	runtime.ReadMemStats(&stats)
-	return int(stats.HeapAlloc)
-}
 
 // A constant machine has one text as its snapshot and as each output.
 type constant struct {
@@ -47,7 +34,7 @@ func TestResultIsBuiltWithoutRepeatedCopies(t *testing.T) {
 		"snapshot": New(constant{text: text}).Snapshot,
 	} {
 		var result string
-		allocated := allocatedBy(func() { result = build() })
+		allocated := usage.AllocatedBy(func() { result = build() })
 		require.Less(t, allocated, len(result)*5/2, name)
 	}
 }
@@ -61,7 +48,7 @@ func TestCountInMalformedInputCostsNoMemory(t *testing.T) {
 		// This snapshot ends before the first response of its session.
 		"\x01\x01\x01\x01\x01" + count: New(silent{}).Restore,
 	} {
-		require.Less(t, allocatedBy(func() { require.Error(t, read(input)) }), 4*MaxAhead)
+		require.Less(t, usage.AllocatedBy(func() { require.Error(t, read(input)) }), 4*MaxAhead)
 	}
 }
 
@@ -69,10 +56,10 @@ func TestCountInMalformedInputCostsNoMemory(t *testing.T) {
 func TestMachineKeepsNeitherABatchNorAnAcknowledgedResponse(t *testing.T) {
 	const size = 1 << 20
 	m := New(&echo{})
-	session, before := open(t, m, Command{}), liveBytes()
+	session, before := open(t, m, Command{}), usage.LiveBytes()
 	execute(t, m, Command{session, 1, 1, strings.Repeat("x", size)},
 		Command{session, 2, 1, ""}, Command{session, 3, 1, ""}, Command{session, 4, 2, ""})
-	require.Less(t, liveBytes()-before, size/2)
+	require.Less(t, usage.LiveBytes()-before, size/2)
 	runtime.KeepAlive(m)
 }
 
@@ -80,7 +67,7 @@ func TestMachineKeepsNeitherABatchNorAnAcknowledgedResponse(t *testing.T) {
 func TestEvictedResponsesLeaveNoMemoryBehind(t *testing.T) {
 	const responses = 10_000
 	m := bootstrapped(t, &echo{}, 1)
-	idle, busy, before := open(t, m, OpenMemberSession()), open(t, m, OpenMemberSession()), liveBytes()
+	idle, busy, before := open(t, m, OpenMemberSession()), open(t, m, OpenMemberSession()), usage.LiveBytes()
 	for seq := range uint64(responses) {
 		m.Apply(Encode([]Command{{idle, 1 + seq, 1, ""}}))
 	}
@@ -89,6 +76,6 @@ func TestEvictedResponsesLeaveNoMemoryBehind(t *testing.T) {
 		execute(t, m, Command{busy, 1 + seq, 1, large})
 	}
 	execute(t, m, Command{busy, 5, 5, ""})
-	require.Less(t, liveBytes()-before, 10*responses)
+	require.Less(t, usage.LiveBytes()-before, 10*responses)
 	runtime.KeepAlive(m)
 }

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"multipaxos/internal/system/usage"
 )
 
 // A state that fits into memory must still fit while it is restored or saved.
@@ -18,6 +20,6 @@ func TestLargeSnapshotIsNotCopiedRepeatedly(t *testing.T) {
 		"RestoreFrom": func() error { return RestoreFrom(silent{}, open()) },
 		"Text":        func() error { _, err := Text(write); return err },
 	} {
-		require.Less(t, allocatedBy(func() { require.NoError(t, run(), name) }), 3*size, name)
+		require.Less(t, usage.AllocatedBy(func() { require.NoError(t, run(), name) }), 3*size, name)
 	}
 }

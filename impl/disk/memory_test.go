@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"multipaxos/internal/system/usage"
 )
 
 // A sink is a directory whose files stay empty, so that only the log takes memory.
@@ -22,21 +24,6 @@ func (sinkFile) Write(b []byte) (int, error) { return len(b), nil }
 func emptyPools() {
 	runtime.GC()
 	runtime.GC()
-}
-
-func liveBytes() int {
-	var stats runtime.MemStats
-	emptyPools()
-	runtime.ReadMemStats(&stats)
-	return int(stats.HeapAlloc)
-}
-
-func allocatedBy(run func()) int {
-	var before, after runtime.MemStats
-	runtime.ReadMemStats(&before)
-	run()
-	runtime.ReadMemStats(&after)
-	return int(after.TotalAlloc - before.TotalAlloc)
 }
 
 func TestSteadyWritesMakeLittleGarbage(t *testing.T) {
@@ -66,7 +53,7 @@ func TestSteadyWritesMakeLittleGarbage(t *testing.T) {
 		log.Append(writes)
 		emptyPools()
 		// A pool may drop a buffer at any time, so one frugal write is enough.
-		for i := 0; allocatedBy(func() { require.NoError(t, write(log)) }) > size/2; i++ {
+		for i := 0; usage.AllocatedBy(func() { require.NoError(t, write(log)) }) > size/2; i++ {
 			require.Less(t, i, 50, name)
 		}
 	}
@@ -79,7 +66,7 @@ func TestLogKeepsOneBufferUnlessThatIsHuge(t *testing.T) {
 		overlaps    bool
 	}{{usual, usual * 7 / 4, false}, {maxRetainedRecord, usual, false}, {maxRetainedRecord, usual, true}} {
 		log, writes := must(Create(&sink{}, node)), voteFor(1, strings.Repeat("x", test.size))
-		before := liveBytes()
+		before := usage.LiveBytes()
 		for range 2 {
 			log.Append(writes)
 			log.BeginFlush()()
@@ -88,16 +75,16 @@ func TestLogKeepsOneBufferUnlessThatIsHuge(t *testing.T) {
 			}
 			require.NoError(t, log.EndFlush())
 		}
-		require.Less(t, liveBytes()-before, test.limit, test)
+		require.Less(t, usage.LiveBytes()-before, test.limit, test)
 		require.NoError(t, log.Close())
 	}
 }
 
 func TestSmallSnapshotTakesLittleMemory(t *testing.T) {
 	log := must(Create(&sink{}, node))
-	before, w := liveBytes(), log.NewState()
+	before, w := usage.LiveBytes(), log.NewState()
 	must(w.WriteString("small"))
-	require.Less(t, liveBytes()-before, 200_000)
+	require.Less(t, usage.LiveBytes()-before, 200_000)
 	w.Drop()
 }
 
@@ -107,5 +94,5 @@ func TestOpenDoesNotCopyALargeSnapshotRepeatedly(t *testing.T) {
 	log := must(Create(files, node))
 	log.Append(checkpoint(5, strings.Repeat("x", large)))
 	require.NoError(t, log.Close())
-	require.Less(t, allocatedBy(func() { must(Open(files, node)) }), 2*large)
+	require.Less(t, usage.AllocatedBy(func() { must(Open(files, node)) }), 2*large)
 }

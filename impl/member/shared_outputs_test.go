@@ -11,6 +11,7 @@ import (
 
 	"multipaxos/impl/batch"
 	"multipaxos/impl/paxos"
+	"multipaxos/internal/system/usage"
 )
 
 // A repeater responds with many copies of its input.
@@ -61,13 +62,7 @@ func TestKeptOutputLetsGoOfTheOthersInItsBatch(t *testing.T) {
 func TestLargeOutputsCostNoMoreInOneBatchThanAlone(t *testing.T) {
 	const size = 1 << 20
 	s := newRepeaters(t, size)
-	allocatedBy := func(inputs ...string) uint64 {
-		var before, after runtime.MemStats
-		runtime.ReadMemStats(&before)
-		s.serveBatch(inputs...)
-		runtime.ReadMemStats(&after)
-		return after.TotalAlloc - before.TotalAlloc
-	}
+	allocatedBy := func(inputs ...string) int { return usage.AllocatedBy(func() { s.serveBatch(inputs...) }) }
 	together := allocatedBy("a", "b", "c")
 	require.Less(t, together, 3*allocatedBy("a")+size)
 }

@@ -26,9 +26,9 @@ type stepper struct {
 	inboxes   [4][]Input
 	results   map[*Call]error
 	older     paxos.Addresses // members that seem to run release 2
-	fsyncTime time.Duration   // of N2; the others sync meanwhile
+	fsyncTime time.Duration   // how long an fsync takes at N2; the others sync meanwhile
 
-	output   turnOutput // of the current turn
+	output   turnOutput // what the current turn has produced
 	onOutput func()     // is called before each frame and each fsync
 	onAnswer func(output string)
 }
