@@ -26,6 +26,11 @@ func emptyPools() {
 	runtime.GC()
 }
 
+func liveBytes() int {
+	emptyPools()
+	return usage.LiveBytes()
+}
+
 func TestSteadyWritesMakeLittleGarbage(t *testing.T) {
 	const size = 100_000
 	setLarge(t, size)
@@ -66,7 +71,7 @@ func TestLogKeepsOneBufferUnlessThatIsHuge(t *testing.T) {
 		overlaps    bool
 	}{{usual, usual * 7 / 4, false}, {maxRetainedRecord, usual, false}, {maxRetainedRecord, usual, true}} {
 		log, writes := must(Create(&sink{}, node)), voteFor(1, strings.Repeat("x", test.size))
-		before := usage.LiveBytes()
+		before := liveBytes()
 		for range 2 {
 			log.Append(writes)
 			log.BeginFlush()()
@@ -75,16 +80,16 @@ func TestLogKeepsOneBufferUnlessThatIsHuge(t *testing.T) {
 			}
 			require.NoError(t, log.EndFlush())
 		}
-		require.Less(t, usage.LiveBytes()-before, test.limit, test)
+		require.Less(t, liveBytes()-before, test.limit, test)
 		require.NoError(t, log.Close())
 	}
 }
 
 func TestSmallSnapshotTakesLittleMemory(t *testing.T) {
 	log := must(Create(&sink{}, node))
-	before, w := usage.LiveBytes(), log.NewState()
+	before, w := liveBytes(), log.NewState()
 	must(w.WriteString("small"))
-	require.Less(t, usage.LiveBytes()-before, 200_000)
+	require.Less(t, liveBytes()-before, 200_000)
 	w.Drop()
 }
 
