@@ -75,7 +75,7 @@ func (l lead) reliesOn(c call) float64 {
 
 // isOfTable reports whether f is a method of a generic container, such as Slots.
 func (f *function) isOfTable() bool {
-	return strings.HasPrefix(f.name, "Slots.") || strings.HasPrefix(f.name, "chunk.") ||
+	return strings.HasPrefix(f.name, "Slots.") || strings.HasPrefix(f.name, "chunk") ||
 		strings.HasPrefix(f.name, "byClient.")
 }
 
