@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os/exec"
 	"strings"
 	"time"
 
@@ -53,7 +52,7 @@ func (s solver) ask(ctx context.Context, file string, timeout time.Duration) (An
 
 // run returns z3's output for a file. The timeout applies to each query in it.
 func (s solver) run(ctx context.Context, file string, timeout time.Duration) (string, error) {
-	cmd := exec.CommandContext(ctx, s.path, "-smt2", fmt.Sprintf("-t:%d", timeout.Milliseconds()),
+	cmd := z3.Command(ctx, s.path, "-smt2", fmt.Sprintf("-t:%d", timeout.Milliseconds()),
 		fmt.Sprintf("rlimit=%d", s.limit), file)
 	out := &limitedBuffer{}
 	cmd.Stdout, cmd.Stderr = out, out

@@ -79,7 +79,7 @@ func loadSmall(t *testing.T, code, trusted, untrusted string) (*program, error) 
 		"code.go":                    header + smallTypes + code,
 		"proof_trusted_main_test.go": "package main\n" + smallModel + trusted,
 		"proof_main_test.go":         "package main\n" + untrusted,
-	}, core)
+	}, nil, core)
 }
 
 // verify returns "proved", the rule that fails, or the error.

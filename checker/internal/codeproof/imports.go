@@ -22,6 +22,42 @@ import (
 // This file reads the types of imported packages. The go command on the PATH compiles them, and may
 // be newer than the one that built the prover.
 
+// importerWithProtocol is like newImporter, but takes the protocol's types from its source. Whoever
+// runs the proof has usually just edited that, and would wait for the compiler.
+func (p *program) importerWithProtocol(imports []string, source map[string]string) (types.Importer, error) {
+	isProtocol := func(path string) bool { return strings.HasSuffix(path, "/"+Protocol) }
+	i := slices.IndexFunc(imports, isProtocol)
+	if i < 0 {
+		return newImporter(imports)
+	}
+
+	files, indirect := p.parse(source)
+	others := slices.DeleteFunc(slices.Concat(imports, indirect), isProtocol)
+	module := strings.TrimSuffix(imports[i], Protocol)
+	if slices.ContainsFunc(others, func(path string) bool { return strings.HasPrefix(path, module) }) {
+		return newImporter(imports) // That package may refer to the compiled protocol.
+	}
+	compiled, err := newImporter(others)
+	if err != nil {
+		return nil, err
+	}
+	config := types.Config{Importer: compiled}
+	protocol, err := config.Check(imports[i], p.fset, files, nil)
+	return protocolImporter{compiled, protocol}, err
+}
+
+type protocolImporter struct {
+	compiled types.Importer
+	protocol *types.Package
+}
+
+func (i protocolImporter) Import(path string) (*types.Package, error) {
+	if path == i.protocol.Path() {
+		return i.protocol, nil
+	}
+	return i.compiled.Import(path)
+}
+
 // newImporter returns an importer that has read the given packages.
 func newImporter(imports []string) (types.Importer, error) {
 	exports, err := exportFiles(imports)

@@ -12,6 +12,11 @@ import (
 	"multipaxos/checker/proof"
 )
 
+func TestServerImportsTheProtocolsSource(t *testing.T) {
+	_, err := readProject("../../..", Server[0], map[string]string{Protocol + "/doc.go": "package paxos\nvar _ = gone"})
+	require.ErrorContains(t, err, "impl/paxos/doc.go:2:9: undefined: gone")
+}
+
 // A script stands in for the go command, and returns a package in a later format.
 func TestUnusableGoCommand(t *testing.T) {
 	exports, err := exportFiles([]string{"cmp"})
@@ -35,7 +40,7 @@ func TestUnusableGoCommand(t *testing.T) {
 		"echo 'go: no go.mod' >&2; exit 1": "go list: go: no go.mod",
 	} {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, "go"), []byte("#!/bin/sh\n"+script+"\n"), 0o755))
-		_, err := load(map[string]string{"code.go": "package main\nimport _ \"later\""}, &proof.Source{})
+		_, err := load(map[string]string{"code.go": "package main\nimport _ \"later\""}, nil, &proof.Source{})
 		require.ErrorContains(t, err, want)
 		delete(knownExports.files, "later")
 	}

@@ -72,31 +72,36 @@ func readProject(root, dir string, edited map[string]string) (_ *program, err er
 	read := func(name string) string {
 		return cmp.Or(edited[name], string(rescue.Must(os.ReadFile(filepath.Join(root, name)))))
 	}
-	texts := map[string]string{}
-	for _, e := range rescue.Must(os.ReadDir(filepath.Join(root, dir))) {
-		name := path.Join(dir, e.Name())
-		isCode := path.Ext(name) == ".go" && !strings.HasSuffix(name, "_test.go")
-		if isCode || isProofFile(name) {
-			texts[name] = read(name)
+	readPackage := func(pkg string) map[string]string {
+		texts := map[string]string{}
+		for _, e := range rescue.Must(os.ReadDir(filepath.Join(root, pkg))) {
+			name := path.Join(pkg, e.Name())
+			isCode := path.Ext(name) == ".go" && !strings.HasSuffix(name, "_test.go")
+			if isCode || pkg == dir && isProofFile(name) {
+				texts[name] = read(name)
+			}
 		}
+		return texts
 	}
+	texts := readPackage(dir)
 	if dir == Protocol {
-		return load(texts, rescue.Must(proof.ReadFile(filepath.Join(root, proof.DefaultSource))))
+		return load(texts, nil, rescue.Must(proof.ReadFile(filepath.Join(root, proof.DefaultSource))))
 	}
 
 	for _, file := range sharedFiles {
 		name := path.Join(Protocol, file)
 		texts[name] = strings.Replace(read(name), "package paxos", "package "+path.Base(dir), 1)
 	}
-	return load(texts, &proof.Source{})
+	return load(texts, readPackage(Protocol), &proof.Source{})
 }
 
 func isProofFile(name string) bool {
 	return strings.HasPrefix(path.Base(name), "proof_") && strings.HasSuffix(name, "_test.go")
 }
 
-// load type-checks the files of a package, and reads their directives.
-func load(texts map[string]string, core *proof.Source) (_ *program, err error) {
+// load type-checks the files of a package, and reads their directives. If they import the protocol,
+// it needs the files of that too.
+func load(texts, protocol map[string]string, core *proof.Source) (_ *program, err error) {
 	defer rescue.Caught(&err)
 	p := &program{
 		fset: token.NewFileSet(), core: core, texts: texts, functions: map[string]*function{},
@@ -108,17 +113,9 @@ func load(texts map[string]string, core *proof.Source) (_ *program, err error) {
 			Selections: map[*ast.SelectorExpr]*types.Selection{}, Instances: map[*ast.Ident]types.Instance{},
 		},
 	}
-	var files []*ast.File
-	var imports []string
-	for _, name := range slices.Sorted(maps.Keys(texts)) {
-		file := rescue.Must(parser.ParseFile(p.fset, name, texts[name], parser.ParseComments))
-		for _, i := range file.Imports {
-			imports = append(imports, strings.Trim(i.Path.Value, "\"`"))
-		}
-		files = append(files, file)
-	}
+	files, imports := p.parse(texts)
 	p.checkNames(files)
-	config := types.Config{Importer: rescue.Must(newImporter(imports))}
+	config := types.Config{Importer: rescue.Must(p.importerWithProtocol(imports, protocol))}
 	p.pkg = rescue.Must(config.Check(files[0].Name.Name, p.fset, files, p.info))
 	for _, init := range p.info.InitOrder {
 		p.checkInitializer(init.Rhs)
@@ -141,6 +138,18 @@ func load(texts map[string]string, core *proof.Source) (_ *program, err error) {
 		p.checkBoundaries(file)
 	}
 	return p, nil
+}
+
+// parse returns the syntax of files in the order of their names, and the paths that they import.
+func (p *program) parse(texts map[string]string) (files []*ast.File, imports []string) {
+	for _, name := range slices.Sorted(maps.Keys(texts)) {
+		file := rescue.Must(parser.ParseFile(p.fset, name, texts[name], parser.ParseComments))
+		for _, i := range file.Imports {
+			imports = append(imports, strings.Trim(i.Path.Value, "\"`"))
+		}
+		files = append(files, file)
+	}
+	return files, imports
 }
 
 func (p *program) readFunctions(file *ast.File) {

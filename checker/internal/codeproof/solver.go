@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -42,7 +41,7 @@ func findSolver(ctx context.Context, log io.Writer) (*solver, error) {
 func (s *solver) run(ctx context.Context, script string, stop func(line string) bool) ([]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, s.path, "-in")
+	cmd := z3.Command(ctx, s.path, "-in")
 	cmd.Stdin = strings.NewReader(script)
 	host.EndWithUs(cmd)
 	out, err := cmd.StdoutPipe()

@@ -173,7 +173,7 @@ func TestLocalContractBindsAllCallers(t *testing.T) {
 		p, err := loadSmall(t, code, "//proof:total\n"+theoremOf(theorem), "")
 		require.NoError(t, err)
 		p.texts["proof_other_test.go"] = "package main\n" + contract
-		p, err = load(p.texts, p.core)
+		p, err = load(p.texts, nil, p.core)
 		require.NoError(t, err)
 		assert.Equal(t, want, verifyProgram(t, p), theorem)
 	}

@@ -4,6 +4,7 @@ package z3
 import (
 	"context"
 	"fmt"
+	"os"
 	"os/exec"
 	"strings"
 
@@ -28,6 +29,14 @@ func Find(ctx context.Context, machine host.Machine) (path, version string, err 
 		return "", "", &host.MissingToolError{Tool: path, Hint: "--version: " + Unexpected(host.LastLine(out), err)}
 	}
 	return path, words[2], nil
+}
+
+// Command returns a command that runs z3. Its page faults take an eighth of a short run, so glibc is
+// asked for transparent huge pages, unless the user has other tunables.
+func Command(ctx context.Context, path string, args ...string) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, path, args...)
+	cmd.Env = append([]string{"GLIBC_TUNABLES=glibc.malloc.hugetlb=1"}, os.Environ()...)
+	return cmd
 }
 
 // Unexpected describes what z3 printed and, if it failed, how it exited.
