@@ -78,9 +78,14 @@ func (w *world) removeObsolete() {
 	isSuspect[clientEvent] = wakeups != last.wakeups || w.Operations <= 0
 	last.wakeups = wakeups
 
-	if isSuspect[timerEvent] || isSuspect[clientEvent] {
-		w.queue.remove(func(e *event) bool {
-			return isSuspect[e.kind] && (changed[e.node] || e.kind == clientEvent) && w.obsolete(e)
-		})
+	if !isSuspect[timerEvent] && !isSuspect[clientEvent] {
+		return
+	}
+	changed[0] = true // Events of clients name no node.
+	q := &w.queue
+	for i := len(q.list) - 1; i >= 0; i-- {
+		if e := &q.events[q.list[i].index]; isSuspect[e.kind] && changed[e.node] && w.obsolete(e) {
+			q.delete(i)
+		}
 	}
 }

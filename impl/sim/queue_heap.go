@@ -18,35 +18,35 @@ func (q *queue) resetAsHeap() {
 // sortHeap turns the heap into a sorted queue.
 func (q *queue) sortHeap() {
 	slices.SortFunc(q.list, func(a, b key) int { return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(a.order, b.order)) })
-	q.isHeap, q.orders = false, q.orders[:0]
-	for _, k := range q.list {
-		q.orders = append(q.orders, k.order)
-	}
+	q.isHeap = false
 }
 
 func (q *queue) pushHeap(k key) {
-	i := len(q.list)
 	q.list = append(q.list, k)
+	q.raise(len(q.list)-1, k)
+}
+
+// raise stores k at the free place i of the heap, or above it.
+func (q *queue) raise(i int, k key) {
 	for ; i > 0 && k.before(&q.list[(i-1)/2]); i = (i - 1) / 2 {
 		q.list[i] = q.list[(i-1)/2]
 	}
 	q.list[i] = k
 }
 
-// popHeap is pop for a heap.
+// popHeap is pop for a heap. The last key mostly belongs at the bottom, so the free place moves
+// there before the key is compared.
 func (q *queue) popHeap(e *event) (at time.Duration) {
 	h, n := q.list, len(q.list)-1
 	first, last, i := h[0], h[n], 0
 	for child := 1; child < n; child = 2*i + 1 {
-		if child+1 < n && h[child+1].before(&h[child]) {
-			child++
-		}
-		if last.before(&h[child]) {
-			break
-		}
+		child += h[child+1].precedence(&h[child])
 		h[i], i = h[child], child
 	}
-	h[i], q.list = last, h[:n]
+	if i < n { // otherwise the last key has moved up already
+		q.raise(i, last)
+	}
+	q.list = h[:n]
 
 	*e = q.events[first.index]
 	q.release(first.index)

@@ -1,7 +1,6 @@
 package episode
 
 import (
-	"iter"
 	"math/rand/v2"
 	"testing"
 
@@ -31,18 +30,18 @@ func (a *queueAuditor) Next(v sim.View) (sim.Act, bool) {
 }
 
 func (a *queueAuditor) matches(v sim.View) bool {
-	for rank := range min(len(a.ids), v.Len()) {
+	for rank := range min(len(a.events), v.Len()) {
 		p := v.Pending(rank)
 		want := class(p.Kind)
 		if v.Counts(sim.Drop, rank) &&
 			(p.ID <= a.lastHeld || a.copies[p.Message] || a.blocked[kindOf(p.Envelope.Message)].Has(p.Node)) {
 			want = withheld
 		}
-		if a.ids[rank] != p.ID || a.classes[rank] != want || a.events[rank].traceID != p.Message {
+		if a.events[rank].id != p.ID || a.classes[rank] != want || a.events[rank].traceID != p.Message {
 			return false
 		}
 	}
-	return len(a.ids) == min(v.Len(), 256)
+	return len(a.events) == min(v.Len(), 256)
 }
 
 // With a stale entry, a walk would still pass, but a saved input would give another run.
@@ -52,9 +51,6 @@ func TestQueueOfWalkerMirrorsPendingEvents(t *testing.T) {
 		w.copies = map[uint64]bool{}
 		w.source.Seed(seed, 0)
 		w.random = rand.New(&w.source)
-		next, stop := iter.Pull(w.play)
-		defer stop()
-		w.next = next
 
 		auditor := &queueAuditor{walker: w}
 		_, err := w.chooseCluster().Record(auditor)
