@@ -94,14 +94,16 @@ func (t Table[V]) Last() int {
 // lowerBound is the number of entries below slot.
 func (t Table[V]) lowerBound(slot int) int {
 	low, high := 0, len(t)
-	switch {
-	case high == 0 || t[high-1].Slot < slot:
-		return high
-	case slot <= t[0].Slot:
+	if high == 0 {
 		return 0
 	}
-	if at := uint(slot - t[0].Slot); at < uint(high) && t[at].Slot == slot {
+	switch at := uint(slot - t[0].Slot); {
+	case at < uint(high) && t[at].Slot == slot:
 		return int(at) // the common case: no gaps up to this slot
+	case t[high-1].Slot < slot:
+		return high
+	case slot < t[0].Slot:
+		return 0
 	}
 	for low < high {
 		if middle := (low + high) / 2; t[middle].Slot < slot {

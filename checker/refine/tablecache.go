@@ -1,7 +1,7 @@
 package refine
 
 import (
-	"bytes"
+	"math"
 	"sort"
 	"unsafe"
 
@@ -68,20 +68,37 @@ func sharedPrefix[V any](t, of model.Table[V]) int {
 	return sort.Search(n, func(i int) bool { return !sameBits(t[:i+1], of[:i+1]) })
 }
 
+// isPut reports whether after is what before.Put would return for an entry. Like sameBits, it may
+// wrongly report false.
+func isPut[V comparable](after, before model.Table[V], e model.Entry[V]) bool {
+	below := before.Below(e.Slot)
+	at, above := len(below), before[len(below):]
+	if len(above) > 0 && above[0].Slot == e.Slot {
+		above = above[1:]
+	}
+	return len(after) > at && after[at] == e && sameBits(after[:at], below) && sameBits(after[at+1:], above)
+}
+
 // unchanged reports whether two tables are the same memory.
 func unchanged[V any](a, b model.Table[V]) bool {
 	return len(a) == len(b) && (len(a) == 0 || &a[0] == &b[0])
 }
 
 // identical is sameBits for single values.
-func identical[T any](a, b *T) bool { return sameBits(unsafe.Slice(a, 1), unsafe.Slice(b, 1)) }
+func identical[T any](a, b *T) bool {
+	return sameMemory(unsafe.Pointer(a), unsafe.Pointer(b), unsafe.Sizeof(*a))
+}
 
 // sameBits compares the memory of two slices. It may report equal values as different, but never
 // the reverse.
-func sameBits[E any](a, b []E) bool { return bytes.Equal(rawBytes(a), rawBytes(b)) }
+func sameBits[E any](a, b []E) bool {
+	return len(a) == len(b) &&
+		(len(a) == 0 || sameMemory(unsafe.Pointer(&a[0]), unsafe.Pointer(&b[0]), uintptr(len(a))*unsafe.Sizeof(a[0])))
+}
 
-// rawBytes returns the memory of a list.
-func rawBytes[E any](list []E) []byte {
-	var one E
-	return unsafe.Slice((*byte)(unsafe.Pointer(unsafe.SliceData(list))), uintptr(len(list))*unsafe.Sizeof(one))
+// memory stands in for unsafe.Slice, whose checks are calls into the fuzzer under go test -fuzz.
+type memory [min(math.MaxInt/2, 1<<40)]byte
+
+func sameMemory(a, b unsafe.Pointer, size uintptr) bool {
+	return string((*memory)(a)[:size:size]) == string((*memory)(b)[:size:size])
 }

@@ -3,6 +3,7 @@ package refine
 import (
 	"math/rand/v2"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 
@@ -147,5 +148,27 @@ func TestSentMessagesAreDeepCopied(t *testing.T) {
 		require.True(t, sameEnvelope(sent, e))
 		c.change()
 		require.False(t, sameEnvelope(sent, e), "%v", c.message)
+	}
+}
+
+// Over all tables with three slots and two values, isPut accepts exactly the result of Put.
+func TestIsPutAgreesWithPut(t *testing.T) {
+	var tables []model.Table[int]
+	for digits := range 27 {
+		var table model.Table[int]
+		for slot := 1; slot <= 3; slot, digits = slot+1, digits/3 {
+			if digits%3 > 0 {
+				table = table.Put(slot, digits%3)
+			}
+		}
+		tables = append(tables, table)
+	}
+	for _, before := range tables {
+		for _, after := range tables {
+			for slot := 1; slot <= 3; slot++ {
+				require.Equal(t, slices.Equal(after, before.Put(slot, 1)),
+					isPut(after, before, model.Entry[int]{Slot: slot, Value: 1}), "%v to %v in %d", before, after, slot)
+			}
+		}
 	}
 }

@@ -23,6 +23,39 @@ var messages = kindsByName(
 	kindOf[paxos.Message]((*codec).fieldsOfTold),
 )
 
+// ReceiveAction returns the action for the delivery of m.
+func ReceiveAction(m paxos.Message) string {
+	switch m.(type) {
+	case paxos.Propose:
+		return receive + "Propose"
+	case paxos.Prepare:
+		return receive + "Prepare"
+	case paxos.Promise:
+		return receive + "Promise"
+	case paxos.Accept:
+		return receive + "Accept"
+	case paxos.Accepted:
+		return receive + "Accepted"
+	case paxos.Preempted:
+		return receive + "Preempted"
+	case paxos.Decision:
+		return receive + "Decision"
+	case paxos.Active:
+		return receive + "Active"
+	case paxos.Stalled:
+		return receive + "Stalled"
+	case paxos.Join:
+		return receive + "Join"
+	case paxos.Welcome:
+		return receive + "Welcome"
+	case paxos.Ask:
+		return receive + "Ask"
+	case paxos.Told:
+		return receive + "Told"
+	}
+	return receive + typeName(m) // a node-local message
+}
+
 func (c *codec) fieldsOfPropose(m *paxos.Propose) {
 	number(c, "slot", &m.Slot)
 	c.key("proposal")

@@ -57,6 +57,12 @@ func writeCodec(p *printer, s schema) {
 		p.line("kindOf[paxos.Message]((*codec).fieldsOf%s),", m.name)
 	}
 	p.line(")")
+	p.line("\n// ReceiveAction returns the action for the delivery of m.")
+	p.line("func ReceiveAction(m paxos.Message) string {\nswitch m.(type) {")
+	for _, m := range s {
+		p.line("case paxos.%s:\nreturn receive + %[1]q", m.name)
+	}
+	p.line("}\nreturn receive + typeName(m) // a node-local message\n}")
 	for _, m := range s {
 		p.line("\nfunc (c *codec) fieldsOf%s(m *paxos.%[1]s) {", m.name)
 		for _, f := range m.fields {
