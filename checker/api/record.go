@@ -29,15 +29,14 @@ func (w *writer) load(path string) error {
 	for _, spec := range file.Imports {
 		w.imports[strings.Trim(spec.Path.Value, `"`)] = spec.Name.Name
 	}
-	for _, decl := range file.Decls {
-		if decl.(*ast.GenDecl).Tok == token.VAR {
-			w.printf("%s", text[decl.Pos()-file.FileStart:decl.End()-file.FileStart])
-		}
+	for _, use := range file.Decls[len(file.Decls)-1].(*ast.FuncDecl).Body.List {
+		w.printf("%s", text[use.Pos()-file.FileStart:use.End()-file.FileStart])
 	}
 	return nil
 }
 
-// source returns the record: each distinct declaration once, in sorted order.
+// source returns the record: each distinct declaration once, in sorted order. They are in a blank
+// function, which Go checks, but does not compile.
 func (w *writer) source() ([]byte, error) {
 	for i, use := range w.uses {
 		for range 2 { // The second pass breaks lines that the first one joined.
@@ -59,6 +58,6 @@ func (w *writer) source() ([]byte, error) {
 			fmt.Fprintf(&b, "%s %q\n", name, path)
 		}
 	}
-	b.WriteString(")\n\n" + body)
+	b.WriteString(")\n\nfunc _() {\n" + body + "\n}\n")
 	return format.Source(b.Bytes())
 }
