@@ -9,7 +9,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/fuzz/runs"
-	"multipaxos/fuzz/search"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/sim"
 	"multipaxos/impl/workload"
@@ -69,18 +68,13 @@ func ExampleRegister() {
 	// Output: 10 runs: map[]
 }
 
-// A state machine whose responses depend on more than its state and input fails both soak and
-// search.
+// A state machine whose responses depend on more than its state and input fails the soak.
 func TestRegisteredMachineIsChecked(t *testing.T) {
 	runs.Register("leaking tickets", ticketsOf(new(int)))
 	result, err := soakMachine("leaking tickets")
 	require.NoError(t, err)
 	require.NotNil(t, result.Failure)
 	t.Log(result.Failure.Failure())
-	found, err := search.Search(t.Context(),
-		search.Options{Method: "pos", Seed: 1, Runs: 20, Small: runs.Schedule{Machine: "leaking tickets"}})
-	require.NoError(t, err)
-	require.NotNil(t, found.Failure)
 }
 
 // readableTickets serves reads, but leaves it to the workload to say which operations those are.

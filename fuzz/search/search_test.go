@@ -4,6 +4,7 @@ import (
 	"context"
 	"flag"
 	"math/rand/v2"
+	"strconv"
 	"testing"
 	"time"
 
@@ -15,6 +16,7 @@ import (
 	"multipaxos/fuzz/testkit"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/sim"
+	"multipaxos/impl/workload"
 	"multipaxos/internal/testutil/testenv"
 )
 
@@ -275,4 +277,26 @@ func TestMutatedSchedulesAreValid(t *testing.T) {
 		s.Acts = s.Acts[:min(len(s.Acts), 50)]
 	}
 	assert.Greater(t, changed, 500)
+}
+
+// A sharedCounter is a state machine with a bug: all its replicas count in one variable.
+type sharedCounter struct{ n *int }
+
+func (c sharedCounter) Apply(string) string { *c.n++; return strconv.Itoa(*c.n) }
+func (sharedCounter) Snapshot() string      { return "" }
+func (sharedCounter) Restore(string) error  { return nil }
+
+func TestSearchChecksRegisteredMachine(t *testing.T) {
+	runs.Register("shared counter", func() workload.Workload {
+		counter := sharedCounter{new(int)}
+		return workload.Workload{
+			NewMachine: func() paxos.Machine { return counter },
+			Next:       func(sim.Chooser, int) string { return "count" },
+			Read:       "count",
+		}
+	})
+	found, err := Search(t.Context(),
+		Options{Method: "pos", Seed: 1, Runs: 20, Small: runs.Schedule{Machine: "shared counter"}})
+	require.NoError(t, err)
+	require.NotNil(t, found.Failure)
 }
