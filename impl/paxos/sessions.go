@@ -82,7 +82,7 @@ func (l *Leader) hasRequest(p Proposal) bool {
 
 // containsRequest reports whether a proposal from slot on makes the same request as p.
 func containsRequest(proposals *Slots[Proposal], slot Slot, p Proposal) bool {
-	for _, q := range proposals.since(slot) {
+	for _, q := range entriesFrom(proposals, slot) {
 		sameContent := q.ClientID == p.ClientID && q.Seq == p.Seq && q.Input == p.Input && q.Disk == p.Disk
 		if !sameContent {
 			continue

@@ -3,6 +3,7 @@ package blame
 import (
 	"cmp"
 	"go/ast"
+	"path"
 	"slices"
 	"strings"
 
@@ -73,10 +74,9 @@ func (l lead) reliesOn(c call) float64 {
 	return 0.92
 }
 
-// isOfTable reports whether f is a method of a generic container, such as Slots.
+// isOfTable reports whether f belongs to a generic container, such as Slots.
 func (f *function) isOfTable() bool {
-	return strings.HasPrefix(f.name, "Slots.") || strings.HasPrefix(f.name, "chunk") ||
-		strings.HasPrefix(f.name, "byClient.")
+	return slices.Contains([]string{"slots.go", "chunk.go", "byclient.go"}, path.Base(f.File))
 }
 
 // ubiquitous functions run in almost every step, like those for the chunks of Slots. They would
