@@ -139,6 +139,15 @@ func TestPartialAnswersProveNothing(t *testing.T) {
 	}
 }
 
+// The assertions of a proved query are contradictory, so they would prove any later one.
+func TestQueriesOfABatchAreIndependent(t *testing.T) {
+	testenv.NeedZ3(t)
+	const proved = "(declare-sort S 0) (declare-const a S) (assert (distinct a a)) (check-sat)"
+	r := &run{solver: solver{path: "z3"}, options: Options{}.withDefaults(), dir: t.TempDir()}
+	require.False(t, r.prove(t.Context(), "assertions", []string{proved, "(check-sat)"}))
+	require.True(t, r.prove(t.Context(), "declarations", []string{proved, proved, proved}))
+}
+
 // If a query cannot be written, z3 must not answer whatever is in its place.
 func TestUnwrittenQueryProvesNothing(t *testing.T) {
 	fakeZ3(t, "echo unsat")

@@ -59,3 +59,36 @@ func TestQueueOfWalkerMirrorsPendingEvents(t *testing.T) {
 		assert.Zero(t, auditor.wrong, "seed %d", seed)
 	}
 }
+
+// A flooder duplicates messages and then drops them, and audits a walker's queue before each act.
+type flooder struct {
+	queueAuditor
+	longest int
+}
+
+func (f *flooder) Next(v sim.View) (sim.Act, bool) {
+	const copies = 400
+	f.view = v
+	f.scan()
+	if f.audits++; !f.matches(v) {
+		f.wrong++
+	}
+	f.longest = max(f.longest, v.Len())
+
+	act := sim.Act{Kind: sim.Duplicate, Which: uint8(f.random.Uint32()), How: uint8(f.random.Uint32())}
+	if f.audits > copies {
+		act.Kind = sim.Drop
+	}
+	return act, f.audits < 2*copies
+}
+
+// An act can select only the first 256 events, so others leave the queue and enter it again.
+func TestQueueOfWalkerKeepsTheFirstOfManyEvents(t *testing.T) {
+	w := &walker{}
+	w.random = rand.New(&w.source)
+	f := &flooder{queueAuditor: queueAuditor{walker: w}}
+	_, err := w.chooseCluster().Record(f)
+	require.NoError(t, err)
+	assert.Greater(t, f.longest, 300)
+	assert.Zero(t, f.wrong)
+}
