@@ -2,9 +2,11 @@ package codeproof
 
 import (
 	"bytes"
+	"go/token"
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -15,6 +17,19 @@ import (
 func TestServerImportsTheProtocolsSource(t *testing.T) {
 	_, err := readProject("../../..", Server[0], map[string]string{Protocol + "/doc.go": "package paxos\nvar _ = gone"})
 	require.ErrorContains(t, err, "impl/paxos/doc.go:2:9: undefined: gone")
+}
+
+// Package wire refers to the compiled protocol, whose types differ from those of the source.
+func TestImportsOfTheModuleShareOneProtocol(t *testing.T) {
+	const protocol = "multipaxos/" + Protocol
+	p := &program{fset: token.NewFileSet()}
+	from, err := p.importerWithProtocol([]string{protocol, "multipaxos/impl/wire"}, nil)
+	require.NoError(t, err)
+	paxos, err := from.Import(protocol)
+	require.NoError(t, err)
+	wire, err := from.Import("multipaxos/impl/wire")
+	require.NoError(t, err)
+	require.True(t, slices.Contains(wire.Imports(), paxos))
 }
 
 // A script stands in for the go command, and returns a package in a later format.
