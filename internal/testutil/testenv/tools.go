@@ -18,7 +18,7 @@ func NeedProgram(t testing.TB, name string) string {
 	t.Helper()
 	path, err := exec.LookPath(name)
 	if err != nil {
-		t.Skipf("%s %s", MissingTool, name)
+		t.Skipf("%s %s: install it and put it on PATH", MissingTool, name)
 	}
 	return path
 }
