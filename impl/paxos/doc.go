@@ -6,10 +6,10 @@
 // uses no goroutine, lock, clock, random source, I/O or map order, so the same code runs in the
 // simulator, the explorer, the fuzzer and a real cluster.
 //
-// One step is one call of [Node.Receive], [Node.Fire], [Node.Invoke], [Node.Read], [Node.AskAhead],
-// [Node.Remove], [Node.WriteState] or [Node.Compact]. Messages between the roles of one node
-// (Invoke, Invoked, Adopted, Accepting, Decided) are handled within the step. All others go through
-// the network, even to the node itself.
+// One step is one call of [NewNode], [Node.Receive], [Node.Fire], [Node.Invoke], [Node.Read],
+// [Node.AskAhead], [Node.Campaign], [Node.Remove], [Node.WriteState] or [Node.Compact]. Messages
+// between the roles of one node (Invoke, Invoked, Adopted, Accepting, Decided) are handled within
+// the step. All others go through the network, even to the node itself.
 //
 // To replicate a service, use package member, which drives a node on a real disk and network.
 //
