@@ -132,6 +132,7 @@ func TestFlagOfAnotherModeGetsNote(t *testing.T) {
 	}
 }
 
+// results.edn marks a directory as one run of Jepsen, so --layout has nothing to choose there.
 func TestLayoutOfAJepsenTestGetsNote(t *testing.T) {
 	t.Chdir(t.TempDir())
 	putFile(t, "history.edn", "{:process 0 :type :invoke :f :read}\n{:process 0 :type :ok :f :read :value nil}\n")
@@ -216,6 +217,8 @@ func TestHistoryOfAnotherRunGetsNote(t *testing.T) {
 	}
 }
 
+// check verify notes a history whose seed differs from the trace's, since it is of another run. But
+// one that real clients wrote has no seed.
 func TestHistoryWithoutSeedGetsNoNote(t *testing.T) {
 	writeInputs(t)
 	history, err := os.ReadFile("run/history.ndjson")

@@ -174,6 +174,8 @@ func TestCertificateWithGapsInSlotsAndSeqs(t *testing.T) {
 	}
 }
 
+// Certificate replays the operations on a model, in the order of their slots. The first history
+// brings its own search instead of a model, and the second has no slot.
 func TestCertificateNeedsSlotsAndAModel(t *testing.T) {
 	searched := script(t, "kv 1", "call 1 1 put a 1\nreturn 1 1 1 ok 1")
 	searched.Search = func(int) SearchResult { return SearchResult{Verdict: Violation} }
@@ -183,9 +185,14 @@ func TestCertificateNeedsSlotsAndAModel(t *testing.T) {
 		require.Equal(t, Unknown, verdict)
 		require.Nil(t, bad)
 	}
+}
+
+func TestCheckRejectsReturnWithoutCall(t *testing.T) {
 	_, err := Check(script(t, "kv 1", "call 1 1 put a 1\nreturn 1 2 1 ok 1"), Options{})
 	require.ErrorContains(t, err, "has no call")
+}
 
+func TestValidateRejectsOperationThatTheModelLacks(t *testing.T) {
 	unknown := script(t, "nil", "call 1 1 fly")
 	unknown.Machine = "register"
 	require.ErrorContains(t, Validate(unknown), "does not support")

@@ -126,6 +126,8 @@ func TestDifferenceBetweenProcessesIsNamed(t *testing.T) {
 	}
 }
 
+// A child process runs only the subtest that called it, so there convert is nil. The machine then
+// seems to break a rule, and the report must first name the likelier cause.
 func TestSetupThatAChildSkipsIsNamedBeforeARule(t *testing.T) {
 	var convert func(string) string
 	t.Run("setup", func(*testing.T) { convert = strconv.Quote })
