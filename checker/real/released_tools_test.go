@@ -21,7 +21,7 @@ import (
 )
 
 // releasesWithTools have the samples store and tools in testdata.
-var releasesWithTools = []string{"efd68b9", "5bd2f91", "325d321", "6034a82", "b89d4b1"}
+var releasesWithTools = []string{"efd68b9", "5bd2f91", "325d321", "6034a82", "b89d4b1", "72260e1"}
 
 // TestLongReleasedStore runs today's SQLite bank on the data directories and backups of earlier
 // ones.

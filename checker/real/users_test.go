@@ -23,7 +23,9 @@ var recordFrom = flag.String("record-from", "",
 	"absolute path of a release's checkout, with .bin/cluster: record its results for the subtest that -run selects")
 
 // releasesWithPrograms have a program.go, a cluster.toml and a commands.txt in testdata.
-var releasesWithPrograms = []string{"cb8ad01", "d858aef", "ad86d73", "efd68b9", "5bd2f91", "325d321", "6034a82", "b89d4b1"}
+var releasesWithPrograms = []string{
+	"cb8ad01", "d858aef", "ad86d73", "efd68b9", "5bd2f91", "325d321", "6034a82", "b89d4b1", "72260e1",
+}
 
 func requireReleasedResult(t *testing.T, path, got string) {
 	if *recordFrom != "" {
