@@ -17,6 +17,15 @@ export const browser = await chromium.launch({
   args: ['--disable-gpu', '--disable-quic'],
 });
 
+// A snap has its own temporary directory. Without this probe, each test would fail and name no cause.
+const probe = await browser.newPage();
+await probe.goto(pathToFileURL('package.json').href, { timeout: 180_000 }).catch(async cause => {
+  await browser.close();
+  throw new Error(`chromium cannot read ${process.cwd()}: if it is a snap, set TMPDIR to a directory such as ~/tmp`,
+    { cause });
+});
+await probe.close();
+
 /** Opens a tab for a test, which fails if the page reports an error or makes a request. */
 export async function openTab(t, fragment, options = {}) {
   const context = await browser.newContext({
