@@ -55,7 +55,7 @@ func TestWorkersAgree(t *testing.T) {
 	require.Equal(t, searchCounts(mustRun(t, Options{Model: m})), searchCounts(four))
 }
 
-// largeModel is the number of states from which a model is left to make check-deep.
+// largeModel is the number of states from which a model is left to a long test.
 const largeModel = 100_000
 
 // The small models have no violation, and reach their required events. Neither a second worker nor
@@ -79,6 +79,7 @@ func TestSmallModelsPass(t *testing.T) {
 // The large models have no violation, and need at most 32 bytes per state.
 func TestLongLargeModelsPass(t *testing.T) {
 	testenv.Long(t)
+	testenv.BeforeRelease(t)
 	for _, m := range Models {
 		if m.Slow || m.States < largeModel {
 			continue
@@ -102,6 +103,7 @@ func TestReductionsKeepVerdict(t *testing.T) {
 // The partial-order reduction does not apply to this model, so only symmetry reduces it.
 func TestLongReductionsKeepVerdict(t *testing.T) {
 	testenv.Long(t)
+	testenv.BeforeRelease(t)
 	checkReduction(t, Options{Model: findModel(t, "fill"), Symmetry: true, Reduction: true})
 }
 

@@ -48,6 +48,7 @@ func TestResumedSearchFindsSameStates(t *testing.T) {
 
 func TestLongResumedSearchFindsSameStates(t *testing.T) {
 	testenv.Long(t)
+	testenv.BeforeRelease(t)
 	checkResume(t, Options{Model: findModel(t, "fill"), Workers: 2, chunk: 256}, 3)
 }
 

@@ -61,6 +61,7 @@ func TestLongSmallStateGraphsEqualTLCs(t *testing.T) {
 
 func TestLongStateGraphsEqualTLCs(t *testing.T) {
 	testenv.Long(t)
+	testenv.BeforeRelease(t)
 	for _, e := range quickModels(t) {
 		t.Run(e.Name, func(t *testing.T) { require.FileExists(t, graphFile(t, e.Name)) })
 	}
@@ -68,6 +69,7 @@ func TestLongStateGraphsEqualTLCs(t *testing.T) {
 
 func TestLongEqualComparesCountsOfLargeModels(t *testing.T) {
 	testenv.Long(t)
+	testenv.BeforeRelease(t)
 	testenv.NeedTLC(t)
 	var out bytes.Buffer
 	outcome := Equal(t.Context(), &out, Options{Dir: spec, Names: []string{"cancel"}, GraphUpTo: 1})
@@ -77,6 +79,7 @@ func TestLongEqualComparesCountsOfLargeModels(t *testing.T) {
 
 func TestLongEqualComparesCounterexamples(t *testing.T) {
 	testenv.Long(t)
+	testenv.BeforeRelease(t)
 	testenv.NeedTLC(t)
 	var out bytes.Buffer
 	outcome := Equal(t.Context(), &out, Options{Dir: spec, Names: []string{"sometimes-nobodywelcomed"}})

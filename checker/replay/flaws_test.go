@@ -62,6 +62,7 @@ func TestLongCounterexamplesAreCurrent(t *testing.T) {
 // violation, and the unmodified code must not.
 func TestMutantsReachCounterexamples(t *testing.T) {
 	testenv.Long(t)
+	testenv.BeforeRelease(t)
 	player := buildPlayer(t)
 	for _, id := range flaws {
 		t.Run(id, func(t *testing.T) {
@@ -132,6 +133,7 @@ func TestReadsConfigOfEveryCounterexample(t *testing.T) {
 // The models that refine Paxos.tla have history variables, which the code lacks.
 func TestLongCounterexampleOfRefinementReplays(t *testing.T) {
 	testenv.Long(t)
+	testenv.BeforeRelease(t)
 	testenv.NeedTLC(t)
 	e := modelEntry(t, "paxos-ignored")
 	checks, err := tlc.CheckModels(t.Context(), specDir, []tlc.Entry{e}, 1, tlc.Reporter{})
@@ -146,6 +148,7 @@ func TestLongCounterexampleOfRefinementReplays(t *testing.T) {
 // that needs it says so.
 func TestLongOtherKindOfRestart(t *testing.T) {
 	testenv.Long(t)
+	testenv.BeforeRelease(t)
 	testenv.NeedTLC(t)
 	e := modelEntry(t, "restarts")
 	_, err := Graph(t.Context(), specDir, e)

@@ -51,17 +51,20 @@ func TestReplayEveryEdge(t *testing.T) {
 
 func TestLongReplayEveryEdgeOfBootstrap(t *testing.T) {
 	testenv.Long(t)
+	testenv.BeforeRelease(t)
 	replayJoins(t, "found", "ReceiveJoin")
 }
 
 func TestLongReplayEveryEdgeOfJoins(t *testing.T) {
 	testenv.Long(t)
+	testenv.BeforeRelease(t)
 	replayJoins(t, "wiped", "WipeRestart")
 	replayJoins(t, "read-joined", "ReceiveTold")
 }
 
 func TestLongReplayEveryEdgeOfLearner(t *testing.T) {
 	testenv.Long(t)
+	testenv.BeforeRelease(t)
 	testenv.NeedTLC(t)
 	e := tlc.Entry{Name: "learner", Module: "MC.tla", Cfg: "../checker/model/testdata/learner.cfg",
 		Cover: []string{"ReceiveDecision", "FireReplicaAskMissing", "CrashRestart"}}

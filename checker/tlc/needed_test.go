@@ -17,6 +17,7 @@ import (
 // Each removal must change what some step of the violating model breaks.
 func TestMutantsOfInvariants(t *testing.T) {
 	testenv.Long(t)
+	testenv.BeforeRelease(t)
 	testenv.NeedTLC(t)
 	t.Setenv(ResultsVariable, results) // This test checks the specification, so cached results are fine.
 	for _, j := range []invariantModule{

@@ -14,6 +14,7 @@ import (
 // Each rule of Paxos.tla that docs/learn/paxos.md argues from must be needed for Agreement.
 func TestMutantsOfPaxos(t *testing.T) {
 	testenv.Long(t)
+	testenv.BeforeRelease(t)
 	testenv.NeedTLC(t)
 	t.Setenv(ResultsVariable, results)
 	text, err := os.ReadFile(filepath.Join(protocolSpec, "Paxos.tla"))

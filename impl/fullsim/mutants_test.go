@@ -32,6 +32,7 @@ const mutantSeeds = 1600
 // No seed fails for a mutant that only costs speed. Its header names a package and a test instead.
 func TestMutants(t *testing.T) {
 	testenv.Long(t)
+	testenv.BeforeRelease(t)
 	mutants, err := mutant.Load(os.DirFS("."), "testdata/mutants")
 	require.NoError(t, err)
 	target := mutant.Target{Root: "../..", Dir: t.TempDir(), Package: "./impl/fullsim", Test: true}

@@ -57,6 +57,7 @@ func TestRandomFaults(t *testing.T) {
 
 func TestMutants(t *testing.T) {
 	testenv.Long(t)
+	testenv.BeforeRelease(t)
 	seeded.KillMutants(t, "impl/httpapi")
 }
 

@@ -14,6 +14,7 @@ import (
 // "killed-by".
 func TestMutantsOfRoutesAndTrials(t *testing.T) {
 	testenv.Long(t)
+	testenv.BeforeRelease(t)
 	mutants, err := mutant.Load(os.DirFS("."), "testdata/mutants")
 	require.NoError(t, err)
 	target := mutant.Target{Root: "../..", Dir: t.TempDir(), Package: "./impl/paxos", Test: true}

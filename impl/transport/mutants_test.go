@@ -9,5 +9,6 @@ import (
 
 func TestMutants(t *testing.T) {
 	testenv.Long(t)
+	testenv.BeforeRelease(t)
 	seeded.KillMutants(t, "impl/transport")
 }

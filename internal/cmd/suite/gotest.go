@@ -21,6 +21,7 @@ type testLog struct {
 	note, alert func(string) // print a line about a success, and about a failure
 
 	passed          int      // top-level tests
+	leftToRelease   int      // tests that make check-deep skips on purpose
 	failed, skipped []string // lines for the summary
 	empty           []string // packages in which -run matched nothing
 	ended, packages int      // packages is 0 unless the script has announced it
@@ -87,7 +88,14 @@ func (l *testLog) endTest(id testID, action string, seconds float64) {
 			l.alert(l.failed[len(l.failed)-1])
 		}
 	case "skip":
-		l.skipped = append(l.skipped, fmt.Sprintf("SKIP %s %s: %s", id.Package, id.Test, skipReason(l.output[id])))
+		reason := skipReason(l.output[id])
+		line := fmt.Sprintf("SKIP %s %s: %s", id.Package, id.Test, reason)
+		if reason == testenv.LeftToRelease {
+			l.leftToRelease++
+			l.note(line)
+		} else {
+			l.skipped = append(l.skipped, line)
+		}
 	}
 	delete(l.output, id)
 }

@@ -35,7 +35,7 @@ var (
 
 	python = &tool{optional: true, find: func(ctx context.Context) error {
 		if exec.CommandContext(ctx, "python3", "-c", "import ensurepip").Run() != nil {
-			return errors.New("python3 with its venv module not found")
+			return errors.New("python3 with its venv module not found: install it (on Debian, python3-venv)")
 		}
 		return nil
 	}}
@@ -57,6 +57,8 @@ var (
 	cvc5     = optionalProgram("cvc5", "")
 
 	systemd = &tool{optional: true, programs: []*install.Program{{Name: "systemd-analyze", Apt: "systemd"}}}
+
+	testTools = []*tool{java, z3, chromium, curl, systemd, haproxy, strace}
 
 	namespaces = &tool{optional: true, find: netns.Available}
 

@@ -59,6 +59,7 @@ func (w workload) gets(m Mutant) bool {
 // on one mutant that is easy to find.
 func TestMutantsScore(t *testing.T) {
 	testenv.Long(t)
+	testenv.BeforeRelease(t)
 	selfTest := *diffs == ""
 	if selfTest {
 		*diffs, *budget = "testdata/score", 16*time.Second

@@ -17,6 +17,7 @@ import (
 // keep their mutants themselves.
 func TestMutants(t *testing.T) {
 	testenv.Long(t)
+	testenv.BeforeRelease(t)
 	synctrace.Need(t)
 	all, err := mutant.Load(os.DirFS("."), "testdata/mutants")
 	require.NoError(t, err)
