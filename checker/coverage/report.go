@@ -112,7 +112,11 @@ func (r *Report) addBranches(root string, f *Function, counted map[string]Profil
 		return err
 	}
 	lines := strings.Split(string(text), "\n")
-	for _, b := range blocksOf(f, counted[Sources[0]]) {
+	blocks := blocksOf(f, counted[Sources[0]])
+	for i, b := range blocks {
+		if i > 0 && continues(lines, blocks[i-1], b) {
+			continue
+		}
 		branch := Branch{Block: b, Function: f.Name, Code: firstLine(lines, b)}
 		for _, source := range Sources {
 			branch.Counts = append(branch.Counts, counted[source][b])
@@ -140,16 +144,26 @@ func blocksOf(f *Function, p Profile) (list []Block) {
 	return list
 }
 
-// firstLine is the first line of code in a block.
+// continues reports whether b is only the rest of the block before it. Since Go 1.27, a blank line
+// or a comment splits a block, whose first part then ends at the start of that line.
+func continues(lines []string, before, b Block) bool {
+	return before.EndColumn == 1 && before.EndLine < b.Line &&
+		!slices.ContainsFunc(lines[before.EndLine-1:b.Line-1], isCode) && !isCode(lines[b.Line-1][:b.Column-1])
+}
+
+func isCode(line string) bool {
+	line = strings.TrimSpace(line)
+	return line != "" && !strings.HasPrefix(line, "//")
+}
+
+// firstLine returns the text from a block's first statement to the end of that line. Unlike the
+// block's own bounds, that does not depend on the version of Go.
 func firstLine(lines []string, b Block) string {
-	text := lines[b.Line-1][b.Column-1:]
-	if b.EndLine == b.Line {
-		text = lines[b.Line-1][b.Column-1 : b.EndColumn-1]
-	}
-	for next := b.Line; strings.Trim(text, "{} \t") == "" && next < b.EndLine; next++ {
+	text := strings.TrimPrefix(lines[b.Line-1][b.Column-1:], "{")
+	for next := b.Line; !isCode(text) && next < b.EndLine; next++ {
 		text = lines[next]
 	}
-	return strings.TrimSpace(strings.TrimPrefix(strings.TrimSpace(text), "{"))
+	return strings.TrimSpace(text)
 }
 
 // addActions adds the steps of the specification.
