@@ -253,7 +253,7 @@ func ReadFile(path string) (*History, error) {
 //
 // The first line is the header. The events are call, return, retry, abandon (the client gave up),
 // decided (a slot of the log) and note; see [Event]. Times are nanoseconds, for display only. The
-// last line must end in a newline, or the file counts as truncated.
+// last line needs no newline, but if its object is incomplete, the file counts as truncated.
 //
 //   - In version 1, each return names the slot that executed the command. The slots give an order,
 //     so checking takes linear time.
@@ -310,6 +310,9 @@ const byteOrderMark = "\xef\xbb\xbf"
 // readLine returns the next line without its newline, valid until the next call, or io.EOF.
 func readLine(r *bufio.Reader) ([]byte, error) {
 	line, err := r.ReadSlice('\n')
+	if err == io.EOF && json.Valid(line) {
+		err = nil // no proper prefix of an object is valid, so the line is complete
+	}
 	switch {
 	case err == bufio.ErrBufferFull:
 		return nil, fmt.Errorf("line is longer than %d bytes", MaxLine)
@@ -322,7 +325,7 @@ func readLine(r *bufio.Reader) ([]byte, error) {
 	case !utf8.Valid(line):
 		return nil, errors.New("line is not UTF-8")
 	}
-	return line[:len(line)-1], nil
+	return bytes.TrimSuffix(line, []byte("\n")), nil
 }
 
 func (h *History) readEvent(line []byte, version int) error {

@@ -106,6 +106,18 @@ func TestWriteRejectsLossyHistory(t *testing.T) {
 	require.Empty(t, left, "a failed write leaves nothing behind")
 }
 
+func TestLastLineNeedsNoNewlineButMustBeComplete(t *testing.T) {
+	const last = ` {"event":"call","time":1,"client":1,"seq":1,"node":"N1","input":"put a {\"é\"}"}`
+	for length := 1; length < len(last); length++ {
+		_, err := Read(strings.NewReader(goodHeader+"\n"+last[:length]), "f")
+		require.ErrorContains(t, err, "f:2: file is truncated", last[:length])
+	}
+	h, err := Read(strings.NewReader(goodHeader+"\n"+last), "f")
+	require.NoError(t, err)
+	require.Len(t, h.Events, 1)
+	require.Equal(t, `put a {"é"}`, h.Events[0].Input)
+}
+
 func TestReadRejectsInvalidInput(t *testing.T) {
 	call := `{"event":"call","time":1,"client":1,"seq":1,"node":"N1","input":"get a"}`
 	answer := `{"event":"return","time":1,"client":1,"seq":1,"node":"N1","output":"ok 1"}`
@@ -113,7 +125,7 @@ func TestReadRejectsInvalidInput(t *testing.T) {
 		name, file, message string
 	}{
 		{"empty file", "", "f:1: empty file"},
-		{"no newline after the header", goodHeader, "f:1: file is truncated"},
+		{"cut header", strings.TrimSuffix(goodHeader, "}"), "f:1: file is truncated"},
 		{"cut last line", goodHeader + "\n" + call + "\n" + call[:20], "f:3: file is truncated"},
 		{"cut in an object", goodHeader + "\n" + call[:20] + "\n", "f:2: incomplete JSON object"},
 		{"binary", "\x7fELF\x02\x01\x00\xff\n", "f:1: line is not UTF-8"},

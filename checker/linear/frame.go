@@ -52,7 +52,8 @@ func (b banner) Wrong() string {
 	o := bad.Operation
 	input := abbrev.Truncate(describeInput(o.Input), length)
 	want, _, _ := strings.Cut(bad.Want, ", from the state")
-	found, want := abbrev.Contrast(bad.Found, want, length)
+	found, want := abbrev.ShowSpaces(bad.Found, want)
+	found, want = abbrev.Contrast(found, want, length)
 	if bad.Rule == RuleOrder || bad.Rule == RuleOutput {
 		return fmt.Sprintf("Client %d got %s for “%s”; expected %s.", o.Client, found, input, want)
 	}
@@ -119,6 +120,7 @@ var (
 #story h1 { font-size: 16px; margin: 0 } #story p { font-size: 13px; margin: 0 } #story code { user-select: all } #story .cause { white-space: pre-line }
 #story.bad { background: #fdeeec; border-color: #b3201c } #story.good { background: #e7f5ea; border-color: #12692e } #story.unknown { background: #fff9e0; border-color: #7a5c00 }
 #legend { position: static; padding: 10px 14px 0 } #legend svg { overflow: visible } #canvas { margin-top: 0; overflow-x: auto }
+#story h1, #story .wrong { white-space: pre-wrap }
 #story .wrong { font-size: 15px; font-weight: 700 } #canvas .wrong { stroke: #b3201c; stroke-width: 3 }
 details { position: sticky; left: 0; padding: 8px 14px; font-size: 13px } pre { white-space: pre-wrap; max-width: 90ch }
 </style>

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -349,6 +350,9 @@ func (s *Smallest) describe(operation int) string {
 	answer, end := "no response by then", ""
 	if !o.Pending() {
 		answer, end = abbreviateList(o.Output), "-"+s.line(o.Return)
+		if strings.TrimSpace(o.Output) != o.Output {
+			answer = strconv.Quote(o.Output)
+		}
 	}
 	where := "line " + s.line(o.Call) + end
 	if lines := s.history.Lines; int(o.Call) < len(lines) && lines[o.Call].File != "" {

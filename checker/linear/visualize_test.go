@@ -195,3 +195,12 @@ func TestVisualizeReportsWriteError(t *testing.T) {
 	h := script(t, "kv 1", "call 1 1 put a 1")
 	require.Error(t, Visualize(h, check(t, h, Options{}), filepath.Join(t.TempDir(), "no", "such", "folder.html")))
 }
+
+func TestResponsesThatDifferOnlyInSpacesAreQuoted(t *testing.T) {
+	h := script(t, "kv 1", "call 1 1 put a 1\nreturn 1 1 0 ok 1")
+	h.Events[1].Output += " "
+	report := check(t, h, Options{}).String()
+	require.Contains(t, report, `-> "ok 1 "`+"\n"+`  expected    "ok 1"`)
+	require.NotContains(t, report, "-> ok 1")
+	require.Contains(t, draw(t, h), "got &#34;ok 1 &#34; for “put a 1”; expected &#34;ok 1&#34;.")
+}

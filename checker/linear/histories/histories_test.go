@@ -357,11 +357,6 @@ func TestLineEndingsAndBOM(t *testing.T) {
 				"blank last lines": text + "\n\r\n \n",
 				"no last newline":  strings.TrimSuffix(text, "\n"),
 			} {
-				if name == "no last newline" && strings.HasSuffix(path, ".ndjson") {
-					_, err := Parse("f", []byte(changed), Options{})
-					require.ErrorContains(t, err, "file is truncated")
-					continue
-				}
 				found := checkText(t, changed, Options{})
 				require.Equal(t, []any{want.Verdict, want.Operations, want.Answered},
 					[]any{found.Verdict, found.Operations, found.Answered}, "%s: %s", path, name)
