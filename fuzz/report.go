@@ -12,7 +12,7 @@ import (
 	"multipaxos/internal/failure/triage"
 )
 
-// quickBudget limits each stage of Report. Go's fuzzer kills a target after 10 seconds, and
+// quickBudget limits each stage of Report. Go 1.26 kills a fuzz target after 10 seconds, and
 // instrumented code is several times slower than usual.
 const quickBudget = 400_000
 

@@ -122,7 +122,7 @@ func TestFirstReportSavesTheRun(t *testing.T) {
 	must(t, err)
 
 	report := firstReport(o)
-	wantMatch(t, report, `(?s)^FAILED Refinement: .*\ncode: +\(\*Acceptor\)`)
+	wantMatch(t, report, `(?s)^FAILED Refinement: .*\nreceived: +N\d->N\d \w+ [^\n]*bal=[^\n]*\ncode: +\(\*Acceptor\)`)
 	files, err := filepath.Glob(filepath.Join(root, "histories", "out", "*"))
 	if err != nil || len(files) != 1 {
 		t.Fatalf("saved %v (error: %v), want one file", files, err)
@@ -135,18 +135,6 @@ func TestFirstReportSavesTheRun(t *testing.T) {
 	again, err := s.Run(nil)
 	must(t, err)
 	wantText(t, again.Failure(), o.Refinement.Error())
-}
-
-func TestAdviceOnlyForWorkerThatDied(t *testing.T) {
-	dir := t.TempDir()
-	_, err := runWorker(dir, func() int {
-		wantText(t, adviceOnDeadWorker(dir), "go test -run") // as if the worker died now
-		return 0
-	})
-	must(t, err)
-	if advice := adviceOnDeadWorker(dir); advice != "" {
-		t.Errorf("after the worker has ended normally, the advice is %q", advice)
-	}
 }
 
 func wantMatch(t *testing.T, text, pattern string) {

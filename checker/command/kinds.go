@@ -84,13 +84,13 @@ func rejectFuzzInput(path string) error {
 	pkg, target, inCorpus := strings.Cut(filepath.ToSlash(filepath.Dir(absolute)), "/testdata/fuzz/")
 	if !inCorpus {
 		return fmt.Errorf("%s is an input of the fuzzer: copy it to the directory of its TARGET in "+
-			"fuzz/testdata/fuzz, and run: go test -run %s ./fuzz", path, host.Quoted("TARGET/"+name))
+			"fuzz/testdata/fuzz, and run: go test -run %s ./fuzz", path, host.Quoted("^TARGET/"+name))
 	}
 	if here, err := os.Getwd(); err == nil && strings.HasPrefix(pkg, here+"/") {
 		pkg = "." + strings.TrimPrefix(pkg, here)
 	}
 	return fmt.Errorf("%s is an input of the fuzzer; run it with: go test -run %s %s", path,
-		host.Quoted(target+"/"+name), host.Quoted(pkg))
+		host.Quoted("^"+target+"/"+name), host.Quoted(pkg))
 }
 
 // firstLine returns the first line of a regular file with its newline, or nil if it cannot be read.

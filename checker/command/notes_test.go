@@ -246,6 +246,6 @@ func TestFuzzInputNamesItsCommand(t *testing.T) {
 	for _, name := range []string{"replay", "verify", "page"} {
 		code, _, stderr := check(t, name, "fuzz/testdata/fuzz/FuzzSchedule/cut-off")
 		assert.Equal(t, 2, code)
-		assert.Contains(t, stderr, "go test -run 'FuzzSchedule/cut-off$' ./fuzz\n")
+		assert.Contains(t, stderr, "go test -run '^FuzzSchedule/cut-off$' ./fuzz\n")
 	}
 }

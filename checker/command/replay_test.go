@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"multipaxos/checker/overlay"
 	"multipaxos/fuzz/filed"
 	"multipaxos/fuzz/runs"
 	"multipaxos/fuzz/testkit"
@@ -47,6 +48,7 @@ func TestReplayNamesTheCode(t *testing.T) {
 	f, err := filed.New("a lost write", "", "", runs.Repro{Schedule: &s})
 	require.NoError(t, err)
 	stdout := capture(t, &os.Stdout, func() { assert.NoError(t, replayHere(f, "run.txtar", replayCommand())) })
+	assert.Regexp(t, `\nreceived: +N1->N1 Prepare bal=`, stdout)
 	assert.Regexp(t, `\ncode: +\(\*Acceptor\)\.HandlePrepare \(impl/paxos/acceptor\.go:\d+\)\n`, stdout)
 }
 
@@ -136,6 +138,32 @@ func TestSavedRunOfEarlierVersionReplaysIfUnchanged(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestReplayHereNamesTheMissingMutant(t *testing.T) {
+	const advice = `the run needs the mutant "S1"`
+	f, path := savedRun(t)
+	f.Bug = "S1"
+	assert.False(t, lacksMutant(f), "the run has its saved result, as after an edit of the source")
+
+	f.Failure = "Agreement: two values"
+	putFile(t, path, f.String())
+	code, stdout, _ := check(t, "replay", "--here", path)
+	assert.Equal(t, 1, code)
+	assert.Contains(t, stdout, advice)
+
+	f.TraceVersion--
+	putFile(t, path, f.String())
+	for _, update := range []string{"--update=false", "--update"} {
+		code, _, stderr := check(t, "replay", "--here", update, path)
+		assert.Equal(t, 2, code)
+		assert.Contains(t, stderr, advice)
+		assert.NotContains(t, stderr, "has changed")
+	}
+
+	t.Setenv(overlay.Switch, "S1")
+	_, _, stderr := check(t, "replay", "--here", path)
+	assert.Contains(t, stderr, "the protocol has changed", "in a build with the mutant")
 }
 
 // A violation by today's protocol is reported, however old the schedule is.

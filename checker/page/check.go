@@ -12,6 +12,7 @@ import (
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/trace"
 	"multipaxos/internal/failure/suspect"
+	"multipaxos/internal/text/abbrev"
 )
 
 // AllWell is the title of a run that passed every check.
@@ -50,7 +51,7 @@ func Judge(path, history string) (Verdict, error) {
 // protocol's source or, if that is not at hand, lists only the handlers of the action.
 func WrongStep(v *refine.Verdict) Finding {
 	f := Finding{Property: Refinement, Event: v.Seq, Time: v.Time, Text: v.Event, Field: v.Field, Expected: v.Expected,
-		Found: v.Found, Code: v.Methods}
+		Found: v.Found, Code: v.Methods, Received: v.Received}
 	step := suspect.Step{Action: v.Action, Conjunct: v.Conjunct, Field: v.Field, Expected: v.Expected, Found: v.Found}
 	f.Suspects = suspect.Find(step)
 	f.Helpers = suspect.Helpers(f.Suspects)
@@ -127,7 +128,8 @@ func linearizabilityFinding(report *linear.Report, open func() (*trace.Reader, e
 	if bad == nil {
 		return f, nil
 	}
-	f.Field, f.Expected, f.Found = fmt.Sprintf("slot %d", bad.Slot), bad.Want, bad.Found
+	f.Field = fmt.Sprintf("slot %d", bad.Slot)
+	f.Found, f.Expected = abbrev.ShowSpaces(bad.Found, bad.Want)
 	if bad.Operation == nil {
 		return f, nil
 	}

@@ -53,6 +53,8 @@ type Finding struct {
 	Found    string        `json:"found,omitempty"`
 	Code     []string      `json:"code,omitempty"` // Code names the functions that may be at fault.
 
+	Received string `json:"received,omitempty"` // Received is the message that a wrong step handled.
+
 	Helpers []string `json:"helpers,omitempty"` // Helpers names functions that those of Code rely on.
 	Stack   []string `json:"stack,omitempty"`   // Stack has the calls of a panic, the innermost first.
 

@@ -40,6 +40,7 @@ type Verdict struct {
 	Expected string
 	Found    string
 	Methods  []string // the methods of impl/paxos that can take part in the step
+	Received string   // the message that the step handled, if any
 }
 
 func (v *Verdict) Error() string {

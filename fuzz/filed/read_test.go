@@ -1,6 +1,7 @@
 package filed_test
 
 import (
+	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -30,6 +31,15 @@ func smallFile(t *testing.T) *filed.File {
 	f, err := small.File("", "an Acceptor promises less than it has promised")
 	require.NoError(t, err)
 	return f
+}
+
+func TestPageShowsWhatTheWrongStepReceived(t *testing.T) {
+	path, err := smallFile(t).Save(t.TempDir(), "pliant")
+	require.NoError(t, err)
+	_, history := filed.Pages(path)
+	html, err := os.ReadFile(history)
+	require.NoError(t, err)
+	assert.Regexp(t, `First wrong step.*It received <code>N\d-&gt;N\d Accept slot=\d bal=\(\d,N\d\)`, string(html))
 }
 
 // A saved run is read back unchanged. It is reproduced with its mutant, and passes without.

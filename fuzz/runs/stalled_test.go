@@ -74,3 +74,8 @@ func requireSavedHang(t *testing.T, err error, s Schedule) uint64 {
 	assert.Equal(t, stalled.Cause.Step, again.Cause.Step)
 	return stalled.Cause.Step
 }
+
+func TestPanicWithUnknownFormatOfStackSaysSo(t *testing.T) {
+	f := new(Outcome).findingOf(&sim.Violation{Property: "NoPanic", Stack: "paxos.f at f.go:7"})
+	require.Equal(t, []string{stall.Unreadable}, f.Stack)
+}

@@ -7,6 +7,7 @@ import (
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/sim"
 	"multipaxos/internal/failure/probe"
+	"multipaxos/internal/failure/stall"
 	"multipaxos/internal/failure/suspect"
 )
 
@@ -24,6 +25,8 @@ func (o *Outcome) findingOf(x *sim.Violation) page.Finding {
 			f.Stack = append(f.Stack, frame.String())
 		}
 		f.Suspects, f.Code = suspect.FindPanic(frames), f.Stack[:1:1]
+	case x.Stack != "":
+		f.Stack = []string{stall.Unreadable}
 	case isStuck && o.Stuck != nil && o.Refinement == nil: // otherwise the wrong step is the cause
 		f.Suspects = suspect.FindStuck(symptomsOf(o.Stuck))
 		f.Code = suspect.Code(f.Suspects)

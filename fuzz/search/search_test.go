@@ -299,4 +299,6 @@ func TestSearchChecksRegisteredMachine(t *testing.T) {
 		Options{Method: "pos", Seed: 1, Runs: 20, Small: runs.Schedule{Machine: "shared counter"}})
 	require.NoError(t, err)
 	require.NotNil(t, found.Failure)
+	require.Equal(t, runs.Linearizability, found.Failure.Property())
+	require.ErrorContains(t, found.Failure.CheckMachine(), "Apply must depend only on the state and its input")
 }

@@ -84,6 +84,7 @@ function drawVerdict() {
   $('#findings').innerHTML = allFindings.map(f => {
     const i = findings.indexOf(f), where = !f.event ? 'not caused by a single event' : `event ${count(f.event)}${i < 0 ? ', not on this page' : i === 0 ? ' <kbd>v</kbd>' : ''}`;
     return `<button class="finding" ${i < 0 ? 'disabled' : `data-finding="${i}"`}><strong>${escaped(f.label)}</strong>${where}<br>${rich(f.text)}` +
+      `${f.received ? `<br>received <code>${rich(f.received)}</code>` : ''}` +
       `${f.field ? `<br>expected <code>${escaped(f.field)} = ${rich(f.expected)}</code>, found <code>${rich(f.found)}</code>` : ''}</button>`;
   }).join('');
   const links = (verdict.links || []).map(l => `<a href="${escaped(l.file)}">${escaped(l.text)}</a>`);

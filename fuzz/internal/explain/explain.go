@@ -44,6 +44,9 @@ type Run struct {
 // maxListed is the number of events up to which the page lists them all.
 const maxListed = 400
 
+// maxReceived keeps a message with many votes from pushing the drawing off the first screen.
+const maxReceived = 160
+
 // A stage is a finding, as a link of the chain from the cause to the response.
 type stage struct {
 	page.Finding
@@ -147,6 +150,7 @@ func (c *content) addStage(f page.Finding) {
 	case page.Refinement:
 		s.Title, s.Place = "First wrong step", "cause"
 		s.Text = narrate.Difference(f.Field, f.Expected, f.Found)
+		s.Received = abbrev.Truncate(abbrev.Tokens(f.Received), maxReceived)
 	case "Linearizability":
 		s.Place = "response"
 	}

@@ -7,11 +7,15 @@ import (
 	"reflect"
 	"regexp"
 	"runtime"
+	"slices"
 	"strings"
 )
 
 // module begins the names of this module's functions. A published copy has another module path.
 var module = strings.TrimSuffix(reflect.TypeFor[Watch]().PkgPath(), "internal/failure/stall")
+
+// watchedBy occurs in the stack of watched work, before the ID of the goroutine that waits for it.
+var watchedBy = "created by " + module + "internal/failure/stall.Watch.Do in goroutine "
 
 // deadlock matches the stack of a goroutine that waits for a lock, or forever. Other waits may be
 // for I/O.
@@ -26,7 +30,7 @@ func self() string {
 // stackOf returns the stack of the work that a goroutine waits for.
 func stackOf(waiting string) string {
 	for stack := range strings.SplitSeq(allStacks(), "\n\n") {
-		if strings.Contains(stack+"\n", "created by "+module+"internal/failure/stall.Watch.Do in goroutine "+waiting+"\n") {
+		if strings.Contains(stack+"\n", watchedBy+waiting+"\n") {
 			return stack
 		}
 	}
@@ -44,19 +48,51 @@ func allStacks() string {
 	}
 }
 
-// frames returns the functions of this module in a stack, without the one that began the work.
+// Unreadable stands in for the functions of a stack trace in a format that a later Go may introduce.
+var Unreadable = "an unknown function: cannot read the stack trace of " + runtime.Version()
+
+// locate is like frames, but says so if it cannot read the stack.
+func locate(stack string) []string {
+	if !call.MatchString(stack) {
+		return []string{Unreadable}
+	}
+	return frames(stack)
+}
+
+// running matches the stack of a goroutine that waits for nothing but a processor.
+var running = regexp.MustCompile(`^goroutine \d+ .*\[runn(ing|able)`)
+
+// LastFrames returns the functions of this module in which a process was when it crashed, innermost
+// first. dump has the stacks of all its goroutines. Watched work comes before any other.
+func LastFrames(dump string) (list []string) {
+	for stack := range strings.SplitSeq(dump, "\n\n") {
+		if strings.Contains(stack, watchedBy) {
+			return frames(stack)
+		}
+		if list == nil && running.MatchString(stack) {
+			list = frames(stack)
+		}
+	}
+	return list
+}
+
+// call matches a function of a stack, and its file and line.
+var call = regexp.MustCompile(`(?m)^(\S+)\(.*\)\n\t(.*:\d+)(?: .*)?$`)
+
+// frames returns the functions of this module in a stack, without the one that began the work. A
+// recursive call is listed once.
 func frames(stack string) (list []string) {
-	lines := strings.Split(stack, "\n")
-	for i := 1; i+1 < len(lines); i += 2 {
-		function, at := lines[i], strings.TrimSpace(lines[i+1])
-		if !strings.HasPrefix(function, module) || strings.HasPrefix(function, module+"internal/failure/stall.Watch.Do") {
+	for _, m := range call.FindAllStringSubmatch(stack, -1) {
+		function, ok := strings.CutPrefix(m[1], module)
+		if !ok || strings.HasPrefix(function, "internal/failure/stall.Watch.Do") {
 			continue
 		}
-		function = function[:strings.LastIndex(function, "(")]
-		folder, name := path.Split(strings.TrimPrefix(function, module))
+		folder, name := path.Split(function)
 		pkg, _, _ := strings.Cut(name, ".")
-		at, _, _ = strings.Cut(at, " ")
-		list = append(list, fmt.Sprintf("%s (%s)", name, path.Join(folder, pkg, path.Base(at))))
+		frame := fmt.Sprintf("%s (%s)", name, path.Join(folder, pkg, path.Base(m[2])))
+		if !slices.Contains(list, frame) {
+			list = append(list, frame)
+		}
 	}
 	return list
 }

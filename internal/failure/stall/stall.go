@@ -12,11 +12,16 @@ import (
 	"multipaxos/internal/system/usage"
 )
 
-const (
+const hurried = 100 // divides patience once Hurry is closed
+
+var (
 	patience = 30 * time.Second // a step takes microseconds
-	hurried  = 100              // divides patience once Hurry is closed
-	tooMuch  = 2 << 10          // MB of growth allowed in a step; an endless loop may exhaust memory first
+	tooMuch  = int64(2 << 10)   // MB of growth allowed in a step; an endless loop may exhaust memory first
 )
+
+// Tighten lowers the default limits of this process, and must precede its first Watch. It is for
+// the workers of Go's fuzzer: Go soon kills one that hangs, and they all share the machine's memory.
+func Tighten() { patience, tooMuch = 4*time.Second, 256 }
 
 // A Watch limits how long a step may take. Only tests need other than the zero value.
 type Watch struct {
@@ -78,12 +83,12 @@ func (w Watch) Do(steps *atomic.Uint64, work func()) error {
 			s.look(steps.Load())
 			share := max(1, time.Duration(active.Load())/time.Duration(runtime.GOMAXPROCS(0)))
 			if s.took > limit*share || s.took > 0 && s.grown > tooMuch {
-				return &Error{Step: s.step, Took: s.took, Stack: frames(stackOf(self()))}
+				return &Error{Step: s.step, Took: s.took, Stack: locate(stackOf(self()))}
 			}
 			if s.samples > int(limit/pause(limit)) { // A deadlock takes no CPU time.
 				stack := stackOf(self())
 				if waits := deadlock.FindStringSubmatch(stack); waits != nil {
-					return &Error{Step: s.step, Took: s.took, Waits: waits[1], Stack: frames(stack)}
+					return &Error{Step: s.step, Took: s.took, Waits: waits[1], Stack: locate(stack)}
 				}
 				s.samples = 0
 			}

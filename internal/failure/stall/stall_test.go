@@ -117,3 +117,36 @@ func TestGoexitPropagates(t *testing.T) {
 	}()
 	assert.True(t, <-ended)
 }
+
+func TestTightenedWatchStopsGrowthEarly(t *testing.T) {
+	defer func(p time.Duration, m int64) { patience, tooMuch, measure = p, m, usage.Self }(patience, tooMuch)
+	Tighten()
+	assert.Less(t, patience, 10*time.Second, "Go 1.26 would kill the worker first")
+
+	var used usage.Usage
+	measure = func() usage.Usage {
+		used.CPU++
+		used.Peak += 100
+		return used
+	}
+	require.Error(t, Watch{Patience: short}.Do(new(atomic.Uint64), loop(t)))
+	assert.Less(t, used.Peak, int64(500))
+}
+
+func TestLastFrames(t *testing.T) {
+	in := func(name string) string {
+		return module + "a/b." + name + "(0x1, {0x2})\n\t/my files/a/b/c.go:7 +0x1d\n"
+	}
+	waiting := "goroutine 1 [chan receive]:\n" + in("wait") + "\n"
+	busy := "goroutine 2 gp=0x1 m=0 [running]:\n" + in("parse") + "\n"
+	watched := "goroutine 3 [runnable] {label: x}:\n" + in("(*T).f") + "...9 frames elided...\n" + in("(*T).f") +
+		in("g") + watchedBy + "2\n\t/stall.go:1\n"
+
+	assert.Empty(t, LastFrames(waiting))
+	assert.Equal(t, []string{"b.parse (a/b/c.go:7)"}, LastFrames(waiting+busy))
+	assert.Equal(t, []string{"b.(*T).f (a/b/c.go:7)", "b.g (a/b/c.go:7)"}, LastFrames(waiting+busy+watched))
+}
+
+func TestUnknownFormatOfStackIsReported(t *testing.T) {
+	assert.Equal(t, []string{Unreadable}, locate("goroutine 1:\n"+module+"a.f at a.go:7\nmain.main at main.go:1\n"))
+}
