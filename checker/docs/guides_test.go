@@ -124,6 +124,12 @@ func TestLongEmbedderRunsService(t *testing.T) {
 	})
 }
 
+func TestLongPorterGuide(t *testing.T) {
+	testenv.Long(t)
+	testenv.NeedProgram(t, "python3")
+	newReader(t, root).follow(guide(t, "verify/port.md"))
+}
+
 func TestLongContributorGuide(t *testing.T) {
 	testenv.Long(t)
 	r := newReaderOfCopy(t)

@@ -1,0 +1,279 @@
+package vectors
+
+import (
+	"encoding/json"
+	"io"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"reflect"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/checker/model"
+	"multipaxos/impl/paxos"
+	"multipaxos/impl/play"
+	"multipaxos/impl/trace"
+	"multipaxos/internal/testutil/testenv"
+)
+
+type vector struct {
+	*step
+	line string
+}
+
+type byStage [len(stageNames)][]vector
+
+// generateSized leaves out the simulated runs at the short size.
+func generateSized() (*byStage, error) {
+	groups := [][]source{scenarios(), simulations()}
+	if testenv.Short() {
+		groups = groups[:1]
+	}
+	var set byStage
+	_, err := generate(groups, func(s *step, line string) { set[s.stage()] = append(set[s.stage()], vector{s, line}) })
+	return &set, err
+}
+
+var generateOnce = sync.OnceValues(generateSized)
+
+func generated(t *testing.T) *byStage {
+	set, err := generateOnce()
+	require.NoError(t, err)
+	return set
+}
+
+type object = map[string]any
+
+func decode(t *testing.T, line string) (v object) {
+	require.NoError(t, json.Unmarshal([]byte(line), &v))
+	return v
+}
+
+func TestVectorsAreDeterministic(t *testing.T) {
+	again, err := generateSized()
+	require.NoError(t, err)
+	for s, vectors := range generated(t) {
+		assert.True(t, slices.EqualFunc(vectors, again[s], func(a, b vector) bool { return a.line == b.line }))
+	}
+}
+
+func TestNamesAreUniqueAndNumbersSmall(t *testing.T) {
+	names := map[string]bool{}
+	for _, v := range slices.Concat(generated(t)[:]...) {
+		require.False(t, names[v.name], "two vectors are named %s", v.name)
+		names[v.name] = true
+		digits := 0
+		for _, c := range []byte(v.line) {
+			if digits++; c < '0' || c > '9' {
+				digits = 0
+			} else if digits > 9 {
+				t.Fatalf("%s has a number that may not fit 31 bits", v.name)
+			}
+		}
+	}
+}
+
+// The generator plays on after a line that fails, so only this test notices a scenario that has
+// lost its point.
+func TestOwnScenariosPass(t *testing.T) {
+	texts := map[string]string{"long-gap": longGap()}
+	paths, err := fs.Glob(ownScenarios, "scenarios/*/*.txt")
+	require.NoError(t, err)
+	require.NotEmpty(t, paths)
+	for _, path := range paths {
+		text, err := ownScenarios.ReadFile(path)
+		require.NoError(t, err)
+		texts[path] = string(text)
+	}
+	for name, text := range texts {
+		_, problems := play.Play(text)
+		assert.Empty(t, problems, name)
+	}
+}
+
+func TestFailedExpectationEndsNoScenario(t *testing.T) {
+	var f follower
+	require.NoError(t, playScenario(&f, "cluster 3\nbootstrap\ndeliver Promise\ncampaign N2 now"))
+	assert.Equal(t, "ReplicaCampaign", f.taken[len(f.taken)-1].operator)
+}
+
+// muted hides the messages of each step from a follower.
+type muted struct{ *follower }
+
+func (m muted) Event(e *trace.Event, alarms []paxos.Alarm) {
+	e.Sent, e.Left = nil, 0
+	m.follower.Event(e, alarms)
+}
+
+func TestCodeThatLeavesSpecificationIsRefused(t *testing.T) {
+	var world play.World
+	f := &follower{newMachine: world.NewMachine, branchEvery: 1}
+	world.Observe(muted{f})
+	require.NoError(t, world.Command("cluster 3"))
+	require.NoError(t, world.Command("start N2"))
+	assert.ErrorContains(t, f.err, "is no step of the Go specification")
+}
+
+func TestClassicBugsFailFirstInTheirScenario(t *testing.T) {
+	bugs := []struct {
+		scenario string
+		stage    stage
+		cause    string
+		handle   func(c *model.Config, x *model.Node, m model.Message)
+	}{
+		{"vote-is-promise", acceptor, "Accept", func(c *model.Config, x *model.Node, m model.Message) {
+			promised := x.Acceptor.BallotNum
+			c.NodeReceive(x, &m)
+			x.Acceptor.BallotNum = promised
+		}},
+		{"late-vote", leader, "Accepted", func(c *model.Config, x *model.Node, m model.Message) {
+			m.BallotNum = x.Leader.BallotNum
+			c.NodeReceive(x, &m)
+		}},
+		{"lower-vote-last", leader, "Promise", func(c *model.Config, x *model.Node, m model.Message) {
+			for _, vote := range m.AcceptedProposals {
+				x.Scout.AcceptedProposals = x.Scout.AcceptedProposals.Take(vote.Slot)
+			}
+			c.NodeReceive(x, &m)
+		}},
+		{"kept-promise", restart, "StartedNode", func(c *model.Config, x *model.Node, _ model.Message) {
+			vote, _ := x.Acceptor.Accepted.Get(x.Acceptor.Accepted.Last())
+			x.Acceptor.BallotNum = vote.BallotNum
+			*x = c.StartedNode(x.Self, x.Disk, x.Acceptor, false)
+		}},
+	}
+	for _, bug := range bugs {
+		vectors := generated(t)[bug.stage]
+		first := slices.IndexFunc(vectors, func(v vector) bool {
+			if v.cause() != bug.cause {
+				return false
+			}
+			x := *v.pre
+			bug.handle(v.config, &x, v.message())
+			return !sameNode(x, v.post)
+		})
+		if assert.GreaterOrEqual(t, first, 0, bug.scenario) {
+			assert.Regexp(t, "^"+bug.scenario+`/\d+$`, vectors[first].name)
+		}
+	}
+}
+
+func sameNode(x, y model.Node) bool {
+	return slices.Equal(appendValue(nil, reflect.ValueOf(x)), appendValue(nil, reflect.ValueOf(y)))
+}
+
+// A choice that appeared only where it has an effect would tell a port the condition.
+func TestChoicesGiveNothingAway(t *testing.T) {
+	seen := map[string][]bool{} // for each choice, whether it had an effect
+	for _, v := range slices.Concat(generated(t)[replica], generated(t)[restart]) {
+		x, m := *v.pre, v.message()
+		if v.choice["resign"] == false {
+			x = v.config.StartedNode(x.Self, x.Disk, x.Acceptor, false)
+			seen["resign"] = append(seen["resign"], !sameNode(x, v.post))
+		}
+		for key, unusual := range (record{"keepRoute": true, "batch": 2}) {
+			if v.choice[key] == unusual {
+				v.config.NodeReceive(&x, &m)
+				seen[key] = append(seen[key], !sameNode(x, v.post))
+			}
+		}
+	}
+	for _, key := range []string{"resign", "keepRoute", "batch"} {
+		assert.Subset(t, seen[key], []bool{false, true}, key)
+	}
+}
+
+// A port that lacks a feature acts like a node without that feature's state.
+func TestStagesNeedNoLaterFeature(t *testing.T) {
+	for s, vectors := range generated(t)[:membership] {
+		s := stage(s)
+		for _, v := range vectors {
+			if v.operator != "NodeReceive" {
+				continue
+			}
+			c, x, want, m := *v.config, *v.pre, v.post, v.message()
+			if v.choice["keepRoute"] == true || v.choice["batch"] == 2 {
+				continue
+			}
+			var disks model.Table[int]
+			for _, n := range c.FirstMembers {
+				disks = disks.Put(n, max(1, model.LatestDisk(x.Replica.Votes, n)))
+			}
+			if m.Disk != 0 {
+				disks = disks.Put(m.From, m.Disk)
+			}
+			for _, y := range []*model.Node{&x, &want} {
+				y.Replica.SetVotes(c.FirstVoters(disks))
+				if s < reads {
+					y.Replica.Reading, y.Replica.Told = 0, nil
+				}
+				if s < checkpoints {
+					y.Disk.Slot, c.MaxSessions = 0, 1<<20
+				}
+			}
+			c.NodeReceive(&x, &m)
+			require.True(t, sameNode(x, want), "%s needs more than %s", v.name, stageNames[s])
+		}
+	}
+}
+
+func TestPageNamesEveryOperatorAndChoice(t *testing.T) {
+	page, err := os.ReadFile("../../../docs/verify/port.md")
+	require.NoError(t, err)
+	names := map[string]bool{}
+	for _, v := range slices.Concat(generated(t)[:]...) {
+		names[v.cause()] = true
+		for key := range v.choice {
+			names[key] = true
+		}
+	}
+	for name := range names {
+		assert.True(t, strings.Contains(string(page), "`"+name), "docs/verify/port.md does not name %s", name)
+	}
+}
+
+// The guide's test runs the example on all vectors of its stage, and with a bug.
+func TestExampleRefusesIncompleteFiles(t *testing.T) {
+	python := testenv.NeedProgram(t, "python3")
+	set, err := newSet(scenarios()[:2])
+	require.NoError(t, err)
+	dir := t.TempDir()
+	require.NoError(t, set.Write(dir, io.Discard))
+	read := func(name string) string {
+		text, err := os.ReadFile(filepath.Join(dir, name))
+		require.NoError(t, err)
+		return string(text)
+	}
+	assert.Contains(t, read("runs/bootstrap.txt"), decode(t, set.stages[acceptor][0])["name"].(string)+": ")
+
+	whole := read("1-acceptor.ndjson")
+	lines := slices.Collect(strings.Lines(whole))
+	for _, c := range []struct {
+		name, text string
+		exitCode   int
+	}{
+		{"whole", whole, 0},
+		{"another message", strings.Replace(whole, `"Promise"`, `"Accepted"`, 1), 1},
+		{"a later stage", read("2-leader.ndjson"), 1},
+		{"empty", "", 2},
+		{"no vectors", read("6-reads.ndjson"), 2},
+		{"no header", strings.Join(lines[1:], ""), 2},
+		{"cut after a line", strings.Join(lines[:len(lines)-1], ""), 2},
+		{"cut within a line", whole[:len(whole)-9], 2},
+		{"another version", strings.Replace(whole, `"version":`, `"version":9`, 1), 2},
+	} {
+		path := filepath.Join(dir, "file")
+		require.NoError(t, os.WriteFile(path, []byte(c.text), 0o644))
+		run := exec.CommandContext(t.Context(), python, "-B", "../../examples/port/run.py", path)
+		output, _ := run.CombinedOutput()
+		assert.Equal(t, c.exitCode, run.ProcessState.ExitCode(), "%s: %s", c.name, output)
+		assert.True(t, strings.HasPrefix(string(output), path), "%s: %s", c.name, output)
+	}
+}
