@@ -84,6 +84,9 @@ func Start(world *env.World, check *oracle.Set) *Workload {
 	if w.world.Users != nil {
 		w.beside(w.Load.runUsers)
 	}
+	if w.world.Steps != (plan.Steps{}) {
+		w.beside((&stepRunner{operator: w.operator}).run)
+	}
 	for _, f := range w.world.Faults {
 		w.schedule(f)
 	}
