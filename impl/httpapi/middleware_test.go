@@ -117,6 +117,35 @@ func TestFailedDownloadIsAnErrorBehindCompression(t *testing.T) {
 	})
 }
 
+type unwrappingGzipWriter struct{ *gzipWriter }
+
+func (w unwrappingGzipWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
+
+// A panic would end a program whose middleware runs the handler in a goroutine of its own.
+func TestFailedDownloadNeedsNoPanicIfMiddlewareUnwraps(t *testing.T) {
+	for _, major := range []int{1, 2} {
+		h := Handler(failingStreamer{newBank()}, discardLog)
+		server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			body := gzip.NewWriter(w)
+			defer body.Close()
+			wrapped := unwrappingGzipWriter{&gzipWriter{ResponseWriter: w, body: body}}
+			assert.NotPanics(t, func() { h.ServeHTTP(wrapped, r) })
+			_ = http.NewResponseController(w).SetWriteDeadline(time.Time{}) // This must not revive the response.
+		}))
+		server.EnableHTTP2 = major == 2
+		server.StartTLS()
+
+		response, err := server.Client().Get(server.URL + "/snapshot")
+		if err == nil {
+			assert.Equal(t, major, response.ProtoMajor)
+			_, err = io.ReadAll(response.Body)
+			response.Body.Close()
+		}
+		assert.Error(t, err, "half a snapshot looks complete over HTTP/%d", major)
+		server.Close()
+	}
+}
+
 // A failingWriter cancels its request at the first write, as net/http does when a write fails.
 type failingWriter struct {
 	http.ResponseWriter
