@@ -1,8 +1,10 @@
 package apply
 
 import (
+	"fmt"
 	"io"
 	"log/slog"
+	"reflect"
 	"strings"
 	"testing"
 
@@ -131,4 +133,32 @@ func TestStartAcceptsInstancesOfDifferentTypes(t *testing.T) {
 	next = struct{ mapMachine }{mapMachine{}}
 	require.NotPanics(t, func() { f.NewMachine() })
 	require.NoError(t, f.FinishStart(nil))
+}
+
+// wrongMethods has a method of each optional interface, with a wrong signature.
+type wrongMethods struct{ paxos.StateMachine }
+
+func (wrongMethods) Read()   {}
+func (wrongMethods) Fork()   {}
+func (wrongMethods) Stream() {}
+func (wrongMethods) View()   {}
+func (wrongMethods) Begin()  {}
+func (wrongMethods) Close()  {}
+
+// The warnings spell the signatures out, so they could differ from the interfaces.
+func TestWarningsHaveTheSignaturesOfTheInterfaces(t *testing.T) {
+	var text strings.Builder
+	warnOfNearMisses(slog.New(slog.NewTextHandler(&text, nil)), wrongMethods{})
+	for _, optional := range []reflect.Type{
+		reflect.TypeFor[paxos.Reader](), reflect.TypeFor[paxos.Forker](), reflect.TypeFor[batch.Streamer](),
+		reflect.TypeFor[batch.Viewer](), reflect.TypeFor[batch.Versioned](), reflect.TypeFor[io.Closer](),
+	} {
+		var required []string
+		for m := range optional.Methods() {
+			if _, isBasic := reflect.TypeFor[paxos.StateMachine]().MethodByName(m.Name); !isBasic {
+				required = append(required, m.Name+strings.TrimPrefix(m.Type.String(), "func"))
+			}
+		}
+		require.Contains(t, text.String(), fmt.Sprintf(`interface=%v requires="%v"`, optional, required))
+	}
 }
