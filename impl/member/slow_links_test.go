@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/internal/member/base"
+	"multipaxos/impl/internal/member/peermsg"
 	"multipaxos/impl/paxos"
 )
 
@@ -128,6 +129,24 @@ type busyLinks struct {
 func (busyLinks) Connected(paxos.NodeID) bool { return true }
 func (n busyLinks) Received(paxos.NodeID) uint64 {
 	return uint64(time.Since(n.start).Seconds() * float64(n.rate))
+}
+
+// A leader that has restarted follows a peer, which may still take it for the leader. An election may
+// need the reports of both.
+func TestMemberReportsAStallAlthoughCommandsArrive(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newScript(t, func(o *Options) {
+			connect := o.Connect
+			o.Connect = func(receive func(paxos.NodeID, []byte)) (Network, error) {
+				n, err := connect(receive)
+				return busyLinks{n.(*link), time.Now(), 200_000}, err
+			}
+		})
+		s.repeat(4, 1)
+		require.Zero(t, countOf[paxos.Stalled](s), "the bytes may be those of a decision")
+		s.repeat(3, 1, &peermsg.Command{ID: 1})
+		require.Positive(t, countOf[paxos.Stalled](s))
+	})
 }
 
 func TestOversizedFrameMovesAtTheSpeedOfTheLink(t *testing.T) {
