@@ -345,6 +345,11 @@ func TestOptionsRoundTrip(t *testing.T) {
 		`{"users":{"for":9,"groups":[{"workers":1,"cost":-1}]}}`:  "must not be negative",
 		`{"users":{"for":9,"groups":[{"burst":1,"deadline":9}]}}`: "burst needs every",
 
+		`{"steps":{"size":1}}`:             "writes_at must be",
+		`{"steps":{"size":-1}}`:            "size must be from 0",
+		`{"steps":{"size":1},"nodes":2}`:   "steps need 3 or 5 nodes",
+		`{"steps":{"writes_at":"leader"}}`: "unknown action, role or timing",
+
 		`{"interruption":{"kind":"rain","when":"idle"}}`:              `interruption: unknown kind "rain"`,
 		`{"interruption":{"kind":"close"}}`:                           "when must name a situation",
 		`{"interruption":{"kind":"close","when":"leading,flushing"}}`: `write when as "flushing, leading"`,

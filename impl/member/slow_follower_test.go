@@ -2,12 +2,15 @@ package member
 
 import (
 	"fmt"
+	"slices"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/impl/internal/member/peermsg"
 	"multipaxos/impl/paxos"
 )
 
@@ -115,6 +118,31 @@ func TestSlowQueryOnlyLetsOthersCampaignFirst(t *testing.T) {
 	}
 }
 
+// Among real members, the others often win the race anyway. Here nobody else campaigns.
+func TestMemberInASlowQueryCampaignsOnlyAfterTwoTimeouts(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newScript(t, withSlowCalls)
+		go s.member.Read(t.Context(), "slow")
+		asks, _ := sentOf[paxos.Ask](s)
+		require.NotEmpty(t, asks)
+		s.send(1, paxos.Told{Number: asks[len(asks)-1].Number, Slot: s.slot, Disk: s.member.Status().Voters.DiskOf(1)})
+		s.lead(1, 0)
+		s.decideNoop()
+		require.True(t, inspect(t, s.member, func(m *core) bool { return m.applier.WaitsOnlyForQuery(s.slot) }))
+		s.send(1, paxos.Active{BallotNum: s.ballot, Slot: s.slot + 1})
+
+		campaignsWithin := func(d time.Duration) bool {
+			for end := time.Now().Add(d); time.Now().Before(end); time.Sleep(DefaultLeaderTimeout / 10) {
+				s.send(1, paxos.Stalled{})
+				s.send(3, paxos.Stalled{})
+			}
+			return countOf[paxos.Prepare](s) > 0
+		}
+		require.False(t, campaignsWithin(19*DefaultLeaderTimeout/10))
+		require.True(t, campaignsWithin(DefaultLeaderTimeout/2))
+	})
+}
+
 func TestLaggardsDoNotReplaceALeaderAfterAHiccup(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := laggingCluster(t, DefaultLeaderTimeout/4, 2, 3)
@@ -157,5 +185,36 @@ func TestSlowReplacementGetsItsVote(t *testing.T) {
 		_, err := leader.Invoke(withinTimeouts(t, 3), "anne")
 		require.NoError(t, err)
 		require.Less(t, c.nodes[3].Status().Slot+10, leader.Status().Slot, "N3 does not lag")
+	})
+}
+
+// N3 is admitted while it lags, but votes only once it has applied that decision.
+func TestRemovalWaitsUntilAReplacementCanVote(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := ledBy(t, 1, withSlowMembers(10*DefaultLeaderTimeout, 3))
+		c.kill(3)
+		delete(c.disks, 3)
+		leader, replacement := c.nodes[1], c.start(3)
+
+		// A slow command gets ahead of N3's request for its vote.
+		var hasAsked atomic.Bool
+		c.setFilter(func(from, _ paxos.NodeID, frame []byte) bool {
+			parts, _ := peermsg.Decode(from, frame)
+			asks := slices.ContainsFunc(parts, func(part peermsg.Part) bool {
+				p, ok := part.Paxos.(paxos.Propose)
+				return ok && p.Proposal.Disk != 0
+			})
+			hasAsked.CompareAndSwap(false, asks)
+			return asks
+		})
+		c.await(3, "asks for its vote", func(Status) bool { return hasAsked.Load() })
+		c.invoke(1, "slow")
+		c.setFilter(nil)
+		c.await(1, "admits N3", func(s Status) bool { return s.Voters.DiskOf(3) == replacement.Status().Disk })
+
+		require.ErrorIs(t, leader.Remove(withinTimeouts(t, 5), 2), ErrFewVotes)
+		require.False(t, replacement.Status().Votes)
+		c.await(3, "votes", func(s Status) bool { return s.Votes })
+		require.NoError(t, leader.Remove(withinTimeouts(t, 5), 2), "the cluster is idle")
 	})
 }

@@ -59,6 +59,8 @@ func TestRemovalIsProposedOnlyIfAHealthyQuorumRemains(t *testing.T) {
 		"N3 never joined":  {conditions{2: {}}, func(a *removalTest) { a.node.Replica.Voters.Put(3, 0) }, true, ""},
 		"N2 is down":       {conditions{3: {}}, none, false, "respond and have a vote"},
 		"N2 is older":      {conditions{1: bad}, func(a *removalTest) { a.older = paxos.AddressesOf(2) }, true, ""},
+		"N2 lags too far":  {conditions{2: {Backlogged: true}, 3: {}}, none, false, "[N2] cannot vote until"},
+		"N3 lags too far":  {conditions{2: {}, 3: {Backlogged: true}}, none, true, ""},
 		"one quarantined":  {conditions{2: bad, 3: {}}, none, true, ""},
 		"two quarantined":  {conditions{1: bad, 2: bad, 3: {}}, none, false, "are quarantined"},
 		"all quarantined":  {conditions{1: bad, 2: bad, 3: bad}, none, true, ""},
