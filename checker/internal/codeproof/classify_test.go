@@ -74,6 +74,8 @@ func unrelated(s square) { s.size() }`, "//proof:scope box", "")
 	require.ElementsMatch(t, []string{"box.size", "direct", "caller", "indirect", "throughVariable", "dynamic"}, names)
 }
 
+// A driver may call a step in any state, so a call from other code must not count as its proof.
+// And a function whose body the proof replaces must be pinned, or any edit of it would be accepted.
 func TestExecutionAloneCoversNoStepAndNoModel(t *testing.T) {
 	const step = "func (n Node) Step() { n.b.n++ }\nfunc f(b *box) { Node{b}.Step() }"
 	assert.Contains(t, classifyWith(t, step, "f(b)", ""), "Node.Step may change the state")
@@ -82,7 +84,8 @@ func TestExecutionAloneCoversNoStepAndNoModel(t *testing.T) {
 	}
 }
 
-// A function is read-only only if all that it has the library call is.
+// A read-only function needs no theorem. If one could pass the library a callback that writes, it
+// would change the state unseen. So only a literal or a named function that is read-only will do.
 func TestCallbacks(t *testing.T) {
 	const code = `
 type compare = func(*box, int16) int
@@ -90,13 +93,11 @@ type hooks struct{ compare compare }
 type comparer interface{ compare(*box, int16) int }
 func write(b *box, n int16) int { b.n = n; return 0 }
 func read(b *box, n int16) int { return int(b.n - n) }
-func readAny[T any](T, int16) int { return 0 }
 func (pair) compare(*box, int16) int { return 0 }
 func (h hooks) get() compare { return h.compare }
 func (h hooks) all(s []*box) ([]*box, int16, compare) { return s, 1, h.compare }
-var writer, reader, Reader = write, read, read
+var writer, Reader = write, read
 var writingLiteral = func(b *box, n int16) int { b.n = n; return 0 }
-var readingLiteral = func(b *box, n int16) int { return 0 }
 func f[F ~compare, I ~func(func() bool)](s []*box, g compare, h hooks, c comparer, list []compare, generic F, seq I) {`
 	isReadOnly := func(body string) bool {
 		body = strings.ReplaceAll(body, "search(", "slices.BinarySearchFunc(s, 1, ")
@@ -118,8 +119,8 @@ func f[F ~compare, I ~func(func() bool)](s []*box, g compare, h hooks, c compare
 		assert.False(t, isReadOnly(body), body)
 	}
 	for _, body := range []string{
-		"search((read))", "search(reader)", "search(readingLiteral)", "search(pair{}.compare)", "search(readAny[*box])",
-		"k := func(b *box, n int16) int { return read(b, n) }; search(k)",
+		"search((read))", "search(pair{}.compare)",
+		"search(func(b *box, n int16) int { return read(b, n) })",
 	} {
 		assert.True(t, isReadOnly(body), body)
 	}

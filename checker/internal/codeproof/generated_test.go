@@ -1,217 +1,352 @@
 package codeproof
 
 import (
+	"cmp"
+	_ "embed"
 	"flag"
 	"fmt"
-	"math/rand/v2"
+	"hash/crc32"
+	"math/big"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/checker/internal/rescue"
 	"multipaxos/checker/proof"
+	"multipaxos/internal/testutil/testenv"
 )
 
-var programs = flag.Int("programs", 30, "number of generated programs")
+// Here the Go compiler judges the prover. The prover may refuse any random program. Of the others,
+// it must prove nothing that the compiled program contradicts.
 
-// A generator writes random functions that cannot panic.
-type generator struct {
-	*rand.Rand
-	loops bool
+var (
+	programs  = flag.Int("programs", 300, "number of random programs")
+	firstSeed = flag.Uint64("first", 0, "seed of the first random program")
+	startRule = flag.String("rule", "$Program", "statements of the random programs; see testdata/programs/grammar.txt")
+
+	//go:embed testdata/programs/prelude.go.txt
+	preludeText string
+	//go:embed testdata/programs/trusted.go.txt
+	trustedText string
+	//go:embed testdata/programs/driver.go.txt
+	driverText string
+)
+
+// Linking is slow, so many programs share an executable. Fewer share a package of the prover, whose
+// cost for each theorem grows with the package.
+const (
+	programsPerBuild   = 1000
+	programsPerPackage = 40
+)
+
+func TestGeneratedPrograms(t *testing.T) { judgeSeeds(t, *firstSeed, *programs) }
+
+func TestLongSampleOfPrograms(t *testing.T) {
+	testenv.Long(t)
+	judgeSeeds(t, 1000, 4000)
 }
 
-const generatedParams = "a uint8, b int16, c uint64, d int, f bool"
-
-const generatedPrelude = `
-type result struct {
-	a, size, first, last uint8
-	b, n, m              int16
-	c                    uint64
-	d, length            int
-	f                    bool
-	p, q                 pair
-}
-`
-
-const generatedStart = `
-	p, o := pair{a, b}, &box{n: b, p: pair{y: 7}}
-	other := o
-	if f {
-		other = &box{n: 3}
+func judgeSeeds(t *testing.T, first uint64, n int) {
+	var sum tally
+	for done := 0; done < n; done += programsPerBuild {
+		judgePrograms(t, drawMany(first+uint64(done), min(programsPerBuild, n-done), *startRule), &sum)
+		t.Logf("%+v", sum)
 	}
-	var sh shape = square{a}
-	s := []uint8{1, a, 3}
-	done := func() result {
-		size := sh.size()
-		return result{a, size, s[0], s[len(s)-1], b, o.n, other.n, c, d, len(s), f, p, o.p}
+	if n >= 300 && *startRule == "$Program" {
+		require.Greater(t, sum.accepted, n/3, "the prover refuses too much")
+		require.Greater(t, sum.confirmed, n/5, "the prover proves too little")
 	}
-`
-
-var integerTypes = []string{"uint8", "int16", "uint64", "int"}
-
-var integerPlaces = map[string][]string{
-	"uint8": {"a", "p.x", "o.p.x", "other.p.x", "s[1]", "s[len(s)-1]"}, "int16": {"b", "p.y", "o.n", "other.n"},
-	"uint64": {"c"}, "int": {"d"},
 }
 
-func (g generator) pick(list ...string) string { return list[g.IntN(len(list))] }
-
-func (g generator) integer(typ string, depth int) string {
-	if depth == 0 {
-		return g.pick(integerPlaces[typ]...)
-	}
-	left, right, constant := g.integer(typ, depth-1), g.integer(typ, g.IntN(depth)), g.pick("1", "2", "7", "100")
-	return g.pick(
-		"("+left+g.pick(" + ", " - ")+right+")",
-		"("+left+g.pick(" + ", " - ", " * ", " / ", " % ")+constant+")",
-		g.pick("min(", "max(")+left+", "+right+")",
-		typ+"("+g.integer(g.pick(integerTypes...), depth-1)+")",
-		"(-"+left+")",
-		left,
-	)
+// FuzzPrograms goes on with other seeds.
+func FuzzPrograms(f *testing.F) {
+	testenv.NeedZ3(f)
+	f.Fuzz(func(t *testing.T, input []byte) {
+		first := uint64(crc32.ChecksumIEEE(input)) * programsPerPackage
+		judgePrograms(t, drawMany(first, programsPerPackage, *startRule), &tally{})
+	})
 }
 
-func (g generator) condition(depth int) string {
-	typ := g.pick(integerTypes...)
-	comparison := g.integer(typ, 1) + g.pick(" < ", " <= ", " > ", " >= ", " == ", " != ") +
-		g.pick(g.integer(typ, 0), "0", "3")
-	if depth == 0 {
-		return g.pick(comparison, comparison, comparison, "f", "(p == o.p)", "o == other", "(sh == shape(p))",
-			"s[1:][0] > 2")
-	}
-	return g.pick("!("+g.condition(depth-1)+")", "("+comparison+g.pick(" && ", " || ")+g.condition(depth-1)+")",
-		comparison)
+// A tally counts programs. One is confirmed if its formula allows a compiled result and no other.
+type tally struct{ programs, accepted, confirmed, wrong int }
+
+// A trial is a sample that the prover has accepted.
+type trial struct {
+	sample
+	x         *executor
+	in, out   *term  // out is nil if all paths panic
+	contracts []*run // the proofs of its contracts and lemmas
+
+	results          []string // of the compiled program, for each input
+	confirmed, wrong bool
 }
 
-func (g generator) simpleStatement() string {
-	typ := g.pick(integerTypes...)
-	place, other, v := g.integer(typ, 0), g.integer(typ, 0), g.integer(typ, 2)
-	small := g.integer("uint8", 1)
-	swap := place + ", " + other + " = " + other + ", " + place
-	if typ == "uint8" {
-		swap = "a, p.x = p.x, a"
+func (c *trial) fail(t *testing.T, format string, args ...any) {
+	if !c.wrong {
+		t.Errorf("%s\n%s\nTo repeat: go test ./checker/internal/codeproof -run GeneratedPrograms "+
+			"-args -programs 1 -first %d -rule '%s'", fmt.Sprintf(format, args...), c.sample, c.seed, c.rule)
 	}
-	return g.pick(
-		place+g.pick(" = ", " += ", " -= ")+v, place+" = "+v, place+g.pick("++", "--"), swap,
-		"f = "+g.condition(1), "o.p = p", "p = other.p", "p = pair{y: b}", "other = &box{p: p}", "o, other = other, o",
-		"sh = "+g.pick("p", "o", "square{"+small+"}"),
-		"{ before := bump(&"+g.pick("a", "p.x", "o.p.x")+", "+small+"); s[0] = before }",
-		"{ q := &a; if f { q = &p.x }; *q = "+small+" }",
-		"func() { a := "+small+"; p.x = a; d++ }()",
-		"s = append(s, "+small+")", "s = slices.Insert(s, "+g.pick("0", "2")+", "+small+")",
-		"d = copy("+g.pick("s, s[1:]", "s[1:], s", "s[:2], []uint8{a}")+")",
-		"clear("+g.pick("s", "s[1:2]", "s[2:]")+")",
-		"{ t := make([]uint8, len(s)+1); copy(t, s); s = slices.Clone(t) }", "s = append(s, []uint8{a, 2}...)",
-		"other = new(box)",
-		"if q, ok := sh.(pair); ok { p = q } else { a = q.x }",
-		"{ var q pair; var z = a; q.x = z; p = q }",
-	)
+	c.wrong = true
 }
 
-// block returns statements. jump is one that may end it.
-func (g generator) block(depth int, jump string) string {
-	var lines []string
-	for range 1 + g.IntN(3) {
-		if depth == 0 || g.IntN(2) == 0 {
-			lines = append(lines, g.simpleStatement())
-			continue
+func drawMany(first uint64, n int, rule string) (samples []sample) {
+	for i := range uint64(n) {
+		samples = append(samples, draw(first+i, rule))
+	}
+	return samples
+}
+
+func judgePrograms(t *testing.T, samples []sample, sum *tally) {
+	z3 := newChecker(t, nil).z3
+	var trials []*trial
+	for some := range slices.Chunk(samples, programsPerPackage) {
+		trials = append(trials, accept(t, some)...)
+	}
+	runCompiled(t, trials)
+
+	var formulas, proofs questions
+	for _, c := range trials {
+		for i, result := range c.results {
+			c.compare(t, c.inputs[i], result, &formulas, &proofs)
 		}
-		inner := func(jump string) string { return g.block(depth-1, jump) }
-		switch g.IntN(6) {
-		case 0:
-			lines = append(lines, "if "+g.condition(1)+" {\n"+inner(jump)+"\n} else {\n"+inner(jump)+"\n}")
-		case 1:
-			lines = append(lines, "if "+g.condition(1)+" {\n"+inner(jump)+"\n"+jump+"\n}")
-		case 2:
-			lines = append(lines,
-				"switch a % 4 {\ndefault:\n"+inner("break")+"\ncase 0, 2:\n"+inner(jump)+"\ncase 1:\n}")
-		case 3:
-			lines = append(lines,
-				"switch {\ncase "+g.condition(0)+":\n"+inner("break")+"\ncase d > 0:\n"+inner(jump)+"\n}")
-		case 4:
-			lines = append(lines,
-				"switch v := sh.(type) {\ncase square:\na = v.side\ncase pair, nil:\n"+inner(jump)+"\n}")
+	}
+	formulas.answer(t, z3)
+	proofs.answer(t, z3)
+
+	sum.programs += len(samples)
+	sum.accepted += len(trials)
+	for _, c := range trials {
+		if c.wrong {
+			sum.wrong++
+		} else if c.confirmed {
+			sum.confirmed++
+		}
+	}
+}
+
+// compare asks whether the formula allows the compiled result for an input. It need not if an
+// obligation fails, as for a wrong invariant. Otherwise the prover has proved a false theorem.
+func (c *trial) compare(t *testing.T, input, result string, formulas, proofs *questions) {
+	x := c.x
+	given := x.equal(c.in, parseTerm(x.terms, c.in.sort, input))
+	mustFail := func() {
+		main := &run{builder: x.terms}
+		for _, o := range x.obligations {
+			narrowed := *o
+			narrowed.query = x.and(given, o.query)
+			main.obligations = append(main.obligations, &narrowed)
+		}
+		proofs.ask(append([]*run{main}, c.contracts...), func(proved []bool) {
+			if !slices.Contains(proved, false) {
+				c.fail(t, "false theorem: for the input %s, the result is not %s", input, result)
+			}
+		})
+	}
+	if result == "panic" || c.out == nil {
+		if result != "panic" || c.total {
+			mustFail()
+		}
+		return
+	}
+
+	equal := x.equal(c.out, parseTerm(x.terms, c.out.sort, result))
+	claims := []*obligation{x.newObligation("It has another result.", x.and(given, equal))}
+	if c.isExact() {
+		claims = append(claims, x.newObligation("It has this result.", x.and(given, x.not(equal))))
+	}
+	formulas.ask([]*run{{builder: x.terms, obligations: claims}}, func(proved []bool) {
+		switch {
+		case proved[0]:
+			mustFail()
+		case len(proved) == 1:
+		case proved[1]:
+			c.confirmed = true
 		default:
-			if g.loops {
-				header := g.pick("for range a % 3", "for i := 0; i < 2; i++", "for range []int{1, 2}")
-				lines = append(lines, header+" {\n"+inner(g.pick("break", "continue", "return done()"))+"\n}")
+			c.fail(t, "unproved theorem: for the input %s, the result is %s", input, result)
+		}
+	})
+}
+
+var unknownFunction = regexp.MustCompile(`^(f\.|sort/|len/string)`)
+
+// isExact reports whether the formula leaves nothing open, as it does after a loop or a contract.
+func (c *trial) isExact() bool {
+	for _, t := range c.x.table {
+		if t.newest > c.in.newest || t.kind == symbolTerm && unknownFunction.MatchString(t.op) {
+			return false
+		}
+	}
+	return true
+}
+
+// parseTerm reads nested structs of numbers and truth values, as package fmt prints them.
+func parseTerm(b *terms, s *sort, text string) *term {
+	words := strings.FieldsFunc(text, func(r rune) bool { return strings.ContainsRune("{}, ", r) })
+	var next func(s *sort) *term
+	next = func(s *sort) *term {
+		if s.isStruct {
+			var fields []*term
+			for _, f := range s.constructors[0].fields {
+				fields = append(fields, next(f))
 			}
+			return b.construct(s.constructors[0], fields...)
 		}
+		word := words[0]
+		words = words[1:]
+		if n, ok := new(big.Int).SetString(word, 10); ok {
+			return b.bigInt(n)
+		}
+		return b.bool(word == "true")
 	}
-	return strings.Join(lines, "\n")
+	return next(s)
 }
 
-func (g generator) arguments(k int) []string {
-	return []string{
-		fmt.Sprint([]int{0, 255, 2, 129}[k] ^ g.IntN(2)), g.pick("0", "-1", "3", "32767", "-32768", "300"),
-		g.pick("0", "3", "18446744073709551615", "9223372036854775808", "70000"),
-		g.pick("0", "-7", "3", "9223372036854775807", "-9223372036854775808"), g.pick("true", "false"),
+// goFile returns a file of package main with the imports that its text needs.
+func goFile(text string) string {
+	header := "package main\n"
+	for _, name := range []string{"fmt", "iter", "slices", "sort"} {
+		if strings.Contains(text, name+".") {
+			header += fmt.Sprintf("import %q\n", name)
+		}
 	}
+	return header + text
 }
 
-// For each input, the formula must allow the result of the compiled program. Unless the program has
-// a loop, for which there is no invariant, it must allow no other.
-func TestGeneratedPrograms(t *testing.T) {
-	const inputs = 4
-	code, calls := generatedPrelude, ""
-	var arguments [][]string
-	for i := range *programs {
-		g := generator{rand.New(rand.NewPCG(uint64(i), 0)), i%3 == 2}
-		code += fmt.Sprintf("func f%d(%s) result {%s%s\n%s\nreturn done()\n}\n",
-			i, generatedParams, generatedStart, g.block(2, "return done()"), g.block(2, "return done()"))
-		for k := range inputs {
-			arguments = append(arguments, g.arguments(k))
-			calls += fmt.Sprintf("fmt.Printf(\"%%#v\\n\", f%d(%s))\n", i,
-				strings.Join(arguments[len(arguments)-1], ", "))
-		}
-	}
-	file := filepath.Join(t.TempDir(), "main.go")
-	main := "package main\nimport (\"fmt\"; \"slices\")\nvar _ = slices.Max[[]int]\n" + smallTypes + code +
-		"func main() {\n" + calls + "}\n"
-	require.NoError(t, os.WriteFile(file, []byte(main), 0o644))
-	out, err := exec.Command("go", "run", file).CombinedOutput()
-	require.NoError(t, err, "%s", out)
-	results := strings.Split(strings.ReplaceAll(string(out), "main.", ""), "\n")
+func (s sample) codeFile() string  { return fmt.Sprintf("code%d.go", s.seed) }
+func (s sample) proofFile() string { return fmt.Sprintf("proof_%d_test.go", s.seed) }
 
-	theorems := ""
-	for i := range *programs {
-		theorems += fmt.Sprintf("//proof:theorem\nfunc prove%d(%s) {\ngot := f%[1]d(a, b, c, d, f)\n", i,
-			generatedParams)
-		for k := i * inputs; k < (i+1)*inputs; k++ {
-			a := arguments[k]
-			theorems += fmt.Sprintf("if a == %s && b == %s && c == %s && d == %s && f == %s { observe(got == %s) }\n",
-				a[0], a[1], a[2], a[3], a[4], results[k])
-		}
-		theorems += "}\n"
+// accept returns the samples that the prover neither refuses to execute, nor to classify.
+func accept(t *testing.T, samples []sample) (trials []*trial) {
+	texts := map[string]string{
+		"prelude.go": goFile(smallTypes + preludeText), "proof_trusted_main_test.go": goFile(trustedText),
 	}
-	theorems += "func observe(equal bool) {\n" +
-		"if arbitrary[bool]() { holds(`only`, equal) } else { holds(`allowed`, !equal) } }"
-	p, err := loadSmall(t, code, theorems, "")
-	require.NoError(t, err)
-	runs, err := executeAll(p)
-	require.NoError(t, err)
-	c := newChecker(t, p)
-	for i, r := range runs {
-		f := p.functions[fmt.Sprint("f", i)].decl
-		// With triggers alone, z3 stops at a model that it cannot check against the axioms of
-		// slices.
-		answers, err := c.z3.run(t.Context(), "(set-option :smt.mbqi false)\n"+r.script(r.obligations, resourceLimit),
-			func(string) bool { return false })
+	for _, name := range sharedFiles {
+		data, err := os.ReadFile(filepath.Join(root, Protocol, name))
 		require.NoError(t, err)
-		allowed := 0
-		for k, o := range r.obligations {
-			if o.rule == "allowed" {
-				require.NotEqualValues(t, proof.Unsat, answers[k], "the formula excludes what this does: %s",
-					p.source(f))
-				allowed++
-			} else if len(loopsOf(f)) == 0 {
-				require.EqualValues(t, proof.Unsat, answers[k], "%s: the formula allows more than this does: %s",
-					o.rule, p.source(f))
-			}
+		texts[name] = strings.Replace(string(data), "package paxos", "package main", 1)
+	}
+	for _, s := range samples {
+		texts[s.codeFile()], texts[s.proofFile()] = goFile(s.texts["code"]), goFile(s.texts["proof"])
+	}
+	p, err := load(texts, nil, &proof.Source{})
+	if err != nil {
+		file, _, _ := strings.Cut(err.Error(), ":")
+		t.Fatalf("%v\n%s", err, texts[file])
+	}
+
+	refusals := map[string]string{} // by file
+	var runs []*run
+	for _, s := range samples {
+		c := &trial{sample: s}
+		switch err := rescue.Do(func() error { return c.execute(p) }); {
+		case err == nil:
+			trials, runs = append(trials, c), append(append(runs, c.x.run), c.contracts...)
+		case strings.HasPrefix(err.Error(), "panic: "):
+			c.fail(t, "the prover crashes: %v", err)
+		default:
+			refusals[s.codeFile()] = err.Error()
 		}
-		require.Equal(t, inputs, allowed, p.source(f))
+	}
+	_, err = p.classify(runs, nil)
+	for line := range strings.Lines(fmt.Sprint(err)) {
+		file, _, _ := strings.Cut(line, ":")
+		refusals[file] = cmp.Or(refusals[file], line)
+	}
+	if *programs == 1 {
+		t.Logf("%s\n%s", samples[0], cmp.Or(refusals[samples[0].codeFile()], "accepted"))
+	}
+	return slices.DeleteFunc(trials, func(c *trial) bool { return refusals[c.codeFile()] != "" })
+}
+
+// execute executes the program for an arbitrary input, and then the proofs of its contracts.
+func (c *trial) execute(p *program) (err error) {
+	defer rescue.Caught(&err)
+	p.marks["total"] = c.total
+	f := p.functions[fmt.Sprint("f", c.seed)]
+
+	// Local contracts and definitions are known only to the theorems in their file.
+	main := &theorem{name: f.name, pos: f.decl.Pos()}
+	own := slices.DeleteFunc(slices.Clone(p.theorems), func(t *theorem) bool { return p.fileOf(t.pos) != c.proofFile() })
+	if len(own) > 0 && c.seed%5 > 0 {
+		main.pos = own[0].pos
+	}
+	c.x = p.newExecutor(main, nil)
+	args := c.x.arbitraryArguments(f, nil)
+	c.in, c.out = args[0].term, c.x.inline(&closure{function: f}, nil, args, false).term
+	for _, t := range own {
+		c.contracts = append(c.contracts, rescue.Must(p.execute(t, nil)))
+	}
+	return checkAcyclic(c.contracts)
+}
+
+// runCompiled sets the results of the trials.
+func runCompiled(t *testing.T, trials []*trial) {
+	var code, calls strings.Builder
+	bySeed := map[string]*trial{}
+	for _, c := range trials {
+		code.WriteString(c.texts["code"] + c.texts["driver"])
+		fmt.Fprintf(&calls, "{%d, f%[1]d, []input{%s}},\n", c.seed, strings.Join(c.inputs, ", "))
+		bySeed[fmt.Sprint(c.seed)] = c
+	}
+	dir := t.TempDir()
+	text := goFile(smallTypes + preludeText + driverText + code.String() + "var calls = []call{\n" + calls.String() + "}")
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "main.go"), []byte(text), 0o644))
+	out, err := exec.CommandContext(t.Context(), "go", "run", "-gcflags=-N -l", filepath.Join(dir, "main.go")).
+		CombinedOutput()
+	require.NoError(t, err, "%.2000s", out)
+
+	for line := range strings.Lines(string(out)) {
+		seed, result, _ := strings.Cut(strings.TrimSpace(line), " ")
+		if c := bySeed[seed]; result == "writes" {
+			c.fail(t, "false theorem: a function that no theorem covers leaves the state alone")
+		} else {
+			c.results = append(c.results, result)
+		}
+	}
+	for _, c := range trials {
+		require.Len(t, c.results, len(c.inputs), "%s", c.sample)
+	}
+}
+
+// questions collects queries for one z3, which takes longer to start than to answer one.
+type questions struct {
+	script  strings.Builder
+	queries int
+	readers []func(proved []bool)
+}
+
+// ask arranges for read to learn which obligations of the runs are proved.
+func (q *questions) ask(runs []*run, read func(proved []bool)) {
+	first := q.queries
+	for _, r := range runs {
+		s := newScript(r.builder)
+		for _, o := range r.obligations {
+			s.ask(o, resourceLimit)
+		}
+		fmt.Fprintf(&q.script, "(push 1)\n%s(pop %d)\n", s, 1+len(s.scopes))
+		q.queries += len(r.obligations)
+	}
+	end := q.queries
+	q.readers = append(q.readers, func(proved []bool) { read(proved[first:end]) })
+}
+
+func (q *questions) answer(t *testing.T, z3 *solver) {
+	// With triggers alone, z3 stops at a model that it cannot check against the axioms of slices.
+	script := "(set-option :smt.mbqi false)\n" + q.script.String()
+	answers, err := z3.run(t.Context(), script, func(string) bool { return false })
+	require.NoError(t, err)
+	require.Len(t, answers, q.queries)
+	var proved []bool
+	for _, a := range answers {
+		proved = append(proved, proof.Answer(a) == proof.Unsat)
+	}
+	for _, read := range q.readers {
+		read(proved)
 	}
 }

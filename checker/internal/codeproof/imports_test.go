@@ -32,6 +32,12 @@ func TestImportsOfTheModuleShareOneProtocol(t *testing.T) {
 	require.True(t, slices.Contains(wire.Imports(), paxos))
 }
 
+// A later Go lets a literal name the field of an embedded struct, which the executor would drop.
+func TestLaterLanguageIsRefused(t *testing.T) {
+	_, err := loadSmall(t, "type outer struct{ pair }\nvar _ = outer{x: 1}", "", "")
+	require.ErrorContains(t, err, "code.go:")
+}
+
 // A script stands in for the go command, and returns a package in a later format.
 func TestUnusableGoCommand(t *testing.T) {
 	exports, err := exportFiles([]string{"cmp"})

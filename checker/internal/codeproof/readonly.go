@@ -5,7 +5,6 @@ import (
 	"go/token"
 	"go/types"
 	"slices"
-	"strings"
 )
 
 // This file recognizes the functions that need no theorem, because they evidently change nothing.
@@ -78,18 +77,16 @@ func (p *program) isReadOnlyCall(e *ast.CallExpr, in *function) bool {
 		return slices.Contains(readOnlyCalls, o.Name()) || o.Name() == "append" && p.onlyGrows(e.Args[0], in)
 	case *types.Func:
 		return (p.declarationOf(o) != nil || slices.Contains(readOnlyCalls, p.nameOf(o))) &&
-			all(e.Args, func(arg ast.Expr) bool { return !mayBeFunction(p.info.TypeOf(arg)) || p.isExamined(arg, in) })
+			all(e.Args, func(arg ast.Expr) bool { return !mayBeFunction(p.info.TypeOf(arg)) || p.isExamined(arg) })
 	}
 	return false
 }
 
-// mayBeFunction reports whether a value of type t, or one of several results, can be called.
+// mayBeFunction reports whether a value of type t may be called, or consists of several results.
 func mayBeFunction(t types.Type) bool {
 	switch t := t.Underlying().(type) {
-	case *types.Signature:
+	case *types.Signature, *types.Tuple:
 		return true
-	case *types.Tuple:
-		return !all(slices.Collect(t.Variables()), func(v *types.Var) bool { return !mayBeFunction(v.Type()) })
 	case *types.Interface: // the constraint of a type parameter
 		return slices.ContainsFunc(slices.Collect(t.EmbeddedTypes()), mayBeFunction)
 	case *types.Union:
@@ -100,42 +97,13 @@ func mayBeFunction(t types.Type) bool {
 
 // isExamined reports whether the callback e is a function whose body isReadOnly sees, or one of
 // the library that changes nothing.
-func (p *program) isExamined(e ast.Expr, in *function) bool {
+func (p *program) isExamined(e ast.Expr) bool {
 	e = ast.Unparen(e)
-	if instance, ok := e.(*ast.IndexExpr); ok && mayBeFunction(p.info.TypeOf(instance.X)) {
-		e = instance.X
-	}
-	switch o := p.info.Uses[nameIn(e)].(type) {
-	case *types.Func:
+	if o, ok := p.info.Uses[nameIn(e)].(*types.Func); ok {
 		return p.declarationOf(o) != nil || p.nameOf(o) == "cmp.Compare" || p.nameOf(o) == "strings.Compare"
-	case *types.Var:
-		value := p.onlyValue(o, in)
-		return value != nil && p.isExamined(value, in)
 	}
 	_, isLiteral := e.(*ast.FuncLit)
 	return isLiteral
-}
-
-// onlyValue returns the expression that initializes a variable, or nil if it may get another value.
-func (p *program) onlyValue(v *types.Var, in *function) (value ast.Expr) {
-	if !v.Exported() {
-		value = p.initializers[v]
-	}
-	for n := range ast.Preorder(in.decl.Body) {
-		s, ok := n.(*ast.AssignStmt)
-		if !ok {
-			continue
-		}
-		for i, left := range s.Lhs {
-			switch id := nameIn(ast.Unparen(left)); {
-			case p.info.Uses[id] == v:
-				return nil
-			case p.info.Defs[id] == v && len(s.Lhs) == len(s.Rhs):
-				value = s.Rhs[i]
-			}
-		}
-	}
-	return value
 }
 
 // onlyGrows reports whether e is a variable that starts as nil and is only appended to, so that its
@@ -156,8 +124,9 @@ func (p *program) onlyGrows(e ast.Expr, in *function) bool {
 			declared = declared || n.Values == nil &&
 				slices.ContainsFunc(n.Names, func(id *ast.Ident) bool { return isVariable(id) })
 		case *ast.AssignStmt:
-			if slices.ContainsFunc(n.Lhs, isVariable) &&
-				!strings.HasPrefix(p.source(n), id.Name+" = append("+id.Name+",") {
+			call, _ := n.Rhs[0].(*ast.CallExpr)
+			grows := len(n.Lhs) == 1 && call != nil && p.source(call.Fun) == "append" && isVariable(call.Args[0])
+			if slices.ContainsFunc(n.Lhs, isVariable) && !grows {
 				return false
 			}
 		}

@@ -75,7 +75,7 @@ func (p *program) typeString(t types.Type) string {
 }
 
 func (x *executor) newSort(t types.Type) *sort {
-	x.require(!x.marked("object", t), "a copy of the object %s", t)
+	x.require(!x.marked("object", t), "a copy of the object %s; use a pointer", t)
 	if x.marked("abstract", t) {
 		return &sort{name: x.sortName(t)}
 	}

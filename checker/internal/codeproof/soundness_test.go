@@ -18,6 +18,8 @@ type set uint8
 type table []uint8
 type opaque struct{ n int }
 type twin pair
+type crate box
+func drop[T any](T) {}
 type number uint8
 func (number) size() uint8 { return 0 }
 var shared, origin = &box{}, pair{}
@@ -32,7 +34,7 @@ func f(b *box, s []uint8, sh shape, u uint8, text string, r float64, err error, 
 		"_ = len(append(s, 1))":                   "except in the form",
 		"b.list = append(b.list, text...)":        "text...",
 		"b.list = slices.Insert(b.list, 0, 1, 2)": "several elements",
-		"copy(b.list, text)":                      "copy(b.list, text)",
+		"copy(b.list, s)":                         "use slices.Clone",
 		"_ = make(chan int, 1)":                   "type chan int",
 		"_ = make(map[int]int)":                   "type map[int]int",
 		"var g func(); g()":                       "fails: Only functions that the proof knows",
@@ -53,9 +55,15 @@ func f(b *box, s []uint8, sh shape, u uint8, text string, r float64, err error, 
 		"var a box; c := a; _ = &c":               "a copy of the object",
 		"var list []box; _ = list":                "a copy of the object",
 		"_ = shared":                              "an object in the package variable",
-		"origin.x = 1":                            "an assignment to a shared pair",
-		"_ = struct{ p *uint8 }{&u}":              "storing or comparing this *uint8",
-		"b.list, u = b.list[1:], 1":               "assigning several values",
+		"origin.x = 1":                            "variable origin, which code.go:",
+		"p := &pair{}; p.x = 1":                   "an assignment to a shared pair",
+		"var a box; _ = crate(a).n":               "converting a box",
+		"var g func(int) = drop; _ = g":           "the generic drop as a value",
+
+		"p := &u; if u > 0 { p = &b.p.x }; *p = 1": "assign in each branch",
+
+		"_ = struct{ p *uint8 }{&u}":               "storing or comparing this *uint8",
+		"b.list, u = b.list[1:], 1":                "assigning several values",
 		"_ = *func() *int { x := 1; return &x }()": "after its scope has ended",
 	} {
 		theorem := theoremOf("f(b, b.kept, sh, arbitrary[uint8](), ``, arbitrary[float64](), nil, 0, nil, opaque{})")
@@ -69,6 +77,7 @@ func TestUnsoundProofsAreRefused(t *testing.T) {
 func raise(b *box) { b.n++ }
 func clip(p *pair) { p.x = 0 }
 func next(u uint8) uint8 { return u + 1 }
+func wipe(s []uint8) bool { t := s; t[0] = 0; return s[0] == 0 }
 func both(p, q *pair) {}
 func mixed(b *box, s []uint8) {}
 func list(b *box) []uint8 { return b.kept }`
@@ -85,6 +94,7 @@ func list(b *box) []uint8 { return b.kept }`
 		{"assume(``, func() bool { me++; return true }())", "", "a condition must not change"},
 		{quantified("arbitrary[int]()"), "", "an arbitrary value under a quantifier"},
 		{quantified("sh.size()"), "", "an obligation under a quantifier"},
+		{"holds(``, !wipe([]uint8{1}))", "", "runs code which modifies a slice"},
 		{"old(i)", "", "old outside a loop"},
 		{"if i > 0 { split(i > 1, ``, ``) }", "", "a split in a branch"},
 		{"splitByType(&i)", "", "a split of a int8"},
@@ -195,7 +205,8 @@ func TestOnlyTestFilesAreProofFiles(t *testing.T) {
 	assert.False(t, isProofFile("a/steps_test.go"))
 }
 
-// TestLongNotVacuous must also see a contradiction among the facts about progress.
+// No int8 is above 127, so this hypothesis would prove every rule of progress. The queries for
+// safety leave it out. Those of TestLongNotVacuous must include it, or they would find a model.
 func TestVacuityCoversProgress(t *testing.T) {
 	const rules = "//proof:progress\nfunc above(i, k int8) { holds(``, i > k) }"
 	p, err := loadSmall(t, "", theoremOf("given(func() { above(i, 127) }); above(i, 0)"), rules)
