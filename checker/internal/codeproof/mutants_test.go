@@ -95,6 +95,13 @@ func loadMutants(t *testing.T, dir string) []mutant.Mutant {
 	return list
 }
 
+// sampleOf returns the mutants with the given IDs.
+func sampleOf(t *testing.T, list []mutant.Mutant, ids ...string) []mutant.Mutant {
+	list = slices.DeleteFunc(list, func(m mutant.Mutant) bool { return !slices.Contains(ids, m.ID) })
+	require.Len(t, list, len(ids))
+	return list
+}
+
 // These bugs take effect only at sizes that no run reaches. Each must have a counterexample.
 func TestMutantsAtLargeSizes(t *testing.T) {
 	testenv.Long(t)
@@ -139,7 +146,11 @@ func TestMutantsWrittenBlind(t *testing.T) {
 // A refactoring is accepted, or else gets the advice in its header "message", and no verdict.
 func TestMutantsThatAreHarmless(t *testing.T) {
 	testenv.Long(t)
-	for _, m := range loadMutants(t, "checker/internal/codeproof/testdata/harmless") {
+	list := loadMutants(t, "checker/internal/codeproof/testdata/harmless")
+	if !testenv.Releasing() {
+		list = sampleOf(t, list, "extract-method", "make", "search-loop")
+	}
+	for _, m := range list {
 		t.Run(m.ID, func(t *testing.T) {
 			switch v, advice := judgeParts(t, m, parts...), m.Header["message"]; {
 			case v.failed != nil:
@@ -176,7 +187,12 @@ func TestMutantsOfZoo(t *testing.T) {
 // fail.
 func TestMutantsThatStall(t *testing.T) {
 	testenv.Long(t)
-	for _, m := range loadMutants(t, "checker/internal/codeproof/testdata/stalls") {
+	list := loadMutants(t, "checker/internal/codeproof/testdata/stalls")
+	if !testenv.Releasing() { // For most others, z3 uses up its limit with each seed.
+		list = sampleOf(t, list, "catchup-never-set", "checkpoint-timer-ends", "gap-only-at-leader",
+			"high-slots-refused", "one-report-elects", "repeated-accept-ignored", "report-calls-off", "restart-campaigns")
+	}
+	for _, m := range list {
 		t.Run(m.ID, func(t *testing.T) { requireStalls(t, m, m.Header["message"]) })
 	}
 }
@@ -206,6 +222,7 @@ var stallsOfZoo = map[string]string{
 
 func TestMutantsOfZooThatStall(t *testing.T) {
 	testenv.Long(t)
+	testenv.BeforeRelease(t)
 	list := slices.DeleteFunc(loadMutants(t, "fuzz/zoo/bugs"),
 		func(m mutant.Mutant) bool { return stallsOfZoo[m.ID] == "" })
 	require.Len(t, list, len(stallsOfZoo))
