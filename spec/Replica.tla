@@ -108,10 +108,9 @@ ReplicaHandleDecision(x, m) ==
     LET r == x.replica
         stored == [x EXCEPT !.replica.decisions = Put(@, m.slot, m.proposal),
                             !.replica.nextSlot = Max(@, m.slot + 1)]
-        taken == [ReplicaExecuteAll(stored) EXCEPT !.replica.proposals = Take(@, m.slot)]
+        retry(y) == IF m.slot \in DOMAIN r.proposals /\ r.proposals[m.slot] # m.proposal
+                    THEN ReplicaRequest(y, r.proposals[m.slot]) ELSE y
     IN  IF m.slot \in DOMAIN r.decisions \/ m.slot < r.slot
         THEN x
-        ELSE IF m.slot \in DOMAIN r.proposals /\ r.proposals[m.slot] # m.proposal
-        THEN ReplicaRequest(taken, r.proposals[m.slot])
-        ELSE taken
+        ELSE retry([ReplicaExecuteAll(stored) EXCEPT !.replica.proposals = Take(@, m.slot)])
 =============================================================================

@@ -47,3 +47,22 @@ func TestMutantsOfThePromiseFailAsTheDefaultModelSays(t *testing.T) {
 	write(config, model+"\nINVARIANT Agreement\n")
 	require.Equal(t, "Agreement", violated(module, config))
 }
+
+// The TLA+ editor runs an unmodified TLC with -coverage, which expands each use of each definition
+// before the first state. That cost depends on Next, and not on the bounds, so one node is enough.
+// If the heap overflows, look for a LET whose value calls large handlers: make that an argument.
+func TestLongDefaultModelFitsTheEditor(t *testing.T) {
+	testenv.Long(t)
+	testenv.NeedTLC(t)
+	text, err := os.ReadFile(filepath.Join(protocolSpec, "MultiPaxos.cfg"))
+	require.NoError(t, err)
+	config := filepath.Join(t.TempDir(), "OneNode.cfg")
+	oneNode := strings.NewReplacer("{1, 2, 3}", "{1}", "{2}", "{1}").Replace(string(text))
+	require.NoError(t, os.WriteFile(config, []byte(oneNode), 0o644))
+
+	r, err := Run(t.Context(), Model{Module: filepath.Join(protocolSpec, "MultiPaxos.tla"), Config: config,
+		Toolbox: stockToolbox(t), Workers: 1, Coverage: true, HeapMB: 1024, Short: true})
+	require.NoError(t, err)
+	require.Equal(t, Passed, r.Verdict)
+	require.Empty(t, listedFailures(Entry{Cover: []string{"ReceiveDecision"}}, r))
+}
