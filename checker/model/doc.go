@@ -24,7 +24,8 @@
 // once, and a state is a list of numbers. States are compared in full, so unlike TLC's fingerprints
 // they cannot collide.
 //
-// [Equal] compares the search with TLC's, state by state and edge by edge.
+// [Equal] compares the search with TLC's, state by state and edge by edge. That needs small
+// models, so text_test.go also compares single steps and verdicts, with all features at once.
 //
 // # Why it does not use package space
 //
