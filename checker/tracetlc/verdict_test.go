@@ -39,6 +39,7 @@ func reports(states int, tuples ...string) (output string) {
 	return output + framed(2193, "No error") + framed(2199, fmt.Sprint(states, " distinct states found"))
 }
 
+// violatedAt returns the output for a violation in a segment, by the event before number at.
 func violatedAt(segment, at int) string {
 	return framed(2112, "Action property P is violated.") +
 		framed(2217, fmt.Sprintf("1: <Step>\n/\\ segment = %d\n/\\ at = %d", segment, at))
@@ -182,15 +183,18 @@ func TestVerdictDependsOnTheHeader(t *testing.T) {
 }
 
 // TLC stops at a violated property, and names none that is temporal.
+// TLC stops at the first violated property, so the other traces need another run. This TLC finds a
+// violation in the first segment of every run, with or without its name, so no trace may pass.
 func TestVerdictOfOneTraceLeavesNoOtherUnchecked(t *testing.T) {
+	const codeNamelessViolation, exitViolated = 2116, 13
 	sources := []Source{idleTrace(), idleTrace()}
-	for _, nameless := range []string{"", framed(2116, "Temporal properties were violated.")} {
-		fakeTLC(t, nameless+violatedAt(1, 2), 13)
+	for _, nameless := range []string{"", framed(codeNamelessViolation, "Temporal properties were violated.")} {
+		fakeTLC(t, nameless+violatedAt(1, 2), exitViolated)
 		verdicts, err := Judge(t.Context(), sources, inPairs)
 		require.NoError(t, err)
 		require.False(t, slices.ContainsFunc(verdicts, Verdict.Passed), verdicts)
 	}
-	fakeTLC(t, violatedAt(3, 2), 13) // The second run has no such segment.
+	fakeTLC(t, violatedAt(3, 2), exitViolated) // The second run has no such segment.
 	_, err := Judge(t.Context(), sources, inPairs)
 	require.Error(t, err)
 }
