@@ -22,6 +22,9 @@ const (
 	maxGeneration = 1<<12 - 1
 )
 
+// GenerationShift is where Member.WhileLeading puts the generation in the number of a token.
+const GenerationShift = 40
+
 // DrawSeed returns the seed for a cluster of generation 0, should this process bootstrap one. A
 // stored value would not do, because machines may be cloned with their empty data directories.
 //
