@@ -83,6 +83,12 @@ func TestLongEmbedderGuide(t *testing.T) {
 	assert.Contains(t, r.mustRun("git show v1.0.0:go.mod"), "module example.org/team/paxos\n")
 }
 
+func TestLongEmbedderFencesAndJoins(t *testing.T) {
+	testenv.Long(t)
+	testenv.NeedProgram(t, "curl")
+	newReader(t, root).follow(guide(t, "library/fence-and-names.md"))
+}
+
 // The command that starts the example service is not in a block, because it runs until Ctrl-C.
 func TestLongEmbedderRunsService(t *testing.T) {
 	testenv.Long(t)

@@ -2,11 +2,15 @@ package member
 
 import (
 	"context"
+	"log/slog"
 	"time"
 
+	"multipaxos/impl/internal/server/layer"
 	"multipaxos/impl/internal/server/sched"
 	"multipaxos/impl/paxos"
 )
+
+func init() { layer.MemberLog = func(m any) *slog.Logger { return m.(*Member).log } }
 
 // WhileLeading runs task each time this member becomes the leader, and cancels the task's context
 // with ErrLeadershipLost when Status.Leads becomes false or the ballot changes. A leader that loses
@@ -20,8 +24,8 @@ import (
 // number, so that a restored cluster also fences off the one from which its backup was taken.
 //
 // The state machine is such a resource too. A command that an old leader's task has invoked can be
-// applied after those of the new leader, even if its context has ended. To prevent that, put the
-// token in the command, and check it in Apply: see docs/library/guide.md#leadership.
+// applied after those of the new leader, even if its context has ended. To prevent that, use
+// package [multipaxos/impl/fence], or put the token in the command and check it in Apply.
 //
 // WhileLeading returns when ctx is done or the member has stopped, with the reason.
 func (m *Member) WhileLeading(ctx context.Context, task func(ctx context.Context, token paxos.Ballot)) error {

@@ -1,7 +1,6 @@
-// Package raftfsm is an implementation detail that tests files for users to copy. They run an FSM
-// of hashicorp/raft on a member, fence a leader's writes, and let nodes join by name: see
-// docs/library/from-hashicorp-raft.md. It is in the module of the benchmarks, which already depends
-// on hashicorp/raft.
+// Package raftfsm is an implementation detail that tests a file for users to copy. It runs an FSM of
+// hashicorp/raft on a member: see docs/library/from-hashicorp-raft.md. It is in the module of the
+// benchmarks, which already depends on hashicorp/raft.
 package raftfsm
 
 import (
@@ -163,7 +162,7 @@ func start(fsm raft.FSM, self paxos.NodeID, addresses map[paxos.NodeID]string, d
 	return member.Start(o)
 }
 
-// An invoker is a member or, for a fenced write, an epoch.
+// An invoker is a member or, for a fenced write, a *fence.Epoch.
 type invoker interface {
 	Invoke(ctx context.Context, input string) (string, error)
 }

@@ -1,6 +1,7 @@
 package raftfsm
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -16,8 +17,10 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/impl/fence"
 	"multipaxos/impl/fullsim"
 	"multipaxos/impl/member"
+	"multipaxos/impl/named"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/sim"
 	"multipaxos/impl/workload"
@@ -132,6 +135,29 @@ func TestMove(t *testing.T) {
 	require.NoError(t, err)
 	defer m.Close()
 	joinAndCount(t, address, 2)
+}
+
+func TestMoveWithFenceAndNames(t *testing.T) {
+	state, err := os.Open(oldSnapshot(t))
+	require.NoError(t, err)
+	defer state.Close()
+
+	fsm := newCounters()
+	o, err := fsmOptions(fsm, t.TempDir())
+	require.NoError(t, err)
+	o.Machine, o.Bootstrap, o.RestoreFrom = fence.Wrap(o.Machine), true, state
+	n, err := named.Start(t.Context(), o, named.Config{Name: "a", Address: "127.0.0.1:0"})
+	require.NoError(t, err)
+	defer n.Close()
+
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	require.Equal(t, context.Canceled, fence.Lead(ctx, n.Member, func(ctx context.Context, e *fence.Epoch) {
+		if fsm.clone()["b"] == 1 || apply(ctx, e, []byte("b"), nil) == nil {
+			stop()
+		}
+	}))
+	require.NoError(t, read(t.Context(), n.Member, func() { require.Equal(t, frozen{"a": 1, "b": 1}, fsm.clone()) }))
 }
 
 func TestSimulated(t *testing.T) {

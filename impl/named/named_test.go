@@ -1,81 +1,27 @@
-package raftfsm
+package named
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
 	"io"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/hashicorp/raft"
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/impl/disk"
+	"multipaxos/impl/internal/server/layer"
 	"multipaxos/impl/member"
 	"multipaxos/impl/paxos"
+	"multipaxos/impl/transport"
 )
-
-type config struct {
-	name, dir   string
-	peerAddress string    // such as "127.0.0.1:7002"
-	joinURL     string    // such as "http://127.0.0.1:8001/join"; needed only at the first start
-	create      bool      // only for the first start of the first node
-	restore     io.Reader // with create: the initial state, or nil
-}
-
-func open(ctx context.Context, fsm raft.FSM, c config, mux *http.ServeMux) (*namedNode, error) {
-	o, err := fsmOptions(fsm, c.dir)
-	if err != nil {
-		return nil, err
-	}
-	o.Bootstrap, o.RestoreFrom = c.create, c.restore
-	o.Machine = withFence(o.Machine) // only if you use fence.go
-	id, err := identify(ctx, o, c.name, http.DefaultClient, c.joinURL)
-	if err != nil {
-		return nil, err
-	}
-	n, err := startNamed(o, id, c.peerAddress)
-	if err != nil {
-		return nil, err
-	}
-	mux.HandleFunc("POST /join", n.serveJoin)
-	return n, nil
-}
-
-// TestNamesOverHTTP takes a state from hashicorp/raft to a named cluster, and by a backup to
-// another.
-func TestNamesOverHTTP(t *testing.T) {
-	state, err := os.ReadFile(oldSnapshot(t))
-	require.NoError(t, err)
-	backup := bytes.NewBuffer(state)
-	for round, names := range [][]string{{"a", "b"}, {"b", "c"}} {
-		var n *namedNode
-		c := config{create: true, restore: backup}
-		for _, name := range names {
-			mux := http.NewServeMux()
-			c.name, c.dir, c.peerAddress = name, t.TempDir(), freeAddress(t)
-			n, err = open(t.Context(), newCounters(), c, mux)
-			require.NoError(t, err)
-			defer n.Close()
-			server := httptest.NewServer(mux)
-			defer server.Close()
-			c = config{joinURL: server.URL + "/join"}
-		}
-		require.NoError(t, n.awaitVote(t.Context()))
-		got, err := n.names(t.Context())
-		require.NoError(t, err)
-		require.Equal(t, map[paxos.NodeID]string{1: names[0], 2: names[1]}, got)
-		var count int
-		require.NoError(t, apply(t.Context(), n, []byte("a"), &count))
-		require.Equal(t, round+2, count)
-		require.NoError(t, n.Backup(t.Context(), backup))
-	}
-}
 
 func TestNameTable(t *testing.T) {
 	// A step is "OP NAME TICKET ID [SERIAL]", with the expected ID. The first has the serial 2.
@@ -98,7 +44,7 @@ func TestNameTable(t *testing.T) {
 			var got nameResult
 			_, err := fmt.Sscan(step+" 0", &c.Op, &c.Name, &c.Ticket, &want, &c.Serial)
 			require.NoError(t, err)
-			require.NoError(t, json.Unmarshal([]byte(table.apply(encodeJSON(c))), &got))
+			require.NoError(t, json.Unmarshal([]byte(table.apply(nil, layer.JSON(c))), &got))
 			require.EqualValues(t, want, got.ID, "%s: %s", name, step)
 		}
 	}
@@ -111,7 +57,7 @@ func TestFullTable(t *testing.T) {
 		}
 		h := w.newHost()
 		require.ErrorContains(w.t, w.identify(w.ctx(), h, w.voter().serve), "all node IDs are taken")
-		freed, err := w.voter().node.Load().removeName(w.ctx(), w.owners[9], true)
+		freed, err := w.voter().node.Load().ForceRemoveName(w.ctx(), w.owners[9])
 		require.NoError(w.t, err)
 		require.True(w.t, freed)
 		delete(w.owners, 9)
@@ -122,7 +68,7 @@ func TestFullTable(t *testing.T) {
 func TestNodeRemovesItself(t *testing.T) {
 	inWorld(t, 0, map[string]int{}, func(w *world) {
 		h := w.take(&w.voters)
-		freed, err := h.node.Load().removeName(w.ctx(), h.name, false)
+		freed, err := h.node.Load().RemoveName(w.ctx(), h.name)
 		require.NoError(w.t, err)
 		require.False(w.t, freed)
 		w.check()
@@ -135,21 +81,27 @@ func TestCrashDuringJoinLeavesNoHold(t *testing.T) {
 		h := w.newHost()
 		ctx, crash := context.WithCancel(w.ctx())
 		defer crash()
-		require.Error(w.t, w.identify(ctx, h, func(body string) (*http.Response, error) {
+		require.ErrorIs(w.t, w.identify(ctx, h, func(body string) (*http.Response, error) {
 			w.voter().serve(body)
 			crash()
 			return nil, io.ErrUnexpectedEOF
-		}))
+		}), context.Canceled)
 		w.join(h)
 		w.voters = w.voters[:3]
 		require.True(w.t, w.remove(h))
 	})
 }
 
+// alone returns what a node needs to create a cluster that nobody joins.
+func alone(t *testing.T) (member.Options, Config) {
+	return member.Options{Cluster: "test", Dir: t.TempDir(), Machine: newCounters, Bootstrap: true,
+		Log: slog.New(slog.DiscardHandler)}, Config{Name: "a", Address: "127.0.0.1:0"}
+}
+
 func TestExistingStateOverridesCreation(t *testing.T) {
-	c := config{name: "a", dir: t.TempDir(), peerAddress: "127.0.0.1:0", create: true}
+	o, c := alone(t)
 	for i := range 2 {
-		n, err := open(t.Context(), newCounters(), c, http.NewServeMux())
+		n, err := Start(t.Context(), o, c)
 		require.NoError(t, err)
 		require.Equal(t, i+1, increment(t, n, "a"))
 		require.NoError(t, n.Close())
@@ -157,28 +109,65 @@ func TestExistingStateOverridesCreation(t *testing.T) {
 }
 
 func TestJoinThroughPortZeroIsRefused(t *testing.T) {
-	mux := http.NewServeMux()
-	c := config{name: "a", dir: t.TempDir(), peerAddress: "127.0.0.1:0", create: true}
-	n, err := open(t.Context(), newCounters(), c, mux)
-	require.NoError(t, err)
-	defer n.Close()
-	server := httptest.NewServer(mux)
+	server := httptest.NewServer(http.HandlerFunc((&Node{address: "127.0.0.1:0"}).ServeJoin))
 	defer server.Close()
-	_, err = identify(t.Context(), member.Options{Dir: t.TempDir()}, "b", server.Client(), server.URL+"/join")
+	o, c := alone(t)
+	o.Bootstrap, c.JoinURL = false, server.URL
+	_, err := Start(t.Context(), o, c)
 	require.ErrorContains(t, err, "give it a fixed port")
 }
 
+func TestMistakesTakeNoID(t *testing.T) {
+	type options = member.Options
+	for want, mistake := range map[string]func(*options, *Config){
+		"invalid node name":          func(_ *options, c *Config) { c.Name = "\xff" },
+		"Config.Address is required": func(_ *options, c *Config) { c.Address = "" },
+		"Options.Dir is required":    func(o *options, _ *Config) { o.Dir = "" },
+		"Options.Self":               func(o *options, _ *Config) { o.Self = 2 },
+		" Members":                   func(o *options, _ *Config) { o.Members = map[paxos.NodeID]string{2: ""} },
+		"InitialMembers":             func(o *options, _ *Config) { o.InitialMembers = []paxos.NodeID{2} },
+		"mutually exclusive":         func(o *options, _ *Config) { o.Join = true },
+		"belongs to no cluster":      func(o *options, _ *Config) { o.Bootstrap = false },
+		"do not support Options.Store": func(o *options, _ *Config) {
+			o.Machine, o.Store = nil, func(string) (member.Store, error) { return nil, io.EOF }
+		},
+		"locked by process": func(o *options, _ *Config) {
+			lock, err := disk.Dir(o.Dir).Lock()
+			require.NoError(t, err)
+			t.Cleanup(func() { lock.Close() })
+		},
+	} {
+		o, c := alone(t)
+		file := filepath.Join(o.Dir, identityFile)
+		mistake(&o, &c)
+		_, err := Start(t.Context(), o, c)
+		require.ErrorContains(t, err, want)
+		require.NoFileExists(t, file, want)
+	}
+}
+
+func TestURLIsNotAskedAgain(t *testing.T) {
+	inWorld(t, 0, map[string]int{}, func(w *world) {
+		h := w.newHost()
+		require.NoError(w.t, w.identify(w.ctx(), h, w.voter().serve))
+		require.NoError(w.t, w.identify(w.ctx(), h, func(string) (*http.Response, error) {
+			w.t.Error("the URL may lead to another cluster by now")
+			return nil, io.EOF
+		}))
+	})
+}
+
 func TestMistakesInJoining(t *testing.T) {
-	o := member.Options{Dir: t.TempDir()}
-	try := func(name string) error { _, err := identify(t.Context(), o, name, nil, ""); return err }
-	require.ErrorContains(t, try("a"), "belongs to no cluster")
-	o.Bootstrap = true
-	require.ErrorContains(t, try("\xff"), "invalid node name")
-	require.NoError(t, try("a"))
+	o, c := alone(t)
+	try := func(name string) error { c.Name = name; _, err := Start(t.Context(), o, c); return err }
+	o.Bootstrap, c.JoinURL = false, "localhost:1/join"
+	require.ErrorContains(t, try("a"), "invalid Config.JoinURL")
+	o.Bootstrap, c.PeerTLS = true, func(paxos.NodeID) (*transport.Files, error) { return nil, io.EOF }
+	require.ErrorIs(t, try("a"), io.EOF)
+	o.Bootstrap, c.PeerTLS = false, nil
 	require.ErrorContains(t, try("b"), `belongs to "a"`)
-	_, err := open(t.Context(), newCounters(), config{name: "a", dir: o.Dir, peerAddress: freeAddress(t)}, nil)
-	require.ErrorContains(t, err, "let the others join")
-	require.NoError(t, os.Rename(o.Dir+identityFile, o.Dir+"/log-1"))
+	require.ErrorContains(t, try("a"), "let the others join")
+	require.NoError(t, os.Rename(filepath.Join(o.Dir, identityFile), filepath.Join(o.Dir, "log-1")))
 	require.ErrorContains(t, try("a"), "cannot tell whose data")
 
 	for _, body := range []string{"", `{"Name": "a"}`, `{"Ticket": "x"}`} {
