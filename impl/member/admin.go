@@ -89,7 +89,7 @@ func (m *Member) Promote(ctx context.Context) error {
 // of votes. After an error that does not wrap ErrUnknown, this call has not changed the membership.
 //
 // If this member cannot reach the leader, another one relays the removal. Leadership is then not
-// transferred, so the removal of the leader costs a timeout.
+// transferred first, so the removal of the leader may cost a timeout.
 //
 // On success a majority of the others has stored the removal. After ErrUnknown, call Remove again.
 // It refuses a node that is no member with ErrNoMember, and the only one with ErrLastMember.

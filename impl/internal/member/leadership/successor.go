@@ -45,8 +45,9 @@ func (t *Transferer) AskToStepDown(leader paxos.NodeID) bool {
 	return t.outbox.SendIfSupported(leader, peermsg.LeadRequest{})
 }
 
-// ReplaceLeader chooses the successor of a leader that does not seem to hear this member. Among
-// equals it prefers a third member, since the fault may be its own. It reports whether any can lead.
+// ReplaceLeader chooses the successor of a leader that has been removed, or does not seem to hear
+// this member. Among equals it prefers a third member, since the fault may be its own. It reports
+// whether any can lead.
 func (t *Transferer) ReplaceLeader(node *paxos.Node, leader paxos.NodeID) bool {
 	others := base.CurrentMembers(node) &^ paxos.AddressesOf(leader)
 	best := t.chooser.bestOf(t.peers.SuccessorsSince(t.peers.Recent()) & others)
