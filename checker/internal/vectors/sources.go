@@ -60,7 +60,7 @@ func longGap() string {
 	for client := 1; client <= batch+7; client++ {
 		fmt.Fprintf(&b, "invoke N2 c%d#1 \"add x 1\"\n", client)
 	}
-	for _, slot := range []int{2, 3, 4, batch + 1, batch + 2, batch + 3, batch + 4} {
+	for _, slot := range []int{2, 3, 4, 5, batch + 1, batch + 2, batch + 3, batch + 4} {
 		for _, kind := range []string{"Propose", "Accept", "Accepted", "Decision"} {
 			fmt.Fprintf(&b, "deliver %s slot=%d\n", kind, slot)
 		}
