@@ -5,6 +5,9 @@
 // again, because it has what a trace lacks: the abstract state machine, and the steps that a node
 // could have taken instead. The trace validator holds it to the code, and this package's tests hold
 // the vectors to the TLA+ text.
+//
+// A changed handler needs no change here. Add a new message or timer to firstStage,
+// testdata/Vectors.tla and the tables of port.md.
 package vectors
 
 import (
@@ -89,7 +92,8 @@ func (set *Set) Write(dir string, report io.Writer) error {
 		path := ospath.Join(dir, stageNames[i]+".ndjson")
 		err := atomicfile.Write(path, 0o644, func(file io.Writer) error {
 			w := bufio.NewWriterSize(file, 1<<16)
-			fmt.Fprintf(w, `{"format":%q,"version":%d,"stage":%d,"vectors":%d}`+"\n", format, version, i+1, len(vectors))
+			fmt.Fprintf(w, `{"format":%q,"version":%d,"stage":%d,"vectors":%d}`+"\n",
+				format, version, i+1, len(vectors))
 			for _, line := range vectors {
 				fmt.Fprintln(w, line)
 			}
