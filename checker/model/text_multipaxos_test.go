@@ -233,9 +233,12 @@ func (c *Config) samples() []sample[cluster] {
 	return all
 }
 
-// withLateMessages returns s with a few more of the sent messages, which are listed by type.
+// withLateMessages returns s with a few of the sent messages, listed by type, in place of one of
+// its own.
 func (s cluster) withLateMessages(r *rand.Rand, sent [][]Message) cluster {
-	s.Msgs = slices.Clip(s.Msgs)
+	if s.Msgs = slices.Clip(s.Msgs); len(s.Msgs) > 0 {
+		s = s.lose(r.IntN(len(s.Msgs)))
+	}
 	for _, messages := range sent {
 		if len(messages) > 0 && r.IntN(3) == 0 {
 			s.Msgs = append(s.Msgs, pick(r, messages))
@@ -273,13 +276,19 @@ func (c *Config) randomStep(r *rand.Rand, s cluster, actions []Action) cluster {
 
 // features describes which steps s allows, and which it nearly allows.
 func (c *Config) features(s cluster) (features []string) {
+	inFlight := map[string]bool{} // To send one of these again is no step.
+	for i := range s.Msgs {
+		inFlight[s.Msgs[i].Key()] = true
+	}
 	for _, n := range c.Nodes {
 		at := c.cell(s, n)
 		x, r, unchanged := at.Node, &at.Node.Replica, at.Node.Key()
 		effect := func(y *Node) string {
 			key := y.Key()
 			for i := range y.Out {
-				key += y.Out[i].Key()
+				if m := y.Out[i].Key(); !inFlight[m] {
+					key += m
+				}
 			}
 			return key
 		}
