@@ -175,7 +175,7 @@ func (c *trial) compare(t *testing.T, input, result string, formulas, proofs *qu
 
 var unknownFunction = regexp.MustCompile(`^(f\.|sort/|len/string)`)
 
-// isExact reports whether the formula leaves nothing open, as it does after a loop or a contract.
+// isExact reports whether the formula leaves nothing open, unlike that of a loop or a contract.
 func (c *trial) isExact() bool {
 	for _, t := range c.x.table {
 		if t.newest > c.in.newest || t.kind == symbolTerm && unknownFunction.MatchString(t.op) {
@@ -272,7 +272,8 @@ func (c *trial) execute(p *program) (err error) {
 
 	// Local contracts and definitions are known only to the theorems in their file.
 	main := &theorem{name: f.name, pos: f.decl.Pos()}
-	own := slices.DeleteFunc(slices.Clone(p.theorems), func(t *theorem) bool { return p.fileOf(t.pos) != c.proofFile() })
+	isOthers := func(t *theorem) bool { return p.fileOf(t.pos) != c.proofFile() }
+	own := slices.DeleteFunc(slices.Clone(p.theorems), isOthers)
 	if len(own) > 0 && c.seed%5 > 0 {
 		main.pos = own[0].pos
 	}
@@ -295,7 +296,8 @@ func runCompiled(t *testing.T, trials []*trial) {
 		bySeed[fmt.Sprint(c.seed)] = c
 	}
 	dir := t.TempDir()
-	text := goFile(smallTypes + preludeText + driverText + code.String() + "var calls = []call{\n" + calls.String() + "}")
+	fmt.Fprintf(&code, "var calls = []call{\n%s}", &calls)
+	text := goFile(smallTypes + preludeText + driverText + code.String())
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "main.go"), []byte(text), 0o644))
 	out, err := exec.CommandContext(t.Context(), "go", "run", "-gcflags=-N -l", filepath.Join(dir, "main.go")).
 		CombinedOutput()

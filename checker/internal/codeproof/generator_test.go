@@ -49,8 +49,8 @@ func parseGrammar(text string) map[string]*nonterminal {
 	return names
 }
 
-// variables has the initial value of each variable, and its fields in an outcome. A program declares
-// only those that it mentions.
+// variables has the initial value of each variable, and its fields in an outcome. A program
+// declares only those that it mentions.
 var variables = []struct{ name, initial, observed string }{
 	{"a", "in.a", "a: a"}, {"b", "uint8(2)", "b: b"}, {"n", "in.n", "n: n"}, {"u", "in.u", "u: u"},
 	{"d", "in.d", "d: d"}, {"f", "in.f", "f: f"}, {"v", "pair{in.a, 7}", "v: v"},

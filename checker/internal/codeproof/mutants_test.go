@@ -190,7 +190,8 @@ func TestMutantsThatStall(t *testing.T) {
 	list := loadMutants(t, "checker/internal/codeproof/testdata/stalls")
 	if !testenv.Releasing() { // For most others, z3 uses up its limit with each seed.
 		list = sampleOf(t, list, "catchup-never-set", "checkpoint-timer-ends", "gap-only-at-leader",
-			"high-slots-refused", "one-report-elects", "repeated-accept-ignored", "report-calls-off", "restart-campaigns")
+			"high-slots-refused", "one-report-elects", "repeated-accept-ignored", "report-calls-off",
+			"restart-campaigns")
 	}
 	for _, m := range list {
 		t.Run(m.ID, func(t *testing.T) { requireStalls(t, m, m.Header["message"]) })
