@@ -234,7 +234,7 @@ var notFunctions = map[string]string{
 	"Once": "a call", "Empty": "nil", "MayCrash": "a parameter", "Kept": "worker.step",
 	"Node": "Node", "SendAll": "Node.Send",
 	"Step": "worker.step", "ReplicaState": "Replica.MachineState", "Next": "Actions", "Spec": "Search",
-	"FormattedAcceptor": "FormattedAcceptor", "BatchChoices": "Config.batch", "OneCommand": "Config.Commands",
+	"FormattedAcceptor": "FormattedAcceptor", "BatchChoices": "Config.Batch", "OneCommand": "Config.Commands",
 	"BallotStride": "BallotStride", "LongestAnswer": "CatchupBatch",
 	"GapBatch": "gapBatch", "ProposalFor": "Table.Get",
 	"SessionsUsed": "used", "Seated": "tally",

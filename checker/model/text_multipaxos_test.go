@@ -168,7 +168,7 @@ func (c *Config) enabledMoves(s *cluster, at *Cell, a Action, yield func(Move)) 
 	if a.Crash && s.Crashes >= c.MaxCrashes {
 		return
 	}
-	for _, c.batch = range batchSizes {
+	for _, c.Batch = range batchSizes {
 		a.Moves(c, at, func(m Move) {
 			if m.Number == 0 || s.hasAsked(at.Node.Self, m.Number) == (a.Name == "ResumeRead") {
 				yield(m)

@@ -67,31 +67,31 @@ func (c spec) receives(x *model.Node, m model.Message) []*step {
 
 	case model.Propose, model.Prepare, model.Accept, model.Join:
 		s.choice = record{"batch": model.CatchupBatch}
-		if slices.ContainsFunc(s.post.Out, func(m model.Message) bool { return m.Type == model.Decision }) {
-			const batch, decisionBytes = 2, 256 // the Go specification limits a response by its size
-			short := *c.Config
-			short.CatchupWindow = batch * decisionBytes
-			receive := func(y *model.Node) { short.NodeReceive(y, &m) }
-			return []*step{s, c.apply(x, s.operator, s.input, record{"batch": batch}, receive)}
-		}
+		short := *c.Config
+		short.Batch = 2
+		receive := func(y *model.Node) { short.NodeReceive(y, &m) }
+		return []*step{s, c.apply(x, s.operator, s.input, record{"batch": short.Batch}, receive)}
 	}
 	return []*step{s}
 }
 
-func (c spec) starts(x *model.Node, founds bool) (steps []*step) {
-	add := func(choice record, y model.Node) {
+// starts returns the ways to start x. The event's number picks the choices without effect.
+func (c spec) starts(x *model.Node, founds bool, event uint64) (steps []*step) {
+	add := func(resign bool, peer int, y model.Node) {
+		choice := record{"resign": resign, "peer": peer}
 		steps = append(steps, c.step(x, "StartedNode", record{"founds": founds}, choice, y))
 	}
+	anyResign, anyPeer := event%2 == 0, c.Nodes[int(event)%len(c.Nodes)]
 	switch y := c.StartedNode(x.Self, x.Disk, x.Acceptor, founds); {
 	case x.Disk.Slot != 0:
-		add(record{"resign": true}, y)
+		add(true, anyPeer, y)
 		c.Starts(x, x.Disk, x.Acceptor, func(m model.Move) { y = m.After }) // the last does not resign
-		add(record{"resign": false}, y)
+		add(false, anyPeer, y)
 	case founds:
-		add(nil, y)
+		add(anyResign, anyPeer, y)
 	default:
 		for _, y := range c.JoinChoices(y) {
-			add(record{"peer": y.Bootstrap.Peer}, y)
+			add(anyResign, y.Bootstrap.Peer, y)
 		}
 	}
 	return steps

@@ -6,8 +6,7 @@
 // could have taken instead. The trace validator holds it to the code, and this package's tests hold
 // the vectors to the TLA+ text.
 //
-// A changed handler needs no change here. Add a new message or timer to firstStage,
-// testdata/Vectors.tla and the tables of port.md.
+// A changed handler needs no change here. For a new message or timer, see impl/paxos/README.md.
 package vectors
 
 import (
@@ -76,10 +75,13 @@ func generate(groups [][]source, yield func(s *step, line string)) (map[string][
 	return logs, nil
 }
 
+// MakeDirs creates the directories that Write needs.
+func MakeDirs(dir string) error { return os.MkdirAll(ospath.Join(dir, "runs"), 0o755) }
+
 // Write writes a file for each stage to dir, and one for each run to dir/runs. It lists the stages
 // on report.
 func (set *Set) Write(dir string, report io.Writer) error {
-	if err := os.MkdirAll(ospath.Join(dir, "runs"), 0o755); err != nil {
+	if err := MakeDirs(dir); err != nil {
 		return err
 	}
 	for name, log := range set.runs {

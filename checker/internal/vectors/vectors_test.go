@@ -2,8 +2,10 @@ package vectors
 
 import (
 	"encoding/json"
+	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -143,6 +145,20 @@ func TestClassicBugsFailFirstInTheirScenario(t *testing.T) {
 			}
 			c.NodeReceive(x, &m)
 		}},
+		{"number-before-leader", leader, "Promise", adoptIf(func(old, next model.Ballot) bool {
+			return old.N < next.N || old.Leader < next.Leader
+		})},
+		{"number-before-leader", leader, "Promise", adoptIf(func(old, next model.Ballot) bool {
+			return old.N <= next.N && old.Leader <= next.Leader
+		})},
+		{"above-own-promise", leader, "Promise", func(c *model.Config, x *model.Node, m model.Message) {
+			promised := x.Acceptor.BallotNum
+			if x.Leader.BallotNum.Leader < promised.Leader {
+				x.Acceptor.BallotNum.N = x.Leader.BallotNum.N
+			}
+			c.NodeReceive(x, &m)
+			x.Acceptor.BallotNum = promised
+		}},
 		{"kept-promise", restart, "StartedNode", func(c *model.Config, x *model.Node, _ model.Message) {
 			vote, _ := x.Acceptor.Accepted.Get(x.Acceptor.Accepted.Last())
 			x.Acceptor.BallotNum = vote.BallotNum
@@ -161,6 +177,44 @@ func TestClassicBugsFailFirstInTheirScenario(t *testing.T) {
 		})
 		if assert.GreaterOrEqual(t, first, 0, bug.scenario) {
 			assert.Regexp(t, "^"+bug.scenario+`/\d+$`, vectors[first].name)
+		}
+	}
+}
+
+// adoptIf returns a handler of Promises that orders the ballots of votes by less.
+func adoptIf(less func(old, next model.Ballot) bool) func(*model.Config, *model.Node, model.Message) {
+	return func(c *model.Config, x *model.Node, m model.Message) {
+		for _, vote := range m.AcceptedProposals {
+			if old, ok := x.Scout.AcceptedProposals.Get(vote.Slot); !ok || less(old.BallotNum, vote.Value.BallotNum) {
+				x.Scout.AcceptedProposals = x.Scout.AcceptedProposals.Take(vote.Slot)
+			} else {
+				m.AcceptedProposals = m.AcceptedProposals.Take(vote.Slot)
+			}
+		}
+		c.NodeReceive(x, &m)
+	}
+}
+
+// A port that ignores a field of proposals fails only where two differ in nothing else.
+func TestRivalProposalsDifferInEachField(t *testing.T) {
+	seen := map[string]bool{}
+	for _, v := range slices.Concat(generated(t)[acceptor], generated(t)[replica]) {
+		m := v.message()
+		rival, ok := v.pre.Replica.Decisions.Get(m.Slot)
+		if m.Type == model.Decision {
+			vote, voted := v.pre.Acceptor.Accepted.Get(m.Slot)
+			rival, ok = vote.Proposal, voted && m.Slot == v.pre.Replica.Slot
+		} else if len(v.post.Out) > 0 {
+			continue // the ballot may have decided the step
+		}
+		if p := m.Proposal; ok {
+			key := fmt.Sprint(v.cause(), p.Caller != rival.Caller, p.ClientID != rival.ClientID, p.Seq != rival.Seq)
+			seen[key] = true
+		}
+	}
+	for _, cause := range []string{"Accept", "Decision"} {
+		for i, field := range []string{"caller", "clientID", "seq"} {
+			assert.True(t, seen[fmt.Sprint(cause, i == 0, i == 1, i == 2)], "no %s differs only in %s", cause, field)
 		}
 	}
 }
@@ -190,6 +244,34 @@ func TestChoicesGiveNothingAway(t *testing.T) {
 	}
 }
 
+func TestChoicesDoNotRevealTheBranch(t *testing.T) {
+	keys := map[string][]string{}
+	short := map[string]bool{} // what happens with a short batch
+	for s, vectors := range generated(t) {
+		for _, v := range vectors {
+			stated := slices.Sorted(maps.Keys(v.choice))
+			if before, ok := keys[v.cause()]; ok {
+				require.Equal(t, before, stated, v.name)
+			}
+			keys[v.cause()] = stated
+
+			if v.choice["batch"] != 2 {
+				continue
+			}
+			for _, m := range v.post.Out {
+				short[m.Type.String()] = true
+				known := v.pre.Replica.Decisions.From(m.Slot)
+				if m.Type == model.Welcome && stage(s) == checkpoints && len(m.Decisions) < len(known) {
+					short["cut Welcome"] = true
+				}
+			}
+		}
+	}
+	for _, sent := range []string{"Promise", "Accepted", "Decision", "cut Welcome"} {
+		assert.True(t, short[sent], "no %s with a short batch", sent)
+	}
+}
+
 // A port that lacks a feature acts like a node without that feature's state.
 func TestStagesNeedNoLaterFeature(t *testing.T) {
 	for s, vectors := range generated(t)[:membership] {
@@ -199,9 +281,10 @@ func TestStagesNeedNoLaterFeature(t *testing.T) {
 				continue
 			}
 			c, x, want, m := *v.config, *v.pre, v.post, v.message()
-			if v.choice["keepRoute"] == true || v.choice["batch"] == 2 {
+			if v.choice["keepRoute"] == true {
 				continue
 			}
+			c.Batch, _ = v.choice["batch"].(int)
 			var disks model.Table[int]
 			for _, n := range c.FirstMembers {
 				disks = disks.Put(n, max(1, model.LatestDisk(x.Replica.Votes, n)))
@@ -262,6 +345,9 @@ func TestExampleRefusesIncompleteFiles(t *testing.T) {
 		{"whole", whole, 0},
 		{"another message", strings.Replace(whole, `"Promise"`, `"Accepted"`, 1), 1},
 		{"a later stage", read("2-leader.ndjson"), 1},
+		{"the port raises", strings.Replace(whole, `"acceptor":`, `"other":`, 1), 1},
+		{"no post", strings.Replace(whole, `"post":`, `"other":`, 1), 2},
+		{"post is no object", strings.Replace(whole, `"post":`, `"post":1,"other":`, 1), 2},
 		{"empty", "", 2},
 		{"no vectors", read("6-reads.ndjson"), 2},
 		{"no header", strings.Join(lines[1:], ""), 2},
@@ -275,5 +361,8 @@ func TestExampleRefusesIncompleteFiles(t *testing.T) {
 		output, _ := run.CombinedOutput()
 		assert.Equal(t, c.exitCode, run.ProcessState.ExitCode(), "%s: %s", c.name, output)
 		assert.True(t, strings.HasPrefix(string(output), path), "%s: %s", c.name, output)
+		if c.exitCode == 1 {
+			assert.Regexp(t, `: \S+/\d+ differs\n.*\n  choice \{`, string(output), c.name)
+		}
 	}
 }

@@ -32,7 +32,7 @@ Result(x, operator, input, choice) ==
       [] operator = "StartedNode" ->
             LET y == StartedNode(x.self, x.disk, x.acceptor, input.founds) IN
             IF y.bootstrap # None THEN BootstrapAsk([y EXCEPT !.out = {}], choice.peer)
-            ELSE IF Field(choice, "resign", TRUE) \/ ResignChoices(y) = {y} THEN y
+            ELSE IF choice.resign \/ ResignChoices(y) = {y} THEN y
             ELSE ReplicaFollow(y, y.self)
       [] operator = "ReplicaWriteCheckpoint" ->
             ReplicaCompact(x, choice.slot, choice.window, ReplicaStateBelow(x, choice.slot))
