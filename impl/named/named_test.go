@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/disk"
@@ -119,6 +120,11 @@ func TestJoinThroughPortZeroIsRefused(t *testing.T) {
 
 func TestMistakesTakeNoID(t *testing.T) {
 	type options = member.Options
+	advertise := func(address string) func(*options, *Config) {
+		return func(o *options, c *Config) {
+			c.Address, o.Transport = address, transport.Options{Listen: "127.0.0.1:0", Open: true}
+		}
+	}
 	for want, mistake := range map[string]func(*options, *Config){
 		"invalid node name":          func(_ *options, c *Config) { c.Name = "\xff" },
 		"Config.Address is required": func(_ *options, c *Config) { c.Address = "" },
@@ -128,6 +134,11 @@ func TestMistakesTakeNoID(t *testing.T) {
 		"InitialMembers":             func(o *options, _ *Config) { o.InitialMembers = []paxos.NodeID{2} },
 		"mutually exclusive":         func(o *options, _ *Config) { o.Join = true },
 		"belongs to no cluster":      func(o *options, _ *Config) { o.Bootstrap = false },
+		"is not host:port":           func(_ *options, c *Config) { c.Address = "localhost" },
+		"cluster: invalid name":      func(o *options, _ *Config) { o.Cluster = "Test" },
+		transport.ErrExposed.Error(): func(_ *options, c *Config) { c.Address = "a.invalid:1" },
+		`wildcard address ":1"`:      advertise(":1"),
+		`wildcard address "[::]:1"`:  advertise("[::]:1"),
 		"do not support Options.Store": func(o *options, _ *Config) {
 			o.Machine, o.Store = nil, func(string) (member.Store, error) { return nil, io.EOF }
 		},
@@ -141,9 +152,21 @@ func TestMistakesTakeNoID(t *testing.T) {
 		file := filepath.Join(o.Dir, identityFile)
 		mistake(&o, &c)
 		_, err := Start(t.Context(), o, c)
-		require.ErrorContains(t, err, want)
-		require.NoFileExists(t, file, want)
+		assert.ErrorContains(t, err, want)
+		assert.NoFileExists(t, file, want)
 	}
+}
+
+func TestAddressCheckAllowsForPeerTLSAndConnect(t *testing.T) {
+	o, c := alone(t)
+	c.Address, c.PeerTLS = "a.invalid:1", func(paxos.NodeID) (*transport.Files, error) { return nil, io.EOF }
+	_, err := Start(t.Context(), o, c)
+	require.ErrorIs(t, err, io.EOF)
+
+	o, c = alone(t)
+	c.Address, o.Connect = "any text", func(func(paxos.NodeID, []byte)) (member.Network, error) { return nil, io.EOF }
+	_, err = Start(t.Context(), o, c)
+	require.ErrorIs(t, err, io.EOF)
 }
 
 func TestURLIsNotAskedAgain(t *testing.T) {
