@@ -3,6 +3,7 @@ package fence
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"log/slog"
 	"strconv"
 	"strings"
@@ -267,6 +268,29 @@ func TestRestoredClusterOutranksTheStoredToken(t *testing.T) {
 	}
 }
 
+// The restore reads the fence's header ahead of the machine, which must not hide any damage.
+func TestDamagedBackupIsNotRestored(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := servicetest.StartCluster(t, 1, func(o *member.Options) { o.Machine = Wrap(newCounters) }).Member(1)
+		writeFenced(t, m)
+		var out strings.Builder
+		require.NoError(t, m.Backup(t.Context(), &out))
+		backup := out.String()
+		restore := func(text string) error {
+			_, err := member.Start(member.Options{Cluster: "test", Self: 1, Members: map[paxos.NodeID]string{1: ""},
+				Dir: t.TempDir(), Bootstrap: true, Machine: Wrap(newCounters), RestoreFrom: strings.NewReader(text),
+				Connect: func(func(paxos.NodeID, []byte)) (member.Network, error) { return nil, errors.ErrUnsupported },
+				Log:     slog.New(slog.DiscardHandler)})
+			return err
+		}
+		require.ErrorIs(t, restore(backup), errors.ErrUnsupported, "an intact backup gets as far as the network")
+		for i := strings.Index(backup, layer.FencePrefix); i < len(backup); i += 7 {
+			require.ErrorContains(t, restore(backup[:i]), "backup is truncated", i)
+			require.ErrorContains(t, restore(backup[:i]+"?"+backup[i+1:]), "backup is corrupt", i)
+		}
+	})
+}
+
 type reader struct {
 	paxos.StateMachine
 	read func() string
@@ -327,6 +351,6 @@ func TestOutrankedLeaderOnlyWarns(t *testing.T) {
 		err = Lead(ctx, m, func(context.Context, *Epoch) { t.Error("an epoch has begun") })
 		require.ErrorIs(t, err, context.DeadlineExceeded)
 		require.NoError(t, m.Close())
-		require.Contains(t, log.String(), "cannot begin an epoch")
+		require.Regexp(t, "cannot begin an epoch.*higher token", log.String())
 	})
 }
