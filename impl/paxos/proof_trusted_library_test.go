@@ -73,7 +73,11 @@ func containsFuncModel[S ~[]E, E any](s S, f func(E) bool) bool {
 }
 
 //proof:model slices.Contains
-func containsModel[S ~[]E, E comparable](s S, e E) bool { return isElement(s, e) }
+func containsModel[S ~[]E, E comparable](s S, e E) bool {
+	var zero E
+	_ = e == zero // the prover refuses a comparison that may panic
+	return isElement(s, e)
+}
 
 //proof:unknown
 func isElement[S ~[]E, E comparable](s S, e E) (ok bool) { return }

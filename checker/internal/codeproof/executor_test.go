@@ -164,7 +164,9 @@ func TestFailsClosed(t *testing.T) {
 		"t := slices.Clone(s); t[0] = 1; b.list = t; b.kept = s; _ = t": "^proved",
 	} {
 		code := "func f(b *box, s []uint8, sh shape) {\n" + body + "\n}" + other
-		assert.Regexp(t, want, verify(t, code, theoremOf("f(b, b.kept, sh)"), ""), body)
+		got := verify(t, code, theoremOf("f(b, b.kept, sh)"), "")
+		assert.Regexp(t, want, got, body)
+		assert.NotRegexp(t, withoutRemedy, got)
 	}
 }
 
@@ -250,6 +252,8 @@ func clip(p *pair) { p.x = min(p.x, 9) }`
 		{`holds("all", forall(func(k uint8) bool { return int(k) < 256 }) &&
 			exists(func(k uint8) bool { return k > 254 }))`, "", "^proved"},
 		{`holds("not", !forall(func(k uint8) bool { return int(k) < 256 }))`, "", "fails: not"},
+		{`e := exists(func(k int) bool { return k > 300 }); holds("own", !exists(func(uint8) bool { return e }))`, "",
+			"fails: own"},
 		{`choose("none", func(k uint8) bool { return int(k) > 255 })`, "", "fails: none"},
 		{`check(func() { induct(1, 0, func(int) {}) }); holds("empty range", false)`, "", "fails: empty range"},
 		{`given(func() { known("known", &b.n, 1) }); holds("use", b.n == 1)`, "", "^proved"},
@@ -302,6 +306,8 @@ func TestBoundaries(t *testing.T) {
 		{"func h() { g() }", "", "func g() {}", "the proof declares its own g"},
 		{"var Fast = false\nfunc h() { _ = Fast }", "", "", "the exported variable Fast"},
 		{"var n uint8 = 1\nvar _ = bump(&n, 1)\nfunc h() {}", "", "", "variable n in an initializer"},
+		{"func top() int { return 1<<63 - 1 }\nvar n = top() + 1", "", "func h() { holds(`sign`, n > 0) }",
+			"fails: sign"},
 		{"//go:build debug\nfunc h() {}", "", "", "only some builds contain"},
 	} {
 		assert.Regexp(t, c.want, verify(t, c.code, c.trusted+theoremOf("h()"), c.untrusted), "%v", c)

@@ -85,12 +85,10 @@ func (p *program) isReadOnlyCall(e *ast.CallExpr, in *function) bool {
 // mayBeFunction reports whether a value of type t may be called, or consists of several results.
 func mayBeFunction(t types.Type) bool {
 	switch t := t.Underlying().(type) {
-	case *types.Signature, *types.Tuple:
+	case *types.Signature, *types.Tuple, *types.Union:
 		return true
 	case *types.Interface: // the constraint of a type parameter
 		return slices.ContainsFunc(slices.Collect(t.EmbeddedTypes()), mayBeFunction)
-	case *types.Union:
-		return mayBeFunction(t.Term(0).Type()) // a call needs all terms to be alike
 	}
 	return false
 }

@@ -179,7 +179,7 @@ func (x *executor) alternative(iface, dynamic types.Type) *constructor {
 	if x.isOwnInterface(iface) {
 		i = slices.IndexFunc(x.dynamicTypes(iface), func(t types.Type) bool { return types.Identical(t, dynamic) })
 	}
-	x.require(i >= 0, "a %s in a %s", dynamic, iface)
+	x.require(i >= 0, "a %s in a %s; use a struct and an interface of this package", dynamic, iface)
 	return x.sortOf(iface).constructors[firstDynamicType+i]
 }
 
@@ -205,7 +205,7 @@ func (x *executor) zero(t types.Type) value {
 	case s.element != nil:
 		v.term, v.array = x.emptySlice(s), array{kind: noArray}
 	default:
-		x.require(x.marked("abstract", t), "type %s", t)
+		x.require(x.marked("abstract", t), "type %s; use integers, structs and slices, or Slots for a map", t)
 		v.term = x.symbol("zero/"+s.name, s)
 		x.runHooks(hookKey{kind: "model", target: typeName(t) + ".zero"}, typeArgs(t), []value{v})
 	}

@@ -12,6 +12,8 @@ import (
 // The real proof holds, so it cannot show that the prover has dropped a refusal or an obligation.
 // These tests give it programs that only one of those rejects.
 
+const withoutRemedy = `does not support [^;]*$`
+
 func TestUnsupportedCodeIsRefused(t *testing.T) {
 	const declarations = `
 type set uint8
@@ -38,7 +40,7 @@ func f(b *box, s []uint8, sh shape, u uint8, text string, r float64, err error, 
 		"_ = make(chan int, 1)":                   "type chan int",
 		"_ = make(map[int]int)":                   "type map[int]int",
 		"var g func(); g()":                       "fails: Only functions that the proof knows",
-		"_ = new(u)":                              "new(u)",
+		"_ = new(u)":                              "&T{} for new",
 		"_ = [1]int{1}":                           "a literal of type [1]int",
 		"_ = []int{3: 1}":                         "3: 1",
 		"_ = r + r":                               "+ on float64",
@@ -57,7 +59,8 @@ func f(b *box, s []uint8, sh shape, u uint8, text string, r float64, err error, 
 		"_ = shared":                              "an object in the package variable",
 		"origin.x = 1":                            "variable origin, which code.go:",
 		"p := &pair{}; p.x = 1":                   "an assignment to a shared pair",
-		"var a box; _ = crate(a).n":               "converting a box",
+		"var a box; _ = crate(a).n":               "a copy of the object",
+		"_ = text[1:]":                            "only on a slice",
 		"var g func(int) = drop; _ = g":           "the generic drop as a value",
 
 		"p := &u; if u > 0 { p = &b.p.x }; *p = 1": "assign in each branch",
@@ -69,6 +72,7 @@ func f(b *box, s []uint8, sh shape, u uint8, text string, r float64, err error, 
 		theorem := theoremOf("f(b, b.kept, sh, arbitrary[uint8](), ``, arbitrary[float64](), nil, 0, nil, opaque{})")
 		got := verify(t, declarations+body+"}", "//proof:abstract set table opaque\n"+theorem, "")
 		assert.Contains(t, got, want, body)
+		assert.NotRegexp(t, withoutRemedy, got)
 	}
 }
 
@@ -104,6 +108,7 @@ func list(b *box) []uint8 { return b.kept }`
 
 		{"", "var n int\n//proof:lemma\nfunc l() { n++ }", "a lemma must not change"},
 		{"", "//proof:define\nfunc d(ok bool) bool { return !d(ok) }", "this recursion"},
+		{"", "func liar(i int) bool { return !liar(i) }\n" + contract("liar", "(i int) { liar(i) }"), "circular"},
 		{"", "//proof:opaque next next", "two contracts"},
 		{"", "//proof:assign box.gone\nfunc h() {}", "no field box.gone"},
 		{"", "//proof:afterwards raise\nfunc h() {}", "is unknown"},

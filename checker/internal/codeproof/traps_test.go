@@ -1,6 +1,9 @@
 package codeproof
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
 
 // Each of these programs has a false theorem if the prover lacks one refusal. The grammar can
 // derive their like, but a small sample need not contain it. The notation is the grammar's.
@@ -80,12 +83,59 @@ var traps = []string{
 	func g@[T any](e T) uint8 { return cell@[T]{e}.one() }
 	<proof> //proof:contract cell@.one
 	func contract@[T any](e cell@[T]) { b := e.one(); holds("", b == 0) }`,
+	`g@(&v, f) <code> func g@(v *pair, f bool) { if f { v.x++ } }
+	<proof> //proof:contract g@ local
+	func contract@(v *pair, f bool) { holds("", !f); g@(v, f) }`,
+	`f = slices.ContainsFunc([]uint8{0}, g@) <code> func g@(a uint8) bool { return 9/a == 0 }
+	<proof> //proof:contract g@ local
+	func contract@(a uint8) { holds("", a > 0); g@(a) }`,
+	`b = h@(a) <code> func g@(a uint8) uint8 { if a < 255 { panic(0) }; return a }
+	func h@(a uint8) uint8 { return a }
+	<proof> //proof:contract g@
+	func contract@(a uint8) { g@(a); holds("", a == 255) }
+	//proof:before h@
+	func before@(a uint8) { g@(a) }`,
+	`b = h@(a) <code> func g@(a uint8) uint8 { for a < 255 {}; return a }; func h@(a uint8) uint8 { return a }
+	<proof> //proof:contract g@
+	func contract@(a uint8) { g@(a); holds("", a == 255) }
+	//proof:before h@
+	func before@(a uint8) { g@(a) }`,
+	`f = cell@[uint8](300).cut() == cell@[int16](300).cut() <code> type cell@[T uint8 | int16] int
+	func (e cell@[T]) cut() int { return int(T(e)) }
+	<proof> //proof:opaque cell@.cut`,
+
+	// The library does more than its model.
+	`e := g@(o); o.n++; f = e == g@(o) <code> func g@(o *box) string { return fmt.Sprintf("%v", o) }
+	<proof> //proof:opaque g@`,
+	`var r loud@; _ = fmt.Sprintf("%v", &r); a = r.n <code> type loud@ struct{ n uint8 }
+	func (r *loud@) String() string { r.n++; return "" }`,
+	`f = slices.Contains([]source{h}, source(h))`,
+
+	// The proof contradicts itself.
+	`b = g@(a) <code> func g@(a uint8) uint8 { return a }
+	<proof> //proof:before g@
+	func before@() { yes@(0); no@(0) }
+	//proof:define
+	func yes@(i int) bool { return forall(func(int) bool { return no@(i) }) }
+	//proof:define
+	func no@(i int) bool { return forall(func(int) bool { return !yes@(i) }) }`,
+	`g@() <code> func g@() {}
+	<proof> //proof:before g@
+	func before@() {
+	var s []uint8; lemma@(exists(func(i int) bool { return i >= 300 && s[i] == s[300] }), true, s) }
+	//proof:lemma
+	func lemma@(f, g bool, s []uint8) {
+	holds("", exists(func(i uint8) bool { return (g || s[i] == s[0]) && f }) || !f) }`,
 }
 
 func TestTrapsHaveNoFalseTheorem(t *testing.T) {
 	var samples []sample
 	for _, rule := range traps {
-		samples = append(samples, drawMany(uint64(len(samples)), variants, rule)...)
+		n := variants
+		if strings.Contains(rule, " local\n") {
+			n *= 5 // only every fifth seed calls it from another file
+		}
+		samples = append(samples, drawMany(uint64(len(samples)), n, rule)...)
 	}
 	judgePrograms(t, samples, &tally{})
 }
