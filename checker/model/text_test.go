@@ -5,7 +5,7 @@ package model
 // state, it must find exactly the copy's violated invariants.
 //
 // Traces cannot show that the text allows too much, and a correct protocol cannot show that an
-// invariant demands too little. This comparison shows both, and accepts any equivalent text.
+// invariant demands too little. This comparison shows both, however the text is worded.
 
 import (
 	"flag"

@@ -182,7 +182,6 @@ func TestVerdictDependsOnTheHeader(t *testing.T) {
 	require.Contains(t, string(config), overrides(foreign.Header))
 }
 
-// TLC stops at a violated property, and names none that is temporal.
 // TLC stops at the first violated property, so the other traces need another run. This TLC finds a
 // violation in the first segment of every run, with or without its name, so no trace may pass.
 func TestVerdictOfOneTraceLeavesNoOtherUnchecked(t *testing.T) {
