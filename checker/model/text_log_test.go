@@ -219,9 +219,11 @@ func (s logState) features() []string {
 		isServed := slices.ContainsFunc(last.Machine, func(c Command) bool { return c.ClientID == e.ClientID })
 		outcomes := last.outcomes(e)
 		features = append(features, fmt.Sprint("change ", e.Node, e.Member, last.Members.Has(e.Node)),
-			fmt.Sprint("command ", e.Seq, isServed, slices.Contains(last.Machine, e.Command), last.Expired.Has(e.ClientID)))
+			fmt.Sprint("command ", e.Seq, isServed, slices.Contains(last.Machine, e.Command),
+				last.Expired.Has(e.ClientID)))
 		if len(outcomes[0].Machine) > len(last.Machine) {
-			features = append(features, fmt.Sprint("expiry ", len(last.Machine), len(outcomes), isServed, last.Expired != 0))
+			features = append(features,
+				fmt.Sprint("expiry ", len(last.Machine), len(outcomes), isServed, last.Expired != 0))
 		}
 	}
 	return features
@@ -244,7 +246,8 @@ func (s logState) judge(after logState) (violated, undefined []string) {
 		}
 	}
 
-	done := slices.DeleteFunc(slices.Clone(after.Answers), func(a Answer) bool { return a.ClientID == 0 || a.Slot == 0 })
+	done := slices.DeleteFunc(slices.Clone(after.Answers),
+		func(a Answer) bool { return a.ClientID == 0 || a.Slot == 0 })
 	for _, a := range done {
 		e, ok := after.Log.Get(a.Slot)
 		check("AnswersFollow", e.Command != Command{a.ClientID, a.Seq})

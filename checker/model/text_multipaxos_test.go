@@ -87,7 +87,9 @@ func (s cluster) become(x *Node, crash bool) cluster {
 }
 
 func (s cluster) hasAsked(n Address, number int) bool {
-	return slices.ContainsFunc(s.Msgs, func(m Message) bool { return m.Type == Ask && m.From == n && m.Number == number })
+	return slices.ContainsFunc(s.Msgs, func(m Message) bool {
+		return m.Type == Ask && m.From == n && m.Number == number
+	})
 }
 
 func multiPaxosCopy(config Config) moduleCopy[cluster] {

@@ -46,7 +46,8 @@ func paxosCopy() moduleCopy[paxosState] {
 		samples[i/4].jumps = append(samples[i/4].jumps, s)
 	}
 	return moduleCopy[paxosState]{module: "Paxos", vars: "vars",
-		constants:  "Acceptors = {1, 2, 3} Ballots = {1, 2, 3} Slots = {4, 5} Values = {6, 7} Quorums = " + tla(paxosQuorums),
+		constants: "Acceptors = {1, 2, 3} Ballots = {1, 2, 3} Slots = {4, 5} Values = {6, 7} Quorums = " +
+			tla(paxosQuorums),
 		initial:    map[string][]paxosState{"Init": {first}},
 		samples:    samples,
 		actions:    []string{"Next"},

@@ -54,12 +54,7 @@ func TestMutantsOfThePromiseFailAsTheDefaultModelSays(t *testing.T) {
 func TestLongDefaultModelFitsTheEditor(t *testing.T) {
 	testenv.Long(t)
 	testenv.NeedTLC(t)
-	text, err := os.ReadFile(filepath.Join(protocolSpec, "MultiPaxos.cfg"))
-	require.NoError(t, err)
-	config := filepath.Join(t.TempDir(), "OneNode.cfg")
-	oneNode := strings.NewReplacer("{1, 2, 3}", "{1}", "{2}", "{1}").Replace(string(text))
-	require.NoError(t, os.WriteFile(config, []byte(oneNode), 0o644))
-
+	config := filepath.Join(protocolSpec, "models/MCOneNode.cfg")
 	r, err := Run(t.Context(), Model{Module: filepath.Join(protocolSpec, "MultiPaxos.tla"), Config: config,
 		Toolbox: stockToolbox(t), Workers: 1, Coverage: true, HeapMB: 1024, Short: true})
 	require.NoError(t, err)
