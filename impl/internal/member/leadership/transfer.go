@@ -351,12 +351,16 @@ func (t *Transferer) checkOutcome(node *paxos.Node, r *Request) (finished bool, 
 		return r.Target > paxos.MaxAddress || t.catchUp(&r.barrier), base.NotAMember(r.Target, members)
 	}
 
+	isHandingOver := node.Stage() == paxos.StageRemoved && !r.deadline.IsZero() && !r.startedAt.IsZero()
 	switch c, known := t.conditionOf(r.Target); {
 	case known && c.Quarantined:
 		return true, fmt.Errorf("%w: %v is quarantined", base.ErrNoSuccessor, r.Target)
 	case r.Target == t.env.Self:
 		return base.IsLeading(node) && t.leader.Leads(), nil
 	case node.Replica.Leader == r.Target && t.leader.Confirmed() == r.Target:
+		return true, nil
+	case known && c.Promised.Leader != t.env.Self && isHandingOver:
+		// A removed node gets no heartbeats. If it kept asking, it would undo a later transfer.
 		return true, nil
 	case !r.anyPeer && !t.outbox.SupportsCurrentVersion(r.Target):
 		return true, fmt.Errorf("%w: %v is not connected, or runs an older binary", base.ErrNoSuccessor, r.Target)
