@@ -86,7 +86,8 @@ func (m *Member) Promote(ctx context.Context) error {
 // Remove first catches up, as Read does. It fails with ErrFewVotes unless a majority of the
 // remaining members responds and can vote now, or if it would leave the quarantined members in the
 // majority. A member cannot vote before it has applied its own admission, or while it is at its limit
-// of votes. After an error that does not wrap ErrUnknown, this call has not changed the membership.
+// of votes. That limit does not prevent the removal of a member that is down or has no vote. After an
+// error that does not wrap ErrUnknown, this call has not changed the membership.
 //
 // If this member cannot reach the leader, another one relays the removal. Leadership is then not
 // transferred first, so the removal of the leader may cost a timeout.

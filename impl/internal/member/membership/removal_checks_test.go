@@ -61,6 +61,9 @@ func TestRemovalIsProposedOnlyIfAHealthyQuorumRemains(t *testing.T) {
 		"N2 is older":      {conditions{1: bad}, func(a *removalTest) { a.older = paxos.AddressesOf(2) }, true, ""},
 		"N2 lags too far":  {conditions{2: {Backlogged: true}, 3: {}}, none, false, "[N2] cannot vote until"},
 		"N3 lags too far":  {conditions{2: {}, 3: {Backlogged: true}}, none, true, ""},
+		"both lag":         {conditions{2: {Backlogged: true}, 3: {Backlogged: true}}, none, false, "cannot vote"},
+		"N2 lags, N3 down": {conditions{2: {Backlogged: true}}, none, true, ""},
+		"N2 lags, N3 new":  {conditions{2: {Backlogged: true}, 3: {Disk: peermsg.NoVote}}, none, true, ""},
 		"one quarantined":  {conditions{2: bad, 3: {}}, none, true, ""},
 		"two quarantined":  {conditions{1: bad, 2: bad, 3: {}}, none, false, "are quarantined"},
 		"all quarantined":  {conditions{1: bad, 2: bad, 3: bad}, none, true, ""},
@@ -94,6 +97,14 @@ func TestRemovalAcceptsAQuorumThatItSeesLate(t *testing.T) {
 	a.after(base.ContactTimeout + 1)
 	require.Empty(t, a.results)
 	require.Positive(t, a.removals)
+}
+
+func TestRemovalDoesNotTakeALateResponseForAFailure(t *testing.T) {
+	a := newRemovalTest(t, 1)
+	a.remove(3)
+	a.run(base.ContactTimeout, conditions{2: {Backlogged: true}})
+	require.Zero(t, a.removals)
+	require.Empty(t, a.results)
 }
 
 // A removed node cannot catch up, so another member may have joined again without its knowledge.

@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"cmp"
 	"math"
 	"testing"
 	"time"
@@ -101,7 +102,7 @@ func (a *removalTest) done(err error) { a.results = append(a.results, err) }
 
 // hear records a response to a probe that was sent now.
 func (a *removalTest) hear(from paxos.NodeID, c peermsg.Condition) {
-	c.Disk = paxos.DiskID(from)
+	c.Disk = cmp.Or(c.Disk, paxos.DiskID(from))
 	probe := peermsg.UrgentPing | a.peers.PingNumber()
 	a.peers.HandleCondition(from, peermsg.PongCondition{Number: probe, Condition: c})
 }
