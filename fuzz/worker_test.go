@@ -96,10 +96,11 @@ func TestAdviceOnDeadWorker(t *testing.T) {
 		step func()
 		want string
 	}{
-		"alive":     {func() {}, `^$`},
-		"recursion": {func() { recurse(0) }, `^\nfuzz: a worker died of a stack overflow\n  in fuzz\.recurse` + line},
-		"stall":     {exceedTimeLimit, `(?s)the machine had stalled.*last was:\n  in fuzz\.exceedTimeLimit` + line},
-		"exit":      {func() { os.Exit(1) }, `(?s)go test -run '\^.*no readable stack`},
+		"alive": {func() {}, `^$`},
+		"recursion": {func() { os.Exit(recurse(0)) },
+			`^\nfuzz: a worker died of a stack overflow\n  in fuzz\.recurse` + line},
+		"stall": {exceedTimeLimit, `(?s)the machine had stalled.*last was:\n  in fuzz\.exceedTimeLimit` + line},
+		"exit":  {func() { os.Exit(1) }, `(?s)go test -run '\^.*no readable stack`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if dir := os.Getenv(dirEnv); dir != "" {
