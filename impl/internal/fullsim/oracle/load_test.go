@@ -43,6 +43,32 @@ func TestPeakMayGoUnservedOnlyOnSlowHardware(t *testing.T) {
 	}
 }
 
+func TestPatientCallMayWaitOnlyForTheFirstWindowsOfSlowLinks(t *testing.T) {
+	const slow, promised, few, many = plan.PromisedRate / 2, plan.PromisedRate, 10, 100_000
+	for name, test := range map[string]struct {
+		rate           float64
+		calls, percent int // The call is late by this share of the time that the first windows take.
+		isExcused      bool
+	}{
+		"full windows on slow links":     {slow, many, 90, true},
+		"longer than the windows take":   {slow, many, 110, false},
+		"too few calls to fill a window": {slow, few, 90, false},
+		"promised links":                 {promised, many, 90, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newScene(t, plan.Options{Rate: test.rate, Load: &plan.Load{For: time.Hour, Size: 100}})
+			o := newLoad(s.checker, s.health, s.ledger)
+			o.Begin()
+			o.Arrived(s.follower, false, true)
+			s.world.Stats.Load.Calls = test.calls
+			s.world.Now += callTimeouts*s.world.Timeout() + o.normalCall()
+			s.world.Now += s.world.TimeOnLink(o.firstWindows() * test.percent / 100)
+			s.pass(env.TickEvery)
+			s.expect(clausePatient, test.isExcused)
+		})
+	}
+}
+
 func TestLoadMayCauseADetourOnlyOnSlowDisks(t *testing.T) {
 	for rate, isExcused := range map[float64]bool{plan.PromisedDiskRate: false, plan.PromisedDiskRate / 10: true} {
 		s := newScene(t, plan.Options{DiskRate: rate, Load: &plan.Load{}})
