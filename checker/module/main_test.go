@@ -53,8 +53,8 @@ func TestLongPublishedCopyInstalls(t *testing.T) {
 		// In the user's module cache, the copy of an earlier run would take the place of this one.
 		cmd.Dir, cmd.Env = in, append(os.Environ(), "GOMODCACHE="+filepath.Join(dir, "cache"),
 			"GOPROXY=file://"+proxy+",file://"+strings.TrimSpace(string(cache))+"/cache/download,off",
-			"GOPRIVATE=", "GONOPROXY=none", "GOSUMDB=off", "GOVCS=*:off", "GOFLAGS=-modcacherw", "GOWORK=off",
-			"GOTOOLCHAIN=local")
+			"GOPRIVATE=", "GONOPROXY=none", "GOSUMDB=off", "GOVCS=*:off", "GOWORK=off", "GOTOOLCHAIN=local",
+			"GOFLAGS="+os.Getenv("GOFLAGS")+" -modcacherw")
 		output, err := cmd.CombinedOutput()
 		require.NoError(t, err, "%s %q:\n%s", name, args, output)
 		return string(output)
