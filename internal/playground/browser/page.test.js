@@ -163,7 +163,7 @@ test('every scenario of the project loads', async t => {
 });
 
 // It asserts nothing about the times, which depend on the machine.
-test('benchmark: a move after 1,000 moves', async t => {
+test('benchmark: a move after 1,000 moves', { skip: process.env.CI ? 'CI runs no benchmark' : false }, async t => {
   const page = await openTab(t, '#sandbox');
   await click(page, '#own');
   await page.evaluate(makeRandomMoves, { seed: 2, count: 1000 });
