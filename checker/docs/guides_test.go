@@ -41,7 +41,9 @@ func TestLongOperatorGuide(t *testing.T) {
 // This follows the tour up to its experiments, whose blocks are indented.
 func TestLongLearnerGuide(t *testing.T) {
 	testenv.Long(t)
-	newReader(t, root).follow(guide(t, "learn/tour.md"))
+	r := newReader(t, root)
+	r.follow(guide(t, "learn/tour.md"))
+	assert.Regexp(t, `\nexit code 1\n$`, r.mustRun("check play --bug lowest-vote || echo exit code $?"))
 }
 
 func TestLongLearnerChangesProtocol(t *testing.T) {
