@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"time"
 
+	"multipaxos/impl/internal/member/identity"
 	"multipaxos/impl/internal/server/layer"
 	"multipaxos/impl/internal/server/sched"
 	"multipaxos/impl/paxos"
@@ -52,7 +53,7 @@ func (m *Member) currentTerm() (t term, leads bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	s := &m.status
-	token := paxos.Ballot{N: s.Generation<<40 + s.Ballot.N, Leader: s.Ballot.Leader}
+	token := paxos.Ballot{N: s.Generation<<identity.GenerationShift + s.Ballot.N, Leader: s.Ballot.Leader}
 	return term{token, s.leadsUntil}, s.Leads && m.sched.Now().Before(s.leadsUntil)
 }
 
