@@ -91,11 +91,9 @@ func TestScenarioTemplateInDocsPlays(t *testing.T) {
 	require.Contains(t, stdout, "\n  answer c1#1 slot=2 \"x=5\"\n")
 }
 
-// TestMutantsPlayShowsBugS1 plays the first bug that the README shows. In CI, the test of the tour
-// runs the same command with another bug.
+// TestMutantsPlayShowsBugS1 plays the first bug that the README shows.
 func TestMutantsPlayShowsBugS1(t *testing.T) {
 	testenv.Long(t)
-	testenv.BeforeRelease(t)
 	t.Chdir("../..")
 	code, stdout, stderr := check(t, "play", "--bug", "S1")
 	require.Contains(t, stderr, "\nPorcupine page: histories/out/S1.history.html\n")

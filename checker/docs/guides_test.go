@@ -41,9 +41,7 @@ func TestLongOperatorGuide(t *testing.T) {
 // This follows the tour up to its experiments, whose blocks are indented.
 func TestLongLearnerGuide(t *testing.T) {
 	testenv.Long(t)
-	r := newReader(t, root)
-	r.follow(guide(t, "learn/tour.md"))
-	assert.Regexp(t, `\nexit code 1\n$`, r.mustRun("check play --bug lowest-vote || echo exit code $?"))
+	newReader(t, root).follow(guide(t, "learn/tour.md"))
 }
 
 func TestLongLearnerChangesProtocol(t *testing.T) {
