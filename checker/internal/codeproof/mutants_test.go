@@ -105,7 +105,11 @@ func sampleOf(t *testing.T, list []mutant.Mutant, ids ...string) []mutant.Mutant
 // These bugs take effect only at sizes that no run reaches. Each must have a counterexample.
 func TestMutantsAtLargeSizes(t *testing.T) {
 	testenv.Long(t)
-	for _, m := range loadMutants(t, "checker/internal/codeproof/testdata/mutants") {
+	list := loadMutants(t, "checker/internal/codeproof/testdata/mutants")
+	if !testenv.Releasing() { // one for each kind of size
+		list = sampleOf(t, list, "far-change-ignored", "half-of-forty", "input-of-2-mb", "seq-32-bits", "slot-million")
+	}
+	for _, m := range list {
 		t.Run(m.ID, func(t *testing.T) {
 			v := judge(t, m)
 			require.NoError(t, v.refused)

@@ -168,8 +168,14 @@ func TestMutantsDoNotCrashSession(t *testing.T) {
 
 	tests, err := zoo.BuildTestTogether(t.Context(), "../../..", t.TempDir(), "./internal/playground/session")
 	require.NoError(t, err)
+	var bugs []zoo.Bug
+	for i, b := range zoo.Bugs() {
+		if testenv.Releasing() || i%5 == 0 {
+			bugs = append(bugs, b)
+		}
+	}
 	noticed := 0
-	for _, b := range zoo.Bugs() {
+	for _, b := range bugs {
 		if slices.Contains([]string{"noop-loop", "accepted-twice", "promised-twice", "late-write"}, b.ID) {
 			continue // the first never returns, and the page lacks the others, which change types
 		}
@@ -181,7 +187,7 @@ func TestMutantsDoNotCrashSession(t *testing.T) {
 		noticed += strings.Count(string(output), "validator: failed")
 	}
 	t.Logf("the validator notices %d bugs", noticed)
-	require.Greater(t, noticed, len(zoo.Bugs())/3)
+	require.Greater(t, noticed, len(bugs)/3)
 }
 
 func TestBadScenariosAreRefused(t *testing.T) {

@@ -34,10 +34,20 @@ func continueAtRandom(s *Session, seed uint64, moves int) *View {
 }
 
 func TestCorrectCodePassesEveryVerdict(t *testing.T) {
-	seeds := uint64(1000)
+	seeds := uint64(200)
 	if testenv.Short() {
 		seeds = 10
 	}
+	requireRandomRunsPass(t, seeds)
+}
+
+func TestLongCorrectCodePassesEveryVerdict(t *testing.T) {
+	testenv.Long(t)
+	testenv.BeforeRelease(t)
+	requireRandomRunsPass(t, 1000)
+}
+
+func requireRandomRunsPass(t *testing.T, seeds uint64) {
 	for seed := range seeds {
 		s := new(Session)
 		mustHandle(t, s, Request{Op: "open", Run: fmt.Sprintf("cluster %d alpha=4\nbootstrap clean", 3+2*(seed%2))})
