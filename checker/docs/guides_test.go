@@ -46,6 +46,7 @@ func TestLongLearnerGuide(t *testing.T) {
 
 func TestLongLearnerChangesProtocol(t *testing.T) {
 	testenv.Long(t)
+	testenv.BeforeRelease(t)
 	r := newReaderOfCopy(t)
 	_, experiments := cutAt(t, guide(t, "learn/tour.md"), "## Experiments")
 	experiments = strings.ReplaceAll(experiments, "\n   ", "\n")
@@ -138,20 +139,50 @@ func TestLongPorterGuide(t *testing.T) {
 
 func TestLongContributorGuide(t *testing.T) {
 	testenv.Long(t)
+	testenv.BeforeRelease(t)
 	r := newReaderOfCopy(t)
 	r.follow(guide(t, "contribute/README.md"))
 	assert.Empty(t, r.mustRun("git status --porcelain"))
 }
 
-// This applies, tries and proves Flexible Paxos and the commit index.
+// This applies, tries and proves Flexible Paxos, and before a release the commit index.
 func TestLongProtocolChangesAreTriedAndProved(t *testing.T) {
 	testenv.Long(t)
 	testenv.NeedZ3(t)
 	r := newReaderOfCopy(t)
 	r.mustRun("export SEED=1 LIMIT=0 RUNS=4000") // so that the search does not depend on the machine's speed
 	examples, _ := cutAt(t, guide(t, "verify/changing-the-protocol.md"), "## Merge")
+	if !testenv.Releasing() {
+		examples, _ = cutAt(t, examples, "## Exercise: a commit index")
+	}
 	r.follow(examples)
 	assert.Empty(t, r.mustRun("git status --porcelain"))
+}
+
+// An edit of the protocol compiles much of the module again, so CI follows only the example of
+// Flexible Paxos. The edits of every guide must at least apply, and their packages must compile.
+func TestLongEditsOfGuidesApply(t *testing.T) {
+	testenv.Long(t)
+	r := newReaderOfCopy(t)
+	editing := regexp.MustCompile(`(?m)^(git apply|git restore|go generate) [^&\n]+`)
+	for _, page := range []string{"learn/tour.md", "contribute/README.md", "verify/changing-the-protocol.md"} {
+		var changed string
+		for _, step := range guideStep.FindAllStringSubmatch(strings.ReplaceAll(guide(t, page), "\n   ", "\n"), -1) {
+			kind, code := step[1], step[3]
+			if kind == "diff" {
+				r.edit(code)
+			}
+			for _, command := range editing.FindAllString(code, -1) {
+				if strings.HasPrefix(command, "git restore") {
+					changed = r.mustRun(`git diff --name-only '*.go' | sed 's|^|./|; s|/[^/]*$||' | xargs`)
+					r.mustRun("go build " + changed)
+				}
+				r.mustRun(command)
+			}
+		}
+		assert.Contains(t, changed, "./impl/paxos", page)
+		require.Empty(t, r.mustRun("git status --porcelain"), page)
+	}
 }
 
 func guide(t *testing.T, page string) string { return read(t, filepath.Join(root, "docs", page)) }

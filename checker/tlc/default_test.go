@@ -40,6 +40,8 @@ func TestMutantsOfThePromiseFailAsTheDefaultModelSays(t *testing.T) {
 	write("MultiPaxos.tla", strings.Replace(read("MultiPaxos.tla"), promise, "promise(ReplicaHandleAccepting(x,", 1))
 	claims := regexp.MustCompile(`(?s)(\w+) is violated.*-config (\S+) (\w+)`).FindStringSubmatch(read("MultiPaxos.cfg"))
 	require.NotNil(t, claims)
+
+	testenv.BeforeRelease(t) // CI checks only that the edit applies.
 	require.Equal(t, claims[1], violated("MultiPaxos.tla", "MultiPaxos.cfg"))
 
 	config, module := claims[2], claims[3]+".tla"

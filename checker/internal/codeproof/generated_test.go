@@ -49,7 +49,11 @@ func TestGeneratedPrograms(t *testing.T) { judgeSeeds(t, *firstSeed, *programs) 
 
 func TestLongSampleOfPrograms(t *testing.T) {
 	testenv.Long(t)
-	judgeSeeds(t, 1000, 4000)
+	count := 1000
+	if testenv.Releasing() {
+		count = 4000
+	}
+	judgeSeeds(t, 1000, count)
 }
 
 func judgeSeeds(t *testing.T, first uint64, n int) {
