@@ -77,8 +77,9 @@ func TestSeeds(t *testing.T) {
 	var mu sync.Mutex
 	var runs []map[Excuse]int
 	var judged, unjudged int
+	count := *seeds
 	if testenv.Short() {
-		*seeds = min(*seeds, 15)
+		count = min(count, 15)
 	}
 	draw := Random
 	if *options != "" {
@@ -95,7 +96,7 @@ func TestSeeds(t *testing.T) {
 	}
 	for range runtime.GOMAXPROCS(0) {
 		workers.Go(func() {
-			for i := next.Add(1) - 1; i < uint64(*seeds) && !t.Failed(); i = next.Add(1) - 1 {
+			for i := next.Add(1) - 1; i < uint64(count) && !t.Failed(); i = next.Add(1) - 1 {
 				o := draw(*seed + i)
 				if !canViolate(o, *only) {
 					continue
@@ -112,7 +113,7 @@ func TestSeeds(t *testing.T) {
 		})
 	}
 	workers.Wait()
-	if *seeds >= 50 && *only == "" && *options == "" && !t.Failed() {
+	if count >= 50 && *only == "" && *options == "" && !t.Failed() {
 		t.Logf("if they had hung, %d sampled calls would have been reported, and %d not", judged, unjudged)
 		assert.Greater(t, judged, unjudged, "most callers give up before their calls are overdue")
 		checkExcuses(t, append(runs, requirePasses(t, slowRestore()).Excuses, requirePasses(t, overload()).Excuses))
