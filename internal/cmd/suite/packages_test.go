@@ -20,25 +20,34 @@ func TestPartsSelectEachTest(t *testing.T) {
 	t.Setenv(testenv.SkipReleaseVariable, "")
 	for name, text := range map[string]string{
 		"go.mod":                 "module m\n",
-		"impl/long/a_test.go":    "package a\nfunc TestLongRun() {}\n",
-		"impl/later/a_test.go":   "package a\nfunc TestLongRun() {}\nfunc TestMutants() {\nENV.BeforeRelease(t)\n}\n",
-		"impl/frozen/a_test.go":  "package a\nfunc TestLongCases() {\nif ENV.Releasing() {}\n}\n",
-		"fuzz/short/a_test.go":   "package a\nfunc TestLongRun() {}\nfunc TestRun() { ENV.Short() }\n",
-		"checker/all/a_test.go":  "package a\nfunc TestRun() {}\n",
+		"impl/long/a_test.go":    "package a\nfunc TestLongRun(T) {}\n",
+		"impl/later/a_test.go":   "package a\nfunc TestLongRun(T) {}\nfunc TestMutants(T) {\nENV.BeforeRelease(t)\n}\n",
+		"impl/frozen/a_test.go":  "package a\nfunc TestLongCases(T) {\nrun(`\nvar x\n`)\nif ENV.Releasing() {}\n}\n",
+		"fuzz/short/a_test.go":   "package a\nfunc TestLongRun(T) {}\nfunc TestRun(T) { ENV.Short() }\n",
+		"fuzz/seeds/a_test.go":   "package a\nfunc TestOnce(T) {}\nfunc TestSeeds(T) {\n\tvar s SEEDED.Test\n}\n",
+		"fuzz/helper/a_test.go":  "package a\nfunc TestLongRun(T) {}\nfunc size() { ENV.Short() }\n",
+		"fuzz/main/a_test.go":    "package a\nfunc TestMain(m *testing.M) { ENV.Short() }\n",
+		"fuzz/value/a_test.go":   "package a\nfunc TestRun(T) { ENV.Short() }\nvar short = ENV.Short\n",
+		"fuzz/text/a_test.go":    "package a\nfunc TestRun(T) {\nrun(`\nfunc TestRun(T) {\n}\n`)\nENV.Short()\n}\n",
+		"checker/all/a_test.go":  "package a\nfunc TestRun(T) {}\n",
 		"internal/own/go.mod":    "module own\n",
-		"internal/own/a_test.go": "package a\nfunc TestLongRun() {}\n",
+		"internal/own/a_test.go": "package a\nfunc TestLongRun(T) {}\n",
 		"spec/a.tla":             "",
 	} {
-		text = strings.ReplaceAll(text, "ENV", "testenv") // The scripts must not find this file.
+		// The scripts must not find this file.
+		text = strings.NewReplacer("ENV", "testenv", "SEEDED", "seeded", "(T)", "(t *testing.T)").Replace(text)
 		require.NoError(t, os.MkdirAll(filepath.Dir(name), 0o755))
 		require.NoError(t, os.WriteFile(name, []byte(text), 0o644))
 	}
 	dryRun := strings.NewReplacer(frozen+" "+accessories, "./impl/frozen",
 		goTest, "echo skips=$"+testenv.SkipReleaseVariable+" ")
 	for name, want := range map[string]string{
-		"full-size": "skips=1 -skip " + optionalTests + " m/impl/frozen m/fuzz/short\n",
-		"mutants":   "skips=1 -run " + deepTests + " m/impl/later m/impl/long\n",
-		"release":   "skips= -run ^(TestLongCases|TestMutants)$ m/impl/frozen m/impl/later\n",
+		"full-size": "skips=1 -skip " + optionalTests +
+			" m/impl/frozen m/fuzz/helper m/fuzz/main m/fuzz/text m/fuzz/value\n",
+		"sized": "skips=1 -skip " + optionalTests + " -run " + deepTests +
+			"|^(TestMain|TestRun|TestSeeds|size)$ m/fuzz/seeds m/fuzz/short\n",
+		"mutants": "skips=1 -run " + deepTests + " m/impl/later m/impl/long\n",
+		"release": "skips= -run ^(TestLongCases|TestMutants)$ m/impl/frozen m/impl/later\n",
 	} {
 		selected, err := selectParts(parts, []string{name})
 		require.NoError(t, err)
