@@ -15,9 +15,9 @@ import (
 //
 //   - Run "go run ./checker/api COMMIT", which adds its API to checker/api/released_test.go. That
 //     takes a minute or more.
-//   - Add its data, a program and a configuration to checker/real/testdata, as the README there
-//     describes. Add its TLC configurations to checker/tlc/testdata, and its new make invocations
-//     to internal/cmd/suite/released_test.go.
+//   - Add a program, a configuration and a sample of each new format to checker/real/testdata, as
+//     the README there describes. Add its TLC configurations to checker/tlc/testdata, and its new
+//     make invocations to internal/cmd/suite/released_test.go.
 //   - Set BASE in the Makefile and in internal/cmd/suite/tools.go, raise this number, and extend
 //     docs/operate/upgrading.md, whose section for the release before moves to the page above.
 //
@@ -25,7 +25,7 @@ import (
 // absolute paths of their check programs:
 //
 //	go test ./checker/linear/histories -run Variants -args -releases OLD,NEW
-const Release = 13
+const Release = 14
 
 // Long returns what the programs print for --version, such as "0123456 (release 5)".
 func Long() string { return fmt.Sprintf("%s (release %d)", String(), Release) }
