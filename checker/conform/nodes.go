@@ -9,6 +9,9 @@ import (
 	"multipaxos/impl/paxos"
 )
 
+// This file translates the states and messages of the role code to those of the Go specification,
+// so that the two can be compared.
+
 // Nodes runs the role code, and translates its states and messages to those of the specification.
 type Nodes struct {
 	Code

@@ -9,6 +9,9 @@ import (
 	"multipaxos/checker/model"
 )
 
+// This file compares the role code with the Go specification on a reduced model, which discards the
+// messages that can have no further effect.
+
 // A reducedGraph is the graph that TLC checks. A Reduced model discards messages that can have no
 // further effect, by the specification's own rule. That rule depends on several nodes, so a state
 // is no longer one number per node, and needs a search of its own.

@@ -10,6 +10,9 @@ import (
 	"multipaxos/checker/table"
 )
 
+// This file compares one node at a time: from the same state and with the same message, the role
+// code and the Go specification must have the same steps.
+
 // noMessage is the message number of a step that receives none.
 const noMessage = ^uint32(0)
 

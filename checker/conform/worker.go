@@ -7,6 +7,9 @@ import (
 	"multipaxos/checker/table"
 )
 
+// This file has one goroutine's share of a Comparison. A Worker keeps its own caches in front of
+// the shared tables.
+
 // Worker compares states for one goroutine.
 type Worker struct {
 	comparison *Comparison

@@ -14,6 +14,8 @@ import (
 	"multipaxos/checker/tlc"
 )
 
+// This file runs each check with Go's coverage instrumentation, and collects the counts.
+
 // Sources are the checks whose coverage is measured, in the order of the table's columns. Unit
 // tests do not count as coverage; their column shows which branches nothing else reaches.
 var Sources = []string{"soak", "fuzz", "explorer", "replay", "tests"}

@@ -10,6 +10,8 @@ import (
 	"multipaxos/impl/trace"
 )
 
+// This file turns a path that the search has found into a trace, by executing it on new nodes.
+
 // An identity distinguishes messages by sender, receiver and content.
 type identity struct {
 	from, to int

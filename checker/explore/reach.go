@@ -16,6 +16,9 @@ import (
 	"multipaxos/impl/trace"
 )
 
+// This file checks the exploration against simulated runs: while a run stays within the bounds of a
+// model, each of its states must be one that the exploration has visited.
+
 // ErrUnreached reports that a run reached a state that the exploration did not find.
 var ErrUnreached = errors.New("explore: a run reached a state that the search did not")
 

@@ -10,6 +10,9 @@ import (
 	"multipaxos/impl/trace"
 )
 
+// This file renames interchangeable clients and nodes, so that the search can treat states that
+// differ only in those names as one.
+
 // A renaming is the symmetry of a model: it permutes clients with the same commands, and nodes that
 // are neither candidates nor callers. Other nodes are not symmetric, because ballots are ordered by
 // node ID.

@@ -10,6 +10,8 @@ import (
 	"multipaxos/impl/paxos"
 )
 
+// This file measures what fraction of a model's states random walks reach.
+
 // Share measures how much of a model's state space random walks reach.
 type Share struct {
 	Model     string

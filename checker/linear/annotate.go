@@ -11,6 +11,9 @@ import (
 	"multipaxos/internal/text/abbrev"
 )
 
+// This file adds a history's notes, its decisions and a marker for the violation to Porcupine's
+// visualization.
+
 // The rows of annotations. Porcupine sorts rows by name, so each starts with a number. It
 // shows their details as plain text, unlike those of operations, so they must not be escaped.
 const (

@@ -11,6 +11,9 @@ import (
 	"multipaxos/checker/linear/word"
 )
 
+// This file infers the order of a counter's operations, or a contradiction among them, from the
+// values that they returned.
+
 // A counter is a partition that consists of reads and additions. If no addition is negative, the
 // values that responses show determine their order. Only the additions whose result is unknown
 // remain to be placed, in the gaps between those values.

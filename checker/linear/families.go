@@ -6,6 +6,9 @@ import (
 	"slices"
 )
 
+// This file orders the operations of a register without a search. If each write has a unique value,
+// every read identifies its write, and must come before the next write.
+
 // A family is a write and the reads of its value. No other write can be linearized between them
 // (Gibbons and Korach, Testing shared memories, 1997).
 type family struct {

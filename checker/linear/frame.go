@@ -11,6 +11,8 @@ import (
 	"multipaxos/internal/text/license"
 )
 
+// This file wraps Porcupine's HTML page, to add the verdict, an explanation and the clients' names.
+
 // A banner is the text above Porcupine's visualization.
 type banner struct {
 	Story

@@ -5,6 +5,9 @@ import (
 	"slices"
 )
 
+// This file verifies the orders and conflicts that were inferred from responses without a search,
+// as in families.go, sets.go and queues.go.
+
 // An inference is what the responses imply without a search. If each write has a unique value, a
 // read identifies its write, which mostly determines the order.
 type inference struct {

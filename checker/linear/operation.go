@@ -7,6 +7,9 @@ import (
 	"slices"
 )
 
+// This file prepares a history for the checkers: it validates the events, pairs calls with
+// responses, and reconstructs the decided log.
+
 // Infinity is the Return of a pending operation.
 const Infinity = math.MaxInt64
 

@@ -7,6 +7,9 @@ import (
 	"multipaxos/checker/linear/word"
 )
 
+// This file makes a search smaller. It drops the pending operations that no response can depend on,
+// and splits the rest into groups of keys that can be checked separately.
+
 // trace is a value that an operation read or wrote at a key.
 type trace struct {
 	how        how

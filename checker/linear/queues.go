@@ -8,6 +8,8 @@ import (
 	"multipaxos/checker/linear/word"
 )
 
+// This file proposes an order for the operations of a queue or a bag without a search.
+
 // An element is a value that passes through a queue.
 type element struct {
 	enqueue, dequeue int // indices of its operations; dequeue is -1 if no operation names it

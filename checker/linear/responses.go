@@ -11,6 +11,9 @@ import (
 	"multipaxos/checker/linear/word"
 )
 
+// This file checks a history that has no slots, so that only the responses and their times
+// constrain the order. It tries cheap methods first, and explains the first invalid response.
+
 // An outcome is the result for one partition of a history.
 type outcome struct {
 	part

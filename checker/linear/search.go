@@ -14,6 +14,9 @@ import (
 	"multipaxos/checker/internal/sequential"
 )
 
+// This file runs Porcupine on a history, or on a window of its slots. It also has BruteForce, a
+// plain search for very short histories.
+
 // A call is an operation as Porcupine's input.
 type call struct {
 	*Operation

@@ -7,6 +7,8 @@ import (
 	"multipaxos/checker/linear/word"
 )
 
+// This file proposes an order for the operations of a grow-only set without a search.
+
 // orderSet orders the operations of a grow-only set to which each element is added once. Reads are
 // ordered by size, and each element is added between the last read without it and the first with
 // it.

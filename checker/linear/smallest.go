@@ -9,6 +9,9 @@ import (
 	"multipaxos/internal/failure/ddmin"
 )
 
+// This file reduces a history that is not linearizable to a few operations that still are not, so
+// that a person can verify the violation.
+
 // Limits of the search for a minimal subhistory.
 const (
 	contextSize  = 200 // operations before the invalid response at which it starts

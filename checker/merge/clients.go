@@ -14,6 +14,8 @@ import (
 	"multipaxos/impl/paxos"
 )
 
+// This file builds the clients' history from the journals, for the check of linearizability.
+
 // clients collects the calls and responses in the journals, and the log that explains them.
 //
 // Clocks of different machines cannot order these events. They are placed by the progress of the

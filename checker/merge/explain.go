@@ -12,6 +12,9 @@ import (
 	"multipaxos/impl/wire"
 )
 
+// This file explains why journals cannot be merged, for example because a node has received a
+// message that no journal shows as sent.
+
 // explainStall determines why no remaining event can come next. Each of them receives a message
 // that was not sent. One such message is the violation; the others are its consequences.
 func (m *merger) explainStall() error {

@@ -17,6 +17,9 @@ import (
 	"multipaxos/impl/wire"
 )
 
+// This file finds the journals of a cluster, checks that they belong together, and orders the
+// journals of each node.
+
 // A lifetime is one run of a node's process, from its start to its end. It has one journal.
 type lifetime struct {
 	path    string

@@ -12,6 +12,8 @@ import (
 	"multipaxos/impl/wire"
 )
 
+// This file extracts votes, decisions and states from journals, without replaying their steps.
+
 // evidence collects the messages that nodes received, and the durable states they started from.
 type evidence struct {
 	header  journal.Header

@@ -6,6 +6,8 @@ import (
 	"multipaxos/checker/tlc"
 )
 
+// This file has the small edits that turn a TLA+ module into mutants, such as dropping a conjunct.
+
 // rules are the mutation operators. Each looks at one token.
 var rules = []func(f *finder, i int){
 	swapSymbol, swapEquality, swapMembership, dropUnion, addOne, negateIf, dropUpdate,

@@ -10,6 +10,9 @@ import (
 	"multipaxos/internal/text/abbrev"
 )
 
+// This file records which events the runs have reached, so that the verdict can tell the rules that
+// were tested from those that held only because nothing happened.
+
 // coverage records what has happened in some run. A rule whose events never happen holds
 // vacuously, and the verdict must say so.
 type coverage struct {

@@ -14,6 +14,9 @@ import (
 	"multipaxos/internal/failure/stall"
 )
 
+// This file executes one run: it gives live nodes their inputs, keeps the messages in flight, and
+// applies the rules after each step. The caller chooses the inputs.
+
 // An input is an order, or a message if order is empty.
 type input struct {
 	order   string

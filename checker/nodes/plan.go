@@ -10,6 +10,9 @@ import (
 	"unicode"
 )
 
+// This file validates a Model and parses its orders, which are the inputs other than messages,
+// before any search begins.
+
 // A plan is a validated Model with its orders parsed.
 type plan struct {
 	*Model

@@ -8,6 +8,8 @@ import (
 	"strings"
 )
 
+// This file chooses the events of one random run. search.go repeats such runs.
+
 // A scheduler drives an execution at random. It first draws which events are frequent in this run
 // and which never happen, because uniform choices rarely produce extreme runs (swarm testing).
 type scheduler struct {

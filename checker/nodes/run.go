@@ -12,6 +12,10 @@ import (
 	"multipaxos/internal/failure/stall"
 )
 
+// This file turns a failed execution into the Run that the user sees. A violation becomes a
+// counterexample only after confirm has repeated it on new nodes, because a node with hidden state
+// can mislead the search. An error that leaves no verdict carries its steps along as evidence.
+
 // A Run is a counterexample, or the steps that led to an error.
 type Run struct {
 	Model     string
@@ -137,6 +141,7 @@ func mayRetry(x *execution, err error) bool {
 
 var errNotRepeatable = errors.New("a node is nondeterministic or has hidden state")
 
+// replay gives new nodes the inputs of a failed run. It returns errNotRepeatable if they pass.
 func (p *plan) replay(found *execution, search *protocol) (*execution, error) {
 	x, err := p.start()
 	if err != nil {
@@ -151,7 +156,10 @@ func (p *plan) replay(found *execution, search *protocol) (*execution, error) {
 				x.turns, x.err = append(x.turns, t), found.err
 			}
 			isInput := func(m *packet) bool { return m.to == t.node && m.turn().input == t.input }
-			if x.err != nil || t.order == "" && !slices.ContainsFunc(x.network, isInput) || !x.step(t) {
+			if x.err != nil || t.order == "" && !slices.ContainsFunc(x.network, isInput) {
+				break // The run has failed already, or the message is not in flight this time.
+			}
+			if !x.step(t) {
 				break
 			}
 		}

@@ -9,6 +9,9 @@ import (
 	"strings"
 )
 
+// This file defines the client calls of a register and of a key-value store, and collects their
+// results for the check of linearizability.
+
 // A Workload is an object whose calls are judged by their results alone. Nodes respond with
 // [Out.Return], and the checker searches for a linearization. At first, no key has a value.
 //

@@ -15,6 +15,8 @@ import (
 	"multipaxos/internal/text/abbrev"
 )
 
+// This file checks a trace and its history, and turns the results into the findings on a page.
+
 // AllWell is the title of a run that passed every check.
 const AllWell = "each step is one that the specification allows, and one order explains every response"
 

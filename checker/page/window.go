@@ -16,6 +16,9 @@ import (
 	"multipaxos/impl/trace"
 )
 
+// This file selects the part of a long trace that fits on a page, and reconstructs the state of the
+// cluster at the start of that part.
+
 // A page holds at most this much of a trace; a browser needs about four times as much memory. Three
 // quarters of it precede the event of interest.
 const (

@@ -9,6 +9,8 @@ import (
 	"strings"
 )
 
+// This file turns a parsed proof into obligations, each of which is one query in SMT-LIB.
+
 // A Kind is the purpose of an obligation.
 type Kind string
 

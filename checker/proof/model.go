@@ -8,6 +8,8 @@ import (
 	"multipaxos/checker/internal/rescue"
 )
 
+// This file prints the solver's satisfying assignment for an obligation as a counterexample.
+
 // modelTerms returns the terms whose values describe a counterexample in a bounded scope: elements,
 // parameters, and functions before and after the step.
 func (s *Source) modelTerms(a Action, after map[string]string) []string {

@@ -5,6 +5,8 @@ import (
 	"slices"
 )
 
+// This file defines the parsed form of a proof file. parse.go reads the text.
+
 // A Source is a parsed proof: a protocol, its invariant, and buggy variants that must break it.
 type Source struct {
 	File      string

@@ -15,6 +15,8 @@ import (
 	"multipaxos/impl/paxos"
 )
 
+// This file reads the constants of a TLC model, and converts them for the Go specification.
+
 // Model holds the constants of a TLC model.
 type Model struct {
 	Nodes           []uint64 `json:"nodes"`

@@ -6,6 +6,9 @@ import (
 	"strings"
 )
 
+// This file replays one behavior. For each of TLC's steps it looks for an event with which the role
+// code reaches the same state, and reports the closest outcome if there is none.
+
 // Step is a step of a behavior, as TLC reports it.
 type Step struct {
 	Event Event // at least its action is set

@@ -11,6 +11,9 @@ import (
 	"multipaxos/checker/tlc"
 )
 
+// This file parses the states that TLC prints, and lists the fields in which a state of the code
+// differs from one of them.
+
 // State is a state of MultiPaxos.tla. Its values are canonical TLA+ text.
 type State struct {
 	Nodes   []nodeTexts // indexed by node

@@ -9,6 +9,8 @@ import (
 	"multipaxos/checker/model"
 )
 
+// This file checks that a replayed counterexample violates its property in the code too.
+
 // invariants are the properties of package model that a schedule may name.
 var invariants = []string{"Agreement", "OneValuePerBallot", "OneLeaderPerBallot", "ExecutedPrefixesAgree",
 	"ExactlyOnce", "AnswersAgree", "DecidedChosen", "PromisesNeverFall", "BallotsNeverFall", "AdmittedOnce",

@@ -11,6 +11,11 @@ import (
 	"multipaxos/checker/model"
 )
 
+// This file runs the role code in the states of a replayed behavior. Three forms of a state meet
+// here: TLC prints it as text, the role code keeps its own structs, and both are converted to the
+// types of the Go specification, in which they are compared. A world is such a converted state. TLC
+// does not say which message a step delivered, so outcomes tries every event that fits.
+
 // cluster holds the data that all states of a behavior share.
 type cluster struct {
 	*Model
@@ -90,6 +95,8 @@ func newCluster(m *Model) *cluster {
 // newWorld starts the nodes of a model on empty disks. The messages of the initial state count as
 // already sent, except for Joins, which the code must send.
 func newWorld(c *cluster, first *world) (*world, error) {
+	// Unless the model lists its voters, all nodes are voters, even those that have yet to join. But
+	// if it then has a founder, no cluster exists yet: all nodes must join, and none is a voter.
 	joining, admitted := c.Joining, c.Voters == nil
 	if c.Founder != 0 && admitted {
 		joining, admitted = c.Nodes, false
@@ -203,7 +210,8 @@ func (w *world) outcomeOf(c *cluster, e Event, t *conform.Step) outcome {
 	return outcome{e, &next, err}
 }
 
-// eventOf parses a step's description from package explore.
+// eventOf parses a step's description from package explore. The detail names a command, a read, a
+// slot or a member. No text matches two of the formats, so their order does not matter.
 func eventOf(action string, n int, detail string) Event {
 	e := Event{Action: action, Node: uint64(n + 1)}
 	for format, fields := range map[string][]any{"c%d#%d": {&e.Client, &e.Seq}, "%d": {&e.Seq},

@@ -7,6 +7,9 @@ import (
 	"multipaxos/checker/table"
 )
 
+// This file maps states that differ only by a renaming to one representative, so that the search
+// visits only one of them.
+
 // canonicalize replaces s by the least of its images under the renamings.
 func (w *monotoneWorker) canonicalize(s []uint64) {
 	if w.renamings == 0 {

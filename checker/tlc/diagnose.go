@@ -8,6 +8,8 @@ import (
 	"strings"
 )
 
+// This file reduces a report of TLC or its parser about bad input to one line with a position.
+
 // An InputError is a mistake in a module, a configuration or models.json.
 type InputError struct {
 	File   string

@@ -10,6 +10,9 @@ import (
 	"strings"
 )
 
+// This file detects pinned results that are out of date, without running TLC. It hashes only the
+// parts of the specification on which a model depends.
+
 // Inputs returns a digest of everything that determines the result of a model whose files are
 // relative to dir: its configuration, the declarations of the modules that it reads, and the
 // definitions that these and the configuration name, directly or indirectly. Comments, theorems and

@@ -11,6 +11,9 @@ import (
 	"multipaxos/impl/trace"
 )
 
+// This file renumbers the clients, nodes and disks of a trace, because their IDs may not fit TLC's
+// 32-bit integers.
+
 // names maps the wide numbers of a trace to small ones for TLC: clients by appearance, addresses by
 // rank, and the k-th disk of node n to n plus k-1 times the number of nodes, as in the
 // specification.

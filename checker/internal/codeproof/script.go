@@ -7,6 +7,8 @@ import (
 	"strings"
 )
 
+// This file writes facts and obligations in SMT-LIB, for the solver.
+
 // A script is a text in SMT-LIB. It declares only what its assertions mention, so code that no
 // obligation depends on costs the solver nothing.
 type script struct {

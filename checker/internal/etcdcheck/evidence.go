@@ -8,6 +8,9 @@ import (
 	"multipaxos/checker/linear"
 )
 
+// This file indexes what responses and watches reveal about each revision. The search uses the
+// index to reject a write as soon as some response contradicts it.
+
 // A witness is a response that the model may fail to give: an *Operation or a *batch.
 type witness interface {
 	counterexample(want string) *linear.Counterexample

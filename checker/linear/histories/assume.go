@@ -13,6 +13,9 @@ import (
 	"multipaxos/checker/linear/word"
 )
 
+// This file chooses what a history leaves unsaid, above all the initial state. The report states an
+// assumption if the verdict may depend on it.
+
 // An interpretation is a model and an initial state with which a history can be checked.
 type interpretation struct {
 	model   model

@@ -11,6 +11,9 @@ import (
 	"multipaxos/checker/linear/word"
 )
 
+// This file orders calls and responses by their timestamps, and detects a file whose order of lines
+// contradicts its timestamps.
+
 // An instant is a time in any unit. A float64 alone would round the nanoseconds since 1970.
 type instant struct {
 	whole    int64

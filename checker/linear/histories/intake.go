@@ -10,6 +10,9 @@ import (
 	"multipaxos/checker/linear/word"
 )
 
+// This file limits the size of a history, and records what the readers did not understand, so that
+// no verdict silently rests on ignored input.
+
 // An intake accounts for all files of one history: for their size, and for what the readers saw but
 // did not understand.
 type intake struct {

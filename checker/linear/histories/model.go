@@ -11,6 +11,9 @@ import (
 	"multipaxos/checker/linear/word"
 )
 
+// This file selects the sequential model for another system's history, and translates the
+// operations to the inputs and outputs of package linear.
+
 // A model is a machine of package linear under the name that users know.
 type model struct {
 	name    string

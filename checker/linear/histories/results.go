@@ -13,6 +13,9 @@ import (
 	"multipaxos/checker/linear"
 )
 
+// This file decides what the response of a write means, because systems differ: it may be a mere
+// acknowledgment, or carry a value.
+
 // What the response of a write can mean. These are also the words of package linear.
 const (
 	returnsNew     = "new"

@@ -13,6 +13,9 @@ import (
 	"multipaxos/checker/linear"
 )
 
+// This file checks a tree of directories that each hold a history, and detects when they may
+// instead be the clients of a single run.
+
 // Runs lists the directories under dir that hold a history of another system, as in a Jepsen store.
 // They may also be the clients of one run: [JudgeRuns] tells whether that matters.
 func Runs(dir string) (runs []string, err error) {

@@ -14,6 +14,8 @@ import (
 	"multipaxos/checker/linear/word"
 )
 
+// This file parses EDN and JSON into one representation of values.
+
 // kind is the kind of a value.
 type kind uint8
 
