@@ -45,7 +45,7 @@ func listTree(t *testing.T, root string) (list []string) {
 // Failures are saved below histories/out. Nothing is written elsewhere: not beside the tests, among
 // temporary files, or at home. A run that passes writes nothing.
 func TestLongReportWritesOnlyBelowHistoriesOut(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	root := t.TempDir()
 	must(t, os.WriteFile(filepath.Join(root, "go.mod"), nil, 0o644))
 	for _, dir := range []string{"fuzz", "tmp", "home"} {

@@ -29,7 +29,7 @@ func TestBankSamples(t *testing.T) {
 }
 
 func TestMutantsBankScenarioSpendsTwice(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	scenario := projectFile(t, bankScenario)
 	t.Chdir("../..")
 	bug, err := zoo.Find("S1")

@@ -14,7 +14,7 @@ import (
 
 // TestLongClusterKills kills nodes of a real cluster, and runs all checkers on what it recorded.
 func TestLongClusterKills(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	dir := t.TempDir()
 	text, err := exec.Command("go", "build", "-o", dir, "multipaxos/impl/cmd/cluster").CombinedOutput()
 	require.NoError(t, err, "%s", text)

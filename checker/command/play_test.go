@@ -93,7 +93,7 @@ func TestScenarioTemplateInDocsPlays(t *testing.T) {
 
 // TestMutantsPlayShowsBugS1 plays the first bug that the README shows.
 func TestMutantsPlayShowsBugS1(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	t.Chdir("../..")
 	code, stdout, stderr := check(t, "play", "--bug", "S1")
 	require.Contains(t, stderr, "\nPorcupine page: histories/out/S1.history.html\n")

@@ -9,8 +9,7 @@ import (
 )
 
 func TestLongShareCommand(t *testing.T) {
-	testenv.Long(t)
-	testenv.BeforeRelease(t)
+	testenv.Need(t, testenv.Release)
 	t.Chdir("../..")
 	code, stdout, stderr := check(t, "share", "--runs", "10", "alone")
 	assert.Equal(t, 0, code, stderr)

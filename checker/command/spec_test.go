@@ -103,7 +103,7 @@ var withoutVerdict = []struct {
 func TestSpecWithoutVerdict(t *testing.T) { testSpecWithoutVerdict(t, false) }
 
 func TestLongSpecWithoutVerdict(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	testSpecWithoutVerdict(t, true)
 }
 
@@ -130,7 +130,7 @@ func testSpecWithoutVerdict(t *testing.T, slow bool) {
 // A counterexample of TLC is saved as a schedule. The code can take all its steps, unless the model
 // has an injected flaw.
 func TestLongSpecWritesSchedules(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	testenv.NeedTLC(t)
 	out := t.TempDir()
 	code, stdout, stderr := check(t, "spec", "--dir", "../../spec", "--out", out, "sometimes-nobodywelcomed", "flaw-l9",
@@ -170,7 +170,7 @@ func TestSpecFlags(t *testing.T) {
 }
 
 func TestLongSpecReplaysCounterexampleOfRelease3(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	testenv.NeedTLC(t)
 	out := t.TempDir()
 	dir := t.TempDir()

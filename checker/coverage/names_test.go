@@ -93,7 +93,7 @@ func TestStepsThatUseAnOperator(t *testing.T) {
 
 // The map must list, for some known methods, the steps that use them and their scenarios.
 func TestLongSpecMapListsHandlersAndScenarios(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	scenarios, err := Scenarios(t.Context(), root)
 	require.NoError(t, err)
 	text, err := SpecMap(root, scenarios)

@@ -38,7 +38,7 @@ func fullCoverage(t *testing.T) map[string]Profile {
 // With synthetic counts: every entry of unreachable.txt must exist in the code, and a branch is a
 // failure if it is unreached and unlisted, or reached and listed.
 func TestLongReportFlagsUnreachedBranches(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	counts := fullCoverage(t)
 	report, err := NewReport(root, counts)
 	require.NoError(t, err)

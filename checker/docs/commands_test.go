@@ -73,7 +73,7 @@ var (
 // The guides run their blocks of commands. Any other command in the manual must at least exist,
 // with its flags.
 func TestLongCommandsAndFlagsExist(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	output, err := exec.Command("make", "-C", root, "build").CombinedOutput()
 	require.NoError(t, err, "%s", output)
 	makefile := read(t, filepath.Join(root, "Makefile"))

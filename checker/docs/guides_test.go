@@ -31,7 +31,7 @@ import (
 var full = flag.Bool("full", false, "also build the programs with the learner's edit, and again without it")
 
 func TestLongOperatorGuide(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	testenv.NeedProgram(t, "curl")
 	r := newReader(t, root)
 	r.follow(guide(t, "operate/guide.md"))
@@ -40,13 +40,12 @@ func TestLongOperatorGuide(t *testing.T) {
 
 // This follows the tour up to its experiments, whose blocks are indented.
 func TestLongLearnerGuide(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	newReader(t, root).follow(guide(t, "learn/tour.md"))
 }
 
 func TestLongLearnerChangesProtocol(t *testing.T) {
-	testenv.Long(t)
-	testenv.BeforeRelease(t)
+	testenv.Need(t, testenv.Release)
 	r := newReaderOfCopy(t)
 	_, experiments := cutAt(t, guide(t, "learn/tour.md"), "## Experiments")
 	experiments = strings.ReplaceAll(experiments, "\n   ", "\n")
@@ -61,7 +60,7 @@ func TestLongLearnerChangesProtocol(t *testing.T) {
 }
 
 func TestLongEmbedderGuide(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	r := newReader(t, root)
 	programs, publishing := cutAt(t, guide(t, "library/guide.md"), "## Depend on the module")
 	r.follow(programs)
@@ -85,14 +84,14 @@ func TestLongEmbedderGuide(t *testing.T) {
 }
 
 func TestLongEmbedderFencesAndJoins(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	testenv.NeedProgram(t, "curl")
 	newReader(t, root).follow(guide(t, "library/fence-and-names.md"))
 }
 
 // The command that starts the example service is not in a block, because it runs until Ctrl-C.
 func TestLongEmbedderRunsService(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	command := regexp.MustCompile("`go (run ./impl/cmd/kvstore[^`]*)`").FindStringSubmatch(guide(t, "library/guide.md"))
 	require.NotNil(t, command)
 	ports, err := freeport.Take(6)
@@ -132,14 +131,13 @@ func TestLongEmbedderRunsService(t *testing.T) {
 }
 
 func TestLongPorterGuide(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	testenv.NeedProgram(t, "python3")
 	newReader(t, root).follow(guide(t, "verify/port.md"))
 }
 
 func TestLongContributorGuide(t *testing.T) {
-	testenv.Long(t)
-	testenv.BeforeRelease(t)
+	testenv.Need(t, testenv.Release)
 	r := newReaderOfCopy(t)
 	r.follow(guide(t, "contribute/README.md"))
 	assert.Empty(t, r.mustRun("git status --porcelain"))
@@ -147,12 +145,12 @@ func TestLongContributorGuide(t *testing.T) {
 
 // This applies, tries and proves Flexible Paxos, and before a release the commit index.
 func TestLongProtocolChangesAreTriedAndProved(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	testenv.NeedZ3(t)
 	r := newReaderOfCopy(t)
 	r.mustRun("export SEED=1 LIMIT=0 RUNS=4000") // so that the search does not depend on the machine's speed
 	examples, _ := cutAt(t, guide(t, "verify/changing-the-protocol.md"), "## Merge")
-	if !testenv.Releasing() {
+	if !testenv.AtLeast(testenv.Release) {
 		examples, _ = cutAt(t, examples, "## Exercise: a commit index")
 	}
 	r.follow(examples)
@@ -162,7 +160,7 @@ func TestLongProtocolChangesAreTriedAndProved(t *testing.T) {
 // An edit of the protocol compiles much of the module again, so CI follows only the example of
 // Flexible Paxos. The edits of every guide must at least apply, and their packages must compile.
 func TestLongEditsOfGuidesApply(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	r := newReaderOfCopy(t)
 	editing := regexp.MustCompile(`(?m)^(git apply|git restore|go generate) [^&\n]+`)
 	for _, page := range []string{"learn/tour.md", "contribute/README.md", "verify/changing-the-protocol.md"} {

@@ -62,7 +62,7 @@ func TestReadmeExerciseNamesItsLine(t *testing.T) {
 // pages. Like go test -fuzz, the test stops at the first input that fails. It leaves out the
 // instrumentation and the mutated inputs, so it is cheaper and deterministic.
 func TestLongReadmeExerciseGivesItsReport(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	e := readExercise(t)
 	lines := strings.SplitAfter(read(t, root+"/"+e.file), "\n")
 	edited := strings.Join(slices.Delete(lines, e.line-1, e.line), "")

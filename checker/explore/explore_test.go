@@ -62,14 +62,14 @@ const largeModel = 100_000
 // a frontier on disk changes the result.
 func TestSmallModelsPass(t *testing.T) {
 	for _, m := range Models {
-		if m.Slow || m.States >= largeModel || testenv.Short() && m.States > 5000 {
+		if m.Slow || m.States >= largeModel || !testenv.AtLeast(testenv.CI) && m.States > 5000 {
 			continue
 		}
 		t.Run(m.Name, func(t *testing.T) {
 			out := mustRun(t, Options{Model: m, Workers: 2, chunk: 16, Frontier: 64, Seed: 7})
 			requireOK(t, out)
 			require.Equal(t, m.States, out.States)
-			if !testenv.Short() {
+			if testenv.AtLeast(testenv.CI) {
 				require.Equal(t, searchCounts(fullSearch(t, m)), searchCounts(out))
 			}
 		})
@@ -78,8 +78,7 @@ func TestSmallModelsPass(t *testing.T) {
 
 // The large models have no violation, and need at most 32 bytes per state.
 func TestLongLargeModelsPass(t *testing.T) {
-	testenv.Long(t)
-	testenv.BeforeRelease(t)
+	testenv.Need(t, testenv.Release)
 	for _, m := range Models {
 		if m.Slow || m.States < largeModel {
 			continue
@@ -102,8 +101,7 @@ func TestReductionsKeepVerdict(t *testing.T) {
 
 // The partial-order reduction does not apply to this model, so only symmetry reduces it.
 func TestLongReductionsKeepVerdict(t *testing.T) {
-	testenv.Long(t)
-	testenv.BeforeRelease(t)
+	testenv.Need(t, testenv.Release)
 	checkReduction(t, Options{Model: findModel(t, "fill"), Symmetry: true, Reduction: true})
 }
 

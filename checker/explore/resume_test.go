@@ -38,7 +38,7 @@ func searchCounts(o Outcome) []int {
 // and without reductions, with several workers, and with the frontier on disk.
 func TestResumedSearchFindsSameStates(t *testing.T) {
 	checkResume(t, Options{Model: findModel(t, "single"), Workers: 2, chunk: 16, Frontier: 64}, 4)
-	if testenv.Short() {
+	if !testenv.AtLeast(testenv.CI) {
 		return
 	}
 	checkResume(t, Options{Model: findModel(t, "checkpoint")}, 20)
@@ -47,8 +47,7 @@ func TestResumedSearchFindsSameStates(t *testing.T) {
 }
 
 func TestLongResumedSearchFindsSameStates(t *testing.T) {
-	testenv.Long(t)
-	testenv.BeforeRelease(t)
+	testenv.Need(t, testenv.Release)
 	checkResume(t, Options{Model: findModel(t, "fill"), Workers: 2, chunk: 256}, 3)
 }
 

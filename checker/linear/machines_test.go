@@ -23,7 +23,7 @@ var generated = flag.Int("histories", 600, "number of random histories per machi
 
 // shortened returns a third of a number of histories under -short.
 func shortened(histories int) int {
-	if testenv.Short() {
+	if !testenv.AtLeast(testenv.CI) {
 		return histories / 3
 	}
 	return histories

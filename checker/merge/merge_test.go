@@ -45,7 +45,7 @@ func requireNoViolation(t *testing.T, merged Result, validated refine.Result, ab
 
 func TestMergedRunsPassTraceValidation(t *testing.T) {
 	total, copies, seeds := Result{}, 0, 40
-	if testenv.Short() {
+	if !testenv.AtLeast(testenv.CI) {
 		seeds = 10
 	}
 	for seed := range uint64(seeds) {
@@ -90,7 +90,7 @@ func TestOtherRolesOfEarlierReleaseAreNoViolation(t *testing.T) {
 // Each bug in the driver, the disk, the network or a role is reported with its cause, by the merge
 // or by trace validation.
 func TestMutantsOfDriverAreDetected(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	for _, bug := range []struct{ name, says string }{
 		{"early", "sent before its step was durable"},
 		{"changed", "altered in transit|never sent this message"},

@@ -70,7 +70,7 @@ func withReadNumber(events []trace.Event, i int, number uint64) []trace.Event {
 }
 
 func TestLongValidatorsAgreeOnOverlappingReads(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	testenv.NeedTLC(t)
 	h, events := overlappingReads(t)
 	next := func(after int, action string) int {

@@ -18,7 +18,7 @@ import (
 // TestLongOperationsRefineService validates runs with an upgrade, a returning data directory and a
 // restore, during which clients go on.
 func TestLongOperationsRefineService(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	for _, kind := range []fullsim.Kind{fullsim.Upgrade, fullsim.Unmount, fullsim.Restore} {
 		t.Run(string(kind), func(t *testing.T) {
 			o := fullsim.Options{Clients: 2, Commands: 100, Pause: 200 * time.Millisecond, Versions: 2,

@@ -180,14 +180,14 @@ func TestSimulatedRunRefinesService(t *testing.T) { validateService(t, 10) }
 var serviceRuns = flag.Uint64("runs", 4, "number of runs that TestLongSimulatedRunsRefineService validates")
 
 func TestLongSimulatedRunsRefineService(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	for i := range *serviceRuns {
 		validateService(t, 20+10*i)
 	}
 }
 
 func TestMutantsWithSwappedResponsesViolateService(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	r := simulatedCalls(t, 10)
 	done := slices.DeleteFunc(slices.Clone(r.calls), func(c *call) bool {
 		return c.Query || c.response == nil || c.response.Session == 0 || !strings.Contains(c.response.Output, " ") ||

@@ -55,21 +55,19 @@ func graphFile(t *testing.T, name string) string {
 }
 
 func TestLongSmallStateGraphsEqualTLCs(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	require.FileExists(t, graphFile(t, "alone"))
 }
 
 func TestLongStateGraphsEqualTLCs(t *testing.T) {
-	testenv.Long(t)
-	testenv.BeforeRelease(t)
+	testenv.Need(t, testenv.Release)
 	for _, e := range quickModels(t) {
 		t.Run(e.Name, func(t *testing.T) { require.FileExists(t, graphFile(t, e.Name)) })
 	}
 }
 
 func TestLongEqualComparesCountsOfLargeModels(t *testing.T) {
-	testenv.Long(t)
-	testenv.BeforeRelease(t)
+	testenv.Need(t, testenv.Release)
 	testenv.NeedTLC(t)
 	var out bytes.Buffer
 	outcome := Equal(t.Context(), &out, Options{Dir: spec, Names: []string{"cancel"}, GraphUpTo: 1})
@@ -78,8 +76,7 @@ func TestLongEqualComparesCountsOfLargeModels(t *testing.T) {
 }
 
 func TestLongEqualComparesCounterexamples(t *testing.T) {
-	testenv.Long(t)
-	testenv.BeforeRelease(t)
+	testenv.Need(t, testenv.Release)
 	testenv.NeedTLC(t)
 	var out bytes.Buffer
 	outcome := Equal(t.Context(), &out, Options{Dir: spec, Names: []string{"sometimes-nobodywelcomed"}})
@@ -109,7 +106,7 @@ func TestCountsAreExactWhereTheyAreCompared(t *testing.T) {
 // Every configuration of the specification can be read, and the small ones have the state counts
 // and verdicts that TLC found. A model without exact counts has only a verdict.
 func TestLongSearchMatchesPinnedResults(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	entries, err := tlc.ReadModels(filepath.Join(spec, tlc.ModelsFile))
 	require.NoError(t, err)
 	pinned, small := 0, int64(20_000)
@@ -146,7 +143,7 @@ func TestWorkersAgree(t *testing.T) {
 	require.NoError(t, err)
 	several, err := Search(t.Context(), c, 5)
 	require.NoError(t, err)
-	if testenv.Short() {
+	if !testenv.AtLeast(testenv.CI) {
 		require.Empty(t, several.Violated)
 		return // the race detector has nothing to find in a single worker
 	}
@@ -158,7 +155,7 @@ func TestWorkersAgree(t *testing.T) {
 // Two workers add the same states, and read those that the other added first.
 func TestWorkersShareGraph(t *testing.T) {
 	t.Run("small", func(t *testing.T) { checkSharedGraph(t, 1<<14) })
-	if !testenv.Short() {
+	if testenv.AtLeast(testenv.CI) {
 		t.Run("large", func(t *testing.T) { checkSharedGraph(t, 1<<19) })
 	}
 }

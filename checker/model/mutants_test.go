@@ -22,8 +22,7 @@ const moduleRoot = "../.."
 // TestMutants edits one function of the Go model at a time. The comparison with TLC's state graphs
 // must report a difference in one of the actions that the mutant's killed-by header names.
 func TestMutants(t *testing.T) {
-	testenv.Long(t)
-	testenv.BeforeRelease(t)
+	testenv.Need(t, testenv.Release)
 	graphs := comparisons(t)
 	mutants, err := mutant.Load(os.DirFS("."), "testdata/mutants")
 	require.NoError(t, err)
@@ -84,8 +83,7 @@ func compareArguments(graphs []comparison, actions []string) (list []string) {
 
 // TestMutantsOfSpec is the converse of TestMutants: it edits the specification and keeps the model.
 func TestMutantsOfSpec(t *testing.T) {
-	testenv.Long(t)
-	testenv.BeforeRelease(t)
+	testenv.Need(t, testenv.Release)
 	mutants, err := mutant.Load(os.DirFS("."), "testdata/spec-mutants")
 	require.NoError(t, err)
 	for _, m := range mutants {

@@ -358,8 +358,7 @@ func requireEqualText[S any](t *testing.T, copies ...moduleCopy[S]) {
 // A change of the samples must not blunt the comparison. To save starts of TLC, each mutant edits
 // several operators. Exactly those in its header must differ, so its other edits are equivalent.
 func TestMutantsOfTextDiffer(t *testing.T) {
-	testenv.Long(t)
-	testenv.BeforeRelease(t)
+	testenv.Need(t, testenv.Release)
 	testenv.NeedTLC(t)
 	mutants, err := mutant.Load(os.DirFS("."), "testdata/text-mutants")
 	require.NoError(t, err)

@@ -42,7 +42,7 @@ func main() { pair.Check() }
 // module proxy. A program fetches the library with go get, and runs. Dependencies come from the
 // module cache, so the network is not used.
 func TestLongPublishedCopyInstalls(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	const path, version = "example.org/team/consensus", "v1.0.0"
 	dir := t.TempDir()
 	copied, proxy := filepath.Join(dir, "copy"), filepath.Join(dir, "proxy")

@@ -82,8 +82,7 @@ Next == Grow
 `
 
 func TestLongRunReportsSurvivingMutant(t *testing.T) {
-	testenv.Long(t)
-	testenv.BeforeRelease(t)
+	testenv.Need(t, testenv.Release)
 	testenv.NeedTLC(t)
 	dir := t.TempDir()
 	for name, text := range map[string]string{"MultiPaxos.tla": tiny, "M.cfg": "INIT Init\nNEXT Next\n"} {

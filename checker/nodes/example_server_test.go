@@ -51,7 +51,7 @@ var election = nodes.Model{
 
 // The election is safe. If each start replaces the disk, the checker finds two leaders.
 func TestLongManualServer(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	nodes.Test(t, election)
 
 	forgetful := election

@@ -41,7 +41,7 @@ func codeBlocks(t *testing.T, page, section string) (blocks []string) {
 
 // TestLongManualInGo follows the manual in a new module, and compares the output that it shows.
 func TestLongManualInGo(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	root, err := filepath.Abs("../..")
 	require.NoError(t, err)
 	dir := t.TempDir()
@@ -103,7 +103,7 @@ func TestManualShowsPythonExample(t *testing.T) {
 }
 
 func TestLongManualInPython(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	testenv.NeedProgram(t, "python3")
 	var stdout, stderr strings.Builder
 	dir := t.TempDir()

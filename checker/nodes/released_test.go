@@ -17,7 +17,7 @@ import (
 // TestLongReleasedPrograms runs what users wrote for releases 4 and 5, and expects the results that
 // those gave. Each checkpoint was written by its release, with -states 2.
 func TestLongReleasedPrograms(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	root, err := filepath.Abs("../..")
 	require.NoError(t, err)
 	dir := t.TempDir()

@@ -167,7 +167,7 @@ func TestSubprocessVerdicts(t *testing.T) {
 }
 
 func TestLongBrokenChildIsNoViolation(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	for fault, want := range map[string]string{
 		"exits":                           "(exit status 1); its standard error ends with:\nlast words",
 		"floods":                          "bytes in one response",
@@ -273,7 +273,7 @@ func TestInvalidModelFiles(t *testing.T) {
 }
 
 func TestLongTimeLimitEndsHangingChild(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	path := writeModels(t, `[{"name": "mute", "size": 1, "command": ["sleep", "600"], "may": ["N1 go"]}]`)
 	var stderr strings.Builder
 	require.Equal(t, 2, CheckFile(t.Context(), io.Discard, &stderr, "test", []string{path, "-time", "1ms"}))

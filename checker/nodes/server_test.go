@@ -123,7 +123,7 @@ func TestServers(t *testing.T) {
 }
 
 func TestLongServerErrors(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	for order, want := range map[string]string{
 		"exit":       "ended unexpectedly (exit status 7)",
 		"binary":     "a string is not valid UTF-8",

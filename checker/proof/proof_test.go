@@ -23,7 +23,7 @@ func TestProof(t *testing.T) { checkRealProof(t, Init, Step, Goal, Can) }
 
 // Omitting any conjunct, axiom or guard, or injecting any listed bug, must give a counterexample.
 func TestMutantsOfProof(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	checkRealProof(t, Drop, Mistake)
 }
 
@@ -52,7 +52,7 @@ func TestReportMatchesGolden(t *testing.T) {
 
 // A false claim is refuted with a counterexample.
 func TestMutantsOfAClaimAreRefuted(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	testenv.NeedZ3(t)
 	for _, c := range []struct{ old, new, want string }{
 		{"guard Free free", "guard Free true", "FAIL step Acquire OneHolds: got sat, want unsat\n    boss"},

@@ -32,7 +32,7 @@ func newCluster(t *testing.T) *Cluster {
 // Rolling back the data directories of all nodes loses acknowledged writes. Each checker must
 // notice.
 func TestLongCheckersDetectLostWrites(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	c, ctx := newCluster(t), t.Context()
 	require.NoError(t, c.bootstrap(ctx))
 	c.Close()
@@ -89,7 +89,7 @@ func TestAwaitFailsOnCrashAndOnTimeout(t *testing.T) {
 // The moved node is needed for the quorum while the others restart, and only its own file has its
 // new address. A busy machine can cause any gap, so the best of three moves counts.
 func TestLongMoveUnderLoad(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	const leaderTimeout = 500 * time.Millisecond
 	c, ctx := newCluster(t), t.Context()
 	config, err := os.ReadFile(c.configPath())

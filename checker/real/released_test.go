@@ -66,7 +66,7 @@ type sample struct {
 func TestReleasedData(t *testing.T) {
 	banks := []string{"02fc80b/small"}
 	samples := []string{"ec2802d/bank", "72260e1/bank"}
-	if !testenv.Short() {
+	if testenv.AtLeast(testenv.CI) {
 		banks = append(banks, "02fc80b/large")
 		samples = append(samples, "ec2802d/kv", "cb8ad01/bank", "cb8ad01/kv", "d858aef/bank", "d858aef/kv",
 			"ad86d73/bank", "ad86d73/kv", "efd68b9/bank", "efd68b9/kv", "5bd2f91/bank", "5bd2f91/kv",

@@ -26,7 +26,7 @@ var releasesWithTools = []string{"efd68b9", "5bd2f91", "325d321", "6034a82", "b8
 // TestLongReleasedStore runs today's SQLite bank on the data directories and backups of earlier
 // ones.
 func TestLongReleasedStore(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	bank := filepath.Join(t.TempDir(), "bank")
 	output, err := exec.Command("go", "-C", "../../impl/examples", "build", "-o", bank, "./bank").CombinedOutput()
 	require.NoError(t, err, "%s", output)

@@ -38,7 +38,7 @@ func requireReleasedResult(t *testing.T, path, got string) {
 
 // TestLongReleasedPrograms runs programs that were written for a release's library.
 func TestLongReleasedPrograms(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	for _, release := range releasesWithPrograms {
 		t.Run(release, func(t *testing.T) {
 			source, err := filepath.Abs(filepath.Join("testdata", release, "program.go"))
@@ -64,7 +64,7 @@ func TestLongReleasedPrograms(t *testing.T) {
 // TestLongReleasedConfigurations runs a release's commands on its cluster.toml. In commands.txt,
 // each line with "$ " is followed by its standard output, and by its exit code unless that is 0.
 func TestLongReleasedConfigurations(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	for _, release := range releasesWithPrograms {
 		t.Run(release, func(t *testing.T) {
 			s := &sample{t: t, Cluster: &Cluster{Dir: t.TempDir(), Program: binary(t, "cluster")}}

@@ -32,7 +32,7 @@ func TestMain(m *testing.M) {
 	}
 	code := m.Run()
 	value := func(name string) string { return flag.Lookup("test." + name).Value.String() }
-	if code != 0 || testenv.Short() || value("run")+value("list") != "" || skipsAnyTest(value("skip")) {
+	if code != 0 || !testenv.AtLeast(testenv.CI) || value("run")+value("list") != "" || skipsAnyTest(value("skip")) {
 		os.Exit(code)
 	}
 	all, err := failsCalls()

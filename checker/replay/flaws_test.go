@@ -34,7 +34,7 @@ var formatName = regexp.MustCompile(`multipaxos replay \d+`)
 // TLC must find the stored counterexamples again. -update rewrites those that differ in more than
 // the version of their format.
 func TestLongCounterexamplesAreCurrent(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	testenv.NeedTLC(t)
 	if !*full && !*update {
 		t.Skip("takes minutes: make check-long runs it")
@@ -61,8 +61,7 @@ func TestLongCounterexamplesAreCurrent(t *testing.T) {
 // Each counterexample is replayed twice. The mutant that lacks the rule must reach the same
 // violation, and the unmodified code must not.
 func TestMutantsReachCounterexamples(t *testing.T) {
-	testenv.Long(t)
-	testenv.BeforeRelease(t)
+	testenv.Need(t, testenv.Release)
 	player := buildPlayer(t)
 	for _, id := range flaws {
 		t.Run(id, func(t *testing.T) {
@@ -132,8 +131,7 @@ func TestReadsConfigOfEveryCounterexample(t *testing.T) {
 
 // The models that refine Paxos.tla have history variables, which the code lacks.
 func TestLongCounterexampleOfRefinementReplays(t *testing.T) {
-	testenv.Long(t)
-	testenv.BeforeRelease(t)
+	testenv.Need(t, testenv.Release)
 	testenv.NeedTLC(t)
 	e := modelEntry(t, "paxos-ignored")
 	checks, err := tlc.CheckModels(t.Context(), specDir, []tlc.Entry{e}, 1, tlc.Reporter{})
@@ -147,8 +145,7 @@ func TestLongCounterexampleOfRefinementReplays(t *testing.T) {
 // The code has one of the two kinds of restart. A graph leaves out the other, and a counterexample
 // that needs it says so.
 func TestLongOtherKindOfRestart(t *testing.T) {
-	testenv.Long(t)
-	testenv.BeforeRelease(t)
+	testenv.Need(t, testenv.Release)
 	testenv.NeedTLC(t)
 	e := modelEntry(t, "restarts")
 	_, err := Graph(t.Context(), specDir, e)

@@ -51,8 +51,7 @@ var firstDivergence = map[string]string{
 
 // Walks that the unmodified code follows must expose each of these mutants.
 func TestMutantsDivergeFromWalks(t *testing.T) {
-	testenv.Long(t)
-	testenv.BeforeRelease(t)
+	testenv.Need(t, testenv.Release)
 	files := recordWalks(t, t.TempDir(), Pair, tlc.Simulation{Traces: 3, Depth: 100, Seed: 1})
 	files = append(files, recordWalks(t, t.TempDir(), Everything, tlc.Simulation{Traces: 2, Depth: 50, Seed: 1})...)
 	player := buildPlayer(t)

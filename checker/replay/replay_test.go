@@ -31,7 +31,7 @@ func modelEntry(t *testing.T, name string) tlc.Entry {
 }
 
 func TestLongReplayAllModels(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	testenv.NeedTLC(t)
 	if !*full {
 		t.Skip("takes minutes: make check-long runs it")
@@ -50,21 +50,18 @@ func TestReplayEveryEdge(t *testing.T) {
 }
 
 func TestLongReplayEveryEdgeOfBootstrap(t *testing.T) {
-	testenv.Long(t)
-	testenv.BeforeRelease(t)
+	testenv.Need(t, testenv.Release)
 	replayJoins(t, "found", "ReceiveJoin")
 }
 
 func TestLongReplayEveryEdgeOfJoins(t *testing.T) {
-	testenv.Long(t)
-	testenv.BeforeRelease(t)
+	testenv.Need(t, testenv.Release)
 	replayJoins(t, "wiped", "WipeRestart")
 	replayJoins(t, "read-joined", "ReceiveTold")
 }
 
 func TestLongReplayEveryEdgeOfLearner(t *testing.T) {
-	testenv.Long(t)
-	testenv.BeforeRelease(t)
+	testenv.Need(t, testenv.Release)
 	testenv.NeedTLC(t)
 	e := tlc.Entry{Name: "learner", Module: "MC.tla", Cfg: "../checker/model/testdata/learner.cfg",
 		Cover: []string{"ReceiveDecision", "FireReplicaAskMissing", "CrashRestart"}}

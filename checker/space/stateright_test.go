@@ -210,7 +210,7 @@ func TestStateCountsMatchStateright(t *testing.T) {
 }
 
 func TestLongStateCountsMatchStateright(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	requireRegisterStates(t, 3, 1_194_428)
 }
 

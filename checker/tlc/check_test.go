@@ -40,7 +40,7 @@ func TestCheckSpecPasses(t *testing.T) {
 
 // TestLongCheckSpecFails shows that each kind of change is noticed.
 func TestLongCheckSpecFails(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	testenv.NeedTLC(t)
 	dir := t.TempDir()
 	require.NoError(t, os.CopyFS(dir, os.DirFS(specs)))

@@ -15,7 +15,7 @@ import (
 // The README lets an acceptor forget its promise. The comment of the default model says what TLC
 // reports for that edit.
 func TestMutantsOfThePromiseFailAsTheDefaultModelSays(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	testenv.NeedTLC(t)
 	t.Setenv(ResultsVariable, results)
 	dir := t.TempDir()
@@ -41,7 +41,7 @@ func TestMutantsOfThePromiseFailAsTheDefaultModelSays(t *testing.T) {
 	claims := regexp.MustCompile(`(?s)(\w+) is violated.*-config (\S+) (\w+)`).FindStringSubmatch(read("MultiPaxos.cfg"))
 	require.NotNil(t, claims)
 
-	testenv.BeforeRelease(t) // CI checks only that the edit applies.
+	testenv.Need(t, testenv.Release) // CI checks only that the edit applies.
 	require.Equal(t, claims[1], violated("MultiPaxos.tla", "MultiPaxos.cfg"))
 
 	config, module := claims[2], claims[3]+".tla"
@@ -54,7 +54,7 @@ func TestMutantsOfThePromiseFailAsTheDefaultModelSays(t *testing.T) {
 // before the first state. That cost depends on Next, and not on the bounds, so one node is enough.
 // If the heap overflows, look for a LET whose value calls large handlers: make that an argument.
 func TestLongDefaultModelFitsTheEditor(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	testenv.NeedTLC(t)
 	config := filepath.Join(protocolSpec, "models/MCOneNode.cfg")
 	r, err := Run(t.Context(), Model{Module: filepath.Join(protocolSpec, "MultiPaxos.tla"), Config: config,

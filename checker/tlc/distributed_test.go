@@ -21,7 +21,7 @@ import (
 
 // A server and a worker check a small model, whose pin is deliberately off by one.
 func TestLongDistributedComparesStateCount(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	testenv.NeedTLC(t)
 	t.Parallel()
 	e := Entry{Name: "alone", Module: "MCLogAlone.tla", Cfg: "models/MCLogAlone.cfg", Expect: ExpectPass, HeapMB: 256,
@@ -36,7 +36,7 @@ func TestLongDistributedComparesStateCount(t *testing.T) {
 
 // The server listens only on the loopback interface. The worker waits until the test has seen that.
 func TestLongDistributedServerListensOnLoopback(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	testenv.NeedTLC(t)
 	t.Parallel()
 	if runtime.GOOS != "linux" {

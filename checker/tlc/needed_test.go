@@ -16,8 +16,7 @@ import (
 // TestMutantsOfInvariants removes each conjunct of the invariants and action properties in turn.
 // Each removal must change what some step of the violating model breaks.
 func TestMutantsOfInvariants(t *testing.T) {
-	testenv.Long(t)
-	testenv.BeforeRelease(t)
+	testenv.Need(t, testenv.Release)
 	testenv.NeedTLC(t)
 	t.Setenv(ResultsVariable, results) // This test checks the specification, so cached results are fine.
 	for _, j := range []invariantModule{

@@ -13,8 +13,7 @@ import (
 
 // Each rule of Paxos.tla that docs/learn/paxos.md argues from must be needed for Agreement.
 func TestMutantsOfPaxos(t *testing.T) {
-	testenv.Long(t)
-	testenv.BeforeRelease(t)
+	testenv.Need(t, testenv.Release)
 	testenv.NeedTLC(t)
 	t.Setenv(ResultsVariable, results)
 	text, err := os.ReadFile(filepath.Join(protocolSpec, "Paxos.tla"))

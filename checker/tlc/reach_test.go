@@ -81,7 +81,7 @@ Sort: CASE OTHER - unused
 `
 
 func TestLongReachReportsMissedBranches(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	testenv.NeedTLC(t)
 	t.Setenv(ResultsVariable, t.TempDir()) // Most runs below have the same inputs.
 	dir, entries := reachDir(t, allUnreached+"Gone: IF x - unused\nGrow: Step - never so\n")

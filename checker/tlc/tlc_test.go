@@ -28,7 +28,7 @@ func spec(module, cfg string) Model {
 }
 
 func TestLongRunInputErrors(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	testenv.NeedTLC(t)
 	for _, c := range []struct{ module, cfg, want string }{
 		{"Broken", "Spec", specs + "/Broken.tla:5:14: Encountered"},
@@ -50,7 +50,7 @@ func TestLongRunInputErrors(t *testing.T) {
 }
 
 func TestLongRunCutOff(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	testenv.NeedTLC(t)
 	endless, huge := spec("Big", "Endless"), spec("Big", "Huge")
 	endless.MaxWall = 2 * time.Second
@@ -89,7 +89,7 @@ func TestRunWritesGraph(t *testing.T) {
 }
 
 func TestLongRunSimulates(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	testenv.NeedTLC(t)
 	m := spec("Counter", "NeverThree")
 	m.Simulate = &Simulation{Traces: 5, Depth: 10, Seed: 7}

@@ -21,7 +21,7 @@ const release3 = "testdata/release3"
 // The counts are theirs too, except where the specification has changed: in log-alone, in models
 // with a learner, a restart from a checkpoint or AnyPeer, and in those of liveness.
 func TestLongReleasedConfigurationsKeepTheirResults(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	testenv.NeedTLC(t)
 	t.Setenv(ResultsVariable, results)
 	for _, dir := range []string{

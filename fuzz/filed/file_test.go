@@ -215,7 +215,7 @@ const (
 
 // Both subtests need this test binary with all mutants, which is compiled once.
 func TestMutants(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	if paths := strings.Fields(os.Getenv(replayEnv)); len(paths) > 0 {
 		requireExactReplay(t, paths)
 		return

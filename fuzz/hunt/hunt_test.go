@@ -84,7 +84,7 @@ func runHunt(t *testing.T, program *zoo.Together, id, name string, limit time.Du
 // Only the probe finds these mutants: simulated nodes share one configuration, and no state machine
 // panics.
 func TestMutantsFoundByProbe(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	program := buildMutants(t)
 	for id, want := range map[string]string{
 		"L16": "Refused", "L18": "NoPanic", "L19": "Refused", "S6": "Refused", "ballot-overflow": "Refused",
@@ -99,7 +99,7 @@ func TestMutantsFoundByProbe(t *testing.T) {
 
 // Each saved probe still shows its bug. TestHuntsFindNothingInCorrectProtocol runs them without.
 func TestMutantsFailTheirSavedProbes(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	program := buildMutants(t)
 	files, err := savedProbes.ReadDir("probes")
 	require.NoError(t, err)
@@ -113,7 +113,7 @@ func TestMutantsFailTheirSavedProbes(t *testing.T) {
 
 // A search finds a call that needs a second route. Its report is short, and can be replayed.
 func TestMutantsGetAReportOfTheStuckCall(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	program, dir := buildMutants(t), t.TempDir()
 	run := func(id string, args ...string) (output string, code int) {
 		cmd, err := program.Command(t.Context(), id, args...)
@@ -152,7 +152,7 @@ const canaryRuns = 2000
 // TestMutantsAreFoundQuickly detects a search that has become much less effective. It counts
 // schedules, because seconds depend on the machine.
 func TestMutantsAreFoundQuickly(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	program, total := buildMutants(t), 0
 	for _, id := range canaries {
 		cmd, err := program.Command(t.Context(), id, "search", "--method", "guided", "--refine=false", "--limit",

@@ -16,7 +16,7 @@ import (
 
 // The program is built once, with all mutants.
 func TestMutantsShrinkToShortest(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	program := buildMutants(t)
 
 	// Shrinking a random failure ends at most one move above the shortest run.

@@ -22,7 +22,7 @@ import (
 // All runs pass, and together they cover disk loss, torn steps, no-ops and snapshot transfers.
 func TestSoakPasses(t *testing.T) {
 	seeds := 60
-	if testenv.Short() {
+	if !testenv.AtLeast(testenv.CI) {
 		seeds = 10 // a run takes fourteen times as long under the race detector
 	}
 	result, err := Soak(context.Background(),
@@ -32,7 +32,7 @@ func TestSoakPasses(t *testing.T) {
 		require.Fail(t, result.Failure.Failure(), result.Failure.Command())
 	}
 	assert.Equal(t, seeds, result.Runs)
-	if testenv.Short() {
+	if !testenv.AtLeast(testenv.CI) {
 		return
 	}
 	total := result.Total
@@ -181,7 +181,7 @@ func TestFailureStartsWithWrongStep(t *testing.T) {
 // of it at random.
 func TestSavedRunsAreDeterministic(t *testing.T) {
 	t.Run("small", func(t *testing.T) { checkSavedTwice(t, 32) })
-	if !testenv.Short() { // the part "determinism" runs this test twice under the race detector
+	if testenv.AtLeast(testenv.CI) { // the part "determinism" runs this test twice under the race detector
 		t.Run("large", func(t *testing.T) { checkSavedTwice(t, 200) })
 	}
 }

@@ -102,7 +102,7 @@ func TestRandomSchedulesPass(t *testing.T) {
 // A schedule always gives the same run, with or without tracing.
 func TestSchedulesAreDeterministic(t *testing.T) {
 	seeds := uint64(20)
-	if testenv.Short() {
+	if !testenv.AtLeast(testenv.CI) {
 		seeds = 5 // the part "determinism" runs this twice under the race detector
 	}
 	for seed := range seeds {

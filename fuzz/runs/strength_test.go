@@ -53,7 +53,7 @@ func strengthScenario(faults sim.Faults, seed uint64) Scenario {
 // TestLongFaultStrength pins the statistics of runs under each class of faults. Without it, a fault
 // could lose its effect unnoticed, because all runs would still pass.
 func TestLongFaultStrength(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	var b strings.Builder
 	b.WriteString(
 		"fault      |answers elections messages   lost doubled crashes undone wiped removed lasting welcomes silence  time\n")

@@ -80,7 +80,7 @@ var (
 )
 
 func TestLongRunsWithoutFaultsPass(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	var span, call time.Duration
 	for i := range int(*faultless) {
 		s := Scenario{Machine: []string{"kv", "bank"}[i/70%2], Nodes: 1 + i%smallNodes, Clients: 1 + i%smallClients,
@@ -96,7 +96,7 @@ func TestLongRunsWithoutFaultsPass(t *testing.T) {
 // The first Prepare may reach a node that has yet to join. Until it is repeated, reads get responses
 // while commands wait, and other members begin to campaign.
 func TestLongSlowFirstElectionIsNoViolation(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	for seed := range uint64(20_000) {
 		s := Scenario{Machine: "kv", Nodes: 6, Clients: 6, Operations: 12, Reads: true, Seed: seed,
 			Unrefined: true, Unjudged: true}

@@ -19,7 +19,7 @@ var commands = flag.Int("life", LongLifeCommands,
 func TestCrashesAfterUptime(t *testing.T) { testUptime(t, 500) }
 
 func TestLongUptime(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	testUptime(t, *commands)
 }
 

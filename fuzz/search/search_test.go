@@ -32,7 +32,7 @@ var searchRuns = flag.Int("runs", 40, "number of runs for each method in TestSea
 // With each method the protocol passes, and the runs inject faults and still decide slots.
 func TestSearchFindsNothingInCorrectProtocol(t *testing.T) {
 	count := *searchRuns
-	if testenv.Short() {
+	if !testenv.AtLeast(testenv.CI) {
 		count = 20
 	}
 	for _, method := range Methods {
@@ -90,7 +90,7 @@ func TestSearchFindsAcceptorThatSkipsWrites(t *testing.T) {
 
 // A failure of a large cluster is shrunk on a small one, and keeps its property.
 func TestLongShrinkOnSmallerClusters(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	r := mustSearch(t, Options{Method: "pos", Seed: 2, Runs: 5000, Roles: forgetfulRoles(), Small: runs.Schedule{Nodes: 5}})
 	require.NotNil(t, r.Failure)
 	require.Equal(t, 5, r.Failure.Nodes)
@@ -148,7 +148,7 @@ func TestSearchReportsWrongStep(t *testing.T) {
 // From any random failure, shrinking comes within one move of the shortest run to a decreasing
 // promise. That has six moves: see 'check dev shortest promise-falls'.
 func TestLongShrinkToTheShortest(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	for seed := uint64(1); seed <= 3; seed++ {
 		r := mustSearch(t, Options{Method: "pos", Seed: seed, Runs: 5000, Roles: pliantRoles(), Refined: true,
 			Small: runs.Schedule{Nodes: 3}})
@@ -165,7 +165,7 @@ func TestLongShrinkToTheShortest(t *testing.T) {
 
 // All stages share one budget, in which a validated step costs more.
 func TestLongShrinkRespectsBudget(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	r := mustSearch(t, Options{Method: "pos", Seed: 2, Runs: 5000, Roles: forgetfulRoles(), Small: runs.Schedule{Nodes: 5}})
 	require.NotNil(t, r.Failure)
 	const budget = 300_000

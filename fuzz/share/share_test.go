@@ -43,8 +43,7 @@ func TestMeasureStateCoverage(t *testing.T) {
 
 // With a mutant, the simulator reaches states that the explorer has not visited.
 func TestMutantsLeaveTheModel(t *testing.T) {
-	testenv.Long(t)
-	testenv.BeforeRelease(t)
+	testenv.Need(t, testenv.Release)
 	for _, p := range []struct {
 		bug, model, shows string
 		plant             func(c *paxos.Constructors)

@@ -17,7 +17,7 @@ import (
 // With a bug in the protocol, many seeds of the fuzz targets fail. The test binary prints one
 // report and saves one run, whose short history is not linearizable.
 func TestMutantsGiveOneReport(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	binary, err := BuildTestTogether(t.Context(), "../..", t.TempDir(), "./fuzz")
 	require.NoError(t, err)
 	root := t.TempDir()

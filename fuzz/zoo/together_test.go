@@ -20,7 +20,7 @@ import (
 // TestMutantsCompile type-checks the protocol with each mutant. One that does not compile would
 // test nothing.
 func TestMutantsCompile(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	const pkg = "impl/paxos"
 	goroot, err := exec.Command("go", "env", "GOROOT").Output()
 	require.NoError(t, err)

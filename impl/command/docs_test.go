@@ -39,7 +39,7 @@ func TestManualListsEveryConfigKey(t *testing.T) {
 
 // The library's guide offers the package's example as a complete server.
 func TestLongServerInLibraryManual(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	t.Parallel()
 	asProgram := strings.NewReplacer("package command_test", "package main", "func Example()", "func main()")
 	path := filepath.Join(t.TempDir(), "main.go")

@@ -12,8 +12,7 @@ import (
 
 // TestMutants checks that this package's other tests detect each mutant of the write-ahead log.
 func TestMutants(t *testing.T) {
-	testenv.Long(t)
-	testenv.BeforeRelease(t)
+	testenv.Need(t, testenv.Release)
 	mutants, err := mutant.Load(os.DirFS("."), "testdata/mutants")
 	require.NoError(t, err)
 	target := mutant.Target{Root: "../..", Dir: t.TempDir(), Package: "./impl/disk", Test: true}

@@ -91,7 +91,7 @@ func ExampleCheck() {
 }
 
 func TestMutantsOfTheStateMachineAreFound(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	for _, bug := range []string{"Restore loses coupons", "Stream writes version 1", "Stream does not copy"} {
 		v := new(fullsim.Violation)
 		require.ErrorAs(t, fullsim.Check(wallets(bug), 10), &v, bug)
@@ -200,7 +200,7 @@ func (d *diary) Restore(snapshot string) error {
 }
 
 func TestLongCheckAllowsForTheSizeOfTheState(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	require.NoError(t, fullsim.Check(workload.Workload{
 		NewMachine: func() paxos.StateMachine { return &diary{} },
 		Next:       func(sim.Chooser, int) string { return strings.Repeat("x", 2001) },

@@ -15,7 +15,7 @@ import (
 var crashLoops = flag.Uint64("crash-loops", 30, "number of seeds for TestLongMajorityServesBesideACrashLoop")
 
 func TestLongMajorityServesBesideACrashLoop(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	for seed := range *crashLoops {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			result := requirePasses(t, plan.CrashLoop(sim.Seeded(seed), seed))

@@ -78,7 +78,7 @@ func TestSeeds(t *testing.T) {
 	var runs []map[Excuse]int
 	var judged, unjudged int
 	count := *seeds
-	if testenv.Short() {
+	if !testenv.AtLeast(testenv.CI) {
 		count = min(count, 15)
 	}
 	draw := Random
@@ -259,7 +259,7 @@ func FuzzCluster(f *testing.F) {
 // TestLongWorkloadIsComplete checks that the default workload calls every public method of a member
 // with success, and that each kind of fault has an effect. It skips the seeds that add neither.
 func TestLongWorkloadIsComplete(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	kinds, methods := map[Kind]bool{}, map[string]bool{}
 	for _, kind := range plan.Kinds() {
 		kinds[kind] = true
@@ -289,7 +289,7 @@ func TestLongWorkloadIsComplete(t *testing.T) {
 func TestSeedsAreDeterministic(t *testing.T) {
 	for seed := range uint64(11) {
 		variants := []Options{Random(seed), Random(seed)}
-		if variants[0].State > 1000 || variants[0].Sustain > time.Second || testenv.Short() && seed > 2 {
+		if variants[0].State > 1000 || variants[0].Sustain > time.Second || !testenv.AtLeast(testenv.CI) && seed > 2 {
 			continue // expensive
 		}
 		if variants[1].Traceable() {

@@ -90,7 +90,7 @@ func TestShrinkDropsAnIrrelevantInterruption(t *testing.T) {
 // TestLongInterruptions interrupts the default workload. Each interruption that a survey has listed
 // must strike.
 func TestLongInterruptions(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	var surveyed []Options
 	for seed := range uint64(15) {
 		surveyed = append(surveyed, Random(seed))

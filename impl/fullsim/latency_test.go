@@ -15,7 +15,7 @@ import (
 // TestLongCommandTakesOneRoundTrip checks that a client of the leader waits for one round trip,
 // whatever the number of clients, and that the throughput is as high as that allows.
 func TestLongCommandTakesOneRoundTrip(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	for _, delay := range []time.Duration{10 * time.Millisecond, 50 * time.Millisecond} {
 		for _, clients := range []int{1, 16, 64} {
 			t.Run(fmt.Sprintf("%v one way, %d clients", delay, clients), func(t *testing.T) {

@@ -70,7 +70,7 @@ func TestLeadershipTransferKeepsServing(t *testing.T) {
 
 // TestLongSlowLeaderTransfersLeadership slows the leader's disk or links.
 func TestLongSlowLeaderTransfersLeadership(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	for name, slow := range map[string]func(n *env.Node){
 		"disk":  func(n *env.Node) { n.Disk.SlowUntil = time.Hour },
 		"links": func(n *env.Node) { n.ExtraDelay = 20 * time.Millisecond },
@@ -97,7 +97,7 @@ func TestLongSlowLeaderTransfersLeadership(t *testing.T) {
 // whatever size other commands have: a follower may forward commands to a node just before that
 // becomes the leader.
 func TestLongFailoverAmidLargeCommands(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	slowest := time.Duration(0)
 	for seed := range uint64(10) {
 		o := Options{Seed: seed, Clients: 10, Largest: 300_000, Seldom: 10, Pause: 20 * time.Millisecond,
@@ -146,7 +146,7 @@ func TestSilentLeaderIsReplacedAmidLargeCommands(t *testing.T) {
 // TestLongLargeCommandIsResentAfterRestart restarts the only follower while large commands travel
 // to it. The leader must soon resend them, and not suppress the copies as duplicates.
 func TestLongLargeCommandIsResentAfterRestart(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	w := startUnderLoad(Options{Nodes: 2, Clients: 2, Largest: plan.MaxPayload, Seldom: 1, Rate: 12.5e6,
 		Silence: 2 * time.Second})
 	defer w.End()
@@ -161,7 +161,7 @@ func TestLongLargeCommandIsResentAfterRestart(t *testing.T) {
 // TestLongLostLargeCommandIsResent loses frames silently, as a connection does that breaks and is
 // replaced at once. Both nodes have large messages in flight, so neither times out.
 func TestLongLostLargeCommandIsResent(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	w := startUnderLoad(Options{Nodes: 2, Clients: 6, Largest: plan.MaxPayload / 2, Seldom: 1, Silence: 3 * time.Second})
 	defer w.End()
 	follower := w.NodeAfter(w.leader())

@@ -104,7 +104,7 @@ func describeCargo(part peermsg.Part) string {
 
 // A node that waits for minutes to join does not spin, although its timers add up to many turns.
 func TestLongNodeJoinsAfterLongCut(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	result := requirePasses(t, Options{Seed: 20069, Nodes: 3, Clients: 1, Commands: 1, MixedTimeouts: true,
 		Faults: []Fault{{Kind: Cut, Node: 2, For: 6 * time.Minute}}})
 	require.Greater(t, result.Time, 6*time.Minute)

@@ -11,7 +11,7 @@ import (
 
 // With one follower hung, ten times the traffic must need no more memory, and no longer a log.
 func TestLongHungFollowerNeedsNoMoreMemoryOrLog(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	for _, kind := range []Kind{Stall, Hang} { // its state machine or its disk
 		run := func(commands int) Result {
 			o := Options{Seed: 1, Clients: 2, Commands: commands, Largest: 5000, Seldom: 1, Pause: ms, LowLimits: true,

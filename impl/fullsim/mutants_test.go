@@ -32,8 +32,7 @@ const mutantSeeds = 1600
 // If few seeds draw the situation that a mutant needs, its options header has one for all seeds.
 // No seed fails for a mutant that only costs speed. Its header names a package and a test instead.
 func TestMutants(t *testing.T) {
-	testenv.Long(t)
-	testenv.BeforeRelease(t)
+	testenv.Need(t, testenv.Release)
 	mutants, err := mutant.Load(os.DirFS("."), "testdata/mutants")
 	require.NoError(t, err)
 	target := mutant.Target{Root: "../..", Dir: t.TempDir(), Package: "./impl/fullsim", Test: true}

@@ -145,7 +145,7 @@ func (w simulation) leaveOneLink(n *env.Node, d time.Duration) {
 // looks healthy as a follower, and fails as soon as it leads. The first minute, which this test
 // measures, has the shortest probations. Once the member stops failing, it must lead again.
 func TestLongFailingPreferredMemberCostsLittle(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	for _, f := range failures {
 		t.Run(f.name, func(t *testing.T) {
 			w := startWithPriorities(t, []int{2, 1, 0, 0, 0}[:f.nodes]...)

@@ -14,7 +14,7 @@ import (
 // every stage, and disturb another node in each. It runs only the seeds that aim at a missing
 // combination, and then interrupts others for the rest.
 func TestLongStagesMeetFaults(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	type pair struct {
 		stage    Stage
 		sameNode bool
@@ -56,7 +56,7 @@ func TestLongStagesMeetFaults(t *testing.T) {
 
 // TestLongStagesMeetEachOther checks that the default workload has the pairs of stages that matter.
 func TestLongStagesMeetEachOther(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	missing := map[Pair]bool{}
 	want := func(a, b Stage, sameNode bool) {
 		missing[Pair{First: min(a, b), Second: max(a, b), SameNode: sameNode}] = true

@@ -20,7 +20,7 @@ func TestPairsOfSteps(t *testing.T) {
 	switch {
 	case *pairs > 0:
 		runs = runs[:min(*pairs, len(runs))]
-	case *pairs == 0 && testenv.Short():
+	case *pairs == 0 && !testenv.AtLeast(testenv.CI):
 		runs = runs[:10]
 	case *pairs == 0:
 		runs = runs[:100]

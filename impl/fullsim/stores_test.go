@@ -17,7 +17,7 @@ var allStores = []paxos.Address{1, 2, 3}
 // TestLongStorePhasesMeetFaults checks that a crash, an error and a full disk each strike all
 // phases of a store's work. A run draws the phase, and only a large state has all four.
 func TestLongStorePhasesMeetFaults(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	for _, kind := range []Kind{StoreCrash, StoreError, StoreFull} {
 		missing := map[env.Phase]bool{
 			env.CommitPhase: true, env.ExportPhase: true, env.TransferPhase: true, env.RestorePhase: true,

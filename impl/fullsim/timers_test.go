@@ -28,7 +28,7 @@ import (
 // members rely on timers by design.
 func TestQuietClusterWaitsForNoTimer(t *testing.T) {
 	count := *seeds
-	if testenv.Short() {
+	if !testenv.AtLeast(testenv.CI) {
 		count = min(count, 8)
 	}
 	var failovers atomic.Int64

@@ -17,7 +17,7 @@ var workloads = flag.Int("workloads", 0, "how many seeds TestNoHarm runs, if not
 // TestNoHarm runs only workloads of ordinary users, and lists the figures of each.
 func TestNoHarm(t *testing.T) {
 	count := *workloads
-	if count == 0 && testenv.Short() {
+	if count == 0 && !testenv.AtLeast(testenv.CI) {
 		count = 6
 	} else if count == 0 {
 		count = 30

@@ -262,7 +262,7 @@ func TestDeprecatedFieldsStillWork(t *testing.T) {
 // A response that is too large is final, because each retry would download it again. This test
 // needs about 1 GB of memory.
 func TestLongResponseBeyondTheLimitEndsTheCall(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	withEnv(t, func(t *testing.T, e *env) {
 		huge := e.serveFunc(func(w http.ResponseWriter, _ *http.Request) {
 			chunk := make([]byte, 1<<20)

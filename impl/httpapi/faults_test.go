@@ -43,7 +43,7 @@ var (
 // Go runtime schedules goroutines. Reproducing a failure may therefore take a few attempts.
 func TestRandomFaults(t *testing.T) {
 	count := *seeds
-	if testenv.Short() {
+	if !testenv.AtLeast(testenv.CI) {
 		count = min(count, 1)
 	}
 	for seed := *firstSeed; seed < *firstSeed+count; seed++ {
@@ -56,8 +56,7 @@ func TestRandomFaults(t *testing.T) {
 }
 
 func TestMutants(t *testing.T) {
-	testenv.Long(t)
-	testenv.BeforeRelease(t)
+	testenv.Need(t, testenv.Release)
 	seeded.KillMutants(t, "impl/httpapi")
 }
 

@@ -202,7 +202,7 @@ func TestResponsesSayWhetherTheRequestMayHaveExecuted(t *testing.T) {
 
 func TestArbitraryBytesSurvive(t *testing.T) {
 	t.Run("small", func(t *testing.T) { checkBytesSurvive(t, 100_000) })
-	if !testenv.Short() { // The race detector is too slow for this.
+	if testenv.AtLeast(testenv.CI) { // The race detector is too slow for this.
 		t.Run("largest", func(t *testing.T) { checkBytesSurvive(t, member.MaxCommand) })
 	}
 }

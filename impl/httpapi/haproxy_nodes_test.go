@@ -31,7 +31,7 @@ import (
 // connection must be served again. The test replaces the recipe's addresses. The nodes' name is
 // localhost, from the hosts file, so the test deletes the line that the recipe names for that case.
 func TestLongHAProxyLeavesAnUnreadyNode(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	program := testenv.NeedProgram(t, "haproxy")
 	// These states are too brief to be caught, or begin with a restart, which ends all connections.
 	pretend := func(edit func(*member.Status)) func(*realNode) {

@@ -34,7 +34,7 @@ func TestHAProxyRecipe(t *testing.T) {
 			})
 			require.True(t, l.client.state().evidence.isBalancer(l.url))
 			l.repeat("a slow command to keep its connection", func() bool { return l.withCall(l.survivesStall) })
-			if !testenv.Short() {
+			if testenv.AtLeast(testenv.CI) {
 				l.checkFailedNodes()
 				l.checkRollingRestart()
 			}

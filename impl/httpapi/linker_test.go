@@ -15,7 +15,7 @@ import (
 // If the library looked up a method by a variable name or by its index, as text/template does, the
 // linker would keep all exported methods in the user's program.
 func TestLongUnusedMethodsAreNotLinked(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	path := filepath.Join(t.TempDir(), "linked")
 	output, err := exec.Command("go", "build", "-ldflags=-w", "-o", path, "./testdata/linked").CombinedOutput()
 	require.NoError(t, err, "%s", output)

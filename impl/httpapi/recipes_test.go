@@ -16,7 +16,7 @@ import (
 // TestLongRecipesInLibraryManual compiles and runs the code blocks of package recipes in
 // docs/library/state-machines.md.
 func TestLongRecipesInLibraryManual(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	page, err := os.ReadFile("../../docs/library/state-machines.md")
 	require.NoError(t, err)
 	dir, args := t.TempDir(), []string{"test", "-count=1", "-v"}

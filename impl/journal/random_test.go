@@ -171,7 +171,7 @@ func (m *model) requirePrefix(t *testing.T, path string, data []byte, calls bool
 // limit. A journal must keep everything that was flushed, and may stop only for a cause.
 func TestRandomRecordsReadBackAsPrefix(t *testing.T) {
 	seeds := 4000
-	if testenv.Short() {
+	if !testenv.AtLeast(testenv.CI) {
 		seeds = 400
 	}
 	path := filepath.Join(t.TempDir(), "random"+Suffix)

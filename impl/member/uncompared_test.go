@@ -147,7 +147,7 @@ func startGobNode(t *testing.T, dir string, id int, ports []string) gobNode {
 }
 
 func TestLongSnapshotsMayVaryWithoutComparisons(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	node := strings.Fields(os.Getenv(gobNodeVariable))
 	for _, method := range []string{"Snapshot", "Stream"} {
 		t.Run(method, func(t *testing.T) {

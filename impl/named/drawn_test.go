@@ -164,8 +164,7 @@ func TestDrawnJoins(t *testing.T) {
 }
 
 func TestLongHundredJoinsAndRemovals(t *testing.T) {
-	testenv.Long(t)
-	testenv.BeforeRelease(t)
+	testenv.Need(t, testenv.Release)
 	inWorld(t, 0, map[string]int{}, func(w *world) {
 		for range 100 {
 			w.join(w.newHost())

@@ -13,8 +13,7 @@ import (
 // No theorem covers routes and trials, so each of these bugs must fail the short test in its header
 // "killed-by".
 func TestMutantsOfRoutesAndTrials(t *testing.T) {
-	testenv.Long(t)
-	testenv.BeforeRelease(t)
+	testenv.Need(t, testenv.Release)
 	mutants, err := mutant.Load(os.DirFS("."), "testdata/mutants")
 	require.NoError(t, err)
 	target := mutant.Target{Root: "../..", Dir: t.TempDir(), Package: "./impl/paxos", Test: true}

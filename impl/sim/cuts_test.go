@@ -37,7 +37,7 @@ func runWithCutLinks(t *testing.T, nodes int, bound time.Duration, cut []Link,
 func TestLinksCutOneWay(t *testing.T) {
 	var longest3, longest5 time.Duration
 	stride, samples := 1, *cutCount
-	if testenv.Short() {
+	if !testenv.AtLeast(testenv.CI) {
 		stride, samples = 5, 3
 	}
 	for set := 0; set < 1<<6; set += stride {
@@ -70,7 +70,7 @@ func someLinks(nodes, set int) (some []Link) {
 // period may resonate with a timeout so that the other nodes, which stay connected, get no
 // responses.
 func TestLongLeaderFlaps(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	testLeaderFlaps(t, 1)
 }
 

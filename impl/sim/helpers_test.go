@@ -36,7 +36,7 @@ func ownFlags() (text string) {
 	if text != "" {
 		text = " -args" + text
 	}
-	if !testenv.Short() {
+	if testenv.AtLeast(testenv.CI) {
 		text = " -short=false" + text
 	}
 	return text

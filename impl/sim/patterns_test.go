@@ -122,7 +122,7 @@ func BenchmarkPatterns(b *testing.B) {
 // In each pattern, some client gets a response again within 2.5 s.
 func TestAvailabilityUnderFaultPatterns(t *testing.T) {
 	for i, p := range patterns() {
-		if testenv.Short() && i%3 != 0 {
+		if !testenv.AtLeast(testenv.CI) && i%3 != 0 {
 			continue
 		}
 		require.LessOrEqual(t, p.run(t, 1).silence, 2500*time.Millisecond, "%d nodes, %s", p.nodes, p.name)

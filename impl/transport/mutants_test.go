@@ -8,7 +8,6 @@ import (
 )
 
 func TestMutants(t *testing.T) {
-	testenv.Long(t)
-	testenv.BeforeRelease(t)
+	testenv.Need(t, testenv.Release)
 	seeded.KillMutants(t, "impl/transport")
 }

@@ -48,9 +48,9 @@ const (
 func TestGeneratedPrograms(t *testing.T) { judgeSeeds(t, *firstSeed, *programs) }
 
 func TestLongSampleOfPrograms(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	count := 1000
-	if testenv.Releasing() {
+	if testenv.AtLeast(testenv.Release) {
 		count = 4000
 	}
 	judgeSeeds(t, 1000, count)

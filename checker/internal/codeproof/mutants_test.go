@@ -104,9 +104,9 @@ func sampleOf(t *testing.T, list []mutant.Mutant, ids ...string) []mutant.Mutant
 
 // These bugs take effect only at sizes that no run reaches. Each must have a counterexample.
 func TestMutantsAtLargeSizes(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	list := loadMutants(t, "checker/internal/codeproof/testdata/mutants")
-	if !testenv.Releasing() { // one for each kind of size
+	if !testenv.AtLeast(testenv.Release) { // one for each kind of size
 		list = sampleOf(t, list, "far-change-ignored", "half-of-forty", "input-of-2-mb", "seq-32-bits", "slot-million")
 	}
 	for _, m := range list {
@@ -125,7 +125,7 @@ func TestMutantsAtLargeSizes(t *testing.T) {
 // These bugs panic, hide behind an assumption, or are in the server. The header "message" has a
 // part of the rule that must fail.
 func TestMutantsThatAreUnsafe(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	for _, m := range loadMutants(t, "checker/internal/codeproof/testdata/unsafe") {
 		t.Run(m.ID, func(t *testing.T) {
 			v := judge(t, m)
@@ -138,7 +138,7 @@ func TestMutantsThatAreUnsafe(t *testing.T) {
 
 // A language model wrote and labelled these bugs without reading or running the proof.
 func TestMutantsWrittenBlind(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	if !*blind {
 		t.Skip("make check-long runs this test, with -blind")
 	}
@@ -149,9 +149,9 @@ func TestMutantsWrittenBlind(t *testing.T) {
 
 // A refactoring is accepted, or else gets the advice in its header "message", and no verdict.
 func TestMutantsThatAreHarmless(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	list := loadMutants(t, "checker/internal/codeproof/testdata/harmless")
-	if !testenv.Releasing() {
+	if !testenv.AtLeast(testenv.Release) {
 		list = sampleOf(t, list, "extract-method", "make", "search-loop")
 	}
 	for _, m := range list {
@@ -175,7 +175,7 @@ var provedSafe = map[string]string{
 }
 
 func TestMutantsOfZoo(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	list := slices.DeleteFunc(loadMutants(t, "fuzz/zoo/bugs"), func(m mutant.Mutant) bool {
 		return !slices.ContainsFunc([]string{"safety", "freshness", "exactly-once", "durability", "responses"},
 			func(kind string) bool { return strings.HasPrefix(m.Header["breaks"], kind) })
@@ -190,9 +190,9 @@ func TestMutantsOfZoo(t *testing.T) {
 // These bugs are safe, but can stop a command. The header "message" has a part of the rule that must
 // fail.
 func TestMutantsThatStall(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	list := loadMutants(t, "checker/internal/codeproof/testdata/stalls")
-	if !testenv.Releasing() { // For most others, z3 uses up its limit with each seed.
+	if !testenv.AtLeast(testenv.Release) { // For most others, z3 uses up its limit with each seed.
 		list = sampleOf(t, list, "catchup-never-set", "checkpoint-timer-ends", "gap-only-at-leader",
 			"high-slots-refused", "one-report-elects", "repeated-accept-ignored", "report-calls-off",
 			"restart-campaigns")
@@ -226,8 +226,7 @@ var stallsOfZoo = map[string]string{
 }
 
 func TestMutantsOfZooThatStall(t *testing.T) {
-	testenv.Long(t)
-	testenv.BeforeRelease(t)
+	testenv.Need(t, testenv.Release)
 	list := slices.DeleteFunc(loadMutants(t, "fuzz/zoo/bugs"),
 		func(m mutant.Mutant) bool { return stallsOfZoo[m.ID] == "" })
 	require.Len(t, list, len(stallsOfZoo))
@@ -248,7 +247,7 @@ func requireStalls(t *testing.T, m mutant.Mutant, rule string) {
 // If these changes are made alike in the specification, the Go model and the code, then only the
 // proof detects the wrong rule.
 func TestMutantsOfSharedRules(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	for _, m := range loadMutants(t, "checker/internal/codeproof/testdata/shared") {
 		t.Run(m.ID, func(t *testing.T) { requireRejected(t, m) })
 	}
@@ -272,7 +271,7 @@ func requireRejected(t *testing.T, m mutant.Mutant) {
 
 // The README and the manual invite their readers to delete these lines.
 func TestMutantsAreExplained(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	testenv.NeedZ3(t)
 	const (
 		file     = Protocol + "/acceptor.go"

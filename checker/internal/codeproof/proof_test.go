@@ -38,7 +38,7 @@ func TestProof(t *testing.T) {
 
 // TestContracts executes the contracts that the proof trusts, and the rules of progress.
 func TestContracts(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	const batch = "impl/batch"
 	temp, added := t.TempDir(), map[string]string{}
 	for _, name := range sharedFiles {
@@ -123,7 +123,7 @@ func findModel(t *testing.T, c *checker, r *run, o *obligation, limit, attempt i
 // must a path to each action of the core. The end of a case must at least not be provably
 // unreachable.
 func TestLongNotVacuous(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	for _, dir := range packages {
 		t.Run(path.Base(dir), func(t *testing.T) { checkNotVacuous(t, realProgram(t, dir), realRuns(t, dir)) })
 	}

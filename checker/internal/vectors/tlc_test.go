@@ -57,7 +57,7 @@ func constantsOf(line string) string {
 // have the constants of the first scenario, and otherwise also those of the first walk.
 func sample(set *byStage) (lines []string) {
 	each, constants := 40, map[string]bool{constantsOf(set[acceptor][0].line): true}
-	if testenv.Short() {
+	if !testenv.AtLeast(testenv.CI) {
 		each = 4
 	}
 	for _, vectors := range set {

@@ -35,7 +35,7 @@ type byStage [len(stageNames)][]vector
 // generateSized leaves out the simulated runs at the short size.
 func generateSized() (*byStage, error) {
 	groups := [][]source{scenarios(), simulations()}
-	if testenv.Short() {
+	if !testenv.AtLeast(testenv.CI) {
 		groups = groups[:1]
 	}
 	var set byStage

@@ -19,7 +19,7 @@ import (
 // with one key. Every fourth report omits the revisions of the store, or the results of
 // transactions.
 func TestLongGeneratedEtcdWithInitialState(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	random, dir := rand.New(rand.NewPCG(*seed, 6)), t.TempDir()
 	verdicts := map[linear.Verdict]int{}
 	for i := range *generated {

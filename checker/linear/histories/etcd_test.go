@@ -208,7 +208,7 @@ func checkPathWith(t *testing.T, path string, o Options) *linear.Report {
 // TestLongGeneratedEtcdAgainstBruteForce compares verdicts with the oracle's, on reports of a
 // correct etcd, of a faulty one, and of a correct one with one changed value.
 func TestLongGeneratedEtcdAgainstBruteForce(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	random, dir := rand.New(rand.NewPCG(*seed, 4)), t.TempDir()
 	verdicts := map[linear.Verdict]int{}
 	for i := range 2 * *generated {

@@ -25,7 +25,7 @@ var (
 
 // shortened returns half of a number of histories under -short.
 func shortened(histories int) int {
-	if testenv.Short() {
+	if !testenv.AtLeast(testenv.CI) {
 		return histories / 2
 	}
 	return histories
@@ -462,7 +462,7 @@ func TestReportNamesFailedWrite(t *testing.T) {
 }
 
 func TestLongReportShowsShortestCycle(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	var s script
 	items := ""
 	for i := range 40 { // The last two transactions depend on all of these.

@@ -107,7 +107,7 @@ func TestSampleOfTheServerCode(t *testing.T) {
 
 // TestMutantsOfASmallModule has mutants that fail a test, hang, survive, and are not reached.
 func TestMutantsOfASmallModule(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	defer func(d time.Duration) { minTimeout = d }(minTimeout)
 	minTimeout = time.Second
 	root := newModule(t)

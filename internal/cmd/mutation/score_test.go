@@ -46,7 +46,7 @@ func main() {
 
 // TestMutantsEqualTheirToggles compares each toggle with the mutant that is printed for it.
 func TestMutantsEqualTheirToggles(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	root := newModule(t)
 	writeFile(t, root, "original/p.go", toggledProgram)
 

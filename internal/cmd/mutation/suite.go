@@ -17,7 +17,6 @@ import (
 	"multipaxos/internal/mutation/mutant"
 	"multipaxos/internal/mutation/toggle"
 	"multipaxos/internal/system/atomicfile"
-	"multipaxos/internal/testutil/testenv"
 )
 
 // A suite has what is known about the tests of one package. It is saved as JSON.
@@ -72,7 +71,7 @@ func (r *runner) suite(ctx context.Context, pkg string) (*suite, error) {
 	return s, s.save()
 }
 
-var longTest = regexp.MustCompile(testenv.LongTests)
+var longTest = regexp.MustCompile(`^Test(Mutants|Long|Contracts$)`)
 
 // measure records the duration of each test, and the mutants that it reaches.
 func (r *runner) measure(ctx context.Context, s *suite, pkg string) error {

@@ -90,7 +90,7 @@ func (l *testLog) endTest(id testID, action string, seconds float64) {
 	case "skip":
 		reason := skipReason(l.output[id])
 		line := fmt.Sprintf("SKIP %s %s: %s", id.Package, id.Test, reason)
-		if reason == testenv.LeftToRelease {
+		if strings.HasPrefix(reason, testenv.LeftToLevel) {
 			l.leftToRelease++
 			l.note(line)
 		} else {

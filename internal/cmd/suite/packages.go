@@ -7,12 +7,12 @@ import "multipaxos/internal/testutil/testenv"
 
 // Patterns for grep -E and awk.
 const (
-	longTest    = `^func Test(Mutants|Long|Contracts\()`
-	sizeCall    = `test(ing|env)\.Short|seeded\.Test`
-	releaseCall = `testenv\.(BeforeRelease|Releasing)\(`
+	longTest    = `testenv\.Need\(`
+	sizeCall    = `testenv\.AtLeast|seeded\.Test`
+	releaseCall = `testenv\.Release`
 )
 
-const skipRelease = "export " + testenv.SkipReleaseVariable + "=1; "
+const skipRelease = "export " + testenv.LevelVariable + "=ci; "
 
 var (
 	// wholePackages lists the packages in which make check-deep runs every test: those that make

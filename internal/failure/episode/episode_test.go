@@ -26,7 +26,7 @@ func adversarialPlan(seed uint64) Plan {
 
 func TestAdversaryCannotHarmCorrectProtocol(t *testing.T) {
 	plans := 800
-	if testenv.Short() {
+	if !testenv.AtLeast(testenv.CI) {
 		plans = 200
 	}
 	for seed := range uint64(plans) {
@@ -63,7 +63,7 @@ func TestAdversaryShowsLostWritesToClients(t *testing.T) {
 // The correct protocol passes these plans without seeming unsafe, and they use each fault.
 func TestPlansPass(t *testing.T) {
 	plans := 600
-	if testenv.Short() {
+	if !testenv.AtLeast(testenv.CI) {
 		plans = 100
 	}
 	used := map[sim.ActKind]bool{}

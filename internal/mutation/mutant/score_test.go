@@ -58,8 +58,7 @@ func (w workload) gets(m Mutant) bool {
 // It then fails only if a workload does without a mutant. Without -diffs, it tests the measurement
 // on one mutant that is easy to find.
 func TestMutantsScore(t *testing.T) {
-	testenv.Long(t)
-	testenv.BeforeRelease(t)
+	testenv.Need(t, testenv.Release)
 	selfTest := *diffs == ""
 	if selfTest {
 		*diffs, *budget = "testdata/score", 16*time.Second

@@ -56,7 +56,7 @@ func simulate(t *testing.T, seed uint64, traceTo io.Writer) *runs.Outcome {
 // same numbers.
 func TestMovesRepeatSimulatedRun(t *testing.T) {
 	seeds := 60
-	if testenv.Short() {
+	if !testenv.AtLeast(testenv.CI) {
 		seeds = 1
 	}
 	played, verbs := 0, map[string]int{}

@@ -48,7 +48,7 @@ func releasedRunsByBug(t *testing.T) map[string][]releasedRun {
 func TestReleasedRunsPlayAsBefore(t *testing.T) {
 	runs := releasedRunsByBug(t)[os.Getenv(withBug)]
 	require.NotEmpty(t, runs)
-	if testenv.Short() {
+	if !testenv.AtLeast(testenv.CI) {
 		runs = runs[:1]
 	}
 	for _, r := range runs {
@@ -99,7 +99,7 @@ func TestLinkOfRelease10KeepsItsRules(t *testing.T) {
 }
 
 func TestMutantsPlayReleasedRunsAsBefore(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	tests, err := zoo.BuildTestTogether(t.Context(), "../../..", t.TempDir(), "./internal/playground/session")
 	require.NoError(t, err)
 	byBug := releasedRunsByBug(t)

@@ -122,7 +122,7 @@ func randomSession(t testing.TB, seed uint64, moves int) (*Session, *View) {
 // loading lead to the same views.
 func TestRandomMoves(t *testing.T) {
 	seeds := uint64(20)
-	if testenv.Short() {
+	if !testenv.AtLeast(testenv.CI) {
 		seeds = 2
 	}
 	for seed := range seeds {
@@ -155,7 +155,7 @@ const withBug = "SESSION_WITH_BUG"
 
 // With any bug, the session survives random moves, and the validator notices many of them.
 func TestMutantsDoNotCrashSession(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	if os.Getenv(withBug) != "" {
 		s, random := new(Session), rand.New(rand.NewPCG(1, 0))
 		v := mustHandle(t, s, Request{Op: "open", Run: sandbox}).View
@@ -170,7 +170,7 @@ func TestMutantsDoNotCrashSession(t *testing.T) {
 	require.NoError(t, err)
 	var bugs []zoo.Bug
 	for i, b := range zoo.Bugs() {
-		if testenv.Releasing() || i%5 == 0 {
+		if testenv.AtLeast(testenv.Release) || i%5 == 0 {
 			bugs = append(bugs, b)
 		}
 	}

@@ -35,15 +35,14 @@ func continueAtRandom(s *Session, seed uint64, moves int) *View {
 
 func TestCorrectCodePassesEveryVerdict(t *testing.T) {
 	seeds := uint64(200)
-	if testenv.Short() {
+	if !testenv.AtLeast(testenv.CI) {
 		seeds = 10
 	}
 	requireRandomRunsPass(t, seeds)
 }
 
 func TestLongCorrectCodePassesEveryVerdict(t *testing.T) {
-	testenv.Long(t)
-	testenv.BeforeRelease(t)
+	testenv.Need(t, testenv.Release)
 	requireRandomRunsPass(t, 1000)
 }
 
@@ -102,7 +101,7 @@ func firstConflict(moves []string) int {
 // With each challenge's bug, the finding and the table agree with an independent count of the votes.
 // The runs begin with a part of the solution, because random moves alone seldom break Agreement.
 func TestLongVerdictsAgreeWithVotes(t *testing.T) {
-	testenv.Long(t)
+	testenv.Need(t, testenv.CI)
 	if path := os.Getenv(withBug); path != "" {
 		requireVerdictsAgree(t, path)
 		return

@@ -22,7 +22,7 @@ func pick[T any](random *rand.Rand, choices ...T) T { return choices[random.IntN
 
 // forSeeds runs a test with each seed, and with a tenth of them under -short.
 func forSeeds(t *testing.T, seeds int, test func(t *testing.T, random *rand.Rand)) {
-	if testenv.Short() {
+	if !testenv.AtLeast(testenv.CI) {
 		seeds /= 10
 	}
 	for seed := range seeds {

@@ -16,8 +16,7 @@ import (
 // killed-by names a test in the package that the mutant edits. The transport and the HTTP client
 // keep their mutants themselves.
 func TestMutants(t *testing.T) {
-	testenv.Long(t)
-	testenv.BeforeRelease(t)
+	testenv.Need(t, testenv.Release)
 	synctrace.Need(t)
 	all, err := mutant.Load(os.DirFS("."), "testdata/mutants")
 	require.NoError(t, err)

@@ -47,7 +47,7 @@ func (r *Run) Count(situation string) int {
 // Run calls f in a subtest for each seed, and stops at the first that fails.
 func (test Test) Run(t *testing.T, f func(*testing.T, *Run)) {
 	count := test.Seeds
-	if testenv.Short() {
+	if !testenv.AtLeast(testenv.CI) {
 		count = test.Short
 	}
 	reached, ran := map[string]int{}, uint64(0)
