@@ -1,5 +1,8 @@
 package model
 
+// This file numbers the ballots. A member that loses its disk forgets which ballots it has used, so
+// each of its disks gets different ballot numbers.
+
 // BallotStride separates the ballot numbers of a member's disks: see BallotOwner.
 const BallotStride = 10_000
 

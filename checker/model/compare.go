@@ -1,5 +1,8 @@
 package model
 
+// This file compares TLC's state graph with the graph of the Go specification, edge by edge, and
+// describes the first difference.
+
 import (
 	"cmp"
 	"fmt"

@@ -5,6 +5,8 @@
 // It is written from the specification alone, and has the same roles, actions and invariants under
 // the same names. Only the released names are exported, so a new one begins in lower case.
 //
+// To check an invariant of your own on recorded and fuzzed runs, add it to [Predicates].
+//
 // # How to read it
 //
 // A handler changes a [Node] in place, but never a [Table] or a list in it. TLA+ has a new value

@@ -1,5 +1,7 @@
 package model
 
+// This file reads the state graph that TLC dumps in Graphviz's DOT format, for compare.go.
+
 import (
 	"fmt"
 	"slices"

@@ -1,5 +1,7 @@
 package model
 
+// This file follows a disk from empty to learner, voter and removed, and has the rules of learners.
+
 import "slices"
 
 // The stages of a disk, in the order in which it reaches them. It may skip some.

@@ -1,5 +1,8 @@
 package model
 
+// This file starts a node from its disk. It also has the two roles of a node that is not yet a
+// member: the Bootstrap joins a cluster, and the Seed creates a new cluster.
+
 import "slices"
 
 // IsVoter reports whether the checkpoint on disk d gives it the vote of node n. If not, a later

@@ -1,5 +1,8 @@
 package model
 
+// This file renames the clients in a state, so that the search visits only one of the states that
+// differ in nothing but the clients' names.
+
 import "slices"
 
 // A rename is a permutation of the clients: client i becomes to[i-1].

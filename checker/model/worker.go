@@ -1,8 +1,25 @@
 package model
 
+// This file is not part of the Go specification. It belongs to the model checker that searches the
+// specification (search.go), and computes the successors of a state.
+//
+// A Cell is one node with the messages sent to it. Many states share a cell, so the interner gives
+// each distinct cell a number, and the search works on those numbers:
+//
+//   - A code is a whole state: one cell number for each node, and a last word for the rest.
+//   - A move is one step of a cell: the node's next cell, and what the node sends and answers.
+//   - A view is a worker's cache for one cell. It holds the moves, so that they are computed once.
+//
+// To take a step, a worker replaces the node's cell, and adds the sent messages to the cells of
+// their receivers. That result is called raw. A reduced model then drops the messages that can no
+// longer have an effect (reduce.go).
+
 import "slices"
 
-// A code is an encoded state: the number of each node's cell, then answers<<8 | crashes.
+// A code is an encoded state: the number of each node's cell, and then this word:
+//
+//	bits 31 to 8   the interner's number for the set of answers to clients
+//	bits 7 to 0    how many crashes there have been
 type code = []uint32
 
 // A view caches what a worker has computed about a cell. Each field is computed on first use.
@@ -256,7 +273,10 @@ func (w *worker) union(a, b uint32) uint32 {
 }
 
 // reduceCell returns cell i of raw with only the useful messages. Other cells matter only for open
-// Prepares.
+// Prepares, so the result is cached under the bit mask given:
+//
+//	bit 0     a node may still crash
+//	bit k+1   the sender of v.asks[k] still waits for the Promise
 func (w *worker) reduceCell(i int, mayCrash bool) uint32 {
 	v := w.view(w.raw[i])
 	given := uint32(0)

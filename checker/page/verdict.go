@@ -55,6 +55,9 @@ type Finding struct {
 
 	Received string `json:"received,omitempty"` // Received is the message that a wrong step handled.
 
+	// Predicate names the user's Go predicate that the step violates, if any. Found is its error.
+	Predicate string `json:"predicate,omitempty"`
+
 	Helpers []string `json:"helpers,omitempty"` // Helpers names functions that those of Code rely on.
 	Stack   []string `json:"stack,omitempty"`   // Stack has the calls of a panic, the innermost first.
 
@@ -112,6 +115,9 @@ func (v Verdict) Story(page string) linear.Story {
 	var causes []string
 	for i, f := range v.Findings {
 		s.At = max(s.At, f.Time)
+		if f.Predicate != "" {
+			f.Property, f.Text = f.Predicate, f.Found
+		}
 		switch {
 		case i == len(v.Findings)-1:
 			s.Failure, s.Event = f.Property+": "+f.Text, f.Event

@@ -1,5 +1,9 @@
 package refine
 
+// The specification says which commands a node executes, but not what they return. This file runs
+// those commands on a real state machine, to learn the outputs and snapshots that a trace must
+// have.
+
 import (
 	"fmt"
 

@@ -1,5 +1,7 @@
 package refine
 
+// This file finds the first field in which two messages differ, so that a verdict can name it.
+
 import (
 	"cmp"
 	"fmt"

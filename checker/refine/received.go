@@ -1,5 +1,7 @@
 package refine
 
+// This file converts a received message from the code's types to those of the Go specification.
+
 import (
 	"multipaxos/checker/model"
 	"multipaxos/checker/project"

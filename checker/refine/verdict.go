@@ -41,9 +41,16 @@ type Verdict struct {
 	Found    string
 	Methods  []string // the methods of impl/paxos that can take part in the step
 	Received string   // the message that the step handled, if any
+
+	// IsPredicate says that the specification allows the step, but the state after it violates one of
+	// model.Predicates. Conjunct is then the predicate's name, and Found is its error.
+	IsPredicate bool
 }
 
 func (v *Verdict) Error() string {
+	if v.IsPredicate {
+		return fmt.Sprintf("event %d, %s: %s: %s", v.Seq, v.Action, v.Conjunct, v.Found)
+	}
 	return fmt.Sprintf("event %d, %s: %s: %s: want %s, found %s", v.Seq, v.Action, v.Conjunct,
 		v.Field, v.Expected, v.Found)
 }
@@ -55,7 +62,11 @@ func (v *Verdict) Line() uint64 { return v.Seq + 1 }
 func (v *Verdict) Report(file string) string {
 	var b strings.Builder
 	line := func(label, text string) { fmt.Fprintf(&b, "  %-9s %s\n", label, text) }
-	fmt.Fprintf(&b, "%s:%d: event %d is no step of the specification\n", file, v.Line(), v.Seq)
+	problem := "is no step of the specification"
+	if v.IsPredicate {
+		problem = "violates the Go predicate " + v.Conjunct
+	}
+	fmt.Fprintf(&b, "%s:%d: event %d %s\n", file, v.Line(), v.Seq, problem)
 	line("event", v.Event)
 	line("action", v.Action)
 	for i, m := range v.Methods {
@@ -65,9 +76,11 @@ func (v *Verdict) Report(file string) string {
 			line("", m)
 		}
 	}
-	line("conjunct", v.Conjunct)
-	line("field", v.Field)
-	line("want", v.Expected)
+	if !v.IsPredicate {
+		line("conjunct", v.Conjunct)
+		line("field", v.Field)
+		line("want", v.Expected)
+	}
 	line("found", v.Found)
 	return b.String()
 }

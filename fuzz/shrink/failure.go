@@ -37,6 +37,9 @@ func (s Result) Title(of *runs.Outcome, found string) string {
 		return o.Property() + " broken, " + found
 	}
 	title := "first wrong step: " + o.Refinement.Action
+	if o.Refinement.IsPredicate {
+		title = o.Refinement.Conjunct + " broken by " + o.Refinement.Action
+	}
 	if o.Property() != runs.Refinement {
 		title += ", then " + o.Property() + " broken"
 	}

@@ -154,6 +154,9 @@ func (c *content) addStage(f page.Finding) {
 	case "Linearizability":
 		s.Place = "response"
 	}
+	if f.Predicate != "" {
+		s.Title, s.Text = f.Predicate+" is broken", f.Found
+	}
 	if len(f.Stack) > 0 {
 		s.Title, s.Text, c.Stack = "Then a panic", "In "+f.Stack[0]+": "+s.Text, f.Stack
 	}
