@@ -1,0 +1,88 @@
+// Package newfaults takes each class that is added to sim.Faults to the soak and to FuzzSchedule.
+//
+// A seed must keep its run, so a new class cannot join the scenarios of runs.SoakScenario. It gets
+// runs of its own, which depend only on the class and a seed. Adding a second class therefore
+// changes no run of the first.
+package newfaults
+
+import (
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+
+	"multipaxos/fuzz/runs"
+	"multipaxos/impl/sim"
+)
+
+// established lists the fields of sim.Faults that the seeds of the soak, or tests of their own,
+// already cover. Do not add to it.
+const established = `Loss Duplicate Straggle Partition OneWay Crash Torn Wipe Slow Skew Elsewhere Abandon
+	Founding Members Return Learners Loopback Deaf Mute OneWayLong Flap Far`
+
+// Classes lists the names of the other fields.
+var Classes = newFields(reflect.TypeFor[sim.Faults]())
+
+func newFields(faults reflect.Type) (names []string) {
+	for field := range faults.Fields() {
+		if !slices.Contains(strings.Fields(established), field.Name) {
+			names = append(names, field.Name)
+		}
+	}
+	return names
+}
+
+// AloneEvery selects the seeds in which a class is the only fault, and so strikes most often: the
+// multiples of this number.
+const AloneEvery = 3
+
+// Add returns a scenario of the soak with the class switched on.
+func Add(s runs.Scenario, class string) runs.Scenario {
+	s = background(s)
+	switch field := reflect.ValueOf(&s.Faults).Elem().FieldByName(class); {
+	case !field.CanSet(): // Verify reports this
+	case field.CanFloat():
+		field.SetFloat(0.05)
+	case field.Kind() == reflect.Bool:
+		field.SetBool(true)
+	}
+	return s
+}
+
+// background returns the scenario with the faults that accompany a new class.
+func background(s runs.Scenario) runs.Scenario {
+	s.Swarm = false // a swarm would ignore s.Faults
+	if s.Seed%AloneEvery == 0 {
+		s.Faults = sim.Faults{}
+	}
+	return s
+}
+
+// Verify returns an error if a class is not connected to the simulator. Its runs would otherwise
+// pass without testing it, or be saved without it.
+func Verify() error {
+	for _, class := range Classes {
+		if Add(runs.Scenario{}, class).Faults.String() == "none" {
+			return fmt.Errorf("the fault %s has no name: list it in the method classes in impl/sim/faults.go", class)
+		}
+		if !changesSomeRun(class) {
+			return fmt.Errorf("the fault %s changes no run: list it in enabledFaults in impl/sim/nemesis.go", class)
+		}
+	}
+	return nil
+}
+
+// changesSomeRun also reports true if a run fails, because the failure may precede the first fault.
+// The caller's own runs then report that failure.
+func changesSomeRun(class string) bool {
+	for seed := range uint64(20) {
+		s := runs.SoakScenario(seed)
+		s.Unjudged, s.Unrefined = true, true
+		with, errWith := Add(s, class).Run(nil, nil)
+		without, errWithout := background(s).Run(nil, nil)
+		if errWith != nil || errWithout != nil || with.Failure() != "" || with.Stats != without.Stats {
+			return true
+		}
+	}
+	return false
+}
