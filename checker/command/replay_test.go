@@ -60,6 +60,7 @@ func TestReplayReportsDifferences(t *testing.T) {
 	code, stdout, _ := check(t, "replay", path)
 	assert.Equal(t, 1, code)
 	assert.Contains(t, stdout, "NOT reproduced\n  meta.json:")
+	assert.Regexp(t, `the saved failure is gone.*\n.*\n  cp .*txtar'? fuzz/testdata/regressions/\n`, stdout)
 	code, _, _ = check(t, "replay", "--update", path)
 	assert.Equal(t, 1, code, "--update must not change the violated property")
 

@@ -14,21 +14,12 @@ import (
 )
 
 // Replay runs a saved run or a schedule on the protocol of this program, and reports whether that
-// fails. It is meant for a reader who tries a fix, and for regression tests.
+// fails. It is meant for a reader who tries a fix.
 //
 // A schedule selects events by their position, so after a change of the protocol it may pass only
 // because it no longer reaches the bug. A saved run also has the events, and that is an error.
 func Replay(path string) (report string, failed bool, err error) {
-	saved := &filed.File{}
-	if filepath.Ext(path) == ".txtar" {
-		saved, err = filed.Read(path)
-	} else {
-		saved.Repro, err = runs.ReadRepro(path)
-	}
-	if err != nil {
-		return "", false, err
-	}
-	again, err := filed.New(saved.Title, "", saved.Found, saved.Repro)
+	saved, again, err := recordAgain(path)
 	if err != nil {
 		return "", false, err
 	}
@@ -55,6 +46,21 @@ func Replay(path string) (report string, failed bool, err error) {
 			"and the first wrong step was event %d; search again", path, differs, wrong)
 	}
 	return again.Verdicts, false, nil
+}
+
+// recordAgain reads a saved run or a schedule, and runs it on the protocol of this program.
+func recordAgain(path string) (saved, again *filed.File, err error) {
+	saved = &filed.File{}
+	if filepath.Ext(path) == ".txtar" {
+		saved, err = filed.Read(path)
+	} else {
+		saved.Repro, err = runs.ReadRepro(path)
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	again, err = filed.New(saved.Title, "", saved.Found, saved.Repro)
+	return saved, again, err
 }
 
 // wrongStep matches the failure of a run that has a wrong step.

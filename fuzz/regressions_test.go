@@ -1,0 +1,26 @@
+package fuzz
+
+import (
+	"io/fs"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"multipaxos/internal/failure/triage"
+)
+
+// TestRegressions replays the runs that once failed. It takes files of any name, so that a run with
+// the wrong extension is not ignored.
+func TestRegressions(t *testing.T) {
+	t.Chdir("..") // the commands in an error are for the module's root
+	must(t, filepath.WalkDir(triage.RegressionDir, func(path string, entry fs.DirEntry, err error) error {
+		if err != nil || entry.IsDir() {
+			return err
+		}
+		name := entry.Name()
+		if name != "README.md" && name[0] != '.' && !strings.HasSuffix(name, triage.ConfirmedSuffix) {
+			t.Run(name, func(t *testing.T) { must(t, triage.CheckRegression(path)) })
+		}
+		return nil
+	}))
+}

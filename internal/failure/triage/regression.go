@@ -1,0 +1,82 @@
+package triage
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"reflect"
+	"strings"
+
+	"multipaxos/checker/host"
+	"multipaxos/fuzz/filed"
+)
+
+const (
+	// RegressionDir holds the runs that go test ./fuzz replays.
+	RegressionDir = "fuzz/testdata/regressions"
+
+	// ConfirmedSuffix follows the name of a run in the name of its confirmation.
+	ConfirmedSuffix = ".confirmed"
+)
+
+// RegressionAdvice returns the lines of a report that say how to keep a run as a test.
+func RegressionAdvice(path string) string {
+	return fmt.Sprintf("keep it as a regression test with\n  cp %s %s/\n", host.Quoted(path), RegressionDir)
+}
+
+// CheckRegression returns nil if a run that once failed now passes, and still tests its bug.
+//
+// The saved events show that, if the replay repeats them up to the wrong step. But a stuck call has
+// no wrong step, a long run lacks its later events, and a fix may itself change earlier events. Only
+// the bug can then tell whether the run still finds it. So the user tries that once, and stores the
+// digest of the passing run as a confirmation, which holds until the run changes.
+func CheckRegression(path string) error {
+	saved, again, err := recordAgain(path)
+	if err != nil {
+		return err
+	}
+	if again.Failure != "" {
+		return fmt.Errorf("%s fails:\n%s%s", path, again.Verdicts, Code(again))
+	}
+	doubt := doubtAboutReplay(saved, again)
+	if doubt == "" {
+		return nil
+	}
+	digest := again.TraceSHA256[:16]
+	if confirmed, err := os.ReadFile(path + ConfirmedSuffix); err == nil {
+		if strings.TrimSpace(string(confirmed)) == digest {
+			return nil
+		}
+		doubt = "the run has changed since it was confirmed"
+	}
+	return fmt.Errorf("%s: no verdict: the run passes, but may no longer reach its bug: %s\n"+
+		"Put the bug back, and run this test. If the run still passes, replace it with a new failing run.\n"+
+		"If the run fails, restore the fix, and confirm the run with\n  echo %s > %s",
+		path, doubt, digest, host.Quoted(path+ConfirmedSuffix))
+}
+
+// doubtAboutReplay returns "" if the replay has come to the saved wrong step, in the same state and
+// with the same input. Otherwise it says why that is not known.
+func doubtAboutReplay(saved, again *filed.File) string {
+	wrong := firstWrongStep(saved)
+	was := strings.Split(strings.TrimSpace(saved.Trace), "\n")
+	if wrong == 0 || wrong >= len(was) {
+		return "the file does not record a wrong step"
+	}
+	var whole strings.Builder // again.Trace may be truncated
+	if _, err := again.Repro.Run(&whole); err != nil {
+		return err.Error()
+	}
+	is := strings.Split(strings.TrimSpace(whole.String()), "\n")
+	differs := min(firstOtherEvent(saved.Trace, whole.String()), len(is))
+	if differs < wrong || wrong >= len(is) || !haveSameCause(was[wrong], is[wrong]) {
+		return fmt.Sprintf("event %d differs from the saved one, and the wrong step was event %d", differs, wrong)
+	}
+	return ""
+}
+
+// haveSameCause compares two events of a trace without their effects, which a fix changes.
+func haveSameCause(a, b string) bool {
+	var x, y struct{ Node, Action, Message, Timer, Command, Member, Read any }
+	return json.Unmarshal([]byte(a), &x) == nil && json.Unmarshal([]byte(b), &y) == nil && reflect.DeepEqual(x, y)
+}

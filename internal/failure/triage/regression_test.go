@@ -1,0 +1,68 @@
+package triage
+
+import (
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/fuzz/filed"
+	"multipaxos/fuzz/runs"
+	"multipaxos/fuzz/testkit"
+	"multipaxos/impl/paxos"
+	"multipaxos/impl/workload"
+)
+
+// fixedRun returns a run that failed. A file does not store the faulty roles, so a replay passes.
+func fixedRun(t *testing.T) *filed.File {
+	s := runs.Schedule{Machine: "kv", Nodes: 1, Clients: 1, Operations: 1, Roles: testkit.Plants["forgetful"]}
+	f, err := filed.New("a lost write", "", "", runs.Repro{Schedule: &s})
+	require.NoError(t, err)
+	require.Greater(t, firstWrongStep(f), 1)
+	return f
+}
+
+func TestRegressionPassesOnlyIfItReachesItsBug(t *testing.T) {
+	require.NoError(t, CheckRegression(write(t, "fixed.txtar", fixedRun(t).String())))
+
+	for name, change := range map[string]func(*filed.File){
+		"earlier event": func(f *filed.File) { f.Trace = strings.Replace(f.Trace, `"seq":1,`, `"seq":1, `, 1) },
+		"other input":   func(f *filed.File) { f.Trace = strings.Replace(f.Trace, "ReceivePrepare", "ReceiveAsk", 1) },
+		"no wrong step": func(f *filed.File) { f.Failure = "Liveness: a call has no response" },
+		"truncated": func(f *filed.File) {
+			f.Trace = strings.Join(strings.SplitAfter(f.Trace, "\n")[:firstWrongStep(f)], "")
+		},
+	} {
+		f := fixedRun(t)
+		change(f)
+		assert.ErrorContains(t, CheckRegression(write(t, "stale.txtar", f.String())), "no verdict", name)
+	}
+}
+
+func TestConfirmationHoldsUntilTheRunChanges(t *testing.T) {
+	s := runs.Schedule{Machine: "kv", Nodes: 1, Clients: 1, Operations: 1}
+	path := write(t, "schedule.txt", s.String())
+	err := CheckRegression(path)
+	require.ErrorContains(t, err, "no verdict")
+
+	digest := regexp.MustCompile(`echo (\w+) > `).FindStringSubmatch(err.Error())[1]
+	require.NoError(t, os.WriteFile(path+ConfirmedSuffix, []byte(digest+"\n"), 0o644))
+	require.NoError(t, CheckRegression(path))
+
+	s.Operations++
+	require.NoError(t, os.WriteFile(path, []byte(s.String()), 0o644))
+	assert.ErrorContains(t, CheckRegression(path), "has changed since it was confirmed")
+}
+
+func TestRegressionFailsWithItsRun(t *testing.T) {
+	w, err := workload.New("kv")
+	require.NoError(t, err)
+	w.Invariant = func(_, _ paxos.Machine, _, _ string) error { return assert.AnError }
+	runs.Register("regressed", func() workload.Workload { return w })
+
+	s := runs.Schedule{Machine: "regressed", Nodes: 1, Clients: 1, Operations: 1}
+	assert.ErrorContains(t, CheckRegression(write(t, "schedule.txt", s.String())), "fails:\nFAILED Invariant")
+}
