@@ -1,31 +1,19 @@
 package tlc
 
-import (
-	"slices"
-	"strings"
-	"unicode/utf8"
-)
+import "multipaxos/internal/verify/tlamodule"
 
 // Token is a word, number, string or symbol of a TLA+ module.
-type Token struct {
-	Text         string
-	Offset       int // Offset is in bytes.
-	Line, Column int // Line and Column start at 1, as in TLC.
-}
+type Token tlamodule.Token
 
 // End returns the offset just after t.
-func (t Token) End() int { return t.Offset + len(t.Text) }
-
-// symbols lists the multi-character tokens. A token precedes its prefixes.
-var symbols = []string{"|->", "<=>", "[]", "<<", ">>", `/\`, `\/`, "==", "=>", "<=", ">=",
-	"->", "<-", "..", ":>", "@@", "/="}
+func (t Token) End() int { return tlamodule.Token(t).End() }
 
 // Tokens splits the text of a module. Comments and lines of dashes and equals signs are left out.
-func Tokens(text string) []Token {
-	l := lexer{text: text, line: 1}
-	for l.next() {
+func Tokens(text string) (tokens []Token) {
+	for _, t := range tlamodule.Tokens(text) {
+		tokens = append(tokens, Token(t))
 	}
-	return l.tokens
+	return tokens
 }
 
 // Defines reports whether tokens begin with a top-level operator definition: a name at the left
@@ -42,99 +30,4 @@ func Defines(tokens []Token) bool {
 	return false
 }
 
-type lexer struct {
-	text      string
-	at        int
-	line      int
-	lineStart int
-	tokens    []Token
-}
-
-func (l *lexer) next() bool {
-	rest := l.text[l.at:]
-	switch {
-	case rest == "":
-		return false
-	case strings.ContainsAny(rest[:1], " \t\r\n"):
-		l.skip(1)
-	case strings.HasPrefix(rest, "(*"):
-		l.skip(commentEnd(rest))
-	case strings.HasPrefix(rest, `\*`), strings.HasPrefix(rest, "----"), strings.HasPrefix(rest, "===="):
-		l.skip(lineEnd(rest))
-	default:
-		l.token(tokenLength(rest))
-	}
-	return true
-}
-
-// skip advances by n bytes, counting newlines.
-func (l *lexer) skip(n int) {
-	for i := l.at; i < l.at+n; i++ {
-		if l.text[i] == '\n' {
-			l.line, l.lineStart = l.line+1, i+1
-		}
-	}
-	l.at += n
-}
-
-func (l *lexer) token(n int) {
-	column := 1 + utf8.RuneCountInString(l.text[l.lineStart:l.at])
-	l.tokens = append(l.tokens, Token{Text: l.text[l.at : l.at+n], Offset: l.at, Line: l.line, Column: column})
-	l.at += n
-}
-
-func lineEnd(s string) int {
-	if i := strings.IndexByte(s, '\n'); i >= 0 {
-		return i
-	}
-	return len(s)
-}
-
-// commentEnd is the length of the comment that s begins with. Comments nest.
-func commentEnd(s string) int {
-	depth := 0
-	for i := 0; i < len(s)-1; i++ {
-		switch s[i : i+2] {
-		case "(*":
-			depth++
-			i++
-		case "*)":
-			depth--
-			i++
-		}
-		if depth == 0 {
-			return i + 1
-		}
-	}
-	return len(s)
-}
-
-func tokenLength(s string) int {
-	if n := wordLength(s); n > 0 {
-		return n
-	}
-	if i := slices.IndexFunc(symbols, func(symbol string) bool { return strings.HasPrefix(s, symbol) }); i >= 0 {
-		return len(symbols[i])
-	}
-	switch {
-	case s[0] == '"':
-		if i := strings.IndexByte(s[1:], '"'); i >= 0 {
-			return i + 2
-		}
-		return len(s)
-	case s[0] == '\\' && len(s) > 1 && isLetter(rune(s[1])):
-		return 1 + wordLength(s[1:])
-	}
-	_, n := utf8.DecodeRuneInString(s)
-	return n
-}
-
 func isLetter(r rune) bool { return 'a' <= r && r <= 'z' || 'A' <= r && r <= 'Z' }
-
-func wordLength(s string) int {
-	i := strings.IndexFunc(s, func(r rune) bool { return !isLetter(r) && r != '_' && (r < '0' || r > '9') })
-	if i < 0 {
-		return len(s)
-	}
-	return i
-}

@@ -1,0 +1,210 @@
+package property
+
+// This file recognizes definitions and their forms from tokens. It accepts any text, because TLC
+// reports syntax errors with their places.
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"multipaxos/internal/verify/tlamodule"
+)
+
+// A definition is an operator at the top level of a module.
+type definition struct {
+	name     string
+	body     []string // the tokens after ==
+	helper   bool     // the definition has parameters, or is LOCAL
+	instance string   // what precedes the name in a generated module
+}
+
+// A scope holds definitions by name.
+type scope map[string]*definition
+
+var (
+	header = regexp.MustCompile(`----+\s*MODULE\s+(\w+)`)
+	isName = regexp.MustCompile(`^\w+$`).MatchString
+
+	nesting = map[string]int{"(": 1, "[": 1, "{": 1, "<<": 1, "LET": 1, ")": -1, "]": -1, "}": -1, ">>": -1, "IN": -1}
+
+	statements = strings.Fields(
+		"LOCAL RECURSIVE THEOREM LEMMA ASSUME ASSUMPTION AXIOM INSTANCE CONSTANT CONSTANTS VARIABLE VARIABLES")
+	logical = strings.Fields(`\A \E \forall \exists /\ \/ \land \lor ~ \lnot \neg => <=> \equiv = # /= < > <= >= \leq
+		\geq \in \notin \subseteq TRUE FALSE UNCHANGED ENABLED IsFiniteSet []`)
+
+	// temporal matches tokens that are joined by spaces. After an operand, [] belongs to a CASE.
+	temporal = regexp.MustCompile(`(^|[(:~]|/\\|\\/|=>|\b(IN|THEN|ELSE)) \[\]| [<~] > | [WS]F_`)
+
+	// restartTest matches the question whether a step is a restart, which needs no earlier events.
+	restartTest = regexp.MustCompile(`(crashes ' (=|#|/=|>) crashes|crashes (=|#|/=|<) crashes '|UNCHANGED crashes) `)
+)
+
+// read adds the definitions of a module to s, and returns them in order.
+func (s scope) read(text string) (list []*definition) {
+	if at := header.FindStringIndex(text); at != nil {
+		text = text[at[0]:]
+	}
+	const end = "EndOfModule" // Tokens drops the closing line, after which a file may have any text
+	var tokens []string
+	for _, t := range tlamodule.Tokens(strings.ReplaceAll(text, "\n====", "\n"+end+" ")) {
+		if t.Text == end {
+			break
+		}
+		tokens = append(tokens, t.Text)
+	}
+	d := &definition{}
+	for i := 0; i < len(tokens); {
+		next := skip(tokens, i)
+		equals := next
+		if t := at(tokens, next); t == "(" || t == "[" {
+			equals = skip(tokens, next)
+		}
+		switch {
+		case isName(tokens[i]) && at(tokens, equals) == "==":
+			d = &definition{name: tokens[i], helper: equals > next || slices.Contains(statements, at(tokens, i-1))}
+			s[d.name], list, next = d, append(list, d), equals+1
+		case slices.Contains(statements, tokens[i]):
+			d = &definition{}
+		default:
+			d.body = append(d.body, tokens[i:next]...)
+		}
+		i = next
+	}
+	return list
+}
+
+// at returns token i, or "" if there is none.
+func at(tokens []string, i int) string {
+	if i < 0 || i >= len(tokens) {
+		return ""
+	}
+	return tokens[i]
+}
+
+// skip returns the index after token i, or after the brackets or the LET … IN that token i opens.
+func skip(tokens []string, i int) int {
+	for depth := 0; i < len(tokens); i++ {
+		if depth += nesting[tokens[i]]; depth <= 0 {
+			return i + 1
+		}
+	}
+	return i
+}
+
+// index returns the index of the first wanted token outside all brackets, or -1.
+func index(tokens []string, wanted ...string) int {
+	for i := 0; i < len(tokens); i = skip(tokens, i) {
+		if slices.Contains(wanted, tokens[i]) {
+			return i
+		}
+	}
+	return -1
+}
+
+func joined(tokens []string) string { return " " + strings.Join(tokens, " ") + " " }
+
+// mentions returns the names, and the tokens of all definitions that they use, directly or
+// indirectly. A field gets a leading dot, so that it is not taken for a variable.
+func (s scope) mentions(names ...string) map[string]bool {
+	seen := map[string]bool{}
+	for i := 0; i < len(names); i++ {
+		d, known := s[names[i]], seen[names[i]]
+		if seen[names[i]] = true; known || d == nil {
+			continue
+		}
+		body := strings.Fields(restartTest.ReplaceAllString(joined(d.body), "' "))
+		for j, t := range body {
+			if at(body, j-1) == "." || at(body, j+1) == "|->" || t[0] == '"' {
+				t = "." + strings.Trim(t, `"`)
+			} else if t != "_vars" {
+				t = strings.TrimPrefix(t, "_") // the subscript of [A]_v
+			}
+			names = append(names, t)
+		}
+	}
+	return seen
+}
+
+// onlyJoins reports whether d is a conjunction of the names of other definitions in the list.
+func (d *definition) onlyJoins(list []*definition) bool {
+	return !d.helper && slices.Contains(d.body, `/\`) && !slices.ContainsFunc(d.body, func(t string) bool {
+		return t != `/\` && !slices.ContainsFunc(list, func(e *definition) bool { return e.name == t && !e.helper })
+	})
+}
+
+// isFormula reports whether an expression may be TRUE or FALSE. In doubt it may, so that TLC
+// reports a mistake.
+func (s scope) isFormula(e []string) bool {
+	for range 100 { // a recursive operator would never end
+		switch first := at(e, 0); {
+		case first == "" || first == "CHOOSE":
+			return false
+		case first == "LET":
+			e = e[skip(e, 0):]
+		case first == "IF" && index(e, "THEN") < index(e, "ELSE"):
+			e = e[index(e, "THEN")+1 : index(e, "ELSE")]
+		case first == "CASE" && index(e, "->") < index(e, "[]"):
+			e = e[index(e, "->")+1 : index(e, "[]")]
+		case index(e, logical...) >= 0:
+			return true
+		case first == "(" && len(e) > 1 && skip(e, 0) == len(e):
+			e = e[1 : len(e)-1]
+		case s[first] != nil && (len(e) == 1 || e[1] == "(" && skip(e, 1) == len(e)):
+			e = s[first].body
+		default:
+			return !value.MatchString(first) && index(e, `\cup`, `\union`, `\cap`, `\`, `\X`, "..", "+", "-", "*") < 0
+		}
+	}
+	return true
+}
+
+// value matches the first token of a set, tuple, record, function, string or number.
+var value = regexp.MustCompile(`^([{\["\d]|(<<|UNION|SUBSET|DOMAIN|Cardinality|Len|Nodes)$)`)
+
+// property returns d as a property, unless d has temporal operators other than one leading [].
+// In TLA+, F!1 is the first operand of the definition F.
+func (s scope) property(d *definition) (p Property, ok bool) {
+	p = Property{Name: d.name, Formula: d.instance + d.name, mentions: s.mentions(d.name)}
+	p.Step = p.mentions["'"] || p.mentions["UNCHANGED"]
+	body := d.body
+	if body[0] == "[]" {
+		p.Formula, body = p.Formula+"!1", body[1:]
+	}
+	for name := range p.mentions {
+		if used := s[name]; used != nil && used != d && temporal.MatchString(joined(used.body)) {
+			return p, false
+		}
+	}
+	p.Witness = witness(p.Formula, body)
+	if at(body, 0) == "[" && strings.HasPrefix(at(body, skip(body, 0)), "_") {
+		p.Step, p.Witness = true, witness(p.Formula+"!1", body[1:])
+	}
+	return p, !temporal.MatchString(joined(body))
+}
+
+// witness returns [Property.Witness] for a formula with the tokens e. If F is \A x \in S : P,
+// then F!1 is S, and F!(v) is P with v in place of x.
+func witness(formula string, e []string) string {
+	colon := index(e, ":")
+	if at(e, 0) != `\A` || colon < 0 {
+		return ""
+	}
+	var fields, arguments []string
+	set := 1
+	for bounds := append(slices.Clone(e[1:colon]), ","); len(bounds) > 0; {
+		comma := index(bounds, ",")
+		if !isName(bounds[0]) || comma < 0 {
+			return ""
+		}
+		fields = append(fields, fmt.Sprintf("%s : %s!%d", bounds[0], formula, set))
+		arguments = append(arguments, "addedWitness."+bounds[0])
+		if bounds[1] == `\in` {
+			set++
+		}
+		bounds = bounds[comma+1:]
+	}
+	return fmt.Sprintf(`CHOOSE addedWitness \in [%s] : ~%s!(%s)`,
+		strings.Join(fields, ", "), formula, strings.Join(arguments, ", "))
+}
