@@ -78,12 +78,12 @@ func (s *modelState) headerWords() int {
 
 func bankReadOnly(input string) bool {
 	op, malformed := sequential.ParseBank(input)
-	return malformed != "" || op.Verb == "get-balance"
+	return malformed != "" || op.IsRead()
 }
 
 func bankKeys(input string) []string {
 	op, _ := sequential.ParseBank(input)
-	if op.Verb == "transfer" {
+	if op.Destination != "" {
 		return []string{op.Account, op.Destination}
 	}
 	return []string{op.Account}

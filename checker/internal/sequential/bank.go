@@ -94,6 +94,9 @@ type BankCommand struct {
 	Amount                                int64
 }
 
+// IsRead reports whether the command never changes a bank.
+func (c BankCommand) IsRead() bool { return c.Verb == "get-balance" }
+
 // ParseBank returns the parts of a command, or else the reason why it is malformed.
 func ParseBank(command string) (c BankCommand, malformed string) {
 	words, count, malformed := split(command, 256)

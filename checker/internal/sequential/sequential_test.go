@@ -7,6 +7,9 @@ import (
 	"go/build"
 	"maps"
 	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"regexp"
 	"slices"
 	"testing"
 
@@ -69,6 +72,26 @@ func TestModelsAgreeWithMachines(t *testing.T) {
 			}
 		}
 		require.ElementsMatch(t, edgecase.Outcomes[name], slices.Collect(maps.Keys(seen)))
+	}
+}
+
+// An operation that package edgecase never draws would be compared with nothing.
+func TestEveryVerbIsDrawn(t *testing.T) {
+	constant := regexp.MustCompile(`\b[Vv]erb\w+ += "(.+?)"`)
+	for name := range pairs {
+		paths, err := filepath.Glob("../../../impl/" + name + "/*.go")
+		require.NoError(t, err)
+		var verbs [][]string
+		for _, path := range paths {
+			source, err := os.ReadFile(path)
+			require.NoError(t, err)
+			verbs = append(verbs, constant.FindAllStringSubmatch(string(source), -1)...)
+		}
+		require.NotEmpty(t, verbs)
+		for _, verb := range verbs {
+			require.Contains(t, edgecase.Outcomes[name], verb[1]+" ok",
+				"draw the operation in internal/testutil/edgecase, and list its outcomes there")
+		}
 	}
 }
 
