@@ -93,13 +93,13 @@ func TestEqualRejectsUnknownModel(t *testing.T) {
 }
 
 // Exact counts must be renewed after each change of the protocol. That pays only where CI runs the
-// model, and compares the Go specification with them.
+// model, and compares the Go specification with them. Any other model may be approximate.
 func TestCountsAreExactWhereTheyAreCompared(t *testing.T) {
 	entries, err := tlc.ReadModels(filepath.Join(spec, tlc.ModelsFile))
 	require.NoError(t, err)
 	for _, e := range entries {
 		isCompared := e.Tier == tlc.Quick && (Modelled(e) || isSmallReadModel(e))
-		require.Equal(t, !isCompared, e.Approximate, `"approximate" of the model %s`, e.Name)
+		require.False(t, isCompared && e.Approximate, `remove "approximate" from the model %s`, e.Name)
 	}
 }
 
