@@ -9,10 +9,18 @@ import (
 
 // A Format is the syntax of a file.
 //
-// A new format is recognized by [Detect], and read by parse, reader.shape and historyIn of package
-// histories. Give TestGeneratedAgainstBruteForce there a writer for it, put a sample in
-// testdata/violation, and describe it in the manual. Those tests take -histories and -seed for more
-// and other cases.
+// To add a format, give it a constant before UTF16, and a case in [Detect]. The rest is in
+// checker/linear/histories:
+//
+//  1. Write a method of reader that yields a record for each invocation and completion, as
+//     reader.lines does. Select that method in parse.
+//  2. Select the method in pairByTime too, or reject the format there if it has no times. Otherwise
+//     "--order time" reads the file as EDN.
+//  3. Add the file's usual name to historyNames, so that the file is found in a directory.
+//  4. In the tests, add a writer to object.writers, and a sample to testdata/violation. No test
+//     reads the format until you do. The flags -histories and -seed select more and other cases.
+//
+// Then describe the format in docs/reference/history-formats.md.
 type Format int
 
 // The formats. No reader accepts the last three, but messages name them.
