@@ -29,10 +29,10 @@ var (
 func describeProof(f *figures) (brief, sentence string) {
 	code, core := f.sum(`^(\d+) obligations of the code proved`), f.sum(`^(\d+) of \d+ obligations proved`)
 	sentence = fmt.Sprintf("every history of impl/paxos is linearizable, for any number of nodes, under the "+
-		"assumptions of docs/verify/proof.md; z3 proved %v obligations about the Go code and %v about its "+
-		"abstract core", code, core)
+		"assumptions of docs/verify/proof.md. The solver z3 proved %v obligations about the Go code and %v about "+
+		"the abstract algorithm", code, core)
 	if f.optional(`answers from earlier runs: (\d+)`) > 0 {
-		sentence += ", reusing its answers to unchanged ones"
+		sentence += ". Results for unchanged obligations came from the cache"
 	}
 	return fmt.Sprintf("z3 proved %v obligations", code+core), sentence
 }
@@ -44,18 +44,18 @@ func describeModels(f *figures) (brief, sentence string) {
 	var results []string
 	if models > flawed {
 		results = append(results, fmt.Sprintf("no violation in %v states of %s of the TLA+ specification",
-			states, (models-flawed).of("model")))
+			states, (models-flawed).of("finite model")))
 	}
 	if flawed > 0 {
-		results = append(results, "the expected counterexample in "+flawed.of("model")+" made to have one")
+		results = append(results, "the expected counterexample in "+flawed.of("model")+" designed to fail")
 	}
 	sentence = "TLC found " + strings.Join(results, ", and ")
 	if cached := f.optional(`^results of earlier runs with the same specification: (\d+)`); cached > 0 {
-		sentence += fmt.Sprintf(", reusing %s of earlier runs", cached.of("result"))
+		sentence += fmt.Sprintf(". The cache supplied %s", cached.of("result"))
 	}
 	const bounds = `^largest bounds of the protocol.* `
 	if nodes := f.optional(bounds + `nodes (\d+)`); nodes > 0 {
-		sentence += fmt.Sprintf("; the protocol was searched with up to %s, %s, %s and %s, each in some model",
+		sentence += fmt.Sprintf(". Models of the protocol have up to %s, %s, %s and %s, not necessarily at once",
 			nodes.of("node"), f.sum(bounds+`ballots (\d+)`).of("ballot"), f.sum(bounds+`slots (\d+)`).of("slot"),
 			f.sum(bounds+`crashes (\d+)`).of("restart"))
 	}
@@ -68,38 +68,38 @@ func describeSimulation(f *figures) (brief, sentence string) {
 	porcupine := "Porcupine reached no verdict of its own"
 	const passed = `^ +porcupine +whole history: ([\d,]+) operations, linearizable .*: `
 	if f.optional(passed+"found an order") == operations {
-		porcupine = "Porcupine found an order of them all"
+		porcupine = "Porcupine, an independent checker, agrees"
 		brief += "; Porcupine agrees"
 	} else if f.optional(passed+"confirmed") == operations {
-		porcupine = "Porcupine confirmed the slots' order for them all"
+		porcupine = "Porcupine confirmed that the order of the log explains every response"
 		brief += "; Porcupine agrees"
 	}
-	return brief, fmt.Sprintf("%v nodes took %v steps amid %v crashes and %v partitions; the specification allows "+
-		"each step, the %v operations are linearizable, and %s",
+	return brief, fmt.Sprintf("%v nodes took %v steps in a run with %v crashes and %v partitions. The Go "+
+		"specification allows each step, and the %v client operations are linearizable. %s",
 		f.sum(`^(\d+) nodes, \d+ clients`), f.sum(`^ +ok +refinement .* each of ([\d,]+) steps`),
 		f.sum(`^ +faults +(\d+) crashes`), f.sum(`^ +faults .* (\d+) partitions`), operations, porcupine)
 }
 
 func describeProgress(f *figures) (brief, sentence string) {
 	calls := f.sum(`^progress: (\d+) calls ended`)
-	sentence = fmt.Sprintf("%v simulated calls, each from another state, ended at a connected majority although no "+
-		"fault was repaired; the %v on short links that have a bound kept it",
-		calls, f.sum(`^progress: .* the (\d+) on short links`))
+	sentence = fmt.Sprintf("%v simulated client calls completed while a majority of the nodes was connected, "+
+		"without waiting for other faults to be repaired. A time limit (docs/library/guarantees.md) applied to "+
+		"%v of these calls, and each met its limit", calls, f.sum(`^progress: .* the (\d+) on short links`))
 	if open := f.optional(`^progress: .* (\d+) stayed open`); open > 0 {
-		defect := fmt.Sprintf("; %v more met a known defect", open)
-		return fmt.Sprintf("%v calls end", calls) + defect, sentence + defect
+		return fmt.Sprintf("%v calls end; %v more met a known defect", calls, open),
+			sentence + ". A known defect (docs/reference/defects.md) blocked " + open.of("other call")
 	}
 	return fmt.Sprintf("none of %v calls is stuck", calls), sentence
 }
 
 func describeCluster(f *figures) (brief, sentence string) {
 	operations := f.sum(`^history: one order of the (\d+) operations`)
-	sentence = fmt.Sprintf("%v nodes, each a process with its own files, served %v linearizable operations amid %v "+
-		"crashes; the specification allows each of their %v events",
+	sentence = fmt.Sprintf("%v nodes, each a process with its own files, served %v linearizable operations despite "+
+		"%v crashes. The Go specification allows each of the %v recorded events",
 		f.sum(`: \d+ steps of (\d+) nodes in `), operations, f.sum(`: \d+ steps of .*, with (\d+) crashes`),
 		f.sum(`^trace: each of (\d+) events`))
 	if events := f.optional(`: TLC: each of (\d+) events`); events > 0 {
-		sentence += fmt.Sprintf(", and TLC confirmed the first %v", events)
+		sentence += fmt.Sprintf(". TLC also checked the first %v events against the TLA+ specification", events)
 	}
 	brief = fmt.Sprintf("%v operations are linearizable", operations)
 	if f.optional(`^Porcupine: all (\d+) operations are linearizable`) != operations {

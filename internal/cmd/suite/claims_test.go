@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/internal/failure/probe"
+	"multipaxos/internal/testutil/testenv"
 )
 
 // These have the forms of the real parts' output.
@@ -54,39 +55,38 @@ func TestSummarySaysWhatWasEstablished(t *testing.T) {
 		want, forbid string
 	}{
 		"proof": {parts: []part{printing("proof", proved, proofOutput)},
-			want:   "z3 proved 3,042 obligations about the Go code and 747 about its abstract core, reusing",
+			want:   "z3 proved 3,042 obligations about the Go code and 747 about the abstract algorithm. Results",
 			forbid: "odel-checked"},
 		"models": {parts: []part{spec, printing("service", modelChecked, serviceOutput)},
-			want: "Model-checked: TLC found no violation in 1,000,011 states of 2 models of the TLA+ specification, " +
-				"and the expected counterexample in 1 model made to have one.", forbid: "Not "},
+			want: "Model-checked: TLC found no violation in 1,000,011 states of 2 finite models of the TLA+ specification, " +
+				"and the expected counterexample in 1 model designed to fail.", forbid: "Not "},
 		"bounds": {parts: []part{printing("spec", modelChecked, specOutput+
 			"\nlargest bounds of the protocol, each in some model that passes: nodes 3, ballots 4, slots 2, crashes 1")},
-			want: "the protocol was searched with up to 3 nodes, 4 ballots, 2 slots and 1 restart", forbid: "Not "},
+			want: "Models of the protocol have up to 3 nodes, 4 ballots, 2 slots and 1 restart", forbid: "Not "},
 		"simulation": {parts: []part{printing("simulation", simulated, simulationOutput)},
-			want: "Simulated: 5 nodes took 85,259 steps amid 27 crashes and 19 partitions; the specification allows " +
-				"each step, the 2,005 operations are linearizable, and Porcupine found an order of them all.",
+			want: "Simulated: 5 nodes took 85,259 steps in a run with 27 crashes and 19 partitions. The Go " +
+				"specification allows each step, and the 2,005 client operations are linearizable. Porcupine, an",
 			forbid: "Not "},
 		"Porcupine needs the slots": {
 			parts: []part{printing("simulation", simulated, strings.Replace(simulationOutput, "found an", "confirmed", 1))},
-			want:  "Porcupine confirmed the slots' order", forbid: "found"},
+			want:  "Porcupine confirmed that the order of the log", forbid: "independent"},
 		"Porcupine gives up": {
 			parts: []part{printing("simulation", simulated, strings.Replace(simulationOutput, "linearizable", "unknown", 1))},
 			want:  "Porcupine reached no verdict", forbid: "agrees"},
 		"progress": {parts: []part{printing("progress", probed, "progress: "+probe.Tally{Ended: 4100, Bounded: 7}.String())},
-			want: "Probed: 4,100 simulated calls, each from another state, ended at a connected majority although no " +
-				"fault was repaired; the 7 on short links", forbid: "Not "},
+			want: "applied to 7 of these calls", forbid: "Not "},
 		"progress with a known defect": {
 			parts: []part{printing("progress", probed, "progress: "+probe.Tally{Ended: 9, Bounded: 7, Outbid: 2}.String())},
-			want:  "2 more met a known defect", forbid: "none of"},
+			want:  "blocked 2 other calls", forbid: "none of"},
 		"cluster": {parts: []part{printing("cluster", runForReal, clusterOutput)},
-			want: "Run for real: 5 nodes, each a process with its own files, served 2,199 linearizable operations amid " +
-				"4 crashes; the specification allows each of their 16,966 events, and TLC confirmed the first 2,000.",
+			want: "Run for real: 5 nodes, each a process with its own files, served 2,199 linearizable operations despite " +
+				"4 crashes. The Go specification allows each of the 16,966 recorded events. TLC also checked the first 2,000",
 			forbid: "Not "},
 		"cluster without TLC": {
 			parts: []part{printing("cluster", runForReal, clusterOutput[:strings.LastIndex(clusterOutput, "\n")])},
-			want:  "16,966 events.", forbid: "TLC"},
-		"packages left out": {parts: []part{{name: "test", script: "true", omits: "./a ./b"}},
-			want: "Left to make check-deep: the long tests, and all tests of ./a ./b", forbid: "Not "},
+			want:  "16,966 recorded events.", forbid: "TLC"},
+		"packages left out": {parts: []part{{name: "test", script: "true", level: testenv.Commit}},
+			want: "all tests of " + packagesLeftToCI, forbid: "Not "},
 		"one of two fails": {parts: []part{spec, failing}, code: 1,
 			want: "Not model-checked: the part service failed.", forbid: "Model-checked"},
 		"blocked": {parts: []part{{name: "build", script: "false", exclusive: true}, spec}, code: 1,

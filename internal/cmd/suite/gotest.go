@@ -17,11 +17,11 @@ const slowTest = 10
 // A testLog condenses the events of go test -json. It prints what plain go test would, and also
 // records skipped tests, which plain go test hides.
 type testLog struct {
-	flags       string       // those that repeat a test at the same size
+	command     string       // repeats a test at the same level
 	note, alert func(string) // print a line about a success, and about a failure
 
 	passed          int      // top-level tests
-	leftToRelease   int      // tests that make check-deep skips on purpose
+	deferred        int      // tests of a later level
 	failed, skipped []string // lines for the summary
 	empty           []string // packages in which -run matched nothing
 	ended, packages int      // packages is 0 unless the script has announced it
@@ -43,7 +43,7 @@ func (l *testLog) add(line string) bool {
 		return false
 	}
 	switch {
-	case e.Action == "plan": // printed by testPackages
+	case e.Action == "plan": // printed by allTests
 		l.packages = e.Packages
 	case e.Action == "build-output":
 		l.alert(e.Output)
@@ -84,14 +84,14 @@ func (l *testLog) endTest(id testID, action string, seconds float64) {
 	case "fail":
 		l.flush(id, l.alert)
 		if topLevel {
-			l.failed = append(l.failed, fmt.Sprintf("FAIL go test %s-run '^%s$' %s", l.flags, id.Test, id.Package))
+			l.failed = append(l.failed, fmt.Sprintf("FAIL %s -run '^%s$' %s", l.command, id.Test, id.Package))
 			l.alert(l.failed[len(l.failed)-1])
 		}
 	case "skip":
 		reason := skipReason(l.output[id])
 		line := fmt.Sprintf("SKIP %s %s: %s", id.Package, id.Test, reason)
 		if strings.HasPrefix(reason, testenv.LeftToLevel) {
-			l.leftToRelease++
+			l.deferred++
 			l.note(line)
 		} else {
 			l.skipped = append(l.skipped, line)
