@@ -60,6 +60,9 @@ func TestSummarySaysWhatWasEstablished(t *testing.T) {
 		"models": {parts: []part{spec, printing("service", modelChecked, serviceOutput)},
 			want: "Model-checked: TLC found no violation in 1,000,011 states of 2 finite models of the TLA+ specification, " +
 				"and the expected counterexample in 1 model designed to fail.", forbid: "Not "},
+		"property that is not evaluated": {
+			parts: []part{printing("spec", modelChecked, "not evaluated: Live\n"+specOutput)},
+			want:  "\nnot evaluated: Live\n", forbid: "Not "},
 		"bounds": {parts: []part{printing("spec", modelChecked, specOutput+
 			"\nlargest bounds of the protocol, each in some model that passes: nodes 3, ballots 4, slots 2, crashes 1")},
 			want: "Models of the protocol have up to 3 nodes, 4 ballots, 2 slots and 1 restart", forbid: "Not "},
