@@ -151,10 +151,15 @@ type reader struct {
 	unfinished []value // the items of the enclosing collections
 	places     *places // nil if lines are those of the file
 	*intake
+
+	unendedLine int // the last line of a Jepsen text if it has no newline, or else 0
 }
 
 // fail aborts parsing. The exported function that started it returns the error.
 func (r *reader) fail(line int, format string, arguments ...any) {
+	if line > 0 && line == r.unendedLine && !strings.HasSuffix(format, "truncated") {
+		format += "; the line has no newline, so the file may be truncated"
+	}
 	rescue.Fail(fmt.Errorf("%s: %s", r.where(line), word.Printable(fmt.Sprintf(format, arguments...))))
 }
 
