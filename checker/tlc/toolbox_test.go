@@ -123,3 +123,23 @@ func TestJarVariable(t *testing.T) {
 	_, err := h.find(t.Context())
 	require.ErrorContains(t, err, "none.jar: TLA2TOOLS_JAR is not the path of a file")
 }
+
+func TestMavenFailureBlamesTheNetworkOnlyForADownload(t *testing.T) {
+	const network, maven = "; check the network", "; repair Maven"
+	for _, c := range []struct{ output, want string }{
+		{"The JAVA_HOME environment variable is not defined correctly,\nit is needed.",
+			"The JAVA_HOME environment variable is not defined correctly, it is needed" + maven},
+		{"Unrecognized option: -Xx\nError: no virtual machine", "-Xx Error: no virtual machine" + maven},
+		{"[\x1b[1;31mERROR\x1b[m] Error executing Maven.\n[FATAL] Non-parseable settings",
+			"[ERROR] Error executing Maven. [FATAL] Non-parseable settings" + maven},
+		{"[ERROR] No space left on device", "No space left on device" + maven},
+		{"\x1b[0m[ERROR] No plugin found for prefix\n[ERROR] Help", ": [ERROR] No plugin found for prefix" + network},
+		{"[ERROR] Could not transfer artifact", "artifact" + network},
+		{"[ERROR] Plugin p could not be resolved", "resolved" + network},
+	} {
+		script := "printf %s '" + c.output + "'; exit 1"
+		h, _ := fakeMachine(t, otherRelease, 0, map[string]string{"java": java17, "mvn": script})
+		_, err := h.find(t.Context())
+		require.ErrorContains(t, err, c.want)
+	}
+}
