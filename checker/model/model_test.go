@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -16,6 +17,7 @@ import (
 
 	"multipaxos/checker/tlc"
 	"multipaxos/internal/testutil/testenv"
+	"multipaxos/internal/verify/tlamodule"
 )
 
 const spec = "../../spec"
@@ -245,6 +247,35 @@ var notFunctions = map[string]string{
 	"StageVoter": "a constant", "StageRemoved": "a constant", "StageSuperseded": "a constant",
 }
 
+// addedDefinitions returns the definitions of Invariants.tla that neither a shipped invariant nor
+// another module uses. They are a user's properties and their helpers, which need no copy in Go.
+func addedDefinitions(t *testing.T, definitions map[string]string) map[string]bool {
+	const path = spec + "/Invariants.tla"
+	text, err := os.ReadFile(path)
+	require.NoError(t, err)
+	visible, inherited := map[string]string{}, map[string]string{}
+	require.NoError(t, tlc.ReadDefinitions(path, visible))
+	for _, module := range tlamodule.Extended(path, string(text)) {
+		require.NoError(t, tlc.ReadDefinitions(module, inherited))
+	}
+	added := map[string]bool{}
+	var needed []string
+	for name := range definitions {
+		added[name] = visible[name] != "" && inherited[name] == "" && !slices.Contains(shippedInvariants, name)
+		if !added[name] {
+			needed = append(needed, name)
+		}
+	}
+	for i := 0; i < len(needed); i++ {
+		for _, name := range word.FindAllString(definitions[needed[i]], -1) {
+			if added[name] {
+				added[name], needed = false, append(needed, name)
+			}
+		}
+	}
+	return added
+}
+
 func TestEveryOperatorHasGoFunction(t *testing.T) {
 	definitions := map[string]string{}
 	require.NoError(t, tlc.ReadDefinitions(spec+"/MultiPaxos.tla", definitions))
@@ -263,8 +294,10 @@ func TestEveryOperatorHasGoFunction(t *testing.T) {
 		name := string(m[1])
 		functions[strings.ToUpper(name[:1])+name[1:]] = true // new functions are not exported
 	}
+	added := addedDefinitions(t, definitions)
 	for name := range definitions {
-		require.True(t, functions[name] || notFunctions[name] != "", "operator %s has no Go function", name)
+		require.True(t, functions[name] || notFunctions[name] != "" || added[name],
+			"operator %s has no Go function", name)
 	}
 	for name := range notFunctions {
 		require.Contains(t, definitions, name)

@@ -7,9 +7,13 @@ package main
 import (
 	"flag"
 	"fmt"
+	"maps"
 	"os"
+	"slices"
 
+	"multipaxos/checker/model"
 	"multipaxos/internal/failure/demo"
+	"multipaxos/internal/verify/property"
 )
 
 func main() {
@@ -21,6 +25,7 @@ func main() {
 	outcome, files, err := demo.Run(os.Stdout, demo.Scenario(*seed), *dir)
 	var smallFailure string
 	if err == nil {
+		fmt.Print(property.Unevaluated("spec", slices.Collect(maps.Keys(model.Predicates))...))
 		smallFailure, err = demo.DrawSmall(os.Stdout, *dir)
 	}
 	if err != nil {
