@@ -3,6 +3,8 @@
 usage: store.py PRIMARY READS DIRECTORY
 """
 
+from __future__ import annotations
+
 import json
 import socket
 import sys

@@ -56,7 +56,7 @@ class Wire(Transport):  # type: ignore[misc]
             return False
         # The receiver reads only "whole". The other fields are for reports.
         body: dict[str, object] = {
-            k: v for k, v in message.items() if isinstance(v, int | str)
+            k: v for k, v in message.items() if isinstance(v, (int, str))
         }
         if "serialized" in message:
             body["type"] = "snapshot_chunk"
@@ -102,25 +102,26 @@ class Host:
 
     def order(self, words: list[str]) -> bool:
         leads = self.raft._isLeader()
-        match words:
-            case ["timeout"] if not leads:
-                self.raft._SyncObj__raftElectionDeadline = 0
-            case ["heartbeat"] if leads:
-                self.raft._SyncObj__newAppendEntriesTime = 0
-            case ["write", name] if leads:
-                self.write(name)
-            case ["compact"] if self.raft.raftLastApplied > self.disk[0][1] + 1:
-                self.raft.forceLogCompaction()
-                self.raft.doTick()
-            case ["disconnect", peer] if self.raft.isNodeConnected(Node(peer.lower())):
-                self.wire._onNodeDisconnected(Node(peer.lower()))
-            case ["reconnect", peer]:
-                self.wire._onNodeDisconnected(Node(peer.lower()))
-                self.wire._onNodeConnected(Node(peer.lower()))
-            case ["crash"]:
-                self.start()
-            case _:
-                return False
+        verb, argument = words if len(words) == 2 else ("", "")
+        peer = Node(argument.lower())
+        if words == ["timeout"] and not leads:
+            self.raft._SyncObj__raftElectionDeadline = 0
+        elif words == ["heartbeat"] and leads:
+            self.raft._SyncObj__newAppendEntriesTime = 0
+        elif verb == "write" and leads:
+            self.write(argument)
+        elif words == ["compact"] and self.raft.raftLastApplied > self.disk[0][1] + 1:
+            self.raft.forceLogCompaction()
+            self.raft.doTick()
+        elif verb == "disconnect" and self.raft.isNodeConnected(peer):
+            self.wire._onNodeDisconnected(peer)
+        elif verb == "reconnect":
+            self.wire._onNodeDisconnected(peer)
+            self.wire._onNodeConnected(peer)
+        elif words == ["crash"]:
+            self.start()
+        else:
+            return False
         self.raft.doTick()
         return True
 
@@ -158,15 +159,15 @@ def main() -> None:
     for line in sys.stdin:
         message = json.loads(line)
         body, accepted = message["body"], True
-        match body["type"]:
-            case "init":
-                host = Host(body["node_id"], body["node_ids"])
-            case "status":
-                host.status()
-            case "order":
-                accepted = host.order(body["order"].split())
-            case _:
-                accepted = host.receive(message["src"], body)
+        kind = body["type"]
+        if kind == "init":
+            host = Host(body["node_id"], body["node_ids"])
+        elif kind == "status":
+            host.status()
+        elif kind == "order":
+            accepted = host.order(body["order"].split())
+        else:
+            accepted = host.receive(message["src"], body)
         if not accepted:
             host.emit("c0", type="refuse")
 

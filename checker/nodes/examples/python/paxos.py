@@ -19,34 +19,34 @@ class Node:
 
     def handle(self, src: str, body: dict[str, Any]) -> None:
         quorum, ballot = len(self.peers) // 2 + 1, body.get("ballot", 0)
-        match body["type"]:
-            case "order":  # "propose VALUE", once per node, so its number is its ballot
-                self.value = body["order"].removeprefix("propose ")
-                self.send(self.peers, type="prepare", ballot=int(self.name[1:]))
-            case "prepare" if ballot > self.promised:
-                self.promised = ballot
-                self.send([src], type="promise", ballot=ballot, vote=self.vote)
-            case "promise" if len(self.promises) < quorum:
-                self.promises[src] = tuple(body["vote"])
-                if len(self.promises) == quorum:
-                    if "--own-value" not in sys.argv:
-                        self.value = max(self.promises.values())[1] or self.value
-                    self.send(self.peers, type="accept", ballot=ballot, v=self.value)
-            case "accept" if ballot >= self.promised:
-                self.promised, self.vote = ballot, (ballot, body["v"])
-                self.send([src], type="accepted", ballot=ballot)
-            case "accepted" if not self.decided:
-                self.accepts[src] = True
-                if len(self.accepts) == quorum:
-                    self.decided = self.value
-            case "status":
-                log = [{"data": self.decided}] if self.decided else []
-                status = {"commit": len(log), "log": log, "state": vars(self)}
-                self.send([src], type="status_ok", **status)
-                sys.stdout.flush()
-            case "evaluate":  # the only condition is "a value is decided"
-                holds = any(state["decided"] for state in body["states"])
-                self.send([src], type="evaluate_ok", holds=holds)
+        kind = body["type"]
+        if kind == "order":  # "propose VALUE", once per node; its number is its ballot
+            self.value = body["order"].removeprefix("propose ")
+            self.send(self.peers, type="prepare", ballot=int(self.name[1:]))
+        elif kind == "prepare" and ballot > self.promised:
+            self.promised = ballot
+            self.send([src], type="promise", ballot=ballot, vote=self.vote)
+        elif kind == "promise" and len(self.promises) < quorum:
+            self.promises[src] = tuple(body["vote"])
+            if len(self.promises) == quorum:
+                if "--own-value" not in sys.argv:
+                    self.value = max(self.promises.values())[1] or self.value
+                self.send(self.peers, type="accept", ballot=ballot, v=self.value)
+        elif kind == "accept" and ballot >= self.promised:
+            self.promised, self.vote = ballot, (ballot, body["v"])
+            self.send([src], type="accepted", ballot=ballot)
+        elif kind == "accepted" and not self.decided:
+            self.accepts[src] = True
+            if len(self.accepts) == quorum:
+                self.decided = self.value
+        elif kind == "status":
+            log = [{"data": self.decided}] if self.decided else []
+            status = {"commit": len(log), "log": log, "state": vars(self)}
+            self.send([src], type="status_ok", **status)
+            sys.stdout.flush()
+        elif kind == "evaluate":  # the only condition is "a value is decided"
+            holds = any(state["decided"] for state in body["states"])
+            self.send([src], type="evaluate_ok", holds=holds)
 
 
 node = Node("", [])
