@@ -75,13 +75,36 @@ func (c spec) receives(x *model.Node, m model.Message) []*step {
 	return []*step{s}
 }
 
-// starts returns the ways to start x. The event's number picks the choices without effect.
-func (c spec) starts(x *model.Node, founds bool, event uint64) (steps []*step) {
+// calls returns the step for a call that the node's driver makes, or nil if there is none.
+func (c spec) calls(x *model.Node, operator string, input record) []*step {
+	y := *x
+	switch operator {
+	case "ReplicaRemove":
+		c.ReplicaRemove(&y, input["node"].(int))
+	case "ReplicaRead":
+		c.ReplicaRead(&y, input["number"].(int))
+	case "ReplicaAskAhead":
+		c.ReplicaAskAhead(&y, input["number"].(int))
+	case "NodeInvoke":
+		c.NodeInvoke(&y, input["c"].(model.Command))
+	case "Cancel":
+		i := slices.Index(x.Requester, input["c"].(model.Command))
+		if i < 0 {
+			return nil
+		}
+		y.Requester = slices.Concat(x.Requester[:i], x.Requester[i+1:])
+	default:
+		return nil
+	}
+	return []*step{c.step(x, operator, input, nil, y)}
+}
+
+// starts returns the ways to start x. A choice without effect is stated as anyResign or anyPeer.
+func (c spec) starts(x *model.Node, founds, anyResign bool, anyPeer int) (steps []*step) {
 	add := func(resign bool, peer int, y model.Node) {
 		choice := record{"resign": resign, "peer": peer}
 		steps = append(steps, c.step(x, "StartedNode", record{"founds": founds}, choice, y))
 	}
-	anyResign, anyPeer := event%2 == 0, c.Nodes[int(event)%len(c.Nodes)]
 	switch y := c.StartedNode(x.Self, x.Disk, x.Acceptor, founds); {
 	case x.Disk.Slot != 0:
 		add(true, anyPeer, y)

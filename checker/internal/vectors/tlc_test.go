@@ -71,6 +71,7 @@ func sample(set *byStage) (lines []string) {
 			}
 		}
 		for _, kind := range slices.Sorted(maps.Keys(kinds)) {
+			slices.Reverse(kinds[kind]) // The sample then begins with a vector that has large numbers.
 			for i, line := range kinds[kind] {
 				if *all || i%(len(kinds[kind])/each+1) == 0 {
 					lines = append(lines, line)

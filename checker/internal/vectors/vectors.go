@@ -44,16 +44,27 @@ func newSet(groups ...[]source) (_ *Set, err error) {
 
 // generate yields every distinct step, because small subsets miss classic bugs. Within a group, the
 // steps that happened precede the branches, so that a port first fails at the step for which a
-// scenario was written. It returns the log of each run.
+// scenario was written. The steps with large numbers come last, because they are harder to read.
+// generate returns the log of each run.
 func generate(groups [][]source, yield func(s *step, line string)) (map[string][]byte, error) {
 	var fields []byte
 	seen := map[[sha256.Size]byte]bool{}
+	yieldIfNew := func(s *step) bool {
+		fields = s.appendFields(fields[:0])
+		key := sha256.Sum256(fields)
+		if seen[key] {
+			return false
+		}
+		seen[key] = true
+		yield(s, fmt.Sprintf(`{"name":%q,%s}`, s.name, fields))
+		return true
+	}
+	var toEnlarge []*step
+	sampler := sampler{}
 	add := func(steps []*step) {
 		for _, s := range steps {
-			fields = s.appendFields(fields[:0])
-			if key := sha256.Sum256(fields); !seen[key] {
-				seen[key] = true
-				yield(s, fmt.Sprintf(`{"name":%q,%s}`, s.name, fields))
+			if yieldIfNew(s) && sampler.takes(s) {
+				toEnlarge = append(toEnlarge, s)
 			}
 		}
 	}
@@ -71,6 +82,11 @@ func generate(groups [][]source, yield func(s *step, line string)) (map[string][
 			branches = append(branches, f.branches...)
 		}
 		add(branches)
+	}
+	for _, s := range toEnlarge {
+		if s := s.enlarged(); s != nil {
+			yieldIfNew(s)
+		}
 	}
 	return logs, nil
 }

@@ -66,7 +66,7 @@ func TestVectorsAreDeterministic(t *testing.T) {
 	}
 }
 
-func TestNamesAreUniqueAndNumbersSmall(t *testing.T) {
+func TestNamesAreUniqueAndNumbersFit31Bits(t *testing.T) {
 	names := map[string]bool{}
 	for _, v := range slices.Concat(generated(t)[:]...) {
 		require.False(t, names[v.name], "two vectors are named %s", v.name)
@@ -224,7 +224,7 @@ func sameNode(x, y model.Node) bool {
 }
 
 // A choice that appeared only where it has an effect would tell a port the condition.
-func TestChoicesGiveNothingAway(t *testing.T) {
+func TestUnusualChoicesOccurWithAndWithoutEffect(t *testing.T) {
 	seen := map[string][]bool{} // for each choice, whether it had an effect
 	for _, v := range slices.Concat(generated(t)[replica], generated(t)[restart]) {
 		x, m := *v.pre, v.message()
@@ -244,17 +244,25 @@ func TestChoicesGiveNothingAway(t *testing.T) {
 	}
 }
 
-func TestChoicesDoNotRevealTheBranch(t *testing.T) {
+// If only some vectors of an operator stated a choice, its presence would tell a port which branch
+// of the handler to take.
+func TestVectorsOfOneOperatorOrMessageStateTheSameChoices(t *testing.T) {
 	keys := map[string][]string{}
-	short := map[string]bool{} // what happens with a short batch
+	for _, v := range slices.Concat(generated(t)[:]...) {
+		stated := slices.Sorted(maps.Keys(v.choice))
+		if before, ok := keys[v.cause()]; ok {
+			require.Equal(t, before, stated, v.name)
+		}
+		keys[v.cause()] = stated
+	}
+}
+
+// A short batch must limit some catch-up responses, or a port could ignore the choice. It must also
+// occur with ordinary responses, or it would tell a port that the sender is behind.
+func TestShortBatchOccursWithOrdinaryAndCatchUpResponses(t *testing.T) {
+	short := map[string]bool{} // what is sent with a short batch
 	for s, vectors := range generated(t) {
 		for _, v := range vectors {
-			stated := slices.Sorted(maps.Keys(v.choice))
-			if before, ok := keys[v.cause()]; ok {
-				require.Equal(t, before, stated, v.name)
-			}
-			keys[v.cause()] = stated
-
 			if v.choice["batch"] != 2 {
 				continue
 			}
@@ -320,6 +328,20 @@ func TestPageNamesEveryOperatorAndChoice(t *testing.T) {
 	for name := range names {
 		assert.True(t, strings.Contains(string(page), "`"+name), "docs/verify/port.md does not name %s", name)
 	}
+}
+
+// A driver that neglects one of these duties equals all vectors, and still loses a vote or serves a
+// stale read. Only the page can warn its author.
+func TestPageStatesTheDutiesThatVectorsCannotTest(t *testing.T) {
+	page, err := os.ReadFile("../../../docs/verify/port.md")
+	require.NoError(t, err)
+	text := strings.Join(strings.Fields(string(page)), " ")
+	for _, duty := range []string{"of all earlier steps", "Never reuse a read number, even after a crash"} {
+		assert.True(t, strings.Contains(text, duty), "docs/verify/port.md does not say %q", duty)
+	}
+	assert.True(t, slices.ContainsFunc(generated(t)[acceptor], func(v vector) bool {
+		return strings.Contains(v.line, `"post":{},"out":[{"type":"Accepted"`)
+	}), "the page's example is a step that sends an Accepted and has nothing to sync")
 }
 
 // The guide's test runs the example on all vectors of its stage, and with a bug.
