@@ -242,6 +242,12 @@ func (c *checker) solve(ctx context.Context, r *run, part part) (*obligation, er
 	return failed, nil
 }
 
+const harmlessEditAdvice = `A harmless edit can fail too, because the prover also considers states that no run reaches.
+To tell the difference, run the tests of the edited package and, for impl/paxos, make try.
+If they find no bug, follow the reported path by hand, and ask whether a real node can take it.
+If the change is safe, the proof needs an update: see docs/verify/changing-the-protocol.md#when-the-proof-fails.
+`
+
 func (c *checker) reportFailure(ctx context.Context, j *job) (proof.Outcome, error) {
 	text, refuted, err := c.program.explain(ctx, c.z3, j.run, j.failed)
 	if err != nil {
@@ -251,8 +257,7 @@ func (c *checker) reportFailure(ctx context.Context, j *job) (proof.Outcome, err
 	for _, gap := range gaps {
 		text += "\n" + gap + "\n"
 	}
-	c.printf("\n%s\nIf the change is safe, the proof needs an update: see %s.\n", text,
-		"docs/verify/changing-the-protocol.md#when-the-proof-fails")
+	c.printf("\n%s\n%s", text, harmlessEditAdvice)
 	c.printf("To run this theorem again: %s\n", c.command(j.run.theorem.name))
 	if refuted && len(gaps) == 0 {
 		return proof.Violation, nil

@@ -150,7 +150,7 @@ func TestFailsClosed(t *testing.T) {
 		"clear(s)":                      "may be shared",
 		"b.kept[0] = 1":                 "may be shared",
 		"t := b.list; t[0] = 1":         "may be shared",
-		"t := append(b.list, 1); _ = t": "except in the form",
+		"t := append(b.list, 1); _ = t": "use slices.Clone",
 		"var t []uint8; t = append(b.list, 1); _ = t": "except in the form",
 		"b.kept = b.list":                                               "storing a slice of box.list",
 		"b.list = s":                                                    "storing a shared slice in box.list",

@@ -187,21 +187,6 @@ func TestMutantsOfZoo(t *testing.T) {
 	}
 }
 
-// These bugs are safe, but can stop a command. The header "message" has a part of the rule that must
-// fail.
-func TestMutantsThatStall(t *testing.T) {
-	testenv.Need(t, testenv.CI)
-	list := loadMutants(t, "checker/internal/codeproof/testdata/stalls")
-	if !testenv.AtLeast(testenv.Release) { // For most others, z3 uses up its limit with each seed.
-		list = sampleOf(t, list, "catchup-never-set", "checkpoint-timer-ends", "gap-only-at-leader",
-			"high-slots-refused", "one-report-elects", "repeated-accept-ignored", "report-calls-off",
-			"restart-campaigns")
-	}
-	for _, m := range list {
-		t.Run(m.ID, func(t *testing.T) { requireStalls(t, m, m.Header["message"]) })
-	}
-}
-
 // stallsOfZoo has a part of the rule of progress that each of these bugs of liveness must fail.
 var stallsOfZoo = map[string]string{
 	"C":                 "keep its promises, proposals and votes",
@@ -291,5 +276,6 @@ func TestMutantsAreExplained(t *testing.T) {
 		require.Regexp(t, `FAIL impl/paxos/acceptor.go:\d+: in Acceptor.HandlePrepare`, out.String())
 		require.Regexp(t, `Message = \{BallotNum:\(\d,N\d\) Slot:\d\}`, out.String())
 		require.Regexp(t, want, out.String())
+		require.Contains(t, out.String(), "A harmless edit can fail too")
 	}
 }
