@@ -47,6 +47,7 @@ func TestSoakPasses(t *testing.T) {
 
 // Users keep seeds in bug reports and corpora. The sum is that of the last release.
 func TestSoakSeedsKeepTheirScenarios(t *testing.T) {
+	testenv.Compatibility(t)
 	sum := sha256.New()
 	for seed := range uint64(1000) {
 		fmt.Fprintln(sum, SoakScenario(seed).Command())

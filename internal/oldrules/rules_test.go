@@ -10,23 +10,27 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/paxos"
+	"multipaxos/internal/testutil/testenv"
 )
 
 // Traces do not show when a timer acts, so their validators cannot check the old failure detector.
 // The digest is that of the same runs with the roles of commit 325d321.
 func TestRolesOfRelease9HaveItsEffects(t *testing.T) {
+	testenv.Compatibility(t)
 	old, _ := Find(9)
 	require.Equal(t, "8dd8269095ab3c83", digestOfRuns(old.Roles(), false))
 }
 
 // The digest is that of the same runs with the roles of commit 6034a82.
 func TestRolesOfRelease10HaveItsEffects(t *testing.T) {
+	testenv.Compatibility(t)
 	old, _ := Find(10)
 	require.Equal(t, "eda1d86c08c227f2", digestOfRuns(old.Roles(), true))
 }
 
 // The digest is that of the same runs with the roles of commit b89d4b1.
 func TestRolesOfRelease11HaveItsEffects(t *testing.T) {
+	testenv.Compatibility(t)
 	const digest = "1eb97bf3145afb3b"
 	old, _ := Find(11)
 	require.Equal(t, digest, digestOfRuns(old.Roles(), true))

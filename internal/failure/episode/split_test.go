@@ -7,6 +7,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"multipaxos/internal/testutil/testenv"
 )
 
 // A saved input of the fuzzer names a split plan by its seed, so the seed must keep its run. Only a
@@ -23,5 +25,6 @@ func TestSplitPlansPassAndKeepTheirRuns(t *testing.T) {
 		}
 	}
 	assert.Greater(t, contested, 5, "the other side should often elect a leader")
+	testenv.Compatibility(t)
 	assert.Equal(t, "29de97b4", fmt.Sprintf("%08x", sum.Sum32()))
 }

@@ -79,5 +79,6 @@ func TestWalksKeepTheirRuns(t *testing.T) {
 	for seed := range uint64(4) {
 		acts = slices.Concat(acts, runWalk(t, Walk{Seed: seed, Phases: [WalkPhases]byte{3: 1}}).Schedule.Acts)
 	}
+	testenv.Compatibility(t)
 	assert.Equal(t, "3cc4089c", fmt.Sprintf("%08x", crc32.ChecksumIEEE(fmt.Append(nil, acts))))
 }

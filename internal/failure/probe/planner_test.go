@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/paxos"
+	"multipaxos/internal/testutil/testenv"
 )
 
 // drawPlans returns the text of some plans for five voters and a learner.
@@ -41,6 +42,7 @@ func drawPlans(t *testing.T, newPlanner func(uint64, bool) *Planner) string {
 
 // A saved input of the fuzzer names its probes by a seed. The checksum is that of release 10.
 func TestSeedsKeepTheirPlans(t *testing.T) {
+	testenv.Compatibility(t)
 	assert.Equal(t, "fa711d8b", fmt.Sprintf("%08x", crc32.ChecksumIEEE([]byte(drawPlans(t, NewPlanner)))))
 }
 
