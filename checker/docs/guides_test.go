@@ -143,6 +143,16 @@ func TestLongContributorGuide(t *testing.T) {
 	assert.Empty(t, r.mustRun("git status --porcelain"))
 }
 
+// Each example must catch its planted bug even while the tests of old releases are skipped.
+func TestLongExtenderGuide(t *testing.T) {
+	testenv.Need(t, testenv.Release)
+	testenv.NeedTLC(t)
+	r := newReaderOfCopy(t)
+	r.mustRun("export " + testenv.SkipCompatibilityVariable + "=1")
+	r.follow(guide(t, "verify/extend.md"))
+	assert.Empty(t, r.mustRun("git status --porcelain"))
+}
+
 // This applies, tries and proves Flexible Paxos, and before a release the commit index.
 func TestLongProtocolChangesAreTriedAndProved(t *testing.T) {
 	testenv.Need(t, testenv.CI)
@@ -163,8 +173,9 @@ func TestLongEditsOfGuidesApply(t *testing.T) {
 	testenv.Need(t, testenv.CI)
 	r := newReaderOfCopy(t)
 	editing := regexp.MustCompile(`(?m)^(git apply|git restore|go generate) [^&\n]+`)
-	for _, page := range []string{"learn/tour.md", "contribute/README.md", "verify/changing-the-protocol.md"} {
-		var changed string
+	pages := []string{"learn/tour.md", "contribute/README.md", "verify/changing-the-protocol.md", "verify/extend.md"}
+	for _, page := range pages {
+		var built string
 		for _, step := range guideStep.FindAllStringSubmatch(strings.ReplaceAll(guide(t, page), "\n   ", "\n"), -1) {
 			kind, code := step[1], step[3]
 			if kind == "diff" {
@@ -172,13 +183,16 @@ func TestLongEditsOfGuidesApply(t *testing.T) {
 			}
 			for _, command := range editing.FindAllString(code, -1) {
 				if strings.HasPrefix(command, "git restore") {
-					changed = r.mustRun(`git diff --name-only '*.go' | sed 's|^|./|; s|/[^/]*$||' | xargs`)
-					r.mustRun("go build " + changed)
+					changed := r.mustRun(`git diff --name-only '*.go' | sed 's|^|./|; s|/[^/]*$||' | xargs`)
+					if strings.TrimSpace(changed) != "" {
+						r.mustRun("go build " + changed)
+					}
+					built += changed
 				}
 				r.mustRun(command)
 			}
 		}
-		assert.Contains(t, changed, "./impl/paxos", page)
+		assert.Contains(t, built, "./impl/paxos", page)
 		require.Empty(t, r.mustRun("git status --porcelain"), page)
 	}
 }
@@ -347,17 +361,27 @@ func (r *reader) mustRun(commands string) (output string) {
 	return output
 }
 
-// edit applies a diff of the form "--- FILE", then lines to remove, then lines to put in their place.
+// edit applies a diff. Each of its parts is a line "--- FILE", and then lines that begin with "-",
+// "+", or a space for context. The old lines must occur once in the file.
 func (r *reader) edit(diff string) {
-	header, changes, _ := strings.Cut(diff, "\n")
-	path := filepath.Join(r.clone, strings.TrimPrefix(header, "--- "))
-	lines := map[byte]string{}
-	for line := range strings.Lines(changes) {
-		lines[line[0]] += line[1:]
+	parts := regexp.MustCompile(`(?m)^--- `).Split(diff, -1)
+	require.Empty(r.t, parts[0], "a diff must begin with its file")
+	for _, part := range parts[1:] {
+		file, changes, _ := strings.Cut(part, "\n")
+		var before, after string
+		for line := range strings.Lines(changes) {
+			if line[0] != '+' {
+				before += line[1:]
+			}
+			if line[0] != '-' {
+				after += line[1:]
+			}
+		}
+		path := filepath.Join(r.clone, file)
+		text := read(r.t, path)
+		require.Equal(r.t, 1, strings.Count(text, before), part)
+		require.NoError(r.t, os.WriteFile(path, []byte(strings.Replace(text, before, after, 1)), 0o644))
 	}
-	text := read(r.t, path)
-	require.Equal(r.t, 1, strings.Count(text, lines['-']), diff)
-	require.NoError(r.t, os.WriteFile(path, []byte(strings.Replace(text, lines['-'], lines['+'], 1)), 0o644))
 }
 
 // varying lists what differs between two correct runs, and what stands for it in a comparison.

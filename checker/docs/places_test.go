@@ -32,6 +32,9 @@ var (
 
 // absentPlaces are rightly mentioned, although the repository does not have them.
 var absentPlaces = []string{
+	// The guide to extending the checks creates these.
+	"fuzz/testdata/regressions/lost-votes.txtar", "spec/models/MCCancelTwo.cfg",
+
 	"impl/paxos/testdata/promise.txt", // the contributors' guide creates it
 	"spec/*_TTrace_*", "spec/states",  // TLC writes these
 	"histories/playground.html",                         // the gallery's pages print the command that writes it
