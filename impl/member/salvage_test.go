@@ -18,6 +18,7 @@ import (
 	"multipaxos/impl/disk"
 	"multipaxos/impl/internal/member/base"
 	"multipaxos/impl/internal/member/divergence"
+	"multipaxos/impl/internal/server/layer"
 	"multipaxos/impl/paxos"
 	"multipaxos/internal/testutil/await"
 )
@@ -331,6 +332,15 @@ func TestSalvageSeparatesTheCertainFromTheLikely(t *testing.T) {
 			assert.Equal(t, s.Version, s.LikelyVersion, test.name)
 		}
 	}
+}
+
+func TestSalvageFailsIfOnlyTheLikelyStateNeedsAWrapper(t *testing.T) {
+	vote := voted(1, 1, "a", 1).(paxos.Voted)
+	vote.Vote.Proposal.Input = batch.Encode([]batch.Command{{},
+		{Session: 1, Seq: 1, Low: 1, Input: layer.FencePrefix + "begin {}"}})
+	all := disks(t, map[paxos.NodeID][]paxos.Write{1: {vote}})
+	_, err := salvage(all[:1], newTape, base.DefaultLimits)
+	require.ErrorIs(t, err, layer.ErrMissing)
 }
 
 // Restored under another version, the likely state would mean something else.

@@ -137,7 +137,7 @@ func TestMove(t *testing.T) {
 	joinAndCount(t, address, 2)
 }
 
-func TestMoveWithFenceAndNames(t *testing.T) {
+func TestRaftSnapshotOpensWithFenceAndNamesAndAcceptsFencedWrites(t *testing.T) {
 	state, err := os.Open(oldSnapshot(t))
 	require.NoError(t, err)
 	defer state.Close()
@@ -153,6 +153,7 @@ func TestMoveWithFenceAndNames(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
 	require.Equal(t, context.Canceled, fence.Lead(ctx, n.Member, func(ctx context.Context, e *fence.Epoch) {
+		// An earlier epoch may have applied the write although its call failed. Do not count twice.
 		if fsm.clone()["b"] == 1 || apply(ctx, e, []byte("b"), nil) == nil {
 			stop()
 		}

@@ -132,15 +132,24 @@ type failsToClose struct{ *cell }
 
 func (failsToClose) Close() error { return io.EOF }
 
-func TestFrozenStates(t *testing.T) {
+// A member sends no heartbeat during Freeze, so a layer must not offer it by taking a snapshot.
+func TestFreezeWorksOnlyIfTheMachineSupportsIt(t *testing.T) {
 	forEachStack(t, func(t *testing.T, s stack) {
 		c := new(cell)
-		// A member sends no heartbeat during Freeze, so that must not take a snapshot.
 		require.Nil(t, batch.Freeze(s.used(c)))
 		require.Nil(t, batch.Freeze(s.used(nilForker{c})))
 		failing := viewer{streamer{forker{c}}, io.EOF}
 		require.ErrorIs(t, batch.Freeze(s.used(failing)).WriteSnapshot(io.Discard), io.EOF)
+	})
+}
 
+// The state that Freeze captures ignores later commands, and can be restored. Meanwhile the machine
+// gets the same calls as without layers.
+func TestCapturedStateIgnoresLaterCommands(t *testing.T) {
+	forEachStack(t, func(t *testing.T, s stack) {
+		// The calls come from closing an unused capture, writing another twice and closing it, and
+		// restoring. A Streamer's function runs even if unused. "true" means that the size is known.
+		c := new(cell)
 		for inner, calls := range map[paxos.StateMachine]string{
 			forker{c}:                        "encode ",
 			streamer{forker{c}}:              "write write write RestoreFrom(true) ",
@@ -153,12 +162,12 @@ func TestFrozenStates(t *testing.T) {
 			require.Equal(t, wasViewer, isViewer, "only a Viewer's Member.Stream ends with its context")
 			require.NoError(t, batch.Freeze(m).Close())
 
-			want, frozen := m.Snapshot(), batch.Freeze(m)
+			want, captured := m.Snapshot(), batch.Freeze(m)
 			for _, command := range append(s.commands, "new") {
 				m.Apply(command)
 			}
-			got, err := batch.Text(frozen.WriteSnapshot) // makes two passes
-			require.NoError(t, errors.Join(err, frozen.Close()))
+			got, err := batch.Text(captured.WriteSnapshot) // makes two passes
+			require.NoError(t, errors.Join(err, captured.Close()))
 			require.Equal(t, want, got)
 			require.NoError(t, batch.RestoreFrom(m, strings.NewReader(got)))
 			require.Equal(t, want, m.Snapshot())
@@ -187,7 +196,7 @@ func TestRestore(t *testing.T) {
 	})
 }
 
-func TestVersionsAndClose(t *testing.T) {
+func TestLayersForwardVersionsAndClose(t *testing.T) {
 	forEachStack(t, func(t *testing.T, s stack) {
 		inner := new(extended)
 		require.NoError(t, batch.New(s.used(inner)).Bootstrap(1, 3, strings.NewReader("")))
@@ -220,7 +229,7 @@ func run(t *testing.T, machine factory, f func(*testing.T, *member.Member)) stri
 	return log.String()
 }
 
-func TestResultsOfCalls(t *testing.T) {
+func TestQueriesReachTheMachineIfItHasRead(t *testing.T) {
 	forEachStack(t, func(t *testing.T, s stack) {
 		run(t, s.wrap(func() paxos.StateMachine { return new(extended) }), func(t *testing.T, m *member.Member) {
 			output, err := m.Read(t.Context(), "value: ")
@@ -230,7 +239,14 @@ func TestResultsOfCalls(t *testing.T) {
 		run(t, s.around(new(cell)), func(t *testing.T, m *member.Member) {
 			_, err := m.Read(t.Context(), "")
 			require.ErrorIs(t, err, member.ErrNoReader)
-			_, err = m.Invoke(t.Context(), "panic")
+		})
+	})
+}
+
+func TestPanicFailsTheCommandAndHaltStopsTheMember(t *testing.T) {
+	forEachStack(t, func(t *testing.T, s stack) {
+		run(t, s.around(new(cell)), func(t *testing.T, m *member.Member) {
+			_, err := m.Invoke(t.Context(), "panic")
 			require.ErrorIs(t, err, member.ErrPanicked)
 			_, err = m.Invoke(t.Context(), "halt")
 			require.Error(t, err)
@@ -292,5 +308,14 @@ func TestStartRefuses(t *testing.T) {
 			_, err = member.Start(o)
 			require.ErrorContains(t, err, "do not support Options.Store")
 		}
+	})
+}
+
+func TestGuardAcceptsDataThatOnlyContainsAPrefix(t *testing.T) {
+	forEachStack(t, func(t *testing.T, s stack) {
+		m := layer.Guard(s.used(new(cell)))
+		value := "a\n" + layer.NamesPrefix + "{}\n" + layer.FencePrefix + "{}\n"
+		require.Equal(t, value, m.Apply(value))
+		require.NoError(t, m.Restore(m.Snapshot()))
 	})
 }
