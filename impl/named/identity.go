@@ -32,12 +32,18 @@ const (
 )
 
 // An identity is what a data directory knows of itself. Its JSON is the content of identityFile,
-// and the body of a request to join, so all releases must agree on it.
+// and part of a request to join, so all releases must agree on it.
 type identity struct {
 	Name    string
 	Ticket  string // tells this directory from others of the same name
 	Creator bool
 	grant
+}
+
+// A joinRequest is the body of a request to join.
+type joinRequest struct {
+	identity
+	Cluster string // Release 13 and earlier neither send nor read it.
 }
 
 // A grant is the response to a request to join.
@@ -71,22 +77,24 @@ func identify(ctx context.Context, o member.Options, c Config) (id identity, err
 	switch {
 	case err != nil && (len(logs) > 0 || !errors.Is(err, fs.ErrNotExist)):
 		return id, fmt.Errorf("cannot tell whose data %s holds: %s: %w", o.Dir, identityFile, err)
-	case id.Name != c.Name:
+	case id.Name != c.Name && id.ID != 0:
 		return id, fmt.Errorf("%s belongs to %q, not to %q", o.Dir, id.Name, c.Name)
 	case id.ID != 0:
 		return id, nil
 	case o.Bootstrap:
-		id.ID, id.Creator = creatorID, true
+		id.Name, id.ID, id.Creator = c.Name, creatorID, true
 		return id, id.save(dir)
 	case c.JoinURL == "":
 		return id, fmt.Errorf("%s belongs to no cluster: name a member to join, or create the cluster", o.Dir)
 	}
 
+	// Until the directory has an ID, its name may change, so that a refused name can be corrected.
+	id.Name = c.Name
 	if err := id.save(dir); err != nil { // A forgotten ticket would hold the ID for good.
 		return id, err
 	}
 	for {
-		retry, err := id.ask(ctx, c)
+		retry, err := id.ask(ctx, c, layer.JSON(joinRequest{id, o.Cluster}))
 		if err == nil {
 			return id, id.save(dir)
 		}
@@ -103,10 +111,10 @@ func identify(ctx context.Context, o member.Options, c Config) (id identity, err
 }
 
 // ask makes one attempt to get the grant.
-func (id *identity) ask(ctx context.Context, c Config) (retry bool, err error) {
+func (id *identity) ask(ctx context.Context, c Config, body string) (retry bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*joinTimeout)
 	defer cancel()
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, c.JoinURL, strings.NewReader(layer.JSON(id)))
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, c.JoinURL, strings.NewReader(body))
 	if err != nil || request.URL.Host == "" {
 		return false, errors.New("invalid Config.JoinURL: it must have the form http://HOST:PORT/PATH")
 	}

@@ -3,6 +3,7 @@ package named
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -157,16 +158,19 @@ func TestMistakesTakeNoID(t *testing.T) {
 	}
 }
 
+// Start accepts an address beyond loopback with PeerTLS, and any address with Connect. It calls
+// those functions only after its validation, so their error shows that the address has passed.
 func TestAddressCheckAllowsForPeerTLSAndConnect(t *testing.T) {
+	passed := errors.New("the validation has passed")
 	o, c := alone(t)
-	c.Address, c.PeerTLS = "a.invalid:1", func(paxos.NodeID) (*transport.Files, error) { return nil, io.EOF }
+	c.Address, c.PeerTLS = "a.invalid:1", func(paxos.NodeID) (*transport.Files, error) { return nil, passed }
 	_, err := Start(t.Context(), o, c)
-	require.ErrorIs(t, err, io.EOF)
+	require.ErrorIs(t, err, passed)
 
 	o, c = alone(t)
-	c.Address, o.Connect = "any text", func(func(paxos.NodeID, []byte)) (member.Network, error) { return nil, io.EOF }
+	c.Address, o.Connect = "any text", func(func(paxos.NodeID, []byte)) (member.Network, error) { return nil, passed }
 	_, err = Start(t.Context(), o, c)
-	require.ErrorIs(t, err, io.EOF)
+	require.ErrorIs(t, err, passed)
 }
 
 func TestURLIsNotAskedAgain(t *testing.T) {
@@ -189,7 +193,7 @@ func TestMistakesInJoining(t *testing.T) {
 	require.ErrorIs(t, try("a"), io.EOF)
 	o.Bootstrap, c.PeerTLS = false, nil
 	require.ErrorContains(t, try("b"), `belongs to "a"`)
-	require.ErrorContains(t, try("a"), "let the others join")
+	require.ErrorContains(t, try("a"), "delete it to join")
 	require.NoError(t, os.Rename(filepath.Join(o.Dir, identityFile), filepath.Join(o.Dir, "log-1")))
 	require.ErrorContains(t, try("a"), "cannot tell whose data")
 

@@ -22,8 +22,9 @@ type Node struct {
 	*member.Member
 	identity identity
 	address  string
-	reported chan struct{} // closed once the table knows that this directory has voted
-	removing sync.Mutex    // All removals at this node share one ticket.
+	barred   []paxos.NodeID // Options.Removed
+	reported chan struct{}  // closed once the table knows that this directory has voted
+	removing sync.Mutex     // All removals at this node share one ticket.
 }
 
 func (n *Node) reportVote() {
@@ -72,14 +73,25 @@ func (n *Node) callTable(ctx context.Context, call func(context.Context, string)
 
 // ServeJoin handles the POST request with which [Start] asks for an ID. Any member can serve it.
 // It authenticates nobody, so protect it like other administrative routes.
+//
+// It responds with status 409 to a node that could never join: the node has another Options.Cluster,
+// has the name of this member while there is no other, or would get an ID in Options.Removed.
 func (n *Node) ServeJoin(w http.ResponseWriter, r *http.Request) {
-	var id identity
+	var id joinRequest
 	if json.NewDecoder(io.LimitReader(r.Body, maxRequestBytes)).Decode(&id) != nil || id.Name == "" || id.Ticket == "" {
 		http.Error(w, "the body must be JSON with a Name and a Ticket", http.StatusBadRequest)
 		return
 	}
 	if strings.HasSuffix(n.address, ":0") { // The new node would dial that port forever.
 		http.Error(w, "this member's peer address has port 0: give it a fixed port", http.StatusConflict)
+		return
+	}
+	if s := n.Status(); id.Cluster != "" && id.Cluster != s.Cluster {
+		http.Error(w, fmt.Sprintf("this is the cluster %s, not %.80s", s.Cluster, id.Cluster), http.StatusConflict)
+		return
+	} else if id.Name == n.identity.Name && slices.Equal(s.Members, []paxos.NodeID{s.Self}) {
+		// The node would be a replacement, which only other members can admit.
+		http.Error(w, "the only member has that name: use another name", http.StatusConflict)
 		return
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), joinTimeout)
@@ -92,6 +104,9 @@ func (n *Node) ServeJoin(w http.ResponseWriter, r *http.Request) {
 	}
 	if result.ID == 0 {
 		http.Error(w, "all node IDs are taken: remove a name", http.StatusConflict)
+		return
+	} else if slices.Contains(n.barred, result.ID) { // The name keeps the ID, so no other name gets it.
+		http.Error(w, fmt.Sprintf("the ID %v is in Options.Removed: use another name", result.ID), http.StatusConflict)
 		return
 	}
 	s := n.Status()

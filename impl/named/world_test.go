@@ -78,6 +78,7 @@ type world struct {
 	removed []*host
 
 	machine func() paxos.StateMachine
+	barred  []paxos.NodeID
 	restore string // the state of the next cluster
 	peerTLS func(paxos.NodeID) (*transport.Files, error)
 
@@ -167,7 +168,7 @@ func moment(r *rand.Rand) time.Duration { return time.Duration(r.Int64N(4e6 << r
 
 func (w *world) options(h *host) member.Options {
 	o := member.Options{Cluster: "test", Dir: h.dir, Machine: fence.Wrap(w.machine), Learner: h.learner,
-		Log: slog.New(slog.DiscardHandler)}
+		Removed: w.barred, Log: slog.New(slog.DiscardHandler)}
 	if len(w.voters) == 0 {
 		o.Bootstrap, o.Restore = true, w.restore
 	}

@@ -18,6 +18,9 @@ import (
 	"multipaxos/impl/paxos"
 )
 
+// ErrNotInitialized means that a node has never joined, and may neither bootstrap nor join.
+var ErrNotInitialized = errors.New("data directory is not initialized")
+
 // Dir is a member's open data directory.
 //
 // Invariants:
@@ -131,8 +134,8 @@ func (s *Dir) openWAL(c *Config, open func(disk.Files, disk.Identity) (*disk.Log
 	case isEmpty && c.Join:
 		return disk.CreateAged(files, c.Identity) // the other members may not be upgraded
 	case isEmpty || neverJoined && !c.Bootstrap && !c.Join:
-		err = fmt.Errorf("%v: data directory is not initialized: bootstrap the cluster on one member, once, "+
-			"and let the others join; a member that has lost its data joins", s.files)
+		err = fmt.Errorf("%v: %w: bootstrap the cluster on one member, once, "+
+			"and let the others join; a member that has lost its data joins", s.files, ErrNotInitialized)
 	}
 	if err != nil && wal != nil {
 		err = errors.Join(err, wal.Close())
