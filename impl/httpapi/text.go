@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"strings"
 	"unicode/utf8"
+
+	"multipaxos/impl/internal/server/layer"
 )
 
 // Inputs and outputs of a state machine are arbitrary bytes. JSON strings hold only Unicode, and
@@ -26,7 +28,13 @@ func withText(run operation) jsonFunc {
 		if encoding != "" && encoding != "base64" {
 			return nil, errorf(http.StatusBadRequest, "invalid output=%.80q: the only encoding is base64", encoding)
 		}
-		output, err := run(r, string(request.Input)+string(request.Binary))
+		// Packages fence and named would execute such an input. Queries are refused too, because a
+		// Member without ReadWithin runs them as commands.
+		input := string(request.Input) + string(request.Binary)
+		if strings.HasPrefix(input, layer.FencePrefix) || strings.HasPrefix(input, layer.NamesPrefix) {
+			return nil, errorf(http.StatusBadRequest, "the input begins with a prefix that is reserved for the library")
+		}
+		output, err := run(r, input)
 		switch {
 		case encoding == "base64":
 			return map[string][]byte{"output_base64": append([]byte{}, output...)}, err
