@@ -1,6 +1,7 @@
 package merge
 
 import (
+	"fmt"
 	"io"
 
 	"multipaxos/impl/journal"
@@ -8,7 +9,8 @@ import (
 )
 
 // Alone replays one journal without regard to the other nodes, and returns the number of its steps.
-// An error other than a *Violation means that the file cannot be read, or needs other roles.
+// An error other than a *Violation means that the file cannot be read, or needs other roles or
+// another state machine.
 func Alone(path string, o Options) (steps int, err error) {
 	h, _, err := readStart(path)
 	if err != nil {
@@ -35,6 +37,9 @@ func Alone(path string, o Options) (steps int, err error) {
 		if _, err := n.step(&record, &out); err != nil {
 			if h.Roles != journal.RolesVersion {
 				return steps, rolesChanged(path)
+			}
+			if err := n.checkWrappers(); err != nil {
+				return steps, fmt.Errorf("%s: %w", path, err)
 			}
 			return steps, &Violation{h.Node, describeEvent(&event{Record: record}), err}
 		}

@@ -274,6 +274,9 @@ func (m *merger) mergeEvent(n *node) error {
 		return rolesChanged(e.otherRoles)
 	}
 	if err != nil {
+		if err := n.checkWrappers(); err != nil {
+			return fmt.Errorf("%s: %w", n.path, err)
+		}
 		if e.Message != nil {
 			m.flights.send(e.key, sent)
 		}
