@@ -85,9 +85,10 @@ func (m *Member) Promote(ctx context.Context) error {
 //
 // Remove first catches up, as Read does. It fails with ErrFewVotes unless a majority of the
 // remaining members responds and can vote now, or if it would leave the quarantined members in the
-// majority. A member cannot vote before it has applied its own admission, or while it is at its limit
-// of votes. That limit does not prevent the removal of a member that is down or has no vote. After an
-// error that does not wrap ErrUnknown, this call has not changed the membership.
+// majority. A member does not count before it has applied its own admission. Nor does a member
+// count while it lags: it is at its limit of votes, or is catching up and over 64 slots behind. Such
+// a lag does not prevent the removal of a member that is down or has no vote. After an error that
+// does not wrap ErrUnknown, this call has not changed the membership.
 //
 // If this member cannot reach the leader, another one relays the removal. Leadership is then not
 // transferred first, so the removal of the leader may cost a timeout.

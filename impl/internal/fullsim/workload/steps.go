@@ -19,6 +19,11 @@ const (
 	restoreTime   = 100 * time.Millisecond
 	coldFor       = 1400 * time.Millisecond
 	coldApplyTime = 4 * writeInterval
+
+	// With Steps.LongLag, the node is over a hundred slots behind when it begins to vote. It then stays
+	// cold until a load of 4 MB/s has exceeded its limit of votes.
+	longRestoreTime = time.Second
+	longColdFor     = 10 * time.Second
 )
 
 // A stepRunner takes the cluster through Options.Steps.
@@ -193,6 +198,9 @@ func (r *stepRunner) joinSlowly(n *env.Node) {
 	}
 	n.InMaintenance = true
 	n.RestoreTime, n.SlowRestores = restoreTime, 1
+	if r.world.Steps.LongLag {
+		n.RestoreTime = longRestoreTime
+	}
 	n.StallStep, n.StalledUntil = coldApplyTime, r.world.Now+coldFor
 	n.Start()
 	disk, isReplacement := n.Disk, n.AddedAt == 0
@@ -200,6 +208,9 @@ func (r *stepRunner) joinSlowly(n *env.Node) {
 	r.world.WaitFor(func() bool {
 		if isReplacement && n.Disk == disk && !r.world.AnyNode(admits) { // it must still lag afterwards
 			n.StalledUntil = r.world.Now + coldFor
+		}
+		if r.world.Steps.LongLag && !n.Votes() {
+			n.StalledUntil = r.world.Now + longColdFor
 		}
 		return n.Removed || slices.Contains(r.held, n) || n.Votes() && r.world.Now > n.StalledUntil+coldApplyTime
 	})

@@ -49,6 +49,8 @@ func (a *removalTest) decide(member paxos.NodeID, from paxos.Slot) {
 func TestRemovalIsProposedOnlyIfAHealthyQuorumRemains(t *testing.T) {
 	bad := peermsg.Condition{Quarantined: true}
 	none, behind := func(*removalTest) {}, func(a *removalTest) { a.isBehind = true }
+	inSlot100 := func(a *removalTest) { a.node.Replica.Slot = 100 }
+	fit := peermsg.Condition{CanLead: true}
 	for name, test := range map[string]struct {
 		running  conditions
 		setup    func(*removalTest)
@@ -71,6 +73,11 @@ func TestRemovalIsProposedOnlyIfAHealthyQuorumRemains(t *testing.T) {
 		"behind":           {conditions{2: {}}, behind, false, ""},
 		"behind and alone": {nil, behind, false, "respond and have a vote"},
 		"perhaps done":     {nil, func(a *removalTest) { behind(a); a.decide(3, 70) }, false, ""},
+
+		"N2 is 65 slots behind":  {conditions{1: fit, 2: {Recoverable: 35}, 3: fit}, inSlot100, false, "[N2] cannot"},
+		"N2 is 64 slots behind":  {conditions{1: fit, 2: {Recoverable: 36}, 3: fit}, inSlot100, true, ""},
+		"N2 behind, N3 down":     {conditions{1: fit, 2: {}}, inSlot100, true, ""},
+		"N2 behind, quarantined": {conditions{1: fit, 2: bad, 3: fit}, inSlot100, true, ""},
 	} {
 		a := newRemovalTest(t, 1)
 		test.setup(a)
