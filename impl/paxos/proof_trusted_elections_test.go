@@ -120,13 +120,21 @@ func afterStalled(r *Replica, from Address) {
 
 // Only signs of progress put an election off.
 
-var isSign bool
+var (
+	isSign      bool
+	isExecuting bool // the Replica executes a decision, and has not yet counted that as progress
+)
+
+//proof:inside Replica.executeAll loop 1
+func onNextDecision() { isExecuting = true }
 
 //proof:before Replica.noteProgress
-func beforeProgress(r *Replica, p Proposal) { isSign = p != Proposal{} || r.Proposals.Len() == 0 }
+func beforeProgress(r *Replica, p Proposal) {
+	isSign = isExecuting && (p != Proposal{} || r.Proposals.Len() == 0)
+}
 
 //proof:after Replica.noteProgress
-func afterProgress() { isSign = false }
+func afterProgress() { isSign, isExecuting = false, false }
 
 //proof:before Replica.HandleAccepting
 func beforeAccepting(_ *Replica, _ Address, m Accepting) {
