@@ -10,8 +10,8 @@ import (
 
 // This file repeats steps with large numbers. The runs are short, so their slots and IDs fit in a
 // byte. With those alone, a port would pass although it truncates numbers, or compares boxed
-// integers by identity. An offset keeps the order of numbers and the distances between slots, so the
-// repeated step takes the same path through its handler.
+// integers by identity. An offset keeps the order of numbers and the distances between slots, so
+// the repeated step takes the same path through its handler.
 
 const (
 	offset = 100_000 // beyond 16 bits, and a multiple of BallotStride, so that a ballot keeps its owner
@@ -47,8 +47,8 @@ func (counts sampler) takes(s *step) bool {
 	return counts[kind] <= 4 || counts[kind]%32 == 0
 }
 
-// enlarged returns s with large numbers. The Go specification computes the result again. The result is
-// nil if a changed protocol allows the step only with small numbers.
+// enlarged returns s with large numbers. The Go specification computes the result again. It
+// returns nil if a changed protocol allows the step only with small numbers.
 func (s *step) enlarged() *step {
 	c, x := spec{s.config}, new(large(*s.pre))
 	input, choice := largeArguments(s.input), largeArguments(s.choice)
@@ -88,15 +88,15 @@ func largeArguments(r record) record {
 	return r
 }
 
-// large returns a copy of value with an offset added to each slot, disk ID, client ID, and number of
-// a command, read or ballot. Node IDs stay as they are, and so does 0, which means "none".
+// large returns a copy of value with an offset added to each slot, disk ID, client ID, and number
+// of a command, read or ballot. Node IDs stay as they are, and so does 0, which means "none".
 func large[T any](value T) T {
 	enlarge(reflect.ValueOf(&value).Elem(), "")
 	return value
 }
 
 var (
-	// largeFields are the integer fields that get the offset. A new field that holds a slot belongs here.
+	// largeFields are the integer fields that get the offset. Add any new slot field here.
 	largeFields = []string{
 		"Slot", "NextSlot", "First", "Decided", "Checkpoint", "Disk", "ClientID", "Seq", "Number", "Reading",
 	}

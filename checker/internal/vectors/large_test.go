@@ -54,7 +54,7 @@ func TestLargeVectorsDifferOnlyInTheirNumbers(t *testing.T) {
 		lines := map[string]string{}
 		for _, v := range vectors {
 			lines[v.name] = v.line
-			// A restart may go back to ballot number 1, which is a change only if the number was large.
+			// A restart may go back to ballot number 1, which changes only the large state.
 			if original, ok := strings.CutSuffix(v.name, "+large"); ok && v.operator != "StartedNode" {
 				require.Equal(t, withoutNumbers(lines[original]), withoutNumbers(v.line), v.name)
 			}

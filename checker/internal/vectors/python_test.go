@@ -15,8 +15,8 @@ import (
 )
 
 // findNewerPython prints where its files use a later syntax than that of Python 3.9, or evaluate a
-// union of types such as "int | None". It runs with any Python from 3.9 on. It does not notice calls
-// of newer library functions.
+// union of types such as "int | None". It runs with any Python from 3.9 on. It does not notice
+// calls of newer library functions.
 const findNewerPython = `
 import ast, builtins, pathlib, sys
 
