@@ -12,6 +12,7 @@ import (
 
 	"github.com/urfave/cli/v3"
 
+	"multipaxos/checker/host"
 	"multipaxos/checker/linear"
 	"multipaxos/checker/real"
 	"multipaxos/internal/system/netns"
@@ -107,6 +108,9 @@ func repeatCut(c *cli.Command, cut real.Cut) string {
 	command := program() + " cluster --network " + cut.Name
 	if c.Bool("tlc") {
 		command += " --tlc"
+	}
+	if c.IsSet("properties") {
+		command += " --properties " + host.Quoted(c.String("properties"))
 	}
 	return command
 }

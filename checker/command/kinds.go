@@ -131,7 +131,7 @@ type verifier struct {
 }
 
 func verifierOf(kind sniff.Kind) verifier {
-	tlc := []string{"tlc", "dir", "workers"}
+	tlc := []string{"tlc", "dir", "workers", "properties", "segment"}
 	switch kind {
 	case sniff.Trace:
 		return verifier{"trace", func(ctx context.Context, c *cli.Command, path string) error {
@@ -149,8 +149,10 @@ func verifierOf(kind sniff.Kind) verifier {
 		return verifier{"history", func(ctx context.Context, c *cli.Command, path string) error {
 			return untilCanceled(ctx, c.Name, func() error { return verifyHistory(ctx, c, path) })
 		}, names}
-	case sniff.Schedule, sniff.FiledRun, sniff.Behaviour:
-		return verifier{"replay", replayFile, nil}
+	case sniff.Schedule:
+		return verifier{"replay", verifySchedule, tlc}
+	case sniff.FiledRun, sniff.Behaviour:
+		return verifier{"replay", verifySchedule, nil}
 	case sniff.Scenario:
 		return verifier{"play", playFile, nil}
 	}

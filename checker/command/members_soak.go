@@ -24,7 +24,7 @@ var drawMembers = fullsim.Random
 
 // soakMembers simulates clusters of full nodes until one fails or, with --keep-going, to the last seed.
 func soakMembers(ctx context.Context, c *cli.Command) error {
-	if err := onlyWithRoles(c, "tlc", "count", "machine"); err != nil {
+	if err := onlyWithRoles(c, "tlc", "count", "machine", "properties"); err != nil {
 		return err
 	}
 	seeds, first, limit := c.Int("seeds"), c.Uint64("first"), c.Int("interruptions")

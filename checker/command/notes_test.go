@@ -41,7 +41,7 @@ var flagValues = map[string]string{
 	"errors": "E1=missing", "ignore": "extra", "omitted": "zero", "unused": "none",
 
 	// These are left out: they need Java, or only move the point at which there is no verdict.
-	"tlc": "", "timeout": "", "partial": "",
+	"tlc": "", "properties": "", "segment": "", "timeout": "", "partial": "",
 }
 
 // writeInputs fills a new working directory with an input of each kind, and returns their names.

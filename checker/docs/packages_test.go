@@ -1,6 +1,7 @@
 package docs
 
 import (
+	"cmp"
 	"go/doc"
 	"go/parser"
 	"go/token"
@@ -70,7 +71,7 @@ func TestFirstSentenceMarksImplementationDetails(t *testing.T) {
 
 	for dir, synopsis := range synopses {
 		top, rest, _ := strings.Cut(dir, "/")
-		isAPI := strings.Contains(read(t, path.Join(root, top, "README.md")), "**`"+rest+"`**")
+		isAPI := strings.Contains(read(t, path.Join(root, top, "README.md")), "**`"+cmp.Or(rest, top)+"`**")
 		if isAPI {
 			assert.NotContains(t, synopsis, "implementation detail", "%s is bold in %s/README.md", dir, top)
 		} else {

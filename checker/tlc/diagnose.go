@@ -1,6 +1,7 @@
 package tlc
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -105,7 +106,7 @@ func (p *parser) inputError() error {
 	case strings.Contains(text, "configuration file"), strings.Contains(text, "config file"):
 		return &InputError{File: p.cfg, Msg: text}
 	}
-	line, column, module := position(p.problem.location)
+	line, column, module := position(cmp.Or(p.problem.location, text))
 	return &InputError{File: p.path(module), Line: line, Column: column, Msg: elideMiddle(text)}
 }
 

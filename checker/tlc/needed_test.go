@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -35,6 +36,16 @@ func (j invariantModule) test(t *testing.T) {
 	spec, err := os.ReadFile(filepath.Join(protocolSpec, j.module))
 	require.NoError(t, err)
 	all := conjunctsOf(string(spec), j.from, j.to)
+	// Only what the violating model uses counts, and not a property that a user has added.
+	in, err := Entry{Module: j.breaker + ".tla"}.readInputs(protocolSpec)
+	require.NoError(t, err)
+	config, err := os.ReadFile(filepath.Join(protocolSpec, "models", j.breaker+".cfg"))
+	require.NoError(t, err)
+	used := in.withDefinitions([]unit{Tokens(string(config))})
+	all = slices.DeleteFunc(all, func(c conjunct) bool {
+		return j.module == "Invariants.tla" &&
+			!slices.ContainsFunc(used, func(u unit) bool { return strings.HasPrefix(c.name, u[0].Text+":") })
+	})
 	require.NotEmpty(t, all)
 	noticed := make([]bool, len(all)+1)
 	for again := true; again; {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/checker/model"
 	"multipaxos/checker/tlc"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/trace"
@@ -122,6 +123,18 @@ func TestVerdictsOfBothValidatorsMustAgree(t *testing.T) {
 		_, err := Compare(t.Context(), []Source{c.source}, inPairs)
 		require.Equal(t, c.agree, err == nil, "case %d: %v", i, err)
 	}
+}
+
+func TestViolatedGoPredicateIsNoDisagreement(t *testing.T) {
+	h, events := recordTrace(t, 1, 1, 1)
+	model.Predicates["TestNever"] = func([]*model.Node) error { return errors.New("never") }
+	defer delete(model.Predicates, "TestNever")
+	fakeTLC(t, reports(len(events)+1, fmt.Sprint(`"passed", 1, `, len(events))), 0)
+	verdicts, err := Compare(t.Context(), []Source{Events("run", h, events)},
+		Options{Dir: inPairs.Dir, Segment: len(events)})
+	require.NoError(t, err)
+	require.False(t, verdicts[0].Passed())
+	require.Contains(t, verdicts[0].String(), "VIOLATES TestNever")
 }
 
 func TestVerdictNeedsAReadableTrace(t *testing.T) {

@@ -29,6 +29,8 @@ type Property struct {
 	// "" if the property does not begin with \A.
 	Witness string
 
+	Before uint64 // if not 0, only the events of a trace before this one need evaluation
+
 	mentions map[string]bool
 }
 
@@ -133,7 +135,7 @@ func Find(dir, path string) (s Set, err error) {
 			added = list
 		}
 	}
-	builtIn := all.mentions(append([]string{"Broken", "BrokenStep"}, negated...)...)
+	builtIn := all.mentions(append([]string{"Broken", "BrokenStep", "Next"}, negated...)...)
 	added = slices.DeleteFunc(added, func(d *definition) bool { return builtIn[d.name] })
 	if path != "" {
 		own, err := readOwn(dir, path)

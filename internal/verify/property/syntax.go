@@ -63,8 +63,10 @@ func (s scope) read(text string) (list []*definition) {
 		}
 		switch {
 		case isName(tokens[i]) && at(tokens, equals) == "==":
-			d = &definition{name: tokens[i], helper: equals > next || slices.Contains(statements, at(tokens, i-1))}
-			s[d.name], list, next = d, append(list, d), equals+1
+			d = &definition{name: tokens[i], helper: equals > next || at(tokens, i-1) == "LOCAL"}
+			if next = equals + 1; d.helper || !slices.Contains(statements, at(tokens, i-1)) { // not a named theorem
+				s[d.name], list = d, append(list, d)
+			}
 		case slices.Contains(statements, tokens[i]):
 			d = &definition{}
 		default:

@@ -44,7 +44,7 @@ func (l *lexer) next() bool {
 	case strings.ContainsAny(rest[:1], " \t\r\n"):
 		l.skip(1)
 	case strings.HasPrefix(rest, "(*"):
-		l.skip(commentEnd(rest))
+		l.skip(CommentEnd(rest))
 	case strings.HasPrefix(rest, `\*`), strings.HasPrefix(rest, "----"), strings.HasPrefix(rest, "===="):
 		l.skip(lineEnd(rest))
 	default:
@@ -76,8 +76,9 @@ func lineEnd(s string) int {
 	return len(s)
 }
 
-// commentEnd is the length of the comment that s begins with. Comments nest.
-func commentEnd(s string) int {
+// CommentEnd is the length of the comment that s begins with. Comments nest. A comment that does
+// not end takes all of s.
+func CommentEnd(s string) int {
 	depth := 0
 	for i := 0; i < len(s)-1; i++ {
 		switch s[i : i+2] {

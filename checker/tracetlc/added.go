@@ -1,0 +1,163 @@
+package tracetlc
+
+// This file has TLC evaluate the properties that a user has added, at every event. TLC would stop
+// at the shallowest violation in any segment. So each property is wrapped in a formula that prints
+// a report and is always true, and one run finds the first violation of every property.
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"multipaxos/checker/tlc"
+	"multipaxos/internal/text/abbrev"
+	"multipaxos/internal/verify/property"
+)
+
+// addedField is the Field of a report about an added property.
+const addedField = "added"
+
+// addedText returns the definitions and the settings that check the properties. TLC's register i
+// holds the segments in which property i needs no more evaluation.
+func addedText(added *property.Set, segments []*segment) (module, config string) {
+	var later []string
+	for i, g := range segments {
+		if !g.isFirst() {
+			later = append(later, strconv.Itoa(i+1))
+		}
+	}
+	module = added.Import()
+	for i, p := range added.Properties {
+		skipped := "{}"
+		if len(p.History()) > 0 {
+			skipped = list("{", later, "}")
+		}
+		keyword, form, event := "INVARIANT", `at = 1 \/ %s`, "Events[at - 1]"
+		if p.Step {
+			keyword, form, event = "PROPERTY", "[][%s]_vars", "Events[at]"
+		}
+		if p.Before != 0 {
+			p.Formula = fmt.Sprintf(`%s.seq >= %d \/ %s`, event, p.Before, p.Formula)
+		}
+		check := fmt.Sprintf(`IF segment \in TLCGet(%[1]d) \/ %[2]s THEN TRUE
+    ELSE TLCSet(%[1]d, TLCGet(%[1]d) \cup {segment}) /\ ~Report(%[3]s.seq, %[4]q, %[5]q, "", %[6]s)`,
+			i+1, p.Formula, event, p.Name, addedField, involved(p, event, segments[0].source.shape().nodes))
+		module += fmt.Sprintf("ASSUME TLCSet(%d, %s)\n%s == "+form+"\n", i+1, skipped, property.Prefix+p.Name, check)
+		config += keyword + " " + property.Prefix + p.Name + "\n"
+	}
+	return module, config
+}
+
+// involved returns a TLA+ sequence of what p reads. Each element has a label, a value, and for a
+// step perhaps the value after the step.
+func involved(p property.Property, event string, nodes int) string {
+	var rows []string
+	add := func(label string, values ...string) {
+		rows = append(rows, list("<<", append([]string{strconv.Quote(label)}, values...), ">>"))
+	}
+	addVariable := func(label, value string) {
+		if p.Step {
+			add(label, value, "("+value+")'")
+		} else {
+			add(label, value)
+		}
+	}
+	if p.Witness != "" {
+		add("counterexample", p.Witness)
+	}
+	fields := list("{", texts(p.Fields(), strconv.Quote), "}")
+	records := p.Mentions("acceptor", "replica", "leader", "scout", "bootstrap", "seed", "disk")
+	for i, variable := range append(records, p.Mentions("commanders", "requester", "shelved")...) {
+		for n := 1; n <= nodes; n++ {
+			if part := fmt.Sprintf("%s[%d]", variable, n); i < len(records) {
+				addVariable(part, "OnlyFields("+part+", "+fields+")")
+			} else {
+				addVariable(part, part)
+			}
+		}
+	}
+	for _, variable := range p.Mentions("answers", "crashes") {
+		addVariable(variable, variable)
+	}
+	if len(p.Mentions("msgs")) > 0 {
+		add("sent by this event", "RecordedOut("+event+")")
+	}
+	return list("<<", rows, ">>")
+}
+
+// involvedLines formats the value that TLC has printed for [involved].
+func involvedLines(text string) (lines []string) {
+	rows, err := tlc.ParseValue(text)
+	if err != nil {
+		return []string{text}
+	}
+	const longest = 600
+	for _, row := range rows.Items {
+		label := strings.Trim(row.Items[0].Atom, `"`)
+		for _, value := range slices.Compact(texts(row.Items[1:], tlc.Value.String)) {
+			lines = append(lines, label+" = "+abbrev.Truncate(value, longest))
+			label += "'"
+		}
+	}
+	return lines
+}
+
+// A propertyError says that an added property has no value at some event.
+type propertyError struct {
+	error
+	name string
+}
+
+// failedProperty matches TLC's message about such a property.
+var failedProperty = regexp.MustCompile(`Evaluating (?:invariant|action property) ` + property.Prefix + `(\w+) failed\. `)
+
+// runDropping is like run, but goes on without each property that TLC cannot evaluate, so that the
+// other properties get a verdict. dropped collects the errors by property.
+func (o Options) runDropping(ctx context.Context, segments []*segment, dropped map[string]string) ([]Verdict, error) {
+	for {
+		for name := range dropped {
+			o.Added = o.Added.Without(name)
+		}
+		verdicts, err := o.run(ctx, segments)
+		failed, ok := errors.AsType[propertyError](err)
+		if !ok || dropped[failed.name] != "" {
+			return verdicts, err
+		}
+		dropped[failed.name] = failed.Error()
+	}
+}
+
+// addedResults returns the results for the trace with the given number, whose verdict is v.
+func (o Options) addedResults(segments []*segment, number int, v Verdict, dropped map[string]string) *property.Results {
+	if len(o.Added.Properties) == 0 {
+		return nil
+	}
+	var all property.Results
+	for _, p := range o.Added.Properties {
+		r := property.Result{Name: p.Name, Error: dropped[p.Name]}
+		for _, g := range segments {
+			if g.source.number != number || r.Violated || r.Error != "" {
+				continue
+			}
+			if history := p.History(); len(history) > 0 && !g.isFirst() {
+				r.Gap = fmt.Sprintf("it reads %s, which TLC forgets after the first segment; use --segment %d",
+					strings.Join(history, " and "), g.source.seq)
+				break
+			}
+			r.Events += len(g.events)
+			if found, ok := g.violated[p.Name]; ok && (v.Conjunct == "" || found.Seq <= v.Seq) {
+				r.Violated, r.Seq, r.Values = true, found.Seq, involvedLines(found.Found)
+				r.Action = g.actions[found.Seq]
+			}
+		}
+		if v.Conjunct != "" && int(v.Seq) <= r.Events {
+			r.Events, r.Gap = max(int(v.Seq)-1, 0), "TLC rejects the trace there"
+		}
+		all = append(all, r)
+	}
+	return &all
+}

@@ -1,0 +1,96 @@
+package property
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+func writeModule(t *testing.T, dir, name, body string) string {
+	path := filepath.Join(dir, name+".tla")
+	require.NoError(t, os.WriteFile(path, []byte("---- MODULE "+name+" ----\n"+body+"\n====\nAfter == TRUE"), 0o644))
+	return path
+}
+
+// specWith returns a small specification with the text added to Invariants.tla.
+func specWith(t *testing.T, text string) string {
+	dir := t.TempDir()
+	writeModule(t, dir, "Trace", "EXTENDS Invariants\nBroken == ~Agreement")
+	writeModule(t, dir, "Invariants",
+		"Decided == {m \\in msgs : m.slot > 0}\nAgreement == Decided = {}\nNothingDecided == FALSE\n"+text)
+	models := `[{"name": "reach", "module": "MC.tla", "property": "Never"}, {"module": "Flaws.tla", "property": "A"}]`
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "models.json"), []byte(models), 0o644))
+	return dir
+}
+
+// In a result, A' is a property of steps, -A is skipped, and ?A is an unsupported property.
+func TestWhatCountsAsAProperty(t *testing.T) {
+	for _, c := range [][2]string{
+		{``, ""},
+		{`A == x > 0  B == []Agreement`, "A B"},
+		{`A == [][x' > x]_vars  B == x' > x  C == [][FALSE]_<<x>>`, "A' B' C'"},
+		{`H(n) == n > 0  LOCAL L == TRUE  f[n \in S] == TRUE`, ""},
+		{`A == LET B == 1  C(n) == 2 IN B < C(1)`, "A"},
+		{`S == {1}  H == x \in S  A == H => y`, "A -H"},
+		{`A == x > 0  B == [][x' > x]_vars  All == A /\ B`, "A B'"},
+		{`A == Agreement /\ NothingDecided`, "A"},
+		{`A == TRUE  B == x.A = "A" \* A`, "A B"},
+		{`A == TRUE  THEOREM T == Spec => []A`, "A"},
+		{`A == {n \in S : n > 0}  B == Cardinality(S)  C == Decided  D == x + 1`, "-A -B -C -D"},
+		{`A == IF x = 1 THEN 2 ELSE 3  B == CHOOSE n \in S : n > 0`, "-A -B"},
+		{`A == {x} = {}  B == (x = <<>>)  C == leader[1].active`, "A B C"},
+		{`A == CASE x = 1 -> TRUE [] OTHER -> FALSE`, "A"},
+		{`A == <>(x = 1)  B == x ~> y  C == WF_vars(N)  D == []<>x`, "?A ?B ?C ?D"},
+		{`A == [][x]_v /\ [][y]_v  B == \A n \in S : [][x]_v  H(n) == []x  C == H(1)`, "?A ?B ?C"},
+		{`Never == x = 0`, "-Never"},
+		{`(* A == TRUE *) B == x = "\" C == "`, "B"},
+		{`A == \A x, ( : `, "A"},
+	} {
+		s, err := Find(specWith(t, c[0]), "")
+		require.NoError(t, err)
+		var found []string
+		for _, p := range s.Properties {
+			found = append(found, p.Name+map[bool]string{true: "'"}[p.Step])
+		}
+		for _, d := range s.Skipped {
+			found = append(found, map[bool]string{true: "?", false: "-"}[d.Unsupported]+d.Name)
+		}
+		assert.Equal(t, c[1], strings.Join(found, " "), c[0])
+	}
+}
+
+func TestHistory(t *testing.T) {
+	for text, want := range map[string]string{
+		`Decided = {}`: "msgs", `[][x]_msgs`: "msgs", `crashes < 2`: "crashes", `r["machine"] = 1`: ".machine",
+		`[][crashes' = crashes => x]_vars`: "", `x.answers = [msgs |-> 1]`: "",
+	} {
+		s, err := Find(specWith(t, "A == "+text), "")
+		require.NoError(t, err)
+		assert.Equal(t, want, strings.Join(s.Properties[0].History(), " "), text)
+	}
+}
+
+func TestOwnModuleIsValidated(t *testing.T) {
+	dir, own := specWith(t, ""), t.TempDir()
+	renamed := filepath.Join(own, "New.tla")
+	require.NoError(t, os.Rename(writeModule(t, own, "Old", "A == TRUE"), renamed))
+	for path, want := range map[string]string{
+		writeModule(t, own, "Invariants", "A == TRUE"): "rename yours",
+		writeModule(t, own, "Empty", "H(n) == TRUE"):   "defines no property",
+		renamed: "MODULE New",
+		"a.txt": "NAME.tla",
+	} {
+		_, err := Find(dir, path)
+		assert.ErrorContains(t, err, want)
+	}
+}
+
+func TestUnevaluated(t *testing.T) {
+	assert.Empty(t, Unevaluated(t.TempDir()))
+	assert.Regexp(t, `^not evaluated: A, .*\nnot evaluated: C, .*\n$`,
+		Unevaluated(specWith(t, "A == TRUE  B == TRUE  C == <>x"), "B"))
+}
