@@ -126,9 +126,12 @@ func Abs(n int) int {
 `,
 		"p/p_test.go": `package p
 
-import "testing"
+import ("os"; "testing")
 
 func TestAbs(t *testing.T) {
+	if testing.Short() && os.Getenv("MULTIPAXOS_LEVEL") != "commit" {
+		t.Fatal("-quick would run slow tests")
+	}
 	if Abs(-1) != 1 {
 		t.Fail()
 	}

@@ -12,6 +12,7 @@ import (
 
 	"multipaxos/internal/mutation/mutant"
 	"multipaxos/internal/mutation/toggle"
+	"multipaxos/internal/testutil/testenv"
 )
 
 // A test that runs timeoutFactor times as long as it should, and at least for minTimeout, hangs.
@@ -109,6 +110,9 @@ func (r *runner) findKiller(ctx context.Context, pkg string, tests []test, id st
 func (r *runner) runTest(ctx context.Context, pkg, test, env string, timeout time.Duration) (mutant.Outcome, error) {
 	cmd := exec.Command(r.suites[pkg].binary, r.testFlags(pkg, test)...)
 	cmd.Env = append(os.Environ(), env)
+	if r.quick { // Without a level, -run would also run a slow test.
+		cmd.Env = append(cmd.Env, testenv.LevelVariable+"=commit")
+	}
 	return mutant.RunTest(ctx, cmd, filepath.Join(r.root, pkg), timeout)
 }
 

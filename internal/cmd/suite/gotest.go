@@ -26,7 +26,8 @@ type testLog struct {
 	empty           []string // packages in which -run matched nothing
 	ended, packages int      // packages is 0 unless the script has announced it
 
-	output map[testID][]string // the output of running tests and packages
+	output  map[testID][]string // the output of running tests and packages
+	hasTest map[string]bool     // by package; false if all its selected tests are of a later level
 }
 
 type testID struct{ Package, Test string }
@@ -72,6 +73,12 @@ func (l *testLog) addOutput(id testID, output string) {
 }
 
 func (l *testLog) endTest(id testID, action string, seconds float64) {
+	if l.hasTest == nil {
+		l.hasTest = map[string]bool{}
+	}
+	isDeferred := action == "skip" && strings.HasPrefix(skipReason(l.output[id]), testenv.LeftToLevel)
+	l.hasTest[id.Package] = l.hasTest[id.Package] || !isDeferred
+
 	topLevel := !strings.Contains(id.Test, "/")
 	switch action {
 	case "pass":
@@ -88,9 +95,8 @@ func (l *testLog) endTest(id testID, action string, seconds float64) {
 			l.alert(l.failed[len(l.failed)-1])
 		}
 	case "skip":
-		reason := skipReason(l.output[id])
-		line := fmt.Sprintf("SKIP %s %s: %s", id.Package, id.Test, reason)
-		if strings.HasPrefix(reason, testenv.LeftToLevel) {
+		line := fmt.Sprintf("SKIP %s %s: %s", id.Package, id.Test, skipReason(l.output[id]))
+		if isDeferred {
 			l.deferred++
 			l.note(line)
 		} else {
@@ -132,8 +138,14 @@ func (l *testLog) progress() string {
 }
 
 // checkRan returns an error if a successful go test checked nothing, as happens after a test that
-// -run selects is renamed.
-func (l *testLog) checkRan() error {
+// -run selects is renamed, or moves to a later level. Only a part that runs a whole level may leave
+// all tests of a package to a later level.
+func (l *testLog) checkRan(wholeLevel bool) error {
+	for _, pkg := range slices.Sorted(maps.Keys(l.hasTest)) {
+		if !l.hasTest[pkg] && !wholeLevel {
+			l.empty = append(l.empty, pkg)
+		}
+	}
 	if len(l.empty) > 0 {
 		return fmt.Errorf("no test was selected in %s", strings.Join(l.empty, ", "))
 	}
