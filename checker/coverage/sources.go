@@ -14,7 +14,7 @@ import (
 	"multipaxos/checker/tlc"
 )
 
-// This file runs each check with Go's coverage instrumentation, and collects the counts.
+// This file runs the checks in Sources with Go's coverage instrumentation, and collects the counts.
 
 // Sources are the checks whose coverage is measured, in the order of the table's columns. Unit
 // tests do not count as coverage; their column shows which branches nothing else reaches.

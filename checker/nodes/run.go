@@ -14,7 +14,8 @@ import (
 
 // This file turns a failed execution into the Run that the user sees. A violation becomes a
 // counterexample only after confirm has repeated it on new nodes, because a node with hidden state
-// can mislead the search. An error that leaves no verdict carries its steps along as evidence.
+// can mislead the search. For a hang or an unreachable goal, confirm repeats only the steps that
+// lead there. An error that leaves no verdict carries its steps along as evidence.
 
 // A Run is a counterexample, or the steps that led to an error.
 type Run struct {

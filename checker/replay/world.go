@@ -14,7 +14,7 @@ import (
 // This file runs the role code in the states of a replayed behavior. Three forms of a state meet
 // here: TLC prints it as text, the role code keeps its own structs, and both are converted to the
 // types of the Go specification, in which they are compared. A world is such a converted state. TLC
-// does not say which message a step delivered, so outcomes tries every event that fits.
+// may name only the action of a step, so outcomes tries every event that fits.
 
 // cluster holds the data that all states of a behavior share.
 type cluster struct {
