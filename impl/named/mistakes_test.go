@@ -43,6 +43,18 @@ func TestOwnNameIsRefusedOnlyByTheOnlyMember(t *testing.T) {
 	})
 }
 
+// Until a node has joined, its status lists only the initial member, which has the creator's ID.
+func TestJoiningReplacementOfTheCreatorIsNotTheOnlyMember(t *testing.T) {
+	inWorld(t, 0, map[string]int{}, func(w *world) {
+		creator, first, second := w.hosts[0], w.newHost(), w.newHost()
+		first.name, second.name = creator.name, creator.name
+		creator.stop()
+		require.NoError(w.t, w.identify(w.ctx(), first, w.hosts[1].serve))
+		require.NoError(w.t, w.start(first))
+		require.NoError(w.t, w.identify(w.ctx(), second, first.serve))
+	})
+}
+
 func TestBarredIDIsNotGranted(t *testing.T) {
 	inEmptyWorld(t, 0, map[string]int{}, func(w *world) {
 		w.barred = []paxos.NodeID{4}

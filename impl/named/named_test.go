@@ -193,7 +193,7 @@ func TestMistakesInJoining(t *testing.T) {
 	require.ErrorIs(t, try("a"), io.EOF)
 	o.Bootstrap, c.PeerTLS = false, nil
 	require.ErrorContains(t, try("b"), `belongs to "a"`)
-	require.ErrorContains(t, try("a"), "delete it to join")
+	require.ErrorContains(t, try("a"), "bootstrap again, or delete it to join")
 	require.NoError(t, os.Rename(filepath.Join(o.Dir, identityFile), filepath.Join(o.Dir, "log-1")))
 	require.ErrorContains(t, try("a"), "cannot tell whose data")
 

@@ -89,8 +89,9 @@ func (n *Node) ServeJoin(w http.ResponseWriter, r *http.Request) {
 	if s := n.Status(); id.Cluster != "" && id.Cluster != s.Cluster {
 		http.Error(w, fmt.Sprintf("this is the cluster %s, not %.80s", s.Cluster, id.Cluster), http.StatusConflict)
 		return
-	} else if id.Name == n.identity.Name && slices.Equal(s.Members, []paxos.NodeID{s.Self}) {
-		// The node would be a replacement, which only other members can admit.
+	} else if id.Name == n.identity.Name && len(s.Members) == 1 && (s.Votes || n.identity.Creator) {
+		// The node would be a replacement, which only other members can admit. While this node is
+		// joining, its status lists only the initial member, however large the cluster is.
 		http.Error(w, "the only member has that name: use another name", http.StatusConflict)
 		return
 	}
