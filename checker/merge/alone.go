@@ -38,7 +38,7 @@ func Alone(path string, o Options) (steps int, err error) {
 			if h.Roles != journal.RolesVersion {
 				return steps, rolesChanged(path)
 			}
-			if err := n.checkWrappers(); err != nil {
+			if err := n.checkWrappers(&record); err != nil {
 				return steps, fmt.Errorf("%s: %w", path, err)
 			}
 			return steps, &Violation{h.Node, describeEvent(&event{Record: record}), err}

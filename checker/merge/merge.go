@@ -170,10 +170,14 @@ func machineOf(h *journal.Header, o Options) (func() paxos.Machine, error) {
 	if err != nil {
 		return nil, err
 	}
-	if machine, err = startingFrom(h.Initial, machine); err != nil {
+	restored, err := startingFrom(h.Initial, machine)
+	if err != nil {
+		if missing := checkWrappersFor(headersOf(h.Initial), machine); missing != nil {
+			return nil, missing
+		}
 		return nil, fmt.Errorf("cannot restore the initial snapshot of state machine %q: %w", h.Machine, err)
 	}
-	return machine, nil
+	return restored, nil
 }
 
 // startingFrom returns a constructor of state machines that are restored from a snapshot.
@@ -274,7 +278,7 @@ func (m *merger) mergeEvent(n *node) error {
 		return rolesChanged(e.otherRoles)
 	}
 	if err != nil {
-		if err := n.checkWrappers(); err != nil {
+		if err := n.checkWrappers(&e.Record); err != nil {
 			return fmt.Errorf("%s: %w", n.path, err)
 		}
 		if e.Message != nil {
