@@ -134,6 +134,7 @@ func TestMavenFailureBlamesTheNetworkOnlyForADownload(t *testing.T) {
 			"[ERROR] Error executing Maven. [FATAL] Non-parseable settings" + maven},
 		{"[ERROR] No space left on device", "No space left on device" + maven},
 		{"\x1b[0m[ERROR] No plugin found for prefix\n[ERROR] Help", ": [ERROR] No plugin found for prefix" + network},
+		{strings.Repeat("WARNING: A restricted method has been called\n", 12) + "[ERROR] Disk full", "full" + maven},
 		{"[ERROR] Could not transfer artifact", "artifact" + network},
 		{"[ERROR] Plugin p could not be resolved", "resolved" + network},
 	} {
