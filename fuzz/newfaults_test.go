@@ -10,16 +10,22 @@ import (
 )
 
 // TestNewFaults runs each class that was added to sim.Faults as the only fault. With -v, it prints
-// what the class did in one run.
+// what the class did.
 func TestNewFaults(t *testing.T) {
 	must(t, newfaults.Verify())
 	for _, class := range newfaults.Classes {
 		t.Run(class, func(t *testing.T) {
-			var last *runs.Outcome
-			for n := range uint64(19) {
-				last = checkScenario(t, newfaults.Add(runs.SoakScenario(n*newfaults.AloneEvery), class))
+			alone := func(n uint64) runs.Scenario {
+				return newfaults.Add(runs.SoakScenario(n*newfaults.AloneEvery), class)
 			}
-			t.Log(last.Summary())
+			r, err := runs.Soak(t.Context(), runs.SoakOptions{Scenario: alone, First: 1, Last: 20, Workers: 1})
+			must(t, err)
+			if r.Failure != nil {
+				check(t, r.Failure)
+			}
+			s := r.Total
+			t.Logf("%d runs: %d crashes, %d partitions, %d long faults, %d messages lost, %d duplicated, %d elections",
+				r.Runs, s.Crashes, s.Partitions, s.Lasting, s.Lost+s.Cut+s.Missed, s.Duplicated, s.Elections)
 		})
 	}
 }
