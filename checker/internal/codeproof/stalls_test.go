@@ -66,9 +66,9 @@ func TestEachRuleOfProgressHasMutant(t *testing.T) {
 	}
 }
 
-// z3 can seldom refute a rule of progress, so a mutant uses up whatever limit it gets. In CI, the test
-// finds a limit under which z3 proves the rule of the real code, and gives the mutant twice as much.
-// Before a release, a mutant gets all the attempts of the real proof.
+// z3 can seldom refute a rule of progress, so a mutant uses up whatever limit it gets. In CI, the
+// test finds a limit under which z3 proves the rule of the real code, and gives the mutant twice as
+// much. Before a release, a mutant gets all the attempts of the real proof.
 func TestMutantsThatStall(t *testing.T) {
 	testenv.Need(t, testenv.CI)
 	z3 := newChecker(t, nil).z3
