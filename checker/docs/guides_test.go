@@ -176,7 +176,11 @@ func TestLongEditsOfGuidesApply(t *testing.T) {
 	pages := []string{"learn/tour.md", "contribute/README.md", "verify/changing-the-protocol.md", "verify/extend.md"}
 	for _, page := range pages {
 		var built string
-		for _, step := range guideStep.FindAllStringSubmatch(strings.ReplaceAll(guide(t, page), "\n   ", "\n"), -1) {
+		text := guide(t, page)
+		if page == "learn/tour.md" { // Its experiments are indented.
+			text = strings.ReplaceAll(text, "\n   ", "\n")
+		}
+		for _, step := range guideStep.FindAllStringSubmatch(text, -1) {
 			kind, code := step[1], step[3]
 			if kind == "diff" {
 				r.edit(code)

@@ -26,6 +26,7 @@ var (
 // foreignNames are rightly in the manual, although the source does not have them.
 var foreignNames = []string{
 	"currentTerm", "leaderCommit", // Raft
+	"OneActiveLeader", "AcceptedWasAsked", // examples of a user's properties
 	"sort.Search",     // the standard library, whose package a type of ours hides
 	"Digest.AddValue", // release 2
 }
