@@ -33,6 +33,7 @@ func TestCommentsAndStringsOfAConfigurationAreFree(t *testing.T) {
 		assert.NoError(t, checkCharacters(path))
 		assert.Equal(t, []string{"Small"}, configWords(path, "INVARIANT"))
 	}
+	assert.Equal(t, `"(* a *)"`, withoutComments(`"(* a *)"`))
 }
 
 func TestModelWithoutPropertiesSaysSo(t *testing.T) {

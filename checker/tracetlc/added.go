@@ -21,6 +21,11 @@ import (
 // addedField is the Field of a report about an added property.
 const addedField = "added"
 
+// onlyFields defines the operator that selects the fields of a role for a report.
+const onlyFields = `TraceOnlyFields(role, fields) ==
+    IF role = None \/ DOMAIN role \cap fields = {} THEN role ELSE [f \in DOMAIN role \cap fields |-> role[f]]
+`
+
 // addedText returns the definitions and the settings that check the properties. TLC's register i
 // holds the segments in which property i needs no more evaluation.
 func addedText(added *property.Set, segments []*segment) (module, config string) {
@@ -30,7 +35,7 @@ func addedText(added *property.Set, segments []*segment) (module, config string)
 			later = append(later, strconv.Itoa(i+1))
 		}
 	}
-	module = added.Import()
+	module = added.Import() + onlyFields
 	for i, p := range added.Properties {
 		skipped := "{}"
 		if len(p.History()) > 0 {
@@ -74,7 +79,7 @@ func involved(p property.Property, event string, nodes int) string {
 	for i, variable := range append(records, p.Mentions("commanders", "requester", "shelved")...) {
 		for n := 1; n <= nodes; n++ {
 			if part := fmt.Sprintf("%s[%d]", variable, n); i < len(records) {
-				addVariable(part, "OnlyFields("+part+", "+fields+")")
+				addVariable(part, "TraceOnlyFields("+part+", "+fields+")")
 			} else {
 				addVariable(part, part)
 			}
@@ -113,7 +118,8 @@ type propertyError struct {
 }
 
 // failedProperty matches TLC's message about such a property.
-var failedProperty = regexp.MustCompile(`Evaluating (?:invariant|action property) ` + property.Prefix + `(\w+) failed\. `)
+var failedProperty = regexp.MustCompile(
+	`Evaluating (?:invariant|action property) ` + property.Prefix + `(\w+) failed\. `)
 
 // runDropping is like run, but goes on without each property that TLC cannot evaluate, so that the
 // other properties get a verdict. dropped collects the errors by property.

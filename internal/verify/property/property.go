@@ -136,7 +136,10 @@ func Find(dir, path string) (s Set, err error) {
 		}
 	}
 	builtIn := all.mentions(append([]string{"Broken", "BrokenStep", "Next"}, negated...)...)
-	added = slices.DeleteFunc(added, func(d *definition) bool { return builtIn[d.name] })
+	quoted := all.mentions("Broken", "BrokenStep") // the Trace.tla of earlier releases only quotes some names
+	added = slices.DeleteFunc(added, func(d *definition) bool {
+		return builtIn[d.name] || quoted["."+d.name] && !builtIn["Agreement"]
+	})
 	if path != "" {
 		own, err := readOwn(dir, path)
 		if err != nil {

@@ -63,6 +63,12 @@ func TestWhatCountsAsAProperty(t *testing.T) {
 	}
 }
 
+func TestEarlierSpecificationHasNoAddedProperties(t *testing.T) {
+	dir := specWith(t, "")
+	writeModule(t, dir, "Trace", "EXTENDS Invariants\nBroken == CASE Decided # {} -> \"Agreement\"")
+	assert.Empty(t, Unevaluated(dir))
+}
+
 func TestHistory(t *testing.T) {
 	for text, want := range map[string]string{
 		`Decided = {}`: "msgs", `[][x]_msgs`: "msgs", `crashes < 2`: "crashes", `r["machine"] = 1`: ".machine",
