@@ -56,7 +56,7 @@ func CheckRegression(path string) error {
 }
 
 // doubtAboutReplay returns "" if the replay has come to the saved wrong step, in the same state and
-// with the same input. Otherwise it says why that is not known.
+// with the same input, and has acted differently there. Otherwise it returns the reason for doubt.
 func doubtAboutReplay(saved, again *filed.File) string {
 	wrong := firstWrongStep(saved)
 	was := strings.Split(strings.TrimSpace(saved.Trace), "\n")
@@ -71,6 +71,9 @@ func doubtAboutReplay(saved, again *filed.File) string {
 	differs := min(firstOtherEvent(saved.Trace, whole.String()), len(is))
 	if differs < wrong || wrong >= len(is) || !haveSameCause(was[wrong], is[wrong]) {
 		return fmt.Sprintf("event %d differs from the saved one, and the wrong step was event %d", differs, wrong)
+	}
+	if differs > wrong {
+		return fmt.Sprintf("the wrong step at event %d is unchanged, but no check rejects it any more", wrong)
 	}
 	return ""
 }

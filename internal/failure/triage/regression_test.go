@@ -42,6 +42,15 @@ func TestRegressionPassesOnlyIfItReachesItsBug(t *testing.T) {
 	}
 }
 
+// Deleting a predicate, or copying a bug into the Go specification, fixes nothing.
+func TestRegressionNoticesAWeakenedCheck(t *testing.T) {
+	s := runs.Schedule{Machine: "kv", Nodes: 1, Clients: 1, Operations: 1}
+	f, err := filed.New("a deleted predicate", "", "", runs.Repro{Schedule: &s})
+	require.NoError(t, err)
+	f.Failure = "Refinement: event 2, Invoke: Deleted: N1 is busy"
+	assert.ErrorContains(t, CheckRegression(write(t, "same.txtar", f.String())), "event 2 is unchanged")
+}
+
 func TestConfirmationHoldsUntilTheRunChanges(t *testing.T) {
 	s := runs.Schedule{Machine: "kv", Nodes: 1, Clients: 1, Operations: 1}
 	path := write(t, "schedule.txt", s.String())
