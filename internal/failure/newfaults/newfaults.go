@@ -62,14 +62,21 @@ func background(s runs.Scenario) runs.Scenario {
 // pass without testing it, or be saved without it.
 func Verify() error {
 	for _, class := range Classes {
-		if Add(runs.Scenario{}, class).Faults.String() == "none" {
-			return fmt.Errorf("the fault %s has no name: list it in the method classes in impl/sim/faults.go", class)
+		if alone := Add(runs.Scenario{}, class).Faults; !isNameOf(alone.String(), alone) {
+			return fmt.Errorf("the fault %s has no name that selects it: "+
+				"give it a unique, lower-case name in the method classes in impl/sim/faults.go", class)
 		}
 		if !changesSomeRun(class) {
 			return fmt.Errorf("the fault %s changes no run: list it in enabledFaults in impl/sim/nemesis.go", class)
 		}
 	}
 	return nil
+}
+
+// isNameOf reports whether a saved run that has this name is replayed with these faults.
+func isNameOf(name string, faults sim.Faults) bool {
+	parsed, err := sim.ParseFaults(name)
+	return err == nil && name != "none" && parsed == faults
 }
 
 // changesSomeRun also reports true if a run fails, because the failure may precede the first fault.

@@ -25,6 +25,12 @@ func TestClassRunsAloneAndAmongOthers(t *testing.T) {
 	assert.Contains(t, Add(runs.SoakScenario(2), "Far").Command(), " --faults "+want.String()+" ")
 }
 
+func TestNameMustSelectItsClass(t *testing.T) {
+	for name, want := range map[string]bool{"far": true, "farAway": false, "crash": false, "all": false} {
+		assert.Equal(t, want, isNameOf(name, sim.Faults{Far: true}), name)
+	}
+}
+
 func TestUnconnectedClassIsAnError(t *testing.T) {
 	defer func(before []string) { Classes = before }(Classes)
 	Classes = []string{"Far", "Loopback"} // Loopback has an effect only together with Loss.
