@@ -1,0 +1,35 @@
+package main
+
+import (
+	"flag"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/checker/host"
+)
+
+func TestTryNamesUnevaluatedProperties(t *testing.T) {
+	root := t.TempDir()
+	require.NoError(t, os.CopyFS(filepath.Join(root, "spec"), os.DirFS("../../../spec")))
+	t.Chdir(root)
+	text, err := host.ReadText("spec/Invariants.tla")
+	require.NoError(t, err)
+	text = strings.Replace(text, "\n====", "\nOnlyInTLA == crashes >= 0\n====", 1)
+	require.NoError(t, host.WriteText("spec/Invariants.tla", text))
+
+	args, flags, stderr := os.Args, flag.CommandLine, os.Stderr
+	defer func() { os.Args, flag.CommandLine, os.Stderr = args, flags, stderr }()
+	os.Args, flag.CommandLine = []string{"try", "-limit=0", "-runs=1"}, flag.NewFlagSet("try", flag.PanicOnError)
+	os.Stderr, err = os.Create("stderr")
+	require.NoError(t, err)
+	main()
+	require.NoError(t, os.Stderr.Close())
+
+	printed, err := host.ReadText("stderr")
+	require.NoError(t, err)
+	require.Contains(t, printed, "not evaluated: OnlyInTLA")
+}
