@@ -1,0 +1,70 @@
+package linear
+
+import (
+	"cmp"
+	"crypto/ed25519"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/impl/bank"
+	"multipaxos/impl/kv"
+	"multipaxos/impl/paxos"
+	"multipaxos/internal/testutil/edgecase"
+)
+
+// The checker shortens its search with what builtin.go says about each command. If builtin.go does
+// not know a write, the checker may drop that write, and then reject a correct history.
+func TestShortcutsKnowEachWrite(t *testing.T) {
+	b := bank.New(bank.TellerKey(1).Public().(ed25519.PublicKey))
+	forEachWrite(t, b, b.Snapshot()+" alice=100 bob=5", func(command, _, account, _ string) {
+		require.False(t, bankReadOnly(command), "bankReadOnly takes %q for a read", command)
+		require.Contains(t, bankKeys(command), account, "bankKeys omits an account of %q", command)
+	})
+	forEachWrite(t, kv.New(), "kv 1", func(command, response, key, value string) {
+		require.False(t, kvReadOnly(command), "kvReadOnly takes %q for a read", command)
+		require.Contains(t, kvKeys(command), key, "kvKeys omits a key of %q", command)
+		for _, traces := range [][]trace{kvTraces(command, response, true), kvTraces(command, "", false)} {
+			require.True(t, slices.ContainsFunc(traces, func(x trace) bool {
+				return x.key == key && (x.how == changed || x.how == left && x.value == value ||
+					x.how == added && strings.Contains(value, x.value))
+			}), "kvTraces does not say that %q writes %q", command, value)
+		}
+	})
+}
+
+// forEachWrite applies generated commands to the machine, and calls f for each entry that changes.
+func forEachWrite(t *testing.T, m paxos.StateMachine, initial string, f func(command, response, key, value string)) {
+	entries := func() map[string]string {
+		all := map[string]string{}
+		for entry := range strings.FieldsSeq(m.Snapshot()) {
+			if key, value, ok := strings.Cut(entry, "="); ok {
+				all[key] = value
+			}
+		}
+		return all
+	}
+	writes := 0
+	for seed := range uint64(20) {
+		require.NoError(t, m.Restore(initial))
+		commands, err := edgecase.New(seed, initial, 1)
+		require.NoError(t, err)
+		for range 100 {
+			before, command := entries(), commands.Next()
+			response := m.Apply(command)
+			after := entries()
+			for key := range before {
+				after[key] = cmp.Or(after[key], absent)
+			}
+			for key, value := range after {
+				if value != before[key] {
+					writes++
+					f(command, response, key, value)
+				}
+			}
+		}
+	}
+	require.NotZero(t, writes)
+}
