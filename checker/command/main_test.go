@@ -146,6 +146,7 @@ func TestInvalidFlagsPrintOneLine(t *testing.T) {
 		"run --clients 0":           "clients must be between 1 and 100000, not 0",
 		"run --ops -1":              "operations must be at least 1, not -1",
 		"run --faults loss=2":       "faults: loss must be a probability from 0 to 1, not 2",
+		"run --faults loss":         "loss needs a probability, as in loss=0.05",
 		"run --faults losses=1":     `invalid class "losses=1"`,
 		"run --machine stack":       `unknown state machine "stack"`,
 		"run extra":                 `unexpected argument "extra"`,
