@@ -13,6 +13,7 @@ import (
 	"multipaxos/checker/host"
 	"multipaxos/checker/model"
 	"multipaxos/internal/testutil/testenv"
+	"multipaxos/internal/verify/predicate"
 )
 
 // predicateEnv adds a false predicate to the fuzzer and its workers. An edit of predicates.go would
@@ -23,7 +24,7 @@ func init() {
 	if os.Getenv(predicateEnv) == "" {
 		return
 	}
-	model.Predicates["AtMostTwoSlots"] = func(nodes []*model.Node) error {
+	predicate.All["AtMostTwoSlots"] = func(nodes []*model.Node) error {
 		for _, n := range nodes {
 			if n.Replica.Slot > 3 {
 				return fmt.Errorf("N%d is at slot %d", n.Self, n.Replica.Slot)

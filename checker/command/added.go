@@ -6,21 +6,19 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"math"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v3"
 
 	"multipaxos/checker/host"
-	"multipaxos/checker/model"
 	"multipaxos/checker/page"
 	"multipaxos/checker/tracetlc"
 	"multipaxos/fuzz/runs"
 	"multipaxos/impl/cmd/flags"
+	"multipaxos/internal/verify/predicate"
 	"multipaxos/internal/verify/property"
 	"multipaxos/spec"
 )
@@ -48,7 +46,7 @@ func segmentFlag() cli.Flag {
 
 // noteUnevaluated names the properties of Invariants.tla in dir that the checkers in Go leave out.
 func noteUnevaluated(dir string) {
-	fmt.Fprint(os.Stderr, property.Unevaluated(dir, slices.Collect(maps.Keys(model.Predicates))...))
+	fmt.Fprint(os.Stderr, predicate.Unevaluated(dir))
 }
 
 // withSpec calls use with the directory of the specification. Outside a checkout, a user's module

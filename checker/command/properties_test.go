@@ -76,10 +76,12 @@ func TestOwnPropertiesOnATrace(t *testing.T) {
 	testenv.NeedTLC(t)
 	first := recordOutsideCheckout(t)
 	putMine(t, "Skips == "+skipsSlot2, slotStays, acceptedWasAsked, "Fine == []TRUE", "Live == <>TRUE")
-	expect(t, 1, "trace --properties Mine.tla --segment 7 run/trace.ndjson",
+	output := expect(t, 1, "trace --properties Mine.tla --segment 7 run/trace.ndjson",
 		fmt.Sprintf(`:%d: event %d, \w+: VIOLATES Skips\n`, first+1, first),
 		fmt.Sprintf(`event %d, \w+: VIOLATES Stays\n  counterexample = \[n \|-> \d\]`, first),
-		`replica\[\d\]' = \[slot \|-> 2\]`, "Fine holds at each", "not evaluated: Asked after event 7,", "not evaluated: Live")
+		`replica\[\d\]' = \[slot \|-> 2\]`, "Fine holds at each", "not evaluated: Asked after event 7,", "not evaluated: Live",
+		"built-in properties: all evaluated")
+	assert.NotContains(t, output, "built-in properties")
 	assert.FileExists(t, "histories/out/Stays.html")
 }
 
@@ -92,6 +94,16 @@ func TestPropertyWithoutVerdictNeverPasses(t *testing.T) {
 	putMine(t, acceptedWasAsked)
 	expect(t, 2, "run --nodes 1 --ops 2 --properties Mine.tla --segment 7", "not evaluated: Asked after event 7,")
 	expect(t, 2, "spec --properties Mine.tla cancel", "not evaluated: Asked in the models cancel")
+	putMine(t, "Value == Members")
+	expect(t, 2, "spec --properties Mine.tla cancel", "not evaluated: Value")
+}
+
+func TestBuiltInPropertyOfStepsKeepsItsForm(t *testing.T) {
+	recordOutsideCheckout(t)
+	for _, conjunct := range []string{"crashes >= 0", "[][TRUE]_vars"} {
+		putSpec(t, "\nMembersStay ==", "\nMembersStay == "+conjunct+` /\`)
+		expect(t, 2, "trace --tlc run/trace.ndjson", "Invariants.tla: MembersStay must have the form")
+	}
 }
 
 func TestAddedPropertiesInModels(t *testing.T) {

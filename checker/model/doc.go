@@ -5,7 +5,7 @@
 // It is written from the specification alone, and has the same roles, actions and invariants under
 // the same names. Only the released names are exported, so a new one begins in lower case.
 //
-// To check an invariant of your own on recorded and fuzzed runs, add it to [Predicates].
+// To check an invariant of your own on recorded runs, add it to internal/verify/predicate.
 //
 // # How to read it
 //

@@ -17,6 +17,7 @@ import (
 
 	"multipaxos/checker/tlc"
 	"multipaxos/internal/testutil/testenv"
+	"multipaxos/internal/verify/property"
 	"multipaxos/internal/verify/tlamodule"
 )
 
@@ -261,7 +262,7 @@ func addedDefinitions(t *testing.T, definitions map[string]string) map[string]bo
 	added := map[string]bool{}
 	var needed []string
 	for name := range definitions {
-		added[name] = visible[name] != "" && inherited[name] == "" && !slices.Contains(shippedInvariants, name)
+		added[name] = visible[name] != "" && inherited[name] == "" && !slices.Contains(property.CopiedToGo, name)
 		if !added[name] {
 			needed = append(needed, name)
 		}

@@ -1,26 +1,27 @@
 package refine
 
-// This file checks the user's own invariants, which are in model.Predicates.
+// This file checks the user's own invariants, which are in predicate.All.
 
 import (
 	"fmt"
 	"strings"
 
 	"multipaxos/checker/model"
+	"multipaxos/internal/verify/predicate"
 )
 
 // checkPredicates returns the verdict of a predicate that the nodes violate, or nil. Of several
 // such predicates it reports the first by name, so that a run always has the same verdict.
 func (v *Validator) checkPredicates() (failed *Verdict) {
-	if len(model.Predicates) == 0 {
+	if len(predicate.All) == 0 {
 		return nil
 	}
 	nodes := make([]*model.Node, len(v.header.Nodes))
-	for name, predicate := range model.Predicates {
+	for name, check := range predicate.All {
 		for i, a := range v.header.Nodes { // again, because a predicate may have filtered the slice
 			nodes[i] = &v.nodes[a].model
 		}
-		if err := evaluate(predicate, nodes); err != nil && (failed == nil || name < failed.Conjunct) {
+		if err := evaluate(check, nodes); err != nil && (failed == nil || name < failed.Conjunct) {
 			failed = fails(name, name, "no violation", strings.ReplaceAll(err.Error(), "\n", "; "))
 			failed.IsPredicate = true
 		}
@@ -29,11 +30,11 @@ func (v *Validator) checkPredicates() (failed *Verdict) {
 }
 
 // evaluate turns a panic of the predicate into an error, so that the protocol is not blamed for it.
-func evaluate(predicate func([]*model.Node) error, nodes []*model.Node) (err error) {
+func evaluate(check func([]*model.Node) error, nodes []*model.Node) (err error) {
 	defer func() {
 		if r := recover(); r != nil {
 			err = fmt.Errorf("the predicate panicked: %v", r)
 		}
 	}()
-	return predicate(nodes)
+	return check(nodes)
 }

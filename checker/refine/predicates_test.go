@@ -10,14 +10,15 @@ import (
 
 	"multipaxos/checker/model"
 	"multipaxos/impl/trace"
+	"multipaxos/internal/verify/predicate"
 )
 
 type predicates = map[string]func([]*model.Node) error
 
 func setPredicates(t *testing.T, p predicates) {
-	before := model.Predicates
-	model.Predicates = p
-	t.Cleanup(func() { model.Predicates = before })
+	before := predicate.All
+	predicate.All = p
+	t.Cleanup(func() { predicate.All = before })
 }
 
 func TestPredicateIsReportedAtItsFirstViolation(t *testing.T) {

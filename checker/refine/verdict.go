@@ -43,7 +43,7 @@ type Verdict struct {
 	Received string   // the message that the step handled, if any
 
 	// IsPredicate says that the specification allows the step, but the state after it violates one of
-	// model.Predicates. Conjunct is then the predicate's name, and Found is its error.
+	// predicate.All. Conjunct is then the predicate's name, and Found is its error.
 	IsPredicate bool
 }
 

@@ -96,9 +96,9 @@ func (a *addition) extend(m *Model, e Entry, dir string) error {
 }
 
 // reportAdded says which models have evaluated each property. It returns false if some property
-// has no verdict from any model.
+// has no verdict from any model, or if there is no property.
 func (t *table) reportAdded(added property.Set, checks []Check) (complete bool) {
-	complete = !added.HasUnsupported()
+	complete = added.Properties != nil && !added.HasUnsupported()
 	for _, p := range added.Properties {
 		var holds, violates, obstacles []string
 		models := map[string][]string{} // by obstacle

@@ -14,6 +14,7 @@ import (
 	"multipaxos/checker/tlc"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/trace"
+	"multipaxos/internal/verify/predicate"
 )
 
 // These tests give the reader of TLC's output one sign of trouble at a time, which TLC never does.
@@ -127,8 +128,8 @@ func TestVerdictsOfBothValidatorsMustAgree(t *testing.T) {
 
 func TestViolatedGoPredicateIsNoDisagreement(t *testing.T) {
 	h, events := recordTrace(t, 1, 1, 1)
-	model.Predicates["TestNever"] = func([]*model.Node) error { return errors.New("never") }
-	defer delete(model.Predicates, "TestNever")
+	predicate.All["TestNever"] = func([]*model.Node) error { return errors.New("never") }
+	defer delete(predicate.All, "TestNever")
 	fakeTLC(t, reports(len(events)+1, fmt.Sprint(`"passed", 1, `, len(events))), 0)
 	verdicts, err := Compare(t.Context(), []Source{Events("run", h, events)},
 		Options{Dir: inPairs.Dir, Segment: len(events)})

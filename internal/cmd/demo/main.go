@@ -7,13 +7,10 @@ package main
 import (
 	"flag"
 	"fmt"
-	"maps"
 	"os"
-	"slices"
 
-	"multipaxos/checker/model"
 	"multipaxos/internal/failure/demo"
-	"multipaxos/internal/verify/property"
+	"multipaxos/internal/verify/predicate"
 )
 
 func main() {
@@ -25,7 +22,7 @@ func main() {
 	outcome, files, err := demo.Run(os.Stdout, demo.Scenario(*seed), *dir)
 	var smallFailure string
 	if err == nil {
-		fmt.Print(property.Unevaluated("spec", slices.Collect(maps.Keys(model.Predicates))...))
+		fmt.Print(predicate.Unevaluated("spec"))
 		smallFailure, err = demo.DrawSmall(os.Stdout, *dir)
 	}
 	if err != nil {

@@ -62,6 +62,8 @@ type Set struct {
 	Module     string // the absolute path of the user's module, or ""
 	Properties []Property
 	Skipped    []Skipped
+	Names      []string // all definitions that were added to Invariants.tla, including helpers
+	TraceError error    // why Trace.tla would misread a built-in property, or nil
 }
 
 // Prefix begins each name that a generated module defines for the properties.
@@ -140,6 +142,13 @@ func Find(dir, path string) (s Set, err error) {
 	added = slices.DeleteFunc(added, func(d *definition) bool {
 		return builtIn[d.name] || quoted["."+d.name] && !builtIn["Agreement"]
 	})
+	for _, d := range added {
+		s.Names = append(s.Names, d.name)
+	}
+	if name := all.misreadStep(); name != "" {
+		s.TraceError = fmt.Errorf("%s: %s must have the form [][A]_vars to be checked on traces; "+
+			"move the other conditions inside the brackets", filepath.Join(dir, "Invariants.tla"), name)
+	}
 	if path != "" {
 		own, err := readOwn(dir, path)
 		if err != nil {

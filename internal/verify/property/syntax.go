@@ -4,6 +4,7 @@ package property
 // reports syntax errors with their places.
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
@@ -26,6 +27,9 @@ type scope map[string]*definition
 var (
 	header = regexp.MustCompile(`----+\s*MODULE\s+(\w+)`)
 	isName = regexp.MustCompile(`^\w+$`).MatchString
+
+	// isInfix matches the operator in a definition such as a \prec b == a < b.
+	isInfix = regexp.MustCompile(`^(\\\w+|[-+*/&|$%^#=:])$`).MatchString
 
 	nesting = map[string]int{"(": 1, "[": 1, "{": 1, "<<": 1, "LET": 1, ")": -1, "]": -1, "}": -1, ">>": -1, "IN": -1}
 
@@ -63,8 +67,9 @@ func (s scope) read(text string) (list []*definition) {
 		}
 		switch {
 		case isName(tokens[i]) && at(tokens, equals) == "==":
-			d = &definition{name: tokens[i], helper: equals > next || at(tokens, i-1) == "LOCAL"}
-			if next = equals + 1; d.helper || !slices.Contains(statements, at(tokens, i-1)) { // not a named theorem
+			before := at(tokens, i-1)
+			d = &definition{name: tokens[i], helper: equals > next || before == "LOCAL" || isInfix(before)}
+			if next = equals + 1; d.helper || !slices.Contains(statements, before) { // not a named theorem
 				s[d.name], list = d, append(list, d)
 			}
 		case slices.Contains(statements, tokens[i]):
@@ -149,7 +154,7 @@ func (s scope) isFormula(e []string) bool {
 			e = e[index(e, "THEN")+1 : index(e, "ELSE")]
 		case first == "CASE" && index(e, "->") < index(e, "[]"):
 			e = e[index(e, "->")+1 : index(e, "[]")]
-		case index(e, logical...) >= 0:
+		case index(e, logical...) >= 0, beginsWithAction(e):
 			return true
 		case first == "(" && len(e) > 1 && skip(e, 0) == len(e):
 			e = e[1 : len(e)-1]
@@ -165,13 +170,40 @@ func (s scope) isFormula(e []string) bool {
 // value matches the first token of a set, tuple, record, function, string or number.
 var value = regexp.MustCompile(`^([{\["\d]|(<<|UNION|SUBSET|DOMAIN|Cardinality|Len|Nodes)$)`)
 
+// beginsWithAction reports whether e begins with [A]_v.
+func beginsWithAction(e []string) bool {
+	return at(e, 0) == "[" && strings.HasPrefix(at(e, skip(e, 0)), "_")
+}
+
+// isCompound reports whether the outermost operator of e is a connective between two formulas.
+func isCompound(e []string) bool {
+	connective := index(e, `/\`, `\/`, `\land`, `\lor`, "=>", "<=>", `\equiv`)
+	return connective > 0 && index(e[:connective], ":", "IF", "CASE", "LET") < 0
+}
+
+// isAlways reports whether e is []F. In []F /\ G, the [] applies only to F.
+func isAlways(e []string) bool { return at(e, 0) == "[]" && !isCompound(e[1:]) }
+
+// misreadStep returns a property F that BrokenStep evaluates as F!1 although F is not [][A]_v, or
+// "". If F is a conjunction, then F!1 silently leaves out all conjuncts but the first.
+func (s scope) misreadStep() string {
+	body := cmp.Or(s["BrokenStep"], &definition{}).body
+	for i, name := range body {
+		if d := s[name]; d != nil && at(body, i+1) == "!" && at(body, i+2) == "1" &&
+			!(isAlways(d.body) && beginsWithAction(d.body[1:])) {
+			return name
+		}
+	}
+	return ""
+}
+
 // property returns d as a property, unless d has temporal operators other than one leading [].
 // In TLA+, F!1 is the first operand of the definition F.
 func (s scope) property(d *definition) (p Property, ok bool) {
 	p = Property{Name: d.name, Formula: d.instance + d.name, mentions: s.mentions(d.name)}
 	p.Step = p.mentions["'"] || p.mentions["UNCHANGED"]
 	body := d.body
-	if body[0] == "[]" {
+	if isAlways(body) {
 		p.Formula, body = p.Formula+"!1", body[1:]
 	}
 	for name := range p.mentions {
@@ -180,8 +212,10 @@ func (s scope) property(d *definition) (p Property, ok bool) {
 		}
 	}
 	p.Witness = witness(p.Formula, body)
-	if at(body, 0) == "[" && strings.HasPrefix(at(body, skip(body, 0)), "_") {
-		p.Step, p.Witness = true, witness(p.Formula+"!1", body[1:])
+	if beginsWithAction(body) {
+		if p.Step = true; !isCompound(body) {
+			p.Witness = witness(p.Formula+"!1", body[1:])
+		}
 	}
 	return p, !temporal.MatchString(joined(body))
 }

@@ -1,4 +1,4 @@
-package model
+package predicate
 
 import (
 	"go/ast"
@@ -10,31 +10,27 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"multipaxos/internal/verify/property"
 )
 
 func TestAddedRowOfInvariantsIsRefused(t *testing.T) {
-	require.NoError(t, ValidatePredicates())
-	require.Len(t, shippedInvariants, len(invariants)+len(stepInvariants))
-	ofStates, ofSteps := slices.Clip(invariants), slices.Clip(stepInvariants)
-	t.Cleanup(func() { invariants, stepInvariants, errAddedInvariant = ofStates, ofSteps, nil })
-	requireRefused := func(name string) {
-		errAddedInvariant = findAddedInvariant()
-		require.ErrorContains(t, ValidatePredicates(), name+" would be checked on no run; move it to Predicates")
-	}
+	require.NoError(t, Validate())
+	rows := slices.Clip(property.CopiedToGo)
+	require.ElementsMatch(t, shippedInvariants, rows)
+	t.Cleanup(func() { property.CopiedToGo = rows })
 	for _, name := range []string{"FewSlots", "Agreement"} {
-		invariants, stepInvariants = append(ofStates, invariant{name: name}), ofSteps
-		requireRefused(name)
-		invariants, stepInvariants = ofStates, append(ofSteps, stepInvariant{name: name})
-		requireRefused(name)
+		property.CopiedToGo = append(rows, name)
+		require.ErrorContains(t, Validate(), name+" would be checked on no run; move it to")
 	}
 }
 
 // An invariant that is written as a function, but listed nowhere, would be checked by nothing.
 func TestEveryFunctionOfInvariantsIsUsed(t *testing.T) {
-	files, err := filepath.Glob("*.go")
+	files, err := filepath.Glob("../../../checker/model/*.go")
 	require.NoError(t, err)
 	declaredIn, mentions := map[string]string{}, map[string]int{}
-	for _, file := range files {
+	for _, file := range append(files, "predicates.go") {
 		if strings.HasSuffix(file, "_test.go") {
 			continue
 		}
@@ -45,17 +41,17 @@ func TestEveryFunctionOfInvariantsIsUsed(t *testing.T) {
 			case *ast.Ident:
 				mentions[n.Name]++
 			case *ast.FuncDecl:
-				if file == "invariants.go" || file == "predicates.go" {
+				if filepath.Base(file) == "invariants.go" || file == "predicates.go" {
 					declaredIn[n.Name.Name] = file
 				}
 			}
 		}
 	}
 	require.NotEmpty(t, declaredIn)
-	calledFromOutside := []string{"init", "Violates", "ValidatePredicates"}
+	calledFromOutside := []string{"init", "Violates", "Validate", "Unevaluated"}
 	for name, file := range declaredIn {
 		if mentions[name] == 1 && !slices.Contains(calledFromOutside, name) {
-			t.Errorf("%s: nothing checks %s; list it in Predicates in predicates.go", file, name)
+			t.Errorf("%s: nothing checks %s; list it in internal/verify/predicate/predicates.go", file, name)
 		}
 	}
 }
