@@ -45,7 +45,7 @@ func reachedInChecks(dir, tier string, checks []Check) (found Reached, enough bo
 		return Reached{}, false, err
 	}
 	for _, module := range modules {
-		for _, b := range requiredBranches(module.Text, tier) {
+		for _, b := range requiredBranches(dir, module, tier) {
 			r.names = append(r.names, b.Name)
 			at := sourcePos{strings.TrimSuffix(module.File, ".tla"), b.Token.Line, b.Token.Column}
 			if i := slices.IndexFunc(order, func(i int) bool { return checks[i].evaluated[at] }); i >= 0 {

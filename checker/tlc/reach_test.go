@@ -199,3 +199,19 @@ func TestUnreachedBranchesExist(t *testing.T) {
 		require.True(t, names[u.name], "%s:%d: there is no branch %s", UnreachedFile, u.line, u.name)
 	}
 }
+
+// A true invariant with an IF must not fail a tier.
+func TestBranchesOfAddedPropertiesAreNotRequired(t *testing.T) {
+	dir := t.TempDir()
+	for name, text := range map[string]string{
+		"MultiPaxos.tla": "EXTENDS Invariants",
+		"Trace.tla":      "EXTENDS Invariants\nBroken == Agreement",
+		"Invariants.tla": "\nAgreement == IF a THEN b ELSE c\nH(n) == IF n THEN b ELSE c\nMine == IF a THEN H(b) ELSE c",
+		UnreachedFile:    "Mine: IF a - a listed branch stays valid",
+	} {
+		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644))
+	}
+	var r reach
+	require.NoError(t, r.copy(dir, t.TempDir(), Quick))
+	require.Equal(t, []string{"Agreement: IF a", "Agreement: IF a ELSE", "Mine: IF a"}, r.names)
+}

@@ -190,7 +190,7 @@ func (s scope) misreadStep() string {
 	body := cmp.Or(s["BrokenStep"], &definition{}).body
 	for i, name := range body {
 		if d := s[name]; d != nil && at(body, i+1) == "!" && at(body, i+2) == "1" &&
-			!(isAlways(d.body) && beginsWithAction(d.body[1:])) {
+			(!isAlways(d.body) || !beginsWithAction(d.body[1:])) {
 			return name
 		}
 	}
