@@ -14,6 +14,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/urfave/cli/v3"
@@ -101,11 +102,36 @@ func drawRun(s runs.Scenario, size batchSize, random *rand.Rand) (runs.Repro, er
 	return runs.Repro{Scenario: s, Choices: choices.Choices}, err
 }
 
+// drawContest draws a run in which leaders compete for a slot, across a partition or under the
+// fuzzer's adversary. Walks and random faults almost never get conflicting votes in a short run.
+func drawContest(s runs.Scenario, random *rand.Rand) (runs.Repro, error) {
+	s.Machine, s.Operations = "bank", 12
+	plan := episode.Plan{Cluster: episode.Resize(s.Cluster(), s.Nodes), Style: random.Uint32(), Unobserved: true}
+	episodes := 12
+	if random.IntN(2) == 0 {
+		plan.Split, episodes = true, 3
+	} else {
+		plan.Challenge = random.Uint32() | 1
+	}
+	o, err := plan.Extend(random, 0, episodes).Run()
+	if err != nil {
+		return runs.Repro{}, err
+	}
+	return runs.Repro{Schedule: o.Schedule}, nil
+}
+
 // recordBatch returns runs of one cluster, and their traces.
 func recordBatch(cluster runs.Scenario, size batchSize,
 	random *rand.Rand) (batch []runs.Repro, sources []tracetlc.Source, err error) {
 	for events := 0; events < size.total; {
-		r, err := drawRun(cluster, size, random)
+		var r runs.Repro
+		checked := size.run
+		if size == shortRuns && cluster.Nodes > 2 && random.IntN(3) > 0 { // two nodes have only one quorum
+			checked = size.history // the conflicts come early, so more contests are better than longer ones
+			r, err = drawContest(cluster, random)
+		} else {
+			r, err = drawRun(cluster, size, random)
+		}
 		if err != nil {
 			return nil, nil, err
 		}
@@ -123,8 +149,8 @@ func recordBatch(cluster runs.Scenario, size batchSize,
 			return reader.Next, err
 		}
 		batch = append(batch, r)
-		sources = append(sources, tracetlc.Source{Name: name, Header: first.Header(), Open: open, To: uint64(size.run)})
-		events += min(size.run, bytes.Count(text.Bytes(), []byte("\n")))
+		sources = append(sources, tracetlc.Source{Name: name, Header: first.Header(), Open: open, To: uint64(checked)})
+		events += min(checked, bytes.Count(text.Bytes(), []byte("\n")))
 	}
 	return batch, sources, nil
 }
@@ -180,15 +206,25 @@ func testProperties(ctx context.Context, c *cli.Command, dir string) error {
 			if err := saveFinding(c, f); err != nil {
 				return err
 			}
-			summary, violated = summary+fmt.Sprintf("VIOLATED: %s, at event %d\n", p.Name, f.Seq), errViolated
+			summary, violated = summary+violatedLine(f.Result), errViolated
 		case f.Error != "":
 			summary, unevaluated = summary+f.Text("")+"\n", errUnevaluated
 		default:
-			summary += fmt.Sprintf("holds in these runs: %s, at %s events\n", p.Name, runs.Thousands(s.evaluated[p.Name]))
+			summary += fmt.Sprintf("holds in these runs: %s, at %s events", p.Name, runs.Thousands(s.evaluated[p.Name]))
+			if history := p.History(); len(history) > 0 {
+				summary += "; only the beginning of each run was checked, because the property reads " +
+					strings.Join(history, " and ")
+			}
+			summary += "\n"
 		}
 	}
 	fmt.Fprint(stdout, summary)
 	return errors.Join(violated, unevaluated)
+}
+
+// violatedLine returns the line for a violated property in the summary that ends the output.
+func violatedLine(r property.Result) string {
+	return fmt.Sprintf("VIOLATED: %s, at event %d\n", r.Name, r.Seq)
 }
 
 // surveyRuns checks batches of runs until the time is up, or every property has a finding.

@@ -2,6 +2,8 @@ package command
 
 import (
 	"fmt"
+	"io"
+	"math/rand/v2"
 	"os"
 	"regexp"
 	"strings"
@@ -13,6 +15,7 @@ import (
 	"multipaxos/checker/tlc"
 	"multipaxos/checker/tracetlc"
 	"multipaxos/fuzz/runs"
+	"multipaxos/impl/paxos"
 	"multipaxos/impl/trace"
 	"multipaxos/internal/testutil/testenv"
 	"multipaxos/internal/verify/property"
@@ -75,11 +78,14 @@ func putSpec(t *testing.T, replacements ...string) {
 func TestOwnPropertiesOnATrace(t *testing.T) {
 	testenv.NeedTLC(t)
 	first := recordOutsideCheckout(t)
-	putMine(t, "Skips == "+skipsSlot2, slotStays, acceptedWasAsked, "Fine == []TRUE", "Live == <>TRUE")
+	putMine(t, "Skips == "+skipsSlot2, slotStays, acceptedWasAsked, "Fine == []TRUE", "Live == <>TRUE",
+		`Nested == \A n \in Members : \A s \in {replica[n].slot} : \A k \in {s + 1} : k # 3`,
+		`NestedStep == [][\A n \in Members' : \A u \in {replica'[n].slot} : u # 2]_vars`)
 	output := expect(t, 1, "trace --properties Mine.tla --segment 7 run/trace.ndjson",
 		fmt.Sprintf(`:%d: event %d, \w+: VIOLATES Skips\n`, first+1, first),
 		fmt.Sprintf(`event %d, \w+: VIOLATES Stays\n  counterexample = \[n \|-> \d\]`, first),
 		`replica\[\d\]' = \[slot \|-> 2\]`, "Fine holds at each", "not evaluated: Asked after event 7,", "not evaluated: Live",
+		`VIOLATES Nested\n  counterexample = \[((n \|-> \d|s \|-> 2|k \|-> 3)(, )?){3}\]`, `counterexample = .*u \|-> 2`,
 		"built-in properties: all evaluated")
 	assert.NotContains(t, output, "built-in properties")
 	assert.FileExists(t, "histories/out/Stays.html")
@@ -159,11 +165,21 @@ func TestPropertiesSavesARunThatReplays(t *testing.T) {
 	testenv.Need(t, testenv.CI)
 	testenv.NeedTLC(t)
 	recordOutsideCheckout(t)
-	putMine(t, "NoRestart == crashes = 0", "Fine == TRUE")
-	output := expect(t, 1, "properties --limit 1ms Mine.tla", "VIOLATED: NoRestart", "holds in these runs: Fine")
+	putMine(t, "NoRestart == crashes = 0", "Fine == TRUE", "Past == crashes >= 0")
+	output := expect(t, 1, "properties --limit 1ms Mine.tla", "VIOLATED: NoRestart",
+		`holds in these runs: Fine, at \S+ events\n`, "holds in these runs: Past, .*only the beginning of each run")
 	m := regexp.MustCompile(`(?s)(event \d+, Start: VIOLATES NoRestart).*check (verify [^\n]*)`).FindStringSubmatch(output)
 	require.NotNil(t, m, output)
-	expect(t, 1, m[2], m[1])
+	assert.Regexp(t, `\nVIOLATED: NoRestart, at event \d+\n$`, expect(t, 1, m[2], m[1]))
+}
+
+func TestScenarioRefusesProperties(t *testing.T) {
+	t.Chdir(t.TempDir())
+	putMine(t, "Never == FALSE")
+	putFile(t, "s.txt", "# A scenario.\n\ncluster 3\nbootstrap\n----\n\n")
+	expect(t, 2, "verify --properties Mine.tla s.txt", "--properties has no effect on a scenario")
+	expect(t, 2, "trace --properties Mine.tla s.txt")
+	expect(t, 2, "play --properties Mine.tla s.txt")
 }
 
 func TestSurveyKeepsTheEarliestViolation(t *testing.T) {
@@ -173,4 +189,62 @@ func TestSurveyKeepsTheEarliestViolation(t *testing.T) {
 		s.add(runs.Repro{Choices: []int{i}}, tracetlc.Verdict{Added: &property.Results{r}})
 	}
 	assert.Equal(t, []int{2}, s.findings[""].run.Choices)
+}
+
+// conflicts reports whether the first events of a trace have two Promises that disagree on a slot,
+// and a vote for another proposal than the one that is decided.
+func conflicts(t *testing.T, source tracetlc.Source, events int) (promisesDisagree, voteLoses bool) {
+	next, err := source.Open()
+	require.NoError(t, err)
+	reported, voted := map[paxos.Slot]paxos.Proposal{}, map[paxos.Slot][]paxos.Proposal{}
+	for range events {
+		e, err := next()
+		if err == io.EOF {
+			break
+		}
+		require.NoError(t, err)
+		for _, sent := range e.Sent {
+			switch m := sent.Message.(type) {
+			case paxos.Promise:
+				for slot, vote := range m.AcceptedProposals.All() {
+					earlier, ok := reported[slot]
+					promisesDisagree = promisesDisagree || ok && earlier != vote.Proposal
+					reported[slot] = vote.Proposal
+				}
+			case paxos.Accepted:
+				if vote, ok := e.State.Acceptor.Accepted.Get(m.Slot); ok {
+					voted[m.Slot] = append(voted[m.Slot], vote.Proposal)
+				}
+			case paxos.Decision:
+				for _, proposal := range voted[m.Slot] {
+					voteLoses = voteLoses || proposal != m.Proposal
+				}
+			}
+		}
+	}
+	return promisesDisagree, voteLoses
+}
+
+// The command has time for only about a hundred runs, so the conflicts of Paxos must be common in
+// the part of a run where TLC evaluates properties of messages.
+func TestShortRunsContestSlotsEarly(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 0))
+	var total, disagreements, lostVotes int
+	for _, cluster := range batchClusters {
+		_, sources, err := recordBatch(cluster, shortRuns, random)
+		require.NoError(t, err)
+		total += len(sources)
+		for _, source := range sources {
+			promisesDisagree, voteLoses := conflicts(t, source, shortRuns.history)
+			if promisesDisagree {
+				disagreements++
+			}
+			if voteLoses {
+				lostVotes++
+			}
+		}
+	}
+	t.Logf("of %d runs, %d have Promises that disagree, and %d a vote that loses", total, disagreements, lostVotes)
+	assert.Greater(t, disagreements, total/20)
+	assert.Greater(t, lostVotes, total/20)
 }

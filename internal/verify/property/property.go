@@ -25,7 +25,7 @@ type Property struct {
 	Step    bool   // the property is about steps, and not about states
 	Formula string // what must hold in each state or step, in a module that has [Set.Import]
 
-	// Witness is a TLA+ record with values of the outermost \A for which Formula is false. It is
+	// Witness is a TLA+ record with values of each leading \A for which Formula is false. It is
 	// "" if the property does not begin with \A.
 	Witness string
 

@@ -228,19 +228,23 @@ func witness(formula string, e []string) string {
 		return ""
 	}
 	var fields, arguments []string
-	set := 1
+	set, chosen := 1, fmt.Sprint("addedWitness", len(e)) // each nested \A needs another name
 	for bounds := append(slices.Clone(e[1:colon]), ","); len(bounds) > 0; {
 		comma := index(bounds, ",")
 		if !isName(bounds[0]) || comma < 0 {
 			return ""
 		}
 		fields = append(fields, fmt.Sprintf("%s : %s!%d", bounds[0], formula, set))
-		arguments = append(arguments, "addedWitness."+bounds[0])
+		arguments = append(arguments, chosen+"."+bounds[0])
 		if bounds[1] == `\in` {
 			set++
 		}
 		bounds = bounds[comma+1:]
 	}
-	return fmt.Sprintf(`CHOOSE addedWitness \in [%s] : ~%s!(%s)`,
-		strings.Join(fields, ", "), formula, strings.Join(arguments, ", "))
+	body := fmt.Sprintf("%s!(%s)", formula, strings.Join(arguments, ", "))
+	record := fmt.Sprintf(`CHOOSE %s \in [%s] : ~%s`, chosen, strings.Join(fields, ", "), body)
+	if nested := witness(body, e[colon+1:]); nested != "" {
+		return fmt.Sprintf(`CHOOSE %[1]sAll \in {%[1]s @@ (%[2]s) : %[1]s \in {%[3]s}} : TRUE`, chosen, nested, record)
+	}
+	return record
 }
