@@ -219,7 +219,8 @@ func TestNoImportOfImpl(t *testing.T) {
 			if strings.HasPrefix(path, "multipaxos/") {
 				require.Contains(t, []string{"multipaxos/internal/mutation/mutant", "multipaxos/checker/tlc",
 					"multipaxos/checker/host", "multipaxos/checker/table", "multipaxos/internal/verify/tlamodule",
-					"multipaxos/internal/system/parallel", "multipaxos/internal/testutil/testenv"},
+					"multipaxos/internal/system/parallel", "multipaxos/internal/testutil/testenv",
+					"multipaxos/internal/verify/property"},
 					path, file)
 			}
 		}
