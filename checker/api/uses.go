@@ -120,7 +120,7 @@ func (w *writer) useType(at string, t types.Type) {
 		}
 	}
 	w.useMembers(holder, fields)
-	w.useMembers(at, values)
+	w.useMembers(holder, values)
 	w.useMembers("*"+at, pointers)
 }
 
