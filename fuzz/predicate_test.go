@@ -34,7 +34,7 @@ func init() {
 	}
 }
 
-func TestFuzzerShrinksAndDrawsViolatedPredicate(t *testing.T) {
+func TestLongFuzzerShrinksAndDrawsViolatedPredicate(t *testing.T) {
 	testenv.Need(t, testenv.CI)
 	root := t.TempDir()
 	must(t, os.WriteFile(filepath.Join(root, "go.mod"), nil, 0o644))

@@ -91,7 +91,7 @@ func TestOwnPropertiesOnATrace(t *testing.T) {
 	assert.FileExists(t, "histories/out/Stays.html")
 }
 
-func TestPropertyWithoutVerdictNeverPasses(t *testing.T) {
+func TestLongPropertyWithoutVerdictNeverPasses(t *testing.T) {
 	testenv.Need(t, testenv.CI)
 	testenv.NeedTLC(t)
 	recordOutsideCheckout(t)
@@ -112,7 +112,7 @@ func TestBuiltInPropertyOfStepsKeepsItsForm(t *testing.T) {
 	}
 }
 
-func TestAddedPropertiesInModels(t *testing.T) {
+func TestLongAddedPropertiesInModels(t *testing.T) {
 	testenv.Need(t, testenv.CI)
 	testenv.NeedTLC(t)
 	t.Chdir(t.TempDir())
@@ -132,7 +132,7 @@ func TestCheckersInGoNameAddedProperties(t *testing.T) {
 	}
 }
 
-func TestStrengthenedInvariantsReachTraces(t *testing.T) {
+func TestLongStrengthenedInvariantsReachTraces(t *testing.T) {
 	testenv.Need(t, testenv.CI)
 	testenv.NeedTLC(t)
 	settings, err := tlc.ReadConfig("../../spec/TraceStrict.cfg")
@@ -161,7 +161,7 @@ func TestLongTraceSaysWhereInvariantsAreEvaluated(t *testing.T) {
 	expect(t, 1, "trace --tlc run/trace.ndjson", "only once in", fmt.Sprintf("TLC: event %d: ExecutedAtOnce", first))
 }
 
-func TestPropertiesSavesARunThatReplays(t *testing.T) {
+func TestLongPropertiesSavesARunThatReplays(t *testing.T) {
 	testenv.Need(t, testenv.CI)
 	testenv.NeedTLC(t)
 	recordOutsideCheckout(t)
