@@ -26,17 +26,55 @@ func TestShortcutsKnowEachWrite(t *testing.T) {
 	forEachWrite(t, kv.New(), "kv 1", func(command, response, key, value string) {
 		require.False(t, kvReadOnly(command), "kvReadOnly takes %q for a read", command)
 		require.Contains(t, kvKeys(command), key, "kvKeys omits a key of %q", command)
-		for _, traces := range [][]trace{kvTraces(command, response, true), kvTraces(command, "", false)} {
+		for _, response := range []string{response, ""} {
+			traces := kvTraces(command, response, response != "")
 			require.True(t, slices.ContainsFunc(traces, func(x trace) bool {
 				return x.key == key && (x.how == changed || x.how == left && x.value == value ||
 					x.how == added && strings.Contains(value, x.value))
-			}), "kvTraces does not say that %q writes %q", command, value)
+			}), "kvTraces does not say that %q writes %q when the response is %q", command, value, response)
 		}
 	})
 }
 
+// The checker drops an unanswered write whose value nobody saw, so builtin.go must also know which
+// value each response reveals.
+func TestShortcutsKnowEachRead(t *testing.T) {
+	reads := 0
+	forEachCommand(t, kv.New(), "kv 1", func(command, response string, before, _ map[string]string) {
+		key, traces := kvKeys(command)[0], kvTraces(command, response, true)
+		claimsRead := slices.ContainsFunc(traces, func(x trace) bool { return x.how == saw })
+		// A response that differs from that of an empty store depends on the key's value.
+		if claimsRead || response != kv.New().Apply(command) {
+			reads++
+			value := cmp.Or(before[key], absent)
+			require.True(t, slices.Contains(traces, trace{saw, key, value}) ||
+				slices.ContainsFunc(traces, func(x trace) bool { return x.how == changed && x.key == key }),
+				"kvTraces does not say that %q saw %q when the response is %q", command, value, response)
+		}
+	})
+	require.NotZero(t, reads)
+}
+
 // forEachWrite applies generated commands to the machine, and calls f for each entry that changes.
 func forEachWrite(t *testing.T, m paxos.StateMachine, initial string, f func(command, response, key, value string)) {
+	writes := 0
+	forEachCommand(t, m, initial, func(command, response string, before, after map[string]string) {
+		for key := range before {
+			after[key] = cmp.Or(after[key], absent)
+		}
+		for key, value := range after {
+			if value != before[key] {
+				writes++
+				f(command, response, key, value)
+			}
+		}
+	})
+	require.NotZero(t, writes)
+}
+
+// forEachCommand applies generated commands to the machine, and passes f the entries around each.
+func forEachCommand(t *testing.T, m paxos.StateMachine, initial string,
+	f func(command, response string, before, after map[string]string)) {
 	entries := func() map[string]string {
 		all := map[string]string{}
 		for entry := range strings.FieldsSeq(m.Snapshot()) {
@@ -46,7 +84,6 @@ func forEachWrite(t *testing.T, m paxos.StateMachine, initial string, f func(com
 		}
 		return all
 	}
-	writes := 0
 	for seed := range uint64(20) {
 		require.NoError(t, m.Restore(initial))
 		commands, err := edgecase.New(seed, initial, 1)
@@ -54,17 +91,7 @@ func forEachWrite(t *testing.T, m paxos.StateMachine, initial string, f func(com
 		for range 100 {
 			before, command := entries(), commands.Next()
 			response := m.Apply(command)
-			after := entries()
-			for key := range before {
-				after[key] = cmp.Or(after[key], absent)
-			}
-			for key, value := range after {
-				if value != before[key] {
-					writes++
-					f(command, response, key, value)
-				}
-			}
+			f(command, response, before, entries())
 		}
 	}
-	require.NotZero(t, writes)
 }
