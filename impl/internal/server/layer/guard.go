@@ -18,7 +18,15 @@ func Guard(m paxos.StateMachine) paxos.StateMachine { return guard{&layer[struct
 // A guard embeds a layer without a state, which forwards the optional methods.
 type guard struct{ *layer[struct{}] }
 
-func (g guard) Apply(input string) string     { return g.inner.Apply(g.checked(input)) }
+// Apply checks only the commands with which a layer leaves its zero state. All other commands of
+// the layer follow such a command or a header. A stray input that merely has a prefix thus passes.
+func (g guard) Apply(input string) string {
+	if strings.HasPrefix(input, FencePrefix+"begin {") || strings.HasPrefix(input, NamesPrefix+`{"Op":`) {
+		input = g.checked(input)
+	}
+	return g.inner.Apply(input)
+}
+
 func (g guard) Restore(snapshot string) error { return g.inner.Restore(g.checked(snapshot)) }
 
 func (g guard) checked(data string) string {

@@ -311,6 +311,13 @@ func TestStartRefuses(t *testing.T) {
 	})
 }
 
+// Release 13 let any client send such a command, which must not prevent a salvage.
+func TestGuardAcceptsAStrayCommandWithAPrefix(t *testing.T) {
+	for _, command := range []string{layer.FencePrefix + "junk", layer.FencePrefix + "1 a", layer.NamesPrefix + "junk"} {
+		require.Equal(t, command, layer.Guard(new(cell)).Apply(command))
+	}
+}
+
 func TestGuardAcceptsDataThatOnlyContainsAPrefix(t *testing.T) {
 	forEachStack(t, func(t *testing.T, s stack) {
 		m := layer.Guard(s.used(new(cell)))
