@@ -2,12 +2,12 @@
 // Invariants.tla or in a module that extends MultiPaxos.
 //
 // An added definition is a property if it is a formula without parameters, is not LOCAL, and is
-// not used by another definition. The package only reads tokens, and leaves evaluation to TLC. If
-// it misjudges a definition, then either TLC reports an error or [Set.Notes] names the definition.
+// not used by another definition or to define a model. The package only reads tokens, and leaves
+// evaluation to TLC. If it misjudges a definition, then either TLC reports an error or [Set.Notes]
+// names the definition.
 package property
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -166,7 +166,7 @@ func Find(dir, path string) (s Set, err error) {
 			return s, err
 		}
 	}
-	s.classify(all, added, expectedViolations(dir))
+	s.classify(all, added, usesInModels(dir))
 	if path != "" && s.Properties == nil && s.Skipped == nil {
 		return s, fmt.Errorf("%s defines no property: write a formula without parameters, as in Name == TRUE", path)
 	}
@@ -195,23 +195,8 @@ func readOwn(dir, path string) ([]tlamodule.Module, error) {
 	return modules, nil
 }
 
-// expectedViolations maps each property that a model of the correct protocol must violate to that
-// model. An unreadable models.json only causes more properties to be checked.
-func expectedViolations(dir string) map[string]string {
-	var models []struct{ Name, Module, Property string }
-	text, _ := os.ReadFile(filepath.Join(dir, "models.json"))
-	_ = json.Unmarshal(text, &models)
-	expected := map[string]string{}
-	for _, m := range models {
-		if m.Module == "MC.tla" || m.Module == "MultiPaxos.tla" || strings.HasPrefix(m.Name, "sometimes-") {
-			expected[m.Property] = m.Name
-		}
-	}
-	return expected
-}
-
 // classify sorts the added definitions into properties and skipped ones.
-func (s *Set) classify(all scope, added []*definition, expected map[string]string) {
+func (s *Set) classify(all scope, added []*definition, inModels map[string]string) {
 	// In "Safety == A /\ B", A and B each get a verdict.
 	list := slices.DeleteFunc(slices.Clone(added), func(d *definition) bool { return d.onlyJoins(added) })
 	user := map[string]string{}
@@ -231,8 +216,8 @@ func (s *Set) classify(all scope, added []*definition, expected map[string]strin
 			skipped.Reason = "it is a helper of " + user[d.name]
 		case !all.isFormula(d.body):
 			skipped.Reason = "it is a value, and not a formula"
-		case expected[d.name] != "" && d.instance == "":
-			skipped.Reason = "the model " + expected[d.name] + " expects a violation"
+		case inModels[d.name] != "" && d.instance == "":
+			skipped.Reason = inModels[d.name]
 		default:
 			if p, ok := all.property(d); ok {
 				s.Properties = append(s.Properties, p)

@@ -22,7 +22,8 @@ func specWith(t *testing.T, text string) string {
 	writeModule(t, dir, "Trace", "EXTENDS Invariants\nBroken == ~Agreement")
 	writeModule(t, dir, "Invariants",
 		"Decided == {m \\in msgs : m.slot > 0}\nAgreement == Decided = {}\nNothingDecided == FALSE\n"+text)
-	models := `[{"name": "reach", "module": "MC.tla", "property": "Never"}, {"module": "Flaws.tla", "property": "A"}]`
+	models := `[{"name": "reach", "module": "MC.tla", "cfg": "Reach.cfg", "property": "Never"},
+		{"module": "Flaws.tla", "property": "A"}]`
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "models.json"), []byte(models), 0o644))
 	return dir
 }
@@ -81,6 +82,43 @@ func TestHistory(t *testing.T) {
 		require.NoError(t, err)
 		assert.Equal(t, want, strings.Join(s.Properties[0].History(), " "), text)
 	}
+}
+
+// A true property that reads msgs unnoticed would be violated in the second segment of a trace.
+func TestHistoryThroughHelpers(t *testing.T) {
+	dir, own := specWith(t, ""), t.TempDir()
+	writeModule(t, own, "Lib", "Asked(s) == s \\in msgs")
+	for text, want := range map[string]string{
+		`  EXTENDS Lib  A == Asked(1)`:                   "msgs",
+		`INSTANCE Lib  A == Asked(1)`:                    "msgs",
+		`L == INSTANCE Lib  A == L!Asked(1)`:             "msgs",
+		`A == LET L == INSTANCE Lib IN L!Asked(1)`:       "msgs",
+		`LOCAL INSTANCE Sequences  A == Len(x) > 0`:      "",
+		`a \prec b == a \in msgs  A == x \prec y`:        "msgs",
+		`a ++ b == a \in msgs  A == 1 ++ 2 = TRUE`:       "msgs",
+		`A == x > 0  a \prec b == a \in msgs`:            "",
+		`a \prec b == a \in msgs  A == \A b \in S : b.x`: "",
+	} {
+		s, err := Find(dir, writeModule(t, own, "Own", text))
+		require.NoError(t, err)
+		require.Len(t, s.Properties, 1, text)
+		assert.Equal(t, want, strings.Join(s.Properties[0].History(), " "), text)
+	}
+}
+
+// A formula that bounds or defines one model would be violated in the other models.
+func TestHelpersOfModelsAreNoProperties(t *testing.T) {
+	dir := specWith(t, `A == x < 1  B == x' = 1  C == x = 0  D == TRUE  E == x > 0  F == x # 1  G == [][x' > 0]_vars`)
+	writeModule(t, dir, "MC", "MyNext == Next /\\ E")
+	config := "CONSTANT Flag <- D\nINIT C INVARIANT F\nCONSTRAINTS Other A \\* G\nACTION_CONSTRAINT B PROPERTY G"
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "Reach.cfg"), []byte(config), 0o644))
+	s, err := Find(dir, "")
+	require.NoError(t, err)
+	require.Len(t, s.Properties, 2)
+	assert.Equal(t, "FG", s.Properties[0].Name+s.Properties[1].Name)
+	assert.Len(t, s.Skipped, 5)
+	assert.Contains(t, s.Notes(), "A, because it is a helper of the model reach\n")
+	assert.Contains(t, s.Notes(), "E, because it is a helper of MC.tla\n")
 }
 
 func TestOwnModuleIsValidated(t *testing.T) {

@@ -58,6 +58,9 @@ func (s scope) read(text string) (list []*definition) {
 		}
 		tokens = append(tokens, t.Text)
 	}
+	if instantiates(tokens) {
+		s[instance] = &definition{}
+	}
 	d := &definition{}
 	for i := 0; i < len(tokens); {
 		next := skip(tokens, i)
@@ -68,7 +71,14 @@ func (s scope) read(text string) (list []*definition) {
 		switch {
 		case isName(tokens[i]) && at(tokens, equals) == "==":
 			before := at(tokens, i-1)
-			d = &definition{name: tokens[i], helper: equals > next || before == "LOCAL" || isInfix(before)}
+			name := tokens[i]
+			if isInfix(before) { // The previous definition has taken the left parameter and the operator.
+				for isInfix(at(d.body, len(d.body)-1)) {
+					d.body = d.body[:len(d.body)-1]
+				}
+				name, d.body = before, d.body[:max(len(d.body)-1, 0)]
+			}
+			d = &definition{name: name, helper: equals > next || before == "LOCAL" || isInfix(before)}
 			if next = equals + 1; d.helper || !slices.Contains(statements, before) { // not a named theorem
 				s[d.name], list = d, append(list, d)
 			}
@@ -80,6 +90,19 @@ func (s scope) read(text string) (list []*definition) {
 		i = next
 	}
 	return list
+}
+
+// instance is defined in a scope whose modules instantiate a module that is not a standard one.
+const instance = "INSTANCE"
+
+func instantiates(tokens []string) bool {
+	standard := strings.Fields("Naturals Integers Sequences FiniteSets Bags TLC")
+	for i, t := range tokens {
+		if t == instance && !slices.Contains(standard, at(tokens, i+1)) {
+			return true
+		}
+	}
+	return false
 }
 
 // at returns token i, or "" if there is none.
@@ -202,6 +225,9 @@ func (s scope) misreadStep() string {
 func (s scope) property(d *definition) (p Property, ok bool) {
 	p = Property{Name: d.name, Formula: d.instance + d.name, mentions: s.mentions(d.name)}
 	p.Step = p.mentions["'"] || p.mentions["UNCHANGED"]
+	if s[instance] != nil { // The scope lacks the definitions of an instance, which may read the past.
+		p.mentions["msgs"] = true
+	}
 	body := d.body
 	if isAlways(body) {
 		p.Formula, body = p.Formula+"!1", body[1:]

@@ -17,7 +17,7 @@ type Module struct {
 
 var (
 	comment = regexp.MustCompile(`(?s)\(\*.*?\*\)|\\\*[^\n]*`)
-	extends = regexp.MustCompile(`(?m)^EXTENDS\s+(\w+(?:\s*,\s*\w+)*)`)
+	extends = regexp.MustCompile(`(?m)(?:^|----)[ \t]*EXTENDS\s+(\w+(?:\s*,\s*\w+)*)`)
 	word    = regexp.MustCompile(`\w+`)
 )
 
