@@ -74,7 +74,7 @@ func runCut(ctx context.Context, c *cli.Command, clusterBinary string, cut real.
 		return err
 	}
 	failure := cluster.RunCut(ctx, stdout, cut)
-	if err := verifyAndReport(ctx, c, cluster.Dir, failure); err != nil {
+	if err := verifyAndReport(ctx, c, cluster, failure); err != nil {
 		return err
 	}
 	return untilCanceled(ctx, c.Name, func() error {

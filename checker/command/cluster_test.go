@@ -9,10 +9,18 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/checker/merge"
 	"multipaxos/internal/testutil/testenv"
 )
 
 // TestLongClusterKills kills nodes of a real cluster, and runs all checkers on what it recorded.
+func TestJournalsMustReachTheConvergedSlotAndMayPassIt(t *testing.T) {
+	all := merge.Replicas{{Node: 1, Slot: 8}, {Node: 2, Slot: 7}, {Node: 3, Slot: 8}}
+	assert.True(t, allReached(all, 7))
+	assert.False(t, allReached(all, 8))
+	assert.False(t, allReached(all, 0), "the nodes never converged")
+}
+
 func TestLongClusterKills(t *testing.T) {
 	testenv.Need(t, testenv.CI)
 	dir := t.TempDir()
@@ -23,7 +31,8 @@ func TestLongClusterKills(t *testing.T) {
 	code, stdout, stderr := check(t, "cluster", "--kills", "4", "--clients", "3")
 	require.Equal(t, 0, code, stdout+stderr)
 	assert.Regexp(t,
-		`(?s)4 kills, \d+ operations answered.*\nreplicas: 3 have the same state after slot \d+\n`+
+		`(?s)4 kills, \d+ operations answered.*\n`+
+			`replicas: (3 have the same state after|N1 has executed up to) slot \d+[^\n]*\n`+
 			`checksums: .*\ntrace: each .*\nhistory: one order `, stdout)
 
 	t.Setenv("PATH", filepath.Join(dir, "none"))

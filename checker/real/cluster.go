@@ -51,6 +51,8 @@ type Cluster struct {
 	Program string
 	// Nodes lists the members, sorted by name.
 	Nodes []*Node
+	// ConvergedSlot is the slot that all nodes had reached just before a complete run stopped them.
+	ConvergedSlot paxos.Slot
 
 	names []string // the names of all nodes that were ever members
 	urls  []string // the URLs of the initial members
@@ -388,7 +390,13 @@ func (c *Cluster) finish(ctx context.Context, l *load) error {
 	if err := l.stopAndVerify(ctx); err != nil {
 		return err
 	}
-	if err := c.await(ctx, "the nodes to converge", converged); err != nil {
+	if err := c.await(ctx, "the nodes to converge", func(all []*member.Status) bool {
+		if !converged(all) {
+			return false
+		}
+		c.ConvergedSlot = all[0].Slot
+		return true
+	}); err != nil {
 		return err
 	}
 	c.Stop(syscall.SIGTERM)
