@@ -19,7 +19,8 @@ var (
 )
 
 // usesInModels maps each name that a model of the correct protocol uses as a helper, or must
-// violate, to a description of that use. An unreadable file only causes more properties to be checked.
+// violate, to a description of that use. An unreadable file only causes more properties to be
+// checked.
 func usesInModels(dir string) map[string]string {
 	read := func(name string) []byte {
 		text, _ := os.ReadFile(filepath.Join(dir, name))
