@@ -169,6 +169,14 @@ func TestSpecFlags(t *testing.T) {
 	}
 }
 
+func TestSpecRefusesFlagsThatEvaluateNoProperty(t *testing.T) {
+	for _, flag := range []string{"--list", "--mark-stale", "--mutants 1", "--distributed 2"} {
+		code, _, stderr := check(t, strings.Fields("spec --properties ../../spec/Invariants.tla "+flag)...)
+		require.Equal(t, 2, code)
+		require.Contains(t, stderr, "--properties cannot be combined with "+strings.Fields(flag)[0])
+	}
+}
+
 func TestLongSpecReplaysCounterexampleOfRelease3(t *testing.T) {
 	testenv.Need(t, testenv.CI)
 	testenv.NeedTLC(t)
