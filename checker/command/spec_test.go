@@ -157,23 +157,21 @@ func TestBugIDsSelectModelsAndVariants(t *testing.T) {
 }
 
 func TestSpecFlags(t *testing.T) {
+	const properties = "--properties ../../spec/Invariants.tla "
 	for flags, want := range map[string]string{
 		"--distributed 0":         "--distributed must be between 1 and 64",
 		"--distributed 2 --repin": "mutually exclusive",
 		"--mutants 0":             "--mutants must be at least 1",
 		"--mutants 1 votes":       "--mutants cannot be combined with",
+
+		properties + "--list":          "--properties cannot be combined with --list",
+		properties + "--mark-stale":    "--properties cannot be combined with --mark-stale",
+		properties + "--mutants 1":     "--properties cannot be combined with --mutants",
+		properties + "--distributed 2": "--properties cannot be combined with --distributed",
 	} {
 		code, _, stderr := check(t, strings.Fields("spec "+flags)...)
 		require.Equal(t, 2, code)
 		require.Contains(t, stderr, want)
-	}
-}
-
-func TestSpecRefusesFlagsThatEvaluateNoProperty(t *testing.T) {
-	for _, flag := range []string{"--list", "--mark-stale", "--mutants 1", "--distributed 2"} {
-		code, _, stderr := check(t, strings.Fields("spec --properties ../../spec/Invariants.tla "+flag)...)
-		require.Equal(t, 2, code)
-		require.Contains(t, stderr, "--properties cannot be combined with "+strings.Fields(flag)[0])
 	}
 }
 
