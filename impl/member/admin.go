@@ -86,7 +86,7 @@ func (m *Member) Promote(ctx context.Context) error {
 // Remove first catches up, as Read does. It fails with ErrFewVotes unless a majority of the
 // remaining members responds and can vote now, or if it would leave the quarantined members in the
 // majority. A member does not count before it has applied its own admission. Nor does a member
-// count while it lags: it is at its limit of votes, or is catching up and over 64 slots behind. Such
+// count while it lags: it is at its limit of votes, or is over 64 slots and over 1 MiB behind. Such
 // a lag does not prevent the removal of a member that is down or has no vote. After an error that
 // does not wrap ErrUnknown, this call has not changed the membership.
 //

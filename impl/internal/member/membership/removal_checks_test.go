@@ -2,6 +2,7 @@ package membership
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -51,6 +52,16 @@ func TestRemovalIsProposedOnlyIfAHealthyQuorumRemains(t *testing.T) {
 	none, behind := func(*removalTest) {}, func(a *removalTest) { a.isBehind = true }
 	inSlot100 := func(a *removalTest) { a.node.Replica.Slot = 100 }
 	fit := peermsg.Condition{CanLead: true}
+	// lagOf retains 128 decisions from slot 1 on, which cost the given bytes together.
+	lagOf := func(bytes int) func(*removalTest) {
+		return func(a *removalTest) {
+			p := paxos.Proposal{Input: strings.Repeat("x", bytes/128-base.CostOf(paxos.Proposal{}))}
+			for r := a.node.Replica; r.Slot <= 128; r.Slot++ {
+				r.Decisions.Put(r.Slot, p)
+			}
+		}
+	}
+	inSlot1 := conditions{1: fit, 2: {Recoverable: 1}, 3: fit}
 	for name, test := range map[string]struct {
 		running  conditions
 		setup    func(*removalTest)
@@ -78,6 +89,8 @@ func TestRemovalIsProposedOnlyIfAHealthyQuorumRemains(t *testing.T) {
 		"N2 is 64 slots behind":  {conditions{1: fit, 2: {Recoverable: 36}, 3: fit}, inSlot100, true, ""},
 		"N2 behind, N3 down":     {conditions{1: fit, 2: {}}, inSlot100, true, ""},
 		"N2 behind, quarantined": {conditions{1: fit, 2: bad, 3: fit}, inSlot100, true, ""},
+		"N2 is 1 MiB behind":     {inSlot1, lagOf(1 << 20), true, ""},
+		"N2 is further behind":   {inSlot1, lagOf(1<<20 + 128), false, "[N2] cannot"},
 	} {
 		a := newRemovalTest(t, 1)
 		test.setup(a)
