@@ -5,5 +5,5 @@ import "embed"
 
 // Files holds the modules, models.json, and the configurations of the models.
 //
-//go:embed *.tla *.cfg models.json unreached.txt models/*.cfg flaws/*.cfg reads/*.cfg
+//go:embed [^.]*.tla [^.]*.cfg models.json unreached.txt models/[^.]*.cfg flaws/[^.]*.cfg reads/[^.]*.cfg
 var Files embed.FS

@@ -36,7 +36,7 @@ func TestReadmesListAllPackages(t *testing.T) {
 		if entry.Name() == "testdata" || strings.HasPrefix(entry.Name(), ".") {
 			return fs.SkipDir
 		}
-		sources, _ := fs.Glob(tree, path.Join(dir, "*.go"))
+		sources, _ := fs.Glob(tree, path.Join(dir, "[^.]*.go"))
 		_, noModule := fs.Stat(tree, path.Join(dir, "go.mod"))
 		isGroup := noModule == nil || entry.Name() == "examples"
 		if (len(sources) > 0 || isGroup) && !isListed(dir) {

@@ -136,7 +136,7 @@ func hasFiles(pattern string) bool {
 
 // packageDeclares reports whether dir has a package that declares the name, which may be empty.
 func packageDeclares(t *testing.T, dir, name string) bool {
-	sources, _ := filepath.Glob(filepath.Join(root, dir, "*.go"))
+	sources, _ := filepath.Glob(filepath.Join(root, dir, "[^.]*.go"))
 	x := &nameIndex{map[string]bool{}, map[string][]string{}, map[string][]string{}}
 	pkg := ""
 	for _, path := range sources {

@@ -18,7 +18,7 @@ import (
 func TestHandlersKnowNoEarlierVersion(t *testing.T) {
 	flags := []string{"Earlier", "FixedVoters", "Version4", "Version5", "Version6", "Version7", "Version9",
 		"Version10", "Version11", "Version12"}
-	names, err := filepath.Glob("*.go")
+	names, err := filepath.Glob("[^.]*.go")
 	require.NoError(t, err)
 	var functions []*ast.FuncDecl
 	var overridden []string

@@ -209,7 +209,7 @@ func TestCounterexampleFormat(t *testing.T) {
 // The model is written from the specification alone, so it must not import the implementation. Nor
 // may it import package space, whose state counts it verifies.
 func TestNoImportOfImpl(t *testing.T) {
-	files, err := filepath.Glob("*.go")
+	files, err := filepath.Glob("[^.]*.go")
 	require.NoError(t, err)
 	for _, file := range files {
 		parsed, err := parser.ParseFile(token.NewFileSet(), file, nil, parser.ImportsOnly)
@@ -284,7 +284,7 @@ func TestEveryOperatorHasGoFunction(t *testing.T) {
 	require.NoError(t, tlc.ReadDefinitions(spec+"/Reduction.tla", definitions))
 	require.Greater(t, len(definitions), 100)
 	var code []byte
-	files, err := filepath.Glob("*.go")
+	files, err := filepath.Glob("[^.]*.go")
 	require.NoError(t, err)
 	for _, file := range files {
 		if text, err := os.ReadFile(file); err == nil && !strings.HasSuffix(file, "_test.go") {

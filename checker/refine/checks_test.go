@@ -56,7 +56,7 @@ func skipsAnyTest(pattern string) bool {
 
 // failsCalls returns the positions of all calls to fails.
 func failsCalls() (list []string, err error) {
-	files, err := filepath.Glob("*.go")
+	files, err := filepath.Glob("[^.]*.go")
 	if err != nil {
 		return nil, err
 	}

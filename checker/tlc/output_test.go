@@ -18,7 +18,7 @@ var update = flag.Bool("update", false, "rewrite golden files")
 // TestRecordedOutput reads outputs of TLC 2.18 recorded with -tool. The first line of each is "exit
 // CODE MODULE CFG".
 func TestRecordedOutput(t *testing.T) {
-	recordings, err := filepath.Glob("testdata/output/*.txt")
+	recordings, err := filepath.Glob("testdata/output/[^.]*.txt")
 	require.NoError(t, err)
 	require.NotEmpty(t, recordings)
 	for _, path := range recordings {

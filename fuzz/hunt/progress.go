@@ -14,7 +14,7 @@ import (
 // savedProbes has schedules that fail with the mutant of the same name. Random probes take thousands
 // of calls to find some of those.
 //
-//go:embed probes/*.txt
+//go:embed probes/[^.]*.txt
 var savedProbes embed.FS
 
 // checkProgress runs all saved probes, whatever the limit, and then walks with probes.

@@ -26,7 +26,7 @@ func TestMutantsCompile(t *testing.T) {
 	require.NoError(t, err)
 	// A test binary that was built with -trimpath does not know GOROOT.
 	gobuild.Default.GOROOT = strings.TrimSpace(string(goroot))
-	paths, err := filepath.Glob(filepath.Join(moduleRoot, pkg, "*.go"))
+	paths, err := filepath.Glob(filepath.Join(moduleRoot, pkg, "[^.]*.go"))
 	require.NoError(t, err)
 	files := token.NewFileSet()
 	config := types.Config{Importer: importer.ForCompiler(files, "source", nil)}

@@ -31,7 +31,7 @@ import (
 	"multipaxos/internal/mutation/mutant"
 )
 
-//go:embed bugs/*.diff
+//go:embed bugs/[^.]*.diff
 var bugs embed.FS
 
 // A Bug is a mutant of the protocol.

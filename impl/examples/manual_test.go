@@ -44,7 +44,7 @@ func codeBlocks(t *testing.T, section, language string) (blocks []string) {
 }
 
 func TestManualQuotesTheExamples(t *testing.T) {
-	paths, err := filepath.Glob("*/*.go")
+	paths, err := filepath.Glob("*/[^.]*.go")
 	require.NoError(t, err)
 	var source strings.Builder
 	for _, path := range paths {

@@ -18,7 +18,7 @@ var update = flag.Bool("update", false, "rewrite the golden files; review the di
 // TestScenario plays the scenarios in testdata, whose format package play describes. With -update
 // it rewrites their expected output.
 func TestScenario(t *testing.T) {
-	files, err := filepath.Glob("testdata/*.txt")
+	files, err := filepath.Glob("testdata/[^.]*.txt")
 	require.NoError(t, err)
 	require.NotEmpty(t, files, "no scenario scripts")
 	for _, file := range files {

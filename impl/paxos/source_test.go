@@ -96,7 +96,7 @@ type parsed struct {
 
 func parseFiles(t *testing.T, keep func(name string) bool) parsed {
 	p := parsed{set: token.NewFileSet()}
-	names, err := fs.Glob(os.DirFS("."), "*.go")
+	names, err := fs.Glob(os.DirFS("."), "[^.]*.go")
 	require.NoError(t, err)
 	for _, name := range names {
 		if keep(name) {

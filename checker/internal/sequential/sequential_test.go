@@ -79,7 +79,7 @@ func TestModelsAgreeWithMachines(t *testing.T) {
 func TestEveryVerbIsDrawn(t *testing.T) {
 	constant := regexp.MustCompile(`\b[Vv]erb\w+ += "(.+?)"`)
 	for name := range pairs {
-		paths, err := filepath.Glob("../../../impl/" + name + "/*.go")
+		paths, err := filepath.Glob("../../../impl/" + name + "/[^.]*.go")
 		require.NoError(t, err)
 		var verbs [][]string
 		for _, path := range paths {

@@ -241,7 +241,7 @@ func TestLongGeneratedEtcdAgainstBruteForce(t *testing.T) {
 // TestRecordedEtcdReports checks reports of a real etcd, and then changes one value at a time. It
 // leaves revisions of the store alone, because a read may be valid at several.
 func TestRecordedEtcdReports(t *testing.T) {
-	archives, err := filepath.Glob(filepath.Join("testdata", "etcd", "*.zip"))
+	archives, err := filepath.Glob(filepath.Join("testdata", "etcd", "[^.]*.zip"))
 	require.NoError(t, err)
 	require.Len(t, archives, 5)
 	// These patterns rely on the indentation. Events belong to watches; Metadata is not read.

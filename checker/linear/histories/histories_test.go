@@ -94,7 +94,7 @@ func TestGeneratedHistoriesInEachFormat(t *testing.T) {
 // The directories of testdata are named after the verdict of their histories.
 func TestSampleHistories(t *testing.T) {
 	for _, verdict := range []linear.Verdict{linear.Linearizable, linear.Violation} {
-		paths, err := filepath.Glob(filepath.Join("testdata", verdict.String(), "*"))
+		paths, err := filepath.Glob(filepath.Join("testdata", verdict.String(), "[^.]*"))
 		require.NoError(t, err)
 		require.NotEmpty(t, paths)
 		for _, path := range paths {
@@ -346,7 +346,7 @@ func catch(parse func()) (err error) {
 // Saving a file in an editor must not change its verdict or its operations.
 func TestLineEndingsAndBOM(t *testing.T) {
 	for _, verdict := range []string{"linearizable", "violation"} {
-		paths, err := filepath.Glob(filepath.Join("testdata", verdict, "*.*"))
+		paths, err := filepath.Glob(filepath.Join("testdata", verdict, "[^.]*.*"))
 		require.NoError(t, err)
 		for _, path := range paths {
 			content, err := os.ReadFile(path)
@@ -403,7 +403,7 @@ func TestRunsInJepsenStore(t *testing.T) {
 }
 
 func FuzzParse(f *testing.F) {
-	paths, _ := filepath.Glob(filepath.Join("testdata", "*", "*.*"))
+	paths, _ := filepath.Glob(filepath.Join("testdata", "*", "[^.]*.*"))
 	for _, path := range paths {
 		content, err := os.ReadFile(path)
 		if err != nil {

@@ -20,7 +20,7 @@ import (
 
 // parseComponents returns the source files of each package below this directory, without tests.
 func parseComponents(t *testing.T) map[string][]*ast.File {
-	paths, err := filepath.Glob("*/*.go")
+	paths, err := filepath.Glob("*/[^.]*.go")
 	require.NoError(t, err)
 
 	components := map[string][]*ast.File{}

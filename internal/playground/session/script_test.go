@@ -34,7 +34,7 @@ func followToEnd(t *testing.T, s *Session, v *View) *View {
 
 // Each lesson ends by its own moves, and also if the reader makes two of them in the other order.
 func TestLessonsEndByAnyRoute(t *testing.T) {
-	paths, err := filepath.Glob("../lessons/*.txt")
+	paths, err := filepath.Glob("../lessons/[^.]*.txt")
 	require.NoError(t, err)
 	require.NotEmpty(t, paths)
 	for _, path := range paths {

@@ -107,7 +107,7 @@ func TestLongVerdictsAgreeWithVotes(t *testing.T) {
 		return
 	}
 
-	paths, err := filepath.Glob("../challenges/*.txt")
+	paths, err := filepath.Glob("../challenges/[^.]*.txt")
 	require.NoError(t, err)
 	tests, err := zoo.BuildTestTogether(t.Context(), "../../..", t.TempDir(), "./internal/playground/session")
 	require.NoError(t, err)

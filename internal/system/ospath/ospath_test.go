@@ -104,7 +104,7 @@ func TestServerDoesNotCleanPathsAsText(t *testing.T) {
 		"impl/cmd/*", "impl/command", "impl/disk", "impl/httpapi", "impl/journal", "impl/member", "impl/transport",
 		"impl/internal/member/*", "impl/internal/server/*",
 	} {
-		files, _ := filepath.Glob("../../../" + dir + "/*.go")
+		files, _ := filepath.Glob("../../../" + dir + "/[^.]*.go")
 		require.NotEmpty(t, files, dir)
 		for _, file := range files {
 			source, err := os.ReadFile(file)

@@ -27,7 +27,7 @@ func TestAddedRowOfInvariantsIsRefused(t *testing.T) {
 
 // An invariant that is written as a function, but listed nowhere, would be checked by nothing.
 func TestEveryFunctionOfInvariantsIsUsed(t *testing.T) {
-	files, err := filepath.Glob("../../../checker/model/*.go")
+	files, err := filepath.Glob("../../../checker/model/[^.]*.go")
 	require.NoError(t, err)
 	declaredIn, mentions := map[string]string{}, map[string]int{}
 	for _, file := range append(files, "predicates.go") {

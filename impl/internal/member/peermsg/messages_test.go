@@ -18,7 +18,7 @@ import (
 
 // messageTypes returns the names of the types in this package that have a Kind method.
 func messageTypes(t *testing.T) (names []string) {
-	paths, err := filepath.Glob("*.go")
+	paths, err := filepath.Glob("[^.]*.go")
 	require.NoError(t, err)
 	for _, path := range paths {
 		file, err := parser.ParseFile(token.NewFileSet(), path, nil, parser.SkipObjectResolution)
