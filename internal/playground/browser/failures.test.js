@@ -35,7 +35,7 @@ test('a reader gets from Porcupine’s page to the faulty handler, and tries ano
   const [{ fragment }] = await stagesOf(page, 'lowest-vote.history.html');
   await page.goto(new URL(fragment, pageURL).href);
   await idle(page);
-  assert.equal(await textOf(page, '#verdict'), '✗ not allowed by the specification');
+  assert.equal(await textOf(page, '#verdict'), '✗ not allowed by the Go specification');
   assert.match(await textOf(page, '#sources figcaption'), /^Go: Scout\.HandlePromise/);
   assert.match(await textOf(page, '#sources ins'), /BallotNum\.Less/);
   assert.match(await textOf(page, '#nodes'), /alice=\d+/);

@@ -54,7 +54,7 @@ test('a challenge can be won through the menus, and the page says what a client 
   assert.ok(await page.isVisible('.diff pre'));
   await chooseInMenu(page, 'N2', 'Try to lead');
   await click(page, '#settle');
-  assert.match(await textOf(page, '#checks .failed'), /TLA\+ validator.*ReceivePromise/);
+  assert.match(await textOf(page, '#checks .failed'), /Go specification.*ReceivePromise/);
   await click(page, '#checks .failed button');
   await click(page, '#show-code');
   assert.match(await textOf(page, '#sources del'), /m\.AcceptedProposals\.Get\(slot\)/);

@@ -38,7 +38,7 @@ export function drawCode() {
   fill(byId('sources'),
     sourcePane('Go', go, linesWithBug(go), GO_TOKENS),
     tla ? sourcePane('TLA+', tla, tla.text.split('\n').map(text => ({ text })), TLA_TOKENS)
-      : element('p.dim', {}, 'The specification has no operator for this handler, which only affects timing.'));
+      : element('p.dim', {}, 'The TLA+ specification has no operator for this handler, which only affects timing.'));
 
   const change = /** @type {HTMLElement | null} */ (byId('sources').querySelector('ins, del'));
   change?.parentElement?.scrollTo(0, change.offsetTop - 50);

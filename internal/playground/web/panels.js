@@ -44,9 +44,10 @@ function drawStep() {
   const isWrong = spec.state === 'failed' && spec.position >= step.position;
   const departure = app.place.challenge && app.place.bug
     ? `The bug has struck, ${isWrong ? 'in this step' : `at ${stepName(spec.position)}`}.`
-    : isWrong ? '✗ not allowed by the specification' : `✗ left the specification at ${stepName(spec.position)}`;
+    : isWrong ? '✗ not allowed by the Go specification'
+    : `✗ left the Go specification at ${stepName(spec.position)}`;
   fill(byId('verdict'), hasBegun && !app.place.lesson?.bug && element(`span.${spec.state}`, {}, {
-    passed: app.place.lesson ? '' : '✓ allowed by the specification',
+    passed: app.place.lesson ? '' : '✓ allowed by the Go specification',
     failed: departure,
     unknown: '',
   }[spec.state]));
@@ -97,7 +98,7 @@ function drawChecks() {
     state === 'failed' && position <= start && app.place.bug
       ? 'That is expected: the bug was already on. Now make it do harm. ' : '';
   /** @type {[string, Check][]} */
-  const checks = [['TLA+ validator', spec], ['Safety rules', safety], ['Linearizability', history]];
+  const checks = [['Go specification', spec], ['Safety rules', safety], ['Linearizability', history]];
   fill(byId('checks'), ...checks.map(([name, { state, text, position }]) => element(`li.${state}`, {},
     element('b', {}, `${STATE_SIGNS[state]} ${name}`),
     state === 'failed' && ' at ',
