@@ -2,6 +2,7 @@ package docs
 
 import (
 	"flag"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -20,7 +21,7 @@ import (
 var update = flag.Bool("update", false, "rewrite the generated parts of README.md")
 
 // TestDocs checks that the README quotes the current handler and TLA+ operator, and that its counts
-// agree with their sources.
+// and its links to lines agree with their sources.
 func TestDocs(t *testing.T) {
 	handler := regexp.MustCompile(`(?ms)^func \(a \*Acceptor\) HandlePrepare\(.*?^}\n`).
 		FindString(read(t, root+"/impl/paxos/acceptor.go"))
@@ -30,8 +31,59 @@ func TestDocs(t *testing.T) {
 	require.NotEmpty(t, operator)
 	quote := "```go\n" + handler + "```\n\n```tla\n" + operator + "```\n"
 	require.NoError(t, Check(root+"/README.md", "handler", quote, *update))
+	require.NoError(t, Check(root+"/README.md", "roles", roles(t), *update))
 	require.NoError(t, Check(root+"/docs/verify/README.md", "bugs", bugCounts(t), *update))
 	require.NoError(t, Check(root+"/README.md", "sizes", sizes(t), *update))
+}
+
+// roles returns the README's table of the five files of plain Multi-Paxos. Each operator links to
+// the line that defines it.
+func roles(t *testing.T) string {
+	table, lines := "", 0
+	for _, r := range []struct{ role, job, module, operators string }{
+		{"Acceptor", "promises and votes", "MultiPaxos", "HandlePrepare HandleAccept"},
+		{"Scout", "collects promises (phase 1)", "MultiPaxos", "SendPrepare HandlePromise"},
+		{"Commander", "collects votes (phase 2)", "MultiPaxos", "SendAccept HandleAccepted"},
+		{"Leader", "chooses what to propose", "MultiPaxos", "HandleAdopted HandlePropose"},
+		{"Replica", "submits commands, and executes decisions", "Replica", "HandleInvoke HandleDecision"},
+	} {
+		file, module := strings.ToLower(r.role)+".go", "spec/"+r.module+".tla"
+		code := read(t, root+"/impl/paxos/"+file)
+		lines += strings.Count(code, "\n")
+
+		var links []string
+		for name := range strings.FieldsSeq(r.operators) {
+			require.True(t, strings.Contains(code, "*"+r.role+") "+name+"("), "%s has no method %s", file, name)
+			before, _, isDefined := strings.Cut(read(t, root+"/"+module), "\n"+r.role+name+"(")
+			require.True(t, isDefined, "%s does not define %s", module, r.role+name)
+			links = append(links, linkToLine(t, r.role+name, module, 2+strings.Count(before, "\n")))
+		}
+		table += fmt.Sprintf("| [%s](impl/paxos/%[1]s) | %s | %s |\n", file, r.job, strings.Join(links, ", "))
+	}
+	return fmt.Sprintf("Plain Multi-Paxos is five files, with about %d lines in all:\n\n"+
+		"| file | role | in TLA+ |\n|---|---|---|\n%s", statedSize(t, `about (\d+) lines in all`, lines), table)
+}
+
+// lineTolerance is how far a link may drift from its line, so that few edits need make docs.
+const lineTolerance = 5
+
+// linkToLine returns a link to a line of a file, or the README's link if that is close enough.
+func linkToLine(t *testing.T, text, file string, line int) string {
+	prefix := fmt.Sprintf("[%s](%s#L", text, file)
+	stated, ok := findNumber(read(t, root+"/README.md"), regexp.QuoteMeta(prefix)+`(\d+)`)
+	if ok && !*update && max(stated-line, line-stated) <= lineTolerance {
+		line = stated
+	}
+	return fmt.Sprintf("%s%d)", prefix, line)
+}
+
+// The README names the only handler that the specification omits, which a test of impl/paxos lists.
+func TestReadmeNamesUnspecifiedHandler(t *testing.T) {
+	omitted := regexp.MustCompile(`notInSpec = \[\]string\{"([\w.]+)"\}`).
+		FindStringSubmatch(read(t, root+"/impl/paxos/source_test.go"))
+	require.NotNil(t, omitted, "notInSpec no longer has exactly one handler: correct README.md")
+	require.True(t, strings.Contains(read(t, root+"/README.md"), "except `"+omitted[1]+"`"),
+		"README.md does not name %s", omitted[1])
 }
 
 // An exercise is the README's instruction to delete a line of the protocol.
