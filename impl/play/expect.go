@@ -1,9 +1,11 @@
 package play
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"multipaxos/impl/paxos"
 )
@@ -24,6 +26,8 @@ func (w *World) doExpect(words []string) error {
 			return failf("no such message has been sent")
 		}
 		return nil
+	case "timer":
+		return w.expectTimer(words[1:])
 	case "down":
 		m, err := w.member(strings.Join(words[1:], " "))
 		if err == nil && m.Node != nil {
@@ -58,6 +62,27 @@ func (w *World) expectChosen(words []string) error {
 		}
 	}
 	return failf("no majority has voted for that in one ballot")
+}
+
+// expectTimer checks the time of a pending timer. Scenarios have no clock, so no step shows it.
+func (w *World) expectTimer(words []string) error {
+	want, err := time.ParseDuration(words[len(words)-1])
+	if len(words) != 3 || err != nil {
+		return errors.New(`expected a node, a timer and a time, as in "expect timer N2 ElectionTimeout 50ms"`)
+	}
+	m, err := w.runningMember(words[0])
+	if err != nil {
+		return err
+	}
+	due := m.matchingTimers(words[1:2])
+	if len(due) == 0 {
+		return failf("%v has no such timer; it has %s", m.Address, m.describeTimers())
+	}
+	if got := m.delays[due[0].Kind]; got != want {
+		describe := func(d time.Duration) string { return fmt.Sprintf("%v sets its %v to %v", m.Address, due[0].Kind, d) }
+		return expectationError{text: describe(got), expected: describe(want), found: describe(got)}
+	}
+	return nil
 }
 
 // describeResponses says which responses there are to the request that want responds to.

@@ -55,6 +55,8 @@ func Verbs() []Verb {
 		{"expect", "expect sent N2->N1 Accepted", "fail unless such a message was ever sent", 2, more, (*World).doExpect},
 		{"expect", `expect chosen slot=2 "add x 5"`, "fail unless a majority has voted for this in one ballot",
 			2, more, (*World).doExpect},
+		{"expect", "expect timer N2 FollowTimeout 250ms", "fail unless this timer was last set to this time",
+			2, more, (*World).doExpect},
 		{"compact", "compact N1 slot=3 window=1", "write a checkpoint before this slot, and keep so many slots below it",
 			3, 3, (*World).doCompact},
 		{"status", "status N1 Leader", "print the state of one role of a node, or of all", 1, more, (*World).doStatus},

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/trace"
@@ -50,6 +51,8 @@ type Member struct {
 	disks   int             // number of disks that the member has had
 	read    *Call           // its last read
 	reached paxos.Slot      // World.reached when that read began
+
+	delays map[paxos.TimerKind]time.Duration // the time to which it has last set each kind of timer
 }
 
 // maxSteps limits each line of a scenario, in case its messages never settle.
@@ -76,7 +79,7 @@ func (w *World) createCluster(n, founders int) error {
 	w.ballots = ballots.Record{}
 	for a := paxos.Address(1); a <= paxos.Address(n); a++ {
 		w.config.Contacts = append(w.config.Contacts, a)
-		m := &Member{Address: a}
+		m := &Member{Address: a, delays: map[paxos.TimerKind]time.Duration{}}
 		m.format()
 		w.Members = append(w.Members, m)
 	}
@@ -143,6 +146,7 @@ func (w *World) step(m *Member, cause *trace.Cause, run func(out *paxos.Out)) er
 	m.Alarms = slices.DeleteFunc(m.Alarms, m.isVoid)
 	for _, a := range out.Alarms {
 		m.Alarms = append(m.Alarms, a.Timer)
+		m.delays[a.Timer.Kind] = a.After
 	}
 	w.noteExecuted(m)
 
