@@ -55,7 +55,7 @@ func TestOutbidCallDoesNotPass(t *testing.T) {
 
 	var tally probe.Tally
 	tally.Count(*o.Probed)
-	assert.Equal(t, probe.Tally{Outbid: 1, OutbidShort: 1, Steps: o.Probed.Steps}, tally)
+	assert.Equal(t, probe.Tally{Outbid: 1, Steps: o.Probed.Steps}, tally)
 }
 
 func TestLearnerIsServedAfterAFailover(t *testing.T) {

@@ -72,6 +72,10 @@
 // that an invariant is violated: the driver must stop using the node. After a crash, [NewNode]
 // recovers from the log.
 //
+// A crash must drop the messages that the node has sent to itself. Safety does not depend on that,
+// but a node that gets its own Prepare after a restart follows itself again. The next proposal then
+// makes it start a ballot, so a node that kept crashing could block a healthy majority.
+//
 // The operator decides which node bootstraps a cluster: seed is true for that one node, until it
 // has written its first Checkpointed. An empty disk does not justify it, because it may have
 // replaced a lost one. A node that bootstraps again creates a second cluster, which knows nothing

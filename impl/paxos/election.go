@@ -14,8 +14,9 @@ import "time"
 //	any        a decision, or a new ballot      trusting                   trustLeader
 //	any        a heartbeat while it is idle     trusting                   HandleActive
 //
-// A decision counts when it is executed. A stalled Replica sends Stalled to all members. Each voter
-// that neither leads nor campaigns counts these reports, unless a ballot is on trial (trial.go):
+// A decision counts when it is executed, and a new ballot only if it gets a trial (trial.go). A
+// stalled Replica sends Stalled to all members. Each voter that neither leads nor campaigns counts
+// these reports, unless a ballot is on trial:
 //
 //	any        Stalled from a quorum            planned                    HandleStalled
 //	planned    a decision, or a new ballot      calledOff                  trustLeader
@@ -36,6 +37,7 @@ type election struct {
 	prevStalled Addresses // nodes that sent Stalled between the last two ticks
 	heard       Addresses // nodes that have sent Stalled since the last decision or new ballot
 	plan        campaignPlan
+	lateUntil   Slot // the node campaigns late until it has executed this slot; see holdBack
 }
 
 // A campaignPlan says whether an ElectionTimeout is pending, and what it is to do. Timers cannot be
@@ -54,6 +56,9 @@ const stallTicks = 4
 // campaignSpacing is the time between the planned campaigns of two nodes. On short links, the first
 // node's Prepare arrives within it, and calls off the second campaign.
 const campaignSpacing = LeaderTimeout / 20
+
+// lateRanks is how many times campaignSpacing a late campaign waits in addition; see holdBack.
+const lateRanks = 15
 
 func (r *Replica) isStalled() bool { return r.election.silentTicks >= stallTicks }
 
@@ -97,6 +102,9 @@ func (r *Replica) HandleStalled(from Address, m Stalled, out *Out) {
 	if r.election.plan == unplanned {
 		// The order rotates with the ballot, so that candidates do not preempt each other forever.
 		rank := (uint64(r.node.Self) + r.node.Acceptor.BallotNum.round()) % max(uint64(len(r.peers())), 1)
+		if r.Slot <= r.election.lateUntil && len(r.peers()) > 1 {
+			rank += lateRanks
+		}
 		out.After(campaignSpacing*time.Duration(rank), ElectionTimeout)
 	}
 	r.election.plan = planned
@@ -128,13 +136,26 @@ func (r *Replica) Campaign(out *Out) {
 // resign makes a leader or candidate that has restarted follow a peer. Otherwise any proposal would
 // make it start a ballot, and if it kept crashing, nobody else would get a turn.
 //
-// The node's own ballot is dead, and an election may need its Stalled. So it stalls after half the
-// usual time, which is enough for a successor's heartbeat to arrive.
-//
 // Spec: ReplicaResign.
 func (r *Replica) resign(d *Durable) {
 	if r.Leader == r.node.Self && d.Scouted != NullBallot {
 		r.Leader = nextPeer(r.peers(), r.node.Self, r.Leader)
+	}
+}
+
+// holdBack makes a node that crashed during its own ballot campaign later than the others. On slow
+// links, all nodes campaign before any Prepare arrives, and the highest ID wins. If that node
+// crashed after each victory, it would win again and again, and decide nothing. With the delay, the
+// Prepare of a healthy node arrives first, and calls off the late campaign.
+//
+// The delay applies until the node has executed a slot beyond those on its disk. Earlier slots show
+// no progress, because a restarted node may execute them again.
+//
+// The node's own ballot is dead, and an election may need its Stalled. So it stalls after half the
+// usual time, which is enough for a successor's heartbeat to arrive.
+func (r *Replica) holdBack(d *Durable) {
+	if d.Scouted != NullBallot && !d.Scouted.Less(d.BallotNum) {
+		r.election.lateUntil = max(d.Accepted.Last()+1, r.Slot)
 		r.election.silentTicks += stallTicks / 2
 	}
 }

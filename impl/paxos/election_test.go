@@ -188,6 +188,29 @@ func TestWriteIsNotStuckBehindALeaderThatKeepsCrashing(t *testing.T) {
 	c.serves(call, 2*failover)
 }
 
+// A node that crashed during its own ballot campaigns late. On these links all nodes would campaign
+// together, and N3 would win each time.
+func TestWriteIsNotStuckBehindAWinnerThatKeepsCrashing(t *testing.T) {
+	c := newTestbed(t, 3)
+	c.delay = FollowInterval
+	c.campaign(3)
+	c.onSend = func(e Envelope) {
+		if carries[Active](e) && e.From == 3 && e.To == 3 {
+			c.after(0, func() { c.restart(3) })
+		}
+	}
+	c.wait(c.delay)
+	c.serves(c.write(1), 3*failover)
+}
+
+// A node that campaigns late still campaigns, and not much later. Only N1 reaches the others.
+func TestWriteIsServedIfOnlyARestartedLeaderCanWin(t *testing.T) {
+	c := newTestbed(t, 5)
+	c.lose = func(e Envelope) bool { return e.From != 1 && e.To != 1 }
+	c.restart(1)
+	c.serves(c.write(1), failover+3*FollowInterval)
+}
+
 // A candidate that crashed before it promised its own ballot restarts as a follower.
 func TestRestartedCandidateCausesNoElection(t *testing.T) {
 	c := newLeaderless(t, 3)
@@ -253,6 +276,47 @@ func TestCampaignDoesNotEndALeadersSilence(t *testing.T) {
 	n := silentLeader(t)
 	n.Campaign(&Out{})
 	require.False(t, sendsHeartbeats(n))
+}
+
+func TestOnlyANodeThatCrashedDuringItsOwnBallotIsHeldBack(t *testing.T) {
+	for name, c := range map[string]struct {
+		scouted, promised Ballot
+		isHeldBack        bool
+	}{
+		"follower":                     {NullBallot, Ballot{1, 2}, false},
+		"leader":                       {Ballot{1, 1}, Ballot{1, 1}, true},
+		"candidate before its promise": {Ballot{2, 1}, Ballot{1, 2}, true},
+		"deposed leader":               {Ballot{1, 1}, Ballot{1, 2}, false},
+	} {
+		n := voter(config(3), 1, Durable{Scouted: c.scouted, BallotNum: c.promised})
+		require.Equal(t, c.isHeldBack, campaignsLate(t, n), name)
+		require.Equal(t, c.isHeldBack, count[Stalled](tick(n, stallTicks/2)) > 0, name)
+	}
+}
+
+func TestCampaignIsLateUntilANewSlotIsExecuted(t *testing.T) {
+	n := leaderOfThree(t)
+	receive(t, n, 1, Accept{Slot: 1, BallotNum: Ballot{1, 1}, Proposal: red})
+	n = NewNode(n.Config, 1, n.Durable(), false, new(Out))
+	receive(t, n, 2, Decision{1, red})
+	require.True(t, campaignsLate(t, n), "slot 1 was on its disk")
+	receive(t, n, 2, Decision{2, blue})
+	require.False(t, campaignsLate(t, n))
+}
+
+func TestOnlyMemberDoesNotCampaignLate(t *testing.T) {
+	n := voter(config(1), 1, Durable{Scouted: Ballot{1, 1}, BallotNum: Ballot{1, 1}})
+	require.Equal(t, []Alarm{{Timer{n.Replica.ID(), ElectionTimeout}, 0}}, receive(t, n, 1, Stalled{}).Alarms)
+}
+
+// campaignsLate reports whether N1 of three would campaign after the turns of all members. It uses a
+// copy.
+func campaignsLate(t *testing.T, n *Node) bool {
+	n = n.Clone()
+	receive(t, n, 2, Stalled{})
+	alarms := receive(t, n, 3, Stalled{}).Alarms
+	require.Len(t, alarms, 1)
+	return alarms[0].After >= 3*campaignSpacing
 }
 
 // heedsStalled reports whether N1 plans a campaign on the reports of N2 and N3. It uses a copy.

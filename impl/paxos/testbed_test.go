@@ -311,7 +311,7 @@ func (c *testbed) carryOut(n *Node, out *Out) {
 	}
 }
 
-// send sends e. A node's messages to itself arrive at once, and are never lost.
+// send sends e. A node's messages to itself arrive at once, and only a crash loses them.
 func (c *testbed) send(e Envelope) {
 	if c.onSend != nil {
 		c.onSend(e)
@@ -322,7 +322,11 @@ func (c *testbed) send(e Envelope) {
 	} else if c.cuts[e.From].Has(e.To) || c.lose != nil && c.lose(e) {
 		return
 	}
+	sender := c.nodes[e.From]
 	c.after(delay, func() {
+		if e.From == e.To && c.nodes[e.To] != sender {
+			return
+		}
 		c.step(e.To, func(n *Node, out *Out) {
 			if err := n.Receive(e, out); err != nil {
 				c.t.Fatal(err)

@@ -6,6 +6,7 @@ package paxos
 //	state     event                              next state
 //	none      a new ballot                       running                   nextTrial
 //	running   a new ballot                       running again, as long    nextTrial
+//	running   more new ballots than members      running, not restarted    mayStartTrial
 //	running   extraTicks, then trialTicks ticks  run out                   ignoresStalled
 //	run out   a new ballot                       running, twice as long    nextTrial
 //	any       late progress in a longer trial    kept                      trialAfterProgress
@@ -29,6 +30,7 @@ type trial struct {
 	extraTicks int // ticks that must pass before the usual timeouts begin
 	yields     int // for how many more trials this node lets the others campaign first
 	keptTicks  int // for how many more ticks progress renews the trial, and does not end it
+	restarts   int // how many ballots in a row have started it before the time had run out
 }
 
 // maxTrialFactor bounds the wait for a candidate that has died. A ballot needs four message delays
@@ -51,12 +53,23 @@ func (r *Replica) TimeoutFactor() int { return min(max(r.trial.factor, 1), maxTr
 // addedTicks returns by how many ticks the trial exceeds the leader timeout.
 func (r *Replica) addedTicks() int { return (r.TimeoutFactor() - 1) * stallTicks }
 
+// mayStartTrial reports whether a new ballot gets a trial of its own. A running trial starts again
+// only about once for each member, which is enough for candidates that start together. Without that
+// limit, a node that campaigned after each of its crashes could prolong the trial forever. This
+// Replica would then never report a stall, and an election may need its report.
+func (r *Replica) mayStartTrial() bool {
+	return r.trial.restarts <= len(r.peers()) || r.election.silentTicks >= trialTicks
+}
+
 // nextTrial returns the trial of a new ballot. Candidates that start together count as one attempt.
 func (r *Replica) nextTrial() trial {
 	next := trial{factor: r.TimeoutFactor(), yields: r.trial.yields}
 	if r.trial.factor > 0 && r.election.silentTicks >= trialTicks {
 		next.factor = min(2*next.factor, maxTrialFactor)
 		next.yields = max(next.yields-1, 0)
+	}
+	if r.election.silentTicks < trialTicks {
+		next.restarts = r.trial.restarts + 1
 	}
 	next.extraTicks = (next.factor - 1) * stallTicks
 	return next

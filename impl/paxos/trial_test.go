@@ -49,6 +49,22 @@ func TestWriteOutlivesSeveralCandidatesAsFast(t *testing.T) {
 	c.serves(c.write(4), failover)
 }
 
+// New ballots cannot prolong a trial forever. N3 keeps restarting, and only its Prepare reaches N2,
+// whose report N1 needs.
+func TestWriteIsNotStuckBehindBallotsThatReachOneMember(t *testing.T) {
+	c := newTestbed(t, 3)
+	c.campaign(3)
+	c.wait(promptly)
+	c.lose = func(e Envelope) bool { return e.To == 3 || e.From == 3 && (e.To != 2 || !carries[Prepare](e)) }
+	call := c.write(1)
+	for !call.served && c.now < 10*maxTrialTime {
+		c.restart(3)
+		c.campaign(3)
+		c.wait(LeaderTimeout / 2)
+	}
+	c.serves(call, maxTrialTime)
+}
+
 // newLongTrial returns a cluster in which ballots have long failed in phase 2, and the owner of
 // one that has just started. The network works again.
 func newLongTrial(t *testing.T) (c *testbed, candidate Address) {
@@ -192,6 +208,22 @@ func TestTrialRunsOutATickEarly(t *testing.T) {
 		require.Equal(t, factor, n.Replica.TimeoutFactor())
 		require.Equal(t, factor*stallTicks-1, ticksUntilElection(t, n))
 		require.Equal(t, Address(2), n.Replica.Leader, "the route gets as much time")
+	}
+}
+
+func TestBallotsRestartATrialOnceForEachMember(t *testing.T) {
+	n := voter(config(3), 1, Durable{})
+	for i, ticksLeft := range []int{trialTicks, trialTicks, trialTicks, trialTicks, trialTicks - 1, trialTicks - 2} {
+		receive(t, n, 2, Prepare{Ballot{uint64(i + 1), 2}, 1})
+		require.Equal(t, ticksLeft, ticksUntilElection(t, n.Clone()), "ballot %d", i+1)
+		tick(n, 1)
+	}
+
+	// The trial has run out, so the next ballot gets a longer one, and the count begins again.
+	for i := range uint64(2) {
+		receive(t, n, 3, Prepare{Ballot{10 + i, 3}, 1})
+		require.Equal(t, 2*stallTicks-1, ticksUntilElection(t, n.Clone()))
+		tick(n, 1)
 	}
 }
 

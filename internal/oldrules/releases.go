@@ -11,7 +11,7 @@ import (
 )
 
 // Current is the latest release that has changed a rule.
-const Current = 12
+const Current = 15
 
 // A Release has the rules that the next one has changed. The earlier ones had them too.
 type Release struct {
@@ -26,7 +26,8 @@ type Release struct {
 // A deliveryRule passes a message to the node's Replica by calling deliver.
 type deliveryRule func(n *paxos.Node, from paxos.Address, m paxos.Message, deliver func(paxos.Message))
 
-// Releases lists the releases before Current, oldest first. The first stands for all earlier ones.
+// Releases lists the last release of each set of rules before Current, oldest first. An entry also
+// stands for the releases between it and the previous entry, and the first for all earlier ones.
 var Releases = []Release{
 	{Number: 7, Trace: 9, Change: "the choice of slots", replica: []deliveryRule{ignoreLeaderSlots}},
 	{Number: 8, Trace: 10, Change: "the handling of retries and heartbeats",
@@ -36,12 +37,14 @@ var Releases = []Release{
 	{Number: 10, Trace: 12, Change: "the handling of a leader's restart"},
 	{Number: 11, Trace: 13, Change: "the handling of a leader's own heartbeat",
 		replica: []deliveryRule{followOwnHeartbeat}},
+	{Number: 14, Trace: 14, Change: "the handling of a candidate that keeps restarting",
+		replica: []deliveryRule{restartEveryTrial}},
 }
 
-// Find returns the entry of a release before Current.
+// Find returns the entry with the rules of a release before Current.
 func Find(number int) (r Release, ok bool) {
 	for _, r := range Releases {
-		if r.Number == number {
+		if Releases[0].Number <= number && number <= r.Number {
 			return r, true
 		}
 	}
@@ -62,8 +65,11 @@ func OfTrace(h trace.Header) int {
 func (r Release) Roles() paxos.Constructors {
 	roles := paxos.DefaultRoles()
 	newReplica := paxos.NewReplica
-	if r.Number <= lastWithoutResign {
+	switch {
+	case r.Number <= lastWithoutResign:
 		newReplica = newUnresignedReplica
+	case r.Number <= lastWithoutHoldBack:
+		newReplica = newPunctualReplica
 	}
 	roles.Replica = func(n *paxos.Node, d *paxos.Durable) paxos.Role {
 		return replica{newReplica(n, d), n, r.Number}

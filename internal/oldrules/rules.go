@@ -2,6 +2,7 @@ package oldrules
 
 import (
 	"math"
+	"reflect"
 	"slices"
 
 	"multipaxos/impl/paxos"
@@ -223,6 +224,47 @@ func followOwnHeartbeat(n *paxos.Node, from paxos.Address, m paxos.Message, deli
 	if _, ok := m.(paxos.Active); ok && from == n.Self && n.Replica.Leader == n.Self {
 		n.Replica.HandleAdopted(from, paxos.Adopted{}, new(paxos.Out))
 	}
+}
+
+// Up to release 14.
+
+const lastWithoutHoldBack = 14
+
+// newPunctualReplica lets a node that crashed during its own ballot campaign on time. It stalls
+// early only if it resigns, so the Replica sees a disk that has campaigned in just that case.
+func newPunctualReplica(n *paxos.Node, d *paxos.Durable) *paxos.Replica {
+	followed := n.Config.Members[0]
+	if d.BallotNum != paxos.NullBallot {
+		followed = d.BallotNum.Leader
+	}
+	if followed != n.Self || d.Scouted == paxos.NullBallot {
+		return newUnresignedReplica(n, d)
+	}
+
+	defer swap(&d.Scouted, highestBallot)()
+	r := paxos.NewReplica(n, d)
+	clearField(r, "election", "lateUntil")
+	return r
+}
+
+// restartEveryTrial lets any number of ballots restart a trial. Each seems to be the first.
+func restartEveryTrial(n *paxos.Node, _ paxos.Address, m paxos.Message, deliver func(paxos.Message)) {
+	if _, ok := m.(paxos.Accepting); ok {
+		clearField(n.Replica, "trial", "restarts")
+	}
+	deliver(m)
+}
+
+// clearField zeroes an unexported field of a Replica, for a rule that looks at nothing exported. If
+// an experiment has removed the field, there is nothing to hide. The tests notice a renamed field.
+func clearField(r *paxos.Replica, path ...string) {
+	field := reflect.ValueOf(r).Elem()
+	for _, name := range path {
+		if field = field.FieldByName(name); !field.IsValid() {
+			return
+		}
+	}
+	reflect.NewAt(field.Type(), field.Addr().UnsafePointer()).Elem().SetZero()
 }
 
 // swap sets a variable until restore is called.

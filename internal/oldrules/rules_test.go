@@ -18,14 +18,14 @@ import (
 func TestRolesOfRelease9HaveItsEffects(t *testing.T) {
 	testenv.Compatibility(t)
 	old, _ := Find(9)
-	require.Equal(t, "8dd8269095ab3c83", digestOfRuns(old.Roles(), false))
+	require.Equal(t, "8dd8269095ab3c83", digestOfRuns(old.Roles(), faults{}))
 }
 
 // The digest is that of the same runs with the roles of commit 6034a82.
 func TestRolesOfRelease10HaveItsEffects(t *testing.T) {
 	testenv.Compatibility(t)
 	old, _ := Find(10)
-	require.Equal(t, "eda1d86c08c227f2", digestOfRuns(old.Roles(), true))
+	require.Equal(t, "eda1d86c08c227f2", digestOfRuns(old.Roles(), faults{restarts: true}))
 }
 
 // The digest is that of the same runs with the roles of commit b89d4b1.
@@ -33,8 +33,38 @@ func TestRolesOfRelease11HaveItsEffects(t *testing.T) {
 	testenv.Compatibility(t)
 	const digest = "1eb97bf3145afb3b"
 	old, _ := Find(11)
-	require.Equal(t, digest, digestOfRuns(old.Roles(), true))
-	require.NotEqual(t, digest, digestOfRuns(paxos.DefaultRoles(), true))
+	require.Equal(t, digest, digestOfRuns(old.Roles(), faults{restarts: true}))
+	require.NotEqual(t, digest, digestOfRuns(paxos.DefaultRoles(), faults{restarts: true}))
+}
+
+// The digest is that of the same runs with the roles of commit cfda13b. Each of the two old rules
+// alone must give another digest, or the runs would not test the other rule.
+func TestRolesOfRelease14HaveItsEffects(t *testing.T) {
+	testenv.Compatibility(t)
+	const digest = "2991767ededa4858"
+	f := faults{restarts: true, duels: true}
+	old, _ := Find(14)
+	require.Equal(t, digest, digestOfRuns(old.Roles(), f))
+
+	oneRule := paxos.DefaultRoles()
+	oneRule.Replica = func(n *paxos.Node, d *paxos.Durable) paxos.Role { return newPunctualReplica(n, d) }
+	require.NotEqual(t, digest, digestOfRuns(oneRule, f))
+	oneRule.Replica = func(n *paxos.Node, d *paxos.Durable) paxos.Role { return replica{paxos.NewReplica(n, d), n, 14} }
+	require.NotEqual(t, digest, digestOfRuns(oneRule, f))
+}
+
+func TestFindGivesEachReleaseItsRules(t *testing.T) {
+	for release, want := range map[int]int{0: 0, 7: 7, 11: 11, 12: 14, 13: 14, 14: 14, Current: 0} {
+		old, ok := Find(release)
+		require.Equal(t, want, old.Number, "release %d", release)
+		require.Equal(t, want != 0, ok, "release %d", release)
+	}
+}
+
+// faults selects what happens in a run besides broken links.
+type faults struct {
+	restarts bool
+	duels    bool // nodes often campaign without a stalled quorum
 }
 
 type emptyMachine struct{}
@@ -44,7 +74,7 @@ func (emptyMachine) Snapshot() string     { return "" }
 func (emptyMachine) Restore(string) error { return nil }
 
 // digestOfRuns digests the messages and alarms of random runs, in which links keep breaking.
-func digestOfRuns(roles paxos.Constructors, restarts bool) string {
+func digestOfRuns(roles paxos.Constructors, f faults) string {
 	digest := fnv.New64a()
 	for seed := range uint64(20) {
 		random := rand.New(rand.NewPCG(seed, 0))
@@ -86,8 +116,10 @@ func digestOfRuns(roles paxos.Constructors, restarts bool) string {
 				nodes[a].Invoke(paxos.ClientID(i), 1, "x", &out)
 			case choice == 2:
 				nodes[a].Read(i, &out)
-			case choice == 3 && restarts:
+			case choice == 3 && f.restarts:
 				nodes[a] = paxos.NewNode(config, a, nodes[a].Durable(), a == 1, &out)
+			case choice < 20 && f.duels:
+				nodes[a].Campaign(&out)
 			default:
 				k := random.IntN(len(steps))
 				a = steps[k]()

@@ -80,5 +80,5 @@ func TestWalksKeepTheirRuns(t *testing.T) {
 		acts = slices.Concat(acts, runWalk(t, Walk{Seed: seed, Phases: [WalkPhases]byte{3: 1}}).Schedule.Acts)
 	}
 	testenv.Compatibility(t)
-	assert.Equal(t, "3cc4089c", fmt.Sprintf("%08x", crc32.ChecksumIEEE(fmt.Append(nil, acts))))
+	assert.Equal(t, "83cc35df", fmt.Sprintf("%08x", crc32.ChecksumIEEE(fmt.Append(nil, acts))))
 }

@@ -27,6 +27,9 @@ import (
 //
 // A change of the voters may depose the leader, and so repeats 1 to 4.
 //
+// A candidate that crashed during its own ballot waits 3T/4 longer in step 4. The bound has no term
+// for that delay, and relies on the slack in steps 1 and 2.
+//
 // Step 4 assumes that the first ballot of a connected node succeeds. Its acceptors stall 3T/4 after
 // their promise at the earliest, and see a decision after 5d: Promise, Active, and the last three
 // messages of a round. BoundedDelay leaves 2d more, for a command that has lost its slot. On slower

@@ -119,7 +119,7 @@ test('links and files of release 7 keep the slots that their leader picked', asy
     writeFileSync('moves.txt', runWith(slot));
     await load(page, 'moves.txt');
     await assertPlayed(notice);
-    await page.waitForURL(/release=12&run=/);
+    await page.waitForURL(/release=15&run=/);
     await visit(page, new URL(page.url()).hash);
     await assertPlayed();
   }
@@ -186,7 +186,7 @@ test('a malformed or huge link gets a clear message', async t => {
 
   for (const [fragment, message] of [
     ['#nonsense', /must name one lesson/],
-    ['#sandbox&release=13', /page of another release/],
+    ['#sandbox&release=16', /page of another release/],
     ['#lesson=<b>', /no lesson “<b>”/],
     ['#sandbox&bug=constructor', /no bug “constructor”/],
     [linkTo(SETUP).slice(0, -6), /damaged or cut off/],
