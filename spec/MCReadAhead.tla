@@ -3,6 +3,16 @@
 (* Overlapping reads are linearizable: each sees everything that any node  *)
 (* had executed at its first Ask. Here began has an entry for each read of *)
 (* a node, which is 0 until then.                                          *)
+(*                                                                         *)
+(* Reads overlap when a node begins a second read while its first read is  *)
+(* in flight. The step AskAhead sends the Ask of the second read, and the  *)
+(* step ResumeRead later starts to count the responses to it. The model    *)
+(* reads-ahead checks that neither read is stale. The model log-ahead of   *)
+(* MCLog.tla checks that these steps refine Log for one read.              *)
+(*                                                                         *)
+(* If your model takes these steps and uses the reduction (`Kept <-        *)
+(* Useful`), add `ToldCounts <- EveryAnswerKept`. Otherwise the reduction  *)
+(* drops the responses to the second read.                                 *)
 (***************************************************************************)
 EXTENDS MCReads, ReadAhead
 

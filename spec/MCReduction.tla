@@ -4,6 +4,10 @@
 (* before a handler sees it. So no reduced model notices that a handler    *)
 (* lacks such a guard. These models keep the messages, and check that each *)
 (* one that the reduction would drop has no effect.                        *)
+(*                                                                         *)
+(* These models are named dropped*. The model paxos-late of MCPaxos.tla    *)
+(* also runs without the reduction, so that the responses to an old ballot *)
+(* arrive during a later ballot.                                           *)
 (***************************************************************************)
 EXTENDS Flaws
 

@@ -12,6 +12,10 @@
 (* Left out: batches, which are consecutive entries here; queries; the     *)
 (* limit on the bytes of cached responses; and how members agree to        *)
 (* upgrade, which is in Versions.tla.                                      *)
+(*                                                                         *)
+(* The models have at most two members, two clients and one fault. To show *)
+(* why a rule is needed, the constant Bug removes one rule at a time. For  *)
+(* example, run `check spec --dir spec/service wrong-client`.              *)
 (***************************************************************************)
 EXTENDS Integers, Sequences
 
