@@ -5,8 +5,52 @@ package paxos
 import "time"
 
 // This file states when a node must start a ballot, and when it may. Each rule is about one step of
-// one node. spec/proof/README.md says what they add up to. The rules are hooks of handlers, so
-// receivingDuty and firingDuty require that those run.
+// one node. A tick is an expiry of the Replica's periodic FollowTimeout. The Replica's silence is
+// the number of ticks since the last sign of progress. A report is a Stalled message. A new ballot
+// is on trial while the Replica gives it extra time to make progress (trial.go).
+//
+// The first claim is that a stalled quorum leads to an election:
+//
+//  1. Each tick lengthens a Replica's silence. Only a sign of progress shortens the silence, or
+//     calls off a planned campaign. The signs are an executed slot, a new ballot, and a heartbeat
+//     that arrives while the Replica waits for no slot.
+//  2. After a long enough silence, the Replica sends a report to every peer at each tick.
+//  3. A voter that neither leads nor campaigns counts the reports that it receives. During a trial
+//     the voter may ignore reports, but only until its own silence exceeds the longest possible
+//     trial. The voter forgets a report at the second tick after it, or sooner if there is a sign
+//     of progress or a quorum of reports.
+//  4. When a quorum has reported, the voter plans a campaign, and keeps an ElectionTimeout pending.
+//     That timer starts phase 1, unless the campaign was called off, or the node already leads or
+//     may no longer lead.
+//
+// The second claim is that a ballot starts only in the ways that election.go lists:
+//
+//  1. Unless the driver asks for a campaign, a Scout starts in three cases: at an ElectionTimeout
+//     that was not called off, when a leader or candidate learns of new voters, and when a node
+//     that follows itself gets a proposal.
+//  2. A node sets an ElectionTimeout only when a quorum has reported a stall. It reports a stall
+//     only after a silence of at least half a leader timeout. A node that crashed during its own
+//     ballot restarts as if that half had already passed.
+//  3. A voter begins to follow itself only when it campaigns, when it gets a message about a ballot
+//     of its own, or when nextPeer finds no other node.
+//  4. A node that has campaigned before does not follow itself after a restart, unless nextPeer
+//     finds no other member.
+//
+// Both claims rest on three more rules:
+//
+//  1. Receive passes each report to the Replica, and Fire passes each tick and each
+//     ElectionTimeout. That matters because the other rules are hooks of the handlers, and say
+//     nothing unless the handlers run. receivingDuty and firingDuty state this rule.
+//  2. An Acceptor tells its Replica of each ballot that it promises, exactly once.
+//  3. A leader sends no heartbeat once it knows that it is deposed. Nor does it while its own
+//     Replica follows another node, and waits for a slot that the leader has in phase 2.
+//
+// The rest is left to tests and arguments. No rule says how long a trial is (trial_test.go), by how
+// much a sign of progress puts an election off, or how a node finds a relay (route_test.go). The
+// proof trusts that a Leader sends Accepting only for a new ballot, and that nextPeer finds another
+// node if there is one. The reports of a connected majority must arrive within two ticks of each
+// other. And some election must end before the next one begins, which depends on the delays and on
+// the growth of trials.
 //
 // The flags below are arbitrary when a step begins. So a rule that needs one is proved only if the
 // step itself has set it.
