@@ -13,14 +13,32 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// Deadlines checks that each call at a node of a majority whose links all work ends in time,
-// whatever the other nodes and links do. Its time begins with the call, or when a fault last began
-// or ended. It consists of a number of leader timeouts, and of the work that was ahead of it then.
-// Faults outside the majority cannot restart that time for ever: see outlastsSteadyMajority.
+// Deadlines checks that a call ends in time if its node must serve it.
 //
-// The work is only estimated, so timeFor adds a wide margin. The estimate includes retransmissions
-// at lowered limits, and four round trips on long links. While a member is a legacy peer, it
-// includes the wait before a lost command is repeated: its time at 50 KiB per leader timeout.
+// A node must serve if it has working links to a majority of voters whose links to each other all
+// work. None of these nodes may have a fault of its process, disk or state machine. The other nodes
+// and links do not matter, nor who leads. For example, suppose that N1 leads, and N2 cannot send to
+// N1. Then N2 and N3 are such a majority, and N2 must serve through N3. A new node counts towards
+// the majority only once it has caught up.
+//
+// A call may take callTimeouts leader timeouts if everything works. It may take faultTimeouts while
+// a minority is broken, or soon after a fault. That time counts from the call, or from when a fault
+// last began or ended. Faults that keep beginning and ending outside the majority can delay a
+// client's call by at most steadyTimeouts, but an administrative call has no such limit.
+//
+// A call also gets time for the work that is ahead of it: twice the time of a snapshot, and six
+// times the estimated time of the commands (timeFor). The times of a snapshot and of a commit are
+// those of the slowest node. The estimate includes retransmissions at lowered limits, and four
+// round trips on long links. While a member is a legacy peer, it includes the wait before a lost
+// command is repeated: the command's time at 50 KiB per leader timeout. laggards.go says whose
+// state machines count, and has the deadlines of an election and of a replaced member. Under a
+// load, the time of a call may start again (isInMovingQueue).
+//
+// A caller that gives up would hide a call that hangs. So in most runs, a client stays beyond its
+// timeout for as long as its member must serve, and pools of workers keep calling during lasting
+// faults. A caller also counts as stuck if all its attempts time out for streakTimeouts, or if no
+// fault or backlog explains a timeout (lost_calls.go). hangs.go measures how many hung calls would
+// still go unnoticed.
 type Deadlines struct {
 	checker
 	history *History

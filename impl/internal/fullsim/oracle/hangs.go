@@ -8,9 +8,15 @@ import (
 	"multipaxos/impl/internal/fullsim/env"
 )
 
-// A hangSample measures how many calls Deadlines really holds to a bound. Most calls return at once,
-// which says nothing about that. So it follows some as if they had hung, until they would be reported,
-// or their callers would have left. See Result.Judged.
+// A hangSample measures how many hung calls Deadlines would report. Most calls return at once,
+// which says nothing about that. So the sample follows every tenth call as if it had hung, until
+// the call would be reported, or its caller would have left. See Result.Judged.
+//
+// A soak prints the share that would be reported, among the calls whose member keeps running in a
+// connected majority. Most of the other calls are canceled at once, or may rightly time out in an
+// overload. In release 14, this command printed a share of 84 %:
+//
+//	check soak --members --keep-going --first 71030000 --seeds 500
 type hangSample struct {
 	calls int
 	hung  []*hungCall

@@ -40,8 +40,25 @@ func (s Situation) Names() []string {
 	return names
 }
 
-// An Interruption strikes the first member that is in exactly the given situation, at a moment when
-// its kind is possible. It names no turn, so it keeps its aim while a failure is shrunk.
+// An Interruption is a fault that strikes at a chosen moment. A fault at a random time seldom meets
+// a request or a transfer in one particular phase. But runs are deterministic, so the simulator can
+// aim: it notes each Situation of a run, and repeats the run once for each situation and each kind
+// of interruption. Likewise, most file operations append to the log, so ByFileError aims at the
+// rare ones, such as those of a start or a restore. Unlike a random fault, it can also fail the
+// making or locking of a directory, or the closing of a written file.
+//
+//	check run --members --seed 17 --interruptions 100
+//	check run --members --options '{"commands":50,"interruption":{"kind":"close","when":"leading"}}'
+//
+// If no member gets into the situation that the options name, the second command says so and exits
+// with 2. A hundred seeds offer over ten thousand interruptions; [Enumeration.Runs] has their
+// order.
+//
+// An interruption strikes the first member that is in exactly the given situation, at a moment when
+// its kind is possible. A removal needs a second voter, and an operator who may change the
+// membership. A transfer needs a leader and two voters. A failover needs a leader and three voters,
+// and cuts the leader off for three to six leader timeouts. An interruption names no turn, so it
+// keeps its aim while a failure is shrunk.
 //
 // A removal or a change of leader only begins in the situation, and takes effect some round trips
 // or timeouts later. Nothing is interrupted during a freeze or the drill.

@@ -9,8 +9,20 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// A Load is a stream of calls that arrive at random times, whether or not earlier ones have returned.
-// Its peak is followed by a lighter tail, which lasts until the cluster must have recovered.
+// A Load is a stream of calls that arrive at random times, whether or not earlier ones have
+// returned. Clients that wait for their responses could not overload the cluster, because they slow
+// down with it. The load's peak is followed by a lighter tail, which lasts until the cluster must
+// have recovered. The property Load of package oracle checks that the service does not collapse.
+//
+// [Loaded] draws a peak of 0.4 to 4 times the capacity, and a tail of 0.3 times. The bottleneck is
+// the links, the disks or the state machine, and a link's one-way delay may reach half a leader
+// timeout. The first command below prints the figures of 50 such runs, with faults in the peak. The
+// second prints the log and the frames of one run. The third runs a load of your own.
+//
+//	go test ./impl/fullsim -run LoadedSeeds -v -args -loaded 50 -faults
+//	go test ./impl/fullsim -run LoadedSeeds -v -args -loaded 1 -seed 7 -frames
+//	check run --members --options \
+//		'{"load":{"for":5000000000,"per_second":200,"tail":30,"cost":10000000,"deadline":1000000000}}'
 type Load struct {
 	// The peak begins At, or later if a new cluster has neither settled nor had a fault by then.
 	At        time.Duration `json:"at,omitzero"`

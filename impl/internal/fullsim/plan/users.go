@@ -10,8 +10,17 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// Users are the callers of an ordinary service. A run with users is made twice, the first time
-// without the members' load control, and the property NoHarm compares the two.
+// Users are the callers of an ordinary service. The members' load control could slow down such
+// callers, although they never overload the cluster. So a run with users is made twice, the first
+// time without the load control. The property NoHarm fails if the control makes a quarter of some
+// group's calls fail, or take over three times as long.
+//
+// [WithUsers] draws up to three groups, whose calls may differ a thousandfold in the time that they
+// take in the state machine. The first command below prints the figures of both runs for 50 seeds,
+// and a command for each failure. The second runs one seed.
+//
+//	go test ./impl/fullsim -run NoHarm -v -args -workloads 50
+//	go test ./impl/fullsim -run NoHarm -v -args -workloads 1 -seed 7
 type Users struct {
 	At     time.Duration `json:"at"`
 	For    time.Duration `json:"for"`

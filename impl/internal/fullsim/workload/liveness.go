@@ -15,10 +15,10 @@ type activeFault struct {
 	kind plan.Kind
 }
 
-// freeze is the liveness mode. Faults that keep changing can rescue a cluster that is stuck, so for
-// d no new one begins. Those of a minority with n stay, and the others run out. Meanwhile each
-// other node gets calls without a deadline. If d exceeds the time that Progress allows them, it is
-// as good as forever.
+// freeze follows the liveness mode of TigerBeetle's simulator. Faults that keep changing can rescue
+// a cluster that is stuck, so for d no new fault begins. The faults of a minority with n stay, and
+// the others run out. Meanwhile each other node gets calls without a deadline. If d exceeds the
+// time that Progress allows those calls, it is as good as forever.
 func (w *Workload) freeze(n *env.Node, d time.Duration) {
 	w.frozenUntil = w.world.Now + d
 	var minority []*env.Node
