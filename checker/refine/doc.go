@@ -10,7 +10,26 @@
 // is the fault of this event or of the node's last one.
 //
 // The specification omits the contents of the state machine. A real state machine for each node
-// therefore executes the same commands, to obtain the correct outputs and snapshots.
+// therefore executes the same commands, to obtain the correct outputs, sessions and snapshots.
+//
+// # Verdicts
+//
+// The validator compares whole states, and does not trust the changes that the trace records. Its
+// verdict names the event, the event's line, and the first of these parts that is wrong:
+//
+//   - header: the quorum must be a majority.
+//   - fate: a message that is delivered, lost or duplicated must have been in flight, and be
+//     unchanged.
+//   - action: the specification's action must be enabled.
+//   - acceptor, replica and the other roles: the role's whole state after the step must be that of
+//     the specification.
+//   - disk: so must the durable state after the step's writes. At a Start, so must the state that
+//     the node has read.
+//   - msgs, answers: so must the step's messages and responses.
+//   - An invariant of MultiPaxos.tla: it must hold of the step, and of the state after the step.
+//
+// With "check trace --tlc", TLC validates the trace too. Only TLC evaluates the invariant
+// DecidedIsLogged. TLC rejects slots and ballots above 2³¹−1.
 //
 // # Where traces and the specification differ
 //

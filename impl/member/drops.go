@@ -1,0 +1,96 @@
+package member
+
+// This file lists every place where the server drops or delays a message of the protocol, or fires
+// a timer early or late. Each of those acts is safe, because the protocol allows the network and
+// the clock to do the same. But the cluster makes progress only if a retransmission passes in the
+// end, and only the simulator checks that. So each entry also says when the dropping or the delay
+// ends.
+//
+// Each place must depend on a fact from outside the protocol: about a link, a disk, a clock, a
+// peer's release, or the applier, which runs the state machine. A filter that reads only the node's
+// state and the message is a rule of the protocol. Such a rule belongs in impl/paxos, in both
+// specifications and in the proof. If you add a place, add its entry here.
+//
+// # Messages to the node
+//
+//   - putFrame drops the frames beyond the inbox's limit, until the event loop takes its next turn.
+//   - Guard.Admit drops all messages that carry the ID of another cluster, until the misconfigured
+//     node is corrected.
+//   - admit drops a node's requests to join for as long as Options.Removed lists that node.
+//   - admit holds a Join to an empty node until an operator asks for a bootstrap and all peers are
+//     known to be empty. The bootstrap replays the Join.
+//   - mayWelcome drops a stranger's Join until this member has recently heard a leader.
+//   - ExpandDecision drops a decision that came as only a slot and a ballot, if the node lacks that
+//     vote. The node later asks for the whole decision.
+//   - Outbox.InterceptCatchUp drops a request for missed decisions that are already on the link.
+//     That ends when a ping shows that the link has drained, or the peer is halfway through them.
+//   - Sender.InterceptCatchUp and Carrier.InterceptRequest drop a request whose response, a
+//     snapshot or an oversized frame, is being prepared or is in transit. That ends when the
+//     response has arrived, or its transfer falls silent.
+//   - Promoter.Ignores drops a proposal to a node with Options.Learner, until the node is promoted.
+//   - Queue.HoldResponse holds a Told for a read whose Ask was sent ahead, until the node turns to
+//     that read. Only the driver knows that the Ask is out.
+//   - BulkMonitor.Ignores drops a Stalled while this member's data is on the link to the leader.
+//     That ends when the data has arrived, or maxCreditedBytes have been sent for one slot.
+//   - leavesCampaignToOthers drops a peer's Stalled while decisions or a snapshot wait for a
+//     follower's applier. If only a query holds the applier up, that ends after two leader timeouts
+//     without a leader.
+//   - Applier.Intercept holds a Decision or a Welcome that would call the state machine, until the
+//     applier has made that call. Decisions beyond the applier's limit are dropped, and fetched
+//     again. An outdated Welcome is dropped, because the node would restore it just to validate it.
+//   - wantsSnapshot ignores the offer of a snapshot while a later snapshot is being restored, or
+//     while another peer sends the log that follows a snapshot.
+//   - AdmitVote and AdmitDecision drop votes and decisions while the memory that waits for the
+//     applier is at its limit. Those of the next slot always pass.
+//
+// # Messages from the node
+//
+//   - All output waits for the turn's fsync (assertSynced), and so does the node's vote for its own
+//     proposal (Gate.HoldOwnVote).
+//   - shouldLinger holds a turn's frames until the next turn, if a few clients are about to call
+//     again.
+//   - isForbiddenInQuarantine drops whatever would let the member lead or spread its state, until
+//     its quarantine ends.
+//   - Tracker.HasLostQuorum drops heartbeats until a majority has answered pings in time.
+//   - Tracker.WaitsWithLeader drops a Stalled if the leader was heard recently, is no further
+//     ahead, and runs a release that judges its own progress. That ends when the leader's
+//     heartbeats stop, or the leader moves ahead.
+//   - Bootstrapper.IsTrying drops a Join while an operator's bootstrap is in progress.
+//   - Queue.IsNeedlessAsk drops a repeated Ask until the link's round trip has passed. If the
+//     peer's response is already held here, the Ask is dropped until the next read.
+//   - Hedger.Withhold sends an Ask first to the peers that completed the last read. It holds the
+//     Ask to the other peers until the first responses are late.
+//   - Receiver.Covers and Applier.CoveredByRestore drop a Join, or a Propose for an old slot, while
+//     a snapshot that covers it is in transit or is being restored. That ends when the snapshot is
+//     installed, or its transfer falls silent.
+//   - Sender.Export and Sender.Offer hold a Welcome that is large or refers to a store, until the
+//     peer has fetched it.
+//   - ProposeFilter.Admit drops a repeated Propose for a slot whose decision the applier holds,
+//     until half a leader timeout after the proposal last passed.
+//   - ProposeFilter.AdmitRequest drops a repeated request for a slot for half a catch-up interval,
+//     if the leader runs a release that responds to each request with a whole batch.
+//   - Outbox.ReleaseProposes and isRedundant drop a Propose whose slot was decided while it waited
+//     in the queue. If the Replica has lost the slot, it proposes again.
+//   - Outbox.SendMessage drops a copy of data that is on the link, and new slots for a peer with
+//     too much in flight, until a ping shows that the link has drained.
+//   - Outbox.SendMissedDecision drops the end of a long response to a peer that is behind. The rest
+//     follows when the peer has applied a part, and asks for a later slot.
+//   - sendControl drops a message that the peer's release cannot decode, until the peer is
+//     upgraded.
+//   - impl/transport drops the frames for a peer while there is no connection, or the queue is
+//     full.
+//
+// # Timers
+//
+//   - Queue.Schedule makes every timer randomly earlier or later by up to a tenth, so that members
+//     do not act in lockstep.
+//   - Applier.DeferTimer and Checkpointer.StartIfDue hold a CheckpointTimeout while a job uses the
+//     state machine, or while the checkpoint is written in the background.
+//   - keepsLastCheckpoint holds a CheckpointTimeout until the member's quarantine ends, or its log
+//     reaches the limit.
+//   - suspendsLeaderTimeout holds a FollowTimeout while data is in transit, or while the applier is
+//     behind a live leader.
+//   - hidesLeaderFailure fires the FollowTimeout early if the applier holds old decisions, and no
+//     leader has been heard for a leader timeout. That ends when the Replica sends Stalled.
+//   - handleTimer drops the Leader's Retransmit, because no message to the node itself is lost. The
+//     applier holds the Decision, and passes it on later.
