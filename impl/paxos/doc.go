@@ -88,6 +88,25 @@
 //
 // The [Config] must not change between steps, and must be the same on all nodes.
 //
+// # Design choices
+//
+// A set of nodes is one machine word, so a cluster has at most 63 members. Slot 0 means no slot, so
+// no code can confuse the first slot with a missing one. Tables are sorted, so map order cannot
+// leak into a message or a snapshot. A table of slots ([Slots]) is a persistent data structure, so
+// copies are cheap and entries never change.
+//
+// Time is not an input. The Replica only counts the timers that have fired since the leader's last
+// sign of progress.
+//
+// An Acceptor rejects a ballot by sending Preempted to the Leader. The published algorithm sends a
+// Promise or an Accepted with a higher ballot, which the Scout or the Commander must recognize and
+// pass on. With a message of its own, a rejection cannot be counted as a vote.
+//
+// The roles of one node read each other's state. Otherwise the Leader would need a second copy of
+// the decisions that the Replica knows. Two roles also change another role's state. The Replica
+// stores decisions in the Acceptor, lets the Acceptor discard old votes at a checkpoint, and makes
+// the Leader campaign. The Leader tells the Replica to wait for a command that the Leader forwards.
+//
 // # How the roles work together
 //
 // A command goes through a cluster of three like this, once N1 leads at ballot (1,N1):
