@@ -1,6 +1,8 @@
 package triage
 
 import (
+	"crypto/sha256"
+	"encoding/hex"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -9,6 +11,7 @@ import (
 
 	"multipaxos/checker/host"
 	"multipaxos/fuzz/filed"
+	"multipaxos/impl/trace"
 )
 
 const (
@@ -17,6 +20,9 @@ const (
 
 	// ConfirmedSuffix follows the name of a run in the name of its confirmation.
 	ConfirmedSuffix = ".confirmed"
+
+	digestLength          = 16 // of a confirmation, in hexadecimal digits
+	firstConfirmedVersion = 14 // the trace version of the first release with confirmations
 )
 
 // RegressionAdvice returns the lines of a report that say how to keep a run as a test.
@@ -42,9 +48,9 @@ func CheckRegression(path string) error {
 	if doubt == "" {
 		return nil
 	}
-	digest := again.TraceSHA256[:16]
-	if confirmed, err := os.ReadFile(path + ConfirmedSuffix); err == nil {
-		if strings.TrimSpace(string(confirmed)) == digest {
+	digest := again.TraceSHA256[:digestLength]
+	if text, err := os.ReadFile(path + ConfirmedSuffix); err == nil {
+		if confirmed := strings.TrimSpace(string(text)); confirmed == digest || isEarlierDigest(confirmed, again) {
 			return nil
 		}
 		doubt = "the run has changed since it was confirmed"
@@ -53,6 +59,28 @@ func CheckRegression(path string) error {
 		"Put the bug back, and run this test. If the run still passes, replace it with a new failing run.\n"+
 		"If the run fails, restore the fix, and confirm the run with\n  echo %s > %s",
 		path, doubt, digest, host.Quoted(path+ConfirmedSuffix))
+}
+
+// isEarlierDigest reports whether an earlier release has confirmed the same events. A digest covers
+// the trace's header, so it changes with the trace's version even if the run does not.
+func isEarlierDigest(confirmed string, again *filed.File) bool {
+	var whole strings.Builder // again.Trace may be truncated
+	if _, err := again.Repro.Run(&whole); err != nil {
+		return false
+	}
+	for version := firstConfirmedVersion; version < trace.Version; version++ {
+		if digestAs(version, whole.String()) == confirmed {
+			return true
+		}
+	}
+	return false
+}
+
+// digestAs returns the digest that a current trace would have with another version in its header.
+func digestAs(version int, text string) string {
+	field := func(version int) string { return fmt.Sprintf(`"version":%d,`, version) }
+	sum := sha256.Sum256([]byte(strings.Replace(text, field(trace.Version), field(version), 1)))
+	return hex.EncodeToString(sum[:])[:digestLength]
 }
 
 // doubtAboutReplay returns "" if the replay has come to the saved wrong step, in the same state and

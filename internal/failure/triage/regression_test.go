@@ -1,6 +1,7 @@
 package triage
 
 import (
+	"fmt"
 	"os"
 	"regexp"
 	"strings"
@@ -14,6 +15,7 @@ import (
 	"multipaxos/fuzz/testkit"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/workload"
+	"multipaxos/internal/testutil/testenv"
 )
 
 // fixedRun returns a run that failed. A file does not store the faulty roles, so a replay passes.
@@ -64,6 +66,22 @@ func TestConfirmationHoldsUntilTheRunChanges(t *testing.T) {
 	s.Operations++
 	require.NoError(t, os.WriteFile(path, []byte(s.String()), 0o644))
 	assert.ErrorContains(t, CheckRegression(path), "has changed since it was confirmed")
+}
+
+// Release 14 has printed these digests. Since then, a node that crashed during its own ballot
+// campaigns late, which changes only the run in which N3 keeps restarting.
+func TestConfirmationOfRelease14HoldsOnlyForTheSameRun(t *testing.T) {
+	testenv.Compatibility(t)
+	const schedule = "schedule 1\nmachine kv\nnodes 3\nclients 1\noperations 1\ncheckpoint 0\nwindow 0\nseed 0\n" +
+		"probe 1\nstage delay=10ms write=N1 for=3s\nstage delay=10ms campaign=N3 for=1s\n" +
+		"stage delay=100ms %s write=N1\nend\n"
+	check := func(fault, digest string) error {
+		path := write(t, "schedule.txt", fmt.Sprintf(schedule, fault))
+		require.NoError(t, os.WriteFile(path+ConfirmedSuffix, []byte(digest+"\n"), 0o644))
+		return CheckRegression(path)
+	}
+	assert.NoError(t, check("down=N3", "7295384abd77b12c"))
+	assert.ErrorContains(t, check("flap=N3:down:100ms:2s", "dd249736e1ff7eba"), "has changed since it was confirmed")
 }
 
 func TestRegressionFailsWithItsRun(t *testing.T) {
