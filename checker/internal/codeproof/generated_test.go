@@ -22,8 +22,27 @@ import (
 	"multipaxos/internal/testutil/testenv"
 )
 
-// Here the Go compiler judges the prover. The prover may refuse any random program. Of the others,
-// it must prove nothing that the compiled program contradicts.
+// Here the Go compiler judges the prover, on random programs from testdata/programs/grammar.txt. The
+// programs have arithmetic, shared slices, pointers, closures, interfaces, package variables,
+// functions that no theorem covers, and both right and wrong invariants and contracts.
+//
+// The prover may refuse a program as unsupported, but must accept at least a third of the programs.
+// Each accepted program is compiled, and runs on two inputs. The test fails if the prover:
+//
+//   - proves a result other than the real result;
+//   - proves that a panicking program cannot panic;
+//   - proves that a function which writes changes nothing;
+//   - cannot prove the real result. This is allowed for a program with a loop, a contract, or an
+//     operation that the prover treats as unknown, such as a shift.
+//
+// All programs terminate, and none involves the protocol. So other tests check how the prover proves
+// termination, and how it relates code to the core.
+//
+// make check tries 300 programs, CI tries 1,000 more, and make check-release another 3,000. These
+// commands try other programs. A failure prints the program, and a command that repeats the failure.
+//
+//	go test ./checker/internal/codeproof -v -timeout 0 -run GeneratedPrograms -args -first 1000000 -programs 100000
+//	go test ./checker/internal/codeproof -run '^$' -fuzz Programs
 
 var (
 	programs  = flag.Int("programs", 300, "number of random programs")

@@ -269,8 +269,12 @@ func (c *clockCheck) add(client uint64, isCall bool, at instant, line int) {
 	c.latestEnd, c.latestCallEnded = later(c.latestEnd, at), later(c.latestCallEnded, call.at)
 }
 
-// contradiction reports whether the contradiction is plain, and returns the line at which it
-// begins.
+// contradiction reports whether the times plainly contradict the file's order, and returns the line
+// at which the contradiction begins. It needs a time in every event, and one of three signs:
+//
+//   - One operation comes entirely before another in the file, but entirely after it by the times.
+//   - No operations overlap in the file, but some overlap by the times.
+//   - More than a fifth of the events are out of order.
 func (c *clockCheck) contradiction() (line int, plain bool) {
 	isFrequent := c.misplaced > c.events/5
 	return c.first, !c.unreliable && c.misplaced > 0 && (c.reversed || !c.overlaps || isFrequent)

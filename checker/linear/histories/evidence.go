@@ -15,6 +15,11 @@ import (
 // needs evidence: a response that shows the state after a write that is known to have happened. If
 // failed operations have cost a history its evidence, it has not tested what it meant to, and gets
 // no verdict. If it never asked for any, it passes with a note.
+//
+// A write is known to have happened if it was acknowledged before the response's call, or if the
+// response shows its effect. A cas or an acquire shows the state as a read does, and so does an old
+// value or a sum that a write returns. Failures may be the cause of missing evidence if a read has
+// failed, or if a failed write began before some read returned.
 
 // A probe is an operation, as far as evidence is concerned.
 type probe struct {

@@ -34,7 +34,8 @@ func parseOmissions(asked string) (o omissions) {
 	return o
 }
 
-// readOmittedConditions decides the outcome of conditional writes that have no result.
+// readOmittedConditions decides the outcome of conditional writes that have no result. A lock's
+// release without a result counts as refused only if another release states its success.
 func (c *conversion) readOmittedConditions(operations []operation, o Options, explicit bool) {
 	meanings := parseReturns(o.Returns)
 	var silent []*operation
@@ -193,7 +194,8 @@ func zeroOf(k kind) value {
 }
 
 // equateWithNil reads a zero value as nil everywhere. A harness that omits it cannot show whether a
-// key holds that value or does not exist.
+// key holds that value or does not exist. For the same reason, a refused cas that expected the zero
+// value is left out.
 func (c *conversion) equateWithNil(operations []operation, zero value) {
 	c.absent, c.zeroIsNil = zero.word(), true
 	c.notes = append(c.notes, fmt.Sprintf("%v and nil count as the same value (--omitted zero)", zero))
