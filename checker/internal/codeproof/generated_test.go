@@ -22,8 +22,8 @@ import (
 	"multipaxos/internal/testutil/testenv"
 )
 
-// Here the Go compiler judges the prover, on random programs from testdata/programs/grammar.txt. The
-// programs have arithmetic, shared slices, pointers, closures, interfaces, package variables,
+// Here the Go compiler judges the prover, on random programs from testdata/programs/grammar.txt.
+// The programs have arithmetic, shared slices, pointers, closures, interfaces, package variables,
 // functions that no theorem covers, and both right and wrong invariants and contracts.
 //
 // The prover may refuse a program as unsupported, but must accept at least a third of the programs.
@@ -35,11 +35,12 @@ import (
 //   - cannot prove the real result. This is allowed for a program with a loop, a contract, or an
 //     operation that the prover treats as unknown, such as a shift.
 //
-// All programs terminate, and none involves the protocol. So other tests check how the prover proves
-// termination, and how it relates code to the core.
+// All programs terminate, and none involves the protocol. So other tests check how the prover
+// proves termination, and how it relates code to the core.
 //
 // make check tries 300 programs, CI tries 1,000 more, and make check-release another 3,000. These
-// commands try other programs. A failure prints the program, and a command that repeats the failure.
+// commands try other programs. A failure prints the program, and a command that repeats the
+// failure.
 //
 //	go test ./checker/internal/codeproof -v -timeout 0 -run GeneratedPrograms -args -first 1000000 -programs 100000
 //	go test ./checker/internal/codeproof -run '^$' -fuzz Programs

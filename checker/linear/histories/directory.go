@@ -87,8 +87,8 @@ func readTree(dir string, o Options) (f *File, err error) {
 
 // readClients is like readTree, but accounts for the files without operations. One that is named
 // like another client's file, in a directory without operations, is probably damaged or compressed:
-// for example, client-2/ops.json.gz beside client-1/ops.json. Skipping such a file would leave out a
-// client, so the file is read, and thereby rejected. The report lists the other files.
+// for example, client-2/ops.json.gz beside client-1/ops.json. Skipping such a file would leave out
+// a client, so the file is read, and thereby rejected. The report lists the other files.
 func readClients(dir string, o Options) (*File, error) {
 	files := filesBelow(dir)
 	if len(files) == 0 {

@@ -9,22 +9,22 @@ import (
 
 // A file does not state all that its verdict depends on. Where the file suggests a second reading,
 // that reading is checked too, and the verdict stands only if both agree. The defaults are in
-// docs/reference/history-formats.md#assumptions. A history gets no verdict in these cases, until the
-// user passes the flag:
+// docs/reference/history-formats.md#assumptions. A history gets no verdict in these cases, until
+// the user passes the flag:
 //
 //   - --model: the history passes only if balances may be negative, or only if pairs are read as
 //     [key value]. Or the history mixes the operations of a set and a counter.
-//   - --ops: the values of a Porcupine dump do not fit the usual numbering. A get has an argument, a
-//     put has a result, or no append has a value.
+//   - --ops: the values of a Porcupine dump do not fit the usual numbering. A get has an argument,
+//     a put has a result, or no append has a value.
 //   - --initial: the history passes only from another zero value (nil, 0, "", [] or false), or only
-//     from balances that no read shows. For a dump, that applies only to a register whose values are
-//     not all integers, and which needs another initial value to pass.
+//     from balances that no read shows. For a dump, that applies only to a register whose values
+//     are not all integers, and which needs another initial value to pass.
 //   - --returns: the history passes only if additions return the old value.
 //   - --omitted true or false: a conditional write has no result, and a refusal would change the
 //     verdict. That applies only in a dump, or if other conditional writes state their success.
 //   - --omitted nil or zero: a field never holds a zero value, so the harness may omit zero values,
-//     and that would change the verdict. Or the history deletes keys or has a queue, no read returns
-//     nil, and the history passes only if 0 or "" means that nothing was found.
+//     and that would change the verdict. Or the history deletes keys or has a queue, no read
+//     returns nil, and the history passes only if 0 or "" means that nothing was found.
 //   - --unused: a field that is always zero could be a refusal, or the amount or the result of an
 //     addition, and that would change the verdict.
 //   - --errors: an error sounds like a result, as ErrNotFound does, and the history does not pass
@@ -38,22 +38,22 @@ import (
 //     usual numbering of Op, although the harness may use 1 for append and 2 for put.
 //   - A put succeeds although its Version does not match. The checker assumes that the store has
 //     ignored a condition, although Version may not be meant as a condition.
-//   - A read returns 7 before any write. The checker assumes that the system has invented the value,
-//     although 7 may be the initial value.
+//   - A read returns 7 before any write. The checker assumes that the system has invented the
+//     value, although 7 may be the initial value.
 //   - A queue returns its elements out of order. The checker assumes that the queue should be FIFO,
 //     although it may be meant to be unordered.
 //   - Each addition returns the counter's new value. The checker assumes that this is intended,
 //     although additions may be meant to return the old value.
 //   - An operation has an opaque error, such as E1021. The checker assumes that the error says
 //     nothing about the state, although it may mean that the key is missing.
-//   - No conditional write has a result. The checker assumes that the writes succeeded, although all
-//     may have been refused under a harness that omits false.
+//   - No conditional write has a result. The checker assumes that the writes succeeded, although
+//     all may have been refused under a harness that omits false.
 //   - A write always has the result 0. The checker assumes that the write returns nothing, although
 //     it may always return a wrong 0.
-//   - The value of each increment is 0, but the counter changes. The checker assumes that the harness
-//     never sets the value, although the harness may really add 0 to a faulty counter.
-//   - A read has no result. The checker assumes that the key was missing, although the read may have
-//     returned a 0 that the harness omits.
+//   - The value of each increment is 0, but the counter changes. The checker assumes that the
+//     harness never sets the value, although the harness may really add 0 to a faulty counter.
+//   - A read has no result. The checker assumes that the key was missing, although the read may
+//     have returned a 0 that the harness omits.
 //   - Each directory has clients 0, 1 and so on. The checker assumes that each directory is a
 //     separate run, although each may be one host of the same run.
 //   - There are several files. The checker assumes that they are of one run and share a clock,

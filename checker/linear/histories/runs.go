@@ -17,8 +17,9 @@ import (
 // instead be the clients of a single run.
 
 // Runs lists the directories under dir that hold a history of another system, as in a Jepsen store.
-// They may also be the clients of one run: [JudgeRuns] tells whether that matters. A hidden directory
-// is listed if it has a history such as history.edn, but is never read as a client of a run.
+// They may also be the clients of one run: [JudgeRuns] tells whether that matters. A hidden
+// directory is listed if it has a history such as history.edn, but is never read as a client of a
+// run.
 func Runs(dir string) (runs []string, err error) {
 	err = fs.WalkDir(os.DirFS(dir), ".", func(path string, entry fs.DirEntry, err error) error {
 		if err != nil || !entry.IsDir() {

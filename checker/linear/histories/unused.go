@@ -18,8 +18,8 @@ import (
 //
 // But an operation that is completely broken always gives the same response, too. So where the zero
 // could be a refusal or a counter's number, the file has two readings, and Options.Unused decides.
-// The result false of a cas always counts as a refusal. So does that of a lock's acquire or release,
-// unless Options.Unused names the result.
+// The result false of a cas always counts as a refusal. So does that of a lock's acquire or
+// release, unless Options.Unused names the result.
 //
 // An unknown field that is zero in every JSON record, such as "retries": 0, is ignored too. The
 // exception is a field that could be the response of operations that show no other response. For
