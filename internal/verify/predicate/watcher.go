@@ -1,0 +1,25 @@
+package predicate
+
+import (
+	"multipaxos/checker/model"
+	"multipaxos/impl/trace"
+)
+
+// A Watcher is a check that needs the whole run. The trace validator shows it each valid step.
+type Watcher interface {
+	// Step gets the node after its step, with the step's messages in Out. It must not keep the node.
+	Step(e *trace.Event, n *model.Node, log Log)
+
+	// End gets the number of events of a valid run. It returns the name of a rule and the event that
+	// violates the rule, or event 0 if the run passes.
+	End(events uint64) (rule string, seq uint64)
+}
+
+// NewWatcher returns the Watcher of one run.
+type NewWatcher func(trace.Header) Watcher
+
+// A Log holds the decisions that some node has executed.
+type Log interface {
+	// Executed returns the decision of a slot, and whether the decision changed the state machine.
+	Executed(slot int) (p model.Proposal, changed, ok bool)
+}
