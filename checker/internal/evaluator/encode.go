@@ -1,0 +1,353 @@
+package evaluator
+
+// This file writes a run for Decoder.java: the record StreamRun, then the operations of each event.
+// The operation = sets a variable, [ sets a variable for one node, + adds an element to a variable,
+// X adds an executed command, and E ends the event. A value is a tag and a number, then its parts:
+// i integer, b Boolean, n None, " string, x the first commands that were executed, r record of a
+// kind, f function, < sequence, { set.
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/binary"
+	"math"
+	"slices"
+	"strings"
+
+	"multipaxos/checker/model"
+	"multipaxos/impl/paxos"
+	"multipaxos/impl/trace"
+	"multipaxos/internal/verify/predicate"
+)
+
+var variables = strings.Fields(
+	"acceptor replica leader scout commanders requester bootstrap seed disk shelved msgs answers crashes")
+
+const msgs, answers, crashes = 10, 11, 12 // the variables before these are functions of the node
+
+// kinds lists the fields of each kind of record. A string is the only field of its kind.
+var kinds []string
+
+func kind(fields string) int {
+	kinds = append(kinds, fields)
+	return len(kinds) - 1
+}
+
+var (
+	ballot, vote, proposal = kind("n leader"), kind("ballotNum proposal"), kind("caller clientID seq disk")
+	command, session       = kind("clientID seq"), kind("seq slot")
+	voter, unused, answer  = kind("disk from"), kind("slot disk"), kind("clientID seq slot")
+	state, acceptor        = kind("machine sessions voters"), kind("ballotNum accepted first decided")
+	leader, scout          = kind("ballotNum active proposals"), kind("ballotNum promised acceptedProposals")
+	commander, bootstrap   = kind("ballotNum slot proposal accepted"), kind("peer decisions")
+	seed, disk, shelved    = kind("disks"), kind("disk scouted slot state log"), kind("disk acceptor")
+
+	replica = kind("slot nextSlot first leader checkpoint reading proposals decisions told machine sessions voters")
+	run     = kind("nodes every window maxWindow batch alpha disks sessions reads founder clients seqs founders disksReturn")
+
+	// messages has the kind of each type of message. The next kind is the type's name.
+	messages = func() (all [model.Told + 1]int) {
+		for t, fields := range map[model.MessageType]string{
+			model.Propose: "slot proposal", model.Prepare: "ballotNum slot", model.Active: "ballotNum slot",
+			model.Promise: "ballotNum disk acceptedProposals", model.Accept: "slot ballotNum proposal",
+			model.Accepted: "slot ballotNum disk", model.Preempted: "slot preemptedBy", model.Join: "disk",
+			model.Decision: "slot proposal", model.Welcome: "slot state decisions", model.Ask: "number",
+			model.Told: "number disk slot",
+		} {
+			all[t] = kind("type from to " + fields)
+			kind(t.String())
+		}
+		return all
+	}()
+)
+
+// A Run holds the states of one run. It is a [predicate.Watcher] that finds no violation by itself.
+type Run struct {
+	Events uint64 // the number of events so far
+	Last   uint64 // if not 0, later events are left out
+
+	header  trace.Header
+	b       []byte
+	written [paxos.MaxAddress + 1][msgs][]byte // each node's variables, as last written
+	below   []int                              // how many commands are executed below each slot
+
+	// TLC's integers have 32 bits, so nodes, clients, sequence numbers, disks and reads get the same
+	// small numbers as in package tracetlc.
+	clients, disks, lastSeq map[int]int
+	lifetimes, reads        map[[2]int]int            // by client and high half of seq; by node and number
+	formatted, begun        [paxos.MaxAddress + 1]int // how many disks and reads each node has had
+	founder, restarts       int
+	maxSeq, maxWindow       int
+}
+
+// NewRun returns a run without events.
+func NewRun(h trace.Header) *Run {
+	return &Run{header: h, below: []int{0, 0}, clients: map[int]int{}, disks: map[int]int{}, lastSeq: map[int]int{},
+		lifetimes: map[[2]int]int{}, reads: map[[2]int]int{}}
+}
+
+// Step writes the variables that the step has changed.
+func (w *Run) Step(e *trace.Event, n *model.Node, log predicate.Log) {
+	if w.End(e.Seq - 1); w.Last != 0 && e.Seq > w.Last {
+		return
+	}
+	w.rename(e, n)
+	for p, changed, ok := log.Executed(len(w.below) - 1); ok; p, changed, ok = log.Executed(len(w.below) - 1) {
+		if w.below = append(w.below, w.below[len(w.below)-1]+bit(changed)); changed {
+			w.b = append(w.b, 'X')
+			w.record(command, w.clients[p.ClientID], w.seq(p.ClientID, p.Seq))
+		}
+	}
+	for v, last := range w.written[n.Self] {
+		start := len(w.b)
+		w.b = append(w.b, '[', byte(v), byte(w.node(n.Self)))
+		if w.variable(variables[v], n, e); bytes.Equal(w.b[start:], last) {
+			w.b = w.b[:start]
+		} else {
+			w.written[n.Self][v] = append(last[:0], w.b[start:]...)
+		}
+	}
+	for i := range n.Out {
+		w.tag('+', msgs)
+		w.message(&n.Out[i])
+	}
+	for _, a := range e.Answers { // n.Answers also has those to canceled commands
+		seq := w.reads[[2]int{n.Self, int(a.Seq)}]
+		if a.ClientID != 0 {
+			seq = w.seq(int(a.ClientID), int(a.Seq))
+		}
+		w.tag('+', answers)
+		w.record(answer, w.clients[int(a.ClientID)], seq, int(a.Slot))
+	}
+	w.End(e.Seq)
+}
+
+// End adds events that change nothing, until the run has so many.
+func (w *Run) End(events uint64) (rule string, seq uint64) {
+	for ; w.Events < min(events, cmp.Or(w.Last, events)); w.Events++ {
+		w.b = append(w.b, 'E')
+	}
+	return "", 0
+}
+
+// rename numbers the disk, command or read that first appears in e, and counts a restart.
+func (w *Run) rename(e *trace.Event, n *model.Node) {
+	switch at := n.Self; {
+	case e.Durable != nil:
+		if w.formatted[at] > 0 {
+			w.restarts++
+			w.tag('=', crashes)
+			w.ints(w.restarts)
+		} else if w.founder == 0 && e.IsFounders() {
+			w.founder = w.node(at)
+		}
+		if id := int(e.Durable.Disk); w.disks[id] == 0 {
+			w.disks[id] = w.node(at) + w.formatted[at]*len(w.header.Nodes)
+			w.formatted[at]++
+		}
+	case e.Command != nil:
+		c, seq := int(e.Command.Client), int(e.Command.Seq)
+		w.clients[c] = cmp.Or(w.clients[c], c*bit(w.header.Sessions > 0), len(w.clients)+1)
+		if _, ok := w.lifetimes[[2]int{c, seq >> 32}]; !ok {
+			w.lifetimes[[2]int{c, seq >> 32}] = w.lastSeq[c]
+		}
+		w.lastSeq[c] = max(w.lastSeq[c], w.seq(c, seq))
+	case e.Read != 0 && w.reads[[2]int{at, int(e.Read)}] == 0:
+		w.begun[at]++
+		w.reads[[2]int{at, int(e.Read)}] = w.begun[at]
+	case e.Action == "ReplicaWriteCheckpoint" && e.Timer != nil:
+		w.maxWindow = max(w.maxWindow, min(int(e.Timer.Slot), n.Replica.Slot)-n.Replica.First)
+	}
+}
+
+// node returns the rank of a node. Nodes outside the run come after the others.
+func (w *Run) node(a int) int {
+	if i, ok := slices.BinarySearch(w.header.Nodes, paxos.Address(a)); ok {
+		return i + 1
+	}
+	return bit(a != 0) * (len(w.header.Nodes) + a)
+}
+
+// seq returns a small sequence number. A real node counts its starts in the high half.
+func (w *Run) seq(client, seq int) int {
+	if seq > math.MaxUint32 {
+		seq = w.lifetimes[[2]int{client, seq >> 32}] + seq&math.MaxUint32
+	}
+	w.maxSeq = max(w.maxSeq, seq)
+	return seq
+}
+
+// constants returns the record StreamRun, which precedes the events.
+func (w *Run) constants() []byte {
+	h, out, clients := w.header, &Run{header: w.header}, 1
+	for _, c := range w.clients {
+		clients = max(clients, c)
+	}
+	slots := func(n paxos.Slot) int { return int(cmp.Or(n, paxos.DefaultWindow)) }
+	alpha := max(slots(h.Alpha), bit(h.Before(4))<<30) // version 3 has no limit
+	out.record(run, len(h.Nodes), slots(h.CheckpointEvery), slots(h.Window), max(slots(h.Window), w.maxWindow),
+		paxos.CatchupBatch, alpha, max(slices.Max(w.formatted[:]), 1), cmp.Or(h.Sessions, paxos.DefaultSessions),
+		slices.Max(w.begun[:]), w.founder, clients, max(w.maxSeq, 1))
+	out.tag('{', len(h.Founding()))
+	for _, a := range h.Founding() {
+		out.ints(w.node(int(a)))
+	}
+	out.tag('b', bit(!h.Before(7)))
+	return out.b
+}
+
+func bit(b bool) int {
+	if b {
+		return 1
+	}
+	return 0
+}
+
+func (w *Run) tag(tag byte, n int) { w.b = binary.AppendUvarint(append(w.b, tag), uint64(n)) }
+
+func (w *Run) ints(values ...int) {
+	for _, n := range values {
+		w.tag('i', n)
+	}
+}
+
+// record begins a record, and writes its first fields.
+func (w *Run) record(kind int, first ...int) { w.tag('r', kind); w.ints(first...) }
+
+// role begins the record of a role that is running, or writes None.
+func (w *Run) role(running bool, kind int) bool {
+	w.tag("nr"[bit(running)], kind)
+	return running
+}
+
+func table[V any](w *Run, t model.Table[V], key func(int) int, value func(V)) {
+	w.tag('f', len(t))
+	for _, e := range t {
+		w.b = binary.AppendUvarint(w.b, uint64(key(e.Slot)))
+		value(e.Value)
+	}
+}
+
+func slot(n int) int { return n }
+
+func (w *Run) ballot(b model.Ballot)                   { w.record(ballot, b.N, w.node(b.Leader)) }
+func (w *Run) proposals(t model.Table[model.Proposal]) { table(w, t, slot, w.proposal) }
+
+func (w *Run) nodes(s model.Nodes) {
+	w.tag('{', s.Len())
+	for a := range s.All {
+		w.ints(w.node(a))
+	}
+}
+
+func (w *Run) proposal(p model.Proposal) {
+	w.record(proposal, w.node(p.Caller), w.clients[p.ClientID], w.seq(p.ClientID, p.Seq), w.disks[p.Disk])
+}
+
+func (w *Run) votes(t model.Table[model.Vote]) {
+	table(w, t, slot, func(v model.Vote) { w.record(vote); w.ballot(v.BallotNum); w.proposal(v.Proposal) })
+}
+
+// state writes the three fields of the state below a slot.
+func (w *Run) state(slot int, s *model.MachineState) {
+	w.tag('x', w.below[slot])
+	w.tag('f', len(s.Sessions))
+	for _, e := range s.Sessions {
+		w.b = binary.AppendUvarint(w.b, uint64(w.clients[e.Slot]))
+		w.record(session, w.seq(e.Slot, e.Value.Seq), e.Value.Slot)
+	}
+	table(w, s.Votes, w.node, func(votes []model.Voter) {
+		w.tag('<', len(votes))
+		for _, v := range votes {
+			w.record(voter, w.disks[v.Disk], v.From)
+		}
+	})
+}
+
+func (w *Run) acceptor(a *model.Acceptor) {
+	if w.role(a.Running, acceptor) {
+		w.ballot(a.BallotNum)
+		w.votes(a.Accepted)
+		w.ints(a.First, a.Decided)
+	}
+}
+
+func (w *Run) disk(d *model.Disk) {
+	w.record(disk, w.disks[d.Disk])
+	w.ballot(d.Scouted)
+	w.ints(d.Slot)
+	w.record(state)
+	w.state(d.Slot, &d.State)
+	w.acceptor(&d.Log)
+}
+
+func (w *Run) variable(name string, n *model.Node, e *trace.Event) {
+	switch r := &n.Replica; {
+	case name == "acceptor":
+		w.acceptor(&n.Acceptor)
+	case name == "replica" && w.role(r.Running, replica):
+		w.ints(r.Slot, r.NextSlot, r.First, w.node(r.Leader), r.Checkpoint, w.reads[[2]int{n.Self, r.Reading}])
+		w.proposals(r.Proposals)
+		w.proposals(r.Decisions)
+		table(w, r.Told, w.node, func(u model.Unused) { w.record(unused, u.Slot, w.disks[u.Disk]) })
+		w.state(r.Slot, &r.MachineState)
+	case name == "leader" && w.role(n.Leader.Running, leader):
+		w.ballot(n.Leader.BallotNum)
+		w.tag('b', bit(n.Leader.Active))
+		w.proposals(n.Leader.Proposals)
+	case name == "scout" && w.role(n.Scout.Running, scout):
+		w.ballot(n.Scout.BallotNum)
+		w.nodes(n.Scout.Promised)
+		w.votes(n.Scout.AcceptedProposals)
+	case name == "commanders":
+		table(w, n.Commanders, slot, func(c model.Commander) {
+			w.record(commander)
+			w.ballot(c.BallotNum)
+			w.ints(c.Slot)
+			w.proposal(c.Proposal)
+			w.nodes(c.Accepted)
+		})
+	case name == "requester": // n.Requester also has the canceled commands
+		w.tag('{', len(e.State.Requesters))
+		for _, q := range e.State.Requesters {
+			w.record(command, w.clients[int(q.Client)], w.seq(int(q.Client), int(q.Seq)))
+		}
+	case name == "bootstrap" && w.role(n.Bootstrap.Running, bootstrap):
+		w.ints(w.node(n.Bootstrap.Peer))
+		w.proposals(n.Bootstrap.Decisions)
+	case name == "seed" && w.role(n.Seed.Running, seed):
+		table(w, n.Seed.Disks, w.node, func(d int) { w.ints(w.disks[d]) })
+	case name == "disk":
+		w.disk(&n.Disk)
+	case name == "shelved":
+		table(w, n.Shelved, func(d int) int { return w.disks[d] },
+			func(s model.ShelvedDisk) { w.record(shelved); w.disk(&s.Disk); w.acceptor(&s.Acceptor) })
+	}
+}
+
+func (w *Run) message(m *model.Message) {
+	w.record(messages[m.Type])
+	w.tag('"', messages[m.Type]+1)
+	w.ints(w.node(m.From), w.node(m.To))
+	for field := range strings.SplitSeq(kinds[messages[m.Type]], " ") {
+		switch field {
+		case "slot":
+			w.ints(m.Slot)
+		case "disk":
+			w.ints(w.disks[m.Disk])
+		case "number": // of the node that reads
+			w.ints(w.reads[[2]int{[]int{m.To, m.From}[bit(m.Type == model.Ask)], m.Number}])
+		case "ballotNum", "preemptedBy":
+			w.ballot(m.BallotNum)
+		case "proposal":
+			w.proposal(m.Proposal)
+		case "acceptedProposals":
+			w.votes(m.AcceptedProposals)
+		case "decisions":
+			w.proposals(m.Decisions)
+		case "state":
+			w.record(state)
+			w.state(m.Slot, &m.State)
+		}
+	}
+}

@@ -1,0 +1,223 @@
+// Package evaluator has TLC evaluate a user's properties on the states of runs, in one Java process.
+// The states come from the trace validator in Go. TLC neither parses nor replays them, and so is
+// about fifty times faster than in package tracetlc. But a result of the evaluator only nominates an
+// event: the replay must confirm each violation.
+//
+// The directory java has the program, which uses TLC's internal classes, and so needs the pinned
+// jar. The tests compile the class files in the directory classes.
+package evaluator
+
+import (
+	"bufio"
+	"context"
+	"embed"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"runtime"
+	"slices"
+	"strings"
+	"time"
+
+	"multipaxos/checker/host"
+	"multipaxos/checker/tlc"
+	"multipaxos/internal/system/bounded"
+	"multipaxos/internal/system/toolcache"
+	"multipaxos/internal/verify/property"
+)
+
+//go:embed classes java/Stream.tla
+var files embed.FS
+
+// ErrOtherJar means that TLC is not the version whose internal classes the evaluator uses.
+var ErrOtherJar = errors.New(tlc.JarVariable + " names another jar")
+
+// Options say what to evaluate.
+type Options struct {
+	Dir       string // the directory of the specification
+	Added     property.Set
+	Overrides string    // see tracetlc.Verdict
+	Prints    io.Writer // receives what the formulas print; may be nil
+}
+
+// An Evaluator is the Java process. It keeps nothing of a run after the next run begins.
+type Evaluator struct {
+	CPU time.Duration // what the process has used so far
+
+	properties []property.Property
+	requests   io.Writer
+	responses  *bufio.Reader
+	stop       func() error // ends the process, and returns its last words
+}
+
+// Start starts the process, which ends with ctx or Close. A mistake in a module shows only in Evaluate.
+func Start(ctx context.Context, o Options) (*Evaluator, error) {
+	toolbox, err := tlc.Find(ctx, os.Stderr)
+	if err != nil {
+		return nil, err
+	} else if filepath.Base(toolbox.Jar) != toolcache.JarName {
+		return nil, ErrOtherJar
+	}
+	dir, err := os.MkdirTemp("", "evaluator-")
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	library, errLibrary := filepath.Abs(o.Dir)
+	cmd := exec.CommandContext(ctx, toolbox.Java, append([]string{"-Xss64m", "-Xms96m", "-XX:+UseSerialGC",
+		"-XX:TieredStopAtLevel=4", "-XX:+ExitOnOutOfMemoryError", "-XX:+DisplayVMOutputToStderr", "-Xlog:disable",
+		"-Djava.io.tmpdir=" + dir, "-DTLA-Library=" + o.Added.Library(library),
+		"-cp", "classes" + string(os.PathListSeparator) + toolbox.Jar,
+		"tlc2.tool.impl.Evaluator", "StreamFormulas", strings.Join(variables, " ")}, kinds...)...)
+	stderr := &bounded.Tail{Limit: 4 << 10}
+	if cmd.Dir, cmd.Env, cmd.Stderr = dir, append(os.Environ(), "LC_ALL=C.UTF-8"), stderr; o.Prints != nil {
+		cmd.Stderr = io.MultiWriter(stderr, o.Prints)
+	}
+	host.EndWithUs(cmd)
+	requests, errIn := cmd.StdinPipe()
+	responses, errOut := cmd.StdoutPipe()
+	started, ended := make(chan error), make(chan struct{})
+	go func() {
+		runtime.LockOSThread() // for host.EndWithUs
+		defer close(ended)
+		defer os.RemoveAll(dir)
+		err := errors.Join(errLibrary, errIn, errOut, o.writeModel(dir))
+		if err == nil {
+			err = cmd.Start()
+		}
+		if started <- err; err == nil {
+			_ = cmd.Wait()
+		}
+	}()
+	x := &Evaluator{properties: o.Added.Properties, requests: requests, responses: bufio.NewReader(responses)}
+	x.stop = func() error {
+		cause := context.Cause(ctx)
+		cancel()
+		<-ended
+		if cause != nil {
+			return cause
+		}
+		return fmt.Errorf("TLC's evaluator has stopped: %s", exception.FindString(stderr.String()))
+	}
+	if err := <-started; err != nil {
+		x.Close()
+		return nil, err
+	}
+	return x, nil
+}
+
+var exception = regexp.MustCompile(`.*(Exception|Error).*`)
+
+// Close ends the process, and removes its files.
+func (x *Evaluator) Close() { _ = x.stop() }
+
+// writeModel writes the program, and a model whose action constraints are the properties.
+func (o Options) writeModel(dir string) error {
+	config, errConfig := os.ReadFile(filepath.Join(o.Dir, "Trace.cfg"))
+	config = fmt.Appendf(config, "\nCONSTANTS\n%s", o.Overrides)
+	module := "---- MODULE StreamFormulas ----\nEXTENDS Stream\n" + o.Added.Import()
+	for i, p := range o.Added.Properties {
+		module += fmt.Sprintf("StreamFormula%d == %s\n", i, p.Formula)
+		config = fmt.Appendf(config, "ACTION_CONSTRAINT StreamFormula%d\n", i)
+	}
+	return errors.Join(errConfig, os.CopyFS(dir, files),
+		os.Rename(filepath.Join(dir, "java", "Stream.tla"), filepath.Join(dir, "Stream.tla")),
+		os.WriteFile(filepath.Join(dir, "StreamFormulas.tla"), []byte(module+"====\n"), 0o644),
+		os.WriteFile(filepath.Join(dir, "StreamFormulas.cfg"), config, 0o644))
+}
+
+// A Span selects the events after which a property is evaluated. The zero Span selects none.
+type Span struct {
+	From, To uint64 // To may lie beyond the end of the run
+	Explain  bool
+
+	// Allowance is the cost that the property may have for each event, on average. The unit is about
+	// one expression. A property that costs more skips events, but never the last one.
+	Allowance int
+}
+
+// A Result is what the evaluator has found for one property.
+type Result struct {
+	Seq     uint64   // the first event after which it found the property not to be TRUE, or 0
+	Failed  bool     // the property has no value there
+	Held    uint64   // the last event before Seq after which the property is known to hold
+	Skipped int      // the number of events that were skipped
+	Cost    int      // in the unit of Span.Allowance
+	Lines   []string // with Span.Explain, the witnesses and the values that make the property false
+}
+
+// Evaluate evaluates the properties on a run. It takes a span for each property, by name.
+//
+// A request is one byte, five integers for each property, and the run with its length. The response
+// is a line for each property, and a line with the CPU time.
+func (x *Evaluator) Evaluate(r *Run, spans map[string]Span) (map[string]Result, error) {
+	request, constants := []byte{0}, r.constants()
+	add := func(numbers ...int) {
+		for _, n := range numbers {
+			request = binary.BigEndian.AppendUint32(request, uint32(n))
+		}
+	}
+	for _, p := range x.properties {
+		s := spans[p.Name]
+		add(bit(p.Step), bit(s.Explain), int(s.From), int(min(s.To, r.Events)), s.Allowance)
+	}
+	add(len(constants) + len(r.b) + 1)
+	// Java takes one event even if all spans are empty, so the run gets a spare event.
+	_, err := (&net.Buffers{request, constants, r.b, {'E'}}).WriteTo(x.requests)
+	results := map[string]Result{}
+	for _, p := range x.properties {
+		var found Result
+		line, errRead := x.responses.ReadString('\n')
+		_, errScan := fmt.Sscan(line, &found.Seq, &found.Failed, &found.Held, &found.Skipped, &found.Cost)
+		if _, lines, _ := strings.Cut(strings.TrimSpace(line), "\t"); lines != "" {
+			found.Lines = append(strings.Split(lines, "\t"), r.legend(lines)...)
+		}
+		results[p.Name], err = found, errors.Join(err, errRead, errScan)
+	}
+	if _, errScan := fmt.Fscanln(x.responses, &x.CPU); err != nil || errScan != nil {
+		return nil, x.stop()
+	}
+	return results, nil
+}
+
+// legend explains the numbers of those clients and disks in the text that TLC has renumbered.
+func (w *Run) legend(text string) (lines []string) {
+	has := func(field string, n int) bool {
+		return regexp.MustCompile(fmt.Sprintf(`%s (\|->|=) %d\b`, field, n)).MatchString(text)
+	}
+	for client, n := range w.clients {
+		if client != n && has("clientID", n) {
+			lines = append(lines, fmt.Sprintf("clientID %d is the trace's client c%d", n, client))
+		}
+	}
+	for _, n := range w.disks {
+		if nodes := w.header.Nodes; n > len(nodes) && has("disk", n) {
+			lines = append(lines, fmt.Sprintf("disk %d is %v's disk number %d", n, nodes[(n-1)%len(nodes)], (n-1)/len(nodes)+1))
+		}
+	}
+	slices.Sort(lines)
+	return lines
+}
+
+// First returns the first event of the span after which the property is not TRUE. If the property
+// is too slow for every event, First bisects the events that were skipped before that event.
+func (x *Evaluator) First(r *Run, name string, span Span) (Result, error) {
+	results, err := x.Evaluate(r, map[string]Span{name: span})
+	found := results[name]
+	for held := found.Held; err == nil && found.Skipped > 0 && held+1 < found.Seq; {
+		middle := (held + found.Seq) / 2
+		results, err = x.Evaluate(r, map[string]Span{name: {From: middle, To: middle}})
+		if probe := results[name]; probe.Seq == 0 {
+			held = middle
+		} else {
+			found.Seq, found.Failed = probe.Seq, probe.Failed
+		}
+	}
+	return found, err
+}

@@ -1,0 +1,214 @@
+package evaluator
+
+import (
+	"context"
+	"crypto/sha256"
+	"flag"
+	"fmt"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/checker/tlc"
+	"multipaxos/fuzz/runs"
+	"multipaxos/impl/sim"
+	"multipaxos/impl/trace"
+	"multipaxos/internal/testutil/testenv"
+	"multipaxos/internal/verify/predicate"
+	"multipaxos/internal/verify/property"
+)
+
+var update = flag.Bool("update", false, "compile the Java sources again")
+
+// sums lists the checksums of the files below dir.
+func sums(t *testing.T, dir, suffix string) (text string) {
+	require.NoError(t, filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
+		if err == nil && strings.HasSuffix(path, suffix) && entry.Name()[0] != '.' {
+			var data []byte
+			data, err = os.ReadFile(path)
+			text += fmt.Sprintf("%x %s\n", sha256.Sum256(data), entry.Name())
+		}
+		return err
+	}))
+	return text
+}
+
+// compile lints and compiles the sources. It calls the compiler's module, which Debian's runtime
+// includes, so javac need not be installed.
+func compile(t *testing.T, dir string) {
+	testenv.NeedTLC(t)
+	toolbox, err := tlc.Find(t.Context(), os.Stderr)
+	require.NoError(t, err)
+	if version, _ := exec.Command(toolbox.Java, "-version").CombinedOutput(); !strings.Contains(string(version), `"17`) {
+		t.Skip("only Java 17 reproduces the class files")
+	}
+	sources, err := filepath.Glob("java/[^.]*.java")
+	require.NoError(t, err)
+	require.NoError(t, os.RemoveAll(dir))
+	out, err := exec.Command(toolbox.Java, append([]string{"-XX:TieredStopAtLevel=1", "-m",
+		"jdk.compiler/com.sun.tools.javac.Main", "-Xlint:all,-options", "-Werror", "-g:none", "-source", "11",
+		"-target", "11", "-cp", toolbox.Jar, "-d", dir}, sources...)...).CombinedOutput()
+	require.NoError(t, err, "%s", out)
+}
+
+// This test needs no Java, and fails if a source or a class file has changed. -update compiles them.
+func TestClassesAreCompiled(t *testing.T) {
+	if *update {
+		compile(t, "classes")
+	}
+	got := sums(t, "java", ".java") + sums(t, "classes", ".class")
+	if *update {
+		require.NoError(t, os.WriteFile("java/sums", []byte(got), 0o644))
+	}
+	want, err := os.ReadFile("java/sums")
+	require.NoError(t, err)
+	require.Equal(t, string(want), got)
+}
+
+func TestLongSourcesHaveNoWarningsAndMatchTheClasses(t *testing.T) {
+	testenv.Need(t, testenv.CI)
+	dir := filepath.Join(t.TempDir(), "classes")
+	compile(t, dir)
+	require.Equal(t, sums(t, dir, ".class"), sums(t, "classes", ".class"))
+}
+
+const helpers = `Of(type) == {m \in msgs : m.type = type}
+Active == {n \in Leaders : leader[n].active}
+Other == INSTANCE MultiPaxos WITH replica <- [n \in Nodes |-> None]
+`
+
+// startWith starts an evaluator. A formula with a prime is about steps. Each formula is its own name.
+func startWith(ctx context.Context, t *testing.T, formulas ...string) *Evaluator {
+	testenv.NeedTLC(t)
+	added, text := property.Set{Module: filepath.Join(t.TempDir(), "Mine.tla")}, helpers
+	for i, f := range formulas {
+		text += fmt.Sprintf("F%d == %s\n", i, f)
+		added.Properties = append(added.Properties,
+			property.Property{Name: f, Step: strings.Contains(f, "'"), Formula: fmt.Sprint(property.Prefix, "!F", i)})
+	}
+	text = "---- MODULE Mine ----\nEXTENDS MultiPaxos\n" + text + "====\n"
+	require.NoError(t, os.WriteFile(added.Module, []byte(text), 0o644))
+	x, err := Start(ctx, Options{Dir: "../../../spec", Added: added})
+	require.NoError(t, err)
+	t.Cleanup(x.Close)
+	return x
+}
+
+func simulate(t *testing.T, nodes int, faults sim.Faults) (run *Run) {
+	o, err := runs.Scenario{Machine: "kv", Nodes: nodes, Clients: 2, Operations: 12, Faults: faults, Seed: 1,
+		Watcher: func(h trace.Header) predicate.Watcher { run = NewRun(h); return run }}.Run(nil, nil)
+	require.NoError(t, err)
+	require.Empty(t, o.Failure())
+	return run
+}
+
+func TestEvaluator(t *testing.T) {
+	const (
+		fewSlots = `\A n \in Members : replica[n].slot < 5`
+		fewSent  = `Cardinality(msgs) < 100`
+		pairs    = `\A m \in Of("Accepted") : \E a \in Of("Accept") : a.slot = m.slot`
+		nested   = `[\A n \in Voters \cap Voters' : n = 2 => \A s \in DOMAIN acceptor'[n].accepted :` +
+			` s \in DOMAIN acceptor[n].accepted]_vars`
+		never     = `~\E n \in Members : LET r == replica[n] IN r.slot > 1 /\ n = 3 /\ r.first = 1`
+		followers = `\A n \in Active : n # 1`
+		named     = `Active = {}`
+		grows     = `[crashes' = crashes /\ (answers' # answers => Cardinality(answers) < 3)]_vars`
+		quiet     = `[Members = {} \/ replica' # replica \/ acceptor[1].ballotNum = NullBallot]_vars`
+		undefined = `\A n \in Nodes : replica[n].slot > 0`
+		three     = `Cardinality(Nodes) = 3 /\ Founder \in Nodes`
+		renamed   = `Members = Other!Members \/ Members = Other!Members`
+		tooSmall  = `Touched(replica) = {} \/ Touched(replica) # {} \/ crashes' < 0`
+	)
+	all := []string{fewSlots, fewSent, pairs, nested, never, named, grows, quiet, undefined, three, renamed, tooSmall,
+		followers}
+	x, run := startWith(t.Context(), t, all...), simulate(t, 3, sim.Faults{})
+	evaluate := func(run *Run, formula string, span Span) Result {
+		results, err := x.Evaluate(run, map[string]Span{formula: span})
+		require.NoError(t, err)
+		return results[formula]
+	}
+	whole := Span{From: 1, To: run.Events, Allowance: 1 << 30, Explain: true}
+
+	t.Run("skipping the events that change nothing relevant changes no result", func(t *testing.T) {
+		for _, formula := range []string{fewSlots, fewSent, nested, never, named, grows, quiet, renamed} {
+			first := evaluate(run, formula, whole)
+			require.NotZero(t, first.Seq, formula)
+			require.False(t, first.Failed, formula)
+			for seq := uint64(1); seq <= first.Seq; seq++ {
+				alone := evaluate(run, formula, Span{From: seq, To: seq})
+				require.Equal(t, seq == first.Seq, alone.Seq != 0, "%s at event %d", formula, seq)
+			}
+		}
+	})
+	t.Run("a true formula holds, and an error is no violation", func(t *testing.T) {
+		assert.Zero(t, evaluate(run, pairs, whole).Seq)
+		assert.Zero(t, evaluate(run, tooSmall, whole).Seq)
+		assert.True(t, evaluate(run, undefined, whole).Failed)
+	})
+	t.Run("each run has its own constants and past", func(t *testing.T) {
+		assert.Equal(t, uint64(1), evaluate(simulate(t, 5, sim.Faults{}), three, whole).Seq)
+		assert.Zero(t, evaluate(run, three, whole).Seq)
+		assert.Zero(t, evaluate(run, fewSent, Span{From: 1, To: 20}).Seq)
+	})
+	t.Run("a slow formula skips events, but not the last", func(t *testing.T) {
+		slow := Span{From: 1, To: run.Events}
+		assert.Greater(t, evaluate(run, pairs, slow).Skipped, int(run.Events)/2)
+		exact := evaluate(run, fewSent, whole).Seq
+		assert.Greater(t, evaluate(run, fewSent, slow).Seq, exact)
+		first, err := x.First(run, fewSent, slow)
+		require.NoError(t, err)
+		assert.Equal(t, exact, first.Seq)
+	})
+	t.Run("an explanation names the clients that TLC has renumbered", func(t *testing.T) {
+		renumbered := &Run{clients: map[int]int{1: 1, 7: 2, 9: 3}, disks: map[int]int{70: 2, 80: 8}, header: run.header}
+		assert.Equal(t, []string{"clientID 2 is the trace's client c7", "disk 8 is N2's disk number 3"},
+			renumbered.legend("[clientID |-> 1, disk |-> 2] [clientID |-> 2] [clientID |-> 30] disk[2].disk = 8"))
+	})
+	t.Run("an explanation has the witnesses and what was read for them", func(t *testing.T) {
+		for formula, want := range map[string]string{
+			nested: `^n = 2, s = \d+\nDOMAIN acceptor\[2\].accepted = {.*}\nDOMAIN acceptor'\[2\].accepted = {.+}$`,
+			never:  `^n = 3\n(Members = .*\n)?replica\[3\].slot = \d +\(before this event: 1\)\nreplica\[3\].first = 1$`,
+			named:  `^Active = {\d} +\(before this event: {}\)$`,
+
+			followers: `^n = 1\nActive = \{1\} +\(before this event: {}\)$`,
+			fewSent:   `^(msgs gains \[.*\]\n)+msgs now has 10\d elements$`,
+		} {
+			assert.Regexp(t, want, strings.Join(evaluate(run, formula, whole).Lines, "\n"))
+		}
+	})
+}
+
+// The heap is far too small to keep the states of all these runs.
+func TestLongMemoryDoesNotGrowWithRuns(t *testing.T) {
+	testenv.Need(t, testenv.CI)
+	t.Setenv("JDK_JAVA_OPTIONS", "-Xmx96m")
+	const formula = `Active \subseteq Nodes`
+	x, run := startWith(t.Context(), t, formula), simulate(t, 5, sim.AllFaults())
+	for events := uint64(0); events < 1_000_000; events += run.Events {
+		_, err := x.Evaluate(run, map[string]Span{formula: {From: 1, To: run.Events, Allowance: 10}})
+		require.NoError(t, err)
+	}
+}
+
+// Ctrl-C cancels the context. Evaluate returns only after the process has ended and its files are gone.
+func TestCancelEndsJava(t *testing.T) {
+	temporary := t.TempDir()
+	t.Setenv("TMPDIR", temporary)
+	const endless = `\A a, b, c \in 1 .. 100000 : a + b + c > crashes`
+	ctx, cancel := context.WithCancel(t.Context())
+	x, run := startWith(ctx, t, endless), simulate(t, 1, sim.Faults{})
+	_, err := x.Evaluate(run, nil)
+	require.NoError(t, err)
+	go cancel()
+	_, err = x.Evaluate(run, map[string]Span{endless: {From: 1, To: 1}})
+	require.ErrorIs(t, err, context.Canceled)
+	left, err := filepath.Glob(filepath.Join(temporary, "evaluator-*"))
+	require.NoError(t, err)
+	require.Empty(t, left)
+}
