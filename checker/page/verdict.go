@@ -58,6 +58,9 @@ type Finding struct {
 	// Predicate names the user's Go predicate that the step violates, if any. Found is its error.
 	Predicate string `json:"predicate,omitempty"`
 
+	// Values has the witnesses and the values that make a user's TLA+ property false, as lines.
+	Values []string `json:"values,omitempty"`
+
 	Helpers []string `json:"helpers,omitempty"` // Helpers names functions that those of Code rely on.
 	Stack   []string `json:"stack,omitempty"`   // Stack has the calls of a panic, the innermost first.
 

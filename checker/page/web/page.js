@@ -83,7 +83,7 @@ function drawVerdict() {
   $('h1').innerHTML = `<b>${words}</b> ${rich(verdict.title)}`;
   $('#findings').innerHTML = allFindings.map(f => {
     const i = findings.indexOf(f), where = !f.event ? 'not caused by a single event' : `event ${count(f.event)}${i < 0 ? ', not on this page' : i === 0 ? ' <kbd>v</kbd>' : ''}`;
-    return `<button class="finding" ${i < 0 ? 'disabled' : `data-finding="${i}"`}><strong>${escaped(f.label)}</strong>${where}<br>${rich(f.text)}` +
+    return `<button class="finding" ${i < 0 ? 'disabled' : `data-finding="${i}"`}><strong>${escaped(f.label)}</strong>${where}<br>${rich(f.text)}${valueLines(f, 6)}` +
       `${f.received ? `<br>received <code>${rich(f.received)}</code>` : ''}` +
       `${f.field ? `<br>expected <code>${escaped(f.field)} = ${rich(f.expected)}</code>, found <code>${rich(f.found)}</code>` : ''}</button>`;
   }).join('');

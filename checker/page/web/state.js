@@ -36,13 +36,19 @@ function drawState() {
     `<details><summary class="dim">the event in the trace, line ${selected + run.first + 1}</summary><pre>${escaped(JSON.stringify(e, null, 1))}</pre></details>`;
 }
 
+// valueLines shows the first lines of a finding's values.
+function valueLines(f, limit) {
+  const lines = f.values || [], rest = lines.length > limit ? `<span class="dim">${lines.length - limit} more lines are beside the event below</span>` : '';
+  return lines.slice(0, limit).map(line => `<code class="value">${escaped(line)}</code>`).join('') + rest;
+}
+
 function reasons(f) {
   const rows = [], value = brief(f.expected) === brief(f.found) ? escaped : rich; // they differ in what brief omits
   if (f.field) rows.push(['expected', `<code>${escaped(f.field)} = ${value(f.expected)}</code>`], ['found', `<code>${escaped(f.field)} = ${value(f.found)}</code>`]);
   for (const key of ['code', 'stack', 'helpers']) if (f[key]) rows.push([key, f[key].map(place => `<code>${escaped(place)}</code>`).join('<br>')]);
   const later = consequences();
   if (later) rows.push(['and then', later]);
-  return `<div class="why"><strong>${escaped(f.label)}</strong> ${rich(f.text)}<dl>${rows.map(([name, text]) => `<dt>${name}</dt><dd>${text}</dd>`).join('')}</dl></div>`;
+  return `<div class="why"><strong>${escaped(f.label)}</strong> ${rich(f.text)}${valueLines(f, Infinity)}<dl>${rows.map(([name, text]) => `<dt>${name}</dt><dd>${text}</dd>`).join('')}</dl></div>`;
 }
 
 // consequences lists the next events at the same node that change who leads.
