@@ -9,7 +9,6 @@ import (
 	"math"
 	"os"
 	"path/filepath"
-	"strings"
 
 	"github.com/urfave/cli/v3"
 
@@ -90,7 +89,7 @@ func drawViolation(path, trace, command string, r property.Result) error {
 	}
 	err := page.Write(path, page.Run{Trace: trace, Verdict: page.Verdict{
 		Outcome: page.Failed, Title: r.Name + " is violated", Command: command,
-		Findings: []page.Finding{{Property: r.Name, Event: r.Seq, Text: strings.Join(r.Values, "; ")}},
+		Findings: []page.Finding{{Property: r.Name, Event: r.Seq, Values: r.Values}},
 	}})
 	if err == nil {
 		fmt.Fprintf(stdout, "to see the violation of %s, open %s in a browser\nto repeat the check: %s\n",

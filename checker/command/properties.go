@@ -1,31 +1,25 @@
 package command
 
-// This file is "check properties". Its runs are short, so that TLC can keep every message of a run
-// and a violation is easy to read.
+// This file is "check properties".
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"math/rand/v2"
 	"os"
 	"path/filepath"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/urfave/cli/v3"
 
 	"multipaxos/checker/host"
+	"multipaxos/checker/internal/survey"
+	"multipaxos/checker/refine"
+	"multipaxos/checker/sniff"
 	"multipaxos/checker/tracetlc"
 	"multipaxos/fuzz/runs"
 	"multipaxos/impl/cmd/flags"
-	"multipaxos/impl/sim"
-	"multipaxos/impl/trace"
-	"multipaxos/internal/failure/episode"
 	"multipaxos/internal/text/progress"
 	"multipaxos/internal/verify/property"
 )
@@ -33,157 +27,39 @@ import (
 func propertiesCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "properties",
-		Usage:     "test your own TLA+ properties on many short simulated runs with faults",
-		ArgsUsage: "[FILE]",
+		Usage:     "test your own TLA+ properties on many simulated runs with faults, or on a recorded run",
+		ArgsUsage: "[FILE] [RUN]",
 		Description: "TLC evaluates the properties in the module FILE, and those added to Invariants.tla, event by event.\n" +
-			"For each violated property, the run that violates it after the fewest events is saved.",
+			"For each violated property, a run is shrunk and saved. With RUN, only that run is checked. It may be\n" +
+			"a trace, the directory of a run or of a cluster's journals, a schedule or a scenario.",
 		Flags: []cli.Flag{
-			&flags.Duration{Name: "limit", Value: 2 * time.Minute, Usage: "CPU time after which no more runs begin"},
+			&flags.Duration{Name: "limit", Value: 2 * time.Minute, Usage: "CPU time for searching, shrinking and confirming"},
 			&flags.Uint64{Name: "seed", Value: 1, Usage: "seed of all runs"},
 			&cli.StringFlag{Name: "dir", Value: "spec", Usage: "directory of Invariants.tla"},
 			&cli.StringFlag{Name: "out", Value: filepath.Join(outDir, "properties"), Usage: "directory for the saved runs"},
 		},
 		Action: func(ctx context.Context, c *cli.Command) error {
-			if c.NArg() > 1 {
-				return fmt.Errorf("%s: expected at most one file, got %d arguments", c.FullName(), c.NArg())
+			module, run := c.Args().Get(0), c.Args().Get(1)
+			if c.NArg() > 2 {
+				return fmt.Errorf("%s: expected at most a module and a run, got %d arguments", c.FullName(), c.NArg())
+			} else if filepath.Ext(module) != ".tla" && run == "" && isRun(module) {
+				module, run = "", module
 			}
-			return withSpec(c, c.Args().First(), func(dir string) error { return testProperties(ctx, c, dir) })
+			return withSpec(c, module, func(dir string) error { return testProperties(ctx, c, dir, module, run) })
 		},
 	}
 }
 
-// A batchSize says how many events TLC checks in one of its starts.
-type batchSize struct {
-	total   int // of all runs, roughly
-	run     int // of each run, at most
-	history int // of each run, for a property that reads the past; see historySegment
+// isRun reports whether path is of a kind that "check verify" accepts.
+func isRun(path string) bool {
+	kind, err := sniff.Path(path)
+	return err == nil && verifierOf(kind).verb != ""
 }
 
-var (
-	shortRuns = batchSize{total: 5000, run: 500, history: 250}
-	longRun   = batchSize{total: 1, run: 2800, history: 700}
-)
-
-// The batch with this index is one long run, which refutes bounds such as "no slot is above 50".
-const longBatch = 3
-
-// batchClusters are the clusters of the batches, in turn. One start of TLC handles only one
-// cluster. Small limits make compaction, expiry and membership changes happen in short runs.
-var batchClusters = []runs.Scenario{
-	{Nodes: 3, Checkpoint: 2, Window: 1, Sessions: 1},
-	{Nodes: 4, Checkpoint: 2, Window: 2, Faults: sim.Faults{Members: true}},
-	{Nodes: 3, Checkpoint: 1, Window: 1, Faults: sim.Faults{Members: true, Learners: true}},
-	{Nodes: 3},
-	{Nodes: 5, Checkpoint: 3, Window: 2},
-	{Nodes: 2, Checkpoint: 2, Window: 2, Sessions: 1},
-}
-
-// drawRun draws a run of the cluster s: with random faults, or the beginning of a fuzzer's walk.
-func drawRun(s runs.Scenario, size batchSize, random *rand.Rand) (runs.Repro, error) {
-	s.Machine, s.Clients, s.Operations, s.Reads = "bank", 2+random.IntN(4), 2+random.IntN(24), random.IntN(2) == 0
-	if size == longRun {
-		s.Operations, s.Reads = 200, false
-	} else if random.IntN(3) > 0 {
-		cluster := s.Cluster()
-		o, err := episode.Walk{Seed: random.Uint64(), Adapt: func(runs.Schedule) runs.Schedule {
-			return episode.Resize(cluster, s.Nodes)
-		}}.Run()
-		if err != nil {
-			return runs.Repro{}, err
-		}
-		o.Schedule.Acts = o.Schedule.Acts[:min(len(o.Schedule.Acts), size.run)]
-		return runs.Repro{Schedule: o.Schedule}, nil
-	}
-	faults := sim.AllFaults()
-	faults.Members, faults.Learners, faults.Return = s.Faults.Members, s.Faults.Learners, random.IntN(2) == 0
-	s.Faults = faults
-	choices := &sim.Recording{Chooser: sim.Seeded(random.Uint64())}
-	_, err := s.RunWith(choices, nil, nil)
-	return runs.Repro{Scenario: s, Choices: choices.Choices}, err
-}
-
-// drawContest draws a run in which leaders compete for a slot, across a partition or under the
-// fuzzer's adversary. Walks and random faults almost never get conflicting votes in a short run.
-func drawContest(s runs.Scenario, random *rand.Rand) (runs.Repro, error) {
-	s.Machine, s.Operations = "bank", 12
-	plan := episode.Plan{Cluster: episode.Resize(s.Cluster(), s.Nodes), Style: random.Uint32(), Unobserved: true}
-	episodes := 12
-	if random.IntN(2) == 0 {
-		plan.Split, episodes = true, 3
-	} else {
-		plan.Challenge = random.Uint32() | 1
-	}
-	o, err := plan.Extend(random, 0, episodes).Run()
-	if err != nil {
-		return runs.Repro{}, err
-	}
-	return runs.Repro{Schedule: o.Schedule}, nil
-}
-
-// recordBatch returns runs of one cluster, and their traces.
-func recordBatch(cluster runs.Scenario, size batchSize,
-	random *rand.Rand) (batch []runs.Repro, sources []tracetlc.Source, err error) {
-	for events := 0; events < size.total; {
-		var r runs.Repro
-		checked := size.run
-		if size == shortRuns && cluster.Nodes > 2 && random.IntN(3) > 0 { // two nodes have only one quorum
-			checked = size.history // the conflicts come early, so more contests are better than longer ones
-			r, err = drawContest(cluster, random)
-		} else {
-			r, err = drawRun(cluster, size, random)
-		}
-		if err != nil {
-			return nil, nil, err
-		}
-		var text bytes.Buffer
-		if _, err := r.Run(&text); err != nil {
-			return nil, nil, err
-		}
-		const name = "a simulated run"
-		first, err := trace.Read(bytes.NewReader(text.Bytes()), name)
-		if err != nil {
-			return nil, nil, err
-		}
-		open := func() (func() (trace.Event, error), error) {
-			reader, err := trace.Read(bytes.NewReader(text.Bytes()), name)
-			return reader.Next, err
-		}
-		batch = append(batch, r)
-		sources = append(sources, tracetlc.Source{Name: name, Header: first.Header(), Open: open, To: uint64(checked)})
-		events += min(checked, bytes.Count(text.Bytes(), []byte("\n")))
-	}
-	return batch, sources, nil
-}
-
-// A finding is the earliest violation of a property so far, or else the error in evaluating it.
-type finding struct {
-	property.Result
-	run runs.Repro
-}
-
-// A survey holds the results of all runs so far.
-type survey struct {
-	runs, events int
-	findings     map[string]finding // by property
-	evaluated    map[string]int     // the number of events, by property
-}
-
-func newSurvey() *survey { return &survey{findings: map[string]finding{}, evaluated: map[string]int{}} }
-
-func (s *survey) add(run runs.Repro, v tracetlc.Verdict) {
-	s.runs, s.events = s.runs+1, s.events+v.Events
-	for _, r := range v.Added.All() {
-		s.evaluated[r.Name] += r.Events
-		old := s.findings[r.Name]
-		if r.Violated && (!old.Violated || r.Seq < old.Seq) || r.Error != "" && !old.Violated {
-			s.findings[r.Name] = finding{r, run}
-		}
-	}
-}
-
-func testProperties(ctx context.Context, c *cli.Command, dir string) error {
-	added, err := property.Find(dir, c.Args().First())
-	if err != nil {
+func testProperties(ctx context.Context, c *cli.Command, dir, module, run string) error {
+	before := host.ChildrenCPU()
+	added, err := findProperties(ctx, dir, module)
+	if err := cmp.Or(err, tuneJava()); err != nil {
 		return err
 	}
 	fmt.Fprint(stdout, added.Notes())
@@ -191,7 +67,17 @@ func testProperties(ctx context.Context, c *cli.Command, dir string) error {
 		return fmt.Errorf("properties: no property to check; name a module, or add a definition to %s",
 			filepath.Join(c.String("dir"), "Invariants.tla"))
 	}
-	s, err := surveyRuns(ctx, c, tracetlc.Options{Dir: dir, Added: &added})
+	o, out := tracetlc.Options{Dir: dir, Added: &added, Segment: historySegment}, c.String("out")
+	repeat := func(path string) string { return verifyCommandLine(c, module, path) }
+	var results property.Results
+	var summary string
+	if run == "" {
+		limit := c.Duration("limit") - (host.ChildrenCPU() - before) // TLC has already parsed the module.
+		search := &survey.Search{TLC: o, Limit: max(limit, 0), Seed: c.Uint64("seed")}
+		results, summary, err = searchRuns(ctx, search, out, repeat)
+	} else {
+		results, err = evaluateRun(ctx, c, o, run, out)
+	}
 	if err != nil {
 		return err
 	}
@@ -199,23 +85,14 @@ func testProperties(ctx context.Context, c *cli.Command, dir string) error {
 	if added.HasUnsupported() {
 		unevaluated = errUnevaluated
 	}
-	summary := fmt.Sprintf("TLC checked %d runs, with %s events\n", s.runs, runs.Thousands(s.events))
-	for _, p := range added.Properties {
-		switch f := s.findings[p.Name]; {
-		case f.Violated:
-			if err := saveFinding(c, f); err != nil {
-				return err
-			}
-			summary, violated = summary+violatedLine(f.Result), errViolated
-		case f.Error != "":
-			summary, unevaluated = summary+f.Text("")+"\n", errUnevaluated
+	for _, r := range results {
+		switch {
+		case r.Violated:
+			summary, violated = summary+violatedLine(r), errViolated
+		case r.Error != "" || r.Gap != "" && run != "":
+			summary, unevaluated = summary+r.Text(run)+"\n", errUnevaluated
 		default:
-			summary += fmt.Sprintf("holds in these runs: %s, at %s events", p.Name, runs.Thousands(s.evaluated[p.Name]))
-			if history := p.History(); len(history) > 0 {
-				summary += "; only the beginning of each run was checked, because the property reads " +
-					strings.Join(history, " and ")
-			}
-			summary += "\n"
+			summary += holdsLine(r, run != "")
 		}
 	}
 	fmt.Fprint(stdout, summary)
@@ -227,80 +104,120 @@ func violatedLine(r property.Result) string {
 	return fmt.Sprintf("VIOLATED: %s, at event %d\n", r.Name, r.Seq)
 }
 
-// surveyRuns checks batches of runs until the time is up, or every property has a finding.
-func surveyRuns(ctx context.Context, c *cli.Command, o tracetlc.Options) (*survey, error) {
-	if err := tuneJava(); err != nil {
-		return nil, err
+func holdsLine(r property.Result, recorded bool) string {
+	where, end := "these runs", "each run"
+	if recorded {
+		where, end = "this run", "the run"
 	}
-	s, properties := newSurvey(), len(o.Added.Properties)
-	random, limit, spent := rand.New(rand.NewPCG(c.Uint64("seed"), 0)), c.Duration("limit"), cpuTimer()
-	c.String("out") // Unless this flag is read, a run without violations ends with a note on it.
-	bar := progress.New("CPU seconds of runs and TLC", int(limit.Seconds()))
-	defer bar.End()
-	for i := 0; i == 0 || spent() < limit && len(s.findings) < properties; i++ {
-		size := shortRuns
-		if i == longBatch {
-			size = longRun
-		}
-		o.Segment = size.history
-		batch, sources, err := recordBatch(batchClusters[i%len(batchClusters)], size, random)
-		if err != nil {
-			return nil, err
-		}
-		verdicts, err := tracetlc.Judge(ctx, sources, o)
-		if err != nil {
-			return nil, err
-		}
-		if j := slices.IndexFunc(verdicts, func(v tracetlc.Verdict) bool { return v.Conjunct != "" }); j >= 0 {
-			fmt.Fprintln(stdout, "not evaluated: the added properties, because the specification itself rejects a run")
-			v := verdicts[j]
-			rejection := property.Result{Name: v.Conjunct, Violated: true, Seq: v.Seq, Action: v.Action}
-			return nil, cmp.Or(saveFinding(c, finding{rejection, batch[j]}), errViolated)
-		}
-		for j, v := range verdicts {
-			s.add(batch[j], v)
-		}
-		for _, r := range verdicts[0].Added.All() {
-			if r.Error != "" {
-				o.Added = o.Added.Without(r.Name)
-			}
-		}
-		for j, p := range o.Added.Properties {
-			o.Added.Properties[j].Before = s.findings[p.Name].Seq // only an earlier violation matters now
-		}
-		bar.Set(int(min(spent(), limit).Seconds()))
+	line := fmt.Sprintf("holds in %s: %s, at %s events", where, r.Name, runs.Thousands(r.Events))
+	if r.Gap != "" {
+		line += "; " + r.Gap
+	} else if r.Skipped > 0 {
+		line += fmt.Sprintf(", including the end of %s; it is too slow for the other %s", end, runs.Thousands(r.Skipped))
 	}
-	return s, nil
+	return line + "\n"
 }
 
-// cpuTimer returns a function that measures the CPU time of this process and of TLC since the call.
-func cpuTimer() func() time.Duration {
-	start, before := time.Now(), host.CPU()+host.ChildrenCPU()
-	return func() time.Duration {
-		if host.ChildrenCPU() == 0 { // Windows does not report it.
-			return time.Since(start)
-		}
-		return host.CPU() + host.ChildrenCPU() - before
+// searchRuns returns the result for each property, and a line about the runs. It saves the violations.
+func searchRuns(ctx context.Context, s *survey.Search, out string,
+	repeat func(string) string) (results property.Results, summary string, err error) {
+	if err := s.Run(ctx); err != nil {
+		return nil, "", err
+	} else if s.Failure != nil {
+		fmt.Fprintln(stdout, "not evaluated: the added properties, because a run fails a built-in check")
+		return nil, "", cmp.Or(saveFinding(s.Failure, out, repeat), errViolated)
 	}
+	for _, p := range s.TLC.Added.Properties {
+		f := s.Findings[p.Name]
+		if f.Violated {
+			err = errors.Join(err, saveFinding(f, out, repeat))
+		} else if s.ReplayOnly {
+			f.Gap = "only the beginning of each run was checked"
+		}
+		results = append(results, f.Result)
+	}
+	return results, fmt.Sprintf("TLC checked %d runs, with %s events\n", s.Runs, runs.Thousands(s.Events)), err
 }
 
 // saveFinding saves a run that violates a property, with its trace and a page, and reports it.
-func saveFinding(c *cli.Command, f finding) error {
-	dir := filepath.Join(c.String("out"), f.Name)
+func saveFinding(f *survey.Finding, out string, repeat func(string) string) error {
+	dir := filepath.Join(out, f.Name)
 	saved, tracePath := filepath.Join(dir, "run.txt"), filepath.Join(dir, "trace.ndjson")
-	text, err := f.run.Text()
+	text, err := f.Run.Text()
 	if err := cmp.Or(err, os.MkdirAll(dir, 0o755)); err != nil {
 		return err
 	}
-	err = host.WriteFile(tracePath, func(w io.Writer) error {
-		_, err := f.run.Run(w)
-		return err
-	})
-	if err := cmp.Or(err, host.WriteText(saved, text)); err != nil {
+	if err := cmp.Or(host.WriteText(tracePath, string(f.Trace)), host.WriteText(saved, text)); err != nil {
 		return err
 	}
-	fmt.Fprintln(stdout, f.Text(tracePath))
+	return reportViolation(f.Result, dir, tracePath, repeat(saved))
+}
+
+func reportViolation(r property.Result, dir, trace, command string) error {
+	fmt.Fprintln(stdout, r.Text(trace))
 	defer fmt.Fprintln(stdout)
-	return drawViolation(filepath.Join(dir, f.Name+".html"), tracePath,
-		verifyCommandLine(c, c.Args().First(), saved), f.Result)
+	return drawViolation(filepath.Join(dir, r.Name+".html"), trace, command, r)
+}
+
+// evaluateRun returns the result for each property in a recorded run, and reports the violations.
+func evaluateRun(ctx context.Context, c *cli.Command, o tracetlc.Options, run, out string) (property.Results, error) {
+	path, err := traceOfRun(run)
+	if err != nil {
+		return nil, err
+	}
+	source, err := tracetlc.File(path)
+	if err != nil {
+		return nil, err
+	} else if _, unknown := refine.MachineOf(source.Header.Machine); unknown == nil {
+		if err := verifyTrace(path); err != nil {
+			return nil, err
+		}
+	}
+	var verdict tracetlc.Verdict
+	err = progress.During("TLC evaluates the properties", func() (err error) {
+		verdict, err = survey.Recorded(ctx, source, o)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	} else if verdict.Conjunct != "" {
+		fmt.Fprintln(stdout, verdict)
+		return nil, errViolated
+	}
+	repeat := program() + " properties"
+	if c.IsSet("dir") {
+		repeat += " --dir " + host.Quoted(c.String("dir"))
+	}
+	for _, arg := range c.Args().Slice() {
+		repeat += " " + host.Quoted(arg)
+	}
+	for _, r := range verdict.Added.All() {
+		if r.Violated {
+			err = errors.Join(err, reportViolation(r, filepath.Join(out, r.Name), path, repeat))
+		}
+	}
+	return verdict.Added.All(), err
+}
+
+// traceOfRun returns the path of a run's trace, and writes the trace if the run has none.
+func traceOfRun(run string) (string, error) {
+	path := filepath.Join(run, "trace.ndjson")
+	switch kind, err := sniff.Path(run); {
+	case err != nil || kind == sniff.Trace:
+		return run, err
+	case kind == sniff.Run:
+		return path, nil
+	case kind == sniff.Journals:
+		_, err := mergeInto(run, path)
+		return path, err
+	case kind == sniff.Schedule:
+		r, err := runs.ReadRepro(run)
+		if err != nil {
+			return "", err
+		}
+		files, err := r.Save(filepath.Join(outDir, "replay"))
+		return files.Trace, err
+	default:
+		return "", wrongKindError(run, kind)
+	}
 }

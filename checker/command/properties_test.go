@@ -2,8 +2,6 @@ package command
 
 import (
 	"fmt"
-	"io"
-	"math/rand/v2"
 	"os"
 	"regexp"
 	"strings"
@@ -14,11 +12,8 @@ import (
 
 	"multipaxos/checker/tlc"
 	"multipaxos/checker/tracetlc"
-	"multipaxos/fuzz/runs"
-	"multipaxos/impl/paxos"
 	"multipaxos/impl/trace"
 	"multipaxos/internal/testutil/testenv"
-	"multipaxos/internal/verify/property"
 	"multipaxos/spec"
 )
 
@@ -83,9 +78,9 @@ func TestOwnPropertiesOnATrace(t *testing.T) {
 		`NestedStep == [][\A n \in Members' : \A u \in {replica'[n].slot} : u # 2]_vars`)
 	output := expect(t, 1, "trace --properties Mine.tla --segment 7 run/trace.ndjson",
 		fmt.Sprintf(`:%d: event %d, \w+: VIOLATES Skips\n`, first+1, first),
-		fmt.Sprintf(`event %d, \w+: VIOLATES Stays\n  counterexample = \[n \|-> \d\]`, first),
-		`replica\[\d\]' = \[slot \|-> 2\]`, "Fine holds at each", "not evaluated: Asked after event 7,", "not evaluated: Live",
-		`VIOLATES Nested\n  counterexample = \[((n \|-> \d|s \|-> 2|k \|-> 3)(, )?){3}\]`, `counterexample = .*u \|-> 2`,
+		fmt.Sprintf(`event %d, \w+: VIOLATES Stays\n  n = \d\n`, first),
+		`\n  replica\[\d\].slot = 1\n  replica'\[\d\].slot = 2\n`, "Fine holds at each", `Asked holds at each of \d\d`,
+		"not evaluated: Live", `VIOLATES Nested\n  n = \d, s = 2, k = 3\n`, `VIOLATES NestedStep\n  n = \d, u = 2\n`,
 		"built-in properties: all evaluated")
 	assert.NotContains(t, output, "built-in properties")
 	assert.FileExists(t, "histories/out/Stays.html")
@@ -98,7 +93,6 @@ func TestLongPropertyWithoutVerdictNeverPasses(t *testing.T) {
 	putMine(t, `Undefined == \A n \in Nodes : replica[n].slot > 0`, acceptedWasAsked)
 	expect(t, 2, "verify --properties Mine.tla run", `not evaluated: Undefined, .*Mine.tla:3:`, "Asked holds at each")
 	putMine(t, acceptedWasAsked)
-	expect(t, 2, "run --nodes 1 --ops 2 --properties Mine.tla --segment 7", "not evaluated: Asked after event 7,")
 	expect(t, 2, "spec --properties Mine.tla cancel", "not evaluated: Asked in the models cancel")
 	putMine(t, "Value == Members")
 	expect(t, 2, "spec --properties Mine.tla cancel", "not evaluated: Value")
@@ -167,10 +161,46 @@ func TestLongPropertiesSavesARunThatReplays(t *testing.T) {
 	recordOutsideCheckout(t)
 	putMine(t, "NoRestart == crashes = 0", "Fine == TRUE", "Past == crashes >= 0")
 	output := expect(t, 1, "properties --limit 1ms Mine.tla", "VIOLATED: NoRestart",
-		`holds in these runs: Fine, at \S+ events\n`, "holds in these runs: Past, .*only the beginning of each run")
+		`holds in these runs: Fine, at \S+ events\n`, `holds in these runs: Past, at \S+ events\n`)
 	m := regexp.MustCompile(`(?s)(event \d+, Start: VIOLATES NoRestart).*check (verify [^\n]*)`).FindStringSubmatch(output)
 	require.NotNil(t, m, output)
 	assert.Regexp(t, `\nVIOLATED: NoRestart, at event \d+\n$`, expect(t, 1, m[2], m[1]))
+}
+
+// The violation comes too late for a replay from the first event.
+func TestLongPropertiesOfThePastCoverARecordedRun(t *testing.T) {
+	testenv.Need(t, testenv.CI)
+	testenv.NeedTLC(t)
+	recordOutsideCheckout(t)
+	expect(t, 0, "run --nodes 3 --clients 2 --ops 40 --faults none --out run")
+	const late = `Late == Cardinality(answers) < 35 \/ \A m \in msgs : m.type # "Join"`
+	const slow = `Slow == \A a, b \in msgs : a.from + b.from > 0`
+	putMine(t, late, slow, "Fine == crashes = 0")
+	output := expect(t, 1, "properties Mine.tla run", `VIOLATES Late\n  m = \[.*"Join"`, `in this run: Fine, at \d+ events\n`,
+		`in this run: Slow, at \d+ events, including the end of the run; it is too slow for the other \d+\n`,
+		"to repeat the check: .* properties Mine.tla run\n")
+	verdict := regexp.MustCompile(`VIOLATED: Late, at event \d{3}\n`).FindString(output)
+	require.NotEmpty(t, verdict, output)
+	putMine(t, late)
+	expect(t, 1, "trace --properties Mine.tla --segment 100 run/trace.ndjson", verdict)
+	putMine(t, slow)
+	expect(t, 2, "trace --properties Mine.tla --segment 50 run/trace.ndjson", `Slow holds at \d+ of \d+ events`)
+}
+
+func TestLongAnotherJarOnlyReplays(t *testing.T) {
+	testenv.Need(t, testenv.CI)
+	testenv.NeedTLC(t)
+	recordOutsideCheckout(t)
+	toolbox, err := tlc.Find(t.Context(), os.Stderr)
+	require.NoError(t, err)
+	require.NoError(t, os.Symlink(toolbox.Jar, "other.jar"))
+	t.Setenv(tlc.JarVariable, "other.jar")
+	putMine(t, `NoRestart == \A n \in {1} : crashes < n`, "Fine == TRUE")
+	expect(t, 1, "properties --limit 1ms Mine.tla", "the search is much slower", `counterexample = \[n \|-> 1\]`,
+		"VIOLATED: NoRestart", "holds in these runs: Fine, .*only the beginning of each run")
+	assert.FileExists(t, "histories/out/properties/NoRestart/run.txt")
+	putMine(t, acceptedWasAsked)
+	expect(t, 2, "trace --properties Mine.tla --segment 7 run/trace.ndjson", "not evaluated: Asked after event 7,")
 }
 
 func TestScenarioRefusesProperties(t *testing.T) {
@@ -180,71 +210,4 @@ func TestScenarioRefusesProperties(t *testing.T) {
 	expect(t, 2, "verify --properties Mine.tla s.txt", "--properties has no effect on a scenario")
 	expect(t, 2, "trace --properties Mine.tla s.txt")
 	expect(t, 2, "play --properties Mine.tla s.txt")
-}
-
-func TestSurveyKeepsTheEarliestViolation(t *testing.T) {
-	s := newSurvey()
-	for i, r := range []property.Result{{Error: "e"}, {Violated: true, Seq: 9}, {Violated: true, Seq: 4},
-		{Violated: true, Seq: 7}, {}, {Error: "e"}} {
-		s.add(runs.Repro{Choices: []int{i}}, tracetlc.Verdict{Added: &property.Results{r}})
-	}
-	assert.Equal(t, []int{2}, s.findings[""].run.Choices)
-}
-
-// conflicts reports whether the first events of a trace have two Promises that disagree on a slot,
-// and a vote for another proposal than the one that is decided.
-func conflicts(t *testing.T, source tracetlc.Source, events int) (promisesDisagree, voteLoses bool) {
-	next, err := source.Open()
-	require.NoError(t, err)
-	reported, voted := map[paxos.Slot]paxos.Proposal{}, map[paxos.Slot][]paxos.Proposal{}
-	for range events {
-		e, err := next()
-		if err == io.EOF {
-			break
-		}
-		require.NoError(t, err)
-		for _, sent := range e.Sent {
-			switch m := sent.Message.(type) {
-			case paxos.Promise:
-				for slot, vote := range m.AcceptedProposals.All() {
-					earlier, ok := reported[slot]
-					promisesDisagree = promisesDisagree || ok && earlier != vote.Proposal
-					reported[slot] = vote.Proposal
-				}
-			case paxos.Accepted:
-				if vote, ok := e.State.Acceptor.Accepted.Get(m.Slot); ok {
-					voted[m.Slot] = append(voted[m.Slot], vote.Proposal)
-				}
-			case paxos.Decision:
-				for _, proposal := range voted[m.Slot] {
-					voteLoses = voteLoses || proposal != m.Proposal
-				}
-			}
-		}
-	}
-	return promisesDisagree, voteLoses
-}
-
-// The command has time for only about a hundred runs, so the conflicts of Paxos must be common in
-// the part of a run where TLC evaluates properties of messages.
-func TestShortRunsContestSlotsEarly(t *testing.T) {
-	random := rand.New(rand.NewPCG(1, 0))
-	var total, disagreements, lostVotes int
-	for _, cluster := range batchClusters {
-		_, sources, err := recordBatch(cluster, shortRuns, random)
-		require.NoError(t, err)
-		total += len(sources)
-		for _, source := range sources {
-			promisesDisagree, voteLoses := conflicts(t, source, shortRuns.history)
-			if promisesDisagree {
-				disagreements++
-			}
-			if voteLoses {
-				lostVotes++
-			}
-		}
-	}
-	t.Logf("of %d runs, %d have Promises that disagree, and %d a vote that loses", total, disagreements, lostVotes)
-	assert.Greater(t, disagreements, total/20)
-	assert.Greater(t, lostVotes, total/20)
 }

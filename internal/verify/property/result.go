@@ -13,6 +13,8 @@ type Result struct {
 	Gap    string // why the property was not evaluated at the other events, or ""
 	Error  string // why TLC could not evaluate the property, with the place, or ""
 
+	Skipped int // the number of events that were left out because the property is slow
+
 	Violated bool
 	Seq      uint64   // the first event that violates the property
 	Action   string   // the action of that event
@@ -29,6 +31,9 @@ func (r Result) Text(trace string) string {
 		return fmt.Sprintf("not evaluated: %s, because of an error at %s", r.Name, r.Error)
 	case r.Gap != "":
 		return fmt.Sprintf("%s: not evaluated: %s after event %d, because %s", trace, r.Name, r.Events, r.Gap)
+	case r.Skipped > 0:
+		return fmt.Sprintf("%s: %s holds at %d of %d events, including the last; "+
+			"not evaluated at the others, because it is too slow", trace, r.Name, r.Events, r.Events+r.Skipped)
 	}
 	return fmt.Sprintf("%s: %s holds at each of %d events", trace, r.Name, r.Events)
 }

@@ -1,0 +1,180 @@
+// Package survey tests a user's TLA+ properties on runs of the code. Package evaluator follows whole
+// runs quickly, and explains a violation. The replay of package tracetlc confirms each violation,
+// describes each error, and does all the work where the evaluator cannot.
+package survey
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+
+	"multipaxos/checker/internal/evaluator"
+	"multipaxos/checker/refine"
+	"multipaxos/checker/tracetlc"
+	"multipaxos/internal/verify/property"
+)
+
+// These are the values of [evaluator.Span.Allowance] for one run. Beside a replay, a property may
+// take about as long as the replay.
+const alone, besideReplay = 2_000, 50_000
+
+// shortReplay is the number of events up to which the replay confirms a whole run. Of a longer run it
+// takes only the last step, because each step of a segment costs more than the step before.
+const shortReplay = 250
+
+var errUnavailable = errors.New("only TLC's replay can evaluate the properties")
+
+func unavailable(reason any) error { return fmt.Errorf("%w: %v", errUnavailable, reason) }
+
+// start starts the evaluator for traces that have the version of the trace with the verdict v.
+func start(ctx context.Context, o tracetlc.Options, v tracetlc.Verdict) (*evaluator.Evaluator, error) {
+	for _, p := range o.Added.Properties {
+		if names := p.Mentions("TLCGet", "TLCSet"); len(names) > 0 {
+			return nil, unavailable(p.Name + " uses " + names[0])
+		}
+	}
+	x, err := evaluator.Start(ctx, evaluator.Options{Dir: o.Dir, Added: *o.Added, Overrides: v.Overrides})
+	if errors.Is(err, evaluator.ErrOtherJar) {
+		err = unavailable(err)
+	}
+	return x, err
+}
+
+// Recorded evaluates the properties on a trace. TLC replays only the first event and each violation,
+// unless the evaluator is unavailable.
+func Recorded(ctx context.Context, from tracetlc.Source, o tracetlc.Options) (tracetlc.Verdict, error) {
+	first := from
+	first.To, first.Whole = 1, true
+	verdicts, err := tracetlc.Judge(ctx, []tracetlc.Source{first}, o)
+	if err == nil && verdicts[0].Conjunct == "" {
+		for i := range verdicts[0].Added.All() {
+			verdicts[0].Added.All()[i].Gap = "the replay has ended"
+		}
+		err = complete(ctx, from, verdicts[0], o, alone)
+	}
+	if errors.Is(err, errUnavailable) {
+		fmt.Fprintf(os.Stderr, "this is much slower than usual, because %v\n", err)
+		verdicts, err = tracetlc.Judge(ctx, []tracetlc.Source{from}, o)
+	}
+	if err != nil {
+		return tracetlc.Verdict{}, err
+	}
+	return verdicts[0], nil
+}
+
+// Complete adds to the verdicts of a replay. It explains each violation, and evaluates each property
+// of the past at the events that the replay has left out. Without the evaluator, the verdicts stay.
+func Complete(ctx context.Context, sources []tracetlc.Source, verdicts []tracetlc.Verdict, o tracetlc.Options) error {
+	for i, v := range verdicts {
+		if !slices.ContainsFunc(v.Added.All(), func(r property.Result) bool { return r.Violated || isOpen(r, v) }) {
+			continue
+		}
+		err := complete(ctx, sources[i], v, o, besideReplay)
+		if errors.Is(err, errUnavailable) {
+			fmt.Fprintf(os.Stderr, "%s: %v\n", v.Name, err)
+		} else if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// isOpen reports whether the replay has accepted events at which it did not evaluate the property.
+func isOpen(r property.Result, v tracetlc.Verdict) bool {
+	return r.Gap != "" && !r.Violated && r.Error == "" && v.Conjunct == ""
+}
+
+func complete(ctx context.Context, from tracetlc.Source, v tracetlc.Verdict, o tracetlc.Options, allowance int) error {
+	run, err := read(from)
+	if err != nil {
+		return err
+	}
+	x, err := start(ctx, o, v)
+	if err != nil {
+		return err
+	}
+	defer x.Close()
+	for i, r := range v.Added.All() {
+		if isOpen(r, v) && r.Events <= int(run.Events) {
+			found, err := x.First(run, r.Name,
+				evaluator.Span{From: uint64(r.Events) + 1, To: run.Events, Allowance: allowance})
+			if err != nil {
+				return cmp.Or(ctx.Err(), unavailable(err))
+			}
+			r = property.Result{Name: r.Name, Events: int(run.Events) - found.Skipped, Skipped: found.Skipped}
+			if found.Seq != 0 {
+				if r, err = confirm(ctx, from, o, r.Name, found.Seq); err != nil {
+					return err
+				}
+			}
+		}
+		v.Added.All()[i] = explain(x, run, r)
+	}
+	return ctx.Err()
+}
+
+// read returns the states of a trace.
+func read(from tracetlc.Source) (*evaluator.Run, error) {
+	validator, err := refine.New(from.Header)
+	if err != nil {
+		return nil, unavailable("the Go validator does not know the state machine")
+	}
+	run := evaluator.NewRun(from.Header)
+	validator.Watcher, run.Last = run, from.To
+	next, err := from.Open()
+	for err == nil {
+		if e, failed := next(); failed == nil {
+			validator.Step(&e)
+		} else {
+			err = failed
+		}
+	}
+	if !errors.Is(err, io.EOF) {
+		return nil, err
+	}
+	if wrong := validator.End(); wrong != nil {
+		return nil, unavailable(fmt.Sprint("the Go validator stops at event ", wrong.Seq))
+	}
+	return run, nil
+}
+
+// confirm returns the replay's result for a property that the evaluator found not to be TRUE after
+// the event seq. That result is a violation or an error.
+func confirm(ctx context.Context, from tracetlc.Source, o tracetlc.Options, name string,
+	seq uint64) (property.Result, error) {
+	for _, p := range o.Added.Properties {
+		if p.Name != name {
+			o.Added = o.Added.Without(p.Name)
+		}
+	}
+	if from.From, from.To, from.Whole, o.EveryEvent = 0, seq, true, false; seq > shortReplay {
+		from.From = seq
+	}
+	verdicts, err := tracetlc.Judge(ctx, []tracetlc.Source{from}, o)
+	if err != nil {
+		return property.Result{}, err
+	}
+	v := verdicts[0]
+	r := v.Added.All()[0]
+	if v.Conjunct != "" && !r.Violated {
+		r.Error = fmt.Sprintf("event %d, where the specification rejects the run: %s %s", v.Seq, v.Conjunct, v.Field)
+	} else if !r.Violated && r.Error == "" {
+		r.Error = fmt.Sprintf("event %d: TLC's replay does not confirm that the property fails there", seq)
+	}
+	return r, nil
+}
+
+// explain replaces the values of a violation by the evaluator's explanation, if there is one.
+func explain(x *evaluator.Evaluator, run *evaluator.Run, r property.Result) property.Result {
+	if r.Violated {
+		results, _ := x.Evaluate(run, map[string]evaluator.Span{r.Name: {From: r.Seq, To: r.Seq, Explain: true}})
+		if found := results[r.Name]; found.Seq == r.Seq && !found.Failed {
+			r.Values = found.Lines
+		}
+	}
+	return r
+}

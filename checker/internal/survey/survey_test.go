@@ -1,0 +1,173 @@
+package survey
+
+import (
+	"bytes"
+	"io"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/checker/tracetlc"
+	"multipaxos/fuzz/runs"
+	"multipaxos/fuzz/testkit"
+	"multipaxos/impl/paxos"
+	"multipaxos/impl/trace"
+	"multipaxos/internal/failure/episode"
+	"multipaxos/internal/testutil/testenv"
+	"multipaxos/internal/verify/predicate"
+	"multipaxos/internal/verify/property"
+)
+
+func options(t *testing.T, definitions ...string) tracetlc.Options {
+	testenv.Need(t, testenv.CI)
+	testenv.NeedTLC(t)
+	t.Setenv(tracetlc.JavaVariable, tracetlc.JavaOptions)
+	module := filepath.Join(t.TempDir(), "Mine.tla")
+	text := "---- MODULE Mine ----\nEXTENDS MultiPaxos\n" + strings.Join(definitions, "\n") + "\n====\n"
+	require.NoError(t, os.WriteFile(module, []byte(text), 0o644))
+	added, err := property.Find("../../../spec", module)
+	require.NoError(t, err)
+	return tracetlc.Options{Dir: "../../../spec", Added: &added}
+}
+
+// In smaller clusters the property has no value, and a shrinker must not take that for the violation.
+func TestLongViolationIsShrunkAndEndsItsRun(t *testing.T) {
+	s := &Search{Limit: time.Hour, Seed: 1, TLC: options(t,
+		`Two == Cardinality({n \in Leaders : leader[n].active}) < 2 /\ (Cardinality(Nodes) > 2 \/ scout[3] = None)`)}
+	defer func(all []episode.Sampler) { episode.Samplers = all }(episode.Samplers)
+	episode.Samplers = []episode.Sampler{shortRuns(4)}
+	require.NoError(t, s.Run(t.Context()))
+	f := s.Findings["Two"]
+	require.True(t, f.Violated, f.Error)
+	assert.LessOrEqual(t, f.Seq, uint64(20))
+	assert.Equal(t, 3, f.Run.Schedule.Nodes)
+	assert.Contains(t, strings.Join(f.Values, "\n"), ".active = TRUE   (before this event: FALSE)")
+	assert.Equal(t, int(f.Seq)+2, bytes.Count(f.Trace, []byte("\n")), "the header, the events and End")
+}
+
+func TestLongViolationNeedsTheReplay(t *testing.T) {
+	o := options(t, "Fine == crashes >= 0")
+	source, err := new(Finding).cut(runs.Repro{Schedule: &runs.Schedule{Machine: "kv", Nodes: 1, Clients: 1, Operations: 1}}, 3)
+	require.NoError(t, err)
+	r, err := confirm(t.Context(), source, o, "Fine", 2)
+	require.NoError(t, err)
+	assert.False(t, r.Violated)
+	assert.Contains(t, r.Error, "does not confirm")
+}
+
+// A cut run must repeat the original up to its last event, with or without the limit on its events.
+func TestCutKeepsThePrefixOfEveryKindOfRun(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 0))
+	events := func(text []byte, n int) [][]byte { return bytes.Split(text, []byte("\n"))[1 : n+1] }
+	for i := range 12 {
+		o, err := episode.Samplers[i%len(episode.Samplers)](random, nil)
+		require.NoError(t, err)
+		var original bytes.Buffer
+		if o.Schedule != nil {
+			_, err = o.Schedule.Run(&original)
+		} else {
+			_, err = o.Scenario.Run(&original, nil)
+		}
+		require.NoError(t, err)
+		last, f := min(o.Steps/2, 300), new(Finding)
+		_, err = f.cut(reproOf(o), uint64(last))
+		require.NoError(t, err)
+		require.Equal(t, events(original.Bytes(), last), events(f.Trace, last))
+		require.Less(t, bytes.Count(f.Trace, []byte("\n")), last+12, "one act may cause several events")
+
+		text, err := f.Run.Text()
+		require.NoError(t, err)
+		saved, err := runs.ParseRepro("run.txt", text, 1)
+		require.NoError(t, err)
+		var again bytes.Buffer
+		_, err = saved.Run(&again)
+		require.NoError(t, err)
+		require.Equal(t, events(original.Bytes(), last), events(again.Bytes(), last))
+	}
+}
+
+func TestRunThatFailsABuiltInCheckIsKept(t *testing.T) {
+	s := &Search{random: rand.New(rand.NewPCG(1, 0))}
+	planted := func(roles paxos.Constructors) episode.Sampler {
+		return func(random *rand.Rand, _ predicate.NewWatcher) (*runs.Outcome, error) {
+			return episode.Walk{Seed: random.Uint64(), Roles: roles}.Run()
+		}
+	}
+	for i := 0; s.Failure == nil && i < 50; i++ {
+		o, err := s.sample(planted(testkit.Plants["pliant"]), nil)
+		require.NoError(t, err)
+		require.Equal(t, o == nil, s.Failure != nil)
+	}
+	require.NotNil(t, s.Failure)
+	o, err := s.Failure.Run.Run(nil)
+	require.NoError(t, err)
+	assert.Equal(t, s.Failure.Seq, o.Refinement.Seq)
+	_, err = trace.Read(bytes.NewReader(s.Failure.Trace), "trace")
+	assert.NoError(t, err)
+}
+
+// conflicts reports whether the first events of a trace have two Promises that disagree on a slot,
+// and a vote for another proposal than the one that is decided.
+func conflicts(t *testing.T, source tracetlc.Source, events int) (promisesDisagree, voteLoses bool) {
+	next, err := source.Open()
+	require.NoError(t, err)
+	reported, voted := map[paxos.Slot]paxos.Proposal{}, map[paxos.Slot][]paxos.Proposal{}
+	for range events {
+		e, err := next()
+		if err == io.EOF {
+			break
+		}
+		require.NoError(t, err)
+		for _, sent := range e.Sent {
+			switch m := sent.Message.(type) {
+			case paxos.Promise:
+				for slot, vote := range m.AcceptedProposals.All() {
+					earlier, ok := reported[slot]
+					promisesDisagree = promisesDisagree || ok && earlier != vote.Proposal
+					reported[slot] = vote.Proposal
+				}
+			case paxos.Accepted:
+				if vote, ok := e.State.Acceptor.Accepted.Get(m.Slot); ok {
+					voted[m.Slot] = append(voted[m.Slot], vote.Proposal)
+				}
+			case paxos.Decision:
+				for _, proposal := range voted[m.Slot] {
+					voteLoses = voteLoses || proposal != m.Proposal
+				}
+			}
+		}
+	}
+	return promisesDisagree, voteLoses
+}
+
+// Without the evaluator there is time for only about a hundred runs, so the conflicts of Paxos must be
+// common in the part of a run where the replay evaluates properties of messages.
+func TestShortRunsContestSlotsEarly(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 0))
+	var total, disagreements, lostVotes int
+	for batch := range episode.SmallClusters {
+		for range 12 {
+			o, err := shortRuns(batch)(random, nil)
+			require.NoError(t, err)
+			source, err := new(Finding).cut(reproOf(o), 0)
+			require.NoError(t, err)
+			total++
+			promisesDisagree, voteLoses := conflicts(t, source, shortReplay)
+			if promisesDisagree {
+				disagreements++
+			}
+			if voteLoses {
+				lostVotes++
+			}
+		}
+	}
+	t.Logf("of %d runs, %d have Promises that disagree, and %d a vote that loses", total, disagreements, lostVotes)
+	assert.Greater(t, disagreements, total/20)
+	assert.Greater(t, lostVotes, total/20)
+}

@@ -1,0 +1,78 @@
+package episode
+
+// This file draws the runs on which a user's properties are tested.
+
+import (
+	"math/rand/v2"
+
+	"multipaxos/fuzz/runs"
+	"multipaxos/impl/sim"
+	"multipaxos/internal/verify/predicate"
+)
+
+// SmallClusters have small limits, so that compaction, expiry and membership changes happen soon.
+var SmallClusters = []runs.Scenario{
+	{Nodes: 3, Checkpoint: 2, Window: 1, Sessions: 1},
+	{Nodes: 4, Checkpoint: 2, Window: 2, Faults: sim.Faults{Members: true}},
+	{Nodes: 3, Checkpoint: 1, Window: 1, Faults: sim.Faults{Members: true, Learners: true}},
+	{Nodes: 3},
+	{Nodes: 5, Checkpoint: 3, Window: 2},
+	{Nodes: 2, Checkpoint: 2, Window: 2, Sessions: 1},
+}
+
+// A Sampler draws a run, and runs it with a watcher, which may be nil. It leaves out the check of
+// linearizability.
+type Sampler func(*rand.Rand, predicate.NewWatcher) (*runs.Outcome, error)
+
+// Samplers reach different states: a short run, a walk, a plan, and a run of a soak.
+var Samplers = []Sampler{
+	func(random *rand.Rand, watcher predicate.NewWatcher) (*runs.Outcome, error) {
+		return SampleShort(SmallClusters[random.IntN(len(SmallClusters))], random, watcher)
+	},
+	func(random *rand.Rand, watcher predicate.NewWatcher) (*runs.Outcome, error) {
+		return Walk{Seed: random.Uint64(), Adapt: func(s runs.Schedule) runs.Schedule {
+			s.Watcher, s.Unjudged = watcher, true
+			return s
+		}}.Run()
+	},
+	func(random *rand.Rand, watcher predicate.NewWatcher) (*runs.Outcome, error) {
+		return New(random.Uint32()).Extend(random, 0, 24).sample(watcher)
+	},
+	SampleSoak,
+}
+
+// SampleSoak is the Sampler of long runs with random faults.
+func SampleSoak(random *rand.Rand, watcher predicate.NewWatcher) (*runs.Outcome, error) {
+	s := runs.SoakScenario(uint64(random.Uint32()))
+	s.Watcher, s.Unjudged = watcher, true
+	return s.Run(nil, nil)
+}
+
+// SampleShort draws a short run of the cluster s. In most runs, leaders compete for a slot, across a
+// partition or under the adversary. Random faults almost never get conflicting votes so early.
+func SampleShort(s runs.Scenario, random *rand.Rand, watcher predicate.NewWatcher) (*runs.Outcome, error) {
+	s.Machine, s.Operations = "bank", 12
+	if s.Nodes > 2 && random.IntN(4) > 0 { // two nodes have only one quorum
+		plan, episodes := Plan{Cluster: Resize(s.Cluster(), s.Nodes), Style: random.Uint32()}, 12
+		if plan.Split = random.IntN(2) == 0; plan.Split {
+			episodes = 3
+		} else {
+			plan.Challenge = random.Uint32() | 1
+		}
+		return plan.Extend(random, 0, episodes).sample(watcher)
+	}
+	faults := sim.AllFaults()
+	faults.Members, faults.Learners, faults.Return = s.Faults.Members, s.Faults.Learners, random.IntN(2) == 0
+	s.Clients, s.Operations, s.Reads = 2+random.IntN(4), 2+random.IntN(24), random.IntN(2) == 0
+	s.Faults, s.Seed, s.Watcher, s.Unjudged = faults, random.Uint64(), watcher, true
+	return s.Run(nil, nil)
+}
+
+func (p Plan) sample(watcher predicate.NewWatcher) (*runs.Outcome, error) {
+	p.Unobserved, p.Cluster.Watcher, p.Cluster.Unjudged = true, watcher, true
+	run, err := p.Run()
+	if err != nil {
+		return nil, err
+	}
+	return run.Outcome, nil
+}
