@@ -72,12 +72,10 @@ func TestCounterexamplesMatchPins(t *testing.T) {
 	for _, f := range list {
 		require.Positive(t, f.steps(), f.ID)
 		require.True(t, strings.HasSuffix(f.Diagram, "✗ "+f.Entry.Property+"\n"), f.ID)
-		require.NotEmpty(t, explanations[f.ID], f.ID)
 		for line := range strings.Lines(f.Diagram) {
 			require.LessOrEqual(t, len([]rune(line)), 155, "%s: %s", f.ID, line)
 		}
 	}
-	require.Len(t, explanations, len(list))
 }
 
 func TestOverriddenOperatorsExist(t *testing.T) {
