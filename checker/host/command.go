@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"strings"
 
+	"multipaxos/internal/system/dirlock"
 	"multipaxos/internal/system/install"
 	"multipaxos/internal/system/toolcache"
 )
@@ -80,3 +81,7 @@ func LastLine(out []byte) string {
 	out = bytes.TrimSpace(out)
 	return string(out[bytes.LastIndexByte(out, '\n')+1:])
 }
+
+// Lock tries to lock an open directory, and reports whether another process holds the lock. It
+// reports false on a file system without locks.
+func Lock(dir *os.File) (taken bool) { return dirlock.Try(dir) }

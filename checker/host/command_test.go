@@ -16,6 +16,8 @@ func machine(t *testing.T, release string, uid int, aptGet string) (Machine, *by
 	t.Setenv("CI", "true") // Nobody answers a question.
 	t.Setenv("PATH", dir)
 	t.Setenv("FAKE", dir)
+	t.Setenv("HOME", t.TempDir()) // The user's cache may have the real programs.
+	t.Setenv("XDG_CACHE_HOME", "")
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "apt-get"), []byte("#!/bin/sh\n"+aptGet), 0o755))
 	path := filepath.Join(t.TempDir(), "os-release")
 	require.NoError(t, os.WriteFile(path, []byte(release), 0o644))

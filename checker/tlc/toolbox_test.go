@@ -24,6 +24,8 @@ func fakeMachine(t *testing.T, osRelease string, uid int, programs map[string]st
 	t.Setenv("CI", "true") // Nobody answers a question.
 	t.Setenv("PATH", dir)
 	t.Setenv("FAKE", dir)
+	t.Setenv("HOME", t.TempDir()) // The user's cache may have the real programs.
+	t.Setenv("XDG_CACHE_HOME", "")
 	t.Setenv(JarVariable, "")
 	release := filepath.Join(t.TempDir(), "os-release")
 	require.NoError(t, os.WriteFile(release, []byte(osRelease), 0o644))

@@ -15,7 +15,9 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
+	"multipaxos/internal/system/dirlock"
 	"multipaxos/internal/system/toolcache"
 	"multipaxos/internal/text/progress"
 )
@@ -65,7 +67,12 @@ func (c client) offers(programs []*Program) (offered []*Program, packages []stri
 func (in *Installer) Provide(ctx context.Context, programs ...*Program) (missing []*Program) {
 	mu.Lock()
 	defer mu.Unlock()
-	missing = Absent(ctx, programs...)
+	if missing = Absent(ctx, programs...); len(missing) == 0 {
+		return nil
+	}
+	defer lockCache(ctx)()
+	toolcache.Refresh() // Another command may have installed the programs meanwhile.
+	missing = Absent(ctx, missing...)
 	clients := []client{apt, brew, pip, conda}
 	if in.NoApt {
 		clients = clients[1:]
@@ -82,6 +89,23 @@ func (in *Installer) Provide(ctx context.Context, programs ...*Program) (missing
 		missing = Absent(ctx, missing...)
 	}
 	return missing
+}
+
+// lockCache waits until no other process installs, or ctx ends. An installation empties its directory
+// first, so a second one would delete the programs that the first command is running.
+func lockCache(ctx context.Context) (unlock func()) {
+	path, err := toolcache.Path("")
+	if err != nil || os.MkdirAll(path, 0o755) != nil {
+		return func() {} // Without a cache, only the system's clients can install, and they have locks.
+	}
+	dir, _ := os.Open(path) // A nil file is never locked.
+	_ = progress.During("waiting for another command to finish installing", func() error {
+		for dirlock.Try(dir) && ctx.Err() == nil {
+			time.Sleep(100 * time.Millisecond)
+		}
+		return nil
+	})
+	return func() { _ = dir.Close() }
 }
 
 // Advice tells an administrator how to install the programs on the operating system goos. It is a

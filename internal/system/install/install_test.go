@@ -1,16 +1,20 @@
 package install
 
 import (
+	"context"
 	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/internal/system/dirlock"
 	"multipaxos/internal/system/toolcache"
 )
 
@@ -106,4 +110,78 @@ func TestAdviceFitsPlatform(t *testing.T) {
 			assert.Equal(t, c.want, Advice(c.goos, []*Program{Z3, c.program}))
 		})
 	}
+}
+
+// put writes a script to the PATH of a fakeMachine.
+func put(t *testing.T, name, script string) {
+	require.NoError(t, os.WriteFile(filepath.Join(os.Getenv("HOME"), "bin", name), []byte("#!/bin/sh\n"+script), 0o755))
+}
+
+func TestOnlyFailuresThatInstallationCuresCountAsAbsent(t *testing.T) {
+	for _, c := range []struct {
+		program *Program
+		script  string
+		absent  bool
+	}{
+		{Java, "echo Error occurred during initialization of VM; exit 1", false},
+		{Java, "echo There is insufficient memory for the Java Runtime Environment to continue.; exit 1", false},
+		{Java, "echo Unrecognized option: -Xwrong; exit 1", false}, // from JAVA_TOOL_OPTIONS
+		{Java, "kill -KILL $$", false},
+		{Java, "echo Unrecognized option: --version >&2; exit 1", true},
+		{Java, "echo Unable to locate a Java Runtime. >&2; exit 1", true},
+		{Java, "echo No Java runtime present, requesting install. >&2; exit 1", true},
+		{Z3, "echo failed to map segment from shared object >&2; exit 127", false},
+		{Z3, "echo another program", true},
+	} {
+		t.Run(c.script, func(t *testing.T) {
+			fakeMachine(t, "pip3", "micromamba")
+			put(t, c.program.Name, c.script)
+			var out strings.Builder
+			assert.Empty(t, (&Installer{Log: &out}).Provide(t.Context(), c.program))
+			assert.Equal(t, c.absent, out.Len() > 0, "whether anything was installed: %s", &out)
+		})
+	}
+}
+
+// lockAsOtherCommand takes the lock of the cache, and returns the directory that holds the lock.
+func lockAsOtherCommand(t *testing.T) *os.File {
+	path, err := toolcache.Path("")
+	require.NoError(t, err)
+	require.NoError(t, os.MkdirAll(path, 0o755))
+	dir, err := os.Open(path)
+	require.NoError(t, err)
+	t.Cleanup(func() { _ = dir.Close() })
+	require.False(t, dirlock.Try(dir))
+	return dir
+}
+
+func TestInstallerWaitsForOtherCommandAndUsesItsPrograms(t *testing.T) {
+	fakeMachine(t, "micromamba")
+	other := lockAsOtherCommand(t)
+	synctest.Test(t, func(t *testing.T) {
+		var out strings.Builder
+		done := make(chan []*Program, 1)
+		go func() { done <- (&Installer{Log: &out}).Provide(t.Context(), Java) }()
+		synctest.Wait()
+		require.Empty(t, done, "the installer has not waited")
+
+		bin := filepath.Join(other.Name(), "bin") // not yet on the PATH of this process
+		require.NoError(t, os.Mkdir(bin, 0o755))
+		require.NoError(t, os.WriteFile(filepath.Join(bin, "java"), []byte("#!/bin/sh\n"), 0o755))
+		require.NoError(t, other.Close())
+		assert.Empty(t, <-done)
+		assert.Empty(t, out.String())
+	})
+}
+
+func TestInterruptEndsWaitForOtherCommand(t *testing.T) {
+	fakeMachine(t, "micromamba")
+	lockAsOtherCommand(t)
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		var out strings.Builder
+		assert.Equal(t, []*Program{Java}, (&Installer{Log: &out}).Provide(ctx, Java))
+		assert.Empty(t, out.String())
+	})
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"os/exec"
+	"regexp"
 	"slices"
 
 	"multipaxos/internal/system/toolcache"
@@ -15,26 +16,32 @@ type Program struct {
 	Apt, Brew, Conda string
 	Pip              string // a line of a requirements file, with the hashes of the wheels
 
-	works func(context.Context) bool // nil means that it suffices to be on PATH
+	isPresent func(context.Context) bool // nil means that it suffices to be on PATH
 }
 
 var (
-	// Java runs TLC. Java 8, which is too old, lacks the flag --version, and every Mac has a program
-	// of this name that fails if there is no Java.
+	// Java runs TLC.
 	Java = &Program{Name: "java", Apt: "default-jre-headless", Brew: "openjdk", Conda: "openjdk=17",
-		works: func(ctx context.Context) bool { return exec.CommandContext(ctx, "java", "--version").Run() == nil }}
+		isPresent: func(ctx context.Context) bool {
+			output, err := exec.CommandContext(ctx, "java", "--version").CombinedOutput()
+			return err == nil || onPath("java") && !noUsableJava.Match(output)
+		}}
 
 	// Maven only fetches TLC.
 	Maven = &Program{Name: "mvn", Apt: "maven", Brew: "maven", Conda: "maven",
-		works: func(context.Context) bool { return toolcache.HasJar() || onPath("mvn") }}
+		isPresent: func(context.Context) bool { return toolcache.HasJar() || onPath("mvn") }}
 
 	// Z3 is the solver of the proofs.
 	Z3 = &Program{Name: "z3", Apt: "z3", Brew: "z3", Pip: z3Wheels,
-		works: func(ctx context.Context) bool {
+		isPresent: func(ctx context.Context) bool {
 			version, err := exec.CommandContext(ctx, "z3", "--version").Output()
-			return err == nil && bytes.HasPrefix(version, []byte("Z3 version "))
+			return err != nil && onPath("z3") || bytes.HasPrefix(version, []byte("Z3 version "))
 		}}
 )
+
+// noUsableJava matches the failures that an installation cures: Java 8, which is too old, lacks the
+// flag --version, and every Mac has a program java that only says that there is no Java.
+var noUsableJava = regexp.MustCompile(`Unrecognized option: --version|(?i:(no|unable to locate a) java runtime)`)
 
 // These are z3's own wheels. Later ones need a newer C library.
 const z3Wheels = "z3-solver==4.13.3.0" +
@@ -53,11 +60,12 @@ func Lookup(name, debianPackage string) *Program {
 	return &Program{Name: name, Apt: debianPackage}
 }
 
-// Absent returns those of the programs that are missing or do not work.
+// Absent returns those of the programs that need an installation. A program that cannot start, as
+// under a limit on memory, is not absent: another copy would fail too, so its caller shows the error.
 func Absent(ctx context.Context, programs ...*Program) []*Program {
 	return slices.DeleteFunc(slices.Clone(programs), func(p *Program) bool {
-		if p.works != nil {
-			return p.works(ctx)
+		if p.isPresent != nil {
+			return p.isPresent(ctx)
 		}
 		return onPath(p.Name)
 	})

@@ -55,9 +55,10 @@ func existing(name string) string {
 }
 
 // Use adds the cached programs, if there are any, to the PATH of this process and its children.
-var Use = sync.OnceFunc(extendPath)
+var Use = sync.OnceFunc(Refresh)
 
-func extendPath() {
+// Refresh is like Use, but also finds what has been installed since the first call.
+func Refresh() {
 	path := filepath.SplitList(os.Getenv("PATH"))
 	before := len(path)
 	if dir := existing(overrides); dir != "" && !slices.Contains(path, dir) {
@@ -84,7 +85,7 @@ func Link(program string) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
-	extendPath()
+	Refresh()
 
 	link := filepath.Join(dir, name)
 	_ = os.Remove(link) // Usually there is none.
