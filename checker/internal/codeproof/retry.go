@@ -2,6 +2,9 @@ package codeproof
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"os/exec"
 
 	"multipaxos/checker/internal/z3"
 	"multipaxos/checker/proof"
@@ -13,13 +16,13 @@ func (s *solver) firstUnproved(ctx context.Context, r *run, list []*obligation, 
 	for {
 		answers, err := s.answers(ctx, script, len(list), proof.Unsat)
 		if err != nil {
-			return nil, err
+			return nil, withRule(err, list[len(answers)])
 		}
 		last := len(answers) - 1
 		answer := answers[last]
 		if answer == proof.Unknown {
 			if answer, err = s.retry(ctx, r, list[last]); err != nil {
-				return nil, err
+				return nil, withRule(err, list[last])
 			}
 		}
 		if answer != proof.Unsat {
@@ -46,4 +49,12 @@ func (s *solver) retry(ctx context.Context, r *run, o *obligation) (proof.Answer
 		}
 	}
 	return proof.Unknown, nil
+}
+
+// withRule adds the obligation's rule to err, if z3 has crashed on that obligation.
+func withRule(err error, o *obligation) error {
+	if _, crashed := errors.AsType[*exec.ExitError](err); !crashed {
+		return err
+	}
+	return fmt.Errorf("%w, so this rule is not proved: %s", err, o.rule)
 }

@@ -76,13 +76,13 @@ func (s *solver) run(ctx context.Context, script string, stop func(line string) 
 	case ctx.Err() != nil:
 		return nil, context.Cause(ctx)
 	case err != nil && cmd.ProcessState.ExitCode() != 1: // 1 follows a request for a model that it lacks
-		return nil, fmt.Errorf("z3: %w", err)
+		return lines, fmt.Errorf("z3: %w", err)
 	}
 	return lines, nil
 }
 
 // answers has one process answer a script with n queries. It stops after the first answer that is
-// not the wanted one.
+// not the wanted one. If z3 crashes, the error comes with the answers before the unfinished query.
 //
 // The cache records only that a script got the wanted answer throughout. Any other result is
 // computed again, because a z3 that is interrupted answers unknown.
@@ -98,7 +98,7 @@ func (s *solver) answers(ctx context.Context, script string, n int, want proof.A
 
 	lines, err := s.run(ctx, script, func(line string) bool { return line != string(want) })
 	if err != nil {
-		return nil, err
+		return slices.Repeat([]proof.Answer{want}, min(len(lines), n-1)), err
 	}
 	var list []proof.Answer
 	for _, line := range lines {

@@ -79,3 +79,24 @@ func TestCacheAnswersOnlyTheSameQuestion(t *testing.T) {
 	require.Equal(t, proof.Unknown, ask("unknown", ".", "1", "b", proof.Unsat))
 	require.Equal(t, proof.Unknown, ask("unknown", ".", "1", "a", proof.Sat))
 }
+
+func TestCrashOfSolverNamesRule(t *testing.T) {
+	p, err := loadSmall(t, "", theoremOf(`holds("first", i <= 127); holds("second", i >= -128)`), "")
+	require.NoError(t, err)
+	runs, err := executeAll(p)
+	require.NoError(t, err)
+	const crash = "kill -KILL $$"
+	for script, rule := range map[string]string{
+		crash:                  "first",
+		"echo unsat; " + crash: "second",
+		`[ -e "$0.ran" ] && ` + crash + `; : >"$0.ran"; echo unsat; echo unknown`: "second", // in a retry
+	} {
+		c := &checker{program: p, z3: fakeSolver(t, script)}
+		_, err := c.solve(t.Context(), runs[0], safety)
+		require.ErrorContains(t, err, "signal: killed, so this rule is not proved: "+rule, script)
+	}
+
+	c := &checker{program: p, z3: fakeSolver(t, crash)}
+	_, err = c.reportFailure(t.Context(), &job{run: runs[0], failed: runs[0].part(safety)[1]})
+	require.ErrorContains(t, err, "this rule is not proved: second", "in the search for a counterexample")
+}
