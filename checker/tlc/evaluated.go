@@ -2,6 +2,7 @@ package tlc
 
 import (
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 )
@@ -60,4 +61,37 @@ func reachedInChecks(dir, tier string, checks []Check) (found Reached, enough bo
 		}
 	}
 	return found, len(r.failures(dir, listed)) == 0, nil
+}
+
+// checkDecision fails a passing model that no longer decides a slot, and marks one that does so for
+// [Repin]. The actions that fire would not tell, because many models have only a single action.
+func (c *Check) checkDecision(dir string) {
+	const operator = "LeaderHandleDecided" // applied exactly when a Commander has a quorum of votes
+	switch {
+	case c.Result.Verdict != Passed:
+	case c.hasApplied(dir, operator):
+		c.Entry.Decides = true
+	case c.Entry.Decides && len(c.evaluated) == 0:
+		c.Notes = append(c.Notes, "not checked that a slot is decided: only the pinned TLC reports that")
+	case c.Entry.Decides:
+		c.Moved = false
+		c.Failures = append(c.Failures, "no slot is decided any more (no step applies "+operator+"): "+
+			"add the steps that the protocol now needs, such as a retransmission, "+
+			`or remove "decides" from the model in `+ModelsFile)
+	}
+}
+
+// hasApplied reports whether the run has evaluated some use of the operator.
+func (c *Check) hasApplied(dir, operator string) bool {
+	in, _ := c.Entry.readInputs(dir) // TLC has just read these modules.
+	for path := range in.read {
+		text, _ := readInput(path)
+		module := strings.TrimSuffix(filepath.Base(path), ".tla")
+		for _, t := range Tokens(string(text)) {
+			if t.Text == operator && c.evaluated[sourcePos{module, t.Line, t.Column}] {
+				return true
+			}
+		}
+	}
+	return false
 }
