@@ -8,6 +8,7 @@ import (
 	"multipaxos/fuzz/runs"
 	"multipaxos/internal/failure/episode"
 	"multipaxos/internal/failure/probe"
+	"multipaxos/internal/testutil/testenv"
 )
 
 var (
@@ -21,6 +22,7 @@ var (
 //
 //	go test ./fuzz -v -timeout 0 -run '^TestProgress$' -args -calls 1000000
 func TestProgress(t *testing.T) {
+	testenv.InGroup(t, "progress")
 	const callsPerLine = 20_000
 	var total probe.Tally
 	byNodes, wiped := map[int]int{}, 0

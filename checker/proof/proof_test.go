@@ -19,7 +19,10 @@ import (
 )
 
 // TestProof runs the real proof with z3, and shows that each action is enabled in some state.
-func TestProof(t *testing.T) { checkRealProof(t, Init, Step, Goal, Can) }
+func TestProof(t *testing.T) {
+	testenv.InGroup(t, "proof")
+	checkRealProof(t, Init, Step, Goal, Can)
+}
 
 // Omitting any conjunct, axiom or guard, or injecting any listed bug, must give a counterexample.
 func TestMutantsOfProof(t *testing.T) {
@@ -185,6 +188,8 @@ func TestNoSolver(t *testing.T) {
 	}
 	t.Run("missing", func(t *testing.T) {
 		t.Setenv("PATH", t.TempDir())
+		t.Setenv("HOME", t.TempDir()) // The user's cache may have the real programs.
+		t.Setenv("XDG_CACHE_HOME", "")
 		var out bytes.Buffer
 		machine := host.Machine{For: "proof", Log: io.Discard, OSRelease: filepath.Join(t.TempDir(), "none")}
 		o := Options{Source: lockProof, machine: &machine}

@@ -13,6 +13,7 @@ import (
 
 	"multipaxos/impl/internal/fullsim/env"
 	"multipaxos/impl/internal/fullsim/plan"
+	"multipaxos/internal/testutil/testenv"
 )
 
 var (
@@ -23,6 +24,7 @@ var (
 
 // TestLoadedSeeds runs only loads, and lists the figures of each.
 func TestLoadedSeeds(t *testing.T) {
+	testenv.InGroup(t, "optional")
 	if *loaded == 0 {
 		t.Skip("needs -loaded; TestSeeds has loads too")
 	}

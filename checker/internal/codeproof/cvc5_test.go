@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/checker/proof"
+	"multipaxos/internal/testutil/testenv"
 )
 
 var withCVC5 = flag.Bool("cvc5", false, "give all obligations to cvc5")
@@ -22,6 +23,7 @@ var z3Options = regexp.MustCompile(`\(set-(option|logic) [^()]*\)`)
 // give up on a few obligations, but it must refute none. At commit ff00a658, cvc5 1.0.3 proved over
 // 99 % of them, in about 6 minutes of CPU.
 func TestSecondSolver(t *testing.T) {
+	testenv.InGroup(t, "optional")
 	if !*withCVC5 {
 		t.Skip("this needs the flag -cvc5, as in make check-long")
 	}

@@ -25,6 +25,7 @@ var packages = append([]string{Protocol}, Server...)
 
 // TestProof proves all theorems, and checks that they cover their packages.
 func TestProof(t *testing.T) {
+	testenv.InGroup(t, "proof")
 	testenv.NeedZ3(t)
 	for _, dir := range packages {
 		t.Run(path.Base(dir), func(t *testing.T) {

@@ -17,8 +17,8 @@ const slowTest = 10
 // A testLog condenses the events of go test -json. It prints what plain go test would, and also
 // records skipped tests, which plain go test hides.
 type testLog struct {
-	command     string       // repeats a test at the same level
-	note, alert func(string) // print a line about a success, and about a failure
+	command     func(testID) string // returns a command that repeats a test
+	note, alert func(string)        // print a line about a success, and about a failure
 
 	passed          int      // top-level tests
 	deferred        int      // tests of a later level
@@ -91,7 +91,7 @@ func (l *testLog) endTest(id testID, action string, seconds float64) {
 	case "fail":
 		l.flush(id, l.alert)
 		if topLevel {
-			l.failed = append(l.failed, fmt.Sprintf("FAIL %s -run '^%s$' %s", l.command, id.Test, id.Package))
+			l.failed = append(l.failed, "FAIL "+l.command(id))
 			l.alert(l.failed[len(l.failed)-1])
 		}
 	case "skip":
@@ -99,7 +99,7 @@ func (l *testLog) endTest(id testID, action string, seconds float64) {
 		if isDeferred {
 			l.deferred++
 			l.note(line)
-		} else {
+		} else if !strings.HasPrefix(skipReason(l.output[id]), testenv.Omitted) {
 			l.skipped = append(l.skipped, line)
 		}
 	}

@@ -105,7 +105,7 @@ func TestMutantsPlayReleasedRunsAsBefore(t *testing.T) {
 	byBug := releasedRunsByBug(t)
 	delete(byBug, "")
 	for bug := range byBug {
-		cmd, err := tests.Command(t.Context(), bug, "-test.run", "^TestReleasedRunsPlayAsBefore$")
+		cmd, err := tests.Command(t.Context(), bug, "-test.short", "-test.run", "^TestReleasedRunsPlayAsBefore$")
 		require.NoError(t, err)
 		cmd.Env = append(cmd.Env, withBug+"="+bug)
 		output, err := cmd.CombinedOutput()

@@ -16,10 +16,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/internal/testutil/await"
+	"multipaxos/internal/testutil/testenv"
 )
 
 func newNetwork(t *testing.T, hosts int) *Network {
 	t.Helper()
+	testenv.InGroup(t, "optional") // the part network runs these tests
 	if err := Available(t.Context()); err != nil {
 		t.Skip(err)
 	}
