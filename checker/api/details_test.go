@@ -16,6 +16,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"multipaxos/internal/testutil/testenv"
 )
 
 const root = "../.."
@@ -70,12 +72,12 @@ func recordedNames(t *testing.T) map[string]bool {
 // sentence calls them that. A test in checker/docs holds those sentences to the READMEs.
 func implementationDetails(t *testing.T) map[string]*build.Package {
 	tree, details := os.DirFS(root), map[string]*build.Package{}
-	err := fs.WalkDir(tree, ".", func(dir string, entry fs.DirEntry, err error) error {
+	err := testenv.WalkProject(root, func(dir string, entry fs.DirEntry, err error) error {
 		if err != nil || !entry.IsDir() || dir == "." {
 			return err
 		}
 		_, noModule := fs.Stat(tree, path.Join(dir, "go.mod"))
-		if noModule == nil || isInternal(dir) || entry.Name() == "testdata" || strings.HasPrefix(entry.Name(), ".") {
+		if noModule == nil || isInternal(dir) || entry.Name() == "testdata" {
 			return fs.SkipDir
 		}
 

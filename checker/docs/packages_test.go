@@ -13,6 +13,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"multipaxos/internal/testutil/testenv"
 )
 
 // The README of a top-level directory lists every package below it. A directory of examples, or a
@@ -29,11 +31,11 @@ func TestReadmesListAllPackages(t *testing.T) {
 	}
 
 	var missing []string
-	err := fs.WalkDir(tree, ".", func(dir string, entry fs.DirEntry, err error) error {
+	err := testenv.WalkProject(root, func(dir string, entry fs.DirEntry, err error) error {
 		if err != nil || !entry.IsDir() || dir == "." {
 			return err
 		}
-		if entry.Name() == "testdata" || strings.HasPrefix(entry.Name(), ".") {
+		if entry.Name() == "testdata" {
 			return fs.SkipDir
 		}
 		sources, _ := fs.Glob(tree, path.Join(dir, "[^.]*.go"))

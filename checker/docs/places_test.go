@@ -47,7 +47,7 @@ var absentPlaces = []string{
 // a go doc command is to show.
 func TestMentionedPlacesExist(t *testing.T) {
 	for _, path := range files(t, ".go", ".md", ".tmpl", ".tla", ".cfg", ".proof", ".diff", ".txt", ".yaml", ".yml",
-		".toml", ".sh", ".py", ".js", ".html", "Makefile", "Dockerfile") {
+		".toml", ".sh", ".py", ".js", ".html", ".mk", ".awk", "Makefile", "Dockerfile") {
 		assert.Empty(t, missingPlaces(t, filepath.Dir(path), proseOf(t, path)), "%s names what does not exist", path)
 	}
 }

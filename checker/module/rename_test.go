@@ -93,7 +93,7 @@ func TestUnexplainedNamesAreFound(t *testing.T) {
 // isProgram reports whether a file can affect behavior, unlike prose and recorded data.
 func isProgram(name string, text []byte) bool {
 	switch path.Ext(name) {
-	case ".go", ".mod", ".diff", ".sh", ".js", ".py", ".yml", ".yaml":
+	case ".go", ".mod", ".diff", ".sh", ".js", ".py", ".yml", ".yaml", ".mk", ".awk":
 		return true
 	}
 	isScript := bytes.HasPrefix(text, []byte("#!"))

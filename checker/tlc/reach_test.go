@@ -215,3 +215,9 @@ func TestBranchesOfAddedPropertiesAreNotRequired(t *testing.T) {
 	require.NoError(t, r.copy(dir, t.TempDir(), Quick))
 	require.Equal(t, []string{"Agreement: IF a", "Agreement: IF a ELSE", "Mine: IF a"}, r.names)
 }
+
+func TestReachIgnoresEditorsLock(t *testing.T) {
+	dir := t.TempDir()
+	require.NoError(t, os.Symlink("me@laptop.1234", filepath.Join(dir, ".#MultiPaxos.tla")))
+	require.NoError(t, new(reach).copy(dir, t.TempDir(), Quick))
+}

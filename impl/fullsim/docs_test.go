@@ -30,7 +30,7 @@ func source(t *testing.T, dir string) string {
 	require.NoError(t, err)
 	var all strings.Builder
 	for _, e := range entries {
-		if strings.HasSuffix(e.Name(), ".go") && !strings.HasSuffix(e.Name(), "_test.go") {
+		if strings.HasSuffix(e.Name(), ".go") && !strings.HasSuffix(e.Name(), "_test.go") && e.Name()[0] != '.' {
 			text, err := os.ReadFile(filepath.Join(dir, e.Name()))
 			require.NoError(t, err)
 			all.Write(text)

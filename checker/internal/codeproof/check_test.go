@@ -117,3 +117,12 @@ func TestInterruptionIsNoVerdict(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	require.Equal(t, proof.BadInput, Check(ctx, cancelingWriter(cancel), o))
 }
+
+func TestProverIgnoresEditorsLock(t *testing.T) {
+	dir := t.TempDir()
+	require.NoError(t, os.CopyFS(filepath.Join(dir, Protocol), os.DirFS(filepath.Join(root, Protocol))))
+	require.NoError(t, os.CopyFS(filepath.Join(dir, "spec/proof"), os.DirFS(filepath.Join(root, "spec/proof"))))
+	require.NoError(t, os.Symlink("me@laptop.1234", filepath.Join(dir, Protocol, ".#unsaved.go")))
+	_, err := readProject(dir, Protocol, nil)
+	require.NoError(t, err)
+}

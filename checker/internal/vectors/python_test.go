@@ -52,12 +52,10 @@ func TestExamplesAreWrittenInPython39(t *testing.T) {
 	}
 
 	var examples []string
-	require.NoError(t, filepath.WalkDir("../..", func(path string, entry fs.DirEntry, err error) error {
-		if err == nil && entry.Name() == "site-packages" { // a virtual environment's libraries
-			return fs.SkipDir
-		}
-		if strings.Contains(path, "examples") && filepath.Ext(path) == ".py" {
-			examples = append(examples, path)
+	require.NoError(t, testenv.WalkProject("../../..", func(path string, _ fs.DirEntry, err error) error {
+		path, isChecker := strings.CutPrefix(path, "checker/")
+		if isChecker && strings.Contains(path, "examples") && filepath.Ext(path) == ".py" {
+			examples = append(examples, filepath.Join("../..", path))
 		}
 		return err
 	}))

@@ -53,7 +53,7 @@ func Load(fsys fs.FS, dir string) ([]Mutant, error) {
 	}
 	var all []Mutant
 	for _, entry := range entries {
-		if path.Ext(entry.Name()) != ".diff" {
+		if path.Ext(entry.Name()) != ".diff" || entry.Name()[0] == '.' {
 			continue
 		}
 		name := path.Join(dir, entry.Name())

@@ -6,14 +6,17 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"multipaxos/internal/system/ospath"
 )
 
 // In returns the sorted paths below dir that match a slash-separated pattern. Unlike
 // [filepath.Glob] on a joined path, it treats brackets and other metacharacters in dir literally.
+// Like a shell, it omits hidden files, such as an editor's locks.
 func In(dir, pattern string) ([]string, error) {
 	names, err := fs.Glob(os.DirFS(cmp.Or(dir, ".")), pattern)
+	names = slices.DeleteFunc(names, func(name string) bool { return filepath.Base(name)[0] == '.' })
 	for i, name := range names {
 		names[i] = ospath.Join(dir, filepath.FromSlash(name))
 	}

@@ -1,0 +1,19 @@
+package glob
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestInOmitsHiddenFiles(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), ".hidden[1]")
+	require.NoError(t, os.Mkdir(dir, 0o755))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "A.tla"), nil, 0o644))
+	require.NoError(t, os.Symlink("me@laptop.1234", filepath.Join(dir, ".#A.tla")))
+	paths, err := In(dir, "*.tla")
+	require.NoError(t, err)
+	require.Equal(t, []string{filepath.Join(dir, "A.tla")}, paths)
+}
