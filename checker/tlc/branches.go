@@ -3,6 +3,8 @@ package tlc
 import (
 	"slices"
 	"strings"
+
+	"multipaxos/internal/verify/tlamodule"
 )
 
 // A Branch is an arm of an IF or CASE, or the new state of a node in a step.
@@ -18,9 +20,12 @@ func isAction(branch string) bool {
 
 // Branches lists the branches of a module in source order.
 func Branches(text string) []Branch {
-	f := branchFinder{text: text, tokens: Tokens(text)}
-	for i := range f.tokens {
-		f.token(i)
+	f := branchFinder{text: text}
+	for _, u := range tlamodule.Units(text) {
+		f.tokens, f.operator, f.open = exported(u.Tokens), u.Name, nil
+		for i := range f.tokens {
+			f.token(i)
+		}
 	}
 	return f.found
 }
@@ -48,9 +53,6 @@ func (f *branchFinder) top() *opened {
 }
 
 func (f *branchFinder) token(i int) {
-	if Defines(f.tokens[i:]) {
-		f.operator, f.open = f.tokens[i].Text, nil
-	}
 	switch t := f.tokens[i]; t.Text {
 	case "(", "[", "{", "<<", "IF", "CASE":
 		f.open = append(f.open, opened{token: t.Text, condition: i + 1})

@@ -37,7 +37,8 @@ func TestCommentsAndStringsOfAConfigurationAreFree(t *testing.T) {
 }
 
 func TestModelWithoutPropertiesSaysSo(t *testing.T) {
-	for text, notes := range map[string]int{"INIT I \\* INVARIANT A": 1, "INVARIANT A": 0, "PROPERTY A": 0} {
+	for text, notes := range map[string]int{"INIT I \\* INVARIANT A": 1, "INVARIANT A": 0, "PROPERTY A": 0,
+		"(* (* off *) INVARIANT A *)": 1} {
 		m, err := Entry{Cfg: "M.cfg"}.model(filepath.Dir(writeConfig(t, text)), 1)
 		require.NoError(t, err)
 		assert.Len(t, m.notes, notes, text)

@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"multipaxos/internal/verify/tlamodule"
 )
 
 // This file detects pinned results that are out of date, without running TLC. It hashes only the
@@ -39,7 +41,7 @@ func (e Entry) Inputs(dir string) (string, error) {
 	return fmt.Sprintf("%x", sum[:8]), nil
 }
 
-// A unit is a part of a module that begins at the left margin: a definition or a declaration.
+// A unit holds the tokens of a definition, a declaration or a configuration.
 type unit []Token
 
 // String returns the tokens without the layout, except what aligns lists of conjuncts and
@@ -53,17 +55,6 @@ func (u unit) String() string {
 		b.WriteString(t.Text + " ")
 	}
 	return b.String()
-}
-
-// units splits a module.
-func units(tokens []Token) (list []unit) {
-	for _, t := range tokens {
-		if t.Column == 1 && isLetter(rune(t.Text[0])) || len(list) == 0 {
-			list = append(list, nil)
-		}
-		list[len(list)-1] = append(list[len(list)-1], t)
-	}
-	return list
 }
 
 // inputs collects the units of a module and of those that it extends or instantiates.
@@ -104,7 +95,8 @@ func (in *inputs) readModule(path string) error {
 	if err != nil {
 		return err
 	}
-	for _, u := range units(Tokens(string(text))) {
+	for _, found := range tlamodule.Units(string(text)) {
+		u := unit(exported(found.Tokens))
 		switch {
 		case u[0].Text == "THEOREM":
 			continue
@@ -112,7 +104,7 @@ func (in *inputs) readModule(path string) error {
 			if err := in.readExtended(u[1:]); err != nil {
 				return err
 			}
-		case Defines(u):
+		case len(found.Body) > 0 && found.Name == u[0].Text && u[1].Text != "[": // pins count other forms as declarations
 			in.definitions[u[0].Text] = append(in.definitions[u[0].Text], u)
 		default:
 			in.declarations = append(in.declarations, u)

@@ -9,11 +9,13 @@ type Token tlamodule.Token
 func (t Token) End() int { return tlamodule.Token(t).End() }
 
 // Tokens splits the text of a module. Comments and lines of dashes and equals signs are left out.
-func Tokens(text string) (tokens []Token) {
-	for _, t := range tlamodule.Tokens(text) {
-		tokens = append(tokens, Token(t))
+func Tokens(text string) []Token { return exported(tlamodule.Tokens(text)) }
+
+func exported(tokens []tlamodule.Token) (list []Token) {
+	for _, t := range tokens {
+		list = append(list, Token(t))
 	}
-	return tokens
+	return list
 }
 
 // Defines reports whether tokens begin with a top-level operator definition: a name at the left

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"multipaxos/internal/system/glob"
+	"multipaxos/internal/verify/tlamodule"
 )
 
 // livenessProperty returns the first liveness property of a configuration, or "". TLC's distributed
@@ -32,14 +33,8 @@ func definitions(directory string) map[string][]Token {
 	files, _ := glob.In(directory, "*.tla")
 	for _, file := range files {
 		text, _ := os.ReadFile(file) // TLC reports unreadable files.
-		tokens, name := Tokens(string(text)), ""
-		for i, t := range tokens {
-			if Defines(tokens[i:]) {
-				name = t.Text
-			} else if t.Text == "THEOREM" || t.Text == "ASSUME" {
-				name = "" // A statement is not part of the definition before it.
-			}
-			defined[name] = append(defined[name], t)
+		for _, u := range tlamodule.Units(string(text)) {
+			defined[u.Name] = append(defined[u.Name], exported(u.Tokens)...)
 		}
 	}
 	return defined

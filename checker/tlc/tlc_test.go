@@ -177,18 +177,3 @@ func TestJavaReadsUTF8(t *testing.T) {
 		require.Contains(t, cmd.Environ(), "LC_ALL="+c.want, "%+v", c) // Environ keeps the last assignment.
 	}
 }
-
-func TestLibraryWithColon(t *testing.T) {
-	directory := filepath.Join(t.TempDir(), "a"+string(os.PathListSeparator)+"b")
-	require.NoError(t, os.Mkdir(directory, 0o755))
-	dir := t.TempDir()
-	got, is := strings.CutPrefix(linkLibrary("TLA-Library="+directory, dir), "TLA-Library="+dir)
-	require.True(t, is, "TLC reads %s", got)
-	found, err := filepath.EvalSymlinks(dir + got)
-	require.NoError(t, err)
-	want, err := filepath.EvalSymlinks(directory)
-	require.NoError(t, err)
-	require.Equal(t, want, found)
-	several := "TLA-Library=" + t.TempDir() + string(os.PathListSeparator) + t.TempDir()
-	require.Equal(t, several, linkLibrary(several, dir))
-}

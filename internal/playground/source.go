@@ -45,7 +45,7 @@ func readHandlers(root string) (map[string]handler, error) {
 		return nil, err
 	}
 
-	handlers := map[string]handler{}
+	handlers, operators := map[string]handler{}, tlamodule.Operators(modules)
 	for _, path := range paths {
 		if strings.HasSuffix(path, "_test.go") {
 			continue
@@ -81,7 +81,7 @@ func readHandlers(root string) (map[string]handler, error) {
 			from, to := positions.Position(start), positions.Position(f.End())
 			handlers[name] = handler{
 				Go:  excerpt{name, "impl/paxos/" + filepath.Base(path), from.Line, string(text[from.Offset:to.Offset])},
-				TLA: findOperator(modules, operator),
+				TLA: findOperator(operators, operator),
 			}
 		}
 	}
@@ -99,27 +99,11 @@ func functionName(f *ast.FuncDecl) string {
 	return fmt.Sprintf("%v.%s", receiver, f.Name.Name)
 }
 
-// findOperator returns the definition of an operator: its first line, the indented ones after it,
-// and the comment before it. It returns nil if there is none.
-func findOperator(modules []tlamodule.Module, name string) *excerpt {
-	if name == "" {
+// findOperator returns the definition of an operator with its comment, or nil if there is none.
+func findOperator(operators map[string]tlamodule.Operator, name string) *excerpt {
+	o, ok := operators[name]
+	if !ok {
 		return nil
 	}
-	for _, module := range modules {
-		lines := strings.Split(module.Text, "\n")
-		for i, line := range lines {
-			if !strings.HasPrefix(line, name+"(") {
-				continue
-			}
-			first, end := i, i+1
-			for first > 0 && strings.HasPrefix(lines[first-1], `\*`) {
-				first--
-			}
-			for end < len(lines) && strings.HasPrefix(lines[end], " ") {
-				end++
-			}
-			return &excerpt{name, "spec/" + module.File, first + 1, strings.Join(lines[first:end], "\n")}
-		}
-	}
-	return nil
+	return &excerpt{name, "spec/" + o.File, o.First, strings.Join(o.Lines[o.First-1:o.Last], "\n")}
 }

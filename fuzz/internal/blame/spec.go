@@ -16,34 +16,16 @@ type operator struct {
 	implementations []*function
 }
 
-var (
-	definition = regexp.MustCompile(`^(\w+)\(.*?\) ==`)
-	identifier = regexp.MustCompile(`\w+`)
-)
+var identifier = regexp.MustCompile(`\w+`)
 
 // readOperators returns the operators with parameters of a module and of those that it extends.
-// Each has its first line, the indented ones after it, and the comment before it.
 func readOperators(file string) (map[string]*operator, error) {
 	modules, err := tlamodule.Read(file)
 	operators := map[string]*operator{}
-	for _, module := range modules {
-		lines := strings.Split(module.Text, "\n")
-		for i, line := range lines {
-			m := definition.FindStringSubmatch(line)
-			if m == nil {
-				continue
-			}
-			first, end := i, i+1
-			for first > 0 && strings.HasPrefix(lines[first-1], `\*`) {
-				first--
-			}
-			for end < len(lines) && strings.HasPrefix(lines[end], " ") {
-				end++
-			}
-			operators[m[1]] = &operator{Excerpt: suspect.Excerpt{
-				Name: m[1], File: path.Join(path.Dir(specFile), module.File), Line: i + 1, Lines: numbered(lines, first+1, end),
-			}}
-		}
+	for name, o := range tlamodule.Operators(modules) {
+		operators[name] = &operator{Excerpt: suspect.Excerpt{
+			Name: name, File: path.Join(path.Dir(specFile), o.File), Line: o.Line, Lines: numbered(o.Lines, o.First, o.Last),
+		}}
 	}
 	return operators, err
 }

@@ -32,8 +32,9 @@ type lexer struct {
 	text      string
 	at        int
 	line      int
-	lineStart int
+	column    int // the number of characters before at in its line
 	tokens    []Token
+	keepRules bool // a run of dashes or equals signs is a token, and the rest of its line counts
 }
 
 func (l *lexer) next() bool {
@@ -45,7 +46,9 @@ func (l *lexer) next() bool {
 		l.skip(1)
 	case strings.HasPrefix(rest, "(*"):
 		l.skip(CommentEnd(rest))
-	case strings.HasPrefix(rest, `\*`), strings.HasPrefix(rest, "----"), strings.HasPrefix(rest, "===="):
+	case l.keepRules && isRule(rest):
+		l.token(len(rest) - len(strings.TrimLeft(rest, rest[:1])))
+	case strings.HasPrefix(rest, `\*`), isRule(rest):
 		l.skip(lineEnd(rest))
 	default:
 		l.token(tokenLength(rest))
@@ -53,20 +56,21 @@ func (l *lexer) next() bool {
 	return true
 }
 
-// skip advances by n bytes, counting newlines.
+func isRule(s string) bool { return strings.HasPrefix(s, "----") || strings.HasPrefix(s, "====") }
+
+// skip advances by n bytes, counting lines and columns.
 func (l *lexer) skip(n int) {
-	for i := l.at; i < l.at+n; i++ {
-		if l.text[i] == '\n' {
-			l.line, l.lineStart = l.line+1, i+1
+	for _, r := range l.text[l.at : l.at+n] {
+		if l.column++; r == '\n' {
+			l.line, l.column = l.line+1, 0
 		}
 	}
 	l.at += n
 }
 
 func (l *lexer) token(n int) {
-	column := 1 + utf8.RuneCountInString(l.text[l.lineStart:l.at])
-	l.tokens = append(l.tokens, Token{Text: l.text[l.at : l.at+n], Offset: l.at, Line: l.line, Column: column})
-	l.at += n
+	l.tokens = append(l.tokens, Token{Text: l.text[l.at : l.at+n], Offset: l.at, Line: l.line, Column: l.column + 1})
+	l.skip(n)
 }
 
 func lineEnd(s string) int {

@@ -3,9 +3,11 @@
 package tlamodule
 
 import (
+	"fmt"
+	"io"
 	"os"
 	"path/filepath"
-	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -15,11 +17,21 @@ type Module struct {
 	Text string
 }
 
-var (
-	comment = regexp.MustCompile(`(?s)\(\*.*?\*\)|\\\*[^\n]*`)
-	extends = regexp.MustCompile(`(?m)(?:^|----)[ \t]*EXTENDS\s+(\w+(?:\s*,\s*\w+)*)`)
-	word    = regexp.MustCompile(`\w+`)
-)
+// maxSize is the size of the largest module that [Read] accepts.
+const maxSize = 1 << 20
+
+func readFile(path string) ([]byte, error) {
+	file, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	text, err := io.ReadAll(io.LimitReader(file, maxSize+1))
+	if len(text) > maxSize {
+		return nil, fmt.Errorf("%s: the module is larger than the limit of %d MiB", path, maxSize>>20)
+	}
+	return text, err
+}
 
 // Read returns the module at path and all that it extends, directly or indirectly. Each module
 // follows those that it extends. A module without a file in the same directory is taken to be a
@@ -30,7 +42,7 @@ func Read(path string) ([]Module, error) {
 	var visit func(path string) error
 	visit = func(path string) error {
 		seen[path] = true
-		text, err := os.ReadFile(path)
+		text, err := readFile(path)
 		if err != nil {
 			return err
 		}
@@ -54,14 +66,15 @@ func Read(path string) ([]Module, error) {
 // Extended returns the paths of the modules that a module names in its EXTENDS and that have a file
 // beside it.
 func Extended(path, text string) (paths []string) {
-	match := extends.FindStringSubmatch(comment.ReplaceAllString(text, " "))
-	if match == nil {
-		return nil
-	}
-	for _, name := range word.FindAllString(match[1], -1) {
-		extended := filepath.Join(filepath.Dir(path), name+".tla")
-		if _, err := os.Stat(extended); err == nil {
-			paths = append(paths, extended)
+	for _, u := range Units(text) {
+		if u.Nested || u.Tokens[0].Text != "EXTENDS" {
+			continue
+		}
+		for _, name := range u.Tokens[1:] {
+			extended := filepath.Join(filepath.Dir(path), name.Text+".tla")
+			if _, err := os.Stat(extended); err == nil {
+				paths = append(paths, extended)
+			}
 		}
 	}
 	return paths
@@ -75,4 +88,22 @@ func Text(path string) (string, error) {
 		all.WriteString(m.Text + "\n")
 	}
 	return all.String(), err
+}
+
+// LinkLibrary returns a search path for TLC's property TLA-Library. It replaces each directory of
+// the path whose name contains a colon by a symlink in dir, because TLC would split the name.
+func LinkLibrary(path, dir string) string {
+	const separator = string(os.PathListSeparator)
+	parts := strings.Split(path, separator)
+	for i := 0; i < len(parts); i++ {
+		for end := len(parts); end > i+1; end-- {
+			name, link := strings.Join(parts[i:end], separator), filepath.Join(dir, fmt.Sprint("library", i))
+			if info, err := os.Stat(name); err == nil && info.IsDir() {
+				_ = os.Symlink(name, link) // The link may exist. If it is missing, TLC reports a missing module.
+				parts = slices.Replace(parts, i, end, link)
+				break
+			}
+		}
+	}
+	return strings.Join(parts, separator)
 }
