@@ -5,12 +5,14 @@ package tlc
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 
+	"multipaxos/checker/internal/sany"
 	"multipaxos/internal/verify/property"
 )
 
@@ -21,13 +23,15 @@ type addition struct {
 }
 
 // findAdded returns the properties that were added to the specification of the selected models.
-func findAdded(o Options, selected []Entry) (property.Set, error) {
-	for _, e := range selected {
-		if e.Library != "" && e.checksProtocol(o.Dir) {
-			return property.Find(filepath.Join(o.Dir, e.Library), o.Properties)
-		}
+func findAdded(ctx context.Context, o Options, selected []Entry) (property.Set, error) {
+	dir := o.Dir
+	if i := slices.IndexFunc(selected, func(e Entry) bool { return e.Library != "" && e.checksProtocol(o.Dir) }); i >= 0 {
+		dir = filepath.Join(o.Dir, selected[i].Library)
 	}
-	return property.Find(o.Dir, o.Properties)
+	return sany.Find(ctx, dir, o.Properties, func() (java, jar string, err error) {
+		t, err := Find(ctx, os.Stderr)
+		return t.Java, t.Jar, err
+	})
 }
 
 // checksProtocol reports whether a model checks the invariants of the correct protocol. The other

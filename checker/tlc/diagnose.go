@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+
+	"multipaxos/internal/verify/property"
 )
 
 // This file reduces a report of TLC or its parser about bad input to one line with a position.
@@ -99,6 +101,9 @@ func (p *parser) inputError() error {
 			_, text, _ = strings.Cut(text, "It was ")
 		}
 		return &InputError{File: p.cfg, Line: line, Msg: text}
+	case strings.HasPrefix(text, "Evaluating invariant "+property.Prefix):
+		// TLC finds the location by repeating the step without the invariants, so it is another error's.
+		p.problem.location = ""
 	case p.problem.code == codeException:
 		if _, exception, ok := strings.Cut(text, "The exception was "); ok {
 			text = exception
@@ -128,9 +133,21 @@ func (p *parser) path(module string) string {
 		return beside
 	}
 	if path, ok := p.sany.files[module]; ok {
+		if dir, err := os.Readlink(filepath.Dir(path)); err == nil && strings.ContainsRune(dir, os.PathListSeparator) {
+			return filepath.Join(dir, filepath.Base(path)) // The link of tlamodule.LinkLibrary is temporary.
+		}
 		return path
 	}
 	return p.module
+}
+
+// undeclared matches SANY's error for an INSTANCE of a module that declares a new name.
+var undeclared = regexp.MustCompile(`^Substitution missing for symbol (\w+)`)
+
+// isGenerated reports whether a module is one by which TLC reads a user's properties.
+func (p *parser) isGenerated(module string) bool {
+	text, _ := os.ReadFile(p.path(module))
+	return strings.Contains(string(text), property.Prefix+" == INSTANCE")
 }
 
 // sanyError returns the first line of SANY's report with an error, and its position.
@@ -143,6 +160,11 @@ func (p *parser) sanyError() error {
 		case l > 0 && module != "" && strings.HasPrefix(strings.ToLower(line), "line "):
 			e.File, e.Line, e.Column = p.path(module), l, c
 			e.Msg = firstNonEmpty(p.sany.lines[i+1:])
+			if m := undeclared.FindStringSubmatch(e.Msg); m != nil && p.isGenerated(module) {
+				e.Line, e.Column, module = position(e.Msg)
+				e.File, e.Msg = p.path(module), "nothing gives "+m[1]+" a value: a module of properties cannot declare "+
+					"a new constant or variable; define it instead, as in "+m[1]+" == 3"
+			}
 			return e
 		case l > 0: // A syntax error has the message and the position on one line.
 			e.Line, e.Column, e.Msg = l, c, line

@@ -21,13 +21,16 @@ import (
 // addedField is the Field of a report about an added property.
 const addedField = "added"
 
+// firstRegister leaves the lower registers of TLCSet to the user.
+const firstRegister = 9000
+
 // onlyFields defines the operator that selects the fields of a role for a report.
 const onlyFields = `TraceOnlyFields(role, fields) ==
     IF role = None \/ DOMAIN role \cap fields = {} THEN role ELSE [f \in DOMAIN role \cap fields |-> role[f]]
 `
 
-// addedText returns the definitions and the settings that check the properties. TLC's register i
-// holds the segments in which property i needs no more evaluation.
+// addedText returns the definitions and the settings that check the properties. A register of TLC
+// for each property holds the segments in which the property needs no more evaluation.
 func addedText(added *property.Set, segments []*segment) (module, config string) {
 	var later []string
 	for i, g := range segments {
@@ -50,8 +53,9 @@ func addedText(added *property.Set, segments []*segment) (module, config string)
 		}
 		check := fmt.Sprintf(`IF segment \in TLCGet(%[1]d) \/ %[2]s THEN TRUE
     ELSE TLCSet(%[1]d, TLCGet(%[1]d) \cup {segment}) /\ ~Report(%[3]s.seq, %[4]q, %[5]q, "", %[6]s)`,
-			i+1, p.Formula, event, p.Name, addedField, involved(p, event, segments[0].source.shape().nodes))
-		module += fmt.Sprintf("ASSUME TLCSet(%d, %s)\n%s == "+form+"\n", i+1, skipped, property.Prefix+p.Name, check)
+			firstRegister+i, p.Formula, event, p.Name, addedField, involved(p, event, segments[0].source.shape().nodes))
+		module += fmt.Sprintf("ASSUME TLCSet(%d, %s)\n%s == "+form+"\n",
+			firstRegister+i, skipped, property.Prefix+p.Name, check)
 		config += keyword + " " + property.Prefix + p.Name + "\n"
 	}
 	return module, config

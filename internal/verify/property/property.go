@@ -3,8 +3,8 @@
 //
 // An added definition is a property if it is a formula without parameters, is not LOCAL, and is
 // not used by another definition or to define a model. The package only reads tokens, and leaves
-// evaluation to TLC. If it misjudges a definition, then either TLC reports an error or [Set.Notes]
-// names the definition.
+// evaluation to TLC. If it misses or misjudges a definition, then TLC or [Set.Confirm] reports an
+// error, or [Set.Notes] names the definition.
 package property
 
 import (
@@ -13,6 +13,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -22,6 +23,8 @@ import (
 // A Property is an added definition that TLC can evaluate in a state or a step.
 type Property struct {
 	Name    string
+	Text    string // the definition, as the user wrote it
+	Place   string // the file and the line of the definition
 	Step    bool   // the property is about steps, and not about states
 	Formula string // what must hold in each state or step, in a module that has [Set.Import]
 
@@ -64,6 +67,16 @@ type Set struct {
 	Skipped    []Skipped
 	Names      []string // all definitions that were added to Invariants.tla, including helpers
 	TraceError error    // why Trace.tla would misread a built-in property, or nil
+
+	// Warnings holds lines for the standard error: likely typos, and the formulas that are no
+	// properties although Notes does not name them.
+	Warnings string
+
+	// Root is the absolute path of the module whose definitions [Set.Confirm] needs, or "" if the
+	// user has added none. Dir is the absolute path of the specification.
+	Root, Dir string
+
+	files map[string]file // by the name of the module
 }
 
 // Prefix begins each name that a generated module defines for the properties.
@@ -121,6 +134,8 @@ var negated = strings.Fields(`NothingDecided NobodyPreempted NothingAdoptedAgain
 	NothingRead NothingDecidedTwice NothingForgotten NobodyWelcomed NothingFounded NobodyAdmitted NoChangeCounts
 	NobodyLearns NothingOvertaken`)
 
+var definitionSign = regexp.MustCompile(`[^=]==[^=]|≜`)
+
 // Find reads Invariants.tla in dir, and the module at path unless path is "". A directory with
 // another specification, or none, has no added properties.
 func Find(dir, path string) (s Set, err error) {
@@ -130,18 +145,38 @@ func Find(dir, path string) (s Set, err error) {
 	} else if err != nil {
 		return s, err
 	}
-	all := scope{}
-	var added []*definition
+	if s.Dir, err = filepath.Abs(dir); err != nil {
+		return s, err
+	}
+	all, known, signs := scope{}, map[string]bool{}, 0
+	s.files = map[string]file{}
+	var added, specified []*definition
 	for _, m := range modules {
-		if list := all.read(m.Text); m.File == "Invariants.tla" {
-			added = list
+		list := all.read(dir, m, s.files)
+		if m.File == "Invariants.tla" {
+			added, signs = list, len(definitionSign.FindAllString(m.Text, -1))
+		} else if m.File != "Trace.tla" {
+			specified = append(specified, list...)
 		}
 	}
 	builtIn := all.mentions(append([]string{"Broken", "BrokenStep", "Next"}, negated...)...)
 	quoted := all.mentions("Broken", "BrokenStep") // the Trace.tla of earlier releases only quotes some names
 	added = slices.DeleteFunc(added, func(d *definition) bool {
-		return builtIn[d.name] || quoted["."+d.name] && !builtIn["Agreement"]
+		isBuiltIn := builtIn[d.name] || quoted["."+d.name] && !builtIn["Agreement"]
+		if isBuiltIn {
+			specified = append(specified, d)
+			signs -= 1 + strings.Count(joined(d.body), " == ")
+		}
+		return isBuiltIn
 	})
+	if signs != 0 { // The count also notices an added definition that is missing from added.
+		s.Root = filepath.Join(s.Dir, "Invariants.tla")
+	}
+	for _, d := range specified {
+		for _, t := range d.body {
+			known[t] = true
+		}
+	}
 	for _, d := range added {
 		s.Names = append(s.Names, d.name)
 	}
@@ -158,14 +193,16 @@ func Find(dir, path string) (s Set, err error) {
 			if slices.Contains(modules, m) { // the user's module is in dir
 				continue
 			}
-			for _, d := range all.read(m.Text) {
+			for _, d := range all.read(filepath.Dir(path), m, s.files) {
 				d.instance, added = Prefix+"!", append(added, d)
 			}
 		}
 		if s.Module, err = filepath.Abs(path); err != nil {
 			return s, err
 		}
+		s.Root = s.Module
 	}
+	s.Warnings = typos(added, known)
 	s.classify(all, added, usesInModels(dir))
 	if path != "" && s.Properties == nil && s.Skipped == nil {
 		return s, fmt.Errorf("%s defines no property: write a formula without parameters, as in Name == TRUE", path)
@@ -183,7 +220,7 @@ func readOwn(dir, path string) ([]tlamodule.Module, error) {
 	if err != nil {
 		return nil, err
 	}
-	if m := header.FindStringSubmatch(modules[len(modules)-1].Text); m == nil || m[1] != name {
+	if m := tlamodule.Header.FindStringSubmatch(modules[len(modules)-1].Text); m == nil || m[1] != name {
 		return nil, fmt.Errorf("%s:1: the module must begin with ---- MODULE %s ----", path, name)
 	}
 	for _, m := range modules {
@@ -195,22 +232,57 @@ func readOwn(dir, path string) ([]tlamodule.Module, error) {
 	return modules, nil
 }
 
-// classify sorts the added definitions into properties and skipped ones.
-func (s *Set) classify(all scope, added []*definition, inModels map[string]string) {
-	// In "Safety == A /\ B", A and B each get a verdict.
-	list := slices.DeleteFunc(slices.Clone(added), func(d *definition) bool { return d.onlyJoins(added) })
+const unsupportedForm = "a temporal formula must have the form []P or [][A]_vars"
+
+// users maps each name to an added definition that uses the name. A mere conjunction such as
+// "Safety == A /\ B" is no user, so that A and B each get a verdict.
+func users(all scope, added []*definition, parts map[string]bool) map[string]string {
 	user := map[string]string{}
-	for _, d := range list {
+	for _, d := range added {
+		if d.onlyJoins(parts) {
+			continue
+		}
 		for name := range all.mentions(d.name) {
 			if name != d.name {
 				user[name] = d.name
 			}
 		}
 	}
+	// Only a conjunction of invariants can be evaluated as one formula. The parts of another
+	// conjunction need their own verdicts, even if they are also helpers.
+	for _, d := range slices.Backward(added) {
+		if !d.onlyJoins(parts) || user[d.name] != "" {
+			continue
+		}
+		if p, ok := all.property(d); !ok || p.Step || p.mentions["ENABLED"] {
+			for _, part := range d.body {
+				delete(user, part)
+			}
+		}
+	}
+	return user
+}
+
+// classify sorts the added definitions into properties and skipped ones.
+func (s *Set) classify(all scope, added []*definition, inModels map[string]string) {
+	parts := map[string]bool{}
+	for _, d := range added {
+		parts[d.name] = !d.helper
+	}
+	user := users(all, added, parts)
+	hasVerdict := map[string]bool{} // by itself, or through all its parts
 	for _, d := range added {
 		skipped := Skipped{Name: d.name}
+		lacksVerdict := func(part string) bool { return isName(part) && !hasVerdict[part] }
 		switch {
-		case d.helper, !slices.Contains(list, d), user[d.name] != "" && !all.isFormula(d.body):
+		case d.hidden != "" && all.isFormula(d.body):
+			s.Warnings += fmt.Sprintf("note: %s is no property, because %s\n", d.name, d.hidden)
+			continue
+		case d.helper, user[d.name] != "" && !all.isFormula(d.body):
+			continue
+		case d.onlyJoins(parts) && user[d.name] == "" && !slices.ContainsFunc(d.body, lacksVerdict):
+			s.Warnings += fmt.Sprintf("note: %s is checked through its parts\n", d.name)
+			hasVerdict[d.name] = true
 			continue
 		case user[d.name] != "":
 			skipped.Reason = "it is a helper of " + user[d.name]
@@ -219,11 +291,12 @@ func (s *Set) classify(all scope, added []*definition, inModels map[string]strin
 		case inModels[d.name] != "" && d.instance == "":
 			skipped.Reason = inModels[d.name]
 		default:
+			hasVerdict[d.name] = true // An unsupported form prevents a pass.
 			if p, ok := all.property(d); ok {
 				s.Properties = append(s.Properties, p)
 				continue
 			}
-			skipped.Reason, skipped.Unsupported = "a temporal formula must have the form []P or [][A]_vars", true
+			skipped.Reason, skipped.Unsupported = unsupportedForm, true
 		}
 		s.Skipped = append(s.Skipped, skipped)
 	}

@@ -53,6 +53,16 @@ func TestWhatCountsAsAProperty(t *testing.T) {
 		{`Never == x = 0`, "-Never"},
 		{`(* A == TRUE *) B == x = "\" C == "`, "B"},
 		{`A == \A x, ( : `, "A"},
+		{`A == ENABLED <<x' = 1>>_x  B == [][ENABLED (x' = 1) => y']_vars`, "A B'"},
+		{`A == x > 0  B == y > 0  All == A /\ B  C == A => y > 1`, "B All C -A"},
+		{`A == x > 0  B == y > 0  Two == A /\ B  All == Two /\ B  C == A => y > 1`, "B Two C -A"},
+		{`A == x > 0  B == [][x' > x]_vars  All == A /\ B  C == A => y > 1`, "A B' C"},
+		{`A == x > 0  B == x' > x  All == A /\ B  C == A => y > 1`, "A B' C"},
+		{`A == x > 0  B == y > 0  Both == A /\ B  C == Both => y > 1`, "C -A -B -Both"},
+		{`Never == x = 0  B == y > 0  All == Never /\ B`, "B All -Never"},
+		{`A ≜ Cardinality(S) ≤ 1  B ≜ □[x' > x]_vars  C ≜ ◇(x = 1)`, "A B' ?C"},
+		{`A == TRUE  COROLLARY A  B == TRUE  PROPOSITION B  C == TRUE  USE C`, "A B C"},
+		{`A == x > 0  I == INSTANCE Lib WITH y <- A`, "A -I"},
 	} {
 		s, err := Find(specWith(t, c[0]), "")
 		require.NoError(t, err)
@@ -116,6 +126,7 @@ func TestHelpersOfModelsAreNoProperties(t *testing.T) {
 	require.NoError(t, err)
 	require.Len(t, s.Properties, 2)
 	assert.Equal(t, "FG", s.Properties[0].Name+s.Properties[1].Name)
+	assert.Equal(t, "F == x # 1", s.Properties[0].Text)
 	assert.Len(t, s.Skipped, 5)
 	assert.Contains(t, s.Notes(), "A, because it is a helper of the model reach\n")
 	assert.Contains(t, s.Notes(), "E, because it is a helper of MC.tla\n")
@@ -140,4 +151,48 @@ func TestUnevaluated(t *testing.T) {
 	assert.Empty(t, Unevaluated(t.TempDir()))
 	assert.Regexp(t, `^not evaluated: A, .*\nnot evaluated: C, .*\n$`,
 		Unevaluated(specWith(t, "A == TRUE  B == TRUE  C == <>x"), "B"))
+}
+
+func TestWarnings(t *testing.T) {
+	for text, want := range map[string]string{
+		`A == m.type = "Acept"`:                                 `warning: A has the string "Acept"`,
+		`H(m) == m.type \in {"Accept", "2a"}`:                   `warning: H has the string "2a"`,
+		`A == m.type = "slot"`:                                  `warning: A has the string "slot"`,
+		`A == m.type = "Accept" /\ m["slot"] > 0`:               "",
+		`A == PrintT(<<"at", 1>>) /\ Assert(x, "no")`:           "",
+		`A == (IF x THEN "a" ELSE "b") = "a" /\ [c |-> 1]["c"]`: "",
+		`A == TRUE  B == TRUE  All == A /\ B`:                   "note: All is checked through its parts",
+		`LOCAL A == x > 0  LOCAL V == {1}`:                      "note: A is no property, because it is LOCAL",
+		"---- MODULE In ----\nA == TRUE\n====":                  "note: A is no property, because it is in a nested",
+	} {
+		dir := specWith(t, `NobodyLearns == m.type = "Accept"  `+text)
+		s, err := Find(dir, "")
+		require.NoError(t, err)
+		assert.Contains(t, s.Warnings, want)
+		assert.Equal(t, min(len(want), 1), strings.Count(s.Warnings, "\n"), "%s: %s", text, s.Warnings)
+	}
+}
+
+func TestOnlyAddedDefinitionsNeedConfirming(t *testing.T) {
+	for text, needs := range map[string]bool{
+		"": false, "NobodyLearns == LET b == 1 IN b = 1": false, "A == TRUE": true, "THEOREM DEFINE Missed == TRUE": true,
+	} {
+		dir := specWith(t, "")
+		require.NoError(t, os.WriteFile(filepath.Join(dir, "Invariants.tla"), []byte("Agreement == TRUE\n"+text), 0o644))
+		s, err := Find(dir, "")
+		require.NoError(t, err)
+		assert.Equal(t, needs, strings.Contains(s.Root, "Invariants.tla"), text)
+	}
+}
+
+func TestConfirmRefusesAMissedDefinition(t *testing.T) {
+	own := t.TempDir()
+	writeModule(t, own, "Lib", "")
+	s, err := Find(specWith(t, ""), writeModule(t, own, "Own", "A == TRUE\nINSTANCE Lib"))
+	require.NoError(t, err)
+	assert.NoError(t, s.Confirm([]Definition{{"Own", "A", 2, 1}, {"Own", "Imported", 3, 1}, {"Own", "I!B", 2, 1},
+		{"Lib", "Constant", 1, 0}, {"TLC", "Standard", 1, 1}}))
+	for _, module := range []string{"Own", "Invariants", "Lib"} {
+		assert.ErrorContains(t, s.Confirm([]Definition{{module, "Lost", 2, 1}}), module+".tla:2: TLC reads a definition of Lost")
+	}
 }

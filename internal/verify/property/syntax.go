@@ -1,11 +1,12 @@
 package property
 
-// This file recognizes definitions and their forms from tokens. It accepts any text, because TLC
+// This file recognizes the forms of definitions from tokens. It accepts any text, because TLC
 // reports syntax errors with their places.
 
 import (
 	"cmp"
 	"fmt"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -16,8 +17,11 @@ import (
 // A definition is an operator at the top level of a module.
 type definition struct {
 	name     string
+	text     string
+	place    string   // the file and the line
 	body     []string // the tokens after ==
-	helper   bool     // the definition has parameters, or is LOCAL
+	helper   bool     // the definition has parameters, or is hidden
+	hidden   string   // why other modules cannot name a definition without parameters, or ""
 	instance string   // what precedes the name in a generated module
 }
 
@@ -25,16 +29,13 @@ type definition struct {
 type scope map[string]*definition
 
 var (
-	header = regexp.MustCompile(`----+\s*MODULE\s+(\w+)`)
 	isName = regexp.MustCompile(`^\w+$`).MatchString
 
-	// isInfix matches the operator in a definition such as a \prec b == a < b.
-	isInfix = regexp.MustCompile(`^(\\\w+|[-+*/&|$%^#=:])$`).MatchString
+	// toASCII translates the symbols that decide the form of a definition. A newer TLC reads them.
+	toASCII = strings.NewReplacer("∀", ` \A `, "∃", ` \E `, "∧", `/\`, "∨", `\/`, "¬", "~", "⇒", "=>", "⇔", "<=>",
+		"≡", "<=>", "≠", "#", "≤", "<=", "≥", ">=", "∈", ` \in `, "∉", ` \notin `, "⊆", ` \subseteq `, "□", "[]", "◇", "<>",
+		"↝", "~>", "⟨", "<<", "⟩", ">>", "↦", "|->", "→", "->", "≜", "==")
 
-	nesting = map[string]int{"(": 1, "[": 1, "{": 1, "<<": 1, "LET": 1, ")": -1, "]": -1, "}": -1, ">>": -1, "IN": -1}
-
-	statements = strings.Fields(
-		"LOCAL RECURSIVE THEOREM LEMMA ASSUME ASSUMPTION AXIOM INSTANCE CONSTANT CONSTANTS VARIABLE VARIABLES")
 	logical = strings.Fields(`\A \E \forall \exists /\ \/ \land \lor ~ \lnot \neg => <=> \equiv = # /= < > <= >= \leq
 		\geq \in \notin \subseteq TRUE FALSE UNCHANGED ENABLED IsFiniteSet []`)
 
@@ -45,65 +46,45 @@ var (
 	restartTest = regexp.MustCompile(`(crashes ' (=|#|/=|>) crashes|crashes (=|#|/=|<) crashes '|UNCHANGED crashes) `)
 )
 
-// read adds the definitions of a module to s, and returns them in order.
-func (s scope) read(text string) (list []*definition) {
-	if at := header.FindStringIndex(text); at != nil {
-		text = text[at[0]:]
-	}
-	const end = "EndOfModule" // Tokens drops the closing line, after which a file may have any text
-	var tokens []string
-	for _, t := range tlamodule.Tokens(strings.ReplaceAll(text, "\n====", "\n"+end+" ")) {
-		if t.Text == end {
-			break
+// read adds the definitions of the module m in dir to s, and returns them in order.
+func (s scope) read(dir string, m tlamodule.Module, files map[string]file) (list []*definition) {
+	f := file{path: filepath.Join(dir, m.File), names: map[string]bool{}}
+	standard := strings.Fields("Naturals Integers Sequences FiniteSets Bags TLC")
+	text := toASCII.Replace(m.Text)
+	for _, u := range tlamodule.Units(text) {
+		var tokens []string
+		for _, t := range u.Tokens {
+			if at(tokens, len(tokens)-1) == instance && !slices.Contains(standard, t.Text) {
+				s[instance] = &definition{}
+			}
+			if tokens = append(tokens, t.Text); t.Text == instance {
+				f.instances = append(f.instances, u.Tokens[0].Line, t.Line)
+			}
 		}
-		tokens = append(tokens, t.Text)
-	}
-	if instantiates(tokens) {
-		s[instance] = &definition{}
-	}
-	d := &definition{}
-	for i := 0; i < len(tokens); {
-		next := skip(tokens, i)
-		equals := next
-		if t := at(tokens, next); t == "(" || t == "[" {
-			equals = skip(tokens, next)
+		if u.Name == "" {
+			continue
 		}
+		d := &definition{name: u.Name, body: tokens[len(tokens)-len(u.Body):], helper: u.Parameters || u.Local || u.Nested}
+		d.place = fmt.Sprintf("%s:%d", f.path, u.Tokens[0].Line)
+		d.text = text[u.Tokens[0].Offset:u.Tokens[len(tokens)-1].End()]
 		switch {
-		case isName(tokens[i]) && at(tokens, equals) == "==":
-			before := at(tokens, i-1)
-			name := tokens[i]
-			if isInfix(before) { // The previous definition has taken the left parameter and the operator.
-				for isInfix(at(d.body, len(d.body)-1)) {
-					d.body = d.body[:len(d.body)-1]
-				}
-				name, d.body = before, d.body[:max(len(d.body)-1, 0)]
-			}
-			d = &definition{name: name, helper: equals > next || before == "LOCAL" || isInfix(before)}
-			if next = equals + 1; d.helper || !slices.Contains(statements, before) { // not a named theorem
-				s[d.name], list = d, append(list, d)
-			}
-		case slices.Contains(statements, tokens[i]):
-			d = &definition{}
-		default:
-			d.body = append(d.body, tokens[i:next]...)
+		case at(d.body, 0) == instance:
+			d.body = nil
+		case u.Nested && !u.Parameters:
+			d.hidden = "it is in a nested module"
+		case u.Local && !u.Parameters:
+			d.hidden = "it is LOCAL"
 		}
-		i = next
+		if s[d.name], list = d, append(list, d); !u.Nested {
+			f.names[d.name] = true
+		}
 	}
+	files[strings.TrimSuffix(m.File, ".tla")] = f
 	return list
 }
 
 // instance is defined in a scope whose modules instantiate a module that is not a standard one.
 const instance = "INSTANCE"
-
-func instantiates(tokens []string) bool {
-	standard := strings.Fields("Naturals Integers Sequences FiniteSets Bags TLC")
-	for i, t := range tokens {
-		if t == instance && !slices.Contains(standard, at(tokens, i+1)) {
-			return true
-		}
-	}
-	return false
-}
 
 // at returns token i, or "" if there is none.
 func at(tokens []string, i int) string {
@@ -116,7 +97,7 @@ func at(tokens []string, i int) string {
 // skip returns the index after token i, or after the brackets or the LET … IN that token i opens.
 func skip(tokens []string, i int) int {
 	for depth := 0; i < len(tokens); i++ {
-		if depth += nesting[tokens[i]]; depth <= 0 {
+		if depth += tlamodule.Nesting[tokens[i]]; depth <= 0 {
 			return i + 1
 		}
 	}
@@ -157,11 +138,10 @@ func (s scope) mentions(names ...string) map[string]bool {
 	return seen
 }
 
-// onlyJoins reports whether d is a conjunction of the names of other definitions in the list.
-func (d *definition) onlyJoins(list []*definition) bool {
-	return !d.helper && slices.Contains(d.body, `/\`) && !slices.ContainsFunc(d.body, func(t string) bool {
-		return t != `/\` && !slices.ContainsFunc(list, func(e *definition) bool { return e.name == t && !e.helper })
-	})
+// onlyJoins reports whether d is a conjunction of the names of other definitions among the parts.
+func (d *definition) onlyJoins(parts map[string]bool) bool {
+	return !d.helper && slices.Contains(d.body, `/\`) &&
+		!slices.ContainsFunc(d.body, func(t string) bool { return t != `/\` && !parts[t] })
 }
 
 // isFormula reports whether an expression may be TRUE or FALSE. In doubt it may, so that TLC
@@ -223,10 +203,11 @@ func (s scope) misreadStep() string {
 // property returns d as a property, unless d has temporal operators other than one leading [].
 // In TLA+, F!1 is the first operand of the definition F.
 func (s scope) property(d *definition) (p Property, ok bool) {
-	p = Property{Name: d.name, Formula: d.instance + d.name, mentions: s.mentions(d.name)}
-	p.Step = p.mentions["'"] || p.mentions["UNCHANGED"]
+	p = Property{Name: d.name, Text: d.text, Place: d.place, Formula: d.instance + d.name, mentions: s.mentions(d.name)}
+	// ENABLED A is about a state. If there are further primes, Set.Confirm corrects Step.
+	p.Step = (p.mentions["'"] || p.mentions["UNCHANGED"]) && !p.mentions["ENABLED"]
 	if s[instance] != nil { // The scope lacks the definitions of an instance, which may read the past.
-		p.mentions["msgs"] = true
+		p.mentions["msgs"], p.mentions[instance] = true, true
 	}
 	body := d.body
 	if isAlways(body) {

@@ -1,0 +1,60 @@
+package property
+
+// This file compares what the package has read from tokens with what TLC's parser has read.
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// A Definition is a definition without parameters, as TLC's parser lists it.
+type Definition struct {
+	Module, Name string
+	Line         int
+	Level        int // 0 for a constant, 1 if it reads a state, 2 for a step, and 3 if it is temporal
+}
+
+// A file is a module that the package has read.
+type file struct {
+	path      string
+	names     map[string]bool
+	instances []int // the lines that have an INSTANCE
+}
+
+// Confirm returns an error if TLC has a definition that [Find] has missed. It also corrects the
+// kinds of the properties, which tokens do not always show: the prime in ENABLED A does not make a
+// formula one of steps, and the operators of an instance are unknown.
+func (s *Set) Confirm(list []Definition) error {
+	levels := map[string]int{}
+	for _, d := range list {
+		f, known := s.files[d.Module]
+		if !known && d.Level > 0 { // Find may have missed a whole module.
+			f.path = filepath.Join(filepath.Dir(s.Root), d.Module+".tla")
+			_, err := os.Stat(f.path)
+			known = err == nil
+		}
+		// TLC also lists the standard modules, and what each INSTANCE imports.
+		if !known || strings.Contains(d.Name, "!") || !f.names[d.Name] && slices.Contains(f.instances, d.Line) {
+			continue
+		}
+		if !f.names[d.Name] {
+			return fmt.Errorf("%s:%d: TLC reads a definition of %s here, but check does not, and could not evaluate it; "+
+				"write it on a line of its own, as %[3]s == ...", f.path, d.Line, d.Name)
+		}
+		levels[d.Name] = d.Level
+	}
+	var kept []Property
+	for _, p := range s.Properties {
+		if levels[p.Name] == 3 && !strings.HasSuffix(p.Formula, "!1") {
+			s.Skipped = append(s.Skipped, Skipped{p.Name, unsupportedForm, true})
+			continue
+		}
+		p.Step = p.Step || levels[p.Name] == 2
+		kept = append(kept, p)
+	}
+	s.Properties = kept
+	return nil
+}

@@ -1,0 +1,35 @@
+package property
+
+// This file warns about misspelled strings. A rule about the messages of the type "Acept" holds,
+// and tests nothing.
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// typos returns a warning for each string in the added definitions that the specification lacks.
+// known holds the tokens of the specification.
+func typos(added []*definition, known map[string]bool) (warnings string) {
+	for _, d := range added { // A user's own values and records may have any strings and fields.
+		for i, t := range d.body {
+			if at(d.body, i+1) == "|->" || slices.Contains([]string{"THEN", "ELSE", "->", "|->"}, at(d.body, i-1)) {
+				known[t] = true
+			}
+		}
+	}
+	for _, d := range added {
+		for i := 0; i < len(d.body); i++ {
+			t := d.body[i]
+			isCompared := slices.Contains([]string{"=", "#", "/="}, at(d.body, i-1))
+			switch {
+			case slices.Contains([]string{"Print", "PrintT", "Assert", "TLCGet", "TLCSet"}, t):
+				i = skip(d.body, i+1) - 1
+			case t[0] == '"' && !known[t] && (isCompared || !known[strings.Trim(t, `"`)]): // r["slot"] is r.slot
+				warnings += fmt.Sprintf("warning: %s has the string %s, which the specification never uses\n", d.name, t)
+			}
+		}
+	}
+	return warnings
+}
