@@ -2,6 +2,7 @@ package fuzz
 
 import (
 	"io/fs"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -13,6 +14,9 @@ import (
 // the wrong extension is not ignored.
 func TestRegressions(t *testing.T) {
 	t.Chdir("..") // the commands in an error are for the module's root
+
+	// go test caches what TestMain says about added properties, unless a test reads their file.
+	_, _ = os.Stat("spec/Invariants.tla")
 	must(t, filepath.WalkDir(triage.RegressionDir, func(path string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() {
 			return err
