@@ -19,7 +19,7 @@ import (
 
 // A lane is a connection from one node to another, with the order and the queue limit of package
 // transport. There is one for bulk data, and one for all else. Each has the full rate of the link,
-// since the second needs little.
+// since the second needs little. Its times are those of World.laneTime.
 type lane struct {
 	idleAt      time.Duration // when its queue is empty
 	lastArrival time.Duration
@@ -69,7 +69,8 @@ func (w *World) TimeOnLink(size int) time.Duration {
 // Arrival returns the earliest time at which all of the frame can have arrived.
 func (f Frame) Arrival() time.Duration {
 	w := f.From.w
-	return max(f.From.Node.laneTo(f.To, f.Bulk).idleAt, w.Now) + w.TimeOnLink(len(f.Bytes)) + f.Delay()
+	wait := max(0, f.From.Node.laneTo(f.To, f.Bulk).idleAt-w.laneTime(f.To, f.Bulk))
+	return w.Now + wait + w.TimeOnLink(len(f.Bytes)) + f.Delay()
 }
 
 // Delay returns the latency of the frame's link.
@@ -117,7 +118,7 @@ func (e endpoint) Received(from paxos.Address) uint64 {
 		return 0
 	}
 	l := peer.laneTo(e.Node.ID, true)
-	return uint64(l.leftBy(e.w.Now-e.w.DelayBetween(from, e.Node.ID), e.w.Rate))
+	return uint64(l.leftBy(e.w.laneTime(e.Node.ID, true)-e.w.DelayBetween(from, e.Node.ID), e.w.Rate))
 }
 
 // Understands returns the newest wire version of a peer.
@@ -147,7 +148,8 @@ func (e endpoint) Send(to paxos.Address, frame []byte, bulk bool) bool {
 
 	l := n.laneTo(to, bulk)
 	peer := n.peer(to)
-	queued := l.queued(w.Now, w.Rate)
+	now := w.laneTime(to, bulk)
+	queued := l.queued(now, w.Rate)
 	connected := peer != nil && n.reaches(peer) && peer.peer(n.ID) == n && e.CanDial(peer)
 	overflows := queued > 0 && queued+size > transport.DefaultMaxQueue
 	if !connected || overflows {
@@ -167,17 +169,40 @@ func (e endpoint) Send(to paxos.Address, frame []byte, bulk bool) bool {
 		delay += w.UpTo(sent.Delay() / 4)
 	}
 	l.bytes += size
-	l.idleAt = max(l.idleAt, w.Now) + w.TimeOnLink(size)
-	l.forgetBefore(w.Now - sent.Delay())
+	l.idleAt = max(l.idleAt, now) + w.TimeOnLink(size)
+	l.forgetBefore(now - sent.Delay())
 	l.recent = append(l.recent, departure{l.idleAt, size})
-	l.lastArrival = max(l.lastArrival, l.idleAt+delay)
 
-	if n.isFiltered(sent.Parts) || peer.isFiltered(sent.Parts) {
-		w.Stats.Dropped++
+	if w.sharesLink(bulk) {
+		n.queueOnSharedLink(peer, sent, delay)
 	} else {
-		n.transmitWithFaults(peer, frame, sent.Parts, l.lastArrival)
+		n.depart(peer, sent, l.idleAt+delay)
 	}
 	return true
+}
+
+// queueOnSharedLink holds back the frame that was last added to a bulk lane, until its turn comes.
+func (n *Node) queueOnSharedLink(peer *Node, f Frame, delay time.Duration) {
+	w, cluster, receiver := n.w, n.w.Cluster, peer.Server
+	f.Bytes = slices.Clone(f.Bytes)
+	w.links[f.To].add(w, waitingFrame{f.From, n.laneTo(f.To, true).idleAt, func() {
+		if w.Cluster == cluster && (peer.Server == receiver || w.Late) {
+			n.depart(peer, f, w.Now+delay)
+		} else {
+			w.Stats.Dropped++
+		}
+	}})
+}
+
+// depart puts a frame in flight. It arrives at the given time, or after the earlier frames of its lane.
+func (n *Node) depart(peer *Node, f Frame, arrival time.Duration) {
+	l := n.laneTo(f.To, f.Bulk)
+	l.lastArrival = max(l.lastArrival, arrival)
+	if n.isFiltered(f.Parts) || peer.isFiltered(f.Parts) {
+		n.w.Stats.Dropped++
+	} else {
+		n.transmitWithFaults(peer, f.Bytes, f.Parts, l.lastArrival)
+	}
 }
 
 // transmitWithFaults subjects a frame to the faults that its sender does not notice.

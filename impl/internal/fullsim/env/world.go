@@ -51,6 +51,8 @@ type World struct {
 	states          map[stateKey]*State
 	recentSnapshots [4]string // see Machine.padded
 
+	links [paxos.MaxAddress + 1]sharedLink // by receiver
+
 	processes    []*Process // the running clients and operators
 	lastDisk     paxos.DiskID
 	timedCalls   uint64 // see knowsDeadline
