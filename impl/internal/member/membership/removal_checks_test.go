@@ -61,6 +61,18 @@ func TestRemovalIsProposedOnlyIfAHealthyQuorumRemains(t *testing.T) {
 			}
 		}
 	}
+	// ownLagOf leaves N1 in slot 1, with votes for so many of the 128 slots that it knows of.
+	ownLagOf := func(bytes int, votes paxos.Slot) func(*removalTest) {
+		return func(a *removalTest) {
+			p := paxos.Proposal{Input: strings.Repeat("x", bytes/128-base.CostOf(paxos.Proposal{}))}
+			for slot := range votes {
+				a.node.Acceptor.Accepted.Put(slot+1, paxos.Vote{Proposal: p})
+			}
+			a.node.Replica.NextSlot = 129
+		}
+	}
+	withoutAcceptor := func(a *removalTest) { a.node.Acceptor, a.node.Leader, a.node.Replica.NextSlot = nil, nil, 129 }
+	lagsItself := conditions{1: {Recoverable: 1}, 2: fit, 3: fit}
 	inSlot1 := conditions{1: fit, 2: {Recoverable: 1}, 3: fit}
 	for name, test := range map[string]struct {
 		running  conditions
@@ -91,6 +103,12 @@ func TestRemovalIsProposedOnlyIfAHealthyQuorumRemains(t *testing.T) {
 		"N2 behind, quarantined": {conditions{1: fit, 2: bad, 3: fit}, inSlot100, true, ""},
 		"N2 is 1 MiB behind":     {inSlot1, lagOf(1 << 20), true, ""},
 		"N2 is further behind":   {inSlot1, lagOf(1<<20 + 128), false, "[N2] cannot"},
+
+		"N1 is 1 MiB behind":   {lagsItself, ownLagOf(1<<20, 128), true, ""},
+		"N1 is further behind": {lagsItself, ownLagOf(1<<20+128, 128), false, "[N1] cannot"},
+		"N1 lacks commands":    {lagsItself, ownLagOf(1<<20, 127), false, "[N1] cannot"},
+		"N1 has no Acceptor":   {lagsItself, withoutAcceptor, false, "[N1] cannot"},
+		"slots are in flight":  {inSlot1, ownLagOf(2<<20, 128), true, ""},
 	} {
 		a := newRemovalTest(t, 1)
 		test.setup(a)
