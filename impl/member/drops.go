@@ -58,6 +58,12 @@ package member
 //   - Bootstrapper.IsTrying drops a Join while an operator's bootstrap is in progress.
 //   - Queue.IsNeedlessAsk drops a repeated Ask until the link's round trip has passed. If the
 //     peer's response is already held here, the Ask is dropped until the next read.
+//   - Monitor.IsNeedlessAccept drops an Accept to a peer whose last response to a ping says that it
+//     lags and has no vote. That ends when the peer reports otherwise or falls silent, or when the
+//     other members that respond are no quorum.
+//   - Tracker.IsNeedlessRequest drops a Propose to another member for a slot whose decision is
+//     queued on the leader's link. That ends when a decision arrives behind a gap, or the leader's
+//     decisions or heartbeats stop.
 //   - Hedger.Withhold sends an Ask first to the peers that completed the last read. It holds the
 //     Ask to the other peers until the first responses are late.
 //   - Receiver.Covers and Applier.CoveredByRestore drop a Join, or a Propose for an old slot, while

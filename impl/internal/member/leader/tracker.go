@@ -24,6 +24,7 @@ type Tracker struct {
 	leader   paxos.NodeID // see Presumed
 	isGuess  bool         // no ballot shows that it leads or campaigns
 	acceptAt time.Time    // when it last asked this node for a vote
+	streamAt time.Time    // when its last decision came, or zero if that decision was behind a gap
 
 	heartbeat       paxos.Ballot // the ballot of the last accepted heartbeat, perhaps this node's
 	heartbeatAt     time.Time
@@ -119,10 +120,32 @@ func (t *Tracker) IsCaughtUp() bool {
 	return t.lag.isSmall(t.env.Now, t.env.Scaled(paxos.LeaderTimeout)) || leaderless
 }
 
+// IsNeedlessRequest reports whether a message would make another member send decisions that are
+// queued on the leader's link. Both copies would share this node's link, and leave it no room to
+// catch up. Any Propose for a decided slot has that effect, even a request for a vote.
+//
+// The protocol cannot tell a queue from a loss, but the transport can: its data arrives in order, and
+// heartbeats overtake that data. So while the leader's decisions arrive without a gap, the slots that
+// it has announced are merely late. A gap ends the wait, and so does silence on either connection.
+func (t *Tracker) IsNeedlessRequest(to paxos.NodeID, message paxos.Message) bool {
+	p, ok := message.(paxos.Propose)
+	if !ok || to == t.leader || p.Slot >= t.announced {
+		return false
+	}
+	isArriving := t.env.Since(t.streamAt) < t.env.Scaled(base.ContactTimeout)
+	return isArriving && t.HeardWithin(t.env.Scaled(paxos.LeaderTimeout))
+}
+
 // ObserveMessage is called after the node has handled a message.
 func (t *Tracker) ObserveMessage(node *paxos.Node, from paxos.NodeID, message paxos.Message) {
 	if _, ok := message.(paxos.Accept); ok && from == t.leader {
 		t.acceptAt = t.env.Now
+	}
+	if d, ok := message.(paxos.Decision); ok && from == t.leader {
+		t.streamAt = time.Time{}
+		if d.Slot < node.Replica.Slot {
+			t.streamAt = t.env.Now
+		}
 	}
 
 	a, ok := message.(paxos.Active)
@@ -160,7 +183,7 @@ func (t *Tracker) Update(node *paxos.Node) (resend bool) {
 	// A member that was only a guess may have ignored the commands, because it did not lead yet.
 	resend = leader != t.leader || t.isGuess && !isGuess
 	if resend {
-		t.acceptAt = time.Time{}
+		t.acceptAt, t.streamAt = time.Time{}, time.Time{}
 	}
 	t.leader, t.isGuess = leader, isGuess
 	return resend

@@ -190,3 +190,47 @@ func TestLeaderWithoutHeartbeatsIsInOfficeWhileItProposes(t *testing.T) {
 		require.Equal(t, step.want, tracker.IsInOffice(), "step %d", i)
 	}
 }
+
+func TestRequestIsNeedlessOnlyWhileTheLeadersLinkBringsTheSlot(t *testing.T) {
+	var node *paxos.Node
+	var tracker *Tracker
+	receive := func(from paxos.NodeID, m paxos.Message) {
+		membertest.Deliver(t, node, from, m)
+		tracker.ObserveMessage(node, from, m)
+		tracker.Update(node)
+	}
+	heartbeat := func(from paxos.NodeID) {
+		receive(from, paxos.Active{BallotNum: paxos.Ballot{N: uint64(from), Leader: from}, Slot: 10})
+	}
+	wait := func(d time.Duration) { tracker.env.Now = tracker.env.Now.Add(d) }
+	decide := func(from paxos.NodeID, slot paxos.Slot) { receive(from, paxos.Decision{Slot: slot}) }
+	nothing, request := func() {}, paxos.Propose{Slot: 2}
+
+	// N2 leads. It has announced the slots below 10, and the decision of the first has arrived.
+	for name, test := range map[string]struct {
+		then       func()
+		to         paxos.NodeID
+		message    paxos.Message
+		isNeedless bool
+	}{
+		"a missing slot":         {nothing, 3, request, true},
+		"a vote":                 {nothing, 3, paxos.Propose{Slot: 9, Proposal: paxos.Proposal{Caller: 1, Disk: 7}}, true},
+		"an undecided slot":      {nothing, 3, paxos.Propose{Slot: 10}, false},
+		"another message":        {nothing, 3, paxos.Stalled{}, false},
+		"to the leader":          {nothing, 2, request, false},
+		"a gap":                  {func() { decide(2, 3) }, 3, request, false},
+		"the gap is filled":      {func() { decide(2, 3); decide(2, 2) }, 3, request, true},
+		"N3 fills the gap":       {func() { decide(2, 4); decide(3, 2) }, 3, request, false},
+		"N3 is ahead of N2":      {func() { decide(3, 2); decide(3, 3); decide(2, 2) }, 3, request, true},
+		"decisions are slow":     {func() { wait(base.ContactTimeout - 1); heartbeat(2) }, 3, request, true},
+		"decisions stop":         {func() { wait(base.ContactTimeout); heartbeat(2) }, 3, request, false},
+		"heartbeats stop":        {func() { wait(paxos.LeaderTimeout); decide(2, 2) }, 3, request, false},
+		"N3 has become a leader": {func() { heartbeat(3) }, 2, request, false},
+	} {
+		node, tracker = membertest.Node(), newTestTracker()
+		heartbeat(2)
+		decide(2, 1)
+		test.then()
+		require.Equal(t, test.isNeedless, tracker.IsNeedlessRequest(test.to, test.message), name)
+	}
+}

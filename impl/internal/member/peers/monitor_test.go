@@ -100,3 +100,39 @@ func TestDuplicateResponseDoesNotLengthenTheRoundTrip(t *testing.T) {
 		require.Equal(t, time.Millisecond, p.Health(2).RoundTrip)
 	}
 }
+
+func TestAcceptIsNeedlessOnlyForALaggardWithoutAVoteThatNoQuorumNeeds(t *testing.T) {
+	respond := func(p *Monitor, from paxos.NodeID, disk paxos.DiskID) {
+		p.HandleCondition(from,
+			peermsg.PongCondition{Number: peermsg.UrgentPing | p.PingNumber(), Condition: peermsg.Condition{Disk: disk}})
+	}
+	onlyResponds := func(from paxos.NodeID, disk paxos.DiskID) func(*Monitor) {
+		return func(p *Monitor) {
+			p.env.Now = p.env.Now.Add(base.ContactTimeout + 1)
+			respond(p, from, disk)
+		}
+	}
+	for name, test := range map[string]struct {
+		then       func(*Monitor)
+		isNeedless bool
+	}{
+		"N3 has no vote":       {func(*Monitor) {}, true},
+		"N3 has got its vote":  {func(p *Monitor) { respond(p, 3, 3) }, false},
+		"N3 has fallen silent": {onlyResponds(2, 2), false},
+		"N2 has fallen silent": {onlyResponds(3, peermsg.NoVote), false},
+		"N2 has lost its vote": {func(p *Monitor) { respond(p, 2, peermsg.NoVote) }, false},
+		"N3 has nearly caught up": {func(p *Monitor) {
+			p.HandleCondition(3, peermsg.PongCondition{Number: peermsg.UrgentPing | p.PingNumber(),
+				Condition: peermsg.Condition{Disk: peermsg.NoVote, Recoverable: 1}})
+		}, false},
+		"N3 now runs a release that reports no condition": {func(p *Monitor) {
+			p.HandleLatency(3, peermsg.PongLatency{Number: peermsg.UrgentPing | p.PingNumber()})
+		}, false},
+	} {
+		p, _, _ := newTestMonitor()
+		respond(p, 2, 2)
+		respond(p, 3, peermsg.NoVote)
+		test.then(p)
+		require.Equal(t, test.isNeedless, p.IsNeedlessAccept(membertest.Node(), 3, base.MaxProposals+1), name)
+	}
+}
