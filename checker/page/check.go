@@ -30,7 +30,10 @@ func Judge(path, history string) (Verdict, error) {
 	if result.Verdict != nil {
 		v.Findings = append(v.Findings, WrongStep(result.Verdict))
 	}
-	if x := result.Violation; x != nil {
+	if x := result.Violation; x != nil && x.Failure != "" {
+		property, text, _ := strings.Cut(x.Failure, ": ")
+		v.Findings = append(v.Findings, Finding{Property: property, Event: x.Event, Text: text})
+	} else if x != nil {
 		v.Findings = append(v.Findings, Finding{Property: contradiction, Event: x.Event, Text: x.Error()})
 	}
 	if history == "" {

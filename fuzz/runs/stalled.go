@@ -15,6 +15,8 @@ type Stalled struct {
 	Run     string // names the run
 	Command string // reproduces it
 	Cause   *stall.Error
+
+	before *Outcome // the run up to that step, or nil if its trace is incomplete
 }
 
 func (s *Stalled) Error() string {
@@ -24,9 +26,9 @@ func (s *Stalled) Error() string {
 func (s *Stalled) Unwrap() error { return s.Cause }
 
 // wrapStall wraps err in a *Stalled if it reports a step that does not return.
-func (s Scenario) wrapStall(err error) error {
+func (s Scenario) wrapStall(err error, before *Outcome) error {
 	if cause := (*stall.Error)(nil); errors.As(err, &cause) {
-		return &Stalled{Run: fmt.Sprintf("seed %d", s.Seed), Command: s.Command(), Cause: cause}
+		return &Stalled{Run: fmt.Sprintf("seed %d", s.Seed), Command: s.Command(), Cause: cause, before: before}
 	}
 	return err
 }

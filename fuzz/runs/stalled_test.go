@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/checker/refine"
 	"multipaxos/fuzz/testkit"
 	"multipaxos/impl/sim"
 	"multipaxos/internal/failure/stall"
@@ -78,4 +79,22 @@ func requireSavedHang(t *testing.T, err error, s Schedule) uint64 {
 func TestPanicWithUnknownFormatOfStackSaysSo(t *testing.T) {
 	f := new(Outcome).findingOf(&sim.Violation{Property: "NoPanic", Stack: "paxos.f at f.go:7"})
 	require.Equal(t, []string{stall.Unreadable}, f.Stack)
+}
+
+// The directory of a run with a step that does not return has the events so far, and says why they end.
+func TestHangingRunIsSaved(t *testing.T) {
+	s := Scenario{Machine: "kv", Nodes: 3, Clients: 2, Operations: 30, Roles: testkit.Endless(t, 9), Watch: shortWatch}
+	_, f, err := RunAndSave(s, t.TempDir(), nil)
+	require.ErrorAs(t, err, new(*Stalled))
+	require.ErrorContains(t, err, f.Dir)
+
+	result, err := refine.File(f.Trace)
+	require.NoError(t, err)
+	assert.Nil(t, result.Verdict)
+	assert.Positive(t, result.Summary.Actions["ReceiveDecision"])
+	require.NotNil(t, result.Violation)
+	assert.Regexp(t, `(?s)^Termination: step \d+ has not returned.*endless.Deliver`, result.Violation.Failure)
+	for _, file := range []string{f.History, f.Page, f.Verdict, f.Ladder, f.Summary} {
+		assert.FileExists(t, file)
+	}
 }

@@ -279,7 +279,7 @@ func checkTimer(e *Event) error {
 func checkFields(e *Event) error {
 	step := e.IsStep()
 	message := e.Action == Lose || e.Action == Duplicate
-	text := e.Action == Lose || e.Action == Crash || e.Action == Fault
+	text := e.Action == Lose || e.Action == Crash || e.Action == Fault || e.Action == End
 	switch {
 	case !step && (len(e.Writes)+len(e.Sent)+len(e.Answers) > 0 || e.Left != 0):
 		return fmt.Errorf("%s is not a step, and cannot have effects", e.Action)
@@ -287,7 +287,7 @@ func checkFields(e *Event) error {
 		return fmt.Errorf("%s has message ID %d: Lose and Duplicate require one, and no other event has one",
 			e.Action, e.ID)
 	case e.Text != "" && !text || e.Text == "" && e.Action == Lose:
-		return fmt.Errorf("%s has text %q: Lose requires one, and only Crash and Fault may also have one",
+		return fmt.Errorf("%s has text %q: Lose requires one, and only Crash, Fault and End may also have one",
 			e.Action, e.Text)
 	case e.DeferVote && e.Action != "ReplicaAskMissing":
 		return fmt.Errorf("%s cannot defer a vote; only ReplicaAskMissing can", e.Action)

@@ -42,6 +42,9 @@ func (n *Narrator) Describe(e *trace.Event) string {
 	case trace.Fault:
 		return fmt.Sprintf("Fault: %s.", e.Text)
 	case trace.End:
+		if e.Text != "" {
+			return fmt.Sprintf("The run ends, and a step has failed: %s.", e.Text)
+		}
 		return "The run ends."
 	case trace.Wipe:
 		return fmt.Sprintf("%v loses its disk, with all its promises and votes.", e.Node)
