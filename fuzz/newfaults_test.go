@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"multipaxos/fuzz/runs"
+	"multipaxos/internal/failure/fuzzinput"
 	"multipaxos/internal/failure/newfaults"
 )
 
@@ -39,9 +40,9 @@ func pretendNewFaults(t *testing.T, classes ...string) {
 // Go mutates all inputs of the corpus equally often, so new faults must remain a small part of it.
 func TestAddedClassesExtendTheCorpus(t *testing.T) {
 	pretendNewFaults(t)
-	old := generatedSeeds()
+	old := fuzzinput.Corpus()
 	pretendNewFaults(t, "OneWay", "OneWayLong")
-	all := generatedSeeds()
+	all := fuzzinput.Corpus()
 	if !slices.EqualFunc(old, all[:len(old)], bytes.Equal) {
 		t.Fatal("the old inputs have changed, or moved")
 	}
@@ -54,7 +55,7 @@ func TestAddedClassesExtendTheCorpus(t *testing.T) {
 		want, err := newfaults.Add(runs.SoakScenario(1), class).Run(nil, nil)
 		must(t, err)
 		before := ran.Steps
-		checkInput(t, expand(added[i])[0])
+		checkInput(t, fuzzinput.Expand(added[i])[0])
 		if got := ran.Steps - before; got != want.Steps {
 			t.Errorf("the first input of %s takes %d steps, want %d", class, got, want.Steps)
 		}
@@ -64,7 +65,9 @@ func TestAddedClassesExtendTheCorpus(t *testing.T) {
 // The main process repeats a worker's failing run from its description.
 func TestDescriptionKeepsTheFaults(t *testing.T) {
 	for _, s := range []runs.Scenario{runs.SoakScenario(2), newfaults.Add(runs.SoakScenario(2), "Far")} {
-		o := checkScenario(t, s)
+		o, err := s.Run(nil, nil)
+		must(t, err)
+		check(t, o)
 		again, err := runAgain("failure", describeRun(o))
 		must(t, err)
 		if again.Stats != o.Stats {

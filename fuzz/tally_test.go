@@ -1,0 +1,39 @@
+package fuzz
+
+import (
+	"multipaxos/fuzz/runs"
+	"multipaxos/internal/failure/probe"
+)
+
+func init() { countRun = ran.add }
+
+// tally counts the schedules that a process ran. The fuzzer's workers pass it to the main process
+// as JSON.
+type tally struct {
+	Schedules  int // runs that no violation cut short
+	Operations int // operations called before the faults ended
+	Acts       int
+	Steps      int
+	Probes     probe.Tally
+}
+
+// ran is the tally of this process, which runs one execution at a time.
+var ran tally
+
+func (c *tally) add(o *runs.Outcome) {
+	if o.Violation != nil {
+		return
+	}
+	c.sum(tally{Schedules: 1, Operations: o.Operations, Steps: o.Steps, Probes: o.Probes})
+	if o.Schedule != nil {
+		c.Acts += len(o.Schedule.Acts)
+	}
+}
+
+func (c *tally) sum(d tally) {
+	c.Schedules += d.Schedules
+	c.Operations += d.Operations
+	c.Acts += d.Acts
+	c.Steps += d.Steps
+	c.Probes.Add(d.Probes)
+}
