@@ -28,8 +28,8 @@ func historyCommand() *cli.Command {
 		Usage:     "check whether a history of client operations is linearizable",
 		ArgsUsage: "FILE...|DIR",
 		Description: "Reads operations with a call time and a return time, from any number of files; dumps of porcupine.Operation;\n" +
-			"Jepsen and Knossos histories (EDN, JSON, lines or logs); reports of etcd's robustness tests; this project's histories\n" +
-			"and saved runs; and the directory of a run or of a whole Jepsen store. " +
+			"Jepsen and Knossos histories (EDN, JSON, lines or logs); reports of etcd's robustness tests; this project's histories,\n" +
+			"scenarios and saved runs; and the directory of a run or of a whole Jepsen store. " +
 			"See docs/other-systems/histories.md.\n" +
 			"To write a history of this project's bank, copy " + bankHistory + ". --model bank is Jepsen's.\n" +
 			"Exit codes: 0 linearizable, 1 violation, 2 no verdict: invalid input, an unknown field, an unstated assumption,\n" +
@@ -102,7 +102,16 @@ const softMemoryLimit = 7 << 30
 
 func verifyHistory(_ context.Context, c *cli.Command, path string) error {
 	kind, err := requireKind(path, sniff.History, sniff.OtherHistory, sniff.HistoryFolder, sniff.Histories, sniff.Run,
-		sniff.Journals, sniff.FiledRun, sniff.UnknownFolder)
+		sniff.Journals, sniff.FiledRun, sniff.UnknownFolder, sniff.Scenario)
+	if err == nil && kind == sniff.Scenario {
+		if sameFile(c.String("html"), path) {
+			return fmt.Errorf("history: --html %s would overwrite the scenario", path)
+		}
+		var run *scenarioRun
+		if run, err = recordScenario(path, ""); err == nil {
+			path = run.files.History
+		}
+	}
 	if err != nil {
 		return err
 	}

@@ -73,11 +73,28 @@ func wrongKindError(path string, kind sniff.Kind) error {
 	return err
 }
 
-// rejectFuzzInput returns an error with the command that runs an input of Go's fuzzer, and nil for
-// any other file. The bytes have a meaning only for their target, which the directory names.
-func rejectFuzzInput(path string) error {
+// fuzzTarget returns the target for which a file is an input of Go's fuzzer, or "" for any other
+// file. The bytes have a meaning only for their target, which the directory names. Elsewhere, an
+// input is taken for one of FuzzSchedule.
+func fuzzTarget(path string) string {
 	if string(bytes.TrimSpace(firstLine(path))) != "go test fuzz v1" {
+		return ""
+	}
+	absolute, _ := filepath.Abs(path)
+	if dir := filepath.Base(filepath.Dir(absolute)); strings.HasPrefix(dir, "Fuzz") {
+		return dir
+	}
+	return fuzzSchedule
+}
+
+// rejectFuzzInput returns an error with the command that runs an input of Go's fuzzer, and nil for
+// any other file.
+func rejectFuzzInput(path string) error {
+	switch fuzzTarget(path) {
+	case "":
 		return nil
+	case fuzzSchedule:
+		return fmt.Errorf("%s is an input of the fuzzer: use '%s replay %s'", path, program(), host.Quoted(path))
 	}
 	name := regexp.QuoteMeta(filepath.Base(path)) + "$"
 	absolute, _ := filepath.Abs(path)
@@ -154,7 +171,7 @@ func verifierOf(kind sniff.Kind) verifier {
 	case sniff.FiledRun, sniff.Behaviour:
 		return verifier{"replay", verifySchedule, nil}
 	case sniff.Scenario:
-		return verifier{"play", playFile, nil}
+		return verifier{"play", verifyScenario, tlc}
 	}
 	return verifier{}
 }

@@ -29,7 +29,8 @@ func pageCommand() *cli.Command {
 		ArgsUsage: "TRACE|RUN|DIR",
 		Description: "TRACE is the trace of a simulated or real cluster; a history.ndjson beside it is shown, too. RUN is a saved\n" +
 			"run or a schedule, which is replayed and also gets a Porcupine page. DIR stands for its trace.ndjson, or else\n" +
-			"for all its saved runs. Pages are written beside their input.",
+			"for all its saved runs.\n" +
+			"Pages are written beside their input, and those of a scenario in " + scenarioOutDir + "/NAME.",
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "o", Usage: "write the page to this `FILE`"},
 			&flags.Uint64{Name: "event", Usage: "for a very long trace, show the part around this event"},
@@ -77,6 +78,19 @@ func isFile(path string) bool {
 }
 
 func writePage(ctx context.Context, c *cli.Command, run string) error {
+	if sameFile(c.String("o"), run) {
+		return fmt.Errorf("page: -o %s would overwrite the input", c.String("o"))
+	}
+	if isScenario(run) {
+		played, err := recordScenario(run, scenarioOut(run))
+		if err != nil {
+			return err
+		}
+		if played.unvalidated != nil {
+			return fmt.Errorf("%w; its Porcupine page is %s", played.unvalidated, played.files.HTML)
+		}
+		run = played.files.Trace
+	}
 	dir, name := filepath.Split(run)
 	out := strings.TrimSuffix(name, filepath.Ext(name)) + ".html"
 	if name == "trace.ndjson" {
@@ -94,7 +108,7 @@ func writePage(ctx context.Context, c *cli.Command, run string) error {
 	switch {
 	case err != nil:
 	case kind == sniff.Schedule:
-		err = drawSchedule(run, out)
+		err = drawScheduleFile(run, out)
 	case is:
 		err = drawSavedRun(ctx, run, out)
 	default:

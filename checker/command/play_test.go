@@ -32,7 +32,7 @@ func TestPlayPrintsScenario(t *testing.T) {
 	}
 }
 
-// A failed expectation exits with 1 and an invalid line with 2, each with one line of output.
+// A failed expectation exits with 1 and an invalid line with 2. Only the former gets a report.
 func TestPlayExitCodes(t *testing.T) {
 	for name, c := range map[string]struct {
 		command string
@@ -43,15 +43,19 @@ func TestPlayExitCodes(t *testing.T) {
 		"verb":   {"revive N1", 2, ":5: revive N1: unknown command \"revive\": must be one of cluster, machine, "},
 	} {
 		t.Run(name, func(t *testing.T) {
-			path := filepath.Join(t.TempDir(), "mine.txt")
+			lesson, err := filepath.Abs(lesson)
+			require.NoError(t, err)
+			t.Chdir(t.TempDir())
+			const path = "mine.txt"
 			require.NoError(t,
 				os.WriteFile(path, []byte("# Mine.\r\n\r\ncluster 3\r\nquietly found\r\n"+c.command+"\r\n----"), 0o644))
 			for _, args := range [][]string{{"play", path}, {"play", lesson, path}} {
 				code, stdout, stderr := check(t, args...)
 				assert.Equal(t, c.code, code)
 				assert.Contains(t, stdout, "# Mine.\n\ncluster 3\nquietly found\n"+c.command+"\n----\nok\n")
-				assert.Contains(t, stderr, path+c.want)
-				assert.Equal(t, 1, strings.Count(stderr, "\n"), stderr)
+				failure, report, _ := strings.Cut(stderr, "\n")
+				assert.Contains(t, failure, path+c.want)
+				assert.Equal(t, c.code == 2, report == "", stderr)
 			}
 		})
 	}
@@ -74,9 +78,9 @@ func TestIntroductoryScenariosMatchDocs(t *testing.T) {
 	}
 }
 
-// TestScenarioTemplateInDocsPlays plays the scenario that the guided tour offers as a template,
-// with the indentation that it has there.
-func TestScenarioTemplateInDocsPlays(t *testing.T) {
+// scenarioOfTour saves the scenario that the guided tour offers as a template, with the indentation
+// that it has there.
+func scenarioOfTour(t *testing.T) string {
 	page, err := os.ReadFile("../../docs/learn/tour.md")
 	require.NoError(t, err)
 	_, rest, _ := strings.Cut(string(page), "   ```\n   # ")
@@ -84,9 +88,13 @@ func TestScenarioTemplateInDocsPlays(t *testing.T) {
 	require.True(t, found, "docs/learn/tour.md has no scenario")
 	path := filepath.Join(t.TempDir(), "mine.txt")
 	require.NoError(t, os.WriteFile(path, []byte("   # "+scenario), 0o644))
+	return path
+}
 
-	code, stdout, stderr := check(t, "play", path)
+func TestScenarioTemplateInDocsPlays(t *testing.T) {
+	code, stdout, stderr := check(t, "play", scenarioOfTour(t))
 	require.Equal(t, 0, code, stderr)
+	require.NotContains(t, stdout, "answer read")
 	require.Contains(t, stdout, "\n----\nN2 invokes c1#1")
 	require.Contains(t, stdout, "\n  answer c1#1 slot=2 \"x=5\"\n")
 }

@@ -34,11 +34,11 @@ func playgroundCommand() *cli.Command {
 		ArgsUsage: "[RUN]",
 		Description: "The page is one file, which works offline and on any static host. It is compiled from the\n" +
 			"checkout, with your edits, so run this in the project's root directory.\n" +
-			"RUN is a saved run, or a counterexample that 'check spec' has written. The page then opens on that failure.\n" +
+			"RUN is a scenario, a saved run, or a counterexample that 'check spec' has written. The page then opens on that run.\n" +
 			"Without -o, it is written beside RUN.",
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "o", Value: ".bin/playground.html", Usage: "write the page to this `FILE`"},
-			&cli.StringFlag{Name: "bug", Usage: "play a counterexample with the known bug of this `ID`"},
+			&cli.StringFlag{Name: "bug", Usage: "play a scenario or a counterexample with the known bug of this `ID`"},
 		},
 		Action: func(ctx context.Context, c *cli.Command) error {
 			if !isFile(filepath.Join(playgroundProgram, "main.go")) {
@@ -84,11 +84,13 @@ func playgroundArgs(ctx context.Context, c *cli.Command, dir string) ([]string, 
 	}
 
 	var fragment string
-	kind, err := requireKind(path, sniff.FiledRun, sniff.Behaviour)
+	kind, err := requireKind(path, sniff.FiledRun, sniff.Behaviour, sniff.Scenario)
 	switch {
 	case err != nil:
 	case kind == sniff.Behaviour:
 		fragment, err = behaviorLink(path, bug)
+	case kind == sniff.Scenario:
+		fragment, err = scenarioLink(path, bug)
 	case bug != "":
 		err = errors.New("playground: --bug is for a counterexample; a saved run names its own bug")
 	default:

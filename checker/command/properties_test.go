@@ -202,12 +202,3 @@ func TestLongAnotherJarOnlyReplays(t *testing.T) {
 	putMine(t, acceptedWasAsked)
 	expect(t, 2, "trace --properties Mine.tla --segment 7 run/trace.ndjson", "not evaluated: Asked after event 7,")
 }
-
-func TestScenarioRefusesProperties(t *testing.T) {
-	t.Chdir(t.TempDir())
-	putMine(t, "Never == FALSE")
-	putFile(t, "s.txt", "# A scenario.\n\ncluster 3\nbootstrap\n----\n\n")
-	expect(t, 2, "verify --properties Mine.tla s.txt", "--properties has no effect on a scenario")
-	expect(t, 2, "trace --properties Mine.tla s.txt")
-	expect(t, 2, "play --properties Mine.tla s.txt")
-}

@@ -13,6 +13,7 @@ import (
 	"multipaxos/checker/sniff"
 	"multipaxos/fuzz/filed"
 	"multipaxos/fuzz/runs"
+	"multipaxos/internal/failure/fuzzinput"
 	"multipaxos/internal/failure/triage"
 	"multipaxos/internal/text/clinote"
 )
@@ -53,6 +54,10 @@ func replaySchedule(ctx context.Context, c *cli.Command, path string) error {
 		return err
 	}
 	verdict := runSchedule(ctx, c, r)
+	if out := c.String("out"); out != "" && errors.As(verdict, new(*runs.Stalled)) {
+		_, err := r.Save(out) // which stalls again, and keeps the events so far
+		return cmp.Or(err, verdict)
+	}
 	if verdict != nil && !errors.Is(verdict, errViolated) {
 		return verdict
 	}
@@ -63,10 +68,56 @@ func replaySchedule(ctx context.Context, c *cli.Command, path string) error {
 	if err == nil {
 		err = writeScheduleFiles(c, r, path)
 	}
-	if err != nil && verdict != nil { // the violation decides the exit code
-		clinote.Printf(c, "not saved: %v", err)
+	return keepVerdict(c, verdict, err)
+}
+
+const fuzzSchedule = "FuzzSchedule"
+
+// replayFuzzInput runs an input of FuzzSchedule, up to the first of its runs that fails.
+func replayFuzzInput(ctx context.Context, c *cli.Command, path string) error {
+	input, err := runs.ReadInput(path)
+	if err != nil {
+		return err
 	}
-	return cmp.Or(verdict, err)
+	var r runs.Repro
+	var verdict error
+	for _, single := range fuzzinput.Expand(input) {
+		decoded := fuzzinput.Decode(single)
+		err := decoded.Run(func(o *runs.Outcome) {
+			if verdict == nil {
+				fmt.Fprintf(stdout, "# %s is, for %s, %s\n", path, fuzzSchedule, decoded.Kind)
+				r, verdict = reportFuzzRun(ctx, c, o)
+			}
+		})
+		if verdict = cmp.Or(verdict, err); verdict != nil {
+			break
+		}
+	}
+	if verdict != nil && !errors.Is(verdict, errViolated) {
+		return verdict
+	}
+	return keepVerdict(c, verdict, writeScheduleFiles(c, r, path))
+}
+
+// reportFuzzRun reports a run of an input as a schedule. Most walks skip the recovery at the end of
+// their schedule, so a run that has passed is repeated: the verdict must be that of the files.
+func reportFuzzRun(ctx context.Context, c *cli.Command, o *runs.Outcome) (runs.Repro, error) {
+	r, err := triage.ReproOf(o)
+	if err == nil && o.Failure() == "" {
+		o, err = r.Run(nil)
+	}
+	if err != nil {
+		return r, err
+	}
+	return r, reportSchedule(ctx, c, r, o)
+}
+
+// keepVerdict lets a violation decide the exit code, even if its files could not be written.
+func keepVerdict(c *cli.Command, verdict, unsaved error) error {
+	if unsaved != nil && verdict != nil {
+		clinote.Printf(c, "not saved: %v", unsaved)
+	}
+	return cmp.Or(verdict, unsaved)
 }
 
 // writeScheduleFiles writes what --out and --page ask for. It lists the files on standard error,
@@ -80,19 +131,23 @@ func writeScheduleFiles(c *cli.Command, r runs.Repro, path string) error {
 		fmt.Fprintln(os.Stderr, files.Table(program()))
 	}
 	if page := c.String("page"); page != "" {
-		return drawSchedule(path, page)
+		return drawSchedule(r, path, page)
 	}
 	return nil
 }
 
-// drawSchedule runs the schedule in a file, and writes its pages.
-func drawSchedule(path, page string) error {
-	if sameFile(page, path) {
-		return fmt.Errorf("the page %s would overwrite the schedule", page)
-	}
+// drawScheduleFile runs the schedule in a file, and writes its pages.
+func drawScheduleFile(path, page string) error {
 	r, err := runs.ReadRepro(path)
 	if err != nil {
 		return err
+	}
+	return drawSchedule(r, path, page)
+}
+
+func drawSchedule(r runs.Repro, path, page string) error {
+	if sameFile(page, path) {
+		return fmt.Errorf("the page %s would overwrite the schedule", page)
 	}
 	f, err := filed.New("the schedule "+filepath.Base(path), "", "", r)
 	if err != nil {
@@ -102,14 +157,18 @@ func drawSchedule(path, page string) error {
 }
 
 func runSchedule(ctx context.Context, c *cli.Command, r runs.Repro) error {
-	shrinks := c.Bool("shrink")
-	if shrinks && r.Schedule == nil {
+	if c.Bool("shrink") && r.Schedule == nil {
 		return errors.New("--shrink requires a schedule, but this run is a list of choices")
 	}
 	outcome, err := r.Run(nil)
 	if err != nil {
 		return err
 	}
+	return reportSchedule(ctx, c, r, outcome)
+}
+
+// reportSchedule prints the outcome of a run, and follows --explain and --shrink.
+func reportSchedule(ctx context.Context, c *cli.Command, r runs.Repro, outcome *runs.Outcome) error {
 	if c.Bool("explain") {
 		text, err := r.Text()
 		if err != nil {
@@ -122,8 +181,10 @@ func runSchedule(ctx context.Context, c *cli.Command, r runs.Repro) error {
 	case outcome.Failure() == "":
 		clinote.NoEffect(c, "on a schedule that passes", "shrink")
 		return nil
-	case !shrinks:
+	case !c.Bool("shrink"):
 		return errViolated
+	case r.Schedule == nil:
+		return reportSeed(ctx, outcome, "")
 	}
 	return reportFailure(ctx, triage.Schedule(*r.Schedule, outcome, "found by a search"))
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"time"
 
 	"github.com/anishathalye/porcupine"
 
@@ -25,6 +26,9 @@ type Call struct {
 	Input    string
 	Output   string
 	Answered bool
+
+	Slot             paxos.Slot    // Slot is that of the response.
+	Called, Returned time.Duration // These are the times of its events; see World.TraceTo.
 
 	Unexplained bool // Unexplained marks the response that made the history non-linearizable.
 
@@ -84,7 +88,7 @@ func (w *World) beginCall(m *Member, request trace.Request, input string) *Call 
 	c := w.byRequest[request]
 	if c == nil {
 		w.clock++
-		c = &Call{Request: request, Input: input, began: w.clock}
+		c = &Call{Request: request, Input: input, began: w.clock, Called: w.now()}
 		w.calls, w.byRequest[request] = append(w.calls, c), c
 	}
 	c.Node, c.waitsAt = m.Address, c.waitsAt.With(m.Address)
@@ -133,6 +137,7 @@ func (w *World) endCall(a paxos.Answer) error {
 
 	w.clock++
 	c.Output, c.Answered, c.ended = a.Output, true, w.clock
+	c.Slot, c.Returned = a.Slot, w.now()-time.Millisecond // the step is already recorded
 	w.departed = w.departed || !slices.Contains(c.witnessed, c.Output)
 	if !w.departed || w.failed || w.unknown != "" {
 		return nil

@@ -43,7 +43,7 @@ func (w *World) lose(i int) paxos.Envelope {
 	} else if _, err := w.runningMember(e.To.String()); err != nil {
 		reason = trace.Crashed
 	}
-	w.record(func(r *trace.Recorder) { r.Lose(0, id, reason) })
+	w.record(func(r *trace.Recorder) { r.Lose(w.now(), id, reason) })
 	return e
 }
 
@@ -73,7 +73,7 @@ func (w *World) receive(e paxos.Envelope, cause trace.Cause) error {
 	return w.step(m, &cause, func(out *paxos.Out) {
 		if err := m.Node.Receive(e, out); err != nil {
 			w.print("  refused: %v", err)
-			w.record(func(r *trace.Recorder) { r.Lose(0, cause.ID, trace.Refused) })
+			w.record(func(r *trace.Recorder) { r.Lose(w.now(), cause.ID, trace.Refused) })
 			cause.Action = ""
 		}
 	})
@@ -87,7 +87,7 @@ func (w *World) duplicate(i int) {
 		id = w.ids[i]
 	}
 	w.launch(w.Flight[i], id)
-	w.record(func(r *trace.Recorder) { r.Duplicate(0, id) })
+	w.record(func(r *trace.Recorder) { r.Duplicate(w.now(), id) })
 	w.print("%v duplicated", w.Flight[i])
 }
 
@@ -183,5 +183,16 @@ func (w *World) setLink(verb string, names []string) error {
 		return failf("the link is not cut")
 	}
 	w.move("%s %v %v", verb, link.From, link.To)
+	if w.TraceTo != nil { // a file must account for each message that a cut link loses
+		cut := []trace.Link{}
+		for _, from := range w.config.Contacts {
+			for _, to := range w.config.Contacts {
+				if w.isCut(from, to) {
+					cut = append(cut, trace.Link{From: from, To: to})
+				}
+			}
+		}
+		w.Recorder.Disturb(w.now(), 0, fmt.Sprint(verb, " ", link.From, " ", link.To), trace.Change{Cut: &cut})
+	}
 	return nil
 }

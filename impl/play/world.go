@@ -264,7 +264,7 @@ func (w *World) crash(m *Member) {
 		for _, c := range w.calls {
 			c.waitsAt &^= paxos.AddressesOf(m.Address)
 		}
-		w.record(func(r *trace.Recorder) { r.Crash(0, m.Address, "") })
+		w.record(func(r *trace.Recorder) { r.Crash(w.now(), m.Address, "") })
 	}
 }
 

@@ -23,7 +23,7 @@ type Run struct {
 	Events     []uint64 // the event of each move, if the run has a trace; the page shows these numbers
 	Bug        string   // the known bug that must be on, if any
 	Properties []string // what the run violates, by the names of the tool that found it
-	Name       string   // the name of its file
+	Name       string   // the name of its file; without one, the page does not present the run as a failure
 	TracePage  string   // the name of its trace page, if it can have one
 }
 
@@ -42,7 +42,10 @@ func (r *Run) Fragment() string {
 	_, _ = w.Write([]byte(strings.Join(r.Moves, "\n")))
 	_ = w.Close()
 
-	fields := url.Values{"failure": {r.Name}, "run": {base64.RawURLEncoding.EncodeToString(packed.Bytes())}}
+	fields := url.Values{"run": {base64.RawURLEncoding.EncodeToString(packed.Bytes())}}
+	if r.Name != "" {
+		fields.Set("failure", r.Name)
+	}
 	fields.Set("release", fmt.Sprint(oldrules.Current)) // the moves name an earlier one
 	for _, property := range r.Properties {
 		if rule, ok := rules[property]; ok {

@@ -1,0 +1,90 @@
+package command
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/checker/page"
+	"multipaxos/checker/tracetlc"
+	"multipaxos/fuzz/filed"
+	"multipaxos/fuzz/runs"
+	"multipaxos/impl/paxos"
+)
+
+type panickingAcceptor struct{ *paxos.Acceptor }
+
+func (a panickingAcceptor) Deliver(out *paxos.Out, from paxos.Address, m paxos.Message) {
+	if accept, ok := m.(paxos.Accept); ok && accept.Slot == 5 {
+		panic("planted\n\"here\"")
+	}
+	a.Acceptor.Deliver(out, from, m)
+}
+
+func panickingRun() runs.Repro {
+	roles := paxos.DefaultRoles()
+	roles.Acceptor = func(n *paxos.Node, d *paxos.Durable) paxos.Role { return panickingAcceptor{paxos.NewAcceptor(n, d)} }
+	return runs.Repro{Schedule: &runs.Schedule{Machine: "kv", Nodes: 3, Clients: 1, Operations: 9, Roles: roles}}
+}
+
+func TestPanicFailsTheFilesOfItsRun(t *testing.T) {
+	f, err := panickingRun().Save(t.TempDir())
+	require.NoError(t, err)
+
+	for _, verb := range []string{"verify", "trace"} {
+		code, stdout, _ := check(t, verb, f.Dir)
+		assert.Equal(t, 1, code, verb)
+		assert.Contains(t, stdout, "NoPanic: planted", verb)
+	}
+	assert.ErrorIs(t, reportFailedSteps([]tracetlc.Source{{Name: f.Trace}}), errViolated)
+	v, err := page.Judge(f.Trace, "") // the page of a trace without verdict.json
+	require.NoError(t, err)
+	assert.Equal(t, "NoPanic is broken", v.Title)
+}
+
+func TestSavedPanicOfRelease14IsReproduced(t *testing.T) {
+	f, err := filed.New("a panic", "", "", panickingRun())
+	require.NoError(t, err)
+	old := regexp.MustCompile(`"End","text":".*","in_flight"`).ReplaceAllString(f.Trace, `"End","in_flight"`)
+	require.NotEqual(t, f.Trace, old)
+	f.Trace, f.TraceVersion = regexp.MustCompile(`"version":\d+`).ReplaceAllString(old, `"version":14`), 14
+	f.TraceSHA256 = fmt.Sprintf("%x", sha256.Sum256([]byte(f.Trace)))
+
+	r, err := f.Replay()
+	require.NoError(t, err)
+	assert.False(t, r.RolesChanged())
+}
+
+func TestReplayRunsAnInputOfFuzzSchedule(t *testing.T) {
+	for tag, want := range map[string]string{
+		"": "a list of acts\nschedule ", "WALK": "a walk\nschedule ", "PLAN": "a plan\nschedule ",
+		"SOAK": "a seed of check soak\nchoices ", "BATCH": "\nverdicts\n",
+	} {
+		dir := t.TempDir()
+		path, out := filepath.Join(dir, "input"), filepath.Join(dir, "run")
+		require.NoError(t, os.WriteFile(path, []byte("go test fuzz v1\n[]byte(\""+tag+"abcdefghijkl\")\n"), 0o644))
+
+		code, stdout, stderr := check(t, "replay", "--explain", "--out", out, path)
+		require.Zero(t, code, stderr)
+		assert.Contains(t, stdout, want)
+		_, saved, _ := strings.Cut(textOf(t, filepath.Join(out, "summary.txt")), "\n")
+		saved, _, _ = strings.Cut(saved, "verdicts")
+		assert.Contains(t, stdout, saved, "the files are those of the run that was checked")
+	}
+}
+
+// The same bytes mean another run to another target.
+func TestReplayRefusesAnInputOfAnotherTarget(t *testing.T) {
+	inputs, err := filepath.Glob("../../fuzz/testdata/fuzz/FuzzKV/[^.]*")
+	require.NoError(t, err)
+	code, _, stderr := check(t, "replay", inputs[0])
+	assert.Equal(t, 2, code)
+	assert.Contains(t, stderr, "go test -run")
+}

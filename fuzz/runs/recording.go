@@ -1,0 +1,120 @@
+package runs
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"strings"
+
+	"multipaxos/checker/host"
+	"multipaxos/checker/linear"
+	"multipaxos/checker/page"
+	"multipaxos/checker/refine"
+	"multipaxos/impl/sim"
+	"multipaxos/internal/text/abbrev"
+)
+
+// A Recording is a run that the simulator has not made, such as that of a script.
+type Recording struct {
+	Trace     string // Trace is empty if the specification has no counterpart of the run.
+	History   *linear.History
+	Violation *sim.Violation // Violation has the failures that are already known, if any.
+	Command   string         // Command repeats the run.
+
+	Unjudged string // Unjudged, if set, says why a history that is not linearizable is no violation.
+}
+
+// Save checks the run, and writes the files of [RunAndSave] to dir. Without a trace, these are only
+// the history, its page and the summary. The failure lists what is violated, from cause to effect,
+// and is empty if nothing is.
+func (r Recording) Save(dir string) (failure string, f Files, err error) {
+	f, unlock, err := reserve(dir)
+	if err != nil {
+		return "", f, err
+	}
+	defer unlock()
+	for _, earlier := range []string{f.Trace, f.Page, f.Verdict, f.Ladder} {
+		if err := os.Remove(earlier); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return "", f, err
+		}
+	}
+
+	o := &Outcome{Scenario: Scenario{Again: r.Command, keepGoing: true}, History: r.History}
+	o.Violation, o.Report = r.Violation, &linear.Report{Verdict: linear.Unknown, Reason: "no client has made a call"}
+	if len(r.History.Events) > 0 {
+		if o.Report, err = linear.Check(r.History, linear.Options{}); err != nil {
+			return "", f, err
+		}
+	}
+	if r.Unjudged != "" && o.Report.Verdict == linear.Violation {
+		o.Report.Verdict, o.Report.Reason = linear.Unknown, r.Unjudged
+	} else if o.Report.Verdict == linear.Violation {
+		// If the responses alone are wrong, that says more than a conflict between their slots.
+		if seen, err := linear.Check(withoutSlots(r.History), linear.Options{}); err == nil && seen.Verdict == linear.Violation {
+			o.Report = seen
+		}
+	}
+	save := o.saveHistory
+	if r.Trace != "" {
+		save = func(f Files) (page.Verdict, error) { return o.saveWithTrace(f, r.Trace) }
+	}
+	v, err := save(f)
+	if err != nil {
+		return "", f, err
+	}
+	failure = describeFindings(v.Findings)
+	summary := cmp.Or(failure, "no check has failed\n") + fmt.Sprintf("history: %s\n\n%s\n", o.Report.Reason, r.Command)
+	return failure, f, host.WriteText(f.Summary, summary)
+}
+
+func (o *Outcome) saveWithTrace(f Files, text string) (page.Verdict, error) {
+	if err := host.WriteText(f.Trace, text); err != nil {
+		return page.Verdict{}, err
+	}
+	result, err := refine.File(f.Trace)
+	if err != nil {
+		return page.Verdict{}, err
+	}
+	o.Refinement, o.Virtual = result.Verdict, result.Summary.Time
+	if x := result.Violation; x != nil && o.Refinement == nil && o.Violation == nil {
+		o.Violation = &sim.Violation{Property: "Trace", Detail: x.Error(), Event: x.Event}
+	}
+	return o.save(f)
+}
+
+func (o *Outcome) saveHistory(f Files) (page.Verdict, error) {
+	v := page.Verdict{Command: o.Command()}
+	for x := o.Violation; x != nil; x = x.Next {
+		v.Findings = append(v.Findings, page.Finding{Property: x.Property, Text: x.Detail})
+	}
+	if o.Report.Verdict == linear.Violation {
+		v.Findings = append(v.Findings, page.Finding{Property: Linearizability, Text: o.Report.Reason})
+	}
+	story := v.Story("")
+	story.Page, story.Cause = "", strings.ReplaceAll(story.Cause, ", event 0", "") // there is no trace
+	return v, errors.Join(linear.WriteFile(f.History, o.History), linear.Draw(o.History, o.Report, story, f.HTML))
+}
+
+// describeFindings returns a line for each finding, and then the code of a wrong step.
+func describeFindings(findings []page.Finding) (text string) {
+	word, code := "FAILED", ""
+	for _, f := range findings {
+		line, _, _ := strings.Cut(abbrev.Tokens(f.Text), "\n")
+		if f.Property == Refinement && f.Field != "" {
+			line += ": " + f.Field
+		}
+		if want, _, _ := strings.Cut(f.Expected, ", from the state"); want != "" {
+			line += abbrev.Tokens(fmt.Sprintf(": want %s, found %s", want, f.Found))
+		}
+		if f.Event != 0 {
+			line += fmt.Sprintf(" (event %d)", f.Event)
+		}
+		text, word = text+fmt.Sprintf("%s %s: %s\n", word, f.Property, line), "then"
+		if len(f.Code) > 0 {
+			code = "code:           " + strings.Join(f.Code, "\n                ") + "\n"
+		}
+	}
+	return text + code
+}

@@ -1,0 +1,185 @@
+package playback
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"multipaxos/checker/linear"
+	"multipaxos/impl/paxos"
+	"multipaxos/impl/play"
+	"multipaxos/impl/trace"
+)
+
+// Registers is the name of the scenarios' own state machine in traces and histories. It is not
+// "registers", because a user's program may have registered that name.
+const Registers = "scenario-registers"
+
+// ScenarioKey marks the history of a scenario, among the metadata in its header.
+const ScenarioKey = "scenario"
+
+// A Recording is the run of a scenario, in the formats of a simulated run.
+type Recording struct {
+	Trace, History []byte
+	Commands       []string  // Commands has the lines that were played; the first names the release.
+	Failures       []Failure // Failures has the first of each property.
+	Error          string    // Error says why the recording is incomplete, if it is.
+
+	// Unspecified is the first line that has no counterpart in the specification, or nil. The trace
+	// of such a run is not valid.
+	Unspecified *Problem
+
+	Unjudged string // Unjudged says why the responses may be right although no order explains them.
+}
+
+// A Failure is a violated rule, or the "Expectation" that a line of the scenario holds.
+type Failure struct {
+	Property, Text string
+	Event          uint64
+}
+
+// A recorder is the play.Observer of a Recording.
+type recorder struct {
+	Recording
+	world  play.World
+	header trace.Header
+	flight trace.Ledger[struct{}]
+	line   int
+}
+
+// record plays a scenario again, whose problems are known, and records it.
+func record(release int, scenario string, problems []play.Problem) *Recording {
+	var text bytes.Buffer
+	r := new(recorder)
+	w := &r.world
+	w.TraceTo = &text
+	w.Observe(r)
+
+	lines, events := strings.Split(scenario, "\n"), map[int]uint64{}
+	for i := 0; i < len(lines); i++ {
+		switch line := strings.TrimSpace(lines[i]); {
+		case line == "----":
+			i, _ = play.SkipOutput(lines, i) // the scenario has no syntax error
+		case line != "" && !strings.HasPrefix(line, "#"):
+			if strings.Contains(line, "cluster") && w.Recorder == nil && !strings.Contains(line, "release=") {
+				line += fmt.Sprint(" release=", release)
+			}
+			r.line, r.Commands = i+1, append(r.Commands, line)
+			if _ = w.Command(line); w.Recorder != nil {
+				events[r.line] = w.Recorder.Seq()
+			}
+		}
+	}
+	if w.Recorder == nil {
+		return &Recording{Error: "the scenario defines no cluster"}
+	}
+	for _, p := range problems {
+		if p.Rule() == "" {
+			r.fail("Expectation", p.Error(), events[p.Line])
+		}
+	}
+	w.Recorder.End(time.Duration(w.Recorder.Seq()+1)*time.Millisecond, r.flight.InFlight())
+	if err := errors.Join(w.Recorder.Close(), r.writeHistory()); err != nil {
+		r.Error = err.Error()
+	}
+
+	// The Recorder has written its header before the state machine was known, and for today's rules.
+	written := w.Recorder.Header()
+	header, body, _ := bytes.Cut(text.Bytes(), []byte("\n"))
+	r.Trace = fmt.Appendf(nil, "%s\n%s", strings.NewReplacer(
+		fmt.Sprintf(`"version":%d,`, written.Version), fmt.Sprintf(`"version":%d,`, r.header.Version),
+		fmt.Sprintf(`"machine":%q`, written.Machine), fmt.Sprintf(`"machine":%q`, r.machine()),
+	).Replace(string(header)), body)
+	return &r.Recording
+}
+
+func (r *recorder) machine() string {
+	return strings.Replace(r.header.Machine, "registers", Registers, 1)
+}
+
+func (r *recorder) Begin(h trace.Header) { r.header = h }
+
+func (r *recorder) Move(command string) {
+	words := strings.Fields(command)
+	if words[0] == "machine" {
+		r.header.Machine = words[1]
+	}
+	if r.Unspecified == nil && (words[0] == "inject" || command == "bootstrap clean") {
+		r.Unspecified = &Problem{Line: r.line, Text: command}
+	}
+}
+
+// Event follows the messages in flight. The trace's reader reports what the Ledger refuses.
+func (r *recorder) Event(e *trace.Event, _ []paxos.Alarm) {
+	_, _ = r.flight.Fate(e)
+	for _, m := range e.Sent {
+		_ = r.flight.Send(m.ID, struct{}{}, true)
+	}
+}
+
+func (r *recorder) Violation(rule, text string) {
+	events := r.world.Recorder
+	event := events.Seq()
+	if rule == "NoPanic" || rule == "Termination" {
+		events.Failure = cmp.Or(events.Failure, rule+": "+text)
+		event++ // the step has no event, so this is the node's crash
+	}
+	r.fail(rule, text, event)
+}
+
+func (r *recorder) fail(property, text string, event uint64) {
+	if !slices.ContainsFunc(r.Failures, func(f Failure) bool { return f.Property == property }) {
+		r.Failures = append(r.Failures, Failure{property, text, event})
+	}
+}
+
+// writeHistory records the calls. In a history, a client makes one call at a time, with rising
+// numbers. A read, and a call that breaks this rule, therefore get a client of their own.
+func (r *recorder) writeHistory() error {
+	h := &linear.History{Header: linear.Header{
+		Machine: r.machine(), Initial: r.world.NewMachine().Snapshot(), Run: map[string]string{ScenarioKey: "true"},
+	}}
+	for _, a := range r.header.Nodes {
+		h.Nodes = append(h.Nodes, a.String())
+	}
+	var calls []*play.Call
+	calls, r.Unjudged = r.world.Calls()
+	used, last, spare := map[uint64]bool{}, map[uint64]*play.Call{}, uint64(1)
+	for _, c := range calls {
+		used[uint64(c.Request.Client)] = true
+	}
+
+	for _, c := range calls {
+		client := uint64(c.Request.Client)
+		if p := last[client]; c.IsRead() || p != nil && (!p.Answered || p.Returned > c.Called || p.Request.Seq > c.Request.Seq) {
+			for used[spare] {
+				spare++
+			}
+			client, used[spare] = spare, true
+		}
+		last[client] = c
+		e := linear.Event{Kind: linear.Call, Time: c.Called, Client: client, Seq: c.Request.Seq, Node: c.Node.String()}
+		call := e
+		call.Input = c.Input
+		h.Events = append(h.Events, call)
+		e.Kind, e.Time, e.Output, e.Slot = linear.Return, c.Returned, c.Output, uint64(c.Slot)
+		if c.IsRead() {
+			e.Slot, e.Before = 0, e.Slot
+		}
+		if c.Answered {
+			h.Events = append(h.Events, e)
+		}
+	}
+	slices.SortStableFunc(h.Events, func(a, b linear.Event) int {
+		return cmp.Or(cmp.Compare(a.Time, b.Time), cmp.Compare(a.Kind, b.Kind)) // a step may call and respond
+	})
+
+	var text bytes.Buffer
+	err := linear.Write(&text, h)
+	r.History = text.Bytes()
+	return err
+}
