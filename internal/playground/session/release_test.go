@@ -98,6 +98,30 @@ func TestLinkOfRelease10KeepsItsRules(t *testing.T) {
 	}
 }
 
+// Releases 12 to 14 all write release=12 into their links.
+func TestLinkOfRelease14KeepsItsRules(t *testing.T) {
+	const led = "cluster 3\nbootstrap clean\ncampaign N1 now\nsettle"
+	const tick = "\nfire N2 Replica FollowTimeout"
+	const ballot = tick + tick + "\ncampaign N3 now\ndeliver Prepare N3->N2\ndrop all\ncrash N3\nstart N3"
+	for name, c := range map[string]struct {
+		run       string
+		needsThem bool
+	}{
+		"no restart":         {led, false},
+		"crashed candidate":  {led + "\ncampaign N2 now\ndrop all\ncrash N2\nstart N2" + tick + tick, true},
+		"too many ballots":   {led + strings.Repeat(ballot, 5) + tick + tick, true},
+		"not enough ballots": {led + strings.Repeat(ballot, 4) + tick + tick, false},
+	} {
+		imported := mustHandle(t, new(Session), Request{Op: "import", Run: c.run, Origin: "release 12"})
+		require.Equal(t, c.needsThem, strings.Contains(imported.Scenario, "release=12"), name)
+		s := new(Session)
+		opened := mustHandle(t, s, Request{Op: "open", Run: imported.Scenario})
+		require.Zero(t, opened.Skipped, name)
+		require.Zero(t, opened.View.Spec.Position, opened.View.Spec.Text)
+		require.NotContains(t, save(s.run.moves, "", ""), "Stalled", name)
+	}
+}
+
 func TestMutantsPlayReleasedRunsAsBefore(t *testing.T) {
 	testenv.Need(t, testenv.CI)
 	tests, err := zoo.BuildTestTogether(t.Context(), "../../..", t.TempDir(), "./internal/playground/session")
