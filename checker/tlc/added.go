@@ -25,7 +25,8 @@ type addition struct {
 // findAdded returns the properties that were added to the specification of the selected models.
 func findAdded(ctx context.Context, o Options, selected []Entry) (property.Set, error) {
 	dir := o.Dir
-	if i := slices.IndexFunc(selected, func(e Entry) bool { return e.Library != "" && e.checksProtocol(o.Dir) }); i >= 0 {
+	hasLibrary := func(e Entry) bool { return e.Library != "" && e.checksProtocol(o.Dir) }
+	if i := slices.IndexFunc(selected, hasLibrary); i >= 0 {
 		dir = filepath.Join(o.Dir, selected[i].Library)
 	}
 	return sany.Find(ctx, dir, o.Properties, func() (java, jar string, err error) {

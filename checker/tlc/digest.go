@@ -104,7 +104,8 @@ func (in *inputs) readModule(path string) error {
 			if err := in.readExtended(u[1:]); err != nil {
 				return err
 			}
-		case len(found.Body) > 0 && found.Name == u[0].Text && u[1].Text != "[": // pins count other forms as declarations
+		case len(found.Body) > 0 && found.Name == u[0].Text && u[1].Text != "[":
+			// The pinned digests count LOCAL definitions and functions as declarations.
 			in.definitions[u[0].Text] = append(in.definitions[u[0].Text], u)
 		default:
 			in.declarations = append(in.declarations, u)

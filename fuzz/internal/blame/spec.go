@@ -24,7 +24,8 @@ func readOperators(file string) (map[string]*operator, error) {
 	operators := map[string]*operator{}
 	for name, o := range tlamodule.Operators(modules) {
 		operators[name] = &operator{Excerpt: suspect.Excerpt{
-			Name: name, File: path.Join(path.Dir(specFile), o.File), Line: o.Line, Lines: numbered(o.Lines, o.First, o.Last),
+			Name: name, File: path.Join(path.Dir(specFile), o.File), Line: o.Line,
+			Lines: numbered(o.Lines, o.First, o.Last),
 		}}
 	}
 	return operators, err

@@ -41,8 +41,8 @@ func (s *Set) Confirm(list []Definition) error {
 			continue
 		}
 		if !f.names[d.Name] {
-			return fmt.Errorf("%s:%d: TLC reads a definition of %s here, but check does not, and could not evaluate it; "+
-				"write it on a line of its own, as %[3]s == ...", f.path, d.Line, d.Name)
+			return fmt.Errorf("%s:%d: TLC reads a definition of %s here, but check has overlooked it; "+
+				"move the definition to the top of the module", f.path, d.Line, d.Name)
 		}
 		levels[d.Name] = d.Level
 	}

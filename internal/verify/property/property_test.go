@@ -175,7 +175,8 @@ func TestWarnings(t *testing.T) {
 
 func TestOnlyAddedDefinitionsNeedConfirming(t *testing.T) {
 	for text, needs := range map[string]bool{
-		"": false, "NobodyLearns == LET b == 1 IN b = 1": false, "A == TRUE": true, "THEOREM DEFINE Missed == TRUE": true,
+		"": false, "NobodyLearns == LET b == 1 IN b = 1": false,
+		"A == TRUE": true, "THEOREM DEFINE Missed == TRUE": true,
 	} {
 		dir := specWith(t, "")
 		require.NoError(t, os.WriteFile(filepath.Join(dir, "Invariants.tla"), []byte("Agreement == TRUE\n"+text), 0o644))
@@ -193,6 +194,7 @@ func TestConfirmRefusesAMissedDefinition(t *testing.T) {
 	assert.NoError(t, s.Confirm([]Definition{{"Own", "A", 2, 1}, {"Own", "Imported", 3, 1}, {"Own", "I!B", 2, 1},
 		{"Lib", "Constant", 1, 0}, {"TLC", "Standard", 1, 1}}))
 	for _, module := range []string{"Own", "Invariants", "Lib"} {
-		assert.ErrorContains(t, s.Confirm([]Definition{{module, "Lost", 2, 1}}), module+".tla:2: TLC reads a definition of Lost")
+		err := s.Confirm([]Definition{{module, "Lost", 2, 1}})
+		assert.ErrorContains(t, err, module+".tla:2: TLC reads a definition of Lost")
 	}
 }

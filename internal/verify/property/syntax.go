@@ -33,8 +33,8 @@ var (
 
 	// toASCII translates the symbols that decide the form of a definition. A newer TLC reads them.
 	toASCII = strings.NewReplacer("∀", ` \A `, "∃", ` \E `, "∧", `/\`, "∨", `\/`, "¬", "~", "⇒", "=>", "⇔", "<=>",
-		"≡", "<=>", "≠", "#", "≤", "<=", "≥", ">=", "∈", ` \in `, "∉", ` \notin `, "⊆", ` \subseteq `, "□", "[]", "◇", "<>",
-		"↝", "~>", "⟨", "<<", "⟩", ">>", "↦", "|->", "→", "->", "≜", "==")
+		"≡", "<=>", "≠", "#", "≤", "<=", "≥", ">=", "∈", ` \in `, "∉", ` \notin `, "⊆", ` \subseteq `,
+		"□", "[]", "◇", "<>", "↝", "~>", "⟨", "<<", "⟩", ">>", "↦", "|->", "→", "->", "≜", "==")
 
 	logical = strings.Fields(`\A \E \forall \exists /\ \/ \land \lor ~ \lnot \neg => <=> \equiv = # /= < > <= >= \leq
 		\geq \in \notin \subseteq TRUE FALSE UNCHANGED ENABLED IsFiniteSet []`)
@@ -64,7 +64,8 @@ func (s scope) read(dir string, m tlamodule.Module, files map[string]file) (list
 		if u.Name == "" {
 			continue
 		}
-		d := &definition{name: u.Name, body: tokens[len(tokens)-len(u.Body):], helper: u.Parameters || u.Local || u.Nested}
+		d := &definition{name: u.Name, body: tokens[len(tokens)-len(u.Body):]}
+		d.helper = u.Parameters || u.Local || u.Nested
 		d.place = fmt.Sprintf("%s:%d", f.path, u.Tokens[0].Line)
 		d.text = text[u.Tokens[0].Offset:u.Tokens[len(tokens)-1].End()]
 		switch {

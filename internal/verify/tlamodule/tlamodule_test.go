@@ -67,8 +67,8 @@ func TestUnitsFindsDefinitions(t *testing.T) {
 
 func TestCommentsNestAroundExtends(t *testing.T) {
 	dir := t.TempDir()
-	require.NoError(t, os.WriteFile(filepath.Join(dir, "Lib.tla"), nil, 0o644))
-	assert.Len(t, Extended(filepath.Join(dir, "M.tla"), "(* (* *)\nEXTENDS Old *)\nEXTENDS Lib"), 1)
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "Old.tla"), nil, 0o644))
+	assert.Empty(t, Extended(filepath.Join(dir, "M.tla"), "(* (* *)\nEXTENDS Old *)"))
 }
 
 func TestReadRefusesAHugeModule(t *testing.T) {
