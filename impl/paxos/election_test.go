@@ -63,10 +63,17 @@ func TestFailoverTakesOneBallot(t *testing.T) {
 	c.startedBallots(1)
 }
 
-// The order of the candidates rotates with the ballot.
+// The order of the candidates rotates with the ballot. All have crashed during their own ballots, so
+// the one that keeps crashing is no later than the others.
 func TestWriteIsNotStuckBehindACandidateThatKeepsCrashing(t *testing.T) {
 	c := newTestbed(t, 5)
 	c.crash(1)
+	c.lose = carries[Prepare]
+	for _, a := range []Address{2, 3, 4, 5} {
+		c.campaign(a)
+		c.restart(a)
+	}
+	c.heal()
 	first := c.waitFor(carries[Prepare])
 	call := c.write(2)
 	for next := first; next == first && c.now < 5*maxTrialTime; next = c.waitFor(carries[Prepare]) {
@@ -188,19 +195,21 @@ func TestWriteIsNotStuckBehindALeaderThatKeepsCrashing(t *testing.T) {
 	c.serves(call, 2*failover)
 }
 
-// A node that crashed during its own ballot campaigns late. On these links all nodes would campaign
-// together, and N3 would win each time.
+// A node that crashed during its own ballot campaigns late. N5 crashes whenever it wins, before it
+// tells anybody. On these links all nodes would campaign together, and N5 would win each time.
 func TestWriteIsNotStuckBehindAWinnerThatKeepsCrashing(t *testing.T) {
-	c := newTestbed(t, 3)
-	c.delay = FollowInterval
-	c.campaign(3)
+	c := newTestbed(t, 5)
+	c.delay = 3 * LeaderTimeout / 10
+	c.lose = func(e Envelope) bool { return carries[Active](e) && e.From == 5 }
 	c.onSend = func(e Envelope) {
-		if carries[Active](e) && e.From == 3 && e.To == 3 {
-			c.after(0, func() { c.restart(3) })
+		if c.lose(e) && e.To == 5 {
+			c.after(0, func() { c.crash(5) })
+			c.after(LeaderTimeout/2, func() { c.start(5) })
 		}
 	}
+	c.campaign(5)
 	c.wait(c.delay)
-	c.serves(c.write(1), 3*failover)
+	c.serves(c.write(1), 2*failover)
 }
 
 // A node that campaigns late still campaigns, and not much later. Only N1 reaches the others.
