@@ -205,19 +205,21 @@ func (w *Run) legend(text string) (lines []string) {
 	return lines
 }
 
-// First returns the first event of the span after which the property is not TRUE. If the property
-// is too slow for every event, First bisects the events that were skipped before that event.
-func (x *Evaluator) First(r *Run, name string, span Span) (Result, error) {
-	results, err := x.Evaluate(r, map[string]Span{name: span})
-	found := results[name]
-	for held := found.Held; err == nil && found.Skipped > 0 && held+1 < found.Seq; {
-		middle := (held + found.Seq) / 2
-		results, err = x.Evaluate(r, map[string]Span{name: {From: middle, To: middle}})
-		if probe := results[name]; probe.Seq == 0 {
-			held = middle
-		} else {
-			found.Seq, found.Failed = probe.Seq, probe.Failed
+// First is like Evaluate. But if a property fails after events that were skipped, First bisects those
+// events for an earlier failure.
+func (x *Evaluator) First(r *Run, spans map[string]Span) (map[string]Result, error) {
+	results, err := x.Evaluate(r, spans)
+	for name, found := range results {
+		for held := found.Held; err == nil && found.Skipped > 0 && held+1 < found.Seq; {
+			var probe map[string]Result
+			middle := (held + found.Seq) / 2
+			if probe, err = x.Evaluate(r, map[string]Span{name: {From: middle, To: middle}}); probe[name].Seq == 0 {
+				held = middle
+			} else {
+				found.Seq, found.Failed = probe[name].Seq, probe[name].Failed
+			}
 		}
+		results[name] = found
 	}
-	return found, err
+	return results, err
 }

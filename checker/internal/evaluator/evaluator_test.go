@@ -161,9 +161,9 @@ func TestEvaluator(t *testing.T) {
 		assert.Greater(t, evaluate(run, pairs, slow).Skipped, int(run.Events)/2)
 		exact := evaluate(run, fewSent, whole).Seq
 		assert.Greater(t, evaluate(run, fewSent, slow).Seq, exact)
-		first, err := x.First(run, fewSent, slow)
+		first, err := x.First(run, map[string]Span{fewSent: slow})
 		require.NoError(t, err)
-		assert.Equal(t, exact, first.Seq)
+		assert.Equal(t, exact, first[fewSent].Seq)
 	})
 	t.Run("an explanation names the clients that TLC has renumbered", func(t *testing.T) {
 		renumbered := &Run{clients: map[int]int{1: 1, 7: 2, 9: 3}, disks: map[int]int{70: 2, 80: 8}, header: run.header}

@@ -70,7 +70,8 @@ func Recorded(ctx context.Context, from tracetlc.Source, o tracetlc.Options) (tr
 // of the past at the events that the replay has left out. Without the evaluator, the verdicts stay.
 func Complete(ctx context.Context, sources []tracetlc.Source, verdicts []tracetlc.Verdict, o tracetlc.Options) error {
 	for i, v := range verdicts {
-		if !slices.ContainsFunc(v.Added.All(), func(r property.Result) bool { return r.Violated || isOpen(r, v) }) {
+		needed := slices.ContainsFunc(v.Added.All(), func(r property.Result) bool { return r.Violated || isOpen(r, v) })
+		if !needed || len(o.Added.Properties) == 0 { // A Go predicate has a result too.
 			continue
 		}
 		err := complete(ctx, sources[i], v, o, besideReplay)
@@ -98,19 +99,23 @@ func complete(ctx context.Context, from tracetlc.Source, v tracetlc.Verdict, o t
 		return err
 	}
 	defer x.Close()
-	for i, r := range v.Added.All() {
+	spans := map[string]evaluator.Span{}
+	for _, r := range v.Added.All() {
 		if isOpen(r, v) && r.Events <= int(run.Events) {
-			found, err := x.First(run, r.Name,
-				evaluator.Span{From: uint64(r.Events) + 1, To: run.Events, Allowance: allowance})
-			if err != nil {
-				return cmp.Or(ctx.Err(), unavailable(err))
+			spans[r.Name] = evaluator.Span{From: uint64(r.Events) + 1, To: run.Events, Allowance: allowance}
+		}
+	}
+	results, err := x.First(run, spans)
+	if err != nil {
+		return cmp.Or(ctx.Err(), unavailable(err))
+	}
+	for i, r := range v.Added.All() {
+		if found := results[r.Name]; found.Seq != 0 {
+			if r, err = confirm(ctx, from, o, r.Name, found.Seq); err != nil {
+				return err
 			}
-			r = property.Result{Name: r.Name, Events: int(run.Events) - found.Skipped, Skipped: found.Skipped}
-			if found.Seq != 0 {
-				if r, err = confirm(ctx, from, o, r.Name, found.Seq); err != nil {
-					return err
-				}
-			}
+		} else if _, ok := spans[r.Name]; ok {
+			r.Events, r.Skipped, r.Gap = int(run.Events)-found.Skipped, found.Skipped, ""
 		}
 		v.Added.All()[i] = explain(x, run, r)
 	}

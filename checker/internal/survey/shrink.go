@@ -34,7 +34,8 @@ func (s *Search) settle(ctx context.Context, f *Finding, share time.Duration) er
 		if err != nil {
 			return err
 		}
-		found, err := s.x.First(states, f.Name, evaluator.Span{From: 1, To: f.Seq, Allowance: besideReplay})
+		results, err := s.x.First(states, map[string]evaluator.Span{f.Name: {From: 1, To: f.Seq, Allowance: besideReplay}})
+		found := results[f.Name]
 		if err != nil {
 			return err
 		} else if (found.Seq == 0 || found.Failed) && i+1 < len(candidates) {
