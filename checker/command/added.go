@@ -17,6 +17,7 @@ import (
 	"multipaxos/checker/tracetlc"
 	"multipaxos/fuzz/runs"
 	"multipaxos/impl/cmd/flags"
+	"multipaxos/internal/text/abbrev"
 	"multipaxos/internal/verify/predicate"
 	"multipaxos/internal/verify/property"
 	"multipaxos/spec"
@@ -89,7 +90,8 @@ func drawViolation(path, trace, command string, r property.Result) error {
 	}
 	err := page.Write(path, page.Run{Trace: trace, Verdict: page.Verdict{
 		Outcome: page.Failed, Title: r.Name + " is violated", Command: command,
-		Findings: []page.Finding{{Property: r.Name, Event: r.Seq, Values: r.Values}},
+		Findings: []page.Finding{{Property: r.Name, Event: r.Seq, Text: abbrev.Truncate(r.Definition, 500),
+			Values: r.Values}},
 	}})
 	if err == nil {
 		fmt.Fprintf(stdout, "to see the violation of %s, open %s in a browser\nto repeat the check: %s\n",

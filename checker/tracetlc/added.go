@@ -48,9 +48,6 @@ func addedText(added *property.Set, segments []*segment) (module, config string)
 		if p.Step {
 			keyword, form, event = "PROPERTY", "[][%s]_vars", "Events[at]"
 		}
-		if p.Before != 0 {
-			p.Formula = fmt.Sprintf(`%s.seq >= %d \/ %s`, event, p.Before, p.Formula)
-		}
 		check := fmt.Sprintf(`IF segment \in TLCGet(%[1]d) \/ %[2]s THEN TRUE
     ELSE TLCSet(%[1]d, TLCGet(%[1]d) \cup {segment}) /\ ~Report(%[3]s.seq, %[4]q, %[5]q, "", %[6]s)`,
 			firstRegister+i, p.Formula, event, p.Name, addedField, involved(p, event, segments[0].source.shape().nodes))
@@ -148,7 +145,7 @@ func (o Options) addedResults(segments []*segment, number int, v Verdict, droppe
 	}
 	var all property.Results
 	for _, p := range o.Added.Properties {
-		r := property.Result{Name: p.Name, Error: dropped[p.Name]}
+		r := property.Result{Name: p.Name, Definition: p.Text, Error: dropped[p.Name]}
 		for _, g := range segments {
 			if g.source.number != number || r.Violated || r.Error != "" {
 				continue

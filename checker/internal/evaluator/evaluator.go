@@ -30,6 +30,7 @@ import (
 	"multipaxos/internal/system/bounded"
 	"multipaxos/internal/system/toolcache"
 	"multipaxos/internal/verify/property"
+	"multipaxos/internal/verify/tlamodule"
 )
 
 //go:embed classes java/Stream.tla
@@ -72,7 +73,7 @@ func Start(ctx context.Context, o Options) (*Evaluator, error) {
 	library, errLibrary := filepath.Abs(o.Dir)
 	cmd := exec.CommandContext(ctx, toolbox.Java, append([]string{"-Xss64m", "-Xms96m", "-XX:+UseSerialGC",
 		"-XX:TieredStopAtLevel=4", "-XX:+ExitOnOutOfMemoryError", "-XX:+DisplayVMOutputToStderr", "-Xlog:disable",
-		"-Djava.io.tmpdir=" + dir, "-DTLA-Library=" + o.Added.Library(library),
+		"-Djava.io.tmpdir=" + dir, "-DTLA-Library=" + tlamodule.LinkLibrary(o.Added.Library(library), dir),
 		"-cp", "classes" + string(os.PathListSeparator) + toolbox.Jar,
 		"tlc2.tool.impl.Evaluator", "StreamFormulas", strings.Join(variables, " ")}, kinds...)...)
 	stderr := &bounded.Tail{Limit: 4 << 10}

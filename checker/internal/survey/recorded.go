@@ -163,12 +163,12 @@ func confirm(ctx context.Context, from tracetlc.Source, o tracetlc.Options, name
 	if err != nil {
 		return property.Result{}, err
 	}
-	v := verdicts[0]
+	v, at := verdicts[0], o.Added.Properties[0].Place
 	r := v.Added.All()[0]
 	if v.Conjunct != "" && !r.Violated {
-		r.Error = fmt.Sprintf("event %d, where the specification rejects the run: %s %s", v.Seq, v.Conjunct, v.Field)
+		r.Error = fmt.Sprintf("%s: the specification rejects event %d: %s %s", at, v.Seq, v.Conjunct, v.Field)
 	} else if !r.Violated && r.Error == "" {
-		r.Error = fmt.Sprintf("event %d: TLC's replay does not confirm that the property fails there", seq)
+		r.Error = fmt.Sprintf("%s: TLC's replay does not confirm that the property fails at event %d", at, seq)
 	}
 	return r, nil
 }

@@ -79,7 +79,7 @@ func (s *Search) Run(ctx context.Context) (err error) {
 	}
 	for left := s.suspects(); len(left) > 0 && err == nil; left = left[1:] {
 		share := (s.Limit-s.spent())/time.Duration(len(left)) - replayCost
-		err = s.settle(ctx, left[0], min(max(share, time.Second/2), shrink.Budget*time.Microsecond))
+		err = s.settle(ctx, left[0], min(max(share, leastShrinking), shrink.Budget*time.Microsecond))
 	}
 	return err
 }
@@ -112,13 +112,15 @@ func (s *Search) suspects() (list []*Finding) {
 // property has failed, the search spends ten times as many on looking for earlier violations.
 const leastEvents = 10_000
 
-// evaluateRuns finds the suspects. It leaves time to shrink and confirm each, but takes at least half
-// of the limit.
+// leastShrinking is the time that shrinking a run gets whatever the limit.
+const leastShrinking = time.Second / 2
+
+// evaluateRuns finds the suspects. It leaves time to confirm each, and a share of the limit to shrink it.
 func (s *Search) evaluateRuns(ctx context.Context, replayCost time.Duration) error {
 	work := make([]int, len(episode.Samplers)) // Each sampler gets the same share, in events.
 	for enough := math.MaxInt; s.Events < enough; {
-		reserved := time.Duration(len(s.suspects())) * (replayCost + s.Limit/40)
-		if s.spent() > max(s.Limit-reserved, s.Limit/2) && s.Events >= leastEvents {
+		reserved := time.Duration(len(s.suspects())) * (replayCost + max(leastShrinking, s.Limit/60))
+		if s.spent() > s.Limit-reserved && s.Events >= leastEvents {
 			break
 		}
 		var states *evaluator.Run

@@ -32,8 +32,6 @@ type Property struct {
 	// "" if the property does not begin with \A.
 	Witness string
 
-	Before uint64 // if not 0, only the events of a trace before this one need evaluation
-
 	mentions map[string]bool
 }
 

@@ -13,7 +13,8 @@ type Result struct {
 	Gap    string // why the property was not evaluated at the other events, or ""
 	Error  string // why TLC could not evaluate the property, with the place, or ""
 
-	Skipped int // the number of events that were left out because the property is slow
+	Definition string // see [Property.Text]
+	Skipped    int    // the number of events that were left out because the property is slow
 
 	Violated bool
 	Seq      uint64   // the first event that violates the property
