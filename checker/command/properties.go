@@ -201,6 +201,10 @@ func evaluateRun(ctx context.Context, c *cli.Command, o tracetlc.Options, run, o
 
 // traceOfRun returns the path of a run's trace, and writes the trace if the run has none.
 func traceOfRun(run string) (string, error) {
+	run, err := recordIfScenario(run)
+	if err != nil {
+		return "", err
+	}
 	path := filepath.Join(run, "trace.ndjson")
 	switch kind, err := sniff.Path(run); {
 	case err != nil || kind == sniff.Trace:

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"regexp"
@@ -10,10 +11,12 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/checker/model"
 	"multipaxos/checker/tlc"
 	"multipaxos/checker/tracetlc"
 	"multipaxos/impl/trace"
 	"multipaxos/internal/testutil/testenv"
+	"multipaxos/internal/verify/predicate"
 	"multipaxos/spec"
 )
 
@@ -185,6 +188,29 @@ func TestLongPropertiesOfThePastCoverARecordedRun(t *testing.T) {
 	expect(t, 1, "trace --properties Mine.tla --segment 100 run/trace.ndjson", verdict)
 	putMine(t, slow)
 	expect(t, 2, "trace --properties Mine.tla --segment 50 run/trace.ndjson", `Slow holds at \d+ of \d+ events`)
+}
+
+func TestLongPropertiesOnAScenario(t *testing.T) {
+	testenv.Need(t, testenv.CI)
+	testenv.NeedTLC(t)
+	recordOutsideCheckout(t)
+	putMine(t, "NoRestart == crashes = 0", `Late == crashes = 0 \/ scout[1].ballotNum.n > 0`)
+	putFile(t, "s.txt", "# A restart.\n\ncluster 3\nbootstrap\ncrash N2\nstart N2\nleave all\n----\n\n")
+	expect(t, 1, "properties Mine.tla s.txt", `Start: VIOLATES NoRestart\n  crashes = 1 `, `not evaluated: Late, .*Mine.tla:4`)
+	page, err := os.ReadFile("histories/out/properties/NoRestart/NoRestart.html")
+	require.NoError(t, err)
+	assert.True(t, strings.Contains(string(page), "NoRestart == crashes = 0"), "the page shows the formula")
+	expect(t, 2, "properties Mine.tla Mine.tla")
+}
+
+func TestPropertiesSavesARunThatFailsABuiltInCheck(t *testing.T) {
+	testenv.NeedTLC(t)
+	recordOutsideCheckout(t)
+	putMine(t, "Fine == TRUE")
+	predicate.All["TestNever"] = func([]*model.Node) error { return errors.New("never") }
+	defer delete(predicate.All, "TestNever")
+	expect(t, 1, "properties --limit 1ms --out saved Mine.tla", "not evaluated: the added properties", "TestNever")
+	expect(t, 1, "replay saved/Refinement/run.txt", "TestNever")
 }
 
 func TestLongAnotherJarOnlyReplays(t *testing.T) {

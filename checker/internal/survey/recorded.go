@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"os"
 	"slices"
 
@@ -44,15 +45,16 @@ func start(ctx context.Context, o tracetlc.Options, v tracetlc.Verdict) (*evalua
 	return x, err
 }
 
-// Recorded evaluates the properties on a trace. TLC replays only the first event and each violation,
-// unless the evaluator is unavailable.
+// Recorded evaluates the properties on a trace. TLC replays only the violations, unless the
+// evaluator is unavailable.
 func Recorded(ctx context.Context, from tracetlc.Source, o tracetlc.Options) (tracetlc.Verdict, error) {
-	first := from
-	first.To, first.Whole = 1, true
-	verdicts, err := tracetlc.Judge(ctx, []tracetlc.Source{first}, o)
+	// Without a segment to replay, Judge starts no TLC, and returns a blank verdict on the header.
+	blank := tracetlc.Events(from.Name, from.Header, nil)
+	blank.From = math.MaxUint64
+	verdicts, err := tracetlc.Judge(ctx, []tracetlc.Source{blank}, o)
 	if err == nil && verdicts[0].Conjunct == "" {
 		for i := range verdicts[0].Added.All() {
-			verdicts[0].Added.All()[i].Gap = "the replay has ended"
+			verdicts[0].Added.All()[i].Gap = "nothing is replayed"
 		}
 		err = complete(ctx, from, verdicts[0], o, alone)
 	}
