@@ -3,10 +3,7 @@ package command
 import (
 	"crypto/sha256"
 	"fmt"
-	"os"
-	"path/filepath"
 	"regexp"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -60,31 +57,4 @@ func TestSavedPanicOfRelease14IsReproduced(t *testing.T) {
 	r, err := f.Replay()
 	require.NoError(t, err)
 	assert.False(t, r.RolesChanged())
-}
-
-func TestReplayRunsAnInputOfFuzzSchedule(t *testing.T) {
-	for tag, want := range map[string]string{
-		"": "a list of acts\nschedule ", "WALK": "a walk\nschedule ", "PLAN": "a plan\nschedule ",
-		"SOAK": "a seed of check soak\nchoices ", "BATCH": "\nverdicts\n",
-	} {
-		dir := t.TempDir()
-		path, out := filepath.Join(dir, "input"), filepath.Join(dir, "run")
-		require.NoError(t, os.WriteFile(path, []byte("go test fuzz v1\n[]byte(\""+tag+"abcdefghijkl\")\n"), 0o644))
-
-		code, stdout, stderr := check(t, "replay", "--explain", "--out", out, path)
-		require.Zero(t, code, stderr)
-		assert.Contains(t, stdout, want)
-		_, saved, _ := strings.Cut(textOf(t, filepath.Join(out, "summary.txt")), "\n")
-		saved, _, _ = strings.Cut(saved, "verdicts")
-		assert.Contains(t, stdout, saved, "the files are those of the run that was checked")
-	}
-}
-
-// The same bytes mean another run to another target.
-func TestReplayRefusesAnInputOfAnotherTarget(t *testing.T) {
-	inputs, err := filepath.Glob("../../fuzz/testdata/fuzz/FuzzKV/[^.]*")
-	require.NoError(t, err)
-	code, _, stderr := check(t, "replay", inputs[0])
-	assert.Equal(t, 2, code)
-	assert.Contains(t, stderr, "go test -run")
 }

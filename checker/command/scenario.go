@@ -44,7 +44,8 @@ func scenarioOut(path string) string {
 
 // A scenarioRun is a scenario that has been played.
 type scenarioRun struct {
-	*playback.Recording // nil unless the scenario has failed, or a recording was asked for
+	*playback.Recording        // nil unless the scenario has failed, or a recording was asked for
+	bug                 string // the mutant that it was played with, if any
 	path, name          string
 	verdict             error // errViolated, or nil
 	unvalidated         error // why the run has no trace, or nil
@@ -84,16 +85,16 @@ func playScenario(out io.Writer, play player, path string, record bool) (*scenar
 	}
 	noteMissingBank(name, text)
 	if r.Recording != nil && r.Unspecified != nil {
-		r.unvalidated = fmt.Errorf("%s:%d: the run cannot be validated, because the specification has no counterpart of %.60q",
-			name, r.Unspecified.Line, r.Unspecified.Text)
+		r.unvalidated = fmt.Errorf("%s:%d: the run cannot be validated, because the specification has no "+
+			"counterpart of %.60q", name, r.Unspecified.Line, r.Unspecified.Text)
 	}
 	return r, nil
 }
 
 // command returns the command line that plays the scenario again.
-func (r *scenarioRun) command(bug string) string {
-	if bug != "" {
-		return fmt.Sprintf("%s play --bug %s %s", program(), bug, host.Quoted(r.path))
+func (r *scenarioRun) command() string {
+	if r.bug != "" {
+		return fmt.Sprintf("%s play --bug %s %s", program(), r.bug, host.Quoted(r.path))
 	}
 	return fmt.Sprintf("%s play %s", program(), host.Quoted(r.path))
 }
@@ -116,7 +117,7 @@ func (r *scenarioRun) save(dir, command string) (err error) {
 	if r.Error != "" {
 		return fmt.Errorf("%s: %s", r.name, r.Error)
 	}
-	recording := runs.Recording{Command: command, Unjudged: r.Unjudged}
+	recording := runs.Recording{Command: command, Bug: r.bug, Unjudged: r.Unjudged}
 	if recording.History, err = linear.Read(bytes.NewReader(r.History), r.name); err != nil {
 		return err
 	}
@@ -165,7 +166,8 @@ func playAndReport(c *cli.Command, play player, path string) error {
 	if err != nil || r.Recording == nil {
 		return err
 	}
-	command := r.command(c.String("bug"))
+	r.bug = c.String("bug")
+	command := r.command()
 	if dir != "" { // without the flag, a wrong step alone fails nothing
 		command += " --out " + host.Quoted(dir)
 	}
@@ -215,7 +217,7 @@ func recordScenario(path, dir string) (*scenarioRun, error) {
 	if err != nil {
 		return nil, err
 	}
-	return r, r.save(dir, r.command(""))
+	return r, r.save(dir, r.command())
 }
 
 // recordIfScenario returns the directory of a scenario's run, for a command that needs a trace. It

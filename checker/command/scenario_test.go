@@ -189,7 +189,8 @@ func TestRandomScenariosPassEveryCheck(t *testing.T) {
 func TestRecordingFindsAWrongResponse(t *testing.T) {
 	inScenario(t, addition)
 	check(t, "play", "--out", "run", "mine.txt")
-	h, err := linear.Read(strings.NewReader(strings.Replace(textOf(t, "run/history.ndjson"), "zebra=5", "zebra=6", 1)), "h")
+	forged := strings.Replace(textOf(t, "run/history.ndjson"), "zebra=5", "zebra=6", 1)
+	h, err := linear.Read(strings.NewReader(forged), "forged")
 	require.NoError(t, err)
 
 	for _, trace := range []string{textOf(t, "run/trace.ndjson"), ""} {
@@ -226,6 +227,7 @@ func TestMutantsPlayShowsTheUsersOwnRun(t *testing.T) {
 	drawing := textOf(t, "histories/out/scenarios/ann/history.html")
 	assert.Contains(t, drawing, "transfer ann carol")
 	assert.NotContains(t, drawing, "alice")
+	assert.Contains(t, drawing, "bug S1")
 }
 
 func TestMutantsPlayFailsTheScenarioOfTheTour(t *testing.T) {
@@ -236,4 +238,16 @@ func TestMutantsPlayFailsTheScenarioOfTheTour(t *testing.T) {
 	require.Equal(t, 1, code, stderr)
 	assert.Contains(t, stderr, "\nthen Linearizability: ")
 	assert.Contains(t, textOf(t, "histories/out/scenarios/mine/history.html"), "x=0")
+}
+
+func TestMutantsPlayRecordsAPanic(t *testing.T) {
+	testenv.Need(t, testenv.CI)
+	t.Chdir("../..")
+	dir := t.TempDir()
+	code, _, stderr := check(t, "play", "--bug", "L18", "--out", dir)
+	require.Equal(t, 1, code, stderr)
+
+	code, stdout, _ := check(t, "trace", dir)
+	assert.Equal(t, 1, code)
+	assert.Contains(t, stdout, "NoPanic: N1 panicked: boom")
 }

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -13,6 +14,7 @@ import (
 	"multipaxos/checker/sniff"
 	"multipaxos/fuzz/filed"
 	"multipaxos/fuzz/runs"
+	"multipaxos/impl/trace"
 	"multipaxos/internal/failure/fuzzinput"
 	"multipaxos/internal/failure/triage"
 	"multipaxos/internal/text/clinote"
@@ -106,10 +108,26 @@ func reportFuzzRun(ctx context.Context, c *cli.Command, o *runs.Outcome) (runs.R
 	if err == nil && o.Failure() == "" {
 		o, err = r.Run(nil)
 	}
+	if err == nil && c.Bool("explain") {
+		err = printLadder(r) // the acts of a short input end before most of its run
+	}
 	if err != nil {
 		return r, err
 	}
 	return r, reportSchedule(ctx, c, r, o)
+}
+
+// printLadder draws a whole run as a sequence diagram.
+func printLadder(r runs.Repro) error {
+	var text bytes.Buffer
+	if _, err := r.Run(&text); err != nil {
+		return err
+	}
+	events, err := trace.Read(&text, "trace.ndjson")
+	if err != nil {
+		return err
+	}
+	return trace.Ladder(stdout, events, trace.Options{})
 }
 
 // keepVerdict lets a violation decide the exit code, even if its files could not be written.

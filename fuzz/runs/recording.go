@@ -22,6 +22,7 @@ type Recording struct {
 	History   *linear.History
 	Violation *sim.Violation // Violation has the failures that are already known, if any.
 	Command   string         // Command repeats the run.
+	Bug       string         // Bug names the mutant that the run was made with, if any.
 
 	Unjudged string // Unjudged, if set, says why a history that is not linearizable is no violation.
 }
@@ -41,7 +42,7 @@ func (r Recording) Save(dir string) (failure string, f Files, err error) {
 		}
 	}
 
-	o := &Outcome{Scenario: Scenario{Again: r.Command, keepGoing: true}, History: r.History}
+	o := &Outcome{Scenario: Scenario{Again: r.Command, keepGoing: true}, History: r.History, bug: r.Bug}
 	o.Violation, o.Report = r.Violation, &linear.Report{Verdict: linear.Unknown, Reason: "no client has made a call"}
 	if len(r.History.Events) > 0 {
 		if o.Report, err = linear.Check(r.History, linear.Options{}); err != nil {
@@ -52,7 +53,8 @@ func (r Recording) Save(dir string) (failure string, f Files, err error) {
 		o.Report.Verdict, o.Report.Reason = linear.Unknown, r.Unjudged
 	} else if o.Report.Verdict == linear.Violation {
 		// If the responses alone are wrong, that says more than a conflict between their slots.
-		if seen, err := linear.Check(withoutSlots(r.History), linear.Options{}); err == nil && seen.Verdict == linear.Violation {
+		seen, err := linear.Check(withoutSlots(r.History), linear.Options{})
+		if err == nil && seen.Verdict == linear.Violation {
 			o.Report = seen
 		}
 	}

@@ -155,7 +155,8 @@ func (r *recorder) writeHistory() error {
 
 	for _, c := range calls {
 		client := uint64(c.Request.Client)
-		if p := last[client]; c.IsRead() || p != nil && (!p.Answered || p.Returned > c.Called || p.Request.Seq > c.Request.Seq) {
+		p := last[client]
+		if c.IsRead() || p != nil && (!p.Answered || p.Returned > c.Called || p.Request.Seq > c.Request.Seq) {
 			for used[spare] {
 				spare++
 			}
