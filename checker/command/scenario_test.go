@@ -227,7 +227,8 @@ func TestMutantsPlayShowsTheUsersOwnRun(t *testing.T) {
 	drawing := textOf(t, "histories/out/scenarios/ann/history.html")
 	assert.Contains(t, drawing, "transfer ann carol")
 	assert.NotContains(t, drawing, "alice")
-	assert.Contains(t, drawing, "bug S1")
+	assert.Contains(t, drawing, "<b>Injected bug</b> S1")
+	assert.Contains(t, drawing, "l.Scout = scout", "the page quotes the mutant")
 }
 
 func TestMutantsPlayFailsTheScenarioOfTheTour(t *testing.T) {

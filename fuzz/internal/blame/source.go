@@ -48,14 +48,19 @@ type function struct {
 
 // compiled returns the source from which this program was built, with the known bug that it runs
 // with. It returns nil if that source cannot be found or read.
-var compiled = sync.OnceValue(func() *Source {
-	root := findRoot()
-	if root == "" {
-		return nil
-	}
-	s, _ := Read(root, os.Getenv(overlay.Switch))
-	return s
-})
+func compiled() *Source {
+	bug := os.Getenv(overlay.Switch)
+	read, _ := sources.LoadOrStore(bug, sync.OnceValue(func() (s *Source) {
+		if root := findRoot(); root != "" {
+			s, _ = Read(root, bug)
+		}
+		return s
+	}))
+	return read.(func() *Source)()
+}
+
+// sources caches the source for each bug, because check play reports the runs of other programs.
+var sources sync.Map
 
 // findRoot returns the module's root, or "". A program that was built with -trimpath does not know
 // its source, and relies on the working directory.
