@@ -48,7 +48,7 @@ var flagValues = map[string]string{
 func writeInputs(t *testing.T) []string {
 	files := map[string]string{
 		"schedule": "schedule 1\nmachine kv\nnodes 2\nclients 1\noperations 2\ncheckpoint 0\nwindow 0\nseed 1\nend\n",
-		"scenario": "# One node.\n\ncluster 1\n----\n",
+		"scenario": "# One node.\n\ncluster 1\nbootstrap\ninvoke N1 c1#1 \"add x 1\"\nsettle\n----\n",
 		"behavior": projectFile(t, "checker/replay/testdata/flaws/C.ndjson"),
 		"foreign":  `{"f": "read", "result": 7, "call": 1, "return": 2}`,
 	}
@@ -68,7 +68,8 @@ func writeInputs(t *testing.T) []string {
 	return names
 }
 
-var measuredTime = regexp.MustCompile(` *[\d.]+ ?(ns|µs|ms|s)\b`)
+// varying matches measured times, and the temporary directory of a scenario's run.
+var varying = regexp.MustCompile(` *[\d.]+ ?(ns|µs|ms|s)\b|/scenario-\d+`)
 
 // observe runs the program. Its effect is the exit code, the output, and the names of the files
 // that flagValues asks for.
@@ -79,7 +80,7 @@ func observe(t *testing.T, args ...string) (code int, effect, stderr string) {
 	for _, path := range created {
 		require.NoError(t, os.RemoveAll(path))
 	}
-	return code, fmt.Sprint(code, measuredTime.ReplaceAllString(stdout, ""), created), stderr
+	return code, fmt.Sprint(code, varying.ReplaceAllString(stdout, ""), created), stderr
 }
 
 // With each kind of input, each flag either changes what a command does, or gets a note.
@@ -243,9 +244,9 @@ func TestLayoutThatFindsHistoryGetsNoNote(t *testing.T) {
 
 func TestFuzzInputNamesItsCommand(t *testing.T) {
 	t.Chdir("../..")
-	for _, name := range []string{"replay", "verify", "page"} {
+	for _, name := range []string{"verify", "page"} {
 		code, _, stderr := check(t, name, "fuzz/testdata/fuzz/FuzzSchedule/cut-off")
 		assert.Equal(t, 2, code)
-		assert.Contains(t, stderr, "go test -run '^FuzzSchedule/cut-off$' ./fuzz\n")
+		assert.Contains(t, stderr, " replay fuzz/testdata/fuzz/FuzzSchedule/cut-off'\n")
 	}
 }
