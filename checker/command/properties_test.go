@@ -179,7 +179,8 @@ func TestLongPropertiesOfThePastCoverARecordedRun(t *testing.T) {
 	const late = `Late == Cardinality(answers) < 35 \/ \A m \in msgs : m.type # "Join"`
 	const slow = `Slow == \A a, b \in msgs : a.from + b.from > 0`
 	putMine(t, late, slow, "Fine == crashes = 0")
-	output := expect(t, 1, "properties Mine.tla run", `VIOLATES Late\n  m = \[.*"Join"`, `in this run: Fine, at \d+ events\n`,
+	output := expect(t, 1, "properties Mine.tla run", `VIOLATES Late\n  m = \[.*"Join"`,
+		`in this run: Fine, at \d+ events\n`,
 		`in this run: Slow, at \d+ events, including the end of the run; it is too slow for the other \d+\n`,
 		"to repeat the check: .* properties Mine.tla run\n")
 	verdict := regexp.MustCompile(`VIOLATED: Late, at event \d{3}\n`).FindString(output)
@@ -196,7 +197,8 @@ func TestLongPropertiesOnAScenario(t *testing.T) {
 	recordOutsideCheckout(t)
 	putMine(t, "NoRestart == crashes = 0", `Late == crashes = 0 \/ scout[1].ballotNum.n > 0`)
 	putFile(t, "s.txt", "# A restart.\n\ncluster 3\nbootstrap\ncrash N2\nstart N2\nleave all\n----\n\n")
-	expect(t, 1, "properties Mine.tla s.txt", `Start: VIOLATES NoRestart\n  crashes = 1 `, `not evaluated: Late, .*Mine.tla:4`)
+	expect(t, 1, "properties Mine.tla s.txt", `Start: VIOLATES NoRestart\n  crashes = 1 `,
+		`not evaluated: Late, .*Mine.tla:4`)
 	page, err := os.ReadFile("histories/out/properties/NoRestart/NoRestart.html")
 	require.NoError(t, err)
 	assert.True(t, strings.Contains(string(page), "NoRestart == crashes = 0"), "the page shows the formula")

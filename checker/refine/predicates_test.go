@@ -74,3 +74,32 @@ func TestNoPredicateAllocatesNothing(t *testing.T) {
 	v, _ := validatorWithLeader(t)
 	require.Zero(t, testing.AllocsPerRun(10, func() { _ = v.checkPredicates() }))
 }
+
+// A stepCounter is a Watcher that blames the last step.
+type stepCounter struct{ steps, last, events uint64 }
+
+func (c *stepCounter) Step(e *trace.Event, _ *model.Node, _ predicate.Log) {
+	c.steps, c.last = c.steps+1, e.Seq
+}
+
+func (c *stepCounter) End(events uint64) (string, uint64) {
+	c.events = events
+	return "Rule", c.last
+}
+
+func TestWatcherSeesEachStepAndJudgesAtTheEnd(t *testing.T) {
+	h, events := recordTrace(t, 1, 5)
+	v, err := New(h)
+	require.NoError(t, err)
+	c, steps := &stepCounter{}, uint64(0)
+	v.Watcher = c
+	for i := range events {
+		require.Nil(t, v.Step(&events[i]))
+		if events[i].IsStep() {
+			steps++
+		}
+	}
+	verdict := v.End()
+	require.Equal(t, stepCounter{steps, verdict.Seq, uint64(len(events))}, *c)
+	require.Equal(t, "Rule", verdict.Conjunct)
+}

@@ -53,7 +53,8 @@ func TestLongStreamedStatesEqualThoseOfTheReplay(t *testing.T) {
 	unseen := map[string]bool{}
 	text, err := os.ReadFile("../../spec/Trace.tla")
 	require.NoError(t, err)
-	actions := regexp.MustCompile(`(?s)\nReceives ==.*?\nArrived|\nAllowed\(e\) ==.*?OTHER`).FindAllString(string(text), -1)
+	lists := regexp.MustCompile(`(?s)\nReceives ==.*?\nArrived|\nAllowed\(e\) ==.*?OTHER`)
+	actions := lists.FindAllString(string(text), -1)
 	for _, m := range regexp.MustCompile(`"([A-Z]\w+)"`).FindAllStringSubmatch(strings.Join(actions, ""), -1) {
 		unseen[m[1]] = true
 	}

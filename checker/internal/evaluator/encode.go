@@ -43,7 +43,8 @@ var (
 	seed, disk, shelved    = kind("disks"), kind("disk scouted slot state log"), kind("disk acceptor")
 
 	replica = kind("slot nextSlot first leader checkpoint reading proposals decisions told machine sessions voters")
-	run     = kind("nodes every window maxWindow batch alpha disks sessions reads founder clients seqs founders disksReturn")
+	run     = kind("nodes every window maxWindow batch alpha disks sessions reads founder clients seqs " +
+		"founders disksReturn")
 
 	// messages has the kind of each type of message. The next kind is the type's name.
 	messages = func() (all [model.Told + 1]int) {

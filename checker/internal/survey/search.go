@@ -115,7 +115,7 @@ const leastEvents = 10_000
 // leastShrinking is the time that shrinking a run gets whatever the limit.
 const leastShrinking = time.Second / 2
 
-// evaluateRuns finds the suspects. It leaves time to confirm each, and a share of the limit to shrink it.
+// evaluateRuns finds the suspects. It leaves time to shrink and to confirm each.
 func (s *Search) evaluateRuns(ctx context.Context, replayCost time.Duration) error {
 	work := make([]int, len(episode.Samplers)) // Each sampler gets the same share, in events.
 	for enough := math.MaxInt; s.Events < enough; {

@@ -45,15 +45,17 @@ func TestLongViolationIsShrunkAndEndsItsRun(t *testing.T) {
 	require.NoError(t, s.Run(t.Context()))
 	f := s.Findings["Two"]
 	require.True(t, f.Violated, f.Error)
-	assert.LessOrEqual(t, f.Seq, uint64(20))
-	assert.Equal(t, 3, f.Run.Schedule.Nodes)
+	assert.Less(t, f.Run.Schedule.Clients, f.suspect.Clients)
+	assert.Less(t, f.Run.Schedule.Operations, f.suspect.Scenario.Operations)
+	assert.LessOrEqual(t, len(f.Run.Schedule.Acts), int(f.Seq))
 	assert.Contains(t, strings.Join(f.Values, "\n"), ".active = TRUE   (before this event: FALSE)")
 	assert.Equal(t, int(f.Seq)+2, bytes.Count(f.Trace, []byte("\n")), "the header, the events and End")
 }
 
 func TestLongViolationNeedsTheReplay(t *testing.T) {
 	o := options(t, "Fine == crashes >= 0")
-	source, err := new(Finding).cut(runs.Repro{Schedule: &runs.Schedule{Machine: "kv", Nodes: 1, Clients: 1, Operations: 1}}, 3)
+	s := runs.Schedule{Machine: "kv", Nodes: 1, Clients: 1, Operations: 1}
+	source, err := new(Finding).cut(runs.Repro{Schedule: &s}, 3)
 	require.NoError(t, err)
 	r, err := confirm(t.Context(), source, o, "Fine", 2)
 	require.NoError(t, err)

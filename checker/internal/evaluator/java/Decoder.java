@@ -44,7 +44,9 @@ final class Decoder {
         state = before = TLCState.Empty.createEmpty();
         for (UniqueString variable : variables) {
             Value value = first.select(new StringValue(variable));
-            value = value instanceof Applicable ? value.toTuple() : value instanceof IntValue ? value : value.toSetEnum();
+            if (!(value instanceof IntValue)) { // TLC builds functions and sets lazily.
+                value = value instanceof Applicable ? value.toTuple() : value.toSetEnum();
+            }
             value.deepNormalize();
             state.bind(variable, value);
         }
@@ -116,7 +118,8 @@ final class Decoder {
         switch (tag) {
             case 'r': return new RecordValue(fields[n], values, true);
             case '{': return new SetEnumValue(values, false).normalize();
-            default: return keys == null || n == 0 ? new TupleValue(values) : new FcnRcdValue(keys, values, false).normalize();
+            case '<': return new TupleValue(values);
+            default: return n == 0 ? new TupleValue(values) : new FcnRcdValue(keys, values, false).normalize();
         }
     }
 

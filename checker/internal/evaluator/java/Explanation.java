@@ -136,7 +136,8 @@ final class Explanation implements ToolGlobals {
 
     private static String text(Value value) {
         String text = value == null ? "undefined" : value.toString();
-        boolean isCollection = value instanceof Reducible || value instanceof TupleValue || value instanceof FcnRcdValue;
+        boolean isCollection = value instanceof Reducible || value instanceof TupleValue
+                || value instanceof FcnRcdValue;
         return text.length() <= MAX_WIDTH ? text
                 : text.substring(0, MAX_WIDTH) + " ..." + (isCollection ? " (" + value.size() + " elements)" : "");
     }

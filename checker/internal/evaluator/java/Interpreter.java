@@ -144,7 +144,8 @@ final class Interpreter extends Tool {
     }
 
     @Override
-    protected TLCState enabledAppl(OpApplNode e, ActionItemList rest, Context c, TLCState s, TLCState t, CostModel model) {
+    protected TLCState enabledAppl(OpApplNode e, ActionItemList rest, Context c, TLCState s, TLCState t,
+            CostModel model) {
         return enabledApplImpl(e, rest, c, s, t, model);
     }
 
