@@ -23,9 +23,9 @@
 //   - action: the specification's action must be enabled.
 //   - acceptor, replica and the other roles: the role's whole state after the step must be that of
 //     the specification.
-//   - disk: so must the durable state after the step's writes. At a Start, so must the state that
-//     the node has read.
-//   - msgs, answers: so must the step's messages and responses.
+//   - disk: the durable state after the step's writes must be that of the specification. At a
+//     Start, so must the state that the node has read.
+//   - msgs, answers: the step's messages and responses must be those of the specification.
 //   - An invariant of MultiPaxos.tla: it must hold of the step, and of the state after the step.
 //
 // With "check trace --tlc", TLC validates the trace too. Only TLC evaluates the invariant

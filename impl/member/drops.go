@@ -19,7 +19,8 @@ package member
 //   - admit drops a node's requests to join for as long as Options.Removed lists that node.
 //   - admit holds a Join to an empty node until an operator asks for a bootstrap and all peers are
 //     known to be empty. The bootstrap replays the Join.
-//   - mayWelcome drops a stranger's Join until this member has recently heard a leader.
+//   - mayWelcome drops a Join until this member has recently heard a leader. A Join always passes
+//     if its disk has a vote, or if it is from an initial member that awaits its first vote.
 //   - ExpandDecision drops a decision that came as only a slot and a ballot, if the node lacks that
 //     vote. The node later asks for the whole decision.
 //   - Outbox.InterceptCatchUp drops a request for missed decisions that are already on the link.
@@ -29,7 +30,7 @@ package member
 //     response has arrived, or its transfer falls silent.
 //   - Promoter.Ignores drops a proposal to a node with Options.Learner, until the node is promoted.
 //   - Queue.HoldResponse holds a Told for a read whose Ask was sent ahead, until the node turns to
-//     that read. Only the driver knows that the Ask is out.
+//     that read. The node does not record that it has sent that Ask.
 //   - BulkMonitor.Ignores drops a Stalled while this member's data is on the link to the leader.
 //     That ends when the data has arrived, or maxCreditedBytes have been sent for one slot.
 //   - leavesCampaignToOthers drops a peer's Stalled while decisions or a snapshot wait for a

@@ -11,8 +11,8 @@ import (
 // A test without Strict has not agreed that its setup runs twice, and that setup may empty a
 // directory or a database which the parent uses. Landlock prevents that, and needs no privileges.
 // A confined child cannot write or delete files outside its directory, and from Linux 6.7 on it
-// cannot connect by TCP. From Linux 6.2 on it cannot truncate files either, so it may get links to
-// the files of testdata that exceed testdataBudget. On other systems those files are missing.
+// cannot connect by TCP. From Linux 6.2 on it cannot truncate files either, so symbolic links can
+// safely replace the copies of testdata beyond testdataBudget. Elsewhere those files are missing.
 
 // These are from linux/landlock.h and linux/prctl.h. Package syscall lacks them, and x/sys would be
 // a new import for each user.

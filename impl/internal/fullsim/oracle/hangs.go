@@ -9,7 +9,7 @@ import (
 )
 
 // A hangSample measures how many hung calls Deadlines would report. Most calls return at once,
-// which says nothing about that. So the sample follows every tenth call as if it had hung, until
+// without testing a deadline. So the sample follows every tenth call as if it had hung, until
 // the call would be reported, or its caller would have left. See Result.Judged.
 //
 // A soak prints the share that would be reported, among the calls whose member keeps running in a

@@ -57,8 +57,8 @@ func (s Situation) Names() []string {
 // An interruption strikes the first member that is in exactly the given situation, at a moment when
 // its kind is possible. A removal needs a second voter, and an operator who may change the
 // membership. A transfer needs a leader and two voters. A failover needs a leader and three voters,
-// and cuts the leader off for three to six leader timeouts. An interruption names no turn, so it
-// keeps its aim while a failure is shrunk.
+// and cuts the leader off for three to six leader timeouts. An interruption names a situation and
+// not a time, so it still strikes in that situation while a failure is shrunk.
 //
 // A removal or a change of leader only begins in the situation, and takes effect some round trips
 // or timeouts later. Nothing is interrupted during a freeze or the drill.
