@@ -6,5 +6,5 @@ import "embed"
 
 // Scenarios has the scenarios of this directory.
 //
-//go:embed *.txt
+//go:embed [^.]*.txt
 var Scenarios embed.FS

@@ -46,7 +46,7 @@ func TestSourceDoesNotDependOnCheckoutOrHost(t *testing.T) {
 	}
 	count := 0
 	require.NoError(t, WalkProject(root, func(name string, _ fs.DirEntry, err error) error {
-		if err != nil || !strings.HasSuffix(name, ".go") || strings.Contains(name, "/testdata/") {
+		if err != nil || !strings.HasSuffix(name, ".go") {
 			return err
 		}
 		count++
