@@ -63,8 +63,8 @@ package member
 //     lags and has no vote. That ends when the peer reports otherwise or falls silent, or when the
 //     other members that respond are no quorum.
 //   - Tracker.IsNeedlessRequest drops a Propose to another member for a slot whose decision is
-//     queued on the leader's link. That ends when a decision arrives behind a gap, or the leader's
-//     decisions or heartbeats stop.
+//     queued on the leader's link. That ends when a decision arrives behind a gap, another member
+//     has overtaken the leader's decisions, or those decisions or the heartbeats stop.
 //   - Hedger.Withhold sends an Ask first to the peers that completed the last read. It holds the
 //     Ask to the other peers until the first responses are late.
 //   - Receiver.Covers and Applier.CoveredByRestore drop a Join, or a Propose for an old slot, while

@@ -24,7 +24,7 @@ type Tracker struct {
 	leader   paxos.NodeID // see Presumed
 	isGuess  bool         // no ballot shows that it leads or campaigns
 	acceptAt time.Time    // when it last asked this node for a vote
-	streamAt time.Time    // when its last decision came, or zero if that decision was behind a gap
+	streamAt time.Time    // when its last decision came, or zero if that was behind a gap or overtaken
 
 	heartbeat       paxos.Ballot // the ballot of the last accepted heartbeat, perhaps this node's
 	heartbeatAt     time.Time
@@ -127,6 +127,10 @@ func (t *Tracker) IsCaughtUp() bool {
 // The protocol cannot tell a queue from a loss, but the transport can: its data arrives in order, and
 // heartbeats overtake that data. So while the leader's decisions arrive without a gap, the slots that
 // it has announced are merely late. A gap ends the wait, and so does silence on either connection.
+//
+// The bottleneck may also be the leader's own link. Another member shows that by overtaking the
+// leader's decisions: it brings this node more than halfway from them to the announced slot. That
+// ends the wait too. If this node's link cannot carry both copies, the node falls back again.
 func (t *Tracker) IsNeedlessRequest(to paxos.NodeID, message paxos.Message) bool {
 	p, ok := message.(paxos.Propose)
 	if !ok || to == t.leader || p.Slot >= t.announced {
@@ -143,7 +147,8 @@ func (t *Tracker) ObserveMessage(node *paxos.Node, from paxos.NodeID, message pa
 	}
 	if d, ok := message.(paxos.Decision); ok && from == t.leader {
 		t.streamAt = time.Time{}
-		if d.Slot < node.Replica.Slot {
+		isOvertaken := node.Replica.Slot > (d.Slot+t.announced)/2
+		if d.Slot < node.Replica.Slot && !isOvertaken {
 			t.streamAt = t.env.Now
 		}
 	}

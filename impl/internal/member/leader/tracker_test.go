@@ -204,6 +204,12 @@ func TestRequestIsNeedlessOnlyWhileTheLeadersLinkBringsTheSlot(t *testing.T) {
 	}
 	wait := func(d time.Duration) { tracker.env.Now = tracker.env.Now.Add(d) }
 	decide := func(from paxos.NodeID, slot paxos.Slot) { receive(from, paxos.Decision{Slot: slot}) }
+	overtake := func(last paxos.Slot) {
+		for slot := paxos.Slot(2); slot <= last; slot++ {
+			decide(3, slot)
+		}
+		decide(2, 2)
+	}
 	nothing, request := func() {}, paxos.Propose{Slot: 2}
 
 	// N2 leads. It has announced the slots below 10, and the decision of the first has arrived.
@@ -221,7 +227,9 @@ func TestRequestIsNeedlessOnlyWhileTheLeadersLinkBringsTheSlot(t *testing.T) {
 		"a gap":                  {func() { decide(2, 3) }, 3, request, false},
 		"the gap is filled":      {func() { decide(2, 3); decide(2, 2) }, 3, request, true},
 		"N3 fills the gap":       {func() { decide(2, 4); decide(3, 2) }, 3, request, false},
-		"N3 is ahead of N2":      {func() { decide(3, 2); decide(3, 3); decide(2, 2) }, 3, request, true},
+		"N3 is ahead of N2":      {func() { overtake(5) }, 3, request, true},
+		"N3 is far ahead of N2":  {func() { overtake(6) }, 3, request, false},
+		"N3 loses its advantage": {func() { overtake(6); decide(2, 3); decide(2, 4) }, 3, request, true},
 		"decisions are slow":     {func() { wait(base.ContactTimeout - 1); heartbeat(2) }, 3, request, true},
 		"decisions stop":         {func() { wait(base.ContactTimeout); heartbeat(2) }, 3, request, false},
 		"heartbeats stop":        {func() { wait(paxos.LeaderTimeout); decide(2, 2) }, 3, request, false},
