@@ -65,13 +65,13 @@ func (b banner) Wrong() string {
 
 // Shown says which part of the history is drawn.
 func (b banner) Shown() string {
-	if b.Boxes == 1 && b.Window.last == 0 {
+	switch {
+	case b.Window.last != 0 && b.Report.Slots != 0:
+		return fmt.Sprintf("%v of %d are drawn", b.Window, b.Report.Slots)
+	case b.Boxes == 1:
 		return "1 operation is drawn"
 	}
-	if b.Window.last == 0 {
-		return fmt.Sprintf("%d operations are drawn", b.Boxes)
-	}
-	return fmt.Sprintf("%v of %d are drawn", b.Window, b.Report.Slots)
+	return fmt.Sprintf("%d operations are drawn", b.Boxes)
 }
 
 // Initial describes the state before the operations that are drawn, or returns "" if it is unknown.
