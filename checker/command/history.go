@@ -108,7 +108,7 @@ func verifyHistory(_ context.Context, c *cli.Command, path string) error {
 			return fmt.Errorf("history: --html %s would overwrite the scenario", path)
 		}
 		var run *scenarioRun
-		if run, err = recordScenario(path, ""); err == nil {
+		if run, err = recordToCheck(path); err == nil {
 			path = run.files.History
 		}
 	}

@@ -99,17 +99,22 @@ func (r *scenarioRun) command() string {
 	return fmt.Sprintf("%s play %s", program(), host.Quoted(r.path))
 }
 
-// scenarioRuns has the temporary directories of this command.
-var scenarioRuns []string
+var (
+	scenarioRuns    []string // the temporary directories of this command
+	scenarioVerdict error    // errViolated if a line has failed in a scenario that this command checks
+)
 
-// removeScenarioRuns removes them, unless the report of a violation refers to their files.
-func removeScenarioRuns(result error) {
+// finishScenarios returns the result of a command, which a failed line turns into a violation. It
+// removes the temporary directories, unless the command's own report refers to their files.
+func finishScenarios(result error) error {
 	for _, dir := range scenarioRuns {
 		if !errors.Is(result, errViolated) {
 			_ = os.RemoveAll(dir)
 		}
 	}
-	scenarioRuns = nil
+	result = cmp.Or(result, scenarioVerdict)
+	scenarioRuns, scenarioVerdict = nil, nil
+	return result
 }
 
 // save checks the run, and writes its files to dir, or to a temporary directory if dir is empty.
@@ -220,13 +225,23 @@ func recordScenario(path, dir string) (*scenarioRun, error) {
 	return r, r.save(dir, r.command())
 }
 
-// recordIfScenario returns the directory of a scenario's run, for a command that needs a trace. It
+// recordToCheck is recordScenario for a command that gives a verdict. After a failed line, the run
+// is not the one that the user has described, so the command must not pass.
+func recordToCheck(path string) (*scenarioRun, error) {
+	r, err := recordScenario(path, "")
+	if err == nil {
+		scenarioVerdict = cmp.Or(scenarioVerdict, r.verdict)
+	}
+	return r, err
+}
+
+// recordIfScenario returns the directory of a scenario's run, for a command that checks a trace. It
 // returns any other path as it is.
 func recordIfScenario(path string) (string, error) {
 	if !isScenario(path) {
 		return path, nil
 	}
-	r, err := recordScenario(path, "")
+	r, err := recordToCheck(path)
 	if err != nil {
 		return "", err
 	}

@@ -96,6 +96,27 @@ func TestFailingScenarioReportsItsOwnRun(t *testing.T) {
 	}
 }
 
+// The trace and the history of this run are right, but it is not the run that its author describes.
+func TestFalseExpectationFailsEveryCheck(t *testing.T) {
+	inScenario(t, addition+"\nexpect answer c1#1 slot=2 \"zebra=6\"")
+	for verb, want := range map[string]int{"trace": 1, "history": 1, "ladder": 0} {
+		code, _, stderr := check(t, verb, "mine.txt")
+		assert.Equal(t, want, code, verb)
+		assert.Contains(t, stderr, "mine.txt:7: expect answer", verb)
+		assert.Equal(t, []string{"mine.txt"}, namesIn(t, "."), verb)
+	}
+}
+
+func TestPorcupineDrawsReadsAndOpenCallsOfAScenario(t *testing.T) {
+	inScenario(t, addition+"\nread N3 \"get zebra\"\nsettle\ninvoke N1 c2#1 \"add yak 1\"")
+	code, _, stderr := check(t, "play", "--out", "run", "mine.txt")
+	require.Zero(t, code, stderr)
+	drawing := textOf(t, "run/history.html")
+	for _, text := range []string{"add zebra 5", "get zebra", "add yak 1", "3 operations are drawn"} {
+		assert.True(t, strings.Contains(drawing, text), "the page lacks %q", text)
+	}
+}
+
 func TestScenarioWithoutCounterpartKeepsItsHistory(t *testing.T) {
 	for line, commands := range map[int]string{
 		7: addition + "\ninject N3->N2 Prepare bal=(7,N3) slot=1",
@@ -124,7 +145,12 @@ func TestScenarioWithoutCounterpartKeepsItsHistory(t *testing.T) {
 // Each of these scenarios is correct, and so must pass as a file and as a directory.
 func TestUnusualScenariosAreNotRejected(t *testing.T) {
 	const start = "cluster 3\nbootstrap\n"
+	crowd := start
+	for client := 2; client < 24; client++ {
+		crowd += fmt.Sprintf("invoke N2 c%d#1 \"add x %[1]d\"\n", client)
+	}
 	for name, commands := range map[string]string{
+		"open calls":    crowd + `invoke N1 c1#1 "add x 1"` + "\nsettle N1 N3\n" + `read N3 "get x"` + "\nsettle N1 N3",
 		"no node runs":  "cluster 3",
 		"no call":       strings.TrimSpace(start),
 		"no response":   start + `invoke N1 c1#1 "add x 1"`,
