@@ -17,7 +17,12 @@ import (
 // A MissingToolError names a missing program and says how to install it.
 type MissingToolError struct{ Tool, Hint string }
 
-func (e *MissingToolError) Error() string { return fmt.Sprintf("%s: %s", e.Tool, e.Hint) }
+func (e *MissingToolError) Error() string {
+	if cache, err := toolcache.Path(""); err == nil && strings.HasPrefix(e.Tool, cache+string(os.PathSeparator)) {
+		return fmt.Sprintf("%s: %s; to install it again, delete %s", e.Tool, e.Hint, cache)
+	}
+	return fmt.Sprintf("%s: %s", e.Tool, e.Hint)
+}
 
 // A Machine is the host on which programs are looked up. Tests substitute their own.
 type Machine struct {

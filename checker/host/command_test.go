@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"multipaxos/internal/system/toolcache"
 )
 
 // machine returns a Machine whose PATH holds only an apt-get, which runs the given shell script.
@@ -89,4 +91,14 @@ func TestCommandMissing(t *testing.T) {
 			require.EqualError(t, err, c.want)
 		})
 	}
+}
+
+// A program that cannot start is not installed again, and a cached one may hide any other on PATH.
+func TestErrorOfCachedToolSaysHowToInstallItAgain(t *testing.T) {
+	machine(t, "", 0, "")
+	cache, err := toolcache.Path("")
+	require.NoError(t, err)
+	cached := &MissingToolError{Tool: filepath.Join(cache, "bin-first", "java"), Hint: "broken"}
+	require.ErrorContains(t, cached, "broken; to install it again, delete "+cache)
+	require.EqualError(t, &MissingToolError{Tool: "/usr/bin/java", Hint: "broken"}, "/usr/bin/java: broken")
 }
