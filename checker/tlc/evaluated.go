@@ -72,7 +72,7 @@ func (c *Check) checkDecision(dir string) {
 	case c.hasApplied(dir, operator):
 		c.Entry.Decides = true
 	case c.Entry.Decides && len(c.evaluated) == 0:
-		c.Notes = append(c.Notes, "not checked that a slot is decided: only the pinned TLC reports that")
+		c.Notes = append(c.Notes, "not checked that a slot is decided: only a local run of the pinned TLC shows that")
 	case c.Entry.Decides:
 		c.Moved = false
 		c.Failures = append(c.Failures, "no slot is decided any more (no step applies "+operator+"): "+

@@ -238,3 +238,18 @@ func TestDistributedRunNamesWhatItSkips(t *testing.T) {
 	require.NoError(t, err)
 	require.Regexp(t, "skipped, .*: flawed\n", table.String())
 }
+
+// Workers do not report what they evaluate, so only the count of states shows a lost decision.
+func TestDistributedRunDoesNotVouchForDecision(t *testing.T) {
+	dir := filepath.Dir(fakeJava(t, saysPass, "echo work completed at:").Module)
+	for pinned, want := range map[int64]Outcome{12: OK, 13: Violation} { // The run finds 6 states.
+		e := Entry{Name: "m", Module: "M.tla", Cfg: "M.cfg", Expect: ExpectPass, Approximate: true, Decides: true,
+			Distinct: pinned}
+		var table strings.Builder
+		outcome, err := checkDistributed(t.Context(), &table, Options{Dir: dir, Distributed: 1}, []Entry{e})
+		require.NoError(t, err)
+		require.Equal(t, want, outcome, table.String())
+		require.Contains(t, table.String(), "not checked that a slot is decided")
+		require.Equal(t, want == Violation, strings.Contains(table.String(), "--repin m"), table.String())
+	}
+}
