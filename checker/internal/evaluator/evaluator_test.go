@@ -81,6 +81,12 @@ func TestLongSourcesHaveNoWarningsAndMatchTheClasses(t *testing.T) {
 const helpers = `Of(type) == {m \in msgs : m.type = type}
 Active == {n \in Leaders : leader[n].active}
 Other == INSTANCE MultiPaxos WITH replica <- [n \in Nodes |-> None]
+---- MODULE Inner ----
+CONSTANT k
+Only == {k}
+Sum == Only \cup {0}
+====
+With(k) == INSTANCE Inner
 `
 
 // startWith starts an evaluator. A formula with a prime is about steps. Each formula is its own name.
@@ -123,10 +129,11 @@ func TestEvaluator(t *testing.T) {
 		undefined = `\A n \in Nodes : replica[n].slot > 0`
 		three     = `Cardinality(Nodes) = 3 /\ Founder \in Nodes`
 		renamed   = `Members = Other!Members \/ Members = Other!Members`
+		implicit  = `With(1)!Sum = With(2)!Sum`
 		tooSmall  = `Touched(replica) = {} \/ Touched(replica) # {} \/ crashes' < 0`
 	)
 	all := []string{fewSlots, fewSent, pairs, nested, never, named, grows, quiet, undefined, three, renamed, tooSmall,
-		followers}
+		followers, implicit}
 	x, run := startWith(t.Context(), t, all...), simulate(t, 3, sim.Faults{})
 	evaluate := func(run *Run, formula string, span Span) Result {
 		results, err := x.Evaluate(run, map[string]Span{formula: span})
@@ -150,6 +157,11 @@ func TestEvaluator(t *testing.T) {
 		assert.Zero(t, evaluate(run, pairs, whole).Seq)
 		assert.Zero(t, evaluate(run, tooSmall, whole).Seq)
 		assert.True(t, evaluate(run, undefined, whole).Failed)
+	})
+	t.Run("a named set has its own value in each instance", func(t *testing.T) {
+		found := evaluate(run, implicit, whole)
+		assert.Equal(t, uint64(1), found.Seq)
+		assert.False(t, found.Failed)
 	})
 	t.Run("each run has its own constants and past", func(t *testing.T) {
 		assert.Equal(t, uint64(1), evaluate(simulate(t, 5, sim.Faults{}), three, whole).Seq)

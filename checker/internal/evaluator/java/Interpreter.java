@@ -74,10 +74,19 @@ final class Interpreter extends Tool {
         }
         if (sets != null && e instanceof SubstInNode) {
             for (Subst substitution : ((SubstInNode) e).getSubsts()) {
-                sets = substitution.isImplicit() ? sets : null; // After a WITH, a name has two meanings.
+                sets = keepsMeaning(substitution) ? sets : null;
             }
         }
         return evalImpl(e, c, s, t, control, model);
+    }
+
+    /**
+     * Reports whether an INSTANCE only passes on a constant or a variable. After a WITH, or in
+     * I(k) == INSTANCE M where M declares k, a named set of M may have several values in one state.
+     */
+    private static boolean keepsMeaning(Subst substitution) {
+        return substitution.isImplicit() && substitution.getExpr() instanceof OpApplNode
+                && ((OpApplNode) substitution.getExpr()).getOperator() instanceof OpDeclNode;
     }
 
     @Override
