@@ -39,7 +39,7 @@ func TestLongEveryFormulaGetsAVerdictOrAReason(t *testing.T) {
 func TestDefinitionThatOnlyTLCReadsIsRefused(t *testing.T) {
 	testenv.NeedTLC(t)
 	recordOutsideCheckout(t)
-	putMine(t, "x^+ == x", "Fine == TRUE^+", "Lost == FALSE", "Other == TRUE")
+	putMine(t, "x^+ == x", "Fine == TRUE^+", "Lost == FALSE", `Other == "\f" # ""`) // XML forbids a form feed.
 	lines := []string{"trace --properties Mine.tla run/trace.ndjson"}
 	if testenv.AtLeast(testenv.CI) {
 		lines = append(lines, "spec --properties Mine.tla one-node", "properties --limit 1ms Mine.tla")

@@ -9,6 +9,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/xml"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -75,18 +76,19 @@ func confirm(ctx context.Context, java, jar string, s *property.Set) error {
 		return context.Cause(ctx)
 	}
 	list, listErr := definitions(text)
-	if err != nil || listErr != nil {
-		fmt.Fprintf(os.Stderr, "warning: TLC cannot list the definitions of %s (%v); "+
-			"make sure that the output names each of your properties\n", s.Root, cmp.Or(err, listErr))
-		return nil
+	if err := cmp.Or(err, listErr); err != nil {
+		return fmt.Errorf("%s: TLC cannot list the definitions, so a property might be overlooked: %v", s.Root, err)
 	}
 	return s.Confirm(list)
 }
 
+// escaped matches a character that SANY writes as a number. XML forbids some, such as the "\f" of TLA+.
+var escaped = regexp.MustCompile(`&#\w+;`)
+
 // definitions returns the definitions without parameters that are visible in the exported module.
 func definitions(text []byte) (list []property.Definition, err error) {
 	var e export
-	if err := xml.Unmarshal(text, &e); err != nil {
+	if err := xml.Unmarshal(escaped.ReplaceAll(text, nil), &e); err != nil {
 		return nil, err
 	}
 	topLevel := map[int]bool{}
@@ -99,6 +101,9 @@ func definitions(text []byte) (list []property.Definition, err error) {
 		if topLevel[d.UID] && d.Arity == 0 {
 			list = append(list, property.Definition{Module: d.Module, Name: d.Name, Line: d.Line, Level: d.Level})
 		}
+	}
+	if list == nil { // Find asks only about modules that have a definition.
+		return nil, errors.New("the export has an unknown format")
 	}
 	return list, nil
 }
