@@ -14,6 +14,7 @@ import (
 
 	"multipaxos/checker/host"
 	"multipaxos/checker/internal/evaluator"
+	"multipaxos/checker/tlc"
 	"multipaxos/checker/tracetlc"
 	"multipaxos/fuzz/runs"
 	"multipaxos/fuzz/shrink"
@@ -67,6 +68,12 @@ func (s *Search) Run(ctx context.Context) (err error) {
 		return err
 	}
 	replayCost := s.spent()
+	if isEdited(s.TLC.Dir) {
+		fmt.Fprintln(os.Stderr, "the specification has been edited, so TLC first replays runs for half of the time")
+		if err := s.replayBatches(ctx, s.Limit/2); err != nil || s.Failure != nil {
+			return err
+		}
+	}
 	if s.x, err = start(ctx, s.TLC, verdicts[0]); err == nil {
 		defer s.x.Close()
 		err = s.evaluateRuns(ctx, replayCost)
@@ -82,6 +89,20 @@ func (s *Search) Run(ctx context.Context) (err error) {
 		err = s.settle(ctx, left[0], min(max(share, leastShrinking), shrink.Budget*time.Microsecond))
 	}
 	return err
+}
+
+// builtIn is a model that uses every action and every built-in property, but no added property.
+var builtIn = tlc.Entry{Module: "MultiPaxos.tla", Cfg: "MultiPaxos.cfg"}
+
+// releasedDigest is the digest of builtIn in this release. If it is out of date, searches are slower.
+const releasedDigest = "74eb7416cd0adabb"
+
+// isEdited reports whether the actions or the built-in properties in dir may differ from those of
+// this release. Only the replay evaluates their text. The embedded specification cannot serve for the
+// comparison, because each build in a checkout embeds the edits.
+func isEdited(dir string) bool {
+	digest, err := builtIn.Inputs(dir)
+	return err != nil || digest != releasedDigest
 }
 
 // cpuTimer returns a function that measures the CPU time of this process and of TLC since the call.
@@ -184,18 +205,25 @@ func shortRuns(batch int) episode.Sampler {
 	}
 }
 
-// replayOnly searches without the evaluator. One batch is a long run, which refutes bounds on slots.
-func (s *Search) replayOnly(ctx context.Context) (err error) {
-	s.ReplayOnly = true
+// replayBatches replays runs until the search has spent the given time, or every property has a
+// finding. One batch is a long run, which refutes bounds on slots.
+func (s *Search) replayBatches(ctx context.Context, limit time.Duration) (err error) {
 	isOpen := func(f *Finding) bool { return !f.Violated && f.Error == "" }
 	for batch := 0; err == nil && s.Failure == nil &&
-		(batch == 0 || s.spent() < s.Limit && slices.ContainsFunc(slices.Collect(maps.Values(s.Findings)), isOpen)); batch++ {
+		(batch == 0 || s.spent() < limit && slices.ContainsFunc(slices.Collect(maps.Values(s.Findings)), isOpen)); batch++ {
 		if batch == 3 {
 			_, err = s.replayRuns(ctx, episode.SampleSoak, 1, 700, 2800)
 		} else {
 			_, err = s.replayRuns(ctx, shortRuns(batch), 12, 250, 498)
 		}
 	}
+	return err
+}
+
+// replayOnly searches without the evaluator.
+func (s *Search) replayOnly(ctx context.Context) error {
+	s.ReplayOnly = true
+	err := s.replayBatches(ctx, s.Limit)
 	for _, f := range s.suspects() {
 		if f.Violated && err == nil {
 			_, err = f.cut(reproOf(f.suspect), f.Seq)

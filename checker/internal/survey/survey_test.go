@@ -173,3 +173,11 @@ func TestShortRunsContestSlotsEarly(t *testing.T) {
 	assert.Greater(t, disagreements, total/20)
 	assert.Greater(t, lostVotes, total/20)
 }
+
+// This test runs only before a release, so that it does not fail in the checkout of a user who edits.
+func TestLongReleasedDigestIsCurrent(t *testing.T) {
+	testenv.Need(t, testenv.Release)
+	digest, err := builtIn.Inputs("../../../spec")
+	require.NoError(t, err)
+	assert.Equal(t, releasedDigest, digest, "update releasedDigest")
+}
