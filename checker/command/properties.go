@@ -89,7 +89,7 @@ func testProperties(ctx context.Context, c *cli.Command, dir, module, run string
 		switch {
 		case r.Violated:
 			summary, violated = summary+violatedLine(r), errViolated
-		case r.Error != "" || r.Gap != "" && run != "":
+		case r.Error != "" || run != "" && (r.Gap != "" || r.Skipped > 0):
 			summary, unevaluated = summary+r.Text(run)+"\n", errUnevaluated
 		default:
 			summary += holdsLine(r, run != "")
@@ -105,15 +105,15 @@ func violatedLine(r property.Result) string {
 }
 
 func holdsLine(r property.Result, recorded bool) string {
-	where, end := "these runs", "each run"
+	where := "these runs"
 	if recorded {
-		where, end = "this run", "the run"
+		where = "this run"
 	}
 	line := fmt.Sprintf("holds in %s: %s, at %s events", where, r.Name, runs.Thousands(r.Events))
 	if r.Gap != "" {
 		line += "; " + r.Gap
 	} else if r.Skipped > 0 {
-		line += fmt.Sprintf(", including the end of %s; it is too slow for the other %s", end, runs.Thousands(r.Skipped))
+		line += fmt.Sprintf(", including the end of each run; it is too slow for the other %s", runs.Thousands(r.Skipped))
 	}
 	return line + "\n"
 }

@@ -170,6 +170,17 @@ func TestLongPropertiesSavesARunThatReplays(t *testing.T) {
 	assert.Regexp(t, `\nVIOLATED: NoRestart, at event \d+\n$`, expect(t, 1, m[2], m[1]))
 }
 
+// The edit is false only after the events that every search replays.
+func TestLongSearchNoticesAnEditedInvariant(t *testing.T) {
+	testenv.Need(t, testenv.CI)
+	testenv.NeedTLC(t)
+	recordOutsideCheckout(t)
+	putMine(t, "Fine == TRUE")
+	putSpec(t, "\nAgreement ==", `
+Agreement == (\A k \in Members : replica[k].slot < 9) /\`)
+	expect(t, 1, "properties --limit 1ms Mine.tla", "VIOLATES Agreement")
+}
+
 // The violation comes too late for a replay from the first event.
 func TestLongPropertiesOfThePastCoverARecordedRun(t *testing.T) {
 	testenv.Need(t, testenv.CI)
@@ -181,7 +192,7 @@ func TestLongPropertiesOfThePastCoverARecordedRun(t *testing.T) {
 	putMine(t, late, slow, "Fine == crashes = 0")
 	output := expect(t, 1, "properties Mine.tla run", `VIOLATES Late\n  m = \[.*"Join"`,
 		`in this run: Fine, at \d+ events\n`,
-		`in this run: Slow, at \d+ events, including the end of the run; it is too slow for the other \d+\n`,
+		`run: Slow holds at \d+ of \d+ events, including the last; not evaluated at the others`,
 		"to repeat the check: .* properties Mine.tla run\n")
 	verdict := regexp.MustCompile(`VIOLATED: Late, at event \d{3}\n`).FindString(output)
 	require.NotEmpty(t, verdict, output)
@@ -189,6 +200,9 @@ func TestLongPropertiesOfThePastCoverARecordedRun(t *testing.T) {
 	expect(t, 1, "trace --properties Mine.tla --segment 100 run/trace.ndjson", verdict)
 	putMine(t, slow)
 	expect(t, 2, "trace --properties Mine.tla --segment 50 run/trace.ndjson", `Slow holds at \d+ of \d+ events`)
+	expect(t, 2, "properties Mine.tla run", `Slow holds at \d+ of \d+ events`)
+	expect(t, 0, "run --nodes 3 --clients 2 --ops 8 --faults none --out short")
+	expect(t, 0, "properties Mine.tla short", `holds in this run: Slow, at \d+ events\n`)
 }
 
 func TestLongPropertiesOnAScenario(t *testing.T) {

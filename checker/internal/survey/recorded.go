@@ -23,6 +23,9 @@ import (
 // take about as long as the replay.
 const alone, besideReplay = 2_000, 50_000
 
+// leastAllowance is what a property may cost on a whole recorded run, however short. It takes seconds.
+const leastAllowance = 30_000_000
+
 // shortReplay is the number of events up to which the replay confirms a whole run. Of a longer run it
 // takes only the last step, because each step of a segment costs more than the step before.
 const shortReplay = 250
@@ -101,6 +104,7 @@ func complete(ctx context.Context, from tracetlc.Source, v tracetlc.Verdict, o t
 		return err
 	}
 	defer x.Close()
+	allowance = max(allowance, leastAllowance/max(int(run.Events), 1))
 	spans := map[string]evaluator.Span{}
 	for _, r := range v.Added.All() {
 		if isOpen(r, v) && r.Events <= int(run.Events) {
