@@ -208,7 +208,7 @@ func (s scope) property(d *definition) (p Property, ok bool) {
 	// ENABLED A is about a state. If there are further primes, Set.Confirm corrects Step.
 	p.Step = (p.mentions["'"] || p.mentions["UNCHANGED"]) && !p.mentions["ENABLED"]
 	if s[instance] != nil { // The scope lacks the definitions of an instance, which may read the past.
-		p.mentions["msgs"], p.mentions[instance] = true, true
+		p.mentions["msgs"] = true
 	}
 	body := d.body
 	if isAlways(body) {
