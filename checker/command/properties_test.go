@@ -181,6 +181,15 @@ Agreement == (\A k \in Members : replica[k].slot < 9) /\`)
 	expect(t, 1, "properties --limit 1ms Mine.tla", "VIOLATES Agreement")
 }
 
+func TestLongRecordedRunNamesAnEditAsNotEvaluated(t *testing.T) {
+	testenv.Need(t, testenv.CI)
+	testenv.NeedTLC(t)
+	recordOutsideCheckout(t)
+	putMine(t, "Fine == TRUE")
+	putSpec(t, "\nAgreement ==", "\nAgreement == "+skipsSlot2+` /\`)
+	expect(t, 0, "properties Mine.tla run", "not evaluated: your edits")
+}
+
 // The violation comes too late for a replay from the first event.
 func TestLongPropertiesOfThePastCoverARecordedRun(t *testing.T) {
 	testenv.Need(t, testenv.CI)

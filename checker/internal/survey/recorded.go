@@ -64,6 +64,8 @@ func Recorded(ctx context.Context, from tracetlc.Source, o tracetlc.Options) (tr
 	if errors.Is(err, errUnavailable) {
 		fmt.Fprintf(os.Stderr, "this is much slower than usual, because %v\n", err)
 		verdicts, err = tracetlc.Judge(ctx, []tracetlc.Source{from}, o)
+	} else if isEdited(o.Dir) {
+		fmt.Fprintln(os.Stderr, "not evaluated: your edits of actions and built-in properties; run 'check verify --tlc'")
 	}
 	if err != nil {
 		return tracetlc.Verdict{}, err
