@@ -197,9 +197,9 @@ func (w *Run) legend(text string) (lines []string) {
 			lines = append(lines, fmt.Sprintf("clientID %d is the trace's client c%d", n, client))
 		}
 	}
-	for _, n := range w.disks {
-		if nodes := w.header.Nodes; n > len(nodes) && has("disk", n) {
-			lines = append(lines, fmt.Sprintf("disk %d is %v's disk number %d", n, nodes[(n-1)%len(nodes)], (n-1)/len(nodes)+1))
+	for disk, n := range w.disks {
+		if disk != n && has("disk", n) {
+			lines = append(lines, fmt.Sprintf("disk %d is the trace's disk %d", n, disk))
 		}
 	}
 	slices.Sort(lines)

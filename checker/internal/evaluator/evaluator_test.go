@@ -177,9 +177,9 @@ func TestEvaluator(t *testing.T) {
 		require.NoError(t, err)
 		assert.Equal(t, exact, first[fewSent].Seq)
 	})
-	t.Run("an explanation names the clients that TLC has renumbered", func(t *testing.T) {
-		renumbered := &Run{clients: map[int]int{1: 1, 7: 2, 9: 3}, disks: map[int]int{70: 2, 80: 8}, header: run.header}
-		assert.Equal(t, []string{"clientID 2 is the trace's client c7", "disk 8 is N2's disk number 3"},
+	t.Run("an explanation names the clients and disks that TLC has renumbered", func(t *testing.T) {
+		renumbered := &Run{clients: map[int]int{1: 1, 7: 2, 9: 3}, disks: map[int]int{2: 2, 4: 8, 9: 5}}
+		assert.Equal(t, []string{"clientID 2 is the trace's client c7", "disk 8 is the trace's disk 4"},
 			renumbered.legend("[clientID |-> 1, disk |-> 2] [clientID |-> 2] [clientID |-> 30] disk[2].disk = 8"))
 	})
 	t.Run("an explanation has the witnesses and what was read for them", func(t *testing.T) {
