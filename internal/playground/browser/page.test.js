@@ -114,7 +114,7 @@ test('links and files of release 7 keep the slots that their leader picked', asy
   }
 
   // The page's own link to either file has the same run.
-  for (const [slot, notice] of [[2, /slots of release 7/], [3, /played as in release 8/]]) {
+  for (const [slot, notice] of [[2, /slots of release 7/], [3, /^$/]]) {
     await visit(page, '#sandbox');
     writeFileSync('moves.txt', runWith(slot));
     await load(page, 'moves.txt');

@@ -136,3 +136,20 @@ func TestMutantsPlayReleasedRunsAsBefore(t *testing.T) {
 		assert.NoError(t, err, "bug %s: %s", bug, output)
 	}
 }
+
+// A list of moves may end with messages in flight, although a scenario may not.
+func TestFileOfMovesKeepsItsRelease(t *testing.T) {
+	const moves = "cluster 3 alpha=4\nbootstrap\ninvoke N2 c1#1 \"add x 1\"\ndeliver N2->N1 Propose slot=2\n" +
+		"invoke N1 c2#1 \"add x 10\"\ndeliver N1->N1 Propose slot="
+	pinned, note, err := pinRelease(moves+"2", "file")
+	require.NoError(t, err)
+	require.Contains(t, pinned, "release=7")
+	require.Contains(t, note, "of release 7")
+
+	for _, current := range []string{moves + "3", "cluster 3\nbootstrap"} {
+		pinned, note, err = pinRelease(current, "file")
+		require.NoError(t, err)
+		require.Equal(t, current, pinned)
+		require.Empty(t, note)
+	}
+}
