@@ -43,10 +43,11 @@ func numbersOf(list []int) (numbers []uint32) {
 
 // newReadSearch reads a configuration of MCReads.tla, and handles what that module adds to MC.tla.
 func newReadSearch(t *testing.T, cfg string) (*readSearch, []*Cell) {
-	var modules string
-	for _, name := range []string{"MC", "MCReads"} {
-		text, err := os.ReadFile(filepath.Join(spec, name+".tla"))
+	dir, modules := t.TempDir(), ""
+	for _, name := range []string{"MultiPaxos.tla", "MC.tla", "MCReads.tla"} {
+		text, err := os.ReadFile(filepath.Join(spec, name))
 		require.NoError(t, err)
+		require.NoError(t, os.WriteFile(filepath.Join(dir, name), text, 0o644))
 		modules += string(text) + "\n"
 	}
 	text, err := os.ReadFile(filepath.Join(spec, cfg))
@@ -62,13 +63,8 @@ func newReadSearch(t *testing.T, cfg string) (*readSearch, []*Cell) {
 	led := strings.Contains(plain, "INIT LedInit")
 	plain = strings.NewReplacer("INIT LookInit", "INIT ProposedInit", "INIT LookMembersInit", "INIT MembersInit",
 		"INIT LedInit", "INIT Init").Replace(plain)
-	dir := t.TempDir()
-	main, err := os.ReadFile(filepath.Join(spec, "MultiPaxos.tla"))
-	require.NoError(t, err)
-	for name, text := range map[string]string{"MultiPaxos.tla": string(main), "M.tla": modules, "M.cfg": plain} {
-		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644))
-	}
-	c, err := ReadConfig(filepath.Join(dir, "M.tla"), filepath.Join(dir, "M.cfg"))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "M.cfg"), []byte(plain), 0o644))
+	c, err := ReadConfig(filepath.Join(dir, "MCReads.tla"), filepath.Join(dir, "M.cfg"))
 	require.NoError(t, err)
 	s := &readSearch{c: c, w: newWorker(c, newInterner()), only: map[string][]Address{}}
 	if strings.Contains(plain, "NEXT LookReplacedNext") {
