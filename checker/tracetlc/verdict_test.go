@@ -81,7 +81,7 @@ func TestVerdictNeedsAReportOnEachSegment(t *testing.T) {
 	require.Equal(t, []Verdict{{Name: "idle", Events: 4}}, verdicts)
 
 	for output, exitCode := range map[string]int{
-		good: 1, good + "<<1>>\n": 0, reports(4, firstPassed): 0, reports(5, firstPassed, secondPassed): 0,
+		good: 1, good + "<<" + firstPassed + "\n": 0, reports(4, firstPassed): 0, reports(5, firstPassed, secondPassed): 0,
 		violatedAt(0, 1): 13, violatedAt(3, 1): 13, violatedAt(1, 0): 13, good + framed(2114, "Deadlock"): 11,
 	} {
 		_, err := judge(output, exitCode)
