@@ -268,7 +268,7 @@ func (s *Set) classify(all scope, added []*definition, inModels map[string]strin
 		parts[d.name] = !d.helper
 	}
 	user := users(all, added, parts)
-	hasVerdict := map[string]bool{} // by itself, or through all its parts
+	hasVerdict := map[string]bool{} // A conjunction has one if all its parts do.
 	for _, d := range added {
 		skipped := Skipped{Name: d.name}
 		lacksVerdict := func(part string) bool { return isName(part) && !hasVerdict[part] }
