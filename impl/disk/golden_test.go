@@ -57,12 +57,12 @@ func TestGolden(t *testing.T) {
 				compareGolden(t, folder, golden.stored)
 			}
 			old := &Memory{}
-			entries, err := os.ReadDir(folder)
+			paths, err := filepath.Glob(filepath.Join(folder, "[^.]*"))
 			require.NoError(t, err)
-			for _, e := range entries {
-				bytes, err := os.ReadFile(filepath.Join(folder, e.Name()))
+			for _, path := range paths {
+				bytes, err := os.ReadFile(path)
 				require.NoError(t, err)
-				old.files = append(old.files, &memoryFile{name: e.Name(), bytes: bytes})
+				old.files = append(old.files, &memoryFile{name: filepath.Base(path), bytes: bytes})
 			}
 			log, err := Open(old, node)
 			require.NoError(t, err)
