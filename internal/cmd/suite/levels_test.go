@@ -1,8 +1,11 @@
 package main
 
 import (
+	"fmt"
 	"io"
+	"os/exec"
 	"regexp"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -35,6 +38,14 @@ func TestOtherModulesRunEveryLevel(t *testing.T) {
 			assert.Equal(t, allLevels, m[1], p.name)
 		}
 	}
+}
+
+// A user who is short of memory may allow only one package at a time.
+func TestOverlapYieldsToFlagsOfUser(t *testing.T) {
+	t.Setenv("GOFLAGS", "-p=1")
+	flags, err := exec.Command("sh", "-ec", overlap+"go env GOFLAGS").Output()
+	require.NoError(t, err)
+	assert.Equal(t, fmt.Sprintf("-p=%d -p=1\n", runtime.GOMAXPROCS(0)+1), string(flags))
 }
 
 func TestPrintedCommandKeepsFlagsOfPart(t *testing.T) {
