@@ -16,7 +16,7 @@ func TestProtocolTestsThatCompileMutantsAreSkipped(t *testing.T) {
 	skipped := protocolTestFlags[slices.Index(protocolTestFlags, "-test.skip")+1]
 	test := regexp.MustCompile(`(?ms)^func (Test\w+)\(.*?^}`)
 
-	paths, err := filepath.Glob("../../impl/paxos/*_test.go")
+	paths, err := filepath.Glob("../../impl/paxos/[^.]*_test.go")
 	require.NoError(t, err)
 	require.NotEmpty(t, paths)
 	for _, path := range paths {

@@ -40,7 +40,7 @@ func TestSourceDoesNotDependOnCheckoutOrHost(t *testing.T) {
 		"ignores a container's CPU quota: use runtime.GOMAXPROCS(0)": regexp.MustCompile(`runtime\.NumCPU\b`),
 
 		"also matches an editor's lock: begin the file's name with [^.]": regexp.MustCompile(
-			`Glob\((.*["/]\*\.(go|tla|cfg|diff|md)"|.*testdata.*["/]\*[.\w]*"\))|\n//go:embed (.*[ /])?\*`),
+			`Glob\((.*["/]\*\w*\.(go|tla|cfg|diff|md)"|.*(testdata|"\.\.).*["/]\*[.\w]*"\))|\n//go:embed (.*[ /])?\*`),
 
 		"also finds a user's files: use testenv.WalkProject": regexp.MustCompile(`WalkDir\((os\.DirFS\()?"\.\.[./]*"`),
 	}
