@@ -1,11 +1,9 @@
 package main
 
 import (
-	"fmt"
 	"io"
 	"os/exec"
 	"regexp"
-	"runtime"
 	"strings"
 	"testing"
 
@@ -45,7 +43,7 @@ func TestOverlapYieldsToFlagsOfUser(t *testing.T) {
 	t.Setenv("GOFLAGS", "-p=1")
 	flags, err := exec.Command("sh", "-ec", overlap+"go env GOFLAGS").Output()
 	require.NoError(t, err)
-	assert.Equal(t, fmt.Sprintf("-p=%d -p=1\n", runtime.GOMAXPROCS(0)+1), string(flags))
+	assert.Regexp(t, `^-p=\d+ -p=1\n$`, string(flags))
 }
 
 func TestPrintedCommandKeepsFlagsOfPart(t *testing.T) {

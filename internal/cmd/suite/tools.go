@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"multipaxos/checker/host"
 	"multipaxos/checker/tlc"
 	"multipaxos/internal/system/install"
 	"multipaxos/internal/system/netns"
@@ -31,7 +32,14 @@ var (
 		return err
 	}}
 
-	z3 = &tool{programs: []*install.Program{install.Z3}}
+	z3 = &tool{programs: []*install.Program{install.Z3}, find: func(ctx context.Context) error {
+		cmd := exec.CommandContext(ctx, "z3", "--version")
+		if out, err := cmd.CombinedOutput(); err != nil {
+			return &host.MissingToolError{Tool: cmd.Path, Hint: "cannot start: " +
+				cmp.Or(host.LastLine(out), err.Error()) + "; repair this z3, or put another first on PATH"}
+		}
+		return nil
+	}}
 
 	python = &tool{optional: true, find: func(ctx context.Context) error {
 		if exec.CommandContext(ctx, "python3", "-c", "import ensurepip").Run() != nil {
