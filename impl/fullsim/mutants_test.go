@@ -69,7 +69,7 @@ func requireTestFinds(t *testing.T, m mutant.Mutant, pkg, test string) {
 	binary, err := target.BuildAll(t.Context(), []mutant.Mutant{m})
 	require.NoError(t, err)
 	for id, want := range map[string]string{mutant.None: "--- PASS: ", m.ID: "--- FAIL: "} {
-		cmd, err := binary.Command(t.Context(), id, "-test.v", "-test.short", "-test.run=^"+test+"$")
+		cmd, err := binary.Command(t.Context(), id, "-test.v", "-test.run=^"+test+"$")
 		require.NoError(t, err)
 		output, _ := cmd.CombinedOutput()
 		require.Contains(t, string(output), want+test+" ")

@@ -34,8 +34,8 @@ type workload struct {
 var workloads = []workload{
 	{"impl/batch", []string{"-test.run=^TestRandomSequences$", "-seeds=1000000"}, []string{"impl/batch"}, 0.125},
 	{"impl/disk", []string{"-test.run=^TestRandomSequences$", "-seeds=1000000"}, []string{"impl/disk"}, 0.125},
-	{"impl/httpapi", []string{"-test.run=^TestRandom", "-test.short", "-test.failfast"}, []string{"impl/httpapi"}, 1},
-	{"impl/transport", []string{"-test.run=^TestRandom", "-test.short", "-test.failfast"}, []string{"impl/transport"}, 1},
+	{"impl/httpapi", []string{"-test.run=^TestRandom", "-test.failfast"}, []string{"impl/httpapi"}, 1},
+	{"impl/transport", []string{"-test.run=^TestRandom", "-test.failfast"}, []string{"impl/transport"}, 1},
 	{"impl/transfer", []string{"-test.run=UnderFaults$"}, []string{"impl/transfer"}, 0.125},
 	{"impl/fullsim", []string{"-test.run=^TestSeeds$", "-seeds=1000000", "-shrink=0"},
 		[]string{"impl/member", "impl/internal/member/*", "impl/batch", "impl/disk", "impl/transfer"}, 0.875},

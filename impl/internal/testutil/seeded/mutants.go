@@ -13,8 +13,8 @@ import (
 )
 
 // KillMutants checks that the random tests of a package detect each mutant in its testdata/mutants.
-// The header killed-by names the test, in which a seed of the commit level must fail. dir is the
-// package's directory, relative to the module's root.
+// The header killed-by names the test, in which a seed must fail. dir is the package's directory,
+// relative to the module's root.
 func KillMutants(t *testing.T, dir string) {
 	mutants, err := mutant.Load(os.DirFS("."), "testdata/mutants")
 	require.NoError(t, err)
@@ -26,8 +26,7 @@ func KillMutants(t *testing.T, dir string) {
 		t.Run(m.ID, func(t *testing.T) {
 			// Seeds do not fix the order of goroutines, so a mutant may need more than one round.
 			test := m.Header["killed-by"]
-			cmd, err := binary.Command(t.Context(), m.ID, "-test.run=^"+test+"$", "-test.short", "-test.count=10",
-				"-test.failfast")
+			cmd, err := binary.Command(t.Context(), m.ID, "-test.run=^"+test+"$", "-test.count=10", "-test.failfast")
 			require.NoError(t, err)
 			outcome, err := mutant.RunTest(t.Context(), cmd, ".", 0)
 			require.NoError(t, err)
