@@ -313,6 +313,14 @@ func TestCampaignIsLateUntilANewSlotIsExecuted(t *testing.T) {
 	require.False(t, campaignsLate(t, n))
 }
 
+// A checkpoint discards the votes, so the last vote does not show how far the disk reaches.
+func TestCampaignIsLateAfterACheckpoint(t *testing.T) {
+	n := voter(config(3), 1, Durable{Slot: 5, Scouted: Ballot{1, 1}, BallotNum: Ballot{1, 1}})
+	require.True(t, campaignsLate(t, n))
+	receive(t, n, 2, Decision{5, red})
+	require.False(t, campaignsLate(t, n))
+}
+
 func TestOnlyMemberDoesNotCampaignLate(t *testing.T) {
 	n := voter(config(1), 1, Durable{Scouted: Ballot{1, 1}, BallotNum: Ballot{1, 1}})
 	require.Equal(t, []Alarm{{Timer{n.Replica.ID(), ElectionTimeout}, 0}}, receive(t, n, 1, Stalled{}).Alarms)
