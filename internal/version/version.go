@@ -25,7 +25,7 @@ import (
 // absolute paths of their check programs:
 //
 //	go test ./checker/linear/histories -run Variants -args -releases OLD,NEW
-const Release = 15
+const Release = 16
 
 // Long returns what the programs print for --version, such as "0123456 (release 5)".
 func Long() string { return fmt.Sprintf("%s (release %d)", String(), Release) }
