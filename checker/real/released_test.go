@@ -70,7 +70,8 @@ func TestReleasedData(t *testing.T) {
 		banks = append(banks, "02fc80b/large")
 		samples = append(samples, "ec2802d/kv", "cb8ad01/bank", "cb8ad01/kv", "d858aef/bank", "d858aef/kv",
 			"ad86d73/bank", "ad86d73/kv", "efd68b9/bank", "efd68b9/kv", "5bd2f91/bank", "5bd2f91/kv",
-			"325d321/bank", "325d321/kv", "6034a82/bank", "6034a82/kv", "b89d4b1/bank", "b89d4b1/kv", "72260e1/kv")
+			"325d321/bank", "325d321/kv", "6034a82/bank", "6034a82/kv", "b89d4b1/bank", "b89d4b1/kv", "72260e1/kv",
+			"e62f436/kv")
 	}
 	for _, name := range banks {
 		t.Run(name, func(t *testing.T) {

@@ -25,7 +25,7 @@ var recordFrom = flag.String("record-from", "",
 // releasesWithPrograms have a program.go, a cluster.toml and a commands.txt in testdata.
 var releasesWithPrograms = []string{
 	"cb8ad01", "d858aef", "ad86d73", "efd68b9", "5bd2f91", "325d321", "6034a82", "b89d4b1", "72260e1", "e0d972f",
-	"cfda13b",
+	"cfda13b", "e62f436",
 }
 
 func requireReleasedResult(t *testing.T, path, got string) {

@@ -27,7 +27,7 @@ func TestLongReleasedConfigurationsKeepTheirResults(t *testing.T) {
 	for _, dir := range []string{
 		release3, "testdata/release4", "testdata/release5", "testdata/release6", "testdata/release7",
 		"testdata/release8", "testdata/release9", "testdata/release10", "testdata/release11", "testdata/release12",
-		"testdata/release13", "testdata/release14",
+		"testdata/release13", "testdata/release14", "testdata/release15",
 	} {
 		t.Run(filepath.Base(dir), func(t *testing.T) {
 			var out bytes.Buffer
