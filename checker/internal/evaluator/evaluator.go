@@ -62,7 +62,8 @@ func Start(ctx context.Context, o Options) (*Evaluator, error) {
 	toolbox, err := tlc.Find(ctx, os.Stderr)
 	if err != nil {
 		return nil, err
-	} else if filepath.Base(toolbox.Jar) != toolcache.JarName {
+	}
+	if filepath.Base(toolbox.Jar) != toolcache.JarName {
 		return nil, ErrOtherJar
 	}
 	dir, err := os.MkdirTemp("", "evaluator-")
@@ -77,7 +78,8 @@ func Start(ctx context.Context, o Options) (*Evaluator, error) {
 		"-cp", "classes" + string(os.PathListSeparator) + toolbox.Jar,
 		"tlc2.tool.impl.Evaluator", "StreamFormulas", strings.Join(variables, " ")}, kinds...)...)
 	stderr := &bounded.Tail{Limit: 4 << 10}
-	if cmd.Dir, cmd.Env, cmd.Stderr = dir, append(os.Environ(), "LC_ALL=C.UTF-8"), stderr; o.Prints != nil {
+	cmd.Dir, cmd.Env, cmd.Stderr = dir, append(os.Environ(), "LC_ALL=C.UTF-8"), stderr
+	if o.Prints != nil {
 		cmd.Stderr = io.MultiWriter(stderr, o.Prints)
 	}
 	host.EndWithUs(cmd)
@@ -92,7 +94,8 @@ func Start(ctx context.Context, o Options) (*Evaluator, error) {
 		if err == nil {
 			err = cmd.Start()
 		}
-		if started <- err; err == nil {
+		started <- err
+		if err == nil {
 			_ = cmd.Wait()
 		}
 	}()
@@ -141,21 +144,26 @@ type Span struct {
 	// Allowance is the cost that the property may have for each event, on average. The unit is about
 	// one expression. A property that costs more skips events, but never the last one.
 	Allowance int
+
+	// MaxCost limits the cost of one evaluation, unless it is 0. A property that exceeds the limit is
+	// abandoned: it skips the rest of the span, even the last event.
+	MaxCost int
 }
 
 // A Result is what the evaluator has found for one property.
 type Result struct {
-	Seq     uint64   // the first event after which it found the property not to be TRUE, or 0
-	Failed  bool     // the property has no value there
-	Held    uint64   // the last event before Seq after which the property is known to hold
-	Skipped int      // the number of events that were skipped
-	Cost    int      // in the unit of Span.Allowance
-	Lines   []string // with Span.Explain, the witnesses and the values that make the property false
+	Seq       uint64   // the first event after which it found the property not to be TRUE, or 0
+	Failed    bool     // the property has no value there
+	Held      uint64   // the last event before Seq after which the property is known to hold
+	Skipped   int      // the number of events that were skipped
+	Abandoned bool     // an evaluation has exceeded Span.MaxCost
+	Cost      int      // in the unit of Span.Allowance
+	Lines     []string // with Span.Explain, the witnesses and the values that make the property false
 }
 
 // Evaluate evaluates the properties on a run. It takes a span for each property, by name.
 //
-// A request is one byte, five integers for each property, and the run with its length. The response
+// A request is one byte, six integers for each property, and the run with its length. The response
 // is a line for each property, and a line with the CPU time.
 func (x *Evaluator) Evaluate(r *Run, spans map[string]Span) (map[string]Result, error) {
 	request, constants := []byte{0}, r.constants()
@@ -166,7 +174,7 @@ func (x *Evaluator) Evaluate(r *Run, spans map[string]Span) (map[string]Result, 
 	}
 	for _, p := range x.properties {
 		s := spans[p.Name]
-		add(bit(p.Step), bit(s.Explain), int(s.From), int(min(s.To, r.Events)), s.Allowance)
+		add(bit(p.Step), bit(s.Explain), int(s.From), int(min(s.To, r.Events)), s.Allowance, s.MaxCost)
 	}
 	add(len(constants) + len(r.b) + 1)
 	// Java takes one event even if all spans are empty, so the run gets a spare event.
@@ -175,11 +183,12 @@ func (x *Evaluator) Evaluate(r *Run, spans map[string]Span) (map[string]Result, 
 	for _, p := range x.properties {
 		var found Result
 		line, errRead := x.responses.ReadString('\n')
-		_, errScan := fmt.Sscan(line, &found.Seq, &found.Failed, &found.Held, &found.Skipped, &found.Cost)
+		_, errScan := fmt.Sscan(line, &found.Seq, &found.Failed, &found.Held, &found.Skipped, &found.Abandoned, &found.Cost)
 		if _, lines, _ := strings.Cut(strings.TrimSpace(line), "\t"); lines != "" {
 			found.Lines = append(strings.Split(lines, "\t"), r.legend(lines)...)
 		}
-		results[p.Name], err = found, errors.Join(err, errRead, errScan)
+		results[p.Name] = found
+		err = errors.Join(err, errRead, errScan)
 	}
 	if _, errScan := fmt.Fscanln(x.responses, &x.CPU); err != nil || errScan != nil {
 		return nil, x.stop()
@@ -210,11 +219,17 @@ func (w *Run) legend(text string) (lines []string) {
 // events for an earlier failure.
 func (x *Evaluator) First(r *Run, spans map[string]Span) (map[string]Result, error) {
 	results, err := x.Evaluate(r, spans)
+	if err != nil {
+		return nil, err
+	}
 	for name, found := range results {
-		for held := found.Held; err == nil && found.Skipped > 0 && held+1 < found.Seq; {
-			var probe map[string]Result
+		for held := found.Held; found.Skipped > 0 && held+1 < found.Seq; {
 			middle := (held + found.Seq) / 2
-			if probe, err = x.Evaluate(r, map[string]Span{name: {From: middle, To: middle}}); probe[name].Seq == 0 {
+			probe, err := x.Evaluate(r, map[string]Span{name: {From: middle, To: middle, MaxCost: spans[name].MaxCost}})
+			if err != nil {
+				return nil, err
+			}
+			if probe[name].Seq == 0 {
 				held = middle
 			} else {
 				found.Seq, found.Failed = probe[name].Seq, probe[name].Failed
@@ -222,5 +237,5 @@ func (x *Evaluator) First(r *Run, spans map[string]Span) (map[string]Result, err
 		}
 		results[name] = found
 	}
-	return results, err
+	return results, nil
 }

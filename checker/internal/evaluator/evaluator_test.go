@@ -86,7 +86,18 @@ CONSTANT k
 Only == {k}
 Sum == Only \cup {0}
 ====
+---- MODULE Steps ----
+VARIABLES now, old
+Gain == now' \ old
+====
+Copies == INSTANCE Steps WITH now <- {<<crashes>>}, old <- {<<crashes>>}
 With(k) == INSTANCE Inner
+Weight(n) == 100 * n + Cardinality(DOMAIN replica[n].decisions)
+Light(n) == Weight(n) < 100 * n + 1
+Both(n) == <<n, crashes>>
+Size(set) == Cardinality(set) + crashes
+Grew(set) == Size(set) > Size(msgs)
+Slowly(now, old) == now \ old
 `
 
 // startWith starts an evaluator. A formula with a prime is about steps. Each formula is its own name.
@@ -131,9 +142,17 @@ func TestEvaluator(t *testing.T) {
 		renamed   = `Members = Other!Members \/ Members = Other!Members`
 		implicit  = `With(1)!Sum = With(2)!Sum`
 		tooSmall  = `Touched(replica) = {} \/ Touched(replica) # {} \/ crashes' < 0`
+
+		endless  = `Cardinality(msgs) < 20 \/ \A a, b, c \in 1 .. 100000 : a + b + c > crashes`
+		sent     = `[\A m \in msgs' \ msgs : m.type = "Accept" => m.slot # 9]_vars`
+		sameGain = `msgs' \ msgs = Slowly(msgs', msgs) /\ answers' \ answers = Slowly(answers', answers)`
+		unlike   = `Copies!Gain = {} /\ crashes' = 0`
+		compares = `\A a, b \in Nodes : a < b => Both(a) = Both(b)`
+		passesOn = `\A n \in Members : n = 2 /\ {1, 3} \subseteq Members => Light(n) \/ Light(n + 1)`
+		primed   = `~Grew(msgs')`
 	)
 	all := []string{fewSlots, fewSent, pairs, nested, never, named, grows, quiet, undefined, three, renamed, tooSmall,
-		followers, implicit}
+		followers, implicit, endless, sent, sameGain, unlike, compares, passesOn, primed}
 	x, run := startWith(t.Context(), t, all...), simulate(t, 3, sim.Faults{})
 	evaluate := func(run *Run, formula string, span Span) Result {
 		results, err := x.Evaluate(run, map[string]Span{formula: span})
@@ -143,7 +162,7 @@ func TestEvaluator(t *testing.T) {
 	whole := Span{From: 1, To: run.Events, Allowance: 1 << 30, Explain: true}
 
 	t.Run("skipping the events that change nothing relevant changes no result", func(t *testing.T) {
-		for _, formula := range []string{fewSlots, fewSent, nested, never, named, grows, quiet, renamed} {
+		for _, formula := range []string{fewSlots, fewSent, nested, never, named, grows, quiet, renamed, sent} {
 			first := evaluate(run, formula, whole)
 			require.NotZero(t, first.Seq, formula)
 			require.False(t, first.Failed, formula)
@@ -177,6 +196,27 @@ func TestEvaluator(t *testing.T) {
 		require.NoError(t, err)
 		assert.Equal(t, exact, first[fewSent].Seq)
 	})
+	t.Run("an abandoned evaluation is neither true nor a violation", func(t *testing.T) {
+		limited := whole
+		limited.MaxCost = 10_000
+		found := evaluate(run, endless, limited)
+		assert.True(t, found.Abandoned)
+		assert.Zero(t, found.Seq)
+		assert.False(t, found.Failed)
+		assert.NotZero(t, found.Held)
+		assert.Equal(t, int(run.Events-found.Held), found.Skipped)
+
+		assert.Equal(t, evaluate(run, fewSent, whole), evaluate(run, fewSent, limited))
+		assert.True(t, evaluate(run, undefined, limited).Failed)
+	})
+	t.Run("the new messages of a step are cheap, and exact", func(t *testing.T) {
+		exact := evaluate(run, sent, whole).Seq
+		found := evaluate(run, sent, Span{From: 1, To: run.Events, Allowance: 20})
+		assert.Equal(t, exact, found.Seq)
+		assert.Zero(t, found.Skipped)
+		assert.Zero(t, evaluate(run, sameGain, whole).Seq)
+		assert.Zero(t, evaluate(run, unlike, whole).Seq)
+	})
 	t.Run("an explanation names the clients and disks that TLC has renumbered", func(t *testing.T) {
 		renumbered := &Run{clients: map[int]int{1: 1, 7: 2, 9: 3}, disks: map[int]int{2: 2, 4: 8, 9: 5}}
 		assert.Equal(t, []string{"clientID 2 is the trace's client c7", "disk 8 is the trace's disk 4"},
@@ -188,6 +228,9 @@ func TestEvaluator(t *testing.T) {
 			never:  `^n = 3\n(Members = .*\n)?replica\[3\].slot = \d +\(before this event: 1\)\nreplica\[3\].first = 1$`,
 			named:  `^Active = {\d} +\(before this event: {}\)$`,
 
+			compares:  `^a = 1, b = 2\nBoth\(1\) = <<1, 0>>\nBoth\(2\) = <<2, 0>>$`,
+			passesOn:  `(?s)^n = 2\n.*Weight\(\(2 ?\+ ?1\)\) = 30[1-9]`,
+			primed:    `^msgs gains .*\nSize\(msgs\) = 2\nSize\(msgs\)' = 3\n`,
 			followers: `^n = 1\nActive = \{1\} +\(before this event: {}\)$`,
 			fewSent:   `^(msgs gains \[.*\]\n)+msgs now has 10\d elements$`,
 		} {

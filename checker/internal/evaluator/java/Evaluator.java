@@ -20,11 +20,11 @@ public final class Evaluator {
     // One formula's part of the request.
     private final ExprNode formula;
     private final boolean isStep, explain;
-    private final int from, to, allowance;
+    private final int from, to, allowance, maxCost;
 
     // Its part of the response.
     private int seq, held, skipped;
-    private boolean failed;
+    private boolean failed, abandoned;
     private long cost;
     private List<String> lines = List.of();
 
@@ -42,6 +42,7 @@ public final class Evaluator {
         from = in.readInt();
         to = in.readInt();
         allowance = in.readInt();
+        maxCost = in.readInt();
         held = Math.max(from - 1, 0);
     }
 
@@ -69,8 +70,8 @@ public final class Evaluator {
                 }
             }
             StringJoiner response = new StringJoiner("\n", "", "\n" + system.getProcessCpuTime());
-            all.forEach(e -> response.add(e.seq + " " + e.failed + " " + e.held + " " + e.skipped + " " + e.cost + "\t"
-                    + String.join("\t", e.lines)));
+            all.forEach(e -> response.add(e.seq + " " + e.failed + " " + e.held + " " + e.skipped + " " + e.abandoned
+                    + " " + e.cost + "\t" + String.join("\t", e.lines)));
             out.println(response);
         }
     }
@@ -93,6 +94,9 @@ public final class Evaluator {
             // The next step begins where this step ends, so the variables that changed differ too.
             stale = isStep ? lastChange : 0;
             held = event;
+        } else if (abandoned) { // Later states are larger still, so the formula leaves this run.
+            skipped += to - event + 1;
+            return false;
         } else {
             seq = changedAt;
             if (explain && !failed) {
@@ -102,12 +106,13 @@ public final class Evaluator {
         return seq == 0 && event < to;
     }
 
-    /** Evaluates the formula. An error counts as FALSE, and the replay then describes the error. */
+    /** Reports whether the formula is TRUE. If it fails instead, the replay describes the error. */
     private boolean holds(TLCState before, TLCState after, Interpreter tlc) {
         try {
-            return ((BoolValue) tlc.evaluate(formula, before, after)).val;
+            return ((BoolValue) tlc.evaluate(formula, before, after, maxCost)).val;
         } catch (RuntimeException | StackOverflowError e) {
-            failed = true;
+            abandoned = tlc.abandoned; // TLC may have wrapped the exception in one of its own.
+            failed = !abandoned;
             return false;
         } finally {
             read = tlc.read;

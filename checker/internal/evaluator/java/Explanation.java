@@ -2,6 +2,7 @@ package tlc2.tool.impl;
 
 import java.util.*;
 import java.util.function.*;
+import java.util.regex.*;
 import java.util.stream.Collectors;
 import tla2sany.semantic.*;
 import tlc2.tool.*;
@@ -16,7 +17,17 @@ import tlc2.value.impl.*;
 final class Explanation implements ToolGlobals {
     private static final int MAX_READS = 1000, MAX_LINES = 24, MAX_WIDTH = 200;
 
-    /** A named set or a part of a variable, such as acceptor[1].first, with its value in any state. */
+    /** The operands of these modules' operators, such as + and Len, explain more than the results. */
+    private static final Set<String> STANDARD = Set.of("Naturals", "Integers", "Sequences", "FiniteSets", "Bags", "TLC");
+
+    /** The values that are worth a line. Others are Booleans, or lazy and perhaps infinite. */
+    private static final List<Class<?>> SHOWN = List.of(IntValue.class, StringValue.class, SetEnumValue.class,
+            IntervalValue.class, RecordValue.class, TupleValue.class, FcnRcdValue.class);
+
+    /** Matches a string, or a name that is not the field of a record. */
+    private static final Pattern NAME = Pattern.compile("\"[^\"]*\"|(?<![.\\w])\\w++(?!\\s*\\|->)");
+
+    /** A helper or a part of a variable, such as acceptor[1].first, with its value in any state. */
     private static final class Read {
         final String name, selectors;
         final Function<TLCState, Value> value;
@@ -33,7 +44,11 @@ final class Explanation implements ToolGlobals {
 
         boolean differs(TLCState before, TLCState after) {
             Value old = in(before), now = in(after);
-            return old == null || now == null ? old != now : !old.equals(now);
+            try {
+                return old == null || now == null ? old != now : !old.equals(now);
+            } catch (RuntimeException e) { // TLC refuses to compare values of different types.
+                return true;
+            }
         }
 
         /** Returns null if the state lacks this part. */
@@ -95,7 +110,7 @@ final class Explanation implements ToolGlobals {
     /** Returns a line with the witnesses, and a line for each value. Changed values come first. */
     List<String> lines(ExprNode formula, boolean isStep) {
         tlc.explanation = this;
-        tlc.evaluate(formula, isStep ? before : after, after);
+        tlc.evaluate(formula, isStep ? before : after, after, 0);
         tlc.explanation = null;
         Frame root = current;
         root.merge(root.last);
@@ -158,7 +173,7 @@ final class Explanation implements ToolGlobals {
         current = frame;
         frame.value = evaluation.get();
         if (application != null) {
-            tlc.explanation = null; // The rules may evaluate a named set in another state.
+            tlc.explanation = null; // The rules may evaluate a helper in another state.
             interpret(application, frame);
             tlc.explanation = this;
         }
@@ -203,12 +218,52 @@ final class Explanation implements ToolGlobals {
             frame.self = frame.self.select("[" + frame.last.value + "]", frame.last.value);
         } else if (operator.getKind() == ASTConstants.VariableDeclKind && frame.last == null) {
             frame.self = new Read(operator.getName().toString(), "", state -> (Value) state.lookup(operator.getName()));
-        } else if (frame.value instanceof SetEnumValue && e.getLevel() > 0 && tlc.isNamed(e)) {
-            String arguments = Arrays.stream(e.getArgs()).map(a -> a.getTreeNode().getHumanReadableImage())
+        } else if (isHelper(e, frame)) {
+            String arguments = Arrays.stream(e.getArgs()).map(a -> source(a, frame.context))
                     .collect(Collectors.joining(", "));
-            frame.self = new Read(operator.getName() + (arguments.isEmpty() ? "" : "(" + arguments + ")"), "",
-                    state -> (Value) tlc.eval(e, frame.context, state));
-            frame.last = null;
+            if (!arguments.contains("'")) { // With a primed argument, the helper has no value in one state.
+                frame.self = new Read(operator.getName() + (arguments.isEmpty() ? "" : "(" + arguments + ")"), "",
+                        state -> (Value) tlc.eval(e, frame.context, state));
+                frame.last = null;
+            }
+        }
+    }
+
+    /** Reports whether e is a definition that has computed a value from a state, like Members or Now(n). */
+    private static boolean isHelper(OpApplNode e, Frame frame) {
+        ModuleNode module = Interpreter.moduleOf(e);
+        if (module == null || STANDARD.contains(module.getName().toString()) || frame.last == null) {
+            return false;
+        }
+        Read body = frame.last.self;
+        boolean isPartOfVariable = body != null && !body.selectors.isEmpty();
+        return e.getLevel() == LevelConstants.VariableLevel && !isPartOfVariable
+                && SHOWN.stream().anyMatch(type -> type.isInstance(frame.value));
+    }
+
+    /** Returns the source of e with its bound names replaced, so that Now(1) and Now(2) get two lines. */
+    private static String source(SemanticNode e, Context context) {
+        Map<String, String> meanings = new HashMap<>();
+        addMeanings(e, context, meanings);
+        return NAME.matcher(e.getTreeNode().getHumanReadableImage())
+                .replaceAll(name -> Matcher.quoteReplacement(meanings.getOrDefault(name.group(), name.group())));
+    }
+
+    /** Notes what each bound variable, parameter and LET in e stands for. */
+    private static void addMeanings(SemanticNode e, Context context, Map<String, String> meanings) {
+        if (e instanceof OpApplNode && !(((OpApplNode) e).getOperator() instanceof OpDeclNode)) {
+            SymbolNode symbol = ((OpApplNode) e).getOperator();
+            Object bound = context.lookup(symbol);
+            if (bound instanceof LazyValue) {
+                String source = source(((LazyValue) bound).expr, ((LazyValue) bound).con);
+                boolean isOperand = source.matches("[\\w.\\[\\]\"']+");
+                meanings.put(symbol.getName().toString(), isOperand ? source : "(" + source + ")");
+            } else if (bound instanceof Value && symbol.getArity() == 0) {
+                meanings.put(symbol.getName().toString(), text((Value) bound));
+            }
+        }
+        if (e != null && e.getChildren() != null) {
+            Arrays.stream(e.getChildren()).forEach(child -> addMeanings(child, context, meanings));
         }
     }
 }

@@ -13,11 +13,23 @@ import tlc2.value.impl.*;
  */
 @SuppressWarnings("serial") // It is never serialized.
 final class Interpreter extends Tool {
+    /** Comparing so many references takes about as long as evaluating one expression. */
+    private static final int REFERENCES_PER_COST = 64;
+
     /** The variables that the last formula read, as bits by their positions in a state. */
     long read;
 
     /** The last formula's cost, in expressions and elements. Unlike time, it is reproducible. */
     long cost;
+
+    /** Whether the last formula was ended by an exception, because it cost too much. */
+    boolean abandoned;
+
+    /** What the current formula may cost, or 0 if there is no limit. */
+    private long maxCost;
+
+    /** Whether the current formula has already computed a {@link #gain}. */
+    private boolean hasGained;
 
     /** If not null, it is told of every expression. */
     Explanation explanation;
@@ -33,8 +45,10 @@ final class Interpreter extends Tool {
     }
 
     /** Evaluates a formula for a step. For a formula of states, both states are the same. */
-    Value evaluate(ExprNode formula, TLCState from, TLCState to) {
+    Value evaluate(ExprNode formula, TLCState from, TLCState to, long maxCost) {
         read = cost = 0;
+        abandoned = hasGained = false;
+        this.maxCost = maxCost;
         sets = new IdentityHashMap<>(2);
         sets.put(from, new IdentityHashMap<>());
         sets.put(to, new IdentityHashMap<>());
@@ -42,11 +56,12 @@ final class Interpreter extends Tool {
             return eval(formula, Context.Empty, from, to, EvalControl.Clear, CostModel.DO_NOT_RECORD);
         } finally {
             sets = null;
+            this.maxCost = 0;
         }
     }
 
     Value evaluate(String name) {
-        return evaluate(getRootModule().getOpDef(name).getBody(), TLCState.Empty, TLCState.Empty);
+        return evaluate(getRootModule().getOpDef(name).getBody(), TLCState.Empty, TLCState.Empty, 0);
     }
 
     /** Gives StreamRun another value, and computes the constants again. */
@@ -69,6 +84,10 @@ final class Interpreter extends Tool {
     @Override
     public Value eval(SemanticNode e, Context c, TLCState s, TLCState t, int control, CostModel model) {
         cost++;
+        if (maxCost != 0 && cost > maxCost) {
+            abandoned = true;
+            throw new IllegalStateException("the formula costs too much");
+        }
         if (explanation != null) {
             return explanation.follow(e, c, () -> evalImpl(e, c, s, t, control, model));
         }
@@ -95,6 +114,9 @@ final class Interpreter extends Tool {
         Map<SemanticNode, Value> known = kind == ASTConstants.UserDefinedOpKind && sets != null
                 && explanation == null && isNamed(e) ? sets.get(s) : null;
         Value value = known == null ? null : known.get(e);
+        if (value == null && explanation == null && isGain(e)) {
+            value = gain(e.getArgs(), c, s, t, control, model);
+        }
         if (value == null) {
             value = evalApplImpl(e, c, s, t, control, model);
         }
@@ -108,17 +130,61 @@ final class Interpreter extends Tool {
         return value;
     }
 
-    /** Reports whether e has one value in a state: a module's definition, applied to literals. */
-    boolean isNamed(OpApplNode e) {
-        return named.computeIfAbsent(e, key -> {
-            if (e.getOperator().getKind() != ASTConstants.UserDefinedOpKind) {
-                return false;
+    /** Reports whether e subtracts a variable from a primed variable, like msgs' \ msgs. */
+    private static boolean isGain(OpApplNode e) {
+        return applies(e, OPCODE_setdiff) && applies(e.getArgs()[0], OPCODE_prime)
+                && isVariable(((OpApplNode) e.getArgs()[0]).getArgs()[0]) && isVariable(e.getArgs()[1]);
+    }
+
+    private static boolean applies(SemanticNode e, int opcode) {
+        return e instanceof OpApplNode && BuiltInOPs.getOpCode(((OpApplNode) e).getOperator().getName()) == opcode;
+    }
+
+    private static boolean isVariable(SemanticNode e) {
+        return e instanceof OpApplNode && ((OpApplNode) e).getOperator().getKind() == ASTConstants.VariableDeclKind;
+    }
+
+    /**
+     * Subtracts two sets without comparing their values, which is possible because Decoder.add keeps
+     * the old elements and their order. Returns null if the first set has not grown from the second.
+     */
+    private Value gain(SemanticNode[] operands, Context c, TLCState s, TLCState t, int control, CostModel model) {
+        long costBefore = cost;
+        Value first = eval(operands[0], c, s, t, control, model), second = eval(operands[1], c, s, t, control, model);
+        if (!(first instanceof SetEnumValue && second instanceof SetEnumValue && first.isNormalized())) {
+            return null;
+        }
+        ValueVec now = ((SetEnumValue) first).elems, old = ((SetEnumValue) second).elems, gained = new ValueVec();
+        int kept = 0;
+        for (int i = 0; i < now.size(); i++) {
+            if (kept < old.size() && now.elementAt(i) == old.elementAt(kept)) {
+                kept++;
+            } else {
+                gained.addElement(now.elementAt(i));
             }
-            ModuleNode module = ((OpDefNode) e.getOperator()).getOriginallyDefinedInModuleNode();
-            return e.getLevel() <= LevelConstants.VariableLevel && module != null
-                    && module.getOpDef(e.getOperator().getName()) == e.getOperator()
-                    && Arrays.stream(e.getArgs()).allMatch(a -> a instanceof StringNode || a instanceof NumeralNode);
-        });
+        }
+        if (kept < old.size()) {
+            return null;
+        }
+        // One pass is free, however long the run, because decoding the step has taken longer.
+        cost = costBefore + gained.size() + (hasGained ? now.size() / REFERENCES_PER_COST : 0);
+        hasGained = true;
+        return new SetEnumValue(gained, true);
+    }
+
+    /** Reports whether e has one value in a state: a module's definition, applied to literals. */
+    private boolean isNamed(OpApplNode e) {
+        return named.computeIfAbsent(e, key -> moduleOf(e) != null && e.getLevel() <= LevelConstants.VariableLevel
+                && Arrays.stream(e.getArgs()).allMatch(a -> a instanceof StringNode || a instanceof NumeralNode));
+    }
+
+    /** Returns the module that defines the operator of e, or null for any other operator, such as a LET's. */
+    static ModuleNode moduleOf(OpApplNode e) {
+        if (e.getOperator().getKind() != ASTConstants.UserDefinedOpKind) {
+            return null;
+        }
+        ModuleNode module = ((OpDefNode) e.getOperator()).getOriginallyDefinedInModuleNode();
+        return module != null && module.getOpDef(e.getOperator().getName()) == e.getOperator() ? module : null;
     }
 
     // Tool leaves the remaining methods abstract, although it has their implementations.
