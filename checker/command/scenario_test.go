@@ -118,27 +118,23 @@ func TestPorcupineDrawsReadsAndOpenCallsOfAScenario(t *testing.T) {
 }
 
 func TestScenarioWithoutCounterpartKeepsItsHistory(t *testing.T) {
-	for line, commands := range map[int]string{
-		7: addition + "\ninject N3->N2 Prepare bal=(7,N3) slot=1",
-		4: "cluster 3\nbootstrap clean\ncampaign N1 now\ninvoke N1 c1#1 \"add zebra 5\"\nsettle",
-	} {
-		inScenario(t, addition)
-		check(t, "play", "--out", "run", "mine.txt") // none of these files may remain
-		require.NoError(t, os.WriteFile("mine.txt", []byte("# Mine.\n\n"+commands+"\nleave all\n----\n"), 0o644))
-		why := fmt.Sprintf("mine.txt:%d: the run cannot be validated", line)
+	inScenario(t, addition)
+	check(t, "play", "--out", "run", "mine.txt") // none of these files may remain
+	const injected = "# Mine.\n\n" + addition + "\ninject N3->N2 Prepare bal=(7,N3) slot=1\nleave all\n----\n"
+	require.NoError(t, os.WriteFile("mine.txt", []byte(injected), 0o644))
+	const why = "mine.txt:7: the run cannot be validated"
 
-		code, _, stderr := check(t, "play", "--out", "run", "mine.txt")
-		assert.Zero(t, code)
-		assert.Contains(t, stderr, why)
-		assert.Equal(t, []string{"history.html", "history.ndjson", "summary.txt"}, namesIn(t, "run"))
-		assert.Contains(t, textOf(t, "run/history.html"), "add zebra 5")
+	code, _, stderr := check(t, "play", "--out", "run", "mine.txt")
+	assert.Zero(t, code)
+	assert.Contains(t, stderr, why)
+	assert.Equal(t, []string{"history.html", "history.ndjson", "summary.txt"}, namesIn(t, "run"))
+	assert.Contains(t, textOf(t, "run/history.html"), "add zebra 5")
 
-		for args, want := range map[string]int{"verify --tlc": 2, "trace": 2, "page": 2, "verify": 0} {
-			code, _, stderr := check(t, append(strings.Fields(args), "mine.txt")...)
-			assert.Equal(t, want, code, args)
-			assert.Contains(t, stderr, why, args)
-			assert.Equal(t, 1, strings.Count(stderr, "\n"), stderr)
-		}
+	for args, want := range map[string]int{"verify --tlc": 2, "trace": 2, "page": 2, "verify": 0} {
+		code, _, stderr := check(t, append(strings.Fields(args), "mine.txt")...)
+		assert.Equal(t, want, code, args)
+		assert.Contains(t, stderr, why, args)
+		assert.Equal(t, 1, strings.Count(stderr, "\n"), stderr)
 	}
 }
 

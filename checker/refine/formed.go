@@ -8,7 +8,9 @@ import (
 
 // AssumeFormed lets a run begin as the specification does without a founder: each of the voters has
 // a disk with the state before slot 1, and has promised nothing. Call it before the first Step.
+// Step itself does so for a scenario that begins with "bootstrap clean".
 func (v *Validator) AssumeFormed(first paxos.State) {
+	v.formed = true
 	for _, voter := range first.Voters {
 		n := v.nodes[voter.Address]
 		n.Started, n.firstDisk = true, voter.Disk

@@ -47,10 +47,11 @@ func (s *source) recordPast(e *trace.Event, p *nodeState) {
 	}
 }
 
-// addTo adds the past, if there is one, to the start of a segment.
-func (p *past) addTo(start *record) {
+// addTo adds the past, if there is one, to the start of a segment. newNode is the first state of
+// the node n, whose messages belong to the past too.
+func (p *past) addTo(start *record, newNode string) {
 	if p != nil {
-		start.add("msgs", list(`UNION {NewNode(n).out : n \in Nodes} \cup {`, slices.Sorted(maps.Keys(p.messages)), "}"))
+		start.add("msgs", list("UNION {"+newNode+`.out : n \in Nodes} \cup {`, slices.Sorted(maps.Keys(p.messages)), "}"))
 		start.add("answers", list("UNION {", slices.Sorted(maps.Keys(p.answers)), "}"))
 		start.add("crashes", strconv.Itoa(p.crashes))
 	}

@@ -75,7 +75,8 @@ func TestLongStreamedStatesEqualThoseOfTheReplay(t *testing.T) {
 			`invoke N3 c6#1 "add x 1"`, "abandon N3 c6#1", "settle", `invoke N1 c7#1 "add x 1"`, "deliver Propose",
 			"deliver Accept", "deliver Accepted", "drop Decision", "2 times fire N1 Leader Heartbeat",
 			"fire N1 Leader Retransmit"})},
-		"version 3": {firstEvents(t, compressedTrace(t, "../../impl/trace/testdata/kv.v3.ndjson.gz"), 150)},
+		"a clean start": {cleanRun(t)},
+		"version 3":     {firstEvents(t, compressedTrace(t, "../../impl/trace/testdata/kv.v3.ndjson.gz"), 150)},
 	} {
 		t.Run(name, func(t *testing.T) {
 			counts := "0" // The replay takes the largest counts of all its traces.

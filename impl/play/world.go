@@ -50,6 +50,7 @@ type Member struct {
 
 	shelved []paxos.Durable // its other disks; the one that it had last is at the end
 	disks   int             // number of disks that the member has had
+	started bool            // it has run before
 	read    *Call           // its last read
 	reached paxos.Slot      // World.reached when that read began
 
@@ -287,7 +288,7 @@ func (w *World) start(m *Member, seed bool) error {
 	} else {
 		w.move("start %v", m.Address)
 	}
-	w.started = true
+	w.started, m.started = true, true
 	w.print("%v starts", m.Address)
 	cause := trace.Cause{Action: trace.Start, Durable: &m.Disk}
 	return w.step(m, &cause, func(out *paxos.Out) { m.Node = paxos.NewNode(&w.config, m.Address, m.Disk, seed, out) })

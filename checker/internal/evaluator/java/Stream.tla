@@ -7,7 +7,7 @@
 EXTENDS Trace, Earlier
 
 StreamRun == [f \in {"nodes", "every", "window", "maxWindow", "batch", "alpha", "disks", "sessions", "reads",
-                     "founder", "founders", "disksReturn", "clients", "seqs"} |-> 1]
+                     "founder", "founders", "disksReturn", "formed", "clients", "seqs"} |-> 1]
 
 TraceNodes == 1 .. StreamRun.nodes
 TraceCheckpointEvery == StreamRun.every
@@ -27,7 +27,8 @@ TraceSegment(i) == i
 
 \* The first state, as in TraceInit, by variable.
 StreamInit ==
-    LET new == TLCEval([n \in Nodes |-> NewNode(n)])
+    LET joining == IF StreamRun.formed THEN Nodes \ FirstMembers ELSE Nodes
+        new == TLCEval([n \in Nodes |-> FirstStart(n, FirstMembers, joining)])
     IN  [v \in {Roles[i] : i \in DOMAIN Roles} \cup {"disk"} |-> [n \in Nodes |-> new[n][v]]]
         @@ [shelved |-> [n \in Nodes |-> Empty], msgs |-> UNION {new[n].out : n \in Nodes}, answers |-> {}, crashes |-> 0]
 =============================================================================
