@@ -6,7 +6,6 @@ package sany
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/xml"
 	"errors"
@@ -15,6 +14,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"strings"
 
 	"multipaxos/internal/verify/property"
 	"multipaxos/internal/verify/tlamodule"
@@ -75,11 +75,30 @@ func confirm(ctx context.Context, java, jar string, s *property.Set) error {
 	if ctx.Err() != nil || rejected.Match(messages.Bytes()) || rejected.Match(text) {
 		return context.Cause(ctx)
 	}
-	list, listErr := definitions(text)
-	if err := cmp.Or(err, listErr); err != nil {
-		return fmt.Errorf("%s: TLC cannot list the definitions, so a property might be overlooked: %v", s.Root, err)
+	if err != nil {
+		return fmt.Errorf("TLC cannot list the definitions in %s, because Java has failed: %w%s", s.Root, err,
+			reason(messages.String()+"\n"+string(text)))
+	}
+	list, err := definitions(text)
+	if err != nil {
+		return fmt.Errorf("%s: TLC cannot list the definitions, so a property might be overlooked: %w%s", s.Root, err,
+			reason(messages.String()))
 	}
 	return s.Confirm(list)
+}
+
+// reason returns the beginning of Java's output, without stack traces, as the end of a one-line error.
+func reason(output string) string {
+	const maxLines, maxWidth = 6, 200
+	var parts []string
+	for line := range strings.Lines(output) {
+		isStackFrame := strings.HasPrefix(line, "\t")
+		line = strings.TrimSpace(line)
+		if line != "" && !isStackFrame && len(parts) < maxLines {
+			parts = append(parts, fmt.Sprintf("; %.*s", maxWidth, line))
+		}
+	}
+	return strings.Join(parts, "")
 }
 
 // escaped matches a character that SANY writes as a number. XML forbids some, such as the "\f" of TLA+.

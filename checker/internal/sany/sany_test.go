@@ -10,15 +10,25 @@ import (
 	"multipaxos/internal/testutil/testenv"
 )
 
-// The programs true and false stand for a jar whose export prints nothing, or fails.
-func TestFailedExportIsAnError(t *testing.T) {
-	module := filepath.Join(t.TempDir(), "Mine.tla")
+// findWith calls Find with a shell script in place of Java.
+func findWith(t *testing.T, script string) error {
+	dir := t.TempDir()
+	module, java := filepath.Join(dir, "Mine.tla"), filepath.Join(dir, "java")
 	require.NoError(t, os.WriteFile(module, []byte("---- MODULE Mine ----\nFine == TRUE\n====\n"), 0o644))
-	for _, name := range []string{"true", "false"} {
-		program := testenv.NeedProgram(t, name)
-		_, err := Find(t.Context(), "../../../spec", module, func() (string, string, error) { return program, "", nil })
-		require.ErrorContains(t, err, "Mine.tla: TLC cannot list the definitions")
-	}
+	require.NoError(t, os.WriteFile(java, []byte("#!"+testenv.NeedProgram(t, "sh")+"\n"+script), 0o755))
+	_, err := Find(t.Context(), "../../../spec", module, func() (string, string, error) { return java, "", nil })
+	require.Error(t, err)
+	return err
+}
+
+func TestEmptyExportIsAnError(t *testing.T) {
+	require.Regexp(t, `Mine.tla: TLC cannot list the definitions.*; no memory$`, findWith(t, "echo no memory >&2"))
+}
+
+func TestErrorHasJavasReasonInOneLine(t *testing.T) {
+	err := findWith(t, `printf 'Picked up options: %01000d\n\tat a.Frame\n' 0 >&2; echo Two collectors; exit 1`)
+	require.Regexp(t, `^TLC .*Mine.tla, because Java has failed: exit status 1; Picked up options: 0+; Two collectors$`, err)
+	require.Less(t, len(err.Error()), 1000)
 }
 
 func TestExportInAnotherFormatIsAnError(t *testing.T) {
