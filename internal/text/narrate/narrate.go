@@ -58,6 +58,8 @@ func (n *Narrator) Describe(e *trace.Event) string {
 	text := e.Node.String() + " " + n.last.predicate()
 	for _, a := range e.Answers {
 		switch {
+		case a.ClientID != 0 && a.Slot == 0:
+			text += fmt.Sprintf("; client c%d learns that its session has expired", a.ClientID)
 		case a.ClientID != 0:
 			text += fmt.Sprintf("; client c%d gets %s", a.ClientID, Quote(a.Output))
 		case n.ReadOutput != nil:
