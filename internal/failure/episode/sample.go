@@ -29,16 +29,25 @@ var Samplers = []Sampler{
 	func(random *rand.Rand, watcher predicate.NewWatcher) (*runs.Outcome, error) {
 		return SampleShort(SmallClusters[random.IntN(len(SmallClusters))], random, watcher)
 	},
-	func(random *rand.Rand, watcher predicate.NewWatcher) (*runs.Outcome, error) {
-		return Walk{Seed: random.Uint64(), Adapt: func(s runs.Schedule) runs.Schedule {
-			s.Watcher, s.Unjudged = watcher, true
-			return s
-		}}.Run()
-	},
+	sampleWalk,
 	func(random *rand.Rand, watcher predicate.NewWatcher) (*runs.Outcome, error) {
 		return New(random.Uint32()).Extend(random, 0, 24).sample(watcher)
 	},
 	SampleSoak,
+}
+
+// sampleWalk is the Sampler of walks. Half of them have a server's settings.
+func sampleWalk(random *rand.Rand, watcher predicate.NewWatcher) (*runs.Outcome, error) {
+	w := Walk{Seed: random.Uint64()}
+	likeServer := random.IntN(2) == 0
+	w.Adapt = func(s runs.Schedule) runs.Schedule {
+		s.Watcher, s.Unjudged, s.AskAhead = watcher, true, likeServer
+		return s
+	}
+	if likeServer {
+		w = w.WithByteLimits()
+	}
+	return w.Run()
 }
 
 // SampleSoak is the Sampler of long runs with random faults.

@@ -6,7 +6,6 @@ package fuzzinput
 
 import (
 	"bytes"
-	"math/rand/v2"
 	"slices"
 	"time"
 
@@ -152,17 +151,8 @@ func decodeWalk(input []byte) (w episode.Walk) {
 	return w
 }
 
-// walkWithLimits is decodeWalk for a cluster that, like a server, limits its checkpoints and its
-// responses to a node that is behind in bytes. The limits are a few commands, so that they matter.
-func walkWithLimits(input []byte) episode.Walk {
-	w := decodeWalk(input)
-	w.Adapt = func(s runs.Schedule) runs.Schedule {
-		r := rand.New(rand.NewPCG(w.Seed, 1))
-		s.CheckpointBytes, s.CatchupWindow = r.IntN(4)*100, 1+r.IntN(2000)
-		return s
-	}
-	return w
-}
+// walkWithLimits is decodeWalk for a cluster with a server's limits in bytes.
+func walkWithLimits(input []byte) episode.Walk { return decodeWalk(input).WithByteLimits() }
 
 // walkForProbes gets half of the usual probes, to stay well within the time that Go gives an input.
 func walkForProbes(seed uint64) episode.Walk {
