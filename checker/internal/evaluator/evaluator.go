@@ -26,6 +26,7 @@ import (
 	"time"
 
 	"multipaxos/checker/host"
+	"multipaxos/checker/internal/fasttool"
 	"multipaxos/checker/tlc"
 	"multipaxos/internal/system/bounded"
 	"multipaxos/internal/system/toolcache"
@@ -131,6 +132,7 @@ func (o Options) writeModel(dir string) error {
 		config = fmt.Appendf(config, "ACTION_CONSTRAINT StreamFormula%d\n", i)
 	}
 	return errors.Join(errConfig, os.CopyFS(dir, files),
+		os.WriteFile(filepath.Join(dir, "classes", fasttool.Path), fasttool.Class, 0o644),
 		os.Rename(filepath.Join(dir, "java", "Stream.tla"), filepath.Join(dir, "Stream.tla")),
 		os.WriteFile(filepath.Join(dir, "StreamFormulas.tla"), []byte(module+"====\n"), 0o644),
 		os.WriteFile(filepath.Join(dir, "StreamFormulas.cfg"), config, 0o644))

@@ -11,10 +11,12 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/fstest"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/checker/internal/fasttool"
 	"multipaxos/checker/tlc"
 	"multipaxos/fuzz/runs"
 	"multipaxos/impl/sim"
@@ -50,10 +52,13 @@ func compile(t *testing.T, dir string) {
 	}
 	sources, err := filepath.Glob("java/[^.]*.java")
 	require.NoError(t, err)
+	replaced := t.TempDir()
+	require.NoError(t, os.CopyFS(replaced, fstest.MapFS{fasttool.Path: {Data: fasttool.Class}}))
+	classPath := replaced + string(os.PathListSeparator) + toolbox.Jar
 	require.NoError(t, os.RemoveAll(dir))
 	out, err := exec.Command(toolbox.Java, append([]string{"-XX:TieredStopAtLevel=1", "-m",
 		"jdk.compiler/com.sun.tools.javac.Main", "-Xlint:all,-options", "-Werror", "-g:none", "-source", "11",
-		"-target", "11", "-cp", toolbox.Jar, "-d", dir}, sources...)...).CombinedOutput()
+		"-target", "11", "-cp", classPath, "-d", dir}, sources...)...).CombinedOutput()
 	require.NoError(t, err, "%s", out)
 }
 
@@ -150,9 +155,11 @@ func TestEvaluator(t *testing.T) {
 		compares = `\A a, b \in Nodes : a < b => Both(a) = Both(b)`
 		passesOn = `\A n \in Members : n = 2 /\ {1, 3} \subseteq Members => Light(n) \/ Light(n + 1)`
 		primed   = `~Grew(msgs')`
+		excepted = `Tail([[i \in 1 .. 2 |-> crashes] EXCEPT ![2] = -1])[1] = -1`
+		patched  = `\A n \in Members : 1 \in Members => [[m \in Nodes |-> replica[m].slot] EXCEPT ![n] = 0][1] < 2`
 	)
 	all := []string{fewSlots, fewSent, pairs, nested, never, named, grows, quiet, undefined, three, renamed, tooSmall,
-		followers, implicit, endless, sent, sameGain, unlike, compares, passesOn, primed}
+		followers, implicit, endless, sent, sameGain, unlike, compares, passesOn, primed, excepted, patched}
 	x, run := startWith(t.Context(), t, all...), simulate(t, 3, sim.Faults{})
 	evaluate := func(run *Run, formula string, span Span) Result {
 		results, err := x.Evaluate(run, map[string]Span{formula: span})
@@ -162,7 +169,7 @@ func TestEvaluator(t *testing.T) {
 	whole := Span{From: 1, To: run.Events, Allowance: 1 << 30, Explain: true}
 
 	t.Run("skipping the events that change nothing relevant changes no result", func(t *testing.T) {
-		for _, formula := range []string{fewSlots, fewSent, nested, never, named, grows, quiet, renamed, sent} {
+		for _, formula := range []string{fewSlots, fewSent, nested, never, named, grows, quiet, renamed, sent, patched} {
 			first := evaluate(run, formula, whole)
 			require.NotZero(t, first.Seq, formula)
 			require.False(t, first.Failed, formula)
@@ -175,6 +182,7 @@ func TestEvaluator(t *testing.T) {
 	t.Run("a true formula holds, and an error is no violation", func(t *testing.T) {
 		assert.Zero(t, evaluate(run, pairs, whole).Seq)
 		assert.Zero(t, evaluate(run, tooSmall, whole).Seq)
+		assert.Zero(t, evaluate(run, excepted, whole).Seq)
 		assert.True(t, evaluate(run, undefined, whole).Failed)
 	})
 	t.Run("a named set has its own value in each instance", func(t *testing.T) {

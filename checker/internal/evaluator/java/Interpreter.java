@@ -12,7 +12,7 @@ import tlc2.value.impl.*;
  * the formula costs, and computes a named set such as Members only once for each evaluation.
  */
 @SuppressWarnings("serial") // It is never serialized.
-final class Interpreter extends Tool {
+final class Interpreter extends FastTool {
     /** Comparing so many references takes about as long as evaluating one expression. */
     private static final int REFERENCES_PER_COST = 64;
 
@@ -118,7 +118,7 @@ final class Interpreter extends Tool {
             value = gain(e.getArgs(), c, s, t, control, model);
         }
         if (value == null) {
-            value = evalApplImpl(e, c, s, t, control, model);
+            value = super.evalAppl(e, c, s, t, control, model);
         }
         if (kind == ASTConstants.VariableDeclKind) {
             int position = e.getOperator().getName().getVarLoc();
@@ -187,46 +187,9 @@ final class Interpreter extends Tool {
         return module != null && module.getOpDef(e.getOperator().getName()) == e.getOperator() ? module : null;
     }
 
-    // Tool leaves the remaining methods abstract, although it has their implementations.
-
-    @Override
-    protected Value setSource(SemanticNode e, Value value) {
-        return value;
-    }
-
-    @Override
-    protected TLCState getNextStates(Action a, SemanticNode e, ActionItemList rest, Context c, TLCState s, TLCState t,
-            INextStateFunctor found, CostModel model) {
-        return getNextStatesImpl(a, e, rest, c, s, t, found, model);
-    }
-
-    @Override
-    protected TLCState getNextStatesAppl(Action a, OpApplNode e, ActionItemList rest, Context c, TLCState s, TLCState t,
-            INextStateFunctor found, CostModel model) {
-        return getNextStatesApplImpl(a, e, rest, c, s, t, found, model);
-    }
-
-    @Override
-    protected TLCState processUnchanged(Action a, SemanticNode e, ActionItemList rest, Context c, TLCState s,
-            TLCState t, INextStateFunctor found, CostModel model) {
-        return processUnchangedImpl(a, e, rest, c, s, t, found, model);
-    }
-
     @Override
     public TLCState enabled(SemanticNode e, IActionItemList rest, Context c, TLCState s, TLCState t, CostModel model) {
         read = -1; // ENABLED may look up a variable without evalAppl.
-        return enabledImpl(e, (ActionItemList) rest, c, s, t, model);
-    }
-
-    @Override
-    protected TLCState enabledAppl(OpApplNode e, ActionItemList rest, Context c, TLCState s, TLCState t,
-            CostModel model) {
-        return enabledApplImpl(e, rest, c, s, t, model);
-    }
-
-    @Override
-    protected TLCState enabledUnchanged(SemanticNode e, ActionItemList rest, Context c, TLCState s, TLCState t,
-            CostModel model) {
-        return enabledUnchangedImpl(e, rest, c, s, t, model);
+        return super.enabled(e, rest, c, s, t, model);
     }
 }
