@@ -103,17 +103,20 @@ const softMemoryLimit = 7 << 30
 func verifyHistory(_ context.Context, c *cli.Command, path string) error {
 	kind, err := requireKind(path, sniff.History, sniff.OtherHistory, sniff.HistoryFolder, sniff.Histories, sniff.Run,
 		sniff.Journals, sniff.FiledRun, sniff.UnknownFolder, sniff.Scenario)
-	if err == nil && kind == sniff.Scenario {
+	if err != nil {
+		return err
+	}
+	if kind == sniff.Scenario {
 		if sameFile(c.String("html"), path) {
 			return fmt.Errorf("history: --html %s would overwrite the scenario", path)
 		}
-		var run *scenarioRun
-		if run, err = recordToCheck(path); err == nil {
-			path = run.files.History
-		}
-	}
-	if err != nil {
-		return err
+		return checkLoaded(func(l *loader) error {
+			run, err := l.scenario(path)
+			if err != nil {
+				return err
+			}
+			return verifyFiles(c, []string{run.files.History})
+		})
 	}
 	if kind == sniff.Histories && c.String("layout") != "clients" {
 		if c.String("html") != "" {

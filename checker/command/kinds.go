@@ -126,6 +126,12 @@ func firstLine(path string) []byte {
 
 // verifyAny verifies a file or directory of any kind.
 func verifyAny(ctx context.Context, c *cli.Command, path string) error {
+	if fuzzTarget(path) == fuzzSchedule {
+		if err := onlyFlags(c, nil, "on an input of the fuzzer"); err != nil {
+			return err
+		}
+		return verifySchedule(ctx, c, path)
+	}
 	kind, err := sniff.Path(path)
 	if err != nil {
 		return err

@@ -82,8 +82,11 @@ func writePage(ctx context.Context, c *cli.Command, run string) error {
 		return fmt.Errorf("page: -o %s would overwrite the input", c.String("o"))
 	}
 	if isScenario(run) {
-		played, err := recordScenario(run, scenarioOut(run))
+		played, err := playScenario(io.Discard, playHere, run, true)
 		if err != nil {
+			return err
+		}
+		if err := played.save(scenarioOut(run), played.command()); err != nil {
 			return err
 		}
 		if played.unvalidated != nil {
