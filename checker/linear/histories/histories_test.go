@@ -249,6 +249,7 @@ func TestInvalidInput(t *testing.T) {
 		{invoke + "{:process 0, :type}", "f:2: map key :type has no value"},
 		{"{:process 0, :type :invoke, :f :write, :value 010}", `f:1: ambiguous or invalid number "010"`},
 		{invoke + "{:type :ok, :f :write}", "f:2: operation has no process"},
+		{invoke + "{:process 0, :f :write}", "f:2: operation has no type"},
 		{invoke + "7", "f:2: operation 7 is not a map"},
 		{invoke + "[" + ok + "]", "either all in one list or all at the top level"},
 		{invoke + strings.Replace(ok, ":ok", ":done", 1), `f:2: unknown type "done"`},
@@ -479,4 +480,12 @@ func TestLongReportShowsShortestCycle(t *testing.T) {
     it read nil from key y, which the next overwrote
   line 161-164     client 1    [r x] [w y 1] -> [0 1 2 3 4 … 40 in all]
     it read key x without the 99 that the next appended`, checkText(t, s.String(), Options{}).Smallest.String())
+}
+
+func TestRecordOfUnknownShapeGetsAValidExample(t *testing.T) {
+	_, err := Parse("f", []byte(`{"client":1,"f":"put","key":"x","value":"a","start":1,"end":2}`), Options{})
+	require.ErrorContains(t, err, "f:1: operation has neither call nor type")
+	_, example, _ := strings.Cut(err.Error(), "a valid line is ")
+	_, err = Parse("f", []byte(example), Options{})
+	require.NoError(t, err)
 }

@@ -66,8 +66,20 @@ type fault struct {
 
 // records reads the records of EDN or JSON.
 func (r *reader) records(add func(record)) {
-	r.maps(func(v value) { add(r.record(v)) })
+	isFirst := true
+	r.maps(func(v value) {
+		if !v.has("type") { // A struct without tags has capital letters.
+			normalizeFields(v, recordFields)
+		}
+		if isFirst && !v.has("type") { // With a call, the record would not be read as an event.
+			r.fail(v.line, "operation has neither call nor type; a valid line is %s", exampleOperation)
+		}
+		isFirst = false
+		add(r.record(v))
+	})
 }
+
+const exampleOperation = `{"f": "write", "key": "x", "value": 1, "call": 10, "return": 25}`
 
 // maps reads maps, either one after the other or all in one list. It passes each on as soon as it
 // is read, so that the syntax tree of the whole file is never in memory.
@@ -114,9 +126,6 @@ var recordFields = []string{
 }
 
 func (r *reader) record(v value) record {
-	if !v.has("type") { // A struct without tags has capital letters.
-		normalizeFields(v, recordFields)
-	}
 	record := record{line: v.line, node: v.path("node").text, time: v.path("time")}
 	for _, field := range []struct {
 		name string
