@@ -15,14 +15,26 @@ func TestBytesChoosesZeroAfterInputEnds(t *testing.T) {
 	assert.Zero(t, c.Left())
 }
 
-// Like Go's fuzzer, ReadInput accepts CRLF and a missing final newline.
-func TestReadInputToleratesLineEndings(t *testing.T) {
+func TestReadInputAcceptsWhatGoAccepts(t *testing.T) {
+	const header, value = "go test fuzz v1\n", `[]byte("a\")")`
 	path := filepath.Join(t.TempDir(), "input")
-	for _, text := range []string{"go test fuzz v1\n[]byte(\"a\\n\")\n", "go test fuzz v1\r\n[]byte(\"a\\n\")\r\n",
-		"go test fuzz v1\n[]byte(\"a\\n\")"} {
+	read := func(text string) ([]byte, error) {
 		assert.NoError(t, os.WriteFile(path, []byte(text), 0o644))
-		input, err := ReadInput(path)
+		return ReadInput(path)
+	}
+	for _, text := range []string{
+		header + value + "\n", header + value, "go test fuzz v1\r\n" + value + "\r\n", header + "\n\n\t" + value + " \n\n",
+		header + value + ` // from "a report"`, header + `[] byte( "a\")", )`, header + "[]byte(`a\")`)",
+	} {
+		input, err := read(text)
 		assert.NoError(t, err, "%q", text)
-		assert.Equal(t, "a\n", string(input))
+		assert.Equal(t, `a")`, string(input))
+	}
+	for _, text := range []string{
+		header, value, header + value + "\n" + value, header + `string("a")`, header + `[]byte("\q")`,
+		"go test fuzz v2\n" + value,
+	} {
+		_, err := read(text)
+		assert.ErrorContains(t, err, "not a corpus file", "%q", text)
 	}
 }
