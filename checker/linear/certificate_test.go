@@ -43,6 +43,12 @@ return 1 1 3 refused unknown-key a
 call 3 1 get c
 return 3 1 1 refused unknown-key c
 return 2 1 2 refused unknown-key b`, RuleRealTime, 3, 4, "a slot above 3 for a call at history:5, after the response at history:4", "a smaller slot"},
+		{"a read of a state before an earlier response", `
+call 1 1 put a 1
+return 1 1 1 ok 1
+call 2 1 get b
+read 2 1 1 refused unknown-key b`, RuleRealTime, 1, 5,
+			"the state before slot 2 or a later one, for a call after the response at history:3", "the state before slot 1"},
 		{"two values in a slot", `
 call 1 1 put a 1
 call 2 1 put a 2

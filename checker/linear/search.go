@@ -115,14 +115,14 @@ func limit(operations []porcupine.Operation, allowed time.Duration, b *budget) *
 	return left
 }
 
-// porcupineOperations leaves out pending reads, which fit any order.
-func porcupineOperations(machine string, operations []Operation) []porcupine.Operation {
+// porcupineOperations leaves out pending reads, which fit any order, unless they are among kept.
+func porcupineOperations(machine string, operations []Operation, kept ...Operation) []porcupine.Operation {
 	rows := map[uint64]int{} // by client: its row in the visualization
 	var converted []porcupine.Operation
 	for i := range operations {
 		o := &operations[i]
 		c := &call{Operation: o, key: partitionKey(machine, o.Input), readOnly: o.readOnly(machine)}
-		if o.Pending() && c.readOnly {
+		if o.Pending() && c.readOnly && !slices.ContainsFunc(kept, o.isSameCall) {
 			continue
 		}
 		row, known := rows[o.Client]
@@ -318,6 +318,18 @@ type window struct {
 
 func (w window) String() string { return fmt.Sprintf("slots %d-%d", w.first, w.last) }
 
+// include adds an operation, unless the window has it.
+func (w *window) include(o Operation) {
+	if !slices.ContainsFunc(w.operations, o.isSameCall) {
+		w.operations = append(slices.Clone(w.operations), o) // A report may share the slice.
+		slices.SortFunc(w.operations, byCall)
+	}
+}
+
+func (o *Operation) isSameCall(other Operation) bool { return o.Call == other.Call }
+
+func byCall(a, b Operation) int { return cmp.Compare(a.Call, b.Call) }
+
 // window returns the operations that some slots execute, and the given one if it is not nil.
 func (p *parsed) window(initial state, slots []slot, sessions sessions, must *Operation) window {
 	w := window{initial: initial}
@@ -326,10 +338,10 @@ func (p *parsed) window(initial state, slots []slot, sessions sessions, must *Op
 			w.operations = append(w.operations, *o)
 		}
 	}
-	if must != nil && !slices.ContainsFunc(w.operations, func(o Operation) bool { return o.Call == must.Call }) {
-		w.operations = append(w.operations, *must)
+	slices.SortFunc(w.operations, byCall)
+	if must != nil {
+		w.include(*must)
 	}
-	slices.SortFunc(w.operations, func(a, b Operation) int { return cmp.Compare(a.Call, b.Call) })
 	if len(slots) > 0 {
 		w.first, w.last = slots[0].number, slots[len(slots)-1].number
 	}

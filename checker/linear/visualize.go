@@ -39,10 +39,13 @@ type Story struct {
 func Visualize(h *History, report *Report, path string) error { return Draw(h, report, Story{}, path) }
 
 // Draw writes Porcupine's visualization of the operations around the violation, or else of the
-// first ones, as a self-contained HTML file. Rows below the clients show leaders, crashes,
-// partitions, decided slots and notes.
+// first ones, as a self-contained HTML file. It always draws the operations that the report names.
+// Rows below the clients show leaders, crashes, partitions, decided slots and notes.
 func Draw(h *History, report *Report, story Story, path string) error {
 	w := h.windowToDraw(report, story.At)
+	for _, o := range report.named() {
+		w.include(o)
+	}
 	first, last := w.bounds()
 	if f := story.Figure; f != nil && f.Stuck != nil {
 		if report.Counterexample == nil {
@@ -94,7 +97,7 @@ const visibleRows = 8
 
 // rows returns the window's operations, and the client of each row.
 func (h *History) rows(w window, end int64, r *Report) ([]porcupine.Operation, []uint64) {
-	operations := porcupineOperations(h.Machine, slices.Clone(w.operations))
+	operations := porcupineOperations(h.Machine, slices.Clone(w.operations), r.named()...)
 	var clients []uint64
 	for i := range operations {
 		operations[i].Return = min(operations[i].Return, end) // A pending operation ends at the right edge.
@@ -130,6 +133,20 @@ func searchToDraw(m porcupine.Model, w window, parts [][]porcupine.Operation, r 
 		orders[i] = blameFirst(orders[i], blamed, len(part))
 	}
 	return info
+}
+
+// named returns the operations of the counterexample: the wrong one, and the one it contradicts.
+func (r *Report) named() (operations []Operation) {
+	bad := r.Counterexample
+	if bad == nil || bad.Event < 0 { // A Search may blame something that is not in the history.
+		return nil
+	}
+	for _, o := range []*Operation{bad.Operation, bad.Other} {
+		if o != nil {
+			operations = append(operations, *o)
+		}
+	}
+	return operations
 }
 
 // blames reports whether an operation is the counterexample.
@@ -182,6 +199,14 @@ func (h *History) windowToDraw(report *Report, at time.Duration) window {
 	if bad := report.Counterexample; bad != nil {
 		return p.around(bad.Slot, drawn*3/4, drawn/4, bad.Operation)
 	}
+	if reads := p.readsAnsweredAt(at); at != 0 && len(reads) > 0 {
+		// A stale read may break a rule of the protocol, although an order explains its response.
+		w := p.around(reads[0].Before, drawn*3/4, drawn/4, nil)
+		for _, o := range reads[:min(len(reads), drawn)] {
+			w.include(o)
+		}
+		return w
+	}
 	w := p.around(h.decidedBy(at), drawn*3/4, drawn/4, nil)
 	if at == 0 {
 		w = p.around(0, 0, drawn, nil)
@@ -190,6 +215,16 @@ func (h *History) windowToDraw(report *Report, at time.Duration) window {
 		w.operations = p.operations[:min(len(p.operations), drawn)]
 	}
 	return w
+}
+
+// readsAnsweredAt returns the reads that bypassed the log, and got their responses at a time.
+func (p *parsed) readsAnsweredAt(at time.Duration) (reads []Operation) {
+	for _, o := range p.operations {
+		if o.Before != 0 && p.Events[o.Return].Time == at {
+			reads = append(reads, o)
+		}
+	}
+	return reads
 }
 
 // windowBefore returns the last operations before a call that never ends. They are few, so that the
@@ -204,10 +239,10 @@ func (h *History) windowBefore(call int64) window {
 	return w
 }
 
-// decidedBy returns the highest slot decided by a time.
+// decidedBy returns the highest slot decided by a time. Without a log, the responses tell.
 func (h *History) decidedBy(at time.Duration) (slot uint64) {
 	for i := range h.Events {
-		if e := &h.Events[i]; e.Kind == Decided && e.Time <= at {
+		if e := &h.Events[i]; (e.Kind == Decided || e.Kind == Return) && e.Time <= at {
 			slot = max(slot, e.Slot)
 		}
 	}

@@ -96,14 +96,17 @@ func (o *Outcome) saveHistory(f Files) (page.Verdict, error) {
 	}
 	story := v.Story("")
 	story.Page, story.Cause = "", strings.ReplaceAll(story.Cause, ", event 0", "") // there is no trace
+	if events := o.History.Events; o.Violation != nil && len(events) > 0 {
+		story.At = events[len(events)-1].Time // nothing locates the violation, and the end is nearest
+	}
 	return v, errors.Join(linear.WriteFile(f.History, o.History), linear.Draw(o.History, o.Report, story, f.HTML))
 }
 
-// describeFindings returns a line for each finding, and then the code of a wrong step.
+// describeFindings returns the text of each finding, and then the code of a wrong step.
 func describeFindings(findings []page.Finding) (text string) {
 	word, code := "FAILED", ""
 	for _, f := range findings {
-		line, _, _ := strings.Cut(abbrev.Tokens(f.Text), "\n")
+		line, rest, _ := strings.Cut(abbrev.Tokens(f.Text), "\n")
 		if f.Property == Refinement && f.Field != "" {
 			line += ": " + f.Field
 		}
@@ -112,6 +115,9 @@ func describeFindings(findings []page.Finding) (text string) {
 		}
 		if f.Event != 0 {
 			line += fmt.Sprintf(" (event %d)", f.Event)
+		}
+		if rest = strings.TrimRight(rest, "\n"); rest != "" {
+			line += "\n" + rest
 		}
 		text, word = text+fmt.Sprintf("%s %s: %s\n", word, f.Property, line), "then"
 		if len(f.Code) > 0 {

@@ -113,6 +113,9 @@ func (r Run) Story() (linear.Story, error) {
 		return story, err
 	}
 
+	for _, s := range c.Stages {
+		story.At = max(story.At, s.Time)
+	}
 	story.Cause, story.Event, story.Figure = "", 0, &figure.Figure{Leaders: t.leaders, Decisions: t.decisions()}
 	story.Figure.Stuck = r.stuckCall()
 	for name, part := range map[string]*template.HTML{
@@ -234,6 +237,7 @@ func (c *content) follow(t *timeline) error {
 		for i := range c.Stages {
 			if s := &c.Stages[i]; s.Event == e.Seq {
 				s.Sentence, listed.IsMarked = listed.Text, true
+				s.Time = e.Time // A finding has no time if the run went on after it.
 			}
 		}
 		if c.Events = append(c.Events, listed); e.Seq > maxListed {
