@@ -12,6 +12,7 @@ import (
 	"multipaxos/fuzz/runs"
 	"multipaxos/fuzz/search"
 	"multipaxos/fuzz/testkit"
+	"multipaxos/impl/sim"
 )
 
 func TestVerdictsSeparateDifferenceFromHarm(t *testing.T) {
@@ -42,4 +43,29 @@ func TestPassedSaysWhetherCodeDiffers(t *testing.T) {
 	require.NoError(t, err)
 	assert.Contains(t, report, "the code differs from it: event")
 	assert.Regexp(t, `(?s)\ncode: .*\nhelpers: `, report)
+}
+
+func TestVerdictsKeepTheHarmThatShrinkingLost(t *testing.T) {
+	for unshrunk, want := range map[string]string{
+		"Liveness": "found: Liveness, but only in the run before it was shrunk\nnext: +fix",
+		"":         "none in this run", runs.Refinement: "none in this run", "ReadsSeeAll": "none in this run",
+	} {
+		assert.Regexp(t, `harm: +`+want, verdicts(&filed.File{Broken: []string{runs.Refinement}, Unshrunk: unshrunk}))
+	}
+	both := &filed.File{Broken: []string{runs.Refinement, "Agreement"}, Unshrunk: "Liveness"}
+	assert.Regexp(t, `harm: +found: Agreement\n`, verdicts(both))
+}
+
+func TestInvestigateRemembersTheOriginalHarm(t *testing.T) {
+	s := runs.Schedule{Machine: "kv", Nodes: 3, Clients: 1, Operations: 1, Roles: testkit.Plants["forgetful"]}
+	o, err := s.Run(nil)
+	require.NoError(t, err)
+	require.Equal(t, runs.Refinement, o.Property())
+	o.Violation = &sim.Violation{Property: "Liveness"} // which no shrunk run will have
+
+	f := Schedule(s, o, "found by a test")
+	f.ShrinkBudget, f.HarmBudget = 1000, 1
+	file, err := f.Investigate(t.Context())
+	require.NoError(t, err)
+	assert.Regexp(t, `harm: +found: Liveness, but only`, Report(file, "run.txtar", "check"))
 }
