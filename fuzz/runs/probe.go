@@ -75,7 +75,7 @@ func (s Schedule) recordWithProbes(r *recorder) (*Outcome, error) {
 			return nil, err
 		}
 		if o.Failure() == "" {
-			return nil, fmt.Errorf("%w\n%s\n%v", probe.ErrDiverged, p.failed.Failure, s)
+			return nil, fmt.Errorf("%w\nafter %d acts: %s", probe.ErrDiverged, len(s.Acts), p.failed.Failure)
 		}
 	}
 	o.Probes = p.tally

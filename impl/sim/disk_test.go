@@ -93,3 +93,29 @@ func (w *writer) step() (writes []paxos.Write) {
 	}
 	return writes
 }
+
+// A crash compares Node.Durable with the disk, but does not blame it for a write that the Acceptor
+// has omitted.
+func TestCrashChecksNodeDurable(t *testing.T) {
+	high := paxos.Ballot{N: 99, Leader: 1}
+	for _, c := range []struct {
+		name, want string
+		damage     func(w *world, n *node)
+	}{
+		{"correct", "", func(*world, *node) {}},
+		{"unknown ballot", "in scouted: want (99,N1)", func(w *world, n *node) {
+			w.write(n, []paxos.Write{paxos.Scouted{BallotNum: high}})
+		}},
+		{"omitted write", "", func(_ *world, n *node) { n.paxos.Acceptor.BallotNum = high }},
+	} {
+		w := newWorld(options(3, 20, Faults{}), Seeded(1))
+		w.run()
+		c.damage(w, w.nodes[1])
+		w.crash(w.nodes[1], "between steps")
+		if c.want == "" {
+			assert.Nil(t, w.misreported, c.name)
+		} else {
+			assert.ErrorContains(t, w.misreported, c.want, c.name)
+		}
+	}
+}
