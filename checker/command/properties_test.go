@@ -17,6 +17,7 @@ import (
 	"multipaxos/impl/trace"
 	"multipaxos/internal/testutil/testenv"
 	"multipaxos/internal/verify/predicate"
+	"multipaxos/internal/verify/property"
 	"multipaxos/spec"
 )
 
@@ -168,6 +169,25 @@ func TestLongPropertiesSavesARunThatReplays(t *testing.T) {
 	m := regexp.MustCompile(`(?s)(event \d+, Start: VIOLATES NoRestart).*check (verify [^\n]*)`).FindStringSubmatch(output)
 	require.NotNil(t, m, output)
 	assert.Regexp(t, `\nVIOLATED: NoRestart, at event \d+\n$`, expect(t, 1, m[2], m[1]))
+}
+
+// The first property cannot be evaluated even once, and the second only at the beginning of a run.
+func TestLongSlowPropertyDoesNotStopTheSearch(t *testing.T) {
+	testenv.Need(t, testenv.CI)
+	testenv.NeedTLC(t)
+	recordOutsideCheckout(t)
+	const endless = `\A a, b, c \in 1 .. 100000 : a + b + c > crashes`
+	putMine(t, "Endless == "+endless)
+	expect(t, 2, "properties --limit 1ms Mine.tla", `not evaluated: Endless, because it is too slow; it holds at only 0 of`)
+	putMine(t, `Later == Cardinality(msgs) < 150 \/ `+endless, "Quiet == Cardinality(msgs) < 200")
+	expect(t, 1, "properties --limit 1ms Mine.tla", "VIOLATED: Quiet",
+		`holds in these runs: Later, at \S+ events; it is too slow for the other \S+, including the end of \d+ of the runs`)
+}
+
+func TestPropertyThatSkipsNearlyEveryEventHasNoVerdict(t *testing.T) {
+	assert.True(t, isHardlyEvaluated(property.Result{}))
+	assert.True(t, isHardlyEvaluated(property.Result{Events: 9, Skipped: 991}))
+	assert.False(t, isHardlyEvaluated(property.Result{Events: 10, Skipped: 990}))
 }
 
 // The edit is false only after the events that every search replays.

@@ -23,6 +23,7 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"multipaxos/checker/host"
@@ -55,7 +56,7 @@ type Evaluator struct {
 	properties []property.Property
 	requests   io.Writer
 	responses  *bufio.Reader
-	stop       func() error // ends the process, and returns its last words
+	stop       func() error // ends the process, and returns its last words, at every call
 }
 
 // Start starts the process, which ends with ctx or Close. A mistake in a module shows only in Evaluate.
@@ -101,7 +102,7 @@ func Start(ctx context.Context, o Options) (*Evaluator, error) {
 		}
 	}()
 	x := &Evaluator{properties: o.Added.Properties, requests: requests, responses: bufio.NewReader(responses)}
-	x.stop = func() error {
+	x.stop = sync.OnceValue(func() error {
 		cause := context.Cause(ctx)
 		cancel()
 		<-ended
@@ -109,7 +110,7 @@ func Start(ctx context.Context, o Options) (*Evaluator, error) {
 			return cause
 		}
 		return fmt.Errorf("TLC's evaluator has stopped: %s", exception.FindString(stderr.String()))
-	}
+	})
 	if err := <-started; err != nil {
 		x.Close()
 		return nil, err

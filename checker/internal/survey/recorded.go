@@ -16,6 +16,7 @@ import (
 	"multipaxos/checker/internal/evaluator"
 	"multipaxos/checker/refine"
 	"multipaxos/checker/tracetlc"
+	"multipaxos/impl/trace"
 	"multipaxos/internal/verify/property"
 )
 
@@ -25,6 +26,9 @@ const alone, besideReplay = 2_000, 50_000
 
 // leastAllowance is what a property may cost on a whole recorded run, however short. It takes seconds.
 const leastAllowance = 30_000_000
+
+// maxCost is the value of [evaluator.Span.MaxCost]. It keeps one evaluation below about a second.
+const maxCost = 10_000_000
 
 // shortReplay is the number of events up to which the replay confirms a whole run. Of a longer run it
 // takes only the last step, because each step of a segment costs more than the step before.
@@ -48,29 +52,43 @@ func start(ctx context.Context, o tracetlc.Options, v tracetlc.Verdict) (*evalua
 	return x, err
 }
 
-// Recorded evaluates the properties on a trace. TLC replays only the violations, unless the
-// evaluator is unavailable.
-func Recorded(ctx context.Context, from tracetlc.Source, o tracetlc.Options) (tracetlc.Verdict, error) {
-	// Without a segment to replay, Judge starts no TLC, and returns a blank verdict on the header.
+// blankVerdict returns the verdict on the header of a trace. Without a segment to replay, Judge starts no TLC.
+func blankVerdict(ctx context.Context, from tracetlc.Source, o tracetlc.Options) (tracetlc.Verdict, error) {
 	blank := tracetlc.Events(from.Name, from.Header, nil)
 	blank.From = math.MaxUint64
 	verdicts, err := tracetlc.Judge(ctx, []tracetlc.Source{blank}, o)
-	if err == nil && verdicts[0].Conjunct == "" {
-		for i := range verdicts[0].Added.All() {
-			verdicts[0].Added.All()[i].Gap = "nothing is replayed"
-		}
-		err = complete(ctx, from, verdicts[0], o, alone)
-	}
-	if errors.Is(err, errUnavailable) {
-		fmt.Fprintf(os.Stderr, "this is much slower than usual, because %v\n", err)
-		verdicts, err = tracetlc.Judge(ctx, []tracetlc.Source{from}, o)
-	} else if isEdited(o.Dir) {
-		fmt.Fprintln(os.Stderr, "not evaluated: your edits of actions and built-in properties; run 'check verify --tlc'")
-	}
 	if err != nil {
 		return tracetlc.Verdict{}, err
 	}
 	return verdicts[0], nil
+}
+
+// Recorded evaluates the properties on a trace. TLC replays only the violations, unless the
+// evaluator is unavailable. If ctx ends first, each property without a result has a Gap.
+func Recorded(ctx context.Context, from tracetlc.Source, o tracetlc.Options) (tracetlc.Verdict, error) {
+	verdict, err := blankVerdict(ctx, from, o)
+	if err != nil || verdict.Conjunct != "" {
+		return verdict, err
+	}
+	for i := range verdict.Added.All() {
+		verdict.Added.All()[i].Gap = "the check was interrupted" // until complete has the result
+	}
+	err = complete(ctx, from, verdict, o, alone)
+	if ctx.Err() != nil {
+		return verdict, nil
+	}
+	if errors.Is(err, errUnavailable) {
+		fmt.Fprintf(os.Stderr, "this is much slower than usual, because %v\n", err)
+		verdicts, err := tracetlc.Judge(ctx, []tracetlc.Source{from}, o)
+		if err != nil {
+			return tracetlc.Verdict{}, err
+		}
+		return verdicts[0], nil
+	}
+	if isEdited(o.Dir) {
+		fmt.Fprintln(os.Stderr, "not evaluated: your edits of actions and built-in properties; run 'check verify --tlc'")
+	}
+	return verdict, err
 }
 
 // Complete adds to the verdicts of a replay. It explains each violation, and evaluates each property
@@ -107,27 +125,42 @@ func complete(ctx context.Context, from tracetlc.Source, v tracetlc.Verdict, o t
 	}
 	defer x.Close()
 	allowance = max(allowance, leastAllowance/max(int(run.Events), 1))
-	spans := map[string]evaluator.Span{}
-	for _, r := range v.Added.All() {
+	all, spans := v.Added.All(), map[string]evaluator.Span{}
+	for i, r := range all {
 		if isOpen(r, v) && r.Events <= int(run.Events) {
-			spans[r.Name] = evaluator.Span{From: uint64(r.Events) + 1, To: run.Events, Allowance: allowance}
+			spans[r.Name] = evaluator.Span{From: uint64(r.Events) + 1, To: run.Events, Allowance: allowance, MaxCost: maxCost}
 		}
+		all[i] = explain(x, run, r)
 	}
-	results, err := x.First(run, spans)
-	if err != nil {
-		return cmp.Or(ctx.Err(), unavailable(err))
-	}
-	for i, r := range v.Added.All() {
-		if found := results[r.Name]; found.Seq != 0 {
-			if r, err = confirm(ctx, from, o, r.Name, found.Seq); err != nil {
-				return err
+
+	// A very slow property gets its unlimited turn last, so that the others have their results at Ctrl-C.
+	for {
+		results, err := x.First(run, spans)
+		if err != nil {
+			return cmp.Or(ctx.Err(), unavailable(err))
+		}
+		postponed := map[string]evaluator.Span{}
+		for i, r := range all {
+			span, isAsked := spans[r.Name]
+			switch found := results[r.Name]; {
+			case found.Abandoned:
+				span.MaxCost = 0
+				postponed[r.Name] = span
+			case found.Seq != 0:
+				confirmed, err := confirm(ctx, from, o, r.Name, found.Seq)
+				if err != nil {
+					return err
+				}
+				all[i] = explain(x, run, confirmed)
+			case isAsked:
+				all[i].Events, all[i].Skipped, all[i].Gap = int(run.Events)-found.Skipped, found.Skipped, ""
 			}
-		} else if _, ok := spans[r.Name]; ok {
-			r.Events, r.Skipped, r.Gap = int(run.Events)-found.Skipped, found.Skipped, ""
 		}
-		v.Added.All()[i] = explain(x, run, r)
+		if len(postponed) == 0 {
+			return ctx.Err()
+		}
+		spans = postponed
 	}
-	return ctx.Err()
 }
 
 // read returns the states of a trace.
@@ -140,10 +173,10 @@ func read(from tracetlc.Source) (*evaluator.Run, error) {
 	validator.Watcher, run.Last = run, from.To
 	next, err := from.Open()
 	for err == nil {
-		if e, failed := next(); failed == nil {
+		var e trace.Event
+		e, err = next()
+		if err == nil {
 			validator.Step(&e)
-		} else {
-			err = failed
 		}
 	}
 	if !errors.Is(err, io.EOF) {
@@ -164,7 +197,9 @@ func confirm(ctx context.Context, from tracetlc.Source, o tracetlc.Options, name
 			o.Added = o.Added.Without(p.Name)
 		}
 	}
-	if from.From, from.To, from.Whole, o.EveryEvent = 0, seq, true, false; seq > shortReplay {
+	o.EveryEvent = false
+	from.From, from.To, from.Whole = 0, seq, true
+	if seq > shortReplay {
 		from.From = seq
 	}
 	verdicts, err := tracetlc.Judge(ctx, []tracetlc.Source{from}, o)

@@ -1,23 +1,24 @@
 package survey
 
+// This file looks for suspects: simulated runs in which a property seems not to be TRUE.
+
 import (
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"math"
 	"math/rand/v2"
 	"os"
 	"slices"
+	"strings"
 	"time"
 
 	"multipaxos/checker/host"
 	"multipaxos/checker/internal/evaluator"
-	"multipaxos/checker/tlc"
 	"multipaxos/checker/tracetlc"
 	"multipaxos/fuzz/runs"
-	"multipaxos/fuzz/shrink"
+	"multipaxos/impl/sim"
 	"multipaxos/impl/trace"
 	"multipaxos/internal/failure/episode"
 	"multipaxos/internal/text/progress"
@@ -25,88 +26,138 @@ import (
 	"multipaxos/internal/verify/property"
 )
 
-// A Search looks for simulated runs that violate the properties.
-type Search struct {
+// SearchOptions say what to search for, and for how long.
+type SearchOptions struct {
 	TLC   tracetlc.Options
-	Limit time.Duration // the CPU time for searching, shrinking and confirming
+	Limit time.Duration // the CPU time for searching, shrinking and confirming; shrinking may add half
 	Seed  uint64
+}
 
-	// Run sets the other fields.
+// A Report is the result of a search.
+type Report struct {
 	Runs, Events int
-	Findings     map[string]*Finding // by property
-	Failure      *Finding            // a run that fails a built-in check, which ends the search
-	ReplayOnly   bool                // only the beginning of each run was checked
-
-	random *rand.Rand
-	x      *evaluator.Evaluator
-	spent  func() time.Duration
-	bar    *progress.Bar
+	Findings     []*Finding // one for each property, in their order
+	Failure      *Finding   // a run that fails a built-in check, which ends the search
+	ReplayOnly   bool       // only the beginning of each run was checked
 }
 
 // A Finding is the verdict on a property in all runs.
 type Finding struct {
 	property.Result
-	Run   runs.Repro // the run with the violation; it chooses nothing after the violation
-	Trace []byte     // the trace of Run, which ends with the violation
+	SavedRun      // the run with the violation; it ends with the violation
+	Abandoned int // the number of runs at whose end the property was too slow
 
 	suspect *runs.Outcome // the run in which the evaluator found the property not to be TRUE at Seq
 	failed  bool          // the property has no value there
+	shrunk  *runs.Repro   // a smaller suspect, or nil
+	settled bool          // the suspect has become a violation or an error
 }
 
-// Run searches until the time is up, or every property has a finding.
-func (s *Search) Run(ctx context.Context) (err error) {
-	s.random, s.spent, s.Findings = rand.New(rand.NewPCG(s.Seed, 0)), s.cpuTimer(), map[string]*Finding{}
-	s.bar = progress.New("CPU seconds of runs and TLC", int(s.Limit.Seconds()))
-	defer s.bar.End()
-	for _, p := range s.TLC.Added.Properties {
-		s.Findings[p.Name] = &Finding{Result: property.Result{Name: p.Name}}
+// A search is the state of a call of Search.
+type search struct {
+	SearchOptions
+	Report
+
+	random     *rand.Rand
+	x          *evaluator.Evaluator // nil while it is not running
+	spent      func() time.Duration
+	replayCost time.Duration // what a confirmation will cost
+}
+
+// Search looks for simulated runs that violate the properties, until the time is up or every
+// property has a finding. If ctx ends first, Search still confirms the violations that it has found.
+func Search(ctx context.Context, o SearchOptions) (Report, error) {
+	bar := progress.New("CPU seconds of runs and TLC", int(o.Limit.Seconds()))
+	defer bar.End()
+	s := &search{SearchOptions: o, random: rand.New(rand.NewPCG(o.Seed, 0))}
+	s.spent = s.cpuTimer(bar)
+	defer s.closeEvaluator()
+	for _, p := range o.TLC.Added.Properties {
+		s.Findings = append(s.Findings, &Finding{Result: property.Result{Name: p.Name}})
 	}
 
-	// The first replay reports mistakes in the modules, and shows what a confirmation will cost.
-	verdicts, err := s.replayRuns(ctx, shortRuns(0), 1, 200, 100)
-	if err != nil || s.Failure != nil {
+	err := s.findSuspects(ctx)
+	if err == nil && s.Failure == nil {
+		err = s.settleSuspects(ctx)
+	}
+	if ctx.Err() != nil && s.Failure == nil {
+		err = s.settleAfterInterrupt(context.WithoutCancel(ctx))
+	}
+	return s.Report, err
+}
+
+func (s *search) findSuspects(ctx context.Context) error {
+	err := s.startEvaluator(ctx)
+	if err != nil && !errors.Is(err, errUnavailable) {
 		return err
 	}
-	replayCost := s.spent()
+	whyUnavailable := err
+
+	// The first replay reports mistakes in the modules, and shows what a confirmation will cost.
+	if err := s.replay(ctx, firstBatch); err != nil || s.Failure != nil {
+		return err
+	}
 	if isEdited(s.TLC.Dir) {
 		fmt.Fprintln(os.Stderr, "the specification has been edited, so TLC first replays runs for half of the time")
 		if err := s.replayBatches(ctx, s.Limit/2); err != nil || s.Failure != nil {
 			return err
 		}
 	}
-	if s.x, err = start(ctx, s.TLC, verdicts[0]); err == nil {
-		defer s.x.Close()
-		err = s.evaluateRuns(ctx, replayCost)
+	if whyUnavailable == nil {
+		err := s.evaluateRuns(ctx)
+		if !errors.Is(err, errUnavailable) {
+			return err
+		}
+		whyUnavailable = err
 	}
-	if errors.Is(err, errUnavailable) {
-		fmt.Fprintf(os.Stderr, "the search is much slower, and shrinks no run, because %v\n", err)
-		return s.replayOnly(ctx)
-	} else if err != nil || s.Failure != nil {
+	fmt.Fprintf(os.Stderr, "the search is much slower, and shrinks no run, because %v\n", whyUnavailable)
+	s.closeEvaluator()
+	s.ReplayOnly = true
+	return s.replayBatches(ctx, s.Limit)
+}
+
+func (s *search) startEvaluator(ctx context.Context) error {
+	header := (&sim.Options{Nodes: 1}).Header(0, "", nil) // Only its version matters.
+	verdict, err := blankVerdict(ctx, tracetlc.Events(simulatedRun, header, nil), s.TLC)
+	if err != nil {
 		return err
 	}
-	for left := s.suspects(); len(left) > 0 && err == nil; left = left[1:] {
-		share := (s.Limit-s.spent())/time.Duration(len(left)) - replayCost
-		err = s.settle(ctx, left[0], min(max(share, leastShrinking), shrink.Budget*time.Microsecond))
-	}
+	s.x, err = start(ctx, s.TLC, verdict)
 	return err
 }
 
-// builtIn is a model that uses every action and every built-in property, but no added property.
-var builtIn = tlc.Entry{Module: "MultiPaxos.tla", Cfg: "MultiPaxos.cfg"}
+func (s *search) closeEvaluator() {
+	if s.x != nil {
+		s.x.Close()
+		s.x = nil
+	}
+}
 
-// releasedDigest is the digest of builtIn in this release. If it is out of date, searches are slower.
-const releasedDigest = "74eb7416cd0adabb"
-
-// isEdited reports whether the actions or the built-in properties in dir may differ from those of
-// this release. Only the replay evaluates their text. The embedded specification cannot serve for the
-// comparison, because each build in a checkout embeds the edits.
-func isEdited(dir string) bool {
-	digest, err := builtIn.Inputs(dir)
-	return err != nil || digest != releasedDigest
+// settleAfterInterrupt gives the remaining suspects their verdicts, without shrinking them further.
+func (s *search) settleAfterInterrupt(ctx context.Context) error {
+	var names []string
+	for _, f := range s.suspects() {
+		names = append(names, f.Name)
+	}
+	if names == nil {
+		return nil
+	}
+	fmt.Fprintf(os.Stderr, "interrupted; TLC still confirms that these fail: %s (press Ctrl-C again to skip that)\n",
+		strings.Join(names, ", "))
+	s.closeEvaluator() // Its process has ended with the search's context.
+	if err := s.startEvaluator(ctx); err != nil && !errors.Is(err, errUnavailable) {
+		return err
+	}
+	for _, f := range s.suspects() {
+		if err := s.settle(ctx, f); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // cpuTimer returns a function that measures the CPU time of this process and of TLC since the call.
-func (s *Search) cpuTimer() func() time.Duration {
+func (s *search) cpuTimer(bar *progress.Bar) func() time.Duration {
 	start, before := time.Now(), host.CPU()+host.ChildrenCPU()
 	return func() time.Duration {
 		spent := host.CPU() + host.ChildrenCPU() - before
@@ -115,78 +166,116 @@ func (s *Search) cpuTimer() func() time.Duration {
 		} else if s.x != nil {
 			spent += s.x.CPU // A child counts only after its end.
 		}
-		s.bar.Set(int(min(spent, s.Limit).Seconds()))
+		bar.Set(int(min(spent, s.Limit).Seconds()))
 		return spent
 	}
 }
 
-func (s *Search) suspects() (list []*Finding) {
-	for _, p := range s.TLC.Added.Properties {
-		if f := s.Findings[p.Name]; f.suspect != nil {
+// suspects returns the findings whose suspects are not yet settled.
+func (s *search) suspects() (list []*Finding) {
+	for _, f := range s.Findings {
+		if f.suspect != nil && !f.settled {
 			list = append(list, f)
 		}
 	}
 	return list
 }
 
-// leastEvents is the number of events that a search evaluates whatever its limit. After the last
-// property has failed, the search spends ten times as many on looking for earlier violations.
-const leastEvents = 10_000
+const (
+	// leastEvents is the number of events that a search evaluates whatever its limit, unless a
+	// property is so slow that it has been abandoned.
+	leastEvents = 10_000
 
-// leastShrinking is the time that shrinking a run gets whatever the limit.
-const leastShrinking = time.Second / 2
+	// eventsForEarlierViolations are searched after the last property has failed.
+	eventsForEarlierViolations = 100_000
 
-// evaluateRuns finds the suspects. It leaves time to shrink and to confirm each.
-func (s *Search) evaluateRuns(ctx context.Context, replayCost time.Duration) error {
+	// The properties share one evaluator.Span.Allowance, but each gets a minimum.
+	sharedAllowance, minAllowance = 3000, 400
+
+	// costPerEvent is the cost of evaluations that takes as long as simulating one event.
+	costPerEvent = 500
+)
+
+// hasTime reports whether another run leaves time to shrink and to confirm each suspect.
+func (s *search) hasTime() bool {
+	const suspectsPerLimit = 60 // The limit is enough to shrink so many short runs.
+	reserved := time.Duration(len(s.suspects())) * (s.replayCost + max(leastShrinking, s.Limit/suspectsPerLimit))
+	hasAbandoned := slices.ContainsFunc(s.Findings, func(f *Finding) bool { return f.Abandoned > 0 })
+	return s.spent() <= s.Limit-reserved || s.Events < leastEvents && !hasAbandoned
+}
+
+// evaluateRuns finds suspects with the evaluator.
+func (s *search) evaluateRuns(ctx context.Context) error {
 	work := make([]int, len(episode.Samplers)) // Each sampler gets the same share, in events.
-	for enough := math.MaxInt; s.Events < enough; {
-		reserved := time.Duration(len(s.suspects())) * (replayCost + max(leastShrinking, s.Limit/60))
-		if s.spent() > s.Limit-reserved && s.Events >= leastEvents {
-			break
-		}
-		var states *evaluator.Run
+	for enough := math.MaxInt; s.Events < enough && s.hasTime(); {
 		sampler := slices.Index(work, slices.Min(work))
-		outcome, err := s.sample(episode.Samplers[sampler], func(h trace.Header) predicate.Watcher {
-			states = evaluator.NewRun(h)
-			return states
-		})
+		outcome, states, err := s.sample(episode.Samplers[sampler])
 		if outcome == nil {
 			return err
 		}
-		spans, open := map[string]evaluator.Span{}, 0
-		for name, f := range s.Findings {
-			span := evaluator.Span{From: 1, To: states.Events, Allowance: max(400, 3000/len(s.Findings))}
-			if f.Seq == 0 && f.Error == "" {
-				spans[name], open = span, open+1
-			} else if span.To = f.Seq - 1; f.Error == "" && !f.failed {
-				spans[name] = span // Only an earlier violation matters now.
-			}
-		}
-		results, err := s.x.Evaluate(states, spans)
+		results, err := s.x.Evaluate(states, s.spans(states.Events))
 		if err != nil {
 			return cmp.Or(ctx.Err(), unavailable(err))
 		}
-		s.Runs, s.Events, work[sampler] = s.Runs+1, s.Events+int(states.Events), work[sampler]+int(states.Events)
-		for name, r := range results {
-			f := s.Findings[name]
-			f.Events, f.Skipped = f.Events+int(states.Events)-r.Skipped, f.Skipped+r.Skipped
-			work[sampler] += r.Cost / 500
-			if r.Seq != 0 && (!r.Failed || f.Seq == 0) {
-				f.suspect, f.Seq, f.failed = outcome, r.Seq, r.Failed
-			}
+		events := int(states.Events)
+		s.Runs++
+		s.Events += events
+		work[sampler] += events
+		for _, f := range s.Findings {
+			f.add(results[f.Name], outcome, events)
+			work[sampler] += results[f.Name].Cost / costPerEvent
 		}
-		if open == 0 {
-			enough = min(enough, s.Events+10*leastEvents)
+		if !slices.ContainsFunc(s.Findings, (*Finding).isOpen) {
+			enough = min(enough, s.Events+eventsForEarlierViolations)
 		}
 	}
 	return nil
 }
 
-// sample returns the next run. It returns nil after an error, or if the run fails a built-in check.
-func (s *Search) sample(sampler episode.Sampler, watcher predicate.NewWatcher) (*runs.Outcome, error) {
-	o, err := sampler(s.random, watcher)
-	if err != nil || o.Failure() == "" {
-		return o, err
+// spans selects the events of a run at which each property is still of interest.
+func (s *search) spans(events uint64) map[string]evaluator.Span {
+	allowance := max(minAllowance, sharedAllowance/len(s.Findings))
+	spans := map[string]evaluator.Span{}
+	for _, f := range s.Findings {
+		span := evaluator.Span{From: 1, To: events, Allowance: allowance, MaxCost: maxCost}
+		if f.Seq != 0 {
+			span.To = f.Seq - 1 // Only an earlier violation matters now.
+		}
+		if f.Error == "" && !f.failed {
+			spans[f.Name] = span
+		}
+	}
+	return spans
+}
+
+// isOpen reports whether the property has held so far.
+func (f *Finding) isOpen() bool { return f.Seq == 0 && f.Error == "" }
+
+// add adds the evaluator's result for one run.
+func (f *Finding) add(r evaluator.Result, run *runs.Outcome, events int) {
+	f.Events += events - r.Skipped
+	f.Skipped += r.Skipped
+	if r.Abandoned {
+		f.Abandoned++
+	}
+	if r.Seq != 0 && (!r.Failed || f.Seq == 0) { // An error does not displace a violation.
+		f.suspect, f.Seq, f.failed = run, r.Seq, r.Failed
+	}
+}
+
+// sample returns the next run and its states. It returns nil after an error, or if the run fails a
+// built-in check.
+func (s *search) sample(sampler episode.Sampler) (*runs.Outcome, *evaluator.Run, error) {
+	var states *evaluator.Run
+	o, err := sampler(s.random, func(h trace.Header) predicate.Watcher {
+		states = evaluator.NewRun(h)
+		return states
+	})
+	if err != nil {
+		return nil, nil, err
+	}
+	if o.Failure() == "" {
+		return o, states, nil
 	}
 	s.Failure = &Finding{Result: property.Result{Name: o.Cause(), Violated: true, Values: []string{o.Failure()}}}
 	if o.Refinement != nil {
@@ -194,82 +283,6 @@ func (s *Search) sample(sampler episode.Sampler, watcher predicate.NewWatcher) (
 	} else if o.Violation != nil {
 		s.Failure.Seq = o.Violation.Event
 	}
-	_, err = s.Failure.cut(reproOf(o), 0)
-	return nil, err
-}
-
-// shortRuns returns the sampler for a batch of the replay. One start of TLC handles only one cluster.
-func shortRuns(batch int) episode.Sampler {
-	return func(random *rand.Rand, watcher predicate.NewWatcher) (*runs.Outcome, error) {
-		return episode.SampleShort(episode.SmallClusters[batch%len(episode.SmallClusters)], random, watcher)
-	}
-}
-
-// replayBatches replays runs until the search has spent the given time, or every property has a
-// finding. One batch is a long run, which refutes bounds on slots.
-func (s *Search) replayBatches(ctx context.Context, limit time.Duration) (err error) {
-	isOpen := func(f *Finding) bool { return !f.Violated && f.Error == "" }
-	for batch := 0; err == nil && s.Failure == nil &&
-		(batch == 0 || s.spent() < limit && slices.ContainsFunc(slices.Collect(maps.Values(s.Findings)), isOpen)); batch++ {
-		if batch == 3 {
-			_, err = s.replayRuns(ctx, episode.SampleSoak, 1, 700, 2800)
-		} else {
-			_, err = s.replayRuns(ctx, shortRuns(batch), 12, 250, 498)
-		}
-	}
-	return err
-}
-
-// replayOnly searches without the evaluator.
-func (s *Search) replayOnly(ctx context.Context) error {
-	s.ReplayOnly = true
-	err := s.replayBatches(ctx, s.Limit)
-	for _, f := range s.suspects() {
-		if f.Violated && err == nil {
-			_, err = f.cut(reproOf(f.suspect), f.Seq)
-		} else if f.Error == "" {
-			f.Error = fmt.Sprintf("event %d: TLC's evaluator stopped before the replay confirmed a violation", f.Seq)
-		}
-	}
-	return err
-}
-
-// replayRuns has TLC replay several runs up to the event last. A property that reads the past is
-// evaluated only in the first segment of each.
-func (s *Search) replayRuns(ctx context.Context, sampler episode.Sampler,
-	count, segment, last int) ([]tracetlc.Verdict, error) {
-	outcomes, sources, o := make([]*runs.Outcome, count), make([]tracetlc.Source, count), s.TLC
-	o.Segment = segment
-	for name, f := range s.Findings {
-		if f.Error != "" {
-			o.Added = o.Added.Without(name)
-		}
-	}
-	for i := range count {
-		var err error
-		if outcomes[i], err = s.sample(sampler, nil); outcomes[i] == nil {
-			return nil, err
-		} else if sources[i], err = new(Finding).cut(reproOf(outcomes[i]), uint64(last)); err != nil {
-			return nil, err
-		}
-	}
-	verdicts, err := tracetlc.Judge(ctx, sources, o)
-	for i, v := range verdicts {
-		if v.Conjunct != "" {
-			s.Failure = &Finding{Result: property.Result{Name: v.Conjunct, Violated: true, Seq: v.Seq, Action: v.Action}}
-			_, err = s.Failure.cut(reproOf(outcomes[i]), v.Seq)
-			return nil, err
-		}
-		s.Runs, s.Events = s.Runs+1, s.Events+v.Events
-		for _, r := range v.Added.All() {
-			f := s.Findings[r.Name]
-			r.Events += f.Events
-			if f.Events = r.Events; r.Violated && (!f.Violated || r.Seq < f.Seq) {
-				f.Result, f.suspect = r, outcomes[i]
-			} else if r.Error != "" && !f.Violated {
-				f.Error = r.Error
-			}
-		}
-	}
-	return verdicts, err
+	s.Failure.SavedRun, err = cut(reproOf(o), 0)
+	return nil, nil, err
 }

@@ -2,10 +2,12 @@ package survey
 
 import (
 	"bytes"
+	"context"
 	"io"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -17,6 +19,7 @@ import (
 	"multipaxos/fuzz/runs"
 	"multipaxos/fuzz/testkit"
 	"multipaxos/impl/paxos"
+	"multipaxos/impl/sim"
 	"multipaxos/impl/trace"
 	"multipaxos/internal/failure/episode"
 	"multipaxos/internal/testutil/testenv"
@@ -38,12 +41,13 @@ func options(t *testing.T, definitions ...string) tracetlc.Options {
 
 // In smaller clusters the property has no value, and a shrinker must not take that for the violation.
 func TestLongViolationIsShrunkAndEndsItsRun(t *testing.T) {
-	s := &Search{Limit: time.Hour, Seed: 1, TLC: options(t,
+	o := SearchOptions{Limit: time.Hour, Seed: 1, TLC: options(t,
 		`Two == Cardinality({n \in Leaders : leader[n].active}) < 2 /\ (Cardinality(Nodes) > 2 \/ scout[3] = None)`)}
 	defer func(all []episode.Sampler) { episode.Samplers = all }(episode.Samplers)
 	episode.Samplers = []episode.Sampler{shortRuns(4)}
-	require.NoError(t, s.Run(t.Context()))
-	f := s.Findings["Two"]
+	report, err := Search(t.Context(), o)
+	require.NoError(t, err)
+	f := report.Findings[0]
 	require.True(t, f.Violated, f.Error)
 	assert.Less(t, f.Run.Schedule.Clients, f.suspect.Clients)
 	assert.Less(t, f.Run.Schedule.Operations, f.suspect.Scenario.Operations)
@@ -52,10 +56,83 @@ func TestLongViolationIsShrunkAndEndsItsRun(t *testing.T) {
 	assert.Equal(t, int(f.Seq)+2, bytes.Count(f.Trace, []byte("\n")), "the header, the events and End")
 }
 
+// The search is interrupted when it draws the run after the first one with a restart.
+func TestLongInterruptedSearchConfirmsItsSuspects(t *testing.T) {
+	o := SearchOptions{Limit: time.Hour, Seed: 1, TLC: options(t, "Late == crashes = 0 \\/ Cardinality(msgs) < 300",
+		"Fine == crashes >= 0")}
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
+	defer func(all []episode.Sampler) { episode.Samplers = all }(episode.Samplers)
+	drawn := 0
+	episode.Samplers = []episode.Sampler{func(_ *rand.Rand, watcher predicate.NewWatcher) (*runs.Outcome, error) {
+		drawn++
+		if drawn > 1 {
+			interrupt()
+		}
+		return runs.Scenario{Machine: "kv", Nodes: 3, Clients: 2, Operations: 100, Seed: 1,
+			Faults: sim.Faults{Crash: true}, Watcher: watcher}.Run(nil, nil)
+	}}
+	report, err := Search(ctx, o)
+	require.NoError(t, err)
+	late, fine := report.Findings[0], report.Findings[1]
+	require.True(t, late.Violated, late.Error)
+	assert.Equal(t, int(late.Seq)+2, bytes.Count(late.Trace, []byte("\n")), "the header, the events and End")
+	assert.Contains(t, strings.Join(late.Values, "\n"), "crashes = ")
+	assert.True(t, fine.isOpen())
+	assert.Equal(t, report.Events, fine.Events)
+}
+
+// The check is interrupted when the replay is about to confirm the second violation. The endless
+// property has then been postponed, or the test would not end.
+func TestLongInterruptedCheckOfARecordedRunKeepsItsResults(t *testing.T) {
+	o := options(t, `Endless == \A a, b, c \in 1 .. 100000 : a + b + c > crashes`, "Fine == crashes >= 0",
+		"First == Cardinality(msgs) < 9", "Second == Cardinality(msgs) < 12")
+	source, err := sourceOf(runs.Repro{Schedule: &runs.Schedule{Machine: "kv", Nodes: 3, Clients: 1, Operations: 1}}, 0)
+	require.NoError(t, err)
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
+	open, opened := source.Open, 0
+	source.Open = func() (func() (trace.Event, error), error) {
+		opened++
+		if opened == 3 { // after the evaluator and the first confirmation
+			interrupt()
+		}
+		return open()
+	}
+	verdict, err := Recorded(ctx, source, o)
+	require.NoError(t, err)
+	all := verdict.Added.All()
+	assert.Contains(t, all[0].Text("run"), "not evaluated: Endless")
+	assert.Contains(t, all[1].Text("run"), "Fine holds at each")
+	assert.Contains(t, all[2].Text("run"), "VIOLATES First")
+	assert.Contains(t, all[3].Text("run"), "not evaluated: Second")
+}
+
+func TestShrinkingExceedsTheLimitByHalfAtMost(t *testing.T) {
+	const limit = 2 * time.Minute
+	// overtime returns how far the shrinking of runs with these lengths exceeds a limit that is used up.
+	overtime := func(lengths ...uint64) time.Duration {
+		spent := limit
+		s := &search{SearchOptions: SearchOptions{Limit: limit}, replayCost: time.Second,
+			spent: func() time.Duration { return spent }}
+		var left []*Finding
+		for _, events := range lengths {
+			left = append(left, &Finding{Result: property.Result{Seq: events}})
+		}
+		for ; len(left) > 0; left = left[1:] {
+			spent += s.shrinkingTime(left) + s.replayCost
+		}
+		return spent - limit
+	}
+	assert.Less(t, overtime(10), 2*time.Second)
+	assert.Greater(t, overtime(700), 10*time.Second, "a long run gets more time")
+	assert.InDelta(t, limit/2, overtime(slices.Repeat([]uint64{20, 700, 3000}, 5)...), float64(time.Second))
+}
+
 func TestLongViolationNeedsTheReplay(t *testing.T) {
 	o := options(t, "Fine == crashes >= 0")
 	s := runs.Schedule{Machine: "kv", Nodes: 1, Clients: 1, Operations: 1}
-	source, err := new(Finding).cut(runs.Repro{Schedule: &s}, 3)
+	source, err := sourceOf(runs.Repro{Schedule: &s}, 3)
 	require.NoError(t, err)
 	r, err := confirm(t.Context(), source, o, "Fine", 2)
 	require.NoError(t, err)
@@ -77,8 +154,8 @@ func TestCutKeepsThePrefixOfEveryKindOfRun(t *testing.T) {
 			_, err = o.Scenario.Run(&original, nil)
 		}
 		require.NoError(t, err)
-		last, f := min(o.Steps/2, 300), new(Finding)
-		_, err = f.cut(reproOf(o), uint64(last))
+		last := min(o.Steps/2, 300)
+		f, err := cut(reproOf(o), uint64(last))
 		require.NoError(t, err)
 		require.Equal(t, events(original.Bytes(), last), events(f.Trace, last))
 		require.Less(t, bytes.Count(f.Trace, []byte("\n")), last+12, "one act may cause several events")
@@ -95,14 +172,14 @@ func TestCutKeepsThePrefixOfEveryKindOfRun(t *testing.T) {
 }
 
 func TestRunThatFailsABuiltInCheckIsKept(t *testing.T) {
-	s := &Search{random: rand.New(rand.NewPCG(1, 0))}
+	s := &search{random: rand.New(rand.NewPCG(1, 0))}
 	planted := func(roles paxos.Constructors) episode.Sampler {
 		return func(random *rand.Rand, _ predicate.NewWatcher) (*runs.Outcome, error) {
 			return episode.Walk{Seed: random.Uint64(), Roles: roles}.Run()
 		}
 	}
 	for i := 0; s.Failure == nil && i < 50; i++ {
-		o, err := s.sample(planted(testkit.Plants["pliant"]), nil)
+		o, _, err := s.sample(planted(testkit.Plants["pliant"]))
 		require.NoError(t, err)
 		require.Equal(t, o == nil, s.Failure != nil)
 	}
@@ -157,7 +234,7 @@ func TestShortRunsContestSlotsEarly(t *testing.T) {
 		for range 12 {
 			o, err := shortRuns(batch)(random, nil)
 			require.NoError(t, err)
-			source, err := new(Finding).cut(reproOf(o), 0)
+			source, err := sourceOf(reproOf(o), 0)
 			require.NoError(t, err)
 			total++
 			promisesDisagree, voteLoses := conflicts(t, source, shortReplay)
