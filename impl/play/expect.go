@@ -1,31 +1,21 @@
 package play
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
-
-	"multipaxos/impl/paxos"
 )
+
+// expectKeywords are the words that may follow "expect", besides a node.
+var expectKeywords = []string{"answer", "chosen", "sent", "timer", "down", "no"}
 
 func (w *World) doExpect(words []string) error {
 	switch words[0] {
-	case "answer":
-		want := strings.Join(words[1:], " ")
-		if !slices.Contains(w.answers, want) {
-			return expectationError{text: fmt.Sprintf("no such response; the responses are %v", w.answers),
-				expected: "the client gets " + want, found: w.describeResponses(want)}
-		}
-		return nil
-	case "chosen":
-		return w.expectChosen(words[1:])
-	case "sent":
-		if !slices.ContainsFunc(w.sent, func(e paxos.Envelope) bool { return Matches(e, words[1:]) }) {
-			return failf("no such message has been sent")
-		}
-		return nil
+	case "answer", "chosen", "sent":
+		return w.expectEvent(words[0], words[1:])
 	case "timer":
 		return w.expectTimer(words[1:])
 	case "down":
@@ -35,33 +25,115 @@ func (w *World) doExpect(words []string) error {
 		}
 		return err
 	case "no":
-		for _, e := range w.Flight {
-			if Matches(e, words[1:]) {
-				return expectationError{text: fmt.Sprintf("unexpected message in flight: %v", e),
-					expected: "no " + strings.Join(words[1:], " ") + " is sent", found: fmt.Sprint(e, " is sent")}
-			}
+		if slices.Contains(eventKeywords, words[1]) {
+			return w.expectNoEvent(words[1], words[2:])
 		}
-		return nil
+		return w.expectNoMessage(words[1:])
+	}
+	if !nodePattern.MatchString(strings.ToUpper(words[0])) {
+		return fmt.Errorf("unknown word %q: must be a node or one of %s; the nearest is %q", truncate(words[0]),
+			strings.Join(expectKeywords, ", "), nearest(truncate(words[0]), expectKeywords))
 	}
 	m, err := w.runningMember(words[0])
 	if err != nil {
 		return err
 	}
 	if len(words) > 2 && words[1] == "no" {
-		return m.expectNone(words[2:])
+		if err := m.expectNone(words[2:]); err != nil {
+			return err
+		}
+		return w.checkRoleOrTimer(m, words[2:])
 	}
-	return m.expectSome(words[1:])
+	if err := m.expectSome(words[1:]); err != nil {
+		return cmp.Or(w.checkRoleOrTimer(m, words[1:]), err)
+	}
+	return nil
 }
 
-func (w *World) expectChosen(words []string) error {
+// eventKeywords name the expectations that are about the whole run so far.
+var eventKeywords = []string{"answer", "chosen", "sent"}
+
+// findEvent returns the first response, chosen value or sent message that has all words, or "". If
+// none could ever have them, that is an error.
+func (w *World) findEvent(keyword string, words []string) (found string, err error) {
+	p := newPattern(words)
+	if err := refuseLoneNode(p); err != nil {
+		return "", err
+	}
+	var v vocabulary
+	var texts []string
+	switch keyword {
+	case "answer":
+		v, texts = vocabulary{noun: "response", forms: responseForms()}, w.answers
+	case "chosen":
+		v, texts = vocabulary{noun: "chosen value", forms: chosenForms()}, w.chosenValues()
+	case "sent":
+		if i := slices.IndexFunc(w.sent, p.matchesMessage); i >= 0 {
+			return w.sent[i].String(), nil
+		}
+		v = messageVocabulary()
+	}
+	if i := slices.IndexFunc(texts, p.matches); i >= 0 {
+		return texts[i], nil
+	}
+	return "", w.checkPattern(v, p)
+}
+
+func (w *World) chosenValues() (chosen []string) {
 	for _, slot := range w.ballots.Slots() {
 		for _, r := range w.ballots.Rounds(slot) {
-			if r.Chosen && hasAll(fmt.Sprintf("slot=%d bal=%v %v", slot, r.Ballot, r.Value), words) {
-				return nil
+			if r.Chosen {
+				chosen = append(chosen, describeChosen(slot, r.Ballot, r.Value))
 			}
 		}
 	}
-	return failf("no majority has voted for that in one ballot")
+	return chosen
+}
+
+func (w *World) expectEvent(keyword string, words []string) error {
+	switch found, err := w.findEvent(keyword, words); {
+	case err != nil || found != "":
+		return err
+	case keyword == "chosen":
+		return failf("no majority has voted for that in one ballot")
+	case keyword == "sent":
+		return failf("no such message has been sent")
+	}
+	return expectationError{text: fmt.Sprintf("no such response; the responses are %v", w.answers),
+		expected: "the client gets " + strings.Join(words, " "), found: w.describeResponses(newPattern(words)[0])}
+}
+
+func (w *World) expectNoEvent(keyword string, words []string) error {
+	switch found, err := w.findEvent(keyword, words); {
+	case err != nil || found == "":
+		return err
+	case keyword == "chosen":
+		return failf("a majority has voted for %s", found)
+	case keyword == "sent":
+		return failf("such a message has been sent: %s", found)
+	default:
+		return failf("there has been such a response: %s", found)
+	}
+}
+
+func (w *World) expectNoMessage(words []string) error {
+	p := newPattern(words)
+	if err := refuseLoneNode(p); err != nil {
+		return err
+	}
+	if i := slices.IndexFunc(w.Flight, p.matchesMessage); i >= 0 {
+		return expectationError{text: fmt.Sprintf("unexpected message in flight: %v", w.Flight[i]),
+			expected: "no " + strings.Join(words, " ") + " is sent", found: fmt.Sprint(w.Flight[i], " is sent")}
+	}
+	v := messageVocabulary()
+	v.keywords = eventKeywords
+	return w.checkPattern(v, p)
+}
+
+// checkRoleOrTimer returns an error if no role and no timer of m can have all words.
+func (w *World) checkRoleOrTimer(m *Member, words []string) error {
+	v := vocabulary{noun: "role or timer", forms: slices.Concat(roleForms(), m.timerForms()), keywords: []string{"no"}}
+	return w.checkPattern(v, newPattern(words))
 }
 
 // expectTimer checks the time of a pending timer. Scenarios have no clock, so no step shows it.
@@ -76,7 +148,7 @@ func (w *World) expectTimer(words []string) error {
 	}
 	due := m.matchingTimers(words[1:2])
 	if len(due) == 0 {
-		return failf("%v has no such timer; it has %s", m.Address, m.describeTimers())
+		return cmp.Or(w.checkTimer(m, words[1:2]), failf("%v has no such timer; it has %s", m.Address, m.describeTimers()))
 	}
 	if got := m.delays[due[0].Kind]; got != want {
 		describe := func(d time.Duration) string { return fmt.Sprintf("%v sets its %v to %v", m.Address, due[0].Kind, d) }
@@ -85,10 +157,9 @@ func (w *World) expectTimer(words []string) error {
 	return nil
 }
 
-// describeResponses says which responses there are to the request that want responds to.
-func (w *World) describeResponses(want string) string {
-	request, _, _ := strings.Cut(want, " slot=")
-	got := slices.DeleteFunc(slices.Clone(w.answers), func(a string) bool { return !strings.HasPrefix(a, request+" ") })
+// describeResponses says which responses there are to a request, such as c1#1.
+func (w *World) describeResponses(request string) string {
+	got := slices.DeleteFunc(slices.Clone(w.answers), func(a string) bool { return !hasTerm(a, request) })
 	if len(got) == 0 {
 		return "the client gets no response"
 	}
@@ -115,6 +186,9 @@ func (m *Member) expectSome(words []string) error {
 		if hasAll(Describe(r), words) {
 			return nil
 		}
+	}
+	if len(m.matchingTimers(words)) > 0 {
+		return nil
 	}
 	roles := m.describeRoles(words[:1])
 	return expectationError{text: "no role matches; the node has " + roles,

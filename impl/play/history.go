@@ -79,8 +79,18 @@ type history struct {
 // judged, unknown says why.
 func (w *World) Calls() (calls []*Call, unknown string) { return w.calls, w.unknown }
 
-// beginCall notes a call, or a retry.
+// beginCall notes a call, or a retry, for which a client waits at m.
 func (w *World) beginCall(m *Member, request trace.Request, input string) *Call {
+	c := w.noteCall(m, request, input)
+	c.Node, c.waitsAt = m.Address, c.waitsAt.With(m.Address)
+	if c.IsRead() {
+		c.witnessed = []string{c.applyTo(w.witness)}
+	}
+	return c
+}
+
+// noteCall adds a call to the history, unless the history has it.
+func (w *World) noteCall(m *Member, request trace.Request, input string) *Call {
 	if w.witness == nil {
 		w.witness = w.NewMachine()
 		w.byRequest = map[trace.Request]*Call{}
@@ -88,16 +98,11 @@ func (w *World) beginCall(m *Member, request trace.Request, input string) *Call 
 	c := w.byRequest[request]
 	if c == nil {
 		w.clock++
-		c = &Call{Request: request, Input: input, began: w.clock, Called: w.now()}
+		c = &Call{Request: request, Node: m.Address, Input: input, began: w.clock, Called: w.now()}
 		w.calls, w.byRequest[request] = append(w.calls, c), c
 	}
-	c.Node, c.waitsAt = m.Address, c.waitsAt.With(m.Address)
-
 	if c.Input != input {
 		w.unknown = "a client has used one sequence number for two different commands"
-	}
-	if c.IsRead() {
-		c.witnessed = []string{c.applyTo(w.witness)}
 	}
 	return c
 }

@@ -1,6 +1,7 @@
 package play
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -108,8 +109,9 @@ func (w *World) settle(among []paxos.Address) error {
 
 // matchingMessages returns the indices of the messages in flight that have all words.
 func (w *World) matchingMessages(words []string) (indices []int) {
+	p := newPattern(words)
 	for i, e := range w.Flight {
-		if Matches(e, words) {
+		if p.matchesMessage(e) {
 			indices = append(indices, i)
 		}
 	}
@@ -119,30 +121,45 @@ func (w *World) matchingMessages(words []string) (indices []int) {
 // selectMessages returns the indices of the messages that a command selects. It is an error if
 // there are none.
 func (w *World) selectMessages(words []string) ([]int, error) {
-	indices, err := selectNth(words, w.matchingMessages)
-	switch {
-	case err != nil || len(indices) > 0:
-		return indices, err
-	case len(w.Flight) == 0:
+	words, nth, err := cutNth(words)
+	if err != nil {
+		return nil, err
+	}
+	if indices := selectNth(w.matchingMessages(words), nth); len(indices) > 0 {
+		return indices, nil
+	}
+	p := newPattern(words)
+	if err := cmp.Or(refuseLoneNode(p), w.checkPattern(messageVocabulary(), p)); err != nil {
+		return nil, err
+	}
+	if len(w.Flight) == 0 {
 		return nil, failf("no message matches; none is in flight")
 	}
 	return nil, failf("no message matches; in flight are:\n%s", w.inFlight())
 }
 
-// selectNth returns what matches the words. A last word such as nth=2 selects only that match.
-func selectNth[T any](words []string, matching func(words []string) []T) ([]T, error) {
+// cutNth removes a last word such as nth=2, and returns its number, or else 0.
+func cutNth(words []string) (rest []string, nth int, err error) {
 	last := len(words) - 1
 	if last < 0 || !strings.HasPrefix(words[last], "nth=") {
-		return matching(words), nil
+		return words, 0, nil
 	}
-	n, err := strconv.Atoi(strings.TrimPrefix(words[last], "nth="))
-	if err != nil || n < 1 {
-		return nil, fmt.Errorf("invalid %s: must be a positive integer", truncate(words[last]))
+	nth, err = strconv.Atoi(strings.TrimPrefix(words[last], "nth="))
+	if err != nil || nth < 1 {
+		return nil, 0, fmt.Errorf("invalid %s: must be a positive integer", truncate(words[last]))
 	}
-	if all := matching(words[:last]); n <= len(all) {
-		return all[n-1 : n], nil
+	return words[:last], nth, nil
+}
+
+// selectNth returns the nth of the matches, or all if nth is 0.
+func selectNth[T any](matches []T, nth int) []T {
+	switch {
+	case nth == 0:
+		return matches
+	case nth > len(matches):
+		return nil
 	}
-	return nil, nil
+	return matches[nth-1 : nth]
 }
 
 func (w *World) inFlight() string {

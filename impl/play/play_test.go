@@ -56,7 +56,8 @@ func TestErrorMessages(t *testing.T) {
 			`invalid proposal c1: write it like c1#1@N2 "add x 5"`},
 		{true, "cluster 3\n----\nbootstrap", "line 5: bootstrap: missing empty line"},
 		{true, "cluster 3\n----\nok\n# Next.\n  2 times settle", "line 7: 2 times settle: missing empty line"},
-		{true, "cluster 3\n----\nbootstarp", "line 6: ----: missing empty line"},
+		{true, "cluster 3\n----\nbegin", "line 6: ----: missing empty line"},
+		{true, "cluster 3\n----\nexpct no Accept\n", "line 5: expct no Accept: missing empty line"},
 		{true, "x times settle", `invalid count "x": must be a positive integer`},
 		{true, "cluster 3\ncut N1 N1", "a link needs two different nodes"},
 		{true, "cluster 3\nquietly found\ncampaign N2 soon", `only "now" may follow`},
@@ -152,7 +153,7 @@ func TestRandomScenarios(t *testing.T) {
 	words = append(words, "N0", "N9", "N1->N9", "no", "seed", "answer", "Welcome", "Join", "disk=11", "0", `"x`, "=",
 		"->", "c0#0", "noop", "admit")
 	misread, whole := 0, 0
-	for seed := range uint64(200) {
+	for seed := range uint64(300) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		scenario := "# Any.\n\ncluster 3\nfound\n"
 		for range 8 {

@@ -81,3 +81,25 @@ func TestHistoryVerdicts(t *testing.T) {
 	}
 	assert.ErrorContains(t, w.endCall(first), "too many orders")
 }
+
+func TestResponsesAreCheckedAfterInject(t *testing.T) {
+	const forged = `inject N3->N1 Propose slot=1 c9#1@N3 "add x 7"; settle; invoke N2 c1#1 "add x 1"`
+	response := func(output string) paxos.Answer { return paxos.Answer{ClientID: 1, Seq: 1, Slot: 2, Output: output} }
+	assert.Equal(t, "Linearizability", brokenRule(worldAfter(t, forged).endCall(response("x=15"))))
+
+	// The injected command explains the response, and nobody waits for its own.
+	w := worldAfter(t, forged+`; settle; expect answer c1#1 "x=8"; recover`)
+	_, unknown := w.Calls()
+	assert.Empty(t, unknown)
+	assert.Equal(t, "SameResponse", brokenRule(w.endCall(response("x=9"))))
+
+	for commands, want := range map[string]string{
+		`invoke N2 c1#1 "add x 1"; inject N3->N1 Propose slot=1 c1#1@N2 "add x 2"; settle`: "one sequence number",
+		`inject N1->N2 Welcome slot=9 machine=x=3`:                                         "injected Welcome",
+	} {
+		_, unknown := worldAfter(t, commands).Calls()
+		assert.Contains(t, unknown, want)
+	}
+	_, unknown = worldAfter(t, "inject N1->N2 Welcome slot=9 machine=junk").Calls()
+	assert.Empty(t, unknown, "the node has refused the Welcome")
+}

@@ -46,14 +46,20 @@ func Verbs() []Verb {
 		{"duplicate", "duplicate slot=2 N1->N2", "add a copy of these messages", 1, more, (*World).doDuplicate},
 		{"settle", "settle N1 N2", "deliver among these nodes, or all, until nothing is in flight",
 			0, more, (*World).doSettle},
-		{"expect", `expect answer c1#1 slot=2 "x=5"`, "fail unless the client got this response", 2,
-			more, (*World).doExpect},
-		{"expect", `expect N1 Replica machine="x=5"`, "fail unless the state of a role has these words", 2,
-			more, (*World).doExpect},
-		{"expect", "expect N1 no Commander", "fail if there is such a role or timer", 2, more, (*World).doExpect},
-		{"expect", "expect no Accept", "fail if such a message is in flight", 2, more, (*World).doExpect},
-		{"expect", "expect sent N2->N1 Accepted", "fail unless such a message was ever sent", 2, more, (*World).doExpect},
+		{"expect", `expect answer c1#1 slot=2 "x=5"`,
+			`fail unless a client has got a response with these words; the run's first read is "read 1"`,
+			2, more, (*World).doExpect},
+		{"expect", "expect no answer c2#1", "fail if a client has got such a response", 2, more, (*World).doExpect},
 		{"expect", `expect chosen slot=2 "add x 5"`, "fail unless a majority has voted for this in one ballot",
+			2, more, (*World).doExpect},
+		{"expect", "expect no chosen slot=3", "fail if a majority has voted for this in one ballot",
+			2, more, (*World).doExpect},
+		{"expect", "expect sent N2->N1 Accepted", "fail unless such a message was ever sent", 2, more, (*World).doExpect},
+		{"expect", "expect no sent Accept slot=3", "fail if such a message was ever sent", 2, more, (*World).doExpect},
+		{"expect", "expect no Accept", "fail if such a message is in flight now", 2, more, (*World).doExpect},
+		{"expect", `expect N1 Replica machine="x=5"`, "fail unless N1 is up, and has a role or timer with these words",
+			2, more, (*World).doExpect},
+		{"expect", "expect N1 no Commander", "fail unless N1 is up, and has no role or timer with these words",
 			2, more, (*World).doExpect},
 		{"expect", "expect timer N2 FollowTimeout 250ms", "fail unless this timer was last set to this time",
 			2, more, (*World).doExpect},
@@ -98,7 +104,7 @@ func (w *World) command(line string) error {
 	if w.printed == nil {
 		w.printed = &strings.Builder{}
 	}
-	words := strings.Fields(line)
+	words := splitWords(line)
 	if len(words) == 0 {
 		return errors.New("the command is empty")
 	}

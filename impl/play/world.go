@@ -37,6 +37,9 @@ type World struct {
 	watch        stall.Watch  // how long a step may take
 	cuts         []trace.Link // the links that are cut, each from its lower node
 	ballots      ballots.Record
+
+	injectedNodes map[string]bool // the nodes that injected messages name, which the cluster may lack
+
 	history
 	observation
 }
@@ -184,10 +187,12 @@ func (w *World) noteExecuted(m *Member) {
 // respond notes the responses of a step. It fails if a read misses a slot that was executed before.
 func (w *World) respond(m *Member, answers []paxos.Answer) (err error) {
 	for _, a := range answers {
-		answer := fmt.Sprintf("c%d#%d slot=%d %q", a.ClientID, a.Seq, a.Slot, a.Output)
-		if a.ClientID == 0 && m.read != nil {
+		isRead := a.ClientID == 0 && m.read != nil
+		if isRead {
 			a.Output = m.read.applyTo(m.Node.Replica.Machine)
-			answer = fmt.Sprintf("read %d slot=%d %q", a.Seq, a.Slot, a.Output)
+		}
+		answer := describeResponse(a)
+		if isRead {
 			a.Seq = m.read.Request.Seq // a faulty node may have given the read another number
 		}
 		w.print("  answer %s", answer)
@@ -329,12 +334,13 @@ func (w *World) bootstrap() error {
 
 // fire fires the pending timers of m that have all words.
 func (w *World) fire(m *Member, words []string) error {
-	due, err := selectNth(words, m.matchingTimers)
+	words, nth, err := cutNth(words)
 	if err != nil {
 		return err
 	}
+	due := selectNth(m.matchingTimers(words), nth)
 	if len(due) == 0 {
-		return failf("no timer matches; pending are %s", m.describeTimers())
+		return cmp.Or(w.checkTimer(m, words), failf("no timer matches; pending are %s", m.describeTimers()))
 	}
 	for _, timer := range due {
 		role, ok := m.roleName(timer.Role)
@@ -368,12 +374,18 @@ func (m *Member) isVoid(t paxos.Timer) bool {
 // matchingTimers returns the pending timers of m that have all words, in the role's name or as the
 // kind.
 func (m *Member) matchingTimers(words []string) (due []paxos.Timer) {
+	p := newPattern(words)
 	for _, timer := range m.Alarms {
-		if role, ok := m.roleName(timer.Role); ok && hasAll(role+" "+timer.Kind.String(), words) {
+		if role, ok := m.roleName(timer.Role); ok && p.matches(role+" "+timer.Kind.String()) {
 			due = append(due, timer)
 		}
 	}
 	return due
+}
+
+// checkTimer returns an error if no timer of m can have all words.
+func (w *World) checkTimer(m *Member, words []string) error {
+	return w.checkPattern(vocabulary{noun: "timer", forms: m.timerForms()}, newPattern(words))
 }
 
 // describeTimers lists the pending timers of m.

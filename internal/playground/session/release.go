@@ -18,7 +18,8 @@ func pinRelease(run, origin string) (pinned, note string, err error) {
 	if err != nil || len(commands) == 0 {
 		return run, "", err
 	}
-	first := strings.TrimSpace(lines[commands[0]])
+	first, _, _ := strings.Cut(lines[commands[0]], "#") // the option must not land in a comment
+	first = strings.TrimSpace(first)
 	if strings.Contains(first, "release=") || !strings.Contains(first, "cluster") {
 		return run, "", nil
 	}
