@@ -9,7 +9,9 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/fuzz/zoo"
 	"multipaxos/impl/play"
+	"multipaxos/internal/mutation/playback"
 	"multipaxos/internal/testutil/testenv"
 )
 
@@ -117,5 +119,59 @@ func TestPlayHelp(t *testing.T) {
 	require.Equal(t, 0, code)
 	for _, v := range play.Verbs() {
 		require.Contains(t, stdout, "  "+v.Example+"  ")
+	}
+}
+
+func TestExampleInHelpPlays(t *testing.T) {
+	t.Chdir(t.TempDir())
+	require.NoError(t, os.WriteFile("mine.txt", []byte(scenarioExample), 0o644))
+	code, _, stderr := check(t, "play", "mine.txt")
+	assert.Zero(t, code, stderr)
+}
+
+func TestUnjudgedResponsesAreReported(t *testing.T) {
+	for injected, isJudged := range map[string]bool{"c9#1": true, "c1#1": false} {
+		inScenario(t, addition+"\ninject N3->N1 Propose slot=3 "+injected+"@N3 \"add zebra 7\"\nsettle")
+		for _, verb := range []string{"play", "verify"} {
+			code, _, stderr := check(t, verb, "mine.txt")
+			assert.Zero(t, code, stderr)
+			assert.Equal(t, isJudged, !strings.Contains(stderr, "no verdict on the responses"), stderr)
+		}
+	}
+}
+
+// The recording adds the option release to the first command, where a comment must not swallow it.
+func TestCommentDoesNotHideTheRelease(t *testing.T) {
+	played := playback.Play(playback.Request{Scenario: "# Mine.\n\ncluster 3 # or release=8\n----\n", Record: true})
+	require.Len(t, played.Recording.Commands, 1)
+	assert.Regexp(t, `^cluster 3 release=\d+$`, played.Recording.Commands[0])
+}
+
+// TestEachRuleOfPaxosHasAScenario checks the mutants in the table of rules. The tests of package zoo
+// check that a scenario shows what its mutant claims.
+func TestEachRuleOfPaxosHasAScenario(t *testing.T) {
+	page, found := textOf(t, "../../docs/learn/paxos.md"), 0
+	for _, b := range zoo.Bugs() {
+		if strings.Contains(page, "| `"+b.ID+"` |") {
+			found++
+			assert.Contains(t, b.Shows, "is decided twice", b.ID)
+		}
+	}
+	assert.GreaterOrEqual(t, found, 9)
+}
+
+// Both kinds of Porcupine page describe the bug: that of a scenario, and that of a run that a search
+// has found.
+func TestMutantsPagesDescribeTheBug(t *testing.T) {
+	testenv.Need(t, testenv.CI)
+	t.Chdir("../..")
+	bug, err := zoo.Find("promise-unwritten")
+	require.NoError(t, err)
+	for _, flags := range [][]string{{"--out", t.TempDir()}, nil} {
+		code, _, stderr := check(t, append([]string{"play", "--bug", bug.ID}, flags...)...)
+		require.Equal(t, 1, code, stderr)
+		_, rest, _ := strings.Cut(stderr, "Porcupine page: ")
+		path, _, _ := strings.Cut(rest, "\n")
+		assert.True(t, strings.Contains(textOf(t, path), bug.ID+": "+bug.Title), path)
 	}
 }
