@@ -123,7 +123,8 @@ func (s *Sender) writeExport(ctx context.Context, view base.View, written *atomi
 }
 
 // finishExport offers the snapshot. After a failure it ignores the peer for a while instead, so
-// that the peer asks another member, and failed attempts take at most half of the time.
+// that the peer asks another member, and failed attempts do not occupy this one. The pause has a
+// limit: no other member may have the state, and an attempt that hung took as long as the outage.
 func (s *Sender) finishExport(to paxos.NodeID, w paxos.Welcome, err error, took time.Duration) {
 	if err == nil && s.offers[to].export.isRevoked {
 		s.withdrawSnapshot(to)
@@ -134,7 +135,7 @@ func (s *Sender) finishExport(to paxos.NodeID, w paxos.Welcome, err error, took 
 	}
 	if err != nil {
 		s.env.Log.Warn("cannot export snapshot", "to", to.String(), "reason", err)
-		s.offers[to].export.retryAt = s.env.Now.Add(max(took, time.Second))
+		s.offers[to].export.retryAt = s.env.Now.Add(max(min(took, s.env.Limits.FetchTimeout), time.Second))
 	}
 }
 

@@ -202,6 +202,24 @@ func TestExportDoesNotFillTheDisk(t *testing.T) {
 	}
 }
 
+// Without a pause, an export that always fails would occupy its member. With a pause as long as an
+// attempt that hung, the peer would wait for twice the outage.
+func TestPauseAfterAFailedExportFollowsItsDurationUpToALimit(t *testing.T) {
+	limit := base.DefaultLimits.FetchTimeout
+	for took, pause := range map[time.Duration]time.Duration{0: time.Second, limit / 2: limit / 2, time.Hour: limit} {
+		e := newExportTest(t, exportSize/2)
+		e.commit()
+		e.env.Now = e.env.Now.Add(took)
+		require.Empty(t, e.finishTasks(t))
+
+		e.tickAfter(t, pause)
+		e.handle(2, paxos.Join{})
+		require.Empty(t, e.tickAfter(t, time.Millisecond), "the pause after %v is too short", took)
+		e.handle(2, paxos.Join{})
+		require.Len(t, e.tickAfter(t, 0), 1, "the pause after %v is too long", took)
+	}
+}
+
 // Late frames of a barred node's old process alternate with those of its new one. If each of them
 // began an export, the views of the store would pile up.
 func TestRevokedPeerCostsOneViewAndGetsNoSnapshot(t *testing.T) {
