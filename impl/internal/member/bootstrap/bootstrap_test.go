@@ -293,3 +293,16 @@ func TestAttemptAsksEachPeerUntilItResponds(t *testing.T) {
 	n.Observe(&peermsg.Part{From: 1, Stamp: emptyStamp, Message: peermsg.Ping{}})
 	require.Nil(t, question())
 }
+
+// A node that joined would get the old cluster's state, and not that of the backup.
+func TestRestoreBesideAnOldNodeAdvisesEmptyingThatNode(t *testing.T) {
+	for _, hasBackup := range []bool{false, true} {
+		n := newNode(three, three)
+		n.begin(bootstrap.Request{AtStart: true, HasBackup: hasBackup})
+		n.Observe(&peermsg.Part{From: 3, Paxos: paxos.Active{}})
+		text := fmt.Sprint(n.results)
+		require.Contains(t, text, "must join it")
+		require.Equal(t, hasBackup, strings.Contains(text, "stop N3 and empty its data directory"), text)
+		n.requireResult(t, base.ErrClusterExists)
+	}
+}
