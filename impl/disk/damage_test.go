@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -232,6 +233,22 @@ func TestRemovedDirectoryBreaksTheLog(t *testing.T) {
 		require.ErrorContains(t, notice(log), "log-1 was removed while the node ran", name)
 		require.Error(t, log.Close(), name)
 	}
+}
+
+func TestMovedDirectoryCanBeMovedBack(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "N1")
+	log := must(Create(Dir(dir), node))
+	log.Append(vote(1))
+	require.NoError(t, log.Sync())
+	require.NoError(t, os.Rename(dir, dir+".moved"))
+	log.Append(vote(2))
+	require.Regexp(t, "move it back .*; if not, synced data is lost", log.Sync())
+	require.Error(t, log.Close())
+
+	require.NoError(t, os.Rename(dir+".moved", dir))
+	log = must(Open(Dir(dir), node))
+	require.EqualValues(t, 2, log.Latest())
+	require.NoError(t, log.Close())
 }
 
 // A command may hold any bytes. If they passed for a later record, a crash would look like damage.

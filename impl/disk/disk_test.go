@@ -80,7 +80,6 @@ func TestSyncedWritesAreRecovered(t *testing.T) {
 				require.NoError(t, log.Close())
 				log, err = Open(files, node)
 				require.NoError(t, err)
-				require.Zero(t, log.Size())
 				names, err := files.List()
 				require.NoError(t, err)
 				require.Subset(t, []string{"lock", headName(log.number), segmentName(log.number)}, names,
@@ -262,6 +261,36 @@ func TestSizeCountsFromTheLastCheckpoint(t *testing.T) {
 	log.Append([]paxos.Write{paxos.Checkpointed{Slot: 1, First: 1}})
 	require.NoError(t, log.Sync())
 	require.Zero(t, log.Size())
+}
+
+// Otherwise each restart would put off the checkpoint that a large log makes due.
+func TestSizeSurvivesRestarts(t *testing.T) {
+	for _, inputBytes := range []int{1000, large} { // A new segment repeats few votes, and refers to many.
+		files := new(Memory)
+		log := must(Create(files, node))
+		write := func(w paxos.Write) {
+			log.Append([]paxos.Write{w})
+			require.NoError(t, log.Sync())
+		}
+		v := paxos.Vote{BallotNum: paxos.Ballot{N: 1, Leader: 1},
+			Proposal: paxos.Proposal{Caller: 1, Input: strings.Repeat("x", inputBytes)}}
+		for slot := paxos.Slot(1); slot < 10; slot++ {
+			if slot == 5 { // The checkpoint retains the votes that it covers.
+				write(paxos.Checkpointed{Slot: slot, First: 1})
+			}
+			write(paxos.Voted{Slot: slot, Vote: v})
+		}
+
+		size := log.Size()
+		for range 3 {
+			require.NoError(t, log.Close())
+			log = must(Open(files, node))
+			require.InEpsilon(t, size, log.Size(), 0.1)
+		}
+		write(paxos.Checkpointed{Slot: 10, First: 1})
+		require.Zero(t, log.Size())
+		require.NoError(t, log.Close())
+	}
 }
 
 func TestNewDisksDiffer(t *testing.T) {

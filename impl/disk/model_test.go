@@ -728,6 +728,12 @@ func (s *sequence) reopen(closed, uncertain bool) {
 	require.Greater(s, s.log.Segment(), s.segment)
 
 	s.current, s.aged, s.segment, s.stored, s.files.appended = d, s.log.Aged(), s.log.Segment(), nil, 0
+	s.checkpointed = false
+	for slot, vote := range d.Accepted.All() {
+		if slot >= d.Slot { // Size goes on with an estimate of the votes since the checkpoint.
+			s.files.appended += 64 + len(vote.Proposal.Input)
+		}
+	}
 	s.rotates, s.decided = false, max(d.Decided, d.Slot, 1)
 	s.learner = isLearnerAtCheckpoint(d) && !hasUnrecordedVote(d)
 	s.lastNewVote = 0

@@ -45,7 +45,7 @@ func (l *Log) parts() (needed []part, stale []string) {
 	}
 	// Each segment may hold an obsolete snapshot, which adds up if checkpoints are frequent. The
 	// oldest one does not count, because it is normal that most of its votes are obsolete.
-	if len(needed) > 2 && size-needed[0].size > 2*l.voteBytes()+large {
+	if len(needed) > 2 && size-needed[0].size > 2*l.voteBytes(0)+large {
 		needed = nil
 	}
 
@@ -55,11 +55,13 @@ func (l *Log) parts() (needed []part, stale []string) {
 	return needed, stale
 }
 
-// voteBytes estimates the space that the log's votes take in segments.
-func (l *Log) voteBytes() (size int) {
+// voteBytes estimates the space that the log's votes from a slot on take in segments.
+func (l *Log) voteBytes(from paxos.Slot) (size int) {
 	const overhead = 64 // bytes that a record with one vote adds to its input
-	for _, v := range l.durable.Accepted.All() {
-		size += overhead + len(v.Proposal.Input)
+	for slot, v := range l.durable.Accepted.All() {
+		if slot >= from {
+			size += overhead + len(v.Proposal.Input)
+		}
 	}
 	return size
 }

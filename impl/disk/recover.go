@@ -162,6 +162,8 @@ func damaged(err error) error {
 	if err == nil {
 		return nil
 	}
-	return fmt.Errorf("%w; synced data is lost: move the data directory aside; then join with an empty one "+
-		"if the other members are a majority, and otherwise salvage the cluster", err)
+	return fmt.Errorf("%w; %s", err, dataLost)
 }
+
+const dataLost = "synced data is lost: move the data directory aside; then join with an empty one " +
+	"if the other members are a majority, and otherwise salvage the cluster"

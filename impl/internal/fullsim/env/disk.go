@@ -525,7 +525,7 @@ func (d *Disk) beginSync(f *file) (synced func()) {
 		}
 
 		if durable.Slot != d.Synced.Slot {
-			server.LogBytes = 0
+			server.LogBytes, server.RecoveredBytes = 0, 0
 		}
 		d.Synced = durable
 		d.OldFormat = oldFormat

@@ -66,6 +66,8 @@ type Server struct {
 	Failures     int // failed file operations and snapshots
 	SegmentBytes int // the size of the records in the current segment
 	LogBytes     int // the size of the records since the last checkpoint
+	// RecoveredBytes bounds the size of the votes that earlier processes have stored since then.
+	RecoveredBytes int
 
 	// State machines.
 	HasStore      bool     // see Node
@@ -273,6 +275,11 @@ func (s *Server) start() error {
 	w.On.Started.emit(s)
 
 	d.Synced = probe.Durable()
+	uncovered := d.Synced.Accepted.From(d.Synced.Slot)
+	for _, vote := range uncovered.All() {
+		const recordOverhead = 64
+		s.RecoveredBytes += recordOverhead + len(vote.Proposal.Input)
+	}
 	d.OldFormat = probe.OldFormat()
 	d.WasOldFormat = d.WasOldFormat || d.OldFormat
 	return nil

@@ -104,10 +104,11 @@ func (o *resources) checkDecisions(s *env.Server) {
 	}
 }
 
-// checkLog checks that a member whose log is at its limit soon stops applying commands.
+// checkLog checks that a member whose log is at its limit soon stops applying commands. The
+// recovered log does not count, because a member must apply that to write a checkpoint.
 func (o *resources) checkLog(s *env.Server) {
 	u := o.servers.of(s)
-	if s.Status.LogBytes < o.logBytes()+64<<10 {
+	if s.Status.LogBytes-s.RecoveredBytes < o.logBytes()+64<<10 {
 		u.overdrawn = 0
 	} else if s.Status.Slot > u.slot {
 		u.overdrawn++
