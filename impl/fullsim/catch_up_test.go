@@ -11,6 +11,7 @@ import (
 	"multipaxos/impl/internal/fullsim/plan"
 	"multipaxos/impl/internal/member/base"
 	"multipaxos/impl/paxos"
+	"multipaxos/impl/sim"
 	"multipaxos/internal/testutil/testenv"
 )
 
@@ -44,8 +45,24 @@ func TestNodeCatchesUpOnABusySharedLink(t *testing.T) {
 	}
 }
 
+func TestNodesCatchUpAfterRandomFaultsOnBusyLinks(t *testing.T) {
+	seeds := uint64(1)
+	if testenv.AtLeast(testenv.Release) {
+		seeds = 100
+	} else if testenv.AtLeast(testenv.CI) {
+		seeds = 12
+	}
+
+	judged := 0
+	for seed := range seeds {
+		result := requirePasses(t, plan.BusyLinks(sim.Seeded(seed), seed))
+		judged += result.Excuses[Excuse{Clause: "CatchUp/spare-capacity"}]
+	}
+	require.Positive(t, judged, "no lag was judged")
+}
+
 // The leader cannot know what release 2 has received or whether it votes, and must still serve it.
-func TestNodesOfMixedReleasesCatchUpOnASharedLink(t *testing.T) {
+func TestLegacyPeersKeepWorkingOnASharedLink(t *testing.T) {
 	for _, f := range []Fault{{Kind: plan.Kill, Node: 2}, {Kind: plan.Kill, Node: 3}, {Kind: plan.Lose, Node: 3}} {
 		o := onBusyLinks(30, f.Kind, 2*time.Second)
 		o.OldFormat, o.Faults[0].Node, o.Load.For = true, f.Node, 10*time.Second
