@@ -2,9 +2,11 @@ package command
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"io"
 	"log/slog"
+	"net/http"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -114,6 +116,36 @@ func TestCommandsReportLostQuorum(t *testing.T) {
 			assert.Equal(t, 2, code, step.args)
 			assert.Contains(t, stderr, want, step.args)
 		}
+	})
+}
+
+// N4 is a stub that is ready as a learner, and never responds to a promotion.
+func TestStatusAndPromoteReportTheObstacleToAVote(t *testing.T) {
+	path := configureWithLearner(t)
+	synctest.Test(t, func(t *testing.T) {
+		network := memnet.New()
+		dial = network.Dialer("127.0.1.1")
+		listener, err := network.Listen("127.0.0.4:8000")
+		require.NoError(t, err)
+		server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.Method != http.MethodGet {
+				time.Sleep(10 * time.Second)
+			}
+			_ = json.NewEncoder(w).Encode(member.Status{Cluster: "test", Self: 4, Joined: true, Learner: true,
+				Leader: 1, VoteObstacle: "it lags"})
+		})}
+		go server.Serve(listener)
+		t.Cleanup(func() {
+			dial = nil
+			assert.NoError(t, server.Close())
+			time.Sleep(time.Minute) // The handlers return.
+		})
+
+		const want = "N4 requests no vote: it lags"
+		assert.Contains(t, succeed(t, path, "status"), want+"\n")
+		assert.Contains(t, fail(t, path, "promote", "--timeout", "2s", "N4"), want+"; no response in time")
+		assert.NotContains(t, fail(t, path, "promote", "--timeout", "2s", "N2"), want)
+		assert.NotContains(t, fail(t, path, "remove", "--force", "--timeout", "2s", "N4"), want)
 	})
 }
 

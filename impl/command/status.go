@@ -176,6 +176,9 @@ func printStatus(out io.Writer, reports []report) error {
 			fmt.Fprintf(table, "%v\t%s\t%v\t%d\t%d\t%d\t%s\t%s\t%s\t%s\n", r.Node, is, s.Ballot, max(s.Slot, 1)-1,
 				s.Known-s.Slot, max(s.Checkpoint, 1)-1, size(s.LogBytes), connectedPeers(s), s.DiskHex,
 				cmp.Or(s.BinaryVersion, "unknown"))
+			if s.VoteObstacle != "" {
+				lines = append(lines, voteObstacleLine(r))
+			}
 			if !s.Removed && s.Error == "" && s.Unready != "" {
 				lines = append(lines, fmt.Sprintf("%v is not ready: %s", r.Node, s.Unready))
 			}
@@ -187,6 +190,10 @@ func printStatus(out io.Writer, reports []report) error {
 		_, err = fmt.Fprintln(out, lines[i])
 	}
 	return err
+}
+
+func voteObstacleLine(r report) string {
+	return fmt.Sprintf("%v requests no vote: %s", r.Node, r.Status.VoteObstacle)
 }
 
 // toleranceOf combines the views of the nodes that have responded. It may return nil.

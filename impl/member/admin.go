@@ -73,10 +73,16 @@ func (m *Member) HandOver(ctx context.Context, to paxos.NodeID) error {
 // may still become a member.
 //
 // Like a joining node, it asks for its vote once it lags by less than a leader timeout, or its lag
-// has stopped shrinking. Until then it is in no quorum.
+// has stopped shrinking. Until then it is in no quorum. But while a member is down and every majority
+// would need this node, it asks only if it lags by at most 2.5 leader timeouts. If the call ends
+// first, the error includes [Status.VoteObstacle].
 func (m *Member) Promote(ctx context.Context) error {
 	r := &membership.Promotion{}
-	return request(ctx, m, r, &r.Done, m.core.promoter.Add, m.core.promoter.Cancel, ErrUnknown)
+	err := request(ctx, m, r, &r.Done, m.core.promoter.Add, m.core.promoter.Cancel, ErrUnknown)
+	if reason := m.Status().VoteObstacle; reason != "" && errors.Is(err, ErrUnknown) {
+		return fmt.Errorf("%w; the node requests no vote: %s", err, reason)
+	}
+	return err
 }
 
 // Remove removes a member from the cluster, this one or another. It returns once the others no

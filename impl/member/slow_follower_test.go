@@ -188,6 +188,39 @@ func TestSlowReplacementGetsItsVote(t *testing.T) {
 	})
 }
 
+// N4 is as fast as the commands arrive, so it keeps the lag with which it has started.
+func TestLaggingNodeIsAddedOnlyAfterTheDeadMemberIsRemoved(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const interval = DefaultLeaderTimeout / 2
+		c := ledBy(t, 1, withSlowMembers(interval, 4))
+		c.addLearners(1)
+		c.kill(3)
+		leader, learner := c.nodes[1], c.nodes[4]
+		for range 20 {
+			c.invoke(1, "slow")
+		}
+
+		// promote writes until the promotion ends. No write may wait for N4.
+		promote := func() error {
+			result, ctx := make(chan error, 1), withinTimeouts(t, 100)
+			go func() { result <- learner.Promote(ctx) }()
+			for ticks := time.Tick(interval); len(result) == 0; <-ticks {
+				_, err := leader.Invoke(withinTimeouts(t, 2), "slow")
+				require.NoError(t, err)
+			}
+			return <-result
+		}
+		err := promote()
+		require.ErrorIs(t, err, ErrUnknown)
+		require.ErrorContains(t, err, "does not hear from [N3]")
+		require.ErrorContains(t, err, learner.Status().VoteObstacle)
+
+		require.NoError(t, leader.Remove(withinTimeouts(t, 5), 3))
+		require.NoError(t, promote())
+		require.Empty(t, learner.Status().VoteObstacle)
+	})
+}
+
 // N3 is admitted while it lags, but votes only once it has applied that decision.
 func TestRemovalWaitsUntilAReplacementCanVote(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

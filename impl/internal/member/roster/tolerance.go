@@ -34,6 +34,9 @@ func (r *Roster) Tolerance(voters paxos.Voters, slot paxos.Slot) (failures int, 
 	return failures, uncounted
 }
 
+// IsUnheard reports whether this node has no working link to a peer.
+func (r *Roster) IsUnheard(a paxos.NodeID) bool { return !r.heard.Has(a) || r.IsDisconnected(a) }
+
 // Unheard returns the reason that a node gives for a member to which it has no working link.
 // Package tolerance recognizes the text, also in the statuses of earlier releases.
 func Unheard(by paxos.NodeID) string {
@@ -48,7 +51,7 @@ func (r *Roster) whyUncounted(a paxos.NodeID, voters paxos.Voters, slot paxos.Sl
 	g := &r.peers[a].Greeting
 	if a == r.env.Self {
 		g = &r.own
-	} else if !r.heard.Has(a) || r.IsDisconnected(a) {
+	} else if r.IsUnheard(a) {
 		return Unheard(r.env.Self)
 	}
 
