@@ -80,7 +80,10 @@ func TestLongReportWritesOnlyBelowHistoriesOut(t *testing.T) {
 	wantMatch(t, first.text, `\ncode: +\(\*Acceptor\)\.HandlePrepare \(impl/paxos/acceptor\.go:\d+\)\n`)
 	wantText(t, first.text, "\ntrace page:     "+files[1]+"\n")
 	wantText(t, first.text, " "+host.Quoted(files[2])+"\nreproduce it with\n  "+rerun.Replay(files[3])+"\n")
-	if strings.Contains(first.text, "cmd/check") {
+	scenario := "\nscenario:       go run ./checker/cmd/check replay --out " +
+		host.Quoted(strings.TrimSuffix(files[3], ".txtar")) + " " + host.Quoted(files[3]) + "\n"
+	wantText(t, first.text, scenario)
+	if strings.Contains(strings.Replace(first.text, scenario, "", 1), "cmd/check") {
 		t.Errorf("the report needs the program check, which takes minutes to compile:\n%s", first.text)
 	}
 	elsewhere := slices.DeleteFunc(listTree(t, root), func(path string) bool {

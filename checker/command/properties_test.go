@@ -254,7 +254,8 @@ func TestPropertiesSavesARunThatFailsABuiltInCheck(t *testing.T) {
 	putMine(t, "Fine == TRUE")
 	predicate.All["TestNever"] = func([]*model.Node) error { return errors.New("never") }
 	defer delete(predicate.All, "TestNever")
-	expect(t, 1, "properties --limit 1ms --out saved Mine.tla", "not evaluated: the added properties", "TestNever")
+	expect(t, 1, "properties --limit 1ms --out saved Mine.tla", "not evaluated: the added properties", "TestNever",
+		"as a scenario: .* replay --out saved/Refinement/run saved/Refinement/run.txt\n")
 	expect(t, 1, "replay saved/Refinement/run.txt", "TestNever")
 }
 

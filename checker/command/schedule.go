@@ -58,7 +58,7 @@ func replaySchedule(ctx context.Context, c *cli.Command, path string) error {
 	verdict := runSchedule(ctx, c, r)
 	if out := c.String("out"); out != "" && errors.As(verdict, new(*runs.Stalled)) {
 		_, err := r.Save(out) // which stalls again, and keeps the events so far
-		return cmp.Or(err, verdict)
+		return cmp.Or(err, omitScenario(out, path, errors.New("a step has not returned")), verdict)
 	}
 	if verdict != nil && !errors.Is(verdict, errViolated) {
 		return verdict
@@ -147,6 +147,9 @@ func writeScheduleFiles(c *cli.Command, r runs.Repro, path string) error {
 			return err
 		}
 		fmt.Fprintln(os.Stderr, files.Table(program()))
+		if err := writeScenario(files, path); err != nil {
+			return err
+		}
 	}
 	if page := c.String("page"); page != "" {
 		return drawSchedule(r, path, page)

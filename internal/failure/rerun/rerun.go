@@ -1,5 +1,6 @@
 // Package rerun has the commands that the report of a failure prints. The reader has just edited
 // the protocol, and the program check would take minutes to compile again, so they do without it.
+// Only a scenario needs check, which also plays it.
 package rerun
 
 import (
@@ -19,6 +20,13 @@ func Replay(path string) string {
 		return "make try REPLAY=" + path
 	}
 	return "go run ./internal/cmd/try -replay " + host.Quoted(path)
+}
+
+// Scenario returns the command that writes a saved run or a schedule as a scenario, in a directory
+// beside it. check is how to call that program.
+func Scenario(check, path string) string {
+	dir := strings.TrimSuffix(path, filepath.Ext(path))
+	return check + " replay --out " + host.Quoted(dir) + " " + host.Quoted(path)
 }
 
 // PlaygroundPage is the name of the playground beside a saved run.

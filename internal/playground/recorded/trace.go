@@ -26,16 +26,46 @@ const maxLingering = 4
 // that share a read appear as one.
 func FromTrace(r *trace.Reader, history *linear.History) (moves []string, events []uint64, err error) {
 	h := r.Header()
-	if h.Machine != "bank" && h.Machine != "kv" {
+	if !hasMachine(h.Machine) {
 		return nil, nil, fmt.Errorf("the playground does not have its state machine, %s", h.Machine)
 	}
+	moves, events, err = convert(r, history, func(events int) error { return checkLimits(len(h.Nodes), events) })
+	if err != nil {
+		return nil, nil, err
+	}
+	return moves, events, checkLimits(len(h.Nodes), len(moves))
+}
+
+// maxScenario limits the events of a run that becomes a scenario, which has a block for each.
+const maxScenario = 20_000
+
+// ScenarioMoves is like FromTrace, but for check play, which takes larger runs than the playground.
+func ScenarioMoves(r *trace.Reader, history *linear.History) ([]string, error) {
+	if machine := r.Header().Machine; !hasMachine(machine) {
+		return nil, fmt.Errorf("a scenario cannot have its state machine, %s", machine)
+	}
+	moves, _, err := convert(r, history, func(events int) error {
+		if events >= maxScenario {
+			return fmt.Errorf("it has more than %d events", maxScenario)
+		}
+		return nil
+	})
+	return moves, err
+}
+
+func hasMachine(name string) bool { return name == "bank" || name == "kv" }
+
+// convert returns the moves and their events. It stops reading as soon as checkLength fails.
+func convert(r *trace.Reader, history *linear.History,
+	checkLength func(events int) error) (moves []string, events []uint64, err error) {
+	h := r.Header()
 	c := converter{history: history, lastUse: map[uint64]uint64{}, nodes: map[paxos.Address]*node{}}
 	for {
 		e, err := r.Next()
 		if errors.Is(err, io.EOF) {
 			break
 		}
-		if err := cmp.Or(err, checkLimits(len(h.Nodes), len(c.events))); err != nil {
+		if err := cmp.Or(err, checkLength(len(c.events))); err != nil {
 			return nil, nil, err
 		}
 		c.events = append(c.events, e)
@@ -59,7 +89,7 @@ func FromTrace(r *trace.Reader, history *linear.History) (moves []string, events
 			events = append(events, c.events[i].Seq)
 		}
 	}
-	return c.moves, events, checkLimits(len(h.Nodes), len(c.moves))
+	return c.moves, events, nil
 }
 
 type converter struct {
@@ -86,7 +116,7 @@ func (c *converter) convert(e *trace.Event) error {
 	switch {
 	case e.Message != nil:
 		if m := c.take("deliver", e.Message.ID); m.To != e.Node {
-			return errors.New("a learner gets a copy of another node's message, which the playground cannot send")
+			return errors.New("a learner gets a copy of another node's message, which no move can send")
 		}
 	case e.Action == trace.Lose:
 		c.take("drop", e.ID)
@@ -107,7 +137,7 @@ func (c *converter) convert(e *trace.Event) error {
 	case e.Action == trace.Remove:
 		c.add("remove %v %v", e.Node, e.Member)
 	case e.Action == trace.AskAhead:
-		return errors.New("the reads of a node overlap, which the playground cannot play")
+		return errors.New("the reads of a node overlap, which no move can express")
 	case e.Action == trace.BeginRead:
 		c.add("read %v %s", e.Node, quote(c.queryOf(e)))
 	}

@@ -1,0 +1,59 @@
+package command
+
+import (
+	"os"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/fuzz/filed"
+	"multipaxos/fuzz/runs"
+	"multipaxos/impl/paxos"
+	"multipaxos/impl/sim"
+	"multipaxos/impl/workload"
+)
+
+func TestReplayWritesAScenario(t *testing.T) {
+	t.Chdir(t.TempDir())
+	putFile(t, "schedule.txt", scheduleWith("40 kill 0 0\n"))
+	putFile(t, "input", "go test fuzz v1\n[]byte(\"abcdefghijkl\")\n")
+	r, err := runs.ReadRepro("schedule.txt")
+	require.NoError(t, err)
+	f, err := filed.New("a crash", "", "", r)
+	require.NoError(t, err)
+	saved, err := f.Save(".", "saved")
+	require.NoError(t, err)
+
+	for _, path := range []string{"schedule.txt", "input", saved} {
+		require.NoError(t, os.RemoveAll("run"))
+		code, _, stderr := check(t, "replay", "--out", "run", path)
+		require.Zero(t, code, stderr)
+		assert.Regexp(t, "the run as a scenario: .* play --out .* run/scenario.txt\n", stderr)
+
+		code, stdout, stderr := check(t, "verify", "run/scenario.txt")
+		assert.Zero(t, code, stderr)
+		assert.Contains(t, stdout, "\n  answer c1#1 ")
+		assert.True(t, stdout == textOf(t, "run/scenario.txt"), "%s: the scenario has another output", path)
+	}
+}
+
+func TestReplaySaysWhyItWritesNoScenario(t *testing.T) {
+	t.Chdir(t.TempDir())
+	putFile(t, "scenario.txt", scheduleWith(""))
+	code, _, stderr := check(t, "replay", "--out", ".", "scenario.txt")
+	assert.Zero(t, code)
+	assert.Contains(t, stderr, "cannot be written as a scenario: it would overwrite the input\n")
+	assert.Equal(t, scheduleWith(""), textOf(t, "scenario.txt"))
+
+	runs.Register("own", func() workload.Workload {
+		return workload.Workload{NewMachine: func() paxos.Machine { return new(dispenser) },
+			Next: func(sim.Chooser, int) string { return "take" }, Read: "take"}
+	})
+	putFile(t, "own.txt", "choices 2\nmachine own\nnodes 1\nclients 1\noperations 1\ncheckpoint 0\nwindow 0\n"+
+		"faults none\nend\n")
+	code, _, stderr = check(t, "replay", "--out", ".", "own.txt")
+	assert.Zero(t, code)
+	assert.Contains(t, stderr, "a scenario cannot have its state machine, own\n")
+	assert.NoFileExists(t, "scenario.txt", "the file belongs to another run")
+}
