@@ -1,6 +1,7 @@
 package command
 
 import (
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -174,4 +175,13 @@ func TestMutantsPagesDescribeTheBug(t *testing.T) {
 		path, _, _ := strings.Cut(rest, "\n")
 		assert.True(t, strings.Contains(textOf(t, path), bug.ID+": "+bug.Title), path)
 	}
+}
+
+func TestPageWithoutTraceDescribesTheBug(t *testing.T) {
+	inScenario(t, addition+"\ninject N3->N2 Stalled")
+	r, err := playScenario(io.Discard, playHere, "mine.txt", true)
+	require.NoError(t, err)
+	r.bug = "lowest-vote"
+	require.NoError(t, r.save("run", r.command()))
+	assert.True(t, strings.Contains(textOf(t, r.files.HTML), "lowest-vote: a Scout keeps the vote of the lowest ballot"))
 }

@@ -22,7 +22,7 @@ type Recording struct {
 	History   *linear.History
 	Violation *sim.Violation // Violation has the failures that are already known, if any.
 	Command   string         // Command repeats the run.
-	Bug       string         // Bug names the mutant that the run was made with, if any.
+	Bug       string         // Bug has the ID and title of the mutant that the run was made with, if any.
 
 	Unjudged string // Unjudged, if set, says why a history that is not linearizable is no violation.
 }
@@ -96,6 +96,9 @@ func (o *Outcome) saveHistory(f Files) (page.Verdict, error) {
 	}
 	story := v.Story("")
 	story.Page, story.Cause = "", strings.ReplaceAll(story.Cause, ", event 0", "") // there is no trace
+	if o.bug != "" {
+		story.Cause = strings.TrimSpace("Injected bug " + o.bug + ".\n" + story.Cause)
+	}
 	if events := o.History.Events; o.Violation != nil && len(events) > 0 {
 		story.At = events[len(events)-1].Time // nothing locates the violation, and the end is nearest
 	}

@@ -64,6 +64,7 @@ func TestImpossibleLinesAreInvalid(t *testing.T) {
 		`expect N1 Leader activ=true`:            `the nearest known word is "active=true"`,
 		`expect timer N1 Hartbeat 1s`:            `the nearest known word is "Heartbeat"`,
 		`fire N1 Hartbeat nth=1`:                 `the nearest known word is "Heartbeat"`,
+		`fire N1 Election`:                       `the nearest known word is "ElectionTimeout"`,
 		`status N1 Leder`:                        `the nearest known word is "Leader"`,
 		`drop Acept`:                             `the nearest known word is "Accept"`,
 		`expect no Accept N1->N4`:                `unknown node "N4"`,

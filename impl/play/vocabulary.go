@@ -158,9 +158,18 @@ func (v vocabulary) words() []string {
 	})
 }
 
-// nearest returns the known word that is most like the typed one, whatever their case.
+// nearest returns the known word that is most like the typed one, whatever their case. An
+// abbreviation counts as one mistake.
 func nearest(typed string, known []string) string {
-	distance := func(word string) int { return spelling.Distance(strings.ToLower(typed), strings.ToLower(word)) }
+	typed = strings.ToLower(typed)
+	distance := func(word string) int {
+		word = strings.ToLower(word)
+		d := spelling.Distance(typed, word)
+		if strings.HasPrefix(word, typed) {
+			return min(d, 1)
+		}
+		return d
+	}
 	return slices.MinFunc(known, func(a, b string) int { return distance(a) - distance(b) })
 }
 

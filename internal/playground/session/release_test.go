@@ -85,6 +85,12 @@ func TestLinkOfRelease8KeepsItsRules(t *testing.T) {
 	}
 }
 
+func TestCommentDoesNotHideTheRelease(t *testing.T) {
+	pinned, _, err := pinRelease("cluster 3 # three nodes\nbootstrap", "release 7")
+	require.NoError(t, err)
+	require.Equal(t, "cluster 3 release=7\nbootstrap", pinned)
+}
+
 // In release 10, a proposal made a restarted leader campaign.
 func TestLinkOfRelease10KeepsItsRules(t *testing.T) {
 	const led = "cluster 3\nbootstrap clean\ncampaign N1 now\nsettle"
