@@ -95,7 +95,7 @@ Sum == Only \cup {0}
 VARIABLES now, old
 Gain == now' \ old
 ====
-Copies == INSTANCE Steps WITH now <- {<<crashes>>}, old <- {<<crashes>>}
+Copies == INSTANCE Steps WITH now <- msgs, old <- {[m EXCEPT !.to = @] : m \in msgs}
 With(k) == INSTANCE Inner
 Weight(n) == 100 * n + Cardinality(DOMAIN replica[n].decisions)
 Light(n) == Weight(n) < 100 * n + 1
@@ -151,7 +151,7 @@ func TestEvaluator(t *testing.T) {
 		endless  = `Cardinality(msgs) < 20 \/ \A a, b, c \in 1 .. 100000 : a + b + c > crashes`
 		sent     = `[\A m \in msgs' \ msgs : m.type = "Accept" => m.slot # 9]_vars`
 		sameGain = `msgs' \ msgs = Slowly(msgs', msgs) /\ answers' \ answers = Slowly(answers', answers)`
-		unlike   = `Copies!Gain = {} /\ crashes' = 0`
+		unlike   = `Copies!Gain = Slowly(msgs', msgs)`
 		compares = `\A a, b \in Nodes : a < b => Both(a) = Both(b)`
 		passesOn = `\A n \in Members : n = 2 /\ {1, 3} \subseteq Members => Light(n) \/ Light(n + 1)`
 		primed   = `~Grew(msgs')`
