@@ -27,6 +27,7 @@
 //     Start, so must the state that the node has read.
 //   - msgs, answers: the step's messages and responses must be those of the specification.
 //   - An invariant of MultiPaxos.tla: it must hold of the step, and of the state after the step.
+//   - An invariant of argument.go, which says why Paxos is safe: the step must be justified.
 //
 // With "check trace --tlc", TLC validates the trace too. Only TLC evaluates the invariant
 // DecidedIsLogged. TLC rejects slots and ballots above 2³¹−1.

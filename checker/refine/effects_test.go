@@ -24,6 +24,8 @@ func (v *Validator) fork(a paxos.Address) (*Validator, *node) {
 		f.history.proposed[p] = &ballot{b.number, maps.Clone(b.slots)}
 	}
 	n.calls, n.reads.used = slices.Clone(n.calls), slices.Clone(n.reads.used)
+	n.heard.promises, n.heard.accepted = slices.Clone(n.heard.promises), slices.Clone(n.heard.accepted)
+	n.heard.told = slices.Clone(n.heard.told)
 	n.sessions.code, n.voters.code = slices.Clone(n.sessions.code), slices.Clone(n.voters.code)
 	if n.machine != nil {
 		n.machine, _ = v.restoreMachine(n.machine.Snapshot())

@@ -45,10 +45,18 @@ type Verdict struct {
 	// IsPredicate says that the specification allows the step, but the state after it violates one of
 	// predicate.All. Conjunct is then the predicate's name, and Found is its error.
 	IsPredicate bool
+
+	// IsInvariant says that the specification's own step violates the invariant Conjunct. The mistake
+	// may then lie in an earlier step. An invariant of argument.go has no Field: Expected is its rule,
+	// and Found says what was wrong.
+	IsInvariant bool
 }
 
+// isSentence reports whether Found alone says what is wrong.
+func (v *Verdict) isSentence() bool { return v.IsPredicate || v.IsInvariant && v.Field == "" }
+
 func (v *Verdict) Error() string {
-	if v.IsPredicate {
+	if v.isSentence() {
 		return fmt.Sprintf("event %d, %s: %s: %s", v.Seq, v.Action, v.Conjunct, v.Found)
 	}
 	return fmt.Sprintf("event %d, %s: %s: %s: want %s, found %s", v.Seq, v.Action, v.Conjunct,
@@ -65,6 +73,8 @@ func (v *Verdict) Report(file string) string {
 	problem := "is no step of the specification"
 	if v.IsPredicate {
 		problem = "violates the Go predicate " + v.Conjunct
+	} else if v.IsInvariant {
+		problem = "violates the invariant " + v.Conjunct + "; the mistake may lie in an earlier step"
 	}
 	fmt.Fprintf(&b, "%s:%d: event %d %s\n", file, v.Line(), v.Seq, problem)
 	line("event", v.Event)
@@ -78,7 +88,9 @@ func (v *Verdict) Report(file string) string {
 	}
 	if !v.IsPredicate {
 		line("conjunct", v.Conjunct)
-		line("field", v.Field)
+		if !v.isSentence() {
+			line("field", v.Field)
+		}
 		line("want", v.Expected)
 	}
 	line("found", v.Found)

@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"multipaxos/internal/mutation/mutant"
 )
 
 const protocolSpec = "../../spec"
@@ -62,13 +64,20 @@ func TestModelsCheckAllInvariants(t *testing.T) {
 }
 
 // Each property that a model checks must be violated by some other model. Otherwise it could be
-// vacuous.
+// vacuous. For Argument.tla, a mutant takes the place of that model.
 func TestEveryPropertyIsViolatedBySomeModel(t *testing.T) {
 	entries, err := ReadModels(filepath.Join(protocolSpec, ModelsFile))
 	require.NoError(t, err)
 	broken := append(invariants(t, "MCInvariants.tla"), invariants(t, "MCLogInvariants.tla")...)
 	for _, e := range entries {
 		broken = append(broken, e.Property)
+	}
+	shared, err := mutant.Load(os.DirFS("../tracetlc"), "testdata/shared")
+	require.NoError(t, err)
+	for _, m := range shared { // TLC finds each of these on a trace.
+		if m.Header["only-in"] == "" {
+			broken = append(broken, "Argument_"+m.Header["breaks"])
+		}
 	}
 	for _, e := range entries {
 		if e.Expect != ExpectPass {

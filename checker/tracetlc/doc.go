@@ -20,9 +20,9 @@
 //
 // A verdict names the first wrong event, and the first conjunct that fails, in this order: fate,
 // action, acceptor, replica, leader, scout, commanders, requester, bootstrap, seed, disk, msgs,
-// answers, step invariants, invariants. The verdict also names the event's action and its Go
-// handlers. Without [Options.EveryEvent], TLC checks most invariants only at the end of a segment.
-// If an invariant fails there, the segment is checked again, event by event.
+// answers, step invariants, invariants, and those of Argument.tla. The verdict also names the
+// event's action and its Go handlers. Without [Options.EveryEvent], TLC checks most invariants only
+// at the end of a segment. If an invariant fails, the segment is checked again, event by event.
 //
 // # Names
 //

@@ -49,12 +49,15 @@ var (
 // read adds the definitions of the module m in dir to s, and returns them in order.
 func (s scope) read(dir string, m tlamodule.Module, files map[string]file) (list []*definition) {
 	f := file{path: filepath.Join(dir, m.File), names: map[string]bool{}}
-	standard := strings.Fields("Naturals Integers Sequences FiniteSets Bags TLC")
+	harmless := strings.Fields("Naturals Integers Sequences FiniteSets Bags TLC")
+	if m.File == "Trace.tla" { // no added property can use its instance
+		harmless = append(harmless, "Argument")
+	}
 	text := toASCII.Replace(m.Text)
 	for _, u := range tlamodule.Units(text) {
 		var tokens []string
 		for _, t := range u.Tokens {
-			if at(tokens, len(tokens)-1) == instance && !slices.Contains(standard, t.Text) {
+			if at(tokens, len(tokens)-1) == instance && !slices.Contains(harmless, t.Text) {
 				s[instance] = &definition{}
 			}
 			if tokens = append(tokens, t.Text); t.Text == instance {

@@ -1,0 +1,237 @@
+package refine
+
+// This file keeps the evidence for argument.go: the responses that have arrived at each node. The
+// roles count responses too, but their count may be the mistake.
+
+import (
+	"fmt"
+	"slices"
+
+	"multipaxos/checker/model"
+	"multipaxos/impl/paxos"
+	"multipaxos/impl/trace"
+)
+
+// A response is a Promise, an Accepted or a Told.
+type response struct {
+	from   model.Address
+	disk   int
+	ballot model.Ballot            // of a Promise or an Accepted
+	slot   int                     // of a vote, or the first slot that a Promise or a Told covers
+	votes  model.Table[model.Vote] // those that a Promise reports
+}
+
+// heard holds the responses that a node may still act on: those to its ballot, its undecided
+// proposals and its read. So it does not grow with the run.
+type heard struct {
+	prepared                 int // the slot of the last Prepare, which a Promise does not repeat
+	promises, accepted, told []response
+}
+
+// hear records the message m, which x is about to handle.
+func (h *heard) hear(x *model.Node, m *model.Message) {
+	r := response{from: m.From, disk: m.Disk, ballot: m.BallotNum, slot: m.Slot}
+	switch {
+	case m.Type == model.Promise && usesBallot(x, m.BallotNum):
+		r.slot, r.votes = h.prepared, m.AcceptedProposals
+		h.promises = withLowestSlot(h.promises, r)
+	case m.Type == model.Told && x.Replica.Reading != 0 && m.Number == x.Replica.Reading:
+		h.told = withLowestSlot(h.told, r)
+	case m.Type == model.Accepted && x.Commanders.Has(m.Slot):
+		isRepeated := slices.ContainsFunc(h.accepted, func(old response) bool {
+			return old.slot == r.slot && old.from == r.from && old.disk == r.disk && old.ballot == r.ballot
+		})
+		if !isRepeated {
+			h.accepted = append(h.accepted, r)
+		}
+	}
+}
+
+// usesBallot reports whether x leads in ballot b, or tries to.
+func usesBallot(x *model.Node, b model.Ballot) bool {
+	return (x.Scout.Running || x.Leader.Active) && x.Leader.BallotNum == b
+}
+
+// withLowestSlot adds r to list. Of two responses of one disk, the one that covers more slots stays.
+func withLowestSlot(list []response, r response) []response {
+	i := slices.IndexFunc(list, func(old response) bool { return old.from == r.from && old.disk == r.disk })
+	if i < 0 {
+		return append(list, r)
+	}
+	if r.slot < list[i].slot {
+		list[i] = r
+	}
+	return list
+}
+
+// hearOwnAcceptor records what the node's own Acceptor does without a message. Today's roles always
+// send one, but a variant that consults its Acceptor directly is just as safe.
+func (h *heard) hearOwnAcceptor(before, x *model.Node) {
+	old, acceptor := &before.Acceptor, &x.Acceptor
+	if !acceptor.Running {
+		return
+	}
+	own := func(b model.Ballot, slot int) response {
+		return response{from: x.Self, disk: x.Disk.Disk, ballot: b, slot: slot}
+	}
+	sendsItself := func(kind model.MessageType) bool {
+		return slices.ContainsFunc(x.Out, func(m model.Message) bool { return m.Type == kind && m.To == x.Self })
+	}
+
+	if acceptor.BallotNum != old.BallotNum && usesBallot(x, acceptor.BallotNum) && !sendsItself(model.Promise) {
+		promise := own(acceptor.BallotNum, firstVote(old))
+		promise.votes = old.Accepted
+		h.promises = append(h.promises, promise)
+	}
+	if x.Leader.Active && !unchanged(old.Accepted, acceptor.Accepted) && !sendsItself(model.Accepted) {
+		for _, e := range acceptor.Accepted.From(before.Replica.Slot) {
+			if earlier, _ := old.Accepted.Get(e.Slot); earlier != e.Value && usesBallot(x, e.Value.BallotNum) {
+				h.accepted = append(h.accepted, own(e.Value.BallotNum, e.Slot))
+			}
+		}
+	}
+	beginsRead := before.Replica.Reading == 0 && (x.Replica.Reading != 0 || slices.ContainsFunc(x.Answers, isRead))
+	if beginsRead && !sendsItself(model.Ask) {
+		h.told = append(h.told, own(model.NullBallot, firstUnused(acceptor)))
+	}
+}
+
+func isRead(a model.Answer) bool { return a.ClientID == 0 }
+
+// endStep notes the Prepares that x sends, and forgets the responses that x no longer needs.
+func (h *heard) endStep(before, x *model.Node) {
+	for i := range x.Out {
+		if x.Out[i].Type == model.Prepare {
+			h.prepared = x.Out[i].Slot
+		}
+	}
+	if !usesBallot(x, before.Leader.BallotNum) {
+		h.promises = slices.DeleteFunc(h.promises, func(r response) bool { return !usesBallot(x, r.ballot) })
+	}
+	if !unchanged(before.Commanders, x.Commanders) || len(x.Commanders) == 0 {
+		h.accepted = slices.DeleteFunc(h.accepted, func(r response) bool { return !x.Commanders.Has(r.slot) })
+	}
+	if x.Replica.Reading == 0 {
+		h.told = h.told[:0]
+	}
+}
+
+// A step is what the invariants of the argument see of one step of a node.
+type step struct {
+	*heard
+	before    model.Node // a copy, because a pointer would cost an allocation for each event
+	after     *model.Node
+	received  *model.Message // the last message that the validator has seen arrive
+	isRestart bool
+	decided   []int // the slots that the node decides itself, as opposed to learning their decisions
+
+	config *model.Config
+	voters model.Votes // the most recent that any node knows
+}
+
+// checkArgument checks the invariants of argument.go.
+func (v *Validator) checkArgument(n *node, before *model.Node, e *trace.Event) *Verdict {
+	n.heard.hearOwnAcceptor(before, &n.model)
+	s := &v.current
+	s.heard, s.before, s.after, s.received = &n.heard, *before, &n.model, &v.received
+	s.isRestart, s.decided = e.Durable != nil, v.decidedSlots(&n.model, e)
+	s.config, s.voters = v.config, v.history.votes
+	for i := range argument {
+		if err := argument[i].check(s); err != nil {
+			return fails(argument[i].name, "", argument[i].rule, err)
+		}
+	}
+	n.heard.endStep(before, &n.model)
+	v.history.fresh = s.decided[:0]
+	return nil
+}
+
+// decidedSlots returns the slots that get their first decision in this step, and the slot that x
+// decides again because of an Accepted.
+func (v *Validator) decidedSlots(x *model.Node, e *trace.Event) []int {
+	slots, slot := v.history.fresh, v.received.Slot
+	if e.Message == nil || v.received.Type != model.Accepted || slices.Contains(slots, slot) {
+		return slots
+	}
+	if slices.ContainsFunc(x.Out, func(m model.Message) bool { return m.Type == model.Decision && m.Slot == slot }) {
+		return append(slots, slot)
+	}
+	return slots
+}
+
+func (s *step) node() paxos.Address { return paxos.Address(s.after.Self) }
+
+// A tally is some of the members of a slot.
+type tally struct {
+	slot           int
+	nodes, members model.Nodes
+}
+
+func (t tally) String() string {
+	return fmt.Sprintf("%v, which is no quorum of the members %v of slot %d",
+		paxos.Addresses(t.nodes), paxos.Addresses(t.members), t.slot)
+}
+
+// count returns the members of a slot that have sent a response for which counts is true. The
+// response must come from the disk that holds the member's vote in that slot, because another disk
+// knows nothing of its promises.
+func (s *step) count(slot int, responses []response, counts func(*response) bool) tally {
+	t := tally{slot: slot, members: model.Seats(s.voters, slot)}
+	for i := range responses {
+		r := &responses[i]
+		if !t.members.Has(r.from) || !counts(r) {
+			continue
+		}
+		disks := model.VotesOf(s.voters, r.from)
+		if s.config.FixedVoters || disks[model.InForce(disks, slot)-1].Disk == r.disk {
+			t.nodes = t.nodes.With(r.from)
+		}
+	}
+	return t
+}
+
+// votersOfOneBallot returns the members whose votes in a slot have arrived, in the ballot with the
+// most such votes.
+func (s *step) votersOfOneBallot(slot int) tally {
+	most := s.count(slot, nil, nil)
+	for _, vote := range s.accepted {
+		if vote.slot != slot || model.IsPhase2Quorum(most.nodes, most.members) {
+			continue
+		}
+		t := s.count(slot, s.accepted, func(r *response) bool { return r.slot == slot && r.ballot == vote.ballot })
+		if t.nodes.Len() > most.nodes.Len() || model.IsPhase2Quorum(t.nodes, t.members) {
+			most = t
+		}
+	}
+	return most
+}
+
+// highestVotes looks at the votes that some promises report for the slot of an Accept. It returns
+// the highest of them, and the highest ballot of a vote for the Accept's value.
+func (s *step) highestVotes(accept *model.Message, counts func(*response) bool) (highest model.Vote,
+	support model.Ballot) {
+	for i := range s.promises {
+		vote, voted := s.promises[i].votes.Get(accept.Slot)
+		if !voted || !counts(&s.promises[i]) {
+			continue
+		}
+		if model.Less(highest.BallotNum, vote.BallotNum) {
+			highest = vote
+		}
+		if vote.Proposal == accept.Proposal && model.Less(support, vote.BallotNum) {
+			support = vote.BallotNum
+		}
+	}
+	return highest, support
+}
+
+// differingParts returns two tables without the entries that they share at their start and end.
+func differingParts[V comparable](a, b model.Table[V]) (restOfA, restOfB model.Table[V]) {
+	for len(a) > 0 && len(b) > 0 && a[0] == b[0] {
+		a, b = a[1:], b[1:]
+	}
+	for len(a) > 0 && len(b) > 0 && a[len(a)-1] == b[len(b)-1] {
+		a, b = a[:len(a)-1], b[:len(b)-1]
+	}
+	return a, b
+}
