@@ -66,6 +66,9 @@ func WrongStep(v *refine.Verdict) Finding {
 	if v.IsPredicate {
 		f.Predicate = v.Conjunct
 	}
+	if v.IsInvariant {
+		f.Invariant = v.Conjunct
+	}
 	if v.Node != 0 {
 		f.Node = v.Node.String()
 	}
@@ -118,8 +121,8 @@ func headline(findings []Finding) string {
 	var parts []string
 	for _, f := range findings {
 		switch {
-		case f.Predicate != "":
-			parts = append(parts, fmt.Sprintf("event %d violates %s", f.Event, f.Predicate))
+		case f.Predicate != "" || f.Invariant != "":
+			parts = append(parts, fmt.Sprintf("event %d violates %s", f.Event, cmp.Or(f.Predicate, f.Invariant)))
 		case f.Property == Refinement && f.Event == 0:
 			parts = append(parts, "the run is wrong from the start: "+f.Text)
 		case f.Property == Refinement:

@@ -58,6 +58,10 @@ type Finding struct {
 	// Predicate names the user's Go predicate that the step violates, if any. Found is its error.
 	Predicate string `json:"predicate,omitempty"`
 
+	// Invariant names the built-in invariant that the specification's own step violates, if any.
+	// Without a Field, Expected is the invariant's rule, and Found says what was wrong.
+	Invariant string `json:"invariant,omitempty"`
+
 	// Values has the witnesses and the values that make a user's TLA+ property false, as lines.
 	Values []string `json:"values,omitempty"`
 
@@ -120,6 +124,8 @@ func (v Verdict) Story(page string) linear.Story {
 		s.At = max(s.At, f.Time)
 		if f.Predicate != "" {
 			f.Property, f.Text = f.Predicate, f.Found
+		} else if f.Invariant != "" {
+			f.Property = f.Invariant
 		}
 		switch {
 		case i == len(v.Findings)-1:

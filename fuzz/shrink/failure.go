@@ -37,7 +37,7 @@ func (s Result) Title(of *runs.Outcome, found string) string {
 		return o.Property() + " broken, " + found
 	}
 	title := "first wrong step: " + o.Refinement.Action
-	if o.Refinement.IsPredicate {
+	if o.Refinement.IsPredicate || o.Refinement.IsInvariant {
 		title = o.Refinement.Conjunct + " broken by " + o.Refinement.Action
 	}
 	if o.Property() != runs.Refinement {

@@ -84,6 +84,7 @@ function drawVerdict() {
   $('#findings').innerHTML = allFindings.map(f => {
     const i = findings.indexOf(f), where = !f.event ? 'not caused by a single event' : `event ${count(f.event)}${i < 0 ? ', not on this page' : i === 0 ? ' <kbd>v</kbd>' : ''}`;
     return `<button class="finding" ${i < 0 ? 'disabled' : `data-finding="${i}"`}><strong>${escaped(f.label)}</strong>${where}<br>${rich(f.text)}${valueLines(f, 6)}` +
+      `${f.invariant && !f.field ? `<br>${rich(f.found)}` : ''}` +
       `${f.received ? `<br>received <code>${rich(f.received)}</code>` : ''}` +
       `${f.field ? `<br>expected <code>${escaped(f.field)} = ${rich(f.expected)}</code>, found <code>${rich(f.found)}</code>` : ''}</button>`;
   }).join('');
@@ -114,7 +115,7 @@ function stretches() {
 
 // begin opens the page at the event in the URL, or else at the first finding.
 function begin() {
-  const label = f => f.property !== 'Refinement' ? f.property + ' violated' : f.event ? 'First wrong step' : 'Wrong from the start';
+  const label = f => f.invariant ? f.invariant + ' violated' : f.property !== 'Refinement' ? f.property + ' violated' : f.event ? 'First wrong step' : 'Wrong from the start';
   allFindings = (verdict.findings || []).map(f => ({ ...f, label: label(f), at: f.event ? f.event - run.first : -1 }));
   findings = allFindings.filter(f => f.at >= 0 && f.at <= last());
   for (const f of findings) if (f.property === 'Refinement') f.text = run.words[f.at]; // as in the list

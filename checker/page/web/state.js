@@ -45,6 +45,8 @@ function valueLines(f, limit) {
 function reasons(f) {
   const rows = [], value = brief(f.expected) === brief(f.found) ? escaped : rich; // they differ in what brief omits
   if (f.field) rows.push(['expected', `<code>${escaped(f.field)} = ${value(f.expected)}</code>`], ['found', `<code>${escaped(f.field)} = ${value(f.found)}</code>`]);
+  else if (f.invariant) rows.push(['rule', rich(f.expected)], ['found', rich(f.found)]);
+  if (f.invariant) rows.push(['cause', 'The specification takes this step too, and the mistake may lie in an earlier step.']);
   for (const key of ['code', 'stack', 'helpers']) if (f[key]) rows.push([key, f[key].map(place => `<code>${escaped(place)}</code>`).join('<br>')]);
   const later = consequences();
   if (later) rows.push(['and then', later]);

@@ -160,6 +160,9 @@ func (c *content) addStage(f page.Finding) {
 	if f.Predicate != "" {
 		s.Title, s.Text = f.Predicate+" is broken", f.Found
 	}
+	if f.Invariant != "" {
+		s.Title, s.Text = f.Invariant+" is broken", narrate.Violation(f.Field, f.Expected, f.Found)
+	}
 	if len(f.Stack) > 0 {
 		s.Title, s.Text, c.Stack = "Then a panic", "In "+f.Stack[0]+": "+s.Text, f.Stack
 	}
@@ -171,6 +174,8 @@ func (c *content) addStage(f page.Finding) {
 
 func (c *content) listingOf(f page.Finding) (l listing) {
 	switch {
+	case f.Invariant != "":
+		l.Heading = "The step that breaks " + f.Invariant + ", in Go and in TLA+; the mistake may lie in an earlier step"
 	case f.Property == page.Refinement:
 		l.Heading, l.Marked = "The first wrong step in Go, and what TLA+ specifies", describeMarks(f.Field)
 		l.IsWrongStep = true

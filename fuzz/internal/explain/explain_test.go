@@ -9,10 +9,12 @@ import (
 
 	"multipaxos/checker/linear"
 	"multipaxos/checker/page"
+	"multipaxos/checker/refine"
 	"multipaxos/fuzz/filed"
 	"multipaxos/fuzz/internal/explain"
 	"multipaxos/impl/trace"
 	"multipaxos/internal/failure/probe"
+	"multipaxos/internal/failure/suspect"
 )
 
 // In this run, two nodes lead at once, and each gets another deposit decided in slot 2. A client's
@@ -65,4 +67,53 @@ func TestStoryHasTheStuckCallBesideTheDrawing(t *testing.T) {
 	assert.Equal(t, "c99 at N2: <dave> -> no response", story.Figure.Stuck.Text)
 	assert.Contains(t, story.Explanation, "&lt;dave&gt;")
 	assert.Contains(t, story.Figure.Beside, "N1 campaigns")
+}
+
+// If the specification breaks an invariant too, then the code does not differ from it.
+func TestStoryNamesTheBrokenInvariant(t *testing.T) {
+	f, err := filed.Read("../../../histories/lowest-vote.txtar")
+	require.NoError(t, err)
+	history, err := linear.Read(strings.NewReader(f.History), "history")
+	require.NoError(t, err)
+	for want, v := range map[string]refine.Verdict{
+		"N2 omits its vote. The rule: Report all votes.": {
+			Conjunct: "AcceptorsTellTruth", Expected: "Report all votes.", Found: "N2 omits its vote"},
+		"For slot 2, the invariant requires x, but the step has y.": {
+			Conjunct: "DecidedChosen", Field: "slot 2", Expected: "x", Found: "y"},
+	} {
+		v.Seq, v.Action, v.IsInvariant = 9, "ReceivePrepare", true
+		wrong := page.WrongStep(&v)
+		wrong.Suspects = []suspect.Suspect{{}}
+		verdict, err := page.Verdict{Findings: []page.Finding{wrong}}.With(nil, nil)
+		require.NoError(t, err)
+		story, err := explain.Run{
+			Verdict: verdict, History: history, Report: &linear.Report{},
+			Trace: func() (*trace.Reader, error) { return trace.Read(strings.NewReader(f.Trace), "trace") },
+		}.Story()
+		require.NoError(t, err)
+
+		assert.Equal(t, "event 9 violates "+v.Conjunct, verdict.Title)
+		assert.Contains(t, story.Failure, v.Conjunct)
+		assert.Contains(t, story.Explanation, v.Conjunct+" is broken")
+		assert.Contains(t, story.Explanation, want)
+		assert.Contains(t, story.Explanation, "may lie in an earlier step")
+		assert.Contains(t, story.Figure.Below, "The step that breaks "+v.Conjunct)
+		assert.NotRegexp(t, "(?i)first wrong step|but the code has", story.Explanation+story.Figure.Below)
+	}
+}
+
+func TestStoryQuotesOnlyRealResponses(t *testing.T) {
+	f, err := filed.Read("../../../histories/lowest-vote.txtar")
+	require.NoError(t, err)
+	history, err := linear.Read(strings.NewReader(f.History), "history")
+	require.NoError(t, err)
+	bad := &linear.Counterexample{Rule: linear.RuleOrder, Want: "another response",
+		Operation: &linear.Operation{Client: 1, Input: "get-balance alice", Output: "ok 7"}}
+	story, err := explain.Run{
+		Verdict: page.Verdict{Findings: []page.Finding{{Property: "Linearizability"}}},
+		History: history, Report: &linear.Report{Verdict: linear.Violation, Counterexample: bad},
+		Trace: func() (*trace.Reader, error) { return trace.Read(strings.NewReader(f.Trace), "trace") },
+	}.Story()
+	require.NoError(t, err)
+	assert.Contains(t, story.Failure, "which no order of the operations explains")
 }

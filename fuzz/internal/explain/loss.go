@@ -19,10 +19,14 @@ const maxOperations = 100
 func describeResponse(bad *linear.Counterexample) string {
 	op := bad.Operation
 	want, _, _ := strings.Cut(bad.Want, ", from the state")
+	isUnknown := want == "another response" // the checker's words, and not an output
 	got, want := narrate.QuoteBoth(op.Output, want)
 	text := fmt.Sprintf("Client %d got %s for %s", op.Client, got, narrate.Quote(op.Input))
 	if bad.Rule != linear.RuleOrder {
 		return text + ", which contradicts the log."
+	}
+	if isUnknown {
+		return text + ", which no order of the operations explains."
 	}
 	return fmt.Sprintf("%s, but should have got %s.", text, want)
 }

@@ -67,6 +67,16 @@ func Difference(field, expected, found string) string {
 	return abbrev.Tokens(fmt.Sprintf("For %s, the specification has %s, but the code has %s.", field, expected, found))
 }
 
+// Violation says how a step violates an invariant. Without a field, expected is the invariant's
+// rule, and found says what was wrong.
+func Violation(field, expected, found string) string {
+	text := fmt.Sprintf("%s. The rule: %s", Plain(found), expected)
+	if field != "" {
+		text = fmt.Sprintf("For %s, the invariant requires %s, but the step has %s.", field, expected, found)
+	}
+	return abbrev.Tokens(text) + " The specification takes this step too, and the mistake may lie in an earlier step."
+}
+
 // Label names a proposal in a table.
 func Label(p paxos.Proposal) string {
 	switch {
