@@ -122,3 +122,20 @@ func TestSuspectsOfStuckCluster(t *testing.T) {
 		assert.Len(t, s.named(name), 1, "%s was renamed", name)
 	}
 }
+
+// A verdict on the argument for safety has no field, and its step may reach far beyond a handler.
+func TestNamesTheCodeThatAnInvariantRestricts(t *testing.T) {
+	s := read(t, "")
+	for _, c := range []struct{ action, invariant, want string }{
+		{"ReceiveAsk", "AcceptorsTellTruth", "HandleAsk"},
+		{"ReceiveDecision", "LeadersPromised", "restartPhase1"},
+		{"ReceivePromise", "ProposalsSafe", "HandleAdopted"},
+		{"ReceiveAccepted", "ChosenInOneBallot", "HandleAccepted"},
+		{"ReceiveAccepted", "QuorumsIntersect", "HandleAccepted"},
+		{"ReceiveDecision", "ReadsConfirmed", "stateIsCurrent"},
+		{"ReceiveDecision", "SessionsNeverFall", "recordOutput"},
+	} {
+		suspects := s.Suspects(suspect.Step{Action: c.action, Conjunct: c.invariant})
+		assert.Contains(t, strings.Join(suspect.Code(suspects), " "), c.want, c.invariant)
+	}
+}

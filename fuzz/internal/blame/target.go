@@ -32,7 +32,22 @@ var (
 	messageType = regexp.MustCompile(`^N\d+->N\d+ (\w+)`)
 )
 
+// argumentTargets has what each invariant of the argument for safety restricts. Its verdict names no
+// field.
+var argumentTargets = map[string]target{
+	"AcceptorsTellTruth": {effects: []string{"Promise", "Accepted", "Told"}},
+	"LeadersPromised":    {role: "leader", field: "active"},
+	"ChosenInOneBallot":  {effects: []string{"Decision"}},
+	"QuorumsIntersect":   {effects: []string{"Decision"}},
+	"ReadsConfirmed":     {effects: []string{"Answer"}},
+	"SessionsNeverFall":  {role: "replica", field: "sessions"},
+	"ProposalsSafe":      {role: "leader", field: "proposals"},
+}
+
 func targetOf(step suspect.Step) (t target) {
+	if t, ok := argumentTargets[step.Conjunct]; ok {
+		return t
+	}
 	switch step.Conjunct {
 	case "msgs":
 		for _, text := range []string{step.Expected, step.Found} {
