@@ -85,13 +85,16 @@ func TestPagesOfTheGalleryDrawTheWrongResponse(t *testing.T) {
 // A client reads an old state after many writes. If it reads a key that they have not changed, only
 // the slots show that the read is stale.
 func TestPageMarksAStaleRead(t *testing.T) {
-	for _, c := range []struct{ writes, missed, later int }{{40, 1, 0}, {40, 1, 40}, {40, 30, 0}, {100, 7, 3}, {300, 299, 30}} {
+	for _, c := range []struct{ writes, missed, later int }{
+		{40, 1, 0}, {40, 1, 40}, {40, 30, 0}, {100, 7, 3}, {300, 299, 30},
+	} {
 		for _, read := range []string{"get a", "get b"} {
 			before := c.writes - c.missed + 1
 			output := map[string]string{"get a": fmt.Sprint("ok ", before-1), "get b": "refused unknown-key b"}[read]
 			var lines strings.Builder
 			for slot := 1; slot <= c.writes+c.later; slot++ {
-				fmt.Fprintf(&lines, "call 1 %d put a %[1]d\ndecided %[1]d 1 %[1]d put a %[1]d\nreturn 1 %[1]d %[1]d ok %[1]d\n", slot)
+				const write = "call 1 # put a #\ndecided # 1 # put a #\nreturn 1 # # ok #\n"
+				lines.WriteString(strings.ReplaceAll(write, "#", strconv.Itoa(slot)))
 				if slot == c.writes {
 					fmt.Fprintf(&lines, "call 2 1 %s\nread 2 1 %d %s\n", read, before, output)
 				}

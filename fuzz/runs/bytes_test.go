@@ -23,7 +23,8 @@ func TestReadInputAcceptsWhatGoAccepts(t *testing.T) {
 		return ReadInput(path)
 	}
 	for _, text := range []string{
-		header + value + "\n", header + value, "go test fuzz v1\r\n" + value + "\r\n", header + "\n\n\t" + value + " \n\n",
+		header + value + "\n", header + value, "go test fuzz v1\r\n" + value + "\r\n",
+		header + "\n\n\t" + value + " \n\n",
 		header + value + ` // from "a report"`, header + `[] byte( "a\")", )`, header + "[]byte(`a\")`)",
 	} {
 		input, err := read(text)

@@ -34,7 +34,8 @@ func TestPageWithoutTraceDrawsTheReadThatFailed(t *testing.T) {
 	h.Call(41, 1, 41, "N1", "put a 41")
 	h.Call(42, 2, 1, "N2", "get a")
 	h.Read(43, 2, 1, "N2", "ok 40", 41)
-	_, files, err := Recording{History: h.History(), Violation: &sim.Violation{Property: sim.ReadsSeeAll}}.Save(t.TempDir())
+	r := Recording{History: h.History(), Violation: &sim.Violation{Property: sim.ReadsSeeAll}}
+	_, files, err := r.Save(t.TempDir())
 	require.NoError(t, err)
 	text, err := os.ReadFile(files.HTML)
 	require.NoError(t, err)
