@@ -37,3 +37,11 @@ func TestReplayRefusesAnInputOfAnotherTarget(t *testing.T) {
 	assert.Equal(t, 2, code)
 	assert.Contains(t, stderr, "go test -run")
 }
+
+func TestOnlyTheNameOfATargetMakesADirectoryItsCorpus(t *testing.T) {
+	for dir, want := range map[string]string{"Fuzzing": fuzzSchedule, "Fuzz inputs": fuzzSchedule, "FuzzKV": "FuzzKV"} {
+		path := filepath.Join(t.TempDir(), dir, "input")
+		require.NoError(t, os.Mkdir(filepath.Dir(path), 0o755))
+		assert.Equal(t, want, fuzzTarget(putFile(t, path, "go test fuzz v1\n[]byte(\"\")\n")))
+	}
+}

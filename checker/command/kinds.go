@@ -19,7 +19,10 @@ import (
 
 	"multipaxos/checker/host"
 	"multipaxos/checker/linear"
+	"multipaxos/checker/linear/word"
+	"multipaxos/checker/page"
 	"multipaxos/checker/sniff"
+	"multipaxos/fuzz/filed"
 	"multipaxos/impl/trace"
 )
 
@@ -73,6 +76,9 @@ func wrongKindError(path string, kind sniff.Kind) error {
 	return err
 }
 
+// targetName matches the names that Go takes for fuzz targets, which "Fuzzing" is not.
+var targetName = regexp.MustCompile(`^Fuzz([\p{Lu}\d_][\pL\d_]*)?$`)
+
 // fuzzTarget returns the target for which a file is an input of Go's fuzzer, or "" for any other
 // file. The bytes have a meaning only for their target, which the directory names. Elsewhere, an
 // input is taken for one of FuzzSchedule.
@@ -81,7 +87,7 @@ func fuzzTarget(path string) string {
 		return ""
 	}
 	absolute, _ := filepath.Abs(path)
-	if dir := filepath.Base(filepath.Dir(absolute)); strings.HasPrefix(dir, "Fuzz") {
+	if dir := filepath.Base(filepath.Dir(absolute)); targetName.MatchString(dir) {
 		return dir
 	}
 	return fuzzSchedule
@@ -174,12 +180,28 @@ func verifierOf(kind sniff.Kind) verifier {
 		}, names}
 	case sniff.Schedule:
 		return verifier{"replay", verifySchedule, tlc}
-	case sniff.FiledRun, sniff.Behaviour:
+	case sniff.FiledRun:
+		return verifier{"replay", verifySavedRun, nil}
+	case sniff.Behaviour:
 		return verifier{"replay", verifySchedule, nil}
 	case sniff.Scenario:
 		return verifier{"play", verifyScenario, tlc}
 	}
 	return verifier{}
+}
+
+// verifySavedRun replays a saved run. For check replay, it is a success that the failure recurs. Here
+// that holds only for a failure that a mutant has planted.
+func verifySavedRun(ctx context.Context, c *cli.Command, path string) error {
+	if err := verifySchedule(ctx, c, path); err != nil {
+		return err
+	}
+	f, err := filed.Read(path)
+	if err == nil && f.Bug == "" && f.Failure != "" {
+		fmt.Fprintln(stdout, "VIOLATION: the run fails without a mutant")
+		return errViolated
+	}
+	return err
 }
 
 // verifyCluster merges the journals in a directory, and verifies the run.
@@ -193,10 +215,33 @@ func verifyRun(ctx context.Context, c *cli.Command, dir string) error {
 	path := filepath.Join(dir, "trace.ndjson")
 	noteOtherRun(path, filepath.Join(dir, "history.ndjson"))
 	return runChecks(
-		func() error { return verifyTrace(path) },
-		func() error { return verifyClientHistory(c, dir, noHistory("there are no journals")) },
+		func() error {
+			if err := runChecks(
+				func() error { return verifyTrace(path) },
+				func() error { return verifyClientHistory(c, dir, noHistory("there are no journals")) },
+			); err != nil {
+				return err
+			}
+			return reportSavedFailure(filepath.Join(dir, "verdict.json"), path)
+		},
 		func() error { return verifyWithTLC(ctx, c, path, 0) },
 	)
+}
+
+// reportSavedFailure reports the failure in the verdict on a trace. Only the simulator sees some
+// failures, such as a stuck call. A verdict that is unreadable, or of another trace, says nothing.
+func reportSavedFailure(path, trace string) error {
+	v, err := page.ReadVerdict(path)
+	if err != nil || v.Outcome != page.Failed || !v.IsOf(trace) {
+		return nil
+	}
+	fmt.Fprintf(stdout,
+		"VIOLATION: %s says that the run failed, for a reason that its trace and history do not show: %s\n",
+		path, word.Printable(v.Title))
+	if v.Command != "" {
+		fmt.Fprintf(stdout, "to repeat the run: %s\n", word.Printable(v.Command))
+	}
+	return errViolated
 }
 
 // noteOtherRun prints a note if the headers of a trace and a history name different runs. That is
