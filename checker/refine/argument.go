@@ -256,7 +256,7 @@ func lastExpired(sessions model.Table[model.Session]) int {
 			return e.Slot
 		}
 	}
-	return 0
+	return math.MinInt // A real client's ID has 64 random bits, so it may be negative as an int.
 }
 
 // firstVote returns the slot below which an Acceptor has discarded its votes, or replaced them by
