@@ -37,8 +37,8 @@
 // Start has a newly formatted disk, or one that it had before, with exactly the contents that it
 // left there. Only "retained" may be lost.
 //
-// A node's first disk is empty, except in a scenario that begins with "bootstrap clean"; see
-// [Header.BeginsFormed].
+// A node's first disk is empty, except in a scenario that begins with "bootstrap clean". The
+// header of a scenario's trace has "run":{"scenario":"true"}.
 //
 // The header's "nodes" include those that join later. The "voters" of a state may have several
 // entries for a member, each valid until the next one takes effect. Here N1 votes with disk 1, and

@@ -1,4 +1,4 @@
-package trace_test
+package cleanstart_test
 
 import (
 	"testing"
@@ -7,16 +7,16 @@ import (
 
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/trace"
+	"multipaxos/internal/verify/cleanstart"
 )
 
-func TestOnlyTheInitialStateOfAScenarioBeginsFormed(t *testing.T) {
+func TestOnlyTheInitialStateOfAScenarioIsACleanStart(t *testing.T) {
 	var h trace.Header
 	var e trace.Event
 	var state *paxos.State
 	for name, edit := range map[string]func(){
 		"":                     func() {},
 		"a real cluster":       func() { h.Run = map[string]string{"cluster": "bank"} },
-		"another action":       func() { e.Action = trace.Crash },
 		"no disk":              func() { e.Durable = nil },
 		"a later checkpoint":   func() { e.Durable.Slot = 2 },
 		"an executed command":  func() { state.Sessions = paxos.Sessions{{ClientID: 1}} },
@@ -27,11 +27,11 @@ func TestOnlyTheInitialStateOfAScenarioBeginsFormed(t *testing.T) {
 		"a shared disk":        func() { state.Voters[1].Disk = 7 },
 	} {
 		h = trace.Header{Nodes: []paxos.Address{1, 2, 3}, Founders: []paxos.Address{1, 2},
-			Run: map[string]string{trace.ScenarioKey: "true"}}
+			Run: map[string]string{cleanstart.ScenarioKey: "true"}}
 		e = trace.Event{Seq: 1, Node: 1, Action: trace.Start, Durable: &paxos.Durable{Disk: 7, Slot: 1}}
 		state = &e.Durable.State
 		state.Voters = paxos.Voters{{Address: 1, Disk: 7}, {Address: 2, Disk: 8}}
 		edit()
-		assert.Equal(t, name == "", h.BeginsFormed(&e), name)
+		assert.Equal(t, name == "", cleanstart.Is(h.Run, h.Founding(), e.Durable), name)
 	}
 }
