@@ -177,7 +177,7 @@ func printStatus(out io.Writer, reports []report) error {
 				s.Known-s.Slot, max(s.Checkpoint, 1)-1, size(s.LogBytes), connectedPeers(s), s.DiskHex,
 				cmp.Or(s.BinaryVersion, "unknown"))
 			if s.VoteObstacle != "" {
-				lines = append(lines, voteObstacleLine(r))
+				lines = append(lines, fmt.Sprintf("%v requests no vote: %s", r.Node, s.VoteObstacle))
 			}
 			if !s.Removed && s.Error == "" && s.Unready != "" {
 				lines = append(lines, fmt.Sprintf("%v is not ready: %s", r.Node, s.Unready))
@@ -190,10 +190,6 @@ func printStatus(out io.Writer, reports []report) error {
 		_, err = fmt.Fprintln(out, lines[i])
 	}
 	return err
-}
-
-func voteObstacleLine(r report) string {
-	return fmt.Sprintf("%v requests no vote: %s", r.Node, r.Status.VoteObstacle)
 }
 
 // toleranceOf combines the views of the nodes that have responded. It may return nil.

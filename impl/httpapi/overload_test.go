@@ -70,6 +70,23 @@ func (m *busyMember) Promote(ctx context.Context) error                      { r
 func (m *busyMember) Bootstrap(ctx context.Context, _ ...paxos.NodeID) error { return m.wait(ctx) }
 func (m *busyMember) Upgrade(ctx context.Context) (uint64, error)            { return 0, m.wait(ctx) }
 
+func TestPromotionThatTimesOutNamesTheObstacle(t *testing.T) {
+	withEnv(t, func(t *testing.T, e *env) {
+		learner := newBusy(5*time.Second, func(s *member.Status, _ time.Duration) {
+			s.Self, s.VoteObstacle = 4, "it lags"
+		})
+		c := e.client(e.serve(learner))
+		err := c.Promote(e.within(2*time.Second), 4)
+		require.ErrorContains(t, err, "N4 requests no vote: it lags; no response in time")
+		require.ErrorIs(t, err, member.ErrUnknown)
+		require.ErrorIs(t, err, context.DeadlineExceeded)
+
+		require.NotContains(t, c.Promote(e.within(probeInterval), 4).Error(), "it lags", "the status is old")
+		require.Zero(t, c.state().evidence.statusSince(5, time.Time{}), "the status is another node's")
+		require.NoError(t, c.Promote(t.Context(), 4))
+	})
+}
+
 func TestClientStaysOnlyWithANodeThatWorks(t *testing.T) {
 	const delay, never = 8 * time.Second, 0
 	for name, test := range map[string]struct {
