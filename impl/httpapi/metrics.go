@@ -140,7 +140,7 @@ var memberMetrics = []metric[Status]{
 		func(s Status) float64 { return float64(s.Canceled) }),
 	gauge("turn_seconds", "Duration of the current event loop iteration. A hung disk makes it grow.",
 		func(s Status) float64 { return s.Turn.Seconds() }),
-	gauge("log_bytes", "Bytes written to the write-ahead log since the last checkpoint.",
+	gauge("log_bytes", "Bytes written to the write-ahead log since the last checkpoint. Estimated after a restart.",
 		func(s Status) float64 { return float64(s.LogBytes) }),
 	gauge("states_differing", "Members whose state checksum differed from the majority's at the last comparison.",
 		func(s Status) float64 { return float64(len(s.Differ)) }),
