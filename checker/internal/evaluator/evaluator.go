@@ -186,7 +186,8 @@ func (x *Evaluator) Evaluate(r *Run, spans map[string]Span) (map[string]Result, 
 	for _, p := range x.properties {
 		var found Result
 		line, errRead := x.responses.ReadString('\n')
-		_, errScan := fmt.Sscan(line, &found.Seq, &found.Failed, &found.Held, &found.Skipped, &found.Abandoned, &found.Cost)
+		_, errScan := fmt.Sscan(line, &found.Seq, &found.Failed, &found.Held, &found.Skipped,
+			&found.Abandoned, &found.Cost)
 		if _, lines, _ := strings.Cut(strings.TrimSpace(line), "\t"); lines != "" {
 			found.Lines = append(strings.Split(lines, "\t"), r.legend(lines)...)
 		}

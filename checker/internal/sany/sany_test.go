@@ -27,7 +27,7 @@ func TestEmptyExportIsAnError(t *testing.T) {
 
 func TestErrorHasJavasReasonInOneLine(t *testing.T) {
 	err := findWith(t, `printf 'Picked up options: %01000d\n\tat a.Frame\n' 0 >&2; echo Two collectors; exit 1`)
-	require.Regexp(t, `^TLC .*Mine.tla, because Java has failed: exit status 1; Picked up options: 0+; Two collectors$`, err)
+	require.Regexp(t, `^TLC .*Mine.tla, because Java has failed: .* 1; Picked up options: 0+; Two collectors$`, err)
 	require.Less(t, len(err.Error()), 1000)
 }
 

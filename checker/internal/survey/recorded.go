@@ -52,7 +52,8 @@ func start(ctx context.Context, o tracetlc.Options, v tracetlc.Verdict) (*evalua
 	return x, err
 }
 
-// blankVerdict returns the verdict on the header of a trace. Without a segment to replay, Judge starts no TLC.
+// blankVerdict returns the verdict on the header of a trace. Without a segment to replay, Judge
+// starts no TLC.
 func blankVerdict(ctx context.Context, from tracetlc.Source, o tracetlc.Options) (tracetlc.Verdict, error) {
 	blank := tracetlc.Events(from.Name, from.Header, nil)
 	blank.From = math.MaxUint64
@@ -128,12 +129,13 @@ func complete(ctx context.Context, from tracetlc.Source, v tracetlc.Verdict, o t
 	all, spans := v.Added.All(), map[string]evaluator.Span{}
 	for i, r := range all {
 		if isOpen(r, v) && r.Events <= int(run.Events) {
-			spans[r.Name] = evaluator.Span{From: uint64(r.Events) + 1, To: run.Events, Allowance: allowance, MaxCost: maxCost}
+			next := uint64(r.Events) + 1
+			spans[r.Name] = evaluator.Span{From: next, To: run.Events, Allowance: allowance, MaxCost: maxCost}
 		}
 		all[i] = explain(x, run, r)
 	}
 
-	// A very slow property gets its unlimited turn last, so that the others have their results at Ctrl-C.
+	// A very slow property gets its unlimited turn last, so that Ctrl-C keeps the other results.
 	for {
 		results, err := x.First(run, spans)
 		if err != nil {

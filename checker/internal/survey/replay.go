@@ -105,7 +105,8 @@ func (s *search) replay(ctx context.Context, b batch) error {
 	}
 	for i, v := range verdicts {
 		if v.Conjunct != "" {
-			s.Failure = &Finding{Result: property.Result{Name: v.Conjunct, Violated: true, Seq: v.Seq, Action: v.Action}}
+			result := property.Result{Name: v.Conjunct, Violated: true, Seq: v.Seq, Action: v.Action}
+			s.Failure = &Finding{Result: result}
 			s.Failure.SavedRun, err = cut(reproOf(outcomes[i]), v.Seq)
 			return err
 		}

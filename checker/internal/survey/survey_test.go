@@ -110,7 +110,7 @@ func TestLongInterruptedCheckOfARecordedRunKeepsItsResults(t *testing.T) {
 
 func TestShrinkingExceedsTheLimitByHalfAtMost(t *testing.T) {
 	const limit = 2 * time.Minute
-	// overtime returns how far the shrinking of runs with these lengths exceeds a limit that is used up.
+	// overtime returns how far shrinking runs of these lengths exceeds a limit that is used up.
 	overtime := func(lengths ...uint64) time.Duration {
 		spent := limit
 		s := &search{SearchOptions: SearchOptions{Limit: limit}, replayCost: time.Second,

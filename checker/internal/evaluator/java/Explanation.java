@@ -18,7 +18,8 @@ final class Explanation implements ToolGlobals {
     private static final int MAX_READS = 1000, MAX_LINES = 24, MAX_WIDTH = 200;
 
     /** The operands of these modules' operators, such as + and Len, explain more than the results. */
-    private static final Set<String> STANDARD = Set.of("Naturals", "Integers", "Sequences", "FiniteSets", "Bags", "TLC");
+    private static final Set<String> STANDARD =
+            Set.of("Naturals", "Integers", "Sequences", "FiniteSets", "Bags", "TLC");
 
     /** The values that are worth a line. Others are Booleans, or lazy and perhaps infinite. */
     private static final List<Class<?>> SHOWN = List.of(IntValue.class, StringValue.class, SetEnumValue.class,
@@ -229,7 +230,7 @@ final class Explanation implements ToolGlobals {
         }
     }
 
-    /** Reports whether e is a definition that has computed a value from a state, like Members or Now(n). */
+    /** Reports whether e is a definition that computes a value from a state, like Now(n). */
     private static boolean isHelper(OpApplNode e, Frame frame) {
         ModuleNode module = Interpreter.moduleOf(e);
         if (module == null || STANDARD.contains(module.getName().toString()) || frame.last == null) {
@@ -241,7 +242,7 @@ final class Explanation implements ToolGlobals {
                 && SHOWN.stream().anyMatch(type -> type.isInstance(frame.value));
     }
 
-    /** Returns the source of e with its bound names replaced, so that Now(1) and Now(2) get two lines. */
+    /** Returns the source of e with its bound names replaced, so that Now(1) and Now(2) differ. */
     private static String source(SemanticNode e, Context context) {
         Map<String, String> meanings = new HashMap<>();
         addMeanings(e, context, meanings);

@@ -178,7 +178,7 @@ final class Interpreter extends FastTool {
                 && Arrays.stream(e.getArgs()).allMatch(a -> a instanceof StringNode || a instanceof NumeralNode));
     }
 
-    /** Returns the module that defines the operator of e, or null for any other operator, such as a LET's. */
+    /** Returns the module that defines the operator of e, or null if there is none, as in a LET. */
     static ModuleNode moduleOf(OpApplNode e) {
         if (e.getOperator().getKind() != ASTConstants.UserDefinedOpKind) {
             return null;
