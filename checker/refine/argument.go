@@ -226,11 +226,11 @@ func sessionsNeverFall(s *step) error {
 	if s.isRestart || unchanged(before, after) {
 		return nil
 	}
-	expiredBefore, expiredAfter := lastExpired(before), lastExpired(after)
+	skippedBefore, skippedAfter := skippedBy(before), skippedBy(after)
 	removed, added := differingParts(before, after)
 	for _, changed := range []model.Table[model.Session]{removed, added} {
 		for _, e := range changed {
-			if skipsUpTo(after, expiredAfter, e.Slot) < skipsUpTo(before, expiredBefore, e.Slot) {
+			if skippedAfter.upTo(e.Slot) < skippedBefore.upTo(e.Slot) {
 				return fmt.Errorf("%v would now execute a command of client %d that it had to skip before",
 					s.node(), e.Slot)
 			}
@@ -239,24 +239,30 @@ func sessionsNeverFall(s *step) error {
 	return nil
 }
 
-// skipsUpTo returns the sequence number up to which a Replica skips the commands of a client. Once
-// the client's session has expired, the Replica skips all of them.
-func skipsUpTo(sessions model.Table[model.Session], lastExpired, client int) int {
-	session, _ := sessions.Get(client)
-	if session.Slot == 0 && client <= lastExpired {
+// skipped says which commands a Replica skips.
+type skipped struct {
+	sessions    model.Table[model.Session]
+	anyExpired  bool
+	lastExpired int // the highest client whose session has expired; a large ID is negative here
+}
+
+func skippedBy(sessions model.Table[model.Session]) skipped {
+	for _, e := range slices.Backward(sessions) {
+		if e.Value.Slot == 0 { // this entry is no session, but marks the expired ones
+			return skipped{sessions: sessions, anyExpired: true, lastExpired: e.Slot}
+		}
+	}
+	return skipped{sessions: sessions}
+}
+
+// upTo returns the sequence number up to which the commands of a client are skipped. Once the
+// client's session has expired, all of them are.
+func (s skipped) upTo(client int) int {
+	session, _ := s.sessions.Get(client)
+	if session.Slot == 0 && s.anyExpired && client <= s.lastExpired {
 		return math.MaxInt
 	}
 	return session.Seq
-}
-
-// lastExpired returns the highest client whose session has expired. Its entry has slot 0.
-func lastExpired(sessions model.Table[model.Session]) int {
-	for _, e := range slices.Backward(sessions) {
-		if e.Value.Slot == 0 {
-			return e.Slot
-		}
-	}
-	return math.MinInt // A real client's ID has 64 random bits, so it may be negative as an int.
 }
 
 // firstVote returns the slot below which an Acceptor has discarded its votes, or replaced them by

@@ -1,6 +1,7 @@
 package refine
 
 import (
+	"math"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -178,6 +179,7 @@ var argumentSteps = []struct {
 
 	{"", func(b *argumentBench) { b.sessions(map[int]int{1: 5, 2: 5, 3: 5}, map[int]int{2: 0, 3: 6, 4: 1}) }},
 	{"", func(b *argumentBench) { b.sessions(map[int]int{1: 5}, nil); b.event.Durable = new(paxos.Durable) }},
+	{"", func(b *argumentBench) { b.sessions(nil, map[int]int{math.MinInt: 1, -5: 1}) }}, // IDs from 2^63 on
 	{"SessionsNeverFall: .* client 1", func(b *argumentBench) { b.sessions(map[int]int{1: 5}, map[int]int{1: 4}) }},
 	{"SessionsNeverFall: .* client 2", func(b *argumentBench) { b.sessions(map[int]int{2: 5}, map[int]int{1: 0}) }},
 	{"SessionsNeverFall: .* client 3", func(b *argumentBench) {
