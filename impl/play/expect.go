@@ -57,9 +57,6 @@ var eventKeywords = []string{"answer", "chosen", "sent"}
 // none could ever have them, that is an error.
 func (w *World) findEvent(keyword string, words []string) (found string, err error) {
 	p := newPattern(words)
-	if err := refuseLoneNode(p); err != nil {
-		return "", err
-	}
 	var v vocabulary
 	var texts []string
 	switch keyword {
@@ -68,15 +65,20 @@ func (w *World) findEvent(keyword string, words []string) (found string, err err
 	case "chosen":
 		v, texts = vocabulary{noun: "chosen value", forms: chosenForms()}, w.chosenValues()
 	case "sent":
-		if i := slices.IndexFunc(w.sent, p.matchesMessage); i >= 0 {
-			return w.sent[i].String(), nil
+		if err := refuseLoneNode(p); err != nil { // even if it matches: its author means a sender or a receiver
+			return "", err
+		}
+		for _, e := range w.sent {
+			if !p.beginsWithOtherLink(e) && p.matches(messageWords(e)) {
+				return e.String(), nil
+			}
 		}
 		v = messageVocabulary()
 	}
 	if i := slices.IndexFunc(texts, p.matches); i >= 0 {
 		return texts[i], nil
 	}
-	return "", w.checkPattern(v, p)
+	return "", cmp.Or(refuseLoneNode(p), w.checkPattern(v, p))
 }
 
 func (w *World) chosenValues() (chosen []string) {

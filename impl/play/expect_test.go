@@ -98,7 +98,6 @@ func TestImpossibleLinesAreInvalid(t *testing.T) {
 			assert.True(t, Problem{Err: err}.Misread(), line)
 		}
 	}
-	assert.ErrorContains(t, new(World).Command("cluster 3 founders=4"), "exceeds the 3 nodes")
 	assert.ErrorContains(t, w.Command("abandon N1 c2#2"), "no client has invoked c2#2")
 }
 
@@ -119,4 +118,29 @@ func TestStarsSelectAllMessages(t *testing.T) {
 	w := worldAfter(t, halfway)
 	require.NoError(t, w.Command("drop *->*"))
 	assert.Empty(t, w.Flight)
+}
+
+// Scenarios of release 15 rely on this: without its type, a message in flight is not selected by
+// what it merely lists.
+func TestListsInFlightAreSearchedOnlyWithAType(t *testing.T) {
+	const promised = `invoke N1 c1#1 "add x 5"; deliver Propose; deliver Accept N1->N2;` +
+		`campaign N3 now; deliver Prepare N3->N2`
+	for _, verb := range []string{"drop", "deliver", "leave"} {
+		w := worldAfter(t, promised+";"+verb+` "add x 5"`)
+		assert.NoError(t, w.Command(`expect no "add x 5"`), verb)
+		assert.NoError(t, w.Command(`expect sent N2->N3 "add x 5"`), verb)
+		assert.NoError(t, w.Command(`drop Promise "add x 5"`), verb)
+	}
+	assert.ErrorContains(t, worldAfter(t, promised).Command(`duplicate "add x 5" nth=3`), "no message matches")
+}
+
+func TestTrueLinesOfRelease15Hold(t *testing.T) {
+	assert.NoError(t, new(World).Command("cluster 3 founders=4"))
+	w := worldAfter(t, `invoke N2 c1#1 "add x 5"; settle; remove N1 N3; settle`)
+	assert.NoError(t, w.Command(`expect chosen slot=2 N3`))
+	assert.ErrorContains(t, w.Command(`expect no chosen N2`), "a node alone selects nothing")
+
+	w = worldAfter(t, `invoke N2 c1#1 "add x 5"; deliver Propose; deliver Accept`)
+	assert.NoError(t, w.Command(`expect N2 Acceptor accepted={1:(1,N1) "add x 5"}`))
+	assert.Error(t, w.Command(`expect N2 no Acceptor accepted={1:(1,N1) "add x 5"}`))
 }

@@ -77,14 +77,33 @@ func withoutTexts(s string) string {
 	return quotedText.ReplaceAllStringFunc(s, func(text string) string { return text[:1] + text[:1] })
 }
 
-func (p pattern) matches(text string) bool {
-	return !slices.ContainsFunc(p, func(term string) bool { return !hasTerm(text, term) })
+// A boundary has the characters that may stand before and after a term.
+type boundary struct{ before, after string }
+
+// With the "@", a request may omit its node, as in c1#1 for c1#1@N2.
+var (
+	wordBoundary = boundary{before: " ", after: " @"}
+	itemBoundary = boundary{before: " {[:", after: " @}],"} // a word, or an item of a list
+)
+
+func (p pattern) matches(text string) bool { return p.matchesWithin(itemBoundary, text) }
+
+func (p pattern) matchesWithin(b boundary, text string) bool {
+	return !slices.ContainsFunc(p, func(term string) bool {
+		// A list of votes may omit its requests, as in accepted={2:(1,N1) "add x 5"}.
+		isList := strings.Contains(term, "={")
+		return !b.find(text, term) && !(isList && b.find(requestOfVote.ReplaceAllString(text, ""), term))
+	})
 }
 
-// hasTerm reports whether the term is in the text, between spaces or as an item of a list. A request
-// may omit its node, as in c1#1 for c1#1@N2. A ballot or a quoted text may omit its key.
-func hasTerm(text, term string) bool {
-	before, after := " {[:", " }],@"
+var requestOfVote = regexp.MustCompile(` c\d+#\d+@N\d+`)
+
+// hasTerm reports whether the term is a word of the text, or an item of one of its lists.
+func hasTerm(text, term string) bool { return itemBoundary.find(text, term) }
+
+// find reports whether the term is in the text. A ballot or a quoted text may omit its key.
+func (b boundary) find(text, term string) bool {
+	before, after := b.before, b.after
 	if strings.HasPrefix(term, "(") || strings.HasPrefix(term, `"`) {
 		before += "="
 	}
@@ -108,17 +127,27 @@ func hasAll(text string, words []string) bool { return newPattern(words).matches
 // isLink reports whether a word has the form N1->N2.
 func isLink(word string) bool { return strings.HasPrefix(word, "N") && strings.Contains(word, "->N") }
 
-// Matches reports whether e has all words. The star of *->N3 stands for any node.
+// Matches reports whether the words select e, as in "deliver". The star of *->N3 stands for any node.
 func Matches(e paxos.Envelope, words []string) bool {
 	return newPattern(splitWords(strings.Join(words, " "))).matchesMessage(e)
 }
 
+// matchesMessage reports whether p selects a message in flight. It looks into lists only if p names
+// the message's type, so that drop "add x 5" spares a Promise that reports a vote for that command.
 func (p pattern) matchesMessage(e paxos.Envelope) bool {
-	// Formatting a message is slow, and a command that begins with a link rules out most.
-	if len(p) > 0 && isLink(p[0]) && p[0] != e.From.String()+"->"+e.To.String() {
+	if p.beginsWithOtherLink(e) {
 		return false
 	}
-	return p.matches(messageWords(e))
+	text := messageWords(e)
+	if words := strings.SplitN(text, " ", 3); slices.Contains(p, words[1]) { // the type follows the link
+		return p.matches(text)
+	}
+	return p.matchesWithin(wordBoundary, text)
+}
+
+// beginsWithOtherLink rules out most messages without formatting them, which is slow.
+func (p pattern) beginsWithOtherLink(e paxos.Envelope) bool {
+	return len(p) > 0 && isLink(p[0]) && p[0] != e.From.String()+"->"+e.To.String()
 }
 
 // messageWords returns the text of e, with the other words that select it.

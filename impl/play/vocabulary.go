@@ -13,7 +13,8 @@ import (
 // This file refuses a pattern that nothing can match. After "expect no", such a pattern would always
 // hold, and elsewhere it would fail as if the protocol were wrong.
 //
-// The commands check a pattern only if it has no match, so a pattern that has one is never refused.
+// The commands call checkPattern only if a pattern has no match, so a gap in the forms cannot refuse
+// a pattern that has one.
 
 // A vocabulary has the forms of all things among which a command selects.
 type vocabulary struct {
