@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -114,6 +115,9 @@ func verifyHistory(_ context.Context, c *cli.Command, path string) error {
 			run, err := l.scenario(path)
 			if err != nil {
 				return err
+			}
+			if run.Unjudged != "" { // playing the scenario has printed the reason
+				return cmp.Or(run.verdict, fmt.Errorf("%s: no verdict", path))
 			}
 			return verifyFiles(c, []string{run.files.History})
 		})

@@ -141,6 +141,31 @@ func TestUnjudgedResponsesAreReported(t *testing.T) {
 	}
 }
 
+// The history lacks the second command of c1#1, so it is linearizable whatever the nodes have done.
+const reusedRequest = addition + "\ninvoke N2 c1#1 \"add zebra 7\"\nsettle"
+
+func TestUnjudgedResponsesDoNotPass(t *testing.T) {
+	inScenario(t, reusedRequest)
+	code, _, stderr := check(t, "play", "--out", "run", "mine.txt")
+	assert.Zero(t, code, stderr)
+	assert.Contains(t, textOf(t, "run/summary.txt"), "history: no verdict: a client has used one sequence number")
+
+	code, stdout, stderr := check(t, "history", "mine.txt")
+	assert.Equal(t, 2, code, stderr)
+	assert.Empty(t, stdout)
+}
+
+func TestTLCDoesNotMakeUnjudgedResponsesPass(t *testing.T) {
+	testenv.Need(t, testenv.CI)
+	testenv.NeedTLC(t)
+	inScenario(t, reusedRequest)
+	putSpec(t)
+	code, stdout, stderr := check(t, "verify", "--tlc", "mine.txt")
+	assert.Zero(t, code, stderr)
+	assert.Contains(t, stdout, "TLC")
+	assert.NotContains(t, stdout, "explains every response")
+}
+
 // The recording adds the option release to the first command, where a comment must not swallow it.
 func TestCommentDoesNotHideTheRelease(t *testing.T) {
 	played := playback.Play(playback.Request{Scenario: "# Mine.\n\ncluster 3 # or release=8\n----\n", Record: true})

@@ -24,7 +24,7 @@ type Recording struct {
 	Command   string         // Command repeats the run.
 	Bug       string         // Bug has the ID and title of the mutant that the run was made with, if any.
 
-	Unjudged string // Unjudged, if set, says why a history that is not linearizable is no violation.
+	Unjudged string // Unjudged, if set, says why the history can neither pass nor fail.
 }
 
 // Save checks the run, and writes the files of [RunAndSave] to dir. Without a trace, these are only
@@ -49,8 +49,8 @@ func (r Recording) Save(dir string) (failure string, f Files, err error) {
 			return "", f, err
 		}
 	}
-	if r.Unjudged != "" && o.Report.Verdict == linear.Violation {
-		o.Report.Verdict, o.Report.Reason = linear.Unknown, r.Unjudged
+	if r.Unjudged != "" {
+		o.Report.Verdict, o.Report.Reason = linear.Unknown, "no verdict: "+r.Unjudged
 	} else if o.Report.Verdict == linear.Violation {
 		// If the responses alone are wrong, that says more than a conflict between their slots.
 		seen, err := linear.Check(withoutSlots(r.History), linear.Options{})
