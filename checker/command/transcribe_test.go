@@ -2,6 +2,7 @@ package command
 
 import (
 	"os"
+	"os/exec"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -12,6 +13,8 @@ import (
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/sim"
 	"multipaxos/impl/workload"
+	"multipaxos/internal/failure/stall"
+	"multipaxos/internal/testutil/testenv"
 )
 
 func TestReplayWritesAScenario(t *testing.T) {
@@ -56,4 +59,36 @@ func TestReplaySaysWhyItWritesNoScenario(t *testing.T) {
 	assert.Zero(t, code)
 	assert.Contains(t, stderr, "a scenario cannot have its state machine, own\n")
 	assert.NoFileExists(t, "scenario.txt", "the file belongs to another run")
+}
+
+// A blockedMachine never returns from a command.
+type blockedMachine struct{ dispenser }
+
+func (*blockedMachine) Apply(string) string { select {} }
+
+// The test runs in a process of its own, because it shortens the time that any step may take.
+func TestLongReplayOfAStalledRunWritesNoScenario(t *testing.T) {
+	testenv.Need(t, testenv.CI)
+	const isChild = "MULTIPAXOS_STALLED_RUN"
+	if os.Getenv(isChild) == "" {
+		child := exec.CommandContext(t.Context(), os.Args[0], "-test.run", t.Name())
+		child.Env = append(os.Environ(), isChild+"=true", "TMPDIR="+t.TempDir())
+		output, err := child.CombinedOutput()
+		require.NoError(t, err, string(output))
+		return
+	}
+
+	stall.Tighten()
+	t.Chdir(t.TempDir())
+	runs.Register("blocked", func() workload.Workload {
+		return workload.Workload{NewMachine: func() paxos.Machine { return new(blockedMachine) },
+			Next: func(sim.Chooser, int) string { return "take" }, Read: "take"}
+	})
+	putFile(t, "blocked.txt", "choices 2\nmachine blocked\nnodes 1\nclients 1\noperations 1\ncheckpoint 0\nwindow 0\n"+
+		"faults none\nend\n")
+	putFile(t, "scenario.txt", "# Another run.\n")
+	code, _, stderr := check(t, "replay", "--out", ".", "blocked.txt")
+	assert.Equal(t, 1, code, stderr)
+	assert.Contains(t, stderr, "cannot be written as a scenario: a step has not returned\n")
+	assert.NoFileExists(t, "scenario.txt")
 }

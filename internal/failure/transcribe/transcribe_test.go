@@ -1,6 +1,7 @@
 package transcribe
 
 import (
+	"bytes"
 	"os"
 	"strings"
 	"testing"
@@ -8,8 +9,10 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/checker/host"
 	"multipaxos/checker/page"
 	"multipaxos/fuzz/runs"
+	"multipaxos/impl/trace"
 	"multipaxos/internal/failure/episode"
 	"multipaxos/internal/mutation/playback"
 	"multipaxos/internal/testutil/testenv"
@@ -82,6 +85,35 @@ func TestRunWithAnotherCourseIsRefused(t *testing.T) {
 	}
 	assert.ErrorContains(t, runEdited(`"action":"End",`, `"action":"End","text":"NoPanic: boom",`),
 		"lacks the step that violates NoPanic")
+}
+
+// The added move takes no step, so only its failure shows that the scenario is wrong.
+func TestMoveThatDoesNotApplyIsRefused(t *testing.T) {
+	files := saveShortRun(t)
+	moves, err := readMoves(files)
+	require.NoError(t, err)
+	played := playback.Play(playback.Request{Scenario: layOut(append(moves, "heal N1 N2"), "", false), Record: true})
+	assert.ErrorContains(t, checkCourse(files.Trace, played, false), "a move does not apply")
+}
+
+func TestRunBeyondALimitIsRefused(t *testing.T) {
+	files := saveShortRun(t)
+	_, err := Run(files, strings.Repeat("x", host.MaxText)) // the scenario's comment names the bug
+	assert.ErrorContains(t, err, "more than 16 MiB")
+
+	short, err := trace.Open(files.Trace)
+	require.NoError(t, err)
+	header := short.Header()
+	require.NoError(t, short.Close())
+	var long bytes.Buffer
+	events := trace.NewRecorder(&long, header)
+	for range 20_001 {
+		events.Disturb(0, 0, "pause", trace.Change{})
+	}
+	require.NoError(t, events.Close())
+	require.NoError(t, os.WriteFile(files.Trace, long.Bytes(), 0o644))
+	_, err = Run(files, "")
+	assert.ErrorContains(t, err, "more than 20000 events")
 }
 
 func TestViolationThatTheScenarioLacksIsNamed(t *testing.T) {

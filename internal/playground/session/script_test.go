@@ -8,7 +8,16 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"multipaxos/checker/refine"
+	"multipaxos/impl/paxos"
+	"multipaxos/impl/play/registers"
+	"multipaxos/internal/mutation/playback"
 )
+
+func init() {
+	refine.Register(playback.Registers, func() paxos.Machine { return registers.Registers{} })
+}
 
 // openScript begins a lesson or a challenge.
 func openScript(t *testing.T, path string) (*Session, *View) {
@@ -47,9 +56,24 @@ func TestLessonsEndByAnyRoute(t *testing.T) {
 			requirePassed(t, followToEnd(t, s, v))
 			require.Equal(t, s.script.moves, s.run.moves)
 			requireQuestions(t, s.script)
+			requireSavedRunIsValid(t, s)
 			require.True(t, endsInOtherOrder(t, s))
 		})
 	}
+}
+
+// requireSavedRunIsValid plays the saved run as check trace does, and validates its trace.
+func requireSavedRunIsValid(t *testing.T, s *Session) {
+	played := playback.Play(playback.Request{Scenario: mustHandle(t, s, Request{Op: "save"}).Scenario, Record: true})
+	require.Empty(t, played.Problems)
+	require.Nil(t, played.Recording.Unspecified)
+
+	path := filepath.Join(t.TempDir(), "trace.ndjson")
+	require.NoError(t, os.WriteFile(path, played.Recording.Trace, 0o644))
+	result, err := refine.File(path)
+	require.NoError(t, err)
+	require.Nil(t, result.Violation)
+	require.Nil(t, result.Verdict)
 }
 
 func requireQuestions(t *testing.T, s *Script) {
