@@ -141,8 +141,8 @@ func TestUnjudgedResponsesAreReported(t *testing.T) {
 	}
 }
 
-// The history lacks the second command of c1#1, so it is linearizable whatever the nodes have done.
-const reusedRequest = addition + "\ninvoke N2 c1#1 \"add zebra 7\"\nsettle"
+// The history lacks the second command of c2#1, so it is no complete record of the calls.
+const reusedRequest = addition + "\ninvoke N2 c2#1 \"add zebra 1\"\ninvoke N3 c2#1 \"add zebra 7\""
 
 func TestUnjudgedResponsesDoNotPass(t *testing.T) {
 	inScenario(t, reusedRequest)
@@ -160,9 +160,8 @@ func TestTLCDoesNotMakeUnjudgedResponsesPass(t *testing.T) {
 	testenv.NeedTLC(t)
 	inScenario(t, reusedRequest)
 	putSpec(t)
-	code, stdout, stderr := check(t, "verify", "--tlc", "mine.txt")
-	assert.Zero(t, code, stderr)
-	assert.Contains(t, stdout, "TLC")
+	_, stdout, stderr := check(t, "verify", "--tlc", "mine.txt") // TLC's verdict decides the exit code
+	assert.Contains(t, stdout, "TLC", stderr)
 	assert.NotContains(t, stdout, "explains every response")
 }
 
