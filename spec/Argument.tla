@@ -114,13 +114,15 @@ QuorumsIntersect(sent) ==
 Running == IF crashes' # crashes THEN {} ELSE {n \in Nodes : replica[n] # None /\ replica'[n] # None}
 
 \* A read is answered only at a slot in which a quorum has reported no vote. Weaker than in Go: a
-\* Told counts before it has arrived, and the Replica's own record of responses is trusted.
+\* Told counts before it has arrived, the node's own Acceptor needs to send none, and the Replica's
+\* record of responses is trusted.
 ReadsConfirmed ==
     \A n \in Running : replica[n].reading # 0 /\ replica'[n].reading = 0 =>
         \E old \in {replica[n]}, r \in {replica'[n]} :
             LET unused(a, t) == t.slot <= r.slot /\ t.disk = r.voters[a][InForce(r.voters[a], r.slot)].disk
                 confirms(a) ==
                     \/ a \in DOMAIN old.told /\ unused(a, old.told[a])
+                    \/ a = n /\ acceptor[n] # None /\ TruthfulTold([slot |-> r.slot], acceptor[n])
                     \/ \E m \in OfType(msgs, "Told") : m.from = a /\ m.to = n /\ m.number = old.reading /\ unused(a, m)
                 members == Seats(r.voters, r.slot)
             IN  IsReadQuorum({a \in members : confirms(a)}, members)

@@ -205,6 +205,10 @@ var argumentSteps = []struct {
 		b.decide(ownBallot, 2)
 	}},
 	{"", func(b *argumentBench) { b.read(model.Message{Number: 7, Slot: 1}, 2); b.before.Replica.Reading = 0 }},
+	{"", func(b *argumentBench) {
+		b.read(model.Message{Number: 7, Slot: 1}, 2)
+		b.event.Action, b.event.Node, b.event.Message.From = "ReceiveAsk", 1, 1
+	}},
 	{"ReadsConfirmed: ", func(b *argumentBench) {
 		b.read(model.Message{Number: 7, Slot: 1}, 2)
 		b.before.Replica.Reading = 0

@@ -66,7 +66,7 @@ func withLowestSlot(list []response, r response) []response {
 
 // hearOwnAcceptor records what the node's own Acceptor does without a message. Today's roles always
 // send one, but a variant that consults its Acceptor directly is just as safe.
-func (h *heard) hearOwnAcceptor(before, x *model.Node) {
+func (h *heard) hearOwnAcceptor(before, x *model.Node, e *trace.Event) {
 	old, acceptor := &before.Acceptor, &x.Acceptor
 	if !acceptor.Running {
 		return
@@ -91,8 +91,9 @@ func (h *heard) hearOwnAcceptor(before, x *model.Node) {
 		}
 	}
 	beginsRead := before.Replica.Reading == 0 && (x.Replica.Reading != 0 || slices.ContainsFunc(x.Answers, isRead))
-	if beginsRead && !sendsItself(model.Ask) {
-		h.told = append(h.told, own(model.NullBallot, firstUnused(acceptor)))
+	askedItself := e.Action == "ReceiveAsk" && e.Message.From == e.Node && before.Replica.Reading != 0
+	if beginsRead && !sendsItself(model.Ask) || askedItself && !sendsItself(model.Told) {
+		h.told = withLowestSlot(h.told, own(model.NullBallot, firstUnused(acceptor)))
 	}
 }
 
@@ -131,7 +132,7 @@ type step struct {
 
 // checkArgument checks the invariants of argument.go.
 func (v *Validator) checkArgument(n *node, before *model.Node, e *trace.Event) *Verdict {
-	n.heard.hearOwnAcceptor(before, &n.model)
+	n.heard.hearOwnAcceptor(before, &n.model, e)
 	s := &v.current
 	s.heard, s.before, s.after, s.received = &n.heard, *before, &n.model, &v.received
 	s.isRestart, s.decided = e.Durable != nil, v.decidedSlots(&n.model, e)
