@@ -47,6 +47,11 @@ const (
 	Kinds // the number of kinds
 )
 
+// promote is the kind of an act that moves the pending event of rank 256*Which + How to the front.
+// Other acts reach only 256 candidates, so package shrink needs this one to repeat a random run
+// that has more messages in flight. It is no valid kind, and no saved schedule has it.
+const promote = Kinds
+
 var actNames = [Kinds]string{
 	"step", "deliver", "fire", "turn", "torn", "cut",
 	"drop", "duplicate", "delay", "partition", "mend", "kill", "wipe", "restart", "skew", "retry", "abandon",
@@ -65,7 +70,7 @@ func (k ActKind) numArgs() int {
 	switch k {
 	case Mend:
 		return 0
-	case Cut, Duplicate, Partition, Kill, Wipe, Skew, Retry, Return, Remove:
+	case Cut, Duplicate, Partition, Kill, Wipe, Skew, Retry, Return, Remove, promote:
 		return 2
 	}
 	return 1
