@@ -61,8 +61,12 @@ func writeBadRuns(t *testing.T) {
 	esac; done`)
 	putFile(t, "nodes.json",
 		`[{"name": "changes", "size": 1, "once": true, "command": ["sh", "node.sh"], "may": ["N1 go", "N1 go"]}]`)
-	for name, formula := range map[string]string{"False": "crashes < 0", "Valueless": "crashes[1] = 0"} {
-		const module = "---- MODULE %s ----\nEXTENDS MultiPaxos\nIs%[1]s == %s\n====\n"
+	for name, formula := range map[string]string{
+		"False": "crashes < 0", "Valueless": "crashes[1] = 0", "Live": "<>TRUE",
+		"Few":      "Cardinality(msgs) < 12\nFine == crashes >= 0",
+		"Replayed": `TLCGet("level") >= 0`, // The evaluator leaves this one to the replay.
+	} {
+		const module = "---- MODULE %s ----\nEXTENDS MultiPaxos, TLC\nIs%[1]s == %s\n====\n"
 		putFile(t, name+".tla", fmt.Sprintf(module, name, formula))
 	}
 }
@@ -81,12 +85,15 @@ func copyRun(t *testing.T, from, to, file, text string) {
 	putFile(t, filepath.Join(to, file), text)
 }
 
-// writeSpecs writes the specification, and a copy with a disabled action and a wrong pinned result.
+// writeSpecs writes the specification, a copy with a false invariant, and one with a disabled action
+// and a wrong pinned result.
 func writeSpecs(t *testing.T) {
-	for _, dir := range []string{"spec", "edited"} {
+	for _, dir := range []string{"spec", "strict", "edited"} {
 		require.NoError(t, os.CopyFS(dir, spec.Files))
 	}
-	text := replaceOnce(t, textOf(t, "spec/MultiPaxos.tla"), `\nCancel\(n\) ==`, `${0} FALSE /\`)
+	putFile(t, "strict/Invariants.tla",
+		replaceOnce(t, textOf(t, "spec/Invariants.tla"), `\nAgreement == .*`, "\nAgreement == Decided = {}"))
+	text := replaceOnce(t, textOf(t, "spec/MultiPaxos.tla"), `\nReceivePromise\(n\) +==`, `${0} FALSE /\`)
 	putFile(t, "edited/MultiPaxos.tla", text)
 	path := filepath.Join("edited", tlc.ModelsFile)
 	entries, err := tlc.ReadModels(path)
@@ -126,13 +133,12 @@ func writeStuckRuns(t *testing.T, schedule string) {
 	putFile(t, "stuck-anyway.txtar", f.String())
 }
 
-// A counter is the state machine of the journals. Its faults exist only in the real nodes, and not
-// in the checker's replay.
+// A counter is the state machine of the journals. Its fields select faults.
 type counter struct {
 	dispenser
 	readsStale bool
 	addition   string // to each response of a command
-	secret     string // a part of the state that only its checksum shows
+	secret     string // a part of the state that no response shows
 }
 
 func (c *counter) Apply(input string) string {
@@ -156,32 +162,37 @@ func (c *counter) Snapshot() string {
 	return c.dispenser.Snapshot() + c.secret
 }
 
-// recordJournals records a cluster that executes a command and a query.
-func recordJournals(t *testing.T, dir string, nodes int, newMachine func() paxos.Machine) {
+// recordJournals records a cluster that executes a command and a query, and returns its leader.
+// The checker replays it with the state machine that is registered under the name.
+func recordJournals(t *testing.T, dir, name string, nodes int, newMachine func() paxos.Machine) (leader paxos.NodeID) {
 	synctest.Test(t, func(t *testing.T) {
 		cluster := servicetest.StartCluster(t, nodes, func(o *member.Options) {
-			o.Machine, o.MachineName, o.Journal, o.CompareEvery = newMachine, "exits", dir, time.Second
+			o.Machine, o.MachineName, o.Journal, o.CompareEvery = newMachine, name, dir, -1
 		})
 		_, err := cluster.Member(1).Invoke(t.Context(), "take")
 		require.NoError(t, err)
 		_, err = cluster.Member(1).Read(t.Context(), "get")
 		require.NoError(t, err)
-		time.Sleep(3 * time.Second)
+		time.Sleep(time.Second) // of virtual time, in which all nodes execute the command
+		leader = cluster.Member(1).Status().Leader
 	})
+	return leader
 }
 
 func writeJournals(t *testing.T) {
 	like := func(c counter) func() paxos.Machine {
 		return func() paxos.Machine { copied := c; return &copied }
 	}
-	runs.Register("exits", func() workload.Workload { return workload.Workload{NewMachine: like(counter{})} })
-	recordJournals(t, "good-journals", 2, like(counter{}))
-	recordJournals(t, "journals-stale", 1, like(counter{readsStale: true}))
-	recordJournals(t, "journals-step", 2, like(counter{addition: "!"}))
+	register := func(name string, newMachine func() paxos.Machine) {
+		runs.Register(name, func() workload.Workload { return workload.Workload{NewMachine: newMachine} })
+	}
+	register("counter-of-exits", like(counter{}))
+	recordJournals(t, "good-journals", "counter-of-exits", 2, like(counter{}))
+	recordJournals(t, "journals-stale", "counter-of-exits", 1, like(counter{readsStale: true}))
+	leader := recordJournals(t, "journals-step", "counter-of-exits", 2, like(counter{addition: "!"}))
 	var machines atomic.Int32
-	recordJournals(t, "journals-diverged", 2, func() paxos.Machine {
-		return &counter{secret: strings.Repeat(" ", int(machines.Add(1)))}
-	})
+	register("diverging", func() paxos.Machine { return &counter{secret: strings.Repeat(" ", int(machines.Add(1)))} })
+	recordJournals(t, "journals-diverged", "diverging", 2, like(counter{}))
 
 	right, wrong := textOf(t, "good/history.ndjson"), textOf(t, "response/history.ndjson")
 	copyRun(t, "good-journals", "good-journals-and-history", "history.ndjson", right)
@@ -191,10 +202,11 @@ func writeJournals(t *testing.T) {
 	copyRun(t, "journals-stale", "journals-stale-and-unanswered", "history.ndjson", unanswered)
 	copyRun(t, "good-journals", "mixed-response", "history.ndjson", wrong)
 	copyRun(t, "journals-step", "mixed-step", "history.ndjson", right)
-	for _, dir := range []string{"mixed-response", "mixed-step"} { // as if N1 had run a later release
-		journals, err := filepath.Glob(dir + "/N1*.journal")
+	for _, dir := range []string{"mixed-response", "mixed-step"} {
+		// One node seems to have run a later release. Only the leader's steps have the wrong response.
+		journals, err := filepath.Glob(fmt.Sprintf("%s/%v-*.journal", dir, leader))
 		require.NoError(t, err)
 		require.NoError(t, os.Mkdir(dir+"/later", 0o755))
-		require.NoError(t, os.Rename(journals[0], dir+"/later/N1.journal"))
+		require.NoError(t, os.Rename(journals[0], dir+"/later/node.journal"))
 	}
 }

@@ -5,6 +5,7 @@ package command
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -16,9 +17,12 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/checker/merge"
 	"multipaxos/checker/model"
+	"multipaxos/checker/tlc"
 	"multipaxos/internal/testutil/testenv"
 	"multipaxos/internal/verify/predicate"
+	"multipaxos/internal/verify/property"
 )
 
 // An exit is a command line, its exit code, and a pattern that shows the reason in its output.
@@ -57,7 +61,7 @@ var (
 		{"verify scenario.txt", 1, "FAILED Expectation"},
 		{"verify behavior.ndjson", 1, "differ"},
 		{"verify journals-step", 1, "VIOLATION"},
-		{"verify journals-diverged", 1, "had different states"},
+		{"verify journals-diverged", 1, "VIOLATION: .*different states"},
 		{"verify journals-response", 1, "VIOLATION"},
 		{"verify journals-stale", 1, `recorded-history.ndjson:\d+: rule "output"`},
 		{"verify journals-stale-and-history", 1, `recorded-history.ndjson:\d+: rule "output"`},
@@ -129,12 +133,15 @@ var (
 		{"trace --tlc crossed.ndjson", 1, "crossed a cut link"},
 		{"trace --tlc panic", 1, "NoPanic"},
 		{"trace --properties Valueless.tla good", 2, "not evaluated"},
+		{"trace --properties Live.tla good", 2, "not evaluated"},
 		{"verify --properties False.tla good", 1, "VIOLATED: IsFalse"},
 		{"run --properties False.tla --nodes 1 --clients 1 --ops 1 --faults none", 1, "VIOLATED: IsFalse"},
 		{"soak --properties False.tla --seeds 1 --tlc 1", 1, "VIOLATED: IsFalse"},
 		{"properties False.tla good", 1, "VIOLATED: IsFalse"},
 		{"properties Valueless.tla good", 2, "not evaluated"},
 		{"spec --properties False.tla one-node", 1, "IsFalse is VIOLATED"},
+		{"properties --dir strict Replayed.tla good", 1, "Agreement"},
+		{"spec --properties Few.tla cancel", 2, "not evaluated: IsFew"},
 		{"model --dir edited cancel", 1, "cancel"},
 	}
 )
@@ -212,6 +219,38 @@ func TestLongExitsOfTLC(t *testing.T) {
 	checkExits(t, exitsOfTLC)
 }
 
+// The replay forgets the messages of earlier segments, so only the evaluator notices the violation.
+func TestLongViolationThatJavaFailsToConfirmIsNoPass(t *testing.T) {
+	testenv.Need(t, testenv.CI)
+	testenv.NeedTLC(t)
+	recordOutsideCheckout(t)
+	putSpec(t, "\n====", "\nTestFew == Cardinality(msgs) < 30\n====")
+	toolbox, err := tlc.Find(t.Context(), os.Stderr)
+	require.NoError(t, err)
+	dir := t.TempDir()
+	jar := filepath.Join(dir, filepath.Base(toolbox.Jar)) // Package tlc keeps files for each Java beside the jar.
+	require.NoError(t, os.Symlink(toolbox.Jar, jar))
+	const script = `#!/bin/sh
+case "$*" in
+*Sample.tla) exit 1 ;;
+*.Evaluator*) touch "$0.broken" ;;
+*tlc2.TLC*) if [ -e "$0.broken" ]; then echo 'Java is broken' >&2; exit 1; fi
+esac
+exec '%s' "$@"
+`
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "java"), fmt.Appendf(nil, script, toolbox.Java), 0o755))
+	t.Setenv("PATH", dir+string(os.PathListSeparator)+os.Getenv("PATH"))
+	t.Setenv(tlc.JarVariable, jar)
+	t.Setenv(tlc.ResultsVariable, "")
+	expect(t, 2, "trace --tlc --segment 5 run", "Java is broken")
+}
+
+func TestPropertyWithAGapInARecordedRunHasNoVerdict(t *testing.T) {
+	results := property.Results{{Name: "Mine", Events: 10, Gap: "only the beginning was checked"}}
+	_, _, unevaluated := summarize(results, "run")
+	assert.ErrorIs(t, unevaluated, errUnevaluated)
+}
+
 // A command that was interrupted has no verdict, even if nothing has failed so far.
 func TestInterruptedCommandDoesNotPass(t *testing.T) {
 	t.Chdir(t.TempDir())
@@ -242,6 +281,12 @@ func TestHangingRunIsAViolation(t *testing.T) {
 		assert.Equal(t, 1, code, line)
 		assert.Contains(t, stderr, "Termination", line)
 	}
+}
+
+func TestDifferentChecksumsAreAViolation(t *testing.T) {
+	capture(t, &os.Stdout, func() {
+		assert.ErrorIs(t, verifyReplicas(merge.Result{Diverged: errors.New("the checksums differ")}), errViolated)
+	})
 }
 
 func TestStaleVerdictIsIgnored(t *testing.T) {

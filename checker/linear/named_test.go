@@ -140,3 +140,17 @@ func TestPageDrawsAnUnansweredReadThatBreaksARule(t *testing.T) {
 	h := script(t, "kv 1", "call 1 1 get a\ndecided 1 1 1 get b")
 	requireDrawn(t, draw(t, h), check(t, h, Options{}).Counterexample)
 }
+
+// No slot holds either read, and the write that only the first one saw has no response.
+func TestPageDrawsBothReadsOfAContradiction(t *testing.T) {
+	h := script(t, "kv 1", `
+call 1 1 put a 1
+decided 1 1 1 put a 1
+call 2 1 get a
+read 2 1 2 ok 1
+call 3 1 get a
+read 3 1 1 refused unknown-key a`)
+	bad := check(t, h, Options{}).Counterexample
+	require.Equal(t, []uint64{3, 2}, []uint64{bad.Operation.Client, bad.Other.Client})
+	requireDrawn(t, draw(t, h), bad)
+}

@@ -12,6 +12,7 @@ import (
 
 	"multipaxos/checker/linear"
 	"multipaxos/checker/page"
+	"multipaxos/fuzz/testkit"
 	"multipaxos/impl/sim"
 )
 
@@ -40,4 +41,23 @@ func TestPageWithoutTraceDrawsTheReadThatFailed(t *testing.T) {
 	text, err := os.ReadFile(files.HTML)
 	require.NoError(t, err)
 	assert.True(t, strings.Contains(string(text), `"Metadata":"client 2 seq 1 `)) // Contains would print the page
+}
+
+func TestRecordingFailsWithItsTrace(t *testing.T) {
+	record := func(s Schedule) (string, *linear.History) {
+		var text strings.Builder
+		o, err := s.Run(&text)
+		require.NoError(t, err)
+		return text.String(), o.History
+	}
+	s := Schedule{Machine: "kv", Nodes: 3, Clients: 1, Operations: 1}
+	right, history := record(s)
+	s.Roles = testkit.Plants["forgetful"]
+	wrong, _ := record(s)
+	panicked := strings.Replace(right, `"action":"End"`, `"action":"End","text":"NoPanic: planted"`, 1)
+	for text, want := range map[string]string{right: "^$", wrong: "^FAILED Refinement", panicked: "^FAILED Trace"} {
+		failure, _, err := Recording{Trace: text, History: history}.Save(t.TempDir())
+		require.NoError(t, err)
+		assert.Regexp(t, want, failure)
+	}
 }

@@ -49,3 +49,17 @@ func TestUnshrunkRepeatsSeededRun(t *testing.T) {
 		assert.Equal(t, o.Stats, again.Stats, "seed %d", seed)
 	}
 }
+
+func TestReplayOfAStuckCallNeverPasses(t *testing.T) {
+	const path = "../../../fuzz/runs/testdata/outbid.txt"
+	report, failed, err := Replay(path)
+	require.NoError(t, err)
+	assert.True(t, failed, report)
+
+	// Without a majority, the call need not be answered, so the run says nothing about a fix.
+	text, err := os.ReadFile(path)
+	require.NoError(t, err)
+	alone := strings.Replace(string(text), "flap=N3:down:750ms:3s", "down=N2,N3", 1)
+	_, _, err = Replay(write(t, "alone.txt", alone))
+	assert.ErrorContains(t, err, "no connected majority")
+}

@@ -1,0 +1,16 @@
+package tracetlc
+
+import (
+	"errors"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+
+	"multipaxos/internal/verify/property"
+)
+
+func TestJudgeRefusesPropertiesThatItWouldMisread(t *testing.T) {
+	misread := errors.New("a built-in property has another form")
+	_, err := Judge(t.Context(), nil, Options{Dir: "../../spec", Added: &property.Set{TraceError: misread}})
+	assert.ErrorIs(t, err, misread)
+}
