@@ -116,6 +116,16 @@ func TestHistoryThroughHelpers(t *testing.T) {
 	}
 }
 
+// Otherwise every added property would count as one of the past, and need the slow second pass.
+func TestInstanceOfArgumentAddsNoHistory(t *testing.T) {
+	dir := specWith(t, "A == x > 0")
+	writeModule(t, dir, "Trace", "EXTENDS Invariants\nBroken == ~Agreement\nTheArgument == INSTANCE Argument")
+	s, err := Find(dir, "")
+	require.NoError(t, err)
+	require.Len(t, s.Properties, 1)
+	assert.Empty(t, s.Properties[0].History())
+}
+
 // A formula that bounds or defines one model would be violated in the other models.
 func TestHelpersOfModelsAreNoProperties(t *testing.T) {
 	dir := specWith(t, `A == x < 1  B == x' = 1  C == x = 0  D == TRUE  E == x > 0  F == x # 1  G == [][x' > 0]_vars`)
