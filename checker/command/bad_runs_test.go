@@ -53,6 +53,7 @@ func writeBadRuns(t *testing.T) {
 	putFile(t, "behavior.ndjson", replaceOnce(t, behavior, `active \|-> FALSE`, "active |-> TRUE"))
 	putFile(t, "good-scenario.txt", "# True.\n\n"+addition+"\n----\n")
 	putFile(t, "scenario.txt", "# False.\n\n"+addition+"\nexpect N1 no Replica\n----\n")
+	putFile(t, "misspelled.txt", "# Wrong.\ncluster 3\nbotstrap\n----\n")
 	putFile(t, "wrong.proof", replaceOnce(t, lock, `set \(free\) false`, "set (free) free"))
 	putFile(t, "node.sh", `while read -r line; do case $line in
 		*'"init"'*) log= ;;

@@ -59,6 +59,7 @@ var (
 		{"stuck.txtar", 1, "fails without a mutant"},
 		{"verify stuck-anyway.txtar", 1, "without the bug: FAILED"},
 		{"verify scenario.txt", 1, "FAILED Expectation"},
+		{"verify misspelled.txt", 2, "misspelled.txt:3"},
 		{"verify behavior.ndjson", 1, "differ"},
 		{"verify journals-step", 1, "VIOLATION"},
 		{"verify journals-diverged", 1, "VIOLATION: .*different states"},
@@ -77,6 +78,7 @@ var (
 		{"verify --tlc --dir nowhere good-scenario.txt", 2, "nowhere"},
 		{"verify --tlc --dir nowhere good-journals", 2, "nowhere"},
 		{"trace --tlc --dir nowhere good", 2, "nowhere"},
+		{"trace --tlc --dir nowhere node.sh", 2, "node.sh"},
 
 		{"replay stuck.txt", 1, "FAILED"},
 		{"replay stuck.txt good.txt", 1, "FAILED"},
