@@ -244,7 +244,7 @@ func TestLayoutThatFindsHistoryGetsNoNote(t *testing.T) {
 
 func TestFuzzInputNamesItsCommand(t *testing.T) {
 	t.Chdir("../..")
-	for _, name := range []string{"verify", "page"} {
+	for _, name := range []string{"trace", "page"} {
 		code, _, stderr := check(t, name, "fuzz/testdata/fuzz/FuzzSchedule/cut-off")
 		assert.Equal(t, 2, code)
 		assert.Contains(t, stderr, " replay fuzz/testdata/fuzz/FuzzSchedule/cut-off'\n")
