@@ -54,6 +54,8 @@ func writeBadRuns(t *testing.T) {
 	putFile(t, "good-scenario.txt", "# True.\n\n"+addition+"\n----\n")
 	putFile(t, "scenario.txt", "# False.\n\n"+addition+"\nexpect N1 no Replica\n----\n")
 	putFile(t, "misspelled.txt", "# Wrong.\ncluster 3\nbotstrap\n----\n")
+	putFile(t, "unwritable.txt", "# Binary.\n\n"+strings.Replace(addition, "zebra", `\xff`, 1)+"\n----\n")
+	putFile(t, "bad-input", "go test fuzz v1\nstring(\"abc\")\n")
 	putFile(t, "wrong.proof", replaceOnce(t, lock, `set \(free\) false`, "set (free) free"))
 	putFile(t, "node.sh", `while read -r line; do case $line in
 		*'"init"'*) log= ;;
@@ -86,14 +88,16 @@ func copyRun(t *testing.T, from, to, file, text string) {
 	putFile(t, filepath.Join(to, file), text)
 }
 
-// writeSpecs writes the specification, a copy with a false invariant, and one with a disabled action
-// and a wrong pinned result.
+// writeSpecs writes the specification, a copy with a false invariant, one that accepts a wrong state,
+// and one with a disabled action and a wrong pinned result.
 func writeSpecs(t *testing.T) {
-	for _, dir := range []string{"spec", "strict", "edited"} {
+	for _, dir := range []string{"spec", "strict", "lenient", "edited"} {
 		require.NoError(t, os.CopyFS(dir, spec.Files))
 	}
 	putFile(t, "strict/Invariants.tla",
 		replaceOnce(t, textOf(t, "spec/Invariants.tla"), `\nAgreement == .*`, "\nAgreement == Decided = {}"))
+	putFile(t, "lenient/Trace.tla",
+		replaceOnce(t, textOf(t, "spec/Trace.tla"), `\nReport\(.*\) ==`, `${0} IF TRUE THEN TRUE ELSE`))
 	text := replaceOnce(t, textOf(t, "spec/MultiPaxos.tla"), `\nReceivePromise\(n\) +==`, `${0} FALSE /\`)
 	putFile(t, "edited/MultiPaxos.tla", text)
 	path := filepath.Join("edited", tlc.ModelsFile)
@@ -107,6 +111,7 @@ func writeSimulatedRuns(t *testing.T) {
 	expect(t, 0, "run --nodes 3 --clients 1 --ops 4 --faults none --out good")
 	trace, history := textOf(t, "good/trace.ndjson"), textOf(t, "good/history.ndjson")
 	copyRun(t, "good", "step", "trace.ndjson", dropPromiseWrite(t, trace))
+	putFile(t, "state.ndjson", replaceOnce(t, trace, `"next_slot":2`, `"next_slot":9`))
 	copyRun(t, "good", "response", "history.ndjson", corruptResponse(t, history))
 	copyRun(t, "good", "unanswered", "history.ndjson", history[:strings.Index(history, `{"event":"decided"`)])
 	_, err := panickingRun().Save("panic")

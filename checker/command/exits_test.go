@@ -60,6 +60,8 @@ var (
 		{"verify stuck-anyway.txtar", 1, "without the bug: FAILED"},
 		{"verify scenario.txt", 1, "FAILED Expectation"},
 		{"verify misspelled.txt", 2, "misspelled.txt:3"},
+		{"verify unwritable.txt", 2, "unwritable.txt: writing event"},
+		{"replay bad-input", 2, "not a corpus file"},
 		{"verify behavior.ndjson", 1, "differ"},
 		{"verify journals-step", 1, "VIOLATION"},
 		{"verify journals-diverged", 1, "VIOLATION: .*different states"},
@@ -133,6 +135,7 @@ var (
 
 	exitsOfTLC = []exit{
 		{"trace --tlc crossed.ndjson", 1, "crossed a cut link"},
+		{"trace --tlc --dir lenient state.ndjson", 1, "refine: event"},
 		{"trace --tlc panic", 1, "NoPanic"},
 		{"trace --properties Valueless.tla good", 2, "not evaluated"},
 		{"trace --properties Live.tla good", 2, "not evaluated"},
@@ -212,6 +215,13 @@ func TestLongExitsOfFailingRuns(t *testing.T) {
 
 	failRuns(t, func(nodes int) bool { return nodes == 3 })
 	expect(t, 1, "demo", "the small run FAILED")
+}
+
+// The failure of a gallery's run is planted, so it is no violation that it recurs.
+func TestMutantsVerifyPassesAPlantedFailure(t *testing.T) {
+	testenv.Need(t, testenv.CI)
+	t.Chdir("../..")
+	expect(t, 0, "verify histories/S2.txtar", "FAILED", "reproduced")
 }
 
 func TestLongExitsOfTLC(t *testing.T) {
