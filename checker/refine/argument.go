@@ -132,7 +132,7 @@ func leadersPromised(s *step) error {
 	return nil
 }
 
-// proposalsSafe checks each Accept that the node sends.
+// proposalsSafe checks each Accept that the node sends, but not its copies for the other members.
 func proposalsSafe(s *step) error {
 	var last *model.Message
 	for i := range s.after.Out {
@@ -166,6 +166,8 @@ func safeProposal(s *step, m *model.Message) error {
 			s.node(), project.BallotOf(m.BallotNum), promised)
 	}
 
+	// A promise allows the value unless it reports a vote above support, which is the highest ballot
+	// of a reported vote for the value. A missing vote has the lowest ballot.
 	highest, support := s.highestVotes(m, covers)
 	allowing := s.count(m.Slot, s.promises, func(r *response) bool {
 		vote, _ := r.votes.Get(m.Slot)

@@ -125,8 +125,33 @@ var argumentSteps = []struct {
 	{"AcceptorsTellTruth: N1's Told names another disk", func(b *argumentBench) {
 		b.send(model.Message{Type: model.Told, Slot: 1, Disk: 999})
 	}},
+	{"AcceptorsTellTruth: N1's Told reports no vote from slot 0 on", func(b *argumentBench) {
+		b.send(model.Message{Type: model.Told, Slot: 1})
+		b.x.Acceptor.First = 1
+		b.send(model.Message{Type: model.Told, To: 2, Disk: 999})
+	}},
+	{"", func(b *argumentBench) {
+		b.x.Acceptor.Accepted, b.received.Slot = voteIn(7, lowBallot, someCommand), 7
+		b.send(model.Message{Type: model.Promise, AcceptedProposals: b.x.Acceptor.Accepted})
+	}},
 
 	{"", func(b *argumentBench) { b.promise(nil, 2, 3) }},
+	{"", func(b *argumentBench) { // a promise that does not count hides no later one
+		b.promise(nil, 2)
+		b.arrive(model.Message{Type: model.Promise, BallotNum: lowBallot}, 3)
+		b.arrive(model.Message{Type: model.Promise, BallotNum: ownBallot, Disk: 999}, 3)
+		b.promise(nil, 3)
+	}},
+	{"LeadersPromised: N1 leads in ballot .4,N1.", func(b *argumentBench) {
+		b.promise(nil, 2, 3)
+		b.begin()
+		b.x.Leader.BallotNum.N++
+	}},
+	{"LeadersPromised: ", func(b *argumentBench) { // the promises arrive before the election begins
+		b.x.Leader.BallotNum = ownBallot
+		b.arrive(model.Message{Type: model.Promise, BallotNum: ownBallot}, 2, 3)
+		b.promise(nil)
+	}},
 	{"LeadersPromised: N1 leads in ballot .3,N1., but has promises only from .*N2", func(b *argumentBench) {
 		b.promise(nil, 2, 2)
 		b.arrive(model.Message{Type: model.Promise, BallotNum: lowBallot}, 3)
@@ -160,8 +185,68 @@ var argumentSteps = []struct {
 		b.promise(nil, 1, 2)
 		b.propose(1, model.NoopProposal)
 	}},
+	{"ProposalsSafe: N1 proposes in ballot .4,N1.", func(b *argumentBench) {
+		b.promise(nil, 2, 3)
+		b.propose(1, someCommand)
+		b.send(model.Message{Type: model.Accept, Slot: 1, BallotNum: model.Ballot{N: 4, Leader: 1}, Proposal: someCommand})
+	}},
+	{"ProposalsSafe: N1 proposes noop", func(b *argumentBench) {
+		b.promise(voteIn(1, lowBallot, someCommand), 2, 3)
+		b.propose(1, someCommand)
+		b.propose(1, model.NoopProposal)
+	}},
+	{"", func(b *argumentBench) { // the higher of two votes for the value counts
+		b.promise(voteIn(1, highBallot, someCommand), 3)
+		b.promise(voteIn(1, lowBallot, someCommand), 2)
+		b.propose(1, someCommand)
+	}},
+	{"ProposalsSafe: N1 proposes noop .* reported vote there is .1,N2.", func(b *argumentBench) {
+		b.promise(voteIn(1, lowBallot, someCommand), 2)
+		b.promise(nil, 3)
+		b.n.heard.prepared = 2 // so N1's promise says nothing about slot 1
+		b.promise(nil, 1)
+		b.propose(1, model.NoopProposal)
+	}},
+	{"ProposalsSafe: N1 proposes noop .* reported vote there is .1,N2.", func(b *argumentBench) {
+		b.promise(voteIn(1, lowBallot, someCommand), 2, 3)
+		b.n.heard.prepared = 2
+		b.promise(voteIn(1, highBallot, model.NoopProposal), 1)
+		b.propose(1, model.NoopProposal)
+	}},
+	{"", func(b *argumentBench) { // only a Prepare limits what a promise covers
+		b.send(model.Message{Type: model.Propose, Slot: 2})
+		b.n.heard.endStep(b.x, b.x)
+		b.promise(nil, 2, 3)
+		b.propose(1, someCommand)
+	}},
+	{"", func(b *argumentBench) { // the earliest traces have fixed members, and name no disks
+		b.config.FixedVoters = true
+		b.promise(nil)
+		b.arrive(model.Message{Type: model.Promise, BallotNum: ownBallot, Disk: 999}, 2, 3)
+		b.propose(1+model.Alpha, someCommand)
+		b.decide(ownBallot)
+		b.arrive(model.Message{Type: model.Accepted, Slot: 1, BallotNum: ownBallot, Disk: 999}, 2, 3)
+	}},
 
 	{"", func(b *argumentBench) { b.decide(lowBallot, 2); b.decide(ownBallot, 2, 3) }},
+	{"", func(b *argumentBench) { // a vote that does not count hides no later one
+		b.decide(ownBallot, 2, 4)
+		b.arrive(model.Message{Type: model.Accepted, Slot: 1, BallotNum: ownBallot, Disk: 999}, 3)
+		b.decide(ownBallot, 3)
+	}},
+	{"ChosenInOneBallot: .* only from .N2.,", func(b *argumentBench) {
+		b.decide(ownBallot, 2)
+		b.x.Commanders = b.x.Commanders.Put(2, model.Commander{})
+		b.arrive(model.Message{Type: model.Accepted, Slot: 2, BallotNum: ownBallot}, 3)
+		b.arrive(model.Message{Type: model.Accept, Slot: 1, BallotNum: ownBallot}, 3)
+		b.decide(lowBallot, 4)
+	}},
+	{"", func(b *argumentBench) { b.decide(ownBallot, 2); b.event.Message = nil }}, // a timer repeats a Decision
+	{"", func(b *argumentBench) { // the step sends no Decision for the slot of the Accepted
+		b.arrive(model.Message{Type: model.Accepted, Slot: 2, BallotNum: ownBallot}, 2)
+		b.announce(1)
+		b.send(model.Message{Type: model.Propose, Slot: 2})
+	}},
 	{"ChosenInOneBallot: N1 decides a slot, but has votes of one ballot only from .*N2", func(b *argumentBench) {
 		b.decide(lowBallot, 2)
 		b.decide(ownBallot, 3)
@@ -171,6 +256,10 @@ var argumentSteps = []struct {
 	{"", func(b *argumentBench) { b.read(model.Message{Number: 7, Slot: 1}, 2, 3) }},
 	{"ReadsConfirmed: N1 answers a read", func(b *argumentBench) { b.read(model.Message{Number: 7, Slot: 2}, 2, 3) }},
 	{"ReadsConfirmed: ", func(b *argumentBench) { b.read(model.Message{Number: 6, Slot: 1}, 2, 3) }},
+	{"ReadsConfirmed: ", func(b *argumentBench) {
+		b.read(model.Message{Number: 7, Slot: 1}, 2)
+		b.arrive(model.Message{Type: model.Ask, Number: 7}, 3)
+	}},
 	{"", func(b *argumentBench) { // a repeated Told does not take back the first
 		b.read(model.Message{Number: 7, Slot: 2}, 2)
 		b.read(model.Message{Number: 7, Slot: 1}, 2, 3)
@@ -182,6 +271,8 @@ var argumentSteps = []struct {
 	{"", func(b *argumentBench) { b.sessions(nil, map[int]int{math.MinInt: 1, -5: 1}) }}, // IDs from 2^63 on
 	{"SessionsNeverFall: .* client 1", func(b *argumentBench) { b.sessions(map[int]int{1: 5}, map[int]int{1: 4}) }},
 	{"SessionsNeverFall: .* client 2", func(b *argumentBench) { b.sessions(map[int]int{2: 5}, map[int]int{1: 0}) }},
+	{"SessionsNeverFall: .* client 1", func(b *argumentBench) { b.sessions(map[int]int{1: 5, 2: 5}, map[int]int{2: 5}) }},
+	{"SessionsNeverFall: .* client 2", func(b *argumentBench) { b.sessions(map[int]int{1: 5, 2: 5}, map[int]int{1: 5}) }},
 	{"SessionsNeverFall: .* client 3", func(b *argumentBench) {
 		b.sessions(map[int]int{4: 0}, map[int]int{3: 1, 4: 0})
 	}},
@@ -214,6 +305,30 @@ var argumentSteps = []struct {
 		b.before.Replica.Reading = 0
 		b.send(model.Message{Type: model.Ask})
 	}},
+	{"ChosenInOneBallot: ", func(b *argumentBench) {
+		b.promise(nil, 2, 3)
+		b.x.Acceptor.BallotNum, b.x.Acceptor.Accepted = ownBallot, voteIn(1, ownBallot, model.NoopProposal)
+		b.decide(ownBallot, 2)
+		b.send(model.Message{Type: model.Accepted, Slot: 1, BallotNum: ownBallot})
+	}},
+	{"", func(b *argumentBench) { // the read begins and ends in one step, and only N2 is asked
+		b.read(model.Message{Number: 7, Slot: 1}, 2)
+		b.before.Replica.Reading, b.x.Replica.Reading = 0, 0
+		b.send(model.Message{Type: model.Ask, To: 2})
+	}},
+	{"ReadsConfirmed: ", func(b *argumentBench) {
+		b.read(model.Message{Number: 7, Slot: 1}, 2)
+		b.before.Replica.Reading, b.x.Acceptor.Running = 0, false
+	}},
+	{"ReadsConfirmed: ", func(b *argumentBench) {
+		b.read(model.Message{Number: 7, Slot: 1}, 2)
+		b.event.Action, b.event.Node, b.event.Message.From = "ReceiveAsk", 1, 2
+	}},
+	{"ReadsConfirmed: ", func(b *argumentBench) {
+		b.read(model.Message{Number: 7, Slot: 1}, 2)
+		b.event.Action, b.event.Node, b.event.Message.From = "ReceiveAsk", 1, 1
+		b.send(model.Message{Type: model.Told, Slot: 1})
+	}},
 }
 
 func TestStepsOfArgument(t *testing.T) {
@@ -228,6 +343,42 @@ func TestStepsOfArgument(t *testing.T) {
 			assert.Regexp(t, "^"+c.want, failed.Conjunct+": "+failed.Found, "step %d", i)
 		}
 	}
+}
+
+// The validator's memory must not grow with repeated responses, or with those of no use.
+func TestHeardResponsesAreKeptOnce(t *testing.T) {
+	b := &argumentBench{bench: newBench(t)}
+	heard := &b.n.heard
+	b.promise(nil, 2, 3, 2)
+	b.decide(ownBallot, 2, 3, 2)
+	b.read(model.Message{Number: 7, Slot: 1}, 2, 3, 2)
+	b.begin()
+	b.x.Acceptor.BallotNum = model.Ballot{N: 4, Leader: 2} // N1 votes for another leader
+	b.x.Acceptor.Accepted = voteIn(1, b.x.Acceptor.BallotNum, someCommand)
+	heard.hearOwnAcceptor(&b.before, b.x, &b.event)
+	assert.Len(t, heard.promises, 2)
+	assert.Len(t, heard.accepted, 2)
+	assert.Len(t, heard.told, 2)
+
+	b.x.Commanders = nil // as if the slot was proposed and decided in one step
+	heard.endStep(b.x, b.x)
+	assert.Empty(t, heard.accepted)
+
+	b.x.Leader.BallotNum.N++
+	heard.endStep(&b.before, b.x)
+	assert.Empty(t, heard.promises)
+}
+
+// In a variant without messages to itself, a node consults its Acceptor when a read begins.
+func TestHeardOwnAcceptorOnlyWhenReadBegins(t *testing.T) {
+	b := &argumentBench{bench: newBench(t)}
+	b.begin()
+	b.x.Answers = []model.Answer{{ClientID: 1, Seq: 1, Slot: 1}}
+	b.n.heard.hearOwnAcceptor(&b.before, b.x, &b.event)
+	assert.Empty(t, b.n.heard.told)
+	b.x.Replica.Reading = 7
+	b.n.heard.hearOwnAcceptor(&b.before, b.x, &b.event)
+	assert.Len(t, b.n.heard.told, 1)
 }
 
 // A node keeps only the responses to its ballot, to its open proposals and to its read.

@@ -35,7 +35,7 @@ func (h *heard) hear(x *model.Node, m *model.Message) {
 	case m.Type == model.Promise && usesBallot(x, m.BallotNum):
 		r.slot, r.votes = h.prepared, m.AcceptedProposals
 		h.promises = withLowestSlot(h.promises, r)
-	case m.Type == model.Told && x.Replica.Reading != 0 && m.Number == x.Replica.Reading:
+	case m.Type == model.Told && m.Number == x.Replica.Reading:
 		h.told = withLowestSlot(h.told, r)
 	case m.Type == model.Accepted && x.Commanders.Has(m.Slot):
 		isRepeated := slices.ContainsFunc(h.accepted, func(old response) bool {
@@ -91,7 +91,7 @@ func (h *heard) hearOwnAcceptor(before, x *model.Node, e *trace.Event) {
 		}
 	}
 	beginsRead := before.Replica.Reading == 0 && (x.Replica.Reading != 0 || slices.ContainsFunc(x.Answers, isRead))
-	askedItself := e.Action == "ReceiveAsk" && e.Message.From == e.Node && before.Replica.Reading != 0
+	askedItself := e.Action == "ReceiveAsk" && e.Message.From == e.Node
 	if beginsRead && !sendsItself(model.Ask) || askedItself && !sendsItself(model.Told) {
 		h.told = withLowestSlot(h.told, own(model.NullBallot, firstUnused(acceptor)))
 	}
@@ -151,7 +151,7 @@ func (v *Validator) checkArgument(n *node, before *model.Node, e *trace.Event) *
 // decides again because of an Accepted.
 func (v *Validator) decidedSlots(x *model.Node, e *trace.Event) []int {
 	slots, slot := v.history.fresh, v.received.Slot
-	if e.Message == nil || v.received.Type != model.Accepted || slices.Contains(slots, slot) {
+	if e.Message == nil || v.received.Type != model.Accepted {
 		return slots
 	}
 	if slices.ContainsFunc(x.Out, func(m model.Message) bool { return m.Type == model.Decision && m.Slot == slot }) {
@@ -191,16 +191,19 @@ func (s *step) count(slot int, responses []response, counts func(*response) bool
 	return t
 }
 
-// votersOfOneBallot returns the members whose votes in a slot have arrived, in the ballot with the
-// most such votes.
+// votersOfOneBallot returns the members whose votes in a slot have arrived, in a ballot in which
+// they are a quorum. If there is no such ballot, it takes the one with the most votes.
 func (s *step) votersOfOneBallot(slot int) tally {
 	most := s.count(slot, nil, nil)
 	for _, vote := range s.accepted {
-		if vote.slot != slot || model.IsPhase2Quorum(most.nodes, most.members) {
+		if vote.slot != slot {
 			continue
 		}
 		t := s.count(slot, s.accepted, func(r *response) bool { return r.slot == slot && r.ballot == vote.ballot })
-		if t.nodes.Len() > most.nodes.Len() || model.IsPhase2Quorum(t.nodes, t.members) {
+		if model.IsPhase2Quorum(t.nodes, t.members) {
+			return t
+		}
+		if t.nodes.Len() > most.nodes.Len() {
 			most = t
 		}
 	}
@@ -212,10 +215,10 @@ func (s *step) votersOfOneBallot(slot int) tally {
 func (s *step) highestVotes(accept *model.Message, counts func(*response) bool) (highest model.Vote,
 	support model.Ballot) {
 	for i := range s.promises {
-		vote, voted := s.promises[i].votes.Get(accept.Slot)
-		if !voted || !counts(&s.promises[i]) {
+		if !counts(&s.promises[i]) {
 			continue
 		}
+		vote, _ := s.promises[i].votes.Get(accept.Slot)
 		if model.Less(highest.BallotNum, vote.BallotNum) {
 			highest = vote
 		}
