@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/checker/overlay"
@@ -91,6 +92,29 @@ func requireFoundByCompare(t *testing.T, m mutant.Mutant, source Source) {
 	}
 }
 
+// If TLC rejects what Go has accepted, the checkers disagree, whatever Go finds afterwards.
+func TestOnlyWeakerInvariantsAreHiddenFromTLC(t *testing.T) {
+	for _, c := range []struct {
+		inGo, inTLC string
+		seq         uint64 // of TLC's verdict; Go rejects event 5
+		hidden      bool
+	}{
+		{"ProposalsSafe", "", 0, true},
+		{"ProposalsSafe", "Agreement", 6, true},
+		{"ProposalsSafe", "ReadsConfirmed", 5, true},
+		{"ProposalsSafe", "SessionsNeverFall", 5, true},
+		{"ProposalsSafe", "ProposalsSafe", 5, false},
+		{"ProposalsSafe", "LeadersPromised", 5, false},
+		{"ProposalsSafe", "Agreement", 5, false},
+		{"ProposalsSafe", "ReadsConfirmed", 4, false},
+		{"SessionsNeverFall", "", 0, false},
+		{"Agreement", "", 0, false},
+	} {
+		inGo := &refine.Verdict{Seq: 5, Conjunct: c.inGo, IsInvariant: true}
+		assert.Equal(t, c.hidden, isHiddenFromTLC(inGo, Verdict{Seq: c.seq, Conjunct: c.inTLC}), "%+v", c)
+	}
+}
+
 // A segment that begins within an election or a read lacks the responses that have already arrived.
 func TestLongSegmentMayBeginAtAnyEvent(t *testing.T) {
 	testenv.Need(t, testenv.CI)
@@ -124,7 +148,7 @@ func TestLongNamesOfArgumentStayFree(t *testing.T) {
 	needsTLC(t)
 	text, err := os.ReadFile("../../spec/Invariants.tla")
 	require.NoError(t, err)
-	const added = "\nSafeAt(s) == s = {}\nProposalsSafe == SafeAt(Members)"
+	const added = "\nSafeAt(s) == s = {}\nJustified(s) == SafeAt(s)\nProposalsSafe == Justified(Members)"
 	edited := strings.Replace(string(text), "\n====", added+"\n====", 1)
 	s := recordScenario(t, "bootstrap", []string{defaultCluster, "bootstrap"})
 	require.Contains(t, firstRejection(t, editedSpec(t, map[string]string{"Invariants.tla": edited}), []Source{s}),
