@@ -1,18 +1,21 @@
 package triage
 
 import (
+	"errors"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/checker/model"
 	"multipaxos/checker/refine"
 	"multipaxos/fuzz/filed"
 	"multipaxos/fuzz/runs"
 	"multipaxos/fuzz/search"
 	"multipaxos/fuzz/testkit"
 	"multipaxos/impl/sim"
+	"multipaxos/internal/verify/predicate"
 )
 
 func TestVerdictsSeparateDifferenceFromHarm(t *testing.T) {
@@ -68,4 +71,16 @@ func TestInvestigateRemembersTheOriginalHarm(t *testing.T) {
 	file, err := f.Investigate(t.Context())
 	require.NoError(t, err)
 	assert.Regexp(t, `harm: +found: Liveness, but only`, Report(file, "run.txtar", "check"))
+}
+
+// A safe design may break an invariant on purpose, so the report must offer a remedy. A predicate
+// stands in for the invariant, which only a changed specification could break.
+func TestPassedOffersRemedyForBrokenInvariant(t *testing.T) {
+	predicate.All["TestNever"] = func([]*model.Node) error { return errors.New("never") }
+	defer delete(predicate.All, "TestNever")
+	report, failed, err := Passed(t.Context(), search.Options{Method: search.Mixed}, search.Result{Runs: 1})
+	require.NoError(t, err)
+	assert.True(t, failed)
+	assert.Regexp(t, `the code agrees with it\ninvariants: +broken by both: .*TestNever`, report)
+	assert.Contains(t, report, "if your design does not rely on it, see "+rulesGuide)
 }
