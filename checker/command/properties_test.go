@@ -178,16 +178,28 @@ func TestLongSlowPropertyDoesNotStopTheSearch(t *testing.T) {
 	recordOutsideCheckout(t)
 	const endless = `\A a, b, c \in 1 .. 100000 : a + b + c > crashes`
 	putMine(t, "Endless == "+endless)
-	expect(t, 2, "properties --limit 1ms Mine.tla", `not evaluated: Endless, because it is too slow; it holds at only 0 of`)
+	expect(t, 2, "properties --limit 1ms Mine.tla",
+		`not evaluated: Endless, because it is too slow; it holds at only 0 of`)
 	putMine(t, `Later == Cardinality(msgs) < 150 \/ `+endless, "Quiet == Cardinality(msgs) < 200")
 	expect(t, 1, "properties --limit 1ms Mine.tla", "VIOLATED: Quiet",
-		`holds in these runs: Later, at \S+ events; it is too slow for the other \S+, including the end of \d+ of the runs`)
+		`holds in these runs: Later, at \S+ events; `+
+			`it is too slow for the other \S+, including the end of \d+ of the runs`)
 }
 
 func TestPropertyThatSkipsNearlyEveryEventHasNoVerdict(t *testing.T) {
-	assert.True(t, isHardlyEvaluated(property.Result{}))
-	assert.True(t, isHardlyEvaluated(property.Result{Events: 9, Skipped: 991}))
-	assert.False(t, isHardlyEvaluated(property.Result{Events: 10, Skipped: 990}))
+	for _, c := range []struct {
+		events, skipped int
+		line            string
+		unevaluated     error
+	}{
+		{0, 0, "not evaluated: P, because the search ended too early", errUnevaluated},
+		{9, 991, "not evaluated: P, because it is too slow; it holds at only 9 of 1,000 events", errUnevaluated},
+		{10, 990, "holds in these runs: P, at 10 events", nil},
+	} {
+		summary, _, unevaluated := summarize(property.Results{{Name: "P", Events: c.events, Skipped: c.skipped}}, "")
+		assert.Contains(t, summary, c.line)
+		assert.Equal(t, c.unevaluated, unevaluated, c.line)
+	}
 }
 
 // The edit is false only after the events that every search replays.
