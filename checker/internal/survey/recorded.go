@@ -65,7 +65,8 @@ func blankVerdict(ctx context.Context, from tracetlc.Source, o tracetlc.Options)
 }
 
 // Recorded evaluates the properties on a trace. TLC replays only the violations, unless the
-// evaluator is unavailable. If ctx ends first, each property without a result has a Gap.
+// evaluator is unavailable. If ctx ends first, Recorded still confirms the violations that the
+// evaluator has reported, and each property without a result has a Gap.
 func Recorded(ctx context.Context, from tracetlc.Source, o tracetlc.Options) (tracetlc.Verdict, error) {
 	verdict, err := blankVerdict(ctx, from, o)
 	if err != nil || verdict.Conjunct != "" {
@@ -76,7 +77,7 @@ func Recorded(ctx context.Context, from tracetlc.Source, o tracetlc.Options) (tr
 	}
 	err = complete(ctx, from, verdict, o, alone)
 	if ctx.Err() != nil {
-		return verdict, nil
+		return verdict, confirmAfterInterrupt(context.WithoutCancel(ctx), from, verdict, o)
 	}
 	if errors.Is(err, errUnavailable) {
 		fmt.Fprintf(os.Stderr, "this is much slower than usual, because %v\n", err)
@@ -90,6 +91,27 @@ func Recorded(ctx context.Context, from tracetlc.Source, o tracetlc.Options) (tr
 		fmt.Fprintln(os.Stderr, "not evaluated: your edits of actions and built-in properties; run 'check verify --tlc'")
 	}
 	return verdict, err
+}
+
+// confirmAfterInterrupt gives a verdict to each property that complete has left with only a Seq.
+func confirmAfterInterrupt(ctx context.Context, from tracetlc.Source, v tracetlc.Verdict, o tracetlc.Options) error {
+	for i, r := range v.Added.All() {
+		if r.Seq == 0 || !isOpen(r, v) {
+			continue
+		}
+		announceConfirmation(r.Name)
+		confirmed, err := confirm(ctx, from, o, r.Name, r.Seq)
+		if err != nil {
+			return err
+		}
+		v.Added.All()[i] = confirmed
+	}
+	return nil
+}
+
+// announceConfirmation explains why the command goes on after Ctrl-C.
+func announceConfirmation(names string) {
+	fmt.Fprintf(os.Stderr, "interrupted; TLC still confirms the violation of %s (press Ctrl-C again to quit)\n", names)
 }
 
 // Complete adds to the verdicts of a replay. It explains each violation, and evaluates each property
@@ -149,14 +171,20 @@ func complete(ctx context.Context, from tracetlc.Source, v tracetlc.Verdict, o t
 				span.MaxCost = 0
 				postponed[r.Name] = span
 			case found.Seq != 0:
-				confirmed, err := confirm(ctx, from, o, r.Name, found.Seq)
-				if err != nil {
-					return err
-				}
-				all[i] = explain(x, run, confirmed)
+				all[i].Seq = found.Seq // The Gap stays until the replay has confirmed the violation.
 			case isAsked:
 				all[i].Events, all[i].Skipped, all[i].Gap = int(run.Events)-found.Skipped, found.Skipped, ""
 			}
+		}
+		for i, r := range all {
+			if results[r.Name].Seq == 0 {
+				continue
+			}
+			confirmed, err := confirm(ctx, from, o, r.Name, r.Seq)
+			if err != nil {
+				return err
+			}
+			all[i] = explain(x, run, confirmed)
 		}
 		if len(postponed) == 0 {
 			return ctx.Err()

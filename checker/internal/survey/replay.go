@@ -95,7 +95,7 @@ func (s *search) replay(ctx context.Context, b batch) error {
 			return err
 		}
 		outcomes, sources = append(outcomes, outcome), append(sources, source)
-		o.Added = s.withoutSlow(o.Added, states, min(b.last, uint64(b.segment)))
+		o.Added = s.withoutSlow(o.Added, states, b)
 	}
 
 	before := s.spent()
@@ -120,15 +120,19 @@ func (s *search) replay(ctx context.Context, b batch) error {
 	return err
 }
 
-// withoutSlow leaves to the evaluator those properties that are slow in the first events of a run.
-// The replay cannot abandon an evaluation, so such a property would keep the search past its limit.
-func (s *search) withoutSlow(added *property.Set, states *evaluator.Run, events uint64) *property.Set {
+// withoutSlow leaves to the evaluator those properties that are slow where the replay would
+// evaluate them. The replay cannot abandon an evaluation, and would keep the search past its limit.
+func (s *search) withoutSlow(added *property.Set, states *evaluator.Run, b batch) *property.Set {
 	if s.x == nil {
 		return added
 	}
 	spans := map[string]evaluator.Span{}
 	for _, p := range added.Properties {
-		spans[p.Name] = evaluator.Span{From: 1, To: events, Allowance: besideReplay, MaxCost: maxCost}
+		span := evaluator.Span{From: 1, To: b.last, Allowance: besideReplay, MaxCost: maxCost}
+		if len(p.History()) > 0 { // The replay knows the past only in the first segment.
+			span.To = min(b.last, uint64(b.segment))
+		}
+		spans[p.Name] = span
 	}
 	// After an error, the replay reports a mistake in a module, and evaluateRuns any other cause.
 	results, _ := s.x.Evaluate(states, spans)

@@ -142,8 +142,7 @@ func (s *search) settleAfterInterrupt(ctx context.Context) error {
 	if names == nil {
 		return nil
 	}
-	fmt.Fprintf(os.Stderr, "interrupted; TLC still confirms that these fail: %s (press Ctrl-C again to skip that)\n",
-		strings.Join(names, ", "))
+	announceConfirmation(strings.Join(names, ", "))
 	s.closeEvaluator() // Its process has ended with the search's context.
 	if err := s.startEvaluator(ctx); err != nil && !errors.Is(err, errUnavailable) {
 		return err

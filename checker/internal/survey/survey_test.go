@@ -86,7 +86,7 @@ func TestLongInterruptedSearchConfirmsItsSuspects(t *testing.T) {
 // property has then been postponed, or the test would not end.
 func TestLongInterruptedCheckOfARecordedRunKeepsItsResults(t *testing.T) {
 	o := options(t, `Endless == \A a, b, c \in 1 .. 100000 : a + b + c > crashes`, "Fine == crashes >= 0",
-		"First == Cardinality(msgs) < 9", "Second == Cardinality(msgs) < 12")
+		"First == Cardinality(msgs) < 9", "Second == Cardinality(msgs) < 12", "Calm == crashes < 9")
 	source, err := sourceOf(runs.Repro{Schedule: &runs.Schedule{Machine: "kv", Nodes: 3, Clients: 1, Operations: 1}}, 0)
 	require.NoError(t, err)
 	ctx, interrupt := context.WithCancel(t.Context())
@@ -105,7 +105,25 @@ func TestLongInterruptedCheckOfARecordedRunKeepsItsResults(t *testing.T) {
 	assert.Contains(t, all[0].Text("run"), "not evaluated: Endless")
 	assert.Contains(t, all[1].Text("run"), "Fine holds at each")
 	assert.Contains(t, all[2].Text("run"), "VIOLATES First")
-	assert.Contains(t, all[3].Text("run"), "not evaluated: Second")
+	assert.Contains(t, all[3].Text("run"), "VIOLATES Second")
+	assert.Contains(t, all[4].Text("run"), "Calm holds at each")
+}
+
+// The replay evaluates a property that needs no past in every segment, and cannot abandon it there.
+func TestLongReplayLeavesOutAPropertyThatBecomesSlow(t *testing.T) {
+	const endless = `\A a, b, c \in 1 .. 100000 : a + b + c > 0`
+	o := options(t, `State == \A n \in Members : replica[n].slot < 9 \/ `+endless,
+		`Past == Cardinality(msgs) < 100 \/ `+endless)
+	s := &search{SearchOptions: SearchOptions{TLC: o}}
+	require.NoError(t, s.startEvaluator(t.Context()))
+	defer s.closeEvaluator()
+	_, states, err := s.sample(func(_ *rand.Rand, watcher predicate.NewWatcher) (*runs.Outcome, error) {
+		return runs.Scenario{Machine: "kv", Nodes: 3, Clients: 1, Operations: 20, Watcher: watcher}.Run(nil, nil)
+	})
+	require.NoError(t, err)
+	left := s.withoutSlow(o.Added, states, batch{segment: 20, last: states.Events})
+	require.Len(t, left.Properties, 1)
+	assert.Equal(t, "Past", left.Properties[0].Name)
 }
 
 func TestShrinkingExceedsTheLimitByHalfAtMost(t *testing.T) {
