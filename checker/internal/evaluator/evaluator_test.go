@@ -102,6 +102,7 @@ Light(n) == Weight(n) < 100 * n + 1
 Both(n) == <<n, crashes>>
 Size(set) == Cardinality(set) + crashes
 Grew(set) == Size(set) > Size(msgs)
+Mixed == IF Cardinality(msgs) < 5 THEN 1 ELSE "many"
 Slowly(now, old) == now \ old
 `
 
@@ -155,11 +156,13 @@ func TestEvaluator(t *testing.T) {
 		compares = `\A a, b \in Nodes : a < b => Both(a) = Both(b)`
 		passesOn = `\A n \in Members : n = 2 /\ {1, 3} \subseteq Members => Light(n) \/ Light(n + 1)`
 		primed   = `~Grew(msgs')`
+		mixed    = `Cardinality(msgs) < 5 \/ Mixed # "many"`
 		excepted = `Tail([[i \in 1 .. 2 |-> crashes] EXCEPT ![2] = -1])[1] = -1`
 		patched  = `\A n \in Members : 1 \in Members => [[m \in Nodes |-> replica[m].slot] EXCEPT ![n] = 0][1] < 2`
 	)
 	all := []string{fewSlots, fewSent, pairs, nested, never, named, grows, quiet, undefined, three, renamed, tooSmall,
-		followers, implicit, endless, sent, sameGain, unlike, compares, passesOn, primed, excepted, patched}
+		followers, implicit, endless, sent, sameGain, unlike, compares, passesOn, primed, excepted, patched,
+		mixed}
 	x, run := startWith(t.Context(), t, all...), simulate(t, 3, sim.Faults{})
 	evaluate := func(run *Run, formula string, span Span) Result {
 		results, err := x.Evaluate(run, map[string]Span{formula: span})
@@ -239,6 +242,7 @@ func TestEvaluator(t *testing.T) {
 			compares:  `^a = 1, b = 2\nBoth\(1\) = <<1, 0>>\nBoth\(2\) = <<2, 0>>$`,
 			passesOn:  `(?s)^n = 2\n.*Weight\(\(2 ?\+ ?1\)\) = 30[1-9]`,
 			primed:    `^msgs gains .*\nSize\(msgs\) = 2\nSize\(msgs\)' = 3\n`,
+			mixed:     `Mixed = "many" +\(before this event: 1\)`,
 			followers: `^n = 1\nActive = \{1\} +\(before this event: {}\)$`,
 			fewSent:   `^(msgs gains \[.*\]\n)+msgs now has 10\d elements$`,
 		} {
@@ -256,6 +260,16 @@ func TestLongMemoryDoesNotGrowWithRuns(t *testing.T) {
 	for events := uint64(0); events < 1_000_000; events += run.Events {
 		_, err := x.Evaluate(run, map[string]Span{formula: {From: 1, To: run.Events, Allowance: 10}})
 		require.NoError(t, err)
+	}
+}
+
+// Callers that drop an error rely on the next call, which must not take the failure for Ctrl-C.
+func TestLongEveryCallReportsWhyJavaHasStopped(t *testing.T) {
+	testenv.Need(t, testenv.CI)
+	x, run := startWith(t.Context(), t, "Undeclared"), simulate(t, 1, sim.Faults{})
+	for range 2 {
+		_, err := x.Evaluate(run, nil)
+		require.ErrorContains(t, err, "evaluator has stopped")
 	}
 }
 

@@ -31,6 +31,10 @@ TupleArgument == LET f == [[<<i, j>> \in Nat \X Nat |-> i + j + x] EXCEPT ![1, 2
                  IN  f[1, 2] = 7 /\ f[2, 1] = 3 + x
 OutsideDomain == [Row EXCEPT ![3] = 7, ![1] = 8] = <<8, x>>
 
+\* Workers may share the new value, so it must be normalized. ToString shows the order of the fields.
+Normalized == LET sorted == [early |-> 1, late |-> 2]
+              IN  ToString([[i \in Nat |-> x] EXCEPT ![1] = [late |-> 2, early |-> 1]][1]) = ToString(sorted)
+
 AllRight == Infinite /\ Partial /\ Deep /\ Huge /\ TwoArguments /\ TupleArgument /\ OutsideDomain
 AllWrong == ~(InSequence \/ InRecord \/ InLaterClause \/ InRecursion \/ InInfinite \/ InAction \/ Shared)
 ====
