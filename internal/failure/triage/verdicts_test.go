@@ -28,6 +28,7 @@ func TestVerdictsSeparateDifferenceFromHarm(t *testing.T) {
 		{refine.Messages, "Refinement ReadsSeeAll", `\ninvariants: +broken: ReadsSeeAll\nharm: +none.*\nnext: +today's`},
 		{refine.Messages, "Refinement ReadsSeeAll Linearizability", `broken: ReadsSeeAll\nharm: +found: Linearizability\n`},
 		{"DecidedChosen", "Refinement", `no step .*\ninvariants: +broken: DecidedChosen\nharm: +none`},
+		{"Agreement", "Refinement", `no step .*\nharm: +found: Agreement\nnext: .*same mistake`},
 		{"Agreement", "Refinement Agreement", `no step .*\nharm: +found: Agreement\nnext: .*same mistake`},
 	} {
 		f := &filed.File{Meta: filed.Meta{Failure: refinement(c.conjunct)}, Broken: strings.Fields(c.broken)}
