@@ -68,6 +68,11 @@ func countBranches(ctx context.Context, short bool, out string) error {
 	if err != nil {
 		return err
 	}
+	return reportCoverage(report, short, out)
+}
+
+// reportCoverage prints the table, or writes it to the file out. A gap is a violation.
+func reportCoverage(report *coverage.Report, short bool, out string) error {
 	if out == "" {
 		report.Print(stdout)
 	} else {

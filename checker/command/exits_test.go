@@ -17,6 +17,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/checker/coverage"
 	"multipaxos/checker/merge"
 	"multipaxos/checker/model"
 	"multipaxos/checker/tlc"
@@ -98,6 +99,8 @@ var (
 		{"play --out good.txt/x good-scenario.txt", 2, "good.txt"},
 		{"nodes nodes.json", 1, "changes"},
 		{"explore --equal --reduced --dir edited cancel", 1, "DIFFERENT"},
+		{"share --runs 1 narrow", 1, "a run reached a state that the search did not"},
+		{"zoo --strict --empty --hunt refine --write missed.md S1", 1, "no hunt found S1"},
 
 		// These must go on passing.
 		{"verify good", 0, "explains every response"},
@@ -155,9 +158,8 @@ var (
 var withoutExit = map[string]string{
 	"page": "draws a run", "playground": "writes a page", "vectors": "writes files",
 	"gallery": "searches builds with mutants", "methods": "measures builds with mutants",
-	"shortest": "searches builds with mutants",
-	"zoo":      "judges the checkers, in builds with mutants", "coverage": "judges the tests, in other builds",
-	"share": "judges the explorer, and no input can make it fail", "dev": "only groups other commands",
+	"shortest": "searches builds with mutants", "dev": "only groups other commands",
+	"coverage": "needs a minute in instrumented builds, so TestGapInCoverageIsAViolation checks its verdict",
 }
 
 func TestEveryCommandHasAFailingExit(t *testing.T) {
@@ -299,6 +301,15 @@ func TestDifferentChecksumsAreAViolation(t *testing.T) {
 	capture(t, &os.Stdout, func() {
 		assert.ErrorIs(t, verifyReplicas(merge.Result{Diverged: errors.New("the checksums differ")}), errViolated)
 	})
+}
+
+func TestGapInCoverageIsAViolation(t *testing.T) {
+	for _, out := range []string{"", filepath.Join(t.TempDir(), "coverage.md")} {
+		capture(t, &os.Stdout, func() {
+			assert.NoError(t, reportCoverage(&coverage.Report{}, true, out))
+			assert.ErrorIs(t, reportCoverage(&coverage.Report{Failures: []string{"a gap"}}, true, out), errViolated)
+		})
+	}
 }
 
 func TestStaleVerdictIsIgnored(t *testing.T) {
