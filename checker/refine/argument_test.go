@@ -188,7 +188,8 @@ var argumentSteps = []struct {
 	{"ProposalsSafe: N1 proposes in ballot .4,N1.", func(b *argumentBench) {
 		b.promise(nil, 2, 3)
 		b.propose(1, someCommand)
-		b.send(model.Message{Type: model.Accept, Slot: 1, BallotNum: model.Ballot{N: 4, Leader: 1}, Proposal: someCommand})
+		next := model.Ballot{N: 4, Leader: 1}
+		b.send(model.Message{Type: model.Accept, Slot: 1, BallotNum: next, Proposal: someCommand})
 	}},
 	{"ProposalsSafe: N1 proposes noop", func(b *argumentBench) {
 		b.promise(voteIn(1, lowBallot, someCommand), 2, 3)
@@ -271,8 +272,12 @@ var argumentSteps = []struct {
 	{"", func(b *argumentBench) { b.sessions(nil, map[int]int{math.MinInt: 1, -5: 1}) }}, // IDs from 2^63 on
 	{"SessionsNeverFall: .* client 1", func(b *argumentBench) { b.sessions(map[int]int{1: 5}, map[int]int{1: 4}) }},
 	{"SessionsNeverFall: .* client 2", func(b *argumentBench) { b.sessions(map[int]int{2: 5}, map[int]int{1: 0}) }},
-	{"SessionsNeverFall: .* client 1", func(b *argumentBench) { b.sessions(map[int]int{1: 5, 2: 5}, map[int]int{2: 5}) }},
-	{"SessionsNeverFall: .* client 2", func(b *argumentBench) { b.sessions(map[int]int{1: 5, 2: 5}, map[int]int{1: 5}) }},
+	{"SessionsNeverFall: .* client 1", func(b *argumentBench) {
+		b.sessions(map[int]int{1: 5, 2: 5}, map[int]int{2: 5})
+	}},
+	{"SessionsNeverFall: .* client 2", func(b *argumentBench) {
+		b.sessions(map[int]int{1: 5, 2: 5}, map[int]int{1: 5})
+	}},
 	{"SessionsNeverFall: .* client 3", func(b *argumentBench) {
 		b.sessions(map[int]int{4: 0}, map[int]int{3: 1, 4: 0})
 	}},
