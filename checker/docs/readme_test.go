@@ -138,7 +138,10 @@ func TestLongReadmeExerciseGivesItsReport(t *testing.T) {
 	_, report, isShrunk := strings.Cut(string(output), "\nthe same bug in a short run")
 	require.True(t, isShrunk, "%s", output)
 	require.Regexp(t, `(?s)\nthen PromisesNeverFall: .*\nthen Agreement: .*\nthen Linearizability: `, report)
-	require.NotContains(t, report, "cmd/check")
+	// The program check takes minutes to compile, so only the optional scenario may need it.
+	scenario := regexp.MustCompile(`\nscenario: .* replay --out .*`)
+	require.Regexp(t, scenario, report)
+	require.NotContains(t, scenario.ReplaceAllString(report, ""), "cmd/check")
 	require.Regexp(t, `\ncode: +\S+\.`+e.function+` \(`+regexp.QuoteMeta(e.file), report)
 	for _, label := range []string{"trace page", "Porcupine page"} {
 		page := regexp.MustCompile(`\n` + label + `: +(.+\.html)\n`).FindStringSubmatch(report)
