@@ -11,9 +11,9 @@ import (
 	"strings"
 
 	"multipaxos/checker/host"
+	"multipaxos/checker/internal/transcribe"
 	"multipaxos/checker/overlay"
 	"multipaxos/fuzz/runs"
-	"multipaxos/internal/failure/transcribe"
 )
 
 const scenarioFile = "scenario.txt"

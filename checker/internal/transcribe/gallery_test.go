@@ -36,7 +36,7 @@ func TestMutantsFailTheirScenariosAsTheirSavedRuns(t *testing.T) {
 	if *allRuns {
 		paths, _ = filepath.Glob(root + "/histories/*.txtar")
 	}
-	tests, err := zoo.BuildTestTogether(t.Context(), root, t.TempDir(), "./internal/failure/transcribe")
+	tests, err := zoo.BuildTestTogether(t.Context(), root, t.TempDir(), "./checker/internal/transcribe")
 	require.NoError(t, err)
 	for _, path := range paths {
 		t.Run(filepath.Base(path), func(t *testing.T) {
