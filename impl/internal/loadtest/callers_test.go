@@ -78,7 +78,7 @@ func hedged(first, second method, after time.Duration) method {
 type outcome struct {
 	mu       sync.Mutex
 	served   int   // the successes from workload.skip to the end of the run
-	bySecond []int // all successes until then
+	bySecond []int // all successes until then, in the last run
 
 	// These are of the calls that began after workload.skip.
 	latencies []time.Duration

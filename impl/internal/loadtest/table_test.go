@@ -17,7 +17,7 @@ import (
 
 type workload struct {
 	name                         string
-	nodes, version               int
+	nodes, version, runs         int
 	length, skip, timeout, fsync time.Duration
 	diskRate                     float64
 	control                      bool
@@ -81,6 +81,7 @@ func parseWorkload(line string) (*workload, error) {
 	var f flag.FlagSet
 	f.IntVar(&w.nodes, "nodes", 3, "")
 	f.IntVar(&w.version, "version", 0, "")
+	f.IntVar(&w.runs, "runs", 1, "")
 	f.DurationVar(&w.length, "for", 8*time.Second, "")
 	f.DurationVar(&w.skip, "skip", 0, "")
 	f.DurationVar(&w.timeout, "timeout", 0, "")
