@@ -61,7 +61,8 @@ func TestOnlyTheFirstStartCanBeClean(t *testing.T) {
 	inScenario(t, "cluster 1\nbootstrap clean\nwipe N1")
 	check(t, "play", "--out", "run", "mine.txt")
 	lines := strings.SplitAfter(textOf(t, "run/trace.ndjson"), "\n")
-	again := strings.NewReplacer(`"seq":1,"time":1000000,`, `"seq":4,"time":4000000,`, `"disk":17`, `"disk":18`).Replace(lines[1])
+	later := strings.NewReplacer(`"seq":1,"time":1000000,`, `"seq":4,"time":4000000,`, `"disk":17`, `"disk":18`)
+	again := later.Replace(lines[1])
 	end := strings.Replace(lines[4], `"seq":4,`, `"seq":5,`, 1)
 	require.NoError(t, os.WriteFile("forged.ndjson", []byte(strings.Join(lines[:4], "")+again+end), 0o644))
 

@@ -35,7 +35,8 @@ func TestTraceAndLadderReadSchedulesAndSavedRuns(t *testing.T) {
 	t.Setenv("TMPDIR", t.TempDir())
 	putFile(t, "S2.txtar", saved)
 	putFile(t, "s.txt", scheduleWith(""))
-	for args, want := range map[string]int{"trace s.txt": 0, "ladder s.txt": 0, "trace S2.txtar": 1, "ladder S2.txtar": 0} {
+	codes := map[string]int{"trace s.txt": 0, "ladder s.txt": 0, "trace S2.txtar": 1, "ladder S2.txtar": 0}
+	for args, want := range codes {
 		code, _, stderr := check(t, strings.Fields(args)...)
 		assert.Equal(t, want, code, "%s: %s", args, stderr)
 	}

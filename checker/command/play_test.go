@@ -207,5 +207,6 @@ func TestPageWithoutTraceDescribesTheBug(t *testing.T) {
 	require.NoError(t, err)
 	r.bug = "lowest-vote"
 	require.NoError(t, r.save("run", r.command()))
-	assert.True(t, strings.Contains(textOf(t, r.files.HTML), "lowest-vote: a Scout keeps the vote of the lowest ballot"))
+	const title = "lowest-vote: a Scout keeps the vote of the lowest ballot"
+	assert.True(t, strings.Contains(textOf(t, r.files.HTML), title))
 }

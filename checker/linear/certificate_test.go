@@ -48,7 +48,8 @@ call 1 1 put a 1
 return 1 1 1 ok 1
 call 2 1 get b
 read 2 1 1 refused unknown-key b`, RuleRealTime, 1, 5,
-			"the state before slot 2 or a later one, for a call after the response at history:3", "the state before slot 1"},
+			"the state before slot 2 or a later one, for a call after the response at history:3",
+			"the state before slot 1"},
 		{"two values in a slot", `
 call 1 1 put a 1
 call 2 1 put a 2

@@ -51,7 +51,8 @@ func (s *source) recordPast(e *trace.Event, p *nodeState) {
 // the node n, whose messages belong to the past too.
 func (p *past) addTo(start *record, newNode string) {
 	if p != nil {
-		start.add("msgs", list("UNION {"+newNode+`.out : n \in Nodes} \cup {`, slices.Sorted(maps.Keys(p.messages)), "}"))
+		sent := slices.Sorted(maps.Keys(p.messages))
+		start.add("msgs", list("UNION {"+newNode+`.out : n \in Nodes} \cup {`, sent, "}"))
 		start.add("answers", list("UNION {", slices.Sorted(maps.Keys(p.answers)), "}"))
 		start.add("crashes", strconv.Itoa(p.crashes))
 	}

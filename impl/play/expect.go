@@ -150,7 +150,8 @@ func (w *World) expectTimer(words []string) error {
 	}
 	due := m.matchingTimers(words[1:2])
 	if len(due) == 0 {
-		return cmp.Or(w.checkTimer(m, words[1:2]), failf("%v has no such timer; it has %s", m.Address, m.describeTimers()))
+		return cmp.Or(w.checkTimer(m, words[1:2]),
+			failf("%v has no such timer; it has %s", m.Address, m.describeTimers()))
 	}
 	if got := m.delays[due[0].Kind]; got != want {
 		describe := func(d time.Duration) string { return fmt.Sprintf("%v sets its %v to %v", m.Address, due[0].Kind, d) }

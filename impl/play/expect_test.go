@@ -33,7 +33,8 @@ func TestNoNegates(t *testing.T) {
 		`N1 Leader commanded=[2 3]`: true, `N1 Leader commanded=[2 3 4 5]`: false, `N1 Acceptor promised=(-)`: false,
 		`N1 Replica voters=[N1 N2 N3]`: true, `N1 Replica voters=[N1 N3]`: false, `N1 Replica N3`: true,
 		`N1 Replica "x=5"`: true, `N1 Replica leader=nobody`: false, `N2 Acceptor c1#1 "add x 5"`: true,
-		`N1 Heartbeat`: true, `N2 Replica ElectionTimeout`: false, `N2 Scout Retransmit`: false, `N1 Requester c2#1`: true,
+		`N1 Heartbeat`: true, `N2 Replica ElectionTimeout`: false, `N2 Scout Retransmit`: false,
+		`N1 Requester c2#1`: true,
 	} {
 		negation := "no " + claim
 		if node, rest, _ := strings.Cut(claim, " "); node[0] == 'N' {

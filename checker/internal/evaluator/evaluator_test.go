@@ -172,7 +172,8 @@ func TestEvaluator(t *testing.T) {
 	whole := Span{From: 1, To: run.Events, Allowance: 1 << 30, Explain: true}
 
 	t.Run("skipping the events that change nothing relevant changes no result", func(t *testing.T) {
-		for _, formula := range []string{fewSlots, fewSent, nested, never, named, grows, quiet, renamed, sent, patched} {
+		formulas := []string{fewSlots, fewSent, nested, never, named, grows, quiet, renamed, sent, patched}
+		for _, formula := range formulas {
 			first := evaluate(run, formula, whole)
 			require.NotZero(t, first.Seq, formula)
 			require.False(t, first.Failed, formula)

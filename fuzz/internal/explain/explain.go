@@ -175,7 +175,8 @@ func (c *content) addStage(f page.Finding) {
 func (c *content) listingOf(f page.Finding) (l listing) {
 	switch {
 	case f.Invariant != "":
-		l.Heading = "The step that breaks " + f.Invariant + ", in Go and in TLA+; the mistake may lie in an earlier step"
+		l.Heading = "The step that breaks " + f.Invariant +
+			", in Go and in TLA+; the mistake may lie in an earlier step"
 	case f.Property == page.Refinement:
 		l.Heading, l.Marked = "The first wrong step in Go, and what TLA+ specifies", describeMarks(f.Field)
 		l.IsWrongStep = true

@@ -30,7 +30,8 @@ func BusyLinks(c sim.Chooser, seed uint64) Options {
 	at := 6 * time.Second
 	for range oneOf(d, 1, 2, 3) {
 		lasts := 5 * d.tenths(16)
-		kind := oneOf(d, Kill, Kill, Power, Stop, Cut, OneWay, Sever, Pause, Lose, Transfer, Grow, Learn, Replace, Leave)
+		kind := oneOf(d, Kill, Kill, Power, Stop, Cut, OneWay, Sever, Pause, Lose,
+			Transfer, Grow, Learn, Replace, Leave)
 		o.inject(at, kind, d.node(&o), lasts)
 		at += lasts + 5*d.tenths(16)
 	}
