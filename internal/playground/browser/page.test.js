@@ -235,6 +235,24 @@ test('the cluster runs by itself, and replaces a leader that crashes', async t =
   assert.equal(await page.locator('#checks .passed').count(), 3);
 });
 
+test('a running cluster sends no command to a node whose crash is still pending', async t => {
+  const page = await openTab(t, '#sandbox');
+  await page.evaluate(() => { // The engine gets each request some frames late, as on a slow machine.
+    const { postMessage } = Worker.prototype;
+    Worker.prototype.postMessage = async function (request) {
+      for (let frame = 0; frame < 3; frame++) await new Promise(requestAnimationFrame);
+      postMessage.call(this, request);
+    };
+  });
+  await page.click('[data-node=N2]'); // the first command would go to N2
+  await page.locator('#menu button:text-is("Crash")').evaluate(crash => {
+    crash.click();
+    document.getElementById('run').click();
+  });
+  await page.waitForSelector('#calls .answered, #notice:not([hidden])');
+  assert.equal(await textOf(page, '#notice-text'), '');
+});
+
 test('a handler that never returns is stopped, and the run goes on', async t => {
   const run = `${SETUP}invoke N2 c1#1 "add x 1"\ndrop Propose\ncrash N2\nstart N2\n` +
     '4 times fire N1 FollowTimeout\ndrop Stalled\nfire N1 Heartbeat\ndeliver Active N1->N1\ndrop Active\n' +

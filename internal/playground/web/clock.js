@@ -55,9 +55,12 @@ async function sendDueCommand() {
   }
 }
 
-/** The clock stands still while a menu is open, so that its message is still there. */
+/**
+ * The clock stands still while a menu is open, so that its message is still there. It also waits for
+ * a move of the reader, which may crash a node or change the agenda.
+ */
 function isTicking() {
-  return app.running && !byId('menu').matches(':popover-open');
+  return app.running && !byId('menu').matches(':popover-open') && document.body.ariaBusy !== 'true';
 }
 
 /** @param {number} elapsed real milliseconds */
@@ -76,8 +79,8 @@ async function tick(elapsed) {
     budget -= Math.max(0, next.due - now) / rate;
     now = Math.max(now, next.due);
     const findings = app.view.findings.length;
-    if (isTicking() && document.body.ariaBusy !== 'true') await move(next.request);
-    else return; // the reader's move comes first, and may change the agenda
+    if (!isTicking()) return;
+    await move(next.request);
     if (app.view.findings.length > findings) setRunning(false);
   }
 }
