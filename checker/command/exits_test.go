@@ -192,7 +192,8 @@ func failRuns(t *testing.T, fails func(nodes int) bool) {
 
 func always(int) bool { return true }
 
-func TestExits(t *testing.T) {
+func TestLongExits(t *testing.T) {
+	testenv.Need(t, testenv.CI)
 	writeBadRuns(t)
 	checkExits(t, exitsOfFiles)
 	t.Run("failing runs", func(t *testing.T) {

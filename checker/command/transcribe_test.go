@@ -17,7 +17,8 @@ import (
 	"multipaxos/internal/testutil/testenv"
 )
 
-func TestReplayWritesAScenario(t *testing.T) {
+func TestLongReplayWritesAScenario(t *testing.T) {
+	testenv.Need(t, testenv.CI)
 	t.Chdir(t.TempDir())
 	putFile(t, "schedule.txt", scheduleWith("40 kill 0 0\n"))
 	putFile(t, "input", "go test fuzz v1\n[]byte(\"abcdefghijkl\")\n")

@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/paxos"
+	"multipaxos/internal/testutil/testenv"
 )
 
 // shippedScenarios returns the commands of the project's scenarios, by file.
@@ -73,8 +74,9 @@ var harmlessMisspellings = []string{
 	`expect timer .* 0$`,                              // the time is the same without its unit
 }
 
-// TestMisspelledWordsAreNoticed misspells each word of each shipped scenario, one at a time.
-func TestMisspelledWordsAreNoticed(t *testing.T) {
+// TestLongMisspelledWordsAreNoticed misspells each word of each shipped scenario, one at a time.
+func TestLongMisspelledWordsAreNoticed(t *testing.T) {
+	testenv.Need(t, testenv.CI)
 	var refused, failed, harmless int
 	for path, lines := range shippedScenarios(t) {
 		random := rand.New(rand.NewPCG(1, uint64(len(lines))))

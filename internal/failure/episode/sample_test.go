@@ -13,6 +13,7 @@ import (
 	"multipaxos/fuzz/runs"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/trace"
+	"multipaxos/internal/testutil/testenv"
 	"multipaxos/internal/verify/predicate"
 )
 
@@ -81,7 +82,8 @@ func (c *census) start(node paxos.Address, disk paxos.DiskID) string {
 }
 
 // A property that is false only with something that no run has would hold for ever.
-func TestSamplersUseEveryOptionActionAndMessage(t *testing.T) {
+func TestLongSamplersUseEveryOptionActionAndMessage(t *testing.T) {
+	testenv.Need(t, testenv.CI)
 	seen := map[string]bool{}
 	watcher := func(trace.Header) predicate.Watcher {
 		return &census{seen: seen, disks: map[paxos.Address][]paxos.DiskID{}, askedAhead: map[[2]uint64]bool{}}
