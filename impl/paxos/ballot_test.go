@@ -42,7 +42,7 @@ func campaigns(voters Voters, disk DiskID, slot Slot) bool {
 }
 
 // A superseded disk still votes until the change takes effect. If it led then, it could send an
-// Accept for a slot of its successor, in a ballot that an earlier release has used there.
+// Accept for a slot of its successor, in a ballot that a stored vote has there.
 func TestSupersededDiskDoesNotLead(t *testing.T) {
 	require.True(t, campaigns(Voters{{1, 11, 0}, {2, 21, 0}}, 11, 5))
 	require.False(t, campaigns(Voters{{1, 11, 0}, {1, 12, 10}, {2, 21, 0}}, 11, 5))
@@ -55,13 +55,4 @@ func TestDiskWithoutBallotNumbersDoesNotLead(t *testing.T) {
 	}
 	require.True(t, campaigns(voters[:ballotStride], ballotStride, ballotStride))
 	require.False(t, campaigns(voters, ballotStride+1, ballotStride))
-}
-
-func TestOlderNamesOfQuorumTests(t *testing.T) {
-	for set := range Addresses(8) {
-		for slot := range Slot(40) {
-			require.Equal(t, replacedTwice.IsQuorum(set, slot), replacedTwice.Decide(set, slot))
-			require.Equal(t, replacedTwice.IsQuorumFrom(set, slot), replacedTwice.DecideFrom(set, slot))
-		}
-	}
 }

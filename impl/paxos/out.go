@@ -22,8 +22,9 @@ const (
 	Heartbeat
 	ElectionTimeout
 
-	// Deprecated: Use [EarlyRetransmit].
-	AskTimeout
+	// EarlyRetransmit makes a role repeat its request once, ahead of its periodic timer, because
+	// something has changed. Its name in traces is AskTimeout, but it is unrelated to [Ask].
+	EarlyRetransmit
 
 	GapTimeout
 )

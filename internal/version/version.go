@@ -9,23 +9,10 @@ import (
 	"sync"
 )
 
-// Release is the number of this release in docs/reference/releases.md.
-//
-// The next release must stay compatible with the last, so after a release:
-//
-//   - Run "go run ./checker/api COMMIT", which adds its API to checker/api/released_test.go. That
-//     takes a minute or more.
-//   - Add a program, a configuration and a sample of each new format to checker/real/testdata, as
-//     the README there describes. Add its TLC configurations to checker/tlc/testdata, and its new
-//     make invocations to internal/cmd/suite/released_test.go.
-//   - Set BASE in the Makefile and in internal/cmd/suite/tools.go, raise this number, and extend
-//     docs/operate/upgrading.md, whose section for the release before moves to the page above.
-//
-// Finally, record what the last two releases make of each history format. OLD and NEW are the
-// absolute paths of their check programs:
-//
-//	go test ./checker/linear/histories -run Variants -args -releases OLD,NEW
-const Release = 16
+// Release is the number of this release. A node states it when it connects, so that a later release
+// can refuse a node that it does not understand. docs/contribute/README.md lists the steps of a
+// release.
+const Release = 17
 
 // Long returns what the programs print for --version, such as "0123456 (release 5)".
 func Long() string { return fmt.Sprintf("%s (release %d)", String(), Release) }
