@@ -19,7 +19,6 @@ func TestCleanStartIsValidatedAndDrawn(t *testing.T) {
 		"a new member":       "cluster 3 founders=2\n" + cleanAddition + "\nstart N3\nsettle",
 		"a lost disk":        "cluster 3\n" + cleanAddition + "\nwipe N3\nstart N3\nsettle\nswap N3\nstart N3",
 		"faults come before": "cluster 3\nwipe N3\ncut N1 N2\n" + cleanAddition,
-		"old rules":          "cluster 3 release=8\n" + cleanAddition,
 	} {
 		t.Run(name, func(t *testing.T) {
 			inScenario(t, commands)

@@ -12,7 +12,6 @@ import (
 
 	"multipaxos/fuzz/zoo"
 	"multipaxos/impl/play"
-	"multipaxos/internal/mutation/playback"
 	"multipaxos/internal/testutil/testenv"
 )
 
@@ -51,11 +50,11 @@ func TestPlayExitCodes(t *testing.T) {
 			t.Chdir(t.TempDir())
 			const path = "mine.txt"
 			require.NoError(t,
-				os.WriteFile(path, []byte("# Mine.\r\n\r\ncluster 3\r\nquietly found\r\n"+c.command+"\r\n----"), 0o644))
+				os.WriteFile(path, []byte("# Mine.\r\n\r\ncluster 3\r\nquietly bootstrap\r\n"+c.command+"\r\n----"), 0o644))
 			for _, args := range [][]string{{"play", path}, {"play", lesson, path}} {
 				code, stdout, stderr := check(t, args...)
 				assert.Equal(t, c.code, code)
-				assert.Contains(t, stdout, "# Mine.\n\ncluster 3\nquietly found\n"+c.command+"\n----\nok\n")
+				assert.Contains(t, stdout, "# Mine.\n\ncluster 3\nquietly bootstrap\n"+c.command+"\n----\nok\n")
 				failure, report, _ := strings.Cut(stderr, "\n")
 				assert.Contains(t, failure, path+c.want)
 				assert.Equal(t, c.code == 2, report == "", stderr)
@@ -163,13 +162,6 @@ func TestTLCDoesNotMakeUnjudgedResponsesPass(t *testing.T) {
 	_, stdout, stderr := check(t, "verify", "--tlc", "mine.txt") // TLC's verdict decides the exit code
 	assert.Contains(t, stdout, "TLC", stderr)
 	assert.NotContains(t, stdout, "explains every response")
-}
-
-// The recording adds the option release to the first command, where a comment must not swallow it.
-func TestCommentDoesNotHideTheRelease(t *testing.T) {
-	played := playback.Play(playback.Request{Scenario: "# Mine.\n\ncluster 3 # or release=8\n----\n", Record: true})
-	require.Len(t, played.Recording.Commands, 1)
-	assert.Regexp(t, `^cluster 3 release=\d+$`, played.Recording.Commands[0])
 }
 
 // TestEachRuleOfPaxosHasAScenario checks the mutants in the table of rules. The tests of package zoo

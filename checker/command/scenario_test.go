@@ -155,8 +155,6 @@ func TestUnusualScenariosAreNotRejected(t *testing.T) {
 		"a read":        addition + "\n" + `read N3 "get zebra"` + "\nsettle\n" + `read N3 "add zebra 1"` + "\nsettle",
 		"a bad machine": start + `invoke N1 c1#1 "boom"` + "\nsettle",
 		"a first state": "cluster 1\nmachine registers \"x=3\"\nbootstrap\n" + `invoke N1 c1#1 "add x 1"` + "\nsettle",
-		"old rules": "cluster 3 release=7\nbootstrap\n" + `invoke N2 c1#1 "add x 1"` + "\ndeliver Propose\n" +
-			`invoke N1 c2#1 "add x 2"` + "\nsettle",
 	} {
 		t.Run(name, func(t *testing.T) {
 			inScenario(t, commands)

@@ -121,7 +121,7 @@ func TestStarsSelectAllMessages(t *testing.T) {
 	assert.Empty(t, w.Flight)
 }
 
-// Scenarios of release 15 rely on this: without its type, a message in flight is not selected by
+// Stored scenarios rely on this: without its type, a message in flight is not selected by
 // what it merely lists.
 func TestListsInFlightAreSearchedOnlyWithAType(t *testing.T) {
 	const promised = `invoke N1 c1#1 "add x 5"; deliver Propose; deliver Accept N1->N2;` +

@@ -36,7 +36,9 @@ func TestErrorMessages(t *testing.T) {
 		commands, want string
 	}{
 		{true, "deliverr all", "line 3: deliverr all: unknown command \"deliverr\": must be one of cluster, machine, "},
-		{true, "found", `line 3: found: no cluster is defined: start with "cluster 3"`},
+		{true, "bootstrap", `line 3: bootstrap: no cluster is defined: start with "cluster 3"`},
+		{true, "cluster 3\nfound", `write "bootstrap" instead`},
+		{true, "cluster 3 release=1000", `invalid release "1000"`},
 		{true, "cluster 64", `invalid cluster size "64": must be 1 to 63`},
 		{true, "cluster 3\ncluster 3", "line 4: cluster 3: the cluster is already defined"},
 		{true, "cluster 3 size=2", `unknown key in "size=2": must be one of [checkpoint window alpha founders sessions catchup release]`},
@@ -45,14 +47,14 @@ func TestErrorMessages(t *testing.T) {
 		{true, "cluster 3\nstart N1 sed", `unexpected "sed" after N1`},
 		{true, "cluster 3\ncrash", "wrong number of arguments (0) for crash; for example: crash N3"},
 		{true, "cluster 3\ncrash N1 N2", "wrong number of arguments (2) for crash; for example: crash N3"},
-		{true, "cluster 3\nquietly found\ninvoke N1 c0#1 \"get x\"", `invalid request "c0#1"`},
-		{true, "cluster 3\nquietly found\ninvoke N1 c1#1 get x",
+		{true, "cluster 3\nquietly bootstrap\ninvoke N1 c0#1 \"get x\"", `invalid request "c0#1"`},
+		{true, "cluster 3\nquietly bootstrap\ninvoke N1 c1#1 get x",
 			`invalid command get x: put it in quotes, such as "add x 5"`},
-		{true, "cluster 3\nquietly found\ninject N1 Prepare", `invalid link "N1"`},
-		{true, "cluster 3\nquietly found\ninject N1->N2 Prepared", "must be one of Accept, Accepted, Active, "},
-		{true, "cluster 3\nquietly found\ninject N1->N2 Prepare bal=7",
+		{true, "cluster 3\nquietly bootstrap\ninject N1 Prepare", `invalid link "N1"`},
+		{true, "cluster 3\nquietly bootstrap\ninject N1->N2 Prepared", "must be one of Accept, Accepted, Active, "},
+		{true, "cluster 3\nquietly bootstrap\ninject N1->N2 Prepare bal=7",
 			"bal=7 is not a ballot such as (2,N1)"},
-		{true, "cluster 3\nquietly found\ninject N1->N2 Propose slot=2 c1",
+		{true, "cluster 3\nquietly bootstrap\ninject N1->N2 Propose slot=2 c1",
 			`invalid proposal c1: write it like c1#1@N2 "add x 5"`},
 		{true, "cluster 3\n----\nbootstrap", "line 5: bootstrap: missing empty line"},
 		{true, "cluster 3\n----\nok\n# Next.\n  2 times settle", "line 7: 2 times settle: missing empty line"},
@@ -60,7 +62,7 @@ func TestErrorMessages(t *testing.T) {
 		{true, "cluster 3\n----\nexpct no Accept\n", "line 5: expct no Accept: missing empty line"},
 		{true, "x times settle", `invalid count "x": must be a positive integer`},
 		{true, "cluster 3\ncut N1 N1", "a link needs two different nodes"},
-		{true, "cluster 3\nquietly found\ncampaign N2 soon", `only "now" may follow`},
+		{true, "cluster 3\nquietly bootstrap\ncampaign N2 soon", `only "now" may follow`},
 		{true, "cluster 3\nstart N2\ndrop Join nth=x", "invalid nth=x: must be a positive integer"},
 		{false, "cluster 3\nstart N2\ndrop Join nth=2", "no message matches"},
 		{false, "cluster 3\ncut N1 N2\ncut N2 N1", "the link is already cut"},
@@ -70,13 +72,13 @@ func TestErrorMessages(t *testing.T) {
 		{false, "cluster 3\ncrash N1", "N1 is down"},
 		{false, "cluster 3\nstart N1\nstart N1", "N1 is already running"},
 		{false, "cluster 3\ndeliver all", "no message matches; none is in flight"},
-		{false, "cluster 3\nquietly found\ncrash N2\ncrash N3\ncampaign N1",
+		{false, "cluster 3\nquietly bootstrap\ncrash N2\ncrash N3\ncampaign N1",
 			"a campaign needs 2 running followers, but there are only []"},
-		{false, "cluster 1\nquietly found\nfire N1 Scout", "no timer matches; pending are "},
-		{false, "cluster 1\nquietly found\nstatus N1 Scout", "no such role; the node has Acceptor, Replica, Leader"},
-		{false, "cluster 1\nquietly found\nexpect N1 Leader active=true", "the node has Leader active=false "},
-		{false, "cluster 1\nquietly found\nexpect N1 no Leader", "unexpected role: N1 Leader active=false "},
-		{false, "cluster 1\nquietly found\nexpect answer c1#1", "no such response; the responses are []"},
+		{false, "cluster 1\nquietly bootstrap\nfire N1 Scout", "no timer matches; pending are "},
+		{false, "cluster 1\nquietly bootstrap\nstatus N1 Scout", "no such role; the node has Acceptor, Replica, Leader"},
+		{false, "cluster 1\nquietly bootstrap\nexpect N1 Leader active=true", "the node has Leader active=false "},
+		{false, "cluster 1\nquietly bootstrap\nexpect N1 no Leader", "unexpected role: N1 Leader active=false "},
+		{false, "cluster 1\nquietly bootstrap\nexpect answer c1#1", "no such response; the responses are []"},
 		{false, "cluster 3\nstart N2", "still in flight; deliver, drop or leave them:\n  N2->"},
 		{false, "cluster 1\n9999 times 9999 times settle", "exceeds the limit of 5000 steps"},
 	} {
@@ -120,8 +122,8 @@ func TestSyntaxErrorStopsScenario(t *testing.T) {
 	for scenario, want := range map[string]string{
 		"cluster 1\n----\n": `line 1: a scenario must start with a comment, such as "# A leader crashes.", ` +
 			`not with "cluster 1"`,
-		"# A.\n\ncluster 1\n":          "line 3: missing ---- after the last commands",
-		"# A.\n\ncluster 1\n\nfound\n": "line 4: missing ---- between the commands and the empty line",
+		"# A.\n\ncluster 1\n":              "line 3: missing ---- after the last commands",
+		"# A.\n\ncluster 1\n\nbootstrap\n": "line 4: missing ---- between the commands and the empty line",
 	} {
 		_, problems := Play(scenario)
 		require.Len(t, problems, 1)
@@ -155,7 +157,7 @@ func TestRandomScenarios(t *testing.T) {
 	misread, whole := 0, 0
 	for seed := range uint64(300) {
 		random := rand.New(rand.NewPCG(seed, 0))
-		scenario := "# Any.\n\ncluster 3\nfound\n"
+		scenario := "# Any.\n\ncluster 3\nbootstrap\n"
 		for range 8 {
 			line := strings.Fields(Verbs()[random.IntN(len(Verbs()))].Example)
 			if random.IntN(4) == 0 {
@@ -178,7 +180,7 @@ func TestRandomScenarios(t *testing.T) {
 }
 
 func TestStepLimitIsPerLine(t *testing.T) {
-	scenario := "# Many commands.\n\ncluster 3\nquietly found\n"
+	scenario := "# Many commands.\n\ncluster 3\nquietly bootstrap\n"
 	for seq := 1; seq <= 500; seq++ {
 		scenario += "quietly invoke N2 c1#" + strconv.Itoa(seq) + " \"add x 5\"\nquietly settle\n"
 	}

@@ -17,7 +17,7 @@ import (
 const otherRun = `# The rule.
 
 cluster 1
-quietly found
+quietly bootstrap
 ----
 ok
 
@@ -45,7 +45,7 @@ func TestStory(t *testing.T) {
 	require.Equal(t, `# The rule.
 
 cluster 1
-quietly found
+quietly bootstrap
 ----
 ok
 

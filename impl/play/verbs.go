@@ -27,12 +27,11 @@ func Verbs() []Verb {
 		{"cluster", "cluster 3",
 			"define a cluster, with all nodes down; options: checkpoint=2 window=1 (log compaction), " +
 				"alpha=2 (delay of membership changes), founders=2 (initial members), " +
-				"sessions=2 (clients remembered), catchup=512 (bytes of missed decisions in a response), " +
-				"release=8 (follow the rules of that release)",
+				"sessions=2 (clients remembered), catchup=512 (bytes of missed decisions in a response)",
 			1, 8, (*World).doCluster},
 		{"machine", `machine registers ""`, "select registers, bank or kv, and the snapshot of its first state",
 			2, more, (*World).doMachine},
-		{"bootstrap", "bootstrap", "bootstrap the cluster without faults: N1 leads, all vote; its older name is found; " +
+		{"bootstrap", "bootstrap", "bootstrap the cluster without faults: N1 leads, all vote; " +
 			`after "bootstrap clean", all vote, but no ballot or slot has been used`,
 			0, 1, (*World).doBootstrap},
 		{"invoke", `invoke N2 c1#1 "add x 5"`, `submit command 1 of client 1: "add x 5" or "get x"`,
@@ -113,7 +112,7 @@ func (w *World) command(line string) error {
 		return w.repeat(words[0], strings.Join(words[2:], " "))
 	}
 	if words[0] == "found" {
-		words[0] = "bootstrap"
+		return errors.New(`unknown command "found": write "bootstrap" instead`)
 	}
 	var known []string
 	for _, v := range Verbs() {

@@ -19,24 +19,22 @@ type World struct {
 	Members []*Member        // Members are in the order of their IDs, from N1.
 	Flight  []paxos.Envelope // Flight holds the messages in flight, in the order in which they were sent.
 
-	config       paxos.Config
-	release      int                           // selects the rules of a release; 0 means today's
-	namesRelease bool                          // the scenario has the option release
-	minRelease   int                           // earlier releases lacked a command of the setup
-	sent         []paxos.Envelope              // all messages so far
-	states       map[paxos.Slot]string         // the first state machine seen before each slot
-	promises     map[paxos.DiskID]paxos.Ballot // the promise of each disk after its last step
-	answers      []string                      // responses so far, such as `c1#1 slot=2 "x=1"`
-	printed      *strings.Builder              // output of the current block; nil between blocks
-	unsafe       error                         // the first violation that has not interrupted the current command
-	quiet        bool
-	started      bool // some node has run
-	steps        int
-	reads        uint64       // the number of the last read
-	reached      paxos.Slot   // some node has executed all slots below this one
-	watch        stall.Watch  // how long a step may take
-	cuts         []trace.Link // the links that are cut, each from its lower node
-	ballots      ballots.Record
+	config   paxos.Config
+	release  int                           // the option of that name, or 0
+	sent     []paxos.Envelope              // all messages so far
+	states   map[paxos.Slot]string         // the first state machine seen before each slot
+	promises map[paxos.DiskID]paxos.Ballot // the promise of each disk after its last step
+	answers  []string                      // responses so far, such as `c1#1 slot=2 "x=1"`
+	printed  *strings.Builder              // output of the current block; nil between blocks
+	unsafe   error                         // the first violation that has not interrupted the current command
+	quiet    bool
+	started  bool // some node has run
+	steps    int
+	reads    uint64       // the number of the last read
+	reached  paxos.Slot   // some node has executed all slots below this one
+	watch    stall.Watch  // how long a step may take
+	cuts     []trace.Link // the links that are cut, each from its lower node
+	ballots  ballots.Record
 
 	injectedNodes map[string]bool // the nodes that injected messages name, which the cluster may lack
 

@@ -19,7 +19,6 @@ import (
 	"multipaxos/fuzz/runs"
 	"multipaxos/impl/trace"
 	"multipaxos/internal/mutation/playback"
-	"multipaxos/internal/oldrules"
 	"multipaxos/internal/playground/recorded"
 )
 
@@ -92,8 +91,6 @@ func readMoves(files runs.Files) ([]string, error) {
 // layOut returns a scenario without output, with a block for each move. A scenario has no clock, so
 // only the command "recover" can show that a call is stuck.
 func layOut(moves []string, bug string, isStuck bool) string {
-	// Played without its mutant, the scenario has other output, which must not select older rules.
-	moves[0] += fmt.Sprint(" release=", oldrules.Current)
 	if isStuck {
 		moves = append(moves, "quietly recover")
 	}

@@ -8,7 +8,8 @@ import { chromium } from 'playwright-core';
 export const pageURL = pathToFileURL('playground.html').href;
 
 export const SETUP = 'cluster 3 alpha=4\nbootstrap\n';
-export const linkTo = (run, place = 'sandbox') => `#${place}&run=${deflateSync(run).toString('base64url')}`;
+export const linkTo = (run, place = 'sandbox') =>
+  `#${place}&release=15&run=${deflateSync(run).toString('base64url')}`;
 export const catalogOf = page => page.locator('#catalog a').evaluateAll(links => links.map(link => link.hash));
 export const pictureOf = page => textOf(page, '#nodes, #sentence, #votes, #messages, #calls, #checks');
 

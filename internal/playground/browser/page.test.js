@@ -100,29 +100,20 @@ test('a challenge is not won by moves that also break the correct code', async t
   assert.match(await textOf(page, '#guide .finding, #guide .success'), /^That does not count/);
 });
 
-test('links and files of release 7 keep the slots that their leader picked', async t => {
+test('a link of an earlier release opens if it fits, and is offered as a file if not', async t => {
   const runWith = slot => `${SETUP}invoke N2 c1#1 "add x 1"\ndeliver N2->N1 Propose slot=2\n` +
     `invoke N1 c2#1 "add x 10"\ndeliver N1->N1 Propose slot=${slot}`;
-  const page = await openTab(t, '#sandbox');
-  const assertPlayed = async (notice = /^$/) => {
-    assert.match(await textOf(page, '#notice-text, #checks .failed'), notice);
-    assert.match(await textOf(page, '#sentence'), /vote for add x 10 in slot 3/);
-  };
-  for (const place of ['sandbox', 'sandbox&bug=S5', 'challenge=S5', 'challenge=S5&bug=none', 'lesson=command']) {
-    await visit(page, linkTo(runWith(2), place));
-    await assertPlayed();
-  }
+  const oldLink = slot => linkTo(runWith(slot)).replace('release=15', 'release=7');
+  const page = await openTab(t, oldLink(2));
+  assert.match(await textOf(page, '#notice-text'), /cannot be opened: .*check of commit c3de2df7 can play it/);
+  const [download] = await Promise.all([page.waitForEvent('download'), page.click('#save-refused')]);
+  const text = readFileSync(await download.path(), 'utf8');
+  assert.ok(text.includes(runWith(2).replace('\n', ' release=7\n')), text);
 
-  // The page's own link to either file has the same run.
-  for (const [slot, notice] of [[2, /slots of release 7/], [3, /^$/]]) {
-    await visit(page, '#sandbox');
-    writeFileSync('moves.txt', runWith(slot));
-    await load(page, 'moves.txt');
-    await assertPlayed(notice);
-    await page.waitForURL(/release=15&run=/);
-    await visit(page, new URL(page.url()).hash);
-    await assertPlayed();
-  }
+  await visit(page, oldLink(3));
+  assert.equal(await textOf(page, '#notice-text, #checks .failed'), '');
+  assert.match(await textOf(page, '#sentence'), /vote for add x 10 in slot 3/);
+  await page.waitForURL(/release=15&run=/);
 });
 
 test('1,000 random moves give the states of check play, and survive a link and a file', async t => {

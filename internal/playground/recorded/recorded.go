@@ -13,8 +13,8 @@ import (
 	"slices"
 	"strings"
 
-	"multipaxos/internal/oldrules"
 	"multipaxos/internal/playground/limits"
+	"multipaxos/internal/version"
 )
 
 // A Run is a failure in the scenario language.
@@ -46,7 +46,7 @@ func (r *Run) Fragment() string {
 	if r.Name != "" {
 		fields.Set("failure", r.Name)
 	}
-	fields.Set("release", fmt.Sprint(oldrules.Current)) // the moves name an earlier one
+	fields.Set("release", fmt.Sprint(version.Rules)) // the moves of an old trace name their own
 	for _, property := range r.Properties {
 		if rule, ok := rules[property]; ok {
 			fields.Add("breaks", rule)

@@ -11,7 +11,6 @@ import (
 	"multipaxos/checker/linear"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/trace"
-	"multipaxos/internal/oldrules"
 )
 
 // maxLingering is the number of messages that may stay in flight although they never arrive. The
@@ -76,8 +75,8 @@ func convert(r *trace.Reader, history *linear.History,
 
 	c.add("cluster %d founders=%d checkpoint=%d window=%d alpha=%d sessions=%d catchup=%d", len(h.Nodes),
 		len(h.Founding()), cmp.Or(h.CheckpointEvery, paxos.DefaultWindow), h.Window, h.Alpha, h.Sessions, h.CatchupWindow)
-	if release := oldrules.OfTrace(h); release != oldrules.Current {
-		c.moves[0] += fmt.Sprint(" release=", release)
+	if h.Before(traceOfTodaysRules) { // the page then refuses the moves if they do not fit
+		c.moves[0] += fmt.Sprint(" release=", releaseOfTrace(h.Version))
 	}
 	c.add("machine %s %s", h.Machine, quote(history.Initial))
 	events = make([]uint64, len(c.moves))
@@ -91,6 +90,13 @@ func convert(r *trace.Reader, history *linear.History,
 	}
 	return c.moves, events, nil
 }
+
+// traceOfTodaysRules is the first version of a trace whose steps follow today's rules.
+const traceOfTodaysRules = 15
+
+// releaseOfTrace returns a release that wrote traces of an earlier version. The two numbers have
+// risen together since version 9.
+func releaseOfTrace(version int) int { return max(version, 9) - 2 }
 
 type converter struct {
 	moves

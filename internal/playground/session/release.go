@@ -2,76 +2,51 @@ package session
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"multipaxos/impl/play"
-	"multipaxos/internal/oldrules"
+	"multipaxos/internal/version"
 )
 
-// pinRelease returns a run from outside the page, with the option release in its first command if it
-// needs that. The option then stays with the moves: in undo, links and files, and with another bug.
-func pinRelease(run, origin string) (pinned, note string, err error) {
+var releaseOption = regexp.MustCompile(`\s+release=\d+`)
+
+// importRun returns the run of a link or a file without the option release, so that the page treats
+// it like its own. The number is that of the link, or 0.
+//
+// If a run of an earlier release does not fit today's rules, the error says so. The text is then the
+// whole run as a scenario that names its release, for a program that can still play it.
+func importRun(run string, release int, bug string) (text string, err error) {
 	lines := strings.Split(run, "\n")
 	commands, err := findCommands(lines)
 	if err != nil || len(commands) == 0 {
-		return run, "", err
+		return "", err
 	}
-	first, _, _ := strings.Cut(lines[commands[0]], "#") // the option must not land in a comment
-	first = strings.TrimSpace(first)
-	if strings.Contains(first, "release=") || !strings.Contains(first, "cluster") {
-		return run, "", nil
-	}
-	pin := func(release int) string {
-		lines[commands[0]] = fmt.Sprint(first, " release=", release)
-		return strings.Join(lines, "\n")
+	cluster, _, _ := strings.Cut(lines[commands[0]], "#") // the option must not land in a comment
+	cluster = strings.TrimSpace(cluster)
+	isEarlier := 0 < release && release < version.Rules
+	if !releaseOption.MatchString(cluster) {
+		if !isEarlier {
+			return run, nil
+		}
+		if slices.Contains(lines, "bootstrap clean") { // links without a number count as 7, which lacked it
+			release = max(release, 8)
+		}
+		cluster += fmt.Sprint(" release=", release)
 	}
 
-	linked, _ := strconv.Atoi(strings.TrimPrefix(origin, "release "))
-	linked = max(linked, 8)
-	switch {
-	case origin == "release 7" && !slices.Contains(lines, "bootstrap clean"): // which that release lacked
-		return pin(7), "", nil
-	case origin != "file" && playsAlike(run, pin(linked)):
-		return run, "", nil // with the option, it would no longer have the setup of its lesson
-	case origin != "file":
-		return pin(linked), "", nil
+	lines[commands[0]] = cluster
+	dated := strings.Join(lines, "\n")
+	if !strings.Contains(dated, "\n----") {
+		dated = firstLine(bug) + "\n" + strings.TrimSpace(dated) + "\nleave all\n----\n"
 	}
-
-	// InferRelease knows nothing of the page's limits.
-	if _, err := newDraft().load(run); err != nil {
-		loads := func(old oldrules.Release) bool {
-			_, err := newDraft().load(pin(old.Number))
-			return err == nil
-		}
-		if !slices.ContainsFunc(oldrules.Releases, loads) {
-			return "", "", err
-		}
+	if _, err := newDraft().load(strings.Join(lines, "\n")); err != nil { // Misfit ignores the page's limits
+		return dated, err
 	}
-	release, problem := play.InferRelease(run)
-	old, isOld := oldrules.Find(release)
-	switch {
-	case problem == nil:
-		return run, "", nil
-	case problem.Misread():
-		return "", "", problem
-	case isOld && (release == oldrules.Releases[0].Number || !playsAlike(run, pin(release))):
-		note = fmt.Sprintf("This file needs %s of release %d, and is played with it.", old.Change, release)
-		return pin(release), note, nil
-	default:
-		return run, fmt.Sprintf("Line %d: %s.", problem.Line, problem.Text()), nil
+	if misfit := play.Misfit(dated); misfit != nil {
+		return dated, misfit.Err
 	}
-}
-
-// playsAlike reports whether two runs have the same moves and effects after their first command.
-func playsAlike(a, b string) bool {
-	effects := func(text string) string {
-		r := newDraft()
-		if _, err := r.load(text); err != nil || len(r.moves) == 0 {
-			return fmt.Sprint(err)
-		}
-		return strings.Replace(save(r.moves, "", ""), r.moves[0], "", 1)
-	}
-	return effects(a) == effects(b)
+	lines[commands[0]] = releaseOption.ReplaceAllString(cluster, "")
+	return strings.Join(lines, "\n"), nil
 }

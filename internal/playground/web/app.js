@@ -35,6 +35,18 @@ let engine;
 let queue = Promise.resolve(true);
 let pendingTasks = 0;
 
+/** The error of a run that does not open. It has the run's text if the reader should keep that. */
+class RefusedRun extends Error {
+  /**
+   * @param {string | undefined} message
+   * @param {string | undefined} run
+   */
+  constructor(message, run) {
+    super(message);
+    this.run = run;
+  }
+}
+
 /**
  * Runs a task after all earlier ones, and reports whether it succeeded. A failure becomes a notice.
  * @param {() => Promise<unknown>} task
@@ -44,7 +56,7 @@ function enqueue(task, failure) {
   document.body.ariaBusy = String(++pendingTasks > 0);
   queue = queue.then(task).then(compareWithCorrectCode).then(() => true, error => {
     app.running = false;
-    notify(`${failure}: ${messageOf(error)}.`, 'error');
+    notify(`${failure}: ${messageOf(error)}.`, 'error', error instanceof RefusedRun ? error.run : '');
     return false;
   }).then(succeeded => {
     document.body.ariaBusy = String(--pendingTasks > 0);
@@ -138,12 +150,12 @@ export function open(destination, failure = 'That cannot be opened') {
   return enqueue(async () => {
     const { origin, ...place } = await destination;
     const next = engine && !engine.stopped && engine.bug === place.bug ? engine : new Engine(place.bug);
-    const imported = origin && await next.ask({ op: 'import', run: place.run, origin });
+    const imported = origin && await next.ask({ op: 'import', run: place.run, bug: place.bug?.id, ...origin });
     place.run = imported?.scenario ?? place.run;
     const { error, view, script, skipped = 0 } = imported?.error ? imported : await next.ask(openRequest(place));
     if (error || !view) {
       if (next !== engine) next.stop();
-      throw new Error(error);
+      throw new RefusedRun(error, imported?.error && imported.scenario);
     }
 
     if (next !== engine) engine?.stop();
@@ -157,9 +169,7 @@ export function open(destination, failure = 'That cannot be opened') {
     if (place.failure) await ask({ op: 'own', own: false }); // a recording has its own order for these
     if (place.at) await ask({ op: 'seek', position: positionOf(place.at) });
     const guideTells = place.failure || place.challenge && !place.bug;
-    const skips = skipped && !guideTells
-      ? `Skipped ${counted(skipped, 'command')} that did not apply to this run.` : '';
-    notify(`${imported?.note ?? ''} ${skips}`.trim());
+    notify(skipped && !guideTells ? `Skipped ${counted(skipped, 'command')} that did not apply to this run.` : '');
   }, failure);
 }
 

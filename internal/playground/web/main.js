@@ -6,7 +6,7 @@ import {
 import { drawSlots } from './ballots.js';
 import { keepTime, setRunning } from './clock.js';
 import { drawCode, showCode } from './code.js';
-import { byId, content, element, inputById, notify } from './dom.js';
+import { byId, content, downloadRun, inputById, notify, offered } from './dom.js';
 import { drawGuide } from './guide.js';
 import { MAX_SCENARIO_BYTES, findBug, fragmentOf, placeOf } from './link.js';
 import { drawPanels } from './panels.js';
@@ -54,8 +54,8 @@ async function openAddress() {
   shownFragment = fragment;
   if (opened && app.place.at === 'cause') showCode(true);
   if (!opened && app.visit === 0) {
-    const reason = byId('notice-text').textContent ?? '';
-    if (await open({ lesson: content.lessons[0] }, 'The playground cannot start')) notify(reason, 'error');
+    const [reason, { run }] = [byId('notice-text').textContent ?? '', offered];
+    if (await open({ lesson: content.lessons[0] }, 'The playground cannot start')) notify(reason, 'error', run);
   }
   scrollTo(0, 0);
 }
@@ -77,8 +77,7 @@ async function saveFile() {
   }
   const scenario = await saveScenario();
   if (!scenario) return;
-  const href = URL.createObjectURL(new Blob([scenario], { type: 'text/plain' }));
-  element('a', { href, download: 'run.txt' }).click();
+  downloadRun(scenario);
   notify(`Saved as a scenario. Play it with: check play ${app.place.bug ? `--bug ${app.place.bug.id} ` : ''}run.txt`);
 }
 
@@ -90,7 +89,7 @@ async function placeInFile(file) {
   if (file.size > MAX_SCENARIO_BYTES) throw new Error(`it is larger than ${MAX_SCENARIO_BYTES / 1e6} MB`);
   const run = await file.text();
   if (/^-- meta\.json --|^\{/m.test(run)) throw new Error(`open a recording with “check playground ${file.name}”`);
-  return { run, origin: 'file', bug: findBug(/^#.* check play --bug (\S+)/.exec(run)?.[1]) };
+  return { run, origin: {}, bug: findBug(/^#.* check play --bug (\S+)/.exec(run)?.[1]) };
 }
 
 function loadFile() {
@@ -129,6 +128,7 @@ const clicks = {
   'save': saveFile,
   'load': () => byId('file').click(),
   'show-about': () => /** @type {HTMLDialogElement} */ (byId('about')).showModal(),
+  'save-refused': () => downloadRun(offered.run),
   'dismiss': () => notify(),
 };
 for (const [id, click] of Object.entries(clicks)) byId(id).addEventListener('click', click);

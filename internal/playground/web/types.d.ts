@@ -5,7 +5,7 @@
 interface EngineRequest {
   op: 'open' | 'command' | 'message' | 'timer' | 'follow' | 'seek' | 'redo' | 'save' | 'own' | 'outline' | 'compare' |
     'import';
-  origin?: Place['origin'];
+  release?: number;
   script?: string;
   run?: string;
   goal?: string;
@@ -25,7 +25,6 @@ interface EngineResponse {
   script?: Script;
   skipped?: number;
   scenario?: string;
-  note?: string;
   more?: boolean;
   effects?: unknown[];
   comparison?: Comparison;
@@ -168,8 +167,8 @@ interface Place {
   /** The bug that is on. A challenge without its bug shows the reader's moves on the correct code. */
   bug?: Bug;
   run?: string;
-  /** Set if the run may need the rules of an earlier release. */
-  origin?: `release ${string}` | 'file';
+  /** Set if the run comes from outside the page: from a link, which has a release, or from a file. */
+  origin?: { release?: number };
   /** Where in the run to open it: see positionOf. */
   at?: string;
   failure?: Failure;
