@@ -92,15 +92,15 @@ var (
 		{"replay stuck-anyway.txtar", 1, "without the bug: FAILED"},
 		{"replay behavior.ndjson", 1, "differ"},
 		{"replay scenario.txt", 1, "FAILED Expectation"},
-		{"schedule stuck.txtar", 1, "FAILED"},
+		{"dev schedule stuck.txtar", 1, "FAILED"},
 		{"play scenario.txt", 1, "FAILED Expectation"},
 		{"play scenario.txt good-scenario.txt", 1, "FAILED Expectation"},
 		{"play --out good.txt/x scenario.txt", 1, "not saved"},
 		{"play --out good.txt/x good-scenario.txt", 2, "good.txt"},
 		{"nodes nodes.json", 1, "changes"},
-		{"explore --equal --reduced --dir edited cancel", 1, "DIFFERENT"},
-		{"share --runs 1 narrow", 1, "a run reached a state that the search did not"},
-		{"zoo --strict --empty --hunt refine --write missed.md S1", 1, "no hunt found S1"},
+		{"dev explore --equal --reduced --dir edited cancel", 1, "DIFFERENT"},
+		{"dev share --runs 1 narrow", 1, "a run reached a state that the search did not"},
+		{"dev zoo --strict --empty --hunt refine --write missed.md S1", 1, "no hunt found S1"},
 
 		// These must go on passing.
 		{"verify good", 0, "explains every response"},
@@ -118,7 +118,7 @@ var (
 		{"search --runs 1 --nodes 1 --clients 1 --ops 1", 1, "TestFails"},
 		{"search --runs 1 --nodes 1 --clients 1 --ops 1 --json", 1, "TestFails"},
 		{"search --runs 1 --nodes 1 --clients 1 --ops 1 --refine=false", 1, "TestFails"},
-		{"hunt refine", 1, "TestFails"},
+		{"dev hunt refine", 1, "TestFails"},
 		{"replay input", 1, "TestFails"},
 		{"replay --shrink good.txt", 1, "shrunk to"},
 		{"replay --shrink soak-input", 1, "shrunk to"},
@@ -150,7 +150,7 @@ var (
 		{"spec --properties False.tla one-node", 1, "IsFalse is VIOLATED"},
 		{"properties --dir strict Replayed.tla good", 1, "Agreement"},
 		{"spec --properties Few.tla cancel", 2, "not evaluated: IsFew"},
-		{"model --dir edited cancel", 1, "cancel"},
+		{"dev model --dir edited cancel", 1, "cancel"},
 	}
 )
 
@@ -167,7 +167,7 @@ func TestEveryCommandHasAFailingExit(t *testing.T) {
 	root := rootCommand()
 	for _, c := range slices.Concat(root.Commands, root.Command("dev").Commands) {
 		isTested := slices.ContainsFunc(all, func(e exit) bool {
-			return e.code == 1 && strings.Fields(e.line)[0] == c.Name
+			return e.code == 1 && strings.Fields(strings.TrimPrefix(e.line, "dev "))[0] == c.Name
 		})
 		assert.NotEqual(t, isTested, withoutExit[c.Name] != "", "%s needs either exit code 1, or a reason", c.Name)
 	}
@@ -271,7 +271,7 @@ func TestInterruptedCommandDoesNotPass(t *testing.T) {
 	t.Chdir(t.TempDir())
 	interrupted, cancel := context.WithCancel(t.Context())
 	cancel()
-	for _, line := range []string{"soak", "soak --count", "soak --members", "search --json", "hunt refine"} {
+	for _, line := range []string{"soak", "soak --count", "soak --members", "search --json", "dev hunt refine"} {
 		stderr := capture(t, &os.Stderr, func() {
 			capture(t, &os.Stdout, func() {
 				assert.Equal(t, 2, Run(interrupted, strings.Fields("check "+line)), line)

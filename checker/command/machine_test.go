@@ -39,7 +39,7 @@ func TestRegisteredMachine(t *testing.T) {
 	for _, args := range [][]string{
 		{"run", "--machine", "dispenser", "--ops", "30"}, {"soak", "--machine", "dispenser", "--seeds", "5"},
 		{"search", "--machine", "dispenser", "--runs", "5", "--limit", "0"}, {"verify", outDir + "/run/trace.ndjson"},
-		{"judge", outDir + "/run/history.ndjson"},
+		{"verify", outDir + "/run/history.ndjson"},
 	} {
 		code, stdout, stderr := check(t, args...)
 		assert.Zero(t, code, "%v: %s%s", args, stdout, stderr)

@@ -168,38 +168,38 @@ func TestInvalidFlagsPrintOneLine(t *testing.T) {
 		"play no-such-file":                           "no-such-file: no such file or directory",
 		"play --bug B0":                               `unknown bug "B0"`,
 		"play --bug S99 f":                            `unknown bug "S99"`,
-		"zoo bogus":                                   `unknown bug "bogus"`,
-		"zoo --workers 0":                             "workers must be at least 1",
-		"zoo --limit -1s S1":                          "must be positive",
-		"gallery --limit 0s S1":                       "must be positive",
-		"hunt --limit 0s search":                      "must be positive",
-		"methods --limit -1s":                         "must be positive",
-		"shortest --limit 0s L7":                      "must be positive",
-		"zoo --hunt bogus":                            `unknown hunt "bogus"; use one of [soak`,
-		"zoo --write main_test.go":                    "main_test.go: missing section between",
-		"shortest --runs -1":                          "runs must be at least 0",
-		"hunt":                                        "expected one hunt, got 0 arguments",
-		"hunt replay --walks no-such-dir":             "no schedules match",
+		"dev zoo bogus":                               `unknown bug "bogus"`,
+		"dev zoo --workers 0":                         "workers must be at least 1",
+		"dev zoo --limit -1s S1":                      "must be positive",
+		"dev gallery --limit 0s S1":                   "must be positive",
+		"dev hunt --limit 0s search":                  "must be positive",
+		"dev methods --limit -1s":                     "must be positive",
+		"dev shortest --limit 0s L7":                  "must be positive",
+		"dev zoo --hunt bogus":                        `unknown hunt "bogus"; use one of [soak`,
+		"dev zoo --write main_test.go":                "main_test.go: missing section between",
+		"dev shortest --runs -1":                      "runs must be at least 0",
+		"dev hunt":                                    "expected one hunt, got 0 arguments",
+		"dev hunt replay --walks no-such-dir":         "no schedules match",
 		"run --out main_test.go/run --ops 10":         "main_test.go",
 		"soak --workers 99999999":                     "must be at most 1024",
-		"explore --workers 99999999 x":                "must be at most 1024",
-		"explore --workers 0 single":                  "must be at least 1",
-		"explore --limit -1 single":                   "must be at least 0",
-		"explore --frontier -1 single":                "must be at least 0",
-		"explore --share --steps 0 single":            "must be at least 1",
-		"explore --corpus single":                     "--corpus has no effect without --equal and --share",
-		"explore --dir spec single":                   "--dir has no effect without",
-		"explore --equal --symmetry found":            "--symmetry has no effect with --equal",
-		"explore --equal --checkpoint f x":            "--checkpoint has no effect with --equal",
-		"explore --share --workers 2 single":          "--workers has no effect with --share",
+		"dev explore --workers 99999999 x":            "must be at most 1024",
+		"dev explore --workers 0 single":              "must be at least 1",
+		"dev explore --limit -1 single":               "must be at least 0",
+		"dev explore --frontier -1 single":            "must be at least 0",
+		"dev explore --share --steps 0 single":        "must be at least 1",
+		"dev explore --corpus single":                 "--corpus has no effect without --equal and --share",
+		"dev explore --dir spec single":               "--dir has no effect without",
+		"dev explore --equal --symmetry found":        "--symmetry has no effect with --equal",
+		"dev explore --equal --checkpoint f x":        "--checkpoint has no effect with --equal",
+		"dev explore --share --workers 2 single":      "--workers has no effect with --share",
 		"trace --tlc --workers 0 f":                   "must be at least 1",
-		"coverage --walks -1":                         "must be at least 1",
-		"share --runs 0":                              "must be at least 1",
+		"dev coverage --walks -1":                     "must be at least 1",
+		"dev share --runs 0":                          "must be at least 1",
 		"ladder --from 3s --to 1s f":                  "--from 3s --to 1s is not a time range",
 		"ladder --to -1s f":                           "--from 0s --to -1s is not a time range",
 		"history --html main_test.go main_test.go":    "--html main_test.go would overwrite the history",
 		"spec --distributed 65 votes":                 "--distributed must be between 1 and 64, not 65",
-		"coverage --out no-such-dir/x":                "cannot write no-such-dir/x: stat no-such-dir: no such file",
+		"dev coverage --out no-such-dir/x":            "cannot write no-such-dir/x: stat no-such-dir: no such file",
 	} {
 		code, _, stderr := check(t, strings.Fields(line)...)
 		assert.Equal(t, 2, code, line)
@@ -222,16 +222,28 @@ func TestEveryCommandHasHelp(t *testing.T) {
 	code, stdout, _ := check(t, "--help")
 	assert.Equal(t, 0, code)
 	assert.Contains(t, stdout, "check demo         Start here")
-	for _, c := range rootCommand().Commands {
-		code, stdout, _ := check(t, c.Name, "--help")
-		assert.Equal(t, 0, code, c.Name)
-		assert.Contains(t, stdout, c.Usage)
+	for parent, commands := range map[string][]*cli.Command{"": rootCommand().Commands, "dev ": devCommands()} {
+		for _, c := range commands {
+			code, stdout, _ := check(t, strings.Fields(parent+c.Name+" --help")...)
+			assert.Equal(t, 0, code, c.Name)
+			assert.Contains(t, stdout, c.Usage)
+		}
+	}
+}
+
+func TestUnknownCommandNamesTheRightOne(t *testing.T) {
+	for line, want := range map[string]string{
+		"judge run": "verify", "judge --tlc run": "verify", "zoo --strict S1": "dev zoo", "sook --seeds 1": "soak",
+	} {
+		code, _, stderr := check(t, strings.Fields(line)...)
+		assert.Equal(t, 2, code, line)
+		assert.Contains(t, stderr, "did you mean 'check "+want+"'?", line)
 	}
 }
 
 // An incomplete exploration does not pass, although it found no violation.
 func TestIncompleteExplorationHasNoVerdict(t *testing.T) {
-	code, stdout, stderr := check(t, "explore", "--limit", "100", "single")
+	code, stdout, stderr := check(t, "dev", "explore", "--limit", "100", "single")
 	assert.Equal(t, 2, code)
 	assert.Contains(t, stdout, "not complete")
 	assert.Contains(t, stderr, "model single: no verdict: stopped after")

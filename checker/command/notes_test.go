@@ -86,21 +86,25 @@ func observe(t *testing.T, args ...string) (code int, effect, stderr string) {
 // With each kind of input, each flag either changes what a command does, or gets a note.
 func TestNoFlagIsSilentlyIgnored(t *testing.T) {
 	inputs := writeInputs(t)
-	for _, name := range []string{"verify", "replay", "schedule", "history", "trace", "ladder", "page"} {
+	for _, name := range []string{"verify", "replay", "dev schedule", "history", "trace", "ladder", "page"} {
+		words, command := strings.Fields(name), rootCommand()
+		for _, word := range words {
+			command = command.Command(word)
+		}
 		for _, input := range inputs {
-			code, without, stderr := observe(t, name, input)
+			code, without, stderr := observe(t, append(words, input)...)
 			assert.NotContains(t, stderr, "note:", "%s %s", name, input)
 			if code == 2 {
 				continue // the command does not take this kind
 			}
-			for _, f := range rootCommand().Command(name).VisibleFlags() {
+			for _, f := range command.VisibleFlags() {
 				flag := f.Names()[0]
 				value, ok := flagValues[flag]
 				require.True(t, ok, "add --%s to flagValues", flag)
 				if value == "" {
 					continue
 				}
-				_, with, stderr := observe(t, name, "--"+flag+"="+value, input)
+				_, with, stderr := observe(t, append(words, "--"+flag+"="+value, input)...)
 				noted := strings.Contains(stderr, "note: --"+flag+" has no effect")
 				// The command that a violation prints repeats the flags.
 				with = strings.NewReplacer(" --"+flag+" "+value, "", " --"+flag+" '"+value+"'", "").Replace(with)

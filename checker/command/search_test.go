@@ -30,12 +30,12 @@ func TestSearchCommand(t *testing.T) {
 		assert.Contains(t, stderr, "limit and runs must not be negative")
 	}
 	for _, command := range []string{"methods", "shortest"} {
-		code, stdout, stderr = check(t, command, "--method", "luck", "S1")
+		code, stdout, stderr = check(t, "dev", command, "--method", "luck", "S1")
 		assert.Equal(t, 2, code)
 		assert.Empty(t, stdout)
 		assert.Equal(t, "check: unknown method \"luck\"; use one of [uniform pct pos guided], or mixed\n", stderr, command)
 	}
-	code, _, stderr = check(t, "methods", "--runs", "0", "S1")
+	code, _, stderr = check(t, "dev", "methods", "--runs", "0", "S1")
 	assert.Equal(t, 2, code)
 	assert.Contains(t, stderr, "runs and workers must be at least 1")
 }
@@ -44,16 +44,16 @@ func TestScheduleCommand(t *testing.T) {
 	s := runs.Schedule{Machine: "kv", Nodes: 3, Clients: 1, Operations: 4, Acts: []sim.Act{{}, {Kind: sim.Drop}}}
 	path := filepath.Join(t.TempDir(), "s.txt")
 	require.NoError(t, os.WriteFile(path, []byte(s.String()), 0o644))
-	code, stdout, _ := check(t, "schedule", "--explain", path)
+	code, stdout, _ := check(t, "dev", "schedule", "--explain", path)
 	assert.Equal(t, 0, code)
 	assert.Contains(t, stdout, "2 drop 0 ")
 	assert.Contains(t, stdout, "ok      linearizable")
 	t.Chdir(filepath.Dir(path))
-	code, _, stderr := check(t, "schedule", "--shrink", path)
+	code, _, stderr := check(t, "dev", "schedule", "--shrink", path)
 	assert.Equal(t, 0, code, stderr)
 	assert.NoDirExists(t, outDir, "a run that passes is not saved")
 	require.NoError(t, os.WriteFile(path, []byte(s.String()+"x"), 0o644))
-	code, _, stderr = check(t, "schedule", path)
+	code, _, stderr = check(t, "dev", "schedule", path)
 	assert.Equal(t, 2, code)
 	assert.Contains(t, stderr, "unexpected \"x\" after the end")
 }
@@ -73,7 +73,7 @@ func TestInterruptedSearch(t *testing.T) {
 func TestMutationNeedsModuleRoot(t *testing.T) {
 	t.Chdir(t.TempDir())
 	for _, command := range []string{"gallery", "zoo --hunt search", "methods", "shortest"} {
-		code, _, stderr := check(t, append(strings.Fields(command), "S3")...)
+		code, _, stderr := check(t, strings.Fields("dev "+command+" S3")...)
 		assert.Equal(t, 2, code, command)
 		assert.Contains(t, stderr, "run this in the project's root directory", command)
 	}
@@ -81,10 +81,10 @@ func TestMutationNeedsModuleRoot(t *testing.T) {
 
 // An endless input is rejected once it exceeds the size limit.
 func TestScheduleSizeLimit(t *testing.T) {
-	code, _, stderr := check(t, "schedule", "/dev/zero")
+	code, _, stderr := check(t, "dev", "schedule", "/dev/zero")
 	assert.Equal(t, 2, code)
 	assert.Contains(t, stderr, "/dev/zero:1: file is larger than 16777216 bytes")
-	code, _, stderr = check(t, "schedule", os.DevNull)
+	code, _, stderr = check(t, "dev", "schedule", os.DevNull)
 	assert.Equal(t, 2, code)
 	assert.Contains(t, stderr, os.DevNull+":1: schedule is empty")
 }

@@ -343,9 +343,9 @@ them takes an action of the specification or TLC takes it in no model.
 
 // WriteFile writes the table with its explanation.
 func (r *Report) WriteFile(path string, short bool) error {
-	command := "check coverage --out .bin/coverage.md"
+	command := "check dev coverage --out .bin/coverage.md"
 	if short {
-		command = "check coverage --short --out .bin/coverage.md"
+		command = "check dev coverage --short --out .bin/coverage.md"
 	}
 	var b strings.Builder
 	fmt.Fprintf(&b, reportHead, command)

@@ -103,15 +103,15 @@ func (c *collector) build(ctx context.Context) error {
 
 // commands returns the instrumented program's arguments for each source.
 func (c *collector) commands() map[string][][]string {
-	explorer := [][]string{{"explore", "--equal", "--dir", "checker/explore/testdata", "all"},
-		{"explore", "--equal", "--reduced", "learn"}}
+	explorer := [][]string{{"dev", "explore", "--equal", "--dir", "checker/explore/testdata", "all"},
+		{"dev", "explore", "--equal", "--reduced", "learn"}}
 	for _, model := range c.size.models {
-		explorer = append(explorer, []string{"explore", "--workers", "1", model})
+		explorer = append(explorer, []string{"dev", "explore", "--workers", "1", model})
 	}
 	return map[string][][]string{
 		"soak":     {{"soak", "--seeds", strconv.Itoa(c.size.seeds)}},
 		"explorer": explorer,
-		"replay":   {{"coverage", "--walks", strconv.Itoa(c.size.walks)}},
+		"replay":   {{"dev", "coverage", "--walks", strconv.Itoa(c.size.walks)}},
 	}
 }
 

@@ -13,7 +13,7 @@ type numberedCode struct {
 }
 
 func (p *protocol) numbered() numberedCode {
-	return numberedCode{p, space.NewNumbers(struct{ Protocol }{p})}
+	return numberedCode{p, space.NewNumbers(struct{ space.Protocol }{p})}
 }
 
 func (c numberedCode) Node(n int, local uint32) (*paxos.Node, *paxos.Durable) {

@@ -135,7 +135,7 @@ func TestMemoizedStepsMatchFreshNodes(t *testing.T) {
 		for seed := range uint64(20) {
 			path := randomPath(t, p, seed, 60)
 			x := p.newReplay(trace.NewRecorder(io.Discard, trace.Header{}), path)
-			last := map[int]Local{}
+			last := map[int]space.Local{}
 			for _, l := range path {
 				x.now++
 				require.True(t, x.step(l), l.Action)
@@ -153,7 +153,7 @@ func TestMemoizedStepsMatchFreshNodes(t *testing.T) {
 // randomPath takes random steps.
 func randomPath(t *testing.T, p *protocol, seed uint64, most int) []space.Taken {
 	s := Options{Model: p.model}.system(p)
-	s.Protocol, s.Live = struct{ Protocol }{p}, false // the invariants do not cover joining nodes
+	s.Protocol, s.Live = struct{ space.Protocol }{p}, false // the invariants do not cover joining nodes
 	k, err := s.Walker()
 	require.NoError(t, err)
 	return k.Path(rand.New(rand.NewPCG(seed, 1)), most)
@@ -210,17 +210,17 @@ func TestRejectsInvalidModels(t *testing.T) {
 
 func TestRecordChecksLinearizability(t *testing.T) {
 	p := newProtocol(findModel(t, "history"), paxos.Constructors{})
-	record := func(events ...Event) (err error) {
+	record := func(events ...space.Event) (err error) {
 		history := ""
 		for _, e := range events {
-			if history, err = p.Record(history, []Event{e}); err != nil {
+			if history, err = p.Record(history, []space.Event{e}); err != nil {
 				return err
 			}
 		}
 		return nil
 	}
-	one, two := Event{Name: "c1#1"}, Event{Name: "c2#1"}
-	answered := func(e Event, answer string) Event { e.Answer = answer; return e }
+	one, two := space.Event{Name: "c1#1"}, space.Event{Name: "c2#1"}
+	answered := func(e space.Event, answer string) space.Event { e.Answer = answer; return e }
 	require.NoError(t, record(one, two, answered(two, "c2#1 "), answered(one, "c2#1 c1#1 ")))
 	require.NoError(t, record(one, two, answered(two, "c1#1 c2#1 ")),
 		"c1#1 has no answer yet, but may have been executed")
@@ -252,8 +252,8 @@ func requireOK(t *testing.T, out Outcome) {
 }
 
 func TestResponseWithoutCallIsError(t *testing.T) {
-	asked, err := (&protocol{}).Record("", []Event{{Name: "read@N1#1"}})
+	asked, err := (&protocol{}).Record("", []space.Event{{Name: "read@N1#1"}})
 	require.NoError(t, err)
-	_, err = (&protocol{}).Record(asked, []Event{{Name: "read@N1#3", Answer: stateIs}})
+	_, err = (&protocol{}).Record(asked, []space.Event{{Name: "read@N1#3", Answer: stateIs}})
 	require.EqualError(t, err, "linearizability: read@N1#3 has an answer, but no call")
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"multipaxos/checker/project"
+	"multipaxos/checker/space"
 	"multipaxos/impl/paxos"
 )
 
@@ -76,7 +77,7 @@ func (v *view) Waiting() bool { return v.waiting }
 
 // Supports returns the obligations of x that y supports: the decisions that y voted for or has
 // discarded, and x's ballot if y promised it.
-func (p *protocol) Supports(x, y View) (bits uint64) {
+func (p *protocol) Supports(x, y space.View) (bits uint64) {
 	a, b := x.(*view), y.(*view)
 	for i, d := range a.decided {
 		if voted(d, b.acceptor.First, &b.acceptor.Accepted) ||
@@ -98,7 +99,7 @@ func voted(d decided, first paxos.Slot, votes *paxos.Slots[paxos.Vote]) bool {
 }
 
 // View computes a member's view, and checks the invariants of one member alone.
-func (p *protocol) View(n int, local Local, sent []*Message) (View, error) {
+func (p *protocol) View(n int, local space.Local, sent []*space.Message) (space.View, error) {
 	l := local.(*member)
 	v := &view{acceptor: l.node.Acceptor, shelved: l.shelved, leader: l.node.Leader, slot: l.node.Replica.Slot}
 	v.executed = l.node.Replica.Machine.Snapshot()
@@ -207,7 +208,7 @@ func sameAnswer(a, b paxos.Answer) error {
 }
 
 // CheckPair checks the invariants that relate two members.
-func (p *protocol) CheckPair(x, y View) error {
+func (p *protocol) CheckPair(x, y space.View) error {
 	a, b := x.(*view), y.(*view)
 	for _, d := range a.decided {
 		for _, e := range b.decided {
@@ -280,7 +281,7 @@ func ballotOnDisk(l *member, _ *view) error {
 }
 
 // CheckStep checks the step invariants.
-func (p *protocol) CheckStep(n int, x, y Local, crash bool) error {
+func (p *protocol) CheckStep(n int, x, y space.Local, crash bool) error {
 	before, after := x.(*member), y.(*member)
 	if before.disk.Disk != after.disk.Disk {
 		return nil // they hold only while a node keeps its disk

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"multipaxos/checker/space"
 )
 
 // call is an operation in a clients' history. before lists the operations that were complete when
@@ -16,7 +18,7 @@ type call struct {
 
 // Record adds events to a history, and checks that it is linearizable: some order of the calls
 // explains the answers, and puts no call before one that was complete when it began.
-func (p *protocol) Record(history string, events []Event) (string, error) {
+func (p *protocol) Record(history string, events []space.Event) (string, error) {
 	calls := parseCalls(history)
 	for _, e := range events {
 		at := slices.IndexFunc(calls, func(c call) bool { return c.name == e.Name })

@@ -93,7 +93,7 @@ func (x *replay) step(l space.Taken) (ok bool) {
 }
 
 // receive delivers a message. If it will arrive again, it is duplicated first.
-func (x *replay) receive(l *member, msg *Message, out *paxos.Out) {
+func (x *replay) receive(l *member, msg *space.Message, out *paxos.Out) {
 	key := identity{msg.From, msg.To, msg.Key}
 	id := x.sent[key]
 	if x.left[key]--; x.left[key] > 0 {

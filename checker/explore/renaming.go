@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"multipaxos/checker/space"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/trace"
 )
@@ -161,7 +162,7 @@ func (s symmetric) RenameChoice(r int, action string) string {
 	return s.renaming.list[r].text(action)
 }
 
-func (s symmetric) RenameMessage(r int, m *Message) Message {
+func (s symmetric) RenameMessage(r int, m *space.Message) space.Message {
 	n := &s.renaming.list[r]
 	if a, ok := m.Body.(paxos.Answer); ok {
 		p := n.proposal(paxos.Proposal{Caller: 1, ClientID: a.ClientID, Seq: a.Seq})

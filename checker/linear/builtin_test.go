@@ -20,7 +20,7 @@ func TestCheckersCallNoMachine(t *testing.T) {
 		require.NoError(t, err)
 		used = append(used, regexp.MustCompile(`\b(bank|kv)\.[A-Z]\w*`).FindAllString(string(text), -1)...)
 	}
-	require.Equal(t, []string{"bank.Verifier"}, used, "only the type of Options.Verifier")
+	require.Empty(t, used)
 }
 
 func TestQueryMustNotWrite(t *testing.T) {

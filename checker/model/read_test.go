@@ -90,7 +90,7 @@ func supersededInit(c *Config) (cells []*Cell) {
 		disk := c.FirstStart(n, c.Nodes, nil).Disk
 		disk.Slot = []int{2, 3, 1}[i]
 		if n != 3 {
-			disk.State.SetVotes(disk.State.Votes.Put(3, []Voter{{Disk: 3}, {Disk: 6, From: 2}}))
+			disk.State.Votes = disk.State.Votes.Put(3, []Voter{{Disk: 3}, {Disk: 6, From: 2}})
 		}
 
 		acceptor := FormattedAcceptor

@@ -112,7 +112,7 @@ func (c *Config) FirstVoters(disks Table[int]) (votes Votes) {
 // SeedFound bootstraps the cluster, with the nodes that asked to join as its first voters.
 func (c *Config) SeedFound(x *Node) {
 	welcome := Message{Type: Welcome, Slot: 1}
-	welcome.State.SetVotes(c.FirstVoters(x.Seed.Disks))
+	welcome.State.Votes = c.FirstVoters(x.Seed.Disks)
 	for _, e := range x.Seed.Disks {
 		if welcome.To = e.Slot; e.Slot != x.Self {
 			x.Send(welcome)
@@ -173,6 +173,6 @@ func (c *Config) FirstStart(n Address, voters, joining []Address) Node {
 	for _, a := range voters {
 		disks = disks.Put(a, a)
 	}
-	disk.State.SetVotes(c.FirstVoters(disks))
+	disk.State.Votes = c.FirstVoters(disks)
 	return c.StartedNode(n, disk, FormattedAcceptor, false)
 }

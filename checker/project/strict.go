@@ -79,7 +79,7 @@ func (p *Strict) machine(text string, sessions paxos.Sessions) (s model.MachineS
 
 func (p *Strict) state(s paxos.State) model.MachineState {
 	x := p.machine(s.Machine, s.Sessions)
-	x.SetVotes(Votes(s.Voters))
+	x.Votes = Votes(s.Voters)
 	return x
 }
 
@@ -174,7 +174,7 @@ func (p *Strict) replica(r *paxos.Replica, follow bool) model.Replica {
 		Proposals: Table(&r.Proposals, p.proposal), Decisions: Table(&r.Decisions, p.proposal), First: int(r.First),
 		Leader: 1, Checkpoint: checkpoint(r), Reading: int(r.Reading), Told: Told(r.Told)}
 	x.MachineState = p.machine(r.Machine.Snapshot(), r.Sessions)
-	x.SetVotes(Votes(r.Voters))
+	x.Votes = Votes(r.Voters)
 	if follow {
 		x.Leader = model.Address(r.Leader)
 	}

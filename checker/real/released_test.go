@@ -318,7 +318,7 @@ func (s *sample) checkRecordings(present bool) {
 	}
 	// Journals hold inputs, which today's roles replay. If the roles have changed, the checker must
 	// say so and must not report a violation.
-	if code, output = s.check("judge", "run"); code != 0 {
+	if code, output = s.check("verify", "run"); code != 0 {
 		assert.Equal(s.t, 2, code, output)
 		assert.Contains(s.t, output, "version")
 	}

@@ -20,7 +20,7 @@ func (v *Validator) AssumeFormed(first paxos.State) {
 		n.disk.Apply(paxos.Checkpointed{Slot: 1, First: 1, State: first, Retained: true})
 
 		d := model.Disk{Disk: int(voter.Disk), Slot: 1}
-		d.State.SetVotes(project.Votes(first.Voters))
+		d.State.Votes = project.Votes(first.Voters)
 		n.model = v.config.StartedNode(n.model.Self, d, model.FormattedAcceptor, false)
 	}
 	_ = v.history.admit(1, project.Votes(first.Voters)) // there are no earlier voters to contradict

@@ -11,7 +11,7 @@ import (
 // projection keeps the inputs of commands, and drops their outputs, which the real machine checks.
 var projection = project.Projection{Proposal: project.Proposal, State: func(s paxos.State) model.MachineState {
 	m := model.MachineState{Sessions: project.Sessions(s.Sessions)}
-	m.SetVotes(project.Votes(s.Voters))
+	m.Votes = project.Votes(s.Voters)
 	return m
 }}
 

@@ -197,7 +197,7 @@ func TestRejectsCountingVoteOfReplacedDisk(t *testing.T) {
 			e := events[at]
 			if learns {
 				known := &v.nodes[e.Node].model.Replica
-				known.SetVotes(known.Votes.Put(int(e.Message.From), []model.Voter{{Disk: 99}}))
+				known.Votes = known.Votes.Put(int(e.Message.From), []model.Voter{{Disk: 99}})
 				r := *e.State.Replica
 				r.Voters = project.VotesOf(known.Votes)
 				e.State.Replica = &r

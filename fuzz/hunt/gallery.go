@@ -32,7 +32,7 @@ var harmless = map[string]string{
 		"the slot, or the leader has adopted one and decides it.",
 }
 
-// FileBugs runs 'check gallery --here BUG', which calls FileBug, in a build with each of the bugs.
+// FileBugs runs 'check dev gallery --here BUG', which calls FileBug, in a build with each of the bugs.
 func FileBugs(ctx context.Context, bugs []zoo.Bug, limit time.Duration) error {
 	return withAllMutants(ctx, checkPackage, zoo.BuildTogether, func(program *zoo.Together) error {
 		return fileEach(ctx, program, bugs, limit)
@@ -41,7 +41,7 @@ func FileBugs(ctx context.Context, bugs []zoo.Bug, limit time.Duration) error {
 
 func fileEach(ctx context.Context, program *zoo.Together, bugs []zoo.Bug, limit time.Duration) (err error) {
 	for _, bug := range bugs {
-		cmd, failed := program.Command(ctx, bug.ID, "gallery", "--here", bug.ID, "--limit", limit.String())
+		cmd, failed := program.Command(ctx, bug.ID, "dev", "gallery", "--here", bug.ID, "--limit", limit.String())
 		if failed == nil {
 			cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
 			failed = cmd.Run()

@@ -69,7 +69,7 @@ func buildMutants(t *testing.T) *zoo.Together {
 
 // runHunt runs a hunt in the program with the given mutant, and returns the findings.
 func runHunt(t *testing.T, program *zoo.Together, id, name string, limit time.Duration) (found []Finding) {
-	cmd, err := program.Command(t.Context(), id, "hunt", name, "--limit", limit.String(), "--walks", walks)
+	cmd, err := program.Command(t.Context(), id, "dev", "hunt", name, "--limit", limit.String(), "--walks", walks)
 	require.NoError(t, err)
 	output, _ := cmd.Output()
 	decoder := json.NewDecoder(bytes.NewReader(output))

@@ -133,7 +133,7 @@ func (k *Kills) hunt(ctx context.Context, program, tests mutatedProgram, name st
 	if name == Tests {
 		return runTests(ctx, tests)
 	}
-	return runForJSON[Finding](ctx, program, "hunt", name, "--limit", k.Limit.String(), "--walks", k.Walks)
+	return runForJSON[Finding](ctx, program, "dev", "hunt", name, "--limit", k.Limit.String(), "--walks", k.Walks)
 }
 
 // withProtocolTests calls do with the tests of impl/paxos. They must pass without a mutant, or they

@@ -59,7 +59,7 @@ func (o Shortest) Measure(ctx context.Context, w io.Writer, bugs []zoo.Bug) erro
 		"the random failures, in steps", "CPU s to find, to shrink")}
 	fmt.Fprint(w, t.head)
 	return eachMutant(ctx, bugs, 1, func(program mutatedProgram) error {
-		result, err := runForOne[Compared](ctx, program, "shortest", "--here", program.bug, "--runs",
+		result, err := runForOne[Compared](ctx, program, "dev", "shortest", "--here", program.bug, "--runs",
 			fmt.Sprint(o.Runs), "--states", fmt.Sprint(o.States), "--limit", o.Limit.String(), "--method", o.Method,
 			fmt.Sprintf("--refine=%v", o.Refine))
 		if err != nil {

@@ -38,7 +38,7 @@ func TestMutantsShrinkToShortest(t *testing.T) {
 	})
 	// 'check dev share' fails with a mutant, and names the step that leaves the reachable states.
 	t.Run("share", func(t *testing.T) {
-		cmd, err := program.Command(t.Context(), "S3", "share", "--runs", "10", "alonecrash")
+		cmd, err := program.Command(t.Context(), "S3", "dev", "share", "--runs", "10", "alonecrash")
 		require.NoError(t, err)
 		cmd.Dir = moduleRoot
 		output, err := cmd.CombinedOutput()
@@ -49,7 +49,7 @@ func TestMutantsShrinkToShortest(t *testing.T) {
 
 // compareShortest runs 'check dev shortest' with the mutant, for one random failure.
 func compareShortest(t *testing.T, program *zoo.Together, id string, more ...string) Compared {
-	cmd, err := program.Command(t.Context(), id, append([]string{"shortest", "--here", id, "--runs", "1"}, more...)...)
+	cmd, err := program.Command(t.Context(), id, append([]string{"dev", "shortest", "--here", id, "--runs", "1"}, more...)...)
 	require.NoError(t, err)
 	output, err := cmd.Output()
 	require.NoError(t, err)

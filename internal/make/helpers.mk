@@ -13,13 +13,6 @@ BUILD_OLD = git cat-file -e '$(BASE)^{commit}' 2>/dev/null || \
 	[ -x $(OLD)/cluster ] || { rm -rf $(OLD) && mkdir -p $(OLD)/src && git archive '$(BASE)' | tar -x -C $(OLD)/src && \
 	(cd $(OLD)/src && $(GO) build -o .. ./impl/cmd/cluster) && rm -rf $(OLD)/src; }
 
-# PATH= is the older name of MODULE=. It would replace the search path of every command, and GNU make
-# 4.4 cannot recover that, so the usual places of Go are added.
-ifeq ($(origin PATH),command line)
-  MODULE := $(PATH)
-  override PATH := $(shell echo "$$PATH"):/usr/local/go/bin:/opt/homebrew/bin:/usr/local/bin:/usr/bin:/bin
-endif
-
 # Go 1.21 and newer fetch the version that go.mod asks for by themselves; go env then names that one. If the download
 # fails, only GOTOOLCHAIN=local reveals the installed version.
 needs-go:

@@ -301,7 +301,7 @@ func TestStagesNeedNoLaterFeature(t *testing.T) {
 				disks = disks.Put(m.From, m.Disk)
 			}
 			for _, y := range []*model.Node{&x, &want} {
-				y.Replica.SetVotes(c.FirstVoters(disks))
+				y.Replica.Votes = c.FirstVoters(disks)
 				if s < reads {
 					y.Replica.Reading, y.Replica.Told = 0, nil
 				}

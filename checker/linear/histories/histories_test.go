@@ -240,7 +240,7 @@ func TestInvalidInput(t *testing.T) {
 			"f:1: not a history in a known format: it starts with \"process,type"},
 		{ownHeader + `{"event":"call","time":0,"client":1,"seq":1,"node":"","input":"write 1"}` + "\n",
 			"f:2: machine register does not support the operation"},
-		{"schedule 1\nmachine kv\n", "f:1: this is a schedule: verify it with 'check schedule f'"},
+		{"schedule 1\nmachine kv\n", "f:1: this is a schedule: verify it with 'check replay f'"},
 		{`{"format":"multipaxos-trace","version":1}` + "\n", "f:1: this is a trace: verify it with 'check trace f'"},
 		{`{"format":"other","version":1}` + "\n", `f:1: unknown format "other"`},
 		{"[" + invoke + ok, "f:1: unterminated list"},

@@ -71,7 +71,7 @@ var (
 	namespaces = &tool{optional: true, find: netns.Available}
 
 	lastRelease = &tool{find: func(ctx context.Context) error {
-		commit := cmp.Or(os.Getenv("BASE"), "e62f436")
+		commit := cmp.Or(os.Getenv("BASE"), "c3de2df7")
 		if exec.CommandContext(ctx, "git", "cat-file", "-e", commit+"^{commit}").Run() != nil {
 			return fmt.Errorf("release %s is not in this clone: run git fetch --unshallow", commit)
 		}

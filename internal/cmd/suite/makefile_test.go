@@ -1,7 +1,6 @@
 package main
 
 import (
-	"flag"
 	"os"
 	"os/exec"
 	"regexp"
@@ -13,13 +12,10 @@ import (
 	"multipaxos/internal/testutil/testenv"
 )
 
-var checkout = flag.String("checkout", "../../..", "directory of the Makefile, to confirm the results of a release")
+// checkout is the directory of the Makefile.
+const checkout = "../../.."
 
-// These invocations ran these commands in releases 4 to 15, except that only release 4 had the
-// quoted form of EXAMPLES. Release 7 added the playground and PEERS, release 8 try, tools and
-// MODULE, release 9 REPLAY and the parts simulation and proof, release 10 FUZZ, release 13 the
-// parts experiment and release, and release 14 check-release and several levels in one run.
-func TestReleasedMakeInvocations(t *testing.T) {
+func TestMakePassesItsVariablesOn(t *testing.T) {
 	testenv.NeedProgram(t, "make")
 	for args, want := range map[string]string{
 		`demo SEED=7`:                          "run ./internal/cmd/demo --seed 7\n", // the same run as check demo
@@ -45,13 +41,11 @@ func TestReleasedMakeInvocations(t *testing.T) {
 		`check-long LONG='cvc5 proof-mutants'`: "suite check check-deep cvc5 proof-mutants\n",
 		`race`:                                 "suite race\n",
 		`lint`:                                 "suite format lint\n",
-		`module PATH=example.org/m DIR=../m`:   "run ./checker/module example.org/m ../m\n",
 		`module MODULE=example.org/m DIR=../m`: "run ./checker/module example.org/m ../m\n",
 		`try LIMIT=5s SEED=3 RUNS=9`:           "./internal/cmd/try -limit 5s -seed 3 -runs 9\n",
 		`try REPLAY=a.txtar`:                   "-replay a.txtar\n",
 		`check PARTS='simulation proof'`:       " simulation proof\n",
 		`check PARTS=experiment`:               "suite experiment\n",
-		`check PARTS=release`:                  "suite build release\n",
 		`check-release`:                        "suite build check-release\n",
 		`check check-deep | tail -1`:           "suite check check-deep\n", // and no second run
 		`check check-deep PARTS=proof`:         "suite build check-deep\n",
@@ -61,7 +55,7 @@ func TestReleasedMakeInvocations(t *testing.T) {
 	} {
 		// echo stands for go and check, and -o leaves out the prerequisites.
 		cmd := exec.Command("sh", "-c", "make -o build -o needs-go GO=echo CHECKER='echo check' "+args)
-		cmd.Dir = *checkout
+		cmd.Dir = checkout
 		cmd.Env = []string{"PATH=" + os.Getenv("PATH")} // without the variables of an outer make
 		output, err := cmd.CombinedOutput()
 		assert.NoError(t, err, "make %s: %s", args, output)
@@ -72,16 +66,16 @@ func TestReleasedMakeInvocations(t *testing.T) {
 // People type make test by habit, and it takes far longer than make check.
 func TestMakeTestWarnsFirst(t *testing.T) {
 	cmd := exec.Command(testenv.NeedProgram(t, "make"), "-o", "needs-go", "GO=echo", "test")
-	cmd.Dir, cmd.Env = *checkout, []string{"PATH=" + os.Getenv("PATH")}
+	cmd.Dir, cmd.Env = checkout, []string{"PATH=" + os.Getenv("PATH")}
 	output, err := cmd.CombinedOutput()
 	require.NoError(t, err, "%s", output)
 	assert.Regexp(t, `^make test .* an hour .* make check\.\n.*suite tools\ntest .*-short=false \./\.\.\.\n$`, string(output))
 }
 
 func TestHelpListsEveryTarget(t *testing.T) {
-	help, err := exec.Command(testenv.NeedProgram(t, "make"), "-C", *checkout, "help").Output()
+	help, err := exec.Command(testenv.NeedProgram(t, "make"), "-C", checkout, "help").Output()
 	require.NoError(t, err)
-	makefile, err := os.ReadFile(*checkout + "/Makefile")
+	makefile, err := os.ReadFile(checkout + "/Makefile")
 	require.NoError(t, err)
 
 	targets := regexp.MustCompile(`(?m)^([a-z-]+).*## (.*)`).FindAllStringSubmatch(string(makefile), -1)
@@ -89,22 +83,4 @@ func TestHelpListsEveryTarget(t *testing.T) {
 	for _, target := range targets {
 		assert.Regexp(t, "make "+target[1]+" +"+regexp.QuoteMeta(target[2]), string(help), "add it to HELP")
 	}
-}
-
-// Users name parts in PARTS and LONG.
-func TestReleasedPartsExist(t *testing.T) {
-	const release4 = `format build test vet lint cluster spec service mutants upgrade race-real race-models
-		determinism coverage flaws modules python rust peers full runs schedules http members planted lives links
-		seeds histories behaviours explorers graphs traces examples states bugs quick`
-	const release5 = `models sequences connections`
-	const release6 = `cvc5 proof-mutants`
-	const release7 = `stores playground network interruptions`
-	const release8 = `tools`
-	const release9 = `simulation proof`
-	const release10 = `progress probes`
-	const release13 = `full-size sized release release-tests race-bulk libraries maintenance vectors experiment`
-	const release14 = `ci-tests`
-	_, err := selectParts(parts,
-		[]string{release4, release5, release6, release7, release8, release9, release10, release13, release14})
-	require.NoError(t, err)
 }
