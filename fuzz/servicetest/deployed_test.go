@@ -15,6 +15,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -126,6 +127,12 @@ func TestDifferenceBetweenProcessesIsNamed(t *testing.T) {
 	}
 }
 
+func TestProcessesAreComparedByDefault(t *testing.T) {
+	s := tables("", func(v string) string { return timeOf(v).Format(time.DateTime) })
+	s.Strict = false
+	require.Contains(t, reportOf(t, s), "must not depend on the local time zone")
+}
+
 // A child process runs only the subtest that called it, so there convert is nil. The machine then
 // seems to break a rule, and the report must first name the likelier cause.
 func TestSetupThatAChildSkipsIsNamedBeforeARule(t *testing.T) {
@@ -180,7 +187,9 @@ func TestRandomSetupPassesUnlessStrict(t *testing.T) {
 	t.Parallel()
 	s := tables("", hashed)
 	s.Strict = false
-	require.Contains(t, passes(t, s), "not checked: fake clocks: two processes differ even on the same clock")
+	log := passes(t, s)
+	require.Contains(t, log, "not checked: fake clocks: two processes differ even on the same clock")
+	require.Contains(t, log, "not checked: other processes: a child process has other results; set Strict")
 }
 
 func TestEachCallHasItsOwnChildren(t *testing.T) {
@@ -227,6 +236,7 @@ func TestLargeStateIsRestored(t *testing.T) {
 	} {
 		t.Run(mistake, func(t *testing.T) {
 			s := tables(mistake, nil)
+			s.Strict = false
 			s.Command = func(s *Source, t *table) string {
 				if t.applied > 1000 {
 					panic("enough")
@@ -246,6 +256,22 @@ func TestLargeStateKeepsItsBudget(t *testing.T) {
 	require.NoError(t, err)
 	require.InDelta(t, 1024, size.Steps, 2)
 	require.Contains(t, passes(t, tables("", nil)), "not checked: a large state")
+}
+
+// The virtual clock reaches the limit for a call at once.
+func TestGeneratorThatHangsInALargeStateIsLogged(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := tables("", nil)
+		s.Command = func(_ *Source, table *table) string {
+			if table.applied > 500 {
+				<-t.Context().Done()
+			}
+			return "a=x"
+		}
+		outcome := outcomeOf(t, func(t testing.TB) { s.tester().runLarge(t, 0) })
+		require.Empty(t, outcome.report)
+		require.Contains(t, outcome.log, "not checked: a large state: Command or Query has not returned")
+	})
 }
 
 func TestMutatedCommandIsChecked(t *testing.T) {
@@ -356,11 +382,11 @@ func TestUpgrade(t *testing.T) {
 }
 
 // A release that cannot read old records is right if commands have rewritten them all.
-func TestRecordsOfDroppedVersionsAreCheckedOnRequest(t *testing.T) {
+func TestRecordsOfDroppedVersionsAreCheckedByDefault(t *testing.T) {
 	for name, c := range map[string]struct{ setting, change, want string }{
-		"kept":      {"1", "", `^$`},
-		"lost":      {"1", "old records", `(?s)previous release.*before version 2.*SERVICETEST_OLD_RECORDS=1 `},
-		"rewritten": {"", "old records", `^$`},
+		"kept":      {"", "", `^$`},
+		"lost":      {"", "old records", `(?s)previous release.*before version 2.*set SERVICETEST_OLD_RECORDS=0`},
+		"rewritten": {"0", "old records", `^$`},
 		"invalid":   {"yes", "", `must be 1 or 0$`},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -368,7 +394,7 @@ func TestRecordsOfDroppedVersionsAreCheckedOnRequest(t *testing.T) {
 			t.Setenv(oldRecordsVariable, c.setting)
 			outcome := outcomeOf(t, func(t testing.TB) { Test(t, releases(2, 3, c.change)) })
 			require.Regexp(t, c.want, outcome.report)
-			require.Equal(t, c.setting == "", strings.Contains(outcome.log, "not checked: records of"))
+			require.Equal(t, c.setting == "0", strings.Contains(outcome.log, "not checked: records of"))
 		})
 	}
 }
@@ -377,7 +403,7 @@ func TestUnusablePreviousBinaryFails(t *testing.T) {
 	for path, want := range map[string]string{
 		"":                                    "must be the path",
 		"missing":                             "no such file",
-		script(t, "echo PASS"):                "built with a later release",
+		script(t, "echo PASS"):                "build it again",
 		script(t, `echo '{"format": 2}' >&4`): "it speaks format 2",
 		script(t, `echo '{"format": 1}' >&4`): "has ended",
 	} {

@@ -38,8 +38,8 @@ func (t *tester) report(test string, seed uint64, failure error) string {
 	if t.previous != "" {
 		story.Command = fmt.Sprintf("%s=%s %s", previousVariable, host.Quoted(t.previous), story.Command)
 	}
-	if t.oldRecords {
-		story.Command = oldRecordsVariable + "=1 " + story.Command
+	if t.previous != "" && !t.oldRecords {
+		story.Command = oldRecordsVariable + "=0 " + story.Command
 	}
 	story.Failure, story.Cause, _ = strings.Cut(failure.Error(), "\n")
 

@@ -7,6 +7,7 @@ import (
 	"os"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -33,15 +34,17 @@ const (
 // is shrunk, and a wrong response gets a Porcupine page in the temporary directory. Speed is not
 // judged, but a call that does not return is reported after 30 seconds.
 //
-// Some checks need child processes, which run the same test up to this call; see [Service.Strict]. For
-// each check that is left out, the test's log has a line that begins with "not checked".
+// Child processes, which run the same test up to this call, repeat the commands on fake clocks and in
+// another time zone; see [Service.Strict]. One more run of up to 2^17 steps fills a large state, and
+// restores it. For each check that is left out, the test's log has a line that begins with "not
+// checked".
 //
 // The environment variable SERVICETEST_SEEDS selects other seeds: one, as in 17, or a range, as in
 // 0-199. SERVICETEST_PREVIOUS names the test binary of your last release, from go test -c. Both
 // releases must then have the same outputs of Apply and the same snapshots, in each version that they
-// share. The test fails if that binary cannot be used. If you have dropped a version,
-// SERVICETEST_OLD_RECORDS=1 also compares them on records that were written in that version. Set it
-// unless your clusters have rewritten all such records.
+// share. The test fails if that binary cannot be used. If you have dropped a version, the
+// releases are also compared on records that were written in that version. If your clusters have
+// rewritten all such records, SERVICETEST_OLD_RECORDS=0 leaves that out.
 //
 // Test must not be called within testing/synctest.
 func Test[M paxos.StateMachine](t testing.TB, s Service[M]) {
@@ -53,7 +56,7 @@ func Test[M paxos.StateMachine](t testing.TB, s Service[M]) {
 	defer tester.close(t)
 	first, last := chooseSeeds(t, cmp.Or(s.Seeds, defaultSeeds))
 	var err error
-	if tester.oldRecords, err = strconv.ParseBool(cmp.Or(os.Getenv(oldRecordsVariable), "0")); err != nil {
+	if tester.oldRecords, err = strconv.ParseBool(cmp.Or(os.Getenv(oldRecordsVariable), "1")); err != nil {
 		t.Fatalf("servicetest: %s is %.40q: it must be 1 or 0", oldRecordsVariable, os.Getenv(oldRecordsVariable))
 	}
 	if previous, ok := os.LookupEnv(previousVariable); ok {
@@ -63,15 +66,14 @@ func Test[M paxos.StateMachine](t testing.TB, s Service[M]) {
 	}
 
 	tester.runSeeds(t, first, last)
-	if s.Strict {
-		tester.runLarge(t, first)
-	} else {
-		t.Logf("not checked: other processes, a large state, the Invariant after Restore: Strict is not set")
+	tester.runLarge(t, first)
+	if s.Invariant != nil && !s.Strict {
+		t.Logf("not checked: the Invariant after Restore: Strict is not set")
 	}
 	if tester.previous == "" {
 		t.Logf("not checked: the upgrade from your last release: %s is not set", previousVariable)
 	} else if !tester.oldRecords && tester.replicas.DropsVersions() {
-		t.Logf("not checked: records of the versions that this release has dropped: %s is not 1", oldRecordsVariable)
+		t.Logf("not checked: records of the versions that this release has dropped: %s is 0", oldRecordsVariable)
 	}
 }
 
@@ -118,10 +120,20 @@ const (
 func (t *tester) runLarge(test testing.TB, seed uint64) {
 	test.Helper()
 	start, used := time.Now(), usage.Self().CPU
-	size, err := t.checker.CheckLarge(t.generator(seed, largeSequence), func() bool {
+	var drawing atomic.Bool
+	generate := t.generator(seed, largeSequence)
+	size, err := t.checker.CheckLarge(func(m paxos.Machine) machinecheck.Step {
+		drawing.Store(true)
+		defer drawing.Store(false)
+		return generate(m)
+	}, func() bool {
 		return usage.Self().CPU-used > fillCPU || time.Since(start) > fillTime
 	})
-	if err != nil {
+	if errors.Is(err, machinecheck.ErrBlocked) && drawing.Load() {
+		// A generator for short runs may search without end for a key that is still free.
+		test.Logf("not checked: a large state: Command or Query has not returned")
+		return
+	} else if err != nil {
 		test.Fatalf("%s", t.report(test.Name(), seed, err))
 	}
 	const large = 64 << 10 // bytes, a common size of buffers
@@ -166,7 +178,7 @@ func (t *tester) check(steps []machinecheck.Step, mayWait bool) error {
 	}
 	checker := t.checker
 	checker.WaitForClock = mayWait && !checked
-	if err := checker.Check(steps); err != nil || !t.replicas.Strict {
+	if err := checker.Check(steps); err != nil {
 		return err
 	}
 	return t.replicas.CheckProcesses(steps)

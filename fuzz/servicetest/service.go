@@ -59,18 +59,14 @@ type Service[M paxos.StateMachine] struct {
 	// Seeds is the number of seeds that Test runs. Zero means 10.
 	Seeds int
 
-	// Strict adds three checks. New tests should set it, and must then keep these conditions:
+	// Strict is your promise that the test keeps two conditions, which allows further checks:
 	//
-	//   - Child processes repeat the steps in another time zone and with another past. Each runs
-	//     TestMain, and the test up to this call, and is killed later. That setup must give the same
-	//     machine each time, and must not disturb the parent, as by deleting its files. The test
-	//     fails if a child cannot get that far.
-	//   - The Invariant also sees restored machines, so it must read only what is replicated, and
-	//     what Restore derives from that.
-	//   - One run of Test has up to 2^17 steps, to fill a large state and restore it.
-	//
-	// Fake clocks need such children too. Without Strict, they are used only if the package has no
-	// TestMain, and M has no Close method.
+	//   - Its setup may run in several processes at once, and gives the same machine in each. Child
+	//     processes then also run if the package has a TestMain or M has a Close method, and are not
+	//     confined to a directory of their own. The test fails if a child cannot start, or has other
+	//     results for any reason, such as a hash seed of the process.
+	//   - The Invariant reads only what is replicated, and what Restore derives from that. It then also
+	//     sees restored machines.
 	Strict bool
 }
 

@@ -39,9 +39,6 @@ func (c *checker) rules() machinecheck.Checker {
 // checkReplicas checks clocks, processes and the Invariant. earlier is the error of the preceding
 // checks. A store that reads the clock may fail them by chance, so a report of the clock replaces it.
 func (c *checker) checkReplicas(rules machinecheck.Checker, others *replicas.Set, earlier error) error {
-	if !c.Strict && (c.Invariant == nil || earlier != nil) {
-		return earlier
-	}
 	random := rand.New(rand.NewPCG(c.Seed, 2))
 	steps, err := rules.Draw(c.Steps, func(paxos.Machine) machinecheck.Step {
 		if c.Query != nil && random.IntN(3) == 0 {
@@ -53,17 +50,15 @@ func (c *checker) checkReplicas(rules machinecheck.Checker, others *replicas.Set
 		return cmp.Or(earlier, err)
 	}
 
-	if c.Strict {
-		checked, err := others.CheckClocks(steps)
-		if !checked && earlier == nil {
-			err = rules.CheckClock(steps)
-		}
-		if err = cmp.Or(err, earlier); err == nil {
-			err = others.CheckProcesses(steps)
-		}
-		if err != nil {
-			return err
-		}
+	checked, err := others.CheckClocks(steps)
+	if !checked && earlier == nil {
+		err = rules.CheckClock(steps)
+	}
+	if err = cmp.Or(err, earlier); err != nil {
+		return err
+	}
+	if err := others.CheckProcesses(steps); err != nil {
+		return err
 	}
 	return rules.CheckResults(steps)
 }

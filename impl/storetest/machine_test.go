@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"testing"
 	"time"
 
@@ -35,6 +36,8 @@ func (s *indexedStore) Apply(input string) (output string) {
 		output += fmt.Sprint(time.Now().Year() > 2050)
 	case "zone":
 		output += time.Unix(0, 0).String()
+	case "process", "setup of the process":
+		output += fmt.Sprint(os.Getpid())
 	case "Apply miscounts":
 		s.keys++
 	}
@@ -54,13 +57,15 @@ func TestChecksOfAStateMachine(t *testing.T) {
 		"none":                       "^<nil>$",
 		"clock":                      "the store breaks a rule: Apply must not read the clock\n.*\n  Apply.*\nthe outputs",
 		"zone":                       "Apply must not depend on the local time zone",
+		"process":                    "must give the same results in each process",
+		"setup of the process":       "^<nil>$", // only Strict rules that cause out
 		"Apply miscounts":            "Apply must keep the Invariant",
 		"RestoreFrom does not count": "a restored machine must keep the Invariant",
 		"Open does not count":        "a reopened store must keep the Invariant",
 	} {
 		t.Run(mistake, func(t *testing.T) {
 			o := optionsWith(t, mistake)
-			o.Strict, o.Steps = true, 24
+			o.Strict, o.Steps = mistake == "process", 24
 			o.Open = func(dir string) (member.Store, error) {
 				opened, err := openFileStore(dir, mistake, nil)
 				if err != nil {

@@ -108,7 +108,7 @@ func (s *Set) spawn(c *child, l launch) (err error) {
 	if c.cmd.Dir == c.dir && !l.bare {
 		from, to := filepath.Join(firstDirectory, "testdata"), filepath.Join(c.dir, "testdata")
 		if omitted := testdataBudget.copyTree(from, to, confinesWrites()); omitted != nil {
-			s.notChecked("fake clocks with all of testdata", omitted[0]+" was not copied for the child process; set Strict")
+			s.notChecked("child processes with all of testdata", omitted[0]+" was not copied; set Strict")
 		}
 	}
 	leadGroup(c.cmd)

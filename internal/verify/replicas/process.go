@@ -37,11 +37,16 @@ func otherZone() string {
 func otherProcessors() string { return fmt.Sprint("GOMAXPROCS=", runtime.GOMAXPROCS(0)+1) }
 
 // CheckProcesses checks that the steps have the same results in a process with another time zone and
-// another past. It needs Strict, and a machine that is deterministic within this process. The test
-// has asked for this check, so it fails if the child does.
+// another past. It needs a machine that is deterministic within this process.
+//
+// With Strict, any difference is an error, and so is a child that fails. Otherwise the test's setup
+// may be to blame for both, so only a difference with a proven cause is an error.
 func (s *Set) CheckProcesses(steps []machinecheck.Step) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if s.processesFailed {
+		return nil
+	}
 	switch v, err := s.compareProcesses(machinecheck.ThenRestore(steps)); {
 	case v != nil && v.Hint == anyProcess.Hint: // No experiment has ruled out the setup.
 		return fmt.Errorf("a child process has other results, perhaps because the test's setup differs there:\n"+
@@ -51,8 +56,11 @@ func (s *Set) CheckProcesses(steps []machinecheck.Step) error {
 		return v
 	case errors.Is(err, machinecheck.ErrBlocked), errors.Is(err, machinecheck.ErrNoReference):
 		return err // these are from this process
-	case err != nil:
+	case err != nil && s.Strict:
 		return fmt.Errorf("no verdict: %w\nStrict needs a test whose setup can run in several processes at once", err)
+	case err != nil:
+		s.notChecked("other processes", err)
+		s.processesFailed = true
 	}
 	return nil
 }
@@ -73,6 +81,9 @@ func (s *Set) compareProcesses(steps []machinecheck.Step) (v *machinecheck.Viola
 	}
 	if named := s.nameDifference(steps); named != nil {
 		return named, nil
+	}
+	if !s.Strict {
+		return nil, errors.New("a child process has other results; set Strict if the test's setup is the same there")
 	}
 	return s.Checker.Shrink(processes, v), nil
 }
@@ -99,11 +110,19 @@ func (s *Set) nameDifference(steps []machinecheck.Step) *machinecheck.Violation 
 		return v, err
 	}
 
-	const controls = 4 // two processes with random seeds may agree by chance
-	for range controls {
-		if v, err := compare(anyProcess, launch{}); v != nil || err != nil {
-			return nil
+	// recurs reports whether each of n new children agrees with the plain one, or each differs.
+	recurs := func(n int, l launch, differs bool) bool {
+		for range n {
+			if v, err := compare(anyProcess, l); err != nil || (v != nil) != differs {
+				return false
+			}
 		}
+		return true
+	}
+
+	const controls = 4 // two processes with random seeds may agree by chance
+	if !recurs(controls, launch{}, false) {
+		return nil
 	}
 	for _, variant := range []struct {
 		cause  machinecheck.Cause
@@ -113,7 +132,10 @@ func (s *Set) nameDifference(steps []machinecheck.Step) *machinecheck.Violation 
 		{gobNumbers, launch{job: job{OtherPast: true}}},
 		{processors, launch{env: []string{otherProcessors()}}},
 	} {
-		if v, _ := compare(variant.cause, variant.launch); v != nil {
+		// Each child may draw one of a few machines, as when a test ranges over a map of them. The
+		// controls can then agree by chance, but hardly while all children of a variant differ.
+		v, _ := compare(variant.cause, variant.launch)
+		if v != nil && recurs(attempts, variant.launch, true) {
 			return v
 		}
 	}

@@ -7,7 +7,8 @@
 // Invariants:
 //   - Fake clocks run only in children, because testing/synctest can end a process.
 //   - A child that fails is no verdict on the machine. A correct machine may fail on fake clocks,
-//     so [Set.Close] only names that lost check. Any other check returns an error.
+//     or in any child without Strict, so [Set.Close] only names that lost check. Any other check
+//     returns an error.
 //   - No child outlives Close, or this process.
 package replicas
 
@@ -34,6 +35,9 @@ type Config struct {
 	// Strict is the user's promise that the test's setup may run in several processes at once, and gives
 	// the same machine in each.
 	Strict bool
+	// RepeatsTestMain says that the caller runs TestMain in child processes anyway, so that a confined
+	// child may do so without Strict.
+	RepeatsTestMain bool
 }
 
 // A Set is the children of one test. Each starts when a check first needs it.
@@ -50,6 +54,8 @@ type Set struct {
 	clocks      fakeClocks
 	other       *child // in another time zone, and with another past
 	previous    previousRelease
+
+	processesFailed bool // CheckProcesses has given up
 }
 
 // A child's setup may wait for a lock that this process holds. A test that has not asked for children
@@ -80,7 +86,7 @@ func Open(t testing.TB, c Config) *Set {
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	switch {
 	case c.Strict:
-	case hasTestMain():
+	case !c.RepeatsTestMain && hasTestMain():
 		s.cannotStart = errors.New("a child process would run TestMain again; set Strict if it may")
 	case setupBlocks.Load():
 		s.cannotStart = errors.New("the child process of an earlier test was stuck in its setup")

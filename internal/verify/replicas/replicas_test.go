@@ -9,6 +9,7 @@ import (
 	"log"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -58,12 +59,12 @@ func (r *register) Restore(snapshot string) error {
 
 var steps = []machinecheck.Step{{Input: "\xff"}, {Kind: machinecheck.Read, Input: "?"}, {Kind: machinecheck.Upgrade}}
 
-func open(t *testing.T, strict bool) *Set {
-	s := Open(t, Config{
-		Checker: machinecheck.Checker{New: func() paxos.Machine { return new(register) }},
-		Draw:    func(uint64) ([]machinecheck.Step, error) { return steps, nil },
-		Strict:  strict,
-	})
+func open(t *testing.T, strict bool) *Set { return openWith(t, Config{Strict: strict}) }
+
+func openWith(t *testing.T, c Config) *Set {
+	c.Checker = machinecheck.Checker{New: func() paxos.Machine { return new(register) }}
+	c.Draw = func(uint64) ([]machinecheck.Step, error) { return steps, nil }
+	s := Open(t, c)
 	t.Cleanup(func() { s.Close() })
 	return s
 }
@@ -71,9 +72,7 @@ func open(t *testing.T, strict bool) *Set {
 func gapsOf(t *testing.T, s *Set) string {
 	_, err := s.CheckClocks(steps)
 	require.NoError(t, err)
-	if s.Strict {
-		require.NoError(t, s.CheckProcesses(steps))
-	}
+	require.NoError(t, s.CheckProcesses(steps))
 	return strings.Join(s.Close(), "\n")
 }
 
@@ -99,7 +98,12 @@ func TestFormat1(t *testing.T) {
 }
 
 func TestSetupRunsAgainOnlyIfStrict(t *testing.T) {
-	t.Run("default", func(t *testing.T) { require.Contains(t, gapsOf(t, open(t, false)), "would run TestMain again") })
+	t.Run("default", func(t *testing.T) {
+		require.Contains(t, gapsOf(t, open(t, false)), "other processes: a child process would run TestMain again")
+	})
+	t.Run("repeated anyway", func(t *testing.T) {
+		require.Empty(t, gapsOf(t, openWith(t, Config{RepeatsTestMain: true})))
+	})
 	t.Run("strict", func(t *testing.T) { require.Empty(t, gapsOf(t, open(t, true))) })
 }
 
@@ -134,14 +138,45 @@ func TestLostChildIsNoPass(t *testing.T) {
 	require.Regexp(t, "^no verdict: .*has ended", s.CheckProcesses(steps))
 }
 
+func TestLostChildIsLoggedUnlessStrict(t *testing.T) {
+	s := openWith(t, Config{RepeatsTestMain: true})
+	require.NoError(t, s.CheckProcesses(steps))
+	s.other.kill()
+	<-s.other.exited
+	require.NoError(t, s.CheckProcesses(steps))
+	require.Regexp(t, "not checked: other processes: .*has ended", s.Close())
+}
+
+// A loudRegister has other outputs than a register.
+type loudRegister struct{ register }
+
+func (r *loudRegister) Apply(input string) string { return r.register.Apply(input) + "!" }
+
+// The first two children that have used gob get another machine, as may happen by chance if the setup
+// draws one. That must not be reported as a dependence on gob.
+func TestChanceDoesNotProveACause(t *testing.T) {
+	create := func() paxos.Machine { return new(register) }
+	tickets := func(tempDir string, parent int) string { return fmt.Sprint(tempDir, "/replicas-tickets", parent) }
+	if ownJob == nil {
+		dir := tickets(os.TempDir(), os.Getpid())
+		require.NoError(t, os.Mkdir(dir, 0o700))
+		defer os.RemoveAll(dir)
+	} else if dir := tickets(filepath.Dir(os.TempDir()), os.Getppid()); ownJob.OtherPast {
+		if os.Mkdir(dir+"/1", 0o700) == nil || os.Mkdir(dir+"/2", 0o700) == nil {
+			create = func() paxos.Machine { return new(loudRegister) }
+		}
+	}
+	s := Open(t, Config{Checker: machinecheck.Checker{New: create}, Strict: true})
+	defer s.Close()
+	require.ErrorContains(t, s.CheckProcesses(steps), "perhaps because the test's setup differs")
+}
+
 func TestChildHasItsOwnDirectoriesUnlessStrict(t *testing.T) {
 	if ownJob != nil {
 		require.NoError(t, os.WriteFile("relative", nil, 0o600))
 		require.NoError(t, os.WriteFile(os.TempDir()+"/temporary", nil, 0o600))
 	}
-	s := open(t, false)
-	s.cannotStart = nil // as without a TestMain
-	c, err := s.start(launch{})
+	c, err := openWith(t, Config{RepeatsTestMain: true}).start(launch{})
 	require.NoError(t, err)
 	require.FileExists(t, c.dir+"/relative")
 	require.FileExists(t, c.dir+"/temporary")

@@ -23,7 +23,7 @@ func (s *Set) StartPrevious(program string) (err error) {
 	defer s.mu.Unlock()
 	p := &s.previous
 	if p.child, err = s.start(launch{program: program}); errors.Is(err, errNotReached) {
-		return fmt.Errorf("it must be a test binary that has %s, built with a later release of this library than 10: %w",
+		return fmt.Errorf("it must be a test binary that has %s; if it is, build it again with this library: %w",
 			s.test, err)
 	} else if err != nil {
 		return err
@@ -51,7 +51,7 @@ func (s *Set) DropsVersions() bool { return s.previous.oldest < s.previous.lowes
 // Their snapshots must be equal, so each reads the other's when it restores its own.
 //
 // With oldRecords, the releases are also compared on a state from the versions that this one has
-// dropped. Only the user knows whether such records still exist, or commands have rewritten them.
+// dropped. Only the user knows if commands have rewritten all such records.
 func (s *Set) CheckUpgrade(seed uint64, oldRecords bool) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -80,7 +80,8 @@ func (s *Set) CheckUpgrade(seed uint64, oldRecords bool) error {
 		return fmt.Errorf("the previous release has not reached version %d: %w", p.lowest, err)
 	}
 	releases.Hint = fmt.Sprintf("deleted code that records from before version %d still need: "+
-		"this run begins by restoring such records", p.lowest)
+		"this run begins by restoring such records;\n"+
+		"if commands have rewritten all of them in every cluster, set SERVICETEST_OLD_RECORDS=0", p.lowest)
 	releases.First = func(script machinecheck.Script) (machinecheck.Transcript, error) {
 		script.Initial = &inherited
 		return p.child.replay(script)
