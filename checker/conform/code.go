@@ -2,7 +2,7 @@
 // specification: in every state of a small model, both have the same steps. Package explore runs
 // the code.
 //
-// Deprecated: This check is frozen; see checker/README.md. Package runs checks that simulated runs
+// This check is frozen; see checker/README.md. Package runs checks that simulated runs
 // conform to the specification.
 package conform
 

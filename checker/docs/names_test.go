@@ -170,6 +170,9 @@ func TestGoNamesExist(t *testing.T) {
 		if strings.Contains(path, "/nodes/examples/") || strings.Contains(path, "/testdata/etcd/") {
 			continue // These describe other projects' code.
 		}
+		if strings.HasSuffix(path, "/changelog.md") {
+			continue // It tells users what to write instead of deleted names.
+		}
 		for _, m := range codeSpan.FindAllStringSubmatch(fence.ReplaceAllString(read(t, path), ""), -1) {
 			if x.isStale(m[1]) && !slices.Contains(hashicorpNames, m[1]) {
 				t.Errorf("%s names %s, which the source does not have", path, m[1])

@@ -7,7 +7,7 @@
 // bounds is looked up among the states that the explorer has visited. A missing state is an error:
 // the explorer is incomplete, or its nodes behave differently.
 //
-// Deprecated: This check is frozen; see checker/README.md. Use "check dev share".
+// This check is frozen; see checker/README.md. Use "check dev share".
 package share
 
 import (

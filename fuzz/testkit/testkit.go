@@ -1,7 +1,7 @@
 // Package testkit is an implementation detail that has test helpers for the packages below fuzz:
 // faulty roles, and random input.
 //
-// Deprecated: It serves only this module's tests, and has no replacement.
+// It serves only this module's tests.
 package testkit
 
 import (

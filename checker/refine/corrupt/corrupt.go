@@ -5,7 +5,7 @@
 // an effect fires again. Such cases are Equivalent, and a validator must accept them. The package
 // decides that from the trace alone, without a model.
 //
-// Deprecated: It serves only this module's tests, and has no replacement.
+// It serves only this module's tests.
 package corrupt
 
 import (
