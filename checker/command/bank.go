@@ -1,6 +1,7 @@
 package command
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"regexp"
@@ -50,7 +51,11 @@ func noteMalformedOperation(h *linear.History) {
 		if o.Pending() || strings.HasPrefix(h.Events[o.Return].Output, "error ") {
 			continue
 		}
-		if _, err := bank.Parse(h.Events[o.Call].Input); err != nil {
+		op, err := bank.Parse(h.Events[o.Call].Input)
+		if op.Serial() != "" && strings.HasPrefix(h.Initial, "bank 1 ") {
+			err = errors.New(`a deposit with a serial needs an initial state that begins with "bank 2"`)
+		}
+		if err != nil {
 			fmt.Fprintf(os.Stderr, "%s: note: %v; see %s, and 'cluster sign ACCOUNT AMOUNT' for a deposit\n",
 				h.Where(int(o.Call)), err, bankHistory)
 			return

@@ -76,13 +76,33 @@ func (s *modelState) headerWords() int {
 	return 2
 }
 
+// entriesOf returns a snapshot without its header, which has the format, and a bank's teller and
+// serials.
+func entriesOf(s state) string {
+	m, ok := s.(*modelState)
+	if !ok {
+		return s.Snapshot()
+	}
+	if b, ok := m.current.(*sequential.Bank); ok {
+		return strings.TrimSpace(b.Accounts())
+	}
+	return strings.TrimSpace(strings.TrimPrefix(s.Snapshot(), "kv 1"))
+}
+
 func bankReadOnly(input string) bool {
 	op, malformed := sequential.ParseBank(input)
 	return malformed != "" || op.IsRead()
 }
 
+// serialsKey stands for a bank's serials, through which a deposit affects those to other accounts.
+// No account has that name.
+const serialsKey = "#"
+
 func bankKeys(input string) []string {
 	op, _ := sequential.ParseBank(input)
+	if op.Serial != "" {
+		return []string{op.Account, serialsKey}
+	}
 	if op.Destination != "" {
 		return []string{op.Account, op.Destination}
 	}

@@ -204,7 +204,7 @@ func (g *generator) operation() string {
 	}
 	switch g.random.IntN(20) {
 	case 0:
-		return bank.Deposit(teller, key(), int64(1+g.random.IntN(3)))
+		return bank.DepositWithSerial(teller, key(), int64(1+g.random.IntN(3)), uint64(g.recorder.Len()%50))
 	case 1:
 		return "nonsense"
 	case 2, 3, 4, 5, 6:

@@ -104,10 +104,11 @@ func (p *parsed) searchAll(operations []Operation, steps, perKey int, options Op
 	return Linearizable, 0, false
 }
 
-// stateBytes estimates the memory of a state, whose pointers and tables its snapshot lacks.
+// stateBytes estimates the memory of a state, whose pointers and tables its snapshot lacks. It
+// leaves out a bank's serials, because successive states share nearly all of them.
 func stateBytes(s any) int {
 	const overhead = 3
-	return overhead * len(s.(state).Snapshot())
+	return overhead * len(entriesOf(s.(state)))
 }
 
 // confirm reports whether Porcupine accepts the operations in the order of their slots.

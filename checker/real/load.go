@@ -112,9 +112,18 @@ func (l *load) nextOperation(id int) string {
 // nextWrite returns a deposit to the client's account, or a transfer from it.
 func (l *load) nextWrite(id int) string {
 	if rand.IntN(3) == 0 {
-		return bank.Deposit(l.teller, account(id), int64(1+rand.IntN(100)))
+		return l.deposit(account(id), int64(1+rand.IntN(100)))
 	}
 	return bank.Transfer(account(id), account(id+1+rand.IntN(accounts-1)), int64(1+rand.IntN(50)))
+}
+
+// deposit signs a deposit in the bank's format. That is format 1 if the old binary of a rolling
+// upgrade has created the bank so.
+func (l *load) deposit(account string, amount int64) string {
+	if l.initial.RequiresSerials() {
+		return bank.Deposit(l.teller, account, amount)
+	}
+	return bank.DepositWithoutSerial(l.teller, account, amount)
 }
 
 // A sendFunc is the Execute or Read method of a client.

@@ -33,7 +33,7 @@ func (c Call) input(client, n int) string {
 		amount := int64(10*(client+1) + n)
 		input, ok := signedDeposits.Load(amount)
 		if !ok {
-			input = bank.Deposit(bank.TellerKey(workload.Teller), "alice", amount)
+			input = bank.DepositWithoutSerial(bank.TellerKey(workload.Teller), "alice", amount)
 			signedDeposits.Store(amount, input)
 		}
 		return input.(string)

@@ -23,10 +23,15 @@ var edgeRuns = flag.Uint64("edge-runs", 12, "the number of runs of each machine 
 // The ordinary workloads never overflow a balance or open an account, so their runs do not show the
 // models all that a machine does.
 func TestRunsWithEdgeCases(t *testing.T) {
-	for _, machine := range workload.Machines {
-		t.Run(machine, func(t *testing.T) {
+	for _, name := range append(slices.Clip(workload.Machines), "bank with serials") {
+		t.Run(name, func(t *testing.T) {
+			machine, hasSerials := strings.CutSuffix(name, " with serials")
 			w, err := workload.New(machine)
 			require.NoError(t, err)
+			outcomes := edgecase.Outcomes[machine]
+			if hasSerials {
+				w.NewMachine, outcomes = bankWithSerials(t, 0), slices.Concat(outcomes, edgecase.SerialOutcomes)
+			}
 			isRead := w.ReadOnly
 			w.ReadOnly = func(input string) bool { return isRead(input) || strings.HasSuffix(input, "10") } // a few writes
 
@@ -51,7 +56,7 @@ func TestRunsWithEdgeCases(t *testing.T) {
 					}
 				}
 			}
-			require.ElementsMatch(t, edgecase.Outcomes[machine], slices.Collect(maps.Keys(seen)))
+			require.ElementsMatch(t, outcomes, slices.Collect(maps.Keys(seen)))
 		})
 	}
 }

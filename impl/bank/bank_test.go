@@ -53,7 +53,7 @@ func TestApplyResponses(t *testing.T) {
 }
 
 func TestMalformedOperationsAreErrorsAndChangeNothing(t *testing.T) {
-	deposit := Deposit(key, "a", 1)
+	deposit := DepositWithSerial(key, "a", 1, 1)
 	b := newBank(WithAccount("a", 9), WithAccount("b", 9))
 	before := b.Snapshot()
 	for _, test := range []struct{ input, reason string }{
@@ -85,6 +85,9 @@ func TestMalformedOperationsAreErrorsAndChangeNothing(t *testing.T) {
 		{"deposit a 1", "wrong-field-count"},
 		{deposit + " x", "wrong-field-count"},
 		{deposit + "A", "bad-signature"},
+		{strings.Replace(deposit, " 1 0", " 1 ", 1), "bad-signature"},  // a short serial
+		{strings.Replace(deposit, " 1 0", " 1 A", 1), "bad-signature"}, // a serial in upper case
+		{"deposit a 1 A", "bad-signature"},
 		{deposit[:len(deposit)-1], "bad-signature"},
 		{deposit[:len(deposit)-1] + "B", "bad-signature"}, // spare bits set: a non-canonical encoding
 		{deposit[:len(deposit)-1] + "+", "bad-signature"}, // the other base64 alphabet
@@ -129,7 +132,7 @@ func TestRestoreRejectsBadSnapshots(t *testing.T) {
 	b := newBank(WithAccount("a", 9))
 	before := b.Snapshot()
 	for _, snapshot := range []string{
-		"", "kv 1", "bank", "bank 1", "bank 2" + head[6:], head[:len(head)-1], head + "A", head + " ", head + " a",
+		"", "kv 1", "bank", "bank 1", "bank 3" + head[6:], head[:len(head)-1], head + "A", head + " ", head + " a",
 		head + " a=", head + " a=-1", head + " a=01", head + " =1", head + " b=1 a=1",
 		head + " a=1 a=1", head + "  a=1",
 		head + " a=1\n", head + " a=9223372036854775808", "bank 1 " + strings.Repeat("\n", 43),
@@ -151,7 +154,7 @@ func TestCloneIsIndependent(t *testing.T) {
 // TestForkIsUnaffectedByLaterCommands checks that later operations do not change a fork.
 func TestForkIsUnaffectedByLaterCommands(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
-	b := newBank(WithVerifier(NewVerifier(64)))
+	b := newBank(WithoutSerials(), WithVerifier(NewVerifier(64)))
 	var forks []func() string
 	var want []string
 	for range 1000 {
@@ -287,7 +290,7 @@ func (w refBank) transfer(source, destination string, amount *big.Int) string {
 }
 
 func (w refBank) snapshot() string {
-	text := newBank().Snapshot()
+	text := newBank(WithoutSerials()).Snapshot()
 	for _, name := range slices.Sorted(maps.Keys(w)) {
 		text += " " + name + "=" + w[name].String()
 	}
@@ -300,7 +303,7 @@ func randomOperation(random *rand.Rand) string {
 	amount := amounts[random.IntN(len(amounts))]
 	switch random.IntN(5) {
 	case 0:
-		return Deposit(TellerKey(1+uint64(random.IntN(5)/4)), account(), amount)
+		return DepositWithoutSerial(TellerKey(1+uint64(random.IntN(5)/4)), account(), amount)
 	case 1:
 		return GetBalance(account())
 	default:
@@ -321,12 +324,13 @@ func mutate(random *rand.Rand, input string) string {
 	}
 }
 
+// The reference has format 1. Package sequential compares the bank with a model of both formats.
 func TestBankMatchesReference(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	seen := map[string]int{}
 	verifier := NewVerifier(64)
 	for range 300 {
-		b, w := newBank(WithVerifier(verifier)), refBank{}
+		b, w := newBank(WithoutSerials(), WithVerifier(verifier)), refBank{}
 		for range 100 {
 			input := randomOperation(random)
 			if random.IntN(8) == 0 {
@@ -370,7 +374,7 @@ func FuzzApply(f *testing.F) {
 }
 
 func BenchmarkApply(b *testing.B) {
-	deposit := Deposit(key, "a", 1)
+	deposit := DepositWithoutSerial(key, "a", 1)
 	for _, bench := range []struct {
 		name, input string
 		verifier    *Verifier
@@ -382,7 +386,7 @@ func BenchmarkApply(b *testing.B) {
 		{"malformed", "transfer a b x", nil},
 	} {
 		b.Run(bench.name, func(b *testing.B) {
-			bank := newBank(WithVerifier(bench.verifier), WithAccount("a", 1<<60), WithAccount("b", 0))
+			bank := newBank(WithoutSerials(), WithVerifier(bench.verifier), WithAccount("a", 1<<60), WithAccount("b", 0))
 			b.ReportAllocs()
 			for b.Loop() {
 				bank.Apply(bench.input)

@@ -13,7 +13,9 @@ func Example() {
 	teller := bank.TellerKey(1) // outside simulations, use ed25519.GenerateKey
 	b := bank.New(teller.Public().(ed25519.PublicKey), bank.WithAccount("bob", 0))
 
-	fmt.Println(b.Apply(bank.Deposit(teller, "alice", 100)))
+	deposit := bank.Deposit(teller, "alice", 100)
+	fmt.Println(b.Apply(deposit))
+	fmt.Println(b.Apply(deposit))
 	fmt.Println(b.Apply(bank.Transfer("alice", "bob", 30)))
 	fmt.Println(b.Apply(bank.Transfer("alice", "bob", 80)))
 
@@ -25,6 +27,7 @@ func Example() {
 	fmt.Println(replica.Read(bank.GetBalance("bob")))
 	// Output:
 	// ok 100
+	// refused already-paid
 	// ok 70 30
 	// refused insufficient-balance 70
 	// ok 30

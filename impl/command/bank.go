@@ -1,7 +1,6 @@
 package command
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,8 +14,6 @@ import (
 	"multipaxos/impl/bank"
 	"multipaxos/impl/cmd/flags"
 	"multipaxos/impl/httpapi"
-	"multipaxos/impl/workload"
-	"multipaxos/internal/text/clinote"
 )
 
 func balanceCommand() *cli.Command {
@@ -26,8 +23,8 @@ func balanceCommand() *cli.Command {
 		ArgsUsage: "ACCOUNT",
 		Flags: clientFlags(defaultTimeout,
 			&flags.Duration{Name: "stale", Usage: "accept a balance up to this old, which often avoids a round trip"}),
-		Action: bankAction(func(_ *cli.Command, _ *config, accounts []string, _ int64) (string, error) {
-			return bank.GetBalance(accounts[0]), nil
+		Action: bankAction(func(ctx context.Context, r bankRequest) (string, error) {
+			return r.query(ctx, bank.GetBalance(r.accounts[0]), r.command.Duration("stale"))
 		}),
 	}
 }
@@ -38,55 +35,8 @@ func transferCommand() *cli.Command {
 		Usage:     "move money between two bank accounts",
 		ArgsUsage: "FROM TO AMOUNT",
 		Flags:     clientFlags(defaultTimeout),
-		Action: bankAction(func(_ *cli.Command, _ *config, accounts []string, amount int64) (string, error) {
-			return bank.Transfer(accounts[0], accounts[1], amount), nil
-		}),
-	}
-}
-
-func depositCommand() *cli.Command {
-	return &cli.Command{
-		Name:      "deposit",
-		Usage:     "sign a deposit with the teller's key, and pay it into a bank account",
-		ArgsUsage: "ACCOUNT AMOUNT",
-		Flags: clientFlags(defaultTimeout,
-			&cli.StringFlag{Name: "key", Usage: "the teller's private key (default: teller.key in the keys directory)"}),
-		Action: bankAction(func(c *cli.Command, config *config, accounts []string, amount int64) (string, error) {
-			key, err := readPrivate(cmp.Or(c.String("key"), config.tellerKey()))
-			if err != nil {
-				return "", err
-			}
-			return bank.Deposit(key, accounts[0], amount), nil
-		}),
-	}
-}
-
-func signCommand() *cli.Command {
-	return &cli.Command{
-		Name:      "sign",
-		Usage:     "print a signed deposit",
-		ArgsUsage: "ACCOUNT AMOUNT",
-		Description: `The last word is the signature, which POST /deposits takes. A real cluster accepts only that of its own
-teller, so pass --key keys/teller.key. Without it, the deposit is for 'cluster call'.`,
-		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "key", Usage: "the teller's private key (default: that of the simulated bank)"},
-		},
-		Action: action(func(_ context.Context, c *cli.Command) error {
-			accounts, amount, err := bankArguments(c)
-			if err != nil {
-				return err
-			}
-			key := bank.TellerKey(workload.Teller)
-			if path := c.String("key"); path != "" {
-				if key, err = readPrivate(path); err != nil {
-					return err
-				}
-			} else if config, err := readConfig(defaultConfig); err == nil && config.Machine == bankMachine {
-				clinote.Printf(c, "signed for the simulated bank; for the one in %s, pass --key %s", defaultConfig,
-					config.tellerKey())
-			}
-			_, err = fmt.Fprintln(c.Root().Writer, bank.Deposit(key, accounts[0], amount))
-			return err
+		Action: bankAction(func(ctx context.Context, r bankRequest) (string, error) {
+			return r.execute(ctx, bank.Transfer(r.accounts[0], r.accounts[1], r.amount))
 		}),
 	}
 }
@@ -109,9 +59,17 @@ func bankArguments(c *cli.Command) (accounts []string, amount int64, err error) 
 	return accounts, amount, nil
 }
 
-// bankAction runs the operation that build returns, and prints each account with its balance.
-func bankAction(
-	build func(c *cli.Command, config *config, accounts []string, amount int64) (string, error)) cli.ActionFunc {
+// A bankRequest is a command's arguments, and its connection to the bank.
+type bankRequest struct {
+	command  *cli.Command
+	config   *config
+	client   *httpapi.Client
+	accounts []string
+	amount   int64
+}
+
+// bankAction calls send, and prints each account with its balance in the bank's output.
+func bankAction(send func(context.Context, bankRequest) (output string, err error)) cli.ActionFunc {
 	return action(func(ctx context.Context, c *cli.Command) error {
 		accounts, amount, err := bankArguments(c)
 		if err != nil {
@@ -124,18 +82,11 @@ func bankAction(
 		if err := config.requireBank("use 'cluster execute'"); err != nil {
 			return err
 		}
-		input, err := build(c, config, accounts, amount)
-		if err == nil {
-			_, err = bank.Parse(input)
-		}
-		if err != nil {
-			return err
-		}
 		ctx, cancel := context.WithTimeout(ctx, c.Duration("timeout"))
 		defer cancel()
-		output, err := readOrExecute(ctx, client, input, c.Duration("stale"))
+		output, err := send(ctx, bankRequest{c, config, client, accounts, amount})
 		if err != nil {
-			return explainTimeout(ctx, c, err)
+			return err
 		}
 		balances := strings.Fields(output)
 		if len(balances) != len(accounts)+1 || balances[0] != "ok" {
@@ -148,14 +99,17 @@ func bankAction(
 	})
 }
 
-// readOrExecute sends a read-only operation as a query, unless the server is too old to have
+func (r bankRequest) execute(ctx context.Context, input string) (string, error) {
+	output, err := r.client.Execute(ctx, input)
+	return output, explainTimeout(ctx, r.command, err)
+}
+
+// query sends an operation that changes nothing as a query, unless the server is too old to have
 // queries.
-func readOrExecute(ctx context.Context, client *httpapi.Client, input string, stale time.Duration) (string, error) {
-	if bank.ReadOnly(input) {
-		output, err := client.ReadWithin(ctx, input, stale)
-		if refusal, ok := errors.AsType[*httpapi.Refusal](err); !ok || refusal.Code != http.StatusNotFound {
-			return output, err
-		}
+func (r bankRequest) query(ctx context.Context, input string, stale time.Duration) (string, error) {
+	output, err := r.client.ReadWithin(ctx, input, stale)
+	if refusal, ok := errors.AsType[*httpapi.Refusal](err); ok && refusal.Code == http.StatusNotFound {
+		return r.execute(ctx, input)
 	}
-	return client.Execute(ctx, input)
+	return output, explainTimeout(ctx, r.command, err)
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/urfave/cli/v3"
 
+	"multipaxos/impl/bank"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/sim"
 	"multipaxos/impl/workload"
@@ -27,6 +28,9 @@ Key-value store: 'put x 1', 'get x', 'cas x 1 2', 'delete x'.`,
 			if err != nil {
 				return err
 			}
+			if w.Machine == bankMachine {
+				w.NewMachine = withSerials(w.NewMachine)
+			}
 			var operations []string
 			for _, operation := range c.Args().Slice() {
 				operations = append(operations, normalizeSpace(operation))
@@ -42,6 +46,15 @@ Key-value store: 'put x 1', 'get x', 'cas x 1 2', 'delete x'.`,
 				Nodes: c.Int("nodes"), Clients: 1, Operations: len(operations), Faults: faults,
 				NewMachine: w.NewMachine}, c.Uint64("seed"))
 		}),
+	}
+}
+
+// withSerials upgrades the simulated bank, so that it takes the deposits of "cluster sign".
+func withSerials(newBank func() paxos.Machine) func() paxos.Machine {
+	return func() paxos.Machine {
+		b := newBank().(*bank.Bank)
+		bank.Upgradable{Bank: b}.Begin(2)
+		return b
 	}
 }
 

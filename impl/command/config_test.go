@@ -69,9 +69,9 @@ func TestByteOrderMark(t *testing.T) {
 	_, err = readConfig(writeConfig(t, "\xff\xfec\x00"))
 	assert.ErrorContains(t, err, ":1: the file begins with a UTF-16 byte-order mark")
 	table := "\ufeff" + withChecksum(twoAccounts)
-	_, err = readAccounts(strings.NewReader(table))
+	_, err = readAccounts(strings.NewReader(table), make([]byte, 32))
 	assert.NoError(t, err)
-	_, err = readAccounts(strings.NewReader(strings.TrimSuffix(table, "bob = 100\n")))
+	_, err = readAccounts(strings.NewReader(strings.TrimSuffix(table, "bob = 100\n")), make([]byte, 32))
 	assert.ErrorContains(t, err, "checksum mismatch")
 }
 

@@ -69,9 +69,8 @@ func TestSloppyOperationsAreNormalizedOrExplained(t *testing.T) {
 		assert.Equal(t, 0, code, stderr)
 		assert.Contains(t, stdout, "transfer alice bob 5  →  ok 95 105")
 	}
-	_, signed, _ := cluster(t, "sign", "alice", "5")
-	_, again, _ := cluster(t, "sign", "alice ", "5")
-	assert.Equal(t, signed, again)
+	_, deposit, _ := cluster(t, "sign", "alice ", "5")
+	assert.Regexp(t, `^deposit alice 5 \S+\n$`, deposit)
 	for want, args := range map[string][]string{
 		"put the operation in quotes: 'transfer alice bob 5'": {"call", "transfer", "alice", "bob", "5"},
 		"(bad-amount): an amount is a positive integer":       {"call", "transfer alice bob 1,000"},

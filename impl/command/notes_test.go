@@ -20,13 +20,14 @@ func TestKeysNotesFlagsThatNeedTLS(t *testing.T) {
 }
 
 func TestSignNamesTheKeyOfARealBank(t *testing.T) {
-	_, simulated, stderr := cluster(t, "sign", "alice", "5")
+	_, _, stderr := cluster(t, "sign", "alice", "5")
 	assert.Empty(t, stderr)
 
 	t.Chdir(filepath.Dir(localCluster(t)))
 	code, stdout, stderr := cluster(t, "sign", "alice", "5")
 	assert.Zero(t, code)
-	assert.Equal(t, simulated, stdout)
+	_, paid, _ := cluster(t, "call", stdout)
+	assert.Contains(t, paid, "ok 105", "the deposit is for the simulated bank")
 	assert.Regexp(t, `note: .* pass --key \S*keys/teller.key\n$`, stderr)
 
 	_, _, stderr = cluster(t, "sign", "--key", "keys/teller.key", "alice", "5")

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"multipaxos/impl/bank"
 	"multipaxos/impl/workload"
 )
 
@@ -37,6 +38,8 @@ func validateOperations(w workload.Workload, operations []string) error {
 			return fmt.Errorf("operation %d, %q, is invalid (%s): %s", i+1, operation, reason, hints[reason])
 		case malformed:
 			return fmt.Errorf("operation %d, %q, is invalid (%s)", i+1, operation, reason)
+		case output == "refused no-serial":
+			return fmt.Errorf("operation %d, %q, is refused: %s", i+1, operation, bank.Remedy(operation, output))
 		case output == "refused wrong-signature":
 			return fmt.Errorf("operation %d, %q, is not signed by the teller: use 'cluster sign' without --key",
 				i+1, operation)

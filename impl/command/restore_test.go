@@ -61,10 +61,13 @@ func TestRestoreVerifiesEveryForm(t *testing.T) {
 		"printed table":         withChecksum(table),
 		"gzipped printed table": gzipped(t, withChecksum(table)),
 		"table by hand":         table,
+		"table with a serial":   withChecksum("serial = '" + strings.Repeat("1", 24) + "'\n" + table),
+		"backup of format 1":    enveloped(t, "bank", strings.Replace(snapshot, "bank 2", "bank 1", 1)),
 	} {
 		got, err := restore(text)
 		require.NoError(t, err, name)
 		require.True(t, strings.HasSuffix(got, " alice=1000 bob=100"), "%s: %s", name, got)
+		require.True(t, strings.HasPrefix(got, "bank 2 "), "%s: %s", name, got)
 		for n := range len(text) {
 			if text == table && (n == len("[accounts]") || n > 0 && text[n-1] == '\n') {
 				continue // a complete table with fewer accounts
@@ -77,6 +80,8 @@ func TestRestoreVerifiesEveryForm(t *testing.T) {
 		"backup is empty":       "",
 		"no [accounts] table":   "# nothing\n",
 		"has no checksum":       snapshot,
+		"24 hexadecimal digits": "serial = ''\n" + table,
+		"1: unknown key serial": "serial = 5\n" + table,
 		`got "kv", want "bank"`: enveloped(t, "kv", snapshot),
 		"checksum mismatch":     strings.Replace(withChecksum(table), "100\n", "900\n", 1),
 	} {

@@ -44,7 +44,7 @@ var silentNodeSteps = []struct {
 	{[]string{"lead", "N3"}, 0, "N3 leads"},
 	{[]string{"promote", "N4"}, 0, "N4 votes"},
 	{[]string{"remove", "N1"}, 0, "N1 has left"},
-	{[]string{"upgrade"}, 2, member.ErrNoUpgrade.Error()}, // The bank has only one version.
+	{[]string{"upgrade"}, 0, "version 2 of the state machine has begun"},
 }
 
 // sendNoRequests lists the other commands. Of these, serve and restore run a node, and the rest

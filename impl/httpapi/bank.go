@@ -42,9 +42,11 @@ func callBank(r *http.Request, run operation, input string, names ...string) (an
 		return nil, statusError{http.StatusBadRequest, err}
 	}
 	output, err := run(r, input)
-	switch {
+	switch remedy := bank.Remedy(input, output); {
 	case err != nil:
 		return nil, err
+	case remedy != "":
+		return nil, errorf(http.StatusConflict, "%s; %s", output, remedy)
 	case strings.HasPrefix(output, "refused unknown-account"):
 		return nil, errorf(http.StatusNotFound, "%s", output)
 	case output == "refused wrong-signature":

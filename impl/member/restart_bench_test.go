@@ -18,7 +18,6 @@ import (
 // are small, but each replay verifies their signatures again. An iteration adds 38,400 of them.
 func BenchmarkRestartAfterDeposits(b *testing.B) {
 	teller := bank.TellerKey(1)
-	deposit := bank.Deposit(teller, "bob", 1)
 	o := Options{Cluster: "restart", Self: 1, Members: map[paxos.NodeID]string{1: "127.0.0.1:0"}, Dir: b.TempDir(),
 		Bootstrap: true, Log: logger(),
 		Machine: func() paxos.StateMachine { return bank.New(teller.Public().(ed25519.PublicKey)) }}
@@ -30,13 +29,14 @@ func BenchmarkRestartAfterDeposits(b *testing.B) {
 		for range 64 {
 			clients.Go(func() {
 				for range 600 {
-					_, err := m.Invoke(b.Context(), deposit)
+					_, err := m.Invoke(b.Context(), bank.Deposit(teller, "bob", 1))
 					assert.NoError(b, err)
 				}
 			})
 		}
 		clients.Wait()
 		require.NoError(b, m.Close())
+		deposit := bank.Deposit(teller, "bob", 1)
 		before := process.Self().CPU
 		m, err = Start(o)
 		require.NoError(b, err)

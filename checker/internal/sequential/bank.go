@@ -3,6 +3,7 @@ package sequential
 import (
 	"math"
 	"strconv"
+	"strings"
 
 	"github.com/anishathalye/porcupine"
 )
@@ -11,6 +12,7 @@ import (
 type Bank struct {
 	teller   string       // the public key that must have signed a deposit
 	balances table[int64] // by account; an immutable map
+	serials  *serials     // nil in format 1, whose deposits have none
 }
 
 // Model returns Porcupine's model of a bank that starts as b.
@@ -21,9 +23,13 @@ func (b *Bank) Model() porcupine.Model {
 			want, next := state.(*Bank).Apply(input.(Call))
 			return output == want || output == nil, next // nil: the client got no response
 		},
-		Equal: func(x, y any) bool { return x.(*Bank).balances.equal(y.(*Bank).balances) },
+		Equal: func(x, y any) bool { return x.(*Bank).equal(y.(*Bank)) },
 		Hash:  func(state any) uint64 { return state.(*Bank).balances.hash },
 	}
+}
+
+func (b *Bank) equal(other *Bank) bool {
+	return b.balances.equal(other.balances) && b.serials.equal(other.serials)
 }
 
 // Apply returns the only right response to a call, and the state after it.
@@ -31,6 +37,8 @@ func (b *Bank) Apply(call Call) (response string, next State) {
 	switch c, malformed := ParseBank(call.Command); {
 	case malformed != "":
 		return "error " + malformed, b
+	case c.Serial != "" && b.serials == nil:
+		return "error bad-signature", b
 	case c.Verb == "get-balance":
 		return b.getBalance(c), b
 	case call.IsQuery:
@@ -54,14 +62,21 @@ func (b *Bank) getBalance(c BankCommand) string {
 // deposit opens the account if it does not exist.
 func (b *Bank) deposit(c BankCommand) (string, *Bank) {
 	balance, _ := b.balances.get(c.Account)
+	message := strings.TrimSpace("deposit " + c.Account + " " + decimal(c.Amount) + " " + c.Serial)
 	switch {
-	case !hasSigned(b.teller, "deposit "+c.Account+" "+decimal(c.Amount), c.Signature):
+	case b.serials != nil && c.Serial == "":
+		return "refused no-serial", b
+	case !hasSigned(b.teller, message, c.Signature):
 		return "refused wrong-signature", b
+	case b.serials != nil && c.Serial <= b.serials.expired:
+		return "refused expired", b
+	case b.serials != nil && b.serials.isPaid(c.Serial):
+		return "refused already-paid", b
 	case balance > math.MaxInt64-c.Amount:
 		return "refused overflow " + decimal(balance), b
 	}
 	balance += c.Amount
-	return "ok " + decimal(balance), &Bank{b.teller, b.balances.with(c.Account, balance)}
+	return "ok " + decimal(balance), &Bank{b.teller, b.balances.with(c.Account, balance), b.serials.with(c.Serial)}
 }
 
 func (b *Bank) transfer(c BankCommand) (string, *Bank) {
@@ -81,17 +96,17 @@ func (b *Bank) transfer(c BankCommand) (string, *Bank) {
 	}
 	from, to = from-c.Amount, to+c.Amount
 	balances := b.balances.with(c.Account, from).with(c.Destination, to)
-	return "ok " + decimal(from) + " " + decimal(to), &Bank{b.teller, balances}
+	return "ok " + decimal(from) + " " + decimal(to), &Bank{b.teller, balances, b.serials}
 }
 
 // A BankCommand is one of these:
 //
-//	deposit ACCOUNT AMOUNT SIGNATURE
+//	deposit ACCOUNT AMOUNT [SERIAL]SIGNATURE
 //	transfer ACCOUNT DESTINATION AMOUNT
 //	get-balance ACCOUNT
 type BankCommand struct {
-	Verb, Account, Destination, Signature string
-	Amount                                int64
+	Verb, Account, Destination, Serial, Signature string
+	Amount                                        int64
 }
 
 // IsRead reports whether the command never changes a bank.
@@ -108,7 +123,7 @@ func ParseBank(command string) (c BankCommand, malformed string) {
 	switch c.Verb {
 	case "deposit":
 		c.Amount, isAmount = parseDecimal(words[2])
-		c.Signature = words[3]
+		c.Serial, c.Signature = splitSerial(words[3])
 	case "transfer":
 		c.Destination = words[2]
 		c.Amount, isAmount = parseDecimal(words[3])

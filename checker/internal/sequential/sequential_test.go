@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/anishathalye/porcupine"
@@ -32,15 +33,23 @@ type machine interface {
 
 const teller = 1
 
+func tellersBank(options ...bank.Option) *bank.Bank {
+	return bank.New(bank.TellerKey(teller).Public().(ed25519.PublicKey), options...)
+}
+
+func serial(n int) string { return fmt.Sprintf("%024x", n) }
+
 var pairs = map[string]struct {
 	machine   func() machine
 	restore   func(string) (State, error)
 	snapshots []string
 }{
 	"bank": {func() machine { return new(bank.Bank) }, RestoreBank, []string{
-		bank.New(bank.TellerKey(teller).Public().(ed25519.PublicKey)).Snapshot() + " alice=100 bob=0",
-		bank.New(bank.TellerKey(teller).Public().(ed25519.PublicKey)).Snapshot(),
+		tellersBank().Snapshot() + " alice=100 bob=0",
+		tellersBank().Snapshot(),
 		new(bank.Bank).Snapshot() + " alice=9223372036854775807 bob=1",
+		tellersBank().Snapshot() + " #.." + serial(5) + " #" + serial(7) + " #" + serial(10) + " alice=100",
+		tellersBank(bank.WithoutSerials()).Snapshot() + " alice=100 bob=0",
 	}},
 	"kv": {func() machine { return kv.New() }, RestoreKV, []string{"kv 1", "kv 1 alice=a=b bob=0"}},
 }
@@ -71,7 +80,54 @@ func TestModelsAgreeWithMachines(t *testing.T) {
 				}
 			}
 		}
-		require.ElementsMatch(t, edgecase.Outcomes[name], slices.Collect(maps.Keys(seen)))
+		outcomes := edgecase.Outcomes[name]
+		if name == "bank" {
+			outcomes = slices.Concat(outcomes, edgecase.SerialOutcomes)
+		}
+		require.ElementsMatch(t, outcomes, slices.Collect(maps.Keys(seen)))
+	}
+}
+
+func TestSerialsExpireAlike(t *testing.T) {
+	snapshot := tellersBank().Snapshot()
+	for i := range maxSerials - 2 {
+		snapshot += " #" + serial(10+2*i)
+	}
+	b := new(bank.Bank)
+	require.NoError(t, b.Restore(snapshot))
+	state, err := RestoreBank(snapshot)
+	require.NoError(t, err)
+
+	random, seen := rand.New(rand.NewPCG(1, 1)), map[string]bool{}
+	for i := range uint64(150) {
+		command := bank.DepositWithSerial(bank.TellerKey(teller), "a", 1, i/2+random.Uint64N(30))
+		var want string
+		want, state = state.Apply(Call{Command: command})
+		require.Equal(t, want, b.Apply(command))
+		require.True(t, state.Snapshot() == b.Snapshot(), "the states differ after %s", command)
+		seen[edgecase.Outcome(command, want)] = true
+	}
+	require.Len(t, seen, 3, "paid, already paid and expired")
+
+	tooLong := b.Snapshot()
+	tooLong = tooLong[:strings.LastIndex(tooLong, " ")] + " #" + serial(1<<20)
+	require.Error(t, b.Restore(tooLong))
+	_, err = RestoreBank(tooLong)
+	require.Error(t, err)
+}
+
+// A search must not take two states for one if they differ only in their serials.
+func TestStatesDifferByTheirSerials(t *testing.T) {
+	var states []State
+	for _, serials := range []string{"", " #" + serial(1), " #" + serial(2), " #.." + serial(1)} {
+		state, err := RestoreBank(tellersBank().Snapshot() + serials + " a=1")
+		require.NoError(t, err)
+		states = append(states, state)
+	}
+	for i, x := range states {
+		for j, y := range states {
+			require.Equal(t, i == j, x.Model().Equal(x, y))
+		}
 	}
 }
 
@@ -100,7 +156,8 @@ func TestModelsReadTheSnapshotsOfMachines(t *testing.T) {
 		for _, valid := range pair.snapshots {
 			g, err := edgecase.New(1, valid, teller)
 			require.NoError(t, err)
-			snapshots := []string{" alice=1", valid + " z=-1"}
+			snapshots := []string{" alice=1", valid + " z=-1", valid + " #" + serial(20), valid + " #.." + serial(20),
+				valid + " #" + serial(2) + " #" + serial(2), valid + " #" + serial(2) + " #.." + serial(3)}
 			for range 20 * *seeds {
 				snapshots = append(snapshots, g.Damage(valid))
 			}

@@ -6,16 +6,23 @@ import (
 	"strings"
 )
 
-// RestoreBank returns the state of a snapshot such as "bank 1 TELLER alice=5 bob=0".
+// RestoreBank returns the state of a snapshot such as "bank 2 TELLER #SERIAL alice=5 bob=0".
 func RestoreBank(snapshot string) (State, error) {
 	words := strings.Split(snapshot, " ")
-	if !strings.HasPrefix(snapshot, "bank 1 ") {
-		return nil, fmt.Errorf(`bank snapshot: %.60q does not start with "bank 1 <teller key>"`, snapshot)
+	if !strings.HasPrefix(snapshot, "bank 1 ") && !strings.HasPrefix(snapshot, "bank 2 ") {
+		return nil, fmt.Errorf(`bank snapshot: %.60q does not start with "bank 2 <teller key>"`, snapshot)
 	}
 	if decode(words[2], ed25519.PublicKeySize) == nil {
 		return nil, fmt.Errorf("bank snapshot: teller key %.60q is not 32 bytes in unpadded base64url", words[2])
 	}
-	balances, err := parseTable(words[3:], "accounts", "<account>=<non-negative balance>",
+	b, entries := &Bank{teller: words[2]}, words[3:]
+	var err error
+	if words[1] == "2" {
+		if b.serials, entries, err = parseSerials(entries); err != nil {
+			return nil, fmt.Errorf("bank snapshot: %w", err)
+		}
+	}
+	b.balances, err = parseTable(entries, "accounts", "<account>=<non-negative balance>",
 		func(text string) (int64, bool) {
 			balance, ok := parseDecimal(text)
 			return balance, ok && balance >= 0
@@ -23,11 +30,19 @@ func RestoreBank(snapshot string) (State, error) {
 	if err != nil {
 		return nil, fmt.Errorf("bank snapshot: %w", err)
 	}
-	return &Bank{words[2], balances}, nil
+	return b, nil
 }
 
 // Snapshot returns the text that RestoreBank reads.
-func (b *Bank) Snapshot() string { return formatTable("bank 1 "+b.teller, b.balances, decimal) }
+func (b *Bank) Snapshot() string {
+	if b.serials == nil {
+		return "bank 1 " + b.teller + b.Accounts()
+	}
+	return "bank 2 " + b.teller + b.serials.format() + b.Accounts()
+}
+
+// Accounts returns the end of the snapshot, such as " alice=5 bob=0".
+func (b *Bank) Accounts() string { return formatTable("", b.balances, decimal) }
 
 // RestoreKV returns the state of a snapshot such as "kv 1 x=a y=b".
 func RestoreKV(snapshot string) (State, error) {

@@ -64,6 +64,15 @@ func (t table[V]) without(name string) table[V] {
 	return table[V]{t.root.replace(old, old.left.join(old.right)), t.hash - old.hash()}
 }
 
+// first returns the lowest name. The table must not be empty.
+func (t table[V]) first() string {
+	n := t.root
+	for n.left != nil {
+		n = n.left
+	}
+	return n.name
+}
+
 func (t table[V]) equal(other table[V]) bool { return t.root.equal(other.root) }
 
 func (n *node[V]) find(name string) *node[V] {

@@ -1,5 +1,6 @@
 // Package edgecase draws commands at the limits of the bank and of the key-value store: amounts
-// next to a balance or an overflow, similar names, forged signatures, and malformed text.
+// next to a balance or an overflow, similar names, forged signatures, used serials, and malformed
+// text.
 //
 // Package workload cannot draw these, because each saved schedule would then have other commands.
 package edgecase
@@ -20,6 +21,7 @@ type Generator struct {
 	bank    *bank.Bank
 	store   *kv.Store
 	deposit string // the last one that the teller has signed
+	serial  uint64 // the highest that has been drawn
 }
 
 // New returns a generator for a machine that starts with a snapshot. A bank's teller has the key
@@ -78,19 +80,34 @@ func (g *Generator) bankCommand() string {
 	case kind < 14:
 		return bank.GetBalance(from)
 	case kind < 18 || g.deposit == "":
-		g.deposit = bank.Deposit(bank.TellerKey(g.teller), to, amount)
+		g.deposit = g.sign(g.teller, to, amount)
 		return g.deposit
 	}
 
 	// A bank may have cached the last deposit, so repeat it with at most one part changed.
 	words := strings.Split(g.deposit, " ")
-	forged := strings.Split(bank.Deposit(bank.TellerKey(g.teller+1), to, amount), " ")
+	forged := strings.Split(g.sign(g.teller+1, to, amount), " ")
 	i := g.random.IntN(len(words))
 	words[i] = forged[i]
 	if g.oneIn(4) {
-		words[3] = "AQ" + strings.Repeat("A", 84) // for a key of zeros, this signs a quarter of all messages
+		signature := "AQ" + strings.Repeat("A", 84) // for a key of zeros, this signs a quarter of all messages
+		words[3] = words[3][:len(words[3])-len(signature)] + signature
 	}
 	return strings.Join(words, " ")
+}
+
+// sign returns a deposit, usually in the bank's format. Serials count from 0, and skip some numbers,
+// which a later deposit may use.
+func (g *Generator) sign(teller uint64, account string, amount int64) string {
+	key, hasOtherFormat := bank.TellerKey(teller), g.oneIn(8)
+	if g.bank.RequiresSerials() == hasOtherFormat {
+		return bank.DepositWithoutSerial(key, account, amount)
+	}
+	if g.oneIn(3) {
+		return bank.DepositWithSerial(key, account, amount, g.random.Uint64N(g.serial+1))
+	}
+	g.serial += 1 + g.random.Uint64N(2)
+	return bank.DepositWithSerial(key, account, amount, g.serial)
 }
 
 func (g *Generator) storeCommand() string {
@@ -137,7 +154,10 @@ func Outcome(command, response string) string {
 	return response
 }
 
-// Outcomes lists all results of Outcome, by machine.
+// SerialOutcomes lists the results of Outcome that only a bank with serials has.
+var SerialOutcomes = []string{"deposit refused no-serial", "deposit refused already-paid", "deposit refused expired"}
+
+// Outcomes lists all other results of Outcome, by machine.
 var Outcomes = map[string][]string{
 	"bank": {
 		"deposit ok", "deposit refused non-positive-amount", "deposit refused wrong-signature",

@@ -1,0 +1,23 @@
+package linear
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/impl/bank"
+)
+
+// Deposits to different accounts are not independent: one may have used the serial of the other.
+func TestSerialsTieDepositsTogether(t *testing.T) {
+	first, second := bank.DepositWithSerial(teller, "k0", 1, 7), bank.DepositWithSerial(teller, "k1", 1, 7)
+	for output, want := range map[string]Verdict{"refused already-paid": Linearizable, "ok 11": Violation} {
+		h := script(t, initialSnapshot("bank", 2),
+			fmt.Sprintf("call 1 1 %s\ncall 2 1 %s\nreturn 2 1 0 %s\nreturn 1 1 0 ok 11", first, second, output))
+		require.Equal(t, want, check(t, h, Options{}).Verdict, output)
+
+		verdict, _ := newFrontier("bank", h.initial(), parse(h).operations, &effort{left: 1000}).run(nil)
+		require.Equal(t, want, verdict, output)
+	}
+}
