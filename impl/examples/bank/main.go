@@ -14,6 +14,7 @@
 package main
 
 import (
+	"bufio"
 	"context"
 	"crypto/ed25519"
 	"errors"
@@ -130,7 +131,11 @@ func startMember(self paxos.NodeID, peers []string) (*member.Member, error) {
 			return nil, err
 		}
 		defer initial.Close()
-		o.Join, o.Bootstrap, o.RestoreFrom = false, true, initial
+		state := bufio.NewReader(initial)
+		o.Join, o.Bootstrap, o.RestoreFrom = false, true, state
+		if start, _ := state.Peek(len("bank ")); string(start) == "bank " {
+			o.RestoreVersion = 1 // A bare snapshot names no version, but that one fits both formats.
+		}
 	}
 	return member.Start(o)
 }

@@ -12,15 +12,32 @@ import (
 	"strconv"
 	"strings"
 
+	"multipaxos/impl/bank"
 	"multipaxos/impl/batch"
 )
 
-// A snapshot is "bank 1 TELLER NAME=BALANCE ...", with the accounts in the order of their names.
+// A snapshot is "bank 2 TELLER #..EXPIRED #SERIAL ... NAME=BALANCE ...", with the serials and the
+// accounts in ascending order. Format 1 has no serials.
+
+// A header is the part of a snapshot before the paid serials.
+type header struct {
+	format  int
+	teller  []byte
+	expired string // may be empty
+}
+
+func (h header) String() string {
+	text := fmt.Sprintf("bank %d %s", h.format, base64.RawURLEncoding.EncodeToString(h.teller))
+	if h.expired != "" {
+		text += " #.." + h.expired
+	}
+	return text
+}
 
 // A view is a read transaction.
 type view struct {
 	tx     *sql.Tx
-	teller []byte
+	header header
 }
 
 func (s *store) View() (batch.View, error) {
@@ -29,18 +46,46 @@ func (s *store) View() (batch.View, error) {
 		return nil, err
 	}
 	// SQLite freezes a transaction at its first read, so that must not wait for WriteSnapshot.
-	var teller []byte
-	if err := tx.QueryRow(`SELECT value FROM meta WHERE name = 'teller'`).Scan(&teller); err != nil {
+	var h header
+	row := tx.QueryRow(`SELECT format, value, expired FROM header, meta WHERE name = 'teller'`)
+	if err := row.Scan(&h.format, &h.teller, &h.expired); err != nil {
 		return nil, errors.Join(err, tx.Rollback())
 	}
-	return view{tx, teller}, nil
+	return view{tx, h}, nil
 }
 
 func (v view) Close() error { return v.tx.Rollback() }
 
+// WriteSnapshot looks up each serial and account as a command would. A scan alone would miss damage
+// that misleads a search.
 func (v view) WriteSnapshot(w io.Writer) error {
-	// Each account is looked up as a command would. A scan alone would miss damage that misleads a
-	// search.
+	out := bufio.NewWriter(w)
+	fmt.Fprint(out, v.header)
+	if err := v.writeSerials(out); err != nil {
+		return err
+	}
+	return cmp.Or(v.writeAccounts(out), out.Flush())
+}
+
+func (v view) writeSerials(out io.Writer) error {
+	rows, err := v.tx.Query(`SELECT (SELECT serial FROM serials WHERE serial = listed.serial)
+		FROM serials AS listed ORDER BY listed.serial`)
+	if err != nil {
+		return err
+	}
+	defer rows.Close()
+
+	for rows.Next() {
+		var serial string
+		if err := rows.Scan(&serial); err != nil {
+			return err
+		}
+		fmt.Fprint(out, " #", serial)
+	}
+	return rows.Err()
+}
+
+func (v view) writeAccounts(out io.Writer) error {
 	rows, err := v.tx.Query(`SELECT name, (SELECT balance FROM accounts WHERE name = listed.name)
 		FROM accounts AS listed ORDER BY name`)
 	if err != nil {
@@ -48,8 +93,6 @@ func (v view) WriteSnapshot(w io.Writer) error {
 	}
 	defer rows.Close()
 
-	out := bufio.NewWriter(w)
-	fmt.Fprint(out, "bank 1 ", base64.RawURLEncoding.EncodeToString(v.teller))
 	for rows.Next() {
 		var name string
 		var balance int64
@@ -60,7 +103,7 @@ func (v view) WriteSnapshot(w io.Writer) error {
 			return err
 		}
 	}
-	return cmp.Or(rows.Err(), out.Flush())
+	return rows.Err()
 }
 
 // restoreBatch is the number of accounts in one transaction. SQLite holds that in memory.
@@ -74,18 +117,35 @@ func (s *store) RestoreFrom(snapshot io.Reader) error {
 		return fields.Text()
 	}
 
-	name, version := next(), next()
+	name, format := next(), next()
 	teller, err := base64.RawURLEncoding.DecodeString(next())
-	if name != "bank" || version != "1" || err != nil || len(teller) != ed25519.PublicKeySize {
-		return cmp.Or(fields.Err(), errors.New(`the snapshot does not start with "bank 1" and the teller's key`))
+	if name != "bank" || format != "1" && format != "2" || err != nil || len(teller) != ed25519.PublicKeySize {
+		return cmp.Or(fields.Err(), errors.New(`the snapshot does not start with "bank 2" and the teller's key`))
 	}
 	s.teller = teller
 	if err := s.writeMeta("teller", teller); err != nil {
 		return err
 	}
+	if err := s.exec(`UPDATE header SET format = ?`, format); err != nil {
+		return err
+	}
 
-	for count := 1; fields.Scan(); count++ {
-		if err := s.restoreAccount(fields.Text()); err != nil {
+	// Package bank checks the serials. Invalid ones would halt every node at the first deposit.
+	var start strings.Builder
+	fmt.Fprint(&start, "bank ", format, " ", base64.RawURLEncoding.EncodeToString(teller))
+	field := next()
+	for ; strings.HasPrefix(field, "#"); field = next() {
+		start.WriteString(" " + field)
+		if err := s.restoreSerial(field); err != nil {
+			return err
+		}
+	}
+	if err := new(bank.Bank).Restore(start.String()); err != nil {
+		return cmp.Or(fields.Err(), err)
+	}
+
+	for count := 1; field != ""; count, field = count+1, next() {
+		if err := s.restoreAccount(field); err != nil {
 			return cmp.Or(fields.Err(), fmt.Errorf("account %d of the snapshot: %w", count, err))
 		}
 		if count%restoreBatch == 0 {
@@ -95,6 +155,13 @@ func (s *store) RestoreFrom(snapshot io.Reader) error {
 		}
 	}
 	return fields.Err()
+}
+
+func (s *store) restoreSerial(field string) error {
+	if expired, ok := strings.CutPrefix(field, "#.."); ok {
+		return s.exec(`UPDATE header SET expired = ?`, expired)
+	}
+	return s.exec(`INSERT INTO serials VALUES (?)`, strings.TrimPrefix(field, "#"))
 }
 
 func (s *store) restoreAccount(field string) error {

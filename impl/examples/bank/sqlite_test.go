@@ -125,7 +125,7 @@ func (t *sqlTest) apply(text string) (output string) {
 
 func (t *sqlTest) compareRows() {
 	for _, query := range []string{
-		`SELECT sql FROM sqlite_schema WHERE tbl_name NOT IN ('meta', 'accounts') ORDER BY name`,
+		`SELECT sql FROM sqlite_schema WHERE tbl_name NOT IN ('meta', 'accounts', 'serials', 'header') ORDER BY name`,
 		`SELECT * FROM sqlite_sequence ORDER BY 1`,
 		`SELECT * FROM t1 ORDER BY 1, 2, 3`, `SELECT * FROM t2 ORDER BY 1, 2, 3`, `SELECT * FROM t3 ORDER BY 1, 2, 3`,
 	} {

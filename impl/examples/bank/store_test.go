@@ -13,13 +13,16 @@ import (
 
 	"multipaxos/impl/bank"
 	"multipaxos/impl/examples/internal/damagetest"
+	"multipaxos/impl/member"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/storetest"
 )
 
 func TestStore(t *testing.T) {
 	teller := bank.TellerKey(1)
-	newBank := func() paxos.StateMachine { return bank.New(teller.Public().(ed25519.PublicKey)) }
+	newBank := func() paxos.StateMachine {
+		return bank.Upgradable{Bank: bank.New(teller.Public().(ed25519.PublicKey))}
+	}
 	account := func(r *rand.Rand) string { return fmt.Sprint("a", r.IntN(50)) }
 
 	storetest.Check(t, storetest.Options{
@@ -33,16 +36,64 @@ func TestStore(t *testing.T) {
 			case 0:
 				return "transfer everything"
 			case 1, 2:
-				return bank.Deposit(teller, account(r), r.Int64N(100))
+				return bank.DepositWithSerial(teller, account(r), r.Int64N(100), r.Uint64N(200))
 			}
 			return bank.Transfer(account(r), account(r), r.Int64N(100))
 		},
 	})
 }
 
+func snapshotOf(t *testing.T, s member.Store) string {
+	require.NoError(t, s.Commit("mark"))
+	v, err := s.View()
+	require.NoError(t, err)
+	defer v.Close()
+	var written strings.Builder
+	require.NoError(t, v.WriteSnapshot(&written))
+	return written.String()
+}
+
+// TestStore reaches neither format 1 nor a full list of serials.
+func TestDepositsAgreeWithTheBankInMemory(t *testing.T) {
+	teller := bank.TellerKey(1)
+	public := teller.Public().(ed25519.PublicKey)
+	var nearlyFull strings.Builder
+	nearlyFull.WriteString(bank.New(public).Snapshot())
+	fmt.Fprintf(&nearlyFull, " #..%024x", 2)
+	for i := range bank.MaxSerials - 2 {
+		fmt.Fprintf(&nearlyFull, " #%024x", 10+2*i)
+	}
+
+	for _, initial := range []string{bank.New(public, bank.WithoutSerials()).Snapshot(), nearlyFull.String()} {
+		want := bank.Upgradable{Bank: new(bank.Bank)}
+		require.NoError(t, want.Restore(initial))
+		opened, err := openStore(t.TempDir())
+		require.NoError(t, err)
+		s := opened.(*store)
+		require.NoError(t, s.RestoreFrom(strings.NewReader(initial)))
+
+		r := rand.New(rand.NewPCG(1, 1))
+		for _, version := range []uint64{1, 2} {
+			s.Begin(version)
+			want.Begin(version)
+			for i := range uint64(30) {
+				deposit := bank.DepositWithSerial(teller, "a", 1, i+r.Uint64N(10))
+				if i%5 == 0 {
+					deposit = bank.DepositWithoutSerial(teller, "a", 1)
+				}
+				require.Equal(t, want.Read(deposit), s.Read(deposit))
+				require.Equal(t, want.Apply(deposit), s.Apply(deposit))
+			}
+			require.True(t, want.Snapshot() == snapshotOf(t, s), "the snapshots differ")
+		}
+		require.NoError(t, s.Close())
+	}
+}
+
 func TestRestoreRefusesInvalidSnapshots(t *testing.T) {
 	header := new(bank.Bank).Snapshot()
-	invalid := []string{"", "kv 1", "bank 1 short", header + " a", header + " a=-1", header + " a=1 a=2"}
+	invalid := []string{"", "kv 1", "bank 1 short", header + " a", header + " a=-1", header + " a=1 a=2",
+		header + " #1", header + " #..1", header + " a=1 #" + strings.Repeat("1", 24)}
 	for _, snapshot := range invalid {
 		s, err := openStore(t.TempDir())
 		require.NoError(t, err)
@@ -71,14 +122,7 @@ func TestRestoreSpansSeveralTransactions(t *testing.T) {
 	require.NoError(t, err)
 	defer s.Close()
 	require.NoError(t, s.RestoreFrom(strings.NewReader(snapshot.String())))
-	require.NoError(t, s.Commit("mark"))
-
-	v, err := s.View()
-	require.NoError(t, err)
-	defer v.Close()
-	var written strings.Builder
-	require.NoError(t, v.WriteSnapshot(&written))
-	require.True(t, written.String() == snapshot.String(), "the snapshots differ")
+	require.True(t, snapshotOf(t, s) == snapshot.String(), "the snapshots differ")
 }
 
 func TestLongDamagedFiles(t *testing.T) {

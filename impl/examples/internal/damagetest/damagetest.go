@@ -97,7 +97,7 @@ func (c *cluster) start(id paxos.NodeID) (err error) {
 			return watchedStore{s, reader, c}, err
 		}
 	case 2:
-		o.Join, o.Bootstrap, o.Restore = false, true, c.Restore
+		o.Join, o.Bootstrap, o.Restore, o.RestoreVersion = false, true, c.Restore, 1
 	}
 	c.members[id], err = member.Start(o)
 	return err
