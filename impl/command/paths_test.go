@@ -31,7 +31,7 @@ func TestPathsLeaveALinkAsForTheKernel(t *testing.T) {
 	stop()
 	for _, args := range [][]string{
 		{"inspect", parent + "/data/N1"},
-		{"salvage", "--to", parent + "/salvaged", parent + "/data/N1"},
+		{"salvage", "--perhaps", "--to", parent + "/salvaged", parent + "/data/N1"},
 	} {
 		code, _, stderr := cluster(t, args...)
 		assert.Zero(t, code, stderr)
