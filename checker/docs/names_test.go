@@ -27,8 +27,7 @@ var (
 var foreignNames = []string{
 	"currentTerm", "leaderCommit", // Raft
 	"OneActiveLeader", "AcceptedWasAsked", // examples of a user's properties
-	"sort.Search",     // the standard library, whose package a type of ours hides
-	"Digest.AddValue", // release 2
+	"sort.Search", // the standard library, whose package a type of ours hides
 }
 
 // A nameIndex has the names of the source. Types of the same name share one scope.

@@ -106,7 +106,8 @@ func (e *exploration) run(ctx context.Context, w io.Writer, p *plan, o space.Opt
 func (e *exploration) search(ctx context.Context, w io.Writer, o space.Options, budget func(int) int) (err error) {
 	p := e.protocol
 	o.Quiet = true
-	// Release 4 did not check what reads return, so its visited states cannot be trusted.
+	// The reads of a checkpoint with the former identity were not checked, so its visited states
+	// cannot be trusted.
 	o.FormerIdentity = fmt.Sprintf("%s size=%d before=%q actions=%q ignore=%q raft=%t", p.Name, p.Size, p.before,
 		p.actions, p.Ignore, p.Raft)
 	o.Identity = fmt.Sprintf("%s tcp=%t workload=%q", o.FormerIdentity, p.TCP, p.Workload)

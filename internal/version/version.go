@@ -14,7 +14,7 @@ import (
 // release.
 const Release = 17
 
-// Long returns what the programs print for --version, such as "0123456 (release 5)".
+// Long returns what the programs print for --version: the build, and the number of the release.
 func Long() string { return fmt.Sprintf("%s (release %d)", String(), Release) }
 
 // override takes precedence over the build information. Builds outside a Git checkout can set it:

@@ -70,7 +70,7 @@ func TestConfirmationHoldsUntilTheRunChanges(t *testing.T) {
 
 // Release 14 has printed these digests. Since then, a node that crashed during its own ballot
 // campaigns late, which changes only the run in which N3 keeps restarting.
-func TestConfirmationOfRelease14HoldsOnlyForTheSameRun(t *testing.T) {
+func TestStoredConfirmationHoldsOnlyForTheSameRun(t *testing.T) {
 	testenv.Compatibility(t)
 	const schedule = "schedule 1\nmachine kv\nnodes 3\nclients 1\noperations 1\ncheckpoint 0\nwindow 0\nseed 0\n" +
 		"probe 1\nstage delay=10ms write=N1 for=3s\nstage delay=10ms campaign=N3 for=1s\n" +
