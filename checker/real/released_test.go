@@ -137,6 +137,38 @@ func TestReleasedData(t *testing.T) {
 	}
 }
 
+// TestStoredDataInOldForms opens directories that have log format 4, session protocol 1 or a guard
+// file. Nodes of c3de2df7 write these, although that release has newer forms.
+func TestStoredDataInOldForms(t *testing.T) {
+	for name, test := range map[string]struct {
+		nodes   []string // the arguments of each node that runs
+		queries map[string]string
+	}{
+		"protocol-1": {[]string{"N1", "N2", "N3 --join"}, map[string]string{"get y": "ok 2"}},
+		"guard":      {[]string{"N1", "N3"}, map[string]string{"get y": "ok 2"}}, // The majority needs the vote of N3.
+		"waiting":    {nodes: []string{"N1 --bootstrap", "N2 --join", "N3 --join"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := extract(t, "c3de2df7/"+name)
+			s.moveToFreePorts()
+			for _, args := range test.nodes {
+				s.start("serve", strings.Fields("--node "+args)...)
+			}
+			s.run("execute", "put new 1")
+			assert.Equal(t, "ok 1\n", s.run("execute", "get new"))
+			for query, output := range test.queries {
+				assert.Equal(t, output+"\n", s.run("execute", query), query)
+			}
+			await.Until(t, "session protocol 2 and a cluster ID at all nodes", func() bool {
+				output, _ := s.Command(t.Context(), "status", "--json") // It fails until a node responds.
+				return len(regexp.MustCompile(`"session_protocol": ?2`).FindAllString(output, -1)) == len(test.nodes) &&
+					len(regexp.MustCompile(`"cluster_id": ?"\w`).FindAllString(output, -1)) >= len(test.nodes)
+			})
+		})
+	}
+}
+
 // extract extracts a sample into a temporary directory.
 func extract(t *testing.T, name string) *sample {
 	file, err := os.Open(filepath.Join("testdata", name+".tar.bz2"))
