@@ -184,28 +184,15 @@ func startIn(namespace *netns.Namespace, process *exec.Cmd) error {
 	return namespace.Start(process)
 }
 
-// hasInit reports whether Program has the command "init", which releases before 5 lack.
-func (c *Cluster) hasInit(ctx context.Context) bool {
-	help, _ := c.Command(ctx, "--help") // A broken program fails at its next use.
-	return strings.Contains(help, "cluster init")
-}
-
 // bootstrap starts all nodes for the first time, creates the cluster, and waits until they vote.
 func (c *Cluster) bootstrap(ctx context.Context) error {
-	hasInit := c.hasInit(ctx)
-	for i, n := range c.Nodes {
-		flag := "--join"
-		if i == 0 && !hasInit {
-			flag = "--found"
-		}
-		if err := n.Start(flag); err != nil {
+	for _, n := range c.Nodes {
+		if err := n.Start("--join"); err != nil {
 			return err
 		}
 	}
-	if hasInit {
-		if _, err := c.Command(ctx, "init", "--timeout", waitTimeout.String()); err != nil {
-			return fmt.Errorf("cluster init: %w", err)
-		}
+	if _, err := c.Command(ctx, "init", "--timeout", waitTimeout.String()); err != nil {
+		return fmt.Errorf("cluster init: %w", err)
 	}
 	return c.await(ctx, "all nodes to vote", func(all []*member.Status) bool { return stable(all) && converged(all) })
 }

@@ -81,9 +81,6 @@ func (s *script) command(args ...string) func() error {
 func (s *script) startNodes() error {
 	commands := []string{"cluster serve --node N1 --join", "cluster serve --node N2 --join",
 		"cluster serve --node N3 --join", "cluster init"}
-	if !s.hasInit(s.ctx) {
-		commands[0], commands = "cluster serve --node N1 --found", commands[:3]
-	}
 	s.announce("Three nodes start, each a process with its own data directory, and form a cluster.", commands...)
 	if err := s.bootstrap(s.ctx); err != nil {
 		return err

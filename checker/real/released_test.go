@@ -169,6 +169,26 @@ func TestStoredDataInOldForms(t *testing.T) {
 	}
 }
 
+// A configuration is stored data too.
+func TestReleasedConfigurations(t *testing.T) {
+	paths, err := filepath.Glob("testdata/*/*.toml")
+	require.NoError(t, err)
+	require.NotEmpty(t, paths)
+	for _, path := range paths {
+		t.Run(path, func(t *testing.T) {
+			t.Parallel()
+			s := &sample{t: t, Cluster: &Cluster{Dir: t.TempDir(), Program: binary(t, "cluster")}}
+			config, err := os.ReadFile(path)
+			require.NoError(t, err)
+			require.NoError(t, os.WriteFile(s.configPath(), config, 0o600))
+			s.moveToFreePorts()
+			_, _ = s.Command(t.Context(), "keys") // It fails if the configuration needs none.
+			_, err = s.Command(t.Context(), "serve", "--node", "N1", "--join", "--until-eof")
+			require.NoError(t, err)
+		})
+	}
+}
+
 // extract extracts a sample into a temporary directory.
 func extract(t *testing.T, name string) *sample {
 	file, err := os.Open(filepath.Join("testdata", name+".tar.bz2"))

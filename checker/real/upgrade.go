@@ -35,8 +35,7 @@ const (
 type upgrade struct {
 	script
 	newBinary    string
-	learner      *Node           // not among the Nodes; nil if the old binary has no learners
-	oldProtocol  int             // the session protocol of the old binary
+	learner      *Node           // not among the Nodes
 	uniformStall time.Duration   // the longest failover while all nodes ran the same binary
 	mixedStall   time.Duration   // the longest failover while they did not
 	takeovers    map[string]bool // the versions that have won an election with a voter of the other one
@@ -45,10 +44,9 @@ type upgrade struct {
 
 // Upgrade replaces Program with another binary on one node after another, under load, and explains
 // each step. Every node is upgraded, rolled back and upgraded again. Leaders are killed between the
-// steps, so that each version takes over from the other. Unless the upgrade has changed the session
-// protocol, the whole cluster then returns to the old binary and is upgraded once more. Finally a
-// node starts on the directory of another cluster, and the old binary restores a snapshot. The
-// nodes are stopped afterwards.
+// steps, so that each version takes over from the other. The whole cluster then returns to the
+// old binary and is upgraded once more. Finally a node starts on the directory of another cluster,
+// and the old binary restores a snapshot. The nodes are stopped afterwards.
 func (c *Cluster) Upgrade(ctx context.Context, out io.Writer, program string, clients int) error {
 	u := &upgrade{script: script{Cluster: c, ctx: ctx, out: out, clients: clients}, newBinary: program,
 		takeovers: map[string]bool{}, excessive: map[string]int{}}
@@ -60,19 +58,16 @@ func (c *Cluster) Upgrade(ctx context.Context, out io.Writer, program string, cl
 		}
 		others := slices.DeleteFunc(slices.Clone(c.Nodes), func(n *Node) bool { return n == a })
 		b, last = others[0], others[1]
-		return u.awaitEach(ctx, "the session protocol", func(s *member.Status) bool {
-			u.oldProtocol = max(u.oldProtocol, s.SessionProtocol)
-			return true
-		})
+		return nil
 	}
 	if err := u.run(u.startNodesWithLargeState, u.startClients, u.addLearner, u.killEachLeader, chooseOrder,
 		func() error { return u.switchBinaries(a, a, a) }, u.killEachLeader,
 		func() error { return u.switchBinaries(b, a, b, b, a) }, u.killEachLeader,
 		// One node stays old while the last one is rolled back, because that needs a mixed cluster.
-		func() error { return u.switchBinaries(a, last, last, last, a) }, u.awaitNewFormats, u.killEachLeader,
-		func() error { return u.rollBackCompletely(b, last, a) }, u.stopLearner,
+		func() error { return u.switchBinaries(a, last, last, last, a) }, u.killEachLeader,
+		func() error { return u.switchBinaries(b, last, a, b, last, a) }, u.stopLearner,
 		func() error { return u.startForeignDirectory(last) },
-		u.restoreWithOldBinary, u.shutDown, u.startOldBinaryOnNewData,
+		u.restoreWithOldBinary, u.shutDown,
 	); err != nil {
 		return err
 	}
@@ -97,9 +92,6 @@ func (u *upgrade) startNodesWithLargeState() error {
 }
 
 func (u *upgrade) addLearner() (err error) {
-	if !u.hasInit(u.ctx) { // Both came with release 5.
-		return nil
-	}
 	u.announce("A learner is added. It follows each member to its new binary.")
 	if u.learner, _, err = u.add("learner"); err != nil {
 		return err
@@ -172,10 +164,8 @@ func (u *upgrade) switchBinaries(nodes ...*Node) error {
 		if _, err := u.checkStall("a restart", stall); err != nil {
 			return err
 		}
-		if u.learner != nil {
-			if err := cmp.Or(u.learner.checkRunning(), u.restartLearner(binary)); err != nil {
-				return err
-			}
+		if err := cmp.Or(u.learner.checkRunning(), u.restartLearner(binary)); err != nil {
+			return err
 		}
 		// Each binary must write enough to leave both a checkpoint and a log for the other one.
 		if err := inOrder(u.readAtEachNode, func() error { return u.load.awaitResponses(u.ctx, 300) }); err != nil {
@@ -296,29 +286,6 @@ func (u *upgrade) failOverDuringLargeCommands() error {
 	return nil
 }
 
-// awaitNewFormats waits for the switch that a cluster makes once all of its nodes run the new
-// binary.
-func (u *upgrade) awaitNewFormats() error {
-	u.announce("All nodes run the new binary, so they have the latest session protocol and a cluster ID.")
-	return u.await(u.ctx, "session protocol 2 and one cluster ID", func(all []*member.Status) bool {
-		return !slices.ContainsFunc(all, func(s *member.Status) bool {
-			return s == nil || s.SessionProtocol < 2 || s.ClusterID == "" || s.ClusterID != all[0].ClusterID
-		})
-	})
-}
-
-// changesProtocol reports whether the old binary lacks the new session protocol.
-func (u *upgrade) changesProtocol() bool { return u.oldProtocol < 2 }
-
-// rollBackCompletely returns all nodes to the old binary, if that is possible, and upgrades them
-// again.
-func (u *upgrade) rollBackCompletely(nodes ...*Node) error {
-	if u.changesProtocol() {
-		return nil
-	}
-	return u.switchBinaries(slices.Concat(nodes, nodes)...)
-}
-
 // startForeignDirectory runs a node on a data directory that the old binary has written for another
 // cluster with the same name and members. Neither side may accept anything from the other.
 func (u *upgrade) startForeignDirectory(n *Node) error {
@@ -333,12 +300,6 @@ func (u *upgrade) startForeignDirectory(n *Node) error {
 		return err
 	}
 	defer foreign.Close()
-	if u.changesProtocol() { // The old binary's clusters have no ID.
-		foreign.Program = u.newBinary
-		for _, n := range foreign.Nodes {
-			n.binary = u.newBinary
-		}
-	}
 	if err := foreign.bootstrap(u.ctx); err != nil {
 		return err
 	}
@@ -424,25 +385,5 @@ func (u *upgrade) restoreWithOldBinary() error {
 		return errors.New("the restored cluster has different balances")
 	}
 	u.printf("All %d balances are equal.", len(strings.Fields(got)[3:]))
-	return nil
-}
-
-// startOldBinaryOnNewData checks that a rollback that comes too late does no harm.
-func (u *upgrade) startOldBinaryOnNewData() error {
-	if !u.changesProtocol() {
-		return nil
-	}
-	n := u.Nodes[0]
-	u.announce("It is too late to roll "+n.Name+" back in place.", u.Program+" serve --node "+n.Name)
-	_, refusal := u.Command(u.ctx, "serve", "--node", n.Name, "--until-eof")
-	if refusal == nil {
-		return errors.New("the old binary accepted a data directory with the new session protocol")
-	}
-	u.printf("%v", refusal)
-	upgraded := Cluster{Dir: u.Dir, Program: u.newBinary}
-	if _, err := upgraded.Command(u.ctx, "serve", "--node", n.Name, "--until-eof"); err != nil {
-		return fmt.Errorf("the old binary has damaged the data directory: %w", err)
-	}
-	u.printf("The new binary still opens the data directory.")
 	return nil
 }

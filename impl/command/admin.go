@@ -112,7 +112,7 @@ member. A learner is not a member, so just stop it.`,
 }
 
 // checkQuorumWithout returns an error if too few of the other members are running and voting. The
-// server checks this too, but servers of earlier releases do not.
+// server checks this too, but this check knows the status of every node.
 func checkQuorumWithout(reports []report, removed paxos.Address) error {
 	reports = ofMainCluster(reports)
 	others := slices.DeleteFunc(slices.Clone(latest(reports).Members), func(a paxos.Address) bool { return a == removed })

@@ -84,9 +84,7 @@ func fetchReports(ctx context.Context, c *config, client *httpapi.Client, absent
 					received.Self, received.Cluster)
 				return
 			}
-			status := httpapi.StatusOf(received.Status) // Earlier releases omit some derived fields.
-			status.BinaryVersion, status.Unready = received.BinaryVersion, cmp.Or(received.Unready, status.Unready)
-			reports[i].Status = &status
+			reports[i].Status = &received
 		})
 	}
 	wg.Wait()

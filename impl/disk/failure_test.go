@@ -111,28 +111,6 @@ func TestReplacementByACopyBreaksTheLog(t *testing.T) {
 	}
 }
 
-// The old format stores no decision, and must not lose the vote that one has replaced.
-func TestLatestSurvivesADecisionInTheOldFormat(t *testing.T) {
-	for _, slot := range []paxos.Slot{1, 7} {
-		files := new(Memory)
-		log := must(CreateAged(files, node))
-		log.Append(vote(slot))
-		require.NoError(t, log.Sync())
-		require.Equal(t, slot, log.Latest())
-
-		decision := paxos.Vote{Proposal: paxos.NoopProposal}
-		log.Append([]paxos.Write{paxos.Voted{Slot: slot, Vote: decision, Decided: slot + 1}})
-		log.Rotate()
-		require.NoError(t, log.Close())
-		votes := log.Durable().Accepted
-		held, _ := votes.Get(slot)
-		require.Equal(t, decision, held, "Renew would store the vote as the decision")
-		log = must(Open(files, node))
-		require.Equal(t, slot, log.Latest())
-		require.NoError(t, log.Close())
-	}
-}
-
 func TestUnknownFateOfAFileDoesNotStopTheNode(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "N1")
 	log := must(Create(Dir(dir), node))

@@ -25,10 +25,9 @@ func goldenSteps(version int) [][]paxos.Write {
 		Machine: "änne 5", Sessions: paxos.Sessions{{ClientID: 8, Seq: 2, Slot: 3, Output: "ok"}},
 		Voters: paxos.Voters{{Address: 2, Disk: 5}},
 	}
-	if version >= 3 { // members can be added and removed, and replace their disks
-		state.Voters = append(state.Voters, paxos.Voter{Address: 2, Disk: 6, From: 300}, paxos.Voter{Address: 3},
-			paxos.Voter{Address: 3, From: 9})
-	}
+	// Members can be added and removed, and replace their disks.
+	state.Voters = append(state.Voters, paxos.Voter{Address: 2, Disk: 6, From: 300}, paxos.Voter{Address: 3},
+		paxos.Voter{Address: 3, From: 9})
 	command := paxos.Proposal{Caller: 2, ClientID: 8, Seq: 3, Input: "deposit 5 to änne"}
 	steps := [][]paxos.Write{
 		{paxos.Checkpointed{Slot: 4, First: 2, State: state}},
@@ -49,22 +48,14 @@ func TestGolden(t *testing.T) {
 		folder  string
 		version int
 		stored  bool // the snapshot has its own file
-	}{{"v1", 1, false}, {"v2", 2, false}, {"v3", 3, false}, {"v4", 4, false}, {"v4-state", 4, true}, {"v5", 5, false},
+	}{{"v4", 4, false}, {"v4-state", 4, true}, {"v5", 5, false},
 		{"v5-state", 5, true}, {"v5-head", 5, false}, {"v5-state-head", 5, true}} {
 		t.Run(golden.folder, func(t *testing.T) {
 			folder := filepath.Join("testdata", golden.folder)
 			if golden.version == Version && strings.HasSuffix(folder, "-head") { // the others lack flagHasHead
 				compareGolden(t, folder, golden.stored)
 			}
-			old := &Memory{}
-			paths, err := filepath.Glob(filepath.Join(folder, "[^.]*"))
-			require.NoError(t, err)
-			for _, path := range paths {
-				bytes, err := os.ReadFile(path)
-				require.NoError(t, err)
-				old.files = append(old.files, &memoryFile{name: filepath.Base(path), bytes: bytes})
-			}
-			log, err := Open(old, node)
+			log, err := Open(readGolden(t, folder), node)
 			require.NoError(t, err)
 			want := paxos.Durable{Disk: node.Disk}
 			for _, w := range slices.Concat(goldenSteps(golden.version)...) {
@@ -108,54 +99,57 @@ func compareGolden(t *testing.T, folder string, stored bool) {
 	}
 }
 
-// TestOldFormatIsKeptUntilRenew appends to a log of release 2. Until Renew, that release must
-// be able to read it, so the log omits the data that the release does not know.
-func TestOldFormatIsKeptUntilRenew(t *testing.T) {
-	t.Run("few votes", testOldFormatIsKeptUntilRenew)
-	t.Run("votes that stay in their segments", func(t *testing.T) {
-		setLarge(t, 1)
-		testOldFormatIsKeptUntilRenew(t)
-	})
+func readGolden(t *testing.T, folder string) *Memory {
+	files := &Memory{}
+	paths, err := filepath.Glob(filepath.Join(folder, "[^.]*"))
+	require.NoError(t, err)
+	for _, path := range paths {
+		files.files = append(files.files, &memoryFile{name: filepath.Base(path), bytes: must(os.ReadFile(path))})
+	}
+	return files
 }
 
-func testOldFormatIsKeptUntilRenew(t *testing.T) {
-	files := &Memory{}
-	bytes, err := os.ReadFile("testdata/v4/log-2")
-	require.NoError(t, err)
-	files.files = append(files.files, &memoryFile{name: "log-2", bytes: bytes})
-	log, err := Open(files, node)
-	require.NoError(t, err)
-	want := log.Durable()
-	vote := paxos.Vote{BallotNum: paxos.Ballot{N: 4, Leader: 1},
-		Proposal: paxos.Proposal{Caller: 1, ClientID: 9, Seq: 1}}
-	learned := paxos.Voted{Slot: 7, Vote: paxos.Vote{Proposal: vote.Proposal}, Decided: 8}
+// Format 4 stores no decisions, so a log that kept it would forget them at each restart.
+func TestStartConvertsFormat4(t *testing.T) {
+	for _, folder := range []string{"v4", "v4-state"} {
+		for _, limit := range []int{large, 1} { // With 1, votes stay in their segments.
+			t.Run(fmt.Sprint(folder, "/", limit), func(t *testing.T) {
+				setLarge(t, limit)
+				files := readGolden(t, filepath.Join("testdata", folder))
+				log := must(Open(files, node))
+				versions := must(files.Read(segmentName(log.number)))[headerSize:][:2]
+				require.Equal(t, []byte{5, 4}, versions)
 
-	open := func(aged bool, version string) {
-		t.Helper()
-		latest := log.Latest()
-		require.NoError(t, log.Close())
-		name := segmentName(log.number)
-		content, _, ok := (&segment{bytes: must(files.Read(name))}).record(0)
-		require.True(t, ok)
-		require.Equal(t, version, fmt.Sprint(content[:2]))
-		log, err = Open(files, node)
-		require.NoError(t, err)
-		require.Equal(t, aged, log.Aged())
-		require.Equal(t, latest, log.Latest(), "others refuse a disk that has gone back")
-		requireDurable(t, want, log.Durable())
+				decision := paxos.Voted{Slot: 6, Vote: paxos.Vote{Proposal: paxos.NoopProposal}, Decided: 7}
+				log.Append([]paxos.Write{decision})
+				require.NoError(t, log.Close())
+				want := paxos.Durable{Disk: node.Disk}
+				for _, w := range append(slices.Concat(goldenSteps(4)...), decision) {
+					want.Apply(w)
+				}
+				log = must(Open(files, node))
+				requireDurable(t, want, log.Durable())
+				require.EqualValues(t, 6, log.Latest())
+			})
+		}
 	}
-	log.Append([]paxos.Write{paxos.Voted{Slot: 6, Vote: vote, Decided: 6}, learned})
-	require.NoError(t, log.Sync())
-	want.Apply(paxos.Voted{Slot: 6, Vote: vote})
-	open(true, "[4 3]")
-	next := paxos.Voted{Slot: 8, Vote: vote, Decided: 8}
-	log.Append([]paxos.Write{learned, next})
-	require.NoError(t, log.Sync())
-	log.Renew()
-	require.NoError(t, log.Sync())
-	want.Apply(learned)
-	want.Apply(next)
-	open(false, "[5 4]")
+}
+
+func TestGuardFileIsNoSegment(t *testing.T) {
+	files := readGolden(t, "testdata/v5-head")
+	files.files = append(files.files, &memoryFile{name: "log-18446744073709551615", bytes: []byte("guard")})
+	require.Empty(t, must(Inspect(files)).Damage)
+	log := must(Open(files, node))
+	require.EqualValues(t, 5, log.Latest())
+	require.NoError(t, log.clean())
+	require.NotContains(t, must(files.List()), guardName)
+}
+
+func TestFormatsThatNoReleaseWroteAreRefused(t *testing.T) {
+	for _, versions := range [][]byte{{3, 3}, {4, 2}} {
+		_, err := readStart(versions)
+		require.ErrorContains(t, err, "is not supported: the oldest is 4.3", versions)
+	}
 }
 
 func must[T any](value T, err error) T {

@@ -12,7 +12,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 
@@ -181,17 +180,12 @@ type sequence struct {
 
 	// The model has the texts of snapshots, and never references.
 	current, synced     paxos.Durable
-	aged, syncedAged    bool
 	dirty, checkpointed bool // since the last Sync
 	rotates             bool // the next Sync begins a segment
 	latest              paxos.Slot
-	lastNewVote         uint64 // the Seq of the last vote that was written while the format was not the old one
 	segment             uint64
 	lastVotes           map[uint64]paxos.Slot // the highest slot that each segment may have a vote in
 	appendedAt          map[uint64]position   // where the log ended when each vote was appended, by its Seq
-
-	learner   bool       // the disk has no vote yet
-	votesFrom paxos.Slot // checkpoints from this slot on record its vote
 
 	ballot  paxos.Ballot
 	decided paxos.Slot
@@ -230,22 +224,14 @@ func newSequence(t *testing.T, seed uint64) *sequence {
 			return nil
 		}
 	}
-	s.keep, s.zeros, s.aged = s.IntN(2) == 0, s.IntN(2) == 0, s.IntN(4) == 0
-	if s.aged {
-		s.log = must(CreateAged(s.files, node))
-	} else {
-		s.log = must(Create(s.files, node))
-	}
+	s.keep, s.zeros = s.IntN(2) == 0, s.IntN(2) == 0
+	s.log = must(Create(s.files, node))
 	if dir, isReal := s.files.Files.(Dir); isReal {
 		parent := filepath.Dir(string(dir))
 		require.GreaterOrEqual(t, len(s.files.dirSyncs), 4, "two new directories and two renames must be synced")
 		require.Subset(t, s.files.dirSyncs, []string{string(dir), parent, filepath.Dir(parent)})
 	}
-	s.synced, s.syncedAged, s.segment = s.current, s.aged, 1
-	if s.learner = s.IntN(2) == 0; s.learner {
-		s.checkpoint()
-		s.sync()
-	}
+	s.synced, s.segment = s.current, 1
 	return s
 }
 
@@ -278,9 +264,6 @@ func (s *sequence) step() {
 	case choice < 91:
 		s.log.Rotate()
 		s.rotates = true
-	case choice < 92 && s.aged:
-		s.log.Renew()
-		s.aged, s.rotates = false, true
 	case choice < 95:
 		s.restart()
 	default:
@@ -288,19 +271,13 @@ func (s *sequence) step() {
 		s.continueReading(true)
 		s.damageCopy(false)
 	}
-	require.Equal(s, fmt.Sprint(s.dirty, s.aged, s.latest, s.segment, s.files.appended),
-		fmt.Sprint(s.log.Unsynced() > 0, s.log.Aged(), s.log.Latest(), s.log.Segment(), s.log.Size()))
+	require.Equal(s, fmt.Sprint(s.dirty, s.latest, s.segment, s.files.appended),
+		fmt.Sprint(s.log.Unsynced() > 0, s.log.Latest(), s.log.Segment(), s.log.Size()))
 }
 
 // nextWrite returns a write as a node makes them: a slot's proposal may change until it is decided.
 func (s *sequence) nextWrite() paxos.Write {
 	switch choice := s.IntN(12); {
-	case s.learner && choice == 0:
-		s.decided++
-		s.learner, s.votesFrom = false, s.decided
-		request := paxos.Proposal{Caller: node.Address, Disk: node.Disk}
-		return paxos.Voted{Slot: s.decided - 1, Vote: paxos.Vote{Proposal: request}, Decided: s.decided}
-	case s.learner:
 	case choice == 0:
 		s.ballot.N++
 		return paxos.Promised{BallotNum: s.ballot}
@@ -319,7 +296,7 @@ func (s *sequence) nextWrite() paxos.Write {
 	}
 	v := paxos.Voted{Slot: s.decided + paxos.Slot(s.IntN(3)), Decided: s.decided, Vote: paxos.Vote{BallotNum: s.ballot,
 		Proposal: paxos.Proposal{Caller: 1, ClientID: 1, Seq: uint64(s.counter), Input: input}}}
-	if s.learner || s.IntN(6) == 0 && !(s.aged && s.current.Accepted.Has(s.decided)) {
+	if s.IntN(6) == 0 {
 		v.Slot, v.Vote.BallotNum, v.Decided = s.decided, paxos.NullBallot, s.decided+1
 		s.decided++
 	}
@@ -336,47 +313,7 @@ func (s *sequence) append(w paxos.Write) {
 		w, s.checkpointed, s.rotates = c, true, true
 	}
 	s.current.Apply(w)
-	if isLearnerAtCheckpoint(s.current) {
-		s.lastNewVote = uint64(s.counter)
-	}
 	s.dirty = true
-	s.rotates = s.rotates || hasUnrecordedVote(s.current) && !hasUnrecordedVote(s.synced)
-}
-
-// isLearnerAtCheckpoint and hasUnrecordedVote rely on the voters that sequence.checkpoint writes.
-func isLearnerAtCheckpoint(d paxos.Durable) bool { return len(d.State.Voters) == 1 }
-
-func hasUnrecordedVote(d paxos.Durable) bool {
-	for _, vote := range d.Accepted.All() {
-		if vote.Proposal.Disk != 0 {
-			return isLearnerAtCheckpoint(d)
-		}
-	}
-	return false
-}
-
-// admitsOlderRelease reads a directory as releases up to 5 do: they open the segment with the
-// highest number, and those that it refers to.
-func (s *sequence) admitsOlderRelease() bool {
-	files := s.files.Files
-	var newest uint64
-	for _, name := range must(files.List()) {
-		if n, err := strconv.ParseUint(strings.TrimPrefix(name, segmentPrefix), 10, 64); err == nil {
-			newest = max(newest, n)
-		}
-	}
-	c, _, err := (&segment{bytes: must(files.Read(segmentName(newest)))}).start()
-	if err != nil {
-		require.ErrorContains(s, err, "a newer program wrote it")
-		return false
-	}
-
-	formatOf := func(number uint64) byte { return must(files.Read(segmentName(number)))[headerSize] }
-	require.Equal(s, c.aged && !isLearnerAtCheckpoint(c.durable), formatOf(newest) == before)
-	for _, p := range c.earlier {
-		require.Equal(s, formatOf(newest), formatOf(p.number))
-	}
-	return true
 }
 
 func (s *sequence) textOf(machine string) string {
@@ -507,9 +444,6 @@ func (s *sequence) checkpoint() {
 	first := max(s.current.First, next.slot-min(next.slot-1, window), 1)
 
 	state := paxos.State{Machine: next.machine, Voters: paxos.Voters{{Address: 1, Disk: 1}}}
-	if !s.learner && next.slot >= s.votesFrom {
-		state.Voters.Put(node.Address, node.Disk)
-	}
 	s.append(paxos.Checkpointed{Slot: next.slot, First: first, State: state, Retained: s.IntN(4) > 0})
 }
 
@@ -530,28 +464,11 @@ func (s *sequence) readState(machine string) {
 	}
 }
 
-// recoverable returns what a directory holds of d. The old format has no decisions.
-func recoverable(d paxos.Durable, aged bool) paxos.Durable {
-	if aged && !isLearnerAtCheckpoint(d) {
-		d.Decided, d.Retained = 0, false
-		all := d.Accepted
-		for slot, vote := range all.All() {
-			if vote.BallotNum == paxos.NullBallot {
-				d.Accepted.Take(slot)
-			}
-		}
-	}
-	return d
-}
-
 func isSame(a, b paxos.Durable) bool {
 	return a.Retained == b.Retained && bytes.Equal(wire.AppendDurable(nil, &a), wire.AppendDurable(nil, &b))
 }
 
 func (s *sequence) sync() {
-	if guardChanges := hasUnrecordedVote(s.current) != hasUnrecordedVote(s.synced); guardChanges && s.IntN(2) == 0 {
-		s.files.left = s.IntN(8)
-	}
 	failures, segments := s.files.failures, len(s.log.earlier)+1
 	err := s.log.Sync()
 	if s.files.failures > failures {
@@ -567,7 +484,7 @@ func (s *sequence) sync() {
 	}
 	require.NoError(s, errors.Join(err, s.log.Check()))
 	rotated := s.rotates
-	if rotated && !s.syncedAged && segments <= 2 { // more may hold mostly obsolete snapshots
+	if rotated && segments <= 2 { // more may hold mostly obsolete snapshots
 		s.checkNothingCopied()
 	}
 	s.markSynced()
@@ -627,14 +544,9 @@ func (s *sequence) markSynced() {
 	if s.checkpointed {
 		s.files.appended = 0
 	}
-	s.synced, s.syncedAged, s.dirty, s.checkpointed, s.rotates = s.current, s.aged, false, false, false
+	s.synced, s.dirty, s.checkpointed, s.rotates = s.current, false, false, false
 	s.latest = max(s.latest, s.current.First)
-	for slot, vote := range s.current.Accepted.All() {
-		isOldVote := vote.BallotNum != paxos.NullBallot && vote.Proposal.Seq > s.lastNewVote
-		if !s.aged || isOldVote {
-			s.latest = max(s.latest, slot)
-		}
-	}
+	s.latest = max(s.latest, s.current.Accepted.Last())
 	s.lastVotes[s.segment] = s.current.Accepted.Last()
 }
 
@@ -642,11 +554,10 @@ func (s *sequence) markSynced() {
 func (s *sequence) checkFiles() {
 	s.files.left = -1
 	require.NoError(s, s.log.Store(s.decided, "small"))
-	require.Equal(s, !hasUnrecordedVote(s.current), s.admitsOlderRelease())
 	states := 0
 	for _, name := range must(s.files.List()) {
 		var number uint64
-		if _, err := fmt.Sscanf(name, segmentPrefix+"%d", &number); err == nil && name != guardName {
+		if _, err := fmt.Sscanf(name, segmentPrefix+"%d", &number); err == nil {
 			require.True(s, number == s.segment || s.lastVotes[number] >= s.current.First, "%s is obsolete", name)
 		} else if strings.HasPrefix(name, statePrefix) {
 			states++
@@ -704,9 +615,6 @@ func (s *sequence) reopen(closed, uncertain bool) {
 		if f, ok := s.files.Files.(*fragile); ok {
 			s.files.Files = f.crash(s.Rand)
 		}
-		if hasUnrecordedVote(must(Inspect(s.files.Files)).Durable) {
-			require.False(s, s.admitsOlderRelease(), "an older release would forget promises and votes")
-		}
 		s.files.left, s.files.failures = s.IntN(40), 0
 		var err error
 		if s.log, err = open(s.files, node); s.files.failures > 0 {
@@ -722,12 +630,12 @@ func (s *sequence) reopen(closed, uncertain bool) {
 		require.NoError(s, r.Close())
 	}
 	d.State.Machine = s.textOf(d.State.Machine)
-	isOld := isSame(d, recoverable(s.synced, s.syncedAged)) && s.log.Aged() == s.syncedAged
-	isNew := isSame(d, recoverable(s.current, s.aged)) && s.log.Aged() == s.aged
+	isOld := isSame(d, s.synced)
+	isNew := isSame(d, s.current)
 	require.True(s, isOld || uncertain && isNew, "recovered %.300v, but synced %.300v", d, s.synced)
 	require.Greater(s, s.log.Segment(), s.segment)
 
-	s.current, s.aged, s.segment, s.stored, s.files.appended = d, s.log.Aged(), s.log.Segment(), nil, 0
+	s.current, s.segment, s.stored, s.files.appended = d, s.log.Segment(), nil, 0
 	s.checkpointed = false
 	for slot, vote := range d.Accepted.All() {
 		if slot >= d.Slot { // Size goes on with an estimate of the votes since the checkpoint.
@@ -735,11 +643,6 @@ func (s *sequence) reopen(closed, uncertain bool) {
 		}
 	}
 	s.rotates, s.decided = false, max(d.Decided, d.Slot, 1)
-	s.learner = isLearnerAtCheckpoint(d) && !hasUnrecordedVote(d)
-	s.lastNewVote = 0
-	if isLearnerAtCheckpoint(d) {
-		s.lastNewVote = uint64(s.counter)
-	}
 	s.markSynced()
 	s.checkFiles()
 	for _, other := range []Identity{{"other", node.Config, node.Address, node.Disk},
@@ -773,7 +676,7 @@ func (s *sequence) copyFiles(edit func(name string, contents []byte) []byte) *Me
 // damage. Unless the log is closed, the loss of its end looks like a torn write, and is left out.
 func (s *sequence) damageCopy(closed bool) {
 	names := must(s.files.Files.List())
-	victim, want := names[s.IntN(len(names))], recoverable(s.synced, s.syncedAged)
+	victim, want := names[s.IntN(len(names))], s.synced
 	intactTail := 0 // the bytes of the victim that follow a flipped bit
 	copied := s.copyFiles(func(name string, contents []byte) []byte {
 		used := len(bytes.TrimRight(contents, "\x00"))
@@ -837,6 +740,6 @@ func (s *sequence) interruptCopy() {
 	log, err := Open(copied, node)
 	require.Equal(s, err == nil, inspectErr == nil && len(report.Damage) == 0, "%v: Open returns %v", names, err)
 	if err == nil {
-		require.True(s, isSame(recoverable(s.synced, s.syncedAged), log.Durable()), "a copy of %v has lost data", names)
+		require.True(s, isSame(s.synced, log.Durable()), "a copy of %v has lost data", names)
 	}
 }

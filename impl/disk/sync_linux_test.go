@@ -40,7 +40,6 @@ func TestRealFilesAreSynced(t *testing.T) {
 				log.BeginFlush()()
 				durable(log.EndFlush())
 			}
-			durable(log.createGuard())
 			log.Append(vote(201))
 			durable(log.Close())
 		}

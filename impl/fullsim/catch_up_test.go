@@ -61,15 +61,6 @@ func TestNodesCatchUpAfterRandomFaultsOnBusyLinks(t *testing.T) {
 	require.Positive(t, judged, "no lag was judged")
 }
 
-// The leader cannot know what release 2 has received or whether it votes, and must still serve it.
-func TestLegacyPeersKeepWorkingOnASharedLink(t *testing.T) {
-	for _, f := range []Fault{{Kind: plan.Kill, Node: 2}, {Kind: plan.Kill, Node: 3}, {Kind: plan.Lose, Node: 3}} {
-		o := onBusyLinks(30, f.Kind, 2*time.Second)
-		o.OldFormat, o.Faults[0].Node, o.Load.For = true, f.Node, 10*time.Second
-		requirePasses(t, o)
-	}
-}
-
 func TestLaggingReplacementGetsNoAcceptUntilItHasItsVote(t *testing.T) {
 	o := onBusyLinks(70, plan.Lose, time.Second)
 	o.Load.For = 10 * time.Second

@@ -15,10 +15,10 @@ import (
 // Some events need a checkpoint at once. Afterwards, checkpoints must wait for their interval again.
 func TestCheckpointsWaitForTheirInterval(t *testing.T) {
 	const size, interval, settled = 1000, 50_000, 10 * time.Second
-	for _, kind := range []Kind{Kill, Lose, Leave, Upgrade, Stall, SnapshotError, Convert, MoveToStore} {
+	for _, kind := range []Kind{Kill, Lose, Leave, Upgrade, Stall, SnapshotError, MoveToStore} {
 		o := Options{Commands: 400, Largest: size, Seldom: 1, Pause: 100 * ms, CheckpointBytes: interval, Window: 1,
-			Versions: 2, OldFormat: kind == Convert,
-			Faults: []Fault{{At: time.Second, Kind: kind, Node: 3, For: 2 * time.Second}}}
+			Versions: 2,
+			Faults:   []Fault{{At: time.Second, Kind: kind, Node: 3, For: 2 * time.Second}}}
 		var commands int
 		checkpoints := map[paxos.Address]int{}
 		_, err := run(o, func(w *env.World) {

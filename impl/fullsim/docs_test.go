@@ -40,7 +40,7 @@ func source(t *testing.T, dir string) string {
 }
 
 // statedInComments lists the names in package member whose comments state their guarantees.
-var statedInComments = []string{"Bootstrap", "Remove", "Promote", "TransferLeadership", "HandOver", "Priority",
+var statedInComments = []string{"Bootstrap", "Remove", "Promote", "TransferLeadership", "Priority",
 	"WhileLeading", "Upgrade", "SalvageDisks", "Start", "Close", "Done", "Err", "Status", "Watch", "Window"}
 
 // TestGuaranteesPage holds docs/library/guarantees.md, the comments of package member and README.md

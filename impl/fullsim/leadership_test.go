@@ -50,7 +50,7 @@ func TestLeadershipTransferKeepsServing(t *testing.T) {
 				to := w.Nodes[(i+1)%3]
 				via := w.Nodes[i/3%3] // the leader, or another node
 				w.Go(func() {
-					results = append(results, via.Call("HandOver", env.Never, func(c *env.Call) error {
+					results = append(results, via.Call("TransferLeadership", env.Never, func(c *env.Call) error {
 						c.Target = to.ID
 						return c.Member.TransferLeadership(c.Context, to.ID)
 					}))

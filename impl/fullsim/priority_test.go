@@ -195,8 +195,3 @@ func (w simulation) measureOutages(faulty *env.Node) (lost *time.Duration) {
 	})
 	return lost
 }
-
-// Shrinking a run may drop the fault that converts its nodes.
-func TestNobodyWaitsForANodeOfRelease2ToLeadByPriority(t *testing.T) {
-	requirePasses(t, Options{OldFormat: true, Priorities: []int{0, 1}, Drill: true})
-}

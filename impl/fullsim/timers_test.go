@@ -36,7 +36,7 @@ func TestQuietClusterWaitsForNoTimer(t *testing.T) {
 		t.Cleanup(func() { assert.Positive(t, failovers.Load(), "no failover was judged") })
 	}
 	for seed := *seed; count > 0; seed++ {
-		if o := Random(seed); !o.OldFormat && !dropsDecisions(o) {
+		if o := Random(seed); !dropsDecisions(o) {
 			count--
 			t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 				t.Parallel()
@@ -116,7 +116,7 @@ func (w *timerWatch) checkCall(c *env.Call) {
 	switch c.Method {
 	case "Watch", "WhileLeading", "Bootstrap", "":
 		return
-	case "TransferLeadership", "HandOver":
+	case "TransferLeadership":
 		limit = 3 * timeout / 2 // the leader waits for probes, and pauses its proposals
 	case "Upgrade", "Remove", "Promote":
 		limit = 5*timeout + 2*w.world.StateTime // they wait for probes or a checkpoint, perhaps behind another

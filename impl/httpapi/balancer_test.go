@@ -279,7 +279,6 @@ func TestSlowCallsAtAKnownBalancerSeldomConnect(t *testing.T) {
 			dials.Add(1)
 			return dial(ctx, network, address)
 		}
-		c.HTTP.Transport = namelessTransport{web}
 		for range calls {
 			_, err := c.Read(e.within(takes+retryDelay), "")
 			require.NoError(t, err)
@@ -305,17 +304,6 @@ func (q queueingTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 		}
 	}
 	return q.RoundTripper.RoundTrip(r)
-}
-
-// A namelessTransport makes nodes name themselves only in their status, as earlier releases do.
-type namelessTransport struct{ http.RoundTripper }
-
-func (n namelessTransport) RoundTrip(r *http.Request) (*http.Response, error) {
-	response, err := n.RoundTripper.RoundTrip(r)
-	if err == nil {
-		response.Header.Del(nodeHeader)
-	}
-	return response, err
 }
 
 // A call that leaves a balancer cancels its probe. The other calls must not wait for a new one.

@@ -18,6 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/member"
+	"multipaxos/impl/paxos"
 	"multipaxos/internal/testutil/testenv"
 )
 
@@ -248,17 +249,6 @@ func TestClientRequestFormat(t *testing.T) {
 	})
 }
 
-func TestDeprecatedFieldsStillWork(t *testing.T) {
-	withEnv(t, func(t *testing.T, e *env) {
-		heard := false
-		c := &Client{Doors: []string{e.serve(newFake(&echo{"state"}))}, Heard: func() { heard = true }, HTTP: e.http}
-		state, err := c.Snapshot(t.Context())
-		require.NoError(t, err)
-		assert.Equal(t, "state", state)
-		assert.True(t, heard)
-	})
-}
-
 // A response that is too large is final, because each retry would download it again. This test
 // needs about 1 GB of memory.
 func TestLongResponseBeyondTheLimitEndsTheCall(t *testing.T) {
@@ -272,5 +262,19 @@ func TestLongResponseBeyondTheLimitEndsTheCall(t *testing.T) {
 		})
 		_, err := e.client(huge, e.serve(newBank())).Read(e.within(time.Minute), "get-balance bob")
 		assert.ErrorContains(t, err, "exceeds the limit")
+	})
+}
+
+// A guardedMember refuses transfers in HandOver, and embeds a TransferLeadership that allows them.
+type guardedMember struct{ *fakeMember }
+
+func (guardedMember) HandOver(context.Context, paxos.NodeID) error { return member.ErrNoMember }
+
+func TestServerDoesNotBypassTheHandOverOfAWrapper(t *testing.T) {
+	withEnv(t, func(t *testing.T, e *env) {
+		m := newFake(&echo{})
+		require.NoError(t, e.client(e.serve(m)).TransferLeadership(t.Context(), 1))
+		err := e.client(e.serve(guardedMember{m})).TransferLeadership(t.Context(), 1)
+		require.ErrorContains(t, err, member.ErrNoMember.Error())
 	})
 }

@@ -16,8 +16,7 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// A call that leaves a working node runs twice, and one that stays with a failed node is late. As
-// in earlier releases, the node names itself only in its status.
+// A call that leaves a working node runs twice, and one that stays with a failed node is late.
 func TestStatusDecidesWhetherASlowCallStartsAgain(t *testing.T) {
 	const takes = requestTimeout * 3 / 4
 	execute := func(ctx context.Context, c *Client) error { _, err := c.Execute(ctx, ""); return err }
@@ -65,6 +64,9 @@ func TestStatusDecidesWhetherASlowCallStartsAgain(t *testing.T) {
 				probing.Add(-1)
 				s := busyNode(1, 0).status
 				test.inTurn[int(probes.Add(1)-1)%len(test.inTurn)](&s, time.Since(start))
+				if s.Self != 0 {
+					w.Header().Set(nodeHeader, s.Self.String())
+				}
 				json.NewEncoder(w).Encode(StatusOf(s))
 			}))
 			if !test.isAlone {

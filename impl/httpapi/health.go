@@ -25,7 +25,7 @@ type Status struct {
 	VotersHex []voter `json:"voters_hex"`
 	// Unready says why GET /healthz fails, or is empty.
 	Unready string `json:"unready,omitempty"`
-	// BinaryVersion identifies the build of the server's binary. Earlier releases omit it.
+	// BinaryVersion identifies the build of the server's binary.
 	BinaryVersion string `json:"binary_version,omitempty"`
 }
 
@@ -141,7 +141,7 @@ func Unready(s member.Status) string {
 		return fmt.Sprintf("no progress for %v although requests or slots are pending", s.Stalled.Round(time.Millisecond))
 	case s.Tolerance != nil && !s.Votes && !s.Learner:
 		// A rolling restart must not go on to the next node, which the quorum may need. A status
-		// without a Tolerance comes from an earlier release, or from a program's own Member.
+		// without a Tolerance comes from a program's own Member.
 		return "the node has no vote yet"
 	}
 	return ""

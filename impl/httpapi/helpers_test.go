@@ -68,10 +68,10 @@ func (f *fakeMember) Remove(ctx context.Context, a paxos.NodeID) error {
 	if a == f.Status().Self {
 		return member.ErrLastMember
 	}
-	return f.HandOver(ctx, a)
+	return f.TransferLeadership(ctx, a)
 }
 
-func (f *fakeMember) HandOver(_ context.Context, to paxos.NodeID) error {
+func (f *fakeMember) TransferLeadership(_ context.Context, to paxos.NodeID) error {
 	if !slices.Contains(f.Status().Members, to) {
 		return member.ErrNoMember
 	}

@@ -62,10 +62,12 @@ func (m *busyMember) ReadWithin(ctx context.Context, query string, _ time.Durati
 func (m *busyMember) Execute(ctx context.Context, _ batch.Command) (string, error) {
 	return "1", m.wait(ctx)
 }
-func (m *busyMember) Invoke(ctx context.Context, _ string) (string, error)   { return "", m.wait(ctx) }
-func (m *busyMember) Snapshot(ctx context.Context) (string, error)           { return "", m.wait(ctx) }
-func (m *busyMember) Remove(ctx context.Context, _ paxos.NodeID) error       { return m.wait(ctx) }
-func (m *busyMember) HandOver(ctx context.Context, _ paxos.NodeID) error     { return m.wait(ctx) }
+func (m *busyMember) Invoke(ctx context.Context, _ string) (string, error) { return "", m.wait(ctx) }
+func (m *busyMember) Snapshot(ctx context.Context) (string, error)         { return "", m.wait(ctx) }
+func (m *busyMember) Remove(ctx context.Context, _ paxos.NodeID) error     { return m.wait(ctx) }
+func (m *busyMember) TransferLeadership(ctx context.Context, _ paxos.NodeID) error {
+	return m.wait(ctx)
+}
 func (m *busyMember) Promote(ctx context.Context) error                      { return m.wait(ctx) }
 func (m *busyMember) Bootstrap(ctx context.Context, _ ...paxos.NodeID) error { return m.wait(ctx) }
 func (m *busyMember) Upgrade(ctx context.Context) (uint64, error)            { return 0, m.wait(ctx) }

@@ -38,9 +38,6 @@ func TestRandomClient(t *testing.T) {
 			s := &clientTest{t: t, Run: r, endpoints: []string{"http://a", "http://b", "http://c"}[:1+r.IntN(3)]}
 			progress := func() { s.update(func() { s.progress++ }) }
 			s.client = &Client{HTTP: &http.Client{Transport: s}, Endpoints: s.endpoints, OnProgress: progress}
-			if r.IntN(4) == 0 {
-				s.client = &Client{HTTP: s.client.HTTP, Doors: s.endpoints, Heard: progress}
-			}
 			for range 100 {
 				s.step()
 			}
@@ -165,7 +162,7 @@ func (s *clientTest) step() {
 		err = c.Remove(ctx, id)
 	case 9:
 		call.request = fmt.Sprint("PUT /leader/", id)
-		err = pick(s, c.TransferLeadership, c.HandOver)(ctx, id)
+		err = c.TransferLeadership(ctx, id)
 	case 10:
 		call.request, call.response, want = "POST /upgrade", `{"version": 7}`, uint64(7)
 		got, err = c.Upgrade(ctx)
@@ -190,8 +187,7 @@ func (s *clientTest) sendOnce(call *expectedCall) {
 	*call = expectedCall{request: "PUT /path", input: &input, keyed: true, minTimeout: 10 * time.Second, response: "7"}
 	s.next = s.IntN(len(s.endpoints))
 	var got int
-	send := pick(s, s.client.Send, s.client.Ask)
-	err := send(s.ctx, s.endpoints[s.next], "PUT", "/path", key, newTextRequest(input), &got)
+	err := s.client.Send(s.ctx, s.endpoints[s.next], "PUT", "/path", key, newTextRequest(input), &got)
 	require.LessOrEqual(s.t, call.attempts, 1)
 	require.Equal(s.t, len(s.calls) == 0, err == nil && got == 7, "%v", err)
 	if refusal, ok := err.(*Refusal); ok {
@@ -432,8 +428,7 @@ func (s *clientTest) fail(call *expectedCall, r *http.Request) (*http.Response, 
 			s.Reach("refusal after an unknown outcome")
 		}
 	}
-	// Earlier releases omit the header with the codes that never have an effect.
-	noEffect := slices.Contains([]int{400, 403, 404, 413}, code)
+	noEffect := false
 	if code == http.StatusMisdirectedRequest || !slices.Contains([]int{410, 422, 500, 504}, code) && s.IntN(4) > 0 {
 		header.Set("Multipaxos-Executed", "no")
 		noEffect = true

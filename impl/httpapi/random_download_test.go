@@ -143,11 +143,6 @@ func (s *clientTest) serveDownload(call *expectedCall, r *http.Request) (*http.R
 	if time.Since(start) > documentedSilence {
 		s.Reach("slow snapshot")
 	}
-	if s.IntN(5) == 0 { // An old release.
-		d.gap, d.failure = 0, nil
-		return s.respond(http.StatusOK, http.Header{"Content-Type": {"application/json"}},
-			strings.NewReader(fmt.Sprintf(`{"snapshot": %q}`, d.state))), nil
-	}
 	d.ctx, d.parts, d.ending = r.Context(), []string{d.state[:2], d.state[2:4], d.state[4:]}, io.EOF
 	if d.gap = pick(s, 0, 0, 14*time.Second, 16*time.Second); s.IntN(5) == 0 {
 		d.parts, d.ending = d.parts[:2], io.ErrUnexpectedEOF

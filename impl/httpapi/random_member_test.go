@@ -85,8 +85,8 @@ func (m *scriptedMember) Remove(ctx context.Context, a paxos.NodeID) error {
 func (m *scriptedMember) Promote(ctx context.Context) error           { return m.do(ctx, "Promote") }
 func (m *scriptedMember) Upgrade(ctx context.Context) (uint64, error) { return 7, m.do(ctx, "Upgrade") }
 
-func (m *scriptedMember) HandOver(ctx context.Context, a paxos.NodeID) error {
-	return m.do(ctx, "HandOver", a)
+func (m *scriptedMember) TransferLeadership(ctx context.Context, a paxos.NodeID) error {
+	return m.do(ctx, "TransferLeadership", a)
 }
 
 func (m *scriptedMember) Bootstrap(ctx context.Context, absent ...paxos.NodeID) error {

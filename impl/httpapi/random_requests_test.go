@@ -302,7 +302,7 @@ func (s *serverTest) fillMembership(p *scenario) {
 	case http.MethodDelete:
 		s.expectCall(p, "Remove "+name, map[string]any{"left": name})
 	case http.MethodPut:
-		s.expectOptionalCall(p, "HandOver "+name, map[string]any{"leader": name})
+		s.expectOptionalCall(p, "TransferLeadership "+name, map[string]any{"leader": name})
 	default:
 		if s.expectOptionalCall(p, "Promote", map[string]any{"voter": name}); name != "N1" {
 			p.refusals = append(p.refusals, http.StatusMisdirectedRequest)

@@ -37,8 +37,6 @@
 // the previous record, the length of its body, and its fields in the encoding of package wire. An
 // incomplete block at the end of the file was never flushed, and is ignored.
 //
-// The header begins with the version of package wire. Journals of versions before 3 can be read but
-// not replayed, because their votes name no disk. The header also has the node's boot count,
-// because its clock may be set back between two runs. Journals of release 2 and earlier lack
-// it.
+// The header begins with the version of package wire. It also has the node's boot count, because
+// its clock may be set back between two runs.
 package journal

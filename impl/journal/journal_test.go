@@ -104,30 +104,9 @@ func TestRoundTrip(t *testing.T) {
 		"a step that sends must have a different checksum from one that does nothing")
 }
 
-// A journal of version 2 opens, and its states get the initial members that had not asked for their
-// vote.
-func TestReadsVersion2(t *testing.T) {
-	r, err := Open("testdata/v2.journal")
-	require.NoError(t, err)
-	defer r.Close()
-	want := header
-	want.Version = 2
-	want.Roles = 0
-	assert.Equal(t, want, r.Header())
-	start, err := r.Next()
-	require.NoError(t, err)
-	assert.Equal(t, paxos.Voters{{Address: 1}, {Address: 2, Disk: 5}, {Address: 3, Disk: 6}},
-		start.Durable.State.Voters)
-	next, err := r.Next()
-	require.NoError(t, err)
-	m, _, err := wire.ReadMessage(next.Message)
-	require.NoError(t, err)
-	assert.Equal(t, paxos.Accepted{Slot: 4, BallotNum: paxos.Ballot{N: 3, Leader: 2}}, m)
-	mark, err := r.Next()
-	require.NoError(t, err)
-	assert.True(t, mark.Synced)
-	_, err = r.Next()
-	assert.Equal(t, io.EOF, err)
+func TestVersionThatNoReleaseWroteIsRefused(t *testing.T) {
+	_, err := Open("testdata/v2.journal")
+	require.ErrorContains(t, err, "wire version 2 is not supported: the oldest is 3")
 }
 
 // Each part of a step's effects changes its checksum.

@@ -100,6 +100,10 @@ func (r *Reader) readPreamble() error {
 		return r.blockError(fmt.Errorf("written by a newer release: wire version is %d, but this one reads up to %d",
 			r.header.Version, wire.Version))
 	}
+	if b.Err() == nil && r.header.Version < wire.OldestVersion {
+		return r.blockError(fmt.Errorf("wire version %d is not supported: the oldest is %d",
+			r.header.Version, wire.OldestVersion))
+	}
 	readHeader(b, &r.header)
 	r.rest = nil
 	if b.Err() == nil && b.Len() > 0 {
@@ -113,13 +117,13 @@ func readHeader(b *wire.Reader, h *Header) {
 	h.Members = readAddresses(b)
 	h.CheckpointEvery, h.CheckpointBytes, h.Window = paxos.Slot(b.Number()), int(b.Number()), paxos.Slot(b.Number())
 	h.Machine, h.Initial = b.Text(), b.Text()
-	if h.Version >= 3 {
-		h.Alpha = paxos.Slot(b.Number())
-	}
-	if b.Len() > 0 { // earlier releases have no boot count
+	h.Alpha = paxos.Slot(b.Number())
+
+	// A stored header may end before any of the remaining fields, which were added later.
+	if b.Len() > 0 {
 		h.Life = b.Number()
 	}
-	if b.Len() > 0 { // earlier releases have no contacts
+	if b.Len() > 0 {
 		h.Contacts = readAddresses(b)
 	}
 	if b.Len() > 0 {

@@ -9,69 +9,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/impl/internal/member/peermsg"
 	"multipaxos/impl/paxos"
 	"multipaxos/internal/testutil/await"
 )
-
-// mixedLink reports an old frame version for some peers.
-type mixedLink struct {
-	Network
-	old paxos.Addresses
-}
-
-func (l mixedLink) Understands(a paxos.NodeID) int {
-	if l.old.Has(a) {
-		return peermsg.Version - 1
-	}
-	return peermsg.Version
-}
-
-// TestDataDirectoryKeepsFormatWhileOneMemberIsOld restarts N1 from a checkpoint that does not know
-// the old member N4, and replaces the data directory of N2.
-func TestDataDirectoryKeepsFormatWhileOneMemberIsOld(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		old := paxos.AddressesOf(1, 2, 3, 4)
-		c := legacyCluster(t, 3, func(o *Options) {
-			connect, old := o.Connect, old
-			o.Connect = func(receive func(paxos.NodeID, []byte)) (Network, error) {
-				network, err := connect(receive)
-				return mixedLink{network, old}, err
-			}
-		})
-		c.joined()
-		time.Sleep(time.Minute)
-		c.kill(1)
-		c.addrs[4] = "in memory 4"
-		c.start(4)
-		c.await(4, "a vote", func(s Status) bool { return s.Votes })
-		old = paxos.AddressesOf(4)
-		c.start(1)
-		time.Sleep(time.Minute)
-		c.kill(2)
-		delete(c.disks, 2)
-		c.start(2)
-		c.await(2, "a vote", func(s Status) bool { return s.Votes })
-		for _, a := range []paxos.NodeID{1, 2} {
-			m := c.nodes[a]
-			_, err := m.Invoke(await.Context(t), "anne")
-			require.NoError(t, err)
-			c.kill(a)
-			require.True(t, m.core.wal.Aged(), a)
-			c.start(a)
-		}
-
-		old = 0
-		for a := range c.addrs {
-			c.kill(a)
-			c.start(a)
-		}
-		m := c.nodes[1]
-		c.await(1, "session protocol 2", func(s Status) bool { return s.SessionProtocol == 2 })
-		c.kill(1)
-		require.False(t, m.core.wal.Aged())
-	})
-}
 
 func TestRejectedSnapshotsDoNotAccumulate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

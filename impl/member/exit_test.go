@@ -42,7 +42,7 @@ func TestPingsAndResultsWaitForTheSync(t *testing.T) {
 		synced := make(chan bool, 1)
 		require.NoError(t, m.inbox.post(action(func(c *core) {
 			c.gate.RequireSync()
-			c.outbox.SendBulkNow(paxos.NodeID(2), peermsg.Ping{}.Append(peermsg.AppendHeader(nil, peermsg.Version)))
+			c.outbox.SendBulkNow(paxos.NodeID(2), peermsg.Ping{}.Append(peermsg.AppendHeader(nil)))
 			c.complete(func(err error) { synced <- err == nil && c.isSynced() }, nil)
 		})))
 		require.True(t, <-synced)

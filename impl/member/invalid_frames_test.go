@@ -14,7 +14,15 @@ import (
 	"multipaxos/impl/wire"
 )
 
-func frameOf(part []byte) []byte { return append(peermsg.AppendHeader(nil, peermsg.Version), part...) }
+func frameOf(part []byte) []byte { return append(peermsg.AppendHeader(nil), part...) }
+
+// stamp returns a stamp that every member of the cluster admits.
+func (c *cluster) stamp() peermsg.Stamp {
+	o := Options{Cluster: "test", InitialMembers: c.first}
+	return peermsg.Stamp{State: peermsg.StampWithoutID, Config: o.config().ID}
+}
+
+func (c *cluster) frameOf(part []byte) []byte { return c.stamp().Append(frameOf(part)) }
 
 func TestInvalidFramesAreLoggedAndIgnored(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -33,13 +41,13 @@ func TestInvalidFramesAreLoggedAndIgnored(t *testing.T) {
 			want  string
 		}{
 			{[]byte{peermsg.Version + 1}, "unsupported frame version"},
-			{frameOf(invalid.Append(nil)), "frame rejected"},
-			{frameOf(wire.AppendMessage([]byte{offer[0]}, paxos.Stalled{})), "Stalled instead of a Welcome"},
-			{frameOf(wire.AppendMessage(nil, paxos.Accept{})), "message rejected"},
-			{frameOf(peermsg.SnapshotOffer{Offer: empty}.Append(nil)), "size of 0 bytes"},
-			{frameOf(offer), ""}, // valid, so that chunks are expected
-			{frameOf(short), "got 3 bytes, want 4"},
-			{frameOf(corrupt), "snapshot of slot 1000 is corrupt"},
+			{c.frameOf(invalid.Append(nil)), "frame rejected"},
+			{c.frameOf(wire.AppendMessage([]byte{offer[0]}, paxos.Stalled{})), "Stalled instead of a Welcome"},
+			{c.frameOf(wire.AppendMessage(nil, paxos.Accept{})), "message rejected"},
+			{c.frameOf(peermsg.SnapshotOffer{Offer: empty}.Append(nil)), "size of 0 bytes"},
+			{c.frameOf(offer), ""}, // valid, so that chunks are expected
+			{c.frameOf(short), "got 3 bytes, want 4"},
+			{c.frameOf(corrupt), "snapshot of slot 1000 is corrupt"},
 		} {
 			before := len(log.String())
 			c.receive[1](2, test.frame)

@@ -38,18 +38,6 @@ func TestCallsWaitForNoTimer(t *testing.T) {
 	}
 }
 
-func TestReadAmongOlderBinariesWaitsForNoTimer(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t, 3, nil)
-		c.older.Store(1)
-		c.joined()
-		time.Sleep(2 * time.Second)
-		start := time.Now()
-		require.NoError(t, c.nodes[c.leader()].Barrier(await.Context(t)))
-		require.Less(t, time.Since(start), DefaultLeaderTimeout/4)
-	})
-}
-
 func TestQuarantinedLeaderIsSucceededWithoutATimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, _ := flakyCluster(t, func(*Options) {})

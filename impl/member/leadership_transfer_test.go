@@ -46,14 +46,8 @@ func TestLeadershipTransferErrors(t *testing.T) {
 		require.Equal(t, ErrNoSuccessor, alone.nodes[1].TransferLeadership(await.Context(t), 0))
 
 		c := newCluster(t, 3, nil)
-		c.older.Store(1)
 		c.joined()
 		a := c.leader()
-		require.EqualError(t, c.nodes[a].TransferLeadership(await.Context(t), a%3+1),
-			ErrNoSuccessor.Error()+": "+(a%3+1).String()+" is not connected, or runs an older binary")
-		require.NoError(t, c.load(8, 5, nil))
-
-		c.older.Store(0)
 		c.kill(a%3 + 1)
 		ctx, cancel := context.WithTimeout(t.Context(), 1)
 		defer cancel()

@@ -21,8 +21,6 @@ type lockedNetwork struct {
 	receivers map[paxos.NodeID]func(paxos.NodeID, []byte)
 }
 
-func (n lockedNetwork) Understands(paxos.NodeID) int { return FrameVersion }
-
 func (n lockedNetwork) Send(to paxos.NodeID, frame []byte, _ bool) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -1,7 +1,6 @@
 package member
 
 import (
-	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -13,19 +12,6 @@ import (
 	"multipaxos/impl/paxos"
 	"multipaxos/internal/testutil/await"
 )
-
-func TestOriginalNamesOfOptionsStillWork(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t, 1, func(o *Options) {
-			o.Found, o.Founders, o.Learner = o.Bootstrap, o.InitialMembers, o.Join
-			o.Bootstrap, o.InitialMembers = false, nil
-		})
-		c.addrs[2] = "in memory 2"
-		c.startAll()
-		require.Equal(t, "1", c.invoke(2, "anne"))
-		c.await(1, "the learner", func(s Status) bool { return slices.Contains(s.Learners, 2) })
-	})
-}
 
 // With other initial members, the node would count other majorities.
 func TestStartRejectsOtherInitialMembers(t *testing.T) {

@@ -159,7 +159,7 @@ func TestSalvageFromPromotedLearner(t *testing.T) {
 	assert.Equal(t, []paxos.NodeID{3}, s.Lost)
 }
 
-// Below a checkpoint of release 5 or earlier, a vote need not be the decision.
+// Below a checkpoint without Retained, a vote need not be the decision.
 func TestSalvageUsesOnlyRetainedDecisions(t *testing.T) {
 	for retained, want := range map[bool]string{true: "a", false: ""} {
 		unusable := paxos.Checkpointed{Slot: 2, First: 1, Retained: retained}

@@ -18,7 +18,7 @@ import (
 )
 
 // A script plays N1, the leader, and N3 to a real N2. It builds situations that real members pass
-// through only by chance, or only in older releases.
+// through only by chance.
 type script struct {
 	*cluster
 	member    *Member
@@ -56,7 +56,7 @@ func newScript(t *testing.T, options func(*Options)) *script {
 
 	s.member = s.nodes[2]
 	s.ballot, s.slot = s.member.Status().Ballot, s.member.Status().Slot
-	s.condition = peermsg.Condition{Promised: s.ballot, Recoverable: s.slot, JudgesProgress: true}
+	s.condition = peermsg.Condition{Promised: s.ballot, Recoverable: s.slot, KnowsDeadlines: true}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	ignore := func(paxos.NodeID, []byte) {}

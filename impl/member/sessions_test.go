@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -82,65 +81,6 @@ func TestOutputIsNotMistakenForPanic(t *testing.T) {
 			require.NoError(t, err)
 			require.Equal(t, paxos.MachineFailed, output)
 		}
-	})
-}
-
-// legacyCluster returns a cluster, not yet started, that release 2 has set out to bootstrap.
-func legacyCluster(t *testing.T, size int, options func(*Options)) *cluster {
-	c := newCluster(t, size, options)
-	name, data := LastRelease(c.optionsOf(1), 7)
-	f, err := c.disks[1].Memory.Create(name)
-	require.NoError(t, err)
-	_, err = f.Write(data)
-	require.NoError(t, err)
-	return c
-}
-
-func TestSessionProtocolStartsOnceAllMembersRun(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := legacyCluster(t, 3, nil)
-		c.start(1)
-		c.start(2)
-		command := batch.Command{Session: openSession(t, c.nodes[2]), Seq: 1, Low: 1, Input: "anne"}
-		require.Less(t, command.Session, uint64(10))
-		_, err := c.nodes[2].Execute(await.Context(t), command)
-		require.NoError(t, err)
-		time.Sleep(time.Minute)
-		require.Equal(t, 1, c.nodes[1].Status().SessionProtocol, "N3 may have an old binary")
-
-		c.joined()
-		for a := range c.nodes {
-			c.await(a, "session protocol 2", func(s Status) bool { return s.SessionProtocol == 2 })
-		}
-		output, err := c.nodes[3].Execute(await.Context(t), command)
-		require.NoError(t, err)
-		require.Equal(t, "1", output, "an open session survives")
-
-		time.Sleep(time.Second)
-		for a, m := range c.nodes {
-			for session := range uint64(4) { // the members' former sessions
-				_, _ = m.Execute(await.Context(t), batch.Command{Session: 1 + session, Seq: 1 << 63, Low: 1 << 63})
-			}
-			_, err := m.Invoke(await.Context(t), "ben")
-			require.NoError(t, err, a)
-		}
-	})
-}
-
-func TestMemberLeavesSessionThatClientHasUsed(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := legacyCluster(t, 3, nil)
-		m := c.start(1)
-		c.start(2)
-		_, err := m.Invoke(await.Context(t), "anne")
-		require.NoError(t, err)
-		for session := range openSession(t, m) {
-			_, _ = m.Execute(await.Context(t), batch.Command{Session: 1 + session, Seq: 1 << 63, Low: 1 << 63})
-		}
-		_, err = m.Invoke(await.Context(t), "anne")
-		require.ErrorIs(t, err, ErrWithdrawn)
-		_, err = m.Invoke(await.Context(t), "anne")
-		require.NoError(t, err)
 	})
 }
 

@@ -102,7 +102,7 @@ func (p *pair) start(a paxos.NodeID, members map[paxos.NodeID]string) *Member {
 	chunkTag := peermsg.Chunk{}.Append(nil)[0]
 	o.Connect = func(receive func(paxos.NodeID, []byte)) (Network, error) {
 		return network.openNetwork(config, func(from paxos.NodeID, frame []byte) {
-			if frame[len(peermsg.AppendHeader(nil, peermsg.Version))] == chunkTag { // it travels alone
+			if frame[len(peermsg.AppendHeader(nil))] == chunkTag { // it travels alone
 				p.chunks.Add(1)
 				p.arrives()
 			}

@@ -24,9 +24,9 @@ type stepper struct {
 	cores     [4]*Core
 	journals  [4]*journal.Recorder
 	inboxes   [4][]Input
+	stamp     peermsg.Stamp // of the latest frame
 	results   map[*Call]error
-	older     paxos.Addresses // members that seem to run release 2
-	fsyncTime time.Duration   // how long an fsync takes at N2; the others sync meanwhile
+	fsyncTime time.Duration // how long an fsync takes at N2; the others sync meanwhile
 
 	output   turnOutput // what the current turn has produced
 	onOutput func()     // is called before each frame and each fsync
@@ -63,13 +63,6 @@ type stepperLink struct {
 	self paxos.NodeID
 }
 
-func (l stepperLink) Understands(peer paxos.NodeID) int {
-	if l.s.older.Has(peer) {
-		return FrameVersion - 1
-	}
-	return FrameVersion
-}
-
 func (l stepperLink) Send(to paxos.NodeID, frame []byte, _ bool) bool {
 	s := l.s
 	s.onOutput()
@@ -80,6 +73,7 @@ func (l stepperLink) Send(to paxos.NodeID, frame []byte, _ bool) bool {
 	var messages []any
 	parts, _ := peermsg.Decode(l.self, frame)
 	for _, part := range parts {
+		s.stamp = part.Stamp
 		messages = append(messages, cmp.Or[any](part.Message, part.Paxos))
 	}
 	if s.output.add(messages...); to == 1 {
@@ -135,7 +129,7 @@ func (s *stepper) open(o Options) {
 
 // post puts messages in a member's inbox.
 func (s *stepper) post(from, to paxos.NodeID, messages ...any) {
-	inputs, err := ReadFrame(from, unstampedFrame(messages...))
+	inputs, err := ReadFrame(from, s.stamp.Append(unstampedFrame(messages...)))
 	require.NoError(s.t, err)
 	s.inboxes[to] = append(s.inboxes[to], inputs...)
 }

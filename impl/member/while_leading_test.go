@@ -130,7 +130,7 @@ func TestLeaderTaskIsCanceledAtOnceByACloseOrAHigherBallot(t *testing.T) {
 		"ballot": func(c *cluster) {
 			s := c.nodes[1].Status()
 			prepare := paxos.Prepare{BallotNum: paxos.Ballot{N: s.Ballot.N + 1, Leader: 2}, Slot: s.Slot}
-			c.receive[1](2, frameOf(wire.AppendMessage(nil, prepare)))
+			c.receive[1](2, c.frameOf(wire.AppendMessage(nil, prepare)))
 		},
 	} {
 		synctest.Test(t, func(t *testing.T) {

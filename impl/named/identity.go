@@ -43,7 +43,7 @@ type identity struct {
 // A joinRequest is the body of a request to join.
 type joinRequest struct {
 	identity
-	Cluster string // Release 13 and earlier neither send nor read it.
+	Cluster string
 }
 
 // A grant is the response to a request to join.

@@ -24,9 +24,6 @@ func TestNodeOfAnotherClusterGetsNoID(t *testing.T) {
 		require.NoError(w.t, err)
 		require.Equal(w.t, w.owners, names)
 		w.join(h)
-
-		response, _ := w.voter().serve(`{"Name":"b","Ticket":"T","Creator":false,"ID":"","Contacts":null}`)
-		require.Equal(w.t, http.StatusOK, response.StatusCode, "a request of release 13 names no cluster")
 	})
 }
 

@@ -86,7 +86,7 @@ func (n *Node) ServeJoin(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "this member's peer address has port 0: give it a fixed port", http.StatusConflict)
 		return
 	}
-	if s := n.Status(); id.Cluster != "" && id.Cluster != s.Cluster {
+	if s := n.Status(); id.Cluster != s.Cluster {
 		http.Error(w, fmt.Sprintf("this is the cluster %s, not %.80s", s.Cluster, id.Cluster), http.StatusConflict)
 		return
 	} else if id.Name == n.identity.Name && len(s.Members) == 1 && (s.Votes || n.identity.Creator) {

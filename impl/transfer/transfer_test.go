@@ -69,7 +69,7 @@ func (w *world) step(t *testing.T) {
 			all := []paxos.Welcome{welcome(5, "aab"[peer:peer+1], 4*PieceSize+9), welcome(6, "c", 2*PieceSize)}
 			made := all[w.random.IntN(5)/4]
 			w.senders[peer] = NewState(made)
-			w.senders[peer].Offer.Flexible = peer != 0 // the first runs an older release
+			w.senders[peer].Offer.Flexible = peer != 0 // c3de2df7 also makes offers that are not
 			w.offered[peer][w.senders[peer].Offer.Name()] = made
 		}
 		w.send(peer, w.senders[peer].Offer)
@@ -234,7 +234,7 @@ func TestInvalidOffersAndChunksAreRejected(t *testing.T) {
 	now, r := time.Unix(0, 0), &Receiver{}
 	require.EqualError(t, r.Offered(1, Offer{}, now), "snapshot of slot 0 has an invalid size of 0 bytes")
 	require.Error(t, r.Offered(1, Offer{Size: 1 << 63}, now))
-	require.NoError(t, new(Receiver).Offered(1, Offer{Size: 1000 * MaxSize}, now))
+	require.NoError(t, new(Receiver).Offered(1, Offer{Size: 1 << 44}, now))
 
 	s := NewState(welcome(5, "a", 10))
 	s.Offer.Sum++

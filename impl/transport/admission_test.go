@@ -20,7 +20,6 @@ func TestOnlyOneProcessSpeaksForAPeer(t *testing.T) {
 		refusal       string
 	}{
 		"copy of the voter":     {on(voting, 1), on(voting, 2), "two processes"},
-		"earlier releases":      {on(learning, 0), on(copied, 0), "two processes"},
 		"replaced machine":      {on(voting, 1), on(superseded, 2), "is superseded"},
 		"voter after a learner": {on(learning, 1), on(voting, 2), ""},
 	} {
@@ -64,5 +63,32 @@ func TestLogSaysThatAPeerWasDisplaced(t *testing.T) {
 		n.handshake(one, h)
 		synctest.Wait()
 		require.Contains(t, one.log.String(), "another process has taken the peer's place")
+	})
+}
+
+// Such a node would ignore the switch to session protocol 2, and end up with another state.
+func TestNodeThatIsTooOldIsRefusedInBothDirections(t *testing.T) {
+	const refusal = "N2 runs release 5 or older: stop all nodes, and start them with the new binary"
+	withNet(t, func(t *testing.T, n testNet) {
+		one, old := n.start(1, 2), helloFromN2
+		old.Process = 0
+		c := n.dial(one)
+		require.NoError(t, writeMessage(c, old))
+		require.ErrorContains(t, replyError(c), refusal)
+		require.Contains(t, one.log.String(), refusal)
+	})
+	withNet(t, func(t *testing.T, n testNet) {
+		listener := n.listen(address(2))
+		one := n.start(1, 2)
+		for range 2 { // one for each stream
+			c, err := listener.Accept()
+			require.NoError(t, err)
+			defer c.Close()
+			require.NoError(t, readMessage(c, new(hello)))
+			require.NoError(t, writeMessage(c, reply{Interval: 10}))
+		}
+		synctest.Wait()
+		require.False(t, one.Connected(2))
+		require.Contains(t, one.log.String(), refusal)
 	})
 }

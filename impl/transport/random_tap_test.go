@@ -7,6 +7,7 @@ import (
 	"errors"
 	"hash/crc32"
 	"math"
+	"multipaxos/internal/version"
 	"net"
 	"os"
 	"syscall"
@@ -158,9 +159,6 @@ func (p *process) interval() interval { return interval((p.silence / 3).Millisec
 // timeoutAtPeer returns how long a peer whose own timeout is in the given range must wait for p.
 func (p *process) timeoutAtPeer(own durationRange) durationRange {
 	needed := min(3*time.Duration(p.interval())*time.Millisecond, 10*time.Second)
-	if p.oldRelease {
-		needed = 10 * time.Second
-	}
 	return durationRange{max(own.low, needed), max(own.high, needed)}
 }
 
@@ -221,17 +219,14 @@ func (c dialerTap) Write(b []byte) (int, error) {
 	return size, nil
 }
 
-// checkHello checks that a hello tells the truth, and returns it as the dialer's release writes it.
+// checkHello checks that a hello tells the truth.
 func (c dialerTap) checkHello(b []byte) []byte {
 	l, p := c.l, c.l.dialer
 	c.h.check(readMessage(bytes.NewReader(b), &l.hello) == nil, "the first write is not a hello")
 	want := hello{Cluster: "test", Config: 7, From: p.id, At: p.advertised, To: c.h.owners[l.address],
-		Bulk: l.hello.Bulk, Interval: p.interval(), Frames: p.frames, ID: p.cluster, claim: p.claim()}
+		Bulk: l.hello.Bulk, Interval: p.interval(), Frames: p.frames, ID: p.cluster, Release: version.Release,
+		claim: p.claim()}
 	c.h.check(l.hello == want, "hello:\ngot  %+v\nwant %+v", l.hello, want)
-	if p.oldRelease {
-		want.Interval = 0
-		b = c.h.encode(want)
-	}
 	l.helloSize, l.timeout = len(b), c.view.timeouts[streamIndex(l.hello.Bulk)]
 	return b
 }
@@ -443,14 +438,10 @@ func (c listenerTap) Write(b []byte) (int, error) {
 		want := reply{Refused: r.Refused, ID: p.cluster}
 		if r.Refused == "" {
 			if want.claim = p.claim(); l.accepted.IsZero() {
-				want.Interval, want.At = p.interval(), p.advertised
+				want.Interval, want.At, want.Release = p.interval(), p.advertised, version.Release
 			}
 		}
 		c.h.check(r == want, "reply of %v:\ngot  %+v\nwant %+v", p.id, r, want)
-		if p.oldRelease {
-			want.Interval = 0
-			b = c.h.encode(want)
-		}
 		c.checkDecision(r.Refused)
 	})
 	n, err := c.Conn.Write(b)

@@ -82,7 +82,6 @@ type process struct {
 	silence    time.Duration
 	maxFrame   int
 	frames     int
-	oldRelease bool // its handshakes omit the heartbeat interval
 	started    time.Time
 	log        processLog
 
@@ -251,8 +250,8 @@ func (p *process) stop() {
 	synctest.Wait()
 }
 
-// restart starts a node again, possibly at another address, with other options, in another release
-// or cluster, or on another data directory.
+// restart starts a node again, possibly at another address, with other options, in another
+// cluster, or on another data directory.
 func (h *harness) restart(a paxos.NodeID) {
 	h.nodes[a].stop()
 	h.changeDirectory(a)
@@ -260,7 +259,7 @@ func (h *harness) restart(a paxos.NodeID) {
 		cluster:  pick(h, "ours", "ours", "ours", "ours", "ours", "", "", "theirs"),
 		silence:  pick(h, time.Second, time.Second, time.Second, 600*time.Millisecond, 3*time.Second, 12*time.Second),
 		maxFrame: pick(h, 300<<10, 300<<10, 300<<10, 300<<10, 70<<10, 1100<<10),
-		started:  time.Now(), frames: h.IntN(100), oldRelease: h.IntN(8) == 0}
+		started:  time.Now(), frames: h.IntN(100)}
 	if h.largeFrames {
 		p.maxFrame = 4200 << 10
 	}
@@ -340,7 +339,8 @@ func (h *harness) passInvalidArguments(p *process, b paxos.NodeID) {
 // dialAsStranger sends a handshake that has one defect, followed by a frame. Sometimes it opens
 // more silent connections than may be in their handshake at once.
 func (h *harness) dialAsStranger(p *process) {
-	greeting := hello{Cluster: "test", Config: 7, From: pick(h, 1+p.id%configured, 9), At: address(9), To: p.id}
+	greeting := hello{Cluster: "test", Config: 7, From: pick(h, 1+p.id%configured, 9), At: address(9), To: p.id,
+		claim: claim{Process: 1}}
 	damage, count := func(b []byte) []byte { return b }, 1
 	switch h.IntN(10) {
 	case 0:

@@ -227,7 +227,8 @@ func (s *tlsTest) dialAsStranger(m *tlsMember) {
 		require.NoError(s.t, err)
 		config.Certificates, config.MaxVersion = []tls.Certificate{pair}, tls.VersionTLS12
 	}
-	err := writeMessage(c, hello{Cluster: "test", Config: 7, From: 3, At: address(3), To: m.id})
+	err := writeMessage(c, hello{Cluster: "test", Config: 7, From: 3, At: address(3), To: m.id,
+		claim: claim{Process: 1}})
 	if err == nil {
 		err = replyError(c)
 	}

@@ -24,7 +24,7 @@ type directory struct {
 	crashed bool   // the last process has had no chance to save its peers' reports
 	saved   []byte // the file that it left in that case
 
-	damaged, release4 []byte // the last such files, which stay until a report changes
+	damaged, unchecked []byte // the last such files, which stay until a report changes
 }
 
 func isOlder(v, than Votes) bool { return v.Disk != 0 && v.Disk == than.Disk && v.Last < than.Last }
@@ -179,7 +179,7 @@ var (
 	savedDigit    = regexp.MustCompile(`\d`)
 )
 
-// disturbReports sometimes damages a stopped node's file, or rewrites it as release 4 would. It
+// disturbReports sometimes damages a stopped node's file, or removes its checksums. It
 // reports whether the file is damaged, now or from before.
 func (h *harness) disturbReports(a paxos.NodeID) bool {
 	d := &h.disks[a]
@@ -196,9 +196,9 @@ func (h *harness) disturbReports(a paxos.NodeID) bool {
 	case data == nil:
 		require.NoError(h.t, os.RemoveAll(h.votesFile(a)))
 		return false
-	case n == 0 || bytes.Equal(data, d.release4): // Nothing protects such a file against damage.
+	case n == 0 || bytes.Equal(data, d.unchecked): // Nothing protects such a file against damage.
 		data = savedChecksum.ReplaceAll(data, nil)
-		d.release4 = data
+		d.unchecked = data
 	case n == 1:
 		data = data[:h.IntN(len(data))]
 		d.damaged = data

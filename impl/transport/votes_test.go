@@ -1,7 +1,6 @@
 package transport
 
 import (
-	"net"
 	"os"
 	"path/filepath"
 	"sync/atomic"
@@ -109,43 +108,6 @@ func TestPartlyValidVotesFileIsIgnored(t *testing.T) {
 		path := filepath.Join(t.TempDir(), "peers")
 		writeFile(t, path, []byte(`{"N2": {"disk": "7", "voted": 150}, "N3": 1}`))
 		require.Zero(t, n.start(1, 2, func(o *Options) { o.VotesFile = path }).Status()[0].Voted)
-	})
-}
-
-// An earlier release does not say whether it has restarted.
-func TestOldCopyUnderAnEarlierRelease(t *testing.T) {
-	withNet(t, func(t *testing.T, n testNet) {
-		one, listener := n.start(1, 2), n.listen(address(2))
-		respond := func(last paxos.Slot) net.Conn {
-			c, err := listener.Accept()
-			require.NoError(t, err)
-			require.NoError(t, readMessage(c, new(hello)))
-			require.NoError(t, writeMessage(c, reply{claim: claim{Votes: Votes{7, last}}}))
-			synctest.Wait()
-			return c
-		}
-		defer respond(150).Close()
-		overtaken := helloFromN2
-		overtaken.Votes = Votes{7, 149}
-		inbound := n.handshake(one, overtaken)
-
-		// A slow receiver makes the reader outlive its connection. An old copy must still be rejected.
-		for range cap(one.received) {
-			one.received <- "unread"
-		}
-		var frames sendBuffer
-		frames.appendFrame([]byte("waits"))
-		_, err := inbound.Write(frames.head)
-		require.NoError(t, err)
-		synctest.Wait()
-
-		defer respond(149).Close()
-		c := n.dial(one)
-		require.NoError(t, writeMessage(c, overtaken))
-		require.ErrorContains(t, replyError(c), oldCopyError)
-		<-one.received
-		synctest.Wait()
-		requireDisconnected(t, one)
 	})
 }
 

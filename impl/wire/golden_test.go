@@ -49,7 +49,7 @@ var samples = []struct {
 	{"accepted", paxos.Accepted{Slot: 7, BallotNum: ballot}},
 	{"preempted", paxos.Preempted{Slot: 7, PreemptedBy: ballot}},
 	{"decision", paxos.Decision{Slot: 7, Proposal: admission}},
-	{"active", paxos.Active{Slot: 7}}, // as before version 2; see "active with a ballot"
+	{"active", paxos.Active{Slot: 7}},
 	{"join", paxos.Join{Disk: 1<<64 - 1}},
 	{"welcome", paxos.Welcome{State: state, Slot: 7, Decisions: decisions()}},
 	{"promised", paxos.Promised{BallotNum: ballot}},
@@ -104,7 +104,7 @@ func TestGolden(t *testing.T) {
 	}
 	files, err := filepath.Glob("testdata/v*.txt")
 	require.NoError(t, err)
-	require.Len(t, files, Version, "a new Version needs its golden file: run with -update")
+	require.Len(t, files, Version-OldestVersion+1, "a new Version needs its golden file: run with -update")
 	for _, name := range files {
 		golden, err := os.ReadFile(name)
 		require.NoError(t, err)

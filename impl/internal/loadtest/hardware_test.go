@@ -1,7 +1,6 @@
 package loadtest
 
 import (
-	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -139,8 +138,6 @@ func (p port) Send(to paxos.NodeID, data []byte, bulk bool) bool {
 	}
 	return true
 }
-
-func (p port) Understands(paxos.NodeID) int { return cmp.Or(p.workload.version, member.FrameVersion) }
 
 func (p port) Connected(to paxos.NodeID) (connected bool) {
 	p.locked(func() { connected = p.receivers[to] != nil })

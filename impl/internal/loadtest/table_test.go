@@ -17,7 +17,7 @@ import (
 
 type workload struct {
 	name                         string
-	nodes, version, runs         int
+	nodes, runs                  int
 	length, skip, timeout, fsync time.Duration
 	diskRate                     float64
 	control                      bool
@@ -80,7 +80,6 @@ func parseWorkload(line string) (*workload, error) {
 
 	var f flag.FlagSet
 	f.IntVar(&w.nodes, "nodes", 3, "")
-	f.IntVar(&w.version, "version", 0, "")
 	f.IntVar(&w.runs, "runs", 1, "")
 	f.DurationVar(&w.length, "for", 8*time.Second, "")
 	f.DurationVar(&w.skip, "skip", 0, "")

@@ -200,7 +200,7 @@ func (c *Call) noteQueues() {
 func (c *Call) IsCommand() bool { return c.Method == "Invoke" || c.Method == "Execute" }
 
 // IsTransfer reports whether the call transfers the leadership.
-func (c *Call) IsTransfer() bool { return c.Method == "TransferLeadership" || c.Method == "HandOver" }
+func (c *Call) IsTransfer() bool { return c.Method == "TransferLeadership" }
 
 // TimedOut reports whether an error says that the call's context has ended.
 func TimedOut(err error) bool { return errors.Is(err, context.DeadlineExceeded) }

@@ -31,10 +31,8 @@ func (o warnings) check(w env.Warning) {
 
 func (o warnings) hasCause(s *env.Server, message string) bool {
 	switch is := func(prefix string) bool { return strings.HasPrefix(message, prefix) }; {
-	case is("message rejected"), is("frame rejected"):
+	case is("message rejected"), is("frame rejected"), is("the network lacks"), is("rejecting a node of release"):
 		return false
-	case is("the network lacks"):
-		return o.world.Unversioned
 	case is("snapshot rejected"):
 		return o.world.Stats.Did[plan.Flip]+o.world.Stats.Did[plan.Truncate] > 0
 	case is("checkpoint skipped"), is("cannot "):

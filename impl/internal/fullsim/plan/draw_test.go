@@ -8,22 +8,18 @@ import (
 	"multipaxos/impl/sim"
 )
 
-// Most users tune nothing, and few still have the formats of release 2.
+// Most users tune nothing.
 func TestSeedsResembleDeployments(t *testing.T) {
 	const seeds = 5000
-	var defaults, oldFormat int
+	var defaults int
 	for seed := range uint64(seeds) {
 		o := Random(seed)
 		if o.HasDefaults() {
 			defaults++
 		}
-		if o.OldFormat {
-			oldFormat++
-		}
 	}
-	t.Logf("of %d seeds, %d have the default options, and %d the old formats", seeds, defaults, oldFormat)
+	t.Logf("of %d seeds, %d have the default options", seeds, defaults)
 	assert.GreaterOrEqual(t, defaults, seeds/5)
-	assert.LessOrEqual(t, oldFormat, seeds/20)
 	assert.Len(t, scenarios, 107, "Random promises this period")
 }
 

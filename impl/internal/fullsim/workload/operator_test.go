@@ -31,18 +31,6 @@ func play(t *testing.T, options plan.Options, script func(*env.World, *operator)
 	require.True(t, p.Dead, "the script hangs: %s", w.Describe())
 }
 
-func TestDisguiseEndsWhenItBlocksARead(t *testing.T) {
-	var wasDisguised bool
-	var err error
-	play(t, plan.Options{OldFormat: true}, func(w *env.World, o *operator) {
-		o.remove(w.Node(2), nil)
-		wasDisguised = w.OldReleaseUntil(1) > w.Now
-		err = o.load.read(w.Node(1), 0, env.Never)
-	})
-	require.True(t, wasDisguised)
-	require.NoError(t, err)
-}
-
 // The operator repeats a removal that has timed out, so it must begin none that needs the
 // quarantined member.
 func TestRotationEndsBesideAQuarantinedMember(t *testing.T) {

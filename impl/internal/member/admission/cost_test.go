@@ -12,20 +12,19 @@ import (
 
 // A member must not stay throttled long after its commands have become cheap. Nor may a single
 // costly command throttle it.
-func TestQuotaFollowsTheRecentCostOfCommands(t *testing.T) {
-	quotaAfter := func(costs ...[]time.Duration) int {
+func TestBatchSizeFollowsTheRecentCostOfCommands(t *testing.T) {
+	sizeAfter := func(costs ...[]time.Duration) int {
 		w := NewWindow(membertest.Env())
 		w.SetPath(3, 0, 0, 0)
-		w.SetQuota(true)
 		for _, cost := range slices.Concat(costs...) {
 			w.ObserveApplied(1, cost)
 		}
-		return len(fill(w))
+		return w.BatchCommands()
 	}
 	cheap, dear := slices.Repeat([]time.Duration{ms / 4}, 50_000), slices.Repeat([]time.Duration{4 * ms}, 50_000)
-	require.Less(t, quotaAfter(cheap, dear), quotaAfter(cheap)/4)
-	require.InEpsilon(t, quotaAfter(cheap), quotaAfter(dear, cheap), 0.25)
-	require.InEpsilon(t, quotaAfter(cheap), quotaAfter(cheap, dear[:1]), 0.25)
+	require.Less(t, sizeAfter(cheap, dear), sizeAfter(cheap)/4)
+	require.InEpsilon(t, sizeAfter(cheap), sizeAfter(dear, cheap), 0.25)
+	require.InEpsilon(t, sizeAfter(cheap), sizeAfter(cheap, dear[:1]), 0.25)
 }
 
 // If batches shrank too slowly, each would take longer than the last, until all responses are late.

@@ -147,9 +147,6 @@ func TestSmallCommandsKeepAShareOfAFullWindow(t *testing.T) {
 	}
 	require.Equal(t, share, bytesBeside(), "no size leaks a part of the share")
 
-	w.SetQuota(true)
-	require.Zero(t, bytesBeside())
-	w.SetQuota(false)
 	env.Limits.Queue = base.Usage{Calls: 1, Bytes: 1}
 	require.Zero(t, bytesBeside())
 }

@@ -8,7 +8,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/internal/member/call"
-	"multipaxos/impl/paxos"
 )
 
 const unlimited = 100_000
@@ -26,7 +25,6 @@ func TestProposedWorkIsLimitedOnlyWhileACallIsAtRisk(t *testing.T) {
 	const timeout = 150 * ms
 	behind := func(waited, timeout time.Duration) func(*leaderModel) {
 		return func(l *leaderModel) {
-			l.scheduler.SetOlderPeers(paxos.AddressesOf(2))
 			l.add(1, 0)
 			l.pass(waited)
 			l.add(2, timeout)

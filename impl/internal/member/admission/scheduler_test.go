@@ -17,7 +17,6 @@ func TestLeaderReordersOnlyForANearDeadline(t *testing.T) {
 		remaining       [4]time.Duration // of commands 0 to 3, from the oldest; 0 if unknown
 		urgentCost      time.Duration
 		givingUp, isOff bool
-		older           paxos.Addresses // command i is from node i
 		want            []uint64
 	}{
 		"no deadlines":         {givingUp: true, want: []uint64{0, 1, 2, 3}},
@@ -30,7 +29,6 @@ func TestLeaderReordersOnlyForANearDeadline(t *testing.T) {
 		"nobody has given up":  {remaining: [4]time.Duration{ms, ms}, want: []uint64{0, 1, 2, 3}},
 		"callers give up":      {remaining: [4]time.Duration{ms, ms}, givingUp: true, want: []uint64{2, 3, 1, 0}},
 		"an outdated deadline": {remaining: [4]time.Duration{-time.Hour}, givingUp: true, want: []uint64{0, 1, 2, 3}},
-		"an older release":     {older: paxos.AddressesOf(3), want: []uint64{3, 0, 1, 2}},
 		"no control":           {remaining: [4]time.Duration{3: ms}, isOff: true, want: []uint64{0, 1, 2, 3}},
 	} {
 		env := membertest.Env()
@@ -41,7 +39,6 @@ func TestLeaderReordersOnlyForANearDeadline(t *testing.T) {
 		s.costs[call.InOrder].add(1, 20*ms)
 		s.costs[call.Urgent].add(1, cmp.Or(test.urgentCost, 20*ms))
 		s.turn.spent = 20 * ms
-		s.SetOlderPeers(test.older)
 		if test.givingUp {
 			s.ObserveCancel(&call.Call{AdmittedAt: env.Now, DueAt: env.Now})
 		}

@@ -99,20 +99,8 @@ func TestWindowsKeepALinkBusyAndItsQueueShort(t *testing.T) {
 	}
 }
 
-func TestOnlyAQuotaLimitsTheNumberOfCommands(t *testing.T) {
+func TestCostOfCommandsDoesNotLimitTheirNumber(t *testing.T) {
 	require.Greater(t, len(fill(newWindow(membertest.Env(), 0, time.Hour))), 1000)
-
-	burst := func(roundTrips, cost time.Duration) int {
-		env := membertest.Env()
-		env.Scale = 25 // the leader timeout does not matter
-		w := newWindow(env, roundTrips, cost)
-		w.SetQuota(true)
-		return len(fill(w))
-	}
-	require.Greater(t, burst(0, time.Microsecond), 1000)
-	require.Equal(t, 34, burst(0, ms))
-	require.Equal(t, 34+jitterFactor*80, burst(80*ms, ms))
-	require.Equal(t, minCommands, burst(0, time.Hour))
 }
 
 func TestPauseDoesNotShrinkTheWindow(t *testing.T) {

@@ -44,7 +44,7 @@ func newNode(initial, configured paxos.Addresses) *node {
 	n := &node{env: membertest.Env()}
 	n.env.Self = 2
 	n.out = outbox.New(n.env, outbox.Config{Network: &n.network, MaxFrame: 1 << 20, PingNumber: membertest.PingNumber})
-	n.peers = roster.New(n.env, roster.Config{Outbox: n.out, Nonce: 1, Ping: func(paxos.NodeID) bool { return true }})
+	n.peers = roster.New(n.env, roster.Config{Outbox: n.out, Nonce: 1, Ping: func(paxos.NodeID) {}})
 	n.Bootstrapper = bootstrap.New(n.env, n.peers, initial, configured)
 	return n
 }
@@ -101,10 +101,6 @@ var behaviors = []behavior{
 	{"replaced", true, false, func(n *node, a paxos.NodeID) {
 		n.join(a)
 		n.HandleGreeting(a, &peermsg.Greeting{Disk: 99}, true)
-	}},
-	{"unstamped", true, true, func(n *node, a paxos.NodeID) {
-		n.Observe(&peermsg.Part{From: a, Paxos: paxos.Join{Disk: paxos.DiskID(a)}})
-		n.Observe(&peermsg.Part{From: a, Message: peermsg.Ping{}})
 	}},
 }
 
@@ -188,10 +184,8 @@ func TestSignOfAClusterEndsTheAttempt(t *testing.T) {
 		in   peermsg.Part
 		ends bool
 	}{
-		"member":             {peermsg.Part{Stamp: peermsg.Stamp{State: peermsg.StampWithID}}, true},
-		"unstamped decision": {peermsg.Part{Paxos: paxos.Decision{}}, true},
-		"unstamped offer":    {peermsg.Part{Message: peermsg.SnapshotOffer{}}, true},
-		"empty node":         {peermsg.Part{Stamp: emptyStamp, Paxos: paxos.Stalled{}}, false},
+		"member":     {peermsg.Part{Stamp: peermsg.Stamp{State: peermsg.StampWithID}}, true},
+		"empty node": {peermsg.Part{Stamp: emptyStamp, Paxos: paxos.Stalled{}}, false},
 	} {
 		n := newNode(three, three)
 		n.begin(bootstrap.Request{Absent: paxos.AddressesOf(3)})
@@ -299,7 +293,7 @@ func TestRestoreBesideAnOldNodeAdvisesEmptyingThatNode(t *testing.T) {
 	for _, hasBackup := range []bool{false, true} {
 		n := newNode(three, three)
 		n.begin(bootstrap.Request{AtStart: true, HasBackup: hasBackup})
-		n.Observe(&peermsg.Part{From: 3, Paxos: paxos.Active{}})
+		n.Observe(&peermsg.Part{From: 3, Stamp: peermsg.Stamp{State: peermsg.StampWithID}, Paxos: paxos.Active{}})
 		text := fmt.Sprint(n.results)
 		require.Contains(t, text, "must join it")
 		require.Equal(t, hasBackup, strings.Contains(text, "stop N3 and empty its data directory"), text)

@@ -237,34 +237,11 @@ func TestRecoveredStateHasAllInitialMembers(t *testing.T) {
 	require.Equal(t, stored, d.WAL().Durable().State.Voters)
 }
 
-func TestOldFormatStaysUntilAllMembersAreUpgraded(t *testing.T) {
-	for _, test := range []struct {
-		protocol         int
-		hadJoined, warns bool
-	}{{1, true, true}, {2, true, false}, {1, false, false}} {
-		h := &host{t: t}
-		h.mustOpen(joining)
-		d := h.mustOpen(bootstrapping)
-		require.False(t, isInitial(d.NewMachine()), "its peers may know only session protocol 1")
-		d.ObserveSessionProtocol(test.protocol)
-		require.NoError(t, d.WriteCheckpoint(checkpointAt(1, "")))
-		if test.hadJoined {
-			d.ObserveSessionProtocol(test.protocol)
-		}
-
-		d.WAL().Append([]paxos.Write{paxos.Voted{Slot: 1, Decided: 2}})
-		recoverable := func() paxos.Slot {
-			require.NoError(t, d.WAL().Sync())
-			d.HandleSynced()
-			return d.RecoverableSlot()
-		}
-		require.False(t, d.UpgradeFormat(func() bool { return false }))
-		require.EqualValues(t, 1, recoverable(), "the old format stores no decision")
-		require.True(t, d.UpgradeFormat(func() bool { return true }))
-		require.EqualValues(t, 2, recoverable())
-		require.False(t, d.UpgradeFormat(func() bool { return true }))
-		require.Equal(t, test.warns, strings.Contains(h.log.String(), "release 2"), "%+v", test)
-	}
+// With session protocol 1, the cluster would have no ID, and would not notice a reused key.
+func TestNodeThatHasTriedToJoinBootstrapsTheCurrentSessionProtocol(t *testing.T) {
+	h := &host{t: t}
+	h.mustOpen(joining)
+	require.True(t, isInitial(h.mustOpen(bootstrapping).NewMachine()))
 }
 
 func TestStoreIsKeptUntilTheLogRefersToAnother(t *testing.T) {

@@ -16,7 +16,6 @@ func TestRestingMemberTakesPart(t *testing.T) {
 	require.Empty(t, d.requests(true))
 }
 
-// A member of release 7 or older skips a comparison that comes sooner.
 func TestRequesterWaitsOnlyForASlowMajority(t *testing.T) {
 	d := newDetectorTest(time.Second, QuarantineState{Quarantined: true})
 	d.peersReport(5)

@@ -25,7 +25,7 @@ func (d *detectorTest) fail(err error, slots ...paxos.Slot) {
 func TestWitnessIsAMemberInServiceThatHasReadTheSameSlot(t *testing.T) {
 	for report, isWitness := range map[string]bool{
 		formatReport(6, 2, checksumReport{}):                  true,
-		"state 6 N2 1f":                                       true, // from release 3
+		"state 6 N2 1f":                                       true, // a short report in a stored log
 		formatReport(5, 2, checksumReport{}):                  false,
 		formatReport(6, 4, checksumReport{}):                  false,
 		formatReport(6, 2, checksumReport{quarantined: true}): false,

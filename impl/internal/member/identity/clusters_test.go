@@ -70,7 +70,7 @@ func TestExactlyTheKnownStrangersAreRejected(t *testing.T) {
 	require.True(t, learner.Belongs())
 
 	senders := map[string]*node{
-		"unstamped": {}, "empty": emptyNode(1), "other settings": emptyNode(2),
+		"empty": emptyNode(1), "other settings": emptyNode(2),
 		"cluster A": voter(t, 100, 2), "cluster B": voter(t, 200, 2),
 		"known voter without ID": voter(t, 0, 2), "unknown voter without ID": voter(t, 0, 9),
 		"learner without ID": learner,
@@ -94,7 +94,7 @@ func TestOnlyALaterSnapshotMustContinueTheHistory(t *testing.T) {
 	n.replica.Voters = append(n.replica.Voters, paxos.Voter{Address: 4, Disk: 4, From: 8}, paxos.Voter{Address: 5})
 	admits := func(slot paxos.Slot, voters paxos.Voters) bool {
 		welcome := paxos.Welcome{Slot: slot, State: paxos.State{Voters: voters}}
-		return n.Admit(&peermsg.Part{From: 2, Paxos: welcome}, n.replica)
+		return n.Admit(&peermsg.Part{From: 2, Stamp: n.stamp, Paxos: welcome}, n.replica)
 	}
 	require.True(t, admits(5, earlier), "a delayed snapshot")
 	require.False(t, admits(11, earlier))
@@ -115,8 +115,8 @@ func TestFirstStateDecidesTheCluster(t *testing.T) {
 		require.False(t, b.admits(1, n))
 
 		n = emptyNode(1)
-		n.CommitTo(&peermsg.Part{Paxos: state})
-		require.True(t, n.Belongs(), "it must not bootstrap beside the cluster of an earlier release")
+		n.CommitTo(&peermsg.Part{Stamp: voter(t, 0, 2).stamp, Paxos: state})
+		require.True(t, n.Belongs(), "it must not bootstrap beside a cluster without an ID")
 		require.Empty(t, n.Stats().ClusterID)
 	}
 }
@@ -155,8 +155,8 @@ func TestOperatorLearnsOfEachStrangerOnce(t *testing.T) {
 
 	for _, repaired := range []*node{emptyNode(1), voter(t, 100, 2)} {
 		n.admits(2, stranger)
-		n.admits(2, &node{})
-		require.Len(t, n.foreign(), 2, "a frame without a stamp shows no repair")
+		n.admits(2, voter(t, 0, 2))
+		require.Len(t, n.foreign(), 2, "a stamp without an ID shows no repair")
 		n.admits(2, repaired)
 		require.Equal(t, []paxos.NodeID{3}, n.foreign())
 	}

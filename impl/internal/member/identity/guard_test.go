@@ -19,7 +19,7 @@ func stampOf(state peermsg.StampState, value uint64) peermsg.Stamp {
 	return peermsg.Stamp{State: state, Config: testConfig, Value: value}
 }
 
-// These cases need a peer of an earlier release, or its data directory.
+// These cases need a peer whose data directory has session protocol 1.
 func TestIdentityGuardWithoutClusterID(t *testing.T) {
 	g, node, machine := newTestGuard(), membertest.Node(), batch.New(membertest.NewLedger())
 	require.NoError(t, machine.Bootstrap(1, 0, nil))
@@ -30,9 +30,8 @@ func TestIdentityGuardWithoutClusterID(t *testing.T) {
 		in       peermsg.Part
 		admitted bool
 	}{
-		{peermsg.Part{Paxos: paxos.Stalled{}}, true},
-		{peermsg.Part{Paxos: welcome(ours)}, true},
-		{peermsg.Part{Paxos: welcome(theirs)}, false},
+		{peermsg.Part{Stamp: stampOf(peermsg.StampWithoutID, 0), Paxos: welcome(ours)}, true},
+		{peermsg.Part{Stamp: stampOf(peermsg.StampWithoutID, 0), Paxos: welcome(theirs)}, false},
 		{peermsg.Part{Stamp: stampOf(peermsg.StampWithoutID, uint64(ours.DiskOf(2)))}, true},
 		{peermsg.Part{Stamp: stampOf(peermsg.StampWithoutID, 0)}, true},
 		{peermsg.Part{Stamp: stampOf(peermsg.StampWithoutID, 78)}, false},

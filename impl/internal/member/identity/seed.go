@@ -14,7 +14,7 @@ import (
 // numbers derive from it.
 //
 // The seed of a restored cluster also holds its generation: one more than that of its backup.
-// Earlier releases preserve the seed, whereas they could not read a snapshot with another field.
+// A field of its own would have needed another format of snapshots.
 //
 //	restoredMark (20 bits) | generation (12 bits) | random (32 bits)
 const (

@@ -32,7 +32,7 @@ type cluster struct {
 	latency *LatencyTracker
 
 	running    map[paxos.NodeID]peermsg.Condition // what each member reports
-	older      paxos.Addresses                    // the peers with an older binary
+	absent     paxos.Addresses                    // the peers without a connection
 	heartbeats paxos.NodeID                       // who shows that it leads, or 0
 	isBehind   bool                               // no barrier is passed
 
@@ -73,12 +73,8 @@ func newClusterWithPriority(t *testing.T, priority int) *cluster {
 	return c
 }
 
-func (c *cluster) Understands(peer paxos.NodeID) int {
-	if c.older.Has(peer) {
-		return peermsg.OldestVersion
-	}
-	return peermsg.Version
-}
+func (c *cluster) Connected(peer paxos.NodeID) bool { return !c.absent.Has(peer) }
+func (c *cluster) Received(paxos.NodeID) uint64     { return 0 }
 
 func (c *cluster) Send(to paxos.NodeID, frame []byte, bulk bool) bool {
 	parts, err := peermsg.Decode(1, frame)

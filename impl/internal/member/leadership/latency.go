@@ -82,7 +82,7 @@ func (t *LatencyTracker) LocalLatency(members paxos.Addresses, waits time.Durati
 			acks = append(acks, l.Fsync)
 		case !t.isResponsive(a):
 		case p.Latency.Fsync == 0:
-			return l // an earlier release, which may be as fast or as slow as any
+			return l // it has measured no fsync yet, so it may be as fast or as slow as any
 		default:
 			link := max(0, p.LinkDelay-waits*(l.Fsync+p.Latency.Fsync))
 			acks = append(acks, link+p.Latency.Fsync)

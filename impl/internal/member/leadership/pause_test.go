@@ -144,16 +144,3 @@ func TestSearchForASuccessorRestsDuringTheDrainOfAnotherTransfer(t *testing.T) {
 	require.Empty(t, c.results)
 	require.Less(t, c.probes, turns)
 }
-
-// An older binary does not know the request, and would reject the whole frame, with the decisions
-// in it.
-func TestSuccessorThatIsRolledBackDuringThePauseGetsNoRequest(t *testing.T) {
-	c := newCluster(t)
-	c.propose(1)
-	target := c.request(0).Target
-	require.True(t, c.isPaused())
-	c.older = paxos.AddressesOf(target)
-	c.node.Replica.Slot++
-	c.turn(moment)
-	require.NotContains(t, c.asked, ask{target, target})
-}

@@ -24,7 +24,7 @@ func TestTransferEndsOnlyWhenItsOutcomeIsKnown(t *testing.T) {
 		"it is being replaced": {2, func(c *cluster) { c.elect(2); c.node.Replica.Leader = 3 }, pending},
 		"it is quarantined":    {2, quarantine, base.ErrNoSuccessor},
 		"it was quarantined":   {2, func(c *cluster) { quarantine(c); c.stop(2) }, pending},
-		"it is older":          {2, func(c *cluster) { c.older = paxos.AddressesOf(2) }, base.ErrNoSuccessor},
+		"it is absent":         {2, func(c *cluster) { c.absent = paxos.AddressesOf(2) }, base.ErrNoSuccessor},
 		"it is no member":      {4, func(*cluster) {}, base.ErrNoMember},
 		"it may have joined":   {paxos.MaxAddress, func(c *cluster) { c.isBehind = true }, pending},
 		"it cannot exist":      {paxos.MaxAddress + 1, func(c *cluster) { c.isBehind = true }, base.ErrNoMember},
@@ -85,7 +85,6 @@ func TestFollowerRepeatsARequestToThoseWhoCanActOnIt(t *testing.T) {
 		"with a caller": {func(c *cluster) { c.request(3) }, viaLeader, both},
 		"unattended":    {func(c *cluster) { c.AddUnattended(3); c.turn(moment) }, viaLeader, direct},
 		"target lags":   {func(c *cluster) { c.running[3] = peermsg.Condition{}; c.request(3) }, viaLeader, viaLeader},
-		"older leader":  {func(c *cluster) { c.older = paxos.AddressesOf(2); c.request(3) }, direct, direct},
 		"N1 campaigns":  {func(c *cluster) { c.node.Replica.Leader = 1; c.request(3) }, direct, direct},
 		"N3 campaigns":  {func(c *cluster) { c.node.Replica.Leader = 3; c.request(3) }, direct, direct},
 	} {

@@ -14,7 +14,7 @@ import (
 func TestLeaderThatHasToGoTriesAnotherSuccessor(t *testing.T) {
 	for name, fail := range map[string]func(*cluster){
 		"does not take over": func(c *cluster) { c.run(SuccessorTimeout) },
-		"is disconnected":    func(c *cluster) { c.older = paxos.AddressesOf(3); c.run(SuccessorTimeout) },
+		"is disconnected":    func(c *cluster) { c.absent = paxos.AddressesOf(3); c.run(SuccessorTimeout) },
 		"is removed":         func(c *cluster) { c.turn(paxos.LeaderTimeout / 2); c.remove(3) },
 	} {
 		c := newCluster(t)
@@ -124,7 +124,7 @@ func TestStuckLeaderDoesNotMakeWayForAFollowerThatIsStuckToo(t *testing.T) {
 
 func TestStuckLeaderWaitsBeforeItRepeatsAFailedTransfer(t *testing.T) {
 	c := newCluster(t)
-	c.running[2], c.older = peermsg.Condition{CanLead: true, Ahead: true}, paxos.AddressesOf(2)
+	c.running[2], c.absent = peermsg.Condition{CanLead: true, Ahead: true}, paxos.AddressesOf(2)
 	transfers := func() bool {
 		c.ObserveWaitingFollower(c.node, 2, c.running[2])
 		return !c.isIdle()

@@ -83,7 +83,6 @@ func TestRemovalIsProposedOnlyIfAHealthyQuorumRemains(t *testing.T) {
 		"N3 is down":       {conditions{2: {}}, none, true, ""},
 		"N3 never joined":  {conditions{2: {}}, func(a *removalTest) { a.node.Replica.Voters.Put(3, 0) }, true, ""},
 		"N2 is down":       {conditions{3: {}}, none, false, "respond and have a vote"},
-		"N2 is older":      {conditions{1: bad}, func(a *removalTest) { a.older = paxos.AddressesOf(2) }, true, ""},
 		"N2 lags too far":  {conditions{2: {Backlogged: true}, 3: {}}, none, false, "[N2] cannot vote until"},
 		"N3 lags too far":  {conditions{2: {}, 3: {Backlogged: true}}, none, true, ""},
 		"both lag":         {conditions{2: {Backlogged: true}, 3: {Backlogged: true}}, none, false, "cannot vote"},
@@ -164,24 +163,9 @@ func TestRemovedNodeConfirmsOnlyWhatItKnows(t *testing.T) {
 	}
 }
 
-// The operator stops the member once the removal is done, and the others might still need it.
-func TestRemovalWaitsForTheCheckpointOfAnOlderBinary(t *testing.T) {
-	a, stored := newRemovalTest(t, 1), peermsg.Condition{Recoverable: 70}
-	a.hear(2, stored)
-	a.after(time.Minute) // that report no longer counts
-	a.older = paxos.AddressesOf(2)
-	a.decide(3, 70)
-	a.remove(3)
-	a.run(base.ContactTimeout/2, conditions{1: stored})
-	require.Empty(t, a.results)
-	a.run(4*base.ContactTimeout, conditions{1: stored})
-	require.Equal(t, []error{nil}, a.results)
-}
-
 // newLeaderRemoval returns a test in which the removal of the leader has just found a quorum.
-func newLeaderRemoval(t *testing.T, leaderID paxos.NodeID, older paxos.Addresses) *removalTest {
+func newLeaderRemoval(t *testing.T, leaderID paxos.NodeID) *removalTest {
 	a := newRemovalTest(t, leaderID)
-	a.older = older
 	a.remove(leaderID)
 	a.hear(2, peermsg.Condition{CanLead: true})
 	a.hear(3, peermsg.Condition{CanLead: true})
@@ -192,15 +176,14 @@ func newLeaderRemoval(t *testing.T, leaderID paxos.NodeID, older paxos.Addresses
 
 // Without a transfer, the cluster would have no leader for a timeout.
 func TestLeaderIsRemovedOnceItsSuccessorLeadsOrHasHadItsTime(t *testing.T) {
-	require.Equal(t, 1, newLeaderRemoval(t, 1, 0).transfers.Pending(), "N1 steps down")
-	require.Equal(t, 1, newLeaderRemoval(t, 2, paxos.AddressesOf(2)).transfers.Pending(), "N1 chooses for N2")
+	require.Equal(t, 1, newLeaderRemoval(t, 1).transfers.Pending(), "N1 steps down")
 
-	a := newLeaderRemoval(t, 2, 0)
+	a := newLeaderRemoval(t, 2)
 	a.leader = 1
 	require.Empty(t, a.after(leadership.SuccessorTimeout), "the successor must stay")
 	require.Positive(t, a.removals)
 
-	a, running := newLeaderRemoval(t, 2, 0), conditions{3: {CanLead: true}}
+	a, running := newLeaderRemoval(t, 2), conditions{3: {CanLead: true}}
 	a.run(leadership.UnattendedTimeout+leadership.SuccessorTimeout/2, running)
 	require.Zero(t, a.removals, "the second choice gets its own time")
 	a.run(2*leadership.UnattendedTimeout, running)

@@ -30,8 +30,7 @@ type removalTest struct {
 	reads     *reads.Queue
 	transfers *leadership.Transferer
 	remover   *Remover
-	leader    paxos.NodeID    // it stays, however much time passes
-	older     paxos.Addresses // the peers with an older binary
+	leader    paxos.NodeID // it stays, however much time passes
 	own       peermsg.Condition
 	isBehind  bool    // no barrier is passed
 	removals  int     // counts the proposed removals
@@ -78,20 +77,13 @@ func newRemovalTest(t *testing.T, leaderID paxos.NodeID) *removalTest {
 	return a
 }
 
-func (a *removalTest) Understands(peer paxos.NodeID) int {
-	if a.older.Has(peer) {
-		return peermsg.OldestVersion
-	}
-	return peermsg.Version
-}
-
 // catchUpAtOnce passes a barrier with a quorum read that takes no time, unless N1 is behind.
 func (a *removalTest) catchUpAtOnce(b *reads.Barrier) bool {
 	if a.isBehind {
 		return false
 	}
 	if !a.reads.CatchUp(b) {
-		a.reads.StartQuorumRead(func(overdue bool) bool { return overdue }, func(uint64) bool { return true })
+		a.reads.StartQuorumRead(func(uint64) bool { return true })
 		a.reads.CompleteQuorumRead(a.reads.Stats().LastID)
 	}
 	require.True(a.t, a.reads.CatchUp(b))

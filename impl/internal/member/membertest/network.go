@@ -20,7 +20,7 @@ type Network struct {
 // PingNumber numbers the bulk pings of an outbox, for a test that calls MarkDrained itself.
 func PingNumber() uint64 { return 0 }
 
-var bulkPing = peermsg.Ping{Number: PingNumber()}.Append(peermsg.AppendHeader(nil, peermsg.Version))
+var bulkPing = peermsg.Ping{Number: PingNumber()}.Append(peermsg.AppendHeader(nil))
 
 // Send records a frame.
 func (n *Network) Send(_ paxos.NodeID, frame []byte, bulk bool) bool {

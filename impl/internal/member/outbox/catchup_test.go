@@ -114,7 +114,7 @@ func TestRequestIsInterceptedUntilHalfOfTheResponseHasArrived(t *testing.T) {
 }
 
 func TestResponseGrowsOnlyIfItContinuesTheLastOne(t *testing.T) {
-	l := newLink(t, peermsg.Version)
+	l := newLink(t)
 	ask := func(first, n int) int {
 		respondWithinWindow(l.Outbox, paxos.Slot(first), paxos.Slot(first+n), 4000)
 		return len(l.turn().data())

@@ -13,7 +13,7 @@ import (
 func TestChunkIsSentAgainUnlessItIsKnownToBeInFlight(t *testing.T) {
 	frame := frameOf(commandOfSize(100_000))
 	for slot, isOfFrame := range map[paxos.Slot]bool{0: true, 5: false} {
-		l, want := newLink(t, peermsg.Version), transfer.Want{Name: transfer.Name{Slot: slot, Size: 1 << 20}}
+		l, want := newLink(t), transfer.Want{Name: transfer.Name{Slot: slot, Size: 1 << 20}}
 		l.refusals = 1
 		l.SendChunk(2, want, frame)
 		require.False(t, l.InterceptChunkRequest(2, want), "the network has refused it")
@@ -24,9 +24,5 @@ func TestChunkIsSentAgainUnlessItIsKnownToBeInFlight(t *testing.T) {
 		require.Equal(t, peermsg.ChunkInFlight{Slot: slot}, l.turn().urgent[0].Message)
 		l.MarkDrained(2, l.env.Now)
 		require.False(t, l.InterceptChunkRequest(2, want), "it is lost")
-
-		l.version = peermsg.OldestVersion
-		l.SendChunk(2, want, frame)
-		require.False(t, l.InterceptChunkRequest(2, want), "the peer answers no pings")
 	}
 }

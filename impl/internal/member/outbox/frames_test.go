@@ -13,7 +13,7 @@ import (
 )
 
 func TestDataArrivesInOrderInFramesThatTheNetworkTakes(t *testing.T) {
-	l := newLink(t, peermsg.Version)
+	l := newLink(t)
 	command, large, small := commandOfSize(testMaxFrame*2/3), responseOfSize(testMaxFrame*2/3), responseOfSize(1)
 	l.SendCommand(2, command)
 	l.SendResponse(2, large)
@@ -51,7 +51,7 @@ func TestPromiseDoesNotWaitForLargeCommands(t *testing.T) {
 		first        paxos.Message
 		size, frames int
 	}{{paxos.Promise{}, 100_000, 2}, {paxos.Promise{}, 10, 1}, {paxos.Decision{Slot: 1}, 100_000, 1}} {
-		l := newLink(t, peermsg.Version)
+		l := newLink(t)
 		l.SendMessage(2, test.first, nil)
 		l.SendCommand(2, commandOfSize(test.size))
 		l.SendCommand(2, commandOfSize(test.size))
@@ -60,13 +60,13 @@ func TestPromiseDoesNotWaitForLargeCommands(t *testing.T) {
 }
 
 func TestRequestForASlotDoesNotWaitBehindData(t *testing.T) {
-	l := newLink(t, peermsg.Version)
+	l := newLink(t)
 	empty := paxos.Proposal{Caller: 1, ClientID: 1, Seq: 1, Input: batch.Encode(nil)}
 	require.Len(t, l.turn(paxos.Propose{Slot: 1}, paxos.Propose{Slot: 2, Proposal: empty}).urgent, 2)
 }
 
 func TestWholeFrameWaitsOnlyForTheDiskAndKeepsItsOrder(t *testing.T) {
-	l := newLink(t, peermsg.Version)
+	l := newLink(t)
 	for id, unsynced := range []bool{false, true, false} {
 		l.unsynced = unsynced
 		frame := slices.Grow(frameOf(peermsg.Cancel{ID: uint64(id)}), 100)
@@ -89,7 +89,7 @@ func TestWholeFrameWaitsOnlyForTheDiskAndKeepsItsOrder(t *testing.T) {
 // If a decision followed one in a refused frame, the peer could not apply it, and the refused one
 // would pass for being in flight.
 func TestNothingFollowsARefusedFrame(t *testing.T) {
-	l := newLink(t, peermsg.Version)
+	l := newLink(t)
 	p := membertest.AcceptOfSize(1, testMaxFrame*2/3).Proposal
 	l.refusals = 1
 	for _, want := range []int{0, 2} {

@@ -10,7 +10,6 @@ import (
 
 	"multipaxos/impl/internal/member/base"
 	"multipaxos/impl/internal/member/membertest"
-	"multipaxos/impl/internal/member/peermsg"
 	"multipaxos/impl/paxos"
 )
 
@@ -38,7 +37,6 @@ func TestDataIsRepeatedOnlyAfterALaterPingIsAnswered(t *testing.T) {
 		require.Zero(t, send(), "that ping has left first")
 
 		o.env.Now = o.env.Now.Add(time.Hour)
-		o.SuspectLoss(2)
 		require.Zero(t, send())
 		require.Equal(t, 2, network.Pings)
 		o.MarkDrained(2, o.env.Now)
@@ -105,42 +103,6 @@ func TestFullRecordStopsTheSenderAndForgetsNothing(t *testing.T) {
 	require.Len(t, network.Drain(t, o), 1)
 	o.MarkDrained(2, o.peers[2].flights[0].pingedAt)
 	require.Equal(t, []bool{true, false, true}, []bool{sends(1), sends(slot / 2), sends(slot)})
-}
-
-func TestFlightToAPeerWithoutPingsIsEstimated(t *testing.T) {
-	network := &membertest.Network{}
-	o := New(membertest.Env(), Config{Network: versionNetwork{network, peermsg.OldestVersion}, MaxFrame: math.MaxInt,
-		PingNumber: membertest.PingNumber})
-	send := func(slot paxos.Slot) int {
-		o.SendMessage(2, membertest.AcceptOfSize(slot, assumedBytesPerTimeout), nil)
-		return len(network.Drain(t, o))
-	}
-	require.Equal(t, []int{1, 1, 0, 0}, []int{send(1), send(2), send(1), send(2)})
-	o.env.Now = o.env.Now.Add(paxos.LeaderTimeout * 3 / 2)
-	require.Equal(t, []int{0, 1}, []int{send(2), send(1)}, "the second waits behind the first")
-	o.SuspectLoss(2)
-	require.Equal(t, 1, send(2))
-}
-
-func TestGreetingTellsTheVersionUnlessTheNetworkDoes(t *testing.T) {
-	stamp := peermsg.Stamp{State: peermsg.StampEmpty}
-	current := peermsg.Part{From: 2, Stamp: stamp, Message: &peermsg.Greeting{Version: peermsg.Version}}
-	for name, downgrade := range map[string]peermsg.Part{
-		"release 6": {From: 2, Stamp: stamp, Message: &peermsg.Greeting{}},
-		"release 4": {From: 2, Paxos: paxos.Stalled{}},
-	} {
-		o := New(membertest.Env(), Config{Network: struct{ Network }{}})
-		require.False(t, o.SupportsCurrentVersion(2))
-		o.ObserveVersion(&current)
-		o.ObserveVersion(&peermsg.Part{From: 2, Stamp: stamp, Paxos: paxos.Stalled{}})
-		require.True(t, o.SupportsCurrentVersion(2))
-		o.ObserveVersion(&downgrade)
-		require.False(t, o.SupportsCurrentVersion(2), name)
-	}
-
-	o := New(membertest.Env(), Config{Network: versionNetwork{version: peermsg.OldestVersion}})
-	o.ObserveVersion(&current)
-	require.False(t, o.SupportsCurrentVersion(2))
 }
 
 func TestDuplicateResponseDoesNotLengthenTheRoundTrip(t *testing.T) {

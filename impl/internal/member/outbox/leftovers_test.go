@@ -8,7 +8,6 @@ import (
 
 	"multipaxos/impl/internal/member/base"
 	"multipaxos/impl/internal/member/membertest"
-	"multipaxos/impl/internal/member/peermsg"
 )
 
 func TestLeftoversArePingedWhenTheirPeerReturns(t *testing.T) {
@@ -25,7 +24,7 @@ func TestLeftoversArePingedWhenTheirPeerReturns(t *testing.T) {
 }
 
 func TestLeftoversAreGoneBeforeTheRouteReturns(t *testing.T) {
-	l := newLink(t, peermsg.Version)
+	l := newLink(t)
 	l.LeaveCommands(2, membertest.MaxCommand)
 	require.True(t, l.turn().pinged)
 	pingedAt := l.env.Now

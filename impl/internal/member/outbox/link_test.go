@@ -25,7 +25,6 @@ type link struct {
 	t   *testing.T
 	env *base.Env
 
-	version  int
 	refusals int  // how many of the next frames the network refuses
 	unsynced bool // no frame may leave
 	traffic
@@ -41,8 +40,8 @@ type traffic struct {
 
 func (t traffic) data() []peermsg.Part { return slices.Concat(t.bulk...) }
 
-func newLink(t *testing.T, version int) *link {
-	l := &link{t: t, env: membertest.Env(), version: version}
+func newLink(t *testing.T) *link {
+	l := &link{t: t, env: membertest.Env()}
 	l.Outbox = New(l.env, Config{Network: l, MaxFrame: testMaxFrame, PingNumber: membertest.PingNumber,
 		MaySend:   func() bool { return !l.unsynced },
 		Oversized: func(paxos.NodeID, []byte) { l.tooLarge++ }})
@@ -50,15 +49,13 @@ func newLink(t *testing.T, version int) *link {
 	return l
 }
 
-func (l *link) Understands(paxos.NodeID) int { return l.version }
-
 func (l *link) Send(_ paxos.NodeID, frame []byte, bulk bool) bool {
 	if l.refusals > 0 {
 		l.refusals--
 		return false
 	}
 	parts, err := peermsg.Decode(1, slices.Clone(frame))
-	if err != nil || int(frame[0]) > l.version || len(frame) > testMaxFrame || parts[0].Stamp != testStamp {
+	if err != nil || frame[0] != peermsg.Version || len(frame) > testMaxFrame || parts[0].Stamp != testStamp {
 		l.t.Fatalf("the peer rejects the frame %.20x of %d bytes: %v", frame, len(frame), err)
 	}
 	switch _, isPing := parts[0].Message.(peermsg.Ping); {
@@ -94,7 +91,7 @@ func (l *link) pong() {
 }
 
 func frameOf(m peermsg.Message) []byte {
-	return m.Append(peermsg.AppendHeader(nil, peermsg.OldestVersion))
+	return m.Append(peermsg.AppendHeader(nil))
 }
 
 func commandOfSize(size int) peermsg.Command {

@@ -64,14 +64,6 @@ func TestProposeIsDroppedIfItsSlotIsDecidedOrItsCommandIsInFlight(t *testing.T) 
 	require.Empty(t, o.proposes)
 }
 
-// A versionNetwork reports one frame version for all peers.
-type versionNetwork struct {
-	Network
-	version int
-}
-
-func (n versionNetwork) Understands(paxos.NodeID) int { return n.version }
-
 // A linksNetwork knows whether its peers are connected.
 type linksNetwork struct {
 	membertest.Network
@@ -81,11 +73,13 @@ type linksNetwork struct {
 func (n *linksNetwork) Connected(paxos.NodeID) bool  { return !n.down }
 func (n *linksNetwork) Received(paxos.NodeID) uint64 { return 0 }
 
-func TestOnlyReachablePeersMayRunAnOlderBinary(t *testing.T) {
-	for network, want := range map[Network]bool{
-		struct{ Network }{}: true, versionNetwork{version: 0}: false, versionNetwork{version: 3}: true,
-		&linksNetwork{}: true, &linksNetwork{down: true}: false,
-	} {
-		require.Equal(t, want, New(membertest.Env(), Config{Network: network}).MayRunOlderBinary(2), "%#v", network)
-	}
+// A peer that was heard may be restarting, so a leadership transfer waits for it.
+func TestPeerIsAbsentOnlyIfItWasNeverHeard(t *testing.T) {
+	network := &linksNetwork{}
+	o := New(membertest.Env(), Config{Network: network})
+	require.False(t, o.IsAbsent(2))
+	network.down = true
+	require.True(t, o.IsAbsent(2))
+	o.ObservePeer(2)
+	require.False(t, o.IsAbsent(2))
 }

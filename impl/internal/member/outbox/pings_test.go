@@ -20,7 +20,7 @@ func TestNextCopyPassesAfterALoss(t *testing.T) {
 		"offer":   func(l *link) { l.SendOffer(2, offer) },
 		"accept":  func(l *link) { l.SendMessage(2, membertest.AcceptOfSize(1, 1), nil) },
 	} {
-		l := newLink(t, peermsg.Version)
+		l := newLink(t)
 		l.turn(membertest.AcceptOfSize(1, 1)) // a first Accept needs no ping of its own
 		l.PingInFlight(2)
 		l.pong()
@@ -33,7 +33,7 @@ func TestNextCopyPassesAfterALoss(t *testing.T) {
 }
 
 func TestAcceptOfANewBallotIsNoCopy(t *testing.T) {
-	l, accept := newLink(t, peermsg.Version), membertest.AcceptOfSize(1, 1)
+	l, accept := newLink(t), membertest.AcceptOfSize(1, 1)
 	l.turn(accept)
 	accept.BallotNum = paxos.Ballot{N: 2, Leader: 1}
 	require.Len(t, l.turn(accept).data(), 1)
@@ -41,7 +41,7 @@ func TestAcceptOfANewBallotIsNoCopy(t *testing.T) {
 
 // Timeouts are suspended for as long as a request may be on the link.
 func TestRequestIsReportedUntilItHasLeftTheLink(t *testing.T) {
-	l := newLink(t, peermsg.Version)
+	l := newLink(t)
 	want := l.env.Now
 	l.turn(paxos.Promise{}) // its ping is lost
 	l.wait(time.Minute)
@@ -74,7 +74,7 @@ func TestSilentPeerGetsBoundedDataAndResumesAfterLostPings(t *testing.T) {
 			}
 		},
 	} {
-		l, slot := newLink(t, peermsg.Version), paxos.Slot(0)
+		l, slot := newLink(t), paxos.Slot(0)
 		l.env.Limits.BacklogBytes, l.env.Limits.MaxWindow = fitting*size, 0
 		sends := func() bool {
 			slot++
@@ -97,14 +97,12 @@ func TestSilentPeerGetsBoundedDataAndResumesAfterLostPings(t *testing.T) {
 		l.pong()
 
 		fill()
-		l.version = peermsg.OldestVersion
-		require.True(t, sends(), "%s: a peer that was downgraded answers no ping", name)
 	}
 }
 
 // Each message is compared with the record, so its length must have a limit besides that in bytes.
 func TestScatteredSlotsStopOnlyForAPeerThatAnswersNoPing(t *testing.T) {
-	silent, healthy := newLink(t, peermsg.Version), newLink(t, peermsg.Version)
+	silent, healthy := newLink(t), newLink(t)
 	for slot, isSent := paxos.Slot(1), true; isSent; slot += 2 {
 		require.Less(t, slot, paxos.Slot(20_000))
 		isSent = len(silent.turn(paxos.Decision{Slot: slot}).bulk) > 0

@@ -14,7 +14,7 @@ func TestMessagesRoundTripAndTruncatedOnesAreRejected(t *testing.T) {
 	for _, s := range samples {
 		t.Run(string(s.message.Kind()), func(t *testing.T) {
 			frame := s.frame(t)
-			for n := len(AppendHeader(nil, Version)) + 1; n < len(frame); n++ {
+			for n := len(AppendHeader(nil)) + 1; n < len(frame); n++ {
 				_, err := Decode(2, frame[:n])
 				require.Error(t, err, "the first %d bytes", n)
 			}
@@ -34,7 +34,7 @@ func TestMessagesRoundTripAndTruncatedOnesAreRejected(t *testing.T) {
 
 func TestPartsOfAFrameKeepTheirOrderAndShareItsStamp(t *testing.T) {
 	stamp, ask := Stamp{StampWithID, 7, 8}, paxos.Ask{Number: 3}
-	frame := wire.AppendMessage(AppendHeader(nil, Version), ask)
+	frame := wire.AppendMessage(AppendHeader(nil), ask)
 	want := []Part{{From: 2, Stamp: stamp, Paxos: ask}}
 	for range 3 { // commands and responses are allocated together, in slices that grow
 		for _, s := range samples {
@@ -54,7 +54,7 @@ func TestDecodeNeverPanics(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	var accepted, rejected int
 	for range 50_000 {
-		frame := AppendHeader(nil, Version)
+		frame := AppendHeader(nil)
 		for range 1 + random.IntN(3) {
 			frame = samples[random.IntN(len(samples))].message.Append(frame)
 		}
@@ -91,18 +91,12 @@ func TestInvalidValuesAreRejected(t *testing.T) {
 		Stamp{State: Unstamped},
 		Stamp{State: 99},
 	} {
-		_, err := Decode(2, m.Append(AppendHeader(nil, Version)))
+		_, err := Decode(2, m.Append(AppendHeader(nil)))
 		require.Error(t, err, "%+v", m)
 	}
 
 	_, err := Decode(2, sample{golden: "ff050403"}.frame(t))
 	require.Error(t, err, "an unknown tag must not pass for a decision")
-}
-
-func TestGreetingOfRelease5IsAccepted(t *testing.T) {
-	parts, err := Decode(2, append(AppendHeader(nil, OldestVersion), 0x81, 0, 1, 6, 0, 1, 2, 3, 0, 0))
-	require.NoError(t, err)
-	require.Equal(t, []Part{{From: 2, Message: &Greeting{Nonce: 1, Echo: 2, Disk: 3}}}, parts)
 }
 
 func TestSnapshotIsFoundInEachOfItsForms(t *testing.T) {
@@ -118,4 +112,11 @@ func TestFalseCountCostsNoMemory(t *testing.T) {
 	var err error
 	require.Less(t, testing.AllocsPerRun(3, func() { _, err = Decode(2, frame) }), 25.0)
 	require.Error(t, err)
+}
+
+// Nodes of c3de2df7 send their Accepts and Decisions in such frames.
+func TestFrameOfVersion3IsAccepted(t *testing.T) {
+	parts, err := Decode(2, Ping{9}.Append([]byte{3}))
+	require.NoError(t, err)
+	require.Equal(t, []Part{{From: 2, Message: Ping{9}}}, parts)
 }

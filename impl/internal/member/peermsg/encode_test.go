@@ -8,7 +8,7 @@ import (
 )
 
 func TestMessagesKeepTheirReleasedBytes(t *testing.T) {
-	require.Equal(t, []byte{4}, AppendHeader(nil, Version))
+	require.Equal(t, []byte{4}, AppendHeader(nil))
 	for _, s := range samples {
 		require.Equal(t, s.golden, hex.EncodeToString(s.message.Append(nil)), "%s %+v", s.message.Kind(), s.message)
 	}
@@ -17,6 +17,6 @@ func TestMessagesKeepTheirReleasedBytes(t *testing.T) {
 func TestChunkFrameEncodesAChunk(t *testing.T) {
 	piece, ok := snapshotState.Piece(snapshotWant)
 	require.True(t, ok)
-	want := Chunk{piece}.Append(AppendHeader(nil, OldestVersion))
+	want := Chunk{piece}.Append(AppendHeader(nil))
 	require.Equal(t, want, ChunkFrame([]byte("an earlier frame"), snapshotState, snapshotWant))
 }

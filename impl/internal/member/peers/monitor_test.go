@@ -38,18 +38,6 @@ func TestPeersAreProbedOnlyByTheLeaderOrOnRequest(t *testing.T) {
 	require.Equal(t, 2, probes(false))
 }
 
-func TestUnheardPeerDoesNotPassForAnOlderBinary(t *testing.T) {
-	env := membertest.Env()
-	withoutVersions := struct{ outbox.Network }{&membertest.Network{}}
-	o := outbox.New(env, outbox.Config{Network: withoutVersions, MaxFrame: math.MaxInt})
-	p := NewMonitor(env, o, 1000)
-	o.ObserveVersion(&peermsg.Part{From: 2, Message: &peermsg.Greeting{}})
-
-	since := p.ProbeNow()
-	p.Tick(membertest.ThreeMembers, false)
-	require.Equal(t, paxos.AddressesOf(2), p.OlderBinariesSince(since))
-}
-
 func TestResponsesToProbesDateFromWhenTheProbeWasSent(t *testing.T) {
 	p, _, _ := newTestMonitor()
 	first, start := peermsg.UrgentPing|p.PingNumber(), p.env.Now
@@ -62,9 +50,8 @@ func TestResponsesToProbesDateFromWhenTheProbeWasSent(t *testing.T) {
 		p.HandleLatency(4, peermsg.PongLatency{Number: foreign})
 		require.False(t, p.HandleCondition(4, peermsg.PongCondition{Number: foreign}))
 	}
-	require.Equal(t, paxos.AddressesOf(2, 3), p.SuccessorsSince(start))
+	require.Equal(t, paxos.AddressesOf(2), p.SuccessorsSince(start), "N3 has reported no condition")
 	require.Equal(t, paxos.AddressesOf(2), p.SuccessorsSince(start.Add(1)))
-	require.Equal(t, paxos.AddressesOf(3), p.OlderBinariesSince(start))
 
 	p.env.Now = p.env.Now.Add(base.ContactTimeout)
 	_, known := p.ConditionOf(2)

@@ -20,19 +20,17 @@ type linkTest struct {
 	membertest.Network
 	env      *base.Env
 	outbox   *outbox.Outbox
-	version  int
 	down     bool
 	received uint64
 }
 
 func newLinkTest() *linkTest {
-	l := &linkTest{env: membertest.Env(), version: peermsg.Version}
+	l := &linkTest{env: membertest.Env()}
 	l.outbox = outbox.New(l.env, outbox.Config{Network: l, MaxFrame: math.MaxInt, PingNumber: membertest.PingNumber})
 	l.Monitor = NewMonitor(l.env, l.outbox, 1000)
 	return l
 }
 
-func (l *linkTest) Understands(paxos.NodeID) int { return l.version }
 func (l *linkTest) Connected(paxos.NodeID) bool  { return !l.down }
 func (l *linkTest) Received(paxos.NodeID) uint64 { return l.received }
 func (l *linkTest) wait(d time.Duration)         { l.env.Now = l.env.Now.Add(d) }
@@ -47,35 +45,19 @@ func (l *linkTest) probes(t *testing.T) bool {
 	return len(l.Drain(t, l.outbox)) > 0
 }
 
-// A leader that took every silent peer for alive would count on a majority that it does not have.
-func TestSilentPeerIsAliveOnlyIfItIsConnectedAndCannotRespond(t *testing.T) {
-	for _, version := range []int{peermsg.OldestVersion, peermsg.Version} {
-		for _, down := range []bool{false, true} {
-			l := newLinkTest()
-			l.version, l.down = version, down
-			l.Tick(membertest.ThreeMembers, true)
-			require.Equal(t, version < peermsg.Version && !down, l.OlderBinariesSince(time.Time{}).Has(2))
-		}
-	}
-}
-
 func TestResponseToAnEarlierProcessIsIgnored(t *testing.T) {
 	l := newLinkTest()
 	require.False(t, l.HandleCondition(2, peermsg.PongCondition{Number: peermsg.UrgentPing | 5000}))
 	require.Zero(t, l.Health(2))
 }
 
-func TestConditionDoesNotOutliveARollbackOfThePeer(t *testing.T) {
+func TestConditionIsNotTakenForThatOfALaterProbe(t *testing.T) {
 	l := newLinkTest()
-	l.hear(2, peermsg.Condition{})
-	require.False(t, l.JudgesProgress(2))
-	l.hear(2, peermsg.Condition{JudgesProgress: true, BulkSilent: true})
-	require.True(t, l.JudgesProgress(2))
+	l.hear(2, peermsg.Condition{BulkSilent: true})
 
 	l.HandleLatency(2, peermsg.PongLatency{Number: peermsg.UrgentPing | l.PingNumber()})
 	_, known := l.ConditionOf(2)
 	require.False(t, known)
-	require.False(t, l.JudgesProgress(2))
 	require.False(t, l.HasLostBulk(2, l.env.Now.Add(-time.Hour)))
 }
 
@@ -120,7 +102,6 @@ func TestDataCountsAsMovingUntilThereIsEvidenceAgainstIt(t *testing.T) {
 		atFirst, later bool
 	}{
 		"responding":   {func(l *linkTest) { l.hear(2, peermsg.Condition{}) }, true, true},
-		"older":        {func(l *linkTest) { l.version = peermsg.OldestVersion }, true, true},
 		"silent":       {func(*linkTest) {}, true, false},
 		"starved":      {starved, true, false},
 		"disconnected": {func(l *linkTest) { l.down = true }, false, false},
@@ -129,7 +110,7 @@ func TestDataCountsAsMovingUntilThereIsEvidenceAgainstIt(t *testing.T) {
 		test.setup(l)
 		require.Equal(t, test.atFirst, l.IsReceiving(2, l.env.Now), name)
 		require.Equal(t, test.later, l.IsReceiving(2, l.env.Now.Add(-time.Minute)), name)
-		require.Equal(t, !l.down && l.version == peermsg.Version, l.probes(t), name)
+		require.Equal(t, !l.down, l.probes(t), name)
 	}
 }
 

@@ -37,7 +37,7 @@ func (q readQueueTest) add(query string, age time.Duration) *call.Call {
 // startAfter lets time pass, and reports whether a quorum read starts then.
 func (q readQueueTest) startAfter(d time.Duration) bool {
 	q.env.Now = q.env.Now.Add(d)
-	return q.StartQuorumRead(func(overdue bool) bool { return overdue }, func(uint64) bool { return true })
+	return q.StartQuorumRead(func(uint64) bool { return true })
 }
 
 // read runs a quorum read that takes some time.
@@ -87,15 +87,12 @@ func TestQuorumReadServesOnlyQueriesFromBeforeItsStart(t *testing.T) {
 	require.Zero(t, q.pending)
 }
 
-func TestOverdueQuorumReadFallsBackToTheNextBatch(t *testing.T) {
+func TestReadersFallBackToTheNextBatchIfTheNodeBeginsNoRead(t *testing.T) {
 	q := newReadQueueTest(t)
-	q.add("a", 0)
-	require.True(t, q.startAfter(0))
-	q.add("b", 0)
-	require.False(t, q.startAfter(paxos.LeaderTimeout+1))
-	require.False(t, q.Stats().Reading)
-	q.add("c", 0)
-	require.False(t, q.StartQuorumRead(func(overdue bool) bool { return overdue }, func(uint64) bool { return false }))
+	for _, query := range []string{"a", "b", "c"} {
+		q.add(query, 0)
+		require.False(t, q.StartQuorumRead(func(uint64) bool { return false }))
+	}
 
 	for lane := range 2 {
 		require.True(t, q.NeedsBatch())
@@ -114,7 +111,7 @@ func TestCanceledReadersAreDroppedAtEveryStage(t *testing.T) {
 	q := newReadQueueTest(t)
 	var queries []*call.Call
 	var backups []*apply.BackupRequest
-	toFallback := func() { q.StartQuorumRead(func(bool) bool { return true }, nil) }
+	toFallback := func() { q.StartQuorumRead(func(uint64) bool { return false }) }
 	for _, advance := range []func(){
 		func() { q.startAfter(0); q.CompleteQuorumRead(q.lastID) },
 		func() { toFallback(); q.AttachToBatch(3) },

@@ -93,7 +93,7 @@ func TestFailedWriteIsRepeatedButNotInEveryTurn(t *testing.T) {
 func TestNetworkWithoutAddressesLeavesTheFileAlone(t *testing.T) {
 	r := newRosterTest(t)
 	r.Roster = New(r.env, Config{Outbox: r.outbox, Saved: "N2 away:2\n",
-		Ping:      func(paxos.NodeID) bool { return true },
+		Ping:      func(paxos.NodeID) {},
 		WriteFile: func(string, string) error { r.writes++; return nil }})
 	r.announce(2, "other:2")
 	require.Empty(t, r.sent[2].Address)

@@ -20,7 +20,7 @@ import (
 type Roster struct {
 	env       *base.Env
 	outbox    *outbox.Outbox
-	ping      func(paxos.NodeID) bool
+	ping      func(paxos.NodeID)
 	addresses *addressBook
 	barred    []paxos.NodeID // Options.Removed
 
@@ -45,7 +45,7 @@ const greetingTimeout = 3 * base.GreetingInterval // after which a node no longe
 type Config struct {
 	Outbox *outbox.Outbox
 	// Ping is called for each node that is greeted.
-	Ping func(paxos.NodeID) bool
+	Ping func(paxos.NodeID)
 
 	Disk          paxos.DiskID
 	Nonce         uint64 // differs from those of earlier processes

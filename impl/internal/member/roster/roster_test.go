@@ -61,7 +61,7 @@ func (r *rosterTest) restart() {
 	r.Roster = New(r.env, Config{Outbox: r.outbox, Disk: 1, Nonce: ownNonce, LeaderTimeout: paxos.LeaderTimeout,
 		Barred: []paxos.NodeID{3}, Network: r.dials, Saved: saved,
 		Addresses: map[paxos.NodeID]string{2: "home:2", paxos.MaxAddress: "home:63"},
-		Ping:      func(a paxos.NodeID) bool { r.pinged = r.pinged.With(a); return true },
+		Ping:      func(a paxos.NodeID) { r.pinged = r.pinged.With(a) },
 		WriteFile: func(_, text string) error {
 			if r.writes++; r.writeErr == nil {
 				r.file = text
@@ -147,7 +147,6 @@ func TestSilentNodeIsForgottenAtItsOwnPace(t *testing.T) {
 	r := newRosterTest(t)
 	r.HandleGreeting(2, &peermsg.Greeting{LeaderTimeout: 100 * paxos.LeaderTimeout})
 	r.HandleGreeting(4, &peermsg.Greeting{Flags: peermsg.Learner})
-	require.Equal(t, paxos.AddressesOf(3, 4), base.Filter(r.members.With(4), r.MayRunRelease5))
 
 	r.after(base.GreetingInterval)
 	require.Equal(t, paxos.AddressesOf(2, 4), r.Heard())

@@ -38,7 +38,7 @@ func (r *Roster) Tolerance(voters paxos.Voters, slot paxos.Slot) (failures int, 
 func (r *Roster) IsUnheard(a paxos.NodeID) bool { return !r.heard.Has(a) || r.IsDisconnected(a) }
 
 // Unheard returns the reason that a node gives for a member to which it has no working link.
-// Package tolerance recognizes the text, also in the statuses of earlier releases.
+// Package tolerance recognizes the text, also in the statuses of other releases.
 func Unheard(by paxos.NodeID) string {
 	return fmt.Sprintf("%v does not hear from it: start it on its latest data directory, replace it, or remove it", by)
 }

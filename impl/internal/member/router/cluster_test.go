@@ -38,15 +38,15 @@ type cluster struct {
 
 // A fakePeer answers pings and holds commands, unless it is told otherwise.
 type fakePeer struct {
-	isDown, losesCommands, sendsNoList, sendsNoCondition bool
+	isDown, losesCommands, sendsNoList bool
 
 	held []uint64
 }
 
 // seen is what has happened during a run.
 type seen struct {
-	hops                           []paxos.NodeID // the receiver of each copy of a command
-	probes, pings, markers, stalls int
+	hops                  []paxos.NodeID // the receiver of each copy of a command
+	probes, pings, stalls int
 }
 
 const turnLength = paxos.LeaderTimeout / 20
@@ -66,8 +66,6 @@ func newClusterIn(t *testing.T, env *base.Env, leader paxos.NodeID) *cluster {
 	r.Redirect(leader)
 	return r
 }
-
-func (r *cluster) Understands(paxos.NodeID) int { return peermsg.Version }
 
 func (r *cluster) Send(to paxos.NodeID, frame []byte, _ bool) bool {
 	parts, err := peermsg.Decode(to, slices.Clone(frame))
@@ -135,10 +133,8 @@ func (r *cluster) admitAfter(d time.Duration) {
 func (r *cluster) hear(from paxos.NodeID) {
 	number := peermsg.UrgentPing | r.peers.PingNumber()
 	r.peers.HandleLatency(from, peermsg.PongLatency{Number: number})
-	if !r.peer[from].sendsNoCondition {
-		condition := peermsg.Condition{KnowsDeadlines: true}
-		r.peers.HandleCondition(from, peermsg.PongCondition{Number: number, Condition: condition})
-	}
+	condition := peermsg.Condition{KnowsDeadlines: true}
+	r.peers.HandleCondition(from, peermsg.PongCondition{Number: number, Condition: condition})
 }
 
 // serve has a peer respond to the first command that it holds, if any.
@@ -175,14 +171,7 @@ func (r *cluster) receive(at paxos.NodeID, message peermsg.Message, sentAt time.
 	p := &r.peer[at]
 	switch m := message.(type) {
 	case *peermsg.Command:
-		response, arrives := &peermsg.Response{ID: m.ID}, !p.isDown && !p.losesCommands
-		if response.IsToMarker() {
-			r.markers++
-			if arrives {
-				r.HandleResponse(response)
-			}
-			return
-		}
+		arrives := !p.isDown && !p.losesCommands
 		r.hops = append(r.hops, at)
 		if arrives && !slices.Contains(p.held, m.ID) {
 			p.held = append(p.held, m.ID)

@@ -61,7 +61,6 @@ func TestRelayPassesOnDeadlinesAndCancellations(t *testing.T) {
 
 func TestUnsentOutputsHoldBackOnlyTheirPeerUntilItIsGone(t *testing.T) {
 	r := newRouterTest(1, 5)
-	r.outbox.ObserveVersion(&peermsg.Part{From: 2, Message: &peermsg.Greeting{Version: peermsg.Version}})
 	r.env.Limits.BacklogBytes, r.env.Limits.MaxWindow = 1000, 0
 	r.Accept(2, &peermsg.Command{ID: 7}, 1)
 	r.Accept(2, &peermsg.Command{ID: 8}, 1)

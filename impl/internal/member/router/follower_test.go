@@ -67,7 +67,6 @@ func TestLeaderThatHoldsACommandIsReportedAsStalledButKeepsIt(t *testing.T) {
 		r.lose()
 		s := r.run(longRun)
 		require.Equal(t, []paxos.NodeID{2}, s.hops)
-		require.Zero(t, s.markers)
 		require.Equal(t, isStalled, s.stalls > 0)
 		require.Less(t, s.stalls, int(2*longRun/paxos.InvokeRetransmit), "each report makes the node act")
 		require.WithinDuration(t, r.env.Now, r.Stats().InLineAt, longRun/4)

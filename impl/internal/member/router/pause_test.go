@@ -23,7 +23,6 @@ func TestLeaderPausesForAFollowerThatLagsBecauseOfItsOutputs(t *testing.T) {
 		r.Accept(3, &peermsg.Command{ID: 7, Command: batch.Command{Input: "x"}}, 1)
 		r.Complete(r.TakeBatch(nil, base.LargeMessage)[0], batch.Answer{Output: output})
 		for peer, queue := range map[paxos.NodeID]time.Duration{2: majorityQueue, 3: followerQueue} {
-			r.outbox.ObserveVersion(&peermsg.Part{From: peer, Message: &peermsg.Greeting{Version: peermsg.Version}})
 			r.outbox.SendMessage(peer, membertest.AcceptOfSize(1, base.LargeMessage), nil)
 			r.outbox.Flush()
 			r.peers.HandleLatency(peer, peermsg.PongLatency{Number: peermsg.UrgentPing | r.peers.PingNumber()})

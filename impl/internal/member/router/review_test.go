@@ -105,12 +105,6 @@ func TestUrgentCommandOvertakesTheLeadersQueue(t *testing.T) {
 			r.accept(3, 99, 1)
 			r.HandleDeadline(3, peermsg.Deadline{ID: 99, Remaining: timeout})
 		},
-		"an older release's": func(r *cluster) {
-			r.peer[3].sendsNoCondition = true
-			r.hear(3)
-			r.ObservePeers(r.members, 0)
-			r.accept(3, 99, 1)
-		},
 	} {
 		r := newCluster(t, 1)
 		for id := range uint64(backlog) {

@@ -220,9 +220,8 @@ func TestCanceledCommandKeepsItsCreditUntilItsFateIsKnown(t *testing.T) {
 		"the leader changes": func(r *routerTest, _ *call.Call) { r.Redirect(3) },
 	} {
 		r := newRouterTest(2, 5)
-		r.window.SetQuota(true)
-		r.window.ObserveApplied(1, time.Hour)
-		first, second, free := r.invoke("a"), r.invoke("b"), r.invoke("c")
+		fillsWindow := strings.Repeat("x", r.env.Limits.MinWindow)
+		first, second, free := r.invoke(fillsWindow), r.invoke(fillsWindow), r.invoke("c")
 		r.invoke("d")
 		require.Len(t, r.forward(t), 2)
 		for _, c := range []*call.Call{first, second, free} {

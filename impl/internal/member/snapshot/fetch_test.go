@@ -38,11 +38,10 @@ type fetchTest struct {
 	replica  *paxos.Replica
 	tasks    []func() (finish func())
 
-	offered      *transfer.State
-	pings        int
-	ignoresPings bool // as a sender of an older release does
-	needsNone    bool
-	installed    []string
+	offered   *transfer.State
+	pings     int
+	needsNone bool
+	installed []string
 }
 
 func newFetchTest(t *testing.T, files disk.Files) *fetchTest {
@@ -55,7 +54,7 @@ func newFetchTest(t *testing.T, files disk.Files) *fetchTest {
 	f.outbox = outbox.New(f.env, outbox.Config{Network: &f.network, MaxFrame: math.MaxInt})
 	f.receiver = NewReceiver(f.env, ReceiverConfig{WAL: wal, Outbox: f.outbox,
 		ChunkIO: func(task func() (finish func())) { f.tasks = append(f.tasks, task) },
-		Ping:    func(paxos.NodeID) bool { f.pings++; return !f.ignoresPings },
+		Ping:    func(paxos.NodeID) { f.pings++ },
 		Install: func(_ paxos.NodeID, w paxos.Welcome) bool {
 			file, err := wal.OpenState(w.State.Machine)
 			require.NoError(t, err)
@@ -244,8 +243,7 @@ func TestSilentSenderIsGivenUpUnlessStartingOverCostsMore(t *testing.T) {
 		isAwaited bool
 	}{
 		"just begun":         {func(*fetchTest) {}, false},
-		"cannot be pinged":   {func(f *fetchTest) { f.ignoresPings = true }, true},
-		"disconnected":       {func(f *fetchTest) { f.ignoresPings, f.network.isDown = true, true }, false},
+		"disconnected":       {func(f *fetchTest) { f.network.isDown = true }, false},
 		"long under way":     {func(f *fetchTest) { f.serve(0.1); stayBusy(f) }, true},
 		"chunks have flowed": {func(f *fetchTest) { f.serve(0.1); f.pass(time.Minute); f.serve(0.9) }, true},
 		"a late first chunk": {func(f *fetchTest) { stayBusy(f); f.serve(0.1) }, false},

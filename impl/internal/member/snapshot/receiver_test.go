@@ -2,7 +2,6 @@ package snapshot
 
 import (
 	"math"
-	"strings"
 	"testing"
 	"time"
 
@@ -11,7 +10,6 @@ import (
 	"multipaxos/impl/disk"
 	"multipaxos/impl/internal/member/membertest"
 	"multipaxos/impl/internal/member/outbox"
-	"multipaxos/impl/internal/member/peermsg"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/transfer"
 )
@@ -25,7 +23,7 @@ type receiverTest struct {
 func newReceiverTest(network outbox.Network) *receiverTest {
 	env := membertest.Env()
 	o := outbox.New(env, outbox.Config{Network: network, MaxFrame: math.MaxInt})
-	ping := func(paxos.NodeID) bool { return true }
+	ping := func(paxos.NodeID) {}
 	return &receiverTest{NewReceiver(env, ReceiverConfig{WAL: &disk.Log{}, Outbox: o, Ping: ping}), o}
 }
 
@@ -79,39 +77,6 @@ func TestWithdrawnSnapshotIsNotAwaited(t *testing.T) {
 	require.EqualValues(t, 13, r.Slot())
 }
 
-func TestRequestToAnOlderSenderIsRepeatedOnlyIfItIsLost(t *testing.T) {
-	network := &countingNetwork{}
-	r := newReceiverTest(network)
-	r.HandleOffer(2, transfer.Offer{Welcome: paxos.Welcome{Slot: 12}, Size: transfer.PieceSize})
-	var marker transfer.Piece
-	requestsIn := func(seconds int, rate uint64) (chunks int) {
-		for range seconds {
-			network.received += rate
-			r.passSecond()
-		}
-		for _, part := range network.Drain(t, r.outbox) {
-			if w := part.Message.(peermsg.ChunkRequest).Want; w.Offset == 0 {
-				chunks++
-			} else {
-				marker = transfer.Piece{Want: w, Text: strings.Repeat("x", int(w.Answer()))}
-			}
-		}
-		return chunks
-	}
-
-	require.Equal(t, 1, requestsIn(10, 100_000))
-	require.True(t, r.Covers(paxos.Join{}))
-
-	r.HandleChunk(marker)
-	r.HandleChunk(transfer.Piece{Want: transfer.Want{Name: marker.Name, Offset: 1}}) // a late one of another round
-	require.Equal(t, 1, requestsIn(2, 100_000), "the marker has arrived without the chunk")
-	r.HandleChunk(marker)
-	require.Zero(t, requestsIn(10, 100_000), "that marker is older than the last request")
-
-	require.Equal(t, 1, requestsIn(2, 0), "nothing arrives")
-	require.Positive(t, requestsIn(10, transfer.PieceSize), "the sender ignores the markers too")
-}
-
 func TestReceiverDoesNotAskForWhatTheSnapshotCovers(t *testing.T) {
 	r := newReceiverTest(&membertest.Network{})
 	require.False(t, r.Covers(paxos.Join{}))
@@ -120,27 +85,4 @@ func TestReceiverDoesNotAskForWhatTheSnapshotCovers(t *testing.T) {
 	require.True(t, r.Covers(paxos.Propose{Slot: 11}))
 	require.False(t, r.Covers(paxos.Propose{Slot: 12}))
 	require.False(t, r.Covers(paxos.Accept{Slot: 11}), "others may still need that slot")
-}
-
-// An older sender responds to each repeated request with another megabyte.
-func TestSteadyTransferFromAnOlderSenderRepeatsNothing(t *testing.T) {
-	const chunks, seconds = 8, 10 // for each chunk
-	f := newFetchTest(t, &disk.Memory{})
-	f.ignoresPings = true
-	offer := transfer.Offer{Welcome: paxos.Welcome{Slot: 12}, Size: 100 * transfer.PieceSize}
-	f.receiver.HandleOffer(2, offer)
-	for i := range uint64(chunks) {
-		for range 20 * seconds {
-			f.network.received += transfer.PieceSize / 20 / seconds
-			f.pass(time.Second / 20)
-		}
-		want := transfer.Want{Name: offer.Name(), Offset: i * transfer.PieceSize}
-		requests := map[bool]int{}
-		for _, part := range f.network.Drain(t, f.outbox) {
-			requests[part.Message.(peermsg.ChunkRequest).Want == want]++
-		}
-		require.LessOrEqual(t, requests[true], 1)
-		require.Less(t, requests[false], 5*seconds, "markers")
-		f.receiver.HandleChunk(transfer.Piece{Want: want, Text: largeText[:transfer.PieceSize]})
-	}
 }

@@ -34,7 +34,7 @@ func newSenderTest() *senderTest {
 	s := &senderTest{sent: func(t *testing.T) []peermsg.Part { return network.Drain(t, o) }}
 	later := func(task func() (finish func())) { s.tasks = append(s.tasks, task) }
 	s.Sender = NewSender(env, SenderConfig{WAL: &disk.Log{}, Outbox: o, Background: later, ChunkIO: later,
-		Ping: func(paxos.NodeID) bool { return true }})
+		Ping: func(paxos.NodeID) {}})
 	return s
 }
 

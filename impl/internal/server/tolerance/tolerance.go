@@ -28,8 +28,8 @@ const blockedTimeouts = 5
 // what any member reports. If it is less than the membership allows, Uncounted says why, perhaps
 // with several reasons for one member.
 //
-// Of returns nil if no member has responded, or if one runs release 5 or earlier, which does not
-// tell its peers enough.
+// Of returns nil if no member has responded, or if the status of one has no Tolerance, as that of
+// a program's own httpapi.Member may.
 func Of(statuses []member.Status) *member.Tolerance {
 	c := cluster{statuses: statuses}
 	memberships := latestMemberships(statuses)

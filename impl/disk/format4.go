@@ -1,0 +1,16 @@
+package disk
+
+// This file has what is special about directories that have, or once had, log format 4. Nodes up to
+// c3de2df7 write that format until they have joined a cluster.
+//
+// Format 4 differs only in the kinds of package wire that it uses: VotedBefore4 and DurableBefore4,
+// which hold no decisions. Each start writes a new segment in the current format, and that is the
+// whole migration. The new segment may refer to the votes in older ones, which are read as before.
+// The flag 2 of a segment asked for a return to format 4, and is ignored.
+
+// oldestVersion is the oldest format that Open reads. No release has written an older one.
+const oldestVersion = 4
+
+// guardName is a file that such a node has for a while after it got its vote. The file is named like
+// the highest possible segment, but holds no data, and is removed like any stale file.
+const guardName = "log-18446744073709551615"
