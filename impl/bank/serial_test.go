@@ -101,9 +101,10 @@ func TestCopiesHaveTheirOwnSerials(t *testing.T) {
 		pay(clone, 200+n)
 		require.False(t, b.Equal(clone))
 		require.Equal(t, "refused already-paid", pay(b, 100+n))
-		if n%4 == 3 {
-			pay(b, n)
-		}
+		require.Equal(t, before, fork())
+
+		fork, before = b.Fork(), b.Snapshot()
+		pay(b, n) // It goes before the serials that the fork has.
 		require.Equal(t, before, fork())
 	}
 	require.False(t, newBank().Equal(newBank(WithoutSerials())))

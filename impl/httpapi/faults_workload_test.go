@@ -279,8 +279,9 @@ func (c *testClient) transferAndReplay(ctx context.Context) error {
 func (c *testClient) deposit(ctx context.Context) error {
 	cmd := c.oracle.newCommand("c")
 	var response struct{ Balance int }
+	signature := strings.Fields(bank.DepositWithSerial(teller, cmd.name, 1, 1))[3]
 	err := c.once(ctx, request{method: "POST", path: "/deposits", body: map[string]any{
-		"account": cmd.name, "amount": 1, "signature": strings.Fields(bank.Deposit(teller, cmd.name, 1))[3]}}, &response)
+		"account": cmd.name, "amount": 1, "signature": signature}}, &response)
 	c.oracle.recordResult(cmd, response.Balance, err)
 	return err
 }
