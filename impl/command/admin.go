@@ -65,7 +65,7 @@ func upgradeCommand() *cli.Command {
 		Usage: "activate a new version of the state machine",
 		Description: `First restart the nodes one by one with the new binary, which still behaves like the old one. This
 command then switches all nodes, at the same slot, to the highest version that all of them support.
-It is for your own state machines: the built-in ones, bank and kv, have only one version.`,
+Version 2 of the bank pays each signed deposit at most once, as a new or restored bank always does.`,
 		Flags: clientFlags(defaultTimeout),
 		Action: quorumAction(func(ctx context.Context, c *cli.Command, _ *config, client *httpapi.Client) error {
 			version, err := client.Upgrade(ctx)

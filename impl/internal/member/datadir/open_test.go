@@ -139,8 +139,7 @@ func TestBackupIsRestoredWholeUnderItsVersion(t *testing.T) {
 		{header: backup.Header{Version: 2, Generation: 4}, state: "1", want: 2},
 		{header: backup.Header{Version: 2, Local: true}, state: "12", option: 2, want: 2, warning: "without a quorum"},
 		{state: "1", option: 3, want: 3},
-		{state: "1", want: 1, warning: "has no version"},
-		{state: "123", want: 3, warning: "has no version"},
+		{state: "123", want: 3},
 	} {
 		h, c := &host{t: t}, restoring(backupOf(t, test.header, test.state))
 		c.NewMachine, c.BackupVersion = machines(text{upgrades: 2}), test.option
@@ -168,6 +167,7 @@ func TestUnusableBackupIsRefused(t *testing.T) {
 		{input: corrupt(v1), hasStore: true, want: "restore: backup is corrupt"},
 		{input: corrupt(backup.Header{}), upgrades: 1, want: "backup is corrupt"},
 		{input: "123", upgrades: 1, want: "reproduces it: set RestoreVersion"},
+		{input: "12", upgrades: 2, want: "the versions [2 3] all reproduce it: set RestoreVersion"},
 		{input: "!", upgrades: 1, want: "exclamation mark"},
 		{input: "1", upgrades: 1, hasStore: true, want: "set RestoreVersion"},
 		{input: "!", hasStore: true, want: "no backup header"},
