@@ -40,13 +40,15 @@ type upgrade struct {
 	mixedStall   time.Duration   // the longest failover while they did not
 	takeovers    map[string]bool // the versions that have won an election with a voter of the other one
 	excessive    map[string]int  // consecutive excessive stalls, by cause
+	paid         int             // the deposits of 1 to the payee
 }
 
 // Upgrade replaces Program with another binary on one node after another, under load, and explains
 // each step. Every node is upgraded, rolled back and upgraded again. Leaders are killed between the
 // steps, so that each version takes over from the other. The whole cluster then returns to the
-// old binary and is upgraded once more. Finally a node starts on the directory of another cluster,
-// and the old binary restores a snapshot. The nodes are stopped afterwards.
+// old binary and is upgraded once more. Both binaries deposit after each change. Finally a node
+// starts on the directory of another cluster, the old binary restores a snapshot, and the bank gets
+// its latest version. The nodes must then have equal states, and are stopped.
 func (c *Cluster) Upgrade(ctx context.Context, out io.Writer, program string, clients int) error {
 	u := &upgrade{script: script{Cluster: c, ctx: ctx, out: out, clients: clients}, newBinary: program,
 		takeovers: map[string]bool{}, excessive: map[string]int{}}
@@ -67,7 +69,7 @@ func (c *Cluster) Upgrade(ctx context.Context, out io.Writer, program string, cl
 		func() error { return u.switchBinaries(a, last, last, last, a) }, u.killEachLeader,
 		func() error { return u.switchBinaries(b, last, a, b, last, a) }, u.stopLearner,
 		func() error { return u.startForeignDirectory(last) },
-		u.restoreWithOldBinary, u.shutDown,
+		u.restoreWithOldBinary, u.shutDown, u.upgradeBank,
 	); err != nil {
 		return err
 	}
@@ -165,6 +167,9 @@ func (u *upgrade) switchBinaries(nodes ...*Node) error {
 			return err
 		}
 		if err := cmp.Or(u.learner.checkRunning(), u.restartLearner(binary)); err != nil {
+			return err
+		}
+		if err := u.depositDuringUpgrade(); err != nil {
 			return err
 		}
 		// Each binary must write enough to leave both a checkpoint and a log for the other one.
