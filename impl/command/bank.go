@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"strconv"
 	"strings"
 	"time"
@@ -104,12 +103,7 @@ func (r bankRequest) execute(ctx context.Context, input string) (string, error) 
 	return output, explainTimeout(ctx, r.command, err)
 }
 
-// query sends an operation that changes nothing as a query, unless the server is too old to have
-// queries.
 func (r bankRequest) query(ctx context.Context, input string, stale time.Duration) (string, error) {
 	output, err := r.client.ReadWithin(ctx, input, stale)
-	if refusal, ok := errors.AsType[*httpapi.Refusal](err); ok && refusal.Code == http.StatusNotFound {
-		return r.execute(ctx, input)
-	}
 	return output, explainTimeout(ctx, r.command, err)
 }

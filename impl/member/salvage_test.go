@@ -330,6 +330,7 @@ func TestSalvageSeparatesTheCertainFromTheLikely(t *testing.T) {
 			assert.Equal(t, []string{test.state, test.likely, test.perhaps, test.lost},
 				[]string{s.State, s.Likely, perhaps, fmt.Sprint(s.Lost)}, test.name)
 			assert.Equal(t, s.Version, s.LikelyVersion, test.name)
+			assert.EqualValues(t, len(s.Likely)-len(s.State), s.LikelySlot-s.Slot, test.name)
 		}
 	}
 }
