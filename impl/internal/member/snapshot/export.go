@@ -149,7 +149,7 @@ func (s *Sender) tickExport(to paxos.NodeID, o *outgoingSnapshot) {
 		return
 	}
 
-	s.store.Pin(to, o.slot) // the peer's own request for that may be lost
+	s.store.Pin(to, o.slot) // until the peer asks for that itself
 	if written := e.written.Load(); written != e.observed {
 		e.observed, e.progressAt = written, s.env.Now
 	}
