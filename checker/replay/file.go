@@ -25,48 +25,68 @@ const (
 // returns BadInput if the file is malformed, or the roles have changed since it was written.
 // Everything else is a Violation.
 func File(ctx context.Context, w io.Writer, path string) Outcome {
-	file, err := os.Open(path)
+	result, err := Run(path)
 	if err != nil {
 		fmt.Fprintln(w, err)
 		return BadInput
+	}
+	fmt.Fprintf(w, "%s: %s\n", path, result.Text)
+	if ctx.Err() != nil {
+		return BadInput
+	}
+	return result.Outcome
+}
+
+// A Result is the verdict on a schedule.
+type Result struct {
+	Outcome Outcome
+	Text    string
+
+	// Cause names the action that the code takes differently, or the property that it violates. It is
+	// empty unless one of those makes the Outcome a Violation.
+	Cause string
+}
+
+// Run is like [File], but returns the verdict. An error means that the file cannot be read.
+func Run(path string) (Result, error) {
+	file, err := os.Open(path)
+	if err != nil {
+		return Result{}, err
 	}
 	defer file.Close()
 	h, b, err := ReadSchedule(path, file)
 	if err != nil {
-		fmt.Fprintln(w, err)
-		return BadInput
+		return Result{}, err
 	}
-	outcome, text := replaySchedule(h, b)
-	fmt.Fprintf(w, "%s: %s\n", path, text)
-	if ctx.Err() != nil {
-		return BadInput
-	}
-	return outcome
+	return replaySchedule(h, b), nil
 }
 
 // replaySchedule replays a behavior, and compares the result with what its header expects.
-func replaySchedule(h Header, b *Behaviour) (Outcome, string) {
+func replaySchedule(h Header, b *Behaviour) Result {
+	result := func(outcome Outcome, format string, args ...any) Result {
+		return Result{Outcome: outcome, Text: fmt.Sprintf(format, args...)}
+	}
 	violated, err := b.findViolation(&h.Model, h.Property)
 	m, diverged := errors.AsType[*Mismatch](err)
 	switch {
 	case diverged && h.Refuses > 0 && m.Step == h.Refuses: // Refuses 0 does not mean the initial state
-		return Fine, fmt.Sprintf("the code rejects step %d of %d, as expected\n%v", m.Step, h.Steps, err)
+		return result(Fine, "the code rejects step %d of %d, as expected\n%v", m.Step, h.Steps, err)
 	case diverged && h.Model.hasEarlierRoles:
-		return BadInput, fmt.Sprintf(
+		return result(BadInput,
 			"the schedule was written by an earlier release, whose roles took step %d differently\n%v", m.Step, err)
 	case diverged:
-		return Violation, err.Error()
+		return Result{Outcome: Violation, Text: err.Error(), Cause: m.Action}
 	case err != nil:
-		return BadInput, err.Error()
+		return result(BadInput, "%v", err)
 	case violated != "":
-		return Violation, fmt.Sprintf("the code takes all %d steps, and then violates %s: %s",
-			h.Steps, h.Property, violated)
+		text := fmt.Sprintf("the code takes all %d steps, and then violates %s: %s", h.Steps, h.Property, violated)
+		return Result{Outcome: Violation, Text: text, Cause: h.Property}
 	case h.Plant != "" && h.Refuses == 0:
-		return Fine, fmt.Sprintf("the code takes all %d steps, and %s holds, as expected", h.Steps, h.Property)
+		return result(Fine, "the code takes all %d steps, and %s holds, as expected", h.Steps, h.Property)
 	case h.Refuses > 0:
-		return Violation, fmt.Sprintf("the code should reject step %d, but takes all %d steps", h.Refuses, h.Steps)
+		return result(Violation, "the code should reject step %d, but takes all %d steps", h.Refuses, h.Steps)
 	}
-	return Fine, fmt.Sprintf("the code takes all %d steps", h.Steps)
+	return result(Fine, "the code takes all %d steps", h.Steps)
 }
 
 // findViolation replays a behavior to its end, and describes how the code then violates the

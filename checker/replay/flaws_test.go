@@ -138,7 +138,7 @@ func TestLongCounterexampleOfRefinementReplays(t *testing.T) {
 	require.NoError(t, err)
 	h, b, err := FromTrace(specDir, e, checks[0].Result)
 	require.NoError(t, err)
-	_, report := replaySchedule(h, b)
+	report := replaySchedule(h, b).Text
 	require.Contains(t, report, "ReceivePromise: code and spec differ")
 }
 
@@ -163,6 +163,6 @@ func TestLongOtherKindOfRestart(t *testing.T) {
 	require.NoError(t, err)
 	h, b, err := FromTrace(dir, e, checks[0].Result)
 	require.NoError(t, err)
-	_, report := replaySchedule(h, b)
+	report := replaySchedule(h, b).Text
 	require.Contains(t, report, "add "+alwaysResigns)
 }

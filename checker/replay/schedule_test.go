@@ -38,9 +38,9 @@ func TestReplaysFirstScheduleFormat(t *testing.T) {
 		require.NoError(t, err)
 		h, b, err := ReadSchedule(path, strings.NewReader(strings.Replace(string(text), voters[0], voters[1], 1)))
 		require.NoError(t, err)
-		outcome, why := replaySchedule(h, b)
-		require.Equal(t, BadInput, outcome, "N3 votes with another disk")
-		require.Contains(t, why, "the schedule was written by an earlier release")
+		result := replaySchedule(h, b)
+		require.Equal(t, BadInput, result.Outcome, "N3 votes with another disk")
+		require.Contains(t, result.Text, "the schedule was written by an earlier release")
 	}
 }
 
@@ -114,10 +114,11 @@ func TestEditedScheduleIsMismatch(t *testing.T) {
 			edited := strings.Replace(c.line, c.old, c.new, 1)
 			h, b, err := ReadSchedule("f", strings.NewReader(lines[0]+lines[1]+edited+lines[3]))
 			require.NoError(t, err)
-			outcome, text := replaySchedule(h, b)
-			require.Equal(t, Violation, outcome)
-			require.Contains(t, text, c.want)
-			require.Contains(t, text, "Go     (*Node).Invoke (impl/paxos/node.go:")
+			result := replaySchedule(h, b)
+			require.Equal(t, Violation, result.Outcome)
+			require.Equal(t, "Invoke", result.Cause)
+			require.Contains(t, result.Text, c.want)
+			require.Contains(t, result.Text, "Go     (*Node).Invoke (impl/paxos/node.go:")
 		})
 	}
 }

@@ -8,7 +8,6 @@ import (
 	"io"
 	"math"
 	"path/filepath"
-	"regexp"
 	"strings"
 
 	"multipaxos/checker/explore"
@@ -141,30 +140,19 @@ func replayWalks(ctx context.Context, o Options, f *findings) error {
 		return err
 	}
 	for _, file := range files {
-		var text strings.Builder
-		switch outcome := replay.File(ctx, &text, file); {
+		switch result, err := replay.Run(file); {
 		case f.done(ctx):
 			return nil
-		case outcome == replay.BadInput:
-			return fmt.Errorf("replay: %s", text.String())
-		case outcome == replay.Violation:
-			f.add("replay", firstDifference(text.String()))
+		case err != nil:
+			return fmt.Errorf("replay: %w", err)
+		case result.Outcome == replay.BadInput:
+			return fmt.Errorf("replay: %s: %s", file, result.Text)
+		case result.Cause != "":
+			firstLine, _, _ := strings.Cut(result.Text, "\n")
+			f.add("replay", fmt.Sprintf("%s: %s: %s", result.Cause, file, firstLine))
 		}
 	}
 	return nil
-}
-
-var difference = regexp.MustCompile(`: step \d+: (\w+): code and spec differ`)
-
-// firstDifference names the action of a mismatch, or else the property that is violated at the end
-// of a schedule.
-func firstDifference(text string) string {
-	line, _, _ := strings.Cut(strings.TrimSpace(text), "\n")
-	if match := difference.FindStringSubmatch(line); match != nil {
-		return match[1] + ": " + line
-	}
-	_, why, _ := strings.Cut(line, " violates ")
-	return why
 }
 
 // repeats is the number of seeds that checkDeterminism runs twice.

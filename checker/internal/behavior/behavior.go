@@ -177,11 +177,49 @@ func (c *converter) sendsPrepare(i int) bool {
 
 // selectMessage returns the words of a message up to the first that the playground has otherwise:
 // an input, or a disk.
-func selectMessage(m *model.Message) string {
-	e := paxos.Envelope{From: paxos.Address(m.From), To: paxos.Address(m.To), Message: project.MessageOf(m)}
-	words := e.String()
-	for _, differing := range []string{` "`, " disk", " voters="} {
-		words, _, _ = strings.Cut(words, differing)
+func selectMessage(from *model.Message) string {
+	link := fmt.Sprintf("N%d->N%d ", from.From, from.To)
+	switch m := project.MessageOf(from).(type) {
+	case paxos.Propose:
+		return link + fmt.Sprintf("Propose slot=%d %s", m.Slot, selectProposal(m.Proposal))
+	case paxos.Accept:
+		return link + fmt.Sprintf("Accept slot=%d bal=%v %s", m.Slot, m.BallotNum, selectProposal(m.Proposal))
+	case paxos.Decision:
+		return link + fmt.Sprintf("Decision slot=%d %s", m.Slot, selectProposal(m.Proposal))
+	case paxos.Promise:
+		return link + fmt.Sprintf("Promise bal=%v accepted=%s", m.BallotNum, selectVotes(m.AcceptedProposals))
+	case paxos.Join:
+		return link + "Join"
+	case paxos.Welcome:
+		return link + fmt.Sprintf("Welcome slot=%d", m.Slot)
+	case paxos.Told:
+		return link + fmt.Sprintf("Told number=%d slot=%d", m.Number, m.Slot)
+	default:
+		return link + fmt.Sprint(m)
 	}
-	return words
+}
+
+// selectProposal returns the words of a proposal without its input or disk.
+func selectProposal(p paxos.Proposal) string {
+	switch {
+	case p.ClientID != 0:
+		return fmt.Sprintf("c%d#%d@%v", p.ClientID, p.Seq, p.Caller)
+	case p.Disk != 0:
+		return fmt.Sprintf("admit %v", p.Caller)
+	}
+	return p.String()
+}
+
+// selectVotes returns the words of a list of votes. If a vote has an input or a disk, they quote
+// only the beginning of the list.
+func selectVotes(votes paxos.Slots[paxos.Vote]) string {
+	var items []string
+	for slot, vote := range votes.All() {
+		p := vote.Proposal
+		items = append(items, fmt.Sprintf("%d:%v %s", slot, vote.BallotNum, selectProposal(p)))
+		if p.ClientID != 0 || p.Disk != 0 {
+			return "{" + strings.Join(items, ", ")
+		}
+	}
+	return "{" + strings.Join(items, ", ") + "}"
 }
