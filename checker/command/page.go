@@ -30,7 +30,8 @@ func pageCommand() *cli.Command {
 		Description: "TRACE is the trace of a simulated or real cluster; a history.ndjson beside it is shown, too. RUN is a saved\n" +
 			"run or a schedule, which is replayed and also gets a Porcupine page. DIR stands for its trace.ndjson, or else\n" +
 			"for all its saved runs.\n" +
-			"Pages are written beside their input, and those of a scenario in " + scenarioOutDir + "/NAME.",
+			"Pages are written beside their input, and those of a scenario in " + scenarioOutDir + "/NAME. The pages\n" +
+			"that the gallery keeps under version control stay as they are; a new trace page of such a run is in " + outDir + ".",
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "o", Usage: "write the page to this `FILE`"},
 			&flags.Uint64{Name: "event", Usage: "for a very long trace, show the part around this event"},
@@ -99,6 +100,12 @@ func writePage(ctx context.Context, c *cli.Command, run string) error {
 	if name == "trace.ndjson" {
 		out = "page.html"
 	}
+	if c.String("o") == "" && filed.IsKeptByGallery(filepath.Join(dir, out)) {
+		dir = filepath.Join(dir, "out")
+		if err := os.MkdirAll(dir, 0o755); err != nil {
+			return err
+		}
+	}
 	out = cmp.Or(c.String("o"), filepath.Join(dir, out))
 	if sameFile(out, run) {
 		return fmt.Errorf("page: -o %s would overwrite the input", out)
@@ -160,7 +167,8 @@ func writeTracePage(path, out string, event uint64) error {
 			return err
 		}
 	}
-	if drawing := beside("history.html"); drawing != "" && run.History != "" {
+	linked := filepath.Join(filepath.Dir(out), "history.html") // where a link of the page leads
+	if drawing := beside("history.html"); sameFile(drawing, linked) && run.History != "" {
 		run.Links = page.Operations(drawing)
 	}
 	return page.Write(out, run)

@@ -33,7 +33,7 @@ const (
 )
 
 // violationMarker marks the response that no order explains.
-func violationMarker(report *Report, first, last int64) []porcupine.Annotation {
+func (h *History) violationMarker(report *Report, first, last int64) []porcupine.Annotation {
 	bad := report.Counterexample
 	if bad == nil || bad.Event < first || bad.Event > last {
 		return nil
@@ -45,8 +45,12 @@ func violationMarker(report *Report, first, last int64) []porcupine.Annotation {
 	case bad.Rule == RuleOrder:
 		description = "not linearizable"
 	}
+	details := bad.String()
+	if h.Name == "" && h.Lines == nil { // No file has the line.
+		details = bad.describe()
+	}
 	return []porcupine.Annotation{{Tag: rowWrong, Start: bad.Event, BackgroundColor: "#ef9a9a",
-		Description: description, Details: bad.String()}}
+		Description: description, Details: details}}
 }
 
 // annotations returns the notes and decisions between two positions, clipped to that range.
@@ -91,6 +95,18 @@ func (h *History) annotations(first, last int64) []porcupine.Annotation {
 	return clip(all, first, last)
 }
 
+// stretch converts positions in the history to the moments of a Figure.
+func stretch(operations []porcupine.Operation, annotations []porcupine.Annotation) {
+	for i := range operations {
+		operations[i].Call *= figure.Scale
+		operations[i].Return *= figure.Scale
+	}
+	for i := range annotations {
+		annotations[i].Start *= figure.Scale
+		annotations[i].End *= figure.Scale
+	}
+}
+
 // withFigure replaces the rows that a history knows only in part. It notes elections, but not when
 // a leader steps down, and only one decision of each slot.
 func withFigure(all []porcupine.Annotation, f *figure.Figure, first, last int64) []porcupine.Annotation {
@@ -108,8 +124,9 @@ func withFigure(all []porcupine.Annotation, f *figure.Figure, first, last int64)
 			Description: bar.Text, Details: bar.Details, BackgroundColor: conflictColor})
 	}
 
-	// All decisions of the slot are drawn, side by side, even if they lie outside the window.
-	at := first - 1
+	// All decisions of the slot are drawn, side by side, even if they lie outside the window. They
+	// follow the start of a term that the window has cut.
+	at := first
 	for _, bar := range f.Decisions {
 		at = max(at+1, min(bar.Start, last))
 		all = append(all, porcupine.Annotation{Tag: rowDecided + " " + bar.Row, Start: at, End: at,

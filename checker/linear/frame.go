@@ -7,6 +7,7 @@ import (
 	"io"
 	"strings"
 
+	"multipaxos/checker/linear/word"
 	"multipaxos/internal/text/abbrev"
 	"multipaxos/internal/text/license"
 )
@@ -52,9 +53,8 @@ func (b banner) Wrong() string {
 	}
 	const length = 120
 	o := bad.Operation
-	input := abbrev.Truncate(describeInput(o.Input), length)
-	want, _, _ := strings.Cut(bad.Want, ", from the state")
-	found, want := abbrev.ShowSpaces(bad.Found, want)
+	input := abbrev.Truncate(describeInput(o.Input, nil), length)
+	found, want := bad.Contrast()
 	found, want = abbrev.Contrast(found, want, length)
 	if bad.Rule == RuleOrder || bad.Rule == RuleOutput {
 		return fmt.Sprintf("Client %d got %s for “%s”; expected %s.", o.Client, found, input, want)
@@ -68,10 +68,20 @@ func (b banner) Shown() string {
 	switch {
 	case b.Window.last != 0 && b.Report.Slots != 0:
 		return fmt.Sprintf("%v of %d are drawn", b.Window, b.Report.Slots)
+	case b.Boxes < b.Report.Operations:
+		return fmt.Sprintf("The drawing has %d of %s", b.Boxes, word.Count(b.Report.Operations, "operation"))
 	case b.Boxes == 1:
 		return "1 operation is drawn"
 	}
 	return fmt.Sprintf("%d operations are drawn", b.Boxes)
+}
+
+// Omission warns if the response that the headline expects does not follow from the drawing.
+func (b banner) Omission() string {
+	if s := b.Report.Smallest; s != nil && s.isIncomplete || b.Report.isNeighborhoodCut {
+		return "The drawing is only a part: " + incompleteNote + "."
+	}
+	return ""
 }
 
 // Initial describes the state before the operations that are drawn, or returns "" if it is unknown.
@@ -111,6 +121,7 @@ func frame(w io.Writer, drawing string, b banner) error {
 const factsText = `{{define "facts"}}<p>{{if .Event}}The failure is event {{.Event}} of the trace. {{end}}The history alone: {{.Report.Verdict}}, {{.Report.Reason}}. {{.Shown}}.
 {{if .Page}}<a href="{{.Page}}">The run, event by event</a>{{end}}</p>
 {{with .Initial}}<p>State before these operations: <code>{{.}}</code></p>{{end}}
+{{range .Report.Assumptions}}<p>Assuming that {{.}}.</p>{{end}}{{range .Report.Notes}}<p>Note: {{.}}</p>{{end}}
 {{if .Command}}<p>Reproduce it with <code>{{.Command}}</code></p>{{end}}
 {{end}}`
 
@@ -130,7 +141,7 @@ details { position: sticky; left: 0; padding: 8px 14px; font-size: 13px } pre { 
 	frameTop = template.Must(template.New("top").Parse(`
 <header id="story" class="{{.Class}}">
 <h1>{{if .Failure}}FAILED {{.Failure}}{{else if eq .Class "good"}}passed{{else if eq .Class "bad"}}FAILED Linearizability{{else}}no verdict{{end}}</h1>
-{{with .Wrong}}<p class="wrong">{{.}}</p>{{end}}{{.Explanation}}{{if .Cause}}<p class="cause">{{.Cause}}</p>{{end}}
+{{with .Wrong}}<p class="wrong">{{.}}</p>{{end}}{{with .Omission}}<p>{{.}}</p>{{end}}{{.Explanation}}{{if .Cause}}<p class="cause">{{.Cause}}</p>{{end}}
 {{if not .Figure}}{{template "facts" .}}{{end}}</header>{{with .Figure}}<main id="figure">{{.Beside}}<div id="drawing">{{end}}` + factsText))
 	frameEnd = template.Must(template.New("end").Parse(`{{with .Figure}}</div></main>
 {{.Below}}<footer id="facts">{{template "facts" $}}</footer>{{end}}<script>

@@ -228,4 +228,5 @@ func (r *Report) explainImpossible(p *parsed, initial state, o *outcome) {
 	}
 	at := slices.IndexFunc(o.operations, func(o Operation) bool { return o.Call == bad.Call })
 	r.neighborhood = o.operations[max(0, at-drawn*3/4):min(at+drawn/4, len(o.operations))]
+	r.isNeighborhoodCut = len(r.neighborhood) < len(o.operations)
 }

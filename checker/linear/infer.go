@@ -93,7 +93,9 @@ func explainInferred(machine string, initial state, operations []Operation, left
 		return e, true
 	}
 	e.smallest = shrink(machine, inferred.conflict, inferred.initial, e.bad.Return, left)
-	e.outputs = validOutputs(machine, initial, until(operations, e.bad.Return), *e.bad, b)
+	candidates := until(operations, e.bad.Return)
+	e.outputs = validOutputs(machine, initial, candidates, *e.bad, b)
+	e.complete(machine, initial, candidates, b)
 	return e, true
 }
 

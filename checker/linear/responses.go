@@ -208,11 +208,8 @@ func (r *Report) explain(p *parsed, initial state, o *outcome, options Options) 
 		r.Notes = append(r.Notes, "the search for the first invalid response gave up")
 		return
 	}
-	want := cmp.Or(oneOf(e.outputs), "another response")
-	if len(e.states) > 0 && !readOnly(p.Machine, e.bad.Input) {
-		want += ", from the state " + oneOf(e.states)
-	}
-	r.Counterexample = &Counterexample{Rule: RuleOrder, Operation: e.bad, Want: want, Found: e.bad.Output,
+	r.Counterexample = &Counterexample{Rule: RuleOrder, Operation: e.bad, Found: e.bad.Output,
+		Want: cmp.Or(oneOf(e.outputs), "another response"), Responses: e.outputs, states: e.states,
 		Where: p.Where(int(e.bad.Return)), Event: e.bad.Return}
 	if e.smallest == nil {
 		return
@@ -322,15 +319,20 @@ func whyUnknown(outcomes []outcome) string {
 		Width(hardest.operations), pending)
 }
 
-// Smallest is a subhistory that is not linearizable, and from which the checker could remove no
-// further operation within its budget.
+// Smallest is a subhistory that is not linearizable, and from which the expected responses follow.
+// The checker could remove no further operation within its budget.
 type Smallest struct {
 	Initial    string // Initial is the state before the subhistory.
 	Operations []Operation
 	initial    state
 	history    *History
 	cycle      []dependency
+
+	isIncomplete bool // it proves the violation, but the expected responses need too many other operations
 }
+
+// incompleteNote is said of operations that show a violation, but not the expected response.
+const incompleteNote = "the expected response also depends on operations and values that are left out here"
 
 // String lists the operations in the order of their calls, with their lines. If transactions form
 // a cycle, it shows that instead.
@@ -343,6 +345,9 @@ func (s *Smallest) String() string {
 		lines[0] = "the smallest part that shows it, from the state " + word.Printable(s.Initial) + ":"
 		for i := range s.Operations {
 			lines = append(lines, s.describe(i))
+		}
+		if s.isIncomplete {
+			lines = append(lines, "  "+incompleteNote)
 		}
 	}
 	return strings.Join(lines, "\n")
@@ -362,7 +367,7 @@ func (s *Smallest) describe(operation int) string {
 		where = word.Printable(s.history.Where(int(o.Call)))
 	}
 	return fmt.Sprintf("  %-16s client %-4d %s -> %s", where, o.Client,
-		word.Printable(abbreviateInput(o.Input)), word.Printable(answer))
+		word.Printable(abbreviateAmong(o.Input, s.Operations)), word.Printable(answer))
 }
 
 func (s *Smallest) line(event int64) string {

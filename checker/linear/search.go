@@ -5,13 +5,10 @@ import (
 	"fmt"
 	"html"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"time"
 
 	"github.com/anishathalye/porcupine"
-
-	"multipaxos/checker/internal/sequential"
 )
 
 // This file runs Porcupine on a history, or on a window of its slots. It also has BruteForce, a
@@ -147,42 +144,9 @@ func model(initial state) porcupine.Model {
 		},
 		Equal: func(a, b any) bool { return a.(state).equal(b.(state)) },
 		Hash:  func(s any) uint64 { return s.(state).hash() },
-		DescribeOperation: func(input, _ any) string {
-			o := input.(*call)
-			if o.Pending() {
-				return describeInput(o.Input) + " -> ?"
-			}
-			return describeInput(o.Input) + " -> " + o.Output
-		},
-		DescribeState:             func(s any) string { return html.EscapeString(describeState(s.(state))) },
-		DescribeOperationMetadata: func(o any) string { return html.EscapeString(o.(*Operation).String()) },
-	}
-}
 
-// describeInput returns an operation as the page shows it. A deposit's signature is left out.
-func describeInput(input string) string {
-	if op, _ := sequential.ParseBank(input); op.Verb == "deposit" {
-		return strings.TrimSuffix(input, " "+op.Signature)
+		DescribeState: func(s any) string { return html.EscapeString(describeState(s.(state))) },
 	}
-	return abbreviateInput(input)
-}
-
-// describeState returns a snapshot without its header, which has the format and the teller's key.
-func describeState(s state) string {
-	header := 0
-	if m, ok := s.(*modelState); ok {
-		header = m.headerWords()
-	}
-	content := strings.SplitN(s.Snapshot(), " ", header+1)[header:]
-	return cmp.Or(strings.Join(content, ""), "(empty)")
-}
-
-// abbreviateInput truncates a long last word, such as a signature.
-func abbreviateInput(input string) string {
-	if i := strings.LastIndexByte(input, ' '); i >= 0 && len(input)-i > 40 {
-		return input[:i+9] + "…"
-	}
-	return input
 }
 
 // stepCost is the cost of a porcupine step in units of effort: porcupine copies and stores states.

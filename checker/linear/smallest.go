@@ -31,9 +31,8 @@ type start struct {
 
 // An explanation describes the first response that no order explains.
 type explanation struct {
-	bad      *Operation // nil if the budget did not suffice to find it
-	outputs  []string   // the outputs that would have been valid
-	states   []string   // the states that are possible at that point
+	bad *Operation // nil if the budget did not suffice to find it
+	expectation
 	smallest *Smallest
 }
 
@@ -70,21 +69,23 @@ func explain(machine string, initial state, operations []Operation, bad int, b *
 	e := explanation{bad: &operations[answered[at]]}
 	sought, _ := relevant(machine, before(at), b)
 	for _, all := range [][]Operation{sought, before(at)} { // The second pass includes the unseen writes.
-		f := newFrontier(machine, far.state, all, b.effort(stepsIn(searchTime)))
-		if verdict, wrong := f.run(nil); verdict == Violation && all[wrong].Return == e.bad.Return {
-			e.outputs, e.states = f.alternatives(wrong)
+		found := expectationAt(machine, far.state, all, e.bad.Return, b.effort(stepsIn(searchTime)))
+		if found.outputs != nil {
+			e.expectation = found
 		}
 	}
+	begin := far
 	e.smallest = shrink(machine, sought, far.state, e.bad.Return, left)
 	if bad >= 0 && len(e.smallest.Operations) > smallEnough {
 		near := lastStart(machine, initial, operations, operations[first].Call, b)
 		if all := near.after(until(operations, e.bad.Return)); impossible(machine, near.state, all, b) {
 			if other := shrink(machine, all, near.state, e.bad.Return,
 				left); len(other.Operations) < len(e.smallest.Operations) {
-				e.smallest = other
+				e.smallest, begin = other, near
 			}
 		}
 	}
+	e.complete(machine, begin.state, until(begin.after(operations), e.bad.Return), b)
 	return e
 }
 

@@ -48,27 +48,26 @@ func Draw(h *History, report *Report, story Story, path string) error {
 	}
 	first, last := w.bounds()
 	if f := story.Figure; f != nil && f.Stuck != nil {
+		call := f.Stuck.Start / figure.Scale
 		if report.Counterexample == nil {
-			w = h.windowBefore(f.Stuck.Start)
+			w = h.windowBefore(call)
 			first, last = w.bounds()
 		}
-		last = max(last, min(f.Stuck.Start+drawn, int64(len(h.Events))))
+		last = max(last, min(call+drawn, int64(len(h.Events))))
 	}
 	m := model(w.initial)
 	if w.initial == nil {
 		m = orderModel(report.placed)
 	}
-	if len(h.Nodes) == 0 { // The pages of runs that list their nodes have rows for them.
-		m = withNodeNames(m)
-	}
+	m = withLabels(m, w.operations, len(h.Nodes) == 0) // Runs that list their nodes have rows for them.
 	operations, clients := h.rows(w, last, report)
+	annotations := append(h.violationMarker(report, first, last), h.annotations(first, last)...)
+	if story.Figure != nil {
+		stretch(operations, annotations)
+		annotations = withFigure(annotations, story.Figure, first*figure.Scale, last*figure.Scale)
+	}
 	parts := partition(operations)
 	info := searchToDraw(m, w, parts, report)
-	info.AddAnnotations(violationMarker(report, first, last))
-	annotations := h.annotations(first, last)
-	if story.Figure != nil {
-		annotations = withFigure(annotations, story.Figure, first, last)
-	}
 	info.AddAnnotations(annotations)
 	var drawing bytes.Buffer
 	if err := porcupine.Visualize(m, info, &drawing); err != nil {
@@ -78,18 +77,6 @@ func Draw(h *History, report *Report, story Story, path string) error {
 		return frame(out, drawing.String(), banner{Story: story, Report: report, Window: w, Clients: clients,
 			Boxes: len(operations), WrongBox: slices.IndexFunc(slices.Concat(parts...), report.blames)})
 	})
-}
-
-// withNodeNames makes a model label each operation with the node that it was sent to.
-func withNodeNames(m porcupine.Model) porcupine.Model {
-	describe := m.DescribeOperation
-	m.DescribeOperation = func(input, output any) string {
-		if node := input.(*call).Node; node != "" {
-			return node + ": " + describe(input, output)
-		}
-		return describe(input, output)
-	}
-	return m
 }
 
 // visibleRows is the number of clients that fit on the first screen, below the banner.
@@ -152,7 +139,7 @@ func (r *Report) named() (operations []Operation) {
 // blames reports whether an operation is the counterexample.
 func (r *Report) blames(o porcupine.Operation) bool {
 	bad := r.Counterexample
-	return bad != nil && bad.Operation != nil && bad.Operation.Call == o.Call
+	return bad != nil && bad.Operation != nil && bad.Operation.Call == o.Metadata.(*Operation).Call
 }
 
 // blameFirst arranges the partial linearizations of n operations so that the page opens on one that

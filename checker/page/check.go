@@ -12,7 +12,6 @@ import (
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/trace"
 	"multipaxos/internal/failure/suspect"
-	"multipaxos/internal/text/abbrev"
 )
 
 // This file checks a trace and its history, and turns the results into the findings on a page.
@@ -141,8 +140,10 @@ func linearizabilityFinding(report *linear.Report, open func() (*trace.Reader, e
 	if bad == nil {
 		return f, nil
 	}
-	f.Field = fmt.Sprintf("slot %d", bad.Slot)
-	f.Found, f.Expected = abbrev.ShowSpaces(bad.Found, bad.Want)
+	if f.Field = "response"; bad.Rule != linear.RuleOrder && bad.Slot != 0 {
+		f.Field = fmt.Sprintf("slot %d", bad.Slot)
+	}
+	f.Found, f.Expected = bad.Contrast()
 	if bad.Operation == nil {
 		return f, nil
 	}

@@ -24,6 +24,9 @@ type Run struct {
 	Links   []Link  // Links refer to files in the page's directory.
 	Event   uint64  // Event is shown if the trace is too long for a page; 0 means the first finding.
 
+	// IsTraceTemporary is set if the trace's file will be deleted, so that the page cannot cite it.
+	IsTraceTemporary bool
+
 	limit int // limit overrides maxEvents in tests.
 }
 
@@ -42,15 +45,26 @@ func Operations(drawing string) []Link {
 var web embed.FS
 
 // scripts are in the order in which the page runs them.
-var scripts = []string{"data.js", "words.js", "list.js", "state.js", "page.js"}
+var scripts = []string{"data.js", "words.js", "list.js", "search.js", "state.js", "page.js"}
 
 // Write writes the page of a run.
 func Write(path string, r Run) error {
-	c, err := r.build()
+	c, err := r.build(filepath.Dir(path))
 	if err != nil {
 		return err
 	}
 	return host.WriteFile(path, c.write)
+}
+
+// traceName returns the name by which a page in dir cites the trace, or "" if there is none.
+func (r Run) traceName(dir string) string {
+	switch {
+	case r.IsTraceTemporary:
+		return ""
+	case filepath.Dir(r.Trace) == dir:
+		return filepath.Base(r.Trace)
+	}
+	return r.Trace
 }
 
 // content has the fields of the template.
@@ -66,7 +80,8 @@ type content struct {
 	Scripts []template.JS
 }
 
-func (r Run) build() (*content, error) {
+// build returns the content of a page in dir.
+func (r Run) build(dir string) (*content, error) {
 	c := &content{Title: r.Verdict.Title, Style: template.CSS(webpage.Theme + asset("page.css"))}
 	c.Scripts = []template.JS{template.JS(webpage.Diagram)}
 	for _, name := range scripts {
@@ -82,11 +97,19 @@ func (r Run) build() (*content, error) {
 		return nil, err
 	}
 	c.Words = webpage.Pack(sentences)
+	var conflict []decision
+	if r.Verdict.Outcome == Failed {
+		if conflict, err = w.conflictingDecisions(r.Trace); err != nil {
+			return nil, err
+		}
+	}
 	c.Verdict = struct {
 		Verdict
-		Events int    `json:"events"` // Events counts the whole trace.
-		Links  []Link `json:"links,omitempty"`
-	}{r.Verdict, w.events, r.Links}
+		Events   int        `json:"events"` // Events counts the whole trace.
+		Links    []Link     `json:"links,omitempty"`
+		Trace    string     `json:"trace,omitempty"`
+		Conflict []decision `json:"conflict,omitempty"`
+	}{r.Verdict, w.events, r.Links, r.traceName(dir), conflict}
 	if r.History != "" {
 		calls, err := w.calls(r.History)
 		if err != nil {

@@ -130,8 +130,8 @@ func TestGalleryKeepsTheVersionOfAnUnchangedRun(t *testing.T) {
 	}
 }
 
-// Generating the trace page of a gallery run leaves its Porcupine page, which is under version
-// control, as it is.
+// Generating the trace page of a gallery run leaves its Porcupine page and its link, which are under
+// version control, as they are, even if this program would write them differently.
 func TestDrawKeepsStandalonePage(t *testing.T) {
 	dir := t.TempDir()
 	f, err := New("a lost deposit", "", "", runs.Repro{Schedule: lostDeposit()})
@@ -147,12 +147,21 @@ func TestDrawKeepsStandalonePage(t *testing.T) {
 	assert.Contains(t, string(before), "It is as if “deposit alice 10” had never happened")
 	assert.Contains(t, string(before), "go run ./internal/playground ")
 	assert.NotRegexp(t, `<a href="[^h]`, string(before), "no other page exists")
+	assert.Contains(t, string(before), rerun.Page(path))
 	assert.FileExists(t, rerun.LinkFile(path))
+
+	require.NoError(t, WriteIndex(dir))
+	tracked := []string{history, rerun.LinkFile(path)}
+	for _, file := range tracked {
+		require.NoError(t, os.WriteFile(file, []byte("earlier"), 0o644))
+	}
 	require.NoError(t, f.Draw(trace, path))
 	assert.FileExists(t, trace)
-	after, err := os.ReadFile(history)
-	require.NoError(t, err)
-	assert.True(t, bytes.Equal(before, after))
+	for _, file := range tracked {
+		after, err := os.ReadFile(file)
+		require.NoError(t, err)
+		assert.True(t, bytes.Equal([]byte("earlier"), after), file)
+	}
 }
 
 func TestUnplayableRunSaysWhy(t *testing.T) {

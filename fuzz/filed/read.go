@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"regexp"
+	"strconv"
 	"strings"
 
 	"multipaxos/checker/host"
@@ -174,8 +176,18 @@ func (m *Meta) read(name string, s section) error {
 		return fmt.Errorf("%s:%d: unsupported trace version %d or history version %d; this program reads 1 to %d, and %d",
 			name, s.line, m.TraceVersion, m.HistoryVersion, trace.Version, linear.Version)
 	}
-	return m.checkCanonical(name, s)
+	if err := m.checkCanonical(name, s); err != nil {
+		return err
+	}
+	if match := wrongStepInFailure.FindStringSubmatch(m.Failure); match != nil && m.WrongStep == (Step{}) {
+		m.WrongStep.Event, _ = strconv.Atoi(match[1]) // The pattern admits only a number that fits.
+		m.WrongStep.Action = match[2]
+	}
+	return nil
 }
+
+// wrongStepInFailure matches the only record of a wrong step in a file that has no "wrong_step".
+var wrongStepInFailure = regexp.MustCompile(`^Refinement: event (\d{1,9}), (\w+)`)
 
 // checkCanonical rejects keys that are repeated or differ in case, which encoding/json would accept
 // silently.

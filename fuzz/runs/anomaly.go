@@ -3,12 +3,10 @@ package runs
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"multipaxos/checker/linear"
 	"multipaxos/impl/sim"
 	"multipaxos/impl/trace"
-	"multipaxos/internal/text/abbrev"
 )
 
 // Linearizability is the property that a sequential order of the operations explains all responses.
@@ -75,8 +73,7 @@ func (o *Outcome) explainAnomaly(options linear.Options) (err error) {
 		return err
 	}
 	if bad := o.Report.Counterexample; bad != nil && bad.Operation != nil {
-		want, _, _ := strings.Cut(bad.Want, ", from the state") // a whole snapshot would bury the message
-		found, want := abbrev.ShowSpaces(bad.Operation.Output, want)
+		found, want := bad.Contrast()
 		// The page marks this operation. It is an earlier one if the detector has skipped responses.
 		o.Anomaly.Detail = describeResponse(bad.Operation.Client, found) + ", want " + want
 	}

@@ -42,6 +42,10 @@ func (r Recording) Save(dir string) (failure string, f Files, err error) {
 		}
 	}
 
+	saved := *r.History // Reports cite the lines of the file that is written here.
+	saved.Name, saved.Lines = f.History, nil
+	r.History = &saved
+
 	o := &Outcome{Scenario: Scenario{Again: r.Command, keepGoing: true}, History: r.History, bug: r.Bug}
 	o.Violation, o.Report = r.Violation, &linear.Report{Verdict: linear.Unknown, Reason: "no client has made a call"}
 	if len(r.History.Events) > 0 {
@@ -113,8 +117,8 @@ func describeFindings(findings []page.Finding) (text string) {
 		if f.Property == Refinement && f.Field != "" {
 			line += ": " + f.Field
 		}
-		if want, _, _ := strings.Cut(f.Expected, ", from the state"); want != "" {
-			line += abbrev.Tokens(fmt.Sprintf(": want %s, found %s", want, f.Found))
+		if f.Expected != "" {
+			line += abbrev.Tokens(fmt.Sprintf(": want %s, found %s", f.Expected, f.Found))
 		}
 		if f.Event != 0 {
 			line += fmt.Sprintf(" (event %d)", f.Event)

@@ -6,10 +6,11 @@ const $ = selector => document.querySelector(selector);
 const run = {
   first: 1, nodes: [], row: {}, version: 1,
   lines: [], time: [], node: [], action: [], words: [], matters: [],
+  requests: [], // the names of the clients' operations that the event concerns, such as c3#13@N1
   copies: [], // each copy of a message, and how it ended: {message, end, fate}
   bands: [], // per node, the intervals drawn in its lane: {kind, from, to, text}
-  calls: [], // the clients' operations: {name, input, output, from, to, left}
-  decided: [], // {at, slot}
+  calls: [], // the clients' operations: {name, input, output, from, to, left}, and their first own event
+  decided: [], // {at, slot, isConflict}
   cuts: [],    // {node, from, to, text, slow}
 };
 const EVERY = 2000;     // events between two snapshots of the nodes' states
@@ -85,6 +86,7 @@ function followMessages(e, at) {
   for (const group of e.sent || []) {
     group.to.forEach((to, i) => {
       const message = { id: group.id + i, from: e.node, to, type: group.type, slot: group.fields?.slot, sent: at, copies: 1 };
+      message.proposal = requestIn(group.fields?.proposal);
       messages.set(message.id, message);
       if (left-- <= 0) run.copies.push({ message, end: at, fate: 'never left: the node crashed' });
     });
@@ -106,6 +108,17 @@ function messageOf(id, arrived) {
 // ---- clients, slots and faults
 
 const waiting = new Map();
+
+// requestIn returns the name of the operation in a proposal, a command or a response, or ''.
+const requestIn = r => r?.client_id ? request(r) + (r.caller ? '@' + r.caller : '') : '';
+
+// requestsOf returns the names of the operations that an event calls, carries, loses or answers.
+function requestsOf(e) {
+  const carried = [e.message, ...e.sent || []].map(message => message?.fields?.proposal);
+  const names = [e.command, e.timer, ...carried, ...e.answers || []].map(requestIn);
+  if (e.id) names.push(messages.get(e.id)?.proposal);
+  return [...new Set(names.filter(name => name))].join(' ');
+}
 
 function followClients(e, at) {
   if (e.command) {
@@ -132,6 +145,14 @@ function followSlots(e, at) {
     decidedSlots.add(sent.fields.slot);
     run.decided.push({ at, slot: sent.fields.slot });
   }
+}
+
+// markConflict replaces the decisions of the slot that was decided twice by those that the checker
+// has found.
+function markConflict(decisions) {
+  const marks = decisions.map(({ event, slot }) => ({ at: event - run.first, slot, isConflict: true }));
+  const others = run.decided.filter(d => d.slot !== decisions[0]?.slot);
+  run.decided = [...others, ...marks.filter(mark => mark.at >= 0)].sort((a, b) => a.at - b.at);
 }
 
 // followFaults tracks each node's network faults. A Fault event that lists cut links replaces the
@@ -187,9 +208,20 @@ function readEvent(line) {
     followLane(run.bands[n], was, lanes[n], at);
   }
   followMessages(e, at); followClients(e, at); followSlots(e, at); followFaults(e, at);
+  run.requests.push(requestsOf(e));
   run.words[at] ??= `${e.node || ''} ${e.action}`;
   run.matters.push(!!(e.state || e.writes || e.answers || ['Crash', 'Start', 'Wipe', 'Fault', 'End'].includes(e.action)));
 }
+
+// eventOf returns the event for a line of the history: among those of its node and time, the first
+// that passes a test. It returns undefined if the node took no such step, for example while it was down.
+function eventOf(line, isMeant) {
+  for (let at = firstAt(run.time, line.time); run.time[at] === line.time; at++) {
+    if (run.node[at] === run.row[line.node] && isMeant(at)) return at;
+  }
+}
+
+const concerns = (at, name) => run.requests[at].split(/[ @]/).includes(name);
 
 // readHistory replaces the calls seen by nodes with those of the clients' history, which also shows
 // waits for crashed nodes and abandoned calls.
@@ -201,12 +233,29 @@ function readHistory(text) {
     const e = parse(line);
     if (!['call', 'return', 'abandon'].includes(e.event)) continue;
     const name = `c${e.client}#${e.seq}`;
-    if (!calls.has(name)) calls.set(name, { name, input: e.input || '', output: '', from: e.event === 'call' ? at(e) : 0, to: -1, left: -1 });
+    if (!calls.has(name)) calls.set(name, { name, input: e.input || '', output: '', from: 0, to: -1, left: -1 });
     const call = calls.get(name);
-    if (e.event === 'return') { call.to = answered.get(name) ?? at(e); call.output = e.output; }
+
+    // The trace does not name a read that bypasses the log, so its events get the name here.
+    const claim = event => {
+      if (event !== undefined && !concerns(event, name)) run.requests[event] += ' ' + name;
+      return event;
+    };
+    if (e.event === 'call') {
+      call.first = eventOf(e, event => concerns(event, name)) ?? claim(eventOf(e, event => run.action[event] === 'Read'));
+      call.from = call.first ?? at(e);
+    }
+    if (e.event === 'return') {
+      call.to = answered.get(name) ?? claim(eventOf(e, event => parse(run.lines[event]).answers)) ?? at(e);
+      call.output = e.output;
+    }
     if (e.event === 'abandon') call.left = at(e);
   }
   run.calls = [...calls.values()];
+  for (const call of run.calls) {
+    call.first ??= waiting.get(call.name)?.from ?? answered.get(call.name);
+    if (call.first === undefined) run.requests[call.from] += ' ' + call.name; // No node has seen the call.
+  }
 }
 
 // unpack returns a stream of the decompressed text of a data block.

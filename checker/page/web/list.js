@@ -2,7 +2,7 @@
 // The event list. Only the visible rows are in the DOM.
 const list = $('#list'), ROW = 24;
 let selected = 0, rows = null; // rows holds the listed events, or null for all
-const search = { hits: [], words: '' };
+let chosenProperty = ''; // of the findings of the selected event, the one that is shown first
 
 const rowOf = at => rows ? firstAt(rows, at) : at;
 const listed = () => rows ? rows.length : run.lines.length;
@@ -69,23 +69,32 @@ function scrollToSelected() {
   if (top < list.scrollTop + ROW || top > list.scrollTop + list.clientHeight - 3 * ROW) list.scrollTop = Math.round((top - list.clientHeight / 2) / ROW) * ROW;
 }
 
-// select shows an event in the list, the timeline, the state panel and the URL.
-function select(at, keepList) {
+// select shows an event in the list, the timeline, the state panel and the URL. property chooses
+// among the event's findings.
+function select(at, { keepList = false, property = '' } = {}) {
   selected = Math.max(0, Math.min(last(), at));
+  chosenProperty = property;
   if (only && !rows.includes(selected)) endWelcome();
   if (!keepList) scrollToSelected();
   const number = selected + run.first;
   $('#where').textContent = `event ${count(number)} of ${count(verdict.events || last() + run.first)}, ${seconds(run.time[selected])} s`;
   $('#spoken').textContent = `Event ${number}: ${brief(run.words[selected])}`;
-  document.querySelectorAll('.finding').forEach((button, i) => button.setAttribute('aria-current', allFindings[i].at === selected));
+  document.querySelectorAll('.finding').forEach((button, i) => button.setAttribute('aria-current', allFindings[i] === findingsOf(selected)[0]));
   drawList(); drawState(); reveal();
-  history.replaceState(null, '', '#event=' + number);
+  const isSecond = property && findings.find(f => f.at === selected)?.property !== property;
+  history.replaceState(null, '', '#event=' + number + (isSecond ? '&finding=' + encodeURIComponent(property) : ''));
+}
+
+// findingsOf returns the findings of an event, the chosen one first.
+function findingsOf(at) {
+  const isChosen = f => +(f.property === chosenProperty);
+  return findings.filter(f => f.at === at).sort((a, b) => isChosen(b) - isChosen(a));
 }
 
 // step selects the next listed event in a direction, optionally of the same node.
 function step(way, sameNode) {
   let row = rowOf(selected);
-  if (rows && way < 0 && rows[row] === undefined) row = rows.length;
+  if (rows && way > 0 && rows[row] !== selected) row--; // The selected event is hidden, and row is the next one.
   const at = row => rows ? rows[row] : row;
   do row += way; while (sameNode && row >= 0 && row < listed() && run.node[at(row)] !== run.node[selected]);
   if (row >= 0 && row < listed()) select(at(row));
@@ -96,30 +105,4 @@ function listChanges(isFiltered) {
   rows = null;
   if (isFiltered) rows = run.lines.map((_, at) => at).filter(at => run.matters[at]);
   select(selected);
-}
-
-// joinSlots makes one word of a slot and its number, which does not match a longer number.
-const joinSlots = text => text.replace(/slot[ =](\d+)/g, 'slot=$1;');
-
-// find searches for events that contain all the words.
-function find(text) {
-  const words = joinSlots(text.toLowerCase()).split(/\s+/).filter(word => word);
-  search.hits = [];
-  if (words.length) {
-    run.words.forEach((sentence, at) => {
-      const line = joinSlots(`${sentence} ${run.action[at]}`.toLowerCase());
-      if (words.every(word => line.includes(word))) search.hits.push(at);
-    });
-  }
-  $('#hits').textContent = words.length ? `${count(search.hits.length)} found` : '';
-  draw();
-}
-
-function nextHit(way) {
-  const hits = search.hits;
-  if (!hits.length) return;
-  let i = firstAt(hits, way > 0 ? selected + 1 : selected) + (way > 0 ? 0 : -1);
-  i = (i + hits.length) % hits.length;
-  select(hits[i]);
-  $('#hits').textContent = `${count(i + 1)} of ${count(hits.length)}`;
 }

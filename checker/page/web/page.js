@@ -58,7 +58,8 @@ function chapters() {
 
 // introduce opens a short run at its first events, with few enough arrows to label them.
 function introduce() {
-  show(-1, Math.min(last() + 1, 36));
+  const from = Math.max(-1, selected - 18);
+  show(from, Math.min(last() + 1, from + 37));
   $('#welcome').hidden = false;
   $('#welcome').innerHTML = '<b>This run is short enough to follow.</b> Each lane is a node, and each arrow a message. Press <kbd>→</kbd> for the next event, or jump ahead: ' +
     chapters().slice(0, 12).map(c => `<button class="link" data-event="${c.at}">${escaped(c.text)}</button>`).join(' · ');
@@ -83,14 +84,14 @@ function drawVerdict() {
   $('h1').innerHTML = `<b>${words}</b> ${rich(verdict.title)}`;
   $('#findings').innerHTML = allFindings.map(f => {
     const i = findings.indexOf(f), where = !f.event ? 'not caused by a single event' : `event ${count(f.event)}${i < 0 ? ', not on this page' : i === 0 ? ' <kbd>v</kbd>' : ''}`;
-    return `<button class="finding" ${i < 0 ? 'disabled' : `data-finding="${i}"`}><strong>${escaped(f.label)}</strong>${where}<br>${rich(f.text)}${valueLines(f, 6)}` +
+    return `<button class="finding" ${i < 0 ? 'disabled' : `data-finding="${i}"`}><strong>${escaped(f.label)}</strong>${where}<span class="details">${rich(f.text)}${valueLines(f, 6)}` +
       `${f.invariant && !f.field ? `<br>${rich(f.found)}` : ''}` +
       `${f.received ? `<br>received <code>${rich(f.received)}</code>` : ''}` +
-      `${f.field ? `<br>expected <code>${escaped(f.field)} = ${rich(f.expected)}</code>, found <code>${rich(f.found)}</code>` : ''}</button>`;
+      `${f.field ? `<br>expected <code>${escaped(f.field)} = ${rich(f.expected)}</code>, found <code>${rich(f.found)}</code>` : ''}</span></button>`;
   }).join('');
-  const links = (verdict.links || []).map(l => `<a href="${escaped(l.file)}">${escaped(l.text)}</a>`);
+  const links = (verdict.links || []).map(l => `<a href="${escaped(encodeURIComponent(l.file))}">${escaped(l.text)}</a>`);
   const again = verdict.command ? `<span>reproduce: <code>${escaped(verdict.command)}</code></span>` : '';
-  $('#about').innerHTML = `<span>${summary()}</span>${stretches().map(s => `<button class="link" data-event="${s.from}" data-to="${s.to}">${escaped(s.text)}</button>`).join('')}${links.join('')}${again}`;
+  $('#about').innerHTML = `<span>${summary()}</span>${stretches().map(s => `<button class="link" data-event="${s.first ?? s.from}" data-from="${s.from}" data-to="${s.to}">${escaped(s.text)}</button>`).join('')}${links.join('')}${again}`;
 }
 
 function summary() {
@@ -109,8 +110,14 @@ function stretches() {
   };
   const ends = [0, ...run.decided.map(d => d.at), last()];
   if (run.decided.length) longest(ends.slice(1).map((to, i) => ({ from: ends[i], to, time: run.time[to] - run.time[ends[i]], text: '' })), 'longest without a decision');
-  longest(run.calls.map(c => ({ from: c.from, to: callEnd(c), time: run.time[callEnd(c)] - run.time[c.from], text: ` ${c.name}${c.to < 0 ? ', no response' : ''}` })), 'longest client wait,');
+  longest(run.calls.map(c => ({ first: c.first, from: c.from, to: callEnd(c), time: run.time[callEnd(c)] - run.time[c.from], text: ` ${c.name}${c.to < 0 ? ', no response' : ''}` })), 'longest client wait,');
   return list;
+}
+
+// askedFor returns the event that the URL names, or 0, and the property of a finding.
+function askedFor() {
+  const fields = new URLSearchParams(location.hash.slice(1));
+  return { asked: parseInt(fields.get('event')) || 0, property: fields.get('finding') ?? '' };
 }
 
 // begin opens the page at the event in the URL, or else at the first finding.
@@ -120,22 +127,27 @@ function begin() {
   findings = allFindings.filter(f => f.at >= 0 && f.at <= last());
   for (const f of findings) if (f.property === 'Refinement') f.text = run.words[f.at]; // as in the list
   named = allFindings.flatMap(f => f.field ? [] : f.text.match(/\(\d+,N\d+\)/g) || []);
+  markConflict(verdict.conflict || []);
   readColours(); drawVerdict();
   view.axis = $('#axis').value = findings.length || run.lines.length <= 400 ? 'order' : 'time';
   layOut();
-  const asked = +(location.hash.match(/event=(\d+)/) || [])[1];
+  const { asked, property } = askedFor();
   selected = Math.max(0, Math.min(last(), asked ? asked - run.first : findings.length ? findings[0].at : 0));
-  if (run.lines.length > 120 && (asked || findings.length)) show(position(Math.max(0, selected - 40)), position(Math.min(last(), selected + 30)));
+  if (run.lines.length <= 400 && run.first === 1 && !allFindings.length && chapters().length > 0) introduce();
+  else if (run.lines.length > 120 && (asked || findings.length)) show(position(Math.max(0, selected - 40)), position(Math.min(last(), selected + 30)));
   else if (run.lines.length > 400 && simplestCommand()) welcome(simplestCommand());
-  else if (run.lines.length <= 400 && run.first === 1 && !asked && !allFindings.length && chapters().length > 0) introduce();
   else showAll();
-  select(selected);
+  select(selected, { property });
   canvas.setAttribute('aria-label', `${run.nodes.length} nodes and ${run.lines.length} events. The list of events says the same in words.`);
   document.body.dataset.ready = 'yes';
 }
 
+const selectFinding = f => select(f.at, { property: f.property });
+
 function nextFinding() {
-  if (findings.length) select((findings.find(f => f.at > selected) || findings[0]).at);
+  const current = findings.indexOf(findingsOf(selected)[0]);
+  const next = current < 0 ? findings.find(f => f.at > selected) : findings[current + 1];
+  if (findings.length) selectFinding(next || findings[0]);
 }
 
 function toCause() {
@@ -163,12 +175,17 @@ addEventListener('keydown', e => {
 document.addEventListener('click', e => {
   const to = e.target.closest('[data-event], [data-finding]');
   if (!to) return;
-  if (to.dataset.finding) return select(findings[to.dataset.finding].at);
+  if (to.dataset.finding) return selectFinding(findings[to.dataset.finding]);
   if (to.dataset.to) {
-    const from = position(+to.dataset.event), end = position(+to.dataset.to), margin = (end - from) * .08;
+    const from = position(+to.dataset.from), end = position(+to.dataset.to), margin = (end - from) * .08;
     show(from - margin, end + margin);
   }
-  select(+to.dataset.event, to.classList.contains('event'));
+  select(+to.dataset.event, { keepList: to.classList.contains('event') });
+});
+
+addEventListener('hashchange', () => {
+  const { asked, property } = askedFor();
+  if (asked && document.body.dataset.ready) select(asked - run.first, { property });
 });
 
 for (const [id, act] of Object.entries({

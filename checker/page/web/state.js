@@ -29,11 +29,12 @@ const empty = value => value === '' || typeof value === 'object' && !Object.keys
 // drawState describes the selected event: why it is wrong, the state after it, its cause and its
 // effects.
 function drawState() {
-  const e = parse(run.lines[selected]), finding = findings.find(f => f.at === selected);
-  $('#state').innerHTML = (finding ? reasons(finding) : '') +
+  const e = parse(run.lines[selected]), here = findingsOf(selected);
+  const source = verdict.trace ? `line ${selected + run.first + 1} of ${escaped(verdict.trace)}` : 'as the trace records it';
+  $('#state').innerHTML = here.map(reasons).join('') +
     `<h2>Event ${count(selected + run.first)} · ${seconds(e.time)} s · ${rich(run.words[selected])}</h2>` +
-    stateTable(finding) + messageLists(e) +
-    `<details><summary class="dim">the event in the trace, line ${selected + run.first + 1}</summary><pre>${escaped(JSON.stringify(e, null, 1))}</pre></details>`;
+    stateTable(here.find(f => f.property === 'Refinement')) + messageLists(e) +
+    `<details><summary class="dim">the event, ${source}</summary><pre>${escaped(JSON.stringify(e, null, 1))}</pre></details>`;
 }
 
 // valueLines shows the first lines of a finding's values.
@@ -44,6 +45,7 @@ function valueLines(f, limit) {
 
 function reasons(f) {
   const rows = [], value = brief(f.expected) === brief(f.found) ? escaped : rich; // they differ in what brief omits
+  if (f.received) rows.push(['received', `<code>${rich(f.received)}</code>`]);
   if (f.field) rows.push(['expected', `<code>${escaped(f.field)} = ${value(f.expected)}</code>`], ['found', `<code>${escaped(f.field)} = ${value(f.found)}</code>`]);
   else if (f.invariant) rows.push(['rule', rich(f.expected)], ['found', rich(f.found)]);
   if (f.invariant) rows.push(['cause', 'The specification takes this step too, and the mistake may lie in an earlier step.']);

@@ -33,7 +33,8 @@ type Run struct {
 	Bug     string        // the ID and title of the injected bug, if any
 	Stuck   *probe.Report // nil unless the cluster is stuck
 
-	TracePage string // TracePage is the name of the trace page, if there is one.
+	TracePage   string // TracePage is the name of the trace page, if there is one.
+	PageCommand string // PageCommand otherwise writes that page.
 
 	// PlayCommand opens the run in the playground, if that can play it. The page has no link there,
 	// because the playground does not exist until it is compiled.
@@ -52,6 +53,7 @@ type stage struct {
 	page.Finding
 	Title, Sentence string
 	Place           string // its name in a link to the playground
+	SharesEvent     bool   // another finding has the same event, so that a link must name this one
 }
 
 type event struct {
@@ -108,7 +110,7 @@ func (r Run) Story() (linear.Story, error) {
 	for _, f := range r.Verdict.Findings {
 		c.addStage(f)
 	}
-	t := timeline{history: r.History.Events}
+	t := timeline{history: r.History.Events, moment: -figure.Scale}
 	if err := c.follow(&t); err != nil {
 		return story, err
 	}
@@ -138,7 +140,7 @@ func (r Run) stuckCall() *figure.Bar {
 	for i, e := range slices.Backward(r.History.Events) {
 		if e.Kind == linear.Call && e.Client == uint64(r.Stuck.Client) {
 			return &figure.Bar{
-				Row: "open call", Start: int64(i), Details: fmt.Sprintf("called at %v", e.Time),
+				Row: "open call", Start: int64(i) * figure.Scale, Details: fmt.Sprintf("called at %v", e.Time),
 				Text: fmt.Sprintf("c%d at %s: %.40s -> no response", e.Client, e.Node, abbrev.Tokens(e.Input)),
 			}
 		}
@@ -149,6 +151,9 @@ func (r Run) stuckCall() *figure.Bar {
 func (c *content) addStage(f page.Finding) {
 	s := stage{Finding: f, Title: f.Property + " is broken"}
 	s.Text = narrate.Plain(f.Text) + "."
+	s.SharesEvent = slices.ContainsFunc(c.Verdict.Findings, func(other page.Finding) bool {
+		return other.Event == f.Event && other.Property != f.Property
+	})
 	switch f.Property {
 	case page.Refinement:
 		s.Title, s.Place = "First wrong step", "cause"

@@ -1,6 +1,9 @@
 package explain_test
 
 import (
+	"regexp"
+	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -13,6 +16,7 @@ import (
 	"multipaxos/fuzz/filed"
 	"multipaxos/fuzz/internal/explain"
 	"multipaxos/impl/trace"
+	"multipaxos/internal/failure/figure"
 	"multipaxos/internal/failure/probe"
 	"multipaxos/internal/failure/suspect"
 )
@@ -47,6 +51,41 @@ func TestStoryHasBothLeadersAndBothDecisions(t *testing.T) {
 	for _, part := range []string{string(story.Explanation), string(story.Figure.Beside), string(story.Figure.Below)} {
 		assert.Contains(t, part, "&lt;dave&gt;")
 		assert.NotContains(t, part, "<dave>")
+	}
+}
+
+// In every run of the gallery, bars are drawn in the order of the events at which they begin.
+func TestBarsFollowTheOrderOfTheTrace(t *testing.T) {
+	files, names, err := filed.ReadGallery("../../../histories")
+	require.NoError(t, err)
+	firstEvent := regexp.MustCompile(`event (\d+)`)
+	eventOf := func(bar figure.Bar) int {
+		event, err := strconv.Atoi(firstEvent.FindStringSubmatch(bar.Details)[1])
+		require.NoError(t, err)
+		return event
+	}
+	for i, f := range files {
+		history, err := linear.Read(strings.NewReader(f.History), "history")
+		require.NoError(t, err)
+		// As in the history of a scenario, only calls and responses are left.
+		history.Events = slices.DeleteFunc(history.Events, func(e linear.Event) bool {
+			return e.Kind == linear.Note || e.Kind == linear.Decided
+		})
+		story, err := explain.Run{
+			Verdict: page.Verdict{Findings: []page.Finding{{Property: "Agreement"}}},
+			History: history, Report: &linear.Report{},
+			Trace: func() (*trace.Reader, error) { return trace.Read(strings.NewReader(f.Trace), "trace") },
+		}.Story()
+		require.NoError(t, err)
+
+		bars := slices.Concat(story.Figure.Leaders, story.Figure.Decisions)
+		for _, a := range bars {
+			for _, b := range bars {
+				if eventOf(a) < eventOf(b) {
+					assert.Less(t, a.Start, b.Start, "%s: %s; %s", names[i], a.Details, b.Details)
+				}
+			}
+		}
 	}
 }
 

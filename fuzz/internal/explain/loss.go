@@ -3,7 +3,6 @@ package explain
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"multipaxos/checker/linear"
 	"multipaxos/checker/refine"
@@ -18,15 +17,13 @@ const maxOperations = 100
 // describeResponse says which response no order explains.
 func describeResponse(bad *linear.Counterexample) string {
 	op := bad.Operation
-	want, _, _ := strings.Cut(bad.Want, ", from the state")
-	isUnknown := want == "another response" // the checker's words, and not an output
-	got, want := narrate.QuoteBoth(op.Output, want)
+	got, want := narrate.QuoteBoth(op.Output, bad.Want)
 	text := fmt.Sprintf("Client %d got %s for %s", op.Client, got, narrate.Quote(op.Input))
-	if bad.Rule != linear.RuleOrder {
+	switch {
+	case bad.Rule != linear.RuleOrder:
 		return text + ", which contradicts the log."
-	}
-	if isUnknown {
-		return text + ", which no order of the operations explains."
+	case bad.Responses == nil:
+		return fmt.Sprintf("%s, which no order of the operations explains: expected %s.", text, bad.Want)
 	}
 	return fmt.Sprintf("%s, but should have got %s.", text, want)
 }

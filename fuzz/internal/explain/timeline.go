@@ -12,10 +12,11 @@ import (
 )
 
 // A timeline places the leaders and decisions of a trace among the events of its history, whose
-// positions are the time of Porcupine's drawing.
+// order is the time of Porcupine's drawing.
 type timeline struct {
 	history  []linear.Event
-	position int // that of the first event of the history that has not happened yet
+	position int   // that of the first event of the history that has not happened yet
+	moment   int64 // the latest that a bar has got
 	run      ballots.Run
 
 	leaders []figure.Bar
@@ -35,37 +36,36 @@ func (t *timeline) follow(e *trace.Event) {
 		ballot = l.BallotNum
 	}
 	changes := ballot != t.leading[e.Node].ballot && (e.IsStep() || e.Action == trace.Crash)
-	at := t.advance(e, changes && ballot != paxos.NullBallot)
+	t.advance(e, changes && ballot != paxos.NullBallot)
 	if changes {
-		t.lead(e, ballot, at)
+		t.lead(e, ballot)
 	}
 
-	t.run.Follow(e)
-	if e.Message != nil {
-		if m, ok := e.Message.Message.(paxos.Accept); ok {
-			t.noteDecisions(e, m.Slot, at)
-		}
-	}
-	for _, sent := range e.Sent {
-		if m, ok := sent.Message.(paxos.Decision); ok {
-			t.noteDecisions(e, m.Slot, at)
-		}
+	for _, slot := range t.run.Follow(e) {
+		t.noteDecision(e, slot)
 	}
 }
 
-// advance returns the position of an event. Many events have the same time, so it also looks for
+// advance passes the history up to an event. Many events have the same time, so it also looks for
 // what the event has added to the history.
-func (t *timeline) advance(e *trace.Event, isElection bool) int64 {
+func (t *timeline) advance(e *trace.Event, isElection bool) {
 	for t.position < len(t.history) && t.history[t.position].Time < e.Time {
 		t.position++
 	}
 	for i := t.position; i < len(t.history) && t.history[i].Time == e.Time; i++ {
 		if h := &t.history[i]; h.Node == e.Node.String() && (causes(e, h) || isElection && h.Note == linear.NoteLeader) {
 			t.position = i + 1
-			return int64(i)
+			return
 		}
 	}
-	return int64(t.position)
+}
+
+// nextMoment returns a moment after those of all bars so far, and before the history's next event.
+// Were two bars to share a moment, Porcupine could draw a decision before the election of its leader.
+func (t *timeline) nextMoment() int64 {
+	next := int64(t.position) * figure.Scale
+	t.moment = min(max(t.moment, next-figure.Scale)+1, next-1)
+	return t.moment
 }
 
 // causes reports whether h records an event of its node.
@@ -80,7 +80,8 @@ func causes(e *trace.Event, h *linear.Event) bool {
 }
 
 // lead ends the node's term, and begins one in the ballot unless that is the NullBallot.
-func (t *timeline) lead(e *trace.Event, ballot paxos.Ballot, at int64) {
+func (t *timeline) lead(e *trace.Event, ballot paxos.Ballot) {
+	at := t.nextMoment()
 	if was := t.leading[e.Node]; was.ballot != paxos.NullBallot {
 		t.leaders[was.bar].End = at
 		t.leaders[was.bar].Details += fmt.Sprintf(" to event %d", e.Seq)
@@ -88,24 +89,23 @@ func (t *timeline) lead(e *trace.Event, ballot paxos.Ballot, at int64) {
 	t.leading[e.Node] = term{ballot, len(t.leaders)}
 	if ballot != paxos.NullBallot {
 		t.leaders = append(t.leaders, figure.Bar{
-			Row: e.Node.String(), Text: ballot.String(), Start: at, End: int64(len(t.history)),
+			Row: e.Node.String(), Text: ballot.String(), Start: at, End: int64(len(t.history)) * figure.Scale,
 			Details: fmt.Sprintf("%v leads in ballot %v, from event %d", e.Node, ballot, e.Seq),
 		})
 	}
 }
 
-// noteDecisions adds a bar for each value that the slot has got in this event.
-func (t *timeline) noteDecisions(e *trace.Event, slot paxos.Slot, at int64) {
+// noteDecision adds a bar for the slot's next value, which this event has decided.
+func (t *timeline) noteDecision(e *trace.Event, slot paxos.Slot) {
 	if t.decided == nil {
 		t.decided = map[paxos.Slot][]figure.Bar{}
 	}
 	rivals := narrate.Rivals(t.run.Decided(slot))
-	for _, p := range rivals[len(t.decided[slot]):] {
-		t.decided[slot] = append(t.decided[slot], figure.Bar{
-			Row: fmt.Sprint(slot), Start: at,
-			Details: fmt.Sprintf("slot %d is decided as %s in event %d", slot, rivals.Value(p), e.Seq),
-		})
-	}
+	value := rivals.Value(rivals[len(t.decided[slot])])
+	t.decided[slot] = append(t.decided[slot], figure.Bar{
+		Row: fmt.Sprint(slot), Start: t.nextMoment(),
+		Details: fmt.Sprintf("slot %d is decided as %s in event %d", slot, value, e.Seq),
+	})
 }
 
 // decisions returns the decisions of the slot that was first decided twice, if any.

@@ -15,8 +15,8 @@ import (
 // smallCluster has a client at each node. With this seed, the call of each is a transfer.
 var smallCluster = runs.Schedule{Machine: "bank", Nodes: 3, Clients: 3, Operations: 3, Seed: 25}
 
-// DrawSmall checks a run that a reader can follow from its first event, writes its trace page to
-// dir, and prints a line that names the page. It returns the failure of the run, or "".
+// DrawSmall checks a run that a reader can follow from its first event, writes its trace and its
+// trace page to dir, and prints a line that names the page. It returns the failure of the run, or "".
 func DrawSmall(out io.Writer, dir string) (failure string, err error) {
 	o, err := smallCluster.Record(&failover{})
 	if err != nil {
@@ -36,10 +36,19 @@ func DrawSmall(out io.Writer, dir string) (failure string, err error) {
 		return "", err
 	}
 
+	text, err := host.ReadText(files.Trace)
+	if err != nil {
+		return "", err
+	}
+	trace := filepath.Join(dir, "small.ndjson") // The page cites its lines.
+	if err := host.WriteText(trace, text); err != nil {
+		return "", err
+	}
+
 	verdict.Command = "make demo"
 	path := filepath.Join(dir, "small.html")
 	if err := page.Write(path, page.Run{
-		Trace: files.Trace, History: files.History, Verdict: verdict,
+		Trace: trace, History: files.History, Verdict: verdict,
 		Links: []page.Link{{File: filepath.Base(files.Page), Text: "next: five nodes under faults"}},
 	}); err != nil {
 		return "", err

@@ -1,6 +1,7 @@
 package demo
 
 import (
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -41,7 +42,10 @@ func TestSmallRunIsDrawnAndChecked(t *testing.T) {
 		failure, err := DrawSmall(&out, dir)
 		require.NoError(t, err)
 		assert.Regexp(t, want, failure)
-		assert.FileExists(t, filepath.Join(dir, "small.html"))
+		html, err := os.ReadFile(filepath.Join(dir, "small.html"))
+		require.NoError(t, err)
+		assert.True(t, strings.Contains(string(html), `"trace":"small.ndjson"`), "the page cites its own trace")
+		assert.FileExists(t, filepath.Join(dir, "small.ndjson"))
 		assert.Contains(t, out.String(), filepath.Join(dir, "small.html"))
 	}
 }

@@ -13,7 +13,11 @@ type Figure struct {
 	Stuck     *Bar  // a call that never ends, or nil; it reaches the right edge
 }
 
-// A Bar lasts from one position in the history to another. Its texts are plain.
+// Scale is the number of moments from one event of a history to the next: event i is at moment
+// i*Scale. The moments between them order what only the trace has, such as an election and a decision.
+const Scale = 1000
+
+// A Bar lasts from one moment to another. Its texts are plain.
 type Bar struct {
 	Row, Text, Details string
 	Start, End         int64

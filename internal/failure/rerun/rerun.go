@@ -1,6 +1,6 @@
 // Package rerun has the commands that the report of a failure prints. The reader has just edited
 // the protocol, and the program check would take minutes to compile again, so they do without it.
-// Only a scenario needs check, which also plays it.
+// Only a scenario and a page of the gallery need check.
 package rerun
 
 import (
@@ -27,6 +27,11 @@ func Replay(path string) string {
 func Scenario(check, path string) string {
 	dir := strings.TrimSuffix(path, filepath.Ext(path))
 	return check + " replay --out " + host.Quoted(dir) + " " + host.Quoted(path)
+}
+
+// Page returns the command that writes the trace page of a saved run.
+func Page(path string) string {
+	return "go run ./checker/cmd/check page " + host.Quoted(filepath.ToSlash(path))
 }
 
 // PlaygroundPage is the name of the playground beside a saved run.

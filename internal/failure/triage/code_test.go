@@ -49,7 +49,7 @@ func TestPanicShowsItsLineAndStack(t *testing.T) {
 	assert.NotContains(t, report, "history:")
 	assert.Regexp(t, `"line assigns".*out\.Local\(Invoke`, page)
 	assert.Regexp(t, `id="stack".*\(\*Node\)\.Invoke`, page)
-	assert.Contains(t, page, " 0 operations are drawn", "a read without a response has no bar")
+	assert.Contains(t, page, "The drawing has 0 of 1 operation", "a read without a response has no bar")
 	assert.NotRegexp(t, `(?i)injected`, page)
 }
 

@@ -86,7 +86,7 @@ func digestAs(version int, text string) string {
 // doubtAboutReplay returns "" if the replay has come to the saved wrong step, in the same state and
 // with the same input, and has acted differently there. Otherwise it returns the reason for doubt.
 func doubtAboutReplay(saved, again *filed.File) string {
-	wrong := firstWrongStep(saved)
+	wrong := saved.WrongStep.Event
 	was := strings.Split(strings.TrimSpace(saved.Trace), "\n")
 	if wrong == 0 || wrong >= len(was) {
 		return "the file does not record a wrong step"

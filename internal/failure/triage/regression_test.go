@@ -23,7 +23,7 @@ func fixedRun(t *testing.T) *filed.File {
 	s := runs.Schedule{Machine: "kv", Nodes: 1, Clients: 1, Operations: 1, Roles: testkit.Plants["forgetful"]}
 	f, err := filed.New("a lost write", "", "", runs.Repro{Schedule: &s})
 	require.NoError(t, err)
-	require.Greater(t, firstWrongStep(f), 1)
+	require.Greater(t, f.WrongStep.Event, 1)
 	return f
 }
 
@@ -33,9 +33,9 @@ func TestRegressionPassesOnlyIfItReachesItsBug(t *testing.T) {
 	for name, change := range map[string]func(*filed.File){
 		"earlier event": func(f *filed.File) { f.Trace = strings.Replace(f.Trace, `"seq":1,`, `"seq":1, `, 1) },
 		"other input":   func(f *filed.File) { f.Trace = strings.Replace(f.Trace, "ReceivePrepare", "ReceiveAsk", 1) },
-		"no wrong step": func(f *filed.File) { f.Failure = "Liveness: a call has no response" },
+		"no wrong step": func(f *filed.File) { f.Failure, f.WrongStep = "Liveness: a call has no response", filed.Step{} },
 		"truncated": func(f *filed.File) {
-			f.Trace = strings.Join(strings.SplitAfter(f.Trace, "\n")[:firstWrongStep(f)], "")
+			f.Trace = strings.Join(strings.SplitAfter(f.Trace, "\n")[:f.WrongStep.Event], "")
 		},
 	} {
 		f := fixedRun(t)

@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"math"
 	"path/filepath"
-	"regexp"
-	"strconv"
 	"strings"
 
 	"multipaxos/fuzz/filed"
@@ -41,7 +39,7 @@ func Replay(path string) (report string, failed bool, err error) {
 			return "", false, fmt.Errorf("%s: no verdict: the probe's caller has no connected majority; search again", path)
 		}
 	}
-	if differs, wrong := firstOtherEvent(saved.Trace, again.Trace), firstWrongStep(saved); differs < wrong {
+	if differs, wrong := firstOtherEvent(saved.Trace, again.Trace), saved.WrongStep.Event; differs < wrong {
 		return "", false, fmt.Errorf("%s: no verdict: the run passes, but already event %d differs from the saved one, "+
 			"and the first wrong step was event %d; search again", path, differs, wrong)
 	}
@@ -61,17 +59,6 @@ func recordAgain(path string) (saved, again *filed.File, err error) {
 	}
 	again, err = filed.New(saved.Title, "", saved.Found, saved.Repro)
 	return saved, again, err
-}
-
-// wrongStep matches the failure of a run that has a wrong step.
-var wrongStep = regexp.MustCompile(`^` + runs.Refinement + `: event (\d+),`)
-
-// firstWrongStep returns the event of the first wrong step, or 0 if there is none.
-func firstWrongStep(f *filed.File) (event int) {
-	if m := wrongStep.FindStringSubmatch(f.Failure); m != nil {
-		event, _ = strconv.Atoi(m[1])
-	}
-	return event
 }
 
 // firstOtherEvent returns the first event in which two traces differ. A long trace is truncated, so

@@ -201,7 +201,7 @@ interface DiagramRun {
   copies: MessageCopy[];
   votes?: { at: number; node: string; text: string; fill: string }[];
   calls: { name: string; input: string; output: string; from: number; to: number; left: number }[];
-  decided: { at: number; slot: number }[];
+  decided: { at: number; slot: number; isConflict?: boolean }[];
   cuts: { node: number; from: number; to: number; text: string }[];
 }
 

@@ -18,8 +18,6 @@ func TestShowSpaces(t *testing.T) {
 		{"ok 1", "ok  1", `"ok 1" | "ok  1"`},
 		{"ok\u00a01", "ok 1", `"ok\u00a01" | "ok 1"`},
 		{"a,b", "a, b", `"a,b" | "a, b"`},
-		{" b", "a or b, from the state b", `" b" | a or "b", from the state b`},
-		{" c", "a, from the state b or c", ` c | a, from the state b or c`},
 		{"ok 2", "ok 1", `ok 2 | ok 1`},
 		{`"a "`, `"a"`, `"a " | "a"`},
 	} {

@@ -61,6 +61,9 @@ func Plain(text string) string {
 
 // Difference says how a field differs from the specification.
 func Difference(field, expected, found string) string {
+	if role, _, isField := strings.Cut(field, "."); isField && expected == "none" && found == "(-)" {
+		return fmt.Sprintf("The specification has no %s here, but the code has one, so far without a ballot.", role)
+	}
 	if Plain(expected) != Plain(found) { // otherwise they differ in what Plain omits
 		expected, found = Plain(expected), Plain(found)
 	}

@@ -58,9 +58,10 @@ function newDiagram(canvas, run, marks, isSmall = false) {
   function layOut() {
     const nodes = run.nodes.length, ratio = devicePixelRatio || 1;
     size.lane = nodes <= 2 ? 66 : nodes <= 3 ? 56 : nodes <= 5 ? 42 : Math.max(18, 220 / nodes);
-    size.rows = Math.min(isSmall ? 4 : 10, packCalls());
+    const needed = packCalls();
+    size.rows = Math.min(isSmall ? 4 : 10, needed);
     size.clients = TOP + size.lane * nodes + 6;
-    size.slots = size.clients + size.rows * CALL + 4;
+    size.slots = size.clients + Math.min(size.rows + 1, needed) * CALL + 4; // One more row names the calls that have none.
     size.height = size.slots + (isSmall ? 0 : 18);
     size.width = canvas.clientWidth;
     canvas.style.height = size.height + 'px';
@@ -215,7 +216,7 @@ function newDiagram(canvas, run, marks, isSmall = false) {
       },
       leads(band, left, width, middle) {
         pen.fillStyle = ownerColour(band.text); pen.fillRect(left, middle - height / 2, Math.max(1.5, width), height);
-        labels.unshift(['leads ' + band.text, left + 2, middle - Math.max(height / 2, 8) - 7, ownerColour(band.text), Math.max(width + 6, to - from < 400 ? 200 : 0)]);
+        labels.unshift(['leads ' + band.text, left + 2, middle - Math.max(height / 2, 8) - 7, ownerColour(band.text), Math.max(width + 6, to - from < 400 && left + width > LEFT ? 200 : 0)]);
         if (marks().named.includes(band.text)) { ink(colour.bad, 3); pen.strokeRect(left, middle - height / 2, Math.max(2, width), height); }
       },
       down(band, left, width, middle) {
@@ -301,9 +302,9 @@ function newDiagram(canvas, run, marks, isSmall = false) {
   }
 
   function drawCalls(from, to) {
-    for (const call of content().calls) {
+    const inView = content().calls.filter(call => callEnd(call) >= from && call.from <= to);
+    for (const call of inView.filter(call => call.row < size.rows)) {
       const end = callEnd(call);
-      if (call.row >= size.rows || end < from || call.from > to) continue;
       const left = Math.max(LEFT - 3, x(call.from)), width = Math.max(1, x(end) - left), top = size.clients + call.row * CALL;
       const outcome = call.to >= 0 ? ' → ' + call.output : call.left >= 0 ? ' — abandoned' : ' — no response';
       pen.fillStyle = call.to >= 0 ? colour.chosen : colour.back; pen.fillRect(left, top, width, CALL - 2);
@@ -311,16 +312,21 @@ function newDiagram(canvas, run, marks, isSmall = false) {
       pen.fillStyle = colour.text; pen.font = `${isSmall ? 11 : 10}px system-ui`;
       clipped(`${call.name} ${call.input.replace(/ [\w-]{50,}$/, '')}${outcome}`, Math.max(LEFT, left) + 3, top + CALL / 2 - .5, x(end) - Math.max(LEFT, left) - 6);
     }
+    const omitted = inView.filter(call => call.row >= size.rows).map(call => call.name);
+    if (omitted.length) {
+      pen.fillStyle = colour.dim;
+      clipped(`no room for ${omitted.length} more: ${omitted.join(' ')}`, LEFT + 3, size.clients + (size.rows + .5) * CALL, size.width - LEFT - RIGHT);
+    }
     pen.font = '11px system-ui';
   }
 
   function drawSlots(from, to) {
     let free = 0;
-    pen.fillStyle = colour.good;
-    for (const { at, slot } of run.decided) {
+    for (const { at, slot, isConflict } of run.decided) {
       if (at < from || at > to) continue;
+      pen.fillStyle = isConflict ? colour.bad : colour.good;
       pen.fillRect(x(at) - .5, size.slots, 1.5, 6);
-      if (x(at) < free) continue;
+      if (x(at) < free && !isConflict) continue;
       pen.fillText(slot, x(at) + 3, size.slots + 8);
       free = x(at) + 10 + pen.measureText(slot).width;
     }

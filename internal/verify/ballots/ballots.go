@@ -48,7 +48,9 @@ type Record struct {
 	highest  map[paxos.DiskID]paxos.Ballot // the highest ballot that each disk has ever promised
 	rounds   map[paxos.Slot][]*Round
 	decided  map[paxos.Slot][]paxos.Proposal
-	breaches []Breach // those of the current step
+
+	breaches     []Breach     // those of the current step
+	newlyDecided []paxos.Slot // likewise
 }
 
 // A Step is what a node has done, and its roles afterwards.
@@ -127,7 +129,7 @@ func (c *Record) Add(s Step) []Breach {
 		c.promised, c.highest = map[paxos.Ballot]map[paxos.Address]promise{}, map[paxos.DiskID]paxos.Ballot{}
 		c.rounds, c.decided = map[paxos.Slot][]*Round{}, map[paxos.Slot][]paxos.Proposal{}
 	}
-	c.breaches = nil
+	c.breaches, c.newlyDecided = nil, nil
 
 	accept, isAccept := s.Received.(paxos.Accept)
 	if isAccept {
@@ -208,6 +210,7 @@ func (c *Record) recordVote(s Step, accept paxos.Accept) {
 func (c *Record) decide(slot paxos.Slot, p paxos.Proposal, isAnnounced bool) {
 	if !slices.Contains(c.decided[slot], p) {
 		c.decided[slot] = append(c.decided[slot], p)
+		c.newlyDecided = append(c.newlyDecided, slot)
 	}
 	if first := c.decided[slot][0]; first != p {
 		text := fmt.Sprintf("slot %d is decided twice: %v, then %v", slot, first, p)

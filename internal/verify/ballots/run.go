@@ -24,10 +24,10 @@ type Conflict struct {
 	Time  time.Duration
 }
 
-// Follow adds the next event.
-func (r *Run) Follow(e *trace.Event) {
+// Follow adds the next event. It returns a slot for each new value that the event decides.
+func (r *Run) Follow(e *trace.Event) []paxos.Slot {
 	if !e.IsStep() {
-		return
+		return nil
 	}
 	if e.Durable != nil {
 		r.disks[e.Node] = e.Durable.Disk
@@ -48,4 +48,5 @@ func (r *Run) Follow(e *trace.Event) {
 			r.Conflict = &Conflict{b, e.Seq, e.Time}
 		}
 	}
+	return r.newlyDecided
 }

@@ -1,0 +1,228 @@
+package linear
+
+import (
+	"slices"
+
+	"multipaxos/internal/failure/ddmin"
+)
+
+// A minimal subhistory proves that a response is wrong, but may lack the operations that tell the
+// right one. After the writes of 1, 2 and 3, the first two refute a read of 1, whereas the report
+// expects 3. This file adds such operations, so that a reader can verify all of the report.
+
+const (
+	maxAdded      = 6      // operations by which a subhistory may grow
+	maxCandidates = 10_000 // latest operations among which those are sought
+)
+
+// An expectation is what an invalid response should have been.
+type expectation struct {
+	outputs []string // the outputs that would have been valid, sorted
+	states  []string // the states in which an operation that is no read could have taken effect
+}
+
+// expectationAt returns the expectation for the response at an event. It is empty unless a search
+// shows that this is the first invalid response.
+func expectationAt(machine string, initial state, operations []Operation, end int64, left *effort) (e expectation) {
+	f := newFrontier(machine, initial, operations, left)
+	verdict, wrong := f.run(nil)
+	if verdict != Violation || operations[wrong].Return != end {
+		return e
+	}
+	if e.outputs, e.states = f.alternatives(wrong); readOnly(machine, operations[wrong].Input) {
+		e.states = nil
+	}
+	return e
+}
+
+// A completion searches for the operations that a subhistory lacks.
+type completion struct {
+	machine string
+	initial state
+	wrong   Operation
+	listed  []string    // the expected outputs that a report lists
+	part    []Operation // the subhistory, with its responses as they were recorded
+	others  []Operation // the operations that may be added, in order of invocation
+	left    *effort
+
+	writers map[trace][]Operation // those among the others, by the trace of a read of their value
+}
+
+// complete extends e.smallest until the expectation follows from it. The candidates are the
+// operations up to the invalid response, which begin in the given state. If too many of them would
+// be needed, it marks e.smallest as incomplete.
+func (e *explanation) complete(machine string, initial state, candidates []Operation, b *budget) {
+	if len(e.outputs) == 0 {
+		return
+	}
+	c := completion{machine: machine, initial: initial, wrong: *e.bad, listed: e.outputs[:min(len(e.outputs), maxListed)]}
+	c.sort(candidates, e.smallest.Operations, b)
+
+	// A subhistory lacks constraints, and so may allow more than the history. At best it does not.
+	noOtherOutput := func(got expectation) bool { return missing(e.outputs, got.outputs) == nil }
+	noOtherState := func(got expectation) bool { return e.states == nil || missing(e.states, got.states) == nil }
+	anything := func(expectation) bool { return true }
+	for _, agrees := range []func(expectation) bool{
+		func(got expectation) bool { return noOtherOutput(got) && noOtherState(got) },
+		noOtherOutput,
+		anything,
+	} {
+		c.left = b.effort(stepsIn(searchTime))
+		operations := c.find(agrees)
+		if operations == nil {
+			continue
+		}
+		if !noOtherState(expectationAt(machine, initial, operations, c.wrong.Return, b.effort(quickSteps(operations)))) {
+			e.states = nil // They would contradict those of the subhistory.
+		}
+		e.smallest = &Smallest{Initial: formatState(initial), Operations: operations, initial: initial}
+		if len(c.listed) < len(e.outputs) { // A report only counts the others.
+			c.listed, c.left = e.outputs, b.effort(stepsIn(searchTime))
+			e.smallest.isIncomplete = !c.shows(operations, anything)
+		}
+		return
+	}
+	e.smallest.isIncomplete = true
+}
+
+// sort divides the candidates into those of the subhistory and the others.
+func (c *completion) sort(candidates, subhistory []Operation, b *budget) {
+	t, inPart := traitsOf(c.machine), map[int64]bool{c.wrong.Call: true}
+	for _, o := range subhistory {
+		inPart[o.Call] = true
+	}
+	for _, o := range candidates {
+		if inPart[o.Call] {
+			c.part = append(c.part, o)
+		} else if !o.Pending() || !t.readOnly(o.Input) {
+			c.others = append(c.others, o)
+		}
+	}
+	c.others = c.others[max(0, len(c.others)-maxCandidates):]
+	if t.traces == nil || !b.spend(traceCost*len(c.others)) {
+		return
+	}
+
+	c.writers = map[trace][]Operation{}
+	for _, o := range c.others {
+		for _, written := range t.traces(o.Input, o.Output, !o.Pending()) {
+			if read := (trace{saw, written.key, written.value}); written.how == left {
+				c.writers[read] = append(c.writers[read], o)
+			}
+		}
+	}
+}
+
+// writersOf returns, for each value that an operation saw, the other operations that wrote it.
+func (c *completion) writersOf(o Operation) (writers [][]Operation) {
+	if c.writers == nil {
+		return nil
+	}
+	for _, s := range traitsOf(c.machine).traces(o.Input, o.Output, !o.Pending()) {
+		if found := c.writers[s]; found != nil {
+			writers = append(writers, found)
+		}
+	}
+	return writers
+}
+
+// find returns a subhistory that shows the expectation, or nil. It tries the last writes of the
+// expected values, and then ever more of the latest operations.
+func (c *completion) find(agrees func(expectation) bool) []Operation {
+	shows := func(operations []Operation) bool { return c.shows(operations, agrees) }
+	suffices := func(added []Operation) bool { return c.hasItsWriters(added) && shows(c.with(added)) }
+	if suffices(nil) {
+		return c.part
+	}
+
+	attempts := [][]Operation{c.lastWritesOfExpected()}
+	for n := 1; n/2 < min(len(c.others), contextSize); n *= 2 {
+		attempts = append(attempts, c.others[max(0, len(c.others)-n):])
+	}
+	more := func() bool { return c.left.left > 0 && !c.left.exhausted() }
+	for _, added := range attempts {
+		if !more() || !suffices(added) {
+			continue
+		}
+		for before := len(added) + 1; len(added) < before; {
+			before = len(added)
+			added = ddmin.Reduce(added, more, func(kept []Operation) ([]Operation, bool) { return kept, suffices(kept) })
+		}
+		if len(added) <= maxAdded {
+			return c.withoutReplaced(added, shows)
+		}
+	}
+	return nil
+}
+
+// shows reports whether some operations are not linearizable, but would be with each listed output in
+// place of the invalid response.
+func (c *completion) shows(operations []Operation, agrees func(expectation) bool) bool {
+	steps := min(c.left.left, (2+len(c.listed))*quickSteps(operations))
+	share := c.left.budget.effort(steps)
+	defer func() { c.left.left -= steps - share.left + len(operations) }()
+	verdictWith := func(output string) Verdict {
+		changed := slices.Clone(operations)
+		changed[slices.IndexFunc(changed, c.wrong.isSameCall)].Output = output
+		verdict, _ := newFrontier(c.machine, c.initial, changed, share).run(nil)
+		return verdict
+	}
+	for _, output := range c.listed {
+		if verdictWith(output) != Linearizable {
+			return false
+		}
+	}
+	return verdictWith(c.wrong.Output) == Violation &&
+		agrees(expectationAt(c.machine, c.initial, operations, c.wrong.Return, share))
+}
+
+// hasItsWriters reports whether every write of a value that an added operation saw is added too.
+// Otherwise the subhistory would force an order that the history does not.
+func (c *completion) hasItsWriters(added []Operation) bool {
+	isMissing := func(o Operation) bool { return !slices.ContainsFunc(added, o.isSameCall) }
+	for _, o := range added {
+		for _, writers := range c.writersOf(o) {
+			if slices.ContainsFunc(writers, isMissing) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// with returns the subhistory together with other operations.
+func (c *completion) with(added []Operation) []Operation {
+	return slices.SortedFunc(slices.Values(slices.Concat(c.part, added)), byCall)
+}
+
+// lastWritesOfExpected returns the last write of each value that the expected outputs show.
+func (c *completion) lastWritesOfExpected() (writes []Operation) {
+	corrected := c.wrong
+	for _, corrected.Output = range c.listed {
+		for _, writers := range c.writersOf(corrected) {
+			writes = append(writes, writers[len(writers)-1])
+		}
+	}
+	slices.SortFunc(writes, byCall)
+	return slices.Compact(writes)
+}
+
+// withoutReplaced returns the subhistory with the added operations, and without those that they make
+// unnecessary, such as the write of 2 above. It removes some only if all added operations are plain
+// writes. Any other might lack the write that it depends on, and the rest would prove nothing.
+func (c *completion) withoutReplaced(added []Operation, shows func([]Operation) bool) []Operation {
+	operations, t := c.with(added), traitsOf(c.machine)
+	dependsOnOthers := func(o Operation) bool {
+		traces := t.traces(o.Input, o.Output, !o.Pending())
+		return len(traces) == 0 || slices.ContainsFunc(traces, func(s trace) bool { return s.how != left })
+	}
+	if t.traces == nil || slices.ContainsFunc(added, dependsOnOthers) {
+		return operations
+	}
+	for _, i := range slices.Backward(removable(c.machine, operations, c.wrong.Return, c.left.budget)) {
+		if rest := without(operations, []int{i}); shows(rest) {
+			operations = rest
+		}
+	}
+	return operations
+}

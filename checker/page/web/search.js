@@ -1,0 +1,38 @@
+'use strict';
+// The search. It finds an event by its sentence, and by every name that the page has for it.
+const search = { hits: [] };
+
+// normalized writes a text as the search compares it: "Slot 7" and "event 1,234" become one word each.
+const normalized = text => text.toLowerCase().replace(/(\d),(?=\d{3})/g, '$1').replace(/\b(slot|event)[ =](?=\d)/g, '$1=');
+
+// matcherOf returns a test of whether an event has a word. Numbers match only as a whole, so that c1
+// does not find c10.
+function matcherOf(word) {
+  const number = +word.match(/^(?:event=)?(\d+)$/)?.[1], literal = word.replace(/[^\w]/g, '\\$&');
+  const pattern = new RegExp((/^\d/.test(word) ? '(?<!\\w)' : '') + literal + (/\d$/.test(word) ? '(?!\\d)' : ''));
+  return (text, at) => at + run.first === number || pattern.test(text);
+}
+
+// find searches for events that have all the words.
+function find(query) {
+  const matchers = normalized(query).split(/\s+/).filter(word => word).map(matcherOf), labels = {};
+  for (const f of findings) labels[f.at] = `${labels[f.at] ?? ''} ${f.label}`;
+  search.hits = [];
+  if (matchers.length) {
+    run.lines.forEach((_, at) => {
+      const text = normalized(`${run.words[at]} ${run.action[at]} ${run.requests[at]} ${labels[at] ?? ''}`);
+      if (matchers.every(matches => matches(text, at))) search.hits.push(at);
+    });
+  }
+  $('#hits').textContent = matchers.length ? `${count(search.hits.length)} found` : '';
+  draw();
+}
+
+function nextHit(way) {
+  const hits = search.hits;
+  if (!hits.length) return;
+  let i = firstAt(hits, way > 0 ? selected + 1 : selected) + (way > 0 ? 0 : -1);
+  i = (i + hits.length) % hits.length;
+  select(hits[i]);
+  $('#hits').textContent = `${count(i + 1)} of ${count(hits.length)}`;
+}
