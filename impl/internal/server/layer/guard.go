@@ -37,7 +37,7 @@ func (g guard) checked(data string) string {
 }
 
 // hasLayersOf reports whether the machine has the layers whose prefixes begin data. It queries
-// their states, because a program may have its own copies of the layers, from release 12.
+// their states, because a program may have its own copies of the layers.
 func (g guard) hasLayersOf(data string) bool {
 	defer func() { _ = recover() }() // The application may have no Read, or panic on the query.
 	if strings.HasPrefix(data, NamesPrefix) {
