@@ -4,8 +4,6 @@ EXTENDS Log
 
 \* Client 1 has two commands. Its session may expire once client 2 has been served.
 LogCommands == {[clientID |-> 1, seq |-> 1], [clientID |-> 1, seq |-> 2], [clientID |-> 2, seq |-> 1]}
-\* What LogCommands means in a configuration of release 3.
-OneClientCommands == [clientID : {1}, seq : 1 .. 2]
 NoopCommand == [clientID |-> 0, seq |-> 0]
 
 \* To keep the model small, all commands are called at once, slots are decided in order, and there is one change.

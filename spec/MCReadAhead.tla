@@ -14,7 +14,9 @@
 (* Useful`), add `ToldCounts <- EveryAnswerKept`. Otherwise the reduction  *)
 (* drops the responses to the second read.                                 *)
 (***************************************************************************)
-EXTENDS MCReads, ReadAhead
+EXTENDS MCReads
+
+ReadAheadSteps == \E n \in Nodes : AskAhead(n) \/ ResumeRead(n)
 
 ReadsAheadSeeAll ==
     [][\A n \in Members \cap Members' :

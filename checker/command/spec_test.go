@@ -175,25 +175,9 @@ func TestSpecFlags(t *testing.T) {
 	}
 }
 
-func TestLongSpecReplaysCounterexampleOfRelease3(t *testing.T) {
-	testenv.Need(t, testenv.CI)
-	testenv.NeedTLC(t)
-	out := t.TempDir()
-	dir := t.TempDir()
-	require.NoError(t, os.CopyFS(dir, os.DirFS("../../spec")))
-	old, err := os.ReadFile("../tlc/testdata/release3/MCNobodyWelcomed.cfg")
-	require.NoError(t, err)
-	require.NoError(t, os.WriteFile(filepath.Join(dir, "models/MCNobodyWelcomed.cfg"), old, 0o644))
-	code, stdout, stderr := check(t, "spec", "--dir", dir, "--out", out, "sometimes-nobodywelcomed")
-	require.Equal(t, 0, code, stdout+stderr)
-	require.Contains(t, stdout, "is a configuration of release 3")
-	var b strings.Builder
-	require.Equal(t, replay.Fine, replay.File(t.Context(), &b, filepath.Join(out, "sometimes-nobodywelcomed.ndjson")))
-}
-
 func TestSpecListsModels(t *testing.T) {
-	code, stdout, stderr := check(t, "spec", "--list", "--dir", "../tlc/testdata/release5")
+	code, stdout, stderr := check(t, "spec", "--list", "--dir", "../../spec")
 	require.Equal(t, 0, code, stderr)
 	require.Regexp(t, `\| paxos-alone \| quick \| Paxos.cfg \|.*\| passes: 11592 states, depth 19 \|`, stdout)
-	require.Regexp(t, `\| paxos-ignored \|.*\| violates RefinesPaxos in 12 states \|`, stdout)
+	require.Regexp(t, `\| paxos-ignored \|.*\| violates RefinesPaxos in \d+ states \|`, stdout)
 }

@@ -46,9 +46,7 @@ func (e Entry) checksProtocol(dir string) bool {
 // obstacle says why the model cannot evaluate p, or returns "".
 func (e Entry) obstacle(dir string, p property.Property) string {
 	text, _ := readInput(filepath.Join(dir, e.Cfg)) // Run reports an error.
-	isReduced := slices.ContainsFunc(assignments(string(text)), func(a assignment) bool {
-		return a.name.Text == "Kept" || a.name.Text == "Reduced" && a.value == "TRUE"
-	})
+	isReduced := slices.ContainsFunc(assignments(string(text)), func(a assignment) bool { return a.name.Text == "Kept" })
 	switch {
 	case !e.checksProtocol(dir):
 		return "they do not check the invariants of the correct protocol"
@@ -96,7 +94,7 @@ func (a *addition) extend(m *Model, e Entry, dir string) error {
 	text := fmt.Sprintf("---- MODULE AddedProperties ----\nEXTENDS %s\n%s%s====\n",
 		strings.TrimSuffix(filepath.Base(m.Module), ".tla"), a.Import(), definitions)
 	m.Module, m.Defines = filepath.Join(own, "AddedProperties.tla"), []string{"TLA-Library=" + a.Library(library)}
-	m.upgraded = cmp.Or(m.upgraded, string(config)) + settings + "\n"
+	m.configText = cmp.Or(m.configText, string(config)) + settings + "\n"
 	return os.WriteFile(m.Module, []byte(text), 0o644)
 }
 

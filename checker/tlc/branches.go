@@ -9,7 +9,7 @@ import (
 
 // A Branch is an arm of an IF or CASE, or the new state of a node in a step.
 type Branch struct {
-	Name  string // Name is like "Kept: IF Reduced ELSE", "ReplicaExecute: CASE p = NoopProposal" or "Invoke: Step".
+	Name  string // Name is like "LeaderAssign: IF taken ELSE", "ReplicaExecute: CASE p = NoopProposal" or "Invoke: Step".
 	Token Token  // Token is the first token of the branch.
 }
 

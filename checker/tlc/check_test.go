@@ -71,8 +71,8 @@ func TestLongCheckSpecFails(t *testing.T) {
 }
 
 func TestSelectTier(t *testing.T) {
-	entries := []Entry{{Name: "a", Tier: Quick}, {Name: "b", Tier: Flaws}, {Name: "c", Tier: Full},
-		{Name: "d", Tier: Quick, Smoke: true}}
+	entries := []Entry{{Name: "a", Tier: Quick, Deep: true}, {Name: "b", Tier: Flaws}, {Name: "c", Tier: Full},
+		{Name: "d", Tier: Quick}}
 	for tier, want := range map[string][]string{Smoke: {"d"}, Quick: {"a", "d"}, Flaws: {"b"},
 		Full: {"a", "b", "c", "d"}} {
 		selected, err := Select(entries, tier, nil)

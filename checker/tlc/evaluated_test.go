@@ -64,19 +64,10 @@ func TestDecisionIsRequiredOnlyIfPinnedAndReported(t *testing.T) {
 }
 
 func TestApproximateModelMustKeepHalfOfItsStates(t *testing.T) {
-	for _, c := range []struct {
-		decides  bool
-		distinct int64
-		want     string
-	}{
-		{true, 1000, "ok"},
-		{true, 50, "ok"},
-		{true, 49, "FAIL"},
-		{false, 49, "ok, but its counts are not pinned"}, // as in the files of earlier releases
-	} {
-		e := Entry{Expect: ExpectPass, Approximate: true, Decides: c.decides, Distinct: 100}
-		check := compare(e, 1, Result{Verdict: Passed, Distinct: c.distinct, Coverage: []ActionCoverage{{Generated: 1}}})
-		assert.Equal(t, c.want, check.summary(false), "%+v", c)
-		assert.Equal(t, c.want != "ok", check.Moved, "whether the report offers --repin: %+v", c)
+	for distinct, want := range map[int64]string{1000: "ok", 50: "ok", 49: "FAIL"} {
+		e := Entry{Expect: ExpectPass, Approximate: true, Distinct: 100}
+		check := compare(e, 1, Result{Verdict: Passed, Distinct: distinct, Coverage: []ActionCoverage{{Generated: 1}}})
+		assert.Equal(t, want, check.summary(false), distinct)
+		assert.Equal(t, want != "ok", check.Moved, "whether the report offers --repin for %d states", distinct)
 	}
 }

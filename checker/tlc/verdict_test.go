@@ -83,7 +83,7 @@ func TestRunThatCannotBeginHasNoVerdict(t *testing.T) {
 		func(m *Model) { m.DumpFile, m.DotFile = "a", "b" },
 		func(m *Model) { require.NoError(t, os.WriteFile(m.Config, []byte("CHECK_DEADLOCK TRUE\n"), 0o644)) },
 		func(m *Model) { m.MaxWall = time.Nanosecond },
-		func(m *Model) { m.upgraded, m.Config = "cannot be written", "." },
+		func(m *Model) { m.configText, m.Config = "cannot be written", "." },
 	} {
 		m := fakeJava(t, saysPass, "")
 		spoil(&m)
@@ -107,13 +107,13 @@ func TestOptionsThatFindViolationsReachTLC(t *testing.T) {
 	}
 }
 
-func TestUpgradedConfigurationReachesTLC(t *testing.T) {
+func TestConfigTextReachesTLC(t *testing.T) {
 	m := fakeJava(t, saysPass, `while [ $1 != -config ]; do shift; done; read -r line <"$2"; echo "$line"`)
 	var read string
-	m.upgraded, m.Output = "INVARIANT I", func(line string) { read = line }
+	m.configText, m.Output = "INVARIANT I", func(line string) { read = line }
 	_, err := Run(t.Context(), m)
 	require.NoError(t, err)
-	require.Equal(t, m.upgraded, read)
+	require.Equal(t, m.configText, read)
 
 	m, err = Entry{Library: "library"}.model("/spec", 1)
 	require.NoError(t, err)
@@ -185,7 +185,7 @@ func TestOnlyTheExpectedVerdictVerifiesAModel(t *testing.T) {
 
 func TestNoSelectedModelIsLeftOut(t *testing.T) {
 	entries := []Entry{{Name: "a", Tier: Quick}, {Name: "b", Tier: Quick, Deep: true}, {Name: "c", Tier: Full},
-		{Name: "d", Tier: Quick, Smoke: true}}
+		{Name: "d", Tier: Quick}}
 	for want, from := range map[string][]Entry{"a d": entries, "a": entries[:1], "": entries[1:3]} {
 		selected, err := Select(from, Smoke, nil)
 		require.Equal(t, want, strings.Join(entryNames(selected), " "))
@@ -218,9 +218,9 @@ func TestVerdictOfATierNeedsItsBranchesAndTLC(t *testing.T) {
 
 func TestVerdictNeedsInputsThatAreUnderstood(t *testing.T) {
 	m := fakeJava(t, saysPass, "")
-	require.NoError(t, os.WriteFile(m.Module, []byte("---- MODULE M ----\nCONSTANT DisksReturn\nKept == 1\n====\n"), 0o644))
-	require.NoError(t, os.WriteFile(m.Config, []byte("CONSTANTS Reduced <- Kept"), 0o644))
-	for cfg, want := range map[string]string{"M.cfg": "Reduced no longer exists", ".": "directory"} {
+	require.NoError(t, os.WriteFile(m.Module, []byte("---- MODULE M ----\nHasReadQuorum == 1\n====\n"), 0o644))
+	require.NoError(t, os.WriteFile(m.Config, []byte("CONSTANTS Decide <- Any"), 0o644))
+	for cfg, want := range map[string]string{"M.cfg": "Decide does not define the quorums", ".": "directory"} {
 		_, err := CheckModels(t.Context(), filepath.Dir(m.Module), []Entry{{Module: "M.tla", Cfg: cfg}}, 1, Reporter{})
 		require.ErrorContains(t, err, want)
 	}
