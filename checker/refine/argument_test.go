@@ -254,6 +254,38 @@ var argumentSteps = []struct {
 	}},
 	{"ChosenInOneBallot: ", func(b *argumentBench) { b.history.decide(1, someCommand) }}, // without a message
 
+	{"", func(b *argumentBench) { // two Promises report the same vote
+		b.promise(voteIn(1, lowBallot, someCommand), 2, 3)
+		b.history.decide(1, someCommand)
+	}},
+	{"", func(b *argumentBench) { // a Promise reports the vote of N1's own Acceptor
+		b.x.Acceptor.Accepted = voteIn(1, lowBallot, someCommand)
+		b.promise(b.x.Acceptor.Accepted, 2)
+		b.promise(nil, 3)
+		b.history.decide(1, someCommand)
+	}},
+	{"ChosenInOneBallot: .* only from .N2.,", func(b *argumentBench) { // the votes are of three ballots
+		b.x.Acceptor.Accepted = voteIn(1, model.Ballot{N: 1, Leader: 1}, someCommand)
+		b.promise(voteIn(1, lowBallot, someCommand), 2)
+		b.promise(voteIn(1, highBallot, someCommand), 3)
+		b.history.decide(1, someCommand)
+	}},
+	{"ChosenInOneBallot: ", func(b *argumentBench) { // the votes are for another value
+		b.promise(voteIn(1, lowBallot, model.NoopProposal), 2, 3)
+		b.history.decide(1, someCommand)
+	}},
+	{"ChosenInOneBallot: ", func(b *argumentBench) { // a slot without a vote looks like a no-op
+		b.promise(nil, 2, 3)
+		b.history.decide(1, model.NoopProposal)
+	}},
+	{"ChosenInOneBallot: .* only from .N2.,", func(b *argumentBench) { // a disk without N3's vote reports one
+		votes := voteIn(1, lowBallot, someCommand)
+		b.promise(nil, 1)
+		b.promise(votes, 2)
+		b.arrive(model.Message{Type: model.Promise, BallotNum: ownBallot, Disk: 999, AcceptedProposals: votes}, 3)
+		b.history.decide(1, someCommand)
+	}},
+
 	{"", func(b *argumentBench) { b.read(model.Message{Number: 7, Slot: 1}, 2, 3) }},
 	{"ReadsConfirmed: N1 answers a read", func(b *argumentBench) { b.read(model.Message{Number: 7, Slot: 2}, 2, 3) }},
 	{"ReadsConfirmed: ", func(b *argumentBench) { b.read(model.Message{Number: 6, Slot: 1}, 2, 3) }},
@@ -348,6 +380,17 @@ func TestStepsOfArgument(t *testing.T) {
 			assert.Regexp(t, "^"+c.want, failed.Conjunct+": "+failed.Found, "step %d", i)
 		}
 	}
+}
+
+// Somebody whose design needs none of these invariants must not find them one run at a time.
+func TestVerdictListsEveryInvariantThatTheStepBreaks(t *testing.T) {
+	b := &argumentBench{bench: newBench(t)}
+	b.begin()
+	b.announce(1) // nobody has voted
+	failed := b.checkInvariants(b.n, &b.before, &b.event).and(b.checkArgument(b.n, &b.before, &b.event))
+	require.Equal(t, "DecidedChosen", failed.Conjunct)
+	assert.Regexp(t, "; also broken: ChosenInOneBallot, QuorumsIntersect$", failed.Error())
+	assert.Contains(t, failed.Report("run"), "violates ChosenInOneBallot, QuorumsIntersect\n")
 }
 
 // The validator's memory must not grow with repeated responses, or with those of no use.

@@ -126,25 +126,25 @@ type step struct {
 	isRestart bool
 	decided   []int // the slots that the node decides itself, as opposed to learning their decisions
 
-	config *model.Config
-	voters model.Votes // the most recent that any node knows
+	config  *model.Config
+	history *history // Its voters are the most recent that any node knows.
 }
 
 // checkArgument checks the invariants of argument.go.
-func (v *Validator) checkArgument(n *node, before *model.Node, e *trace.Event) *Verdict {
+func (v *Validator) checkArgument(n *node, before *model.Node, e *trace.Event) (failed *Verdict) {
 	n.heard.hearOwnAcceptor(before, &n.model, e)
 	s := &v.current
 	s.heard, s.before, s.after, s.received = &n.heard, *before, &n.model, &v.received
 	s.isRestart, s.decided = e.Durable != nil, v.decidedSlots(&n.model, e)
-	s.config, s.voters = v.config, v.history.votes
+	s.config, s.history = v.config, &v.history
 	for i := range argument {
 		if err := argument[i].check(s); err != nil {
-			return fails(argument[i].name, "", argument[i].rule, err)
+			failed = failed.and(fails(argument[i].name, "", argument[i].rule, err))
 		}
 	}
 	n.heard.endStep(before, &n.model)
 	v.history.fresh = s.decided[:0]
-	return nil
+	return failed
 }
 
 // decidedSlots returns the slots that get their first decision in this step, and the slot that x
@@ -177,13 +177,13 @@ func (t tally) String() string {
 // response must come from the disk that holds the member's vote in that slot, because another disk
 // knows nothing of its promises.
 func (s *step) count(slot int, responses []response, counts func(*response) bool) tally {
-	t := tally{slot: slot, members: model.Seats(s.voters, slot)}
+	t := tally{slot: slot, members: model.Seats(s.history.votes, slot)}
 	for i := range responses {
 		r := &responses[i]
 		if !t.members.Has(r.from) || !counts(r) {
 			continue
 		}
-		disks := model.VotesOf(s.voters, r.from)
+		disks := model.VotesOf(s.history.votes, r.from)
 		if s.config.FixedVoters || disks[model.InForce(disks, slot)-1].Disk == r.disk {
 			t.nodes = t.nodes.With(r.from)
 		}
@@ -191,15 +191,24 @@ func (s *step) count(slot int, responses []response, counts func(*response) bool
 	return t
 }
 
-// votersOfOneBallot returns the members whose votes in a slot have arrived, in a ballot in which
-// they are a quorum. If there is no such ballot, it takes the one with the most votes.
+// votersOfOneBallot returns the members whose votes in a slot are known to the node, in a ballot in
+// which they are a quorum. If there is no such ballot, it takes the one with the most votes.
 func (s *step) votersOfOneBallot(slot int) tally {
+	t := s.mostVoters(slot, s.accepted)
+	if model.IsPhase2Quorum(t.nodes, t.members) {
+		return t // the usual case, which needs no allocation
+	}
+	return s.mostVoters(slot, slices.Concat(s.accepted, s.reportedVotes(slot)))
+}
+
+// mostVoters is votersOfOneBallot for the given votes.
+func (s *step) mostVoters(slot int, votes []response) tally {
 	most := s.count(slot, nil, nil)
-	for _, vote := range s.accepted {
+	for _, vote := range votes {
 		if vote.slot != slot {
 			continue
 		}
-		t := s.count(slot, s.accepted, func(r *response) bool { return r.slot == slot && r.ballot == vote.ballot })
+		t := s.count(slot, votes, func(r *response) bool { return r.slot == slot && r.ballot == vote.ballot })
 		if model.IsPhase2Quorum(t.nodes, t.members) {
 			return t
 		}
@@ -208,6 +217,28 @@ func (s *step) votersOfOneBallot(slot int) tally {
 		}
 	}
 	return most
+}
+
+// reportedVotes returns the votes for the decision of a slot that Promises have reported. A vote
+// of the node's own Acceptor counts too if it equals one of them, because a candidate can compare
+// the two without a message.
+func (s *step) reportedVotes(slot int) (votes []response) {
+	decision := s.history.at(slot)
+	if decision == nil {
+		return nil // The slot violates TypeOK.
+	}
+	own, _ := s.after.Acceptor.Accepted.Get(slot)
+	for _, promise := range s.promises {
+		vote, _ := promise.votes.Get(slot)
+		if vote.BallotNum == model.NullBallot || vote.Proposal != decision.proposal {
+			continue
+		}
+		votes = append(votes, response{from: promise.from, disk: promise.disk, ballot: vote.BallotNum, slot: slot})
+		if vote == own {
+			votes = append(votes, response{from: s.after.Self, disk: s.after.Disk.Disk, ballot: own.BallotNum, slot: slot})
+		}
+	}
+	return votes
 }
 
 // highestVotes looks at the votes that some promises report for the slot of an Accept. It returns

@@ -1,7 +1,9 @@
 package refine
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -50,17 +52,37 @@ type Verdict struct {
 	// may then lie in an earlier step. An invariant of argument.go has no Field: Expected is its rule,
 	// and Found says what was wrong.
 	IsInvariant bool
+
+	// AlsoBroken names the other invariants that the step violates.
+	AlsoBroken []string
+}
+
+// and returns the first of two verdicts on the invariants of a step, and adds the names of the
+// second to it. Either may be nil.
+func (v *Verdict) and(other *Verdict) *Verdict {
+	if v == nil || other == nil {
+		return cmp.Or(v, other)
+	}
+	for _, name := range append([]string{other.Conjunct}, other.AlsoBroken...) {
+		if name != v.Conjunct && !slices.Contains(v.AlsoBroken, name) {
+			v.AlsoBroken = append(v.AlsoBroken, name)
+		}
+	}
+	return v
 }
 
 // isSentence reports whether Found alone says what is wrong.
 func (v *Verdict) isSentence() bool { return v.IsPredicate || v.IsInvariant && v.Field == "" }
 
 func (v *Verdict) Error() string {
+	problem := fmt.Sprintf("%s: want %s, found %s", v.Field, v.Expected, v.Found)
 	if v.isSentence() {
-		return fmt.Sprintf("event %d, %s: %s: %s", v.Seq, v.Action, v.Conjunct, v.Found)
+		problem = v.Found
 	}
-	return fmt.Sprintf("event %d, %s: %s: %s: want %s, found %s", v.Seq, v.Action, v.Conjunct,
-		v.Field, v.Expected, v.Found)
+	if len(v.AlsoBroken) > 0 {
+		problem += "; also broken: " + strings.Join(v.AlsoBroken, ", ")
+	}
+	return fmt.Sprintf("event %d, %s: %s: %s", v.Seq, v.Action, v.Conjunct, problem)
 }
 
 // Line is the line of the event in a trace.
@@ -94,6 +116,9 @@ func (v *Verdict) Report(file string) string {
 		line("want", v.Expected)
 	}
 	line("found", v.Found)
+	if len(v.AlsoBroken) > 0 {
+		line("also", "violates "+strings.Join(v.AlsoBroken, ", "))
+	}
 	return b.String()
 }
 

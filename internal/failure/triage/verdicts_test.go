@@ -36,6 +36,14 @@ func TestVerdictsSeparateDifferenceFromHarm(t *testing.T) {
 	}
 }
 
+func TestVerdictsListEveryBrokenInvariant(t *testing.T) {
+	wrong := refine.Verdict{Action: "ReceiveAccepted", Conjunct: "DecidedChosen",
+		AlsoBroken: []string{"Agreement", "ChosenInOneBallot"}}
+	f := &filed.File{Broken: []string{runs.Refinement}}
+	f.Failure = runs.Refinement + ": " + wrong.Error()
+	assert.Regexp(t, `broken: DecidedChosen, ChosenInOneBallot\nharm: +found: Agreement\n`, verdicts(f))
+}
+
 func TestPassedSaysWhetherCodeDiffers(t *testing.T) {
 	o := search.Options{Method: search.Mixed}
 	report, _, err := Passed(t.Context(), o, search.Result{Runs: 3})
