@@ -45,12 +45,10 @@ func (e Entry) checksProtocol(dir string) bool {
 
 // obstacle says why the model cannot evaluate p, or returns "".
 func (e Entry) obstacle(dir string, p property.Property) string {
-	text, _ := readInput(filepath.Join(dir, e.Cfg)) // Run reports an error.
-	isReduced := slices.ContainsFunc(assignments(string(text)), func(a assignment) bool { return a.name.Text == "Kept" })
 	switch {
 	case !e.checksProtocol(dir):
 		return "they do not check the invariants of the correct protocol"
-	case isReduced && len(p.Mentions("msgs")) > 0:
+	case e.reduction(dir) != "" && len(p.Mentions("msgs")) > 0:
 		return "it reads msgs, from which they drop messages"
 	}
 	return ""
@@ -80,12 +78,9 @@ func (a *addition) extend(m *Model, e Entry, dir string) error {
 	if err != nil {
 		return err
 	}
-	library, err := filepath.Abs(filepath.Dir(m.Module))
+	library, err := m.libraryPath()
 	if err != nil {
 		return err
-	}
-	if e.Library != "" {
-		library += string(os.PathListSeparator) + strings.TrimPrefix(m.Defines[0], "TLA-Library=")
 	}
 	own, err := os.MkdirTemp(a.temporary, "")
 	if err != nil {
@@ -96,6 +91,16 @@ func (a *addition) extend(m *Model, e Entry, dir string) error {
 	m.Module, m.Defines = filepath.Join(own, "AddedProperties.tla"), []string{"TLA-Library=" + a.Library(library)}
 	m.configText = cmp.Or(m.configText, string(config)) + settings + "\n"
 	return os.WriteFile(m.Module, []byte(text), 0o644)
+}
+
+// libraryPath returns the directories in which a generated module finds those of m, the run of an
+// Entry.
+func (m Model) libraryPath() (string, error) {
+	library, err := filepath.Abs(filepath.Dir(m.Module))
+	if len(m.Defines) > 0 {
+		library += string(os.PathListSeparator) + strings.TrimPrefix(m.Defines[0], "TLA-Library=")
+	}
+	return library, err
 }
 
 // reportAdded says which models have evaluated each property. It returns false if some property

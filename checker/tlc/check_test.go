@@ -156,7 +156,8 @@ func TestRepinNeverAcceptsAFailure(t *testing.T) {
 // A warning can invalidate TLC's verdict, for example one about symmetry with liveness.
 func TestWarningsAreShown(t *testing.T) {
 	var b strings.Builder
-	newTable(&b, nil, Options{}).done(Check{Result: Result{Warnings: []string{"Declaring symmetry is dangerous."}}})
+	newTable(&b, nil, Options{}).done(t.Context(),
+		Check{Result: Result{Warnings: []string{"Declaring symmetry is dangerous."}}})
 	require.Contains(t, b.String(), "TLC warns: Declaring symmetry is dangerous.\n")
 
 	for code, doubtful := range map[int]bool{

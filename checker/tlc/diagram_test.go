@@ -53,7 +53,7 @@ func TestSequenceDiagramRequiresNodes(t *testing.T) {
 	r := Result{Trace: []State{{Number: 1, Action: "Init", Vars: []Variable{{"x", "1"}}}}}
 	_, ok := Ladder(r)
 	require.False(t, ok)
-	require.Equal(t, FormatTrace(r), traceText(r))
+	require.Equal(t, FormatTrace(r), Check{Result: r}.drawCounterexample(t.Context(), ""))
 	_, ok = Ladder(Result{})
 	require.False(t, ok)
 	r = ladderResult()

@@ -127,7 +127,7 @@ func (j invariantModule) without(t *testing.T, spec string, all []conjunct, noti
 	r, err := Run(t.Context(), Model{Module: filepath.Join(dir, j.breaker+".tla"),
 		Config: filepath.Join(dir, j.breaker+".cfg"), Workers: 1, Short: true, Output: output})
 	if err == nil {
-		require.Equal(t, Passed, r.Verdict, "%s", traceText(r))
+		require.Equal(t, Passed, r.Verdict, "%s", FormatTrace(r))
 	}
 	return err
 }

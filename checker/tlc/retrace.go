@@ -1,0 +1,245 @@
+package tlc
+
+// A counterexample does not say which message each step delivered. Under a reduction, its variable
+// msgs also lacks messages that were sent, and has stand-ins that nobody sent. So before a
+// counterexample is drawn, TLC takes its steps again without the reduction, and records each one.
+// That run uses the model's own text, so it follows a user's edit, as the Go specification would not.
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"text/template"
+	"time"
+	"unicode"
+)
+
+// retraceModule finds steps of MultiPaxos through the given states. Each variable but msgs takes its
+// values from them. A step's action is the named one, or any if the model has actions of its own.
+var retraceModule = template.Must(template.New("").Parse(`---- MODULE Retrace ----
+EXTENDS {{.Module}}, TLC
+{{range .ModelValues}}CONSTANT Retrace_{{.}}
+{{end}}VARIABLES retraceAt, retraceStep
+
+RetraceStates == <<{{.States}}>>
+RetraceActions == { {{range $i, $a := .Actions}}{{if $i}}, {{end}}"{{$a}}"{{end}} }
+
+RetraceInit ==
+    /\ retraceAt = 1 /\ retraceStep = [action |-> "Init"] /\ msgs = RetraceStates[1].msgs
+{{range .Variables}}    /\ {{.}} = RetraceStates[1].{{.}}
+{{end}}
+RetraceMayBe(name) == RetraceStates[retraceAt + 1].action \notin RetraceActions \ {name}
+
+RetraceTakes(n) ==
+    \/ \E m \in msgs :
+        /\ (m.to = n \/ (m.type \in {"Decision", "Active"} /\ Reaches(m, n))) /\ RetraceMayBe("Receive" \o m.type)
+        /\ \E x \in BatchChoices(Node(n)) :
+            \E y \in IF m.type = "Active" THEN RouteChoices(x, NodeReceive(x, m)) ELSE {NodeReceive(x, m)} : Step(n, y)
+        /\ retraceStep' = [action |-> "Receive", node |-> n, message |-> m]
+{{range .Timers}}    \/ RetraceMayBe("{{.}}") /\ {{.}}(n) /\ retraceStep' = [action |-> "{{.}}", node |-> n]
+{{end}}
+RetraceNext ==
+    \E s \in {RetraceStates[retraceAt + 1]} : \E added \in {s.msgs \ RetraceStates[retraceAt].msgs} :
+        /\ retraceAt' = retraceAt + 1
+{{range .Variables}}        /\ {{.}}' = s.{{.}}
+{{end}}        /\ IF s.action \notin RetraceActions /\ added = {} /\ UNCHANGED <<{{.NodeVariables}}>>
+           THEN UNCHANGED msgs /\ retraceStep' = [action |-> s.action]
+           ELSE \E n \in Nodes : RetraceTakes(n)
+        /\ {{.Fits}}
+
+RetraceView == <<retraceAt, msgs>>
+RetraceGoesOn == retraceAt < Len(RetraceStates)
+====
+`))
+
+// How the messages of a retraced step must compare with those of the counterexample.
+const (
+	fitsExactly  = `msgs' = s.msgs`
+	fitsDropped  = `added \subseteq msgs'`
+	fitsStandIns = `\A m \in added : m = Refusable(m.from, m.to) \/ \E sent \in msgs' : Same(sent) = m`
+)
+
+// retraceLimit ends a search that has too many ways to explain the steps. It usually takes seconds.
+const retraceLimit = 3 * time.Minute
+
+// drawCounterexample formats the counterexample of a check, as a sequence diagram if it has nodes
+// and messages.
+func (c Check) drawCounterexample(ctx context.Context, dir string) string {
+	text, ok := Ladder(c.Result)
+	if !ok {
+		return FormatTrace(c.Result)
+	}
+	hasStandIns := c.Entry.reduction(dir) == "Useful"
+	if !hasStandIns && slices.ContainsFunc(c.Result.Trace[0].Vars, func(v Variable) bool { return v.Name == "step" }) {
+		return text // The model records its steps.
+	}
+	r := c.Result
+	var err error
+	if r.Trace, err = c.Entry.retrace(ctx, dir, r.Trace); err == nil {
+		text, _ = Ladder(r)
+	} else if hasStandIns {
+		r.Trace = withoutMessages(c.Result.Trace)
+		text, _ = Ladder(r)
+		text += fmt.Sprintf("no messages are shown, because the run fails without the reduction: %v\n", err)
+	}
+	return text
+}
+
+// reduction returns the operator that overrides Kept in the model's configuration, or "".
+func (e Entry) reduction(dir string) string {
+	text, _ := readInput(filepath.Join(dir, e.Cfg)) // Run reports an error.
+	for _, a := range assignments(string(text)) {
+		if a.name.Text == "Kept" {
+			return a.value
+		}
+	}
+	return ""
+}
+
+// withoutMessages returns a copy of trace that says nothing about messages.
+func withoutMessages(trace []State) []State {
+	trace = slices.Clone(trace)
+	for i, s := range trace {
+		others := slices.DeleteFunc(slices.Clone(s.Vars), func(v Variable) bool {
+			return v.Name == "msgs" || v.Name == "step"
+		})
+		trace[i].Vars = append(others, Variable{"msgs", "{}"})
+	}
+	return trace
+}
+
+// retrace returns a run of the protocol in which the nodes pass through the states of trace. Its
+// variable msgs has all messages that were sent, and its variable step is as in Flaws.tla.
+func (e Entry) retrace(ctx context.Context, dir string, trace []State) ([]State, error) {
+	m, err := e.model(dir, 1)
+	if err != nil {
+		return nil, err
+	}
+	module, config, err := e.retraceFiles(dir, trace)
+	if err != nil {
+		return nil, err
+	}
+	library, err := m.libraryPath()
+	if err != nil {
+		return nil, err
+	}
+	temporary, err := os.MkdirTemp("", "retrace-")
+	if err != nil {
+		return nil, err
+	}
+	defer os.RemoveAll(temporary)
+	m = Model{Module: filepath.Join(temporary, "Retrace.tla"), Config: filepath.Join(temporary, "Retrace.cfg"),
+		Workers: 1, Defines: []string{"TLA-Library=" + library}, Short: true, MaxWall: retraceLimit}
+	err = errors.Join(os.WriteFile(m.Module, []byte(module), 0o644), os.WriteFile(m.Config, []byte(config), 0o644))
+	if err != nil {
+		return nil, err
+	}
+	r, err := Run(ctx, m)
+	if err != nil {
+		return nil, err
+	}
+	if r.Verdict != InvariantViolated {
+		return nil, errors.New("some step is no step of MultiPaxos")
+	}
+	for i, s := range r.Trace {
+		r.Trace[i].Vars = slices.DeleteFunc(s.Vars, func(v Variable) bool { return v.Name == "step" })
+		for j, v := range r.Trace[i].Vars {
+			if v.Name == "retraceStep" {
+				r.Trace[i].Vars[j].Name = "step"
+			}
+		}
+	}
+	return r.Trace, nil
+}
+
+// nodeAction matches an action in the definition of Next, such as "Invoke ( n )".
+var nodeAction = regexp.MustCompile(`(\w+) \( n \)`)
+
+// retraceFiles returns the texts of the module and the configuration that retrace runs.
+func (e Entry) retraceFiles(dir string, trace []State) (module, config string, err error) {
+	in, err := e.readInputs(dir)
+	if err != nil {
+		return "", "", err
+	}
+	original, err := readInput(filepath.Join(dir, e.Cfg))
+	if err != nil {
+		return "", "", err
+	}
+	var actions, timers, variables []string
+	for _, m := range nodeAction.FindAllStringSubmatch(fmt.Sprint(in.definitions["Next"]), -1) {
+		if actions = append(actions, m[1]); !strings.HasPrefix(m[1], "Receive") {
+			timers = append(timers, m[1])
+		}
+	}
+	for _, v := range trace[0].Vars {
+		if v.Name != "msgs" {
+			variables = append(variables, v.Name)
+		}
+	}
+	states, modelValues, err := stateLiterals(trace)
+	if err != nil {
+		return "", "", err
+	}
+	fits := fitsDropped
+	switch e.reduction(dir) {
+	case "":
+		fits = fitsExactly
+	case "Useful":
+		fits = fitsStandIns
+	}
+	var text strings.Builder
+	err = retraceModule.Execute(&text, map[string]any{
+		"Module": strings.TrimSuffix(filepath.Base(e.Module), ".tla"), "ModelValues": modelValues, "States": states,
+		"Actions": actions, "Timers": timers, "Variables": variables, "Fits": fits,
+		"NodeVariables": strings.Join(nodeVariables, ", ") + ", answers, crashes",
+	})
+
+	config = "INIT RetraceInit\nNEXT RetraceNext\nVIEW RetraceView\nINVARIANT RetraceGoesOn\nCONSTANTS\n"
+	for _, a := range assignments(string(original)) {
+		if a.name.Text != "Kept" {
+			config += a.String() + "\n"
+		}
+	}
+	for _, name := range modelValues {
+		config += fmt.Sprintf("Retrace_%s = %s\n", name, name)
+	}
+	return text.String(), config, err
+}
+
+// stateLiterals writes each state as a record of its action and its variables. A module cannot name
+// a model value such as c1, so the records have the constant Retrace_c1 in its place.
+func stateLiterals(trace []State) (text string, modelValues []string, err error) {
+	found := map[string]bool{}
+	var rename func(values []Value)
+	rename = func(values []Value) {
+		for i, v := range values {
+			if v.Kind == Atom && unicode.IsLetter(rune(v.Atom[0])) && v.Atom != "TRUE" && v.Atom != "FALSE" {
+				found[v.Atom], values[i].Atom = true, "Retrace_"+v.Atom
+			}
+			if v.Kind == Function {
+				rename(v.Keys)
+			}
+			rename(v.Items)
+		}
+	}
+	var records []string
+	for _, s := range trace {
+		record := Value{Kind: Record, Keys: []Value{{Atom: "action"}}, Items: []Value{{Atom: `"` + s.Action + `"`}}}
+		for _, v := range s.Vars {
+			parsed, err := ParseValue(v.Value)
+			if err != nil {
+				return "", nil, err
+			}
+			record.Keys, record.Items = append(record.Keys, Value{Atom: v.Name}), append(record.Items, parsed)
+		}
+		rename(record.Items)
+		records = append(records, record.String())
+	}
+	return strings.Join(records, ",\n"), slices.Sorted(maps.Keys(found)), nil
+}
