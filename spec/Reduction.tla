@@ -15,6 +15,10 @@
 (***************************************************************************)
 EXTENDS MultiPaxos
 
+\* The order of ballots, stated again. If the reduction used Less, a mistake there would make it drop
+\* the very messages that show the mistake.
+BallotPrecedes(b, c) == b.n < c.n \/ (b.n = c.n /\ b.leader < c.leader)
+
 MayCrash == crashes' < MaxCrashes
 
 \* Nodes that start with an empty disk begin from a snapshot, so they may respond to any Prepare or
@@ -24,7 +28,7 @@ MayWelcome == Founder # Nobody \/ MaxDisks > 1
 \* A lower bound for the ballots of node n on its present disk.
 LowestBallot(n) ==
     LET restarted == [n |-> disk'[n].scouted.n + 1, leader |-> n] IN
-    IF leader'[n] = None \/ (MayCrash /\ Less(restarted, leader'[n].ballotNum)) THEN restarted
+    IF leader'[n] = None \/ (MayCrash /\ BallotPrecedes(restarted, leader'[n].ballotNum)) THEN restarted
     ELSE leader'[n].ballotNum
 
 \* A Scout waits for this Promise. No ballot is scouted twice, so no later Scout will.
@@ -44,13 +48,13 @@ PrepareCounts(m, ms) == \E a \in {acceptor'[m.to]} :
     LET promise == [type |-> "Promise", from |-> m.to, to |-> m.from, ballotNum |-> m.ballotNum,
                     disk |-> disk'[m.to].disk, acceptedProposals |-> From(a.accepted, m.slot)]
     IN  \/ a = None
-        \/ Less(a.ballotNum, m.ballotNum)
+        \/ BallotPrecedes(a.ballotNum, m.ballotNum)
         \/ a.ballotNum = m.ballotNum /\ promise \notin ms /\ PromiseCounts(promise)
 
 \* The Acceptor can still accept. Once it has, its Accepted is in msgs, as long as that counts.
 AcceptCounts(m) == \E a \in {acceptor'[m.to]} :
     \/ a = None
-    \/ /\ ~Less(m.ballotNum, a.ballotNum)
+    \/ /\ ~BallotPrecedes(m.ballotNum, a.ballotNum)
        /\ ~(m.slot \in DOMAIN a.accepted /\ a.accepted[m.slot].ballotNum = m.ballotNum)
 
 \* The node does not know the decision, or may forget it.
@@ -73,7 +77,7 @@ Counts(m, ms) ==
       [] m.type = "Promise"   -> PromiseCounts(m)
       [] m.type = "Accept"    -> MayWelcome \/ AcceptCounts(m)
       [] m.type = "Accepted"  -> AcceptedCounts(m)
-      [] m.type = "Preempted" -> (DisksReturn /\ MayCrash) \/ Less(LowestBallot(m.to), m.preemptedBy)
+      [] m.type = "Preempted" -> (DisksReturn /\ MayCrash) \/ BallotPrecedes(LowestBallot(m.to), m.preemptedBy)
       [] m.type = "Decision"  -> DecisionCounts(m)
       [] m.type = "Told"      -> ToldCounts(m)
       [] OTHER -> TRUE

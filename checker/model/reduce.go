@@ -9,6 +9,10 @@ import (
 // as the step leaves it. For a Prepare it also depends on the sender: open reports whether the
 // sender still waits for the Promise.
 
+// ballotPrecedes states the order of ballots again. If the reduction used Less, a mistake there
+// would make it drop the very messages that show the mistake.
+func ballotPrecedes(b, c Ballot) bool { return b.N < c.N || b.N == c.N && b.Leader < c.Leader }
+
 // MayWelcome reports whether nodes can start on empty disks. Any Prepare or Accept may then get a
 // Welcome in response.
 func (c *Config) MayWelcome() bool { return c.Founder != Nobody || c.MaxDisks > 1 }
@@ -16,7 +20,7 @@ func (c *Config) MayWelcome() bool { return c.Founder != Nobody || c.MaxDisks > 
 // LowestBallot is a lower bound for the ballots of node x on its present disk.
 func (c *Config) LowestBallot(x *Node, mayCrash bool) Ballot {
 	restarted := Ballot{x.Disk.Scouted.N + 1, x.Self}
-	if !x.Leader.Running || mayCrash && Less(restarted, x.Leader.BallotNum) {
+	if !x.Leader.Running || mayCrash && ballotPrecedes(restarted, x.Leader.BallotNum) {
 		return restarted
 	}
 	return x.Leader.BallotNum
@@ -37,7 +41,7 @@ func (c *Config) AcceptedCounts(x *Node, m *Message) bool {
 // PrepareCounts reports whether the Acceptor can still promise, or send another Promise that
 // counts.
 func (c *Config) PrepareCounts(x *Node, m *Message, open func(prepare *Message) bool) bool {
-	return !x.Acceptor.Running || Less(x.Acceptor.BallotNum, m.BallotNum) ||
+	return !x.Acceptor.Running || ballotPrecedes(x.Acceptor.BallotNum, m.BallotNum) ||
 		x.Acceptor.BallotNum == m.BallotNum && open(m)
 }
 
@@ -51,7 +55,8 @@ func (c *Config) Open(s *State, prepare *Message) bool {
 // AcceptCounts reports whether the Acceptor can still accept. Once it has, its Accepted was sent.
 func (c *Config) AcceptCounts(x *Node, m *Message) bool {
 	vote, voted := x.Acceptor.Accepted.Get(m.Slot)
-	return !x.Acceptor.Running || !Less(m.BallotNum, x.Acceptor.BallotNum) && !(voted && vote.BallotNum == m.BallotNum)
+	return !x.Acceptor.Running ||
+		!ballotPrecedes(m.BallotNum, x.Acceptor.BallotNum) && !(voted && vote.BallotNum == m.BallotNum)
 }
 
 // DecisionCounts reports whether the node does not know the decision, or may forget it.
@@ -73,7 +78,7 @@ func (c *Config) Counts(x *Node, m *Message, mayCrash bool, open func(prepare *M
 	case Accepted:
 		return c.AcceptedCounts(x, m)
 	case Preempted:
-		return c.DisksReturn && mayCrash || Less(c.LowestBallot(x, mayCrash), m.BallotNum)
+		return c.DisksReturn && mayCrash || ballotPrecedes(c.LowestBallot(x, mayCrash), m.BallotNum)
 	case Decision:
 		return c.DecisionCounts(x, m, mayCrash)
 	case Told:

@@ -15,7 +15,7 @@ func (b bounds) String() string {
 }
 
 // largestBounds returns the maximum of each bound, over the models that have passed and whose
-// configurations state all four.
+// configurations state all four. A model that follows a script does not search up to its bounds.
 func largestBounds(dir string, checks []Check) (largest bounds) {
 	for _, c := range checks {
 		if b, ok := c.Entry.bounds(dir); ok && c.Result.Verdict == Passed {
@@ -35,6 +35,9 @@ func (e Entry) bounds(dir string) (b bounds, ok bool) {
 	}
 	values := map[string]Value{}
 	for _, a := range assignments(string(config)) {
+		if a.name.Text == "Script" {
+			return b, false
+		}
 		if v, err := ParseValue(cmp.Or(definitions[a.value], a.value)); err == nil {
 			values[a.name.Text] = v
 		}

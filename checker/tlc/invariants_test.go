@@ -64,7 +64,7 @@ func TestModelsCheckAllInvariants(t *testing.T) {
 }
 
 // Each property that a model checks must be violated by some other model. Otherwise it could be
-// vacuous. For Argument.tla, a mutant takes the place of that model.
+// vacuous. For Argument.tla and MCDetours.tla, a mutant takes the place of that model.
 func TestEveryPropertyIsViolatedBySomeModel(t *testing.T) {
 	entries, err := ReadModels(filepath.Join(protocolSpec, ModelsFile))
 	require.NoError(t, err)
@@ -78,6 +78,9 @@ func TestEveryPropertyIsViolatedBySomeModel(t *testing.T) {
 		if m.Header["only-in"] == "" {
 			broken = append(broken, "Argument_"+m.Header["breaks"])
 		}
+	}
+	for _, m := range removedRules(t) {
+		broken = append(broken, m.Header["violates"])
 	}
 	for _, e := range entries {
 		if e.Expect != ExpectPass {
