@@ -211,6 +211,7 @@ func TestRefusalAfterAHiddenRetryLeavesTheOutcomeUnknown(t *testing.T) {
 			if requests.Add(1) == 2 {
 				panic(http.ErrAbortHandler)
 			}
+			w.Header().Set(executedHeader, "no")
 			http.Error(w, `{"error": "denied"}`, http.StatusForbidden)
 		})
 		for _, want := range []bool{false, true} {
@@ -238,7 +239,12 @@ func TestClientRequestFormat(t *testing.T) {
 		url := e.serveFunc(func(w http.ResponseWriter, r *http.Request) {
 			body, _ := io.ReadAll(r.Body)
 			text := fmt.Sprintf("%s %s %s%s", r.URL, r.Header.Get("Content-Type"), r.Header.Get("Prefer"), body)
-			json.NewEncoder(w).Encode(map[string]string{"output": text, "snapshot": text})
+			if r.URL.Path == "/snapshot" {
+				w.Header().Set("Content-Type", rawType)
+				io.WriteString(w, text)
+				return
+			}
+			json.NewEncoder(w).Encode(map[string]string{"output": text})
 		})
 		got, err := e.client(url).Read(t.Context(), "a<b")
 		require.NoError(t, err)

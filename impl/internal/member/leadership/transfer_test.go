@@ -185,11 +185,11 @@ func TestStuckLeaderMakesWayForTheHighestPriorityThatIsAhead(t *testing.T) {
 		a := newTransferTest(t, 1)
 		a.node.Leader.Proposals.Put(a.node.Replica.Slot, paxos.NoopProposal)
 		a.chooser.ObserveGreeting(3, 1, false)
-		ahead := peermsg.Condition{CanLead: true, Recoverable: 100}
+		ahead := peermsg.Condition{CanLead: true, Ahead: true, Recoverable: 100}
 		var asked []paxos.NodeID
 		for a.Pending() == 0 {
 			a.hear(2, ahead)
-			a.hear(3, peermsg.Condition{CanLead: true, Recoverable: slotOfN3})
+			a.hear(3, peermsg.Condition{CanLead: true, Ahead: slotOfN3 > 0, Recoverable: slotOfN3})
 			a.ObserveWaitingFollower(a.node, 2, ahead)
 			asked = a.after(base.ProbeInterval)
 		}
@@ -269,7 +269,7 @@ func TestLeaderMakesWayForAStuckStateMachineButNotForACommit(t *testing.T) {
 	for committing, want := range map[bool]time.Duration{false: base.ContactTimeout, true: base.CheckpointTimeout} {
 		a := newTransferTest(t, 1)
 		a.SetCheckpointing(committing)
-		ahead := peermsg.Condition{CanLead: true, Recoverable: a.node.Replica.Slot + 1}
+		ahead := peermsg.Condition{CanLead: true, Ahead: true, Recoverable: a.node.Replica.Slot + 1}
 		start := a.env.Now
 		for a.Pending() == 0 {
 			a.ObserveWaitingFollower(a.node, 2, ahead)

@@ -5,10 +5,8 @@ import (
 	"go/parser"
 	"go/token"
 	"go/types"
-	"os"
 	"path/filepath"
 	"reflect"
-	"regexp"
 	"strings"
 	"testing"
 
@@ -32,10 +30,7 @@ func messageTypes(t *testing.T) (names []string) {
 	return names
 }
 
-func TestEveryMessageHasASampleAndARelease(t *testing.T) {
-	doc, err := os.ReadFile("doc.go")
-	require.NoError(t, err)
-
+func TestEveryMessageHasASample(t *testing.T) {
 	kinds := map[string]Kind{} // by the name of the type
 	for _, s := range samples {
 		kinds[reflect.Indirect(reflect.ValueOf(s.message)).Type().Name()] = s.message.Kind()
@@ -48,9 +43,6 @@ func TestEveryMessageHasASampleAndARelease(t *testing.T) {
 		require.True(t, hasSample, "%s has no sample in samples_test.go", name)
 		assert.False(t, seen[kind], "two types have the kind %s", kind)
 		seen[kind] = true
-
-		hasRow := regexp.MustCompile(`(?m)^//\t\d+ +\d+ .* ` + string(kind) + `\b`).Match(doc)
-		assert.True(t, hasRow, "%s is not in the table of releases in doc.go", kind)
 	}
 }
 

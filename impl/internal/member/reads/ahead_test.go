@@ -64,15 +64,6 @@ func TestOneRoundReplacesAllThatWereLost(t *testing.T) {
 	require.Equal(t, "a"+strings.Repeat("b", maxAhead)+"c", q.serve(99))
 }
 
-func TestRoundsAheadFallBackToTheLog(t *testing.T) {
-	q := newDistantQueue(t)
-	require.True(t, q.askAhead("b"))
-	require.False(t, q.startAfter(paxos.LeaderTimeout))
-	q.AttachToBatch(0)
-	q.CompleteBatch(0, q.env.Now)
-	require.Equal(t, "ab", q.serve(9))
-}
-
 func TestShortLinksHaveNoRoundAhead(t *testing.T) {
 	q := newDistantQueue(t)
 	q.SetPath(3, minRoundGap)

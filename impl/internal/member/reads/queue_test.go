@@ -168,8 +168,7 @@ func TestLinearizableQueryNeedsItsOwnReadEvenIfNoTimeHasPassed(t *testing.T) {
 func TestLoneQueryFallsBackToTheLog(t *testing.T) {
 	q := newReadQueueTest(t)
 	q.add("a", 0)
-	q.startAfter(0)
-	q.startAfter(time.Minute)
+	q.StartQuorumRead(func(uint64) bool { return false })
 	require.True(t, q.NeedsBatch())
 }
 

@@ -221,21 +221,22 @@ func TestCanceledCommandKeepsItsCreditUntilItsFateIsKnown(t *testing.T) {
 	} {
 		r := newRouterTest(2, 5)
 		fillsWindow := strings.Repeat("x", r.env.Limits.MinWindow)
-		first, second, free := r.invoke(fillsWindow), r.invoke(fillsWindow), r.invoke("c")
-		r.invoke("d")
+		first, second, free := r.invoke(fillsWindow), r.invoke(fillsWindow), r.invoke(fillsWindow)
+		last := strings.Repeat("d", 5000) // too large to pass beside a full window
+		r.invoke(last)
 		require.Len(t, r.forward(t), 2)
 		for _, c := range []*call.Call{first, second, free} {
 			r.Cancel(c)
 		}
 		r.AdmitWaiting()
 		require.Empty(t, r.forward(t))
-		require.Equal(t, base.Usage{Calls: 1, Bytes: 1}, r.Stats().Pending)
+		require.Equal(t, base.Usage{Calls: 1, Bytes: len(last)}, r.Stats().Pending)
 
 		settle(r, first)
 		r.AdmitWaiting()
 		sent := r.forward(t)
 		require.Len(t, sent, 1, name)
-		require.Equal(t, "d", sent[0].Input, name)
+		require.Equal(t, last, sent[0].Input, name)
 		require.Zero(t, r.responses.Len(), name)
 	}
 }

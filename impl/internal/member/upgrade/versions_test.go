@@ -20,7 +20,7 @@ func TestUpgradeRepeatsLostEntriesAndWaitsForTheCheckpoint(t *testing.T) {
 	var proposed []batch.Command
 	var activated []uint64
 	u := NewUpgrader(membertest.Env(), 0, func(c batch.Command) { proposed = append(proposed, c) }, alreadyCaughtUp)
-	u.HandleControlEntry("knows N2 9", 7) // from before the request
+	u.HandleControlEntry("knows N2 9 slot 6", 7) // from before the request
 	r := &Request{}
 	r.Done = func(error) { activated = append(activated, r.Activated()) }
 	u.Add(r)
@@ -35,11 +35,11 @@ func TestUpgradeRepeatsLostEntriesAndWaitsForTheCheckpoint(t *testing.T) {
 		require.Equal(t, []batch.Command{want, want}, proposed)
 	}
 	requireRepeated(batch.Mark(peermsg.VersionsEntry))
-	u.HandleControlEntry("knows N1 4", 7)
+	u.HandleControlEntry("knows N1 4 slot 8", 9)
 	u.HandleControlEntry("knows N3 5 slot 8", 9)
 	u.HandleControlEntry("knows N2 9 slot 7", 9) // a late copy of an earlier answer
 	require.Equal(t, []paxos.NodeID{2}, u.SilentOf(members).List())
-	u.HandleControlEntry("knows N2 3", 7)
+	u.HandleControlEntry("knows N2 3 slot 8", 9)
 	requireRepeated(batch.Upgrade(3))
 	u.Tick(3, false, members, 7)
 	require.Empty(t, activated)
@@ -62,8 +62,8 @@ func TestUpgradeOutlastsThePollOfAnotherUpgrade(t *testing.T) {
 	members := membertest.ThreeMembers.List()
 	u.Add(newRequest())
 	u.Tick(1, true, members, 7)
-	for _, answer := range []string{"knows N1 2", "knows N2 2", "knows N3 2"} {
-		u.HandleControlEntry(answer, 7)
+	for _, answer := range []string{"knows N1 2 slot 8", "knows N2 2 slot 8", "knows N3 2 slot 8"} {
+		u.HandleControlEntry(answer, 9)
 	}
 	u.Tick(1, true, members, 7) // proposes version 2
 
