@@ -1,5 +1,5 @@
 // Package rules gives each rule of the protocol one ID. A rule can be removed from the code, from
-// the specification and from the proof, and each of these has its own released names. The ID is
+// the specification and from the proof, and each of these has its own names. The ID is
 // that of the mutant in fuzz/zoo/bugs, if there is one, and this package maps it to the other
 // names.
 //
