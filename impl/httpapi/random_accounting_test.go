@@ -46,7 +46,11 @@ func (b releasingBody) Close() error { b.release(); return nil }
 
 func (a *accountant) respond(code int, body string) (*http.Response, error) {
 	a.bodies.Add(1)
-	return &http.Response{StatusCode: code, Header: http.Header{},
+	header := http.Header{}
+	if code == http.StatusBadRequest {
+		header.Set(executedHeader, "no")
+	}
+	return &http.Response{StatusCode: code, Header: header,
 		Body: releasingBody{strings.NewReader(body), sync.OnceFunc(func() { a.bodies.Add(-1) })}}, nil
 }
 
@@ -65,7 +69,9 @@ func (a *accountant) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 	switch e.how {
 	case "success":
-		return a.respond(http.StatusOK, `{"output": "", "snapshot": ""}`)
+		response, err := a.respond(http.StatusOK, `{"output": ""}`)
+		response.Header.Set("Content-Type", rawType) // Only a download looks at the type.
+		return response, err
 	case "refused":
 		return a.respond(http.StatusBadRequest, `{"error": "refused"}`)
 	case "gone":

@@ -181,9 +181,9 @@ func TestIncompleteDownloadIsAnError(t *testing.T) {
 	}
 }
 
-func TestDownloadFromServerThatOnlySendsJSON(t *testing.T) {
+func TestDownloadSkipsAServerThatSendsNoSnapshot(t *testing.T) {
 	withEnv(t, func(t *testing.T, e *env) {
-		c := e.client(e.respond(200, `{"other":"service"}`), e.respond(200, `{"snapshot":"bank 1"}`))
+		c := e.client(e.respond(200, `{"other":"service"}`), e.serve(newFake(&echo{"bank 1"})))
 		state, err := c.Snapshot(t.Context())
 		require.NoError(t, err)
 		assert.Equal(t, "bank 1", state)
@@ -205,17 +205,18 @@ func TestSlowConsumerDoesNotTripTheWatchdog(t *testing.T) {
 
 func TestAbandonedDownloadsCloseTheirConnections(t *testing.T) {
 	withEnv(t, func(t *testing.T, e *env) {
-		endless := func(body string) string {
+		endless := func(contentType string) string {
 			return e.serveFunc(func(w http.ResponseWriter, r *http.Request) {
-				fmt.Fprint(w, body)
+				w.Header().Set("Content-Type", contentType)
+				fmt.Fprint(w, "state")
 				w.(http.Flusher).Flush()
 				<-r.Context().Done()
 			})
 		}
-		c := e.client(endless(`{"other":"service"}`), endless(`{"snapshot":"state"}`))
+		c := e.client(endless("application/json"), endless(rawType))
 		s, err := c.OpenSnapshot(t.Context())
 		require.NoError(t, err)
-		defer s.Close()
+		require.NoError(t, s.Close())
 		time.Sleep(time.Second)
 		require.Zero(t, e.OpenConns())
 	})
