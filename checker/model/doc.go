@@ -3,7 +3,7 @@
 // with it.
 //
 // It is written from the specification alone, and has the same roles, actions and invariants under
-// the same names. Only the released names are exported, so a new one begins in lower case.
+// the same names. A name that no other package needs begins in lower case.
 //
 // To check an invariant of your own on recorded runs, add it to internal/verify/predicate.
 //
