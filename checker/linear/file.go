@@ -18,6 +18,7 @@ import (
 
 	"multipaxos/checker/host"
 	"multipaxos/checker/internal/rescue"
+	"multipaxos/checker/internal/surrogate"
 )
 
 // The header of a history file names Format and one of these versions.
@@ -324,6 +325,10 @@ func readLine(r *bufio.Reader) ([]byte, error) {
 		return nil, errors.New("file is encoded as UTF-16: save it as UTF-8")
 	case !utf8.Valid(line):
 		return nil, errors.New("line is not UTF-8")
+	case bytes.Contains(line, []byte(`\u`)):
+		if _, code, _ := surrogate.Cut(string(line)); code != 0 {
+			return nil, fmt.Errorf(`a string has the unpaired surrogate \u%x; encode binary data, for example as base64`, code)
+		}
 	}
 	return bytes.TrimSuffix(line, []byte("\n")), nil
 }

@@ -187,6 +187,8 @@ func TestReadRejectsInvalidInput(t *testing.T) {
 			`field "node" must be a string, not "1"`},
 		{"null", goodHeader + "\n" + strings.Replace(call, `"N1"`, `null`, 1) + "\n", `field "node" must be a string`},
 		{"nested", goodHeader + "\n" + strings.Replace(call, `"N1"`, `{}`, 1) + "\n", `field "node" must be a string`},
+		{"unpaired surrogate", goodHeader + "\n" + strings.Replace(call, `"N1"`, `"\udc80"`, 1) + "\n",
+			`f:2: a string has the unpaired surrogate \udc80`},
 		{"long line", goodHeader + "\n" + strings.Repeat("x", MaxLine+1) + "\n",
 			fmt.Sprintf("f:2: line is longer than %d bytes", MaxLine)},
 	} {

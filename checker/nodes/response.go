@@ -10,8 +10,9 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"unicode/utf16"
 	"unicode/utf8"
+
+	"multipaxos/checker/internal/surrogate"
 )
 
 // This file parses what a subprocess writes. Package json accepts some different texts as equal
@@ -153,25 +154,14 @@ func checkLossless(data []byte) (offset int, err error) {
 
 // cutString returns the string at the start of valid JSON, if it is Unicode.
 func cutString(data []byte) ([]byte, error) {
-	escaped := func(at int) rune {
-		if !bytes.HasPrefix(data[at:], []byte(`\u`)) {
-			return 0
-		}
-		code, _ := strconv.ParseUint(string(data[at+2:at+6]), 16, 16)
-		return rune(code)
-	}
 	at := 1
-	for data[at] != '"' {
-		switch {
-		case data[at] != '\\':
+	for ; data[at] != '"'; at++ {
+		if data[at] == '\\' {
 			at++
-		case !utf16.IsSurrogate(escaped(at)):
-			at += 2
-		case utf16.DecodeRune(escaped(at), escaped(at+6)) == utf8.RuneError:
-			return nil, fmt.Errorf("a string has the unpaired surrogate %s", data[at:at+6])
-		default:
-			at += 12
 		}
+	}
+	if _, code, _ := surrogate.Cut(string(data[:at])); code != 0 {
+		return nil, fmt.Errorf(`a string has the unpaired surrogate \u%x`, code)
 	}
 	if !utf8.Valid(data[:at]) {
 		return nil, errors.New("a string is not valid UTF-8")

@@ -2,76 +2,13 @@ package histories
 
 import (
 	"cmp"
-	"math"
 	"slices"
-	"strconv"
-	"strings"
-	"time"
 
 	"multipaxos/checker/linear/word"
 )
 
 // This file orders calls and responses by their timestamps, and detects a file whose order of lines
 // contradicts its timestamps.
-
-// An instant is a time in any unit. A float64 alone would round the nanoseconds since 1970.
-type instant struct {
-	whole    int64
-	fraction float64 // has the sign of the time
-}
-
-func (a instant) compare(b instant) int {
-	return cmp.Or(cmp.Compare(a.whole, b.whole), cmp.Compare(a.fraction, b.fraction))
-}
-
-func (a instant) before(b instant) bool { return a.compare(b) < 0 }
-
-func (a instant) String() string {
-	if a.fraction == 0 {
-		return strconv.FormatInt(a.whole, 10)
-	}
-	return strconv.FormatFloat(float64(a.whole)+a.fraction, 'f', -1, 64)
-}
-
-func later(a, b instant) instant {
-	if a.before(b) {
-		return b
-	}
-	return a
-}
-
-// These are earlier and later than any other time. Users of Porcupine give the second one to an
-// operation that never returned.
-var (
-	longAgo = instant{whole: math.MinInt64}
-	never   = instant{whole: math.MaxInt64}
-)
-
-// parseInstant accepts a number, or a string as in RFC 3339.
-func parseInstant(v value) (at instant, ok bool) {
-	if v.kind == text {
-		t, err := time.Parse(time.RFC3339Nano, v.text)
-		return instant{t.Unix(), float64(t.Nanosecond()) / 1e9}, err == nil
-	}
-	digits, decimals, hasDecimals := strings.Cut(v.text, ".")
-	whole, err := strconv.ParseInt(digits, 10, 64)
-	at.whole = whole
-	if hasDecimals && err == nil {
-		at.fraction, err = strconv.ParseFloat("0."+decimals, 64)
-		if digits[0] == '-' {
-			at.fraction = -at.fraction
-		}
-	}
-	return at, v.kind == number && err == nil
-}
-
-func (r *reader) instant(v value, field string) instant {
-	at, ok := parseInstant(v)
-	if !ok {
-		r.fail(v.line, "%s must be a number or a time as in RFC 3339, not %v", field, v)
-	}
-	return at
-}
 
 // An interval is the time during which a client waited for an operation.
 type interval struct {
@@ -240,8 +177,8 @@ type openCall struct {
 }
 
 func (c *clockCheck) addRecord(client uint64, event record) {
-	at, ok := parseInstant(event.time)
-	if c.unreliable = c.unreliable || !ok; !c.unreliable {
+	at, err := parseInstant(event.time)
+	if c.unreliable = c.unreliable || err != nil; !c.unreliable {
 		c.add(client, event.kind == "invoke", at, event.line)
 	}
 }

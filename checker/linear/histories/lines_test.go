@@ -67,3 +67,29 @@ func TestMissingFinalNewlineAddsAnAssumptionAndKeepsTheVerdict(t *testing.T) {
 		assert.Contains(t, typed.String(), "assuming that the file is not truncated")
 	}
 }
+
+func TestLastValueThatBeginsAWrittenOneGetsNoVerdict(t *testing.T) {
+	write := func(v string) string { return fmt.Sprintf("0 :invoke :write %s, 0 :ok :write %[1]s, ", v) }
+	read := func(v string) string { return "1 :invoke :read nil, 1 :ok :read " + v }
+	for events, want := range map[string]linear.Verdict{
+		write("45") + read("4"):                                               linear.Unknown,
+		write("45") + write("4") + read("4"):                                  linear.Unknown, // may hide a stale read
+		write(":one") + read(":on"):                                           linear.Unknown,
+		write("1") + "0 :invoke :cas [1 45], 0 :ok :cas [1 45], " + read("4"): linear.Unknown,
+
+		write("45") + read("7") + ", " + read("4"):                          linear.Violation,
+		write("1") + write("2") + read("1"):                                 linear.Violation,
+		write("45") + read("4 "):                                            linear.Violation,
+		write(`"45"`) + read(`"4"`):                                         linear.Violation,
+		write("1") + "0 :invoke :write 45, 0 :fail :write 45, " + read("4"): linear.Violation,
+		write("45") + read("45") + ", 0 :invoke :write 4, 0 :ok :write 4":   linear.Linearizable,
+	} {
+		for _, prefix := range []string{"", "INFO  jepsen.util - "} {
+			text := jepsenText(prefix, events)
+			assert.NotEqual(t, linear.Unknown, checkText(t, text, Options{}).Verdict, events)
+			report := checkText(t, strings.TrimSuffix(text, "\n"), Options{})
+			assert.Equal(t, want, report.Verdict, events)
+			assert.Equal(t, want == linear.Unknown, strings.Contains(report.Reason, "add the newline"), events)
+		}
+	}
+}

@@ -59,14 +59,14 @@ import (
 //   - There are several files. The checker assumes that they are of one run and share a clock,
 //     although each file may have its own run or its own clock.
 //   - The last line of a Jepsen text has no newline. The checker assumes that the line is complete,
-//     although the file may be truncated.
+//     although the file may be truncated. See cut.go for the exception.
 
 // A reading parses the same files with other options.
 type reading func() (*File, error)
 
 // An alternativeReading is a plausible reading that the options did not select.
 type alternativeReading struct {
-	read      reading
+	read      reading          // nil if the other reading is not known, so that nothing can confirm the verdict
 	overturns []linear.Verdict // the verdicts that it puts in doubt
 	reason    string           // names the flag that decides
 	mayNotFit bool             // an error in reading refutes it, and does not leave the verdict in doubt
@@ -162,6 +162,9 @@ func (f *File) doubt(report *linear.Report, options linear.Options) string {
 	for _, a := range f.alternatives {
 		if !slices.Contains(a.overturns, report.Verdict) {
 			continue
+		}
+		if a.read == nil {
+			return a.reason
 		}
 		_, other, err := a.read.judge(options)
 		if err != nil && !a.mayNotFit || err == nil && other.Verdict != report.Verdict {

@@ -74,7 +74,7 @@ func TestTimedOperations(t *testing.T) {
 		write + `{"f":"read","call":3,"result":1}`:        "f:2: the operation has a response, but no return time",
 		write + `{"f":"read","return":3}`:                 "f:2: operation has no call time",
 		write + `{"f":"read","call":3.5,"return":3}`:      "f:2: the operation returns at 3, before its call at 3.5",
-		write + `{"f":"read","call":"noon"}`:              "f:2: call must be a number or a time",
+		write + `{"f":"read","call":"noon"}`:              "f:2: call noon must be a decimal number, or a time",
 		write + `{"f":"read","call":3,"process":-1}`:      "f:2: the process of a client must be a name, or",
 		write + `{"f":"read","call":3,"type":"invoke"}`:   "f:2: unknown type invoke",
 		write + `{"value":1,"call":3}`:                    "f:2: operation has no f",

@@ -3,7 +3,6 @@ package histories
 import (
 	"encoding/json"
 	"fmt"
-	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -11,6 +10,7 @@ import (
 
 	"multipaxos/checker/internal/historyformat"
 	"multipaxos/checker/internal/rescue"
+	"multipaxos/checker/internal/surrogate"
 	"multipaxos/checker/linear/word"
 )
 
@@ -312,42 +312,6 @@ func (r *reader) atom(word string, line int) value {
 	return value{kind: name, text: strings.TrimPrefix(word, ":"), line: line}
 }
 
-// numeral returns the canonical text of a number: 3 for 3N, +3 and 3.0. It refuses numbers that
-// begin with 0, which are octal for some readers.
-func numeral(text string) (canonical string, ok bool) {
-	if text == "0" || text != "" && text[0] != '0' && isDigits(text) {
-		return text, true
-	}
-	digits := strings.TrimSuffix(strings.TrimSuffix(strings.TrimPrefix(text, "+"), "N"), "M")
-	unsigned := strings.TrimPrefix(digits, "-")
-	if n, err := strconv.ParseUint(strings.TrimPrefix(strings.ToLower(unsigned), "0x"), 16, 64); err == nil &&
-		len(unsigned) > 1 && unsigned[1]|32 == 'x' {
-		return digits[:len(digits)-len(unsigned)] + strconv.FormatUint(n, 10), true
-	}
-	if above, below, isRatio := strings.Cut(unsigned, "/"); isRatio && len(above)*len(below) > 0 &&
-		isDigits(above+below) {
-		return digits, true
-	}
-	if len(unsigned) > 1 && unsigned[0] == '0' && unsigned[1] >= '0' && unsigned[1] <= '9' {
-		return "", false
-	}
-	if n, err := strconv.ParseInt(digits, 10, 64); err == nil {
-		return strconv.FormatInt(n, 10), true
-	}
-	if unsigned != "" && isDigits(unsigned) {
-		return digits, true
-	}
-	f, err := strconv.ParseFloat(digits, 64)
-	if err != nil || math.IsInf(f, 0) || math.IsNaN(f) || strings.ContainsAny(digits, "_xXpP") {
-		return "", false
-	}
-	return strconv.FormatFloat(f, 'f', -1, 64), true
-}
-
-func isDigits(text string) bool {
-	return !strings.ContainsFunc(text, func(c rune) bool { return c < '0' || c > '9' })
-}
-
 func (r *reader) items(k kind, opening int, closing byte) value {
 	v := value{kind: k, line: r.line}
 	first := len(r.unfinished)
@@ -386,9 +350,30 @@ func (r *reader) quoted() value {
 	if !escaped {
 		return v
 	}
-	raw := strings.NewReplacer("\n", `\n`, "\r", `\r`, "\t", `\t`).Replace(v.text)
-	if err := json.Unmarshal([]byte(`"`+raw+`"`), &v.text); err != nil && r.json {
+	if decoded, err := unescape(v.text); err == nil {
+		v.text = decoded
+	} else if r.json {
 		r.fail(v.line, "invalid string %.60q: %v", v.text, err)
 	}
 	return v
+}
+
+var escapeLineBreaks = strings.NewReplacer("\n", `\n`, "\r", `\r`, "\t", `\t`)
+
+// unescape decodes the text between two quotes. An unpaired surrogate becomes the three bytes that
+// WTF-8 gives it. They occur in no valid UTF-8, so different strings stay different.
+func unescape(escaped string) (string, error) {
+	var decoded []byte
+	for rest := escapeLineBreaks.Replace(escaped); rest != ""; {
+		before, code, after := surrogate.Cut(rest)
+		var part string
+		if err := json.Unmarshal([]byte(`"`+before+`"`), &part); err != nil {
+			return "", err
+		}
+		decoded, rest = append(decoded, part...), after
+		if code != 0 {
+			decoded = append(decoded, 0xe0|byte(code>>12), 0x80|byte(code>>6)&0x3f, 0x80|byte(code)&0x3f)
+		}
+	}
+	return string(decoded), nil
 }
