@@ -47,7 +47,7 @@ func TestLongReleasedPrograms(t *testing.T) {
 		output, err := run("./user", strings.Fields(args)...)
 		require.Contains(t, output, want)
 		require.Equal(t, strings.HasSuffix(want, "complete"), err == nil, output)
-		require.Equal(t, strings.Contains(args, "release4"), strings.Contains(output, "visiting its states again"))
+		require.Equal(t, strings.Contains(args, "-resume"), strings.Contains(output, "visiting its states again"))
 	}
 
 	var report strings.Builder

@@ -93,6 +93,9 @@ func (v *evaluator) compute() (r evaluation) {
 	s := v.search
 	v.network.mu.Lock()
 	defer v.network.mu.Unlock()
+	if a := v.network.arguments; a != nil {
+		a.tuples.Add(v.tuple)
+	}
 	locals := make([]Local, len(v.tuple))
 	for n, base := range v.tuple {
 		locals[n] = v.network.local(n, base)
