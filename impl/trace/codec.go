@@ -55,8 +55,8 @@ func (c *codec) encodeLine(code func()) ([]byte, error) {
 	c.line, c.reading, c.err = c.line[:0], false, nil
 	code()
 	c.line = append(c.line, '\n')
-	if c.err == nil && len(c.line) > MaxLine {
-		c.err = fmt.Errorf("line of %d bytes exceeds the limit of %d", len(c.line), MaxLine)
+	if c.err == nil && len(c.line) > lineLimit(c.line) {
+		c.err = fmt.Errorf("line of %d bytes exceeds the limit of %d", len(c.line), lineLimit(c.line))
 	}
 	return c.line, c.err
 }

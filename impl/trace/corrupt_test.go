@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"multipaxos/impl/paxos"
+	"multipaxos/internal/testutil/testenv"
 
 	"github.com/stretchr/testify/require"
 )
@@ -418,7 +419,7 @@ func TestRejectsOverlongLine(t *testing.T) {
 	source := &endlessLine{}
 	_, err := Read(source, "bad")
 	require.ErrorContains(t, err, "bad:1: line exceeds the limit of 16777216 bytes")
-	require.Less(t, source.read, MaxLine+1<<20)
+	require.Less(t, source.read, maxOtherLine+1<<20)
 
 	r, err := Read(io.MultiReader(strings.NewReader(strings.SplitAfter(tiny(t), "\n")[0]), &endlessLine{}), "bad")
 	require.NoError(t, err)
@@ -426,6 +427,28 @@ func TestRejectsOverlongLine(t *testing.T) {
 	require.ErrorContains(t, err, "bad:2: line exceeds the limit")
 	_, again := r.Next()
 	require.Equal(t, err, again, "the error must be sticky")
+}
+
+// After a restart, one event holds the node's whole log.
+func TestEventMayBeLongerThanOtherLines(t *testing.T) {
+	var text strings.Builder
+	c := newCluster(&text, 3, 1)
+	c.start(1)
+	c.invoke(1, 1, 1, strings.Repeat("x", maxOtherLine))
+	require.NoError(t, c.end())
+	r, err := Read(strings.NewReader(text.String()), "long")
+	require.NoError(t, err)
+	_, err = Validate(r)
+	require.NoError(t, err)
+}
+
+func TestLongEventHasALimitToo(t *testing.T) {
+	testenv.Need(t, testenv.CI)
+	header := strings.SplitAfter(tiny(t), "\n")[0]
+	r, err := Read(io.MultiReader(strings.NewReader(header+`{"seq":`), &endlessLine{}), "bad")
+	require.NoError(t, err)
+	_, err = r.Next()
+	require.ErrorContains(t, err, "bad:2: line exceeds the limit of 1073741824 bytes")
 }
 
 func TestOpenErrors(t *testing.T) {
@@ -462,8 +485,7 @@ func TestRecorderCloseReturnsFirstError(t *testing.T) {
 	require.NoError(t, closed(io.Discard, func(*cluster) {}))
 	require.ErrorContains(t, closed(failingWriter{}, func(*cluster) {}), "disk full")
 	require.NoError(t, closed(io.Discard, func(c *cluster) { c.invoke(1, 1, 1, `\ufffd � \\ufffd`) }))
-	require.ErrorContains(t, closed(io.Discard, func(c *cluster) {
-		c.invoke(1, 1, 1, strings.Repeat("x", MaxLine))
-	}), "exceeds the limit of")
+	long := Header{Nodes: []paxos.Address{1}, Quorum: 1, Machine: strings.Repeat("x", maxOtherLine)}
+	require.ErrorContains(t, NewRecorder(io.Discard, long).Close(), "exceeds the limit of")
 	require.Error(t, NewRecorder(io.Discard, Header{}).Close())
 }

@@ -129,24 +129,28 @@ func (h *Header) validate() error {
 // readLine returns the next line without its newline, or io.EOF when there is none.
 func (r *Reader) readLine() ([]byte, error) {
 	r.line++
-	var long []byte
+	var long [][]byte // One growing slice would need several times the memory.
+	size, limit := 0, 0
 	for {
 		part, err := r.r.ReadSlice('\n')
-		if len(long)+len(part) > MaxLine {
-			return nil, r.Errorf("line exceeds the limit of %d bytes", MaxLine)
+		if size == 0 {
+			limit = lineLimit(part)
+		}
+		if size += len(part); size > limit {
+			return nil, r.Errorf("line exceeds the limit of %d bytes", limit)
 		}
 		switch {
 		case err == bufio.ErrBufferFull:
-			long = append(long, part...)
+			long = append(long, bytes.Clone(part))
 			continue
-		case err == io.EOF && len(long)+len(part) == 0:
+		case err == io.EOF && size == 0:
 			return nil, io.EOF
 		case err == io.EOF:
 			return nil, r.Errorf("trace is truncated: the last line has no newline")
 		case err != nil:
 			return nil, fmt.Errorf("%s:%d: %w", r.name, r.line, err)
 		case long != nil:
-			part = append(long, part...)
+			part = bytes.Join(append(long, part), nil)
 		}
 		return part[:len(part)-1], nil
 	}
