@@ -5,20 +5,24 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/checker/linear"
+	"multipaxos/impl/journal"
+	"multipaxos/impl/paxos"
+	"multipaxos/impl/workload"
 )
 
 // Journals of an earlier release cannot be merged. The trace that that release merged must survive
 // the attempt.
 func TestOutdatedJournalsKeepTheirTrace(t *testing.T) {
-	journal, err := os.ReadFile("../../impl/journal/testdata/v2.journal")
+	outdated, err := os.ReadFile("../../impl/journal/testdata/v2.journal")
 	require.NoError(t, err)
 	dir := recordRun(t)
-	require.NoError(t, os.WriteFile(filepath.Join(dir, "N1.journal"), journal, 0o644))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "N1.journal"), outdated, 0o644))
 	path := filepath.Join(dir, "trace.ndjson")
 	before, err := os.ReadFile(path)
 	require.NoError(t, err)
@@ -47,4 +51,30 @@ func TestVerifyAdvisesNoTimeoutIfMemoryWasTheLimit(t *testing.T) {
 	require.Equal(t, 0, code, stderr)
 	assert.Contains(t, stdout, "at its memory limit; use fewer clients for each key")
 	assert.NotContains(t, stdout, "--timeout")
+}
+
+func TestRecordingThatStoppedAtItsLimitHasNoVerdict(t *testing.T) {
+	for limit, want := range map[int64]int{0: 0, 1000: 2} {
+		dir := t.TempDir()
+		w, err := workload.New("kv")
+		require.NoError(t, err)
+		config := paxos.Config{ID: 1, Members: []paxos.Address{1}, NewMachine: w.NewMachine, Alpha: 5}
+		recorder, err := journal.Create(dir, journal.HeaderOf(&config, "test", 1, w.Machine), limit)
+		require.NoError(t, err)
+		var out paxos.Out
+		disk := paxos.Durable{Disk: 1}
+		paxos.NewNode(&config, 1, disk, false, &out)
+		recorder.Started(time.Unix(1, 0), &disk, false, &out)
+		for range 1000 {
+			recorder.Synced(time.Unix(1, 0))
+			_ = recorder.Flush() // It fails at the limit.
+		}
+		require.NoError(t, recorder.Close())
+
+		for _, verb := range []string{"verify", "trace"} {
+			code, stdout, stderr := check(t, verb, dir)
+			assert.Equal(t, want, code, "%s: %s%s", verb, stdout, stderr)
+			assert.Equal(t, want == 2, strings.Contains(stderr, "the journal has reached its limit"), verb)
+		}
+	}
 }

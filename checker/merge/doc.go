@@ -28,7 +28,8 @@
 //   - Two nodes have executed the same slots, and have different states: see [Replicas].
 //
 // Trace validation finds all other violations. If the network duplicates a message, the trace ends
-// there, since the journals cannot tell that from a message that was sent twice.
+// there, since the journals cannot tell that from a message that was sent twice. The trace also
+// ends where a journal may have lost its last steps in a power failure. [Result.Partial] says so.
 //
 // # Cost
 //

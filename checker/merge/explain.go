@@ -20,6 +20,7 @@ import (
 func (m *merger) explainStall() error {
 	var first *node
 	var why error
+	lostEnd := ""
 	for _, a := range m.result.Header.Nodes {
 		n := m.nodes[a]
 		if n.ended != "" {
@@ -47,9 +48,17 @@ func (m *merger) explainStall() error {
 			m.reportViolation(n.self, e, evidence)
 			return nil
 		}
+		if sender.mayHaveLostSend(n) {
+			lostEnd = fmt.Sprintf("a journal of %v may have lost its end, %s: it lacks the sending of %s to %v",
+				e.From, lostEndCause, describeEvent(e), a)
+		}
 		if first == nil || why == nil && (evidence != nil || m.eventTime(n, e) < m.eventTime(first, &first.next[0])) {
 			first, why = n, evidence
 		}
+	}
+	if lostEnd != "" { // That explains why all others wait.
+		m.result.Partial = cmp.Or(m.result.Partial, lostEnd)
+		return nil
 	}
 	if first == nil || why == nil && m.result.Partial != "" {
 		return nil

@@ -26,8 +26,9 @@ func keyOf(from, to paxos.Address, message []byte) key {
 
 // A flight is a message in flight.
 type flight struct {
-	id uint64
-	at time.Duration // when it was sent
+	id   uint64
+	at   time.Duration // when it was sent
+	life int           // that of the sender
 }
 
 // flights holds the messages in flight. Equal messages are in the order in which they were sent.

@@ -263,6 +263,7 @@ func (m *merger) mergeEvent(n *node) error {
 		sent = m.flights.receive(e.key)
 		m.arrived[m.result.Steps%len(m.arrived)] = e.key
 		n.clockCorrection = max(n.clockCorrection, sent.at-e.At.Sub(m.epoch))
+		n.heardLife[e.From] = max(n.heardLife[e.From], sent.life)
 		m.lookaheads[n.self].pending--
 	}
 	m.now = max(m.now, m.eventTime(n, &e))
@@ -316,7 +317,7 @@ func (m *merger) sendMessages() error {
 			}
 		}
 		if k := m.keyOf(e); a.claim(k) {
-			m.flights.send(k, flight{m.lastID, m.now})
+			m.flights.send(k, flight{m.lastID, m.now, m.nodes[e.From].life})
 		} else {
 			m.trace.Lose(m.now, m.lastID, "never arrived")
 			m.lost[m.lastID%uint64(len(m.lost))] = *e
@@ -338,7 +339,7 @@ func (m *merger) sendCopies(e paxos.Envelope) error {
 		}
 		if k := m.keyOf(&e); a.claim(k) {
 			m.trace.Duplicate(m.now, m.lastID)
-			m.flights.send(k, flight{m.lastID, m.now})
+			m.flights.send(k, flight{m.lastID, m.now, m.nodes[e.From].life})
 		}
 	}
 	return nil
@@ -367,6 +368,7 @@ func (m *merger) endLifetime(n *node, e *lifetimeEnd) {
 	for i := range e.unsent {
 		m.unsent[m.keyOf(&e.unsent[i])] = true
 	}
+	n.life++
 	m.result.Undone += len(e.lost)
 	if e.crash {
 		m.result.Crashes++
