@@ -25,7 +25,7 @@ func TestLongEveryFormulaGetsAVerdictOrAReason(t *testing.T) {
 		`Noted == TLCSet(1, {1}) /\ PrintT(<<"at", 1>>) /\ `+skipsSlot2,
 		`Typo == \A m \in msgs : m.type # "Acept"`)
 	patterns := []string{"not evaluated: Refines, because a temporal", "Inside is no property", "Fine holds",
-		`warning: Typo has the string "Acept"`, "Typo holds"}
+		`not evaluated: Typo, because Typo, at .*Mine.tla:\d+, has "Acept" for the type of a message`}
 	for _, name := range []string{"Safety", "State", "Action", "Noted"} {
 		patterns = append(patterns, fmt.Sprintf("VIOLATED: %s, at event %d\n", name, first))
 	}
@@ -62,4 +62,33 @@ func TestLongErrorsNameTheirPlaceInTheUsersModule(t *testing.T) {
 	require.NoError(t, os.Rename("Mine.tla", dir+"/Mine.tla"))
 	expect(t, 2, "trace --properties "+dir+"/Mine.tla run/trace.ndjson",
 		"First, because of an error at .*"+dir+"/Mine.tla:3:", "Second, because of an error at .*"+dir+"/Mine.tla:4:")
+}
+
+func TestLongMisspelledTypeTakesOnlyItsOwnVerdict(t *testing.T) {
+	testenv.Need(t, testenv.CI)
+	testenv.NeedTLC(t)
+	recordOutsideCheckout(t)
+	putMine(t, "Fine == crashes >= 0", `Typo == \A m \in msgs : m.type \notin {"Acept"}`)
+	expect(t, 2, "properties Mine.tla run/trace.ndjson", "holds in this run: Fine", "not evaluated: Typo")
+}
+
+func TestLongModuleMayHaveAnyOrdinaryName(t *testing.T) {
+	testenv.Need(t, testenv.CI)
+	testenv.NeedTLC(t)
+	recordOutsideCheckout(t)
+	putFile(t, "Stream.tla", "---- MODULE Stream ----\nEXTENDS MultiPaxos\nFine == crashes >= 0\n====\n")
+	code, _, stderr := check(t, "properties", "Stream.tla", "run/trace.ndjson")
+	require.Equal(t, 0, code, stderr)
+	require.NotContains(t, stderr, "slower")
+}
+
+func TestLongMissingModuleIsBlamedOnItsImporter(t *testing.T) {
+	testenv.Need(t, testenv.CI)
+	testenv.NeedTLC(t)
+	recordOutsideCheckout(t)
+	putFile(t, "Mine.tla", "---- MODULE Mine ----\nEXTENDS MultiPaxos, Bags, Missing\nFine == TRUE\n====\n")
+	code, _, stderr := check(t, "properties", "Mine.tla", "run/trace.ndjson")
+	require.Equal(t, 2, code)
+	require.Contains(t, stderr, "Mine.tla: Cannot find source file for module Missing")
+	require.NotContains(t, stderr, "slower")
 }

@@ -327,7 +327,7 @@ func readLine(r *bufio.Reader) ([]byte, error) {
 		return nil, errors.New("line is not UTF-8")
 	case bytes.Contains(line, []byte(`\u`)):
 		if _, code, _ := surrogate.Cut(string(line)); code != 0 {
-			return nil, fmt.Errorf(`a string has the unpaired surrogate \u%x; encode binary data, for example as base64`, code)
+			return nil, fmt.Errorf(`a string has the unpaired surrogate \u%x; encode binary data as base64`, code)
 		}
 	}
 	return bytes.TrimSuffix(line, []byte("\n")), nil

@@ -23,16 +23,17 @@ func TestResumedSearchNoticesAChangedProperty(t *testing.T) {
 		}
 		return nil
 	}
+	speakers := twoSpeakers{letters{9}}
 	for name, system := range map[string]func(strict bool) System{
 		"Invariant": func(strict bool) System {
-			return System{Protocol: twoSpeakers{letters{9}}, Invariant: func(n []Local) error { return rule(strict, n...) }}
+			return System{Protocol: speakers, Invariant: func(n []Local) error { return rule(strict, n...) }}
 		},
 		"Pair": func(strict bool) System {
-			return System{Protocol: twoSpeakers{letters{9}}, Pair: func(a, b Local) error { return rule(strict, a, b) }}
+			return System{Protocol: speakers, Pair: func(a, b Local) error { return rule(strict, a, b) }}
 		},
 		"Sometimes": func(strict bool) System {
-			return System{Protocol: twoSpeakers{letters{9}},
-				Sometimes: map[string]func([]Local) bool{"early": func(n []Local) bool { return !strict && isEarly(n) }}}
+			early := func(n []Local) bool { return !strict && isEarly(n) }
+			return System{Protocol: speakers, Sometimes: map[string]func([]Local) bool{"early": early}}
 		},
 		"Recorder": func(strict bool) System {
 			if strict {

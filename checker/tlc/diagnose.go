@@ -150,6 +150,9 @@ func (p *parser) isGenerated(module string) bool {
 	return strings.Contains(string(text), property.Prefix+" == INSTANCE")
 }
 
+// importer finds the module that names a missing one.
+var importer = regexp.MustCompile(`imported in module (\w+)`)
+
 // sanyError returns the first line of SANY's report with an error, and its position.
 func (p *parser) sanyError() error {
 	e := &InputError{File: p.path(p.sany.last), Msg: "does not parse", Parse: true}
@@ -170,6 +173,9 @@ func (p *parser) sanyError() error {
 			e.Line, e.Column, e.Msg = l, c, line
 			return e
 		case strings.Contains(line, "Cannot find source file"):
+			if m := importer.FindStringSubmatch(line); m != nil { // SANY may have parsed another module since.
+				e.File = p.path(m[1])
+			}
 			e.Msg = line
 			return e
 		}

@@ -15,6 +15,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"os"
 	"os/exec"
@@ -35,8 +36,11 @@ import (
 	"multipaxos/internal/verify/tlamodule"
 )
 
-//go:embed classes java/Stream.tla
+//go:embed classes java/Added_Stream.tla
 var files embed.FS
+
+// The evaluator's modules have a prefix, because they would hide a user's module of the same name.
+const streamModule, rootModule = property.Prefix + "Stream", property.Prefix + "Formulas"
 
 // ErrOtherJar means that TLC is not the version whose internal classes the evaluator uses.
 var ErrOtherJar = errors.New(tlc.JarVariable + " names another jar")
@@ -51,16 +55,32 @@ type Options struct {
 
 // An Evaluator is the Java process. It keeps nothing of a run after the next run begins.
 type Evaluator struct {
-	CPU time.Duration // what the process has used so far
+	*process
 
 	properties []property.Property
-	requests   io.Writer
-	responses  *bufio.Reader
-	stop       func() error // ends the process, and returns its last words, at every call
+	restart    func() (*process, error)
+	stuck      map[string]bool // the properties for which Watchdog.java has ended a process
+}
+
+type process struct {
+	CPU time.Duration // what the process has used so far
+
+	requests  io.Writer
+	responses *bufio.Reader
+	stop      func() error // ends the process, and returns its last words, at every call
 }
 
 // Start starts the process, which ends with ctx or Close. A mistake in a module shows only in Evaluate.
 func Start(ctx context.Context, o Options) (*Evaluator, error) {
+	start := func() (*process, error) { return startProcess(ctx, o) }
+	first, err := start()
+	if err != nil {
+		return nil, err
+	}
+	return &Evaluator{process: first, properties: o.Added.Properties, restart: start, stuck: map[string]bool{}}, nil
+}
+
+func startProcess(ctx context.Context, o Options) (*process, error) {
 	toolbox, err := tlc.Find(ctx, os.Stderr)
 	if err != nil {
 		return nil, err
@@ -78,7 +98,7 @@ func Start(ctx context.Context, o Options) (*Evaluator, error) {
 		"-XX:TieredStopAtLevel=4", "-XX:+ExitOnOutOfMemoryError", "-XX:+DisplayVMOutputToStderr", "-Xlog:disable",
 		"-Djava.io.tmpdir=" + dir, "-DTLA-Library=" + tlamodule.LinkLibrary(o.Added.Library(library), dir),
 		"-cp", "classes" + string(os.PathListSeparator) + toolbox.Jar,
-		"tlc2.tool.impl.Evaluator", "StreamFormulas", strings.Join(variables, " ")}, kinds...)...)
+		"tlc2.tool.impl.Evaluator", rootModule, strings.Join(variables, " ")}, kinds...)...)
 	stderr := &bounded.Tail{Limit: 4 << 10}
 	cmd.Dir, cmd.Env, cmd.Stderr = dir, append(os.Environ(), "LC_ALL=C.UTF-8"), stderr
 	if o.Prints != nil {
@@ -101,8 +121,8 @@ func Start(ctx context.Context, o Options) (*Evaluator, error) {
 			_ = cmd.Wait()
 		}
 	}()
-	x := &Evaluator{properties: o.Added.Properties, requests: requests, responses: bufio.NewReader(responses)}
-	x.stop = sync.OnceValue(func() error {
+	p := &process{requests: requests, responses: bufio.NewReader(responses)}
+	p.stop = sync.OnceValue(func() error {
 		cause := context.Cause(ctx)
 		cancel()
 		<-ended
@@ -112,10 +132,10 @@ func Start(ctx context.Context, o Options) (*Evaluator, error) {
 		return fmt.Errorf("TLC's evaluator has stopped: %s", exception.FindString(stderr.String()))
 	})
 	if err := <-started; err != nil {
-		x.Close()
+		_ = p.stop()
 		return nil, err
 	}
-	return x, nil
+	return p, nil
 }
 
 var exception = regexp.MustCompile(`.*(Exception|Error).*`)
@@ -127,16 +147,16 @@ func (x *Evaluator) Close() { _ = x.stop() }
 func (o Options) writeModel(dir string) error {
 	config, errConfig := os.ReadFile(filepath.Join(o.Dir, "Trace.cfg"))
 	config = fmt.Appendf(config, "\nCONSTANTS\n%s", o.Overrides)
-	module := "---- MODULE StreamFormulas ----\nEXTENDS Stream\n" + o.Added.Import()
+	module := fmt.Sprintf("---- MODULE %s ----\nEXTENDS %s\n%s", rootModule, streamModule, o.Added.Import())
 	for i, p := range o.Added.Properties {
 		module += fmt.Sprintf("StreamFormula%d == %s\n", i, p.Formula)
 		config = fmt.Appendf(config, "ACTION_CONSTRAINT StreamFormula%d\n", i)
 	}
 	return errors.Join(errConfig, os.CopyFS(dir, files),
 		os.WriteFile(filepath.Join(dir, "classes", fasttool.Path), fasttool.Class, 0o644),
-		os.Rename(filepath.Join(dir, "java", "Stream.tla"), filepath.Join(dir, "Stream.tla")),
-		os.WriteFile(filepath.Join(dir, "StreamFormulas.tla"), []byte(module+"====\n"), 0o644),
-		os.WriteFile(filepath.Join(dir, "StreamFormulas.cfg"), config, 0o644))
+		os.Rename(filepath.Join(dir, "java", streamModule+".tla"), filepath.Join(dir, streamModule+".tla")),
+		os.WriteFile(filepath.Join(dir, rootModule+".tla"), []byte(module+"====\n"), 0o644),
+		os.WriteFile(filepath.Join(dir, rootModule+".cfg"), config, 0o644))
 }
 
 // A Span selects the events after which a property is evaluated. The zero Span selects none.
@@ -149,7 +169,9 @@ type Span struct {
 	Allowance int
 
 	// MaxCost limits the cost of one evaluation, unless it is 0. A property that exceeds the limit is
-	// abandoned: it skips the rest of the span, even the last event.
+	// abandoned: it skips the rest of the span, even the last event. A property that takes
+	// seconds more than its cost explains is abandoned too, in this span and in every later span
+	// that has a limit.
 	MaxCost int
 }
 
@@ -165,10 +187,36 @@ type Result struct {
 }
 
 // Evaluate evaluates the properties on a run. It takes a span for each property, by name.
-//
-// A request is one byte, six integers for each property, and the run with its length. The response
-// is a line for each property, and a line with the CPU time.
 func (x *Evaluator) Evaluate(r *Run, spans map[string]Span) (map[string]Result, error) {
+	asked, abandoned := map[string]Span{}, map[string]Result{}
+	for name, s := range spans {
+		if x.stuck[name] && s.MaxCost != 0 {
+			abandoned[name] = Result{Abandoned: true, Skipped: max(0, int(min(s.To, r.Events))-int(s.From)+1)}
+		} else {
+			asked[name] = s
+		}
+	}
+	results, err := x.request(r, asked)
+	if errors.Is(err, errStuck) {
+		x.Close()
+		next, err := x.restart()
+		if err != nil {
+			return nil, err
+		}
+		x.process = next
+		return x.Evaluate(r, spans)
+	} else if err != nil {
+		return nil, err
+	}
+	maps.Copy(results, abandoned)
+	return results, nil
+}
+
+var errStuck = errors.New("a property is stuck in one operator")
+
+// request sends one byte, six integers for each property, and the run with its length. The response
+// is a line for each property, and a line with the CPU time. Or it is the watchdog's line.
+func (x *Evaluator) request(r *Run, spans map[string]Span) (map[string]Result, error) {
 	request, constants := []byte{0}, r.constants()
 	add := func(numbers ...int) {
 		for _, n := range numbers {
@@ -186,6 +234,11 @@ func (x *Evaluator) Evaluate(r *Run, spans map[string]Span) (map[string]Result, 
 	for _, p := range x.properties {
 		var found Result
 		line, errRead := x.responses.ReadString('\n')
+		var stuck int
+		if _, err := fmt.Sscanf(line, "stuck %d", &stuck); err == nil {
+			x.stuck[x.properties[stuck].Name] = true
+			return nil, errStuck
+		}
 		_, errScan := fmt.Sscan(line, &found.Seq, &found.Failed, &found.Held, &found.Skipped,
 			&found.Abandoned, &found.Cost)
 		if _, lines, _ := strings.Cut(strings.TrimSpace(line), "\t"); lines != "" {

@@ -104,6 +104,7 @@ Size(set) == Cardinality(set) + crashes
 Grew(set) == Size(set) > Size(msgs)
 Mixed == IF Cardinality(msgs) < 5 THEN 1 ELSE "many"
 Slowly(now, old) == now \ old
+Total(F(_)) == F(1) + F(2) + crashes
 `
 
 // startWith starts an evaluator. A formula with a prime is about steps. Each formula is its own name.
@@ -157,12 +158,16 @@ func TestEvaluator(t *testing.T) {
 		passesOn = `\A n \in Members : n = 2 /\ {1, 3} \subseteq Members => Light(n) \/ Light(n + 1)`
 		primed   = `~Grew(msgs')`
 		mixed    = `Cardinality(msgs) < 5 \/ Mixed # "many"`
+		joined   = `\E P \in {{1}, {2}} : Size(Nodes \cap P) = 0`
+		filtered = `\E to \in {1, 2} : Size({m \in {[to |-> 1]} : m.to = to /\ "to" # ""}) < 0`
+		lambda   = `\E k \in {5, 6} : Total(LAMBDA n : n + k) = 0`
+		old      = `[[a |-> {7}] EXCEPT !.a = Size(@) + Size(@ \cup {8})].a = 0`
 		excepted = `Tail([[i \in 1 .. 2 |-> crashes] EXCEPT ![2] = -1])[1] = -1`
 		patched  = `\A n \in Members : 1 \in Members => [[m \in Nodes |-> replica[m].slot] EXCEPT ![n] = 0][1] < 2`
 	)
 	all := []string{fewSlots, fewSent, pairs, nested, never, named, grows, quiet, undefined, three, renamed, tooSmall,
 		followers, implicit, endless, sent, sameGain, unlike, compares, passesOn, primed, excepted, patched,
-		mixed}
+		mixed, joined, filtered, lambda, old}
 	x, run := startWith(t.Context(), t, all...), simulate(t, 3, sim.Faults{})
 	evaluate := func(run *Run, formula string, span Span) Result {
 		results, err := x.Evaluate(run, map[string]Span{formula: span})
@@ -241,7 +246,7 @@ func TestEvaluator(t *testing.T) {
 			named:  `^Active = {\d} +\(before this event: {}\)$`,
 
 			compares:  `^a = 1, b = 2\nBoth\(1\) = <<1, 0>>\nBoth\(2\) = <<2, 0>>$`,
-			passesOn:  `(?s)^n = 2\n.*Weight\(\(2 ?\+ ?1\)\) = 30[1-9]`,
+			passesOn:  `(?s)^n = 2\n.*Weight\(\(2 \+ 1\)\) = 30[1-9]`,
 			primed:    `^msgs gains .*\nSize\(msgs\) = 2\nSize\(msgs\)' = 3\n`,
 			mixed:     `Mixed = "many" +\(before this event: 1\)`,
 			followers: `^n = 1\nActive = \{1\} +\(before this event: {}\)$`,
@@ -250,6 +255,31 @@ func TestEvaluator(t *testing.T) {
 			assert.Regexp(t, want, strings.Join(evaluate(run, formula, whole).Lines, "\n"))
 		}
 	})
+	t.Run("each call has its own line, with the user's spaces", func(t *testing.T) {
+		for formula, want := range map[string][]string{
+			joined: {`Size(Nodes \cap {1}) = 1`, `Size(Nodes \cap {2}) = 1`},
+			lambda: {`Total(LAMBDA n : n + 5) = 13`, `Total(LAMBDA n : n + 6) = 15`},
+			old:    {`Size({7}) = 1`, `Size({7} \cup {8}) = 2`},
+			filtered: {`Size({m \in {[to |-> 1]} : m.to = 1 /\ "to" # ""}) = 1`,
+				`Size({m \in {[to |-> 1]} : m.to = 2 /\ "to" # ""}) = 0`},
+		} {
+			assert.Equal(t, want, evaluate(run, formula, whole).Lines)
+		}
+	})
+}
+
+// TLC evaluates no expression while it compares the two sets, so their cost stays low.
+func TestLongOperatorOnAHugeSetIsAbandoned(t *testing.T) {
+	testenv.Need(t, testenv.CI)
+	const huge, few = `[1 .. 15 -> 1 .. 10] \subseteq [1 .. 15 -> 1 .. 10 + crashes]`, `Cardinality(msgs) < 5`
+	x, run := startWith(t.Context(), t, few, huge), simulate(t, 1, sim.Faults{})
+	span := Span{From: 1, To: run.Events, Allowance: 1 << 30, MaxCost: 1 << 20}
+	for range 2 {
+		results, err := x.Evaluate(run, map[string]Span{huge: span, few: span})
+		require.NoError(t, err)
+		assert.Equal(t, Result{Abandoned: true, Skipped: int(run.Events)}, results[huge])
+		assert.NotZero(t, results[few].Seq)
+	}
 }
 
 // The heap is far too small to keep the states of all these runs.

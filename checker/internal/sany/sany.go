@@ -56,7 +56,7 @@ func Find(ctx context.Context, dir, module string, tools func() (java, jar strin
 }
 
 // confirm passes SANY's list of definitions to [property.Set.Confirm]. If SANY rejects a module,
-// confirm does nothing, because TLC will report the mistake with its place.
+// confirm only notes that, because TLC will report the mistake with its place.
 func confirm(ctx context.Context, java, jar string, s *property.Set) error {
 	dir, err := os.MkdirTemp("", "sany-") // SANY unpacks the standard modules under fixed names.
 	if err != nil {
@@ -72,7 +72,7 @@ func confirm(ctx context.Context, java, jar string, s *property.Set) error {
 	var messages bytes.Buffer
 	cmd.Dir, cmd.Env, cmd.Stderr = dir, append(os.Environ(), "LC_ALL=C.UTF-8"), &messages
 	text, err := cmd.Output()
-	if ctx.Err() != nil || rejected.Match(messages.Bytes()) || rejected.Match(text) {
+	if s.Rejected = rejected.Match(messages.Bytes()) || rejected.Match(text); s.Rejected || ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
 	if err != nil {

@@ -80,7 +80,9 @@ func Recorded(ctx context.Context, from tracetlc.Source, o tracetlc.Options) (tr
 		return verdict, confirmAfterInterrupt(context.WithoutCancel(ctx), from, verdict, o)
 	}
 	if errors.Is(err, errUnavailable) {
-		fmt.Fprintf(os.Stderr, "this is much slower than usual, because %v\n", err)
+		if !o.Added.Rejected { // Then the replay only reports the mistake.
+			fmt.Fprintf(os.Stderr, "this is much slower than usual, because %v\n", err)
+		}
 		verdicts, err := tracetlc.Judge(ctx, []tracetlc.Source{from}, o)
 		if err != nil {
 			return tracetlc.Verdict{}, err

@@ -74,7 +74,8 @@ func TestInstantsHaveTheOrderOfTheirNumbers(t *testing.T) {
 
 // twoWritesAndARead returns a history whose read has the first value. timeFormat takes 1 to 6.
 func twoWritesAndARead(first, second, timeFormat string) (text string) {
-	for i, operation := range []string{`"write","value":` + first, `"write","value":` + second, `"read","result":` + first} {
+	operations := []string{`"write","value":` + first, `"write","value":` + second, `"read","result":` + first}
+	for i, operation := range operations {
 		text += fmt.Sprintf(`{"f":%s,"call":`+timeFormat+`,"return":`+timeFormat+"}\n", operation, 2*i+1, 2*i+2)
 	}
 	return text

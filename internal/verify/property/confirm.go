@@ -49,7 +49,7 @@ func (s *Set) Confirm(list []Definition) error {
 	var kept []Property
 	for _, p := range s.Properties {
 		if levels[p.Name] == 3 && !strings.HasSuffix(p.Formula, "!1") {
-			s.Skipped = append(s.Skipped, Skipped{p.Name, unsupportedForm, true})
+			s.Skipped = append(s.Skipped, Skipped{Name: p.Name, Reason: unsupportedForm, Unsupported: true})
 			continue
 		}
 		p.Step = p.Step || levels[p.Name] == 2

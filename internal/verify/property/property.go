@@ -56,6 +56,7 @@ func (p Property) Fields() (fields []string) {
 type Skipped struct {
 	Name, Reason string
 	Unsupported  bool // the definition is a property, and not a helper
+	Unreliable   bool // the property has a mistake, or a form that TLC evaluates wrongly
 }
 
 // A Set holds the added definitions.
@@ -64,6 +65,7 @@ type Set struct {
 	Properties []Property
 	Skipped    []Skipped
 	Names      []string // all definitions that were added to Invariants.tla, including helpers
+	Rejected   bool     // TLC's parser has found a mistake in a module, which TLC will report
 	TraceError error    // why Trace.tla would misread a built-in property, or nil
 
 	// Warnings holds lines for the standard error: likely typos, and the formulas that are no
@@ -108,6 +110,12 @@ func (s Set) Notes() (text string) {
 // HasUnsupported reports whether some property has a form that no checker evaluates.
 func (s Set) HasUnsupported() bool {
 	return slices.ContainsFunc(s.Skipped, func(d Skipped) bool { return d.Unsupported })
+}
+
+// HasUnreliable reports whether some property must be rewritten to get a verdict. Such a property
+// is also unsupported, but unlike a temporal formula, it is of no use to any model.
+func (s Set) HasUnreliable() bool {
+	return slices.ContainsFunc(s.Skipped, func(d Skipped) bool { return d.Unreliable })
 }
 
 // Unevaluated returns the lines by which a checker in Go names the properties that were added to
@@ -158,14 +166,16 @@ func Find(dir, path string) (s Set, err error) {
 		}
 	}
 	builtIn := all.mentions(append([]string{"Broken", "BrokenStep", "Next"}, negated...)...)
-	quoted := all.mentions("Broken", "BrokenStep") // the Trace.tla of earlier releases only quotes some names
+	if all.mentions("Broken")[".Agreement"] && !builtIn["Agreement"] {
+		return s, fmt.Errorf("%s evaluates its own copies of the invariants, and not those of Invariants.tla: "+
+			"copy the directory spec again, and repeat your edits there", filepath.Join(dir, "Trace.tla"))
+	}
 	added = slices.DeleteFunc(added, func(d *definition) bool {
-		isBuiltIn := builtIn[d.name] || quoted["."+d.name] && !builtIn["Agreement"]
-		if isBuiltIn {
+		if builtIn[d.name] {
 			specified = append(specified, d)
 			signs -= 1 + strings.Count(joined(d.body), " == ")
 		}
-		return isBuiltIn
+		return builtIn[d.name]
 	})
 	if signs != 0 { // The count also notices an added definition that is missing from added.
 		s.Root = filepath.Join(s.Dir, "Invariants.tla")
@@ -201,7 +211,7 @@ func Find(dir, path string) (s Set, err error) {
 		s.Root = s.Module
 	}
 	s.Warnings = typos(added, known)
-	s.classify(all, added, usesInModels(dir))
+	s.classify(all, added, usesInModels(dir), messageTypes(specified))
 	if path != "" && s.Properties == nil && s.Skipped == nil {
 		return s, fmt.Errorf("%s defines no property: write a formula without parameters, as in Name == TRUE", path)
 	}
@@ -262,7 +272,7 @@ func users(all scope, added []*definition, parts map[string]bool) map[string]str
 }
 
 // classify sorts the added definitions into properties and skipped ones.
-func (s *Set) classify(all scope, added []*definition, inModels map[string]string) {
+func (s *Set) classify(all scope, added []*definition, inModels map[string]string, types map[string]bool) {
 	parts := map[string]bool{}
 	for _, d := range added {
 		parts[d.name] = !d.helper
@@ -290,11 +300,14 @@ func (s *Set) classify(all scope, added []*definition, inModels map[string]strin
 			skipped.Reason = inModels[d.name]
 		default:
 			hasVerdict[d.name] = true // An unsupported form prevents a pass.
-			if p, ok := all.property(d); ok {
+			p, ok := all.property(d)
+			if !ok {
+				skipped.Reason = unsupportedForm
+			} else if skipped.Reason = p.unreliable(added, types); skipped.Reason == "" {
 				s.Properties = append(s.Properties, p)
 				continue
 			}
-			skipped.Reason, skipped.Unsupported = unsupportedForm, true
+			skipped.Unsupported, skipped.Unreliable = true, ok
 		}
 		s.Skipped = append(s.Skipped, skipped)
 	}

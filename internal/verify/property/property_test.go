@@ -77,10 +77,11 @@ func TestWhatCountsAsAProperty(t *testing.T) {
 	}
 }
 
-func TestEarlierSpecificationHasNoAddedProperties(t *testing.T) {
+func TestTraceWithCopiedInvariantsIsRefused(t *testing.T) {
 	dir := specWith(t, "")
 	writeModule(t, dir, "Trace", "EXTENDS Invariants\nBroken == CASE Decided # {} -> \"Agreement\"")
-	assert.Empty(t, Unevaluated(dir))
+	_, err := Find(dir, "")
+	assert.ErrorContains(t, err, "copy the directory spec again")
 }
 
 func TestHistory(t *testing.T) {

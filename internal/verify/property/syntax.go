@@ -19,6 +19,7 @@ type definition struct {
 	name     string
 	text     string
 	place    string   // the file and the line
+	tokens   []string // all tokens, from the name on
 	body     []string // the tokens after ==
 	helper   bool     // the definition has parameters, or is hidden
 	hidden   string   // why other modules cannot name a definition without parameters, or ""
@@ -67,7 +68,7 @@ func (s scope) read(dir string, m tlamodule.Module, files map[string]file) (list
 		if u.Name == "" {
 			continue
 		}
-		d := &definition{name: u.Name, body: tokens[len(tokens)-len(u.Body):]}
+		d := &definition{name: u.Name, tokens: tokens, body: tokens[len(tokens)-len(u.Body):]}
 		d.helper = u.Parameters || u.Local || u.Nested
 		d.place = fmt.Sprintf("%s:%d", f.path, u.Tokens[0].Line)
 		d.text = text[u.Tokens[0].Offset:u.Tokens[len(tokens)-1].End()]

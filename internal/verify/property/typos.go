@@ -1,7 +1,7 @@
 package property
 
-// This file warns about misspelled strings. A rule about the messages of the type "Acept" holds,
-// and tests nothing.
+// This file warns about misspelled strings. Only a string that is compared with the type of a
+// message is certainly a mistake; see unreliable.go.
 
 import (
 	"fmt"

@@ -1,4 +1,4 @@
-------------------------------- MODULE Stream -------------------------------
+---------------------------- MODULE Added_Stream ----------------------------
 (***************************************************************************)
 (* The constants and the first state of a run that Evaluator.java follows. *)
 (* These definitions stand for those that checker/tracetlc generates for   *)

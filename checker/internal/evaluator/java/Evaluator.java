@@ -17,8 +17,11 @@ public final class Evaluator {
     /** At the beginning of a run, a formula has the allowance of this many events in advance. */
     private static final long ADVANCE = 200;
 
+    private static Watchdog watchdog;
+
     // One formula's part of the request.
     private final ExprNode formula;
+    private final Watchdog.Account account;
     private final boolean isStep, explain;
     private final int from, to, allowance, maxCost;
 
@@ -35,8 +38,9 @@ public final class Evaluator {
     private int changedAt;
     private long lastChange;
 
-    private Evaluator(ExprNode formula, DataInputStream in) throws IOException {
+    private Evaluator(int number, ExprNode formula, DataInputStream in) throws IOException {
         this.formula = formula;
+        account = new Watchdog.Account(number);
         isStep = in.readInt() == 1;
         explain = in.readInt() == 1;
         from = in.readInt();
@@ -51,13 +55,15 @@ public final class Evaluator {
         System.setOut(System.err); // A formula may call Print.
         util.ToolIO.out = System.err;
         Interpreter tlc = new Interpreter(args[0]);
+        watchdog = new Watchdog(tlc, out);
+        watchdog.start();
         Decoder decoder = new Decoder(args[1], List.of(args).subList(2, args.length));
         OperatingSystemMXBean system = ManagementFactory.getPlatformMXBean(OperatingSystemMXBean.class);
         DataInputStream in = new DataInputStream(System.in);
         while (in.read() >= 0) {
             List<Evaluator> all = new ArrayList<>();
             for (ExprNode formula : tlc.getActionConstraints()) {
-                all.add(new Evaluator(formula, in));
+                all.add(new Evaluator(all.size(), formula, in));
             }
             decoder.begin(in.readNBytes(in.readInt()), tlc);
             List<Evaluator> open = new ArrayList<>(all);
@@ -108,6 +114,7 @@ public final class Evaluator {
 
     /** Reports whether the formula is TRUE. If it fails instead, the replay describes the error. */
     private boolean holds(TLCState before, TLCState after, Interpreter tlc) {
+        watchdog.begin(maxCost == 0 ? null : account);
         try {
             return ((BoolValue) tlc.evaluate(formula, before, after, maxCost)).val;
         } catch (RuntimeException | StackOverflowError e) {
@@ -115,6 +122,7 @@ public final class Evaluator {
             failed = !abandoned;
             return false;
         } finally {
+            watchdog.end();
             read = tlc.read;
             cost += tlc.cost;
         }

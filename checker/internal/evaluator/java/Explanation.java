@@ -2,7 +2,6 @@ package tlc2.tool.impl;
 
 import java.util.*;
 import java.util.function.*;
-import java.util.regex.*;
 import java.util.stream.Collectors;
 import tla2sany.semantic.*;
 import tlc2.tool.*;
@@ -24,9 +23,6 @@ final class Explanation implements ToolGlobals {
     /** The values that are worth a line. Others are Booleans, or lazy and perhaps infinite. */
     private static final List<Class<?>> SHOWN = List.of(IntValue.class, StringValue.class, SetEnumValue.class,
             IntervalValue.class, RecordValue.class, TupleValue.class, FcnRcdValue.class);
-
-    /** Matches a string, or a name that is not the field of a record. */
-    private static final Pattern NAME = Pattern.compile("\"[^\"]*\"|(?<![.\\w])\\w++(?!\\s*\\|->)");
 
     /** A helper or a part of a variable, such as acceptor[1].first, with its value in any state. */
     private static final class Read {
@@ -150,7 +146,7 @@ final class Explanation implements ToolGlobals {
         return ((Enumerable) ((Reducible) set).diff(other)).elements().all();
     }
 
-    private static String text(Value value) {
+    static String text(Value value) {
         String text = value == null ? "undefined" : value.toString();
         boolean isCollection = value instanceof Reducible || value instanceof TupleValue
                 || value instanceof FcnRcdValue;
@@ -220,7 +216,7 @@ final class Explanation implements ToolGlobals {
         } else if (operator.getKind() == ASTConstants.VariableDeclKind && frame.last == null) {
             frame.self = new Read(operator.getName().toString(), "", state -> (Value) state.lookup(operator.getName()));
         } else if (isHelper(e, frame)) {
-            String arguments = Arrays.stream(e.getArgs()).map(a -> source(a, frame.context))
+            String arguments = Arrays.stream(e.getArgs()).map(a -> Label.of(a, frame.context))
                     .collect(Collectors.joining(", "));
             if (!arguments.contains("'")) { // With a primed argument, the helper has no value in one state.
                 frame.self = new Read(operator.getName() + (arguments.isEmpty() ? "" : "(" + arguments + ")"), "",
@@ -240,31 +236,5 @@ final class Explanation implements ToolGlobals {
         boolean isPartOfVariable = body != null && !body.selectors.isEmpty();
         return e.getLevel() == LevelConstants.VariableLevel && !isPartOfVariable
                 && SHOWN.stream().anyMatch(type -> type.isInstance(frame.value));
-    }
-
-    /** Returns the source of e with its bound names replaced, so that Now(1) and Now(2) differ. */
-    private static String source(SemanticNode e, Context context) {
-        Map<String, String> meanings = new HashMap<>();
-        addMeanings(e, context, meanings);
-        return NAME.matcher(e.getTreeNode().getHumanReadableImage())
-                .replaceAll(name -> Matcher.quoteReplacement(meanings.getOrDefault(name.group(), name.group())));
-    }
-
-    /** Notes what each bound variable, parameter and LET in e stands for. */
-    private static void addMeanings(SemanticNode e, Context context, Map<String, String> meanings) {
-        if (e instanceof OpApplNode && !(((OpApplNode) e).getOperator() instanceof OpDeclNode)) {
-            SymbolNode symbol = ((OpApplNode) e).getOperator();
-            Object bound = context.lookup(symbol);
-            if (bound instanceof LazyValue) {
-                String source = source(((LazyValue) bound).expr, ((LazyValue) bound).con);
-                boolean isOperand = source.matches("[\\w.\\[\\]\"']+");
-                meanings.put(symbol.getName().toString(), isOperand ? source : "(" + source + ")");
-            } else if (bound instanceof Value && symbol.getArity() == 0) {
-                meanings.put(symbol.getName().toString(), text((Value) bound));
-            }
-        }
-        if (e != null && e.getChildren() != null) {
-            Arrays.stream(e.getChildren()).forEach(child -> addMeanings(child, context, meanings));
-        }
     }
 }
