@@ -68,14 +68,6 @@ func (s *modelState) only(key string) state {
 	return s
 }
 
-// headerWords returns the number of words in a snapshot before its first entry.
-func (s *modelState) headerWords() int {
-	if _, ok := s.current.(*sequential.Bank); ok {
-		return 3
-	}
-	return 2
-}
-
 // entriesOf returns a snapshot without its header, which has the format, and a bank's teller and
 // serials.
 func entriesOf(s state) string {

@@ -30,11 +30,11 @@ func withLabels(m porcupine.Model, operations []Operation, namesNodes bool) porc
 	return m
 }
 
-// describeInput returns an input as the page shows it beside other operations. A deposit's signature
-// is left out.
+// describeInput returns an input as the page shows it beside other operations. A deposit's serial
+// and signature are left out.
 func describeInput(input string, others []Operation) string {
 	if op, _ := sequential.ParseBank(input); op.Verb == "deposit" {
-		return strings.TrimSuffix(input, " "+op.Signature)
+		return strings.TrimSuffix(input, " "+op.Serial+op.Signature)
 	}
 	return abbreviateAmong(input, others)
 }

@@ -3,6 +3,7 @@ package linear
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -197,8 +198,11 @@ func formatState(s state) string {
 	if s, ok := s.(*store); ok && s.layout == byKey && len(s.written) == 1 {
 		return s.written[0].value.String()
 	}
-	return cmp.Or(s.Snapshot(), "(empty)")
+	return cmp.Or(manySerials.ReplaceAllString(s.Snapshot(), "$1 … $2"), "(empty)")
 }
+
+// manySerials matches three or more serials of a bank. Thousands of them would bury its balances.
+var manySerials = regexp.MustCompile(`^(bank 2 \S+ #\S+)(?: #\S+)+ (#\S+)`)
 
 // explain identifies the first invalid response, and a minimal subhistory that proves it invalid.
 func (r *Report) explain(p *parsed, initial state, o *outcome, options Options) {

@@ -21,3 +21,11 @@ func TestSerialsTieDepositsTogether(t *testing.T) {
 		require.Equal(t, want, verdict, output)
 	}
 }
+
+func TestReportAbbreviatesSerials(t *testing.T) {
+	head := initialSnapshot("bank", 0)
+	s, err := restoreBank(fmt.Sprintf("%s #%024x #%024x #%024x #%024x a=1", head, 1, 2, 3, 4))
+	require.NoError(t, err)
+	require.Equal(t, fmt.Sprintf("%s #%024x … #%024x a=1", head, 1, 4), formatState(s))
+	require.Equal(t, "a=1", describeState(s))
+}

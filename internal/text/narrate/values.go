@@ -15,8 +15,8 @@ func TypeOf(m paxos.Message) string { return strings.TrimPrefix(fmt.Sprintf("%T"
 // maxLabel is the number of characters of a client's text that a page shows.
 const maxLabel = 100
 
-// signature matches the signature of a deposit, which would bury its amount.
-var signature = regexp.MustCompile(` [\w-]{86}$`)
+// signature matches the serial and the signature of a deposit, which would bury its amount.
+var signature = regexp.MustCompile(` ([0-9a-f]{24})?[\w-]{86}$`)
 
 // Shorten returns a client's text as a page shows it.
 func Shorten(text string) string {

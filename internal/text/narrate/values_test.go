@@ -29,5 +29,6 @@ func TestDifferentValuesReadDifferently(t *testing.T) {
 		}
 	}
 	assert.Equal(t, "“deposit alice 50”", Plain(all[0].String()))
+	assert.Equal(t, "deposit alice 50", Shorten("deposit alice 50 "+strings.Repeat("0", 24)+strings.Repeat("s", 86)))
 	assert.Equal(t, "deposit alice 50", Rivals{all[0], all[4]}.Label(all[0]))
 }
