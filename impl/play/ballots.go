@@ -2,6 +2,7 @@ package play
 
 import (
 	"cmp"
+	"slices"
 
 	"multipaxos/impl/paxos"
 	"multipaxos/internal/verify/ballots"
@@ -40,9 +41,38 @@ func (w *World) Rounds(slot paxos.Slot) (rounds []Round) {
 	return rounds
 }
 
+// A chosenLog has the values that a majority has voted for in one ballot.
+type chosenLog struct {
+	eventLog
+	has    map[string]bool
+	unread []paxos.Slot // the slots that may have new votes
+}
+
+// chosenValues returns the log of chosen values, brought up to date.
+func (w *World) chosenValues() *eventLog {
+	l := &w.chosen
+	if l.has == nil {
+		l.has = map[string]bool{}
+	}
+	slices.Sort(l.unread)
+	for _, slot := range slices.Compact(l.unread) {
+		for _, r := range w.ballots.Rounds(slot) {
+			if text := describeChosen(slot, r.Ballot, r.Value); r.Chosen && !l.has[text] {
+				l.has[text] = true
+				l.add(text)
+			}
+		}
+	}
+	l.unread = nil
+	return &l.eventLog
+}
+
 // recordBallots notes the promises, proposals and votes of a step. received is nil unless a message
 // caused the step. The error says that the step announces a second value for a slot.
 func (w *World) recordBallots(m *Member, received paxos.Message, sent []paxos.Envelope) (err error) {
+	if accept, ok := received.(paxos.Accept); ok {
+		w.chosen.unread = append(w.chosen.unread, accept.Slot)
+	}
 	for _, b := range w.ballots.Add(ballots.Step{
 		Node: m.Address, Disk: m.Disk.Disk, Acceptor: m.Node.Acceptor, Leader: m.Node.Leader, Received: received, Sent: sent,
 	}) {

@@ -42,10 +42,11 @@ func (w *World) doExpect(words []string) error {
 		if err := m.expectNone(words[2:]); err != nil {
 			return err
 		}
-		return w.checkRoleOrTimer(m, words[2:])
+		v, p := m.vocabulary(), newPattern(words[2:])
+		return cmp.Or(w.checkPattern(v, p), w.checkDenial(v, p))
 	}
 	if err := m.expectSome(words[1:]); err != nil {
-		return cmp.Or(w.checkRoleOrTimer(m, words[1:]), err)
+		return cmp.Or(w.checkPattern(m.vocabulary(), newPattern(words[1:])), err)
 	}
 	return nil
 }
@@ -57,39 +58,37 @@ var eventKeywords = []string{"answer", "chosen", "sent"}
 // none could ever have them, that is an error.
 func (w *World) findEvent(keyword string, words []string) (found string, err error) {
 	p := newPattern(words)
-	var v vocabulary
-	var texts []string
 	switch keyword {
 	case "answer":
-		v, texts = vocabulary{noun: "response", forms: responseForms()}, w.answers
+		if i := w.answers.find(p); i >= 0 {
+			return w.answers.texts[i], nil
+		}
 	case "chosen":
-		v, texts = vocabulary{noun: "chosen value", forms: chosenForms()}, w.chosenValues()
+		if i := w.chosenValues().find(p); i >= 0 {
+			return w.chosen.texts[i], nil
+		}
 	case "sent":
 		if err := refuseLoneNode(p); err != nil { // even if it matches: its author means a sender or a receiver
 			return "", err
 		}
-		for _, e := range w.sent {
-			if !p.beginsWithOtherLink(e) && p.matches(messageWords(e)) {
-				return e.String(), nil
-			}
+		for _, e := range w.sent[len(w.sentLog.texts):] {
+			w.sentLog.add(messageWords(e))
 		}
-		v = messageVocabulary()
+		if i := w.sentLog.find(p); i >= 0 {
+			return w.sent[i].String(), nil
+		}
 	}
-	if i := slices.IndexFunc(texts, p.matches); i >= 0 {
-		return texts[i], nil
-	}
-	return "", cmp.Or(refuseLoneNode(p), w.checkPattern(v, p))
+	return "", cmp.Or(refuseLoneNode(p), w.checkPattern(eventVocabulary(keyword), p))
 }
 
-func (w *World) chosenValues() (chosen []string) {
-	for _, slot := range w.ballots.Slots() {
-		for _, r := range w.ballots.Rounds(slot) {
-			if r.Chosen {
-				chosen = append(chosen, describeChosen(slot, r.Ballot, r.Value))
-			}
-		}
+func eventVocabulary(keyword string) vocabulary {
+	switch keyword {
+	case "answer":
+		return vocabulary{noun: "response", forms: responseForms(), hasOutputs: true}
+	case "chosen":
+		return vocabulary{noun: "chosen value", forms: chosenForms()}
 	}
-	return chosen
+	return messageVocabulary()
 }
 
 func (w *World) expectEvent(keyword string, words []string) error {
@@ -101,14 +100,16 @@ func (w *World) expectEvent(keyword string, words []string) error {
 	case keyword == "sent":
 		return failf("no such message has been sent")
 	}
-	return expectationError{text: fmt.Sprintf("no such response; the responses are %v", w.answers),
+	return expectationError{text: fmt.Sprintf("no such response; the responses are %v", w.answers.texts),
 		expected: "the client gets " + strings.Join(words, " "), found: w.describeResponses(newPattern(words)[0])}
 }
 
 func (w *World) expectNoEvent(keyword string, words []string) error {
 	switch found, err := w.findEvent(keyword, words); {
-	case err != nil || found == "":
+	case err != nil:
 		return err
+	case found == "":
+		return w.checkDenial(eventVocabulary(keyword), newPattern(words))
 	case keyword == "chosen":
 		return failf("a majority has voted for %s", found)
 	case keyword == "sent":
@@ -123,19 +124,19 @@ func (w *World) expectNoMessage(words []string) error {
 	if err := refuseLoneNode(p); err != nil {
 		return err
 	}
-	if i := slices.IndexFunc(w.Flight, p.matchesMessage); i >= 0 {
+	if i := slices.IndexFunc(w.Flight, newSelector(p).selects); i >= 0 {
 		return expectationError{text: fmt.Sprintf("unexpected message in flight: %v", w.Flight[i]),
 			expected: "no " + strings.Join(words, " ") + " is sent", found: fmt.Sprint(w.Flight[i], " is sent")}
 	}
 	v := messageVocabulary()
 	v.keywords = eventKeywords
-	return w.checkPattern(v, p)
+	return cmp.Or(w.checkPattern(v, p), w.checkDenial(v, p))
 }
 
-// checkRoleOrTimer returns an error if no role and no timer of m can have all words.
-func (w *World) checkRoleOrTimer(m *Member, words []string) error {
-	v := vocabulary{noun: "role or timer", forms: slices.Concat(roleForms(), m.timerForms()), keywords: []string{"no"}}
-	return w.checkPattern(v, newPattern(words))
+// vocabulary has the words of the roles and timers of m.
+func (m *Member) vocabulary() vocabulary {
+	forms := slices.Concat(roleForms(), m.timerForms())
+	return vocabulary{noun: "role or timer", forms: forms, keywords: []string{"no"}}
 }
 
 // expectTimer checks the time of a pending timer. Scenarios have no clock, so no step shows it.
@@ -162,7 +163,7 @@ func (w *World) expectTimer(words []string) error {
 
 // describeResponses says which responses there are to a request, such as c1#1.
 func (w *World) describeResponses(request string) string {
-	got := slices.DeleteFunc(slices.Clone(w.answers), func(a string) bool { return !hasTerm(a, request) })
+	got := slices.DeleteFunc(slices.Clone(w.answers.texts), func(a string) bool { return !hasTerm(a, request) })
 	if len(got) == 0 {
 		return "the client gets no response"
 	}

@@ -135,7 +135,7 @@ func TestListsInFlightAreSearchedOnlyWithAType(t *testing.T) {
 	assert.ErrorContains(t, worldAfter(t, promised).Command(`duplicate "add x 5" nth=3`), "no message matches")
 }
 
-func TestTrueLinesOfRelease15Hold(t *testing.T) {
+func TestUnusualTrueLinesHold(t *testing.T) {
 	assert.NoError(t, new(World).Command("cluster 3 founders=4"))
 	w := worldAfter(t, `invoke N2 c1#1 "add x 5"; settle; remove N1 N3; settle`)
 	assert.NoError(t, w.Command(`expect chosen slot=2 N3`))
@@ -144,4 +144,28 @@ func TestTrueLinesOfRelease15Hold(t *testing.T) {
 	w = worldAfter(t, `invoke N2 c1#1 "add x 5"; deliver Propose; deliver Accept`)
 	assert.NoError(t, w.Command(`expect N2 Acceptor accepted={1:(1,N1) "add x 5"}`))
 	assert.Error(t, w.Command(`expect N2 no Acceptor accepted={1:(1,N1) "add x 5"}`))
+}
+
+func TestListMatchesInAnyOrder(t *testing.T) {
+	w := worldAfter(t, halfway)
+	for _, list := range []string{"Replica voters=[N3 N1 N2]", "Leader commanded=[3 2]"} {
+		assert.NoError(t, w.Command("expect N1 "+list))
+		assert.ErrorContains(t, w.Command("expect N1 no "+list), "unexpected role")
+	}
+	assert.NoError(t, w.Command("expect N1 no Replica voters=[N3 N1]"))
+	assert.Equal(t, "voters=[N2 N3(until 9) N3(from 10) N10]", sortList("voters=[N10 N3(from 10) N3(until 9) N2]"))
+}
+
+// A transcribed run has thousands of moves and of messages in flight. Formatting a message allocates.
+func TestMoveFormatsOnlyTheMessagesThatItMaySelect(t *testing.T) {
+	w := worldAfter(t, `invoke N1 c1#1 "add x 1"; deliver Propose; 500 times duplicate N1->N2 Accept nth=1;`+
+		"fire N1 Heartbeat")
+	for _, words := range []string{"N1->N2 Accept nth=1", "N1->N2 Active", "N1->N3 Accept"} {
+		allocations := testing.AllocsPerRun(1, func() {
+			indices, err := w.selectMessages(strings.Fields(words))
+			require.NoError(t, err)
+			require.Len(t, indices, 1)
+		})
+		assert.Less(t, allocations, 200.0, words)
+	}
 }

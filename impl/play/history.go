@@ -62,6 +62,13 @@ func (c *Call) applyTo(m paxos.Machine) (output string) {
 	return m.Apply(c.Input)
 }
 
+// An Execution is what the first node to execute a slot has done in it.
+type Execution struct {
+	Slot paxos.Slot
+	Call *Call         // Call is nil unless the slot has changed the state machine.
+	Time time.Duration // Time is that of the step's event.
+}
+
 type history struct {
 	calls     []*Call
 	byRequest map[trace.Request]*Call
@@ -69,7 +76,8 @@ type history struct {
 
 	witness  paxos.Machine
 	sessions paxos.Sessions // the witness skips the commands that the nodes skip
-	departed bool           // some response was not the witness's
+	log      []Execution
+	departed bool // some response was not the witness's
 
 	failed  bool   // a history that is not linearizable stays so
 	unknown string // why there is no verdict, if so
@@ -78,6 +86,14 @@ type history struct {
 // Calls returns the calls in the order in which they began. If their linearizability cannot be
 // judged, unknown says why.
 func (w *World) Calls() (calls []*Call, unknown string) { return w.calls, w.unknown }
+
+// Log returns the executed slots, if their order explains every response, and else nil.
+func (w *World) Log() []Execution {
+	if w.departed || w.unknown != "" || len(w.log) != int(w.reached)-1 {
+		return nil
+	}
+	return w.log
+}
 
 // beginCall notes a call, or a retry, for which a client waits at m.
 func (w *World) beginCall(m *Member, request trace.Request, input string) *Call {
@@ -109,10 +125,12 @@ func (w *World) noteCall(m *Member, request trace.Request, input string) *Call {
 
 // witnessDecision executes the decision of a slot that no node had executed before.
 func (w *World) witnessDecision(slot paxos.Slot, p paxos.Proposal) {
+	w.log = append(w.log, Execution{Slot: slot, Time: w.now() - time.Millisecond}) // the step is already recorded
 	c := w.byRequest[trace.Request{Client: p.ClientID, Seq: p.Seq}]
 	if c == nil || c.IsRead() || c.witnessed != nil || w.sessions.Executed(p.ClientID, p.Seq) {
 		return
 	}
+	w.log[len(w.log)-1].Call = c
 	w.sessions.Put(paxos.Session{ClientID: p.ClientID, Seq: p.Seq, Slot: slot})
 	w.sessions.Keep(cmp.Or(w.config.Sessions, paxos.DefaultSessions))
 

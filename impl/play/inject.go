@@ -44,6 +44,9 @@ func (w *World) doInject(words []string) error {
 	return err
 }
 
+// HasInjected reports whether a node has received a message that no node has sent.
+func (w *World) HasInjected() bool { return w.injectedNodes != nil }
+
 // nextToExecute returns the first slot that m has not executed, or 0 if m has no state.
 func (m *Member) nextToExecute() paxos.Slot {
 	if m.Node == nil || m.Node.Replica == nil {

@@ -2,11 +2,14 @@ package play
 
 import (
 	"fmt"
+	"reflect"
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	"multipaxos/impl/paxos"
+	"multipaxos/impl/trace"
 )
 
 // This file splits a line into words, and finds them in the text of a message, a role or a response.
@@ -46,7 +49,7 @@ func newPattern(words []string) (p pattern) {
 		if len(words) > 1 && wordPair.MatchString(words[0]+" "+words[1]) {
 			n = 2
 		}
-		p, words = append(p, strings.Join(words[:n], " ")), words[n:]
+		p, words = append(p, sortList(strings.Join(words[:n], " "))), words[n:]
 	}
 	return p
 }
@@ -124,30 +127,44 @@ func (b boundary) find(text, term string) bool {
 // hasAll reports whether the text has all words.
 func hasAll(text string, words []string) bool { return newPattern(words).matches(text) }
 
-// isLink reports whether a word has the form N1->N2.
-func isLink(word string) bool { return strings.HasPrefix(word, "N") && strings.Contains(word, "->N") }
-
 // Matches reports whether the words select e, as in "deliver". The star of *->N3 stands for any node.
 func Matches(e paxos.Envelope, words []string) bool {
-	return newPattern(splitWords(strings.Join(words, " "))).matchesMessage(e)
+	return newSelector(newPattern(splitWords(strings.Join(words, " ")))).selects(e)
 }
 
-// matchesMessage reports whether p selects a message in flight. It looks into lists only if p names
-// the message's type, so that drop "add x 5" spares a Promise that reports a vote for that command.
-func (p pattern) matchesMessage(e paxos.Envelope) bool {
-	if p.beginsWithOtherLink(e) {
+// A selector is a pattern for messages in flight. Its link and type rule out most messages without
+// formatting them, which is slow.
+type selector struct {
+	pattern
+	from, to paxos.Address // 0 unless the pattern has a link such as N1->N2
+	kind     reflect.Type  // nil unless the pattern names a type
+}
+
+var messagesByName = sync.OnceValue(trace.Messages)
+
+func newSelector(p pattern) selector {
+	s := selector{pattern: p}
+	for _, term := range p {
+		if m, ok := messagesByName()[term]; ok {
+			s.kind = reflect.TypeOf(m)
+		} else if from, to, ok := strings.Cut(term, "->"); ok {
+			// The address stays 0 for a star, or any other text.
+			_, _ = s.from.UnmarshalText([]byte(from)), s.to.UnmarshalText([]byte(to))
+		}
+	}
+	return s
+}
+
+// selects reports whether e has all terms. It looks into lists only if the pattern names the message's
+// type, so that drop "add x 5" spares a Promise that reports a vote for that command.
+func (s selector) selects(e paxos.Envelope) bool {
+	switch {
+	case s.from != 0 && s.from != e.From, s.to != 0 && s.to != e.To:
 		return false
+	case s.kind == nil:
+		return s.matchesWithin(wordBoundary, messageWords(e))
 	}
-	text := messageWords(e)
-	if words := strings.SplitN(text, " ", 3); slices.Contains(p, words[1]) { // the type follows the link
-		return p.matches(text)
-	}
-	return p.matchesWithin(wordBoundary, text)
-}
-
-// beginsWithOtherLink rules out most messages without formatting them, which is slow.
-func (p pattern) beginsWithOtherLink(e paxos.Envelope) bool {
-	return len(p) > 0 && isLink(p[0]) && p[0] != e.From.String()+"->"+e.To.String()
+	return s.kind == reflect.TypeOf(e.Message) && s.matches(messageWords(e))
 }
 
 // messageWords returns the text of e, with the other words that select it.

@@ -82,9 +82,11 @@ func (w *World) receive(e paxos.Envelope, cause trace.Cause) error {
 
 // duplicate adds a copy of the message at index i.
 func (w *World) duplicate(i int) {
+	if w.reportsMoves() {
+		w.move("duplicate %s", w.selectMessageAt(i))
+	}
 	var id uint64
 	if w.observer != nil {
-		w.move("duplicate %s", w.selectMessageAt(i))
 		id = w.ids[i]
 	}
 	w.launch(w.Flight[i], id)
@@ -107,12 +109,16 @@ func (w *World) settle(among []paxos.Address) error {
 	}
 }
 
-// matchingMessages returns the indices of the messages in flight that have all words.
-func (w *World) matchingMessages(words []string) (indices []int) {
-	p := newPattern(words)
+// matchingMessages returns the indices of the messages in flight that have all words. It stops after
+// limit of them, unless that is 0.
+func (w *World) matchingMessages(words []string, limit int) (indices []int) {
+	s := newSelector(newPattern(words))
 	for i, e := range w.Flight {
-		if p.matchesMessage(e) {
-			indices = append(indices, i)
+		if !s.selects(e) {
+			continue
+		}
+		if indices = append(indices, i); len(indices) == limit {
+			break
 		}
 	}
 	return indices
@@ -125,7 +131,7 @@ func (w *World) selectMessages(words []string) ([]int, error) {
 	if err != nil {
 		return nil, err
 	}
-	if indices := selectNth(w.matchingMessages(words), nth); len(indices) > 0 {
+	if indices := selectNth(w.matchingMessages(words, nth), nth); len(indices) > 0 {
 		return indices, nil
 	}
 	p := newPattern(words)

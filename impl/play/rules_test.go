@@ -72,7 +72,7 @@ func TestHistoryVerdicts(t *testing.T) {
 	assert.NoError(t, w.endCall(first))
 	assert.NoError(t, w.endCall(oldRead))
 
-	_, unknown := worldAfter(t, call+`; invoke N2 c1#1 "add x 2"; settle`).Calls()
+	_, unknown := worldAfter(t, call+`; inject N2->N1 Propose slot=2 c1#1@N2 "add x 2"; settle`).Calls()
 	assert.Contains(t, unknown, "one sequence number")
 
 	w = worldAfter(t, `invoke N1 c1#1 "add x 2"`)

@@ -48,7 +48,7 @@ func Verbs() []Verb {
 		{"expect", `expect answer c1#1 slot=2 "x=5"`,
 			`fail unless a client has got a response with these words; the run's first read is "read 1"`,
 			2, more, (*World).doExpect},
-		{"expect", "expect no answer c2#1", "fail if a client has got such a response", 2, more, (*World).doExpect},
+		{"expect", "expect no answer c1#1 slot=3", "fail if a client has got such a response", 2, more, (*World).doExpect},
 		{"expect", `expect chosen slot=2 "add x 5"`, "fail unless a majority has voted for this in one ballot",
 			2, more, (*World).doExpect},
 		{"expect", "expect no chosen slot=3", "fail if a majority has voted for this in one ballot",

@@ -1,6 +1,7 @@
 package play
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
@@ -21,6 +22,8 @@ type vocabulary struct {
 	noun     string // what the things are, such as "message"
 	forms    []form
 	keywords []string // other words that the command takes in this place, for suggestions
+
+	hasOutputs bool // its quoted texts are outputs, and not commands
 }
 
 func messageVocabulary() vocabulary { return vocabulary{noun: "message", forms: messageForms()} }
@@ -39,7 +42,7 @@ func (w *World) checkPattern(v vocabulary, p pattern) error {
 	forms := v.forms
 	earlier := map[string]string{} // by shape
 	for _, term := range p {
-		if err := w.checkNodes(term); err != nil {
+		if err := cmp.Or(w.checkNodes(term), checkList(term)); err != nil {
 			return err
 		}
 		shape := shapeOf(term)

@@ -147,8 +147,8 @@ func TestRealWordsAreKnown(t *testing.T) {
 		for _, e := range w.sent {
 			check(messageForms, messageWords(e))
 		}
-		check(responseForms, w.answers...)
-		check(chosenForms, w.chosenValues()...)
+		check(responseForms, w.answers.texts...)
+		check(chosenForms, w.chosenValues().texts...)
 	}
 	assert.Greater(t, len(seen), 100)
 }

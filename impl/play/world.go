@@ -19,22 +19,26 @@ type World struct {
 	Members []*Member        // Members are in the order of their IDs, from N1.
 	Flight  []paxos.Envelope // Flight holds the messages in flight, in the order in which they were sent.
 
-	config   paxos.Config
-	release  int                           // the option of that name, or 0
-	sent     []paxos.Envelope              // all messages so far
-	states   map[paxos.Slot]string         // the first state machine seen before each slot
-	promises map[paxos.DiskID]paxos.Ballot // the promise of each disk after its last step
-	answers  []string                      // responses so far, such as `c1#1 slot=2 "x=1"`
-	printed  *strings.Builder              // output of the current block; nil between blocks
-	unsafe   error                         // the first violation that has not interrupted the current command
-	quiet    bool
-	started  bool // some node has run
-	steps    int
-	reads    uint64       // the number of the last read
-	reached  paxos.Slot   // some node has executed all slots below this one
-	watch    stall.Watch  // how long a step may take
-	cuts     []trace.Link // the links that are cut, each from its lower node
-	ballots  ballots.Record
+	config    paxos.Config
+	release   int                           // the option of that name, or 0
+	machine   string                        // the name of the state machine
+	submitted *submitted                    // nil unless the World plays a whole scenario
+	sent      []paxos.Envelope              // all messages so far
+	sentLog   eventLog                      // their texts, up to the last expectation about them
+	states    map[paxos.Slot]string         // the first state machine seen before each slot
+	promises  map[paxos.DiskID]paxos.Ballot // the promise of each disk after its last step
+	answers   eventLog                      // responses so far, such as `c1#1 slot=2 "x=1"`
+	printed   *strings.Builder              // output of the current block; nil between blocks
+	unsafe    error                         // the first violation that has not interrupted the current command
+	quiet     bool
+	started   bool // some node has run
+	steps     int
+	reads     uint64       // the number of the last read
+	reached   paxos.Slot   // some node has executed all slots below this one
+	watch     stall.Watch  // how long a step may take
+	cuts      []trace.Link // the links that are cut, each from its lower node
+	ballots   ballots.Record
+	chosen    chosenLog
 
 	injectedNodes map[string]bool // the nodes that injected messages name, which the cluster may lack
 
@@ -194,7 +198,7 @@ func (w *World) respond(m *Member, answers []paxos.Answer) (err error) {
 			a.Seq = m.read.Request.Seq // a faulty node may have given the read another number
 		}
 		w.print("  answer %s", answer)
-		w.answers = append(w.answers, answer)
+		w.answers.add(answer)
 		if a.ClientID == 0 && a.Slot < m.reached {
 			err = w.violatef("FreshReads",
 				"%v reads the state before slot %d, though slot %d was executed before the read began",
@@ -308,15 +312,16 @@ func (w *World) bootstrap() error {
 			return err
 		}
 	}
-	for {
+	for last := -1; ; {
 		if err := w.settle(w.config.Members); err != nil {
 			return err
 		}
-		joining := slices.IndexFunc(w.initialMembers(), func(m *Member) bool {
-			return m.Address != 1 && m.Node.Replica == nil
-		})
+		joining := slices.IndexFunc(w.initialMembers(), w.mustAskToJoin)
 		if joining < 0 {
 			break
+		}
+		if joining != last {
+			last, w.steps = joining, 0 // the limit is for a node that never joins, not for a large cluster
 		}
 		if err := w.fire(w.Members[joining], []string{"Bootstrap"}); err != nil {
 			return err
@@ -328,6 +333,17 @@ func (w *World) bootstrap() error {
 		}
 	}
 	return nil
+}
+
+// mustAskToJoin reports whether a bootstrap waits for a Join of m. A node that the seed has counted
+// gains nothing by asking again: the seed needs the others for its majority.
+func (w *World) mustAskToJoin(m *Member) bool {
+	for _, r := range w.Members[0].Node.Roles() {
+		if seed, ok := r.(*paxos.Seed); ok && seed.Disks.DiskOf(m.Address) != 0 {
+			return false
+		}
+	}
+	return m.Address != 1 && m.Node.Replica == nil
 }
 
 // fire fires the pending timers of m that have all words.

@@ -9,7 +9,6 @@ package ballots
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 
 	"multipaxos/impl/paxos"
@@ -75,9 +74,6 @@ type Breach struct {
 	Slot        paxos.Slot
 	IsAnnounced bool // a Decision breaks the rule, and not a vote
 }
-
-// Slots returns the slots that have a proposal, in ascending order.
-func (c *Record) Slots() []paxos.Slot { return slices.Sorted(maps.Keys(c.rounds)) }
 
 // Decided returns the values that a majority has chosen for a slot in some ballot, or that a
 // Decision has announced. More than one violate Agreement.
