@@ -40,7 +40,7 @@ func TestPanicFailsTheFilesOfItsRun(t *testing.T) {
 		assert.Equal(t, 1, code, verb)
 		assert.Contains(t, stdout, "NoPanic: planted", verb)
 	}
-	assert.ErrorIs(t, reportBrokenRules([]tracetlc.Source{{Name: f.Trace}}), errViolated)
+	assert.ErrorIs(t, reportBrokenRules(t.Context(), []tracetlc.Source{{Name: f.Trace}}), errViolated)
 	v, err := page.Judge(f.Trace, "") // the page of a trace without verdict.json
 	require.NoError(t, err)
 	assert.Equal(t, "NoPanic is broken", v.Title)

@@ -101,7 +101,7 @@ func afterTimeout(c *cli.Command, grace time.Duration) (context.Context, context
 // softMemoryLimit keeps the largest history that the readers accept within 8 GiB.
 const softMemoryLimit = 7 << 30
 
-func verifyHistory(_ context.Context, c *cli.Command, path string) error {
+func verifyHistory(ctx context.Context, c *cli.Command, path string) error {
 	kind, err := requireKind(path, sniff.History, sniff.OtherHistory, sniff.HistoryFolder, sniff.Histories, sniff.Run,
 		sniff.Journals, sniff.FiledRun, sniff.UnknownFolder, sniff.Scenario)
 	if err != nil {
@@ -112,7 +112,7 @@ func verifyHistory(_ context.Context, c *cli.Command, path string) error {
 			return fmt.Errorf("history: --html %s would overwrite the scenario", path)
 		}
 		return checkLoaded(func(l *loader) error {
-			run, err := l.scenario(path)
+			run, err := l.scenario(ctx, path)
 			if err != nil {
 				return err
 			}

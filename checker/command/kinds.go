@@ -175,6 +175,9 @@ func verifierOf(kind sniff.Kind) verifier {
 		for _, flag := range historyFlags() {
 			names = append(names, flag.Names()...)
 		}
+		if kind == sniff.HistoryFolder {
+			return verifier{"history", verifyHistoryFolder, names}
+		}
 		return verifier{"history", func(ctx context.Context, c *cli.Command, path string) error {
 			return untilCanceled(ctx, c.Name, func() error { return verifyHistory(ctx, c, path) })
 		}, names}
@@ -228,8 +231,10 @@ func verifyRun(ctx context.Context, c *cli.Command, dir string) error {
 	)
 }
 
-// reportSavedFailure reports the failure in the verdict on a trace. Only the simulator sees some
-// failures, such as a stuck call. A verdict that is unreadable, or of another trace, says nothing.
+// reportSavedFailure reports the failure in the verdict on a trace, or on a history without one. Only the
+// simulator or the player sees some failures, such as a stuck call.
+//
+// A verdict that is unreadable, or of another file, says nothing.
 func reportSavedFailure(path, trace string) error {
 	v, err := page.ReadVerdict(path)
 	if err != nil || v.Outcome != page.Failed || !v.IsOf(trace) {

@@ -24,6 +24,7 @@ func TestCommandsAgreeWithPlayOnWhatAScenarioIs(t *testing.T) {
 		for _, verb := range []string{"verify", "trace", "ladder", "replay", "page"} {
 			code, _, stderr := check(t, verb, "mine.txt")
 			assert.Equal(t, want, code, "%s of %q", verb, beginning)
+			stderr, _, _ = strings.Cut(stderr, "mine.txt: passed: ")
 			assert.Equal(t, said, stderr, "%s of %q", verb, beginning)
 		}
 	}
@@ -49,9 +50,9 @@ func TestLoaderKeepsTheTraceOfEachSchedule(t *testing.T) {
 	putFile(t, "crash.txt", scheduleWith("40 kill 0 0\n"))
 	var l loader
 	defer l.removeFiles()
-	calm, err := l.trace("calm.txt")
+	calm, err := l.trace(t.Context(), "calm.txt")
 	require.NoError(t, err)
-	crash, err := l.trace("crash.txt")
+	crash, err := l.trace(t.Context(), "crash.txt")
 	require.NoError(t, err)
 	assert.NotContains(t, textOf(t, calm), `"action":"Crash"`)
 	assert.Contains(t, textOf(t, crash), `"action":"Crash"`)

@@ -17,6 +17,11 @@ import (
 
 var errNoSource = errors.New("mutants are built from source; run this in the project's root directory")
 
+// A player plays scenarios, with or without a mutant.
+type player func(playback.Request) (playback.Result, error)
+
+func playHere(q playback.Request) (playback.Result, error) { return playback.Play(q), nil }
+
 // mutantPlayer compiles a player of scenarios with a mutant, into dir.
 func mutantPlayer(ctx context.Context, b zoo.Bug, dir string) (player, error) {
 	if !isFile("go.mod") {
@@ -54,6 +59,7 @@ var mutantProgram mutantBuild
 type mutantBuild struct {
 	dir     string
 	program *zoo.Together
+	players map[string]player // each has one mutant, and compiles much faster than program
 }
 
 func (p *mutantBuild) remove() error {
@@ -73,6 +79,39 @@ func (p *mutantBuild) command(ctx context.Context, bug string, args ...string) (
 	return p.program.Command(ctx, bug, args...)
 }
 
+// player returns a player of scenarios with a mutant, or without one if bug is empty.
+func (p *mutantBuild) player(ctx context.Context, bug string) (player, error) {
+	if bug == "" {
+		return playHere, nil
+	}
+	if play := p.players[bug]; play != nil {
+		return play, nil
+	}
+	b, err := zoo.Find(bug)
+	if err != nil {
+		return nil, err
+	}
+	if err := p.createDir(); err != nil {
+		return nil, err
+	}
+	dir, err := os.MkdirTemp(p.dir, "player")
+	if err != nil {
+		return nil, err
+	}
+	if p.players == nil {
+		p.players = map[string]player{}
+	}
+	p.players[bug], err = mutantPlayer(ctx, b, dir)
+	return p.players[bug], err
+}
+
+func (p *mutantBuild) createDir() (err error) {
+	if p.dir == "" {
+		p.dir, err = os.MkdirTemp("", "planted")
+	}
+	return err
+}
+
 func (p *mutantBuild) build(ctx context.Context) (err error) {
 	if p.program != nil {
 		return nil
@@ -80,7 +119,7 @@ func (p *mutantBuild) build(ctx context.Context) (err error) {
 	if !isFile("go.mod") {
 		return errNoSource
 	}
-	if p.dir, err = os.MkdirTemp("", "planted"); err == nil {
+	if err = p.createDir(); err == nil {
 		fmt.Fprintln(os.Stderr, "compiling the program with the injected bug; the first time takes a minute or two")
 		err = progress.During("building the program with all mutants", func() (err error) {
 			p.program, err = zoo.BuildTogether(ctx, ".", p.dir, "./checker/cmd/check")

@@ -83,7 +83,7 @@ func writePage(ctx context.Context, c *cli.Command, run string) error {
 		return fmt.Errorf("page: -o %s would overwrite the input", c.String("o"))
 	}
 	if isScenario(run) {
-		played, err := playScenario(io.Discard, playHere, run, true)
+		played, err := playScenario(ctx, io.Discard, run, "")
 		if err != nil {
 			return err
 		}

@@ -30,7 +30,11 @@ func TestPlayPrintsScenario(t *testing.T) {
 		code, stdout, stderr := check(t, args...)
 		assert.Equal(t, 0, code, args)
 		assert.Equal(t, string(want), stdout, args)
-		assert.Empty(t, stderr, args)
+		if args[0] == "play" {
+			assert.Empty(t, stderr, args)
+		} else {
+			assert.Contains(t, stderr, "command.txt: passed: ")
+		}
 	}
 }
 
@@ -141,7 +145,8 @@ func TestUnjudgedResponsesAreReported(t *testing.T) {
 }
 
 // The history lacks the second command of c2#1, so it is no complete record of the calls.
-const reusedRequest = addition + "\ninvoke N2 c2#1 \"add zebra 1\"\ninvoke N3 c2#1 \"add zebra 7\""
+const reusedRequest = addition + "\ninvoke N2 c2#1 \"add zebra 1\"\n" +
+	`inject N3->N1 Propose slot=3 c2#1@N3 "add zebra 7"`
 
 func TestUnjudgedResponsesDoNotPass(t *testing.T) {
 	inScenario(t, reusedRequest)
@@ -152,16 +157,11 @@ func TestUnjudgedResponsesDoNotPass(t *testing.T) {
 	code, stdout, stderr := check(t, "history", "mine.txt")
 	assert.Equal(t, 2, code, stderr)
 	assert.Empty(t, stdout)
-}
 
-func TestTLCDoesNotMakeUnjudgedResponsesPass(t *testing.T) {
-	testenv.Need(t, testenv.CI)
-	testenv.NeedTLC(t)
-	inScenario(t, reusedRequest)
-	putSpec(t)
-	_, stdout, stderr := check(t, "verify", "--tlc", "mine.txt") // TLC's verdict decides the exit code
-	assert.Contains(t, stdout, "TLC", stderr)
-	assert.NotContains(t, stdout, "explains every response")
+	code, stdout, stderr = check(t, "verify", "run")
+	assert.Zero(t, code, stderr)
+	assert.Empty(t, stdout)
+	assert.Contains(t, stderr, "no verdict on the responses")
 }
 
 // TestEachRuleOfPaxosHasAScenario checks the mutants in the table of rules. The tests of package zoo
@@ -195,7 +195,7 @@ func TestMutantsPagesDescribeTheBug(t *testing.T) {
 
 func TestPageWithoutTraceDescribesTheBug(t *testing.T) {
 	inScenario(t, addition+"\ninject N3->N2 Stalled")
-	r, err := playScenario(io.Discard, playHere, "mine.txt", true)
+	r, err := playScenario(t.Context(), io.Discard, "mine.txt", "")
 	require.NoError(t, err)
 	r.bug = "lowest-vote"
 	require.NoError(t, r.save("run", r.command()))

@@ -134,7 +134,7 @@ func TestScenarioWithoutCounterpartKeepsItsHistory(t *testing.T) {
 		code, _, stderr := check(t, append(strings.Fields(args), "mine.txt")...)
 		assert.Equal(t, want, code, args)
 		assert.Contains(t, stderr, why, args)
-		assert.Equal(t, 1, strings.Count(stderr, "\n"), stderr)
+		assert.Equal(t, 1, strings.Count(stderr, "\n")-strings.Count(stderr, ": passed: "), stderr)
 	}
 }
 
@@ -215,6 +215,9 @@ func TestRecordingFindsAWrongResponse(t *testing.T) {
 
 	for _, trace := range []string{textOf(t, "run/trace.ndjson"), ""} {
 		failure, _, err := runs.Recording{Trace: trace, History: h}.Save("forged")
+		require.NoError(t, err)
+		assert.Contains(t, failure, "FAILED Linearizability")
+		failure, err = runs.Recording{Trace: trace, History: h}.Check()
 		require.NoError(t, err)
 		assert.Contains(t, failure, "FAILED Linearizability")
 		failure, _, err = runs.Recording{Trace: trace, History: h, Unjudged: "a reason"}.Save("forged")

@@ -11,6 +11,7 @@ import (
 
 	"github.com/urfave/cli/v3"
 
+	"multipaxos/checker/host"
 	"multipaxos/checker/sniff"
 	"multipaxos/fuzz/filed"
 	"multipaxos/fuzz/runs"
@@ -57,7 +58,7 @@ func replaySchedule(ctx context.Context, c *cli.Command, path string) error {
 	}
 	verdict := runSchedule(ctx, c, r)
 	if out := c.String("out"); out != "" && errors.As(verdict, new(*runs.Stalled)) {
-		_, err := r.Save(out) // which stalls again, and keeps the events so far
+		_, err := saveReplayed(r, path, out) // which stalls again, and keeps the events so far
 		return cmp.Or(err, omitScenario(out, path, errors.New("a step has not returned")), verdict)
 	}
 	if verdict != nil && !errors.Is(verdict, errViolated) {
@@ -142,7 +143,7 @@ func keepVerdict(c *cli.Command, verdict, unsaved error) error {
 // because scripts take the last line of the output for the verdict.
 func writeScheduleFiles(c *cli.Command, r runs.Repro, path string) error {
 	if out := c.String("out"); out != "" {
-		files, err := r.Save(out)
+		files, err := saveReplayed(r, path, out)
 		if err != nil {
 			return err
 		}
@@ -155,6 +156,12 @@ func writeScheduleFiles(c *cli.Command, r runs.Repro, path string) error {
 		return drawSchedule(r, path, page)
 	}
 	return nil
+}
+
+// saveReplayed writes the files of the run at path to dir, with the command that repeats the run.
+func saveReplayed(r runs.Repro, path, dir string) (runs.Files, error) {
+	r.Again = program() + " replay " + host.Quoted(path)
+	return r.Save(dir)
 }
 
 // drawScheduleFile runs the schedule in a file, and writes its pages.

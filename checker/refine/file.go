@@ -29,6 +29,11 @@ func File(path string) (Result, error) {
 		return Result{}, err
 	}
 	defer func() { _ = r.Close() }()
+	return Events(r, path)
+}
+
+// Events is like [File], for a trace that is open. The path is for errors.
+func Events(r *trace.Reader, path string) (Result, error) {
 	v, err := New(r.Header())
 	if err != nil {
 		return Result{}, fmt.Errorf("%s:1: %w", path, err)

@@ -28,8 +28,8 @@ type Recording struct {
 }
 
 // Save checks the run, and writes the files of [RunAndSave] to dir. Without a trace, these are only
-// the history, its page and the summary. The failure lists what is violated, from cause to effect,
-// and is empty if nothing is.
+// the history, its page, the summary and, after a failure, the verdict. The failure lists what is
+// violated, from cause to effect, and is empty if nothing is.
 func (r Recording) Save(dir string) (failure string, f Files, err error) {
 	f, unlock, err := reserve(dir)
 	if err != nil {
@@ -106,7 +106,16 @@ func (o *Outcome) saveHistory(f Files) (page.Verdict, error) {
 	if events := o.History.Events; o.Violation != nil && len(events) > 0 {
 		story.At = events[len(events)-1].Time // nothing locates the violation, and the end is nearest
 	}
-	return v, errors.Join(linear.WriteFile(f.History, o.History), linear.Draw(o.History, o.Report, story, f.HTML))
+	err := errors.Join(linear.WriteFile(f.History, o.History), linear.Draw(o.History, o.Report, story, f.HTML))
+	if err != nil || len(v.Findings) == 0 {
+		return v, err
+	}
+
+	// The history may not show the failure, so without a verdict the directory would pass a later check.
+	if v, err = v.With(nil, nil); err != nil {
+		return v, err
+	}
+	return v, v.Write(f.Verdict, f.History)
 }
 
 // describeFindings returns the text of each finding, and then the code of a wrong step.

@@ -59,5 +59,8 @@ func TestRecordingFailsWithItsTrace(t *testing.T) {
 		failure, _, err := Recording{Trace: text, History: history}.Save(t.TempDir())
 		require.NoError(t, err)
 		assert.Regexp(t, want, failure)
+		failure, err = Recording{Trace: text, History: history}.Check()
+		require.NoError(t, err)
+		assert.Regexp(t, want, failure)
 	}
 }

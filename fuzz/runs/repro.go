@@ -22,10 +22,22 @@ type Repro struct {
 	Schedule *Schedule
 	Scenario Scenario // used if Schedule is nil; Seed and Swarm are ignored
 	Choices  []int    // trailing zeros are omitted
+
+	// Again, if set, is the command that the report of the run names. Its trace and history always have
+	// a placeholder for the file, because they must not depend on the file's name.
+	Again string
 }
 
 // Run reproduces the run, and writes the trace to traceTo unless that is nil.
 func (r Repro) Run(traceTo io.Writer) (*Outcome, error) {
+	o, err := r.run(traceTo)
+	if o != nil && r.Again != "" {
+		o.Again = r.Again
+	}
+	return o, err
+}
+
+func (r Repro) run(traceTo io.Writer) (*Outcome, error) {
 	if r.Schedule != nil {
 		return r.Schedule.Run(traceTo)
 	}

@@ -69,7 +69,7 @@ func requireSameFailure(t *testing.T, path string) {
 	s, err := Run(files, f.Bug)
 	require.NoError(t, err)
 	assert.Contains(t, s.Text, "check play --bug "+f.Bug+" ")
-	played := playback.Play(playback.Request{Scenario: s.Text, Record: true}).Recording
+	played := playback.Play(playback.Request{Scenario: s.Text}).Recording
 	require.NoError(t, os.WriteFile(files.Trace, played.Trace, 0o644))
 	got, err := refine.File(files.Trace)
 	require.NoError(t, err)

@@ -53,7 +53,7 @@ func Run(files runs.Files, bug string) (Scenario, error) {
 	}
 
 	isStuck := slices.Contains(violated, "Liveness")
-	played := playback.Play(playback.Request{Scenario: layOut(moves, bug, isStuck), Record: true})
+	played := playback.Play(playback.Request{Scenario: layOut(moves, bug, isStuck)})
 	if err := checkCourse(files.Trace, played, isStuck); err != nil {
 		return Scenario{}, err
 	}
@@ -97,7 +97,7 @@ func layOut(moves []string, bug string, isStuck bool) string {
 	if bug != "" {
 		bug = "--bug " + bug + " "
 	}
-	return "# A run of the simulator. Play and check it with: check play " + bug + "--out DIR FILE\n\n" +
+	return "# A run of the simulator. Play it with: check play " + bug + "FILE\n\n" +
 		strings.Join(append(moves, "quietly leave all"), "\n----\n\n") + "\n----\n"
 }
 

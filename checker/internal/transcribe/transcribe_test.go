@@ -92,7 +92,7 @@ func TestMoveThatDoesNotApplyIsRefused(t *testing.T) {
 	files := saveShortRun(t)
 	moves, err := readMoves(files)
 	require.NoError(t, err)
-	played := playback.Play(playback.Request{Scenario: layOut(append(moves, "heal N1 N2"), "", false), Record: true})
+	played := playback.Play(playback.Request{Scenario: layOut(append(moves, "heal N1 N2"), "", false)})
 	assert.ErrorContains(t, checkCourse(files.Trace, played, false), "a move does not apply")
 }
 

@@ -64,7 +64,7 @@ func TestLessonsEndByAnyRoute(t *testing.T) {
 
 // requireSavedRunIsValid plays the saved run as check trace does, and validates its trace.
 func requireSavedRunIsValid(t *testing.T, s *Session) {
-	played := playback.Play(playback.Request{Scenario: mustHandle(t, s, Request{Op: "save"}).Scenario, Record: true})
+	played := playback.Play(playback.Request{Scenario: mustHandle(t, s, Request{Op: "save"}).Scenario})
 	require.Empty(t, played.Problems)
 	require.Nil(t, played.Recording.Unspecified)
 

@@ -1,0 +1,53 @@
+package runs
+
+import (
+	"fmt"
+	"strings"
+
+	"multipaxos/checker/linear"
+	"multipaxos/checker/page"
+	"multipaxos/checker/refine"
+	"multipaxos/impl/trace"
+)
+
+// Check validates the trace, and checks the responses against their slots. It describes the first
+// failure in a line, and returns "" if there is none. Unlike [Recording.Save], it writes no file.
+//
+// Check does not search for an order of the calls, which is exponential in the number of open ones.
+// Whoever has made the run must report in Violation if there is no such order.
+func (r Recording) Check() (failure string, err error) {
+	findings, err := r.findings()
+	failure, _, _ = strings.Cut(describeFindings(findings), "\n")
+	return failure, err
+}
+
+func (r Recording) findings() ([]page.Finding, error) {
+	if x := r.Violation; x != nil {
+		return []page.Finding{{Property: x.Property, Text: x.Detail, Event: x.Event}}, nil
+	}
+	if r.Trace != "" {
+		events, err := trace.Read(strings.NewReader(r.Trace), "trace.ndjson")
+		if err != nil {
+			return nil, err
+		}
+		switch result, err := refine.Events(events, "trace.ndjson"); {
+		case err != nil:
+			return nil, err
+		case result.Verdict != nil:
+			return []page.Finding{page.WrongStep(result.Verdict)}, nil
+		case result.Violation != nil:
+			return []page.Finding{{Property: "Trace", Text: result.Violation.Error()}}, nil
+		}
+	}
+	if r.Unjudged != "" || len(r.History.Events) == 0 {
+		return nil, nil
+	}
+	if err := linear.Validate(r.History); err != nil {
+		return nil, err
+	}
+	if verdict, bad := linear.Certificate(r.History, linear.Options{}); verdict == linear.Violation {
+		text := fmt.Sprintf("the responses break the rule %s in slot %d", bad.Rule, bad.Slot)
+		return []page.Finding{{Property: Linearizability, Text: text}}, nil
+	}
+	return nil, nil
+}
