@@ -92,6 +92,7 @@ type Call struct {
 	Began       int    `json:"began"`
 	Ended       int    `json:"ended"` // 0 while there is no response
 	Retry       string `json:"retry"` // the arguments with which "invoke NODE" repeats a waiting command
+	Lost        bool   `json:"lost"`  // no node works on the command, as after a crash, so it needs a retry
 	Unexplained bool   `json:"unexplained"`
 }
 
@@ -121,7 +122,9 @@ func (s *Session) view() *View {
 			v.Commands++
 		}
 		if i >= len(calls)-shownCalls {
-			v.Calls = append(v.Calls, r.call(c))
+			call := r.call(c)
+			call.Lost = call.Retry != "" && r.isLost(c, calls[i+1:])
+			v.Calls = append(v.Calls, call)
 		}
 	}
 
@@ -284,6 +287,18 @@ func (r *run) call(c *play.Call) Call {
 		v.Retry = fmt.Sprintf("%s#%d %s", v.Client, c.Request.Seq, input)
 	}
 	return v
+}
+
+// isLost reports whether no node works on a command, although its client has made no later call.
+func (r *run) isLost(c *play.Call, later []*play.Call) bool {
+	isOfClient := func(other *play.Call) bool { return other.Request.Client == c.Request.Client }
+	worksOnIt := func(m *play.Member) bool {
+		return m.Node != nil && slices.ContainsFunc(m.Alarms, func(t paxos.Timer) bool {
+			action, timer := trace.TimerAction(m.Node, t)
+			return action == "RequesterSendInvoke" && timer.Request == c.Request
+		})
+	}
+	return !slices.ContainsFunc(later, isOfClient) && !slices.ContainsFunc(r.world.Members, worksOnIt)
 }
 
 // nextRequest returns the first request of a new client, so that it supersedes no other.

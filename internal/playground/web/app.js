@@ -106,8 +106,10 @@ async function compareWithCorrectCode() {
 export function currentPlace() {
   const { place, view, opened } = app;
   const at = view.position < view.end ? String(view.position) : undefined;
-  if (view.whole !== opened.whole) return { ...place, at, run: view.whole, failure: undefined, original: undefined };
-  return { ...place, at };
+  const isChanged = view.whole !== opened.whole;
+  const current = isChanged ? { ...place, run: view.whole, failure: undefined, original: undefined } : place;
+  const usualOwn = opened.own && !current.failure;
+  return { ...current, at, own: view.own === usualOwn ? undefined : view.own };
 }
 
 const MAX_REPLACED_RUNS = 50;
@@ -167,6 +169,7 @@ export function open(destination, failure = 'That cannot be opened') {
       hints: 0, answers: new Map(), guided: Boolean(place.lesson), visit: app.visit + 1,
     });
     if (place.failure) await ask({ op: 'own', own: false }); // a recording has its own order for these
+    if (place.own !== undefined) await ask({ op: 'own', own: place.own });
     if (place.at) await ask({ op: 'seek', position: positionOf(place.at) });
     const guideTells = place.failure || place.challenge && !place.bug;
     notify(skipped && !guideTells ? `Skipped ${counted(skipped, 'command')} that did not apply to this run.` : '');

@@ -6,6 +6,7 @@ import { findBug } from './link.js';
 import { stepName } from './panels.js';
 import {
   actionBar, findingCard, heading, markCompleted, nextButton, playableChallenges, primary, progressBar, prose,
+  readCompleted,
 } from './sections.js';
 
 /**
@@ -72,9 +73,11 @@ function hints({ parts, own }) {
  * @returns {Section[]}
  */
 function challengeEnd(challenge, goal) {
-  if (!app.guided) markCompleted(`#challenge=${challenge.id}`);
+  const fragment = `#challenge=${challenge.id}`;
+  if (!app.guided) markCompleted(fragment, view => view.findings.some(({ rule }) => rule === challenge.goal));
+  const isOwnWin = !app.guided && readCompleted().has(fragment);
   return [
-    element('div.success', {}, element('h3', {}, app.guided ? '✓ That breaks it' : '✓ You broke it')),
+    element('div.success', {}, element('h3', {}, isOwnWin ? '✓ You broke it' : '✓ That breaks it')),
     findingCard(goal),
     element('div.advance', {}, primary('Same moves, without the bug', () => open({
       challenge, run: `${app.view.run}\nrecover`, original: { run: app.view.run, comparison: app.comparison },

@@ -1,7 +1,7 @@
 // The clock that lets the cluster run by itself. It only decides when to make the moves that a
 // reader could make: messages arrive after a delay, and timers fire when they are due. Times are in
 // milliseconds of the cluster.
-import { app, keyedMessages, move, sendCommand, suggestedInput } from './app.js';
+import { app, command, keyedMessages, move, sendCommand, suggestedInput } from './app.js';
 import { byId, inputById } from './dom.js';
 
 // Cluster time per real time, at normal speed. The clock is slow while messages travel, so that the
@@ -43,16 +43,22 @@ export function progressOf(key) {
   return trip ? Math.min(1, (now - trip.since) / (trip.due - trip.since)) : 0;
 }
 
-/** Lets a client send a command, if the reader wants that and few are waiting. */
+/**
+ * Lets the clients act, if the reader wants that. A client whose node has crashed retries. Otherwise a
+ * new client sends a command, if few are waiting. Lessons and challenges leave all that to the reader.
+ */
 async function sendDueCommand() {
-  if (now < nextCommandAt || !inputById('busy-clients').checked || app.place.challenge) return;
+  if (now < nextCommandAt || !inputById('busy-clients').checked || app.place.challenge || app.place.lesson) return;
   nextCommandAt = now + CLIENT_INTERVAL;
   const { nodes, calls, commands } = app.view;
   const serving = nodes.filter(node => node.role !== 'down' && node.role !== 'joining');
-  const waiting = calls.slice(-3).filter(call => !call.ended && serving.some(node => node.name === call.node));
-  if (serving.length > 0 && waiting.length < 2) {
-    await sendCommand(serving[(commands + 1) % serving.length].name, suggestedInput());
-  }
+  if (serving.length === 0) return;
+
+  const { name } = serving[(commands + 1) % serving.length];
+  const lost = calls.find(call => call.lost);
+  const waiting = calls.slice(-3).filter(call => call.retry && serving.some(node => node.name === call.node));
+  if (lost) await command(`invoke ${name} ${lost.retry}`);
+  else if (waiting.length < 2) await sendCommand(name, suggestedInput());
 }
 
 /**

@@ -4,7 +4,7 @@ import { challengeGuide, comparisonGuide } from './challenge.js';
 import { byId, element, fill } from './dom.js';
 import { lessonGuide } from './lesson.js';
 import { failureGuide, sandboxGuide } from './sandbox.js';
-import { completed, playableChallenges, playableLessons } from './sections.js';
+import { playableChallenges, playableLessons, readCompleted } from './sections.js';
 
 export function drawGuide() {
   const { lesson, challenge, bug, failure } = app.place;
@@ -12,6 +12,9 @@ export function drawGuide() {
   if (lesson) sections = lessonGuide(lesson);
   else if (challenge) sections = bug ? challengeGuide(challenge, bug) : comparisonGuide(challenge);
   else sections = failure ? failureGuide(failure) : sandboxGuide();
+
+  // The listeners of a section depend on the place, so fill must not keep one of an earlier visit.
+  for (const section of sections) if (section) section.dataset.visit = String(app.visit);
   fill(byId('guide'), ...sections);
   drawCatalog();
 
@@ -22,6 +25,7 @@ export function drawGuide() {
 
 function drawCatalog() {
   const { lesson, challenge } = app.place;
+  const completed = readCompleted();
   /** @type {(Lesson | Challenge)[]} */
   const items = lesson ? playableLessons : playableChallenges;
   const entry = (/** @type {Lesson | Challenge} */ item) => {

@@ -63,11 +63,14 @@ const OFFSETS = Array.from({ length: 37 * 37 }, (_, i) =>
  * @param {number} height
  */
 export function findFreePlace(wanted, taken, width, height) {
+  // On a narrow screen, the only free place may touch an edge, and lie between two offsets.
+  /** @type {(center: number, size: number, room: number) => number} */
+  const inside = (center, size, room) => Math.max(size / 2 + 2, Math.min(center, room - size / 2 - 2));
   for (const offset of OFFSETS) {
-    const box = { ...wanted, x: wanted.x + offset.x, y: wanted.y + offset.y };
-    const inside = Math.min(box.x, width - box.x) > box.width / 2 + 2 &&
-      Math.min(box.y, height - box.y) > box.height / 2 + 2;
-    if (inside && !taken.some(other => overlap(box, other))) return box;
+    const x = inside(wanted.x + offset.x, wanted.width, width);
+    const y = inside(wanted.y + offset.y, wanted.height, height);
+    const box = { ...wanted, x, y };
+    if (!taken.some(other => overlap(box, other))) return box;
   }
   return undefined;
 }

@@ -76,7 +76,7 @@ function questionBar({ question, choices }) {
  * @returns {Section[]}
  */
 function lessonEnd(lesson, script) {
-  markCompleted(`#lesson=${lesson.id}`);
+  markCompleted(`#lesson=${lesson.id}`, view => view.guide.part === script.parts.length);
   const challenge = playableChallenges.find(({ id }) => id === lesson.challenge);
   return [
     element('div.success', {}, element('h3', {}, '✓ Lesson complete'), prose('p', script.outro)),

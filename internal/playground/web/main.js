@@ -98,6 +98,17 @@ function loadFile() {
   inputById('file').value = '';
 }
 
+/**
+ * Passes the client's text to a move. The text comes back if that fails, as at a node that is down.
+ * @param {(node: string, text: string) => Promise<boolean>} submit
+ */
+async function submitInput(submit) {
+  const input = inputById('input');
+  const text = input.value;
+  input.value = '';
+  if (!await submit(inputById('target').value, text.trim())) input.value ||= text;
+}
+
 /** @param {KeyboardEvent} event */
 function handleKey(event) {
   if (event.key === 'Escape' && !byId('code').hidden) showCode(false);
@@ -118,7 +129,7 @@ const clicks = {
   'redo': redo,
   'run': () => setRunning(!app.running),
   'settle': () => command('settle'),
-  'read': () => command(`read ${inputById('target').value} "${suggestedQuery()}"`),
+  'read': () => submitInput((node, text) => command(`read ${node} ${JSON.stringify(text || suggestedQuery())}`)),
   'own': () => move({ op: 'own', own: inputById('own').checked }),
   'restore': restoreRun,
   'show-article': () => /** @type {HTMLDialogElement} */ (byId('article')).showModal(),
@@ -135,10 +146,16 @@ for (const [id, click] of Object.entries(clicks)) byId(id).addEventListener('cli
 
 byId('client').addEventListener('submit', event => {
   event.preventDefault();
-  const input = inputById('input');
-  void sendCommand(inputById('target').value, input.value.trim() || input.placeholder);
-  input.value = '';
+  void submitInput((node, text) => sendCommand(node, text || inputById('input').placeholder));
 });
+
+// An answer and the next button replace each other, so a double click would hit both.
+let lastClickWasAnswer = false;
+byId('guide').addEventListener('click', event => {
+  const isAnswer = event.target instanceof Element && event.target.closest('.choice') !== null;
+  if (event.detail > 1 && (isAnswer || lastClickWasAnswer)) event.stopPropagation();
+  else lastClickWasAnswer = isAnswer;
+}, { capture: true });
 
 // Dragging the slider asks for more positions than can be replayed. Each task takes the latest.
 let sliderIsQueued = false;
@@ -154,5 +171,6 @@ byId('position').addEventListener('input', () => {
 byId('file').addEventListener('change', loadFile);
 addEventListener('keydown', handleKey);
 addEventListener('hashchange', openAddress);
+addEventListener('storage', () => app.visit > 0 && app.draw()); // another tab has completed something
 new ResizeObserver(() => app.visit > 0 && requestAnimationFrame(app.draw)).observe(byId('stage'));
 void openAddress();

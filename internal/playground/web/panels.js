@@ -109,16 +109,20 @@ function drawChecks() {
 
 function drawCalls() {
   const calls = app.view.calls.toReversed();
-  const rows = elementsFor(byId('calls'), calls, ({ client, node, input, output, ended, unexplained }) =>
+  const rows = elementsFor(byId('calls'), calls, ({ client, node, input, output, ended, lost, unexplained }) =>
     element(`li.${unexplained ? 'failed' : ended ? 'answered' : 'waiting'}`, {},
       element('span', {}, element('small', {}, `${client || 'read'} at ${node} `), chip(input)),
-      element('b', {}, ended ? ` → ${output}${unexplained ? ' ✗' : ''}` : ' no response yet')));
+      element('b', {}, ended ? ` → ${output}${unexplained ? ' ✗' : ''}` : ' no response yet'),
+      lost && element('small', {}, ` ${node} has lost this call. Click a node to retry it.`)));
   fill(byId('calls'), ...rows, rows.length === 0 && element('li.dim', {}, 'No client has called yet.'));
 }
 
 function drawClientForm() {
   inputById('input').placeholder = suggestedInput();
-  fill(byId('target'), ...app.view.nodes.map(({ name }) => element('option', {}, name)));
+  const chosen = inputById('target').value;
+  fill(byId('target'), ...app.view.nodes.map(({ name, role }) =>
+    element('option', { value: name }, role === 'down' ? `${name} (down)` : name)));
+  if (app.view.nodes.some(({ name }) => name === chosen)) inputById('target').value = chosen;
 }
 
 function drawLog() {

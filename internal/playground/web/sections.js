@@ -5,22 +5,28 @@ import { stepName } from './panels.js';
 
 const STORAGE_KEY = 'paxos-playground-done';
 
-/** The fragments of the lessons and challenges that the reader has completed. */
-export const completed = new Set(readCompleted());
+/** @type {Set<string>} The marks of this tab, which last even if the browser forbids storage. */
+const completedHere = new Set();
 
-function readCompleted() {
+/** Returns the fragments of the lessons and challenges that the reader has completed, in any tab. */
+export function readCompleted() {
   try {
-    return localStorage.getItem(STORAGE_KEY)?.split(' ') ?? [];
+    return new Set([...localStorage.getItem(STORAGE_KEY)?.split(' ') ?? [], ...completedHere]);
   } catch {
-    return []; // the browser forbids storage
+    return completedHere;
   }
 }
 
-/** @param {string} fragment */
-export function markCompleted(fragment) {
-  completed.add(fragment);
+/**
+ * Marks a lesson or challenge as completed, unless a link has brought the moves that complete it.
+ * @param {string} fragment
+ * @param {(view: View) => boolean} isComplete
+ */
+export function markCompleted(fragment, isComplete) {
+  if (isComplete(app.opened) && app.view.whole.startsWith(app.opened.whole)) return;
+  completedHere.add(fragment);
   try {
-    localStorage.setItem(STORAGE_KEY, [...completed].join(' '));
+    localStorage.setItem(STORAGE_KEY, [...readCompleted()].join(' '));
   } catch {
     // The marks then last until the page is closed.
   }

@@ -10,6 +10,7 @@ import { openMessageMenu, openNodeMenu } from './menus.js';
 const MAX_PILLS = 36;
 const MAX_FAILED_SEARCHES = 2; // for a free place; the picture is full by then
 const CROWD = 5;
+const NARROW = 340; // below this width, a message of the usual size does not fit beside a node
 const OVERFLOW_NOTE = { x: 60, y: 26, width: 110, height: 44 };
 const TRAVEL_MILLIS = 340;
 const ROLE_SIGNS = { down: '✕ ', joining: '… ', learner: '', follower: '', deposed: '', candidate: '☆ ', leader: '★ ' };
@@ -49,9 +50,10 @@ function layOut() {
   const { width, height } = drawn;
   const { nodes } = app.view;
   const isSmall = width < 480 || height < 280 || nodes.length > 3;
-  const size = isSmall ? { width: 112, height: 72 } : { width: 136, height: 84 };
+  const size = isSmall ? { width: width < NARROW ? 100 : 112, height: 72 } : { width: 136, height: 84 };
   const margin = { x: size.width / 2 + Math.max(8, (width - 460) / 3), y: size.height / 2 + 14 };
   byId('stage').classList.toggle('small', isSmall);
+  byId('stage').classList.toggle('narrow', width < NARROW);
 
   // If there is room, some stays free for the messages below the lowest link.
   cards.clear();
@@ -179,7 +181,8 @@ function drawMessages(taken, animated) {
  * @param {Box[]} taken
  */
 function findRest({ from, to }, taken) {
-  const size = byId('stage').classList.contains('small') ? { width: 108, height: 44 } : { width: 122, height: 48 };
+  const size = byId('stage').classList.contains('small')
+    ? { width: drawn.width < NARROW ? 94 : 108, height: 44 } : { width: 122, height: 48 };
   const point = pointOnWay(boxOf(from), boxOf(to), from === to ? 0.5 : 0.56, drawn.width / 2);
   return findFreePlace({ ...point, ...size }, taken, drawn.width, drawn.height);
 }

@@ -120,6 +120,7 @@ interface Call {
   began: number;
   ended: number;
   retry: string;
+  lost: boolean;
   unexplained: boolean;
 }
 
@@ -171,6 +172,8 @@ interface Place {
   origin?: { release?: number };
   /** Where in the run to open it: see positionOf. */
   at?: string;
+  /** Whether a node's messages to itself arrive at once, if the reader has changed that. */
+  own?: boolean;
   failure?: Failure;
   /** In a challenge without its bug, the run that won it. */
   original?: { run: string; comparison?: Comparison };

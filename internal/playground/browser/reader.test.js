@@ -1,0 +1,131 @@
+// What the page keeps for its reader: the marks, the place, typed text, and the clients' commands.
+import assert from 'node:assert/strict';
+import { after, test } from 'node:test';
+import { browser, chooseInMenu, click, clickThrough, idle, openTab, pageURL, textOf, visit } from './driver.js';
+
+after(() => browser.close());
+
+const marksOf = page => page.locator('#catalog a:has(small:text-is("✓ done"))').evaluateAll(
+  links => links.map(link => link.hash));
+
+async function showSolution(page) {
+  await click(page, '#guide button:has-text("Show the solution")');
+  await clickThrough(page);
+}
+
+/** Returns the link to the run, once the address has it. */
+async function linkOf(page) {
+  await click(page, '#copy-link');
+  await page.waitForSelector('#notice-text:has-text("link")');
+  return page.url();
+}
+
+test('running clients retry the commands that a crash has lost, and go on', async t => {
+  const page = await openTab(t, '#sandbox');
+  await chooseInMenu(page, 'N1', 'Send');
+  await chooseInMenu(page, 'N1', 'Send');
+  await chooseInMenu(page, 'N1', 'Crash');
+  await chooseInMenu(page, 'N1', 'Restart');
+  await page.locator('#speed').press('End');
+  await page.click('#run');
+  for (const client of ['c1', 'c2', 'c3']) await page.waitForSelector(`#calls .answered:has-text("${client} at")`);
+  await click(page, '#run');
+  assert.equal(await page.locator('#checks .passed').count(), 3);
+});
+
+test('a lost command says so, and its own node can retry it', async t => {
+  const page = await openTab(t, '#sandbox');
+  await chooseInMenu(page, 'N2', 'Send');
+  assert.doesNotMatch(await textOf(page, '#calls'), /lost/);
+  await chooseInMenu(page, 'N2', 'Crash');
+  await chooseInMenu(page, 'N2', 'Restart');
+  assert.match(await textOf(page, '#calls'), /N2 has lost this call/);
+  await chooseInMenu(page, 'N2', 'Retry');
+  assert.doesNotMatch(await textOf(page, '#calls'), /lost/);
+});
+
+test('the buttons of a challenge belong to the challenge that is shown', async t => {
+  const page = await openTab(t, '#challenge=quorum-half');
+  const title = await textOf(page, '#guide h2');
+  await showSolution(page);
+  const won = new URL(await linkOf(page)).hash;
+  await visit(page, '#challenge=L18');
+  await showSolution(page);
+  await visit(page, won);
+  await click(page, '#guide .primary:has-text("Same moves")');
+  assert.equal(await textOf(page, '#guide h2'), title);
+});
+
+test('two tabs keep each other’s marks', async t => {
+  const first = await openTab(t, '#lesson=command');
+  const second = await first.context().newPage();
+  await second.goto(`${pageURL}#lesson=election`);
+  await idle(second);
+  await clickThrough(first);
+  await second.waitForFunction(() => Object.values(localStorage).includes('#lesson=command'));
+  await clickThrough(second);
+  await second.reload();
+  await idle(second);
+  assert.deepEqual((await marksOf(second)).sort(), ['#lesson=command', '#lesson=election']);
+});
+
+test('neither a solution nor a link earns a mark, but the reader’s own moves do', async t => {
+  const page = await openTab(t, '#challenge=votes-ignored');
+  await showSolution(page);
+  await linkOf(page);
+  await page.reload();
+  await idle(page);
+  assert.equal(await textOf(page, '#guide .success'), '✓ That breaks it');
+  assert.deepEqual(await marksOf(page), []);
+
+  await visit(page, '#challenge=votes-ignored');
+  await chooseInMenu(page, 'N1', 'Crash');
+  await chooseInMenu(page, 'N2', 'Try to lead');
+  await click(page, '#settle');
+  await chooseInMenu(page, 'N2', 'Send “add x 10”');
+  await click(page, '#settle');
+  assert.deepEqual(await marksOf(page), ['#challenge=votes-ignored']);
+
+  await visit(page, '#lesson=command');
+  await clickThrough(page);
+  const stranger = await openTab(t, await linkOf(page));
+  assert.match(await textOf(stranger, '#guide .success'), /Lesson complete/);
+  assert.deepEqual(await marksOf(stranger), []);
+});
+
+for (const width of [320, 360]) {
+  test(`the first lesson shows both Accepts, and fits a width of ${width}`, async t => {
+    const page = await openTab(t, '#lesson=command', { viewport: { width, height: 640 } });
+    await click(page, '#guide .primary');
+    assert.equal(await page.locator('.pill:visible:has-text("Accept")').count(), 2);
+    assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), width);
+  });
+}
+
+test('a double click on an answer leaves its explanation on the page', async t => {
+  const page = await openTab(t, '#lesson=command', { viewport: { width: 390, height: 664 } });
+  await click(page, '#guide .primary');
+  await page.locator('.choice').last().dblclick();
+  await idle(page);
+  assert.equal(await page.locator('.feedback').count(), 1);
+});
+
+test('the clients’ form reads what is typed, and keeps a command that a node cannot take', async t => {
+  const page = await openTab(t, '#sandbox');
+  await page.fill('#input', 'get y');
+  await click(page, '#read');
+  assert.match(await textOf(page, '#calls'), /get y/);
+
+  await page.selectOption('#target', 'N2');
+  await chooseInMenu(page, 'N2', 'Crash');
+  assert.equal(await textOf(page, '#target :checked'), 'N2 (down)');
+  await page.fill('#input', 'add z 7');
+  await click(page, '#client button:text-is("Send")');
+  assert.equal(await page.inputValue('#input'), 'add z 7');
+});
+
+test('a link keeps whether a node’s messages to itself arrive at once', async t => {
+  const page = await openTab(t, '#sandbox');
+  await click(page, '#own');
+  assert.equal(await (await openTab(t, await linkOf(page))).isChecked('#own'), false);
+});
