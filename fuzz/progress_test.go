@@ -9,6 +9,7 @@ import (
 	"multipaxos/internal/failure/episode"
 	"multipaxos/internal/failure/probe"
 	"multipaxos/internal/testutil/testenv"
+	"multipaxos/internal/verify/evidence"
 )
 
 var (
@@ -18,7 +19,7 @@ var (
 )
 
 // TestProgress probes the states of walks, and leaves their other checks to FuzzSchedule. The summary
-// of make check quotes its last line. For a million calls:
+// of make check quotes its figures. For a million calls:
 //
 //	go test ./fuzz -v -timeout 0 -run '^TestProgress$' -args -calls 1000000
 func TestProgress(t *testing.T) {
@@ -56,4 +57,5 @@ func TestProgress(t *testing.T) {
 	t.Logf("calls by the number of nodes: %v; %d during a membership change; %d disks lost", byNodes, total.Changing, wiped)
 	t.Logf("on short links, %d calls ended, and %d were outbid", total.Short, total.OutbidShort)
 	fmt.Println("progress:", total)
+	evidence.Report(evidence.Figures{EndedCalls: total.Ended, BoundedCalls: total.Bounded, BlockedCalls: total.Outbid})
 }

@@ -19,6 +19,7 @@ import (
 	"multipaxos/checker/linear"
 	"multipaxos/checker/linear/word"
 	"multipaxos/internal/mutation/playback"
+	"multipaxos/internal/verify/evidence"
 	"multipaxos/internal/verify/linearize"
 )
 
@@ -111,6 +112,9 @@ func verifyResponses(c *cli.Command, dir, path string, h *linear.History) error 
 		return errViolated
 	}
 	fmt.Fprintf(stdout, "history: one order of the %d operations explains every response\n", report.Operations)
+	figures := evidence.Figures{Operations: report.Operations}
+	figures.PorcupineFound, figures.PorcupineConfirmed = report.OrderedByPorcupine()
+	evidence.Report(figures)
 	if j := report.Porcupine(); j.Verdict == linear.Linearizable {
 		fmt.Fprintf(stdout, "Porcupine: all %d operations are linearizable: it %s\n", report.Operations, j.Comment)
 	} else if strings.HasSuffix(j.Comment, linearize.AtMemoryLimit) {

@@ -26,6 +26,19 @@ func (r *Report) Porcupine() Judgement {
 	return Judgement{Judge: "porcupine", Comment: "did not see the whole history"}
 }
 
+// OrderedByPorcupine returns the number of operations for which Porcupine has found an order by
+// itself, and the number for which it has only confirmed that of the slots. At least one is 0.
+func (r *Report) OrderedByPorcupine() (found, confirmed int) {
+	switch j := r.Porcupine(); {
+	case j.Verdict != Linearizable:
+		return 0, 0
+	case j.Comment == linearize.Confirmed:
+		return 0, j.Operations
+	default:
+		return j.Operations, 0
+	}
+}
+
 // stepsPerOperation bounds a search for an order that is known to exist. Most take far fewer steps,
 // and the rest must not dominate the cost of a simulated run.
 const stepsPerOperation = 100

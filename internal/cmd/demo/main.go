@@ -10,6 +10,7 @@ import (
 	"os"
 
 	"multipaxos/internal/failure/demo"
+	"multipaxos/internal/verify/evidence"
 	"multipaxos/internal/verify/predicate"
 )
 
@@ -30,6 +31,11 @@ func main() {
 		os.Exit(2)
 	}
 	if outcome.Failure() == "" && smallFailure == "" {
+		s := outcome.Stats
+		figures := evidence.Figures{Nodes: outcome.Nodes, Steps: s.Steps, Crashes: s.Crashes, Partitions: s.Partitions,
+			Operations: s.Calls}
+		figures.PorcupineFound, figures.PorcupineConfirmed = outcome.Report.OrderedByPorcupine()
+		evidence.Report(figures)
 		fmt.Println(files.Table(".bin/check"))
 		return
 	}

@@ -9,8 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-var proofPart = part{name: "proof", claim: proved, hurried: true,
-	script: "echo 2 obligations of the code proved; echo 3 of 3 obligations proved"}
+var proofPart = part{name: "proof", claim: proved, hurried: true, script: reporting("", nil, proofFigures...).script}
 
 func TestClaimsComeBeforeTheTestsAndAreNoVerdict(t *testing.T) {
 	var out strings.Builder
