@@ -22,7 +22,8 @@ func RestoreBank(snapshot string) (State, error) {
 			return nil, fmt.Errorf("bank snapshot: %w", err)
 		}
 	}
-	b.balances, err = parseTable(entries, "accounts", "<account>=<non-negative balance>",
+	b.balances, err = parseTable(entries, "accounts",
+		"<account>=<non-negative balance>, with a name of 1 to 64 characters from [A-Za-z0-9_.-]",
 		func(text string) (int64, bool) {
 			balance, ok := parseDecimal(text)
 			return balance, ok && balance >= 0
