@@ -37,7 +37,7 @@ func TestVoteBelowPromise(t *testing.T) {
 	w := worldAfter(t, `invoke N1 c1#1 "add x 1"; settle N1; campaign N3 now; settle N2 N3`)
 	w.Members[1].Node.Acceptor.BallotNum = paxos.NullBallot
 	clear(w.promises) // as if it had sent the Promise without ever noting it
-	require.Equal(t, "PromisesKept", brokenRule(w.Command("deliver Accept N1->N2")))
+	require.Equal(t, "PromisesNeverFall", brokenRule(w.Command("deliver Accept N1->N2")))
 }
 
 func TestProgressIsAboutWaitingClients(t *testing.T) {

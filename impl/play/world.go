@@ -200,7 +200,7 @@ func (w *World) respond(m *Member, answers []paxos.Answer) (err error) {
 		w.print("  answer %s", answer)
 		w.answers.add(answer)
 		if a.ClientID == 0 && a.Slot < m.reached {
-			err = w.violatef("FreshReads",
+			err = w.violatef("ReadsSeeAll",
 				"%v reads the state before slot %d, though slot %d was executed before the read began",
 				m.Address, a.Slot, m.reached-1)
 		}

@@ -32,7 +32,7 @@ type Scenario struct {
 }
 
 // rules has the name in package play for each property that the simulator calls differently.
-var rules = map[string]string{"Liveness": "Progress", "ReadsSeeAll": "FreshReads"}
+var rules = map[string]string{"Liveness": "Progress"}
 
 // Run returns the scenario of the run that has these files, or says why there is none. bug names the
 // mutant that the run was made with, if any.

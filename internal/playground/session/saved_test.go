@@ -1,7 +1,6 @@
 package session
 
 import (
-	"cmp"
 	"fmt"
 	"os"
 	"os/exec"
@@ -16,11 +15,6 @@ import (
 	"multipaxos/fuzz/zoo"
 	"multipaxos/internal/testutil/testenv"
 )
-
-// namesInReports has a pattern for each rule of the page that a report may call differently.
-var namesInReports = map[string]string{
-	"ReadsSeeAll": "(ReadsSeeAll|FreshReads)", "PromisesNeverFall": "(PromisesNeverFall|PromisesKept)",
-}
 
 // A reader who wins a challenge and saves the run gets the page's verdict from each command, without
 // a flag. A child process, which has the bug, makes the moves.
@@ -62,7 +56,7 @@ func TestMutantsSavedChallengesGetThePagesVerdict(t *testing.T) {
 			assert.Equal(t, 1, cmd.ProcessState.ExitCode(), "%s %s", verb, bug)
 			assert.NotContains(t, string(report), " Expectation: ", "a move of %s does not apply", bug)
 			for _, f := range findings {
-				rule := cmp.Or(namesInReports[f[1]], f[1])
+				rule := f[1]
 				assert.True(t, regexp.MustCompile(`\n(FAILED|then) `+rule+`: `).Match(report), "%s %s: %s", verb, bug, rule)
 			}
 		}

@@ -1,6 +1,6 @@
 // Package ballots records every promise and vote of a run, also those that their nodes have since
-// replaced or lost. It defines when a value is chosen, and the rules Agreement and PromisesKept. It
-// counts for itself, because the protocol's own test of a quorum may have a bug.
+// replaced or lost. It defines when a value is chosen, and the rules Agreement and
+// PromisesNeverFall. It counts for itself, because the protocol's own test of a quorum may have a bug.
 //
 // Scenarios, the playground and the reports of simulated runs all use it, so they agree on the step
 // in which a slot is decided twice.
@@ -64,8 +64,8 @@ type Step struct {
 
 // The rules that a Record checks.
 const (
-	Agreement    = "Agreement"
-	PromisesKept = "PromisesKept"
+	Agreement         = "Agreement"
+	PromisesNeverFall = "PromisesNeverFall"
 )
 
 // A Breach is a step's violation of a rule.
@@ -197,7 +197,7 @@ func (c *Record) recordVote(s Step, accept paxos.Accept) {
 	}
 	if promised := c.highest[s.Disk]; isNew && accept.BallotNum.Less(promised) {
 		text := fmt.Sprintf("%v breaks its promise: it promised %v, and votes in %v", s.Node, promised, accept.BallotNum)
-		c.breaches = append(c.breaches, Breach{Rule: PromisesKept, Text: text, Slot: accept.Slot})
+		c.breaches = append(c.breaches, Breach{Rule: PromisesNeverFall, Text: text, Slot: accept.Slot})
 	}
 }
 
