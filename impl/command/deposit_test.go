@@ -107,6 +107,11 @@ func TestDepositsBeforeAndAfterTheUpgrade(t *testing.T) {
 	stdout, stderr = run("deposit", "alice", "1")
 	assert.Equal(t, "alice 12\n", stdout)
 	assert.Empty(t, stderr)
+
+	next, backup := loneNode(t, ""), filepath.Join(t.TempDir(), "backup")
+	succeed(t, path, "backup", "--to", backup)
+	startRestored(t, next, backup)
+	assert.Equal(t, "alice 13\n", succeed(t, next, "deposit", "alice", "1"))
 }
 
 // A proxy upgrades the cluster after "cluster deposit" has asked for the bank's format.

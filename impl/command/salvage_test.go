@@ -74,7 +74,7 @@ func TestSalvageAfterLosingMajority(t *testing.T) {
 
 // loneVotes returns the data directory of one of three nodes of a key-value store, which has voted
 // for commands from slot 1 on, and knows no decision. "" is a slot without a command, and "gap" a
-// slot without a vote.
+// slot without a vote. "upgrade" starts an unknown version, and the node knows that it is decided.
 func loneVotes(t *testing.T, commands ...string) (dir string) {
 	dir = t.TempDir()
 	log, err := disk.Create(disk.Dir(dir), disk.Identity{Cluster: "test", Config: 1, Address: 1, Disk: 11})
@@ -83,14 +83,21 @@ func loneVotes(t *testing.T, commands ...string) (dir string) {
 		Machine: batch.New(kv.New()).Snapshot(),
 		Voters:  paxos.Voters{{Address: 1, Disk: 11}, {Address: 2, Disk: 12}, {Address: 3, Disk: 13}},
 	}}}
+	decided := paxos.Slot(1)
 	for i, command := range commands {
 		vote, seq := paxos.Vote{BallotNum: paxos.Ballot{N: 1, Leader: 1}}, uint64(i+1)
 		if command != "" {
 			input := batch.Encode([]batch.Command{{}, {Session: 1, Seq: seq, Low: 1, Input: command}})
 			vote.Proposal = paxos.Proposal{Caller: 1, ClientID: 7, Seq: seq, Input: input}
 		}
+		if command == "upgrade" {
+			vote.Proposal.Input = batch.Encode([]batch.Command{batch.Upgrade(2)})
+		}
 		if command != "gap" {
-			writes = append(writes, paxos.Voted{Slot: paxos.Slot(seq), Vote: vote, Decided: 1})
+			writes = append(writes, paxos.Voted{Slot: paxos.Slot(seq), Vote: vote, Decided: decided})
+		}
+		if command == "upgrade" {
+			decided = paxos.Slot(seq + 1)
 		}
 	}
 	for _, w := range writes {
@@ -139,4 +146,12 @@ func TestSalvageNeitherDropsNorInventsAWriteSilently(t *testing.T) {
 			assert.Contains(t, string(text), "\n"+test.state+"\n")
 		})
 	}
+}
+
+func TestSalvageBeforeAnUpgradeLeavesNoChoice(t *testing.T) {
+	dir, backup := loneVotes(t, "upgrade", "put a 1"), filepath.Join(t.TempDir(), "backup")
+	code, stdout, stderr := cluster(t, "salvage", "--machine", "kv", "--before-upgrade", "--to", backup, dir)
+	require.Zero(t, code, stderr)
+	assert.Contains(t, stdout, "omitted  1 command is perhaps decided")
+	assert.FileExists(t, backup)
 }
