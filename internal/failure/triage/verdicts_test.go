@@ -48,7 +48,7 @@ func TestPassedSaysWhetherCodeDiffers(t *testing.T) {
 	o := search.Options{Method: search.Mixed}
 	report, _, err := Passed(t.Context(), o, search.Result{Runs: 3})
 	require.NoError(t, err)
-	assert.Regexp(t, `(?s)no step of the first 3 runs differs.*only the proof`, report)
+	assert.Regexp(t, `(?s)agrees with it in the first 3 runs.*only the proof`, report)
 
 	o.Roles = testkit.Plants["forgetful"]
 	report, _, err = Passed(t.Context(), o, search.Result{Runs: 3})
