@@ -181,8 +181,8 @@ func safeProposal(s *step, m *model.Message) error {
 }
 
 // chosenInOneBallot checks the end of phase 2. Votes of different ballots do not add up, because a
-// value that a quorum has accepted in different ballots can still be replaced. A vote counts
-// whether an Accepted or a Promise has reported it.
+// value that a quorum has accepted in different ballots can still be replaced. The node may know
+// the votes from Accepteds, or from Promises.
 func chosenInOneBallot(s *step) error {
 	for _, slot := range s.decided {
 		if voted := s.votersOfOneBallot(slot); !model.IsPhase2Quorum(voted.nodes, voted.members) {

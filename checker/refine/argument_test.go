@@ -270,6 +270,11 @@ var argumentSteps = []struct {
 		b.promise(voteIn(1, highBallot, someCommand), 3)
 		b.history.decide(1, someCommand)
 	}},
+	{"ChosenInOneBallot: ", func(b *argumentBench) { // a late Accepted does not add up with a reported vote
+		b.promise(voteIn(1, lowBallot, model.NoopProposal), 2)
+		b.promise(nil, 3)
+		b.decide(lowBallot, 3)
+	}},
 	{"ChosenInOneBallot: ", func(b *argumentBench) { // the votes are for another value
 		b.promise(voteIn(1, lowBallot, model.NoopProposal), 2, 3)
 		b.history.decide(1, someCommand)

@@ -192,16 +192,24 @@ func (s *step) count(slot int, responses []response, counts func(*response) bool
 }
 
 // votersOfOneBallot returns the members whose votes in a slot are known to the node, in a ballot in
-// which they are a quorum. If there is no such ballot, it takes the one with the most votes.
+// which they are a quorum. If there is no such ballot, it returns too few.
+//
+// The votes must all come from Accepteds, or all from Promises. A Commander that counts a late
+// Accepted would otherwise pass whenever a Promise happens to report the rest of that ballot.
 func (s *step) votersOfOneBallot(slot int) tally {
-	t := s.mostVoters(slot, s.accepted)
-	if model.IsPhase2Quorum(t.nodes, t.members) {
-		return t // the usual case, which needs no allocation
+	accepted := s.mostVoters(slot, s.accepted)
+	if model.IsPhase2Quorum(accepted.nodes, accepted.members) {
+		return accepted
 	}
-	return s.mostVoters(slot, slices.Concat(s.accepted, s.reportedVotes(slot)))
+	reported := s.mostVoters(slot, s.reportedVotes(slot))
+	if model.IsPhase2Quorum(reported.nodes, reported.members) || accepted.nodes == 0 {
+		return reported
+	}
+	return accepted
 }
 
-// mostVoters is votersOfOneBallot for the given votes.
+// mostVoters returns the members that have cast the votes in a slot, in a ballot in which they are a
+// quorum. If there is no such ballot, it takes the one with the most votes.
 func (s *step) mostVoters(slot int, votes []response) tally {
 	most := s.count(slot, nil, nil)
 	for _, vote := range votes {
