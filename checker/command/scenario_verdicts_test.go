@@ -13,8 +13,8 @@ import (
 	"multipaxos/internal/testutil/testenv"
 )
 
-// verdictOfAllCommands gives mine.txt to each command that checks a scenario, requires that they agree,
-// and returns their exit code. The players stand for those that a command would compile.
+// verdictOfAllCommands gives mine.txt to each command that checks a scenario, requires that they
+// agree, and returns their exit code. The players stand for those that a command would compile.
 func verdictOfAllCommands(t *testing.T, players map[string]player) int {
 	scenario, want := textOf(t, "mine.txt"), -1
 	isInjected := strings.Contains(scenario, "\ninject ")
@@ -39,7 +39,7 @@ func verdictOfAllCommands(t *testing.T, players map[string]player) int {
 	return want
 }
 
-// endings follow a generated scenario. Every bootstrap sends a Prepare, and "recover" starts all nodes.
+// endings follow a generated scenario. A bootstrap sends a Prepare, and "recover" starts all nodes.
 var endings = []string{
 	"",
 	"\nexpect no sent Prepare",

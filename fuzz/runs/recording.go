@@ -111,7 +111,7 @@ func (o *Outcome) saveHistory(f Files) (page.Verdict, error) {
 		return v, err
 	}
 
-	// The history may not show the failure, so without a verdict the directory would pass a later check.
+	// The history may not show the failure, so without a verdict the directory would pass.
 	if v, err = v.With(nil, nil); err != nil {
 		return v, err
 	}
