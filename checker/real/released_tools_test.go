@@ -75,13 +75,28 @@ func (s *sample) startBank(program string, nodes []int, args ...string) {
 // TestReleasedToolFiles reads what the playground and the fuzzer of earlier releases have saved.
 func TestReleasedToolFiles(t *testing.T) {
 	for _, release := range releasesWithTools {
-		t.Run(release, func(t *testing.T) { checkToolFiles(t, extract(t, release+"/tools")) })
+		t.Run(release, func(t *testing.T) {
+			s, runs := extract(t, release+"/tools"), []string{"lesson", "sandbox"}
+			if release == "5bd2f91" {
+				checkRefusedRun(t, s, "sandbox.txt")
+				runs = runs[:1]
+			}
+			checkToolFiles(t, s, runs)
+		})
 	}
 }
 
-func checkToolFiles(t *testing.T, s *sample) {
+// checkRefusedRun plays a saved run that does not fit today's rules, with the option that dates it.
+func checkRefusedRun(t *testing.T, s *sample, name string) {
+	s.writeFile("dated.txt", strings.NewReader(strings.Replace(s.readFile(name), "cluster 3", "cluster 3 release=8", 1)))
+	code, output := s.check("play", "dated.txt")
+	assert.Equal(t, 2, code, output)
+	assert.Contains(t, output, "check of commit c3de2df7 can play it")
+}
+
+func checkToolFiles(t *testing.T, s *sample, runs []string) {
 	effects := regexp.MustCompile(`(?m)^  (write|answer) .*`)
-	for _, name := range []string{"sandbox", "lesson"} {
+	for _, name := range runs {
 		saved := s.readFile(name + ".txt")
 		want := effects.FindAllString(saved, -1)
 		require.NotEmpty(t, want)
