@@ -31,7 +31,8 @@ func pageCommand() *cli.Command {
 			"run or a schedule, which is replayed and also gets a Porcupine page. DIR stands for its trace.ndjson, or else\n" +
 			"for all its saved runs.\n" +
 			"Pages are written beside their input, and those of a scenario in " + scenarioOutDir + "/NAME. The pages\n" +
-			"that the gallery keeps under version control stay as they are; a new trace page of such a run is in " + outDir + ".",
+			"that the gallery keeps under version control stay as they are; a new trace page of such a run is in " +
+			outDir + ".",
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "o", Usage: "write the page to this `FILE`"},
 			&flags.Uint64{Name: "event", Usage: "for a very long trace, show the part around this event"},

@@ -50,7 +50,8 @@ func TestHeadlineFollowsFromTheDrawing(t *testing.T) {
 						continue
 					}
 					// Without Responses, the headline states a rule, such as that the total stays the same.
-					if report := check(t, h, Options{}); report.Verdict == Violation && report.Counterexample.Responses != nil {
+					report := check(t, h, Options{})
+					if report.Verdict == Violation && report.Counterexample.Responses != nil {
 						requireHeadlineFollows(t, h, report)
 						checked++
 					}
