@@ -9,8 +9,11 @@ import (
 
 	"multipaxos/impl/disk"
 	"multipaxos/impl/httpapi"
+	"multipaxos/impl/internal/member/datadir"
 	"multipaxos/impl/internal/member/store"
 	"multipaxos/impl/internal/server/storedirs"
+	"multipaxos/impl/transport"
+	"multipaxos/internal/system/ospath"
 )
 
 func inspectCommand() *cli.Command {
@@ -19,7 +22,7 @@ func inspectCommand() *cli.Command {
 		Usage:     "print the contents of a node's data directory, and any corruption",
 		ArgsUsage: "DIR",
 		Description: "DIR is a data directory, like data/N1. The command does not change it, and the node may run.\n" +
-			"The exit code is 1 if data is corrupt or missing.",
+			"The exit code is 1 if data is corrupt or missing, or if the node has found that DIR is an old copy.",
 		Action: action(runInspect),
 	}
 }
@@ -32,6 +35,13 @@ func runInspect(_ context.Context, c *cli.Command) error {
 	out := c.Root().Writer
 	if found.Identity.Address != 0 {
 		printDisk(out, &found)
+	}
+	if len(found.Damage) == 0 { // Otherwise the end of the log is unknown.
+		votes := transport.Votes{Disk: found.Identity.Disk, Last: found.Latest()}
+		peersFile := ospath.Join(c.Args().First(), datadir.PeersFile)
+		if err := transport.CheckVotesFile(peersFile, found.Identity.Address, votes); err != nil {
+			found.Damage = append(found.Damage, err)
+		}
 	}
 	if number, ok := store.Referred(found.Durable.State.Machine); ok {
 		if err := printStore(out, storedirs.In(c.Args().First()), number); err != nil {

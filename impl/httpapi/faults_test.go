@@ -154,6 +154,8 @@ type faultNode struct {
 	tls    *transport.Files
 	member *member.Member // nil while the node is down
 	server *Server
+
+	runsOldCopy bool // so it stops by itself once it reaches a peer
 }
 
 func (n *faultNode) host() string { return fmt.Sprint("127.0.0.", int(n.id)) }
@@ -247,7 +249,9 @@ func (c *faultCluster) start(n *faultNode, changes ...func(*member.Options)) {
 	n.member, err = member.Start(o)
 	require.NoError(c.t, err)
 	if o.Cluster == c.options.Cluster {
-		c.facts.update(func() { c.facts.down[n.id] = c.facts.down[n.id].endedNow() })
+		if !n.runsOldCopy {
+			c.facts.update(func() { c.facts.down[n.id] = c.facts.down[n.id].endedNow() })
+		}
 		clients, err := c.Listen(n.host() + ":8000")
 		require.NoError(c.t, err)
 		n.server, err = Open(Options{Listener: clients, TLS: n.tls, Log: o.Log}, n.member)
@@ -261,7 +265,11 @@ func (c *faultCluster) stop(n *faultNode, grace time.Duration) {
 		return
 	}
 	c.facts.update(func() { c.facts.down[n.id] = startingNow() })
-	assert.NoError(c.t, n.member.Err(), "%v stopped by itself", n.id)
+	if err := n.member.Err(); err != nil && n.runsOldCopy {
+		assert.ErrorContains(c.t, err, "is an old copy")
+	} else {
+		assert.NoError(c.t, err, "%v stopped by itself", n.id)
+	}
 	if n.server != nil {
 		ctx, cancel := context.WithTimeout(context.Background(), grace)
 		defer cancel()
@@ -473,6 +481,7 @@ func (c *faultCluster) startOldCopy(operator *testClient, n *faultNode) {
 		c.crash(other)
 		c.start(other)
 	}
+	n.runsOldCopy = true
 	c.start(n, func(o *member.Options) { o.Dir = old })
 	// An admitted copy reuses sequence numbers and soon panics, which would hide the cause. So it
 	// is stopped as soon as a peer admits it.
@@ -482,6 +491,7 @@ func (c *faultCluster) startOldCopy(operator *testClient, n *faultNode) {
 		admitter = slices.IndexFunc(others, func(other *faultNode) bool { return peerView(other).Connected })
 	}
 	c.crash(n)
+	n.runsOldCopy = false
 	if admitter >= 0 {
 		require.Failf(c.t, "old copy admitted", "%v accepted an old copy of %v", others[admitter].id, n.id)
 	}

@@ -10,6 +10,7 @@ import (
 	"multipaxos/internal/version"
 	"net"
 	"os"
+	"strings"
 	"syscall"
 	"time"
 )
@@ -440,6 +441,10 @@ func (c listenerTap) Write(b []byte) (int, error) {
 			if want.claim = p.claim(); l.accepted.IsZero() {
 				want.Interval, want.At, want.Release = p.interval(), p.advertised, version.Release
 			}
+		}
+		if strings.Contains(r.Refused, "is an old copy") {
+			want.Remembered = r.Remembered
+			c.h.check(isOlder(l.hello.Votes, r.Remembered), "%v remembers no later report: %+v", p.id, r)
 		}
 		c.h.check(r == want, "reply of %v:\ngot  %+v\nwant %+v", p.id, r, want)
 		c.checkDecision(r.Refused)

@@ -1,0 +1,80 @@
+package transport
+
+import (
+	"fmt"
+
+	"multipaxos/impl/paxos"
+)
+
+// This file stops a member that a peer has recognized as an old copy. The peer's rejection alone
+// would leave it free to form a majority with members that remember less.
+//
+// Invariants:
+//   - A member stops only if a peer remembers a slot beyond those that it has stored now. The peer's
+//     word is not enough: it has judged a hello, which later votes may have overtaken.
+//   - The evidence is that report, under the member's own ID in Options.VotesFile. It keeps the
+//     member from starting while the peer is down, but only for as long as the log is behind it.
+
+// oldCopyFormat begins a listener's reason for rejecting an old copy. Release 16 sends the report
+// only in this text.
+const oldCopyFormat = "data directory %x of %v is an old copy: it had voted in slot %d"
+
+// An oldCopy is the error of a data directory that is behind an earlier report of it.
+type oldCopy struct {
+	node     paxos.NodeID
+	reported Votes
+	last     paxos.Slot // where the directory ends now
+}
+
+func (e oldCopy) Error() string {
+	return fmt.Sprintf(oldCopyFormat+", but now ends at slot %d; use the latest copy or, if the other members "+
+		"are an intact majority, move it away and let the node join with an empty directory; otherwise salvage "+
+		"all directories", uint64(e.reported.Disk), e.node, e.reported.Last, e.last)
+}
+
+// checkOldCopy returns an oldCopy if the current votes of a node are behind an earlier report.
+func checkOldCopy(node paxos.NodeID, current, reported Votes) error {
+	if current.Disk != reported.Disk || current.Last >= reported.Last {
+		return nil
+	}
+	return oldCopy{node, reported, current.Last}
+}
+
+// CheckVotesFile returns the error with which [Start] refuses an old copy, for a node with these
+// votes and this Options.VotesFile. Like Start, it ignores a file that is missing or damaged.
+func CheckVotesFile(path string, self paxos.NodeID, current Votes) error {
+	saved, _ := readVotes(path)
+	return checkOldCopy(self, current, saved[self].Votes)
+}
+
+// checkOwnVotes returns an error if this member is behind an earlier report of it, and can stop.
+func (t *Transport) checkOwnVotes(reported Votes) error {
+	if t.options.OldCopy == nil {
+		return nil
+	}
+	return checkOldCopy(t.options.Self, t.localClaim().Votes, reported)
+}
+
+// rememberedVotes returns the report for which a listener has rejected the dialer as an old copy,
+// or zero.
+func (r reply) rememberedVotes() Votes {
+	if r.Remembered != (Votes{}) {
+		return r.Remembered
+	}
+	var v Votes
+	if _, err := fmt.Sscanf(r.Refused, oldCopyFormat, &v.Disk, new(string), &v.Last); err != nil {
+		return Votes{}
+	}
+	return v
+}
+
+// stopIfOldCopy closes all connections if a peer's report proves that this member is an old copy.
+func (t *Transport) stopIfOldCopy(reported Votes) {
+	err := t.checkOwnVotes(reported)
+	if err == nil || !t.lostVotes.CompareAndSwap(nil, &reported) {
+		return
+	}
+	t.cancel()
+	t.saveVotes() // The program may exit as soon as it is told.
+	t.options.OldCopy(err)
+}
