@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/fuzz/servicetest"
+	"multipaxos/impl/batch"
 	"multipaxos/impl/internal/server/layer"
 	"multipaxos/impl/member"
 	"multipaxos/impl/paxos"
@@ -220,6 +221,28 @@ func TestRefusedWriteKeepsTheEpoch(t *testing.T) {
 	})
 }
 
+func TestMemberRefusesCommandsWithThePrefixOfTheFence(t *testing.T) {
+	withEpochs(t, func(t *testing.T, c *servicetest.Cluster, epochs <-chan *Epoch) {
+		e, input := <-epochs, beginCommand(1<<50)
+		for id := range paxos.NodeID(3) {
+			_, err := c.Member(id+1).Invoke(t.Context(), input)
+			require.Equal(t, member.ErrReservedPrefix, err)
+			_, err = c.Member(id+1).Execute(t.Context(), batch.Command{Session: 1, Seq: 1, Low: 1, Input: input})
+			require.Equal(t, member.ErrReservedPrefix, err)
+		}
+		require.Equal(t, 1, increment(t, e, input), "in a fenced write, the input is the application's")
+		require.Equal(t, 1, increment(t, e.member, layer.NamesPrefix), "the machine has no table of names")
+	})
+}
+
+// A program may have its own copy of the fence.
+func TestMemberWithoutTheFencePassesItsPrefix(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := servicetest.StartCluster(t, 1, func(o *member.Options) { o.Machine = newCounters }).Member(1)
+		require.Equal(t, 1, increment(t, m, beginCommand(1)))
+	})
+}
+
 func TestLeaderRecoversFromLateBegin(t *testing.T) {
 	withEpochs(t, func(t *testing.T, _ *servicetest.Cluster, epochs <-chan *Epoch) {
 		e := <-epochs
@@ -251,7 +274,7 @@ func TestRestoredClusterOutranksTheStoredToken(t *testing.T) {
 			}
 			// Release 12 could leave a cluster with a token of a later generation than its own.
 			old := start("")
-			_, err := old.Invoke(t.Context(), beginCommand(3<<40+10_001))
+			_, err := old.Invoke(layer.Own(t.Context()), beginCommand(3<<40+10_001))
 			require.NoError(t, err)
 			state, err := old.Snapshot(t.Context())
 			require.NoError(t, err)
@@ -344,7 +367,7 @@ func TestOutrankedLeaderOnlyWarns(t *testing.T) {
 		m := servicetest.StartCluster(t, 1, func(o *member.Options) {
 			o.Machine, o.Log = Wrap(newCounters), slog.New(slog.NewTextHandler(&log, nil))
 		}).Member(1)
-		_, err := m.Invoke(t.Context(), beginCommand(100))
+		_, err := m.Invoke(layer.Own(t.Context()), beginCommand(100))
 		require.NoError(t, err)
 		ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
 		defer cancel()

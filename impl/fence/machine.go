@@ -21,8 +21,8 @@ import (
 // with any wrapper of your own inside it. With Options.Store, member.Start fails with an error.
 //
 // The machine keeps its optional methods, its existing data opens, and it sees nothing of the fence.
-// Its own commands, queries and snapshots must not begin with "\x00recipe:". Reject untrusted
-// input that does: through Member.Invoke, the fence would execute it, and it could end an epoch.
+// Its own commands, queries and snapshots must not begin with "\x00recipe:". The member
+// refuses a command that the fence would take for its own, with member.ErrReservedPrefix.
 func Wrap(machine func() paxos.StateMachine) func() paxos.StateMachine {
 	return layer.Wrap(machine, layer.FencePrefix, apply)
 }

@@ -17,6 +17,9 @@ var (
 	ErrBusy = base.ErrBusy
 	// ErrTooLarge means that the command exceeds MaxCommand bytes.
 	ErrTooLarge = fmt.Errorf("command exceeds the limit of %d bytes", MaxCommand)
+	// ErrReservedPrefix means that the state machine is wrapped by package fence or named, and that
+	// the command begins like one of that package's own.
+	ErrReservedPrefix = errors.New("the command begins with a prefix that is reserved for package fence or named")
 	// ErrPanicked means that the command made the state machine panic. It comes with ErrUnknown,
 	// because the command may have changed part of the state.
 	ErrPanicked = base.ErrPanicked

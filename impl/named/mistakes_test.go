@@ -27,6 +27,16 @@ func TestNodeOfAnotherClusterGetsNoID(t *testing.T) {
 	})
 }
 
+func TestNodeRefusesCommandsWithThePrefixOfALayer(t *testing.T) {
+	inWorld(t, 0, map[string]int{}, func(w *world) {
+		for _, input := range []string{layer.NamesPrefix + `{"Op":"joining","Name":"x","Ticket":"x"}`,
+			layer.FencePrefix + "begin {}"} {
+			_, err := w.voter().node.Load().Invoke(w.ctx(), input)
+			require.Equal(w.t, member.ErrReservedPrefix, err)
+		}
+	})
+}
+
 func TestOwnNameIsRefusedOnlyByTheOnlyMember(t *testing.T) {
 	inEmptyWorld(t, 0, map[string]int{}, func(w *world) {
 		first, second, replacement := w.newHost(), w.newHost(), w.newHost()

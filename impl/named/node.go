@@ -36,7 +36,7 @@ func (n *Node) reportVote() {
 		if !s.Votes {
 			continue
 		}
-		if _, err := n.Invoke(context.Background(), layer.NamesPrefix+layer.JSON(c)); err == nil {
+		if _, err := n.Invoke(layer.Own(context.Background()), layer.NamesPrefix+layer.JSON(c)); err == nil {
 			close(n.reported)
 			return
 		}
@@ -64,7 +64,7 @@ func (n *Node) callTable(ctx context.Context, call func(context.Context, string)
 			return err
 		}
 	}
-	output, err := call(ctx, layer.NamesPrefix+input)
+	output, err := call(layer.Own(ctx), layer.NamesPrefix+input)
 	if err != nil {
 		return err
 	}
