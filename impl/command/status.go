@@ -62,6 +62,7 @@ type report struct {
 	Error  string          `json:"error,omitempty"`
 
 	learner bool // according to the configuration
+	refused bool // Error is a server's response
 }
 
 // fetchReports asks all nodes, except the absent ones, for their status concurrently.
@@ -77,6 +78,7 @@ func fetchReports(ctx context.Context, c *config, client *httpapi.Client, absent
 			var received httpapi.Status
 			if err := client.Send(ctx, client.Endpoints[i], http.MethodGet, "/status", "", nil, &received); err != nil {
 				reports[i].Error = err.Error()
+				_, reports[i].refused = err.(*httpapi.Refusal)
 				return
 			}
 			if received.Self != a || received.Cluster != c.Cluster {

@@ -22,11 +22,13 @@ const (
 	adminAccess       accessLevel = "administrator"
 )
 
-// authorize rejects callers without the given access, and logs administrative requests.
+// authorize rejects callers without the given access and requests for another cluster, and logs
+// administrative requests.
 func (h *handler) authorize(access accessLevel, next http.Handler) http.Handler {
 	if access == publicAccess {
 		return next
 	}
+	next = h.requireOwnCluster(next)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if access == adminAccess {
 			h.serveAdmin(w, r, next)
