@@ -5,6 +5,7 @@ import (
 	"runtime"
 	"testing"
 	"time"
+	"unsafe"
 	"weak"
 
 	"github.com/stretchr/testify/require"
@@ -85,6 +86,37 @@ func TestQuorumReadServesOnlyQueriesFromBeforeItsStart(t *testing.T) {
 	q.CompleteQuorumRead(q.lastID)
 	require.Equal(t, "ce", q.serve(9))
 	require.Zero(t, q.pending)
+}
+
+// advanceClocks returns the time after the two clocks have advanced by different amounts. Package
+// time has no function for that, so the result is checked.
+func advanceClocks(t *testing.T, now time.Time, wall, monotonic time.Duration) time.Time {
+	later := now.Add(wall)
+	(*struct {
+		_         uint64
+		monotonic time.Duration
+	})(unsafe.Pointer(&later)).monotonic += monotonic - wall
+	require.Equal(t, monotonic, later.Sub(now))
+	require.Equal(t, wall, later.Round(0).Sub(now))
+	return later
+}
+
+func TestStaleReadGoesByTheClockThatShowsMore(t *testing.T) {
+	for name, passed := range map[string]struct{ wall, monotonic time.Duration }{
+		"the machine sleeps":         {time.Hour, time.Second},
+		"the wall clock is set back": {-time.Hour, time.Hour},
+	} {
+		q := newReadQueueTest(t)
+		q.env.Now = time.Now()
+		q.add("a", 0)
+		q.read(0)
+		require.Equal(t, "a", q.serve(9))
+
+		q.env.Now = advanceClocks(t, q.env.Now, passed.wall, passed.monotonic)
+		q.add("b", time.Hour-1)
+		q.add("c", time.Hour)
+		require.Equal(t, "c", q.serve(9), name)
+	}
 }
 
 func TestReadersFallBackToTheNextBatchIfTheNodeBeginsNoRead(t *testing.T) {
