@@ -21,11 +21,11 @@ func TestWriteFileKeepsLinks(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, "hello", string(text))
 
-	require.NoError(t, os.Chmod(file, 0o600))
+	require.NoError(t, os.Chmod(file, 0o640))
 	require.NoError(t, WriteText(file, "hello"))
 	info, err := os.Stat(file)
 	require.NoError(t, err)
-	require.Equal(t, os.FileMode(0o600), info.Mode().Perm(), "permissions must be preserved")
+	require.Equal(t, os.FileMode(0o640), info.Mode().Perm(), "permissions must be preserved")
 
 	broken := errors.New("broken")
 	require.ErrorIs(t, WriteFile(file, func(io.Writer) error { return broken }), broken)

@@ -116,7 +116,7 @@ func New(ctx context.Context, program, dir string) (c *Cluster, err error) {
 
 // createDir fails if the directory exists, because it would hold the files of another run.
 func (c *Cluster) createDir() error {
-	return cmp.Or(os.MkdirAll(filepath.Dir(c.Dir), 0o755), os.Mkdir(c.Dir, 0o755))
+	return cmp.Or(os.MkdirAll(filepath.Dir(c.Dir), 0o755), os.Mkdir(c.Dir, 0o700))
 }
 
 // configure writes the configuration, and creates the keys.
