@@ -50,8 +50,8 @@ func (u *upgrade) expectOutput(input, want string) error {
 	return err
 }
 
-// depositDuringUpgrade deposits with both binaries. No node may pay a deposit with a serial yet, and
-// the bank's upgrade must wait for the last old node.
+// depositDuringUpgrade deposits with both binaries. No node may pay a deposit with a serial yet,
+// and the bank's upgrade must wait for the last old node.
 func (u *upgrade) depositDuringUpgrade() error {
 	if err := errors.Join(u.depositWith(u.Program), u.depositWith(u.newBinary)); err != nil {
 		return err
@@ -73,8 +73,8 @@ func (u *upgrade) depositDuringUpgrade() error {
 	return nil
 }
 
-// upgradeBank restarts the stopped nodes and runs "cluster upgrade". They record no journals, because
-// a history cannot express a change of version.
+// upgradeBank restarts the stopped nodes and runs "cluster upgrade". They record no journals,
+// because a history cannot express a change of version.
 func (u *upgrade) upgradeBank() error {
 	u.announce("The nodes restart, and the bank is upgraded. From then on it pays each deposit at most once.")
 	for _, n := range u.Nodes {

@@ -15,8 +15,9 @@ import (
 	"multipaxos/internal/testutil/edgecase"
 )
 
-// bankWithSerials returns the constructor of the simulated bank in format 2. The serials up to 3 have
-// expired, and the bank lists that many paid ones, which are higher than any that a test draws.
+// bankWithSerials returns the constructor of the simulated bank in format 2. The serials up to 3
+// have expired, and the bank lists that many paid ones, which are higher than any that a test
+// draws.
 func bankWithSerials(t *testing.T, listed int) func() paxos.Machine {
 	w, err := workload.New("bank")
 	require.NoError(t, err)

@@ -386,7 +386,8 @@ func BenchmarkApply(b *testing.B) {
 		{"malformed", "transfer a b x", nil},
 	} {
 		b.Run(bench.name, func(b *testing.B) {
-			bank := newBank(WithoutSerials(), WithVerifier(bench.verifier), WithAccount("a", 1<<60), WithAccount("b", 0))
+			bank := newBank(WithoutSerials(), WithVerifier(bench.verifier),
+				WithAccount("a", 1<<60), WithAccount("b", 0))
 			b.ReportAllocs()
 			for b.Loop() {
 				bank.Apply(bench.input)

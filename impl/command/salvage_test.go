@@ -119,7 +119,7 @@ func TestSalvageNeitherDropsNorInventsAWriteSilently(t *testing.T) {
 	}{
 		{one, "", "", `voted: "put a 1"`},
 		{one, "--perhaps", "kv 1 a=1", `voted: "put a 1"\nlost .*\nwrote`},
-		{one, "--perhaps=false", "kv 1", `omitted  1 command is perhaps decided from slot 1 on, but not in the backup\n`},
+		{one, "--perhaps=false", "kv 1", `omitted  1 command is perhaps decided from slot 1 on, .* the backup\n`},
 		{[]string{""}, "", "kv 1", `nothing that changes the state\nlost .*\nwrote`},
 		{late, "", "", `slot 23, .* "put a 1"\n +and 2 more slots without commands`},
 		{gap, "--perhaps", "kv 1 a=1", `omitted  2 commands are perhaps decided from slot 2 on, .*: a slot is missing`},

@@ -16,8 +16,8 @@ type store struct {
 	teller []byte // as in the table meta; no command changes it
 }
 
-// The table serials lists the paid deposits. The one row of header has the snapshot's format, and the
-// highest expired serial.
+// The table serials lists the paid deposits. The one row of header has the snapshot's format, and
+// the highest expired serial.
 const schema = `
 	CREATE TABLE IF NOT EXISTS accounts (
 		name    TEXT PRIMARY KEY,

@@ -96,8 +96,8 @@ func (g *Generator) bankCommand() string {
 	return strings.Join(words, " ")
 }
 
-// sign returns a deposit, usually in the bank's format. Serials count from 0, and skip some numbers,
-// which a later deposit may use.
+// sign returns a deposit, usually in the bank's format. Serials count from 0, and skip some
+// numbers, which a later deposit may use.
 func (g *Generator) sign(teller uint64, account string, amount int64) string {
 	key, hasOtherFormat := bank.TellerKey(teller), g.oneIn(8)
 	if g.bank.RequiresSerials() == hasOtherFormat {
