@@ -72,6 +72,15 @@ func TestLongMisspelledTypeTakesOnlyItsOwnVerdict(t *testing.T) {
 	expect(t, 2, "properties Mine.tla run/trace.ndjson", "holds in this run: Fine", "not evaluated: Typo")
 }
 
+func TestLongMisspelledTypeInTheSpecificationPreventsAPass(t *testing.T) {
+	testenv.Need(t, testenv.CI)
+	testenv.NeedTLC(t)
+	recordOutsideCheckout(t)
+	putSpec(t, "\n====", "\n"+`TestTypo == \A m \in msgs : m.type # "Acept"`+"\n====")
+	expect(t, 2, "spec one-node", "not evaluated: TestTypo")
+	expect(t, 2, "trace --tlc run/trace.ndjson", "not evaluated: TestTypo")
+}
+
 func TestLongModuleMayHaveAnyOrdinaryName(t *testing.T) {
 	testenv.Need(t, testenv.CI)
 	testenv.NeedTLC(t)

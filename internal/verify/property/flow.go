@@ -21,6 +21,11 @@ const (
 	recordOf    = "type |-> " // precedes the type of a record that is written out
 )
 
+var (
+	concatenations   = []string{`\o`, `\circ`}
+	beforeExpression = []string{"IF", "THEN", "ELSE", "CASE", "IN"} // keywords, which look like operators' names
+)
+
 // An operand is the expression that begins at a token of a definition.
 type operand struct {
 	in *definition
@@ -116,6 +121,13 @@ func (o operand) end() int {
 	}
 }
 
+// isPart reports whether the operand only continues another, as a field or the arguments of a call do.
+func (o operand) isPart() bool {
+	before := at(o.in.tokens, o.at-1)
+	isCalled := isName(before) && !slices.Contains(beforeExpression, before)
+	return before == "." || slices.Contains(concatenations, before) || isCalled && o.in.tokens[o.at] == "("
+}
+
 func (f *flow) meaningOf(o operand) meaning {
 	if m, isKnown := f.known[o]; isKnown || o.at >= len(o.in.tokens) {
 		return m
@@ -134,6 +146,8 @@ func (f *flow) meaningOf(o operand) meaning {
 		add(operand{o.in, o.at + 1 + index(e[o.at:], "THEN")}, operand{o.in, o.at + 1 + index(e[o.at:], "ELSE")})
 	case first == "LET":
 		add(operand{o.in, skip(e, o.at)})
+	case slices.Contains(concatenations, at(e, end)):
+		// the beginning of a longer string
 	case hasSuffix(selectors, ".", "type"), hasSuffix(selectors, "[", `"type"`, "]"):
 		m[messageType] = true
 	case len(selectors) > 0 && (selectors[0] != "(" || skip(selectors, 0) < len(selectors)):

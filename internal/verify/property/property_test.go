@@ -28,6 +28,15 @@ func specWith(t *testing.T, text string) string {
 	return dir
 }
 
+// Such a Trace.tla would ignore the user's edits of the invariants.
+func TestTraceWithItsOwnInvariantsIsRefused(t *testing.T) {
+	dir := specWith(t, "")
+	writeModule(t, dir, "Trace", `EXTENDS Invariants
+Broken == IF Decided = {} THEN {} ELSE {"Agreement"}`)
+	_, err := Find(dir, "")
+	require.ErrorContains(t, err, "Trace.tla evaluates its own copies of the invariants")
+}
+
 // In a result, A' is a property of steps, -A is skipped, and ?A is an unsupported property.
 func TestWhatCountsAsAProperty(t *testing.T) {
 	for _, c := range [][2]string{

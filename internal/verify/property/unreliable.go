@@ -68,7 +68,7 @@ func (c formCheck) comparisons(d *definition) string {
 	for i := range d.tokens {
 		left := operand{d, i}
 		operator := at(d.tokens, left.end())
-		if at(d.tokens, i-1) == "." || !slices.Contains(comparisons, operator) {
+		if left.isPart() || !slices.Contains(comparisons, operator) {
 			continue
 		}
 		a, b := c.meaningOf(left), c.meaningOf(operand{d, left.end() + 1})
@@ -87,6 +87,11 @@ func (c formCheck) comparisons(d *definition) string {
 func (c formCheck) unknownType(a, b meaning) string {
 	if !a[messageType] && !a[allMessages] {
 		return ""
+	}
+	for mark := range a {
+		if mark[0] == '"' && !c.types[mark] { // An operand that may be "none" is not always a type.
+			return ""
+		}
 	}
 	for _, mark := range slices.Sorted(maps.Keys(b)) {
 		literal, isRecord := strings.CutPrefix(mark, recordOf)

@@ -48,6 +48,7 @@ func TestComparisonWithAnUnknownTypeHasNoVerdict(t *testing.T) {
 		`A == \A m \in msgs : LET t == m.type IN t # T`,
 		`A == \A m \in msgs : Kind(m) # T`,
 		`A == \A s, t \in {T} : \A m \in msgs : m.type # s`,
+		`A == \A m \in msgs : IF (m.type) = T THEN FALSE ELSE TRUE`,
 		`A == OfType(T) = {}`,
 		`A == {Cardinality(OfType(t)) : t \in {T}} = {0}`,
 		`A == T \notin {m.type : m \in msgs}`,
@@ -97,6 +98,10 @@ func TestSimilarFormsKeepTheirVerdicts(t *testing.T) {
 		`(\A t \in {"a"} : t # "b") /\ (\A t \in {"Accept"} : OfType(t) = {})`,
 		`\A m \in msgs : m.type = "Accept" => "slot" \in DOMAIN m /\ m["slot"] > 0`,
 		`\A m \in msgs : Assert(m.type # "Told", "told")`,
+		`LET Phase(t) == IF t = "Accept" THEN "two" ELSE "one" IN \A m \in msgs : Phase(m.type) \in {"one", "two"}`,
+		`\A m \in msgs : m.type # "Acc" \o "ept" /\ "an " \o m.type # "an Accept" /\ "Told!" # m.type \o "!"`,
+		`LET Any(S) == IF S = {} THEN "none" ELSE Kind(CHOOSE m \in S : TRUE) IN Any(msgs) # "none"`,
+		`LET Is(a, b) == a = b IN \A m \in msgs : Is(m.type, "Accept") => ~Is("read", "write")`,
 
 		`x \in Flags /\ y \in ([Nodes -> BOOLEAN]) /\ z \in UNION {[S -> BOOLEAN] : S \in SUBSET Nodes}`,
 		`\A f, g \in Flags : f = g \/ [n \in Nodes |-> f[n]] # [g EXCEPT ![1] = TRUE]`,
