@@ -3,8 +3,12 @@ package space
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"errors"
+	"fmt"
+	"os"
 	"slices"
+	"sync"
 
 	"multipaxos/checker/table"
 )
@@ -14,7 +18,8 @@ import (
 // which the properties were evaluated, and the resumed search evaluates its own on them. There are
 // far fewer arguments than states, because many states differ only in their messages.
 //
-// The invariants of a Checker are the exception. They read the messages too.
+// The invariants of a Checker read the messages too, so a list of their arguments could be as long
+// as that of the states. Only the program that wrote such a checkpoint may continue from it.
 
 // arguments collects the local states on which the properties are evaluated. The memo's lock guards
 // it. A search without a checkpoint has none.
@@ -33,10 +38,24 @@ func newArguments(nodes int) *arguments {
 type savedArguments struct {
 	Tuples, Pairs []uint32
 	Records       []uint64 // Records holds the keys of histories.next.
+	Program       string   // Program identifies the executable, if the protocol is a Checker.
 }
+
+// thisProgram returns a digest of the executable, or "" if that cannot be read. Tests replace it.
+var thisProgram = sync.OnceValue(func() string {
+	path, errPath := os.Executable()
+	code, errRead := os.ReadFile(path)
+	if errPath != nil || errRead != nil {
+		return ""
+	}
+	return fmt.Sprintf("%x", sha256.Sum256(code))
+})
 
 func (w *network) saveArguments() *savedArguments {
 	saved := &savedArguments{Tuples: flatten(w.arguments.tuples), Pairs: flatten(w.arguments.pairs)}
+	if w.checker != nil {
+		saved.Program = thisProgram()
+	}
 	if w.histories != nil {
 		for key, r := range w.histories.next {
 			if r.err == nil {
@@ -58,6 +77,7 @@ func flatten(codes *table.Codes) (all []uint32) {
 // These errors restart the search, which then finds the shortest counterexample if there is one.
 var (
 	errUnlistedArguments = restartError("the checkpoint does not show that the properties are unchanged")
+	errOtherProgram      = restartError("another build wrote the checkpoint, perhaps with other invariants")
 	errPropertyChanged   = restartError("a property has changed since the checkpoint was written")
 )
 
@@ -66,10 +86,13 @@ var (
 func (s *search) recheck(ctx context.Context, saved *savedArguments) error {
 	w, v := s.space.common(), s.newEvaluator()
 	if saved == nil {
-		if v != nil || w.checkPair != nil || w.histories != nil {
+		if v != nil || w.checkPair != nil || w.histories != nil || w.checker != nil {
 			return errUnlistedArguments
 		}
 		return nil
+	}
+	if w.checker != nil && (saved.Program == "" || saved.Program != thisProgram()) {
+		return errOtherProgram
 	}
 	err := errors.Join(v.recheck(ctx, saved.Tuples), w.recheckPairs(ctx, saved.Pairs),
 		w.recheckHistories(ctx, saved.Records))

@@ -67,3 +67,28 @@ func TestResumedSearchNoticesAChangedProperty(t *testing.T) {
 		})
 	}
 }
+
+// goodView is a Checker that accepts the state which badView rejects.
+type goodView struct{ badView }
+
+func (s goodView) View(int, Local, []*Message) (View, error) { return s, nil }
+
+func TestAnotherProgramChecksTheStatesOfACheckerAgain(t *testing.T) {
+	bothNetworks(t, func(t *testing.T, once bool) {
+		strict := badView{counter{most: 5}}
+		y := System{Protocol: goodView{strict}, Once: once}
+		o := Options{Checkpoint: filepath.Join(t.TempDir(), "checkpoint"), Chunk: 1, MaxStates: 4}
+		require.False(t, mustExplore(t, y, o).Complete)
+
+		o.Resume, o.MaxStates = true, 0
+		var report strings.Builder
+		_, err := y.Explore(t.Context(), &report, o)
+		require.NoError(t, err)
+		require.NotContains(t, report.String(), "again")
+
+		original := thisProgram
+		t.Cleanup(func() { thisProgram = original })
+		y.Protocol, thisProgram = strict, func() string { return "edited" }
+		require.Contains(t, mustExplore(t, y, o).Violation, "injected")
+	})
+}
