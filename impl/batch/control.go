@@ -12,10 +12,6 @@ const (
 	upgrades = math.MaxUint64 - 1
 )
 
-// sessionUpgrade is the pseudo-version that starts session protocol 2. No state machine has it, so
-// a binary that knows only protocol 1 stops at the entry instead of diverging.
-const sessionUpgrade = 1<<62 + 2
-
 // memberOpen is the input with which a member opens its own session.
 const memberOpen = "\x00member"
 
@@ -26,15 +22,6 @@ func Mark(text string) Command { return Command{Session: marks, Seq: 1, Low: 1, 
 // Upgrade returns a control entry that starts a version of the inner machine with the next slot. It
 // has no effect if that version or a later one has started.
 func Upgrade(version uint64) Command { return Command{Session: upgrades, Seq: version, Low: version} }
-
-// UpgradeSessions returns a control entry that starts session protocol 2 with the next slot, unless
-// it has started. Open sessions stay valid. The seed must be random: it keeps the session IDs of
-// different clusters apart.
-func UpgradeSessions(seed uint64) Command {
-	c := Upgrade(sessionUpgrade)
-	c.Input = strconv.FormatUint(seed, 10)
-	return c
-}
 
 // OpenMemberSession returns the command with which a member opens a session for its own use.
 func OpenMemberSession() Command { return Command{Input: memberOpen} }
