@@ -1,8 +1,6 @@
 package triage
 
 import (
-	"crypto/sha256"
-	"encoding/hex"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -11,7 +9,6 @@ import (
 
 	"multipaxos/checker/host"
 	"multipaxos/fuzz/filed"
-	"multipaxos/impl/trace"
 )
 
 const (
@@ -21,8 +18,7 @@ const (
 	// ConfirmedSuffix follows the name of a run in the name of its confirmation.
 	ConfirmedSuffix = ".confirmed"
 
-	digestLength          = 16 // of a confirmation, in hexadecimal digits
-	firstConfirmedVersion = 14 // the trace version of the first release with confirmations
+	digestLength = 16 // of a confirmation, in hexadecimal digits
 )
 
 // RegressionAdvice returns the lines of a report that say how to keep a run as a test.
@@ -59,28 +55,6 @@ func CheckRegression(path string) error {
 		"Put the bug back, and run this test. If the run still passes, replace it with a new failing run.\n"+
 		"If the run fails, restore the fix, and confirm the run with\n  echo %s > %s",
 		path, doubt, digest, host.Quoted(path+ConfirmedSuffix))
-}
-
-// isEarlierDigest reports whether an earlier release has confirmed the same events. A digest covers
-// the trace's header, so it changes with the trace's version even if the run does not.
-func isEarlierDigest(confirmed string, again *filed.File) bool {
-	var whole strings.Builder // again.Trace may be truncated
-	if _, err := again.Repro.Run(&whole); err != nil {
-		return false
-	}
-	for version := firstConfirmedVersion; version < trace.Version; version++ {
-		if digestAs(version, whole.String()) == confirmed {
-			return true
-		}
-	}
-	return false
-}
-
-// digestAs returns the digest that a current trace would have with another version in its header.
-func digestAs(version int, text string) string {
-	field := func(version int) string { return fmt.Sprintf(`"version":%d,`, version) }
-	sum := sha256.Sum256([]byte(strings.Replace(text, field(trace.Version), field(version), 1)))
-	return hex.EncodeToString(sum[:])[:digestLength]
 }
 
 // doubtAboutReplay returns "" if the replay has come to the saved wrong step, in the same state and

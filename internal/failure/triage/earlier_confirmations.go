@@ -1,0 +1,38 @@
+package triage
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"strings"
+
+	"multipaxos/fuzz/filed"
+	"multipaxos/impl/trace"
+)
+
+// This file recognizes the confirmations that were made with an earlier version of the trace.
+
+// firstConfirmedVersion is the oldest version of the trace for which a confirmation can exist.
+const firstConfirmedVersion = 14
+
+// isEarlierDigest reports whether an earlier release has confirmed the same events. A digest covers
+// the trace's header, so it changes with the trace's version even if the run does not.
+func isEarlierDigest(confirmed string, again *filed.File) bool {
+	var whole strings.Builder // again.Trace may be truncated
+	if _, err := again.Repro.Run(&whole); err != nil {
+		return false
+	}
+	for version := firstConfirmedVersion; version < trace.Version; version++ {
+		if digestAs(version, whole.String()) == confirmed {
+			return true
+		}
+	}
+	return false
+}
+
+// digestAs returns the digest that a current trace would have with another version in its header.
+func digestAs(version int, text string) string {
+	field := func(version int) string { return fmt.Sprintf(`"version":%d,`, version) }
+	sum := sha256.Sum256([]byte(strings.Replace(text, field(trace.Version), field(version), 1)))
+	return hex.EncodeToString(sum[:])[:digestLength]
+}
