@@ -103,6 +103,25 @@ func TestFailedBackupIsNotMistakenForComplete(t *testing.T) {
 	assert.Contains(t, fail(t, loneNode(t, ""), "backup", "--timeout", "10ms", "--to", file), "no response in time")
 }
 
+// A server whose Member has no StreamBackup sends the bare snapshot, which may have no bytes.
+func TestBackupOfAnEmptyBareSnapshot(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/octet-stream")
+		w.Header().Set("Content-Length", "0")
+	}))
+	defer server.Close()
+	path := writeConfig(t, strings.Replace(exampleFor("kv"), "127.0.0.1:8001", server.Listener.Addr().String(), 1))
+
+	unpacked, err := gzip.NewReader(strings.NewReader(succeed(t, path, "backup", "--to", "-")))
+	require.NoError(t, err)
+	from, err := backup.NewReader(unpacked)
+	require.NoError(t, err)
+	assert.Equal(t, "kv", from.Machine)
+	state, err := io.ReadAll(from)
+	require.NoError(t, err)
+	assert.Empty(t, state)
+}
+
 func TestInspectRunningAndCorruptDataDirectory(t *testing.T) {
 	t.Parallel()
 	path := loneNode(t, "alice = 100\nbob = 1\n")
