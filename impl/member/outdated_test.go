@@ -4,11 +4,13 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/internal/member/peermsg"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/wire"
+	"multipaxos/internal/testutil/memnet"
 )
 
 func TestPeerThatIsTooOldIsRefusedUntilItIsUpgraded(t *testing.T) {
@@ -35,4 +37,23 @@ func TestPeerThatIsTooOldIsRefusedUntilItIsUpgraded(t *testing.T) {
 			require.Equal(t, []paxos.NodeID{learner}, s.member.Status().Learners, name)
 		})
 	}
+}
+
+// A node of c3de2df7 takes a peer without these marks for an old one. It would give that peer no
+// leadership, send its reads through the log, and limit the commands that it forwards.
+func TestMemberShowsItsPeersThatItIsNotOld(t *testing.T) {
+	t.Run("condition", func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
+			condition := newScript(t, nil).probe()
+			assert.True(t, condition.JudgesProgress, "JudgesProgress")
+			assert.True(t, condition.KnowsDeadlines, "KnowsDeadlines")
+		})
+	})
+	t.Run("handshake", func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
+			c := hostedCluster{t, memnet.New(), t.TempDir()}
+			n1, _, _ := c.bootstrap(map[paxos.NodeID]int{1: 1, 2: 2, 3: 3})
+			assert.Equal(t, FrameVersion, n1.core.network.(VersionedNetwork).Understands(2))
+		})
+	})
 }
