@@ -31,7 +31,7 @@ type checksumReport struct {
 	quarantined bool
 }
 
-// quarantinedSuffix may follow peermsg.ReportFormat. Releases up to 7 ignore it.
+// quarantinedSuffix may follow peermsg.ReportFormat.
 const quarantinedSuffix = " quarantined"
 
 func formatReport(slot paxos.Slot, from paxos.NodeID, r checksumReport) string {
@@ -51,7 +51,8 @@ func parseReport(text string) (slot paxos.Slot, from paxos.NodeID, r checksumRep
 		&r.convicted, &r.took)
 	r.quarantined = strings.Contains(text, quarantinedSuffix)
 	validNodes := from > 0 && max(from, r.source) <= paxos.MaxAddress
-	return slot, from, r, n >= 3 && slot > 0 && validNodes
+	const throughChecksum = 3 // A report in a stored log may end there.
+	return slot, from, r, n >= throughChecksum && slot > 0 && validNodes
 }
 
 // A comparison collects the reports about the state after the slots below slot.

@@ -34,9 +34,6 @@ func (n *Network) Send(_ paxos.NodeID, frame []byte, bulk bool) bool {
 	return true
 }
 
-// Understands reports that every peer runs this binary.
-func (n *Network) Understands(paxos.NodeID) int { return peermsg.Version }
-
 // Drain flushes an outbox, and decodes all that was sent since the last call, the urgent frames
 // first.
 func (n *Network) Drain(t testing.TB, outbox interface{ Flush() }) (all []peermsg.Part) {

@@ -31,7 +31,7 @@ func firstLaneID(disk paxos.DiskID, lane int, boot uint64) (client paxos.ClientI
 	return paxos.ClientID(uint64(disk) + index<<32), boot % (1 << bootBits) << 32
 }
 
-// isLaneOf reports whether an older binary on a data directory would use a client ID.
+// isLaneOf reports whether firstLaneID gives a client ID to a lane of a data directory.
 func isLaneOf(client paxos.ClientID, disk paxos.DiskID) bool {
 	offset := uint64(client) - uint64(disk)
 	return uint32(offset) == 0 && offset>>32 < base.MaxProposals
@@ -60,8 +60,7 @@ func renewedLaneID(sessions paxos.Sessions, self paxos.NodeID, disk paxos.DiskID
 
 // LargeOutputs calls replace for each session whose large output this member should replace, with
 // the sequence number for that. Each member is responsible for its own lanes, and the leader for
-// those of data directories that have no vote. It leaves the others alone, because an older binary
-// uses odd sequence numbers too.
+// those of data directories that have no vote. It leaves the others to their owners.
 func (p *Proposer) LargeOutputs(r *paxos.Replica, leading bool, replace func(client paxos.ClientID, seq uint64)) {
 	var large []paxos.Session // replace may change r.Sessions
 	for _, s := range r.Sessions {

@@ -20,13 +20,12 @@ const (
 // A linkWatch follows the bulk connection from the sender since the last chunk, or the offer.
 type linkWatch struct {
 	since    time.Time
-	first    uint64 // the bytes received by then
 	received uint64 // the bytes received when they were last seen to arrive
 }
 
 func (r *Receiver) resetLinkWatch() {
 	received, _ := r.outbox.BulkReceived(r.incoming.Sender())
-	r.link = linkWatch{since: r.env.Now, first: received, received: received}
+	r.link = linkWatch{since: r.env.Now, received: received}
 }
 
 // areBytesArriving reports whether bulk data has come from the sender since it last said so. known
