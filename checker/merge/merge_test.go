@@ -208,7 +208,7 @@ func TestRejectsIncompleteOrMismatchedJournals(t *testing.T) {
 	old, err := os.ReadFile("../../impl/journal/testdata/v2.journal")
 	require.NoError(t, err)
 	require.NoError(t, os.WriteFile(filepath.Join(c.dir, "old.journal"), old, 0o644))
-	refused("journal has version 2, but this program replays")
+	refused("wire version 2 is not supported")
 }
 
 // The damage is found only after the merge has begun.
