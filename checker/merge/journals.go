@@ -5,11 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
-	"path/filepath"
+	"os"
 	"reflect"
 	"slices"
-	"strings"
 	"time"
 
 	"multipaxos/impl/journal"
@@ -107,29 +105,29 @@ func (all *journals) nodes() []paxos.Address {
 
 // findJournals collects the journals in a directory and its subdirectories.
 func findJournals(dir string) (*journals, error) {
+	paths, err := journal.List(dir)
+	if err != nil {
+		return nil, err
+	}
 	all := &journals{initial: map[startID]string{}}
-	first := ""
-	err := filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
-		if err != nil || entry.IsDir() || !strings.HasSuffix(path, journal.Suffix) {
-			return err
-		}
-		info, err := entry.Info()
+	for _, path := range paths {
+		info, err := os.Stat(path)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		h, start, err := readStart(path)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		node, number, contacts, initial := h.Node, h.Life, h.Contacts, h.Initial
 		if h.Node, h.Life, h.Contacts = 0, 0, nil; all.files == 0 {
-			all.header, first = h, path
+			all.header = h
 		}
 		if start.Founds { // only the node that bootstraps knows the initial state
 			all.initial[startOf(&start)] = initial
 		}
-		if err := checkSameCluster(all.header, h, first, path); err != nil {
-			return err
+		if err := checkSameCluster(all.header, h, paths[0], path); err != nil {
+			return nil, err
 		}
 		all.files++
 		all.bytes += info.Size()
@@ -137,13 +135,6 @@ func findJournals(dir string) (*journals, error) {
 			all.lifetimes[node] = append(all.lifetimes[node],
 				lifetime{path, start.At, start.Durable.Disk, number, start.Durable.Slot, start.Founds, contacts})
 		}
-		return nil
-	})
-	if err != nil {
-		return nil, err
-	}
-	if all.files == 0 {
-		return nil, fmt.Errorf("%s: directory contains no journals (*%s)", dir, journal.Suffix)
 	}
 	for a, lifetimes := range all.lifetimes {
 		sortLifetimes(lifetimes)

@@ -3,9 +3,8 @@ package mixed
 import (
 	"errors"
 	"fmt"
-	"io/fs"
 	"path/filepath"
-	"strings"
+	"slices"
 
 	"multipaxos/checker/merge"
 	"multipaxos/impl/journal"
@@ -55,58 +54,47 @@ func Is(dir string) (several bool, err error) {
 		version uint64
 		later   bool
 	}
+	paths, err := journal.List(dir)
+	if err != nil {
+		return false, err
+	}
 	found := map[program]bool{}
-	err = walkJournals(dir, func(path string) error {
+	for _, path := range paths {
 		r, err := journal.Open(path)
 		if err != nil {
-			return err
+			return false, err
 		}
 		found[program{r.Header().Version, isLater(path)}] = true
-		return r.Close()
-	})
-	return len(found) > 1, err
-}
-
-// walkJournals calls f with the path of each journal under dir.
-func walkJournals(dir string, f func(path string) error) error {
-	return filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
-		if err != nil || !strings.HasSuffix(path, journal.Suffix) {
-			return err
+		if err := r.Close(); err != nil {
+			return false, err
 		}
-		return f(path)
-	})
+	}
+	return len(found) > 1, nil
 }
 
 // Dir checks the journals under dir. Any error other than a *Violation concerns the files.
 func Dir(dir string) (r Result, err error) {
-	ev, named := newEvidence(), false
-	err = walkJournals(dir, func(path string) error {
-		named = named || isLater(path)
-		return nil
-	})
+	paths, err := journal.List(dir)
 	if err != nil {
 		return r, err
 	}
-	err = walkJournals(dir, func(path string) error {
+	ev, named := newEvidence(), slices.ContainsFunc(paths, isLater)
+	for _, path := range paths {
 		if err := ev.read(path); err != nil {
-			return err
+			return r, err
 		}
 		r.Lives++
 		if ev.header.Version != wire.Version || named && !isLater(path) {
-			return nil
+			continue
 		}
 		steps, err := merge.Alone(path, merge.Options{})
 		if errors.As(err, new(*merge.Violation)) {
 			err = violated("%s: %w", path, err)
 		}
 		r.Again, r.Steps = r.Again+1, r.Steps+steps
-		return err
-	})
-	if err == nil && r.Lives == 0 {
-		err = fmt.Errorf("%s contains no journals (*%s)", dir, journal.Suffix)
-	}
-	if err != nil {
-		return r, err
+		if err != nil {
+			return r, err
+		}
 	}
 	r.Part = ev.ended
 	return r, ev.check(&r)

@@ -203,7 +203,7 @@ func recordAtRandom(t *testing.T, seed uint64, path string) {
 			require.NoError(t, r.Close())
 			m.requirePrefix(t, path, file.data, true)
 		} else {
-			require.Regexp(t, "it has no header|not a journal", err.Error())
+			require.ErrorIs(t, err, errNoHeader)
 		}
 	}
 	r, err := New(file, m.header, limit)

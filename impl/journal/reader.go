@@ -64,6 +64,8 @@ type Reader struct {
 	includeCalls bool
 }
 
+var errNoHeader = errors.New("journal is truncated: it has no header")
+
 // Open reads the header of a journal.
 func Open(path string) (*Reader, error) {
 	file, err := os.Open(path)
@@ -88,10 +90,13 @@ func (r *Reader) readPreamble() error {
 		if err != nil && err != io.EOF && err != io.ErrUnexpectedEOF {
 			return fmt.Errorf("%s: %w", r.name, err)
 		}
+		if string(first[:n]) == magic[:n] {
+			return fmt.Errorf("%s: %w", r.name, errNoHeader)
+		}
 		return fmt.Errorf("%s: not a journal: it starts with %q instead of %q", r.name, first[:n], magic)
 	}
 	if err := r.readBlock(); err == io.EOF {
-		return fmt.Errorf("%s: journal is truncated: it has no header", r.name)
+		return fmt.Errorf("%s: %w", r.name, errNoHeader)
 	} else if err != nil {
 		return err
 	}
