@@ -18,6 +18,7 @@ import (
 	"multipaxos/checker/host"
 	"multipaxos/checker/linear"
 	"multipaxos/checker/linear/word"
+	"multipaxos/checker/merge"
 	"multipaxos/internal/mutation/playback"
 	"multipaxos/internal/verify/evidence"
 	"multipaxos/internal/verify/linearize"
@@ -33,7 +34,11 @@ func verifyClientHistory(c *cli.Command, dir string, recorded func() (*linear.Hi
 	path := filepath.Join(dir, "history.ndjson")
 	h, err := linear.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
-		if h, err = validHistory(recorded); err != nil {
+		h, err = validHistory(recorded)
+		if errors.Is(err, merge.ErrUpgraded) {
+			return fmt.Errorf("%s: no verdict: the responses are not checked, because %w", dir, err)
+		}
+		if err != nil {
 			fmt.Fprintf(stdout, "history: none, so responses are not checked: %v; clients could write %s\n", err, path)
 			return nil
 		}

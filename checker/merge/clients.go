@@ -138,6 +138,10 @@ type commandKey struct {
 
 func isExecuted(status batch.Status) bool { return status == batch.Executed || status == batch.Literal }
 
+// ErrUpgraded means that the state machine has a sequential model, but that an upgrade during the
+// run keeps the model from checking the recorded responses.
+var ErrUpgraded = errors.New("the state machine changed its version, which a history cannot express")
+
 // history returns what the clients saw, with the order of the log as its certificate.
 func (c *clients) history(machine string, newMachine func() paxos.Machine) (*linear.History, error) {
 	m, ok := newMachine().(*batch.Machine)
@@ -155,13 +159,16 @@ func (c *clients) history(machine string, newMachine func() paxos.Machine) (*lin
 	if err != nil {
 		return nil, err
 	}
-	if m.Version() != version {
-		return nil, errors.New("the state machine changed its version, which a history cannot express")
-	}
 	if _, ok := m.Inner().(batch.Versioned); ok {
 		header.Run = map[string]string{"machine_version": fmt.Sprint(version)}
 	}
-	return &linear.History{Header: header, Events: historyEvents(c.operations(log, reads))}, nil
+	h := &linear.History{Header: header, Events: historyEvents(c.operations(log, reads))}
+
+	isBankWithSerials := header.Machine == "bank" && strings.HasPrefix(header.Initial, "bank 2 ")
+	if m.Version() != version && !isBankWithSerials { // That bank is the same under all versions.
+		return nil, cmp.Or(linear.Validate(h), ErrUpgraded) // Validate fails if there is no model.
+	}
+	return h, nil
 }
 
 // operations matches the calls with the log.
