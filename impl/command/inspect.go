@@ -36,12 +36,8 @@ func runInspect(_ context.Context, c *cli.Command) error {
 	if found.Identity.Address != 0 {
 		printDisk(out, &found)
 	}
-	if len(found.Damage) == 0 { // Otherwise the end of the log is unknown.
-		votes := transport.Votes{Disk: found.Identity.Disk, Last: found.Latest()}
-		peersFile := ospath.Join(c.Args().First(), datadir.PeersFile)
-		if err := transport.CheckVotesFile(peersFile, found.Identity.Address, votes); err != nil {
-			found.Damage = append(found.Damage, err)
-		}
+	if err := checkOldCopy(&found, c.Args().First()); err != nil {
+		found.Damage = append(found.Damage, err)
 	}
 	if number, ok := store.Referred(found.Durable.State.Machine); ok {
 		if err := printStore(out, storedirs.In(c.Args().First()), number); err != nil {
@@ -109,4 +105,14 @@ func printDisk(out io.Writer, r *disk.Report) {
 	if d.Decided > d.Slot {
 		fmt.Fprintf(out, "decided     slots %d to %d, after the checkpoint\n", d.Slot, d.Decided-1)
 	}
+}
+
+// checkOldCopy returns an error if the data directory witness remembers later votes of a node than
+// were found in the node's log.
+func checkOldCopy(found *disk.Report, witness string) error {
+	if len(found.Damage) > 0 {
+		return nil // The end of the log is unknown.
+	}
+	votes := transport.Votes{Disk: found.Identity.Disk, Last: found.Latest()}
+	return transport.CheckVotesFile(ospath.Join(witness, datadir.PeersFile), found.Identity.Address, votes)
 }

@@ -48,6 +48,11 @@ func TestOldCopyStopsUntilItIsReplaced(t *testing.T) {
 	assert.Equal(t, 1, code)
 	assert.Regexp(t, "damaged .* "+reason, stdout)
 
+	code, stdout, _ = cluster(t, "salvage", dir, dataDir(path, "N3"))
+	assert.Zero(t, code)
+	assert.Contains(t, stdout, "old copy: N2 has voted in later slots")
+	assert.Contains(t, stdout, "any later decisions that only [N1 N2] recorded")
+
 	require.NoError(t, os.RemoveAll(dir))
 	for _, name := range []string{"N1", "N2", "N3"} {
 		startNode(t, path, name, false)
