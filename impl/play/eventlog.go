@@ -13,13 +13,16 @@ type eventLog struct {
 	searched map[string]int   // for each pattern, the number of texts that are known not to match
 }
 
+// anyToken is in every text, so that a pattern without words finds all texts.
+const anyToken = ""
+
 func (l *eventLog) add(text string) {
 	if l.byToken == nil {
 		l.byToken, l.searched = map[string][]int{}, map[string]int{}
 	}
 	n := len(l.texts)
 	l.texts = append(l.texts, text)
-	for _, token := range tokensOf(text) {
+	for _, token := range append(tokensOf(text), anyToken) {
 		if have := l.byToken[token]; len(have) == 0 || have[len(have)-1] != n {
 			l.byToken[token] = append(have, n)
 		}
@@ -49,9 +52,10 @@ func (l *eventLog) find(p pattern) int {
 }
 
 // candidates returns the texts that have the rarest token of a pattern, and are new to the pattern.
-func (l *eventLog) candidates(pattern string) (indices []int) {
-	for n, token := range tokensOf(pattern) {
-		if have := l.byToken[token]; n == 0 || len(have) < len(indices) {
+func (l *eventLog) candidates(pattern string) []int {
+	indices := l.byToken[anyToken]
+	for _, token := range tokensOf(pattern) {
+		if have := l.byToken[token]; len(have) < len(indices) {
 			indices = have
 		}
 	}

@@ -20,7 +20,8 @@ func TestEventLogFindsTheFirstMatch(t *testing.T) {
 			patterns = append(patterns, newPattern(words[i:i+1]), newPattern(words[:i+1]), newPattern(words[i:]))
 		}
 	}
-	patterns = append(patterns, pattern{"(1,N1)"}, pattern{"c2#1"}, pattern{"y"}, pattern{"Preempted"})
+	patterns = append(patterns, pattern{"(1,N1)"}, pattern{"c2#1"}, pattern{"y"}, pattern{"Preempted"},
+		pattern{}, pattern{"="})
 
 	var log eventLog
 	for _, e := range w.sent {

@@ -49,6 +49,31 @@ func TestDenialThatCannotFailIsInvalid(t *testing.T) {
 	}
 }
 
+func TestDenialWithoutWordsDeniesEveryEvent(t *testing.T) {
+	for _, keyword := range eventKeywords {
+		if problems := problemsOf("expect no " + keyword); assert.Len(t, problems, 1, keyword) {
+			assert.False(t, problems[0].Misread(), keyword)
+		}
+		_, problems := Play("# Mine.\n\ncluster 3\nexpect no " + keyword + "\n----\n")
+		assert.Empty(t, problems, keyword)
+	}
+}
+
+// The checkers would blame the protocol for such a request, or refuse the history without a line.
+func TestRequestOutOfRangeIsInvalid(t *testing.T) {
+	for _, line := range []string{
+		`invoke N1 c9223372036854775808#1 "add x 1"`,
+		`invoke N1 c5#9223372036854775808 "add x 1"`,
+		`inject N1->N2 Decision slot=3 c5#0@N2 "add x 1"`,
+	} {
+		if problems := problemsOf(line); assert.Len(t, problems, 1, line) {
+			assert.True(t, problems[0].Misread(), line)
+			assert.Equal(t, 8, problems[0].Line, line)
+		}
+	}
+	assert.Empty(t, problemsOf(`invoke N1 c9223372036854775807#9223372036854775807 "add x 1"`))
+}
+
 func TestTrueDenialKeepsItsVerdict(t *testing.T) {
 	for _, line := range []string{
 		`expect no chosen "add y 1"`, `expect no sent c2#1`, `expect no answer c2#1`, `expect no sent c3#1 "add z 1"`,
