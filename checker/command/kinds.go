@@ -231,10 +231,8 @@ func verifyRun(ctx context.Context, c *cli.Command, dir string) error {
 	)
 }
 
-// reportSavedFailure reports the failure in the verdict on a trace, or on a history without one. Only the
-// simulator or the player sees some failures, such as a stuck call.
-//
-// A verdict that is unreadable, or of another file, says nothing.
+// reportSavedFailure reports the failure in the verdict on a trace. Only the simulator sees some
+// failures, such as a stuck call. A verdict that is unreadable, or of another trace, says nothing.
 func reportSavedFailure(path, trace string) error {
 	v, err := page.ReadVerdict(path)
 	if err != nil || v.Outcome != page.Failed || !v.IsOf(trace) {

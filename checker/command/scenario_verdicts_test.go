@@ -9,7 +9,9 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/fuzz/runs"
 	"multipaxos/fuzz/zoo"
+	"multipaxos/internal/mutation/playback"
 	"multipaxos/internal/testutil/testenv"
 )
 
@@ -93,6 +95,42 @@ func TestDivergenceAfterInjectFailsEveryCommand(t *testing.T) {
 	inScenario(t, addition+"\n"+`inject N1->N2 Decision slot=3 c2#1@N1 "add x 1"`+"\n"+
 		`inject N1->N3 Decision slot=3 c3#1@N1 "add x 2"`)
 	assert.Equal(t, 1, verdictOfAllCommands(t, nil))
+
+	// Every build has written these files, and only the summary shows the failure.
+	assert.Equal(t, []string{"history.html", "history.ndjson", "summary.txt"}, namesIn(t, "played"))
+	_, stdout, _ := check(t, "verify", "played")
+	assert.Contains(t, stdout, "SameState: replicas diverge after slot 3")
+	assert.Contains(t, stdout, "to repeat the run: "+program()+" play mine.txt\n")
+
+	putFile(t, "played/summary.txt", "something else\n")
+	require.NoError(t, os.Remove("replayed/summary.txt"))
+	for _, dir := range []string{"played", "replayed"} {
+		code, _, stderr := check(t, "verify", dir)
+		assert.Equal(t, 2, code, dir)
+		assert.Contains(t, stderr, "summary.txt", dir)
+	}
+}
+
+// With a bug, a response may be wrong before an injection leaves the later ones without a verdict.
+func TestWrongResponseBeforeUnjudgedOnesFailsEveryCommand(t *testing.T) {
+	inScenario(t, reusedRequest)
+	nameBug(t, "S1")
+	withWrongResponse := func(q playback.Request) (playback.Result, error) {
+		const text = "no order of the calls explains the response"
+		r := playback.Play(q)
+		r.Problems = append(r.Problems, playback.Problem{Line: 6, Text: text})
+		r.Recording.Failures = append(r.Recording.Failures, playback.Failure{Property: runs.Linearizability, Text: text})
+		return r, nil
+	}
+	assert.Equal(t, 1, verdictOfAllCommands(t, map[string]player{"S1": withWrongResponse}))
+}
+
+// The history has the first text of c2#1, and a client sees the effect of the second.
+func TestUnjudgedResponsesFailNoCommand(t *testing.T) {
+	inScenario(t, reusedRequest+"\ndrop Propose\nsettle\nread N1 \"get zebra\"\nsettle")
+	assert.Zero(t, verdictOfAllCommands(t, nil))
+	_, _, stderr := check(t, "verify", "played")
+	assert.Contains(t, stderr, "no verdict on the responses")
 }
 
 // Any subset of these calls may have taken effect, so a search for their order gives up.
@@ -128,6 +166,22 @@ func TestScenarioIsNotPlayedWithoutTheBugThatItNames(t *testing.T) {
 	link, err := scenarioLink("mine.txt", "")
 	require.NoError(t, err)
 	assert.Contains(t, link, "&bug=S1&")
+}
+
+func TestFirstLineNamesABugInAnyCommandLine(t *testing.T) {
+	t.Chdir(t.TempDir())
+	for line, want := range map[string]string{
+		"\ufeff# Play it with: check play --bug S1":       " play --bug S1 mine.txt",
+		"# go run ./checker/cmd/check play --bug S1 FILE": " play --bug S1 mine.txt",
+		"# Run `check play --bug=S1 FILE`.":               " play --bug S1 mine.txt",
+		"# check play --bug \x1b[31m":                     `mine.txt:1: unknown bug "\x1b[31m"`,
+	} {
+		putFile(t, "mine.txt", line+"\r\n\r\ncluster 3\r\n----\r\n")
+		code, _, stderr := check(t, "play", "mine.txt")
+		assert.Equal(t, 2, code, line)
+		assert.Contains(t, stderr, want, line)
+		assert.NotContains(t, stderr, "\x1b", line)
+	}
 }
 
 func TestVerifyOfAReplayedRunNamesItsFile(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"regexp"
 	"strings"
 
 	"multipaxos/checker/host"
@@ -28,8 +29,8 @@ type Recording struct {
 }
 
 // Save checks the run, and writes the files of [RunAndSave] to dir. Without a trace, these are only
-// the history, its page, the summary and, after a failure, the verdict. The failure lists what is
-// violated, from cause to effect, and is empty if nothing is.
+// the history, its page and the summary. The failure lists what is violated, from cause to effect,
+// and is empty if nothing is.
 func (r Recording) Save(dir string) (failure string, f Files, err error) {
 	f, unlock, err := reserve(dir)
 	if err != nil {
@@ -75,6 +76,31 @@ func (r Recording) Save(dir string) (failure string, f Files, err error) {
 	return failure, f, host.WriteText(f.Summary, summary)
 }
 
+// A SavedResult is what [Recording.Save] has found. Without a trace, only the summary records it:
+// the history does not show that replicas diverge, for example.
+type SavedResult struct {
+	Failure  string // Failure is the first finding, or empty.
+	Unjudged string // Unjudged and Command are those of the Recording.
+	Command  string
+}
+
+// savedSummary matches the summary of a Recording, and has the fields of a SavedResult.
+var savedSummary = regexp.MustCompile(
+	`^(?:no check has failed|FAILED (.+))\n(?:.*\n)*history: (?:no verdict: (.+)|.*)\n\n(.*)\n$`)
+
+// ReadSavedResult reads the summary that [Recording.Save] has written to path.
+func ReadSavedResult(path string) (SavedResult, error) {
+	text, err := host.ReadText(path)
+	if err != nil {
+		return SavedResult{}, err
+	}
+	m := savedSummary.FindStringSubmatch(host.Plain(text))
+	if m == nil {
+		return SavedResult{}, fmt.Errorf("%s is not the summary of a scenario's run", path)
+	}
+	return SavedResult{Failure: m[1], Unjudged: m[2], Command: m[3]}, nil
+}
+
 func (o *Outcome) saveWithTrace(f Files, text string) (page.Verdict, error) {
 	if err := host.WriteText(f.Trace, text); err != nil {
 		return page.Verdict{}, err
@@ -106,16 +132,7 @@ func (o *Outcome) saveHistory(f Files) (page.Verdict, error) {
 	if events := o.History.Events; o.Violation != nil && len(events) > 0 {
 		story.At = events[len(events)-1].Time // nothing locates the violation, and the end is nearest
 	}
-	err := errors.Join(linear.WriteFile(f.History, o.History), linear.Draw(o.History, o.Report, story, f.HTML))
-	if err != nil || len(v.Findings) == 0 {
-		return v, err
-	}
-
-	// The history may not show the failure, so without a verdict the directory would pass.
-	if v, err = v.With(nil, nil); err != nil {
-		return v, err
-	}
-	return v, v.Write(f.Verdict, f.History)
+	return v, errors.Join(linear.WriteFile(f.History, o.History), linear.Draw(o.History, o.Report, story, f.HTML))
 }
 
 // describeFindings returns the text of each finding, and then the code of a wrong step.

@@ -89,7 +89,7 @@ async function placeInFile(file) {
   if (file.size > MAX_SCENARIO_BYTES) throw new Error(`it is larger than ${MAX_SCENARIO_BYTES / 1e6} MB`);
   const run = await file.text();
   if (/^-- meta\.json --|^\{/m.test(run)) throw new Error(`open a recording with “check playground ${file.name}”`);
-  return { run, origin: {}, bug: findBug(/^#.* check play --bug (\S+)/.exec(run)?.[1]) };
+  return { run, origin: {}, bug: findBug(/^#.*\bcheck play --bug[ =](\S+)/.exec(run)?.[1]) };
 }
 
 function loadFile() {
