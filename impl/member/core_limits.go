@@ -48,7 +48,7 @@ func (m *core) maintainSessions() {
 	})
 }
 
-// retryBatch queues the commands and readers of a batch that gets no responses.
+// retryBatch queues the commands of a batch that gets no responses.
 func (m *core) retryBatch(p proposer.Batch, calls []*call.Call) {
 	m.cancelProposal(p)
 	m.router.Requeue(calls)

@@ -104,7 +104,7 @@ func TestReadsStallUntilOneIsServed(t *testing.T) {
 	m := &core{env: env, reads: q, proposer: proposer.New(env, 7, 0), router: router.New(env, router.Config{})}
 	addQuery := func() { require.NoError(t, q.AddQuery(&call.Call{Query: true})) }
 	startRead := func() {
-		q.StartQuorumRead(func(uint64) bool { return true })
+		q.StartQuorumRead()
 	}
 	stalledSince := func(commands time.Time) time.Time {
 		var s Status

@@ -83,7 +83,7 @@ func (a *removalTest) catchUpAtOnce(b *reads.Barrier) bool {
 		return false
 	}
 	if !a.reads.CatchUp(b) {
-		a.reads.StartQuorumRead(func(uint64) bool { return true })
+		a.reads.StartQuorumRead()
 		a.reads.CompleteQuorumRead(a.reads.Stats().LastID)
 	}
 	require.True(a.t, a.reads.CatchUp(b))

@@ -66,7 +66,6 @@ func (l *proposalLane) carries(a paxos.Answer) bool {
 
 // A Batch is a batch as the node's Invoke takes it.
 type Batch struct {
-	Lane   int
 	Client paxos.ClientID
 	Seq    uint64
 	Input  string
@@ -208,13 +207,13 @@ func (p *Proposer) StartBatch(fill func(calls []*call.Call, limit int) []*call.C
 	p.budget.commands += len(l.calls)
 	p.totalBatches++
 	p.totalCommands += uint64(len(l.calls))
-	return Batch{i, l.client, l.seq, input}
+	return Batch{l.client, l.seq, input}
 }
 
-// CompleteBatch passes the result of each command in an applied batch to finish. It returns the
-// batch's lane and when it was proposed; ok is false if the batch was abandoned.
+// CompleteBatch passes the result of each command in an applied batch to finish. It returns when
+// the batch was proposed; ok is false if the batch was abandoned.
 func (p *Proposer) CompleteBatch(a paxos.Answer, finish func(*call.Call, batch.Answer)) (
-	lane int, proposedAt time.Time, ok bool) {
+	proposedAt time.Time, ok bool) {
 	for i := range p.lanes {
 		l := &p.lanes[i]
 		if !l.carries(a) {
@@ -235,9 +234,9 @@ func (p *Proposer) CompleteBatch(a paxos.Answer, finish func(*call.Call, batch.A
 		p.bottleneck.recordBatch(p.env.Since(l.proposedAt))
 		p.window.recordCompleted(l.size)
 		p.freeLane(l)
-		return i, l.proposedAt, true
+		return l.proposedAt, true
 	}
-	return 0, time.Time{}, false
+	return time.Time{}, false
 }
 
 // AbandonAll stops waiting for the batches in flight, and passes each to cancel without its input.
@@ -254,7 +253,7 @@ func (p *Proposer) AbandonAll(cancel func(Batch)) {
 // the lane. retry must not keep the slice of calls.
 func (p *Proposer) abandon(lane int, retry func(Batch, []*call.Call)) {
 	l := &p.lanes[lane]
-	retry(Batch{Lane: lane, Client: l.client, Seq: l.seq}, l.calls)
+	retry(Batch{Client: l.client, Seq: l.seq}, l.calls)
 	p.freeLane(l)
 }
 

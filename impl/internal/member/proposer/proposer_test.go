@@ -29,7 +29,7 @@ func answerTo(b Batch) paxos.Answer {
 // completeAfter applies a batch, and reports whether the proposer was waiting for it.
 func completeAfter(p *Proposer, d time.Duration, b Batch) bool {
 	p.env.Now = p.env.Now.Add(d)
-	_, _, ok := p.CompleteBatch(answerTo(b), func(*call.Call, batch.Answer) {})
+	_, ok := p.CompleteBatch(answerTo(b), func(*call.Call, batch.Answer) {})
 	return ok
 }
 
@@ -200,7 +200,7 @@ func TestAnswerReachesOnlyTheCallsOfItsBatchAndOnlyOnce(t *testing.T) {
 	b := p.StartBatch(func(empty []*call.Call, _ int) []*call.Call { return append(empty, calls...) })
 	var finished []*call.Call
 	for _, isAwaited := range []bool{true, false} {
-		_, _, ok := p.CompleteBatch(answerTo(b), func(c *call.Call, _ batch.Answer) {
+		_, ok := p.CompleteBatch(answerTo(b), func(c *call.Call, _ batch.Answer) {
 			require.True(t, c.SharesOutput, "a caller who keeps its output would retain all the others")
 			finished = append(finished, c)
 		})

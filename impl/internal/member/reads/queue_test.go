@@ -38,7 +38,8 @@ func (q readQueueTest) add(query string, age time.Duration) *call.Call {
 // startAfter lets time pass, and reports whether a quorum read starts then.
 func (q readQueueTest) startAfter(d time.Duration) bool {
 	q.env.Now = q.env.Now.Add(d)
-	return q.StartQuorumRead(func(uint64) bool { return true })
+	_, ok := q.StartQuorumRead()
+	return ok
 }
 
 // read runs a quorum read that takes some time.
@@ -119,35 +120,21 @@ func TestStaleReadGoesByTheClockThatShowsMore(t *testing.T) {
 	}
 }
 
-func TestReadersFallBackToTheNextBatchIfTheNodeBeginsNoRead(t *testing.T) {
+func TestAppliedBatchShowsThatTheStateIsFresh(t *testing.T) {
 	q := newReadQueueTest(t)
-	for _, query := range []string{"a", "b", "c"} {
-		q.add(query, 0)
-		require.False(t, q.StartQuorumRead(func(uint64) bool { return false }))
-	}
-
-	for lane := range 2 {
-		require.True(t, q.NeedsBatch())
-		q.AttachToBatch(lane)
-		require.False(t, q.NeedsBatch())
-		q.DetachFromBatch(0) // The first batch is abandoned.
-	}
-	q.CompleteBatch(0, time.Time{})
-	require.Empty(t, q.serve(9))
-	q.CompleteBatch(1, q.env.Now)
-	q.add("d", 1)
-	require.Equal(t, "abcd", q.serve(9))
+	q.ObserveFreshness(q.env.Now)
+	q.ObserveFreshness(q.env.Now.Add(-time.Hour))
+	q.add("a", 1)
+	q.add("b", 0)
+	require.Equal(t, "a", q.serve(9))
 }
 
 func TestCanceledReadersAreDroppedAtEveryStage(t *testing.T) {
 	q := newReadQueueTest(t)
 	var queries []*call.Call
 	var backups []*apply.BackupRequest
-	toFallback := func() { q.StartQuorumRead(func(uint64) bool { return false }) }
 	for _, advance := range []func(){
 		func() { q.startAfter(0); q.CompleteQuorumRead(q.lastID) },
-		func() { toFallback(); q.AttachToBatch(3) },
-		toFallback,
 		func() { q.startAfter(0) },
 		func() {},
 	} {
@@ -157,7 +144,7 @@ func TestCanceledReadersAreDroppedAtEveryStage(t *testing.T) {
 	}
 	held := q.ready.Len() + len(q.readyBackups)
 	q.forEachGroup(func(r *group) { held += len(r.queries) + len(r.backups) })
-	require.Equal(t, 10, held)
+	require.Equal(t, 6, held)
 	for i, c := range queries {
 		q.Cancel(c)
 		q.CancelBackup(backups[i])
@@ -195,13 +182,6 @@ func TestLinearizableQueryNeedsItsOwnReadEvenIfNoTimeHasPassed(t *testing.T) {
 	q.read(0)
 	q.add("b", 0)
 	require.Equal(t, "a", q.serve(9))
-}
-
-func TestLoneQueryFallsBackToTheLog(t *testing.T) {
-	q := newReadQueueTest(t)
-	q.add("a", 0)
-	q.StartQuorumRead(func(uint64) bool { return false })
-	require.True(t, q.NeedsBatch())
 }
 
 func TestBarrierIsPassedByTheFirstReadThatBeginsAfterIt(t *testing.T) {

@@ -45,11 +45,6 @@ func TestLargeCommandTravelsAloneUnlessLanesAreScarce(t *testing.T) {
 	}
 }
 
-func TestBatchForReadersNeedsNoCommand(t *testing.T) {
-	r := newCluster(t, 1)
-	require.Empty(t, r.TakeBatch(nil, r.BatchLimit(1<<20, 3)))
-}
-
 // A proposed command cannot be taken back, however costly it turns out to be.
 func TestBurstOfUnknownCostIsNotProposedAtOnce(t *testing.T) {
 	const commands = 2000
