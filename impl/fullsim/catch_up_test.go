@@ -63,7 +63,7 @@ func TestNodesCatchUpAfterRandomFaultsOnBusyLinks(t *testing.T) {
 
 func TestLaggingReplacementGetsNoAcceptUntilItHasItsVote(t *testing.T) {
 	o := onBusyLinks(70, plan.Lose, time.Second)
-	o.Load.For = 10 * time.Second
+	o.Load.For = 30 * time.Second // the commands must outlast the admission
 	var needless, useful int
 	_, err := run(o, func(w *env.World) {
 		w.On.Sent.Do(func(f env.Frame) {
