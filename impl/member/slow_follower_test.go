@@ -221,6 +221,30 @@ func TestLaggingNodeIsAddedOnlyAfterTheDeadMemberIsRemoved(t *testing.T) {
 	})
 }
 
+// N4 lags as in the test above, but N3 still votes, so no write depends on N4.
+func TestLaggingNodeIsAddedAlthoughItCannotReachAHealthyMember(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const interval = DefaultLeaderTimeout / 2
+		c := ledBy(t, 1, withSlowMembers(interval, 4))
+		c.setFilter(func(from, to paxos.NodeID, _ []byte) bool {
+			return paxos.AddressesOf(from, to) == paxos.AddressesOf(3, 4)
+		})
+		c.addLearners(1)
+		for range 20 {
+			c.invoke(1, "slow")
+		}
+
+		result, ctx := make(chan error, 1), withinTimeouts(t, 200)
+		go func() { result <- c.nodes[4].Promote(ctx) }()
+		for ticks := time.Tick(interval); len(result) == 0; <-ticks {
+			_, err := c.nodes[1].Invoke(withinTimeouts(t, 2), "slow")
+			require.NoError(t, err)
+			require.Empty(t, c.nodes[4].Status().VoteObstacle)
+		}
+		require.NoError(t, <-result)
+	})
+}
+
 // N3 is admitted while it lags, but votes only once it has applied that decision.
 func TestRemovalWaitsUntilAReplacementCanVote(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

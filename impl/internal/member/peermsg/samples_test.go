@@ -77,6 +77,7 @@ var samples = []sample{
 	{&Greeting{LeaderTimeout: 5, Priority: 9}, "810001080000000000000509"},
 	{&Greeting{LeaderTimeout: 5, Priority: -1}, "8100011100000000000005ffffffffffffffffff01"},
 	{&Greeting{LeaderTimeout: 5, Version: 4}, "81000109000000000000050004"},
+	{&Greeting{LeaderTimeout: 5, Version: 4, Hears: paxos.AddressesOf(2, 3)}, "8100010a0000000000000500040c"},
 
 	{Stamp{StampEmpty, 7, 0}, "810000110107000000000000000000000000000000"},
 	{Stamp{StampWithID, 7, 8}, "810000110207000000000000000800000000000000"},

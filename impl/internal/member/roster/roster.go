@@ -37,6 +37,7 @@ type rosterEntry struct {
 	peermsg.Greeting // the peer's latest
 	heardAt          time.Time
 	greetedAt        time.Time
+	told             paxos.Addresses // Hears of the last greeting to the peer
 }
 
 const greetingTimeout = 3 * base.GreetingInterval // after which a node no longer counts as running
@@ -123,6 +124,7 @@ func (r *Roster) greetingFor(to paxos.NodeID) *peermsg.Greeting {
 	g.Echo = r.peers[to].Nonce
 	g.Address = r.addresses.own()
 	g.Version = peermsg.Version
+	g.Hears = r.hearsFor(to)
 	g.Flags |= peermsg.Barred.If(slices.Contains(r.barred, to))
 	for _, a := range (r.members &^ paxos.AddressesOf(r.env.Self, to)).List() {
 		if address := r.addresses.of(a); address != "" {
@@ -132,6 +134,14 @@ func (r *Roster) greetingFor(to paxos.NodeID) *peermsg.Greeting {
 		}
 	}
 	return &g
+}
+
+// hearsFor returns Greeting.Hears for a peer. Only a node that waits for its vote needs that field.
+func (r *Roster) hearsFor(to paxos.NodeID) paxos.Addresses {
+	if !r.learners.Has(to) {
+		return 0
+	}
+	return r.members &^ base.Filter(r.members, r.IsUnheard)
 }
 
 // GreetNow makes the next tick greet a peer.
@@ -184,9 +194,11 @@ func (r *Roster) Tick(members, configured paxos.Addresses, flags peermsg.Flags) 
 
 	for _, a := range (members | configured | r.heard).List() {
 		p := &r.peers[a]
-		due := r.env.Since(p.greetedAt) >= r.env.Scaled(base.GreetingInterval)
+		// A new node must learn of a member's failure before it asks for its vote.
+		hears := r.hearsFor(a)
+		due := r.env.Since(p.greetedAt) >= r.env.Scaled(base.GreetingInterval) || p.told != hears
 		if a != r.env.Self && due && !r.IsDisconnected(a) {
-			p.greetedAt = r.env.Now
+			p.greetedAt, p.told = r.env.Now, hears
 			r.outbox.SendUrgent(a, r.greetingFor(a))
 			r.ping(a)
 		}

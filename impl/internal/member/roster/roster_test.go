@@ -191,3 +191,34 @@ func TestToleranceCountsOnlyMembersThatCanVoteNow(t *testing.T) {
 	r.down, voters = 0, append(voters, paxos.Voter{Address: 4, Disk: 4, From: 70})
 	requireUncounted(4, Unheard(1))
 }
+
+func TestMemberThatTheLeaderHearsIsNotDown(t *testing.T) {
+	const leader, other, member = 2, 4, 3
+	r, hearsMember := newRosterTest(t), &peermsg.Greeting{Hears: paxos.AddressesOf(member)}
+	r.HandleGreeting(leader, &peermsg.Greeting{})
+	r.HandleGreeting(other, hearsMember)
+	require.True(t, r.IsDown(member, leader), "the member cannot vote without a link to the leader")
+	require.False(t, r.IsDown(other, leader), "this node hears it")
+
+	r.HandleGreeting(leader, hearsMember)
+	require.False(t, r.IsDown(member, leader))
+	require.True(t, r.IsDown(member, 0), "there is no leader")
+	r.after(2 * greetingTimeout)
+	require.True(t, r.IsDown(member, leader), "the leader's greeting is old")
+}
+
+func TestLearnerIsToldAtOnceWhichMembersAreHeard(t *testing.T) {
+	const learner = 4
+	r := newRosterTest(t)
+	r.HandleGreeting(2, &peermsg.Greeting{})
+	r.HandleGreeting(3, &peermsg.Greeting{})
+	r.HandleGreeting(learner, &peermsg.Greeting{Flags: peermsg.Learner})
+	r.after(0)
+	require.Equal(t, bothPeers, r.sent[learner].Hears)
+	require.Zero(t, r.sent[2].Hears)
+	require.Zero(t, r.after(paxos.FollowInterval))
+
+	r.down = paxos.AddressesOf(3)
+	require.Equal(t, paxos.AddressesOf(learner), r.after(paxos.FollowInterval))
+	require.Equal(t, paxos.AddressesOf(2), r.sent[learner].Hears)
+}

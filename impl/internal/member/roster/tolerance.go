@@ -37,6 +37,13 @@ func (r *Roster) Tolerance(voters paxos.Voters, slot paxos.Slot) (failures int, 
 // IsUnheard reports whether this node has no working link to a peer.
 func (r *Roster) IsUnheard(a paxos.NodeID) bool { return !r.heard.Has(a) || r.IsDisconnected(a) }
 
+// IsDown reports whether neither this node nor the leader has a working link to a member. A member
+// that the leader hears can vote, whatever its link to this node does. leader is 0 if there is none.
+func (r *Roster) IsDown(a, leader paxos.NodeID) bool {
+	leaderHears := !r.IsUnheard(leader) && r.peers[leader].Hears.Has(a)
+	return r.IsUnheard(a) && !leaderHears
+}
+
 // Unheard returns the reason that a node gives for a member to which it has no working link.
 // Package tolerance recognizes the text, also in the statuses of other releases.
 func Unheard(by paxos.NodeID) string {
