@@ -23,9 +23,10 @@ func timeFor(bytes int, perSecond float64) time.Duration {
 }
 
 // A network has an urgent and a bulk connection from each node to each other, as package transport
-// does. Both have the full rate of their link.
+// does. Both have the full rate of their link. The bulk connections of a node may share an uplink.
 type network struct {
 	workload *workload
+	uplinks  map[paxos.NodeID]chan struct{} // each is full while it carries a packet
 
 	mu          sync.Mutex
 	connections map[route]*connection
@@ -58,9 +59,10 @@ type frame struct {
 // newNetwork returns a network that delivers frames until done is closed.
 func newNetwork(w *workload, done <-chan struct{}) *network {
 	n := &network{workload: w, connections: map[route]*connection{},
-		receivers: map[paxos.NodeID]func(paxos.NodeID, []byte){},
-		cutUntil:  map[paxos.NodeID]time.Time{}, mutedUntil: map[paxos.NodeID]time.Time{}}
+		receivers: map[paxos.NodeID]func(paxos.NodeID, []byte){}, uplinks: map[paxos.NodeID]chan struct{}{},
+		cutUntil: map[paxos.NodeID]time.Time{}, mutedUntil: map[paxos.NodeID]time.Time{}}
 	for _, from := range w.ids() {
+		n.uplinks[from] = make(chan struct{}, 1)
 		for _, to := range w.ids() {
 			for _, r := range []route{{from, to, false}, {from, to, true}} {
 				c := &connection{rate: w.rates.of(from, to) * 1e6 / 8, delay: w.roundTrips.of(from, to) / 2,
@@ -85,7 +87,11 @@ func (n *network) deliver(r route, c *connection, done <-chan struct{}) {
 		for len(c.frames) > 0 {
 			f, receive := c.frames[0], n.receivers[r.to]
 			n.mu.Unlock()
-			if time.Sleep(time.Until(f.arrival)); receive != nil {
+			time.Sleep(time.Until(f.arrival))
+			if r.bulk && n.workload.uplink > 0 {
+				n.crossUplink(r.from, len(f.data))
+			}
+			if receive != nil {
 				receive(r.from, f.data)
 			}
 			n.mu.Lock()
@@ -93,6 +99,17 @@ func (n *network) deliver(r route, c *connection, done <-chan struct{}) {
 			c.received += len(f.data)
 		}
 		n.mu.Unlock()
+	}
+}
+
+// crossUplink waits until a frame has left a node. The node's connections take turns, packet by
+// packet, and so get equal shares.
+func (n *network) crossUplink(from paxos.NodeID, size int) {
+	const packet = 1500
+	for ; size > 0; size -= packet {
+		n.uplinks[from] <- struct{}{}
+		time.Sleep(timeFor(min(size, packet), n.workload.uplink*1e6/8))
+		<-n.uplinks[from]
 	}
 }
 

@@ -19,7 +19,7 @@ type workload struct {
 	name                         string
 	nodes, runs                  int
 	length, skip, timeout, fsync time.Duration
-	diskRate                     float64
+	diskRate, uplink             float64
 	control                      bool
 	roundTrips                   perLink[time.Duration]
 	rates                        perLink[float64]
@@ -86,6 +86,7 @@ func parseWorkload(line string) (*workload, error) {
 	f.DurationVar(&w.timeout, "timeout", 0, "")
 	f.DurationVar(&w.fsync, "fsync", time.Millisecond, "")
 	f.Float64Var(&w.diskRate, "disk", math.Inf(1), "")
+	f.Float64Var(&w.uplink, "uplink", 0, "")
 	f.BoolVar(&w.control, "control", true, "")
 	f.Func("rtt", "", w.roundTrips.setter(time.ParseDuration))
 	f.Func("mbit", "", w.rates.setter(func(s string) (float64, error) { return strconv.ParseFloat(s, 64) }))
