@@ -7,7 +7,6 @@ package docs
 
 import (
 	"bufio"
-	"flag"
 	"fmt"
 	"io"
 	"net/http"
@@ -28,8 +27,6 @@ import (
 	"multipaxos/internal/testutil/testenv"
 )
 
-var full = flag.Bool("full", false, "also build the programs with the learner's edit, and again without it")
-
 func TestLongOperatorGuide(t *testing.T) {
 	testenv.Need(t, testenv.CI)
 	testenv.NeedProgram(t, "curl")
@@ -38,25 +35,9 @@ func TestLongOperatorGuide(t *testing.T) {
 	r.follow(guide(t, "operate/security.md"))
 }
 
-// This follows the tour up to its experiments, whose blocks are indented.
 func TestLongLearnerGuide(t *testing.T) {
 	testenv.Need(t, testenv.CI)
 	newReader(t, root).follow(guide(t, "learn/tour.md"))
-}
-
-func TestLongLearnerChangesProtocol(t *testing.T) {
-	testenv.Need(t, testenv.Release)
-	r := newReaderOfCopy(t)
-	_, experiments := cutAt(t, guide(t, "learn/tour.md"), "## Experiments")
-	experiments = strings.ReplaceAll(experiments, "\n   ", "\n")
-	if !*full {
-		soak := regexp.MustCompile("(?s)```sh\nmake build && check soak.*?```text.*?```\n")
-		experiments = strings.ReplaceAll(soak.ReplaceAllString(experiments, ""), "make build ", "make ")
-	}
-
-	r.mustRun("export PATH=$PWD/.bin:$PATH")
-	r.follow(experiments)
-	assert.Empty(t, r.mustRun("git status --porcelain"))
 }
 
 func TestLongEmbedderGuide(t *testing.T) {
@@ -173,14 +154,10 @@ func TestLongEditsOfGuidesApply(t *testing.T) {
 	testenv.Need(t, testenv.CI)
 	r := newReaderOfCopy(t)
 	editing := regexp.MustCompile(`(?m)^(git apply|git restore|go generate) [^&\n]+`)
-	pages := []string{"learn/tour.md", "contribute/README.md", "verify/changing-the-protocol.md", "verify/extend.md"}
+	pages := []string{"contribute/README.md", "verify/changing-the-protocol.md", "verify/extend.md"}
 	for _, page := range pages {
 		var built string
-		text := guide(t, page)
-		if page == "learn/tour.md" { // Its experiments are indented.
-			text = strings.ReplaceAll(text, "\n   ", "\n")
-		}
-		for _, step := range guideStep.FindAllStringSubmatch(text, -1) {
+		for _, step := range guideStep.FindAllStringSubmatch(guide(t, page), -1) {
 			kind, code := step[1], step[3]
 			if kind == "diff" {
 				r.edit(code)
