@@ -22,6 +22,8 @@ var (
 // of make check quotes its figures. For a million calls:
 //
 //	go test ./fuzz -v -timeout 0 -run '^TestProgress$' -args -calls 1000000
+//
+// With -endless, it runs only the probes of elections.
 func TestProgress(t *testing.T) {
 	testenv.InGroup(t, "progress")
 	const callsPerLine = 20_000

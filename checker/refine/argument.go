@@ -22,7 +22,10 @@ import (
 )
 
 // argument lists the invariants. If your design is safe for another reason than one of these rules,
-// docs/verify/changing-the-protocol.md says how to remove the rule.
+// remove the rule from this list, from FirstBroken in spec/Argument.tla, and from
+// spec/models/MCArgument*.cfg and spec/models/MCDetours*.cfg. Those models also check
+// LeadersAreBacked, and one checks DecisionsAreBacked: that a quorum has sent its Promise or its
+// Accepted.
 var argument = []struct {
 	name  string
 	check func(*step) error

@@ -6,6 +6,26 @@
 //
 // A model judges responses, word for word. It takes the initial state from the history, and cannot
 // see a wrong state that no response shows.
+//
+// # Adding an operation
+//
+// docs/verify/extend.md adds an operation with one account and an amount. Others differ:
+//
+//   - If it has no amount, put its case in the bank's Apply above the case c.Amount <= 0.
+//   - If it only reads, put its case above the case call.IsQuery. Add its verb to
+//     [BankCommand.IsRead], and to bank.ReadOnly.
+//   - If it uses a second account, store that account in Destination, and validate it in
+//     [ParseBank].
+//   - If it uses more than two accounts, make bankKeys in checker/linear/builtin.go return them
+//     all, because the checker may check unrelated accounts separately.
+//   - If it belongs to the key-value store, edit impl/kv, kv.go, and storeCommand and Outcomes in
+//     internal/testutil/edgecase. An operation has only one key.
+//
+// The linearizability checker must also know what a key-value operation reads and writes. In
+// checker/linear/builtin.go, add a new read to kvReadOnly, and describe the operation in kvTraces,
+// both with and without a response. Return saw for a value that the operation read, and left for a
+// value that it wrote. If the new value depends on the old value, as for an append, return changed.
+// By default, kvTraces takes an unknown refusal to mean that the key was absent.
 package sequential
 
 import (

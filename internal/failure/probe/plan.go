@@ -10,6 +10,19 @@
 // A [Planner] draws the [Plan] of a probe, and package sim carries it out. Copies are not traced,
 // so that they are cheap. If one fails, its plan is run again at the end of a schedule, with all
 // checks, and is shrunk and saved with it.
+//
+// Some probes test elections, on up to seven nodes; check soak does not run those. They make their
+// call after a long outage, at a learner, or while a minority flaps. No time limit is guaranteed at
+// a learner or while a node flaps, so there the probe waits for at least 160 leader timeouts before
+// it reports the call as stuck.
+//
+// The saved run of a probe has a line for each [Stage], which you can edit to try other conditions:
+//
+//	stage delay=100ms cut=N2->N1 writer=N3 write=N2
+//
+// For example, flap=N1:down:100ms:300ms keeps N1 down for 100 ms and up for 300 ms, in turn.
+// [FlapKind] has the words that can replace down. With learner=N4, N4 does not ask to become a
+// voter.
 package probe
 
 import (

@@ -28,7 +28,9 @@ type Limits struct {
 const AtMemoryLimit = " at its memory limit"
 
 const (
-	// Window is the most operations that Porcupine searches at once.
+	// Window is the most operations that Porcupine searches at once. It never revises the order
+	// that it chose for an earlier window. So in a later one, it can find an order, but cannot show
+	// that none exists.
 	Window = 5000
 
 	maxBytes    = 256 << 20 // of the states and sets that Porcupine holds

@@ -1,10 +1,3 @@
-// Package property finds the properties that a user has added to the TLA+ specification, in
-// Invariants.tla or in a module that extends MultiPaxos.
-//
-// An added definition is a property if it is a formula without parameters, is not LOCAL, and is
-// not used by another definition or to define a model. The package only reads tokens, and leaves
-// evaluation to TLC. If it misses or misjudges a definition, then TLC or [Set.Confirm] reports an
-// error, or [Set.Notes] names the definition.
 package property
 
 import (
