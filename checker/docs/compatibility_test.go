@@ -19,6 +19,6 @@ func TestManualListsWhatExperimentsSkip(t *testing.T) {
 			}
 		}
 	}
-	_, section := cutAt(t, guide(t, "verify/extend.md"), "## Skip the tests of old releases")
+	_, section := cutAt(t, guide(t, "verify/extend.md"), "## Skip the comparisons with stored runs")
 	assert.ElementsMatch(t, regexp.MustCompile(`\bTest[A-Z]\w+`).FindAllString(section, -1), skipped)
 }

@@ -124,7 +124,7 @@ func TestLongContributorGuide(t *testing.T) {
 	assert.Empty(t, r.mustRun("git status --porcelain"))
 }
 
-// Each example must catch its planted bug even while the tests of old releases are skipped.
+// Each example must catch its planted bug even while the comparisons with stored runs are skipped.
 func TestLongExtenderGuide(t *testing.T) {
 	testenv.Need(t, testenv.Release)
 	testenv.NeedTLC(t)
