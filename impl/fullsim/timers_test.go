@@ -31,7 +31,10 @@ func TestQuietClusterWaitsForNoTimer(t *testing.T) {
 	if !testenv.AtLeast(testenv.CI) {
 		count = min(count, 8)
 	}
-	var failovers atomic.Int64
+	var failovers, neverQuiet atomic.Int64
+	// A run whose state machines or stores are very slow may have no quiet moment.
+	limit := int64(count / 20)
+	t.Cleanup(func() { assert.LessOrEqual(t, neverQuiet.Load(), limit, "too many runs have judged no call") })
 	if count >= 50 && !strings.Contains(flag.Lookup("test.run").Value.String(), "/") {
 		t.Cleanup(func() { assert.Positive(t, failovers.Load(), "no failover was judged") })
 	}
@@ -40,8 +43,12 @@ func TestQuietClusterWaitsForNoTimer(t *testing.T) {
 			count--
 			t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 				t.Parallel()
-				if requireNoTimer(t, o).victim != nil {
+				watch := requireNoTimer(t, o)
+				if watch.victim != nil {
 					failovers.Add(1)
+				}
+				if watch.judged == 0 && !watch.abandoned {
+					neverQuiet.Add(1)
 				}
 			})
 		}
@@ -55,7 +62,8 @@ func dropsDecisions(o Options) bool { return o.LowLimits && o.Largest > 4000 }
 func TestLeaderHandsOverBeforeItsRemoval(t *testing.T) {
 	for seed := range uint64(5) {
 		leave := Fault{At: 3 * time.Second, Kind: Leave, Node: 1, When: plan.Leading, Follow: true}
-		requireNoTimer(t, Options{Seed: seed, Commands: 10, Faults: []Fault{leave}})
+		watch := requireNoTimer(t, Options{Seed: seed, Commands: 10, Faults: []Fault{leave}})
+		assert.Positive(t, watch.judged, "no call has met a quiet cluster")
 	}
 }
 
@@ -73,7 +81,7 @@ func requireNoTimer(t *testing.T, o Options) timerWatch {
 	s.runUntil(env.Never)
 	s.End()
 	require.Nil(t, s.Violation)
-	assert.True(t, watch.judged > 0 || s.Abandoned, "no call has met a quiet cluster")
+	watch.abandoned = s.Abandoned
 	return watch
 }
 
@@ -82,7 +90,9 @@ type timerWatch struct {
 	t      *testing.T
 	world  *env.World
 	health *oracle.Health
-	judged int
+
+	judged    int
+	abandoned bool // the run has ended early
 
 	victim    *env.Node // the node that the drill has killed
 	victimLed bool
