@@ -30,7 +30,8 @@ const mutantSeeds = 1600
 // passed over, so it does not matter which seed a change of the server makes the first to fail.
 //
 // If few seeds draw the situation that a mutant needs, its options header has one for all seeds.
-// No seed fails for a mutant that only costs speed. Its header names a package and a test instead.
+// No seed fails for a mutant that only costs speed, or that needs a very rare race. Its header names
+// a package and a test instead.
 func TestMutants(t *testing.T) {
 	testenv.Need(t, testenv.Release)
 	mutants, err := mutant.Load(os.DirFS("."), "testdata/mutants")

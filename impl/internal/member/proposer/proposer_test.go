@@ -193,6 +193,18 @@ func TestAnswerToAnAbandonedBatchIsIgnored(t *testing.T) {
 	require.Equal(t, Stats{Batches: 2, Commands: 3}, p.Stats())
 }
 
+// A deposed leader may learn the decision of an old batch after it has proposed another. Its state
+// is then only as fresh as the old batch.
+func TestCompletedBatchReportsWhenItWasProposed(t *testing.T) {
+	p := New(membertest.Env(), 7, 0)
+	first, want := startBatchOf(p, 1), p.env.Now
+	p.env.Now = p.env.Now.Add(time.Second)
+	startBatchOf(p, 1)
+	proposedAt, ok := p.CompleteBatch(answerTo(first), func(*call.Call, batch.Answer) {})
+	require.True(t, ok)
+	require.Equal(t, want, proposedAt)
+}
+
 func TestAnswerReachesOnlyTheCallsOfItsBatchAndOnlyOnce(t *testing.T) {
 	p := New(membertest.Env(), 7, 0)
 	startBatchOf(p, 1)
