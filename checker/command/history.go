@@ -34,7 +34,10 @@ func historyCommand() *cli.Command {
 			"See docs/other-systems/histories.md.\n" +
 			"To write a history of this project's bank, copy " + bankHistory + ". --model bank is Jepsen's.\n" +
 			"Exit codes: 0 linearizable, 1 violation, 2 no verdict: invalid input, an unknown field, an unstated assumption,\n" +
-			"no successful read after a write, or the search gave up.",
+			"no successful read after a write, or the search gave up.\n" +
+			"By default, one search may do about five seconds' worth of work. Finding the verdict, explaining it and drawing\n" +
+			"the page may each do about a minute's worth, for each way in which the file can be interpreted.\n" +
+			"--timeout limits all work on one history, including parsing the file.",
 		Flags: historyFlags(),
 		Action: interruptible(func(ctx context.Context, c *cli.Command) error {
 			if c.Args().Len() > 1 {

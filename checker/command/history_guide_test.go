@@ -45,10 +45,6 @@ func TestHistoryGuide(t *testing.T) {
 	s := &guideShell{T: t, root: root, ports: map[string]string{}, standIns: map[string]*redisStandIn{}}
 	for _, example := range examples {
 		commands, want := example[1], example[2]
-		if _, err := exec.LookPath("python3"); err != nil && strings.Contains(commands, "python3") {
-			t.Run("python", func(t *testing.T) { testenv.NeedProgram(t, "python3") })
-			continue
-		}
 		if strings.Contains(commands, "127.0.0.1") { // The details of a recording differ from run to run.
 			want, _, _ = strings.Cut(want, "\n")
 		}
@@ -65,6 +61,20 @@ func TestHistoryGuide(t *testing.T) {
 	page, err := os.ReadFile("counter.html")
 	require.NoError(t, err)
 	require.Contains(t, string(page), s.ports["7002"]+": read -")
+
+	// The guide links to a harness in Python. Its servers still run, and the replica is still paused.
+	t.Run("python", func(t *testing.T) {
+		testenv.NeedProgram(t, "python3")
+		s.T = t
+		const harness = "python3 checker/linear/examples/python/store.py 127.0.0.1:7001 "
+		code, output := s.run(harness + "127.0.0.1:7001 run\ncheck history run\n")
+		require.Equal(t, exitCodes["LINEARIZABLE"], code, output)
+		require.True(t, strings.HasPrefix(output, "LINEARIZABLE: "), output)
+
+		code, output = s.run(harness + "127.0.0.1:7002 run\ncheck history --html store.html run\n")
+		require.Equal(t, exitCodes["VIOLATION"], code, output)
+		require.True(t, strings.HasPrefix(output, "VIOLATION: "), output)
+	})
 }
 
 // A guideShell runs the commands of the guide, with free ports in place of the guide's.
@@ -158,7 +168,7 @@ func (s *guideShell) startRedis(line string) {
 	require.NoError(s, listener.Close())
 	server := exec.CommandContext(s.Context(), words[0], words[1:]...)
 	require.NoError(s, server.Start())
-	s.Cleanup(func() { _ = server.Wait() }) // The end of the test kills it, if the guide has not.
+	s.Cleanup(func() { _ = server.Wait() }) // The end of the test kills it.
 	require.Eventually(s, func() bool {
 		reply, _ := exec.CommandContext(s.Context(), "redis-cli", "-p", port, "info", "replication").Output()
 		return strings.Contains(string(reply), "role:master") || strings.Contains(string(reply), "master_link_status:up")
@@ -203,7 +213,6 @@ func (r *redisStandIn) apply(words []string) (reply string) {
 		r.values[words[1]] = words[2]
 	case "client": // pause
 		r.values = maps.Clone(r.values)
-	case "shutdown":
 	default:
 		return "-ERR unknown command"
 	}

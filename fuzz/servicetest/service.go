@@ -67,6 +67,30 @@ type Service[M paxos.StateMachine] struct {
 	//     results for any reason, such as a hash seed of the process.
 	//   - The Invariant reads only what is replicated, and what Restore derives from that. It then also
 	//     sees restored machines.
+	//
+	// A child is the test binary, with your own flags as you typed them. With Strict, it runs
+	// TestMain, and the test up to its call of Test, but no other test. It has its own TMPDIR, and
+	// is killed when Test returns, without any cleanup.
+	//
+	// Without Strict, a child starts in a directory that has only a copy of testdata, or of a part
+	// of it. Only Landlock, Linux's sandbox for processes, keeps the child from writing elsewhere.
+	// So if an init function or the test does something that must not happen twice, move that to
+	// TestMain.
+	//
+	// Children repeat the commands on different fake clocks, and in another time zone. If that
+	// check is lost, Test still notices an Apply that stores the current time in seconds, but not
+	// one that only compares a value with time.Now. These styles of test lose the check:
+	//
+	//   - The test has a TestMain or a machine with Close, or needs a relative path outside
+	//     testdata. With Strict, the check works.
+	//   - Under Landlock, the test connects by TCP, even to its own httptest server, or writes to a
+	//     fixed absolute path. With Strict, the check works.
+	//   - The test has a random name, is a benchmark, or runs under Ginkgo. With Strict, it fails
+	//     with "no verdict".
+	//   - The test needs what an earlier test or subtest has set up. A child may then also check a
+	//     differently configured machine. With Strict, the test fails, and names the setup.
+	//   - Apply waits for a goroutine of the setup, or hands it a channel, as some libraries for
+	//     metrics do. That loses only the fake clocks, but does so even with Strict.
 	Strict bool
 }
 

@@ -76,6 +76,7 @@ func (n *Node) callTable(ctx context.Context, call func(context.Context, string)
 //
 // It responds with status 409 to a node that could never join: the node has another Options.Cluster,
 // has the name of this member while there is no other, or would get an ID in Options.Removed.
+// In the last two cases, give the node another name. A name that is refused for its ID keeps that ID.
 func (n *Node) ServeJoin(w http.ResponseWriter, r *http.Request) {
 	var id joinRequest
 	if json.NewDecoder(io.LimitReader(r.Body, maxRequestBytes)).Decode(&id) != nil || id.Name == "" || id.Ticket == "" {
@@ -131,9 +132,15 @@ func (n *Node) Names(ctx context.Context) (map[paxos.NodeID]string, error) {
 // the name now has no ID, which is also so for an unknown name. Remove alone leaves the name its ID.
 // Remove one node at a time. After an error, call it again at the same node.
 //
-// The ID stays reserved while someone may still act on it: a data directory that has not finished
-// joining, or an unfinished removal at another node. It also does if a node removes itself, until
-// another node repeats the call.
+// The ID stays reserved while someone may still act on it. To free it in each case:
+//
+//   - The node removed itself, or only Remove was called. Call RemoveName at another node.
+//   - The node has not finished joining, and the removal does not prevent it from joining later.
+//     Call RemoveName again after it has joined.
+//   - The node is a learner. Or, while it was joining, it lost its data directory or was given
+//     another name. Call [Node.ForceRemoveName].
+//   - An earlier removal failed, and was not repeated at the same node. Call
+//     [Node.ForceRemoveName].
 func (n *Node) RemoveName(ctx context.Context, name string) (freed bool, err error) {
 	return n.removeName(ctx, name, false)
 }

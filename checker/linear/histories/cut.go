@@ -8,7 +8,8 @@ import (
 
 // A line of a Jepsen text that was cut may still parse: 45 reads as 4. But files that people type
 // lack the final newline too, and often end with their violation. So the verdict stands, unless the
-// last line reads a value that is the beginning of a written one.
+// last line reads a value that is the beginning of a written one. Even then, a violation in the
+// earlier lines stands. The user adds the newline if the file is whole, or else deletes the line.
 
 // doubtCutValue withholds a verdict that may rest on a cut value in the last line of a text.
 func (p *pairing) doubtCutValue(o Options) {

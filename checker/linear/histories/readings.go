@@ -29,7 +29,9 @@ import (
 //     addition, and that would change the verdict.
 //   - --errors: an error sounds like a result, as ErrNotFound does, and the history does not pass
 //     with that result.
-//   - --order: the events' times contradict the file's order, and lead to another verdict.
+//   - --order: the events' times contradict the file's order, and lead to another verdict. Times
+//     by which a value is read before it is written are normally disregarded, because they must
+//     come from different clocks.
 //   - --layout: further files have operations, and including them changes the verdict.
 //
 // Where no file could show the difference, the report states an assumption below its verdict:
@@ -55,7 +57,8 @@ import (
 //   - A read has no result. The checker assumes that the key was missing, although the read may
 //     have returned a 0 that the harness omits.
 //   - Each directory has clients 0, 1 and so on. The checker assumes that each directory is a
-//     separate run, although each may be one host of the same run.
+//     separate run, although each may be one host of the same run. It does so only if each
+//     directory has several clients and no violation, and otherwise tries both layouts.
 //   - There are several files. The checker assumes that they are of one run and share a clock,
 //     although each file may have its own run or its own clock.
 //   - The last line of a Jepsen text has no newline. The checker assumes that the line is complete,

@@ -23,7 +23,21 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// fsmMachine is the state machine that runs an FSM.
+// fsmMachine is the state machine that runs an FSM. This is what becomes of the FSM's signals:
+//
+//   - A value that Apply returns reaches the caller only if JSON reproduces it exactly. Otherwise
+//     the caller gets an error, although the command was executed.
+//   - An error that Apply returns reaches the caller as an error with that text. errors.Is works
+//     for those in sentinels. errors.As does not, so return such details as a value.
+//   - A panic in Apply stops the member, which applies the command again at its next start.
+//   - ApplyBatch is called in place of Apply, with one command at a time, and never with a
+//     configuration entry.
+//   - If Snapshot or Persist fails, or Persist calls Cancel or ignores an error of Write, the
+//     snapshot is discarded, and the log is kept. A member at which that keeps happening leaves
+//     service, unless the others fail too.
+//   - The sink's ID is empty. Files that Persist writes elsewhere reach no peer and no backup.
+//   - Release is called once for each snapshot, also if Persist never was.
+//   - If Restore fails, the member stops, or does not start.
 type fsmMachine struct{ fsm raft.FSM }
 
 // sentinels are the FSM's errors for which callers use errors.Is. All nodes need the same list.
@@ -141,6 +155,17 @@ func (s *sink) Cancel() error {
 }
 
 // fsmOptions returns the options that all nodes share. Add your own here.
+//
+// If equal states give snapshots with different bytes, as with gob or a loop over a map, set
+// CompareEvery to -1 on every node. Restarts, snapshot transfers, backups and restores then work,
+// and files and backups keep their checksums. Each call of Persist on one snapshot must still write
+// the same number of bytes, so if you compress, encode once and keep the result.
+//
+// Without comparisons, nothing notices if replicas diverge, as in hashicorp/raft. A wrong member
+// keeps serving, and its state can reach peers and backups. A member that cannot read its own state
+// stays in service. servicetest.Test still needs equal bytes, so give it a wrapper that encodes the
+// state in order. If a state machine cannot capture its state, its member may still log an error
+// about the varying bytes, but keeps running.
 func fsmOptions(fsm raft.FSM, dir string) (member.Options, error) {
 	if _, ok := fsm.(raft.ConfigurationStore); ok {
 		return member.Options{}, errors.New("StoreConfiguration would never be called: remove it, and use Member.Watch")
