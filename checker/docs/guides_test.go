@@ -35,6 +35,12 @@ func TestLongOperatorGuide(t *testing.T) {
 	r.follow(guide(t, "operate/security.md"))
 }
 
+func TestLongOperatorRepairs(t *testing.T) {
+	testenv.Need(t, testenv.CI)
+	testenv.NeedProgram(t, "curl")
+	newReader(t, root).follow(guide(t, "operate/repairs.md"))
+}
+
 func TestLongLearnerGuide(t *testing.T) {
 	testenv.Need(t, testenv.CI)
 	newReader(t, root).follow(guide(t, "learn/tour.md"))
@@ -294,7 +300,7 @@ var (
 	// The reader repeats these commands until the cluster has settled.
 	observation = regexp.MustCompile(`^(cluster status|curl .*/(metrics|accounts).*)\n$`)
 	// These commands wait for the cluster, which takes longer on a busy machine.
-	clientCommand = regexp.MustCompile(`(?m)^cluster (init|transfer|balance|execute|backup|remove|lead)\b`)
+	clientCommand = regexp.MustCompile(`(?m)^cluster (init|transfer|deposit|balance|execute|backup|remove|lead)\b`)
 )
 
 func (r *reader) follow(guide string) {

@@ -31,9 +31,10 @@ var (
 var (
 	// ErrForgotten means that the cluster does not know the command's session, or has evicted the
 	// response to this command. It comes with ErrUnknown: the command is not executed from now on,
-	// but may have been, even by this call.
+	// but may have been, even by this call. An unknown session has expired, was never opened, or
+	// predates a restore.
 	ErrForgotten = base.ErrForgotten
-	// ErrReservedSession means that the command names a session that only members may use.
+	// ErrReservedSession means that the command has a kind or a session that only members may use.
 	ErrReservedSession = errors.New("the session is reserved for members")
 	// ErrKeyReused means that the session has executed a different command under the same number.
 	ErrKeyReused = base.ErrKeyReused

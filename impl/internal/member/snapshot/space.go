@@ -10,6 +10,8 @@ import (
 // A snapshot that fills the disk would stop the member at the next write to its log. Its peer would
 // then turn to the next member, and stop that too. So both sides leave room for the log. They go
 // only by known sizes, since an estimate that is too high would prevent a repair for good.
+// The free space is known on Linux, macOS and FreeBSD. If a snapshot does not fit, the member warns
+// and tries again later.
 
 // maxReserve is the space that is left for the log. A smaller snapshot leaves its own size.
 const maxReserve = 64 << 20
