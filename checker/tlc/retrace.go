@@ -42,6 +42,8 @@ RetraceTakes(n) ==
         /\ \E x \in BatchChoices(Node(n)) :
             \E y \in IF m.type = "Active" THEN RouteChoices(x, NodeReceive(x, m)) ELSE {NodeReceive(x, m)} : Step(n, y)
         /\ retraceStep' = [action |-> "Receive", node |-> n, message |-> m]
+    \/ \E c \in Commands : \* Unlike Invoke, a model's own action may call at a node outside Callers.
+        RetraceMayBe("Invoke") /\ Step(n, NodeInvoke(Node(n), c)) /\ retraceStep' = [action |-> "Invoke", node |-> n]
 {{range .Timers}}    \/ RetraceMayBe("{{.}}") /\ {{.}}(n) /\ retraceStep' = [action |-> "{{.}}", node |-> n]
 {{end}}
 RetraceNext ==

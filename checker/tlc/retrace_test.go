@@ -69,3 +69,12 @@ MyNext == VotesNext \/ (crashes = 0 /\ \E n \in Nodes : Restart(n, Node(n)))`, "
 	assert.Contains(t, text, "no messages are shown")
 	assert.NotContains(t, text, " sends ")
 }
+
+// The scripts of MCDetours.tla call at nodes that are no Callers.
+func TestLongDrawingShowsCallAtAnyNode(t *testing.T) {
+	text := drawing(t, `ASSUME 3 \notin Callers
+Mine == requester[3] = {}
+MyNext == \E c \in Commands : Step(3, NodeInvoke(Node(3), c))`, "MyNext")
+	assert.Contains(t, text, " Invoke")
+	assert.Contains(t, text, " sends Propose ")
+}
