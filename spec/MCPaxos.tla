@@ -62,4 +62,7 @@ HistoryView == <<View, everProposed, everVoted>>
 \* N1 and N2 compete for slot 2. If N2 finds a vote there, it must also fill slot 1, with its own
 \* command or a no-op.
 Contested == {Propose(1, 2, c1), Propose(2, 1, c2), Propose(2, 2, c2)}
+
+\* N1 proposes a no-op for the slot in which N2 proposes a command. A vote for a no-op binds N2 too.
+NoopAndCommand == {[Propose(1, 1, c1) EXCEPT !.proposal = NoopProposal], Propose(2, 1, c2)}
 =============================================================================
