@@ -81,6 +81,9 @@ func TestLongCommandsAndFlagsExist(t *testing.T) {
 
 	helps := map[string]string{}
 	for _, path := range files(t, ".md") {
+		if strings.HasSuffix(path, "/changelog.md") {
+			continue // It tells users what to write instead of deleted commands.
+		}
 		text := read(t, path)
 		spans := codeSpan.FindAllString(fence.ReplaceAllString(text, ""), -1)
 		code := slices.Concat(fence.FindAllString(text, -1), spans)
