@@ -15,25 +15,23 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"text/template"
 	"time"
 	"unicode"
 )
 
 // retraceModule finds steps of MultiPaxos through the given states. Each variable but msgs takes its
 // values from them. A step's action is the named one, or any if the model has actions of its own.
-var retraceModule = template.Must(template.New("").Parse(`---- MODULE Retrace ----
-EXTENDS {{.Module}}, TLC
-{{range .ModelValues}}CONSTANT Retrace_{{.}}
-{{end}}VARIABLES retraceAt, retraceStep
+// It is no text/template, because that package would make the playground's WebAssembly much larger.
+const retraceModule = `---- MODULE Retrace ----
+EXTENDS ${module}, TLC
+${constants}VARIABLES retraceAt, retraceStep
 
-RetraceStates == <<{{.States}}>>
-RetraceActions == { {{range $i, $a := .Actions}}{{if $i}}, {{end}}"{{$a}}"{{end}} }
+RetraceStates == <<${states}>>
+RetraceActions == { ${actions} }
 
 RetraceInit ==
     /\ retraceAt = 1 /\ retraceStep = [action |-> "Init"] /\ msgs = RetraceStates[1].msgs
-{{range .Variables}}    /\ {{.}} = RetraceStates[1].{{.}}
-{{end}}
+${initialValues}
 RetraceMayBe(name) == RetraceStates[retraceAt + 1].action \notin RetraceActions \ {name}
 
 RetraceTakes(n) ==
@@ -44,21 +42,19 @@ RetraceTakes(n) ==
         /\ retraceStep' = [action |-> "Receive", node |-> n, message |-> m]
     \/ \E c \in Commands : \* Unlike Invoke, a model's own action may call at a node outside Callers.
         RetraceMayBe("Invoke") /\ Step(n, NodeInvoke(Node(n), c)) /\ retraceStep' = [action |-> "Invoke", node |-> n]
-{{range .Timers}}    \/ RetraceMayBe("{{.}}") /\ {{.}}(n) /\ retraceStep' = [action |-> "{{.}}", node |-> n]
-{{end}}
+${timerSteps}
 RetraceNext ==
     \E s \in {RetraceStates[retraceAt + 1]} : \E added \in {s.msgs \ RetraceStates[retraceAt].msgs} :
         /\ retraceAt' = retraceAt + 1
-{{range .Variables}}        /\ {{.}}' = s.{{.}}
-{{end}}        /\ IF s.action \notin RetraceActions /\ added = {} /\ UNCHANGED <<{{.NodeVariables}}>>
+${nextValues}        /\ IF s.action \notin RetraceActions /\ added = {} /\ UNCHANGED <<${nodeVariables}>>
            THEN UNCHANGED msgs /\ retraceStep' = [action |-> s.action]
            ELSE \E n \in Nodes : RetraceTakes(n)
-        /\ {{.Fits}}
+        /\ ${fits}
 
 RetraceView == <<retraceAt, msgs>>
 RetraceGoesOn == retraceAt < Len(RetraceStates)
 ====
-`))
+`
 
 // How the messages of a retraced step must compare with those of the counterexample.
 const (
@@ -195,12 +191,19 @@ func (e Entry) retraceFiles(dir string, trace []State) (module, config string, e
 	case "Useful":
 		fits = fitsStandIns
 	}
-	var text strings.Builder
-	err = retraceModule.Execute(&text, map[string]any{
-		"Module": strings.TrimSuffix(filepath.Base(e.Module), ".tla"), "ModelValues": modelValues, "States": states,
-		"Actions": actions, "Timers": timers, "Variables": variables, "Fits": fits,
-		"NodeVariables": strings.Join(nodeVariables, ", ") + ", answers, crashes",
-	})
+	const timerStep = `    \/ RetraceMayBe("%[1]s") /\ %[1]s(n) /\ retraceStep' = [action |-> "%[1]s", node |-> n]`
+	parts := map[string]string{
+		"module":        strings.TrimSuffix(filepath.Base(e.Module), ".tla"),
+		"constants":     lineForEach(modelValues, "CONSTANT Retrace_%s"),
+		"states":        states,
+		"actions":       `"` + strings.Join(actions, `", "`) + `"`,
+		"initialValues": lineForEach(variables, `    /\ %[1]s = RetraceStates[1].%[1]s`),
+		"timerSteps":    lineForEach(timers, timerStep),
+		"nextValues":    lineForEach(variables, `        /\ %[1]s' = s.%[1]s`),
+		"nodeVariables": strings.Join(nodeVariables, ", ") + ", answers, crashes",
+		"fits":          fits,
+	}
+	module = os.Expand(retraceModule, func(name string) string { return parts[name] })
 
 	config = "INIT RetraceInit\nNEXT RetraceNext\nVIEW RetraceView\nINVARIANT RetraceGoesOn\nCONSTANTS\n"
 	for _, a := range assignments(string(original)) {
@@ -208,10 +211,17 @@ func (e Entry) retraceFiles(dir string, trace []State) (module, config string, e
 			config += a.String() + "\n"
 		}
 	}
-	for _, name := range modelValues {
-		config += fmt.Sprintf("Retrace_%s = %s\n", name, name)
+	config += lineForEach(modelValues, "Retrace_%[1]s = %[1]s")
+	return module, config, nil
+}
+
+// lineForEach formats each name as one line.
+func lineForEach(names []string, format string) string {
+	var lines strings.Builder
+	for _, name := range names {
+		fmt.Fprintf(&lines, format+"\n", name)
 	}
-	return text.String(), config, err
+	return lines.String()
 }
 
 // stateLiterals writes each state as a record of its action and its variables. A module cannot name
