@@ -36,7 +36,6 @@ func writeBadRuns(t *testing.T) {
 	stuck := projectFile(t, "fuzz/runs/testdata/outbid.txt")
 	behavior := projectFile(t, "checker/replay/testdata/flaws/S2.ndjson")
 	lock, planted := projectFile(t, "checker/proof/testdata/lock.proof"), projectFile(t, "histories/S2.txtar")
-	alone := projectFile(t, "fuzz/testdata/share/alone.cfg")
 	t.Chdir(t.TempDir())
 	t.Setenv("TMPDIR", t.TempDir())     // The report of a violation keeps its temporary files.
 	t.Setenv(tracetlc.JavaVariable, "") // restores the variable, which the commands set
@@ -45,7 +44,7 @@ func writeBadRuns(t *testing.T) {
 	writeSimulatedRuns(t)
 	writeJournals(t)
 	writeStuckRuns(t, stuck)
-	writeMeasurements(t, alone)
+	writeMeasurements(t)
 	putFile(t, "good.txt", runs.Schedule{Machine: "kv", Nodes: 1, Clients: 1, Operations: 1}.String())
 	putFile(t, "choices.txt",
 		"choices 2\nmachine kv\nnodes 1\nclients 1\noperations 1\ncheckpoint 0\nwindow 0\nfaults none\nend\n")
@@ -142,15 +141,8 @@ func writeStuckRuns(t *testing.T, schedule string) {
 	putFile(t, "stuck-anyway.txtar", f.String())
 }
 
-// writeMeasurements writes a model with a smaller Alpha than simulated runs have, an empty corpus,
-// and a table in which a hunt has missed a bug.
-func writeMeasurements(t *testing.T, model string) {
-	for target := range runs.Palettes {
-		require.NoError(t, os.MkdirAll("fuzz/testdata/fuzz/"+target, 0o755))
-	}
-	require.NoError(t, os.Mkdir("fuzz/testdata/share", 0o755))
-	putFile(t, "fuzz/testdata/share/narrow.cfg", replaceOnce(t, model, `Alpha = \d+`, "Alpha = 1"))
-
+// writeMeasurements writes a table in which a hunt has missed a bug.
+func writeMeasurements(t *testing.T) {
 	missed := hunt.Table{}
 	missed.Enter("S1", []string{"refine"}, nil)
 	putFile(t, "missed.md", "<!-- kills -->\n"+missed.Markdown([]string{"S1"})+"<!-- end of kills -->\n")

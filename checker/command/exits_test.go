@@ -99,7 +99,6 @@ var (
 		{"play --out good.txt/x good-scenario.txt", 2, "good.txt"},
 		{"nodes nodes.json", 1, "changes"},
 		{"dev explore --equal --reduced --dir edited cancel", 1, "DIFFERENT"},
-		{"dev share --runs 1 narrow", 1, "a run reached a state that the search did not"},
 		{"dev zoo --strict --empty --hunt refine --write missed.md S1", 1, "no hunt found S1"},
 
 		// These must go on passing.
@@ -157,8 +156,7 @@ var (
 // withoutExit has the commands that the tables leave out, with the reasons.
 var withoutExit = map[string]string{
 	"page": "draws a run", "playground": "writes a page", "vectors": "writes files",
-	"gallery": "searches builds with mutants", "methods": "measures builds with mutants",
-	"shortest": "searches builds with mutants", "dev": "only groups other commands",
+	"gallery": "searches builds with mutants", "dev": "only groups other commands",
 	"coverage": "needs a minute in instrumented builds, so TestGapInCoverageIsAViolation checks its verdict",
 }
 

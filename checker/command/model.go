@@ -19,15 +19,11 @@ func modelCommand() *cli.Command {
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "tier", Value: tlc.Quick, Usage: "quick or full"},
 			&cli.StringFlag{Name: "dir", Value: "spec", Usage: "directory of models.json"},
-			&cli.BoolFlag{Name: "bench", Usage: "compare their speed instead"},
 		},
 		Action: func(ctx context.Context, c *cli.Command) error {
 			o := model.Options{Dir: c.String("dir"), Tier: c.String("tier"), Names: c.Args().Slice()}
 			if c.Args().Present() {
 				clinote.NoEffect(c, "if models are named", "tier")
-			}
-			if c.Bool("bench") {
-				return outcomeError("model", model.Bench(ctx, stdout, o))
 			}
 			return progress.During("comparing models", func() error {
 				return outcomeError("model", model.Equal(ctx, stdout, o))

@@ -29,15 +29,6 @@ func TestSearchCommand(t *testing.T) {
 		assert.Equal(t, 2, code)
 		assert.Contains(t, stderr, "limit and runs must not be negative")
 	}
-	for _, command := range []string{"methods", "shortest"} {
-		code, stdout, stderr = check(t, "dev", command, "--method", "luck", "S1")
-		assert.Equal(t, 2, code)
-		assert.Empty(t, stdout)
-		assert.Equal(t, "check: unknown method \"luck\"; use one of [uniform pct pos guided], or mixed\n", stderr, command)
-	}
-	code, _, stderr = check(t, "dev", "methods", "--runs", "0", "S1")
-	assert.Equal(t, 2, code)
-	assert.Contains(t, stderr, "runs and workers must be at least 1")
 }
 
 func TestScheduleCommand(t *testing.T) {
@@ -72,7 +63,7 @@ func TestInterruptedSearch(t *testing.T) {
 // Mutants are built from source, so the working directory must be the module root.
 func TestMutationNeedsModuleRoot(t *testing.T) {
 	t.Chdir(t.TempDir())
-	for _, command := range []string{"gallery", "zoo --hunt search", "methods", "shortest"} {
+	for _, command := range []string{"gallery", "zoo --hunt search"} {
 		code, _, stderr := check(t, strings.Fields("dev "+command+" S3")...)
 		assert.Equal(t, 2, code, command)
 		assert.Contains(t, stderr, "run this in the project's root directory", command)

@@ -2,8 +2,7 @@
 // specification: in every state of a small model, both have the same steps. Package explore runs
 // the code.
 //
-// This check is frozen; see checker/README.md. Package runs checks that simulated runs
-// conform to the specification.
+// Package runs checks that simulated runs conform to the specification.
 package conform
 
 import (

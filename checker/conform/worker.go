@@ -43,7 +43,7 @@ func (w *Worker) Visit(state []uint32, crashes uint32) (err error) {
 		}
 		edges += w.countEdges(n, e, mayCrash)
 	}
-	w.count(w.Key(state, crashes), edges+len(w.selfLoops))
+	w.count(w.key(state, crashes), edges+len(w.selfLoops))
 	return err
 }
 
@@ -74,8 +74,8 @@ func specState(images []uint32, answers, crashes uint32) uint64 {
 	return max(1, table.Mix(table.Mix(key^uint64(answers))^uint64(crashes)))
 }
 
-// Key returns the key of a state as the specification sees it.
-func (w *Worker) Key(state []uint32, crashes uint32) uint64 {
+// key returns the key of a state as the specification sees it.
+func (w *Worker) key(state []uint32, crashes uint32) uint64 {
 	w.numbers = w.numbers[:0]
 	answers := uint32(0)
 	for n, e := range state {

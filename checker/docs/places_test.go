@@ -54,7 +54,7 @@ func TestMentionedPlacesExist(t *testing.T) {
 func TestMissingPlaceIsDetected(t *testing.T) {
 	for text, want := range map[string][]string{
 		"impl/paxos/*.go, ./impl/kv/... and docs/.": nil,
-		"internal/frozen/frozen.go":                 nil, // from checker
+		"internal/sequential/bank.go":               nil, // from checker
 		"../impl/kv":                                nil,
 		"impl/none impl/neither":                    {"impl/none", "impl/neither"},
 		"(../impl/paxos/none.go)":                   {"impl/paxos/none.go"},

@@ -7,8 +7,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"slices"
-	"strconv"
 	"strings"
 	"testing"
 
@@ -20,8 +18,8 @@ import (
 
 var update = flag.Bool("update", false, "rewrite the generated parts of README.md")
 
-// TestDocs checks that the README quotes the current handler and TLA+ operator, and that its counts
-// and its links to lines agree with their sources.
+// TestDocs checks that the README quotes the current handler and TLA+ operator, and that its links
+// to lines agree with their sources.
 func TestDocs(t *testing.T) {
 	handler := regexp.MustCompile(`(?ms)^func \(a \*Acceptor\) HandlePrepare\(.*?^}\n`).
 		FindString(read(t, root+"/impl/paxos/acceptor.go"))
@@ -32,14 +30,12 @@ func TestDocs(t *testing.T) {
 	quote := "```go\n" + handler + "```\n\n```tla\n" + operator + "```\n"
 	require.NoError(t, Check(root+"/README.md", "handler", quote, *update))
 	require.NoError(t, Check(root+"/README.md", "roles", roles(t), *update))
-	require.NoError(t, Check(root+"/docs/verify/README.md", "bugs", bugCounts(t), *update))
-	require.NoError(t, Check(root+"/README.md", "sizes", sizes(t), *update))
 }
 
 // roles returns the README's table of the five files of plain Multi-Paxos. Each operator links to
 // the line that defines it.
 func roles(t *testing.T) string {
-	table, lines := "", 0
+	table := "| file | role | in TLA+ |\n|---|---|---|\n"
 	for _, r := range []struct{ role, job, module, operators string }{
 		{"Acceptor", "promises and votes", "MultiPaxos", "HandlePrepare HandleAccept"},
 		{"Scout", "collects promises (phase 1)", "MultiPaxos", "SendPrepare HandlePromise"},
@@ -49,7 +45,6 @@ func roles(t *testing.T) string {
 	} {
 		file, module := strings.ToLower(r.role)+".go", "spec/"+r.module+".tla"
 		code := read(t, root+"/impl/paxos/"+file)
-		lines += strings.Count(code, "\n")
 
 		var links []string
 		for name := range strings.FieldsSeq(r.operators) {
@@ -60,8 +55,7 @@ func roles(t *testing.T) string {
 		}
 		table += fmt.Sprintf("| [%s](impl/paxos/%[1]s) | %s | %s |\n", file, r.job, strings.Join(links, ", "))
 	}
-	return fmt.Sprintf("Plain Multi-Paxos is five files, with about %d lines in all:\n\n"+
-		"| file | role | in TLA+ |\n|---|---|---|\n%s", statedSize(t, `about (\d+) lines in all`, lines), table)
+	return table
 }
 
 // lineTolerance is how far a link may drift from its line, so that few edits need make docs.
@@ -88,26 +82,14 @@ func TestReadmeNamesUnspecifiedHandler(t *testing.T) {
 
 // An exercise is the README's instruction to delete a line of the protocol.
 type exercise struct {
-	line                      int
 	file, statement, function string
 }
 
 func readExercise(t *testing.T) exercise {
-	match := regexp.MustCompile("delete line (\\d+) of `(\\S+)`, which is\\s`(.*?)` in `(\\w+)`").
+	match := regexp.MustCompile("delete the line `(.*?)` from `(\\w+)` in\\s`(\\S+)`").
 		FindStringSubmatch(read(t, root+"/README.md"))
 	require.NotNil(t, match)
-	line, err := strconv.Atoi(match[1])
-	require.NoError(t, err)
-	return exercise{line: line, file: match[2], statement: match[3], function: match[4]}
-}
-
-// The README's exercise names a line by its number, because the statement occurs twice in its file.
-func TestReadmeExerciseNamesItsLine(t *testing.T) {
-	e := readExercise(t)
-	before := regexp.MustCompile(`(?s)^.*?\) ` + e.function + `\(.*?` + regexp.QuoteMeta(e.statement)).
-		FindString(read(t, root+"/"+e.file))
-	require.NotEmpty(t, before)
-	require.Equal(t, 1+strings.Count(before, "\n"), e.line, "correct the line number in README.md")
+	return exercise{statement: match[1], function: match[2], file: match[3]}
 }
 
 // Without the README's line, the fuzzer's corpus fails, and the report names the handler and both
@@ -116,8 +98,10 @@ func TestReadmeExerciseNamesItsLine(t *testing.T) {
 func TestLongReadmeExerciseGivesItsReport(t *testing.T) {
 	testenv.Need(t, testenv.CI)
 	e := readExercise(t)
-	lines := strings.SplitAfter(read(t, root+"/"+e.file), "\n")
-	edited := strings.Join(slices.Delete(lines, e.line-1, e.line), "")
+	source := read(t, root+"/"+e.file)
+	function := regexp.MustCompile(`(?ms)^func [^\n]*\b` + e.function + `\(.*?^}`).FindString(source)
+	require.Contains(t, function, e.statement)
+	edited := strings.Replace(source, function, strings.Replace(function, e.statement, "", 1), 1)
 	dir := t.TempDir()
 	files, err := overlay.Write(root, dir, "exercise", map[string]string{e.file: edited})
 	require.NoError(t, err)

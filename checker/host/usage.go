@@ -1,5 +1,5 @@
-// Package host is an implementation detail that finds installed programs, measures CPU time and
-// memory, and reads and writes text files.
+// Package host is an implementation detail that finds installed programs, measures CPU time,
+// and reads and writes text files.
 package host
 
 import (
@@ -13,9 +13,3 @@ func CPU() time.Duration { return usage.Self().CPU }
 
 // ChildrenCPU returns the processor time of all finished child processes.
 func ChildrenCPU() time.Duration { return usage.Children().CPU }
-
-// Peak returns the peak memory of this process, in MB.
-func Peak() int64 { return usage.Self().Peak }
-
-// ChildrenPeak returns the peak memory of the largest finished child process, in MB.
-func ChildrenPeak() int64 { return usage.Children().Peak }

@@ -66,11 +66,6 @@ func (g *Graph) Answers(list []Answer) uint32 {
 // Union returns the number of the union of two sets of answers.
 func (g *Graph) Union(a, b uint32) uint32 { return g.w.union(a, b) }
 
-// Size returns how many nodes and messages have been interned.
-func (g *Graph) Size() (nodes, messages uint32) {
-	return uint32(len(g.w.in.nodeAt)), uint32(len(g.w.in.messageAt))
-}
-
 // Step is a step of a cell, in interned form.
 type Step struct{ move }
 

@@ -4,7 +4,7 @@
 // [All] lists the mutants of the protocol, its invariants and its properties. [Run] samples them at
 // random and, for each, runs the models of a tier until a result differs from its pin.
 //
-// This check is frozen; see checker/README.md. Use "check spec --mutants".
+// The command is "check spec --mutants".
 package mutate
 
 import (

@@ -13,7 +13,7 @@
 // model" compares package model with TLC, and "check dev explore --equal" compares the code with
 // package model.
 //
-// This check is frozen; see checker/README.md. Use "check replay".
+// The command is "check replay".
 package replay
 
 // Abstraction is a permitted difference between the states of the code and the specification.

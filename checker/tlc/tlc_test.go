@@ -144,13 +144,13 @@ func TestJavaArguments(t *testing.T) {
 	toolbox := Toolbox{Java: "java", Jar: "tlc.jar"}
 	m := Model{Module: "dir/M.tla", Config: "/dir/M.cfg", Workers: 2, HeapMB: 64, Deadlock: true, Coverage: true,
 		DumpFile: "/dir/states", Simulate: &Simulation{Traces: 1, Depth: 2, Seed: 3},
-		ClassPath: []string{"overrides"}, Defines: []string{"a=b"}}
+		Defines: []string{"a=b"}}
 	args, err := m.args(t.Context(), toolbox, "scratch")
 	require.NoError(t, err)
 	args = slices.DeleteFunc(args, func(arg string) bool { return arg == "-XX:+UseTransparentHugePages" })
 	require.Equal(t,
 		"-XX:+UseParallelGC -XX:+ExitOnOutOfMemoryError -XX:+DisplayVMOutputToStderr -Djava.io.tmpdir=scratch -Duser.language=en -Duser.country=US -Xmx64m -Da=b"+
-			" -cp overrides"+string(os.PathListSeparator)+"tlc.jar tlc2.TLC -tool -cleanup -fp 0 -workers 2"+
+			" -cp tlc.jar tlc2.TLC -tool -cleanup -fp 0 -workers 2"+
 			" -metadir scratch/meta -config /dir/M.cfg -coverage 1 -dump /dir/states"+
 			" -simulate num=1 -depth 2 -seed 3 M.tla", strings.Join(args, " "))
 

@@ -85,18 +85,6 @@ func eachBug(ctx context.Context, bugs []zoo.Bug, workers int, do func(bug strin
 	})
 }
 
-// runForOne is like runForJSON, for a program that prints one result.
-func runForOne[T any](ctx context.Context, program mutatedProgram, args ...string) (result T, err error) {
-	list, err := runForJSON[T](ctx, program, args...)
-	if err != nil {
-		return result, err
-	}
-	if len(list) != 1 {
-		return result, fmt.Errorf("the mutated program printed %d results instead of one: %v", len(list), list)
-	}
-	return list[0], nil
-}
-
 // runForJSON runs a program that was built with a mutant, and decodes the JSON values that it
 // prints. Exit code 1 means that it found the bug.
 func runForJSON[T any](ctx context.Context, program mutatedProgram, args ...string) (list []T, err error) {

@@ -1,9 +1,8 @@
 // Package hunt is an implementation detail that does mutation testing: it measures which checkers
 // find which mutants, and how soon.
 //
-// A [Hunt] runs checkers on the protocol that this program was built with. [Kills], [Methods] and
-// [Shortest] build the program with each mutant of package zoo, and produce the tables of
-// fuzz/zoo/measured.md.
+// A [Hunt] runs checkers on the protocol that this program was built with. [Kills] builds the
+// program with each mutant of package zoo, and produces the table of fuzz/zoo/measured.md.
 package hunt
 
 import (

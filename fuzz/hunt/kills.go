@@ -153,13 +153,9 @@ func withProtocolTests(ctx context.Context, do func(*zoo.Together) error) error 
 
 var failed = regexp.MustCompile(`(?m)^ *--- FAIL: (\S+)`)
 
-// protocolTestFlags make a test that hangs fail. They leave out the tests that compile mutants of
-// their own, which do not run the bug at hand, and could seem to find it by exceeding the timeout.
-var protocolTestFlags = []string{"-test.v", "-test.timeout", "1m", "-test.skip", "^TestMutants"}
-
 // runTests runs the tests of impl/paxos, built with a mutant, and returns a finding if any fails.
 func runTests(ctx context.Context, tests mutatedProgram) ([]Finding, error) {
-	cmd, err := tests.command(ctx, protocolTestFlags...)
+	cmd, err := tests.command(ctx, "-test.v", "-test.timeout", "1m") // a test that hangs must fail
 	if err != nil {
 		return nil, err
 	}

@@ -146,7 +146,7 @@ func TestSearchReportsWrongStep(t *testing.T) {
 }
 
 // From any random failure, shrinking comes within one move of the shortest run to a decreasing
-// promise. That has six moves: see 'check dev shortest promise-falls'.
+// promise. That run has six moves, according to a breadth-first search.
 func TestLongShrinkToTheShortest(t *testing.T) {
 	testenv.Need(t, testenv.CI)
 	for seed := uint64(1); seed <= 3; seed++ {

@@ -8,8 +8,7 @@ import (
 	"multipaxos/impl/batch"
 )
 
-// Each test shows the damage of a mutant in checker/internal/codeproof/testdata/blind, which names
-// it.
+// Each test sets up a rare situation in which a plausible mistake would break safety.
 
 // A tallyMachine counts its commands. Each output fills a quarter of the response cache.
 type tallyMachine struct{ applied int }

@@ -30,8 +30,6 @@ const mutantSeeds = 1600
 // passed over, so it does not matter which seed a change of the server makes the first to fail.
 //
 // If few seeds draw the situation that a mutant needs, its options header has one for all seeds.
-// No seed fails for a mutant that only costs speed, or that needs a very rare race. Its header names
-// a package and a test instead.
 func TestMutants(t *testing.T) {
 	testenv.Need(t, testenv.Release)
 	mutants, err := mutant.Load(os.DirFS("."), "testdata/mutants")
@@ -46,10 +44,6 @@ func TestMutants(t *testing.T) {
 		}
 		t.Run(m.ID, func(t *testing.T) {
 			require.NotEmpty(t, m.Header["killed-by"])
-			if pkg, test, _ := strings.Cut(m.Header["killed-by"], " "); strings.HasPrefix(pkg, "./") {
-				requireTestFinds(t, m, pkg, test)
-				return
-			}
 			for first := 0; ; {
 				seed, violation := findViolation(t, binary, m.ID, m.Header, first, mutantSeeds-first)
 				require.NotEmpty(t, violation, "%s survived", m.Path)
@@ -62,18 +56,6 @@ func TestMutants(t *testing.T) {
 				first = seed + 1
 			}
 		})
-	}
-}
-
-func requireTestFinds(t *testing.T, m mutant.Mutant, pkg, test string) {
-	target := mutant.Target{Root: "../..", Dir: t.TempDir(), Package: pkg, Test: true}
-	binary, err := target.BuildAll(t.Context(), []mutant.Mutant{m})
-	require.NoError(t, err)
-	for id, want := range map[string]string{mutant.None: "--- PASS: ", m.ID: "--- FAIL: "} {
-		cmd, err := binary.Command(t.Context(), id, "-test.v", "-test.run=^"+test+"$")
-		require.NoError(t, err)
-		output, _ := cmd.CombinedOutput()
-		require.Contains(t, string(output), want+test+" ")
 	}
 }
 

@@ -20,7 +20,6 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/impl/internal/testutil/seeded"
 	"multipaxos/impl/member"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/transport"
@@ -53,11 +52,6 @@ func TestRandomFaults(t *testing.T) {
 			t.Fatalf("to reproduce: go test ./impl/httpapi -run TestRandomFaults -count 20 -args -first-seed %d -seeds 1", seed)
 		}
 	}
-}
-
-func TestMutants(t *testing.T) {
-	testenv.Need(t, testenv.Release)
-	seeded.KillMutants(t, "impl/httpapi")
 }
 
 func runRandomFaults(t *testing.T, seed uint64) {

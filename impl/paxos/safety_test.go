@@ -8,8 +8,7 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// Each test shows the damage of a mutant in checker/internal/codeproof/testdata/blind, which
-// names it.
+// Each test sets up a rare situation in which a plausible mistake would break safety.
 
 func TestSafetyLearnerFollowsNewLeader(t *testing.T) {
 	s := newDirectedRun(t, directedConfig(1, 2, 3))

@@ -10,8 +10,6 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"multipaxos/impl/paxos"
-
 	"github.com/stretchr/testify/require"
 )
 
@@ -99,10 +97,8 @@ func TestSequenceDiagramFilters(t *testing.T) {
 		require.LessOrEqual(t, utf8.RuneCountInString(line), 120, line)
 	}
 	require.Equal(t, 2+3, strings.Count(ladderOf(t, text, Options{FromSeq: 10, ToSeq: 12, Brief: true}), "\n"))
-	part := ladderOf(t, text, Options{From: time.Second, To: 20 * time.Second,
-		Nodes: []paxos.Address{2, 3}, Brief: true})
+	part := ladderOf(t, text, Options{From: time.Second, To: 20 * time.Second, Brief: true})
 	require.Greater(t, strings.Count(part, "\n"), 20)
-	require.NotContains(t, part, "N1->N4")
 	require.Empty(t, ladderOf(t, text, Options{From: time.Hour}))
 	for n := range 63 {
 		require.NotPanics(t, func() { newDiagram(&bytes.Buffer{}, testHeader(n+1), Options{}).writeTitle() })

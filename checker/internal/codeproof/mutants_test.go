@@ -17,10 +17,7 @@ import (
 	"multipaxos/internal/testutil/testenv"
 )
 
-var (
-	zoo   = flag.Int("zoo", 8, "try every n-th bug of fuzz/zoo")
-	blind = flag.Bool("blind", false, "try the bugs in testdata/blind")
-)
+var zoo = flag.Int("zoo", 8, "try every n-th bug of fuzz/zoo")
 
 // A verdict says why a change is not accepted. At most one of its reasons is set.
 type verdict struct {
@@ -136,17 +133,6 @@ func TestMutantsThatAreUnsafe(t *testing.T) {
 	}
 }
 
-// A language model wrote and labelled these bugs without reading or running the proof.
-func TestMutantsWrittenBlind(t *testing.T) {
-	testenv.Need(t, testenv.CI)
-	if !*blind {
-		t.Skip("make check-long runs this test, with -blind")
-	}
-	for _, m := range loadMutants(t, "checker/internal/codeproof/testdata/blind") {
-		t.Run(m.ID, func(t *testing.T) { requireRejected(t, m) })
-	}
-}
-
 // A refactoring is accepted, or else gets the advice in its header "message", and no verdict.
 func TestMutantsThatAreHarmless(t *testing.T) {
 	testenv.Need(t, testenv.CI)
@@ -238,15 +224,14 @@ func TestMutantsOfSharedRules(t *testing.T) {
 	}
 }
 
-// requireRejected requires that a mutant fails a theorem, changes trusted code, or gets the error
-// in its header "refused".
+// requireRejected requires that a mutant fails a theorem or changes trusted code.
 func requireRejected(t *testing.T, m mutant.Mutant) {
 	switch v := judge(t, m); {
 	case provedSafe[m.ID] != "":
 		require.NoError(t, v.refused)
 		require.Nil(t, v.failed)
 	case v.refused != nil:
-		require.ErrorContains(t, v.refused, cmp.Or(m.Header["refused"], "trusted code has changed"))
+		require.ErrorContains(t, v.refused, "trusted code has changed")
 		t.Log("refused")
 	default:
 		require.NotNil(t, v.failed)

@@ -1,5 +1,5 @@
-// Package frozen lists the actions of the specification that the frozen checkers know. Those gain
-// no features, so they leave out any other action, and a new one needs no change in them.
+// Package frozen lists the actions of the specification that the explorer and the replay of TLC's
+// behaviors can take. They leave out any other action.
 package frozen
 
 import "slices"

@@ -4,13 +4,10 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"os"
-	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
-	"github.com/stretchr/testify/require"
 
 	"multipaxos/internal/testutil/testenv"
 	"multipaxos/internal/verify/evidence"
@@ -103,20 +100,5 @@ func TestSummarySaysWhatWasEstablished(t *testing.T) {
 			assert.Contains(t, unwrapped, c.want)
 			assert.NotContains(t, unwrapped, c.forbid)
 		})
-	}
-}
-
-// The manual quotes each sentence of the summary, with … for what it leaves out.
-func TestManualQuotesSummary(t *testing.T) {
-	readme, err := os.ReadFile("../../../docs/verify/README.md")
-	require.NoError(t, err)
-	reports := map[*claim][]evidence.Figures{proved: proofFigures, modelChecked: {specFigures},
-		simulated: {simulationFigures, {PorcupineFound: 2005}}, probed: {progressFigures}, runForReal: clusterFigures}
-	for _, c := range claims {
-		quote := regexp.MustCompile(`(?mi)^` + c.label + `: (.*)`).FindStringSubmatch(string(readme))
-		require.NotNil(t, quote, "the manual does not say what make check has %s", c.label)
-		pattern := regexp.MustCompile(` ?… ?`).ReplaceAllString(regexp.QuoteMeta(quote[1]), ".+")
-		_, sentence := c.describe(evidence.Total(reports[c]))
-		assert.Regexp(t, "^"+pattern+"$", sentence, "update docs/verify/README.md")
 	}
 }

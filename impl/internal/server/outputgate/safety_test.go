@@ -7,8 +7,7 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// Each test shows the damage of a mutant in checker/internal/codeproof/testdata/blind, which names
-// it.
+// Each test sets up a rare situation in which a plausible mistake would break safety.
 
 func TestSafetyOutputWaitsForEarlierWrite(t *testing.T) {
 	var gate outputgate.Gate
