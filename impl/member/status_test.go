@@ -101,7 +101,7 @@ func TestStatusCoversDeliveredResponses(t *testing.T) {
 func TestReadsStallUntilOneIsServed(t *testing.T) {
 	env := membertest.Env()
 	q := reads.NewQueue(env, 0)
-	m := &core{env: env, reads: q, proposer: proposer.New(env, 7, 0), router: router.New(env, router.Config{})}
+	m := &core{env: env, reads: q, proposer: proposer.New(env, 7, 0, 0), router: router.New(env, router.Config{})}
 	addQuery := func() { require.NoError(t, q.AddQuery(&call.Call{Query: true})) }
 	startRead := func() {
 		q.StartQuorumRead()

@@ -35,7 +35,7 @@ type transferTest struct {
 // newTransferTest returns the test for a cluster with the given leader.
 func newTransferTest(t *testing.T, leaderID paxos.NodeID) *transferTest {
 	env := membertest.Env()
-	a := &transferTest{t: t, node: membertest.Node(), proposer: proposer.New(env, 1, 0)}
+	a := &transferTest{t: t, node: membertest.Node(), proposer: proposer.New(env, 1, 0, 0)}
 	a.own.CanLead = true
 	a.outbox = outbox.New(env, outbox.Config{Network: &a.network, MaxFrame: math.MaxInt})
 	monitor := peers.NewMonitor(env, a.outbox, 1000)

@@ -13,7 +13,9 @@ import (
 // those sessions:
 //
 //   - No two batches have the same client ID and sequence number, on any data directory or after
-//     any restart. Otherwise one would get the other's responses.
+//     any restart. Otherwise one would get the other's responses. An old copy of a directory repeats
+//     the disk ID and the log segment of an earlier process. Each process therefore starts at a
+//     random offset, which makes a match with that process's last batch as rare as 1 in 2^29.
 //   - The Replica expires old sessions, and then refuses every new client ID up to the highest that
 //     it has expired. A lane that is refused takes an ID above that.
 //   - A session keeps its output until the client's next batch, which may never come. An empty
@@ -23,8 +25,11 @@ import (
 // maxRetainedOutput is the size of the largest output that stays in a session.
 const maxRetainedOutput = 4 << 10
 
-// firstLaneID returns the client ID of a lane, and the sequence number below its first batch. boot
-// is the log segment with which the process started; no segment holds 2^31 batches.
+// offsetLimit bounds the random offset of a process's sequence numbers.
+const offsetLimit = 1 << 30
+
+// firstLaneID returns the client ID of a lane, and the sequence number to which a process adds its
+// offset. boot is the log segment with which the process started; no segment holds 2^30 batches.
 func firstLaneID(disk paxos.DiskID, lane int, boot uint64) (client paxos.ClientID, seq uint64) {
 	const bootBits = 31 // then the client ID changes, so that the sequence number never wraps
 	index := uint64(lane) + base.MaxProposals*(boot>>bootBits)
@@ -83,11 +88,17 @@ func (p *Proposer) LargeOutputs(r *paxos.Replica, leading bool, replace func(cli
 
 // TakeStranded ends the batches that will never get their responses, and passes each to retry with
 // its commands. That happens if a snapshot has skipped both a batch and the one that replaced its
-// output.
+// output, or if the original of an old copy has used higher sequence numbers.
 func (p *Proposer) TakeStranded(sessions paxos.Sessions, retry func(Batch, []*call.Call)) {
 	for i := range p.lanes {
-		if l := &p.lanes[i]; l.busy && sessions.Of(l.client).Seq > l.seq {
+		l := &p.lanes[i]
+		last := sessions.Of(l.client).Seq
+		if l.busy && last > l.seq {
 			p.abandon(i, retry)
+		}
+		// The original's batches in flight have the numbers just above last, and may still be decided.
+		if usedByOriginal := last > l.seq+1; usedByOriginal {
+			l.seq = last&^1 + p.offset
 		}
 	}
 }

@@ -50,7 +50,7 @@ func TestRenewedLaneIDsAreAcceptedAndDistinct(t *testing.T) {
 }
 
 func TestBatchOvertakenByItsReplacementIsRetried(t *testing.T) {
-	p := New(membertest.Env(), 7, 0)
+	p := New(membertest.Env(), 7, 0, 0)
 	b, retried := startBatchOf(p, 2), 0
 	retry := func(_ Batch, calls []*call.Call) { retried += len(calls) }
 	p.TakeStranded(paxos.Sessions{{ClientID: b.Client, Seq: b.Seq, Slot: 1}}, retry)
@@ -60,8 +60,26 @@ func TestBatchOvertakenByItsReplacementIsRetried(t *testing.T) {
 	require.Greater(t, startBatchOf(p, 1).Seq, b.Seq+1)
 }
 
+func TestOffsetIsEvenAndLeavesRoomBelowTheNextProcess(t *testing.T) {
+	seq := startBatchOf(New(membertest.Env(), 7, 1, math.MaxUint64), 1).Seq
+	require.EqualValues(t, 1<<32+1<<30, seq)
+}
+
+func TestLaneOfAnOldCopySkipsTheNumbersOfTheOriginal(t *testing.T) {
+	for last, next := range map[uint64]uint64{
+		103:  104, // the replacement of its own output
+		5000: 5102,
+		5001: 5102,
+	} {
+		p := New(membertest.Env(), 7, 0, 100)
+		b := startBatchOf(p, 1)
+		p.TakeStranded(paxos.Sessions{{ClientID: b.Client, Seq: last, Slot: 1}}, func(Batch, []*call.Call) {})
+		require.Equal(t, next, startBatchOf(p, 1).Seq, "after %d", last)
+	}
+}
+
 func TestRefusedBatchIsRetriedUnderANewID(t *testing.T) {
-	p := New(membertest.Env(), 7, 0)
+	p := New(membertest.Env(), 7, 0, 0)
 	b, retried := startBatchOf(p, 2), 0
 	expired := paxos.Sessions{{ClientID: b.Client}}
 	require.True(t, expired.Forgot(b.Client))
@@ -74,7 +92,9 @@ func TestRefusedBatchIsRetriedUnderANewID(t *testing.T) {
 
 // An output that nobody replaces stays in every snapshot.
 func TestLargeOutputIsReplacedByItsOwnerOrElseByTheLeader(t *testing.T) {
-	laneOf := func(disk paxos.DiskID) paxos.ClientID { return startBatchOf(New(membertest.Env(), disk, 0), 1).Client }
+	laneOf := func(disk paxos.DiskID) paxos.ClientID {
+		return startBatchOf(New(membertest.Env(), disk, 0, 0), 1).Client
+	}
 	large := strings.Repeat("x", 1<<20)
 	for name, test := range map[string]struct {
 		client               paxos.ClientID
@@ -91,7 +111,7 @@ func TestLargeOutputIsReplacedByItsOwnerOrElseByTheLeader(t *testing.T) {
 		r.Sessions = paxos.Sessions{{ClientID: test.client, Seq: 4, Slot: 1, Output: test.output}}
 		for leading, want := range map[bool]bool{false: test.byFollower, true: test.byLeader} {
 			replaced := false
-			New(membertest.Env(), 1, 0).LargeOutputs(r, leading, func(client paxos.ClientID, seq uint64) {
+			New(membertest.Env(), 1, 0, 0).LargeOutputs(r, leading, func(client paxos.ClientID, seq uint64) {
 				require.Equal(t, test.client, client)
 				require.EqualValues(t, 5, seq, "the lane's next batch has 6")
 				replaced = true

@@ -25,7 +25,7 @@ type loadTest struct {
 
 func newLoadTest() loadTest {
 	env := membertest.Env()
-	return loadTest{New(env, 7, 0), env}
+	return loadTest{New(env, 7, 0, 0), env}
 }
 
 // start proposes one command of the given size.

@@ -31,6 +31,7 @@ import (
 type Proposer struct {
 	env           *base.Env
 	disk          paxos.DiskID
+	offset        uint64 // even, and random for each process; see lanes.go
 	lanes         [base.MaxProposals]proposalLane
 	inFlight      int
 	inFlightBytes int
@@ -77,11 +78,13 @@ const (
 	minProposalGap = 500 * time.Microsecond
 )
 
-// New returns the proposer of a process that started with log segment boot.
-func New(env *base.Env, disk paxos.DiskID, boot uint64) *Proposer {
+// New returns the proposer of a process that started with log segment boot, and has drawn random.
+func New(env *base.Env, disk paxos.DiskID, boot, random uint64) *Proposer {
 	p := &Proposer{env: env, disk: disk, window: proposalWindow{env: env}, budget: syncBudget{env: env}}
+	p.offset = (random % offsetLimit) &^ 1
 	for i := range p.lanes {
 		p.lanes[i].client, p.lanes[i].seq = firstLaneID(disk, i, boot)
+		p.lanes[i].seq += p.offset
 	}
 	return p
 }

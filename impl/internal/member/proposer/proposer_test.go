@@ -38,7 +38,7 @@ func TestBatchesArePacedByTheRoundTrip(t *testing.T) {
 	for roundTrip, gap := range map[time.Duration]time.Duration{
 		2*minProposalGap - 1: 0, 2 * minProposalGap: minProposalGap, pipelineDepth * time.Second: time.Second,
 	} {
-		p := New(membertest.Env(), 7, 0)
+		p := New(membertest.Env(), 7, 0, 0)
 		require.True(t, completeAfter(p, roundTrip, startBatchOf(p, 1)))
 		require.True(t, p.CanPropose())
 		startBatchOf(p, 1)
@@ -62,7 +62,7 @@ func TestBatchesArePacedByTheRoundTrip(t *testing.T) {
 
 func TestSlowDiskEndsThePipelineButAHiccupDoesNot(t *testing.T) {
 	const roundTrip = 20 * time.Millisecond
-	p := New(membertest.Env(), 7, 0)
+	p := New(membertest.Env(), 7, 0, 0)
 	completeAfter(p, roundTrip, startBatchOf(p, 1))
 	startBatchOf(p, 2)
 	isPipelinedAfter := func(turns int, fsync time.Duration) bool {
@@ -91,7 +91,7 @@ func TestSecondBatchFollowsALoneCommandIfTheDisksWouldIdle(t *testing.T) {
 		"a load":          {2 * fsync, []int{2}, false},
 		"a third batch":   {2 * fsync, []int{1, 1}, false},
 	} {
-		p := New(membertest.Env(), 7, 0)
+		p := New(membertest.Env(), 7, 0, 0)
 		completeAfter(p, test.roundTrip, startBatchOf(p, 1))
 		for _, commands := range test.inFlight {
 			startBatchOf(p, commands)
@@ -105,7 +105,7 @@ func TestSecondBatchFollowsALoneCommandIfTheDisksWouldIdle(t *testing.T) {
 }
 
 func TestCommandBesideAnUrgentBatchIsNotAlone(t *testing.T) {
-	p := New(membertest.Env(), 7, 0)
+	p := New(membertest.Env(), 7, 0, 0)
 	completeAfter(p, 10*time.Millisecond, startBatchOf(p, 1))
 	startBatchOf(p, 1)
 	require.True(t, p.fitsSecondBatch())
@@ -116,7 +116,7 @@ func TestCommandBesideAnUrgentBatchIsNotAlone(t *testing.T) {
 func TestFullBatchWaitsOnlyWhileFsyncsTakeMostOfTheTime(t *testing.T) {
 	const fsync = 5 * time.Millisecond
 	for roundTrip, waits := range map[time.Duration]bool{0: false, 2 * fsync: true, 3 * fsync: false} {
-		p := New(membertest.Env(), 7, 0)
+		p := New(membertest.Env(), 7, 0, 0)
 		p.SetPath(0, fsync)
 		if roundTrip > 0 {
 			completeAfter(p, roundTrip, startBatchOf(p, 100))
@@ -135,7 +135,7 @@ func TestFullBatchWaitsOnlyWhileFsyncsTakeMostOfTheTime(t *testing.T) {
 
 func TestLanesAreKeptUnlessTheDiskIsSaturated(t *testing.T) {
 	const ms = time.Millisecond
-	p := New(membertest.Env(), 7, 0)
+	p := New(membertest.Env(), 7, 0, 0)
 	for _, step := range []struct {
 		name                       string
 		distance, fsync, roundTrip time.Duration
@@ -169,7 +169,7 @@ func TestSaturationIsNoticedAtOnceAndAHiccupIsForgotten(t *testing.T) {
 }
 
 func TestNextBatchWaitsForTheClientsOfTheLastAndForPauses(t *testing.T) {
-	p := New(membertest.Env(), 7, 0)
+	p := New(membertest.Env(), 7, 0, 0)
 	completeAfter(p, time.Millisecond, startBatchOf(p, 2))
 	start, idle := p.env.Now, p.env.Now.Add(time.Hour)
 	require.Equal(t, start.Add(1), p.NextDeadline(idle))
@@ -182,7 +182,7 @@ func TestNextBatchWaitsForTheClientsOfTheLastAndForPauses(t *testing.T) {
 }
 
 func TestAnswerToAnAbandonedBatchIsIgnored(t *testing.T) {
-	p := New(membertest.Env(), 7, 0)
+	p := New(membertest.Env(), 7, 0, 0)
 	abandoned := startBatchOf(p, 2)
 	var canceled []Batch
 	p.AbandonAll(func(b Batch) { canceled = append(canceled, b) })
@@ -196,7 +196,7 @@ func TestAnswerToAnAbandonedBatchIsIgnored(t *testing.T) {
 // A deposed leader may learn the decision of an old batch after it has proposed another. Its state
 // is then only as fresh as the old batch.
 func TestCompletedBatchReportsWhenItWasProposed(t *testing.T) {
-	p := New(membertest.Env(), 7, 0)
+	p := New(membertest.Env(), 7, 0, 0)
 	first, want := startBatchOf(p, 1), p.env.Now
 	p.env.Now = p.env.Now.Add(time.Second)
 	startBatchOf(p, 1)
@@ -206,7 +206,7 @@ func TestCompletedBatchReportsWhenItWasProposed(t *testing.T) {
 }
 
 func TestAnswerReachesOnlyTheCallsOfItsBatchAndOnlyOnce(t *testing.T) {
-	p := New(membertest.Env(), 7, 0)
+	p := New(membertest.Env(), 7, 0, 0)
 	startBatchOf(p, 1)
 	calls := []*call.Call{{ID: 1}, {ID: 2}, {ID: 3}, {ID: 4}, {ID: 5}, {ID: 6}, {ID: 7}, {ID: 8}, {ID: 9}}
 	b := p.StartBatch(func(empty []*call.Call, _ int) []*call.Call { return append(empty, calls...) })
