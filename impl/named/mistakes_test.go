@@ -2,6 +2,8 @@ package named
 
 import (
 	"net/http"
+	"net/http/httptest"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -25,6 +27,14 @@ func TestNodeOfAnotherClusterGetsNoID(t *testing.T) {
 		require.Equal(w.t, w.owners, names)
 		w.join(h)
 	})
+}
+
+func TestRequestWithoutClusterIsRefusedWithTheRemedy(t *testing.T) {
+	response := httptest.NewRecorder()
+	request := httptest.NewRequest(http.MethodPost, "/join", strings.NewReader(`{"Name":"ash","Ticket":"1"}`))
+	(&Node{address: "127.0.0.1:0"}).ServeJoin(response, request)
+	require.Equal(t, http.StatusConflict, response.Code)
+	require.Contains(t, response.Body.String(), "current package named")
 }
 
 func TestNodeRefusesCommandsWithThePrefixOfALayer(t *testing.T) {

@@ -83,6 +83,10 @@ func (n *Node) ServeJoin(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "the body must be JSON with a Name and a Ticket", http.StatusBadRequest)
 		return
 	}
+	if id.Cluster == "" {
+		http.Error(w, "the request names no cluster: build the node with the current package named", http.StatusConflict)
+		return
+	}
 	if strings.HasSuffix(n.address, ":0") { // The new node would dial that port forever.
 		http.Error(w, "this member's peer address has port 0: give it a fixed port", http.StatusConflict)
 		return
