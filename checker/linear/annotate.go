@@ -46,7 +46,7 @@ func (h *History) violationMarker(report *Report, first, last int64) []porcupine
 		description = "not linearizable"
 	}
 	details := bad.String()
-	if h.Name == "" && h.Lines == nil { // No file has the line.
+	if !h.hasFile() {
 		details = bad.describe()
 	}
 	return []porcupine.Annotation{{Tag: rowWrong, Start: bad.Event, BackgroundColor: "#ef9a9a",
@@ -73,7 +73,7 @@ func (h *History) annotations(first, last int64) []porcupine.Annotation {
 		}
 		bar := annotation(e, at)
 		if e.Note == NoteFault {
-			bar.Details = fmt.Sprintf("%s: %s %s", h.Where(i), e.Text, e.Node)
+			bar.Details = fmt.Sprintf("%s: %s %s", h.cite(i), e.Text, e.Node)
 			// Jepsen reports each fault twice: when it begins to inject it, and when it has done so.
 			if begun := open[rowFault]; i == lastFault+1 && begun.Description == bar.Description {
 				bar.Start = begun.Start

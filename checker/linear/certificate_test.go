@@ -35,27 +35,33 @@ return 2 1 2 refused unknown-key a`, RuleOutput, 2, 7, `"ok 1"`, `"refused unkno
 call 1 1 get a
 return 1 1 2 refused unknown-key a
 call 2 1 get b
-return 2 1 1 refused unknown-key b`, RuleRealTime, 2, 3, "a slot above 2 for a call at history:4, after the response at history:3", "a smaller slot"},
+return 2 1 1 refused unknown-key b`, RuleRealTime, 2, 3,
+			"a slot above 2 for a call at entry 3 of the history, after the response at entry 2 of the history",
+			"a smaller slot"},
 		{"a later call two slots below", `
 call 1 1 get a
 call 2 1 get b
 return 1 1 3 refused unknown-key a
 call 3 1 get c
 return 3 1 1 refused unknown-key c
-return 2 1 2 refused unknown-key b`, RuleRealTime, 3, 4, "a slot above 3 for a call at history:5, after the response at history:4", "a smaller slot"},
+return 2 1 2 refused unknown-key b`, RuleRealTime, 3, 4,
+			"a slot above 3 for a call at entry 4 of the history, after the response at entry 3 of the history",
+			"a smaller slot"},
 		{"a read of a state before an earlier response", `
 call 1 1 put a 1
 return 1 1 1 ok 1
 call 2 1 get b
 read 2 1 1 refused unknown-key b`, RuleRealTime, 1, 5,
-			"the state before slot 2 or a later one, for a call after the response at history:3",
+			"the state before slot 2 or a later one, for a call after the response at entry 2 of the history",
 			"the state before slot 1"},
 		{"two values in a slot", `
 call 1 1 put a 1
 call 2 1 put a 2
 decided 1 1 1 put a 1
 decided 1 2 1 put a 2
-return 2 1 1 ok 2`, RuleAgreement, 1, 6, `client 1 seq 1 "put a 1" only, decided at history:4`, `also client 2 seq 1 "put a 2", decided at history:5`},
+return 2 1 1 ok 2`, RuleAgreement, 1, 6,
+			`client 1 seq 1 "put a 1" only, decided at entry 3 of the history`,
+			`also client 2 seq 1 "put a 2", decided at entry 4 of the history`},
 		{"two answers of a slot", `
 call 1 1 get a
 call 2 1 get a
@@ -87,7 +93,8 @@ call 1 1 get a
 decided 1 1 1 get b`, RuleInvoked, 1, 2, `"get a"`, `"get b"`},
 		{"decided before it was called", `
 decided 1 1 1 get a
-call 1 1 get a`, RuleInvoked, 1, 3, "a decision after the call at history:3", "a decision at history:2"},
+call 1 1 get a`, RuleInvoked, 1, 3,
+			"a decision after the call at entry 2 of the history", "a decision at entry 1 of the history"},
 		{"executed twice", `
 call 1 1 cas a 1 2
 decided 1 1 1 cas a 1 2

@@ -130,6 +130,17 @@ func (h *History) Where(i int) string {
 	return line.String()
 }
 
+// hasFile reports whether the history comes from a file, unlike that of a simulated run.
+func (h *History) hasFile() bool { return h.Name != "" || h.Lines != nil }
+
+// cite is like Where, for use within a sentence. It makes up no name for a history without a file.
+func (h *History) cite(i int) string {
+	if !h.hasFile() {
+		return fmt.Sprintf("entry %d of the history", i+1)
+	}
+	return h.Where(i)
+}
+
 // A Recorder collects the history of a live run in memory. It is safe for concurrent use. The order
 // of its events is taken as real time, so record a call before sending it, and a response after
 // receiving it. It does not check the events; [Validate] does.

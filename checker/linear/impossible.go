@@ -212,7 +212,7 @@ func (r *Report) explainImpossible(p *parsed, initial state, o *outcome) {
 	r.Counterexample = &Counterexample{Rule: RuleOrder, Operation: bad, Other: found.other, Want: found.want,
 		Found: bad.Output, Where: p.Where(int(bad.Return)), Event: bad.Return}
 	if other := found.other; other != nil {
-		r.Counterexample.Hint = fmt.Sprintf("compare %s: client %d %s -> %s", p.Where(int(other.Return)),
+		r.Counterexample.Hint = fmt.Sprintf("compare %s: client %d %s -> %s", p.cite(int(other.Return)),
 			other.Client, other.Input, other.Output)
 	}
 	if found.alone {

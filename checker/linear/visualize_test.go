@@ -77,6 +77,16 @@ func TestVisualizeShowsTheCounterexample(t *testing.T) {
 	}
 }
 
+func TestPageCitesOnlyAFileThatTheHistoryHas(t *testing.T) {
+	h := script(t, "kv 1", "call 1 1 get a\nreturn 1 1 2 refused unknown-key a\n"+
+		"call 2 1 get b\nreturn 2 1 1 refused unknown-key b")
+	require.Empty(t, regexp.MustCompile(`history:\d+`).FindAllString(draw(t, h), -1))
+
+	h.Name = "run.ndjson"
+	require.Contains(t, drawingData(t, draw(t, h)).Annotations[0].Details,
+		"a call at run.ndjson:4, after the response at run.ndjson:3")
+}
+
 func TestPageOpensOnTheWrongResponse(t *testing.T) {
 	var lines strings.Builder
 	for client := 1; client <= 15; client++ {
