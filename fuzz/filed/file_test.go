@@ -290,6 +290,18 @@ func TestGalleryReadmeIsCurrent(t *testing.T) {
 	assert.Equal(t, want, string(found), "run: go run ./checker/cmd/check dev gallery --readme")
 }
 
+func TestGalleryReadmeDoesNotDependOnTheWordingOfVerdicts(t *testing.T) {
+	f, err := Read(filepath.Join(gallery, "D.txtar"))
+	require.NoError(t, err)
+	f.Verdicts = "other words\n"
+	dir := t.TempDir()
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "D.txtar"), []byte(f.String()), 0o644))
+
+	readme, err := Readme(dir)
+	require.NoError(t, err)
+	assert.Contains(t, readme, "`deposit alice 10` → ok 110<br>`get-balance alice` → ok 100")
+}
+
 func TestGalleryIsSmall(t *testing.T) {
 	files, names, err := ReadGallery(gallery)
 	require.NoError(t, err)

@@ -69,7 +69,7 @@ func (d *anomalyDetector) done() bool { return d.found != nil }
 
 // explainAnomaly checks the history as clients saw it, and completes the description of o.Anomaly.
 func (o *Outcome) explainAnomaly(options linear.Options) (err error) {
-	if o.Report, err = linear.Check(withoutSlots(o.History), options); err != nil {
+	if o.Report, err = CheckResponses(o.History, options); err != nil {
 		return err
 	}
 	if bad := o.Report.Counterexample; bad != nil && bad.Operation != nil {
@@ -78,6 +78,11 @@ func (o *Outcome) explainAnomaly(options linear.Options) (err error) {
 		o.Anomaly.Detail = describeResponse(bad.Operation.Client, found) + ", want " + want
 	}
 	return nil
+}
+
+// CheckResponses checks a history as its clients saw it, by calls and responses alone.
+func CheckResponses(h *linear.History, options linear.Options) (*linear.Report, error) {
+	return linear.Check(withoutSlots(h), options)
 }
 
 // withoutSlots returns a copy of h that says nothing about slots. Decisions become notes, so that

@@ -58,7 +58,7 @@ func (r Recording) Save(dir string) (failure string, f Files, err error) {
 		o.Report.Verdict, o.Report.Reason = linear.Unknown, "no verdict: "+r.Unjudged
 	} else if o.Report.Verdict == linear.Violation {
 		// If the responses alone are wrong, that says more than a conflict between their slots.
-		seen, err := linear.Check(withoutSlots(r.History), linear.Options{})
+		seen, err := CheckResponses(r.History, linear.Options{})
 		if err == nil && seen.Verdict == linear.Violation {
 			o.Report = seen
 		}
