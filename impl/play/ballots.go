@@ -30,6 +30,9 @@ type Round struct {
 // Decision has announced. More than one violate Agreement.
 func (w *World) Decided(slot paxos.Slot) []paxos.Proposal { return w.ballots.Decided(slot) }
 
+// Conflict returns the slot that has violated Agreement first, or 0.
+func (w *World) Conflict() paxos.Slot { return w.conflict }
+
 // Majority returns the number of votes that choose a value for a slot.
 func (w *World) Majority(slot paxos.Slot) int { return w.ballots.Majority(slot) }
 
@@ -76,6 +79,9 @@ func (w *World) recordBallots(m *Member, received paxos.Message, sent []paxos.En
 	for _, b := range w.ballots.Add(ballots.Step{
 		Node: m.Address, Disk: m.Disk.Disk, Acceptor: m.Node.Acceptor, Leader: m.Node.Leader, Received: received, Sent: sent,
 	}) {
+		if b.Rule == ballots.Agreement {
+			w.conflict = cmp.Or(w.conflict, b.Slot)
+		}
 		if violation := w.violatef(b.Rule, "%s", b.Text); b.IsAnnounced {
 			err = cmp.Or(err, violation)
 		} else {

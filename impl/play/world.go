@@ -38,6 +38,7 @@ type World struct {
 	watch     stall.Watch  // how long a step may take
 	cuts      []trace.Link // the links that are cut, each from its lower node
 	ballots   ballots.Record
+	conflict  paxos.Slot // the first slot with two values, or 0
 	chosen    chosenLog
 
 	injectedNodes map[string]bool // the nodes that injected messages name, which the cluster may lack

@@ -62,8 +62,8 @@ func voteOf(slot paxos.Slot, v paxos.Vote, rivals narrate.Rivals) Vote {
 func (r *run) slots() (slots []Slot) {
 	last := max(r.firstSlot, r.lastSlot)
 	first := max(r.firstSlot, last+1-min(last, shownSlots))
-	if r.conflict != 0 && r.conflict < first {
-		slots = append(slots, r.slot(r.conflict))
+	if conflict := r.world.Conflict(); conflict != 0 && conflict < first {
+		slots = append(slots, r.slot(conflict))
 	}
 	for i := range last - first + 1 {
 		slots = append(slots, r.slot(first+i))

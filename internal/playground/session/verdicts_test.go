@@ -140,6 +140,7 @@ func requireVerdictsAgree(t *testing.T, path string) {
 		reported := 0
 		if i := slices.IndexFunc(v.Findings, func(f Finding) bool { return f.Rule == agreement }); i >= 0 {
 			reported = v.Findings[i].Position
+			require.Regexp(t, `^Slot \d+ was decided as .*, and then as `, v.Findings[i].Text)
 			fmt.Println("conflict")
 		}
 		require.Equal(t, firstConflict(s.run.moves), reported, v.Run)
