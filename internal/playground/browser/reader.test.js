@@ -1,7 +1,7 @@
 // What the page keeps for its reader: the marks, the place, typed text, and the clients' commands.
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
-import { browser, chooseInMenu, click, clickThrough, idle, openTab, pageURL, textOf, visit } from './driver.js';
+import { browser, chooseInMenu, click, clickThrough, idle, linkTo, openTab, pageURL, textOf, visit } from './driver.js';
 
 after(() => browser.close());
 
@@ -42,6 +42,20 @@ test('a lost command says so, and its own node can retry it', async t => {
   assert.match(await textOf(page, '#calls'), /N2 has lost this call/);
   await chooseInMenu(page, 'N2', 'Retry');
   assert.doesNotMatch(await textOf(page, '#calls'), /lost/);
+});
+
+test('a lesson does not advise a retry of the commands that it loses', async t => {
+  const page = await openTab(t, '#lesson=gaps');
+  let calls = '';
+  await clickThrough(page, async () => { calls += await textOf(page, '#calls'); });
+  assert.match(calls, /N1 has lost this call/);
+  assert.doesNotMatch(calls, /retry/);
+});
+
+test('a lesson has no running clients, and offers none', async t => {
+  const page = await openTab(t, linkTo('cluster 5 alpha=4\nbootstrap\n', 'lesson=command'));
+  assert.ok(await page.isVisible('#run'), 'a run with another setup has all controls');
+  assert.ok(await page.isHidden('#busy-clients'));
 });
 
 test('the buttons of a challenge belong to the challenge that is shown', async t => {

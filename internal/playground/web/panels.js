@@ -61,7 +61,7 @@ function drawControls() {
   byId('run').dataset.running = String(app.running);
   byId('restore').hidden = app.replaced.length === 0;
   inputById('own').checked = app.view.own;
-  byId('busy-clients-label').hidden = Boolean(app.place.challenge);
+  byId('busy-clients-label').hidden = Boolean(app.place.challenge ?? app.place.lesson);
 
   const slider = inputById('position');
   Object.assign(slider, { min: start, max: end, disabled: start === end, ariaValueText: stepName(position) });
@@ -109,11 +109,12 @@ function drawChecks() {
 
 function drawCalls() {
   const calls = app.view.calls.toReversed();
+  const advice = app.place.lesson ? '' : ' Click a node to retry it.'; // A lesson may need the call unanswered.
   const rows = elementsFor(byId('calls'), calls, ({ client, node, input, output, ended, lost, unexplained }) =>
     element(`li.${unexplained ? 'failed' : ended ? 'answered' : 'waiting'}`, {},
       element('span', {}, element('small', {}, `${client || 'read'} at ${node} `), chip(input)),
       element('b', {}, ended ? ` → ${output}${unexplained ? ' ✗' : ''}` : ' no response yet'),
-      lost && element('small', {}, ` ${node} has lost this call. Click a node to retry it.`)));
+      lost && element('small', {}, ` ${node} has lost this call.${advice}`)));
   fill(byId('calls'), ...rows, rows.length === 0 && element('li.dim', {}, 'No client has called yet.'));
 }
 
