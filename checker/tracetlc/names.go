@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 
+	"multipaxos/checker/internal/smallseq"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/trace"
 )
@@ -25,22 +26,19 @@ type names struct {
 	inputs       map[trace.Request]string // the first input seen for each command
 	unknownDisks uint64                   // the number of disks that no node started on
 	forged       uint64                   // the number of commands seen with a second input
-	maxSeq       uint64
-	lifetimes    map[lifetime]uint64       // the offset of each lifetime's sequence numbers
-	last         map[paxos.ClientID]uint64 // each client's highest renumbered sequence number
-	err          error                     // reports the first number that is too large for TLC
-	reads        map[reading]uint64        // the position of each read among its node's
-	begun        map[paxos.Address]uint64  // how many reads each node began
-	ordered      bool                      // keep client IDs, because session expiry depends on their order
+	seqs         smallseq.Table
+	err          error                    // reports the first number that is too large for TLC
+	reads        map[reading]uint64       // the position of each read among its node's
+	begun        map[paxos.Address]uint64 // how many reads each node began
+	ordered      bool                     // keep client IDs, because session expiry depends on their order
 }
 
 func newNames(nodes []paxos.Address) *names {
 	return &names{
 		nodes: nodes, clients: map[paxos.ClientID]uint64{}, disks: map[paxos.DiskID]uint64{},
 		formatted: map[paxos.Address]uint64{},
-		inputs:    map[trace.Request]string{{}: ""}, lifetimes: map[lifetime]uint64{},
-		last:  map[paxos.ClientID]uint64{},
-		reads: map[reading]uint64{}, begun: map[paxos.Address]uint64{},
+		inputs:    map[trace.Request]string{{}: ""},
+		reads:     map[reading]uint64{}, begun: map[paxos.Address]uint64{},
 	}
 }
 
@@ -55,27 +53,8 @@ func (t *names) number(n uint64) string {
 	return strconv.FormatUint(n, 10)
 }
 
-// A lifetime is a client during one lifetime of its node's process. Real nodes count their starts
-// in the high 32 bits of sequence numbers.
-type lifetime struct {
-	client paxos.ClientID
-	number uint64
-}
-
-// seq returns a small sequence number. The numbers of a later lifetime follow those of the earlier
-// ones.
-func (t *names) seq(c paxos.ClientID, seq uint64) uint64 {
-	of := lifetime{c, seq >> 32}
-	first, ok := t.lifetimes[of]
-	if !ok && of.number > 0 {
-		first = t.last[c]
-		t.lifetimes[of] = first
-	}
-	seq = first + seq&math.MaxUint32
-	t.last[c] = max(t.last[c], seq)
-	t.maxSeq = max(t.maxSeq, seq)
-	return seq
-}
+// seq returns a small sequence number.
+func (t *names) seq(c paxos.ClientID, seq uint64) uint64 { return t.seqs.Small(uint64(c), seq) }
 
 // reading is a read of a node.
 type reading struct {
