@@ -232,12 +232,6 @@ func (c dialerTap) checkHello(b []byte) []byte {
 	return b
 }
 
-func (h *harness) encode(message any) []byte {
-	var b bytes.Buffer
-	h.check(writeMessage(&b, message) == nil, "cannot encode %v", message)
-	return b.Bytes()
-}
-
 // checkFrames checks that the connection carries exactly the frames that were queued for it, in
 // order.
 func (c dialerTap) checkFrames(b []byte) {
