@@ -171,7 +171,7 @@ func TestStoredDataInOldForms(t *testing.T) {
 
 // A configuration is stored data too.
 func TestReleasedConfigurations(t *testing.T) {
-	paths, err := filepath.Glob("testdata/*/*.toml")
+	paths, err := filepath.Glob("testdata/*/[^.]*.toml")
 	require.NoError(t, err)
 	require.NotEmpty(t, paths)
 	for _, path := range paths {
