@@ -1,5 +1,4 @@
-// Package fuzz is an implementation detail that has the fuzz targets. The packages below it do the
-// work:
+// Package fuzz has the fuzz targets. The packages below it do the work:
 //
 //	runs     runs simulated clusters, and checks each run
 //	shrink   reduces a failing run to a small one

@@ -14,7 +14,7 @@ import (
 //
 // A soak prints the share that would be reported, among the calls whose member keeps running in a
 // connected majority. Most of the other calls are canceled at once, or may rightly time out in an
-// overload. At cfda13b, this command printed a share of 84 %:
+// overload. This command prints the share:
 //
 //	check soak --members --keep-going --first 71030000 --seeds 500
 type hangSample struct {
