@@ -10,9 +10,9 @@ import (
 	"strings"
 	"testing"
 
-	"multipaxos/checker/host"
 	"multipaxos/checker/model"
 	"multipaxos/internal/testutil/testenv"
+	"multipaxos/internal/text/textfile"
 	"multipaxos/internal/verify/predicate"
 )
 
@@ -39,11 +39,11 @@ func TestLongFuzzerShrinksAndDrawsViolatedPredicate(t *testing.T) {
 	root := t.TempDir()
 	must(t, os.WriteFile(filepath.Join(root, "go.mod"), nil, 0o644))
 	must(t, os.Mkdir(filepath.Join(root, "fuzz"), 0o755))
-	must(t, os.CopyFS(filepath.Join(root, "spec"), os.DirFS("../spec")))
+	must(t, os.CopyFS(filepath.Join(root, "spec"), os.DirFS(testenv.Path("spec"))))
 	invariants := filepath.Join(root, "spec", "Invariants.tla")
-	text, err := host.ReadText(invariants)
+	text, err := textfile.Read(invariants)
 	must(t, err)
-	must(t, host.WriteText(invariants, strings.Replace(text, "\n====", "\nOnlyInTLA == crashes >= 0\n====", 1)))
+	must(t, textfile.Write(invariants, strings.Replace(text, "\n====", "\nOnlyInTLA == crashes >= 0\n====", 1)))
 
 	self, err := os.Executable()
 	must(t, err)
@@ -77,7 +77,7 @@ func TestLongFuzzerShrinksAndDrawsViolatedPredicate(t *testing.T) {
 	for label, want := range map[string]string{
 		"trace page": "violates AtMostTwoSlots", "Porcupine page": "AtMostTwoSlots is broken",
 	} {
-		html, err := host.ReadText(find(label + `: +(.+)`))
+		html, err := textfile.Read(find(label + `: +(.+)`))
 		must(t, err)
 		if !strings.Contains(html, want) {
 			t.Errorf("the %s does not say %q", label, want)

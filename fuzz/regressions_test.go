@@ -8,12 +8,13 @@ import (
 	"testing"
 
 	"multipaxos/internal/failure/triage"
+	"multipaxos/internal/testutil/testenv"
 )
 
 // TestRegressions replays the runs that once failed. It takes files of any name, so that a run with
 // the wrong extension is not ignored.
 func TestRegressions(t *testing.T) {
-	t.Chdir("..") // the commands in an error are for the module's root
+	t.Chdir(testenv.Root()) // the commands in an error are for the module's root
 
 	// go test caches what TestMain says about added properties, unless a test reads their file.
 	_, _ = os.Stat("spec/Invariants.tla")

@@ -11,7 +11,6 @@ import (
 	"strings"
 	"testing"
 
-	"multipaxos/checker/host"
 	"multipaxos/fuzz/runs"
 	"multipaxos/fuzz/shrink"
 	"multipaxos/fuzz/testkit"
@@ -19,6 +18,7 @@ import (
 	"multipaxos/internal/failure/episode"
 	"multipaxos/internal/failure/rerun"
 	"multipaxos/internal/testutil/testenv"
+	"multipaxos/internal/text/shell"
 )
 
 // fakeT records the failure message of Report.
@@ -79,9 +79,9 @@ func TestLongReportWritesOnlyBelowHistoriesOut(t *testing.T) {
 	wantText(t, first.text, "\nPorcupine page: "+files[0]+"\n")
 	wantMatch(t, first.text, `\ncode: +\(\*Acceptor\)\.HandlePrepare \(impl/paxos/acceptor\.go:\d+\)\n`)
 	wantText(t, first.text, "\ntrace page:     "+files[1]+"\n")
-	wantText(t, first.text, " "+host.Quoted(files[2])+"\nreproduce it with\n  "+rerun.Replay(files[3])+"\n")
+	wantText(t, first.text, " "+shell.Quote(files[2])+"\nreproduce it with\n  "+rerun.Replay(files[3])+"\n")
 	scenario := "\nscenario:       go run ./checker/cmd/check replay --out " +
-		host.Quoted(strings.TrimSuffix(files[3], ".txtar")) + " " + host.Quoted(files[3]) + "\n"
+		shell.Quote(strings.TrimSuffix(files[3], ".txtar")) + " " + shell.Quote(files[3]) + "\n"
 	wantText(t, first.text, scenario)
 	if strings.Contains(strings.Replace(first.text, scenario, "", 1), "cmd/check") {
 		t.Errorf("the report needs the program check, which takes minutes to compile:\n%s", first.text)

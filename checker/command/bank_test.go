@@ -15,7 +15,7 @@ import (
 )
 
 func TestBankSamples(t *testing.T) {
-	code, stdout, stderr := check(t, "play", "../../"+bankScenario)
+	code, stdout, stderr := check(t, "play", testenv.Path(bankScenario))
 	assert.Zero(t, code)
 	assert.Empty(t, stderr)
 	assert.Equal(t, projectFile(t, bankScenario), stdout)
@@ -31,7 +31,7 @@ func TestBankSamples(t *testing.T) {
 func TestMutantsBankScenarioSpendsTwice(t *testing.T) {
 	testenv.Need(t, testenv.CI)
 	scenario := projectFile(t, bankScenario)
-	t.Chdir("../..")
+	t.Chdir(testenv.Root())
 	bug, err := zoo.Find("S1")
 	require.NoError(t, err)
 	play, err := mutantPlayer(t.Context(), bug, t.TempDir())

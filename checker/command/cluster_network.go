@@ -12,10 +12,10 @@ import (
 
 	"github.com/urfave/cli/v3"
 
-	"multipaxos/checker/host"
 	"multipaxos/checker/linear"
 	"multipaxos/checker/real"
 	"multipaxos/internal/system/netns"
+	"multipaxos/internal/text/shell"
 )
 
 // describeCuts returns a line of help for each cut.
@@ -110,7 +110,7 @@ func repeatCut(c *cli.Command, cut real.Cut) string {
 		command += " --tlc"
 	}
 	if c.IsSet("properties") {
-		command += " --properties " + host.Quoted(c.String("properties"))
+		command += " --properties " + shell.Quote(c.String("properties"))
 	}
 	return command
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"multipaxos/checker/docs"
+	"multipaxos/internal/testutil/testenv"
 	"multipaxos/internal/text/clidoc"
 )
 
@@ -21,5 +22,5 @@ func TestDocs(t *testing.T) {
 	}
 	text, err := clidoc.Reference("check", commands)
 	require.NoError(t, err)
-	require.NoError(t, docs.Check("../../docs/reference/cli.md", "check commands", text, *update))
+	require.NoError(t, docs.Check(testenv.Path("docs/reference/cli.md"), "check commands", text, *update))
 }

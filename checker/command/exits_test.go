@@ -221,7 +221,7 @@ func TestLongExitsOfFailingRuns(t *testing.T) {
 // The failure of a gallery's run is planted, so it is no violation that it recurs.
 func TestMutantsVerifyPassesAPlantedFailure(t *testing.T) {
 	testenv.Need(t, testenv.CI)
-	t.Chdir("../..")
+	t.Chdir(testenv.Root())
 	expect(t, 0, "verify histories/S2.txtar", "FAILED", "reproduced")
 }
 

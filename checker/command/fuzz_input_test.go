@@ -8,6 +8,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"multipaxos/internal/testutil/testenv"
 )
 
 func TestReplayRunsAnInputOfFuzzSchedule(t *testing.T) {
@@ -31,7 +33,7 @@ func TestReplayRunsAnInputOfFuzzSchedule(t *testing.T) {
 
 // The same bytes mean another run to another target.
 func TestReplayRefusesAnInputOfAnotherTarget(t *testing.T) {
-	inputs, err := filepath.Glob("../../fuzz/testdata/fuzz/FuzzKV/[^.]*")
+	inputs, err := filepath.Glob(testenv.Path("fuzz/testdata/fuzz/FuzzKV/[^.]*"))
 	require.NoError(t, err)
 	code, _, stderr := check(t, "replay", inputs[0])
 	assert.Equal(t, 2, code)

@@ -13,14 +13,15 @@ import (
 
 	"github.com/urfave/cli/v3"
 
-	"multipaxos/checker/host"
 	"multipaxos/checker/linear"
 	"multipaxos/checker/linear/histories"
 	"multipaxos/checker/linear/word"
 	"multipaxos/checker/sniff"
 	"multipaxos/impl/cmd/flags"
+	"multipaxos/internal/system/usage"
 	"multipaxos/internal/text/clinote"
 	"multipaxos/internal/text/progress"
+	"multipaxos/internal/text/shell"
 )
 
 func historyCommand() *cli.Command {
@@ -91,10 +92,10 @@ func afterTimeout(c *cli.Command, grace time.Duration) (context.Context, context
 	if !c.IsSet("timeout") {
 		return ctx, cancel
 	}
-	limit, begin, cpu := c.Duration("timeout"), time.Now(), host.CPU()
+	limit, begin, cpu := c.Duration("timeout"), time.Now(), usage.Self().CPU
 	go func() {
 		defer cancel()
-		for ctx.Err() == nil && min(time.Since(begin), host.CPU()-cpu)-grace < limit {
+		for ctx.Err() == nil && min(time.Since(begin), usage.Self().CPU-cpu)-grace < limit {
 			time.Sleep(50 * time.Millisecond)
 		}
 	}()
@@ -142,7 +143,7 @@ func verifyFiles(c *cli.Command, paths []string) error {
 		if sameFile(html, path) {
 			return fmt.Errorf("history: --html %s would overwrite the history", html)
 		}
-		arguments = append(arguments, host.Quoted(path))
+		arguments = append(arguments, shell.Quote(path))
 	}
 
 	searching, cancel := afterTimeout(c, searchGrace)
@@ -278,11 +279,11 @@ func inputFlags(c *cli.Command) string {
 	flags := ""
 	for _, name := range []string{"model", "initial", "returns", "order", "ops", "errors", "omitted", "unused", "layout"} {
 		if value := c.String(name); value != "" {
-			flags += " --" + name + " " + host.Quoted(value)
+			flags += " --" + name + " " + shell.Quote(value)
 		}
 	}
 	for _, field := range c.StringSlice("ignore") {
-		flags += " --ignore " + host.Quoted(field)
+		flags += " --ignore " + shell.Quote(field)
 	}
 	if c.Bool("partial") {
 		flags += " --partial"

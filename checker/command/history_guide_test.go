@@ -29,7 +29,7 @@ var (
 // TestHistoryGuide follows the guide to histories and the reference of their formats. Each block of
 // commands must print the block after it.
 func TestHistoryGuide(t *testing.T) {
-	root, err := filepath.Abs(filepath.Join("..", ".."))
+	root, err := filepath.Abs(testenv.Root())
 	require.NoError(t, err)
 	read := func(path string) string {
 		content, err := os.ReadFile(filepath.Join(root, filepath.FromSlash(path)))

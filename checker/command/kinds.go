@@ -17,13 +17,13 @@ import (
 
 	"github.com/urfave/cli/v3"
 
-	"multipaxos/checker/host"
 	"multipaxos/checker/linear"
 	"multipaxos/checker/linear/word"
 	"multipaxos/checker/page"
 	"multipaxos/checker/sniff"
 	"multipaxos/fuzz/filed"
 	"multipaxos/impl/trace"
+	"multipaxos/internal/text/shell"
 )
 
 // withVerb lets 'check FILE' stand for 'check verify FILE'.
@@ -67,7 +67,7 @@ func requireKind(path string, want ...sniff.Kind) (sniff.Kind, error) {
 
 func wrongKindError(path string, kind sniff.Kind) error {
 	if verb := verifierOf(kind).verb; verb != "" {
-		return fmt.Errorf("%s is %s: use '%s %s %s'", path, kind, program(), verb, host.Quoted(path))
+		return fmt.Errorf("%s is %s: use '%s %s %s'", path, kind, program(), verb, shell.Quote(path))
 	}
 	err := fmt.Errorf("%s is %s: %s", path, kind, advice[kind])
 	if kind == sniff.Unknown {
@@ -100,20 +100,20 @@ func rejectFuzzInput(path string) error {
 	case "":
 		return nil
 	case fuzzSchedule:
-		return fmt.Errorf("%s is an input of the fuzzer: use '%s replay %s'", path, program(), host.Quoted(path))
+		return fmt.Errorf("%s is an input of the fuzzer: use '%s replay %s'", path, program(), shell.Quote(path))
 	}
 	name := regexp.QuoteMeta(filepath.Base(path)) + "$"
 	absolute, _ := filepath.Abs(path)
 	pkg, target, inCorpus := strings.Cut(filepath.ToSlash(filepath.Dir(absolute)), "/testdata/fuzz/")
 	if !inCorpus {
 		return fmt.Errorf("%s is an input of the fuzzer: copy it to the directory of its TARGET in "+
-			"fuzz/testdata/fuzz, and run: go test -run %s ./fuzz", path, host.Quoted("^TARGET/"+name))
+			"fuzz/testdata/fuzz, and run: go test -run %s ./fuzz", path, shell.Quote("^TARGET/"+name))
 	}
 	if here, err := os.Getwd(); err == nil && strings.HasPrefix(pkg, here+"/") {
 		pkg = "." + strings.TrimPrefix(pkg, here)
 	}
 	return fmt.Errorf("%s is an input of the fuzzer; run it with: go test -run %s %s", path,
-		host.Quoted("^"+target+"/"+name), host.Quoted(pkg))
+		shell.Quote("^"+target+"/"+name), shell.Quote(pkg))
 }
 
 // firstLine returns the first line of a regular file with its newline, or nil if it cannot be read.
@@ -293,7 +293,7 @@ func program() string {
 		return fromSource
 	}
 	if !strings.Contains(name, "go-build") && !strings.Contains(name, string(filepath.Separator)+"planted") {
-		return host.Quoted(name)
+		return shell.Quote(name)
 	}
 	if info, ok := debug.ReadBuildInfo(); ok && !strings.HasSuffix(info.Path, "checker/cmd/check") {
 		return "go run " + info.Path // a user's program that calls Main

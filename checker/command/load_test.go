@@ -7,6 +7,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"multipaxos/internal/testutil/testenv"
 )
 
 func TestCommandsAgreeWithPlayOnWhatAScenarioIs(t *testing.T) {
@@ -31,7 +33,7 @@ func TestCommandsAgreeWithPlayOnWhatAScenarioIs(t *testing.T) {
 }
 
 func TestTraceAndLadderReadSchedulesAndSavedRuns(t *testing.T) {
-	saved := textOf(t, "../../histories/S2.txtar")
+	saved := textOf(t, testenv.Path("histories/S2.txtar"))
 	t.Chdir(t.TempDir())
 	t.Setenv("TMPDIR", t.TempDir())
 	putFile(t, "S2.txtar", saved)

@@ -14,12 +14,13 @@ import (
 	"multipaxos/impl/journal"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/workload"
+	"multipaxos/internal/testutil/testenv"
 )
 
 // Journals of an earlier release cannot be merged. The trace that that release merged must survive
 // the attempt.
 func TestOutdatedJournalsKeepTheirTrace(t *testing.T) {
-	outdated, err := os.ReadFile("../../impl/journal/testdata/v2.journal")
+	outdated, err := os.ReadFile(testenv.Path("impl/journal/testdata/v2.journal"))
 	require.NoError(t, err)
 	dir := recordRun(t)
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "N1.journal"), outdated, 0o644))

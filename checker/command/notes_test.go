@@ -15,6 +15,7 @@ import (
 	"multipaxos/fuzz/filed"
 	"multipaxos/fuzz/runs"
 	"multipaxos/impl/sim"
+	"multipaxos/internal/testutil/testenv"
 )
 
 func scheduleWith(acts string) string {
@@ -27,7 +28,7 @@ func putFile(t *testing.T, path, text string) string {
 }
 
 func projectFile(t *testing.T, path string) string {
-	text, err := os.ReadFile(filepath.Join("..", "..", path))
+	text, err := os.ReadFile(testenv.Path(path))
 	require.NoError(t, err)
 	return string(text)
 }
@@ -247,7 +248,7 @@ func TestLayoutThatFindsHistoryGetsNoNote(t *testing.T) {
 }
 
 func TestFuzzInputNamesItsCommand(t *testing.T) {
-	t.Chdir("../..")
+	t.Chdir(testenv.Root())
 	for _, name := range []string{"trace", "page"} {
 		code, _, stderr := check(t, name, "fuzz/testdata/fuzz/FuzzSchedule/cut-off")
 		assert.Equal(t, 2, code)

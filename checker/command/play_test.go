@@ -15,7 +15,7 @@ import (
 	"multipaxos/internal/testutil/testenv"
 )
 
-const lesson = "../../impl/paxos/testdata/command.txt"
+var lesson = testenv.Path("impl/paxos/testdata/command.txt")
 
 // A scenario plays from a file, from standard input and without the verb, and prints its own text.
 func TestPlayPrintsScenario(t *testing.T) {
@@ -72,11 +72,11 @@ func TestPlayExitCodes(t *testing.T) {
 func TestIntroductoryScenariosMatchDocs(t *testing.T) {
 	code, stdout, _ := check(t, "play")
 	require.Equal(t, 0, code)
-	page, err := os.ReadFile("../../docs/learn/tour.md")
+	page, err := os.ReadFile(testenv.Path("docs/learn/tour.md"))
 	require.NoError(t, err)
 	rest := string(page)
 	for _, l := range lessons {
-		require.FileExists(t, "../../"+scenarioDir+l.file)
+		require.FileExists(t, testenv.Path(scenarioDir+l.file))
 		require.Contains(t, stdout, " play "+scenarioDir+l.file+" ")
 		_, after, found := strings.Cut(rest, "(../../"+scenarioDir+l.file+")")
 		require.True(t, found, "docs/learn/tour.md does not link to %s in this order", l.file)
@@ -87,7 +87,7 @@ func TestIntroductoryScenariosMatchDocs(t *testing.T) {
 // scenarioOfTour saves the scenario that the guided tour offers as a template, with the indentation
 // that it has there.
 func scenarioOfTour(t *testing.T) string {
-	page, err := os.ReadFile("../../docs/learn/tour.md")
+	page, err := os.ReadFile(testenv.Path("docs/learn/tour.md"))
 	require.NoError(t, err)
 	_, rest, _ := strings.Cut(string(page), "   ```\n   # ")
 	scenario, _, found := strings.Cut(rest, "   ```\n")
@@ -108,7 +108,7 @@ func TestScenarioTemplateInDocsPlays(t *testing.T) {
 // TestMutantsPlayShowsBugS1 plays the first bug that the README shows.
 func TestMutantsPlayShowsBugS1(t *testing.T) {
 	testenv.Need(t, testenv.CI)
-	t.Chdir("../..")
+	t.Chdir(testenv.Root())
 	code, stdout, stderr := check(t, "play", "--bug", "S1")
 	require.Contains(t, stderr, "\nPorcupine page: histories/out/S1.history.html\n")
 	require.Equal(t, 1, code, stderr)
@@ -167,7 +167,7 @@ func TestUnjudgedResponsesDoNotPass(t *testing.T) {
 // TestEachRuleOfPaxosHasAScenario checks the mutants in the table of rules. The tests of package zoo
 // check that a scenario shows what its mutant claims.
 func TestEachRuleOfPaxosHasAScenario(t *testing.T) {
-	page, found := textOf(t, "../../docs/learn/paxos.md"), 0
+	page, found := textOf(t, testenv.Path("docs/learn/paxos.md")), 0
 	for _, b := range zoo.Bugs() {
 		if strings.Contains(page, "| `"+b.ID+"` |") {
 			found++
@@ -181,7 +181,7 @@ func TestEachRuleOfPaxosHasAScenario(t *testing.T) {
 // has found.
 func TestMutantsPagesDescribeTheBug(t *testing.T) {
 	testenv.Need(t, testenv.CI)
-	t.Chdir("../..")
+	t.Chdir(testenv.Root())
 	bug, err := zoo.Find("promise-unwritten")
 	require.NoError(t, err)
 	for _, flags := range [][]string{{"--out", t.TempDir()}, nil} {

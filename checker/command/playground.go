@@ -12,7 +12,6 @@ import (
 
 	"github.com/urfave/cli/v3"
 
-	"multipaxos/checker/host"
 	"multipaxos/checker/internal/behavior"
 	"multipaxos/checker/replay"
 	"multipaxos/checker/sniff"
@@ -21,6 +20,9 @@ import (
 	"multipaxos/internal/failure/rerun"
 	"multipaxos/internal/playground/limits"
 	"multipaxos/internal/playground/recorded"
+	"multipaxos/internal/system/childproc"
+	"multipaxos/internal/text/shell"
+	"multipaxos/internal/text/textfile"
 )
 
 // playgroundProgram writes the page. It is compiled on each use, because all parts of the page must
@@ -59,7 +61,7 @@ func playgroundCommand() *cli.Command {
 			writer := filepath.Join(dir, "playground")
 			build := exec.CommandContext(ctx, "go", "build", "-o", writer, playgroundProgram)
 			if log, err := build.CombinedOutput(); err != nil {
-				return fmt.Errorf("playground: go build: %w %s", err, host.LastLine(log))
+				return fmt.Errorf("playground: go build: %w %s", err, childproc.LastLine(log))
 			}
 			return delegate(ctx, exec.CommandContext(ctx, writer, args...))
 		},
@@ -100,7 +102,7 @@ func playgroundArgs(ctx context.Context, c *cli.Command, dir string) ([]string, 
 		return nil, err
 	}
 	link := filepath.Join(dir, "link")
-	return []string{page, link}, host.WriteText(link, fragment)
+	return []string{page, link}, textfile.Write(link, fragment)
 }
 
 // savedRunLink returns the fragment that opens a saved run.
@@ -115,7 +117,7 @@ func savedRunLink(ctx context.Context, path, dir string) (string, error) {
 	unplayable := func(reason error) error {
 		tracePage, _ := filed.Pages(path)
 		return fmt.Errorf("%s: cannot be played: %w; '%s page %s' writes its trace page, %s",
-			path, reason, program(), host.Quoted(path), tracePage)
+			path, reason, program(), shell.Quote(path), tracePage)
 	}
 	if f.TraceLines > limits.Moves {
 		return "", unplayable(fmt.Errorf("it has more than %d steps", limits.Moves))
@@ -145,9 +147,9 @@ func recordWholeTrace(ctx context.Context, f *filed.File, path, dir string) (str
 		return "", err
 	}
 	if log, err := cmd.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("replay: %w %s", err, host.LastLine(log))
+		return "", fmt.Errorf("replay: %w %s", err, childproc.LastLine(log))
 	}
-	return host.ReadText(filepath.Join(dir, "trace.ndjson"))
+	return textfile.Read(filepath.Join(dir, "trace.ndjson"))
 }
 
 // behaviorLink returns the fragment that opens a counterexample of TLC. By default, it is played
@@ -176,7 +178,7 @@ func behaviorLink(path, bug string) (string, error) {
 	}
 	if run.Moves, err = behavior.Moves(&h.Model, b); err != nil {
 		return "", fmt.Errorf("%s: cannot be played: %w; '%s replay %s' runs it against the code",
-			path, err, program(), host.Quoted(path))
+			path, err, program(), shell.Quote(path))
 	}
 	return run.Fragment(), nil
 }

@@ -14,7 +14,7 @@ import (
 // The core needs only z3. A small system stands in for it.
 func TestProofWithoutGo(t *testing.T) {
 	z3 := testenv.NeedProgram(t, "z3")
-	source, err := os.ReadFile("../proof/testdata/lock.proof")
+	source, err := os.ReadFile(testenv.Path("checker/proof/testdata/lock.proof"))
 	require.NoError(t, err)
 	dir := t.TempDir()
 	t.Chdir(dir)

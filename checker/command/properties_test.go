@@ -133,7 +133,7 @@ func TestCheckersInGoNameAddedProperties(t *testing.T) {
 func TestLongStrengthenedInvariantsReachTraces(t *testing.T) {
 	testenv.Need(t, testenv.CI)
 	testenv.NeedTLC(t)
-	settings, err := tlc.ReadConfig("../../spec/TraceStrict.cfg")
+	settings, err := tlc.ReadConfig(testenv.Path("spec/TraceStrict.cfg"))
 	require.NoError(t, err)
 	first := recordOutsideCheckout(t)
 	forms := map[string]string{"INVARIANTS": `Original /\ %s`, "PROPERTIES": `[][Original!1 /\ %s']_vars`}

@@ -14,6 +14,7 @@ import (
 	"multipaxos/fuzz/runs"
 	"multipaxos/fuzz/testkit"
 	"multipaxos/impl/sim"
+	"multipaxos/internal/testutil/testenv"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -82,7 +83,7 @@ func TestOutdatedSavedRunHasNoVerdict(t *testing.T) {
 	f, path := savedRun(t)
 	f.TraceVersion = 1
 	require.NoError(t, os.WriteFile(path, []byte(f.String()), 0o644))
-	const released = "../../fuzz/filed/testdata/S3.v1.txtar" // names a mutant
+	released := testenv.Path("fuzz/filed/testdata/S3.v1.txtar") // names a mutant
 	out := filepath.Join(t.TempDir(), "out")
 	for _, file := range []string{path, released} {
 		for _, args := range [][]string{

@@ -15,11 +15,11 @@ import (
 
 	"github.com/urfave/cli/v3"
 
-	"multipaxos/checker/host"
 	"multipaxos/checker/linear"
 	"multipaxos/checker/linear/word"
 	"multipaxos/checker/merge"
 	"multipaxos/internal/mutation/playback"
+	"multipaxos/internal/text/shell"
 	"multipaxos/internal/verify/evidence"
 	"multipaxos/internal/verify/linearize"
 )
@@ -113,7 +113,7 @@ func verifyResponses(c *cli.Command, dir, path string, h *linear.History) error 
 		if report.Verdict == linear.Unknown {
 			return fmt.Errorf("%s: no verdict", path)
 		}
-		drawHistory(stdout, h, report, linear.Story{Command: program() + " verify " + host.Quoted(dir)}, dir)
+		drawHistory(stdout, h, report, linear.Story{Command: program() + " verify " + shell.Quote(dir)}, dir)
 		return errViolated
 	}
 	fmt.Fprintf(stdout, "history: one order of the %d operations explains every response\n", report.Operations)

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/fuzz/filed"
+	"multipaxos/internal/testutil/testenv"
 )
 
 func TestScenarioOfEarlierReleaseRunsUnderTodaysRules(t *testing.T) {
@@ -32,7 +33,7 @@ func TestScenarioOfEarlierReleaseRunsUnderTodaysRules(t *testing.T) {
 
 // Without its bug, a run has other events. That does not show that the protocol has changed.
 func TestScheduleOfEarlierRunWithBug(t *testing.T) {
-	f, err := filed.Read("../../histories/S4.txtar")
+	f, err := filed.Read(testenv.Path("histories/S4.txtar"))
 	require.NoError(t, err)
 	f.Trace = strings.Replace(f.Trace, fmt.Sprint(`"version":`, f.TraceVersion), `"version":9`, 1)
 	f.TraceVersion = 9

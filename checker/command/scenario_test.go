@@ -240,7 +240,7 @@ func TestTLCChecksThePropertiesOfAScenario(t *testing.T) {
 
 func TestMutantsPlayShowsTheUsersOwnRun(t *testing.T) {
 	testenv.Need(t, testenv.CI)
-	t.Chdir("../..")
+	t.Chdir(testenv.Root())
 	path := filepath.Join(t.TempDir(), "ann.txt")
 	require.NoError(t, os.WriteFile(path, []byte(strings.ReplaceAll(textOf(t, bankScenario), "alice", "ann")), 0o644))
 
@@ -257,7 +257,7 @@ func TestMutantsPlayShowsTheUsersOwnRun(t *testing.T) {
 func TestMutantsPlayFailsTheScenarioOfTheTour(t *testing.T) {
 	testenv.Need(t, testenv.CI)
 	path := scenarioOfTour(t)
-	t.Chdir("../..")
+	t.Chdir(testenv.Root())
 	code, _, stderr := check(t, "play", "--bug", "read-behind", path)
 	require.Equal(t, 1, code, stderr)
 	assert.Contains(t, stderr, "\nthen Linearizability: ")
@@ -266,7 +266,7 @@ func TestMutantsPlayFailsTheScenarioOfTheTour(t *testing.T) {
 
 func TestMutantsPlayRecordsAPanic(t *testing.T) {
 	testenv.Need(t, testenv.CI)
-	t.Chdir("../..")
+	t.Chdir(testenv.Root())
 	dir := t.TempDir()
 	code, _, stderr := check(t, "play", "--bug", "L18", "--out", dir)
 	require.Equal(t, 1, code, stderr)

@@ -61,7 +61,7 @@ func TestCommandsAgreeOnGeneratedScenarios(t *testing.T) {
 
 func TestMutantsCommandsAgreeOnGeneratedScenarios(t *testing.T) {
 	testenv.Need(t, testenv.CI)
-	t.Chdir("../..")
+	t.Chdir(testenv.Root())
 	players := map[string]player{}
 	for _, id := range []string{"promise-skips-slot", "promise-unwritten"} {
 		bug, err := zoo.Find(id)

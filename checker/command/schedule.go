@@ -11,7 +11,6 @@ import (
 
 	"github.com/urfave/cli/v3"
 
-	"multipaxos/checker/host"
 	"multipaxos/checker/sniff"
 	"multipaxos/fuzz/filed"
 	"multipaxos/fuzz/runs"
@@ -19,6 +18,7 @@ import (
 	"multipaxos/internal/failure/fuzzinput"
 	"multipaxos/internal/failure/triage"
 	"multipaxos/internal/text/clinote"
+	"multipaxos/internal/text/shell"
 )
 
 func scheduleCommand() *cli.Command {
@@ -160,7 +160,7 @@ func writeScheduleFiles(c *cli.Command, r runs.Repro, path string) error {
 
 // saveReplayed writes the files of the run at path to dir, with the command that repeats the run.
 func saveReplayed(r runs.Repro, path, dir string) (runs.Files, error) {
-	r.Again = program() + " replay " + host.Quoted(path)
+	r.Again = program() + " replay " + shell.Quote(path)
 	return r.Save(dir)
 }
 

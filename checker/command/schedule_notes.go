@@ -7,9 +7,9 @@ import (
 	"strconv"
 	"strings"
 
-	"multipaxos/checker/host"
 	"multipaxos/fuzz/runs"
 	"multipaxos/impl/sim"
+	"multipaxos/internal/text/textfile"
 )
 
 // noteIdleActs prints a note for each act of a hand-written schedule that does nothing. Such acts
@@ -18,7 +18,7 @@ func noteIdleActs(path string, s runs.Schedule) error {
 	if !isFile(path) { // a pipe cannot be read again
 		return nil
 	}
-	text, err := host.ReadText(path)
+	text, err := textfile.Read(path)
 	if err != nil || isGenerated(text, s) {
 		return err
 	}

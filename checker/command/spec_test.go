@@ -133,7 +133,7 @@ func TestLongSpecWritesSchedules(t *testing.T) {
 	testenv.Need(t, testenv.CI)
 	testenv.NeedTLC(t)
 	out := t.TempDir()
-	code, stdout, stderr := check(t, "spec", "--dir", "../../spec", "--out", out, "sometimes-nobodywelcomed", "flaw-l9",
+	code, stdout, stderr := check(t, "spec", "--dir", testenv.Path("spec"), "--out", out, "sometimes-nobodywelcomed", "flaw-l9",
 		"versions-own")
 	require.Equal(t, 0, code, stdout+stderr)
 	require.NotContains(t, stdout, "cannot play", "versions-own has no roles, so there is nothing to replay")
@@ -150,9 +150,9 @@ func TestLongSpecWritesSchedules(t *testing.T) {
 
 func TestBugIDsSelectModelsAndVariants(t *testing.T) {
 	require.Equal(t, []string{"flaw-l1", "live-L1", "reads-again", "left", "forgotten", "bogus"},
-		modelNames("../../spec", []string{"L1", "read-again", "left", "forgotten", "bogus"}))
-	require.Equal(t, []string{"L1"}, modelNames("../../spec/service", []string{"L1"}))
-	require.Empty(t, modelNames("../../spec", nil))
+		modelNames(testenv.Path("spec"), []string{"L1", "read-again", "left", "forgotten", "bogus"}))
+	require.Equal(t, []string{"L1"}, modelNames(testenv.Path("spec/service"), []string{"L1"}))
+	require.Empty(t, modelNames(testenv.Path("spec"), nil))
 	require.Equal(t, []string{"ReuseReadID", "SkipSlot", "L1"}, obligationNames([]string{"read-again", "SkipSlot", "L1"}))
 }
 
@@ -176,7 +176,7 @@ func TestSpecFlags(t *testing.T) {
 }
 
 func TestSpecListsModels(t *testing.T) {
-	code, stdout, stderr := check(t, "spec", "--list", "--dir", "../../spec")
+	code, stdout, stderr := check(t, "spec", "--list", "--dir", testenv.Path("spec"))
 	require.Equal(t, 0, code, stderr)
 	require.Regexp(t, `\| paxos-alone \| quick \| Paxos.cfg \|.*\| passes: 11592 states, depth 19 \|`, stdout)
 	require.Regexp(t, `\| paxos-ignored \|.*\| violates RefinesPaxos in \d+ states \|`, stdout)

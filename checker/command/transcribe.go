@@ -10,10 +10,11 @@ import (
 	"path/filepath"
 	"strings"
 
-	"multipaxos/checker/host"
 	"multipaxos/checker/internal/transcribe"
 	"multipaxos/checker/overlay"
 	"multipaxos/fuzz/runs"
+	"multipaxos/internal/text/shell"
+	"multipaxos/internal/text/textfile"
 )
 
 const scenarioFile = "scenario.txt"
@@ -30,7 +31,7 @@ func writeScenario(files runs.Files, source string) error {
 	if err != nil {
 		return omitScenario(files.Dir, source, err)
 	}
-	if err := host.WriteText(path, s.Text); err != nil {
+	if err := textfile.Write(path, s.Text); err != nil {
 		return err
 	}
 
@@ -38,8 +39,8 @@ func writeScenario(files runs.Files, source string) error {
 	if bug != "" {
 		play += " --bug " + bug
 	}
-	fmt.Fprintf(os.Stderr, "the run as a scenario: %s --out %s %s\n", play, host.Quoted(scenarioOut(source)),
-		host.Quoted(path))
+	fmt.Fprintf(os.Stderr, "the run as a scenario: %s --out %s %s\n", play, shell.Quote(scenarioOut(source)),
+		shell.Quote(path))
 	if len(s.Unshown) > 0 {
 		fmt.Fprintf(os.Stderr, "%s: note: the scenario takes the same steps, but does not show the violation of %s\n",
 			path, strings.Join(s.Unshown, ", "))

@@ -2,13 +2,13 @@ package conform
 
 import (
 	"math/rand/v2"
-	"path/filepath"
 	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/checker/model"
+	"multipaxos/internal/testutil/testenv"
 )
 
 // The comparison of pairs assumes that a node with many messages can take exactly the steps that it
@@ -16,7 +16,7 @@ import (
 func TestStepDependsOnOneMessage(t *testing.T) {
 	compared := 0
 	for _, name := range []string{"admit", "wipe", "follow"} {
-		config, err := model.ReadConfig("../../spec/MC.tla", filepath.Join("../explore/testdata", name+".cfg"))
+		config, err := model.ReadConfig(testenv.Path("spec/MC.tla"), testenv.Path("checker/explore/testdata/"+name+".cfg"))
 		require.NoError(t, err)
 		random, graph := rand.New(rand.NewPCG(1, 2)), model.NewGraph(config)
 		start := graph.State(graph.Init())

@@ -13,7 +13,7 @@ import (
 	"multipaxos/internal/testutil/testenv"
 )
 
-const root = "../.."
+var root = testenv.Root()
 
 func read(t *testing.T) (*Spec, []Function) {
 	spec, err := ReadSpec(filepath.Join(root, "spec/MultiPaxos.tla"))

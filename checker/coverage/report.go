@@ -9,10 +9,10 @@ import (
 	"slices"
 	"strings"
 
-	"multipaxos/checker/host"
 	"multipaxos/checker/model"
 	"multipaxos/checker/tlc"
 	"multipaxos/internal/text/markdown"
+	"multipaxos/internal/text/textfile"
 )
 
 // files are the files of impl/paxos whose branches are measured. The others define data structures.
@@ -350,7 +350,7 @@ func (r *Report) WriteFile(path string, short bool) error {
 	var b strings.Builder
 	fmt.Fprintf(&b, reportHead, command)
 	r.Print(&b)
-	if err := host.WriteText(path, b.String()); err != nil {
+	if err := textfile.Write(path, b.String()); err != nil {
 		return fmt.Errorf("coverage: %w", err)
 	}
 	return nil

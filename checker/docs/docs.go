@@ -10,7 +10,7 @@ import (
 	"os"
 	"strings"
 
-	"multipaxos/checker/host"
+	"multipaxos/internal/text/textfile"
 )
 
 func begin(name string) string { return "<!-- " + name + " -->\n" }
@@ -49,7 +49,7 @@ func Update(path, name string, change func(old string) string) error {
 	if err != nil {
 		return err
 	}
-	return host.WriteText(path, changed)
+	return textfile.Write(path, changed)
 }
 
 // Check returns an error if a file's section differs from text. With update, it rewrites the
@@ -66,7 +66,7 @@ func Check(path, name, text string, update bool) error {
 	case changed == string(document):
 		return nil
 	case update:
-		return host.WriteText(path, changed)
+		return textfile.Write(path, changed)
 	}
 	line := 1 + strings.Count(string(document)[:firstDifference(string(document), changed)], "\n")
 	return fmt.Errorf("%s:%d: section %q is stale: run make docs", path, line, name)

@@ -110,7 +110,7 @@ func TestRejectsDamagedCheckpoints(t *testing.T) {
 	other := o
 	other.Seed = 3
 	fails("belongs to another model", good, other)
-	config, err := model.ReadConfig("../../spec/MC.tla", "testdata/found.cfg")
+	config, err := model.ReadConfig(testenv.Path("spec/MC.tla"), "testdata/found.cfg")
 	require.NoError(t, err)
 	compared := Options{Equal: config, Checkpoint: path}
 	compared.Model, err = FromSpec("found", config)

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/checker/tlc"
+	"multipaxos/internal/testutil/testenv"
 )
 
 var (
@@ -19,8 +20,8 @@ var (
 	only    = flag.String("only", Prefix, "with -ladders, only the models whose names contain this string")
 )
 
-const (
-	root     = "../.."
+var (
+	root     = testenv.Root()
 	document = root + "/spec/flaws/README.md"
 )
 

@@ -16,9 +16,9 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"multipaxos/checker/host"
 	"multipaxos/checker/internal/rescue"
 	"multipaxos/checker/internal/surrogate"
+	"multipaxos/internal/text/textfile"
 )
 
 // The header of a history file names Format and one of these versions.
@@ -152,7 +152,7 @@ func Write(w io.Writer, h *History) error {
 
 // WriteFile writes a history to a file atomically.
 func WriteFile(path string, h *History) error {
-	return host.WriteFile(path, func(w io.Writer) error { return Write(w, h) })
+	return textfile.WriteWith(path, func(w io.Writer) error { return Write(w, h) })
 }
 
 func writeLine(w *bufio.Writer, line []byte) error {

@@ -15,6 +15,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"multipaxos/internal/testutil/testenv"
 )
 
 var wrongBox = regexp.MustCompile(`\.history-rect'\)\[ *(-?\d+) *\]`)
@@ -50,9 +52,9 @@ func responsesOnly(h *History) *History {
 }
 
 func TestPagesOfTheGalleryDrawTheWrongResponse(t *testing.T) {
-	pages, err := filepath.Glob("../../histories/[^.]*.history.html")
+	pages, err := filepath.Glob(testenv.Path("histories/[^.]*.history.html"))
 	require.NoError(t, err)
-	saved, err := filepath.Glob("../../histories/[^.]*.txtar")
+	saved, err := filepath.Glob(testenv.Path("histories/[^.]*.txtar"))
 	require.NoError(t, err)
 	wrong := 0
 	for _, path := range saved {

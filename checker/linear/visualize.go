@@ -9,8 +9,8 @@ import (
 
 	"github.com/anishathalye/porcupine"
 
-	"multipaxos/checker/host"
 	"multipaxos/internal/failure/figure"
+	"multipaxos/internal/text/textfile"
 )
 
 // drawn is the number of executed slots in a visualization, which fills a few screens.
@@ -73,7 +73,7 @@ func Draw(h *History, report *Report, story Story, path string) error {
 	if err := porcupine.Visualize(m, info, &drawing); err != nil {
 		return err
 	}
-	return host.WriteFile(path, func(out io.Writer) error {
+	return textfile.WriteWith(path, func(out io.Writer) error {
 		return frame(out, drawing.String(), banner{Story: story, Report: report, Window: w, Clients: clients,
 			Boxes: len(operations), WrongBox: slices.IndexFunc(slices.Concat(parts...), report.blames)})
 	})

@@ -205,7 +205,7 @@ func TestRejectsIncompleteOrMismatchedJournals(t *testing.T) {
 		require.NoError(t, os.RemoveAll(filepath.Join(c.dir, left)))
 	}
 	refused("directory contains no journals")
-	old, err := os.ReadFile("../../impl/journal/testdata/v2.journal")
+	old, err := os.ReadFile(testenv.Path("impl/journal/testdata/v2.journal"))
 	require.NoError(t, err)
 	require.NoError(t, os.WriteFile(filepath.Join(c.dir, "old.journal"), old, 0o644))
 	refused("wire version 2 is not supported")

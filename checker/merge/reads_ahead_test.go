@@ -102,7 +102,7 @@ func TestLongValidatorsAgreeOnOverlappingReads(t *testing.T) {
 		sources = append(sources, s)
 	}
 
-	o := tracetlc.Options{Dir: "../../spec", Segment: 60}
+	o := tracetlc.Options{Dir: testenv.Path("spec"), Segment: 60}
 	verdicts, err := tracetlc.Compare(t.Context(), sources, o)
 	require.NoError(t, err)
 	require.True(t, verdicts[0].Passed(), "%v", verdicts[0])
@@ -112,7 +112,7 @@ func TestLongValidatorsAgreeOnOverlappingReads(t *testing.T) {
 
 	strict := tracetlc.Events("strict", h, events)
 	strict.From, strict.To = events[first].Seq, events[next(first, trace.BeginRead)].Seq
-	o.Config = "../../spec/TraceStrict.cfg"
+	o.Config = testenv.Path("spec/TraceStrict.cfg")
 	verdicts, err = tracetlc.Judge(t.Context(), []tracetlc.Source{strict}, o)
 	require.NoError(t, err)
 	require.True(t, verdicts[0].Passed(), "%v", verdicts[0])

@@ -139,7 +139,7 @@ NEXT TraceNext
 CONSTANTS Members <- RunMembers Events <- RunEvents MaxSessions = %d Bug = "none"
 INVARIANT OwnResponse
 `, batch.MaxSessions), 0o644))
-	library, err := filepath.Abs("../../spec/service")
+	library, err := filepath.Abs(testenv.Path("spec/service"))
 	require.NoError(t, err)
 	r, err := tlc.Run(t.Context(), tlc.Model{Module: module, Config: config, Workers: 1, Short: true,
 		Defines: []string{"TLA-Library=" + library}})

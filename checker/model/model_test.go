@@ -21,7 +21,7 @@ import (
 	"multipaxos/internal/verify/tlamodule"
 )
 
-const spec = "../../spec"
+var spec = testenv.Path("spec")
 
 // graphDir holds the state graphs that TLC has dumped for the tests so far.
 var graphDir string
@@ -218,7 +218,7 @@ func TestNoImportOfImpl(t *testing.T) {
 			path := strings.Trim(i.Path.Value, `"`)
 			if strings.HasPrefix(path, "multipaxos/") {
 				require.Contains(t, []string{"multipaxos/internal/mutation/mutant", "multipaxos/checker/tlc",
-					"multipaxos/checker/host", "multipaxos/checker/table", "multipaxos/internal/verify/tlamodule",
+					"multipaxos/internal/text/textfile", "multipaxos/checker/table", "multipaxos/internal/verify/tlamodule",
 					"multipaxos/internal/system/parallel", "multipaxos/internal/testutil/testenv",
 					"multipaxos/internal/verify/property"},
 					path, file)
@@ -252,7 +252,7 @@ var notFunctions = map[string]string{
 // addedDefinitions returns the definitions of Invariants.tla that neither a shipped invariant nor
 // another module uses. They are a user's properties and their helpers, which need no copy in Go.
 func addedDefinitions(t *testing.T, definitions map[string]string) map[string]bool {
-	const path = spec + "/Invariants.tla"
+	path := spec + "/Invariants.tla"
 	text, err := os.ReadFile(path)
 	require.NoError(t, err)
 	visible, inherited := map[string]string{}, map[string]string{}

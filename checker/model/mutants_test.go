@@ -17,7 +17,7 @@ import (
 	"multipaxos/internal/verify/tlamodule"
 )
 
-const moduleRoot = "../.."
+var moduleRoot = testenv.Root()
 
 // TestMutants edits one function of the Go model at a time. The comparison with TLC's state graphs
 // must report a difference in one of the actions that the mutant's killed-by header names.

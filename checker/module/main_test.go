@@ -68,7 +68,7 @@ func TestLongPublishedCopyInstalls(t *testing.T) {
 		return root
 	}
 
-	require.NoError(t, Copy("../..", path, copied))
+	require.NoError(t, Copy(testenv.Root(), path, copied))
 	require.Empty(t, run(copied, "gofmt", "-l", "."))
 	load := exec.Command("go", "list", "-C", copied, "-deps", "-test", "-f", "{{/* only errors */}}", "./...")
 	output, err := load.CombinedOutput()
@@ -123,7 +123,7 @@ func TestInvalidArguments(t *testing.T) {
 		`it must start with a host`:  {"paxos", filepath.Join(full, "new")},
 		`invalid module path "../m"`: {"../m", filepath.Join(full, "new")},
 	} {
-		require.ErrorContains(t, Copy("../..", args[0], args[1]), want)
+		require.ErrorContains(t, Copy(testenv.Root(), args[0], args[1]), want)
 	}
 	list, err := os.ReadDir(full)
 	require.NoError(t, err)

@@ -12,6 +12,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"multipaxos/internal/testutil/testenv"
 )
 
 func TestRenameModulePath(t *testing.T) {
@@ -63,7 +65,7 @@ var keptIn = []struct{ prefix, pattern, meaning string }{
 // A program that compares a string with the module path would behave differently in a copy, if the
 // copy kept that string. So each use of the word that a copy keeps needs a known meaning.
 func TestCopyRenamesEveryUseOfTheModulePath(t *testing.T) {
-	const root = "../../"
+	root := testenv.Root() + "/"
 	old, err := readModulePath(root)
 	require.NoError(t, err)
 	names, err := files(root)

@@ -54,7 +54,7 @@ func TestAllListsEachKindOfMutant(t *testing.T) {
 }
 
 func TestShuffledIsDeterministic(t *testing.T) {
-	modules, err := readModules("../../spec")
+	modules, err := readModules(testenv.Path("spec"))
 	require.NoError(t, err)
 	var all []Mutant
 	for _, m := range modules {

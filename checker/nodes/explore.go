@@ -12,8 +12,8 @@ import (
 	"strings"
 	"time"
 
-	"multipaxos/checker/host"
 	"multipaxos/checker/space"
+	"multipaxos/internal/system/usage"
 )
 
 // An Outcome is the result of a search. Its Rules are those that a run could have broken.
@@ -75,7 +75,7 @@ func (e *exploration) run(ctx context.Context, w io.Writer, p *plan, o space.Opt
 		defer cancel()
 	}
 
-	begin, cpu := time.Now(), host.CPU()
+	begin, cpu := time.Now(), usage.Self().CPU
 	if e.setup, err = p.start(); err != nil {
 		return err
 	}
@@ -97,7 +97,7 @@ func (e *exploration) run(ctx context.Context, w io.Writer, p *plan, o space.Opt
 	if e.Stopped == "an interrupt" && context.Cause(ctx) == errTimeLimit {
 		e.Stopped = errTimeLimit.Error()
 	}
-	if e.Wall, e.CPU = time.Since(begin), host.CPU()-cpu; err != nil {
+	if e.Wall, e.CPU = time.Since(begin), usage.Self().CPU-cpu; err != nil {
 		return err
 	}
 	return e.report(w)

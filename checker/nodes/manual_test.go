@@ -20,7 +20,7 @@ const (
 )
 
 func readManual(t *testing.T, page string) string {
-	text, err := os.ReadFile("../../docs/" + page)
+	text, err := os.ReadFile(testenv.Path("docs/" + page))
 	require.NoError(t, err)
 	return string(text)
 }
@@ -42,7 +42,7 @@ func codeBlocks(t *testing.T, page, section string) (blocks []string) {
 // TestLongManualInGo follows the manual in a new module, and compares the output that it shows.
 func TestLongManualInGo(t *testing.T) {
 	testenv.Need(t, testenv.CI)
-	root, err := filepath.Abs("../..")
+	root, err := filepath.Abs(testenv.Root())
 	require.NoError(t, err)
 	dir := t.TempDir()
 	run := func(args ...string) string {

@@ -13,9 +13,9 @@ import (
 	"strings"
 	"time"
 
-	"multipaxos/checker/host"
 	"multipaxos/checker/internal/subprocess"
 	"multipaxos/internal/system/bounded"
+	"multipaxos/internal/text/shell"
 )
 
 // CheckFile implements "check nodes". It checks nodes in any language, which run as subprocesses
@@ -51,7 +51,7 @@ func CheckFile(ctx context.Context, stdout, stderr io.Writer, program string, ar
 		}
 		models = append(models, m)
 	}
-	c.program += " " + host.Quoted(path)
+	c.program += " " + shell.Quote(path)
 	return c.checkAll(ctx, models, args[1:])
 }
 

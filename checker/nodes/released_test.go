@@ -18,7 +18,7 @@ import (
 // those gave. Each checkpoint was written by its release, with -states 2.
 func TestLongReleasedPrograms(t *testing.T) {
 	testenv.Need(t, testenv.CI)
-	root, err := filepath.Abs("../..")
+	root, err := filepath.Abs(testenv.Root())
 	require.NoError(t, err)
 	dir := t.TempDir()
 	require.NoError(t, os.CopyFS(dir, os.DirFS("testdata/released")))

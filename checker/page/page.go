@@ -12,7 +12,7 @@ import (
 	"io"
 	"path/filepath"
 
-	"multipaxos/checker/host"
+	"multipaxos/internal/text/textfile"
 	"multipaxos/internal/text/webpage"
 )
 
@@ -53,7 +53,7 @@ func Write(path string, r Run) error {
 	if err != nil {
 		return err
 	}
-	return host.WriteFile(path, c.write)
+	return textfile.WriteWith(path, c.write)
 }
 
 // traceName returns the name by which a page in dir cites the trace, or "" if there is none.

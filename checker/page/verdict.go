@@ -8,10 +8,10 @@ import (
 	"strings"
 	"time"
 
-	"multipaxos/checker/host"
 	"multipaxos/checker/linear"
 	"multipaxos/internal/failure/suspect"
 	"multipaxos/internal/text/abbrev"
+	"multipaxos/internal/text/textfile"
 )
 
 // The format of a Verdict in a file.
@@ -89,7 +89,7 @@ func (v Verdict) Write(path, trace string) error {
 	if err != nil {
 		return err
 	}
-	return host.WriteText(path, string(text)+"\n")
+	return textfile.Write(path, string(text)+"\n")
 }
 
 // ReadVerdict reads a file written by [Verdict.Write].

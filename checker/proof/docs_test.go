@@ -8,10 +8,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/checker/docs"
+	"multipaxos/internal/testutil/testenv"
 	"multipaxos/internal/text/markdown"
 )
 
-const page = "../../spec/proof/README.md"
+var page = testenv.Path("spec/proof/README.md")
 
 // TestDocs checks that the table and the figure in spec/proof/README.md are current.
 func TestDocs(t *testing.T) {

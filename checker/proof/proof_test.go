@@ -14,7 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/checker/host"
+	"multipaxos/internal/system/install"
 	"multipaxos/internal/testutil/testenv"
 )
 
@@ -191,7 +191,7 @@ func TestNoSolver(t *testing.T) {
 		t.Setenv("HOME", t.TempDir()) // The user's cache may have the real programs.
 		t.Setenv("XDG_CACHE_HOME", "")
 		var out bytes.Buffer
-		machine := host.Machine{For: "proof", Log: io.Discard, OSRelease: filepath.Join(t.TempDir(), "none")}
+		machine := install.Machine{For: "proof", Log: io.Discard, OSRelease: filepath.Join(t.TempDir(), "none")}
 		o := Options{Source: lockProof, machine: &machine}
 		require.Equal(t, BadInput, Check(t.Context(), &out, o))
 		require.Equal(t, "error: z3: not found: install z3 4.8.12 or newer and put it on PATH\n", out.String())

@@ -8,10 +8,12 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"multipaxos/internal/testutil/testenv"
 )
 
-const (
-	realProof = "../../spec/proof/MultiPaxos.proof"
+var (
+	realProof = testenv.Path("spec/proof/MultiPaxos.proof")
 	lockProof = "testdata/lock.proof"
 )
 

@@ -27,11 +27,11 @@ import (
 	"syscall"
 	"time"
 
-	"multipaxos/checker/host"
 	"multipaxos/checker/mixed"
 	"multipaxos/impl/httpapi"
 	"multipaxos/impl/member"
 	"multipaxos/impl/paxos"
+	"multipaxos/internal/system/childproc"
 	"multipaxos/internal/system/netns"
 	"multipaxos/internal/testutil/freeport"
 )
@@ -275,7 +275,7 @@ func (n *Node) checkRunning() error {
 		return nil
 	}
 	log, err := os.ReadFile(n.logPath())
-	return errors.Join(fmt.Errorf("%s exited unexpectedly: %s", n.Name, host.LastLine(log)), err)
+	return errors.Join(fmt.Errorf("%s exited unexpectedly: %s", n.Name, childproc.LastLine(log)), err)
 }
 
 // statuses returns the status of each node, or nil for a node that does not respond.

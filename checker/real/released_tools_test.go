@@ -28,7 +28,7 @@ var releasesWithTools = []string{"efd68b9", "5bd2f91", "325d321", "6034a82", "b8
 func TestLongReleasedStore(t *testing.T) {
 	testenv.Need(t, testenv.CI)
 	bank := filepath.Join(t.TempDir(), "bank")
-	output, err := exec.Command("go", "-C", "../../impl/examples", "build", "-o", bank, "./bank").CombinedOutput()
+	output, err := exec.Command("go", "-C", testenv.Path("impl/examples"), "build", "-o", bank, "./bank").CombinedOutput()
 	require.NoError(t, err, "%s", output)
 	for _, release := range releasesWithTools {
 		t.Run(release, func(t *testing.T) { checkReleasedStore(t, bank, release+"/store") })

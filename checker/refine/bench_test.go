@@ -7,9 +7,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/checker/host"
 	"multipaxos/impl/sim"
 	"multipaxos/impl/trace"
+	"multipaxos/internal/system/usage"
 )
 
 // BenchmarkStep measures the Validator alone, on events that were read before, with
@@ -17,7 +17,7 @@ import (
 func BenchmarkStep(b *testing.B) {
 	h, events := recordTraceWith(b, 2, 400, func(o *sim.Options) { o.CheckpointEvery, o.Window = 0, 0 })
 	b.ReportAllocs()
-	start := host.CPU()
+	start := usage.Self().CPU
 	for b.Loop() {
 		v, err := New(h)
 		require.NoError(b, err)
@@ -28,7 +28,7 @@ func BenchmarkStep(b *testing.B) {
 		}
 		require.Nil(b, v.End())
 	}
-	b.ReportMetric(float64(len(events)*b.N)/(host.CPU()-start).Seconds(), "events/cpu-s")
+	b.ReportMetric(float64(len(events)*b.N)/(usage.Self().CPU-start).Seconds(), "events/cpu-s")
 }
 
 // BenchmarkLength measures simulated runs of growing length that are validated as they run. The
@@ -40,7 +40,7 @@ func BenchmarkLength(b *testing.B) {
 		abandon    bool
 	}{{4_000, false}, {40_000, false}, {400_000, false}, {4_000, true}, {40_000, true}} {
 		b.Run(fmt.Sprintf("operations=%d/abandon=%t", l.operations, l.abandon), func(b *testing.B) {
-			events, sessions, start := 0, 0, host.CPU()
+			events, sessions, start := 0, 0, usage.Self().CPU
 			for b.Loop() {
 				o, h := simOptions(b, 2, l.operations)
 				o.CheckpointEvery, o.Window, o.Limit, o.Faults.Abandon = 0, 0, 1000*time.Hour, l.abandon
@@ -62,7 +62,7 @@ func BenchmarkLength(b *testing.B) {
 			}
 			b.ReportMetric(float64(events)/float64(b.N), "events")
 			b.ReportMetric(float64(sessions), "sessions")
-			b.ReportMetric(float64((host.CPU()-start).Nanoseconds())/float64(events), "cpu-ns/event")
+			b.ReportMetric(float64((usage.Self().CPU-start).Nanoseconds())/float64(events), "cpu-ns/event")
 		})
 	}
 }
@@ -75,11 +75,11 @@ func BenchmarkFile(b *testing.B) {
 	measure := func(name string, f func() error) {
 		b.Run(name, func(b *testing.B) {
 			b.ReportAllocs()
-			start := host.CPU()
+			start := usage.Self().CPU
 			for b.Loop() {
 				require.NoError(b, f())
 			}
-			cpu := (host.CPU() - start).Seconds()
+			cpu := (usage.Self().CPU - start).Seconds()
 			b.ReportMetric(float64(events*b.N)/cpu, "events/cpu-s")
 			b.ReportMetric(float64(len(text)*b.N)/cpu/1e6, "MB/cpu-s")
 			b.ReportMetric(float64(len(text))/float64(events), "bytes/event")

@@ -16,6 +16,7 @@ import (
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/sim"
 	"multipaxos/impl/trace"
+	"multipaxos/internal/testutil/testenv"
 )
 
 // models returns the model's nodes. Tables are immutable, so shallow copies suffice.
@@ -401,7 +402,7 @@ func (j *journal) Restore(s string) error { j.text = s; return nil }
 
 // The trace comes from another simulator, and has a custom state machine.
 func TestAcceptsTraceOfCustomStateMachine(t *testing.T) {
-	r, err := trace.Open("../../impl/trace/testdata/tiny.ndjson")
+	r, err := trace.Open(testenv.Path("impl/trace/testdata/tiny.ndjson"))
 	require.NoError(t, err)
 	defer r.Close()
 	v, err := NewWith(r.Header(), func() paxos.Machine { return new(journal) })

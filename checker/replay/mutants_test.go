@@ -13,7 +13,7 @@ import (
 	"multipaxos/internal/testutil/testenv"
 )
 
-const moduleRoot = "../.."
+var moduleRoot = testenv.Root()
 
 // buildPlayer compiles testdata/player with all mutants, of which play enables one.
 func buildPlayer(t *testing.T) *zoo.Together {

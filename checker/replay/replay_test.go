@@ -14,7 +14,7 @@ import (
 
 // These tests run TLC. Without Java or Maven they fail with a line that says what to install.
 
-const specDir = "../../spec"
+var specDir = testenv.Path("spec")
 
 var (
 	full   = flag.Bool("full", false, "replay all models, and print what was covered")

@@ -11,6 +11,7 @@ import (
 
 	"multipaxos/checker/page"
 	"multipaxos/impl/journal"
+	"multipaxos/internal/testutil/testenv"
 )
 
 const traceLine = `{"format":"multipaxos-trace","version":1,"nodes":["N1"]}` + "\n"
@@ -47,7 +48,7 @@ func TestKindIsDetectedFromContent(t *testing.T) {
 
 // TestKindIsDetectedFromPath identifies files of this repository, and each kind of directory.
 func TestKindIsDetectedFromPath(t *testing.T) {
-	root := filepath.Join("..", "..")
+	root := testenv.Root()
 	for path, want := range map[string]Kind{
 		"histories":                     FiledRuns,
 		"histories/S1.txtar":            FiledRun,

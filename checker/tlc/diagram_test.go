@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"multipaxos/internal/testutil/testenv"
 )
 
 // ladderResult returns a trace in which N2 promises a Prepare from N1. extra holds the values of
@@ -64,7 +66,7 @@ func TestSequenceDiagramRequiresNodes(t *testing.T) {
 
 // The handlers named in a diagram must be those to which the specification dispatches a message.
 func TestDiagramHandlersMatchSpec(t *testing.T) {
-	spec, err := os.ReadFile("../../spec/MultiPaxos.tla")
+	spec, err := os.ReadFile(testenv.Path("spec/MultiPaxos.tla"))
 	require.NoError(t, err)
 	_, voter, found := strings.Cut(string(spec), "\nVoterReceive(x, m) ==\n")
 	require.True(t, found)

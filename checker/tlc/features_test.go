@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/checker/docs"
+	"multipaxos/internal/testutil/testenv"
 	"multipaxos/internal/text/markdown"
 )
 
@@ -56,5 +57,5 @@ func TestEveryPairOfFeaturesMeets(t *testing.T) {
 		}
 		table += markdown.Row(a, cells)
 	}
-	require.NoError(t, docs.Check("../../spec/README.md", "pairs", table, *update))
+	require.NoError(t, docs.Check(testenv.Path("spec/README.md"), "pairs", table, *update))
 }

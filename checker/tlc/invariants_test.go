@@ -11,9 +11,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/internal/mutation/mutant"
+	"multipaxos/internal/testutil/testenv"
 )
 
-const protocolSpec = "../../spec"
+var protocolSpec = testenv.Path("spec")
 
 // invariantEntry matches an entry of the tables in MCInvariants.tla and MCLogInvariants.tla.
 var invariantEntry = regexp.MustCompile(`([A-Z]\w+) \|-> ([A-Z]\w+)(!1!1)?[,\]]`)
@@ -72,7 +73,7 @@ func TestEveryPropertyIsViolatedBySomeModel(t *testing.T) {
 	for _, e := range entries {
 		broken = append(broken, e.Property)
 	}
-	shared, err := mutant.Load(os.DirFS("../tracetlc"), "testdata/shared")
+	shared, err := mutant.Load(os.DirFS(testenv.Path("checker/tracetlc")), "testdata/shared")
 	require.NoError(t, err)
 	for _, m := range shared { // TLC finds each of these on a trace.
 		if m.Header["only-in"] == "" {

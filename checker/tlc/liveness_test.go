@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"multipaxos/internal/testutil/testenv"
 )
 
 func TestLivenessProperty(t *testing.T) {
@@ -32,10 +34,10 @@ Nested == [](x = 1 => [](x # 0))
 		require.ErrorContains(t, err, map[bool]string{true: "TLC was cut off",
 			false: "is a liveness property"}[found == ""])
 	}
-	entries, err := ReadModels("../../spec/models.json")
+	entries, err := ReadModels(testenv.Path("spec/models.json"))
 	require.NoError(t, err)
 	for _, e := range entries { // The protocol's models with INIT and NEXT have no liveness property.
-		require.Equal(t, e.Expect == ExpectPass && !hasFairness("../../spec/"+e.Cfg),
-			Distributable("../../spec", e), e.Name)
+		require.Equal(t, e.Expect == ExpectPass && !hasFairness(testenv.Path("spec/"+e.Cfg)),
+			Distributable(testenv.Path("spec"), e), e.Name)
 	}
 }

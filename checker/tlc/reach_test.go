@@ -192,7 +192,7 @@ func TestUnreachedBranchesExist(t *testing.T) {
 		}
 	}
 	require.Greater(t, len(names), 150)
-	listed, err := readUnreached("../../spec/" + UnreachedFile)
+	listed, err := readUnreached(testenv.Path("spec/" + UnreachedFile))
 	require.NoError(t, err)
 	require.NotEmpty(t, listed)
 	for _, u := range listed {

@@ -29,7 +29,7 @@ func TestMutantsOfRulesViolateModels(t *testing.T) {
 }
 
 func TestSmokeTierHasTheModelsThatRefuteMutants(t *testing.T) {
-	manual, err := os.ReadFile("../../docs/verify/spec.md")
+	manual, err := os.ReadFile(testenv.Path("docs/verify/spec.md"))
 	require.NoError(t, err)
 	smoke := entryNames(protocolModels(t))
 	for _, m := range removedRules(t) {
@@ -44,7 +44,7 @@ func TestSmokeTierHasTheModelsThatRefuteMutants(t *testing.T) {
 var ruleRow = regexp.MustCompile("(?m)^\\|.*\\| point \\d \\|.*\\| `([a-z-]+)` \\|$")
 
 func TestEachRuleOfTheManualIsRemovedFromTheText(t *testing.T) {
-	manual, err := os.ReadFile("../../docs/learn/paxos.md")
+	manual, err := os.ReadFile(testenv.Path("docs/learn/paxos.md"))
 	require.NoError(t, err)
 	rows := ruleRow.FindAllStringSubmatch(string(manual), -1)
 	require.NotEmpty(t, rows)

@@ -6,11 +6,12 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
+	"multipaxos/internal/testutil/testenv"
 	"multipaxos/internal/verify/property"
 )
 
 func TestJudgeRefusesPropertiesThatItWouldMisread(t *testing.T) {
 	misread := errors.New("a built-in property has another form")
-	_, err := Judge(t.Context(), nil, Options{Dir: "../../spec", Added: &property.Set{TraceError: misread}})
+	_, err := Judge(t.Context(), nil, Options{Dir: testenv.Path("spec"), Added: &property.Set{TraceError: misread}})
 	assert.ErrorIs(t, err, misread)
 }

@@ -38,7 +38,7 @@ func TestMutantsSharedWithSpecificationsAreFound(t *testing.T) {
 	for i := range mutants { // so that one program can hold them all
 		mutants[i].Hunks = slices.DeleteFunc(mutants[i].Hunks, isTLA)
 	}
-	target := mutant.Target{Root: "../..", Dir: t.TempDir(), Package: "./checker/tracetlc", Test: true}
+	target := mutant.Target{Root: testenv.Root(), Dir: t.TempDir(), Package: "./checker/tracetlc", Test: true}
 	binary, err := target.BuildAll(t.Context(), mutants)
 	require.NoError(t, err)
 	for _, m := range mutants {
@@ -77,7 +77,7 @@ func TestScenariosOfSharedMutants(t *testing.T) {
 
 // requireFoundByCompare has TLC judge the trace by the mutant's specification.
 func requireFoundByCompare(t *testing.T, m mutant.Mutant, source Source) {
-	edited, err := m.Apply("../..")
+	edited, err := m.Apply(testenv.Root())
 	require.NoError(t, err)
 	o := testOptions
 	o.Dir = editedSpec(t, edited)
@@ -146,7 +146,7 @@ func scenarioOf(t *testing.T, m mutant.Mutant, more ...string) Source {
 func TestLongNamesOfArgumentStayFree(t *testing.T) {
 	testenv.Need(t, testenv.CI)
 	needsTLC(t)
-	text, err := os.ReadFile("../../spec/Invariants.tla")
+	text, err := os.ReadFile(testenv.Path("spec/Invariants.tla"))
 	require.NoError(t, err)
 	const added = "\nSafeAt(s) == s = {}\nJustified(s) == SafeAt(s)\nProposalsSafe == Justified(Members)"
 	edited := strings.Replace(string(text), "\n====", added+"\n====", 1)

@@ -51,7 +51,7 @@ func TestLongStreamedStatesEqualThoseOfTheReplay(t *testing.T) {
 	needsTLC(t)
 	refine.Register("registers", func() paxos.Machine { return registers.Registers{} })
 	unseen := map[string]bool{}
-	text, err := os.ReadFile("../../spec/Trace.tla")
+	text, err := os.ReadFile(testenv.Path("spec/Trace.tla"))
 	require.NoError(t, err)
 	lists := regexp.MustCompile(`(?s)\nReceives ==.*?\nArrived|\nAllowed\(e\) ==.*?OTHER`)
 	actions := lists.FindAllString(string(text), -1)
@@ -76,7 +76,7 @@ func TestLongStreamedStatesEqualThoseOfTheReplay(t *testing.T) {
 			"deliver Accept", "deliver Accepted", "drop Decision", "2 times fire N1 Leader Heartbeat",
 			"fire N1 Leader Retransmit"})},
 		"a clean start": {cleanRun(t)},
-		"version 3":     {firstEvents(t, compressedTrace(t, "../../impl/trace/testdata/kv.v3.ndjson.gz"), 150)},
+		"version 3":     {firstEvents(t, compressedTrace(t, testenv.Path("impl/trace/testdata/kv.v3.ndjson.gz")), 150)},
 	} {
 		t.Run(name, func(t *testing.T) {
 			counts := "0" // The replay takes the largest counts of all its traces.

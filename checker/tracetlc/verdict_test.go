@@ -14,6 +14,7 @@ import (
 	"multipaxos/checker/tlc"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/trace"
+	"multipaxos/internal/testutil/testenv"
 	"multipaxos/internal/verify/predicate"
 )
 
@@ -48,7 +49,7 @@ func violatedAt(segment, at int) string {
 }
 
 // inPairs cuts an idleTrace into two segments.
-var inPairs = Options{Dir: "../../spec", Segment: 2}
+var inPairs = Options{Dir: testenv.Path("spec"), Segment: 2}
 
 func idleTrace() Source {
 	events := []trace.Event{{Seq: 1, Action: trace.Fault}, {Seq: 2, Action: trace.Fault}, {Seq: 3, Action: trace.Fault},

@@ -21,6 +21,7 @@ import (
 	"multipaxos/fuzz/zoo"
 	"multipaxos/internal/failure/episode"
 	"multipaxos/internal/mutation/mutant"
+	"multipaxos/internal/testutil/testenv"
 	"multipaxos/internal/text/markdown"
 )
 
@@ -58,7 +59,7 @@ func testBlame(t *testing.T, run childRunner) {
 			}
 			assert.LessOrEqual(t, len(named), maxBlamed)
 
-			source, err := blame.Read("../..", bug.ID)
+			source, err := blame.Read(testenv.Root(), bug.ID)
 			require.NoError(t, err)
 			isEdited := func(name string) bool { return slices.Contains(edited, name) }
 			callsEdited := func(name string) bool { return slices.ContainsFunc(source.Callees(name), isEdited) }
@@ -75,7 +76,7 @@ func testBlame(t *testing.T, run childRunner) {
 
 // foundByValidator returns the bugs for which the table of measurements, or the gallery, has a wrong step.
 func foundByValidator(t *testing.T) (bugs []zoo.Bug) {
-	text, err := os.ReadFile("../zoo/measured.md")
+	text, err := os.ReadFile(testenv.Path("fuzz/zoo/measured.md"))
 	require.NoError(t, err)
 	_, table, _ := strings.Cut(string(text), "<!-- kills -->")
 	table, _, _ = strings.Cut(table, "<!--")
@@ -105,10 +106,10 @@ func editedFunctions(t *testing.T, bug zoo.Bug) (names []string, isMerged bool) 
 	for _, h := range bug.Hunks {
 		m.Hunks = append(m.Hunks, mutant.Hunk(h))
 	}
-	files, err := m.Apply("../..")
+	files, err := m.Apply(testenv.Root())
 	require.NoError(t, err)
 	for path, text := range files {
-		original, err := os.ReadFile(filepath.Join("../..", path))
+		original, err := os.ReadFile(filepath.Join(testenv.Root(), path))
 		require.NoError(t, err)
 		if _, err := overlay.Merge(path, string(original), map[string]string{bug.ID: text}); err != nil {
 			isMerged = false

@@ -66,7 +66,7 @@ func TestTruncateLongRuns(t *testing.T) {
 	assert.NoError(t, err)
 }
 
-const gallery = "../../histories"
+var gallery = testenv.Path("histories")
 
 // Every run of the gallery can be read, and passes on the unmodified protocol.
 func TestGalleryPassesWithoutItsBugs(t *testing.T) {
@@ -234,7 +234,7 @@ func TestMutants(t *testing.T) {
 		return
 	}
 
-	binary, err := zoo.BuildTestTogether(t.Context(), "../..", t.TempDir(), "./fuzz/filed")
+	binary, err := zoo.BuildTestTogether(t.Context(), testenv.Root(), t.TempDir(), "./fuzz/filed")
 	require.NoError(t, err)
 	run := func(t *testing.T, id, variable string) string {
 		child, err := binary.Command(t.Context(), id, "-test.run", "^TestMutants$", "-test.v")

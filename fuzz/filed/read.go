@@ -8,10 +8,10 @@ import (
 	"strconv"
 	"strings"
 
-	"multipaxos/checker/host"
 	"multipaxos/checker/linear"
 	"multipaxos/fuzz/runs"
 	"multipaxos/impl/trace"
+	"multipaxos/internal/text/textfile"
 )
 
 // section is a file of an archive.
@@ -51,7 +51,7 @@ func parseArchive(text string) (sections []section) {
 
 // Read reads a File. Errors name the file and the line.
 func Read(path string) (*File, error) {
-	text, err := host.ReadText(path)
+	text, err := textfile.Read(path)
 	if err != nil {
 		return nil, err
 	}
@@ -61,10 +61,10 @@ func Read(path string) (*File, error) {
 // Parse reads the output of File.String. The name is for errors. Editors may change line endings,
 // and people may add notes above the first section, and comments to the schedule.
 func Parse(name, text string) (*File, error) {
-	if text = host.Plain(text); strings.HasSuffix(text, "}") {
+	if text = textfile.Plain(text); strings.HasSuffix(text, "}") {
 		text += "\n" // the last event is complete
 	}
-	if err := host.CheckText(name, text, "saved run"); err != nil {
+	if err := textfile.Check(name, text, "saved run"); err != nil {
 		return nil, err
 	}
 	return (&fileParser{name: name, sections: parseArchive(text)}).parse()

@@ -11,11 +11,11 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/checker/host"
 	"multipaxos/fuzz/filed"
 	"multipaxos/fuzz/runs"
 	"multipaxos/fuzz/shrink"
 	"multipaxos/fuzz/testkit"
+	"multipaxos/internal/text/textfile"
 )
 
 var smallFailure = sync.OnceValues(func() (shrink.Result, error) {
@@ -90,7 +90,7 @@ func TestParseRejectsInvalidFiles(t *testing.T) {
 		"cut in the middle": {good[:strings.Index(good, "-- ladder.txt --")],
 			"expected section ladder.txt, got the end of the file"},
 		"binary": {replace("-- ladder.txt --\n", "-- ladder.txt --\n\xff\n"), "invalid UTF-8"},
-		"too long": {good + strings.Repeat("x", host.MaxText) + "\n",
+		"too long": {good + strings.Repeat("x", textfile.MaxSize) + "\n",
 			"f:1: file is larger than 16777216 bytes"},
 		"other format": {replace(`"multipaxos-run"`, `"multipaxos-walk"`),
 			line(`{`) + ` unknown format "multipaxos-walk"`},

@@ -13,8 +13,8 @@ import (
 	"strings"
 	"time"
 
-	"multipaxos/checker/host"
 	"multipaxos/internal/failure/stall"
+	"multipaxos/internal/system/usage"
 )
 
 // Finding is a bug that a checker found.
@@ -68,7 +68,7 @@ func Find(name string) (Hunt, error) {
 func (h Hunt) Run(ctx context.Context, o Options) ([]Finding, error) {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
-	f := &findings{start: host.CPU(), wanted: h.Checkers, limit: o.Limit}
+	f := &findings{start: usage.Self().CPU, wanted: h.Checkers, limit: o.Limit}
 	go f.watch(ctx, stop)
 	err := h.run(ctx, o, f)
 	if stalled := (*stall.Error)(nil); errors.As(err, &stalled) {
@@ -108,7 +108,7 @@ func (f *findings) watch(ctx context.Context, stop func()) {
 	stop()
 }
 
-func (f *findings) overLimit() bool { return host.CPU()-f.start > f.limit }
+func (f *findings) overLimit() bool { return usage.Self().CPU-f.start > f.limit }
 
 // done reports whether the hunt is over.
 func (f *findings) done(ctx context.Context) bool {
@@ -123,6 +123,6 @@ func (f *findings) has(checker string) bool {
 func (f *findings) add(checker, found string) {
 	if found != "" && !f.has(checker) {
 		found, _, _ = strings.Cut(found, "\n")
-		f.list = append(f.list, Finding{Checker: checker, Found: found, Seconds: (host.CPU() - f.start).Seconds()})
+		f.list = append(f.list, Finding{Checker: checker, Found: found, Seconds: (usage.Self().CPU - f.start).Seconds()})
 	}
 }

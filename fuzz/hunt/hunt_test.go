@@ -26,8 +26,8 @@ import (
 
 var update = flag.Bool("update", false, "regenerate the list of bugs in fuzz/zoo/README.md")
 
-const (
-	moduleRoot = "../.."
+var (
+	moduleRoot = testenv.Root()
 	document   = moduleRoot + "/fuzz/zoo/README.md"
 	measured   = moduleRoot + "/fuzz/zoo/measured.md"
 	walks      = moduleRoot + "/checker/replay/testdata/flaws" // behaviors with flaws, which the unmodified protocol must reject

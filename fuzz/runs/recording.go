@@ -9,12 +9,12 @@ import (
 	"regexp"
 	"strings"
 
-	"multipaxos/checker/host"
 	"multipaxos/checker/linear"
 	"multipaxos/checker/page"
 	"multipaxos/checker/refine"
 	"multipaxos/impl/sim"
 	"multipaxos/internal/text/abbrev"
+	"multipaxos/internal/text/textfile"
 )
 
 // A Recording is a run that the simulator has not made, such as that of a script.
@@ -73,7 +73,7 @@ func (r Recording) Save(dir string) (failure string, f Files, err error) {
 	}
 	failure = describeFindings(v.Findings)
 	summary := cmp.Or(failure, "no check has failed\n") + fmt.Sprintf("history: %s\n\n%s\n", o.Report.Reason, r.Command)
-	return failure, f, host.WriteText(f.Summary, summary)
+	return failure, f, textfile.Write(f.Summary, summary)
 }
 
 // A SavedResult is what [Recording.Save] has found. Without a trace, only the summary records it:
@@ -90,11 +90,11 @@ var savedSummary = regexp.MustCompile(
 
 // ReadSavedResult reads the summary that [Recording.Save] has written to path.
 func ReadSavedResult(path string) (SavedResult, error) {
-	text, err := host.ReadText(path)
+	text, err := textfile.Read(path)
 	if err != nil {
 		return SavedResult{}, err
 	}
-	m := savedSummary.FindStringSubmatch(host.Plain(text))
+	m := savedSummary.FindStringSubmatch(textfile.Plain(text))
 	if m == nil {
 		return SavedResult{}, fmt.Errorf("%s is not the summary of a scenario's run", path)
 	}
@@ -102,7 +102,7 @@ func ReadSavedResult(path string) (SavedResult, error) {
 }
 
 func (o *Outcome) saveWithTrace(f Files, text string) (page.Verdict, error) {
-	if err := host.WriteText(f.Trace, text); err != nil {
+	if err := textfile.Write(f.Trace, text); err != nil {
 		return page.Verdict{}, err
 	}
 	result, err := refine.File(f.Trace)

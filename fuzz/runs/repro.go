@@ -6,8 +6,8 @@ import (
 	"io"
 	"strings"
 
-	"multipaxos/checker/host"
 	"multipaxos/impl/sim"
+	"multipaxos/internal/text/textfile"
 )
 
 // ReplayCommand is the command recorded in the trace and history of a saved run. It has no file
@@ -108,7 +108,7 @@ func (r Repro) Text() (string, error) {
 
 // ReadRepro reads a file with the output of Text. Errors name the file and the line.
 func ReadRepro(path string) (Repro, error) {
-	text, err := host.ReadText(path)
+	text, err := textfile.Read(path)
 	if err != nil {
 		return Repro{}, err
 	}

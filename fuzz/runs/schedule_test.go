@@ -13,10 +13,10 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/checker/host"
 	"multipaxos/fuzz/testkit"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/sim"
+	"multipaxos/internal/system/usage"
 	"multipaxos/internal/testutil/testenv"
 )
 
@@ -194,7 +194,7 @@ func TestParseRejectsInvalidSchedules(t *testing.T) {
 }
 
 func benchmarkSchedules(b *testing.B, operations, acts int, checks func(*Schedule)) {
-	start := host.CPU()
+	start := usage.Self().CPU
 	for i := range b.N {
 		s := AllActs.Schedule(testkit.RandomBytes(uint64(i), HeaderBytes+acts*ActBytes))
 		s.Nodes, s.Operations = 3, operations
@@ -203,7 +203,7 @@ func benchmarkSchedules(b *testing.B, operations, acts int, checks func(*Schedul
 			b.Fatal(err)
 		}
 	}
-	b.ReportMetric(float64(b.N)/(host.CPU()-start).Seconds(), "schedules/cpu-s")
+	b.ReportMetric(float64(b.N)/(usage.Self().CPU-start).Seconds(), "schedules/cpu-s")
 }
 
 // BenchmarkSchedule measures the cost of each check: invariants alone, linearizability, trace

@@ -8,11 +8,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/checker/host"
 	"multipaxos/checker/linear"
 	"multipaxos/impl/sim"
 	"multipaxos/impl/trace"
 	"multipaxos/impl/workload"
+	"multipaxos/internal/system/usage"
 )
 
 // A soakMode selects how the steps of a run are traced and validated.
@@ -40,9 +40,9 @@ func BenchmarkSoak(b *testing.B) {
 	for i := range b.N {
 		for _, mode := range soakModes {
 			s := SoakScenario(uint64(i + 1))
-			start := host.CPU()
+			start := usage.Self().CPU
 			o := mode.run(b, s)
-			spent := host.CPU() - start
+			spent := usage.Self().CPU - start
 			took[mode.name] += spent
 			took[mode.name+s.Machine] += spent
 			if mode.name == "judged" {

@@ -6,10 +6,10 @@ import (
 	"os"
 	"strings"
 
-	"multipaxos/checker/host"
 	"multipaxos/checker/linear"
 	"multipaxos/internal/failure/rerun"
 	"multipaxos/internal/text/abbrev"
+	"multipaxos/internal/text/shell"
 	"multipaxos/internal/verify/machinecheck"
 )
 
@@ -36,7 +36,7 @@ func (t *tester) report(test string, seed uint64, failure error) string {
 	text := fmt.Sprintf("seed %d: %v\n", seed, failure)
 	story := linear.Story{Command: fmt.Sprintf("%s=%d %s", seedsVariable, seed, rerun.Test(test))}
 	if t.previous != "" {
-		story.Command = fmt.Sprintf("%s=%s %s", previousVariable, host.Quoted(t.previous), story.Command)
+		story.Command = fmt.Sprintf("%s=%s %s", previousVariable, shell.Quote(t.previous), story.Command)
 	}
 	if t.previous != "" && !t.oldRecords {
 		story.Command = oldRecordsVariable + "=0 " + story.Command

@@ -7,12 +7,14 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"multipaxos/internal/testutil/testenv"
 )
 
 // The handwritten scripts parse, and invalid lines are rejected. The gallery's tests check that the
 // scripts expose their bugs.
 func TestDirectedSchedules(t *testing.T) {
-	paths, err := filepath.Glob("../testdata/scripts/[^.]*.txt")
+	paths, err := filepath.Glob(testenv.Path("fuzz/testdata/scripts/[^.]*.txt"))
 	require.NoError(t, err)
 	acts := 0
 	for _, path := range paths {

@@ -18,11 +18,11 @@ import (
 // report and saves one run, whose short history is not linearizable.
 func TestMutantsGiveOneReport(t *testing.T) {
 	testenv.Need(t, testenv.CI)
-	binary, err := BuildTestTogether(t.Context(), "../..", t.TempDir(), "./fuzz")
+	binary, err := BuildTestTogether(t.Context(), testenv.Root(), t.TempDir(), "./fuzz")
 	require.NoError(t, err)
 	root := t.TempDir()
 	require.NoError(t, os.WriteFile(filepath.Join(root, "go.mod"), nil, 0o644))
-	require.NoError(t, os.CopyFS(filepath.Join(root, "testdata"), os.DirFS("../testdata")))
+	require.NoError(t, os.CopyFS(filepath.Join(root, "testdata"), os.DirFS(testenv.Path("fuzz/testdata"))))
 	cmd, err := binary.Command(t.Context(), "promise-skips-slot", "-test.run", "^Fuzz(Schedule|Restart)$")
 	require.NoError(t, err)
 	cmd.Dir = root

@@ -14,7 +14,7 @@ import (
 	"multipaxos/internal/testutil/testenv"
 )
 
-const moduleRoot = "../.."
+var moduleRoot = testenv.Root()
 
 // Each mutant that has a scenario must fail it, with the message that its header names.
 // README.md lists the checkers that find the other mutants.

@@ -23,11 +23,11 @@ var update = flag.Bool("update", false, "rewrite the generated parts of docs/")
 func TestDocs(t *testing.T) {
 	text, err := clidoc.Reference("cluster", program(io.Discard).Commands)
 	require.NoError(t, err)
-	require.NoError(t, docs.Check("../../docs/reference/cli.md", "commands", text, *update))
+	require.NoError(t, docs.Check(testenv.Path("docs/reference/cli.md"), "commands", text, *update))
 }
 
 func TestManualListsEveryConfigKey(t *testing.T) {
-	page := readFile(t, "../../docs/operate/configuration.md")
+	page := readFile(t, testenv.Path("docs/operate/configuration.md"))
 	for _, typ := range []reflect.Type{reflect.TypeFor[config](), reflect.TypeFor[node]()} {
 		for field := range typ.Fields() {
 			if key := field.Tag.Get("toml"); key != "" && key != "-" {

@@ -20,6 +20,7 @@ import (
 	"multipaxos/impl/httpapi"
 	"multipaxos/internal/testutil/await"
 	"multipaxos/internal/testutil/freeport"
+	"multipaxos/internal/testutil/testenv"
 )
 
 func readFile(t *testing.T, path string) string {
@@ -31,7 +32,7 @@ func readFile(t *testing.T, path string) string {
 // codeBlocks returns the blocks of a language in one section of docs/library/store.md, or in all of
 // it.
 func codeBlocks(t *testing.T, section, language string) (blocks []string) {
-	page := readFile(t, "../../docs/library/store.md")
+	page := readFile(t, testenv.Path("docs/library/store.md"))
 	if section != "" {
 		_, page, _ = strings.Cut(page, "\n## "+section+"\n")
 		page, _, _ = strings.Cut(page, "\n## ")
@@ -90,7 +91,7 @@ func (t *terminal) runScript(script string, run func(words []string) (output str
 			words[i] = strings.Trim(words[i], "'")
 		}
 		if words[0] == "cd" {
-			require.DirExists(t, "../../"+words[1])
+			require.DirExists(t, testenv.Path(words[1]))
 			continue
 		}
 		output = run(words)

@@ -14,6 +14,7 @@ import (
 
 	"multipaxos/impl/internal/fullsim/plan"
 	"multipaxos/impl/member"
+	"multipaxos/internal/testutil/testenv"
 )
 
 // matches returns the first group of each match of a pattern.
@@ -46,7 +47,7 @@ var statedInComments = []string{"Bootstrap", "Remove", "Promote", "TransferLeade
 // TestGuaranteesPage holds docs/library/guarantees.md, the comments of package member and README.md
 // to the simulator's properties and the member's API.
 func TestGuaranteesPage(t *testing.T) {
-	text, err := os.ReadFile("../../docs/library/guarantees.md")
+	text, err := os.ReadFile(testenv.Path("docs/library/guarantees.md"))
 	require.NoError(t, err)
 	_, guarantees, _ := strings.Cut(string(text), "\n## Commands\n")
 	readme, err := os.ReadFile("README.md")
@@ -54,7 +55,7 @@ func TestGuaranteesPage(t *testing.T) {
 	_, listed, _ := strings.Cut(string(readme), "\n## Properties\n")
 	listed, _, _ = strings.Cut(listed, "\n#")
 
-	code := source(t, "../../impl/internal/fullsim/oracle")
+	code := source(t, testenv.Path("impl/internal/fullsim/oracle"))
 	properties := matches(`\t(?:property|clause)\w+ += "(\w+)`, code)
 	slices.Sort(properties)
 	properties = slices.Compact(properties)
@@ -62,7 +63,7 @@ func TestGuaranteesPage(t *testing.T) {
 	assert.ElementsMatch(t, properties, matches("`([A-Z]\\w+)`", listed), "the table of properties")
 	assert.Subset(t, matches(`(?m)^\t?// (\w+): `, code), properties, "a comment must define each property")
 
-	api, stated := source(t, "../member"), string(text)
+	api, stated := source(t, testenv.Path("impl/member")), string(text)
 	for _, name := range statedInComments {
 		comments := matches(`(?m)((?:^\t?//.*\n)+)(?:func |func \(m \*Member\) |\t)`+name+`[( ]`, api)
 		assert.NotEmpty(t, comments, "package member has no comment on %s", name)
@@ -85,6 +86,6 @@ func TestGuaranteesPage(t *testing.T) {
 
 // TestOraclesOnlyObserve checks that an oracle cannot change a run by a random draw or a delay.
 func TestOraclesOnlyObserve(t *testing.T) {
-	code := source(t, "../../impl/internal/fullsim/oracle")
+	code := source(t, testenv.Path("impl/internal/fullsim/oracle"))
 	assert.Empty(t, matches(`\.(Random\.|(OneIn|UpTo|Wait|WaitFor|Sleep|Hold|Go|At|Call|Copy)\()`, code))
 }

@@ -34,7 +34,7 @@ func TestMutants(t *testing.T) {
 	testenv.Need(t, testenv.Release)
 	mutants, err := mutant.Load(os.DirFS("."), "testdata/mutants")
 	require.NoError(t, err)
-	target := mutant.Target{Root: "../..", Dir: t.TempDir(), Package: "./impl/fullsim", Test: true}
+	target := mutant.Target{Root: testenv.Root(), Dir: t.TempDir(), Package: "./impl/fullsim", Test: true}
 	binary, err := target.BuildAll(t.Context(), mutants)
 	require.NoError(t, err)
 	require.Subset(t, binary.Merged, quickMutants)
@@ -94,7 +94,7 @@ func TestEachClauseHasAMutant(t *testing.T) {
 		}
 	}
 
-	oracles := source(t, "../../impl/internal/fullsim/oracle")
+	oracles := source(t, testenv.Path("impl/internal/fullsim/oracle"))
 	require.Subset(t, violated, matches(`\t(?:property|clause)\w+ += "(.*?)"`, oracles),
 		"each property and clause needs a mutant in testdata/mutants whose killed-by header names only it")
 }

@@ -14,6 +14,7 @@ import (
 
 	"multipaxos/checker/docs"
 	"multipaxos/impl/transport"
+	"multipaxos/internal/testutil/testenv"
 	"multipaxos/internal/text/markdown"
 )
 
@@ -37,11 +38,11 @@ func TestDocs(t *testing.T) {
 				strings.Join(labels, ", "), f.GetHelp())
 		}
 	}
-	require.NoError(t, docs.Check("../../docs/reference/metrics.md", "metrics", table, *update))
+	require.NoError(t, docs.Check(testenv.Path("docs/reference/metrics.md"), "metrics", table, *update))
 }
 
 func TestHTTPReferenceMatchesCode(t *testing.T) {
-	page, err := os.ReadFile("../../docs/reference/http.md")
+	page, err := os.ReadFile(testenv.Path("docs/reference/http.md"))
 	require.NoError(t, err)
 	var routes []string
 	for _, r := range newHandler(Options{}, newBank()).routes() {

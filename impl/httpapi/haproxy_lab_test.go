@@ -21,6 +21,7 @@ import (
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/transport"
 	"multipaxos/internal/testutil/freeport"
+	"multipaxos/internal/testutil/testenv"
 )
 
 // A haproxyLab runs the manual's HAProxy configuration, three servers and their name server.
@@ -136,7 +137,7 @@ func (l *haproxyLab) resolve(query []byte) []byte {
 
 // startHAProxy runs the manual's configuration with some replacements, and returns its address.
 func startHAProxy(t *testing.T, program string, replacements ...string) string {
-	text, err := os.ReadFile("../../docs/recipes/haproxy.cfg")
+	text, err := os.ReadFile(testenv.Path("docs/recipes/haproxy.cfg"))
 	require.NoError(t, err)
 	replacements = append(replacements, "bind :8001", "bind fd@3")
 	for i := 0; i < len(replacements); i += 2 {

@@ -17,7 +17,7 @@ import (
 // docs/library/state-machines.md.
 func TestLongRecipesInLibraryManual(t *testing.T) {
 	testenv.Need(t, testenv.CI)
-	page, err := os.ReadFile("../../docs/library/state-machines.md")
+	page, err := os.ReadFile(testenv.Path("docs/library/state-machines.md"))
 	require.NoError(t, err)
 	dir, args := t.TempDir(), []string{"test", "-count=1", "-v"}
 	for i, part := range regexp.MustCompile("(?s)```go\n(package recipes\n.*?)```").FindAllSubmatch(page, -1) {

@@ -84,7 +84,7 @@ func TestMutantsStoriesEndInViolation(t *testing.T) {
 		printStory(t, id)
 		return
 	}
-	tests, err := zoo.BuildTestTogether(t.Context(), "../..", t.TempDir(), "./impl/play")
+	tests, err := zoo.BuildTestTogether(t.Context(), testenv.Root(), t.TempDir(), "./impl/play")
 	require.NoError(t, err)
 	name := t.Name()
 	for _, b := range zoo.Bugs() {
@@ -109,7 +109,7 @@ func TestMutantsStoriesEndInViolation(t *testing.T) {
 func printStory(t *testing.T, id string) {
 	b, err := zoo.Find(id)
 	require.NoError(t, err)
-	scenario, err := os.ReadFile("../paxos/testdata/" + b.Scenario + ".txt")
+	scenario, err := os.ReadFile(testenv.Path("impl/paxos/testdata/" + b.Scenario + ".txt"))
 	require.NoError(t, err)
 	story, _, ok := play.Story(string(scenario), b.Shows)
 	if !ok {

@@ -25,7 +25,7 @@ func shippedScenarios(t *testing.T) map[string][]string {
 		"impl/paxos/testdata", "checker/tracetlc/testdata", "checker/internal/vectors/scenarios/*",
 		"internal/playground/lessons", "internal/playground/challenges", "histories/bank",
 	} {
-		paths, err := filepath.Glob("../../" + dir + "/[^.]*.txt")
+		paths, err := filepath.Glob(testenv.Path(dir + "/[^.]*.txt"))
 		require.NoError(t, err)
 		require.NotEmpty(t, paths, dir)
 		for _, path := range paths {

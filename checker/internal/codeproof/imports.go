@@ -16,7 +16,7 @@ import (
 	"strings"
 	"sync"
 
-	"multipaxos/checker/host"
+	"multipaxos/internal/system/childproc"
 )
 
 // This file reads the types of imported packages. The go command on the PATH compiles them, and may
@@ -131,7 +131,7 @@ func runGo(args ...string) (string, error) {
 	case err == nil:
 		return string(out), nil
 	case stderr.Len() > 0:
-		return "", fmt.Errorf("go %s: %s", args[0], host.LastLine(stderr.Bytes()))
+		return "", fmt.Errorf("go %s: %s", args[0], childproc.LastLine(stderr.Bytes()))
 	}
 	return "", fmt.Errorf("the proof of the code needs the go command: go %s: %w", args[0], err)
 }

@@ -12,10 +12,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/checker/proof"
+	"multipaxos/internal/testutil/testenv"
 )
 
 func TestServerImportsTheProtocolsSource(t *testing.T) {
-	_, err := readProject("../../..", Server[0], map[string]string{Protocol + "/doc.go": "package paxos\nvar _ = gone"})
+	_, err := readProject(testenv.Root(), Server[0], map[string]string{Protocol + "/doc.go": "package paxos\nvar _ = gone"})
 	require.ErrorContains(t, err, "impl/paxos/doc.go:2:9: undefined: gone")
 }
 

@@ -19,7 +19,7 @@ import (
 	"multipaxos/internal/testutil/testenv"
 )
 
-const root = "../../.."
+var root = testenv.Root()
 
 var packages = append([]string{Protocol}, Server...)
 

@@ -14,9 +14,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"multipaxos/checker/host"
 	"multipaxos/checker/internal/z3"
 	"multipaxos/checker/proof"
+	"multipaxos/internal/system/childproc"
+	"multipaxos/internal/system/install"
 )
 
 // cacheVariable names the directory in which answers are cached. It is the one for TLC's results.
@@ -33,7 +34,7 @@ type solver struct {
 
 // findSolver locates z3, and installs it if that is possible.
 func findSolver(ctx context.Context, log io.Writer) (*solver, error) {
-	path, version, err := z3.Find(ctx, host.ThisMachine("proof", log))
+	path, version, err := z3.Find(ctx, install.ThisMachine("proof", log))
 	return &solver{path: path, version: version, cache: os.Getenv(cacheVariable), timeout: proof.DefaultTimeout}, err
 }
 
@@ -43,7 +44,7 @@ func (s *solver) run(ctx context.Context, script string, stop func(line string) 
 	defer cancel()
 	cmd := z3.Command(ctx, s.path, "-in")
 	cmd.Stdin = strings.NewReader(script)
-	host.EndWithUs(cmd)
+	childproc.EndWithParent(cmd)
 	out, err := cmd.StdoutPipe()
 	if err != nil {
 		return nil, err

@@ -27,10 +27,10 @@ import (
 	"sync"
 	"time"
 
-	"multipaxos/checker/host"
 	"multipaxos/checker/internal/fasttool"
 	"multipaxos/checker/tlc"
 	"multipaxos/internal/system/bounded"
+	"multipaxos/internal/system/childproc"
 	"multipaxos/internal/system/toolcache"
 	"multipaxos/internal/verify/property"
 	"multipaxos/internal/verify/tlamodule"
@@ -104,12 +104,12 @@ func startProcess(ctx context.Context, o Options) (*process, error) {
 	if o.Prints != nil {
 		cmd.Stderr = io.MultiWriter(stderr, o.Prints)
 	}
-	host.EndWithUs(cmd)
+	childproc.EndWithParent(cmd)
 	requests, errIn := cmd.StdinPipe()
 	responses, errOut := cmd.StdoutPipe()
 	started, ended := make(chan error), make(chan struct{})
 	go func() {
-		runtime.LockOSThread() // for host.EndWithUs
+		runtime.LockOSThread() // for childproc.EndWithParent
 		defer close(ended)
 		defer os.RemoveAll(dir)
 		err := errors.Join(errLibrary, errIn, errOut, o.writeModel(dir))

@@ -118,7 +118,7 @@ func startWith(ctx context.Context, t *testing.T, formulas ...string) *Evaluator
 	}
 	text = "---- MODULE Mine ----\nEXTENDS MultiPaxos\n" + text + "====\n"
 	require.NoError(t, os.WriteFile(added.Module, []byte(text), 0o644))
-	x, err := Start(ctx, Options{Dir: "../../../spec", Added: added})
+	x, err := Start(ctx, Options{Dir: testenv.Path("spec"), Added: added})
 	require.NoError(t, err)
 	t.Cleanup(x.Close)
 	return x

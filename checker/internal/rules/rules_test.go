@@ -12,10 +12,11 @@ import (
 
 	"multipaxos/checker/proof"
 	"multipaxos/checker/tlc"
+	"multipaxos/internal/testutil/testenv"
 	"multipaxos/internal/verify/tlamodule"
 )
 
-const root = "../../.."
+var root = testenv.Root()
 
 // flawedModels returns the names of the models that remove a rule from MultiPaxos.tla.
 func flawedModels(t *testing.T) (names []string) {

@@ -16,7 +16,7 @@ func findWith(t *testing.T, script string) error {
 	module, java := filepath.Join(dir, "Mine.tla"), filepath.Join(dir, "java")
 	require.NoError(t, os.WriteFile(module, []byte("---- MODULE Mine ----\nFine == TRUE\n====\n"), 0o644))
 	require.NoError(t, os.WriteFile(java, []byte("#!"+testenv.NeedProgram(t, "sh")+"\n"+script), 0o755))
-	_, err := Find(t.Context(), "../../../spec", module, func() (string, string, error) { return java, "", nil })
+	_, err := Find(t.Context(), testenv.Path("spec"), module, func() (string, string, error) { return java, "", nil })
 	require.Error(t, err)
 	return err
 }

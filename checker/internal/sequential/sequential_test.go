@@ -20,6 +20,7 @@ import (
 	"multipaxos/impl/bank"
 	"multipaxos/impl/kv"
 	"multipaxos/internal/testutil/edgecase"
+	"multipaxos/internal/testutil/testenv"
 )
 
 var seeds = flag.Uint64("seeds", 30, "how many sequences of 200 commands each model and its machine get")
@@ -135,7 +136,7 @@ func TestStatesDifferByTheirSerials(t *testing.T) {
 func TestEveryVerbIsDrawn(t *testing.T) {
 	constant := regexp.MustCompile(`\b[Vv]erb\w+ += "(.+?)"`)
 	for name := range pairs {
-		paths, err := filepath.Glob("../../../impl/" + name + "/[^.]*.go")
+		paths, err := filepath.Glob(testenv.Path("impl/" + name + "/[^.]*.go"))
 		require.NoError(t, err)
 		var verbs [][]string
 		for _, path := range paths {

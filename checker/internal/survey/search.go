@@ -14,13 +14,13 @@ import (
 	"strings"
 	"time"
 
-	"multipaxos/checker/host"
 	"multipaxos/checker/internal/evaluator"
 	"multipaxos/checker/tracetlc"
 	"multipaxos/fuzz/runs"
 	"multipaxos/impl/sim"
 	"multipaxos/impl/trace"
 	"multipaxos/internal/failure/episode"
+	"multipaxos/internal/system/usage"
 	"multipaxos/internal/text/progress"
 	"multipaxos/internal/verify/predicate"
 	"multipaxos/internal/verify/property"
@@ -157,10 +157,10 @@ func (s *search) settleAfterInterrupt(ctx context.Context) error {
 
 // cpuTimer returns a function that measures the CPU time of this process and of TLC since the call.
 func (s *search) cpuTimer(bar *progress.Bar) func() time.Duration {
-	start, before := time.Now(), host.CPU()+host.ChildrenCPU()
+	start, before := time.Now(), usage.Self().CPU+usage.Children().CPU
 	return func() time.Duration {
-		spent := host.CPU() + host.ChildrenCPU() - before
-		if host.ChildrenCPU() == 0 { // Windows does not report it.
+		spent := usage.Self().CPU + usage.Children().CPU - before
+		if usage.Children().CPU == 0 { // Windows does not report it.
 			spent = time.Since(start)
 		} else if s.x != nil {
 			spent += s.x.CPU // A child counts only after its end.

@@ -34,9 +34,9 @@ func options(t *testing.T, definitions ...string) tracetlc.Options {
 	module := filepath.Join(t.TempDir(), "Mine.tla")
 	text := "---- MODULE Mine ----\nEXTENDS MultiPaxos\n" + strings.Join(definitions, "\n") + "\n====\n"
 	require.NoError(t, os.WriteFile(module, []byte(text), 0o644))
-	added, err := property.Find("../../../spec", module)
+	added, err := property.Find(testenv.Path("spec"), module)
 	require.NoError(t, err)
-	return tracetlc.Options{Dir: "../../../spec", Added: &added}
+	return tracetlc.Options{Dir: testenv.Path("spec"), Added: &added}
 }
 
 // In smaller clusters the property has no value, and a shrinker must not take that for the violation.
@@ -272,7 +272,7 @@ func TestShortRunsContestSlotsEarly(t *testing.T) {
 // This test runs only before a release, so that it does not fail in the checkout of a user who edits.
 func TestLongReleasedDigestIsCurrent(t *testing.T) {
 	testenv.Need(t, testenv.Release)
-	digest, err := builtIn.Inputs("../../../spec")
+	digest, err := builtIn.Inputs(testenv.Path("spec"))
 	require.NoError(t, err)
 	assert.Equal(t, releasedDigest, digest, "update releasedDigest")
 }

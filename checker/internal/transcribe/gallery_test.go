@@ -31,7 +31,7 @@ func TestMutantsFailTheirScenariosAsTheirSavedRuns(t *testing.T) {
 		return
 	}
 
-	const root = "../../.."
+	root := testenv.Root()
 	paths := []string{root + "/histories/S1.txtar", root + "/histories/read-behind.txtar", root + "/histories/L10.txtar"}
 	if *allRuns {
 		paths, _ = filepath.Glob(root + "/histories/*.txtar")

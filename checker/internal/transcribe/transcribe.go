@@ -13,13 +13,13 @@ import (
 	"slices"
 	"strings"
 
-	"multipaxos/checker/host"
 	"multipaxos/checker/linear"
 	"multipaxos/checker/page"
 	"multipaxos/fuzz/runs"
 	"multipaxos/impl/trace"
 	"multipaxos/internal/mutation/playback"
 	"multipaxos/internal/playground/recorded"
+	"multipaxos/internal/text/textfile"
 )
 
 // A Scenario takes the same steps as a simulated run.
@@ -57,8 +57,8 @@ func Run(files runs.Files, bug string) (Scenario, error) {
 	if err := checkCourse(files.Trace, played, isStuck); err != nil {
 		return Scenario{}, err
 	}
-	if len(played.Output) > host.MaxText {
-		return Scenario{}, fmt.Errorf("its scenario would have more than %d MiB", host.MaxText>>20)
+	if len(played.Output) > textfile.MaxSize {
+		return Scenario{}, fmt.Errorf("its scenario would have more than %d MiB", textfile.MaxSize>>20)
 	}
 	s := Scenario{Text: played.Output}
 	for _, property := range violated {

@@ -9,13 +9,13 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/checker/host"
 	"multipaxos/checker/page"
 	"multipaxos/fuzz/runs"
 	"multipaxos/impl/trace"
 	"multipaxos/internal/failure/episode"
 	"multipaxos/internal/mutation/playback"
 	"multipaxos/internal/testutil/testenv"
+	"multipaxos/internal/text/textfile"
 )
 
 // simulate saves a short soak run or, for an odd seed, a walk.
@@ -98,7 +98,7 @@ func TestMoveThatDoesNotApplyIsRefused(t *testing.T) {
 
 func TestRunBeyondALimitIsRefused(t *testing.T) {
 	files := saveShortRun(t)
-	_, err := Run(files, strings.Repeat("x", host.MaxText)) // the scenario's comment names the bug
+	_, err := Run(files, strings.Repeat("x", textfile.MaxSize)) // the scenario's comment names the bug
 	assert.ErrorContains(t, err, "more than 16 MiB")
 
 	short, err := trace.Open(files.Trace)

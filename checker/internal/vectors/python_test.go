@@ -52,14 +52,14 @@ func TestExamplesAreWrittenInPython39(t *testing.T) {
 	}
 
 	var examples []string
-	require.NoError(t, testenv.WalkProject("../../..", func(path string, _ fs.DirEntry, err error) error {
+	require.NoError(t, testenv.WalkProject(testenv.Root(), func(path string, _ fs.DirEntry, err error) error {
 		path, isChecker := strings.CutPrefix(path, "checker/")
 		if isChecker && strings.Contains(path, "examples") && filepath.Ext(path) == ".py" {
-			examples = append(examples, filepath.Join("../..", path))
+			examples = append(examples, filepath.Join(testenv.Path("checker"), path))
 		}
 		return err
 	}))
-	require.Contains(t, examples, filepath.FromSlash("../../examples/port/run.py"))
+	require.Contains(t, examples, filepath.FromSlash(testenv.Path("checker/examples/port/run.py")))
 	assert.Empty(t, problems(examples))
 
 	var planted []string

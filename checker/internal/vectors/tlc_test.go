@@ -133,7 +133,7 @@ func rejectedByTLC(t *testing.T, lines []string) (names []string) {
 
 	dir := t.TempDir()
 	require.NoError(t, os.CopyFS(dir, os.DirFS("testdata")))
-	library, err := filepath.Abs("../../../spec")
+	library, err := filepath.Abs(testenv.Path("spec"))
 	require.NoError(t, err)
 	run := tlc.Model{Module: filepath.Join(dir, "Data.tla"), Config: filepath.Join(dir, "Vectors.cfg"),
 		Workers: 1, Short: true, Defines: []string{"TLA-Library=" + library}}

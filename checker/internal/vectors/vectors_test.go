@@ -316,7 +316,7 @@ func TestStagesNeedNoLaterFeature(t *testing.T) {
 }
 
 func TestPageNamesEveryOperatorAndChoice(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/verify/port.md")
+	page, err := os.ReadFile(testenv.Path("docs/verify/port.md"))
 	require.NoError(t, err)
 	names := map[string]bool{}
 	for _, v := range slices.Concat(generated(t)[:]...) {
@@ -333,7 +333,7 @@ func TestPageNamesEveryOperatorAndChoice(t *testing.T) {
 // A driver that neglects one of these duties equals all vectors, and still loses a vote or serves a
 // stale read. Only the page can warn its author.
 func TestPageStatesTheDutiesThatVectorsCannotTest(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/verify/port.md")
+	page, err := os.ReadFile(testenv.Path("docs/verify/port.md"))
 	require.NoError(t, err)
 	text := strings.Join(strings.Fields(string(page)), " ")
 	for _, duty := range []string{"of all earlier steps", "Never reuse a read number, even after a crash"} {
@@ -379,7 +379,7 @@ func TestExampleRefusesIncompleteFiles(t *testing.T) {
 	} {
 		path := filepath.Join(dir, "file")
 		require.NoError(t, os.WriteFile(path, []byte(c.text), 0o644))
-		run := exec.CommandContext(t.Context(), python, "-B", "../../examples/port/run.py", path)
+		run := exec.CommandContext(t.Context(), python, "-B", testenv.Path("checker/examples/port/run.py"), path)
 		output, _ := run.CombinedOutput()
 		assert.Equal(t, c.exitCode, run.ProcessState.ExitCode(), "%s: %s", c.name, output)
 		assert.True(t, strings.HasPrefix(string(output), path), "%s: %s", c.name, output)

@@ -8,13 +8,14 @@ import (
 	"os/exec"
 	"strings"
 
-	"multipaxos/checker/host"
+	"multipaxos/internal/system/childproc"
+	"multipaxos/internal/system/install"
 	"multipaxos/internal/text/abbrev"
 )
 
 // Find returns the path and the version of a working z3, which it installs if that is possible.
-// The error is a *[host.MissingToolError], or that of ctx.
-func Find(ctx context.Context, machine host.Machine) (path, version string, err error) {
+// The error is a *[install.MissingToolError], or that of ctx.
+func Find(ctx context.Context, machine install.Machine) (path, version string, err error) {
 	path, err = machine.Command(ctx, "z3", "z3", "z3 4.8.12 or newer")
 	if err != nil {
 		return "", "", err
@@ -26,7 +27,7 @@ func Find(ctx context.Context, machine host.Machine) (path, version string, err 
 
 	words := strings.Fields(string(out)) // Z3 version 4.8.12 - 64 bit
 	if err != nil || len(words) < 3 || words[0] != "Z3" || words[1] != "version" {
-		return "", "", &host.MissingToolError{Tool: path, Hint: "--version: " + Unexpected(host.LastLine(out), err)}
+		return "", "", &install.MissingToolError{Tool: path, Hint: "--version: " + Unexpected(childproc.LastLine(out), err)}
 	}
 	return path, words[2], nil
 }

@@ -10,10 +10,10 @@ import (
 	"strings"
 	"unicode"
 
-	"multipaxos/checker/host"
 	"multipaxos/checker/internal/rescue"
 	"multipaxos/checker/linear/word"
 	"multipaxos/internal/text/abbrev"
+	"multipaxos/internal/text/shell"
 )
 
 // An error such as "the key does not exist" is a result: if it were left out like a timeout, lost
@@ -297,7 +297,7 @@ func (l *errorLog) doubt() string {
 	}
 	return fmt.Sprintf("errors such as %q may describe the state, and the verdict depends on it; if they do, "+
 		"pass --errors %s, and otherwise --errors %s", l.suspects[0].phrase,
-		host.Quoted(strings.Join(results, ",")), host.Quoted(strings.Join(silences, ",")))
+		shell.Quote(strings.Join(results, ",")), shell.Quote(strings.Join(silences, ",")))
 }
 
 // missingValue returns what a read finds in a key that does not exist. A store whose keys start at

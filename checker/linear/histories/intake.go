@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"multipaxos/checker/host"
 	"multipaxos/checker/linear"
 	"multipaxos/checker/linear/word"
+	"multipaxos/internal/text/shell"
 )
 
 // This file limits the size of a history, and records what the readers did not understand, so that
@@ -82,7 +82,7 @@ func (r *reader) ignoreField(line int, name, description string) {
 	what := "the field " + description
 	r.noteIgnored(what)
 	if name == "" || !slices.Contains(r.harmless, name) {
-		r.preventVerdict(line, what, "--partial to ignore all that is unknown, or --ignore "+host.Quoted(name))
+		r.preventVerdict(line, what, "--partial to ignore all that is unknown, or --ignore "+shell.Quote(name))
 	}
 }
 

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
-	"multipaxos/checker/host"
 	"multipaxos/checker/internal/rescue"
 	"multipaxos/checker/linear"
+	"multipaxos/internal/text/shell"
 )
 
 // This file decides what the response of a write means, because systems differ: it may be a mere
@@ -99,7 +99,7 @@ func (c conversion) returnsAdvice(o *operation, options Options, explicit bool) 
 	for _, meaning := range []string{returnsOld, returnsNew, returnsVersion} {
 		returns := strings.TrimPrefix(options.Returns+","+o.verb+"="+meaning, ",")
 		if c.mayReturnValue(o.verb) && fits(returns) {
-			flags = append(flags, "--returns "+host.Quoted(returns))
+			flags = append(flags, "--returns "+shell.Quote(returns))
 		}
 	}
 	switch {
@@ -107,7 +107,7 @@ func (c conversion) returnsAdvice(o *operation, options Options, explicit bool) 
 		return "; if it is a result, pass " + strings.Join(flags, " or ")
 	case explicit && fits(options.Returns):
 		return "; as an old value, a new value or a version (see --returns) it would be wrong, so if it is " +
-			"none of these, pass --ignore " + host.Quoted(strings.TrimPrefix(options.Ignore+",result", ","))
+			"none of these, pass --ignore " + shell.Quote(strings.TrimPrefix(options.Ignore+",result", ","))
 	case c.mayReturnValue(o.verb):
 		return "; as an old value, a new value or a version (see --returns) the history would be a violation"
 	}

@@ -9,12 +9,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/internal/failure/suspect"
+	"multipaxos/internal/testutil/testenv"
 )
 
 // TestMutants in fuzz/filed judges the suspects of all known bugs.
 
 func read(t *testing.T, bug string) *Source {
-	s, err := Read("../../..", bug)
+	s, err := Read(testenv.Root(), bug)
 	require.NoError(t, err)
 	return s
 }

@@ -19,6 +19,7 @@ import (
 	"multipaxos/impl/member"
 	"multipaxos/internal/testutil/await"
 	"multipaxos/internal/testutil/freeport"
+	"multipaxos/internal/testutil/testenv"
 )
 
 // TestMain lets the test binary act as the service.
@@ -111,7 +112,7 @@ func TestServiceSurvivesTheDeathOfItsLeader(t *testing.T) {
 	i := awaitLeader(t, nodes)
 	leader, second, third := nodes[i], nodes[(i+1)%3], nodes[(i+2)%3]
 	leader.expect(t, "PUT", "a/b", "binary \xff", http.StatusNoContent)
-	for _, key := range []string{"a//b", "a/./b", "c/../a/b", "/a/b", "a/b/", "..", "/", ""} {
+	for _, key := range []string{"a//b", "a/./b", "c/../a/b", "/a/b", "a/b/", testenv.Path("impl/cmd"), "/", ""} {
 		leader.expect(t, "PUT", key, key, http.StatusNoContent)
 		leader.expectValue(t, key, key)
 	}

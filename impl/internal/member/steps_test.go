@@ -21,6 +21,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/checker/tlc"
+	"multipaxos/internal/testutil/testenv"
 )
 
 const (
@@ -55,7 +56,7 @@ type nextOperators struct{ direct, reached map[string]bool }
 
 func readNext(t *testing.T) nextOperators {
 	definitions := map[string]string{}
-	require.NoError(t, tlc.ReadDefinitions("../../../spec/MultiPaxos.tla", definitions))
+	require.NoError(t, tlc.ReadDefinitions(testenv.Path("spec/MultiPaxos.tla"), definitions))
 	namedIn := func(operator string) (names []string) {
 		for _, token := range tlc.Tokens(definitions[operator]) {
 			if definitions[token.Text] != "" {

@@ -55,7 +55,7 @@ func writeFile(t *testing.T, root, name, text string) {
 // newModule returns the root of a module that has only package toggle.
 func newModule(t *testing.T) string {
 	root := t.TempDir()
-	source, err := os.ReadFile("../../mutation/toggle/toggle.go")
+	source, err := os.ReadFile(testenv.Path("internal/mutation/toggle/toggle.go"))
 	require.NoError(t, err)
 	module, dir, _ := strings.Cut(togglePackage, "/internal/")
 	writeFile(t, root, "go.mod", "module "+module+"\n\ngo 1.26\n")
@@ -86,7 +86,7 @@ func TestEachComponentIsASubject(t *testing.T) {
 }
 
 func TestSampleOfTheServerCode(t *testing.T) {
-	const root = "../../.."
+	root := testenv.Root()
 	subjects, err := findSubjects(root)
 	require.NoError(t, err)
 	all, err := generate(root, subjects)

@@ -15,7 +15,7 @@ import (
 
 // A test is omitted because it says so, and never because it shares its name with such a test.
 func TestLevelOmitsOnlyTestsOfCoveredGroups(t *testing.T) {
-	t.Chdir("../../..")
+	t.Chdir(testenv.Root())
 	const sample = "./internal/cmd/suite/testdata/groups"
 	tests := part{name: "t", goTest: true, level: testenv.CI, script: allTests(testenv.CI, sample)}
 	run := func(parts ...part) string {

@@ -13,7 +13,7 @@ import (
 )
 
 // checkout is the directory of the Makefile.
-const checkout = "../../.."
+var checkout = testenv.Root()
 
 func TestMakePassesItsVariablesOn(t *testing.T) {
 	testenv.NeedProgram(t, "make")

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/checker/tlc"
+	"multipaxos/internal/testutil/testenv"
 )
 
 // shippedProperties is a list so that a user can add an invariant without a model that violates it.
@@ -31,7 +32,7 @@ func TestCISeesItsPropertiesViolated(t *testing.T) {
 	selected, err := selectParts(parts, []string{"models"})
 	require.NoError(t, err)
 	var violated []string
-	for _, dir := range []string{"../../../spec", "../../../spec/service"} {
+	for _, dir := range []string{testenv.Path("spec"), testenv.Path("spec/service")} {
 		entries, err := tlc.ReadModels(filepath.Join(dir, tlc.ModelsFile))
 		require.NoError(t, err)
 		for _, e := range entries {

@@ -10,8 +10,8 @@ import (
 	"slices"
 	"strings"
 
-	"multipaxos/checker/host"
 	"multipaxos/checker/tlc"
+	"multipaxos/internal/system/childproc"
 	"multipaxos/internal/system/install"
 	"multipaxos/internal/system/netns"
 )
@@ -35,8 +35,8 @@ var (
 	z3 = &tool{programs: []*install.Program{install.Z3}, find: func(ctx context.Context) error {
 		cmd := exec.CommandContext(ctx, "z3", "--version")
 		if out, err := cmd.CombinedOutput(); err != nil {
-			return &host.MissingToolError{Tool: cmd.Path, Hint: "cannot start: " +
-				cmp.Or(host.LastLine(out), err.Error()) + "; repair this z3, or put another first on PATH"}
+			return &install.MissingToolError{Tool: cmd.Path, Hint: "cannot start: " +
+				cmp.Or(childproc.LastLine(out), err.Error()) + "; repair this z3, or put another first on PATH"}
 		}
 		return nil
 	}}

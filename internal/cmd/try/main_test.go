@@ -9,17 +9,18 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/checker/host"
+	"multipaxos/internal/testutil/testenv"
+	"multipaxos/internal/text/textfile"
 )
 
 func TestTryNamesUnevaluatedProperties(t *testing.T) {
 	root := t.TempDir()
-	require.NoError(t, os.CopyFS(filepath.Join(root, "spec"), os.DirFS("../../../spec")))
+	require.NoError(t, os.CopyFS(filepath.Join(root, "spec"), os.DirFS(testenv.Path("spec"))))
 	t.Chdir(root)
-	text, err := host.ReadText("spec/Invariants.tla")
+	text, err := textfile.Read("spec/Invariants.tla")
 	require.NoError(t, err)
 	text = strings.Replace(text, "\n====", "\nOnlyInTLA == crashes >= 0\n====", 1)
-	require.NoError(t, host.WriteText("spec/Invariants.tla", text))
+	require.NoError(t, textfile.Write("spec/Invariants.tla", text))
 
 	args, flags, stderr := os.Args, flag.CommandLine, os.Stderr
 	defer func() { os.Args, flag.CommandLine, os.Stderr = args, flags, stderr }()
@@ -29,7 +30,7 @@ func TestTryNamesUnevaluatedProperties(t *testing.T) {
 	main()
 	require.NoError(t, os.Stderr.Close())
 
-	printed, err := host.ReadText("stderr")
+	printed, err := textfile.Read("stderr")
 	require.NoError(t, err)
 	require.Contains(t, printed, "not evaluated: OnlyInTLA")
 }

@@ -6,10 +6,11 @@ import (
 	"os"
 	"path/filepath"
 
-	"multipaxos/checker/host"
 	"multipaxos/checker/page"
 	"multipaxos/fuzz/runs"
 	"multipaxos/impl/sim"
+	"multipaxos/internal/text/shell"
+	"multipaxos/internal/text/textfile"
 )
 
 // smallCluster has a client at each node. With this seed, the call of each is a transfer.
@@ -36,12 +37,12 @@ func DrawSmall(out io.Writer, dir string) (failure string, err error) {
 		return "", err
 	}
 
-	text, err := host.ReadText(files.Trace)
+	text, err := textfile.Read(files.Trace)
 	if err != nil {
 		return "", err
 	}
 	trace := filepath.Join(dir, "small.ndjson") // The page cites its lines.
-	if err := host.WriteText(trace, text); err != nil {
+	if err := textfile.Write(trace, text); err != nil {
 		return "", err
 	}
 
@@ -54,7 +55,7 @@ func DrawSmall(out io.Writer, dir string) (failure string, err error) {
 		return "", err
 	}
 	fmt.Fprintf(out, "\nstart with %s: a smaller run, of three nodes, three transfers and a crash of the leader\n\n",
-		host.Quoted(path))
+		shell.Quote(path))
 	return o.Failure(), nil
 }
 

@@ -9,6 +9,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"multipaxos/internal/testutil/testenv"
 )
 
 // The guarantees give the bounds in seconds, rounded up, for the server's default leader timeout.
@@ -18,7 +20,7 @@ func TestDocumentedBounds(t *testing.T) {
 		tenths := float64(limit/(timeout/serverTimeout)) / float64(time.Second/10)
 		return fmt.Sprintf("%.1f s", math.Ceil(tenths)/10)
 	}
-	page, err := os.ReadFile("../../../docs/library/guarantees.md")
+	page, err := os.ReadFile(testenv.Path("docs/library/guarantees.md"))
 	require.NoError(t, err)
 
 	for row, situations := range map[string][]Situation{

@@ -8,7 +8,7 @@ import (
 	"regexp"
 	"strings"
 
-	"multipaxos/checker/host"
+	"multipaxos/internal/text/shell"
 )
 
 // safeForMake matches the paths that make and its shell leave as they are.
@@ -19,19 +19,19 @@ func Replay(path string) string {
 	if path = filepath.ToSlash(path); safeForMake.MatchString(path) {
 		return "make try REPLAY=" + path
 	}
-	return "go run ./internal/cmd/try -replay " + host.Quoted(path)
+	return "go run ./internal/cmd/try -replay " + shell.Quote(path)
 }
 
 // Scenario returns the command that writes a saved run or a schedule as a scenario, in a directory
 // beside it. check is how to call that program.
 func Scenario(check, path string) string {
 	dir := strings.TrimSuffix(path, filepath.Ext(path))
-	return check + " replay --out " + host.Quoted(dir) + " " + host.Quoted(path)
+	return check + " replay --out " + shell.Quote(dir) + " " + shell.Quote(path)
 }
 
 // Page returns the command that writes the trace page of a saved run.
 func Page(path string) string {
-	return "go run ./checker/cmd/check page " + host.Quoted(filepath.ToSlash(path))
+	return "go run ./checker/cmd/check page " + shell.Quote(filepath.ToSlash(path))
 }
 
 // PlaygroundPage is the name of the playground beside a saved run.
@@ -43,5 +43,5 @@ func LinkFile(path string) string { return strings.TrimSuffix(path, filepath.Ext
 // Playground returns the command that writes a playground that opens at that link.
 func Playground(path string) string {
 	page, link := filepath.Join(filepath.Dir(path), PlaygroundPage), LinkFile(path)
-	return "go run ./internal/playground " + host.Quoted(filepath.ToSlash(page)) + " " + host.Quoted(filepath.ToSlash(link))
+	return "go run ./internal/playground " + shell.Quote(filepath.ToSlash(page)) + " " + shell.Quote(filepath.ToSlash(link))
 }

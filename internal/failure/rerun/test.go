@@ -6,7 +6,7 @@ import (
 	"runtime/debug"
 	"strings"
 
-	"multipaxos/checker/host"
+	"multipaxos/internal/text/shell"
 )
 
 // Test returns the command that runs a test of this binary again, from anywhere in its module.
@@ -15,7 +15,7 @@ func Test(name string) string {
 	for i, level := range levels {
 		levels[i] = "^" + regexp.QuoteMeta(level) + "$"
 	}
-	return "go test -run " + host.Quoted(strings.Join(levels, "/")) + " " + host.Quoted(testedPackage())
+	return "go test -run " + shell.Quote(strings.Join(levels, "/")) + " " + shell.Quote(testedPackage())
 }
 
 func testedPackage() string {

@@ -7,8 +7,8 @@ import (
 	"reflect"
 	"strings"
 
-	"multipaxos/checker/host"
 	"multipaxos/fuzz/filed"
+	"multipaxos/internal/text/shell"
 )
 
 const (
@@ -23,7 +23,7 @@ const (
 
 // RegressionAdvice returns the lines of a report that say how to keep a run as a test.
 func RegressionAdvice(path string) string {
-	return fmt.Sprintf("keep it as a regression test with\n  cp %s %s/\n", host.Quoted(path), RegressionDir)
+	return fmt.Sprintf("keep it as a regression test with\n  cp %s %s/\n", shell.Quote(path), RegressionDir)
 }
 
 // CheckRegression returns nil if a run that once failed now passes, and still tests its bug.
@@ -54,7 +54,7 @@ func CheckRegression(path string) error {
 	return fmt.Errorf("%s: no verdict: the run passes, but may no longer reach its bug: %s\n"+
 		"Put the bug back, and run this test. If the run still passes, replace it with a new failing run.\n"+
 		"If the run fails, restore the fix, and confirm the run with\n  echo %s > %s",
-		path, doubt, digest, host.Quoted(path+ConfirmedSuffix))
+		path, doubt, digest, shell.Quote(path+ConfirmedSuffix))
 }
 
 // doubtAboutReplay returns "" if the replay has come to the saved wrong step, in the same state and

@@ -11,6 +11,7 @@ import (
 
 	"multipaxos/fuzz/filed"
 	"multipaxos/fuzz/runs"
+	"multipaxos/internal/testutil/testenv"
 )
 
 func write(t *testing.T, name, text string) string {
@@ -22,7 +23,7 @@ func write(t *testing.T, name, text string) string {
 // This program lacks the bug of the saved run, as after a fix. The pass counts only if the run has
 // come as far as the wrong step.
 func TestReplayPassesOnlyWithTheSavedSteps(t *testing.T) {
-	f, err := filed.Read("../../../histories/lowest-vote.txtar")
+	f, err := filed.Read(testenv.Path("histories/lowest-vote.txtar"))
 	require.NoError(t, err)
 	report, failed, err := Replay(write(t, "fixed.txtar", f.String()))
 	require.NoError(t, err)
@@ -51,7 +52,7 @@ func TestUnshrunkRepeatsSeededRun(t *testing.T) {
 }
 
 func TestReplayOfAStuckCallNeverPasses(t *testing.T) {
-	const path = "../../../fuzz/runs/testdata/outbid.txt"
+	path := testenv.Path("fuzz/runs/testdata/outbid.txt")
 	report, failed, err := Replay(path)
 	require.NoError(t, err)
 	assert.True(t, failed, report)

@@ -25,7 +25,7 @@ func TestMutantsSavedChallengesGetThePagesVerdict(t *testing.T) {
 		return
 	}
 
-	const root = "../../.."
+	root := testenv.Root()
 	dir := t.TempDir()
 	tests, err := zoo.BuildTestTogether(t.Context(), root, dir, "./internal/playground/session")
 	require.NoError(t, err)
@@ -35,7 +35,7 @@ func TestMutantsSavedChallengesGetThePagesVerdict(t *testing.T) {
 
 	bugs := []string{"lowest-vote", "L4", "L18"} // they end in two values, a stuck call and a panic
 	if testenv.AtLeast(testenv.Release) {
-		bugs, err = filepath.Glob("../challenges/[^.]*.txt")
+		bugs, err = filepath.Glob(testenv.Path("internal/playground/challenges/[^.]*.txt"))
 		require.NoError(t, err)
 	}
 	for _, bug := range bugs {
@@ -66,7 +66,7 @@ func TestMutantsSavedChallengesGetThePagesVerdict(t *testing.T) {
 // saveWonChallenge follows the solution of the challenge with the name of the file. It prints the rules
 // that the page shows as broken.
 func saveWonChallenge(t *testing.T, path string) {
-	script, err := os.ReadFile(filepath.Join("../challenges", filepath.Base(path)))
+	script, err := os.ReadFile(filepath.Join(testenv.Path("internal/playground/challenges"), filepath.Base(path)))
 	require.NoError(t, err)
 	for _, goal := range []string{"", progress} { // the page looks for a stuck call only if that is the goal
 		s := new(Session)

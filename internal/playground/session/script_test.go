@@ -13,6 +13,7 @@ import (
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/play/registers"
 	"multipaxos/internal/mutation/playback"
+	"multipaxos/internal/testutil/testenv"
 )
 
 func init() {
@@ -43,7 +44,7 @@ func followToEnd(t *testing.T, s *Session, v *View) *View {
 
 // Each lesson ends by its own moves, and also if the reader makes two of them in the other order.
 func TestLessonsEndByAnyRoute(t *testing.T) {
-	paths, err := filepath.Glob("../lessons/[^.]*.txt")
+	paths, err := filepath.Glob(testenv.Path("internal/playground/lessons/[^.]*.txt"))
 	require.NoError(t, err)
 	require.NotEmpty(t, paths)
 	for _, path := range paths {
@@ -114,7 +115,7 @@ func endsInOtherOrder(t *testing.T, s *Session) bool {
 }
 
 func TestLessonLeadsBackFromDeadEnd(t *testing.T) {
-	s, v := openScript(t, "../lessons/command.txt")
+	s, v := openScript(t, testenv.Path("internal/playground/lessons/command.txt"))
 	v = mustHandle(t, s, Request{Op: "follow", Action: v.Guide.Action}).View
 	require.Equal(t, "Deliver N1’s Accept to N2", v.Guide.Label)
 	v = mustHandle(t, s, Request{Op: "command", Line: "drop Accept N1->N2"}).View
@@ -128,7 +129,7 @@ func TestLessonLeadsBackFromDeadEnd(t *testing.T) {
 
 // A link of an earlier release has another setup than today's lesson. Its run opens as it was.
 func TestLessonKeepsRunWithOtherSetup(t *testing.T) {
-	text, err := os.ReadFile("../lessons/command.txt")
+	text, err := os.ReadFile(testenv.Path("internal/playground/lessons/command.txt"))
 	require.NoError(t, err)
 	const run = "cluster 3\nbootstrap\ninvoke N2 c1#1 \"add x 5\"\ndeliver N2->N1 Propose slot=2"
 	v := mustHandle(t, new(Session), Request{Op: "open", Script: string(text), Run: run}).View

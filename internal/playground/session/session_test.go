@@ -52,7 +52,7 @@ func finalStates(w *play.World) (states []string) {
 // Each scenario of the project loads. Its moves lead to the same state as its commands, and the
 // checkers accept them.
 func TestScenariosLoad(t *testing.T) {
-	paths, err := filepath.Glob("../../../impl/paxos/testdata/[^.]*.txt")
+	paths, err := filepath.Glob(testenv.Path("impl/paxos/testdata/[^.]*.txt"))
 	require.NoError(t, err)
 	require.NotEmpty(t, paths)
 	for _, path := range paths {
@@ -166,7 +166,7 @@ func TestMutantsDoNotCrashSession(t *testing.T) {
 		return
 	}
 
-	tests, err := zoo.BuildTestTogether(t.Context(), "../../..", t.TempDir(), "./internal/playground/session")
+	tests, err := zoo.BuildTestTogether(t.Context(), testenv.Root(), t.TempDir(), "./internal/playground/session")
 	require.NoError(t, err)
 	var bugs []zoo.Bug
 	for i, b := range zoo.Bugs() {

@@ -107,9 +107,9 @@ func TestLongVerdictsAgreeWithVotes(t *testing.T) {
 		return
 	}
 
-	paths, err := filepath.Glob("../challenges/[^.]*.txt")
+	paths, err := filepath.Glob(testenv.Path("internal/playground/challenges/[^.]*.txt"))
 	require.NoError(t, err)
-	tests, err := zoo.BuildTestTogether(t.Context(), "../../..", t.TempDir(), "./internal/playground/session")
+	tests, err := zoo.BuildTestTogether(t.Context(), testenv.Root(), t.TempDir(), "./internal/playground/session")
 	require.NoError(t, err)
 	conflicts := 0
 	for _, path := range paths {

@@ -4,7 +4,6 @@ package install
 
 import (
 	"bufio"
-	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -17,6 +16,7 @@ import (
 	"sync"
 	"time"
 
+	"multipaxos/internal/system/childproc"
 	"multipaxos/internal/system/dirlock"
 	"multipaxos/internal/system/toolcache"
 	"multipaxos/internal/text/progress"
@@ -133,7 +133,7 @@ func (in *Installer) runApt(ctx context.Context, command string, _ []*Program, p
 		}
 		// Ask for the password before any line of progress can overwrite the prompt.
 		if output, err := exec.CommandContext(ctx, "sudo", "true").CombinedOutput(); err != nil {
-			return fmt.Errorf("sudo: %w: %s", err, lastLine(output))
+			return fmt.Errorf("sudo: %w: %s", err, childproc.LastLine(output))
 		}
 		aptGet = slices.Insert(aptGet, 0, "sudo")
 	}
@@ -287,13 +287,8 @@ func (in *Installer) run(ctx context.Context, command []string, args ...string) 
 		cmd := exec.CommandContext(ctx, command[0], command[1:]...)
 		cmd.Env = append(cmd.Environ(), in.env...)
 		if output, err := cmd.CombinedOutput(); err != nil {
-			return fmt.Errorf("%w: %s", err, lastLine(output))
+			return fmt.Errorf("%w: %s", err, childproc.LastLine(output))
 		}
 		return nil
 	})
-}
-
-func lastLine(output []byte) []byte {
-	output = bytes.TrimSpace(output)
-	return output[bytes.LastIndexByte(output, '\n')+1:]
 }

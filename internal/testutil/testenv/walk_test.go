@@ -35,7 +35,7 @@ func TestWalkProjectOmitsStrayFiles(t *testing.T) {
 
 // These mistakes pass every test on a clean checkout and an ordinary machine.
 func TestSourceDoesNotDependOnCheckoutOrHost(t *testing.T) {
-	const root = "../../.."
+	root := Root()
 	mistakes := map[string]*regexp.Regexp{
 		"ignores a container's CPU quota: use runtime.GOMAXPROCS(0)": regexp.MustCompile(`runtime\.NumCPU\b`),
 

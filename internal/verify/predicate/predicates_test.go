@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/internal/testutil/testenv"
 	"multipaxos/internal/verify/property"
 )
 
@@ -27,7 +28,7 @@ func TestAddedRowOfInvariantsIsRefused(t *testing.T) {
 
 // An invariant that is written as a function, but listed nowhere, would be checked by nothing.
 func TestEveryFunctionOfInvariantsIsUsed(t *testing.T) {
-	files, err := filepath.Glob("../../../checker/model/[^.]*.go")
+	files, err := filepath.Glob(testenv.Path("checker/model/[^.]*.go"))
 	require.NoError(t, err)
 	declaredIn, mentions := map[string]string{}, map[string]int{}
 	for _, file := range append(files, "predicates.go") {

@@ -8,6 +8,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"multipaxos/internal/testutil/testenv"
 )
 
 const helpers = `OfType(type) == {m \in msgs : m.type = type}
@@ -65,7 +67,7 @@ func TestComparisonWithAnUnknownTypeHasNoVerdict(t *testing.T) {
 }
 
 func TestTypesOfTheSpecification(t *testing.T) {
-	s, err := Find("../../../spec", writeModule(t, t.TempDir(), "Own", `A == \A m \in msgs : m.type # "Voted"`))
+	s, err := Find(testenv.Path("spec"), writeModule(t, t.TempDir(), "Own", `A == \A m \in msgs : m.type # "Voted"`))
 	require.NoError(t, err)
 	assert.Contains(t, s.Notes(), `the types are "Accept", "Accepted", "Active", "Ask", "Decision", "Join", "Preempted", `+
 		`"Prepare", "Promise", "Propose", "Told", "Welcome"`+"\n")

@@ -27,7 +27,7 @@ func TestMutants(t *testing.T) {
 	}
 
 	for dir, mutants := range byPackage {
-		target := mutant.Target{Root: "../../../..", Dir: t.TempDir(), Package: "./" + dir, Test: true}
+		target := mutant.Target{Root: testenv.Root(), Dir: t.TempDir(), Package: "./" + dir, Test: true}
 		binary, err := target.BuildAll(t.Context(), mutants)
 		require.NoError(t, err)
 		for _, m := range mutants {

@@ -1,7 +1,6 @@
-package host
+package install
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"io"
@@ -9,8 +8,6 @@ import (
 	"os/exec"
 	"strings"
 
-	"multipaxos/internal/system/dirlock"
-	"multipaxos/internal/system/install"
 	"multipaxos/internal/system/toolcache"
 )
 
@@ -47,8 +44,8 @@ func ThisMachine(who string, log io.Writer) Machine {
 // program as what.
 func (m Machine) Command(ctx context.Context, name, debianPackage, what string) (string, error) {
 	if !m.noInstall && m.Log != nil {
-		installer := install.Installer{For: m.For, Log: m.Log, IsRoot: m.UID == 0, NoApt: !m.isDebian()}
-		installer.Provide(ctx, install.Lookup(name, debianPackage))
+		installer := Installer{For: m.For, Log: m.Log, IsRoot: m.UID == 0, NoApt: !m.isDebian()}
+		installer.Provide(ctx, Lookup(name, debianPackage))
 	}
 	path, err := exec.LookPath(name)
 	switch {
@@ -80,13 +77,3 @@ func (m Machine) isDebian() bool {
 	}
 	return false
 }
-
-// LastLine returns the last line of a program's output that is not empty.
-func LastLine(out []byte) string {
-	out = bytes.TrimSpace(out)
-	return string(out[bytes.LastIndexByte(out, '\n')+1:])
-}
-
-// Lock tries to lock an open directory, and reports whether another process holds the lock. It
-// reports false on a file system without locks.
-func Lock(dir *os.File) (taken bool) { return dirlock.Try(dir) }

@@ -1,4 +1,4 @@
-package host
+package childproc
 
 import (
 	"fmt"
@@ -24,7 +24,7 @@ func TestChildDiesWithParent(t *testing.T) {
 	case "parent":
 		child := self("child")
 		child.Stdout = os.Stdout
-		EndWithUs(child)
+		EndWithParent(child)
 		require.NoError(t, child.Run())
 		return
 	case "child":

@@ -1,4 +1,5 @@
-package host
+// Package textfile reads the text files that users write, and writes the files that users read.
+package textfile
 
 import (
 	"fmt"
@@ -8,12 +9,12 @@ import (
 	"multipaxos/internal/system/bounded"
 )
 
-// MaxText is the largest size of a text file, in bytes.
-const MaxText = 16 << 20
+// MaxSize is the largest size of a text file, in bytes.
+const MaxSize = 16 << 20
 
-// ReadText reads at most MaxText+1 bytes of a file, because a device may never end.
-func ReadText(path string) (string, error) {
-	text, err := bounded.ReadFile(path, MaxText)
+// Read reads at most MaxSize+1 bytes of a file, because a device may never end.
+func Read(path string) (string, error) {
+	text, err := bounded.ReadFile(path, MaxSize)
 	return string(text), err
 }
 
@@ -29,14 +30,14 @@ func Plain(text string) string {
 	return text
 }
 
-// CheckText rejects a file that is empty, too large, not UTF-8 or truncated. what names the kind of
+// Check rejects a file that is empty, too large, not UTF-8 or truncated. what names the kind of
 // file, for the error message.
-func CheckText(name, text, what string) error {
+func Check(name, text, what string) error {
 	switch {
 	case text == "":
 		return fmt.Errorf("%s:1: %s is empty", name, what)
-	case len(text) > MaxText:
-		return fmt.Errorf("%s:1: file is larger than %d bytes", name, MaxText)
+	case len(text) > MaxSize:
+		return fmt.Errorf("%s:1: file is larger than %d bytes", name, MaxSize)
 	case strings.HasPrefix(text, "\xff\xfe") || strings.HasPrefix(text, "\xfe\xff"):
 		return fmt.Errorf("%s:1: file is encoded as UTF-16: save it as UTF-8", name)
 	case !utf8.ValidString(text):
@@ -54,13 +55,4 @@ func firstInvalid(text string) (line int) {
 		}
 	}
 	return 0
-}
-
-// Quoted quotes a word for a shell.
-func Quoted(text string) string {
-	if text != "" &&
-		strings.Trim(text, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_./:=,+@%-") == "" {
-		return text
-	}
-	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
 }
