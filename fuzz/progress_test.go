@@ -6,10 +6,10 @@ import (
 	"testing"
 
 	"multipaxos/fuzz/runs"
+	"multipaxos/internal/evidence"
 	"multipaxos/internal/failure/episode"
 	"multipaxos/internal/failure/probe"
 	"multipaxos/internal/testutil/testenv"
-	"multipaxos/internal/verify/evidence"
 )
 
 var (

@@ -14,8 +14,8 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"multipaxos/internal/failure/stall"
 	"multipaxos/internal/system/glob"
+	"multipaxos/internal/system/stall"
 )
 
 // runWorker runs a worker, and leaves its tally in dir. If the worker dies, a file *.running remains.

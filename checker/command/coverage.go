@@ -10,7 +10,7 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"multipaxos/checker/coverage"
-	"multipaxos/impl/cmd/flags"
+	"multipaxos/internal/cli/flags"
 )
 
 func coverageCommand() *cli.Command {

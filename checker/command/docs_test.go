@@ -7,9 +7,9 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/urfave/cli/v3"
 
-	"multipaxos/checker/docs"
+	"multipaxos/internal/cli/clidoc"
+	"multipaxos/internal/manual"
 	"multipaxos/internal/testutil/testenv"
-	"multipaxos/internal/text/clidoc"
 )
 
 var update = flag.Bool("update", false, "rewrite the generated parts of docs/")
@@ -22,5 +22,5 @@ func TestDocs(t *testing.T) {
 	}
 	text, err := clidoc.Reference("check", commands)
 	require.NoError(t, err)
-	require.NoError(t, docs.Check(testenv.Path("docs/reference/cli.md"), "check commands", text, *update))
+	require.NoError(t, manual.Check(testenv.Path("docs/reference/cli.md"), "check commands", text, *update))
 }

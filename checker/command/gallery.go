@@ -9,8 +9,8 @@ import (
 	"multipaxos/fuzz/filed"
 	"multipaxos/fuzz/hunt"
 	"multipaxos/fuzz/zoo"
-	"multipaxos/impl/cmd/flags"
-	"multipaxos/internal/text/clinote"
+	"multipaxos/internal/cli/clinote"
+	"multipaxos/internal/cli/flags"
 )
 
 const galleryDir = "histories"

@@ -17,9 +17,9 @@ import (
 	"multipaxos/checker/linear/histories"
 	"multipaxos/checker/linear/word"
 	"multipaxos/checker/sniff"
-	"multipaxos/impl/cmd/flags"
+	"multipaxos/internal/cli/clinote"
+	"multipaxos/internal/cli/flags"
 	"multipaxos/internal/system/usage"
-	"multipaxos/internal/text/clinote"
 	"multipaxos/internal/text/progress"
 	"multipaxos/internal/text/shell"
 )

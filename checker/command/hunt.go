@@ -9,8 +9,8 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"multipaxos/fuzz/hunt"
-	"multipaxos/impl/cmd/flags"
-	"multipaxos/internal/text/clinote"
+	"multipaxos/internal/cli/clinote"
+	"multipaxos/internal/cli/flags"
 )
 
 func huntCommand() *cli.Command {

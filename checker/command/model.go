@@ -7,7 +7,7 @@ import (
 
 	"multipaxos/checker/model"
 	"multipaxos/checker/tlc"
-	"multipaxos/internal/text/clinote"
+	"multipaxos/internal/cli/clinote"
 	"multipaxos/internal/text/progress"
 )
 

@@ -17,9 +17,9 @@ import (
 	"multipaxos/checker/page"
 	"multipaxos/checker/sniff"
 	"multipaxos/fuzz/filed"
-	"multipaxos/impl/cmd/flags"
+	"multipaxos/internal/cli/clinote"
+	"multipaxos/internal/cli/flags"
 	"multipaxos/internal/system/glob"
-	"multipaxos/internal/text/clinote"
 )
 
 func pageCommand() *cli.Command {

@@ -12,7 +12,7 @@ import (
 	"multipaxos/checker/internal/codeproof"
 	"multipaxos/checker/internal/rules"
 	"multipaxos/checker/proof"
-	"multipaxos/impl/cmd/flags"
+	"multipaxos/internal/cli/flags"
 )
 
 func proofCommand() *cli.Command {

@@ -9,11 +9,11 @@ import (
 	"strings"
 	"testing"
 
-	"multipaxos/checker/overlay"
 	"multipaxos/fuzz/filed"
 	"multipaxos/fuzz/runs"
 	"multipaxos/fuzz/testkit"
 	"multipaxos/impl/sim"
+	"multipaxos/internal/mutant/overlay"
 	"multipaxos/internal/testutil/testenv"
 
 	"github.com/stretchr/testify/assert"

@@ -18,9 +18,9 @@ import (
 	"multipaxos/checker/linear"
 	"multipaxos/checker/linear/word"
 	"multipaxos/checker/merge"
+	"multipaxos/internal/evidence"
 	"multipaxos/internal/mutation/playback"
 	"multipaxos/internal/text/shell"
-	"multipaxos/internal/verify/evidence"
 	"multipaxos/internal/verify/linearize"
 )
 

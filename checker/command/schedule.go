@@ -15,9 +15,9 @@ import (
 	"multipaxos/fuzz/filed"
 	"multipaxos/fuzz/runs"
 	"multipaxos/impl/trace"
+	"multipaxos/internal/cli/clinote"
 	"multipaxos/internal/failure/fuzzinput"
 	"multipaxos/internal/failure/triage"
-	"multipaxos/internal/text/clinote"
 	"multipaxos/internal/text/shell"
 )
 

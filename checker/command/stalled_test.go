@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"multipaxos/fuzz/runs"
-	"multipaxos/internal/failure/stall"
+	"multipaxos/internal/system/stall"
 )
 
 // A step that does not return is a violation. The command that reproduces it has a line of its own.

@@ -11,8 +11,8 @@ import (
 	"strings"
 
 	"multipaxos/checker/internal/transcribe"
-	"multipaxos/checker/overlay"
 	"multipaxos/fuzz/runs"
+	"multipaxos/internal/mutant/overlay"
 	"multipaxos/internal/text/shell"
 	"multipaxos/internal/text/textfile"
 )

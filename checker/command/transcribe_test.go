@@ -13,7 +13,7 @@ import (
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/sim"
 	"multipaxos/impl/workload"
-	"multipaxos/internal/failure/stall"
+	"multipaxos/internal/system/stall"
 	"multipaxos/internal/testutil/testenv"
 )
 

@@ -3,7 +3,7 @@ package linear
 import (
 	"slices"
 
-	"multipaxos/internal/failure/ddmin"
+	"multipaxos/internal/ddmin"
 )
 
 // A minimal subhistory proves that a response is wrong, but may lack the operations that tell the

@@ -6,7 +6,7 @@ import (
 	"sort"
 	"time"
 
-	"multipaxos/internal/failure/ddmin"
+	"multipaxos/internal/ddmin"
 )
 
 // This file reduces a history that is not linearizable to a few operations that still are not, so

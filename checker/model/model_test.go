@@ -217,7 +217,7 @@ func TestNoImportOfImpl(t *testing.T) {
 		for _, i := range parsed.Imports {
 			path := strings.Trim(i.Path.Value, `"`)
 			if strings.HasPrefix(path, "multipaxos/") {
-				require.Contains(t, []string{"multipaxos/internal/mutation/mutant", "multipaxos/checker/tlc",
+				require.Contains(t, []string{"multipaxos/internal/mutant", "multipaxos/checker/tlc",
 					"multipaxos/internal/text/textfile", "multipaxos/checker/table", "multipaxos/internal/verify/tlamodule",
 					"multipaxos/internal/system/parallel", "multipaxos/internal/testutil/testenv",
 					"multipaxos/internal/verify/property"},

@@ -23,7 +23,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/checker/tlc"
-	"multipaxos/internal/mutation/mutant"
+	"multipaxos/internal/mutant"
 	"multipaxos/internal/testutil/testenv"
 )
 

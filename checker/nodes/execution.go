@@ -11,7 +11,7 @@ import (
 
 	"multipaxos/checker/internal/rescue"
 	"multipaxos/checker/space"
-	"multipaxos/internal/failure/stall"
+	"multipaxos/internal/system/stall"
 )
 
 // This file executes one run: it gives live nodes their inputs, keeps the messages in flight, and

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"unicode"
 
-	"multipaxos/internal/failure/seqdiagram"
 	"multipaxos/internal/text/abbrev"
+	"multipaxos/internal/text/seqdiagram"
 )
 
 // maxNote is the length to which the text of a message is cut in a diagram. The page shows it all.

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"multipaxos/checker/internal/subprocess"
-	"multipaxos/internal/failure/stall"
+	"multipaxos/internal/system/stall"
 )
 
 // This file turns a failed execution into the Run that the user sees. A violation becomes a

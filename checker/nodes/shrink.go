@@ -9,7 +9,7 @@ import (
 	"unicode"
 
 	"multipaxos/checker/space"
-	"multipaxos/internal/failure/ddmin"
+	"multipaxos/internal/ddmin"
 )
 
 // The budgets of shrinking count work instead of time, so that the result is reproducible.

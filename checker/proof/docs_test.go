@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/checker/docs"
+	"multipaxos/internal/manual"
 	"multipaxos/internal/testutil/testenv"
 	"multipaxos/internal/text/markdown"
 )
@@ -18,7 +18,7 @@ var page = testenv.Path("spec/proof/README.md")
 func TestDocs(t *testing.T) {
 	s, err := ReadFile(realProof)
 	require.NoError(t, err)
-	require.NoError(t, docs.Check(page, "goals", goalTable(s), *update))
+	require.NoError(t, manual.Check(page, "goals", goalTable(s), *update))
 	text, err := os.ReadFile(page)
 	require.NoError(t, err)
 	require.Contains(t, string(text), fmt.Sprintf("%d obligations", (len(s.Actions)+1)*len(s.Conjuncts)+len(s.Goals)))

@@ -8,8 +8,8 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// projection keeps the inputs of commands, and drops their outputs, which the real machine checks.
-var projection = project.Projection{Proposal: project.Proposal, State: func(s paxos.State) model.MachineState {
+// inputsOnly keeps the inputs of commands, and drops their outputs, which the real machine checks.
+var inputsOnly = project.Projection{Proposal: project.Proposal, State: func(s paxos.State) model.MachineState {
 	m := model.MachineState{Sessions: project.Sessions(s.Sessions)}
 	m.Votes = project.Votes(s.Voters)
 	return m
@@ -18,5 +18,5 @@ var projection = project.Projection{Proposal: project.Proposal, State: func(s pa
 // toModelMessage converts a message for the model.
 func toModelMessage(m *model.Message, e *paxos.Envelope) {
 	*m = model.Message{From: int(e.From), To: int(e.To)}
-	projection.Message(m, e.Message)
+	inputsOnly.Message(m, e.Message)
 }

@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 
 	"multipaxos/checker/internal/rescue"
-	"multipaxos/internal/failure/stall"
+	"multipaxos/internal/system/stall"
 )
 
 // guard calls code of the protocol, and turns a panic into a violation.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/checker/docs"
+	"multipaxos/internal/manual"
 	"multipaxos/internal/testutil/testenv"
 	"multipaxos/internal/text/markdown"
 )
@@ -57,5 +57,5 @@ func TestEveryPairOfFeaturesMeets(t *testing.T) {
 		}
 		table += markdown.Row(a, cells)
 	}
-	require.NoError(t, docs.Check(testenv.Path("spec/README.md"), "pairs", table, *update))
+	require.NoError(t, manual.Check(testenv.Path("spec/README.md"), "pairs", table, *update))
 }

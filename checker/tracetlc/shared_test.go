@@ -15,11 +15,11 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/checker/overlay"
 	"multipaxos/checker/refine"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/play/registers"
-	"multipaxos/internal/mutation/mutant"
+	"multipaxos/internal/mutant"
+	"multipaxos/internal/mutant/overlay"
 	"multipaxos/internal/testutil/testenv"
 )
 

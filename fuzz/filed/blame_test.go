@@ -14,13 +14,13 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/checker/overlay"
 	"multipaxos/checker/page"
 	"multipaxos/fuzz/internal/blame"
 	"multipaxos/fuzz/runs"
 	"multipaxos/fuzz/zoo"
 	"multipaxos/internal/failure/episode"
-	"multipaxos/internal/mutation/mutant"
+	"multipaxos/internal/mutant"
+	"multipaxos/internal/mutant/overlay"
 	"multipaxos/internal/testutil/testenv"
 	"multipaxos/internal/text/markdown"
 )

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"multipaxos/internal/failure/stall"
+	"multipaxos/internal/system/stall"
 	"multipaxos/internal/system/usage"
 )
 

@@ -17,9 +17,9 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/checker/docs"
 	"multipaxos/fuzz/filed"
 	"multipaxos/fuzz/zoo"
+	"multipaxos/internal/manual"
 	"multipaxos/internal/testutil/testenv"
 	"multipaxos/internal/text/markdown"
 )
@@ -175,7 +175,7 @@ func TestMutantsAreFoundQuickly(t *testing.T) {
 func TestDocs(t *testing.T) {
 	text, err := os.ReadFile(measured)
 	require.NoError(t, err)
-	kills, err := docs.Section(string(text), Part)
+	kills, err := manual.Section(string(text), Part)
 	require.NoError(t, err)
 	table, ids := ReadTable(kills), []string{}
 	for _, b := range zoo.Bugs() {
@@ -186,7 +186,7 @@ func TestDocs(t *testing.T) {
 	}
 	require.Contains(t, kills, table.Summary(ids))
 	assert.Len(t, table, len(ids), "the table has rows for unknown mutants")
-	require.NoError(t, docs.Check(document, "bugs", bugRows(t), *update))
+	require.NoError(t, manual.Check(document, "bugs", bugRows(t), *update))
 }
 
 // bugRows returns the table of mutants, with their saved runs.

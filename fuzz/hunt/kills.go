@@ -11,11 +11,11 @@ import (
 	"sync"
 	"time"
 
-	"multipaxos/checker/docs"
 	"multipaxos/checker/replay"
 	"multipaxos/checker/tlc"
 	"multipaxos/fuzz/zoo"
-	"multipaxos/internal/mutation/mutant"
+	"multipaxos/internal/manual"
+	"multipaxos/internal/mutant"
 )
 
 // Kills measures which checkers find which bugs, in what time.
@@ -90,7 +90,7 @@ func (k *Kills) updateDocument() error {
 		}
 		return nil
 	}
-	return docs.Update(k.Document, Part, func(old string) string {
+	return manual.Update(k.Document, Part, func(old string) string {
 		if k.table == nil {
 			k.table = ReadTable(old)
 		}

@@ -7,7 +7,7 @@ import (
 
 	"multipaxos/impl/sim"
 	"multipaxos/internal/failure/rerun"
-	"multipaxos/internal/failure/stall"
+	"multipaxos/internal/system/stall"
 )
 
 // Stalled is the error of a run in which a step does not return.

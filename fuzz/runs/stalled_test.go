@@ -12,7 +12,7 @@ import (
 	"multipaxos/checker/refine"
 	"multipaxos/fuzz/testkit"
 	"multipaxos/impl/sim"
-	"multipaxos/internal/failure/stall"
+	"multipaxos/internal/system/stall"
 )
 
 var shortWatch = stall.Watch{Patience: 50 * time.Millisecond}

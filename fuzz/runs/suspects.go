@@ -7,8 +7,8 @@ import (
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/sim"
 	"multipaxos/internal/failure/probe"
-	"multipaxos/internal/failure/stall"
 	"multipaxos/internal/failure/suspect"
+	"multipaxos/internal/system/stall"
 )
 
 // findingOf describes a violation. For a panic or a stuck cluster, it names the code at fault.

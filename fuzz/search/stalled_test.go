@@ -10,7 +10,7 @@ import (
 
 	"multipaxos/fuzz/runs"
 	"multipaxos/fuzz/testkit"
-	"multipaxos/internal/failure/stall"
+	"multipaxos/internal/system/stall"
 )
 
 // Each method saves the schedule up to a step that does not return.

@@ -3,7 +3,7 @@ package shrink
 import (
 	"slices"
 
-	"multipaxos/internal/failure/ddmin"
+	"multipaxos/internal/ddmin"
 )
 
 // Try runs a candidate and reports whether to keep it: it fails in the same way, and is smaller

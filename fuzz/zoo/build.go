@@ -5,7 +5,7 @@ import (
 	"path"
 	"path/filepath"
 
-	"multipaxos/internal/mutation/mutant"
+	"multipaxos/internal/mutant"
 )
 
 // Build compiles a program of the module, like "./checker/cmd/check", with the bug, into dir. It

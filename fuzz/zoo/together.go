@@ -4,7 +4,7 @@ import (
 	"context"
 	"os/exec"
 
-	"multipaxos/internal/mutation/mutant"
+	"multipaxos/internal/mutant"
 )
 
 // Together is a program that is compiled once with all bugs that change only function bodies. An

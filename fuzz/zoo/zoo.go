@@ -27,8 +27,8 @@ import (
 	"maps"
 	"slices"
 
-	"multipaxos/checker/overlay"
-	"multipaxos/internal/mutation/mutant"
+	"multipaxos/internal/mutant"
+	"multipaxos/internal/mutant/overlay"
 )
 
 //go:embed bugs/[^.]*.diff

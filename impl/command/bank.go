@@ -11,8 +11,8 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"multipaxos/impl/bank"
-	"multipaxos/impl/cmd/flags"
 	"multipaxos/impl/httpapi"
+	"multipaxos/internal/cli/flags"
 )
 
 func balanceCommand() *cli.Command {

@@ -9,7 +9,7 @@ import (
 
 	"multipaxos/impl/bank"
 	"multipaxos/impl/workload"
-	"multipaxos/internal/text/clinote"
+	"multipaxos/internal/cli/clinote"
 )
 
 func depositCommand() *cli.Command {

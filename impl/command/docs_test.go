@@ -13,9 +13,9 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/checker/docs"
+	"multipaxos/internal/cli/clidoc"
+	"multipaxos/internal/manual"
 	"multipaxos/internal/testutil/testenv"
-	"multipaxos/internal/text/clidoc"
 )
 
 var update = flag.Bool("update", false, "rewrite the generated parts of docs/")
@@ -23,7 +23,7 @@ var update = flag.Bool("update", false, "rewrite the generated parts of docs/")
 func TestDocs(t *testing.T) {
 	text, err := clidoc.Reference("cluster", program(io.Discard).Commands)
 	require.NoError(t, err)
-	require.NoError(t, docs.Check(testenv.Path("docs/reference/cli.md"), "commands", text, *update))
+	require.NoError(t, manual.Check(testenv.Path("docs/reference/cli.md"), "commands", text, *update))
 }
 
 func TestManualListsEveryConfigKey(t *testing.T) {

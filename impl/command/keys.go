@@ -18,13 +18,13 @@ import (
 
 	"github.com/urfave/cli/v3"
 
-	"multipaxos/impl/cmd/flags"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/transport"
+	"multipaxos/internal/cli/clinote"
+	"multipaxos/internal/cli/flags"
 	"multipaxos/internal/system/atomicfile"
 	"multipaxos/internal/system/ospath"
 	"multipaxos/internal/system/pki"
-	"multipaxos/internal/text/clinote"
 )
 
 const (

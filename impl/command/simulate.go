@@ -10,10 +10,10 @@ import (
 
 	"github.com/urfave/cli/v3"
 
-	"multipaxos/impl/cmd/flags"
 	"multipaxos/impl/sim"
 	"multipaxos/impl/trace"
 	"multipaxos/impl/workload"
+	"multipaxos/internal/cli/flags"
 )
 
 func simulatorFlags(more ...cli.Flag) []cli.Flag {

@@ -12,8 +12,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/checker/docs"
 	"multipaxos/impl/transport"
+	"multipaxos/internal/manual"
 	"multipaxos/internal/testutil/testenv"
 	"multipaxos/internal/text/markdown"
 )
@@ -38,7 +38,7 @@ func TestDocs(t *testing.T) {
 				strings.Join(labels, ", "), f.GetHelp())
 		}
 	}
-	require.NoError(t, docs.Check(testenv.Path("docs/reference/metrics.md"), "metrics", table, *update))
+	require.NoError(t, manual.Check(testenv.Path("docs/reference/metrics.md"), "metrics", table, *update))
 }
 
 func TestHTTPReferenceMatchesCode(t *testing.T) {

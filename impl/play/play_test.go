@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/failure/stall"
+	"multipaxos/internal/system/stall"
 )
 
 // TestVerbExamplesFormAScenario plays the examples of all verbs, in the order in which help lists

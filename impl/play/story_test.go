@@ -109,11 +109,11 @@ func TestMutantsStoriesEndInViolation(t *testing.T) {
 func printStory(t *testing.T, id string) {
 	b, err := zoo.Find(id)
 	require.NoError(t, err)
-	scenario, err := os.ReadFile(testenv.Path("impl/paxos/testdata/" + b.Scenario + ".txt"))
+	script, err := os.ReadFile(testenv.Path("impl/paxos/testdata/" + b.Scenario + ".txt"))
 	require.NoError(t, err)
-	story, _, ok := play.Story(string(scenario), b.Shows)
+	story, _, ok := play.Story(string(script), b.Shows)
 	if !ok {
-		_, problems := play.Play(string(scenario))
+		_, problems := play.Play(string(script))
 		t.Fatalf("no problem contains %q: %v", b.Shows, problems)
 	}
 	fmt.Print(story)

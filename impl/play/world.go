@@ -10,7 +10,7 @@ import (
 
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/trace"
-	"multipaxos/internal/failure/stall"
+	"multipaxos/internal/system/stall"
 	"multipaxos/internal/verify/ballots"
 )
 

@@ -11,7 +11,7 @@ import (
 	"slices"
 	"strings"
 
-	"multipaxos/internal/mutation/mutant"
+	"multipaxos/internal/mutant"
 )
 
 // A bug is a known bug that the reader can switch on.

@@ -10,7 +10,7 @@ import (
 	"regexp"
 	"strings"
 
-	"multipaxos/checker/overlay"
+	"multipaxos/internal/mutant/overlay"
 	"multipaxos/internal/text/license"
 	"multipaxos/internal/text/webpage"
 )

@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/checker/proof"
-	"multipaxos/internal/mutation/mutant"
+	"multipaxos/internal/mutant"
 	"multipaxos/internal/testutil/testenv"
 )
 

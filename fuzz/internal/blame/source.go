@@ -15,9 +15,9 @@ import (
 	"strings"
 	"sync"
 
-	"multipaxos/checker/overlay"
 	"multipaxos/internal/failure/suspect"
-	"multipaxos/internal/mutation/mutant"
+	"multipaxos/internal/mutant"
+	"multipaxos/internal/mutant/overlay"
 	"multipaxos/internal/system/glob"
 )
 

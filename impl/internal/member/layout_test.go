@@ -15,7 +15,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/checker/docs"
+	"multipaxos/internal/manual"
 )
 
 // parseComponents returns the source files of each package below this directory, without tests.
@@ -53,7 +53,7 @@ func importsOf(t *testing.T, files []*ast.File) (paths []string) {
 func TestImportsMatchThePicture(t *testing.T) {
 	page, err := os.ReadFile("README.md")
 	require.NoError(t, err)
-	picture, err := docs.Section(string(page), "imports")
+	picture, err := manual.Section(string(page), "imports")
 	require.NoError(t, err)
 	rows := strings.Split(strings.Trim(picture, "`\n"), "\n")
 	shared := strings.Fields(rows[len(rows)-1])

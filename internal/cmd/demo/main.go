@@ -9,8 +9,8 @@ import (
 	"fmt"
 	"os"
 
+	"multipaxos/internal/evidence"
 	"multipaxos/internal/failure/demo"
-	"multipaxos/internal/verify/evidence"
 	"multipaxos/internal/verify/predicate"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/internal/mutation/mutant"
+	"multipaxos/internal/mutant"
 	"multipaxos/internal/testutil/testenv"
 )
 
@@ -55,7 +55,7 @@ func writeFile(t *testing.T, root, name, text string) {
 // newModule returns the root of a module that has only package toggle.
 func newModule(t *testing.T) string {
 	root := t.TempDir()
-	source, err := os.ReadFile(testenv.Path("internal/mutation/toggle/toggle.go"))
+	source, err := os.ReadFile(testenv.Path("internal/mutant/toggle/toggle.go"))
 	require.NoError(t, err)
 	module, dir, _ := strings.Cut(togglePackage, "/internal/")
 	writeFile(t, root, "go.mod", "module "+module+"\n\ngo 1.26\n")

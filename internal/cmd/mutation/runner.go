@@ -10,8 +10,8 @@ import (
 	"slices"
 	"time"
 
-	"multipaxos/internal/mutation/mutant"
-	"multipaxos/internal/mutation/toggle"
+	"multipaxos/internal/mutant"
+	"multipaxos/internal/mutant/toggle"
 	"multipaxos/internal/testutil/testenv"
 )
 

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/fullsim"
-	"multipaxos/internal/mutation/toggle"
+	"multipaxos/internal/mutant/toggle"
 	"multipaxos/internal/testutil/testenv"
 )
 

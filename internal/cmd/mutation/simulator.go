@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"multipaxos/impl/fullsim"
-	"multipaxos/internal/mutation/mutant"
-	"multipaxos/internal/mutation/toggle"
+	"multipaxos/internal/mutant"
+	"multipaxos/internal/mutant/toggle"
 	"multipaxos/internal/system/atomicfile"
 )
 

@@ -14,8 +14,8 @@ import (
 	"strings"
 	"time"
 
-	"multipaxos/internal/mutation/mutant"
-	"multipaxos/internal/mutation/toggle"
+	"multipaxos/internal/mutant"
+	"multipaxos/internal/mutant/toggle"
 	"multipaxos/internal/system/atomicfile"
 )
 

@@ -10,14 +10,14 @@ import (
 	"slices"
 	"strings"
 
-	"multipaxos/checker/overlay"
+	"multipaxos/internal/mutant/overlay"
 )
 
 // This file rewrites the source so that package toggle selects a mutant at run time. Unlike a
 // mutated copy of a function, a toggle adds no stack frame around the code. That matters because
 // the simulator tells file operations apart by their callers.
 
-const togglePackage = "multipaxos/internal/mutation/toggle"
+const togglePackage = "multipaxos/internal/mutant/toggle"
 
 // A wrapping is the text around a node that makes a mutant optional. In it, @ stands for the ID.
 type wrapping struct {

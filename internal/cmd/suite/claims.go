@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"multipaxos/internal/verify/evidence"
+	"multipaxos/internal/evidence"
 )
 
 // A claim says in plain words what some parts establish by passing. Its numbers are those that the
@@ -124,7 +124,7 @@ func describeCluster(f evidence.Figures) (brief, sentence string) {
 func (c *claim) brief(reports []evidence.Figures) (string, error) {
 	brief, _ := c.describe(evidence.Total(reports))
 	if brief == "" {
-		return "", errors.New("it has not reported the figures for its claim; see internal/verify/evidence")
+		return "", errors.New("it has not reported the figures for its claim; see internal/evidence")
 	}
 	return brief, nil
 }

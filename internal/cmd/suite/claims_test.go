@@ -9,8 +9,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
+	"multipaxos/internal/evidence"
 	"multipaxos/internal/testutil/testenv"
-	"multipaxos/internal/verify/evidence"
 )
 
 // These have the forms of the real parts' reports.

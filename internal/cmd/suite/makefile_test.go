@@ -41,7 +41,7 @@ func TestMakePassesItsVariablesOn(t *testing.T) {
 		`check-long LONG='cvc5 proof-mutants'`: "suite check check-deep cvc5 proof-mutants\n",
 		`race`:                                 "suite race\n",
 		`lint`:                                 "suite format lint\n",
-		`module MODULE=example.org/m DIR=../m`: "run ./checker/module example.org/m ../m\n",
+		`module MODULE=example.org/m DIR=../m`: "run ./internal/cmd/module example.org/m ../m\n",
 		`try LIMIT=5s SEED=3 RUNS=9`:           "./internal/cmd/try -limit 5s -seed 3 -runs 9\n",
 		`try REPLAY=a.txtar`:                   "-replay a.txtar\n",
 		`check PARTS='simulation proof'`:       " simulation proof\n",

@@ -13,8 +13,8 @@ const maxLines = 40 * maxMoves
 
 // load plays a scenario, or only its commands. It skips and counts the commands that do not apply,
 // so that it can play the moves of one bug with another.
-func (r *run) load(scenario string) (skipped int, err error) {
-	lines := strings.Split(scenario, "\n")
+func (r *run) load(script string) (skipped int, err error) {
+	lines := strings.Split(script, "\n")
 	commands, err := findCommands(lines)
 	if err != nil {
 		return 0, err

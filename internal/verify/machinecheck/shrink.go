@@ -4,7 +4,7 @@ import (
 	"iter"
 	"slices"
 
-	"multipaxos/internal/failure/ddmin"
+	"multipaxos/internal/ddmin"
 )
 
 // shrinkBudget limits the cost of shrinking. It is about a second for a small state in JSON.

@@ -10,7 +10,7 @@ import (
 	"runtime/debug"
 
 	"multipaxos/impl/fullsim"
-	"multipaxos/internal/mutation/toggle"
+	"multipaxos/internal/mutant/toggle"
 )
 
 // A report has the fields of an outcome in command mutation.

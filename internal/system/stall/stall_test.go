@@ -56,7 +56,7 @@ func TestEndlessStepIsReported(t *testing.T) {
 	assert.EqualValues(t, 7, stalled.Step)
 	assert.GreaterOrEqual(t, stalled.Took, short)
 	require.NotEmpty(t, stalled.Stack)
-	assert.Regexp(t, `^stall\..* \(internal/failure/stall/stall_test\.go:\d+\)$`, stalled.Stack[0])
+	assert.Regexp(t, `^stall\..* \(internal/system/stall/stall_test\.go:\d+\)$`, stalled.Stack[0])
 	assert.Contains(t, err.Error(), "Termination: step 7 has not returned after ")
 }
 

@@ -12,10 +12,10 @@ import (
 )
 
 // module begins the names of this module's functions. A published copy has another module path.
-var module = strings.TrimSuffix(reflect.TypeFor[Watch]().PkgPath(), "internal/failure/stall")
+var module = strings.TrimSuffix(reflect.TypeFor[Watch]().PkgPath(), "internal/system/stall")
 
 // watchedBy occurs in the stack of watched work, before the ID of the goroutine that waits for it.
-var watchedBy = "created by " + module + "internal/failure/stall.Watch.Do in goroutine "
+var watchedBy = "created by " + module + "internal/system/stall.Watch.Do in goroutine "
 
 // deadlock matches the stack of a goroutine that waits for a lock, or forever. Other waits may be
 // for I/O.
@@ -84,7 +84,7 @@ var call = regexp.MustCompile(`(?m)^(\S+)\(.*\)\n\t(.*:\d+)(?: .*)?$`)
 func frames(stack string) (list []string) {
 	for _, m := range call.FindAllStringSubmatch(stack, -1) {
 		function, ok := strings.CutPrefix(m[1], module)
-		if !ok || strings.HasPrefix(function, "internal/failure/stall.Watch.Do") {
+		if !ok || strings.HasPrefix(function, "internal/system/stall.Watch.Do") {
 			continue
 		}
 		folder, name := path.Split(function)

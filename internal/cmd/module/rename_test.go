@@ -50,12 +50,12 @@ const keptNames = `NAME[-_]|vnd\.NAME\.|NAME (accounts|application|backup|journa
 
 // keptIn lists the files and directories that have further uses of projectName, with their meaning.
 var keptIn = []struct{ prefix, pattern, meaning string }{
-	{"checker/module/rename_test.go", `NAME`, "this test"},
+	{"internal/cmd/module/rename_test.go", `NAME`, "this test"},
 	{"internal/system/toolcache/", `"NAME"`, "a cache directory"},
 	{"checker/command/spec_test.go", `"NAME"`, "a cache directory"},
 	{"Makefile", `GOCACHE .*/NAME$`, "a cache directory"},
 	{"internal/cmd/fuzzall/", `"fuzz/NAME/fuzz"`, "a cache directory"},
-	{"checker/docs/places_test.go", `"fuzz/NAME/fuzz"`, "that directory"},
+	{"internal/manual/places_test.go", `"fuzz/NAME/fuzz"`, "that directory"},
 	{"Makefile", `example\.org/NAME`, "an example of a new path"},
 	{"impl/httpapi/download.go", `"NAME"`, "the User-Agent"},
 	{"impl/peers/", `NAME`, "a system in the benchmark"},

@@ -1,7 +1,7 @@
 // Command module copies this module under another module path, so that it can be published and
 // installed with a plain go get. It is an implementation detail. Run it in the module root:
 //
-//	go run ./checker/module example.org/paxos DIR
+//	go run ./internal/cmd/module example.org/paxos DIR
 //
 // This module's own path has no host, so go get, go install and pkg.go.dev cannot find it. A module
 // that requires it needs a replace directive, or fails with "missing dot in first path element". Go

@@ -1,4 +1,4 @@
-package docs
+package manual
 
 import (
 	"flag"
@@ -12,7 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/checker/overlay"
+	"multipaxos/internal/mutant/overlay"
 	"multipaxos/internal/testutil/testenv"
 )
 

@@ -1,4 +1,4 @@
-package docs
+package manual
 
 // The guides are transcripts. A block marked sh holds commands, and a block marked text that follows
 // it holds all that they print, with … for any part that is left out. A block marked diff is an edit

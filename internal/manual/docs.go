@@ -1,9 +1,9 @@
-// Package docs is an implementation detail that keeps generated sections of Markdown files current.
+// Package manual is an implementation detail that keeps generated sections of Markdown files current.
 //
 // A section lies between the comments <!-- NAME --> and <!-- end of NAME -->. A test next to the
 // code fails when its section is stale, and rewrites it with -update; "make docs" does that for
 // all.
-package docs
+package manual
 
 import (
 	"fmt"

@@ -1,4 +1,4 @@
-package docs
+package manual
 
 import (
 	"io/fs"
@@ -45,7 +45,7 @@ func TestMentionedPagesExist(t *testing.T) {
 	named := 0
 	for _, path := range files(t, ".go", ".tla", ".cfg", ".diff", ".txt", ".yaml", ".sh", ".html", ".js",
 		".mk", "Makefile") {
-		if strings.HasSuffix(path, "checker/docs/links_test.go") {
+		if strings.HasSuffix(path, "internal/manual/links_test.go") {
 			continue
 		}
 		for _, name := range page.FindAllString(wordsWith(read(t, path), "docs/"), -1) {

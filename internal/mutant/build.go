@@ -16,7 +16,7 @@ import (
 	"slices"
 	"sync"
 
-	"multipaxos/checker/overlay"
+	"multipaxos/internal/mutant/overlay"
 )
 
 // None is the ID that makes a [Binary] run the unmodified code.
