@@ -6,9 +6,9 @@ import (
 	"testing"
 
 	"multipaxos/fuzz/runs"
+	"multipaxos/impl/sim/probe"
 	"multipaxos/internal/evidence"
 	"multipaxos/internal/failure/episode"
-	"multipaxos/internal/failure/probe"
 	"multipaxos/internal/testutil/testenv"
 )
 

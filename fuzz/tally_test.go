@@ -2,7 +2,7 @@ package fuzz
 
 import (
 	"multipaxos/fuzz/runs"
-	"multipaxos/internal/failure/probe"
+	"multipaxos/impl/sim/probe"
 )
 
 func init() { countRun = ran.add }

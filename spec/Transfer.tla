@@ -1,7 +1,7 @@
 ------------------------------ MODULE Transfer ------------------------------
 (***************************************************************************)
 (* Chunked transfer of a large Welcome (a snapshot): the protocol of       *)
-(* impl/transfer. To the nodes it looks like the network that MultiPaxos   *)
+(* impl/transport/chunked. To the nodes it looks like the network that MultiPaxos   *)
 (* assumes: a Welcome that was sent may arrive at any time, repeatedly or  *)
 (* never, and no other Welcome arrives.                                    *)
 (*                                                                         *)

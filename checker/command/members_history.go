@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"multipaxos/checker/linear"
-	"multipaxos/impl/fullsim"
+	"multipaxos/impl/member/fullsim"
 	"multipaxos/internal/verify/linearize"
 	"multipaxos/internal/verify/tallycheck"
 )

@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/checker/linear"
-	"multipaxos/impl/fullsim"
-	"multipaxos/internal/verify/tally"
+	"multipaxos/impl/member/fullsim"
+	"multipaxos/impl/member/fullsim/tally"
 )
 
 // Each response is planted after the run, so no oracle of the simulator has seen it.

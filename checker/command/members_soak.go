@@ -11,7 +11,7 @@ import (
 
 	"github.com/urfave/cli/v3"
 
-	"multipaxos/impl/fullsim"
+	"multipaxos/impl/member/fullsim"
 	"multipaxos/internal/verify/linearize"
 )
 

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/impl/fullsim"
+	"multipaxos/impl/member/fullsim"
 )
 
 // The trace of a full-node run is validated, and errors name the wrong flag.

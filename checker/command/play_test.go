@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/fuzz/zoo"
-	"multipaxos/impl/play"
+	"multipaxos/impl/scenario"
 	"multipaxos/internal/testutil/testenv"
 )
 
@@ -121,7 +121,7 @@ func TestMutantsPlayShowsBugS1(t *testing.T) {
 func TestPlayHelp(t *testing.T) {
 	code, stdout, _ := check(t, "play", "--help")
 	require.Equal(t, 0, code)
-	for _, v := range play.Verbs() {
+	for _, v := range scenario.Verbs() {
 		require.Contains(t, stdout, "  "+v.Example+"  ")
 	}
 }

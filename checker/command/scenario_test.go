@@ -15,7 +15,7 @@ import (
 	"multipaxos/checker/linear"
 	"multipaxos/checker/page"
 	"multipaxos/fuzz/runs"
-	"multipaxos/impl/play"
+	"multipaxos/impl/scenario"
 	"multipaxos/internal/testutil/testenv"
 )
 
@@ -169,7 +169,7 @@ func TestUnusualScenariosAreNotRejected(t *testing.T) {
 // randomScenario returns moves that apply, and that keep the protocol's assumptions.
 func randomScenario(seed uint64) string {
 	r := rand.New(rand.NewPCG(seed, 0))
-	var w play.World
+	var w scenario.World
 	lines := []string{fmt.Sprintf("cluster 3 sessions=%d", r.IntN(3)), "bootstrap"}
 	for _, line := range lines {
 		_ = w.Command(line)
@@ -189,7 +189,7 @@ func randomScenario(seed uint64) string {
 			lines = append(lines, line)
 			continue
 		}
-		w = play.World{} // a move that fails may have had effects
+		w = scenario.World{} // a move that fails may have had effects
 		for _, line := range lines {
 			_ = w.Command(line)
 		}

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/checker/tracetlc"
-	"multipaxos/impl/fullsim"
+	"multipaxos/impl/member/fullsim"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/trace"
 	"multipaxos/internal/testutil/testenv"

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/batch"
-	"multipaxos/impl/fullsim"
+	"multipaxos/impl/member/fullsim"
 	"multipaxos/internal/testutil/testenv"
 )
 

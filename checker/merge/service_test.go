@@ -16,7 +16,7 @@ import (
 
 	"multipaxos/checker/tlc"
 	"multipaxos/impl/batch"
-	"multipaxos/impl/fullsim"
+	"multipaxos/impl/member/fullsim"
 	"multipaxos/impl/paxos"
 	"multipaxos/internal/testutil/testenv"
 )

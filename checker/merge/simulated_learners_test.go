@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/impl/fullsim"
+	"multipaxos/impl/member/fullsim"
 )
 
 func TestMergeJournalsOfSimulatedLearners(t *testing.T) {

@@ -3,7 +3,7 @@ package page
 import (
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/trace"
-	"multipaxos/internal/verify/ballots"
+	"multipaxos/impl/trace/ballots"
 )
 
 // A decision is the event in which a slot gets a value.

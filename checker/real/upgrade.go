@@ -18,7 +18,7 @@ import (
 
 	"multipaxos/impl/httpapi"
 	"multipaxos/impl/member"
-	"multipaxos/impl/transfer"
+	"multipaxos/impl/transport/chunked"
 )
 
 const (
@@ -86,7 +86,7 @@ func (u *upgrade) startNodesWithLargeState() error {
 		return err
 	}
 	large := bytes.Clone(small)
-	for i := range transfer.PieceSize / 64 {
+	for i := range chunked.PieceSize / 64 {
 		large = fmt.Appendf(large, "%064d = 1\n", i)
 	}
 	return inOrder(func() error { return os.WriteFile(u.configPath(), large, 0o644) }, u.startNodes,

@@ -8,7 +8,7 @@ import (
 
 	"multipaxos/checker/refine"
 	"multipaxos/impl/paxos"
-	"multipaxos/impl/play/registers"
+	"multipaxos/impl/scenario/registers"
 	"multipaxos/impl/trace"
 	"multipaxos/internal/testutil/testenv"
 )

@@ -17,7 +17,7 @@ import (
 
 	"multipaxos/checker/refine"
 	"multipaxos/impl/paxos"
-	"multipaxos/impl/play/registers"
+	"multipaxos/impl/scenario/registers"
 	"multipaxos/internal/mutant"
 	"multipaxos/internal/mutant/overlay"
 	"multipaxos/internal/testutil/testenv"

@@ -21,7 +21,7 @@ import (
 	"multipaxos/checker/tlc"
 	"multipaxos/fuzz/runs"
 	"multipaxos/impl/paxos"
-	"multipaxos/impl/play/registers"
+	"multipaxos/impl/scenario/registers"
 	"multipaxos/impl/sim"
 	"multipaxos/impl/trace"
 	"multipaxos/internal/testutil/testenv"

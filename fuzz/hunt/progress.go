@@ -7,8 +7,8 @@ import (
 	"io/fs"
 
 	"multipaxos/fuzz/runs"
+	probing "multipaxos/impl/sim/probe"
 	"multipaxos/internal/failure/episode"
-	probing "multipaxos/internal/failure/probe"
 )
 
 // savedProbes has schedules that fail with the mutant of the same name. Random probes take thousands

@@ -10,7 +10,7 @@ import (
 
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/sim"
-	"multipaxos/internal/failure/probe"
+	"multipaxos/impl/sim/probe"
 )
 
 func mustRun(t *testing.T, s Schedule) *Outcome {

@@ -6,8 +6,8 @@ import (
 
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/sim"
+	"multipaxos/impl/sim/probe"
 	"multipaxos/impl/workload"
-	"multipaxos/internal/failure/probe"
 )
 
 // probeWrite returns the command with which a probe writes: the first of a new workload that changes

@@ -13,7 +13,7 @@ import (
 
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/sim"
-	"multipaxos/internal/failure/probe"
+	"multipaxos/impl/sim/probe"
 )
 
 // probeHeader begins a schedule whose first stage lets three nodes form a cluster under N1.

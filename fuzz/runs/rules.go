@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"multipaxos/checker/linear"
+	"multipaxos/impl/machinecheck"
 	"multipaxos/impl/sim"
 	"multipaxos/impl/workload"
-	"multipaxos/internal/verify/machinecheck"
 )
 
 // CheckMachine checks the rules of a state machine and the workload's invariant on the operations

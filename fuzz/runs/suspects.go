@@ -6,7 +6,7 @@ import (
 	"multipaxos/checker/page"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/sim"
-	"multipaxos/internal/failure/probe"
+	"multipaxos/impl/sim/probe"
 	"multipaxos/internal/failure/suspect"
 	"multipaxos/internal/system/stall"
 )

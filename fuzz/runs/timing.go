@@ -6,7 +6,7 @@ import (
 
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/sim"
-	"multipaxos/internal/failure/probe"
+	"multipaxos/impl/sim/probe"
 )
 
 // Timing properties of a complete run. They are checked only for small clusters, because members

@@ -5,7 +5,7 @@ import (
 
 	"multipaxos/checker/page"
 	"multipaxos/impl/trace"
-	"multipaxos/internal/verify/ballots"
+	"multipaxos/impl/trace/ballots"
 )
 
 // Judged returns the verdict in the form that programs and the trace page read. open opens the

@@ -20,7 +20,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/internal/verify/machinecheck"
+	"multipaxos/impl/machinecheck"
 )
 
 // A table executes "KEY=VALUE", and "KEY=" deletes. It can make one mistake.

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"testing"
 
+	"multipaxos/impl/machinecheck"
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/verify/machinecheck"
 )
 
 // FuzzCommands lets go test -fuzz mutate the bytes of a command, to find what the Service does not

@@ -7,7 +7,7 @@ import (
 
 	"github.com/anishathalye/porcupine"
 
-	"multipaxos/internal/verify/machinecheck"
+	"multipaxos/impl/machinecheck"
 )
 
 // runModel returns the index of the first call that the model rejects, or -1. It passes the model's

@@ -7,10 +7,10 @@ import (
 	"strings"
 
 	"multipaxos/checker/linear"
+	"multipaxos/impl/machinecheck"
 	"multipaxos/internal/failure/rerun"
 	"multipaxos/internal/text/abbrev"
 	"multipaxos/internal/text/shell"
-	"multipaxos/internal/verify/machinecheck"
 )
 
 // A serverFailure is a failed run of the servers that no broken rule explains.

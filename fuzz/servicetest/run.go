@@ -11,11 +11,11 @@ import (
 	"testing"
 	"time"
 
-	_ "multipaxos/impl/fullsim" // sets machinecheck.OnServers
+	"multipaxos/impl/machinecheck"
+	_ "multipaxos/impl/member/fullsim" // sets machinecheck.OnServers
 	"multipaxos/impl/paxos"
 	"multipaxos/internal/system/ospath"
 	"multipaxos/internal/system/usage"
-	"multipaxos/internal/verify/machinecheck"
 	"multipaxos/internal/verify/tallycheck"
 )
 

@@ -28,10 +28,10 @@ import (
 
 	"github.com/anishathalye/porcupine"
 
+	"multipaxos/impl/machinecheck"
+	"multipaxos/impl/machinecheck/replicas"
 	"multipaxos/impl/member"
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/verify/machinecheck"
-	"multipaxos/internal/verify/replicas"
 )
 
 // A Service describes a state machine of type M, and what its clients send. Its functions must be

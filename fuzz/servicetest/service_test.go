@@ -15,8 +15,8 @@ import (
 	"github.com/anishathalye/porcupine"
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/impl/machinecheck"
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/verify/machinecheck"
 )
 
 // A failing test records its failure.

@@ -47,7 +47,7 @@ import (
 	"multipaxos/impl/batch"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/sim"
-	"multipaxos/impl/fullsim"
+	"multipaxos/impl/member/fullsim"
 	"multipaxos/impl/workload"
 )
 

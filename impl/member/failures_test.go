@@ -24,7 +24,7 @@ import (
 	"multipaxos/impl/internal/member/peermsg"
 	"multipaxos/impl/journal"
 	"multipaxos/impl/paxos"
-	"multipaxos/impl/transfer"
+	"multipaxos/impl/transport/chunked"
 	"multipaxos/internal/testutil/await"
 )
 
@@ -174,14 +174,14 @@ func TestCloseDuringASnapshotTransferClosesItsFile(t *testing.T) {
 			return nil
 		}
 		c := newCluster(t, 2, func(o *Options) {
-			o.Machine = func() paxos.StateMachine { return &blob{text: strings.Repeat("x", 3*transfer.PieceSize)} }
+			o.Machine = func() paxos.StateMachine { return &blob{text: strings.Repeat("x", 3*chunked.PieceSize)} }
 			if connect := o.Connect; o.Self == 2 {
 				o.files = membertest.HookFiles(o.files, countOpen)
 				o.Connect = func(receive func(paxos.NodeID, []byte)) (Network, error) {
 					return connect(func(from paxos.NodeID, frame []byte) {
 						parts, _ := peermsg.Decode(from, frame)
 						chunk, ok := parts[0].Message.(peermsg.Chunk)
-						if !ok || chunk.Piece.Offset <= transfer.PieceSize {
+						if !ok || chunk.Piece.Offset <= chunked.PieceSize {
 							receive(from, frame)
 						}
 					})

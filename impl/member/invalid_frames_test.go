@@ -10,7 +10,7 @@ import (
 	"multipaxos/impl/batch"
 	"multipaxos/impl/internal/member/peermsg"
 	"multipaxos/impl/paxos"
-	"multipaxos/impl/transfer"
+	"multipaxos/impl/transport/chunked"
 	"multipaxos/impl/wire"
 )
 
@@ -28,12 +28,12 @@ func TestInvalidFramesAreLoggedAndIgnored(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log shared
 		c := ledBy(t, 1, func(o *Options) { o.Log = slog.New(slog.NewTextHandler(&log, nil)) })
-		s := transfer.NewState(paxos.Welcome{Slot: 1000, State: paxos.State{Machine: "text",
+		s := chunked.NewState(paxos.Welcome{Slot: 1000, State: paxos.State{Machine: "text",
 			Voters: c.nodes[1].Status().Voters}})
-		empty, whole := s.Offer, transfer.Want{Name: s.Offer.Name()}
+		empty, whole := s.Offer, chunked.Want{Name: s.Offer.Name()}
 		empty.Size = 0
-		short := peermsg.Chunk{Piece: transfer.Piece{Want: whole, Text: "tex"}}.Append(nil)
-		corrupt := peermsg.Chunk{Piece: transfer.Piece{Want: whole, Text: "test"}}.Append(nil)
+		short := peermsg.Chunk{Piece: chunked.Piece{Want: whole, Text: "tex"}}.Append(nil)
+		corrupt := peermsg.Chunk{Piece: chunked.Piece{Want: whole, Text: "test"}}.Append(nil)
 		offer := peermsg.SnapshotOffer{Offer: s.Offer}.Append(nil)
 		invalid := peermsg.Command{Command: batch.Command{Session: 1, Seq: 1, Low: 2}}
 		for _, test := range []struct {

@@ -15,7 +15,7 @@ import (
 	"multipaxos/impl/internal/member/membertest"
 	"multipaxos/impl/internal/member/peermsg"
 	"multipaxos/impl/paxos"
-	"multipaxos/impl/transfer"
+	"multipaxos/impl/transport/chunked"
 	"multipaxos/internal/testutil/await"
 )
 
@@ -48,7 +48,7 @@ func TestNothingOfAWrongStateLeavesOnceTheVerdictIsApplied(t *testing.T) {
 	}
 	require.Less(t, servedAt, s.cores[2].Report().Slot)
 
-	s.post(3, 2, peermsg.ChunkRequest{Want: transfer.Want{Name: offers[0].Offer.Name()}},
+	s.post(3, 2, peermsg.ChunkRequest{Want: chunked.Want{Name: offers[0].Offer.Name()}},
 		peermsg.Ping{Number: peermsg.UrgentPing})
 	out := s.turn(2).all
 	require.NotEmpty(t, allOfType[peermsg.SnapshotWithdrawn](out))

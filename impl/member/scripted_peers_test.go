@@ -13,7 +13,7 @@ import (
 	"multipaxos/impl/internal/member/peermsg"
 	"multipaxos/impl/internal/server/simhook"
 	"multipaxos/impl/paxos"
-	"multipaxos/impl/transfer"
+	"multipaxos/impl/transport/chunked"
 	"multipaxos/impl/wire"
 )
 
@@ -108,7 +108,7 @@ func (s *script) accept(offset paxos.Slot, size int) paxos.Accept {
 }
 
 func (s *script) offer(slot paxos.Slot) peermsg.SnapshotOffer {
-	return peermsg.SnapshotOffer{Offer: transfer.NewState(paxos.Welcome{Slot: slot,
+	return peermsg.SnapshotOffer{Offer: chunked.NewState(paxos.Welcome{Slot: slot,
 		State: paxos.State{Machine: "text", Voters: s.member.Status().Voters}}).Offer}
 }
 

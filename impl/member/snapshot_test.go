@@ -22,7 +22,7 @@ import (
 	"multipaxos/impl/internal/member/peermsg"
 	"multipaxos/impl/kv"
 	"multipaxos/impl/paxos"
-	"multipaxos/impl/transfer"
+	"multipaxos/impl/transport/chunked"
 	"multipaxos/internal/testutil/await"
 )
 
@@ -161,7 +161,7 @@ func newProxy(t testing.TB, to net.Listener, limit int64) *proxy {
 	return p
 }
 
-// The snapshot has 20 MB, and each connection breaks after 6 MB. Package transfer tests that no
+// The snapshot has 20 MB, and each connection breaks after 6 MB. Package chunked tests that no
 // chunk is fetched twice.
 func TestSnapshotTransferResumesAfterBrokenConnections(t *testing.T) {
 	t.Run("blob", func(t *testing.T) {
@@ -214,7 +214,7 @@ func TestChunkedSnapshotsUnderFaults(t *testing.T) {
 // longest turn of the sender's event loop, and the memory that both members gain.
 func BenchmarkState(b *testing.B) {
 	// a little more, as the state has sessions too
-	const size, whole = 1_000_000_000, 1_000_000_000 / transfer.PieceSize
+	const size, whole = 1_000_000_000, 1_000_000_000 / chunked.PieceSize
 	memory := func() float64 {
 		var s runtime.MemStats
 		runtime.ReadMemStats(&s)

@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/impl/play/registers"
+	"multipaxos/impl/scenario/registers"
 )
 
 func newRegisters() Machine { return registers.Registers{} }

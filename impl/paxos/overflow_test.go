@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/paxos"
-	"multipaxos/impl/play"
+	"multipaxos/impl/scenario"
 )
 
 // TestLargeCountersDoNotChangeBehavior runs one scenario in a new cluster, and in clusters whose
@@ -83,7 +83,7 @@ func runAged(t *testing.T, age uint64) []string {
 
 // agedCluster is a cluster whose counters start at age.
 type agedCluster struct {
-	play.World
+	scenario.World
 	t        *testing.T
 	age, seq uint64
 }
@@ -110,7 +110,7 @@ func (w *agedCluster) do(format string, args ...any) {
 	require.NoError(w.t, w.Command(fmt.Sprintf(format, args...)))
 }
 
-func (w *agedCluster) start(m *play.Member) {
+func (w *agedCluster) start(m *scenario.Member) {
 	w.do("start %v", m.Address)
 	m.Node.Age(w.age)
 }

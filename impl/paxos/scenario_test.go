@@ -10,12 +10,12 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/impl/play"
+	"multipaxos/impl/scenario"
 )
 
 var update = flag.Bool("update", false, "rewrite the golden files; review the diff before committing it")
 
-// TestScenario plays the scenarios in testdata, whose format package play describes. With -update
+// TestScenario plays the scenarios in testdata, whose format package scenario describes. With -update
 // it rewrites their expected output.
 func TestScenario(t *testing.T) {
 	files, err := filepath.Glob("testdata/[^.]*.txt")
@@ -25,7 +25,7 @@ func TestScenario(t *testing.T) {
 		t.Run(strings.TrimSuffix(filepath.Base(file), ".txt"), func(t *testing.T) {
 			want, err := os.ReadFile(file)
 			require.NoError(t, err)
-			got, problems := play.Play(string(want))
+			got, problems := scenario.Play(string(want))
 			if *update && len(problems) == 0 {
 				require.NoError(t, os.WriteFile(file, []byte(got), 0o644))
 				return

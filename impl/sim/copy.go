@@ -3,7 +3,7 @@ package sim
 import (
 	"slices"
 
-	"multipaxos/internal/failure/probe"
+	"multipaxos/impl/sim/probe"
 )
 
 // Probe checks that the cluster can make progress from its current state, with a plan that the seed

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/failure/probe"
+	"multipaxos/impl/sim/probe"
 )
 
 // This file carries out the plan of a probe; see package probe. The same code runs in a copy of a

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/failure/probe"
+	"multipaxos/impl/sim/probe"
 )
 
 // This file has the three rules of a probe: its call ends, the cluster then falls quiet, and a

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/failure/probe"
+	"multipaxos/impl/sim/probe"
 )
 
 // This file carries out the flaps of a probe.

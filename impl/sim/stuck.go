@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"multipaxos/internal/failure/probe"
+	"multipaxos/impl/sim/probe"
 )
 
 // Several checks can find that a cluster is stuck: a probe, the limit on silence, the recovery, and

@@ -2,7 +2,7 @@ package sim
 
 import (
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/failure/probe"
+	"multipaxos/impl/sim/probe"
 )
 
 // checkTimer checks that a role sets a timer only if none of that kind is pending: each periodic

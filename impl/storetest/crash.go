@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"time"
 
-	"multipaxos/internal/verify/replicas"
+	"multipaxos/impl/machinecheck/replicas"
 )
 
 const (

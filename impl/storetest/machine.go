@@ -9,10 +9,10 @@ import (
 	"os"
 	"strings"
 
+	"multipaxos/impl/machinecheck"
+	"multipaxos/impl/machinecheck/replicas"
 	"multipaxos/impl/member"
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/verify/machinecheck"
-	"multipaxos/internal/verify/replicas"
 )
 
 // This file makes a state machine of a store, for the checks that it shares with package servicetest.

@@ -26,7 +26,7 @@ const None = "none"
 type Target struct {
 	Root    string // module root
 	Dir     string // directory for binaries and edited copies
-	Package string // such as "./impl/fullsim"
+	Package string // such as "./impl/member/fullsim"
 	Test    bool   // compile the package's tests
 
 	Flags []string // further flags of go build

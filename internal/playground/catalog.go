@@ -28,7 +28,7 @@ type challenge struct {
 	Title    string `json:"title"`
 	Group    string `json:"group"`
 	Level    string `json:"level"`
-	Goal     string `json:"goal"` // the rule to break, as package play names it
+	Goal     string `json:"goal"` // the rule to break, as package scenario names it
 	Scenario string `json:"scenario"`
 }
 

@@ -70,7 +70,7 @@ func readSteps(text []byte) (steps []step, failure string, err error) {
 	return steps, failure, nil
 }
 
-// These patterns match the numbers that the simulator and package play choose differently. They
+// These patterns match the numbers that the simulator and package scenario choose differently. They
 // cannot match within a string, where each quote has a backslash.
 var (
 	messageID  = regexp.MustCompile(`"id":\d+,`)

@@ -26,12 +26,12 @@ import (
 type Scenario struct {
 	Text string
 
-	// Unshown lists the properties that the run violates, but that package play does not report for
+	// Unshown lists the properties that the run violates, but that package scenario does not report for
 	// the scenario. It omits Refinement, which a check of the scenario's trace shows.
 	Unshown []string
 }
 
-// rules has the name in package play for each property that the simulator calls differently.
+// rules has the name in package scenario for each property that the simulator calls differently.
 var rules = map[string]string{"Liveness": "Progress"}
 
 // Run returns the scenario of the run that has these files, or says why there is none. bug names the

@@ -14,7 +14,7 @@ import (
 	"multipaxos/fuzz/runs"
 	"multipaxos/impl/paxos"
 	paxosscenarios "multipaxos/impl/paxos/testdata"
-	"multipaxos/impl/play"
+	"multipaxos/impl/scenario"
 	"multipaxos/impl/sim"
 	"multipaxos/impl/trace"
 	"multipaxos/impl/workload"
@@ -72,7 +72,7 @@ func longGap() string {
 
 // playScenario plays a scenario up to its first command that invents a message or a state.
 func playScenario(f *follower, text string) error {
-	var world play.World
+	var world scenario.World
 	f.newMachine, f.branchEvery = world.NewMachine, 1
 	world.Observe(f)
 	lines := strings.Split(text, "\n")
@@ -81,7 +81,7 @@ func playScenario(f *follower, text string) error {
 		case line == "" || line[0] == '#':
 			fmt.Fprintln(&f.log, line)
 		case line == "----":
-			i, f.err = play.SkipOutput(lines, i)
+			i, f.err = scenario.SkipOutput(lines, i)
 		case strings.Contains(line, "inject ") || strings.Contains(line, "bootstrap clean"):
 			return nil
 		default:

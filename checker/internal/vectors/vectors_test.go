@@ -20,7 +20,7 @@ import (
 
 	"multipaxos/checker/model"
 	"multipaxos/impl/paxos"
-	"multipaxos/impl/play"
+	"multipaxos/impl/scenario"
 	"multipaxos/impl/trace"
 	"multipaxos/internal/testutil/testenv"
 )
@@ -95,7 +95,7 @@ func TestOwnScenariosPass(t *testing.T) {
 		texts[path] = string(text)
 	}
 	for name, text := range texts {
-		_, problems := play.Play(text)
+		_, problems := scenario.Play(text)
 		assert.Empty(t, problems, name)
 	}
 }
@@ -115,7 +115,7 @@ func (m muted) Event(e *trace.Event, alarms []paxos.Alarm) {
 }
 
 func TestCodeThatLeavesSpecificationIsRefused(t *testing.T) {
-	var world play.World
+	var world scenario.World
 	f := &follower{newMachine: world.NewMachine, branchEvery: 1}
 	world.Observe(muted{f})
 	require.NoError(t, world.Command("cluster 3"))

@@ -15,9 +15,9 @@ import (
 
 	"multipaxos/checker/linear"
 	"multipaxos/checker/page"
+	"multipaxos/impl/sim/probe"
 	"multipaxos/impl/trace"
 	"multipaxos/internal/failure/figure"
-	"multipaxos/internal/failure/probe"
 	"multipaxos/internal/failure/suspect"
 	"multipaxos/internal/text/abbrev"
 	"multipaxos/internal/text/narrate"

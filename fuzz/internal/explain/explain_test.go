@@ -15,9 +15,9 @@ import (
 	"multipaxos/checker/refine"
 	"multipaxos/fuzz/filed"
 	"multipaxos/fuzz/internal/explain"
+	"multipaxos/impl/sim/probe"
 	"multipaxos/impl/trace"
 	"multipaxos/internal/failure/figure"
-	"multipaxos/internal/failure/probe"
 	"multipaxos/internal/failure/suspect"
 	"multipaxos/internal/testutil/testenv"
 )

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"multipaxos/impl/paxos"
+	"multipaxos/impl/trace/ballots"
 	"multipaxos/internal/text/narrate"
-	"multipaxos/internal/verify/ballots"
 )
 
 // A slotTable shows what each acceptor did in each ballot of a slot, as the playground does.

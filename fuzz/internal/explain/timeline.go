@@ -6,9 +6,9 @@ import (
 	"multipaxos/checker/linear"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/trace"
+	"multipaxos/impl/trace/ballots"
 	"multipaxos/internal/failure/figure"
 	"multipaxos/internal/text/narrate"
-	"multipaxos/internal/verify/ballots"
 )
 
 // A timeline places the leaders and decisions of a trace among the events of its history, whose

@@ -18,8 +18,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/fence"
-	"multipaxos/impl/fullsim"
 	"multipaxos/impl/member"
+	"multipaxos/impl/member/fullsim"
 	"multipaxos/impl/named"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/sim"

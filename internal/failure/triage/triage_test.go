@@ -9,7 +9,7 @@ import (
 	"multipaxos/fuzz/runs"
 	"multipaxos/fuzz/shrink"
 	"multipaxos/impl/sim"
-	"multipaxos/internal/failure/probe"
+	"multipaxos/impl/sim/probe"
 )
 
 func TestLimitOnlyLowersBudgets(t *testing.T) {

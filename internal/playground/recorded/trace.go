@@ -103,7 +103,7 @@ type converter struct {
 	history *linear.History
 	events  []trace.Event
 	lastUse map[uint64]uint64 // the last event that names each message
-	flight  []trace.Message   // in the order that package play has
+	flight  []trace.Message   // in the order that package scenario has
 	nodes   map[paxos.Address]*node
 }
 
@@ -176,7 +176,7 @@ func (c *converter) take(verb string, id uint64) trace.Message {
 }
 
 // selectMessage names a message by its link, type and order. Its other fields may name disks and
-// reads, which package play numbers differently.
+// reads, which package scenario numbers differently.
 func (c *converter) selectMessage(i int) string {
 	describe := func(m trace.Message) string {
 		return fmt.Sprintf("%v->%v %s", m.From, m.To, strings.TrimPrefix(trace.ReceiveAction(m.Message), "Receive"))

@@ -11,7 +11,7 @@ import (
 
 	"multipaxos/fuzz/runs"
 	"multipaxos/impl/paxos"
-	"multipaxos/impl/play"
+	"multipaxos/impl/scenario"
 	"multipaxos/impl/trace"
 	"multipaxos/internal/failure/episode"
 	"multipaxos/internal/playground/recorded"
@@ -19,7 +19,7 @@ import (
 	"multipaxos/internal/text/narrate"
 )
 
-// A transcript has the sentences of the steps that have an effect. It is a [play.Observer].
+// A transcript has the sentences of the steps that have an effect. It is a [scenario.Observer].
 type transcript struct {
 	narrator  narrate.Narrator
 	sentences []string
@@ -83,7 +83,7 @@ func TestMovesRepeatSimulatedRun(t *testing.T) {
 			want.number = e.Seq
 			want.Event(&e, nil)
 		}
-		var w play.World
+		var w scenario.World
 		w.Observe(&got)
 		for i, move := range moves {
 			got.number = events[i]

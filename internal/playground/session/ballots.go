@@ -2,7 +2,7 @@ package session
 
 import (
 	"multipaxos/impl/paxos"
-	"multipaxos/impl/play"
+	"multipaxos/impl/scenario"
 	"multipaxos/internal/text/narrate"
 )
 
@@ -17,7 +17,7 @@ type Slot struct {
 	Nodes    []Known  `json:"nodes"`
 }
 
-// A Round is a row of that table; see [play.Round].
+// A Round is a row of that table; see [scenario.Round].
 type Round struct {
 	Ballot    string `json:"ballot"`
 	Value     string `json:"value"` // empty before the leader has proposed one
@@ -93,7 +93,7 @@ func (r *run) slot(slot paxos.Slot) Slot {
 	return s
 }
 
-func (r *run) round(slot paxos.Slot, p play.Round, rivals narrate.Rivals) Round {
+func (r *run) round(slot paxos.Slot, p scenario.Round, rivals narrate.Rivals) Round {
 	round := Round{Ballot: p.Ballot.String(), Votes: p.Counted.Len(), Chosen: p.Chosen, Announced: p.Announced}
 	if p.Proposed {
 		round.Value = rivals.Label(p.Value)
@@ -107,7 +107,7 @@ func (r *run) round(slot paxos.Slot, p play.Round, rivals narrate.Rivals) Round 
 	return round
 }
 
-func knownBy(m *play.Member, slot paxos.Slot, rivals narrate.Rivals) (k Known) {
+func knownBy(m *scenario.Member, slot paxos.Slot, rivals narrate.Rivals) (k Known) {
 	vote, _ := m.Disk.Accepted.Get(slot)
 	if m.Node != nil && m.Node.Acceptor != nil {
 		vote, _ = m.Node.Acceptor.Accepted.Get(slot) // with a bug, it may differ from the disk

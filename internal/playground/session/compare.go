@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"multipaxos/impl/play"
+	"multipaxos/impl/scenario"
 )
 
 // This file compares a run with a bug to the same moves on the correct code. Each is a program of
@@ -57,7 +57,7 @@ func (r *run) effectOf(move string) Effect {
 	for _, m := range r.world.Members {
 		if m.Node != nil && m.Address.String() == step.Node {
 			for _, role := range m.Node.Roles() {
-				e.Lines = append(e.Lines, play.Describe(role))
+				e.Lines = append(e.Lines, scenario.Describe(role))
 			}
 		}
 	}

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"multipaxos/impl/play"
+	"multipaxos/impl/scenario"
 	"multipaxos/internal/version"
 )
 
@@ -44,7 +44,7 @@ func importRun(run string, release int, bug string) (text string, err error) {
 	if _, err := newDraft().load(strings.Join(lines, "\n")); err != nil { // Misfit ignores the page's limits
 		return dated, err
 	}
-	if misfit := play.Misfit(dated); misfit != nil {
+	if misfit := scenario.Misfit(dated); misfit != nil {
 		return dated, misfit.Err
 	}
 	lines[commands[0]] = releaseOption.ReplaceAllString(cluster, "")

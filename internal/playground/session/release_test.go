@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/impl/play"
+	"multipaxos/impl/scenario"
 	"multipaxos/internal/version"
 )
 
@@ -32,7 +32,7 @@ func TestRunThatDoesNotFitIsRefusedAndOfferedWhole(t *testing.T) {
 		assert.Contains(t, refused.Error, "check of commit c3de2df7 can play it")
 		assert.Contains(t, refused.Scenario, "\ncluster 3 release=7\n"+moves+"\n")
 		assert.True(t, strings.HasPrefix(refused.Scenario, firstLine("S1")), refused.Scenario)
-		_, problems := play.Play(refused.Scenario)
+		_, problems := scenario.Play(refused.Scenario)
 		require.Len(t, problems, 1)
 		assert.False(t, problems[0].Misread(), "the text is a valid scenario")
 	}

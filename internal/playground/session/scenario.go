@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"multipaxos/impl/play"
+	"multipaxos/impl/scenario"
 )
 
 // maxLines limits a scenario. A saved one has a few lines of output for each move.
@@ -27,7 +27,7 @@ func (r *run) load(script string) (skipped int, err error) {
 		}
 		before := len(r.moves)
 		switch err := r.command(line); {
-		case err != nil && play.Problem{Err: err}.Misread():
+		case err != nil && scenario.Problem{Err: err}.Misread():
 			return 0, fmt.Errorf("line %d: %w", i+1, err)
 		case err != nil && len(r.moves) == before:
 			skipped++
@@ -48,7 +48,7 @@ func findCommands(lines []string) (commands []int, err error) {
 		switch line := strings.TrimSpace(lines[i]); {
 		case line == "", strings.HasPrefix(line, "#"):
 		case line == "----":
-			if i, err = play.SkipOutput(lines, i); err != nil {
+			if i, err = scenario.SkipOutput(lines, i); err != nil {
 				return nil, fmt.Errorf("line %d: %w", i+1, err)
 			}
 		default:
@@ -75,7 +75,7 @@ func save(moves []string, bug, goal string) string {
 	var text strings.Builder
 	text.WriteString(firstLine(bug))
 
-	var w play.World
+	var w scenario.World
 	block := func(command string) {
 		_ = w.Command(command) // check play reports a violation itself
 		fmt.Fprintf(&text, "\n%s\n----\n%s", command, w.Output())

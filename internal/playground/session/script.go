@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"multipaxos/impl/paxos"
-	"multipaxos/impl/play"
+	"multipaxos/impl/scenario"
 	"multipaxos/internal/text/narrate"
 )
 
@@ -159,7 +159,7 @@ func (r *run) messagesOf(a action) (ids []uint64, envelopes []paxos.Envelope) {
 		applies := false
 		switch verb {
 		case "deliver", "drop":
-			applies = play.Matches(e, words)
+			applies = scenario.Matches(e, words)
 		case "settle":
 			isAmong := slices.Contains(words, e.From.String()) && slices.Contains(words, e.To.String())
 			applies = (len(words) == 0 || isAmong) && r.isUp(e.To)

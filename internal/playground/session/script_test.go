@@ -11,7 +11,7 @@ import (
 
 	"multipaxos/checker/refine"
 	"multipaxos/impl/paxos"
-	"multipaxos/impl/play/registers"
+	"multipaxos/impl/scenario/registers"
 	"multipaxos/internal/mutation/playback"
 	"multipaxos/internal/testutil/testenv"
 )

@@ -1,4 +1,4 @@
-// Package session is the playground without its page: a cluster of package play that the reader
+// Package session is the playground without its page: a cluster of package scenario that the reader
 // changes move by move, under the eyes of its rules and of the trace validator.
 //
 // A run is nothing but its list of moves, each a command of the scenario language. Undo replays a

@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/fuzz/zoo"
-	"multipaxos/impl/play"
+	"multipaxos/impl/scenario"
 	"multipaxos/internal/testutil/testenv"
 )
 
@@ -35,11 +35,11 @@ func requirePassed(t *testing.T, v *View) {
 }
 
 // finalStates returns the state of each running node, and the messages in flight.
-func finalStates(w *play.World) (states []string) {
+func finalStates(w *scenario.World) (states []string) {
 	for _, m := range w.Members {
 		if m.Node != nil {
 			for _, role := range m.Node.Roles() {
-				states = append(states, m.Address.String()+" "+play.Describe(role))
+				states = append(states, m.Address.String()+" "+scenario.Describe(role))
 			}
 		}
 	}
@@ -137,7 +137,7 @@ func TestRandomMoves(t *testing.T) {
 			require.False(t, isStuck, stuck.Loss)
 
 			saved := mustHandle(t, s, Request{Op: "save"}).Scenario
-			played, problems := play.Play(saved)
+			played, problems := scenario.Play(saved)
 			require.Empty(t, problems)
 			require.Equal(t, saved, played)
 			loaded := new(Session)

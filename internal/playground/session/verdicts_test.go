@@ -14,7 +14,7 @@ import (
 
 	"multipaxos/fuzz/zoo"
 	"multipaxos/impl/paxos"
-	"multipaxos/impl/play"
+	"multipaxos/impl/scenario"
 	"multipaxos/internal/testutil/testenv"
 )
 
@@ -57,14 +57,14 @@ func requireRandomRunsPass(t *testing.T, seeds uint64) {
 	}
 }
 
-// firstConflict returns the first move after which a slot has two values, or 0. Unlike package play,
+// firstConflict returns the first move after which a slot has two values, or 0. Unlike package scenario,
 // it follows no steps: it looks at the acceptors and the network of three nodes after each move.
 func firstConflict(moves []string) int {
 	type castVote struct {
 		slot paxos.Slot
 		paxos.Vote
 	}
-	var w play.World
+	var w scenario.World
 	voters, decided := map[castVote]paxos.Addresses{}, map[paxos.Slot]paxos.Proposal{}
 	conflicts := func(slot paxos.Slot, p paxos.Proposal) bool {
 		if _, ok := decided[slot]; !ok {

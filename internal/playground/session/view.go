@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"multipaxos/impl/paxos"
-	"multipaxos/impl/play"
+	"multipaxos/impl/scenario"
 	"multipaxos/impl/trace"
 	"multipaxos/internal/text/narrate"
 )
@@ -195,14 +195,14 @@ func (r *run) describeState(m paxos.Machine) string {
 			continue
 		}
 		first = cmp.Or(first, entry)
-		if slices.ContainsFunc(calls, func(c *play.Call) bool { return slices.Contains(strings.Fields(c.Input), key) }) {
+		if slices.ContainsFunc(calls, func(c *scenario.Call) bool { return slices.Contains(strings.Fields(c.Input), key) }) {
 			named = append(named, entry)
 		}
 	}
 	return cmp.Or(strings.Join(named, " "), first, "empty")
 }
 
-func (r *run) node(m *play.Member) Node {
+func (r *run) node(m *scenario.Member) Node {
 	v := Node{Name: m.Address.String(), Role: "down", Promised: ballotText(m.Disk.BallotNum)}
 	n := m.Node
 	if n == nil {
@@ -275,7 +275,7 @@ func timerLabel(n *paxos.Node, t paxos.Timer) string {
 	return cmp.Or(timerLabels[action], t.Kind.String())
 }
 
-func (r *run) call(c *play.Call) Call {
+func (r *run) call(c *scenario.Call) Call {
 	v := Call{Node: c.Node.String(), Input: narrate.Shorten(c.Input), Output: narrate.Shorten(c.Output),
 		Began: r.calledAt[c.Request], Ended: r.answeredAt[c.Request], Unexplained: c.Unexplained}
 	if !c.IsRead() {
@@ -290,9 +290,9 @@ func (r *run) call(c *play.Call) Call {
 }
 
 // isLost reports whether no node works on a command, although its client has made no later call.
-func (r *run) isLost(c *play.Call, later []*play.Call) bool {
-	isOfClient := func(other *play.Call) bool { return other.Request.Client == c.Request.Client }
-	worksOnIt := func(m *play.Member) bool {
+func (r *run) isLost(c *scenario.Call, later []*scenario.Call) bool {
+	isOfClient := func(other *scenario.Call) bool { return other.Request.Client == c.Request.Client }
+	worksOnIt := func(m *scenario.Member) bool {
 		return m.Node != nil && slices.ContainsFunc(m.Alarms, func(t paxos.Timer) bool {
 			action, timer := trace.TimerAction(m.Node, t)
 			return action == "RequesterSendInvoke" && timer.Request == c.Request
@@ -302,7 +302,7 @@ func (r *run) isLost(c *play.Call, later []*play.Call) bool {
 }
 
 // nextRequest returns the first request of a new client, so that it supersedes no other.
-func nextRequest(calls []*play.Call) trace.Request {
+func nextRequest(calls []*scenario.Call) trace.Request {
 	next := trace.Request{Client: 1, Seq: 1}
 	for _, c := range calls {
 		next.Client = max(next.Client, c.Request.Client+1)

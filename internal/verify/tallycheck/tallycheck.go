@@ -11,8 +11,8 @@ import (
 	"sync"
 
 	"multipaxos/checker/linear"
+	"multipaxos/impl/member/fullsim/tally"
 	"multipaxos/internal/verify/linearize"
-	"multipaxos/internal/verify/tally"
 )
 
 const machine = "command-count"

@@ -8,7 +8,7 @@ import (
 	"multipaxos/impl/internal/fullsim/env"
 	"multipaxos/impl/internal/fullsim/plan"
 	"multipaxos/impl/member"
-	"multipaxos/impl/transfer"
+	"multipaxos/impl/transport/chunked"
 )
 
 // Health knows when the cluster and each node were last in trouble. It checks nothing itself: other
@@ -52,7 +52,7 @@ func newHealth(c checker, load *load) *Health {
 	}
 	c.world.On.Warned.Do(func(w env.Warning) {
 		if strings.HasPrefix(w.Message, oversizedWarning) {
-			h.oversizedUntil = c.world.Now + transfer.Patience
+			h.oversizedUntil = c.world.Now + chunked.Patience
 		}
 		if c.world.LowLimits && strings.HasPrefix(w.Message, "not voting") {
 			h.refusingUntil = max(h.refusingUntil, c.world.Now+c.world.Timeout())

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"multipaxos/impl/internal/fullsim/env"
-	"multipaxos/internal/verify/tally"
+	"multipaxos/impl/member/fullsim/tally"
 )
 
 // History checks that there is one order of execution: all states that a replica, a response, a

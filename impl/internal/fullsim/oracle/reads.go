@@ -6,7 +6,7 @@ import (
 	"multipaxos/impl/internal/fullsim/env"
 	"multipaxos/impl/internal/fullsim/plan"
 	"multipaxos/impl/member"
-	"multipaxos/internal/verify/tally"
+	"multipaxos/impl/member/fullsim/tally"
 )
 
 // Reads checks that a read sees all that was acknowledged before it, or before the age that it

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"multipaxos/impl/internal/fullsim/env"
-	"multipaxos/internal/verify/tally"
+	"multipaxos/impl/member/fullsim/tally"
 )
 
 // A responseRecorder fills Result.Responses. It records a response before any oracle judges it, so

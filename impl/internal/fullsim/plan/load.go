@@ -19,8 +19,8 @@ import (
 // timeout. The first command below prints the figures of 50 such runs, with faults in the peak. The
 // second prints the log and the frames of one run. The third runs a load of your own.
 //
-//	go test ./impl/fullsim -run LoadedSeeds -v -args -loaded 50 -faults
-//	go test ./impl/fullsim -run LoadedSeeds -v -args -loaded 1 -seed 7 -frames
+//	go test ./impl/member/fullsim -run LoadedSeeds -v -args -loaded 50 -faults
+//	go test ./impl/member/fullsim -run LoadedSeeds -v -args -loaded 1 -seed 7 -frames
 //	check run --members --options \
 //		'{"load":{"for":5000000000,"per_second":200,"tail":30,"cost":10000000,"deadline":1000000000}}'
 type Load struct {

@@ -19,8 +19,8 @@ import (
 // take in the state machine. The first command below prints the figures of both runs for 50 seeds,
 // and a command for each failure. The second runs one seed.
 //
-//	go test ./impl/fullsim -run NoHarm -v -args -workloads 50
-//	go test ./impl/fullsim -run NoHarm -v -args -workloads 1 -seed 7
+//	go test ./impl/member/fullsim -run NoHarm -v -args -workloads 50
+//	go test ./impl/member/fullsim -run NoHarm -v -args -workloads 1 -seed 7
 type Users struct {
 	At     time.Duration `json:"at"`
 	For    time.Duration `json:"for"`

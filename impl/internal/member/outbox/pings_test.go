@@ -9,12 +9,12 @@ import (
 	"multipaxos/impl/internal/member/membertest"
 	"multipaxos/impl/internal/member/peermsg"
 	"multipaxos/impl/paxos"
-	"multipaxos/impl/transfer"
+	"multipaxos/impl/transport/chunked"
 )
 
 // Without a ping behind the original, a loss would cost two timeouts of the role.
 func TestNextCopyPassesAfterALoss(t *testing.T) {
-	offer := peermsg.SnapshotOffer{Offer: transfer.Offer{Welcome: paxos.Welcome{Slot: 1}}}
+	offer := peermsg.SnapshotOffer{Offer: chunked.Offer{Welcome: paxos.Welcome{Slot: 1}}}
 	for name, send := range map[string]func(*link){
 		"promise": func(l *link) { l.SendMessage(2, paxos.Promise{}, nil); l.LeaveCommands(2, 1) },
 		"offer":   func(l *link) { l.SendOffer(2, offer) },

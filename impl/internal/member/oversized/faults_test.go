@@ -13,7 +13,7 @@ import (
 	"multipaxos/impl/internal/member/outbox"
 	"multipaxos/impl/internal/member/peermsg"
 	"multipaxos/impl/paxos"
-	"multipaxos/impl/transfer"
+	"multipaxos/impl/transport/chunked"
 )
 
 // A faultTest has the Carrier of N1, and acts as N2.
@@ -23,7 +23,7 @@ type faultTest struct {
 	env     *base.Env
 	outbox  *outbox.Outbox
 	network membertest.Network
-	offered transfer.Offer
+	offered chunked.Offer
 }
 
 // newFaultTest returns a test in which N1 has offered a frame of two bytes.
@@ -48,7 +48,7 @@ func (f *faultTest) after(d time.Duration) []peermsg.Part {
 // fetch requests chunks of one byte.
 func (f *faultTest) fetch(offsets ...uint64) {
 	for _, offset := range offsets {
-		f.HandleChunkRequest(2, transfer.Want{Name: f.offered.Name(), Offset: offset, Length: 1})
+		f.HandleChunkRequest(2, chunked.Want{Name: f.offered.Name(), Offset: offset, Length: 1})
 	}
 }
 
@@ -62,7 +62,7 @@ func (f *faultTest) drain() {
 // If a frame were replaced too soon, none would ever arrive. If it stayed too long, the peer would
 // get no response to its requests.
 func TestFrameBlocksOthersOnlyWhileItMayArrive(t *testing.T) {
-	const long = transfer.Patience * 9 / 10
+	const long = chunked.Patience * 9 / 10
 	for name, test := range map[string]struct {
 		history            func(*faultTest)
 		intercepts, blocks bool
@@ -97,12 +97,12 @@ func TestOfferIsRepeatedUntilTheFrameIsFetched(t *testing.T) {
 
 func TestMessagesAboutAnotherFrameAreIgnored(t *testing.T) {
 	f := newFaultTest(t)
-	other := transfer.Want{Name: f.offered.Name()}
+	other := chunked.Want{Name: f.offered.Name()}
 	other.Sum++
 	for _, from := range []paxos.NodeID{2, 3} {
 		f.HandleChunkRequest(from, other)
 		f.HandleChunkInFlight(from)
-		require.Empty(t, f.HandleChunk(from, transfer.Piece{Want: other}))
+		require.Empty(t, f.HandleChunk(from, chunked.Piece{Want: other}))
 	}
 	require.Empty(t, f.after(0))
 }
@@ -113,7 +113,7 @@ func TestOnlyALivePeerPinsAFrame(t *testing.T) {
 	require.Equal(t, 2, f.Peers())
 	for range 20 {
 		f.HandleChunkInFlight(3)
-		f.after(transfer.Patience / 2)
+		f.after(chunked.Patience / 2)
 	}
 	require.Equal(t, 1, f.Peers())
 	f.after(time.Hour)
@@ -124,11 +124,11 @@ func TestRejectedFrameIsLoggedWithTheReason(t *testing.T) {
 	f := newFaultTest(t)
 	var log strings.Builder
 	f.env.Log = slog.New(slog.NewTextHandler(&log, nil))
-	f.HandleOffer(2, transfer.Offer{})
+	f.HandleOffer(2, chunked.Offer{})
 	require.Contains(t, log.String(), "invalid size")
 
 	f.HandleOffer(2, f.offered)
 	want := f.after(0)[0].Message.(peermsg.FrameChunkRequest).Want
-	require.Empty(t, f.HandleChunk(2, transfer.Piece{Want: want, Text: "xy"}))
+	require.Empty(t, f.HandleChunk(2, chunked.Piece{Want: want, Text: "xy"}))
 	require.Contains(t, log.String(), "corrupt")
 }

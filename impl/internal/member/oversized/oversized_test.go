@@ -10,7 +10,7 @@ import (
 	"multipaxos/impl/internal/member/outbox"
 	"multipaxos/impl/internal/member/peermsg"
 	"multipaxos/impl/paxos"
-	"multipaxos/impl/transfer"
+	"multipaxos/impl/transport/chunked"
 )
 
 // newTestCarrier returns a Carrier that takes the frames above 2 MiB from its outbox.
@@ -70,7 +70,7 @@ func TestOversizedFrameHoldsBackRequestsButNotProposals(t *testing.T) {
 func TestAbandonedOversizedFrameBlocksNoOther(t *testing.T) {
 	o, out, network := newTestCarrier()
 	for i, from := range []paxos.NodeID{2, 3, 2} {
-		offer := transfer.NewState(paxos.Welcome{State: paxos.State{Machine: strconv.Itoa(i)}}).Offer
+		offer := chunked.NewState(paxos.Welcome{State: paxos.State{Machine: strconv.Itoa(i)}}).Offer
 		o.HandleOffer(from, offer)
 		o.Tick()
 		requests := network.Drain(t, out)

@@ -2,7 +2,7 @@ package peermsg
 
 import (
 	"multipaxos/impl/batch"
-	"multipaxos/impl/transfer"
+	"multipaxos/impl/transport/chunked"
 	"multipaxos/impl/wire"
 )
 
@@ -69,7 +69,7 @@ func readSum(r *wire.Reader) (sum, added uint32) {
 }
 
 func (m LogRequest) Append(frame []byte) []byte {
-	return ChunkRequest{transfer.Want{Name: transfer.Name{Slot: m.Slot}}}.Append(frame)
+	return ChunkRequest{chunked.Want{Name: chunked.Name{Slot: m.Slot}}}.Append(frame)
 }
 
 func (m FrameOffer) Append(frame []byte) []byte        { return SnapshotOffer(m).Append(frame) }

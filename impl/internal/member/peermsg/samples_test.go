@@ -8,7 +8,7 @@ import (
 
 	"multipaxos/impl/batch"
 	"multipaxos/impl/paxos"
-	"multipaxos/impl/transfer"
+	"multipaxos/impl/transport/chunked"
 )
 
 // A sample is a message in the form that Decode returns, with its bytes in hexadecimal.
@@ -18,10 +18,10 @@ type sample struct {
 }
 
 var (
-	snapshotState = transfer.NewState(paxos.Welcome{Slot: 5, State: paxos.State{Machine: "a large text"}})
-	snapshotWant  = transfer.Want{Name: snapshotState.Offer.Name()}
-	frameState    = transfer.NewState(paxos.Welcome{State: paxos.State{Machine: "a frame"}})
-	frameWant     = transfer.Want{Name: frameState.Offer.Name()}
+	snapshotState = chunked.NewState(paxos.Welcome{Slot: 5, State: paxos.State{Machine: "a large text"}})
+	snapshotWant  = chunked.Want{Name: snapshotState.Offer.Name()}
+	frameState    = chunked.NewState(paxos.Welcome{State: paxos.State{Machine: "a frame"}})
+	frameWant     = chunked.Want{Name: frameState.Offer.Name()}
 	ballot        = paxos.Ballot{N: 4, Leader: 3}
 )
 
@@ -37,11 +37,11 @@ var samples = []sample{
 
 	{SnapshotOffer{snapshotState.Offer}, "820f00000005000c9adaf9fd08"},
 	{ChunkRequest{snapshotWant}, "83050c9adaf9fd0800"},
-	{ChunkRequest{transfer.Want{Name: snapshotWant.Name, Offset: 2}}, "83050c9adaf9fd0802"},
-	{Chunk{transfer.Piece{Want: snapshotWant, Text: "a large text"}}, "84050c9adaf9fd08000c61206c617267652074657874"},
-	{SnapshotOffer{transfer.Offer{Welcome: paxos.Welcome{Slot: 5}, Size: 12, Sum: snapshotWant.Sum, Flexible: true}},
+	{ChunkRequest{chunked.Want{Name: snapshotWant.Name, Offset: 2}}, "83050c9adaf9fd0802"},
+	{Chunk{chunked.Piece{Want: snapshotWant, Text: "a large text"}}, "84050c9adaf9fd08000c61206c617267652074657874"},
+	{SnapshotOffer{chunked.Offer{Welcome: paxos.Welcome{Slot: 5}, Size: 12, Sum: snapshotWant.Sum, Flexible: true}},
 		"820f00000005000c9adaf9fd18"},
-	{ChunkRequest{transfer.Want{Name: snapshotWant.Name, Offset: 2, Length: 3}}, "83050c9adaf9fd3802"},
+	{ChunkRequest{chunked.Want{Name: snapshotWant.Name, Offset: 2, Length: 3}}, "83050c9adaf9fd3802"},
 	{SnapshotPreparing{5}, "8100040105"},
 	{ChunkInFlight{5}, "8100030105"},
 	{SnapshotWithdrawn{5}, "8100050105"},
@@ -50,7 +50,7 @@ var samples = []sample{
 
 	{FrameOffer{frameState.Offer}, "820f000000000007f685b38601"},
 	{FrameChunkRequest{frameWant}, "830007f685b3860100"},
-	{FrameChunk{transfer.Piece{Want: frameWant, Text: "a frame"}}, "840007f685b38601000761206672616d65"},
+	{FrameChunk{chunked.Piece{Want: frameWant, Text: "a frame"}}, "840007f685b38601000761206672616d65"},
 
 	{Ping{9}, "8609"},
 	{PongLatency{9, Latency{Fsync: 1, Commit: 2}}, "87090102"},

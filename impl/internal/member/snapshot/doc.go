@@ -1,5 +1,5 @@
 // Package snapshot transfers a large snapshot, in chunks, to a node that is too far behind to catch
-// up from the log. Package transfer decides which chunks to request; this one adds the files and
+// up from the log. Package chunked decides which chunks to request; this one adds the files and
 // the messages.
 //
 // Guarantees: the node sees a snapshot only once all of it has passed its checksum and is stored.

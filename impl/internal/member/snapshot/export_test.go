@@ -15,7 +15,7 @@ import (
 	"multipaxos/impl/internal/member/base"
 	"multipaxos/impl/internal/member/peermsg"
 	"multipaxos/impl/paxos"
-	"multipaxos/impl/transfer"
+	"multipaxos/impl/transport/chunked"
 )
 
 const exportSize = 3 << 20
@@ -139,7 +139,7 @@ func TestStoreIsExportedFromItsNextCommit(t *testing.T) {
 	e.requireNothingLeft(t, 1)
 
 	e.ObserveStored(2, 11)
-	e.HandleChunkRequest(2, transfer.Want{Name: offer.Name(), Offset: exportSize - 5})
+	e.HandleChunkRequest(2, chunked.Want{Name: offer.Name(), Offset: exportSize - 5})
 	require.Len(t, e.finishTasks(t)[0].Message.(peermsg.Chunk).Piece.Text, 5)
 	e.ObserveStored(2, 10)
 	require.NotNil(t, e.offers[2])
@@ -278,7 +278,7 @@ func TestUnreadableSnapshotIsReportedAndNotSent(t *testing.T) {
 	e.commit()
 	offer := e.finishTasks(t)[0].Message.(peermsg.SnapshotOffer).Offer
 	e.disk.readers[0].Reset(nil)
-	e.HandleChunkRequest(2, transfer.Want{Name: offer.Name()})
+	e.HandleChunkRequest(2, chunked.Want{Name: offer.Name()})
 	e.Offer(3, paxos.Welcome{Slot: 12, State: paxos.State{Machine: e.wal.NewState().Keep(errInjected)}})
 	require.Empty(t, e.finishTasks(t))
 	require.Contains(t, e.log.String(), "cannot read")

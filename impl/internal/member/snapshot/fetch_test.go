@@ -18,7 +18,7 @@ import (
 	"multipaxos/impl/internal/member/outbox"
 	"multipaxos/impl/internal/member/peermsg"
 	"multipaxos/impl/paxos"
-	"multipaxos/impl/transfer"
+	"multipaxos/impl/transport/chunked"
 )
 
 var (
@@ -38,7 +38,7 @@ type fetchTest struct {
 	replica  *paxos.Replica
 	tasks    []func() (finish func())
 
-	offered   *transfer.State
+	offered   *chunked.State
 	pings     int
 	needsNone bool
 	installed []string
@@ -69,7 +69,7 @@ func newFetchTest(t *testing.T, files disk.Files) *fetchTest {
 }
 
 func (f *fetchTest) offer(from paxos.NodeID, slot paxos.Slot) {
-	f.offered = transfer.NewState(paxos.Welcome{Slot: slot, State: paxos.State{Machine: largeText[slot:]}})
+	f.offered = chunked.NewState(paxos.Welcome{Slot: slot, State: paxos.State{Machine: largeText[slot:]}})
 	f.offered.Offer.Flexible = true
 	f.receiver.HandleOffer(from, f.offered.Offer)
 }
@@ -98,7 +98,7 @@ func (f *fetchTest) serve(part float64) {
 			want := request.Message.(peermsg.ChunkRequest).Want
 			if f.offered.Has(want) && float64(want.Offset+want.Answer()) <= part*float64(want.Size) {
 				text := largeText[want.Slot:][want.Offset:][:want.Answer()]
-				f.receiver.HandleChunk(transfer.Piece{Want: want, Text: text})
+				f.receiver.HandleChunk(chunked.Piece{Want: want, Text: text})
 			}
 		}
 	}
@@ -187,10 +187,10 @@ func TestUnneededSnapshotFreesItsSpace(t *testing.T) {
 func TestInvalidSnapshotIsRejectedWithAReason(t *testing.T) {
 	for reason, size := range map[string]uint64{"invalid size": 0, "got 2 bytes": 1, "corrupt": 2} {
 		f := newFetchTest(t, &disk.Memory{})
-		offer := transfer.Offer{Welcome: paxos.Welcome{Slot: 12}, Size: size}
+		offer := chunked.Offer{Welcome: paxos.Welcome{Slot: 12}, Size: size}
 		f.receiver.HandleOffer(2, offer)
 		f.pass(1)
-		f.receiver.HandleChunk(transfer.Piece{Want: transfer.Want{Name: offer.Name()}, Text: "xx"})
+		f.receiver.HandleChunk(chunked.Piece{Want: chunked.Want{Name: offer.Name()}, Text: "xx"})
 		f.pass(1)
 		require.Contains(t, f.log.String(), reason)
 		require.Empty(t, f.installed)
@@ -235,7 +235,7 @@ func TestSilentSenderIsGivenUpUnlessStartingOverCostsMore(t *testing.T) {
 	stayBusy := func(f *fetchTest) {
 		for range 100 {
 			f.claimInFlight(2, 12)
-			f.pass(transfer.Patience / 30)
+			f.pass(chunked.Patience / 30)
 		}
 	}
 	for name, test := range map[string]struct {

@@ -17,7 +17,7 @@ import (
 	"multipaxos/impl/internal/member/outbox"
 	"multipaxos/impl/internal/member/peermsg"
 	"multipaxos/impl/paxos"
-	"multipaxos/impl/transfer"
+	"multipaxos/impl/transport/chunked"
 )
 
 // A senderTest has the snapshot sender of N1, whose background tasks wait for finishTasks.
@@ -63,7 +63,7 @@ func TestOnlyTheLatestOfferIsSentAndServed(t *testing.T) {
 	offer := sent[0].Message.(peermsg.SnapshotOffer).Offer
 	require.EqualValues(t, 12, offer.Welcome.Slot)
 
-	want, outdated := transfer.Want{Name: offer.Name()}, transfer.Want{Name: offer.Name()}
+	want, outdated := chunked.Want{Name: offer.Name()}, chunked.Want{Name: offer.Name()}
 	outdated.Slot--
 	s.HandleChunkRequest(2, outdated)
 	requireWithdrawn := func(slot paxos.Slot) {
@@ -76,9 +76,9 @@ func TestOnlyTheLatestOfferIsSentAndServed(t *testing.T) {
 	requireWithdrawn(12)
 	for length := range uint32(2) {
 		for offset := range uint64(100) {
-			s.HandleChunkRequest(2, transfer.Want{Name: want.Name, Offset: offset, Length: 1 + length})
+			s.HandleChunkRequest(2, chunked.Want{Name: want.Name, Offset: offset, Length: 1 + length})
 		}
-		require.Len(t, s.finishTasks(t), 2*transfer.Ahead, "concurrent reads are bounded")
+		require.Len(t, s.finishTasks(t), 2*chunked.Ahead, "concurrent reads are bounded")
 	}
 	require.True(t, s.isBeingFetched(s.offers[2]))
 	s.WithdrawAll()
@@ -92,9 +92,9 @@ func TestChunkIsNotSentAgainWhileItIsReadOrInFlight(t *testing.T) {
 	offer := s.finishTasks(t)[0].Message.(peermsg.SnapshotOffer).Offer
 	require.True(t, offer.Flexible)
 	request := func() peermsg.Message {
-		s.HandleChunkRequest(2, transfer.Want{Name: offer.Name()})
+		s.HandleChunkRequest(2, chunked.Want{Name: offer.Name()})
 		if len(s.tasks) > 0 {
-			s.HandleChunkRequest(2, transfer.Want{Name: offer.Name()})
+			s.HandleChunkRequest(2, chunked.Want{Name: offer.Name()})
 		}
 		sent := s.finishTasks(t)
 		require.Len(t, sent, 1)
@@ -128,7 +128,7 @@ func TestSnapshotOfferIsRepeatedAndExpires(t *testing.T) {
 	r := &paxos.Replica{First: 10}
 	require.False(t, s.InterceptCatchUp(r, 2, paxos.Join{}), "there is no offer yet")
 	s.offers[2] = &outgoingSnapshot{slot: 12,
-		state: transfer.NewState(paxos.Welcome{Slot: 12, State: paxos.State{Machine: "x"}})}
+		state: chunked.NewState(paxos.Welcome{Slot: 12, State: paxos.State{Machine: "x"}})}
 	require.True(t, s.InterceptCatchUp(r, 2, paxos.Join{}))
 	require.Len(t, s.sent(t), 1, "the offer is repeated")
 	require.True(t, s.InterceptCatchUp(r, 2, paxos.Propose{Slot: 9}))
@@ -164,7 +164,7 @@ func TestRevokedOfferIsNotServed(t *testing.T) {
 	s.offer(11)
 	offer := s.finishTasks(t)[0].Message.(peermsg.SnapshotOffer).Offer
 	s.Revoke(2)
-	s.HandleChunkRequest(2, transfer.Want{Name: offer.Name()})
+	s.HandleChunkRequest(2, chunked.Want{Name: offer.Name()})
 	sent := s.finishTasks(t)
 	require.Len(t, sent, 1)
 	require.Equal(t, peermsg.SnapshotWithdrawn{Slot: 11}, sent[0].Message)
@@ -173,10 +173,10 @@ func TestRevokedOfferIsNotServed(t *testing.T) {
 // Without announcements, the peer would ask another member too. With endless ones, it would wait
 // for ever behind a broken connection.
 func TestOfferIsAnnouncedOnlyWhileALinkHoldsItUp(t *testing.T) {
-	for name, end := range map[string]func(*senderTest, transfer.Offer){
-		"arrived":   func(s *senderTest, _ transfer.Offer) { s.outbox.MarkDrained(2, s.env.Now) },
-		"requested": func(s *senderTest, o transfer.Offer) { s.HandleChunkRequest(2, transfer.Want{Name: o.Name()}) },
-		"stuck":     func(s *senderTest, _ transfer.Offer) { s.env.Now = s.env.Now.Add(s.env.Limits.FetchTimeout) },
+	for name, end := range map[string]func(*senderTest, chunked.Offer){
+		"arrived":   func(s *senderTest, _ chunked.Offer) { s.outbox.MarkDrained(2, s.env.Now) },
+		"requested": func(s *senderTest, o chunked.Offer) { s.HandleChunkRequest(2, chunked.Want{Name: o.Name()}) },
+		"stuck":     func(s *senderTest, _ chunked.Offer) { s.env.Now = s.env.Now.Add(s.env.Limits.FetchTimeout) },
 	} {
 		s := newSenderTest()
 		s.offer(12)
@@ -196,7 +196,7 @@ func TestOfferEndsOnceItsOwnPeerHasFetchedAndStoredIt(t *testing.T) {
 	s := newSenderTest()
 	s.env.Log = slog.New(slog.NewTextHandler(&log, nil))
 	s.offer(12)
-	s.HandleChunkRequest(2, transfer.Want{}) // of an earlier offer
+	s.HandleChunkRequest(2, chunked.Want{}) // of an earlier offer
 	s.sent(t)
 	offer := s.finishTasks(t)[0].Message.(peermsg.SnapshotOffer).Offer
 	s.Revoke(3)
@@ -205,8 +205,8 @@ func TestOfferEndsOnceItsOwnPeerHasFetchedAndStoredIt(t *testing.T) {
 
 	for offset := range uint64(2) {
 		require.Len(t, maps.Collect(s.Offers), 2)
-		s.HandleChunkRequest(2, transfer.Want{Name: offer.Name(), Offset: offset * 50, Length: 50})
-		s.HandleChunkRequest(2, transfer.Want{Name: offer.Name(), Offset: offset * 60, Length: 40})
+		s.HandleChunkRequest(2, chunked.Want{Name: offer.Name(), Offset: offset * 50, Length: 50})
+		s.HandleChunkRequest(2, chunked.Want{Name: offer.Name(), Offset: offset * 60, Length: 40})
 		s.finishTasks(t)
 		s.ObserveStored(2, 12)
 	}
@@ -229,7 +229,7 @@ func TestSenderDoesNotKeepTheChunksThatItHasSent(t *testing.T) {
 
 	before := liveBytes()
 	for offset := uint64(0); offset < size; offset += length {
-		s.HandleChunkRequest(2, transfer.Want{Name: offer.Name(), Offset: offset, Length: length})
+		s.HandleChunkRequest(2, chunked.Want{Name: offer.Name(), Offset: offset, Length: length})
 		require.IsType(t, peermsg.Chunk{}, s.finishTasks(t)[0].Message)
 		s.outbox.MarkDrained(2, s.env.Now)
 	}
@@ -254,9 +254,9 @@ func TestChunksShareTheirMemory(t *testing.T) {
 		Outbox: outbox.New(env, outbox.Config{Network: buffers, MaxFrame: math.MaxInt})})
 	w := paxos.Welcome{Slot: 12, State: paxos.State{Machine: strings.Repeat("x", chunks*length)}}
 	s.Offer(2, w)
-	name := transfer.NewState(w).Offer.Name()
+	name := chunked.NewState(w).Offer.Name()
 	for i := range uint64(chunks) {
-		s.HandleChunkRequest(2, transfer.Want{Name: name, Offset: i * length, Length: length})
+		s.HandleChunkRequest(2, chunked.Want{Name: name, Offset: i * length, Length: length})
 	}
 	require.NotEmpty(t, buffers)
 	require.Less(t, len(buffers), chunks/2)

@@ -1,0 +1,104 @@
+package replicas
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"time"
+
+	"multipaxos/impl/machinecheck"
+)
+
+// A test is so short that all its deadlines lie on one side of the present. So two children replay
+// the steps on fake clocks. One stands still in the year 2000, where a bubble begins. The other is a
+// century ahead, and runs fast. The odd numbers make the two differ in each unit of time.
+var lateTime = time.Date(2100, time.March, 17, 13, 7, 11, 123_456_789, time.UTC)
+
+const oddSecond = time.Second + time.Millisecond + time.Microsecond + time.Nanosecond
+
+// ticks are the times between two steps on the late clock. The next is tried after errSlowClock.
+var ticks = []time.Duration{time.Hour + time.Minute + oddSecond, oddSecond, 0}
+
+// stepsPerChild keeps the late clock from the year 2262, where it overflows.
+const stepsPerChild = 500_000
+
+type fakeClocks struct {
+	early, late *child
+	steps       int // that they have replayed
+	tick        int // an index in ticks
+	failed      bool
+}
+
+func (f *fakeClocks) close() {
+	f.early.close()
+	f.late.close()
+	f.early, f.late, f.steps = nil, nil, 0
+}
+
+// CheckClocks checks that the results of the steps do not depend on the time, and reports whether it
+// could. The error is a *machinecheck.Violation.
+func (s *Set) CheckClocks(steps []machinecheck.Step) (checked bool, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for f := &s.clocks; !f.failed; f.close() {
+		switch v, err := s.compareClocks(machinecheck.ThenRestore(steps)); {
+		case v != nil:
+			return true, v
+		case err == nil:
+			return true, nil
+		case errors.Is(err, errSlowClock) && f.tick+1 < len(ticks):
+			s.notChecked(fmt.Sprintf("pauses of %v between commands", ticks[f.tick].Round(time.Second)), err)
+			f.tick++
+		default:
+			s.notChecked("fake clocks", err)
+			f.failed = true
+		}
+	}
+	return false, nil
+}
+
+func (s *Set) compareClocks(steps []machinecheck.Step) (v *machinecheck.Violation, err error) {
+	f, fake := &s.clocks, launch{job: job{FakeClock: true}}
+	if f.steps += len(steps); f.early == nil || f.steps > stepsPerChild {
+		f.close()
+		if f.early, err = s.start(fake); err != nil {
+			return nil, err
+		}
+		if f.late, err = s.start(fake); err != nil {
+			return nil, err
+		}
+	}
+	late := clock{Late: true, Tick: ticks[f.tick]}
+	clocks := machinecheck.Comparison{Cause: machinecheck.Clock, First: f.early.replay, Second: f.late.on(late)}
+	if v, err = clocks.Compare(steps); v == nil {
+		return nil, err
+	}
+
+	// The clock is to blame only if a third child, on the early clock, agrees with the first.
+	control, err := s.start(fake)
+	if err != nil {
+		return nil, err
+	}
+	defer control.close()
+	otherCause := errors.New("two processes differ even on the same clock")
+	sameClock := machinecheck.Comparison{First: f.early.replay, Second: control.replay}
+	if differs, err := sameClock.Compare(steps); differs != nil || err != nil {
+		return nil, cmp.Or(err, otherCause)
+	}
+	if ok, err := alwaysAgree(sameClock, v.Steps); !ok {
+		return nil, cmp.Or(err, otherCause)
+	}
+	// The late clock has moved on, so the difference need not recur each time.
+	if never, err := alwaysAgree(clocks, steps); never || err != nil {
+		return nil, cmp.Or(err, errors.New("a difference between the clocks has not recurred"))
+	}
+	if !s.Strict {
+		// Each child may have another machine, as when a test ranges over a map of them. So one process
+		// must show the difference by itself.
+		oneProcess := machinecheck.Comparison{First: control.replay, Second: control.on(late)}
+		if differs, err := oneProcess.Compare(steps); differs == nil {
+			return nil, cmp.Or(err, otherCause)
+		}
+	}
+	return s.Checker.Shrink(clocks, v), nil
+}

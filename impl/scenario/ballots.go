@@ -1,0 +1,92 @@
+package scenario
+
+import (
+	"cmp"
+	"slices"
+
+	"multipaxos/impl/paxos"
+	"multipaxos/impl/trace/ballots"
+)
+
+// A Round is what one ballot has done in one slot. A faulty leader that proposes two values in its
+// ballot has a Round for each.
+type Round struct {
+	Ballot   paxos.Ballot
+	Proposed bool // Proposed is set once the leader has asked for votes for Value.
+	Value    paxos.Proposal
+
+	// Reports has the nodes that promised the ballot, each with the vote that it reported, if any.
+	Reports map[paxos.Address]paxos.Vote
+
+	Voted   paxos.Addresses
+	Counted paxos.Addresses // Counted are those of Voted whose disks have a vote in the slot.
+	Refused paxos.Addresses // Refused have responded to the Accept with Preempted.
+	Chosen  bool            // Chosen is set once Counted is a majority, whether or not any node knows.
+
+	Announced bool // Announced is set once the leader has sent the Decision.
+}
+
+// Decided returns the values that a majority has chosen for a slot in some ballot, or that a
+// Decision has announced. More than one violate Agreement.
+func (w *World) Decided(slot paxos.Slot) []paxos.Proposal { return w.ballots.Decided(slot) }
+
+// Conflict returns the slot that has violated Agreement first, or 0.
+func (w *World) Conflict() paxos.Slot { return w.conflict }
+
+// Majority returns the number of votes that choose a value for a slot.
+func (w *World) Majority(slot paxos.Slot) int { return w.ballots.Majority(slot) }
+
+// Rounds returns the ballots that have a promise or a proposal for a slot, in ascending order.
+func (w *World) Rounds(slot paxos.Slot) (rounds []Round) {
+	for _, r := range w.ballots.Rounds(slot) {
+		rounds = append(rounds, Round(r))
+	}
+	return rounds
+}
+
+// A chosenLog has the values that a majority has voted for in one ballot.
+type chosenLog struct {
+	eventLog
+	has    map[string]bool
+	unread []paxos.Slot // the slots that may have new votes
+}
+
+// chosenValues returns the log of chosen values, brought up to date.
+func (w *World) chosenValues() *eventLog {
+	l := &w.chosen
+	if l.has == nil {
+		l.has = map[string]bool{}
+	}
+	slices.Sort(l.unread)
+	for _, slot := range slices.Compact(l.unread) {
+		for _, r := range w.ballots.Rounds(slot) {
+			if text := describeChosen(slot, r.Ballot, r.Value); r.Chosen && !l.has[text] {
+				l.has[text] = true
+				l.add(text)
+			}
+		}
+	}
+	l.unread = nil
+	return &l.eventLog
+}
+
+// recordBallots notes the promises, proposals and votes of a step. received is nil unless a message
+// caused the step. The error says that the step announces a second value for a slot.
+func (w *World) recordBallots(m *Member, received paxos.Message, sent []paxos.Envelope) (err error) {
+	if accept, ok := received.(paxos.Accept); ok {
+		w.chosen.unread = append(w.chosen.unread, accept.Slot)
+	}
+	for _, b := range w.ballots.Add(ballots.Step{
+		Node: m.Address, Disk: m.Disk.Disk, Acceptor: m.Node.Acceptor, Leader: m.Node.Leader, Received: received, Sent: sent,
+	}) {
+		if b.Rule == ballots.Agreement {
+			w.conflict = cmp.Or(w.conflict, b.Slot)
+		}
+		if violation := w.violatef(b.Rule, "%s", b.Text); b.IsAnnounced {
+			err = cmp.Or(err, violation)
+		} else {
+			w.noteUnsafe(violation)
+		}
+	}
+	return err
+}

@@ -1,0 +1,380 @@
+package scenario
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"multipaxos/impl/paxos"
+	"multipaxos/impl/trace"
+)
+
+func (w *World) doStart(words []string) error {
+	m, err := w.member(words[0])
+	if err != nil {
+		return err
+	}
+	seed := len(words) > 1
+	if seed && words[1] != "seed" {
+		return fmt.Errorf("unexpected %q after %v: only \"seed\" may follow", words[1], m.Address)
+	}
+	return w.start(m, seed)
+}
+
+func (w *World) doCrash(words []string) error {
+	m, err := w.runningMember(words[0])
+	if err == nil {
+		w.move("crash %v", m.Address)
+		w.crash(m)
+	}
+	return err
+}
+
+func (w *World) doWipe(words []string) error {
+	m, err := w.member(words[0])
+	if err == nil {
+		w.move("wipe %v", m.Address)
+		w.unmount(m)
+		m.shelved = append(m.shelved, m.Disk)
+		m.format()
+	}
+	return err
+}
+
+func (w *World) doSwap(words []string) error {
+	m, err := w.member(words[0])
+	if err != nil {
+		return err
+	}
+	if len(m.shelved) == 0 {
+		return fmt.Errorf("%v has had no other disk: wipe it first", m.Address)
+	}
+	i := len(m.shelved) - 1
+	if len(words) > 1 {
+		isNamed := func(d paxos.Durable) bool { return words[1] == fmt.Sprintf("disk=%x", uint64(d.Disk)) }
+		if i = slices.IndexFunc(m.shelved, isNamed); i < 0 {
+			return fmt.Errorf("%q is no earlier disk of %v, such as disk=%x", truncate(words[1]), m.Address,
+				uint64(m.shelved[0].Disk))
+		}
+	}
+
+	w.move("swap %s", strings.Join(words, " "))
+	w.unmount(m)
+	earlier := m.shelved[i]
+	m.shelved = append(slices.Delete(m.shelved, i, i+1), m.Disk)
+	m.Disk = earlier
+	return nil
+}
+
+// doCompact writes a checkpoint of an earlier state, as a driver does in the background.
+func (w *World) doCompact(words []string) error {
+	m, err := w.runningMember(words[0])
+	if err != nil {
+		return err
+	}
+	f, rest := parseFields(words[1:], "slot", "window")
+	if len(rest) > 0 {
+		f.fail("unexpected %q: options look like slot=2 or window=1", truncate(rest[0]))
+	}
+	slot, window := paxos.Slot(f.number("slot")), paxos.Slot(f.number("window"))
+	if f.err != nil {
+		return f.err
+	}
+	snapshot := m.Node.SnapshotBelow(slot)
+	if snapshot == nil {
+		return failf("%v does not have the state before slot %d", m.Address, slot)
+	}
+
+	w.move("compact %s", strings.Join(words, " "))
+	w.print("%v compacts its log", m.Address)
+	timer := paxos.Timer{Role: m.Node.Replica.ID(), Kind: paxos.CheckpointTimeout}
+	m.Alarms = slices.DeleteFunc(m.Alarms, func(t paxos.Timer) bool { return t == timer })
+	action, fired := trace.TimerAction(m.Node, timer)
+	fired.Slot = slot
+	return w.step(m, &trace.Cause{Action: action, Timer: &fired}, func(out *paxos.Out) {
+		m.Node.Compact(slot, window, snapshot.State(), out)
+	})
+}
+
+func (w *World) doDefer(words []string) error {
+	m, err := w.runningMember(words[0])
+	if err != nil {
+		return err
+	}
+	if words[1] != "on" && words[1] != "off" {
+		return fmt.Errorf(`unexpected %q after %v: must be "on" or "off"`, truncate(words[1]), m.Address)
+	}
+	w.move("defer %v %s", m.Address, words[1])
+	m.Node.DeferVote = words[1] == "on"
+	return nil
+}
+
+// unmount stops m, so that its disk can be replaced.
+func (w *World) unmount(m *Member) {
+	w.crash(m)
+	if m.started { // a trace knows a node's disk only from its first start
+		w.record(func(r *trace.Recorder) { r.Wipe(w.now(), m.Address) })
+	}
+}
+
+func (w *World) doRemove(words []string) error {
+	m, err := w.runningMember(words[0])
+	if err != nil {
+		return err
+	}
+	other, err := w.member(words[1])
+	if err != nil {
+		return err
+	}
+	w.move("remove %v %v", m.Address, other.Address)
+	w.print("%v is to remove %v", m.Address, other.Address)
+	var cause trace.Cause
+	if m.Node.Replica != nil { // otherwise the node does nothing
+		cause = trace.Cause{Action: trace.Remove, Member: other.Address}
+	}
+	return w.step(m, &cause, func(out *paxos.Out) { m.Node.Remove(other.Address, out) })
+}
+
+// parseCall parses a node and a request, such as "N2 c1#1".
+func (w *World) parseCall(words []string) (m *Member, client paxos.ClientID, seq uint64, err error) {
+	if m, err = w.runningMember(words[0]); err != nil {
+		return m, 0, 0, err
+	}
+	_, err = fmt.Sscanf(words[1], "c%d#%d", &client, &seq)
+	if err != nil || client == 0 || seq == 0 || words[1] != fmt.Sprintf("c%d#%d", client, seq) {
+		err = fmt.Errorf("invalid request %q: give a client and a sequence number, such as c1#1", words[1])
+	} else if max(uint64(client), seq) > math.MaxInt64 { // the validator would report a wrong step
+		err = fmt.Errorf("invalid request %q: its numbers must be below 2^63", words[1])
+	}
+	return m, client, seq, err
+}
+
+func (w *World) doInvoke(words []string) error {
+	m, client, seq, err := w.parseCall(words)
+	if err != nil {
+		return err
+	}
+	input, err := unquote(words[2:])
+	if err != nil {
+		return err
+	}
+	request := trace.Request{Client: client, Seq: seq}
+	if c := w.byRequest[request]; c != nil && c.Input != input { // the specification assumes that no client does
+		return fmt.Errorf("%s is already the command %q: repeat that text to retry it, or use a new number",
+			words[1], truncate(c.Input))
+	}
+	w.move("invoke %s", strings.Join(words, " "))
+	w.print("%v invokes c%d#%d %q", m.Address, client, seq, input)
+	w.beginCall(m, request, input)
+	cause := trace.Cause{Action: "RequesterSendInvoke", Command: &trace.Command{Client: client, Seq: seq, Input: input}}
+	return w.step(m, &cause, func(out *paxos.Out) { m.Node.Invoke(client, seq, input, out) })
+}
+
+func unquote(words []string) (input string, err error) {
+	quoted := strings.Join(words, " ")
+	if input, err = strconv.Unquote(quoted); err != nil {
+		return "", fmt.Errorf("invalid command %s: put it in quotes, such as %q", quoted, "add x 5")
+	}
+	return input, nil
+}
+
+func (w *World) doRead(words []string) error {
+	m, err := w.runningMember(words[0])
+	if err != nil {
+		return err
+	}
+	query, err := unquote(words[1:])
+	if err != nil {
+		return err
+	}
+	if r := m.Node.Replica; r == nil || r.Reading != 0 {
+		return failf("%v cannot read: it has no state yet, or a read is in flight", m.Address)
+	}
+	w.reads++
+	m.read, m.reached = w.beginCall(m, trace.Request{Seq: w.reads}, query), w.reached
+	w.move("read %s", strings.Join(words, " "))
+	w.print("%v reads %q", m.Address, query)
+	cause := trace.Cause{Action: trace.BeginRead, Read: w.reads}
+	return w.step(m, &cause, func(out *paxos.Out) { m.Node.Read(w.reads, out) })
+}
+
+func (w *World) doAbandon(words []string) error {
+	m, client, seq, err := w.parseCall(words)
+	if err != nil {
+		return err
+	}
+	c := w.byRequest[trace.Request{Client: client, Seq: seq}]
+	if c == nil {
+		return failf("no client has invoked %s", words[1])
+	}
+	w.move("abandon %s", strings.Join(words, " "))
+	m.Node.Cancel(client, seq)
+	c.waitsAt &^= paxos.AddressesOf(m.Address)
+	cause := trace.Cause{Action: trace.Cancel, Command: &trace.Command{Client: client, Seq: seq}}
+	w.recordStep(m, cause, &paxos.Out{})
+	return nil
+}
+
+// doDeliver delivers the selected messages. After an error, the rest of them are lost.
+func (w *World) doDeliver(words []string) error {
+	indices, err := w.selectMessages(words)
+	for taken, i := range indices {
+		if err == nil {
+			err = w.deliver(i - taken)
+		} else {
+			w.lose(i - taken)
+		}
+	}
+	return err
+}
+
+func (w *World) doDrop(words []string) error { return w.doTake("dropped", words) }
+
+func (w *World) doLeave(words []string) error {
+	if len(w.Flight) == 0 && slices.Equal(words, []string{"all"}) {
+		return nil // it says that whatever remains is left on purpose, not that something does
+	}
+	return w.doTake("left in flight", words)
+}
+
+func (w *World) doTake(what string, words []string) error {
+	indices, err := w.selectMessages(words)
+	for taken, i := range indices {
+		w.print("%v %s", w.lose(i-taken), what)
+	}
+	return err
+}
+
+func (w *World) doDuplicate(words []string) error {
+	indices, err := w.selectMessages(words)
+	for _, i := range indices {
+		// Each copy counts as a step, or repeating the command would exhaust the memory.
+		if err := w.countStep(); err != nil {
+			return err
+		}
+		w.duplicate(i)
+	}
+	return err
+}
+
+func (w *World) doCut(words []string) error  { return w.setLink("cut", words) }
+func (w *World) doHeal(words []string) error { return w.setLink("heal", words) }
+
+func (w *World) doSettle(words []string) error {
+	among := w.config.Contacts
+	if len(words) > 0 {
+		among = nil
+		for _, word := range words {
+			m, err := w.member(word)
+			if err != nil {
+				return err
+			}
+			among = append(among, m.Address)
+		}
+	}
+	return w.settle(among)
+}
+
+func (w *World) doFire(words []string) error {
+	m, err := w.runningMember(words[0])
+	if err != nil {
+		return err
+	}
+	return w.fire(m, words[1:])
+}
+
+func (w *World) doCampaign(words []string) error {
+	m, err := w.runningMember(words[0])
+	switch {
+	case err != nil:
+		return err
+	case len(words) == 1:
+		return w.campaignWhenStalled(m)
+	case words[1] != "now":
+		return fmt.Errorf("unexpected %q after %v: only \"now\" may follow", truncate(words[1]), m.Address)
+	case m.Node.Leader == nil:
+		return failf("%v cannot lead: it has no vote", m.Address)
+	}
+	w.move("campaign %v now", m.Address)
+	w.print("%v campaigns", m.Address)
+	return w.expire(m, paxos.Timer{Role: m.Node.Replica.ID(), Kind: paxos.ElectionTimeout})
+}
+
+// campaignWhenStalled makes a majority of running followers report to m that they are stalled.
+func (w *World) campaignWhenStalled(m *Member) error {
+	var stalled []paxos.Address
+	for _, other := range w.Members {
+		if n := other.Node; n != nil && n.Replica != nil && (n.Leader == nil || !n.Leader.Active) {
+			stalled = append(stalled, other.Address)
+		}
+	}
+	quorum := w.config.Quorum()
+	if r := m.Node.Replica; r != nil {
+		quorum = r.Voters.Members(r.Slot).Len()/2 + 1
+	}
+	if len(stalled) < quorum {
+		return failf("a campaign needs %d running followers, but there are only %v", quorum, stalled)
+	}
+	return w.compoundMove("campaign "+m.Address.String(), func() error {
+		for _, from := range stalled[:quorum] {
+			// Nobody has sent these, so they are in no trace. The specification has no Stalled.
+			e := paxos.Envelope{Config: w.config.ID, From: from, To: m.Address, Message: paxos.Stalled{}}
+			if err := w.receive(e, trace.Cause{}); err != nil {
+				return err
+			}
+		}
+		return w.fireElection(m)
+	})
+}
+
+// fireElection fires the ElectionTimeout that a stalled majority has caused at m. While a new ballot
+// is on trial, the node ignores such reports. The move then stands for the time that passes, too.
+func (w *World) fireElection(m *Member) error {
+	n, kind := m.Node, []string{paxos.ElectionTimeout.String()}
+	mayLead := n.Leader != nil && !n.Leader.Leads() && n.Replica.Voters.Votes(n.Self, n.Disk, n.Replica.Slot)
+	if mayLead {
+		// A timer that the node has not set makes it campaign, and one that it has set may not.
+		timer := paxos.Timer{Role: n.Replica.ID(), Kind: paxos.ElectionTimeout}
+		if !slices.Contains(m.Alarms, timer) {
+			m.Alarms = append(m.Alarms, timer)
+		} else {
+			forgetElectionPlan(n)
+		}
+	}
+	return w.fire(m, kind)
+}
+
+// forgetElectionPlan makes a pending ElectionTimeout start a campaign even if that was called off.
+// The Replica handles the timer once while it has no Leader, which only clears its plan.
+func forgetElectionPlan(n *paxos.Node) {
+	leader := n.Leader
+	n.Leader = nil
+	n.Replica.Fire(new(paxos.Out), paxos.ElectionTimeout)
+	n.Leader = leader
+}
+
+func (w *World) doStatus(words []string) error {
+	m, err := w.runningMember(words[0])
+	if err != nil {
+		return err
+	}
+	if !w.printRoles(m, words[1:]...) {
+		invalid := w.checkPattern(vocabulary{noun: "role's name", forms: roleNameForms()}, newPattern(words[1:]))
+		return cmp.Or(invalid, failf("no such role; the node has %s", m.describeRoles(nil)))
+	}
+	return nil
+}
+
+// printRoles prints the roles of m whose names have all words.
+func (w *World) printRoles(m *Member, words ...string) (found bool) {
+	for _, r := range m.Node.Roles() {
+		if hasAll(roleName(r), words) {
+			w.print("%v %s", m.Address, Describe(r))
+			found = true
+		}
+	}
+	return found
+}

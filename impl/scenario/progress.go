@@ -1,0 +1,94 @@
+package scenario
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"multipaxos/impl/paxos"
+)
+
+// This file defines the rule Progress: once the faults end, every waiting client gets a response.
+
+// recoveryRounds is how often each timer may fire before a client counts as stuck. An election
+// takes about five rounds.
+const recoveryRounds = 40
+
+// doRecover ends all faults, and runs the cluster until no client waits.
+func (w *World) doRecover([]string) error {
+	for _, link := range slices.Clone(w.cuts) {
+		if err := w.setLink("heal", []string{link.From.String(), link.To.String()}); err != nil {
+			return err
+		}
+	}
+	for _, m := range w.Members {
+		if m.Node != nil {
+			continue
+		}
+		if err := w.start(m, false); err != nil {
+			return err
+		}
+	}
+	if err := w.settle(w.config.Contacts); err != nil {
+		return err
+	}
+
+	for round := 0; round < recoveryRounds && w.waitingCall() != nil; round++ {
+		w.steps = 0 // the limit is for messages that never settle
+		if err := w.fireAllTimers(); err != nil {
+			return err
+		}
+	}
+	c := w.waitingCall()
+	switch {
+	case c == nil:
+		return nil
+	case !w.hasVotingMajority():
+		return failf("the cluster cannot recover: no majority has the disks with which it votes")
+	}
+	return w.violatef("Progress", "%s still waits for a response to %q, although all nodes are up, "+
+		"no message is lost, and every timer has fired %d times", c.Caller(), c.Input, recoveryRounds)
+}
+
+// fireAllTimers fires each pending timer, and delivers what it sends, while a client waits.
+func (w *World) fireAllTimers() error {
+	for _, m := range w.Members {
+		for _, t := range slices.Clone(m.Alarms) {
+			if !slices.Contains(m.Alarms, t) || m.isVoid(t) || w.waitingCall() == nil {
+				continue
+			}
+			words := strings.Fields(w.SelectTimer(m, t))[1:]
+			if err := cmp.Or(w.fire(m, words), w.settle(w.config.Contacts)); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// waitingCall returns a call to which some member owes a response, or nil. A client stops waiting
+// when any node responds, when its node crashes, and when it goes on to a later command.
+func (w *World) waitingCall() *Call {
+	latest := map[paxos.ClientID]uint64{}
+	for _, c := range w.calls {
+		latest[c.Request.Client] = max(latest[c.Request.Client], c.Request.Seq)
+	}
+	members := w.ballots.Voters.Members(w.reached)
+	for _, c := range w.calls {
+		isCurrent := c.IsRead() || c.Request.Seq == latest[c.Request.Client]
+		if isCurrent && c.waitsAt&members != 0 {
+			return c
+		}
+	}
+	return nil
+}
+
+func (w *World) hasVotingMajority() bool {
+	var intact paxos.Addresses
+	for _, m := range w.Members {
+		if w.ballots.Voters.DiskOf(m.Address) == m.Disk.Disk {
+			intact = intact.With(m.Address)
+		}
+	}
+	return w.ballots.Voters.IsQuorumFrom(intact, w.reached)
+}

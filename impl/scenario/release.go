@@ -1,0 +1,60 @@
+package scenario
+
+// This file reads the option release=N of the command "cluster", which stored scenarios may have.
+// Every scenario is played under today's rules. The option only explains why one does not fit them.
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+
+	"multipaxos/internal/version"
+)
+
+// oldestRelease is the lowest number that the option has ever had.
+const oldestRelease = 7
+
+// release returns the number of the option, or 0 if it is missing.
+func (f *fields) release() int {
+	text, ok := f.values["release"]
+	number, _ := strconv.Atoi(text)
+	if ok && (number < oldestRelease || number > version.Release) {
+		f.fail("invalid release %q: must be %d to %d", truncate(text), oldestRelease, version.Release)
+	}
+	return number
+}
+
+// Misfit returns the first line at which a scenario that names a release with other rules fails, or
+// has other output than it records. Such a line says nothing about today's protocol, so the problem
+// is [Problem.Misread]. The result is nil for any other scenario, and leaves syntax errors to Play.
+func Misfit(scenario string) *Problem {
+	var w World
+	misfit := func(line int, reason string) *Problem {
+		reason, _, _ = strings.Cut(reason, "; ")
+		return &Problem{Line: line, Err: fmt.Errorf("this run of release %d does not fit today's rules (%s); "+
+			"the program check of commit c3de2df7 can play it", w.release, reason)}
+	}
+
+	last := 0
+	for _, b := range splitBlocks(scenario) {
+		for _, c := range b.commands {
+			p := Problem{c.line, c.text, w.Command(c.text)}
+			switch {
+			case w.release == 0 || w.release >= version.Rules, p.Err != nil && p.Misread():
+				return nil
+			case p.Err != nil && p.Rule() == "":
+				return misfit(c.line, p.Text())
+			}
+			last = c.line
+		}
+		// The output "ok" says nothing, because a command that did not apply has printed that too.
+		recorded, output := strings.Join(b.output, "\n"), w.Output()
+		if b.commands != nil && recorded != "" && recorded != "ok" && recorded+"\n" != output {
+			return misfit(b.commands[0].line, "the recorded output differs")
+		}
+	}
+	if len(w.Flight) > 0 {
+		return misfit(last, "messages are still in flight")
+	}
+	return nil
+}

@@ -1,0 +1,151 @@
+package scenario
+
+import (
+	"crypto/ed25519"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"multipaxos/impl/bank"
+	"multipaxos/impl/kv"
+	"multipaxos/impl/paxos"
+	"multipaxos/impl/scenario/registers"
+)
+
+// This file has the commands that define a cluster, and bring it into its first state.
+
+func (w *World) doCluster(words []string) error {
+	if w.Members != nil {
+		return errors.New("the cluster is already defined")
+	}
+	n, err := strconv.Atoi(words[0])
+	if err != nil || n < 1 || n > int(paxos.MaxAddress) {
+		return fmt.Errorf("invalid cluster size %q: must be 1 to %d", words[0], paxos.MaxAddress)
+	}
+	f, rest := parseFields(words[1:], "checkpoint", "window", "alpha", "founders", "sessions", "catchup", "release")
+	if len(rest) > 0 {
+		f.fail("unexpected %q: options look like checkpoint=2, window=1, alpha=2 or founders=3", rest[0])
+	}
+	slots := func(key string) paxos.Slot { return paxos.Slot(f.number(key)) }
+	c := paxos.Config{
+		ID: 1, NewMachine: machines["registers"],
+		Sessions: int(f.number("sessions")), CatchupWindow: int(f.number("catchup")),
+		CheckpointEvery: max(slots("checkpoint"), 1), Window: slots("window"), Alpha: slots("alpha"),
+	}
+	founders := min(f.number("founders"), uint64(n))
+	release := f.release()
+	if f.err != nil {
+		return f.err
+	}
+
+	w.config, w.release, w.machine = c, release, "registers"
+	if err := w.createCluster(n, int(founders)); err != nil {
+		return err
+	}
+	w.move("cluster %s", strings.Join(words, " "))
+	w.beginTrace()
+	return nil
+}
+
+func (w *World) doBootstrap(words []string) error {
+	if len(words) > 0 {
+		if words[0] != "clean" {
+			return fmt.Errorf(`unexpected %q: only "clean" may follow`, truncate(words[0]))
+		}
+		return w.startClean()
+	}
+	first, err := w.member("N1")
+	if err != nil {
+		return err
+	}
+	if first.Node != nil {
+		return failf("N1 is already running")
+	}
+	quiet := w.quiet
+	w.quiet = true
+	err = w.compoundMove("bootstrap", w.bootstrap)
+	w.quiet = quiet
+	if err != nil {
+		return err
+	}
+	for _, m := range w.initialMembers() {
+		w.printRoles(m, "Replica")
+	}
+	w.printRoles(w.Members[0], "Leader")
+	return nil
+}
+
+// startClean starts the initial members from disks that already name them all as voters. Unlike a
+// bootstrap, that takes no message, ballot or slot, so a bug in a handler does not change it.
+func (w *World) startClean() error {
+	if err := w.requireUnstarted(); err != nil {
+		return err
+	}
+	state := paxos.State{Machine: w.NewMachine().Snapshot()}
+	for _, m := range w.initialMembers() {
+		state.Voters = append(state.Voters, paxos.Voter{Address: m.Address, Disk: m.Disk.Disk})
+	}
+	return w.compoundMove("bootstrap clean", func() error {
+		for _, m := range w.initialMembers() {
+			m.Disk.Apply(paxos.Checkpointed{Slot: 1, First: 1, State: state, Retained: true})
+			if err := w.start(m, false); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+func (w *World) requireUnstarted() error {
+	if _, err := w.member("N1"); err != nil {
+		return err
+	}
+	if w.started {
+		return failf("a node has already started")
+	}
+	return nil
+}
+
+// verifier spares the nodes from verifying one deposit again and again.
+var verifier = bank.NewVerifier(1 << 8)
+
+var machines = map[string]func() paxos.Machine{
+	"registers": func() paxos.Machine { return registers.Registers{} },
+	"kv":        func() paxos.Machine { return kv.New() },
+	"bank": func() paxos.Machine { // the snapshot names the teller
+		return bank.New(make(ed25519.PublicKey, ed25519.PublicKeySize), bank.WithVerifier(verifier))
+	},
+}
+
+func (w *World) doMachine(words []string) error {
+	create := machines[words[0]]
+	if create == nil {
+		return fmt.Errorf("unknown state machine %q: must be registers, bank or kv", truncate(words[0]))
+	}
+	snapshot, err := strconv.Unquote(strings.Join(words[1:], " "))
+	if err == nil {
+		err = create().Restore(snapshot)
+	}
+	if err != nil {
+		return fmt.Errorf("the first state must be a snapshot in quotes: %w", err)
+	}
+	if err := w.requireUnstarted(); err != nil {
+		return err
+	}
+
+	w.move("machine %s", strings.Join(words, " "))
+	w.machine = words[0]
+	w.config.NewMachine = func() paxos.Machine {
+		m := create()
+		_ = m.Restore(snapshot) // it has succeeded above
+		return m
+	}
+	return nil
+}
+
+// Machine returns the name of the cluster's state machine.
+func (w *World) Machine() string { return w.machine }
+
+// NewMachine returns the cluster's state machine, in its first state.
+func (w *World) NewMachine() paxos.Machine { return w.config.NewMachine() }

@@ -1,0 +1,173 @@
+package scenario
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// Story plays a scenario with roles that have a bug, and tells the run up to the violation: the
+// first problem whose text contains shows. The scenario must have the output of the correct roles.
+//
+// The story is the scenario itself until the two runs part. There it marks the difference. After
+// that, it omits the commands that apply only to the correct run, such as one that drops a message
+// that was not sent, and the prose, which describes that run.
+//
+// If the scenario has no such problem, ok is false.
+func Story(scenario, shows string) (story string, violation Problem, ok bool) {
+	_, problems := Play(scenario)
+	i := slices.IndexFunc(problems, func(p Problem) bool {
+		return p.Command != "" && !p.Misread() && strings.Contains(p.Text(), shows)
+	})
+	if i < 0 {
+		return "", Problem{}, false
+	}
+	t := teller{violation: problems[i]}
+	for _, b := range splitBlocks(scenario) {
+		if ended := t.tell(b); ended {
+			break
+		}
+	}
+	if e, _ := errors.AsType[expectationError](t.violation.Err); e.expected != "" {
+		fmt.Fprintf(&t.text, "VIOLATION: %s.\nWithout the bug, %s.\n", e.found, e.expected)
+	} else {
+		fmt.Fprintf(&t.text, "VIOLATION: %v.\n", e)
+	}
+	return t.text.String(), t.violation, true
+}
+
+// A block is a part of a scenario, up to the end of the next output.
+type block struct {
+	prose    []string // comments and empty lines
+	commands []command
+	output   []string
+}
+
+type command struct {
+	line int
+	text string
+}
+
+func splitBlocks(scenario string) (blocks []block) {
+	var b block
+	lines := strings.Split(scenario, "\n")
+	for i := 0; i < len(lines); i++ {
+		switch line := strings.TrimSpace(lines[i]); {
+		case line == "----":
+			end, _ := SkipOutput(lines, i) // Play has read all blocks up to the violation
+			b.output = lines[i+1 : end+1]
+			blocks = append(blocks, b)
+			b, i = block{}, end+1
+		case line == "" || strings.HasPrefix(line, "#"):
+			b.prose = append(b.prose, line)
+		default:
+			b.commands = append(b.commands, command{i + 1, line})
+		}
+	}
+	return blocks
+}
+
+// A teller writes a story, block by block.
+type teller struct {
+	world     World
+	violation Problem
+	parted    bool // the run has left the correct one
+	text      strings.Builder
+}
+
+// tell plays and writes a block, and reports whether the story has reached the violation.
+func (t *teller) tell(b block) (ended bool) {
+	var commands, notes []string
+	for _, c := range b.commands {
+		if ended = c.line == t.violation.Line; ended {
+			c.text = strings.TrimPrefix(c.text, "quietly ") // show the steps that lead to the violation
+		}
+		before := t.world.printedBytes()
+		err := t.world.Command(c.text)
+		e, _ := errors.AsType[expectationError](err)
+		isExpect := strings.HasPrefix(c.text, "expect ")
+		if !isExpect && (err == nil || ended || t.world.printedBytes() > before) {
+			commands = append(commands, c.text)
+		}
+		if ended {
+			break
+		}
+		if e.expected != "" && len(notes) == 0 {
+			notes = append(notes, fmt.Sprintf("With the bug, %s.", e.found), fmt.Sprintf("Without it, %s.", e.expected))
+		}
+	}
+	output := strings.Split(strings.TrimSuffix(t.world.Output(), "\n"), "\n")
+	if !t.parted {
+		output = t.compare(b, output, notes, ended)
+	} else if len(commands) == 0 {
+		return ended
+	}
+	t.writeLines(commands)
+	t.writeLines([]string{"----"})
+	t.writeLines(abridge(output))
+	t.text.WriteString("\n")
+	return ended
+}
+
+// compare writes the prose of a block, and marks where its output first differs from the correct
+// one.
+func (t *teller) compare(b block, output, notes []string, ended bool) []string {
+	same := 0
+	for same < len(output) && same < len(b.output) && output[same] == b.output[same] {
+		same++
+	}
+	if !quietAtEnd(b, t.violation.Line) {
+		// At the end of the story, the rest of the correct output is missing for another reason.
+		cutShort := ended && same == len(output)
+		if same < len(b.output) && b.output[same] != "ok" && !cutShort && !slices.Contains(output[same:], b.output[same]) {
+			notes = append([]string{"Missing, because of the bug: " + strings.TrimSpace(b.output[same])}, notes...)
+		}
+		if same < len(output) && output[same] != "ok" && !slices.Contains(b.output[same:], output[same]) {
+			output[same] += "   <-- only with the bug"
+		}
+	}
+	t.parted = ended || len(notes) > 0 || !slices.Equal(output, b.output)
+	switch {
+	case t.parted && len(b.prose) > 0:
+		t.writeLines([]string{"# The bug strikes below. The correct run goes like this:"})
+	case t.parted:
+		t.writeLines([]string{"# The bug strikes below.", ""})
+	}
+	t.writeLines(b.prose)
+	for _, note := range notes {
+		output = append(output, "# "+note)
+	}
+	return output
+}
+
+// quietAtEnd reports whether the correct output of b omits the command in the given line.
+func quietAtEnd(b block, line int) bool {
+	return slices.ContainsFunc(b.commands, func(c command) bool {
+		return c.line == line && strings.HasPrefix(c.text, "quietly ")
+	})
+}
+
+// abridge shortens the output of a run that never settles.
+func abridge(output []string) []string {
+	const limit = 80
+	if len(output) <= limit {
+		return output
+	}
+	omitted := fmt.Sprintf("... %d more lines ...", len(output)-limit)
+	return slices.Concat(output[:limit/2], []string{omitted}, output[len(output)-limit/2:])
+}
+
+func (t *teller) writeLines(lines []string) {
+	for _, line := range lines {
+		t.text.WriteString(line + "\n")
+	}
+}
+
+// printedBytes returns the length of the current block's output so far.
+func (w *World) printedBytes() int {
+	if w.printed == nil {
+		return 0
+	}
+	return w.printed.Len()
+}

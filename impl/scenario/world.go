@@ -1,0 +1,424 @@
+package scenario
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"multipaxos/impl/paxos"
+	"multipaxos/impl/trace"
+	"multipaxos/impl/trace/ballots"
+	"multipaxos/internal/system/stall"
+)
+
+// World is the cluster of a scenario: nodes, their disks and timers, and the messages in flight.
+type World struct {
+	Members []*Member        // Members are in the order of their IDs, from N1.
+	Flight  []paxos.Envelope // Flight holds the messages in flight, in the order in which they were sent.
+
+	config    paxos.Config
+	release   int                           // the option of that name, or 0
+	machine   string                        // the name of the state machine
+	submitted *submitted                    // nil unless the World plays a whole scenario
+	sent      []paxos.Envelope              // all messages so far
+	sentLog   eventLog                      // their texts, up to the last expectation about them
+	states    map[paxos.Slot]string         // the first state machine seen before each slot
+	promises  map[paxos.DiskID]paxos.Ballot // the promise of each disk after its last step
+	answers   eventLog                      // responses so far, such as `c1#1 slot=2 "x=1"`
+	printed   *strings.Builder              // output of the current block; nil between blocks
+	unsafe    error                         // the first violation that has not interrupted the current command
+	quiet     bool
+	started   bool // some node has run
+	steps     int
+	reads     uint64       // the number of the last read
+	reached   paxos.Slot   // some node has executed all slots below this one
+	watch     stall.Watch  // how long a step may take
+	cuts      []trace.Link // the links that are cut, each from its lower node
+	ballots   ballots.Record
+	conflict  paxos.Slot // the first slot with two values, or 0
+	chosen    chosenLog
+
+	injectedNodes map[string]bool // the nodes that injected messages name, which the cluster may lack
+
+	history
+	observation
+}
+
+// Member is a member's disk, and its node while that is up.
+type Member struct {
+	Address paxos.Address
+	Disk    paxos.Durable
+	Node    *paxos.Node
+	Alarms  []paxos.Timer
+
+	shelved []paxos.Durable // its other disks; the one that it had last is at the end
+	disks   int             // number of disks that the member has had
+	started bool            // it has run before
+	read    *Call           // its last read
+	reached paxos.Slot      // World.reached when that read began
+
+	delays map[paxos.TimerKind]time.Duration // the time to which it has last set each kind of timer
+}
+
+// maxSteps limits each line of a scenario, in case its messages never settle.
+const maxSteps = 5000
+
+func (w *World) print(format string, args ...any) {
+	if w.printed != nil && !w.quiet {
+		fmt.Fprintf(w.printed, format+"\n", args...)
+	}
+}
+
+// Output ends a block and returns its output.
+func (w *World) Output() string {
+	defer func() { w.printed = nil }()
+	if w.printed == nil || w.printed.Len() == 0 {
+		return "ok\n"
+	}
+	return w.printed.String()
+}
+
+// createCluster sets up n nodes with empty disks. The first founders nodes are the initial members,
+// or all nodes if founders is 0.
+func (w *World) createCluster(n, founders int) error {
+	w.ballots = ballots.Record{}
+	for a := paxos.Address(1); a <= paxos.Address(n); a++ {
+		w.config.Contacts = append(w.config.Contacts, a)
+		m := &Member{Address: a, delays: map[paxos.TimerKind]time.Duration{}}
+		m.format()
+		w.Members = append(w.Members, m)
+	}
+	w.config.Members = w.config.Contacts[:cmp.Or(founders, n)]
+	return w.config.Validate()
+}
+
+// format gives m an empty disk. Its ID, in hexadecimal, is the node ID and the number of the disk:
+// 21 is the first disk of N2.
+func (m *Member) format() {
+	m.disks++
+	m.Disk = paxos.Durable{Disk: paxos.DiskID(16*int(m.Address) + m.disks)}
+}
+
+func (w *World) member(name string) (*Member, error) {
+	for _, m := range w.Members {
+		if m.Address.String() == name {
+			return m, nil
+		}
+	}
+	if len(w.Members) == 0 {
+		return nil, fmt.Errorf("no cluster is defined: start with %q", "cluster 3")
+	}
+	return nil, fmt.Errorf("unknown node %q: must be one of %v", name, w.config.Contacts)
+}
+
+// runningMember returns a running member.
+func (w *World) runningMember(name string) (*Member, error) {
+	m, err := w.member(name)
+	if err == nil && m.Node == nil {
+		err = failf("%v is down", m.Address)
+	}
+	return m, err
+}
+
+// countStep enforces maxSteps.
+func (w *World) countStep() error {
+	if w.steps++; w.steps > maxSteps {
+		return failf("the line exceeds the limit of %d steps", maxSteps)
+	}
+	return nil
+}
+
+// Step runs one step of m and carries out its effects: writes, timers, responses and messages.
+func (w *World) Step(m *Member, run func(out *paxos.Out)) (err error) {
+	return w.step(m, &trace.Cause{}, run)
+}
+
+// step is Step with the cause for the trace. If cause has no action after run, there is no event.
+func (w *World) step(m *Member, cause *trace.Cause, run func(out *paxos.Out)) error {
+	if err := w.countStep(); err != nil {
+		return err
+	}
+	var out paxos.Out
+	if err := w.runGuarded(m, run, &out); err != nil {
+		return err
+	}
+	w.recordStep(m, *cause, &out)
+
+	for _, write := range out.Writes {
+		m.Disk.Apply(write)
+		w.print("  write %v", write)
+	}
+	m.Alarms = slices.DeleteFunc(m.Alarms, m.isVoid)
+	for _, a := range out.Alarms {
+		m.Alarms = append(m.Alarms, a.Timer)
+		m.delays[a.Timer.Kind] = a.After
+	}
+	w.noteExecuted(m)
+
+	var received paxos.Message
+	if cause.Message != nil {
+		received = cause.Message.Message
+	}
+	w.noteUnsafe(w.checkState(m))
+	w.noteUnsafe(w.checkPromise(m))
+	conflict := w.recordBallots(m, received, out.Messages)
+	stale := w.respond(m, out.Answers)
+	w.send(out.Messages)
+	return cmp.Or(stale, conflict)
+}
+
+// noteUnsafe keeps a violation for the end of the command, so that a scenario can go on to show the
+// consequences.
+func (w *World) noteUnsafe(err error) { w.unsafe = cmp.Or(w.unsafe, err) }
+
+// noteExecuted follows m, if it has executed more slots than any node before.
+func (w *World) noteExecuted(m *Member) {
+	r := m.Node.Replica
+	if r == nil || r.Slot <= w.reached {
+		return
+	}
+	for slot := max(w.reached, r.First); slot < r.Slot; slot++ {
+		p, _ := r.Decisions.Get(slot)
+		w.witnessDecision(slot, p)
+	}
+	w.reached, w.ballots.Voters = r.Slot, slices.Clone(r.Voters)
+}
+
+// respond notes the responses of a step. It fails if a read misses a slot that was executed before.
+func (w *World) respond(m *Member, answers []paxos.Answer) (err error) {
+	for _, a := range answers {
+		isRead := a.ClientID == 0 && m.read != nil
+		if isRead {
+			a.Output = m.read.applyTo(m.Node.Replica.Machine)
+		}
+		answer := describeResponse(a)
+		if isRead {
+			a.Seq = m.read.Request.Seq // a faulty node may have given the read another number
+		}
+		w.print("  answer %s", answer)
+		w.answers.add(answer)
+		if a.ClientID == 0 && a.Slot < m.reached {
+			err = w.violatef("ReadsSeeAll",
+				"%v reads the state before slot %d, though slot %d was executed before the read began",
+				m.Address, a.Slot, m.reached-1)
+		}
+		w.noteUnsafe(w.endCall(a))
+	}
+	return err
+}
+
+// checkState fails if m has executed the same slots as another node, with a different result.
+func (w *World) checkState(m *Member) error {
+	r := m.Node.Replica
+	if r == nil {
+		return nil
+	}
+	if w.states == nil {
+		w.states = map[paxos.Slot]string{}
+	}
+	state := r.Machine.Snapshot()
+	first, seen := w.states[r.Slot]
+	w.states[r.Slot] = state // report each difference once
+	if seen && first != state {
+		return w.violatef("SameState", "replicas diverge after slot %d: one had the state %q, and %v has %q",
+			r.Slot-1, first, m.Address, state)
+	}
+	return nil
+}
+
+// checkPromise fails if the Acceptor of m has gone back on a promise of its disk.
+func (w *World) checkPromise(m *Member) error {
+	a := m.Node.Acceptor
+	if a == nil {
+		return nil
+	}
+	if w.promises == nil {
+		w.promises = map[paxos.DiskID]paxos.Ballot{}
+	}
+	promised := w.promises[m.Disk.Disk]
+	w.promises[m.Disk.Disk] = a.BallotNum
+	if a.BallotNum.Less(promised) {
+		return w.violatef("PromisesNeverFall", "%v breaks its promise: it promised %v, and is back at %v",
+			m.Address, promised, a.BallotNum)
+	}
+	return nil
+}
+
+// runGuarded runs a step. A step that panics or does not return crashes the node.
+func (w *World) runGuarded(m *Member, run func(out *paxos.Out), out *paxos.Out) error {
+	var panicked any
+	err := w.watch.Do(new(atomic.Uint64), func() {
+		defer func() { panicked = recover() }()
+		run(out)
+	})
+	switch {
+	case err != nil:
+		err = w.violatef("Termination", "%v: %v", m.Address, err)
+	case panicked != nil:
+		err = w.violatef("NoPanic", "%v panicked: %v", m.Address, panicked)
+	default:
+		return nil
+	}
+	w.crash(m)
+	return err
+}
+
+// crash stops m, if it is up.
+func (w *World) crash(m *Member) {
+	if m.Node != nil {
+		m.Node, m.Alarms = nil, nil
+		for _, c := range w.calls {
+			c.waitsAt &^= paxos.AddressesOf(m.Address)
+		}
+		w.record(func(r *trace.Recorder) { r.Crash(w.now(), m.Address, "") })
+	}
+}
+
+// send puts messages in flight.
+func (w *World) send(messages []paxos.Envelope) {
+	w.sent = append(w.sent, messages...)
+	for _, e := range messages {
+		w.print("  %v", e)
+		w.lastID++
+		w.launch(e, w.lastID)
+	}
+}
+
+func (w *World) start(m *Member, seed bool) error {
+	if m.Node != nil {
+		return failf("%v is already running", m.Address)
+	}
+	if seed {
+		w.move("start %v seed", m.Address)
+	} else {
+		w.move("start %v", m.Address)
+	}
+	w.started, m.started = true, true
+	w.print("%v starts", m.Address)
+	cause := trace.Cause{Action: trace.Start, Durable: &m.Disk}
+	return w.step(m, &cause, func(out *paxos.Out) { m.Node = paxos.NewNode(&w.config, m.Address, m.Disk, seed, out) })
+}
+
+// initialMembers returns the members that bootstrap the cluster.
+func (w *World) initialMembers() []*Member { return w.Members[:len(w.config.Members)] }
+
+// bootstrap starts a cluster without faults, with N1 as its seed. It runs the cluster until all
+// members vote, and writes the checkpoints that are due.
+func (w *World) bootstrap() error {
+	for _, m := range w.initialMembers() {
+		if err := w.start(m, m.Address == 1); err != nil {
+			return err
+		}
+	}
+	for last := -1; ; {
+		if err := w.settle(w.config.Members); err != nil {
+			return err
+		}
+		joining := slices.IndexFunc(w.initialMembers(), w.mustAskToJoin)
+		if joining < 0 {
+			break
+		}
+		if joining != last {
+			last, w.steps = joining, 0 // the limit is for a node that never joins, not for a large cluster
+		}
+		if err := w.fire(w.Members[joining], []string{"Bootstrap"}); err != nil {
+			return err
+		}
+	}
+	for _, m := range w.initialMembers() {
+		if err := w.fire(m, []string{"CheckpointTimeout"}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// mustAskToJoin reports whether a bootstrap waits for a Join of m. A node that the seed has counted
+// gains nothing by asking again: the seed needs the others for its majority.
+func (w *World) mustAskToJoin(m *Member) bool {
+	for _, r := range w.Members[0].Node.Roles() {
+		if seed, ok := r.(*paxos.Seed); ok && seed.Disks.DiskOf(m.Address) != 0 {
+			return false
+		}
+	}
+	return m.Address != 1 && m.Node.Replica == nil
+}
+
+// fire fires the pending timers of m that have all words.
+func (w *World) fire(m *Member, words []string) error {
+	words, nth, err := cutNth(words)
+	if err != nil {
+		return err
+	}
+	due := selectNth(m.matchingTimers(words), nth)
+	if len(due) == 0 {
+		return cmp.Or(w.checkTimer(m, words), failf("no timer matches; pending are %s", m.describeTimers()))
+	}
+	for _, timer := range due {
+		role, ok := m.roleName(timer.Role)
+		if !ok {
+			continue // its role has stopped since
+		}
+		if w.reportsMoves() {
+			w.move("fire %s", w.SelectTimer(m, timer))
+		}
+		i := slices.Index(m.Alarms, timer)
+		m.Alarms = slices.Delete(m.Alarms, i, i+1)
+		w.print("%v %s %v", m.Address, role, timer.Kind)
+		if err := w.expire(m, timer); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// expire runs the step of a timer.
+func (w *World) expire(m *Member, timer paxos.Timer) error {
+	action, fired := trace.TimerAction(m.Node, timer)
+	return w.step(m, &trace.Cause{Action: action, Timer: &fired}, func(out *paxos.Out) { m.Node.Fire(timer, out) })
+}
+
+// isVoid reports whether the role of a timer has stopped.
+func (m *Member) isVoid(t paxos.Timer) bool {
+	return !slices.ContainsFunc(m.Node.Roles(), func(r paxos.Role) bool { return r.ID() == t.Role })
+}
+
+// matchingTimers returns the pending timers of m that have all words, in the role's name or as the
+// kind.
+func (m *Member) matchingTimers(words []string) (due []paxos.Timer) {
+	p := newPattern(words)
+	for _, timer := range m.Alarms {
+		if role, ok := m.roleName(timer.Role); ok && p.matches(role+" "+timer.Kind.String()) {
+			due = append(due, timer)
+		}
+	}
+	return due
+}
+
+// checkTimer returns an error if no timer of m can have all words.
+func (w *World) checkTimer(m *Member, words []string) error {
+	return w.checkPattern(vocabulary{noun: "timer", forms: m.timerForms()}, newPattern(words))
+}
+
+// describeTimers lists the pending timers of m.
+func (m *Member) describeTimers() string {
+	var all []string
+	for _, timer := range m.matchingTimers(nil) {
+		role, _ := m.roleName(timer.Role)
+		all = append(all, fmt.Sprintf("%s %v", role, timer.Kind))
+	}
+	return strings.Join(all, ", ")
+}
+
+// roleName returns the name of one of m's roles.
+func (m *Member) roleName(id paxos.RoleID) (string, bool) {
+	for _, r := range m.Node.Roles() {
+		if r.ID() == id {
+			return roleName(r), true
+		}
+	}
+	return "", false
+}
