@@ -17,8 +17,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/checker/replay"
 	"multipaxos/checker/tlc"
+	"multipaxos/checker/tlc/replay"
 	"multipaxos/checker/tracetlc"
 	"multipaxos/fuzz/filed"
 	"multipaxos/fuzz/hunt"
@@ -34,8 +34,8 @@ import (
 // writeBadRuns moves to a new directory, and writes the inputs. Those named good have no fault.
 func writeBadRuns(t *testing.T) {
 	stuck := projectFile(t, "fuzz/runs/testdata/outbid.txt")
-	behavior := projectFile(t, "checker/replay/testdata/flaws/S2.ndjson")
-	lock, planted := projectFile(t, "checker/proof/testdata/lock.proof"), projectFile(t, "histories/S2.txtar")
+	behavior := projectFile(t, "checker/tlc/replay/testdata/flaws/S2.ndjson")
+	lock, planted := projectFile(t, "checker/internal/coreproof/testdata/lock.proof"), projectFile(t, "histories/S2.txtar")
 	t.Chdir(t.TempDir())
 	t.Setenv("TMPDIR", t.TempDir())     // The report of a violation keeps its temporary files.
 	t.Setenv(tracetlc.JavaVariable, "") // restores the variable, which the commands set

@@ -12,8 +12,8 @@ import (
 
 	"github.com/urfave/cli/v3"
 
+	"multipaxos/checker/command/internal/realcluster"
 	"multipaxos/checker/linear"
-	"multipaxos/checker/real"
 	"multipaxos/internal/system/netns"
 	"multipaxos/internal/text/shell"
 )
@@ -21,7 +21,7 @@ import (
 // describeCuts returns a line of help for each cut.
 func describeCuts() string {
 	var lines []string
-	for _, cut := range real.Cuts() {
+	for _, cut := range realcluster.Cuts() {
 		lines = append(lines, fmt.Sprintf("  %-28s %s", cut.Name, cut.Description))
 	}
 	return strings.Join(lines, "\n")
@@ -34,14 +34,14 @@ func runCuts(ctx context.Context, c *cli.Command) error {
 		return err
 	}
 	name := c.String("network")
-	cuts := slices.DeleteFunc(real.Cuts(), func(cut real.Cut) bool { return name != "all" && name != cut.Name })
+	cuts := slices.DeleteFunc(realcluster.Cuts(), func(cut realcluster.Cut) bool { return name != "all" && name != cut.Name })
 	if len(cuts) == 0 {
 		return fmt.Errorf("cluster: unknown cut %q: 'check cluster --help' lists them", name)
 	}
 	if err := netns.Available(ctx); err != nil {
 		return fmt.Errorf("cluster: network faults skipped: %w", err)
 	}
-	clusterBinary, err := real.Program()
+	clusterBinary, err := realcluster.Program()
 	if err != nil {
 		return err
 	}
@@ -68,8 +68,8 @@ func runCuts(ctx context.Context, c *cli.Command) error {
 }
 
 // runCut makes one cut in a new cluster, and verifies the run.
-func runCut(ctx context.Context, c *cli.Command, clusterBinary string, cut real.Cut) error {
-	cluster, err := real.NewIsolated(ctx, clusterBinary, newRunDir(cut.Name), cut)
+func runCut(ctx context.Context, c *cli.Command, clusterBinary string, cut realcluster.Cut) error {
+	cluster, err := realcluster.NewIsolated(ctx, clusterBinary, newRunDir(cut.Name), cut)
 	if err != nil {
 		return err
 	}
@@ -104,7 +104,7 @@ func verifyWithPorcupine(path string, timeout time.Duration) error {
 }
 
 // repeatCut returns the command that runs only this cut.
-func repeatCut(c *cli.Command, cut real.Cut) string {
+func repeatCut(c *cli.Command, cut realcluster.Cut) string {
 	command := program() + " cluster --network " + cut.Name
 	if c.Bool("tlc") {
 		command += " --tlc"

@@ -9,13 +9,13 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/checker/merge"
+	"multipaxos/checker/refine/journalmerge"
 	"multipaxos/internal/testutil/testenv"
 )
 
 // TestLongClusterKills kills nodes of a real cluster, and runs all checkers on what it recorded.
 func TestJournalsMustReachTheConvergedSlotAndMayPassIt(t *testing.T) {
-	all := merge.Replicas{{Node: 1, Slot: 8}, {Node: 2, Slot: 7}, {Node: 3, Slot: 8}}
+	all := journalmerge.Replicas{{Node: 1, Slot: 8}, {Node: 2, Slot: 7}, {Node: 3, Slot: 8}}
 	assert.True(t, allReached(all, 7))
 	assert.False(t, allReached(all, 8))
 	assert.False(t, allReached(all, 0), "the nodes never converged")

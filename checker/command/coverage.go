@@ -9,7 +9,7 @@ import (
 
 	"github.com/urfave/cli/v3"
 
-	"multipaxos/checker/coverage"
+	"multipaxos/checker/command/internal/coverage"
 	"multipaxos/internal/cli/flags"
 )
 
@@ -18,7 +18,7 @@ func coverageCommand() *cli.Command {
 		Name:  "coverage",
 		Usage: "measure the branch coverage of the protocol by simulation, fuzzing, exploration and TLC's behaviors",
 		Description: "Builds and runs instrumented programs, so it needs the go command and the root directory. Exits with 1 if\n" +
-			"nothing reaches a branch that is not listed in checker/coverage/unreachable.txt, or no run takes an action.",
+			"nothing reaches a branch that is not listed in checker/command/internal/coverage/unreachable.txt, or no run takes an action.",
 		Flags: []cli.Flag{
 			&cli.BoolFlag{Name: "short", Usage: "use less than a minute of CPU"},
 			&cli.StringFlag{Name: "out",

@@ -17,13 +17,13 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/checker/coverage"
-	"multipaxos/checker/merge"
+	"multipaxos/checker/command/internal/coverage"
 	"multipaxos/checker/model"
+	"multipaxos/checker/refine/journalmerge"
 	"multipaxos/checker/tlc"
+	"multipaxos/checker/tlc/property"
 	"multipaxos/internal/testutil/testenv"
 	"multipaxos/internal/verify/predicate"
-	"multipaxos/internal/verify/property"
 )
 
 // An exit is a command line, its exit code, and a pattern that shows the reason in its output.
@@ -298,7 +298,7 @@ func TestHangingRunIsAViolation(t *testing.T) {
 
 func TestDifferentChecksumsAreAViolation(t *testing.T) {
 	capture(t, &os.Stdout, func() {
-		assert.ErrorIs(t, verifyReplicas(merge.Result{Diverged: errors.New("the checksums differ")}), errViolated)
+		assert.ErrorIs(t, verifyReplicas(journalmerge.Result{Diverged: errors.New("the checksums differ")}), errViolated)
 	})
 }
 

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/checker/page"
+	"multipaxos/checker/tracepage"
 	"multipaxos/checker/tracetlc"
 	"multipaxos/fuzz/filed"
 	"multipaxos/fuzz/runs"
@@ -41,7 +41,7 @@ func TestPanicFailsTheFilesOfItsRun(t *testing.T) {
 		assert.Contains(t, stdout, "NoPanic: planted", verb)
 	}
 	assert.ErrorIs(t, reportBrokenRules(t.Context(), []tracetlc.Source{{Name: f.Trace}}), errViolated)
-	v, err := page.Judge(f.Trace, "") // the page of a trace without verdict.json
+	v, err := tracepage.Judge(f.Trace, "") // the page of a trace without verdict.json
 	require.NoError(t, err)
 	assert.Equal(t, "NoPanic is broken", v.Title)
 }

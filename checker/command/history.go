@@ -13,10 +13,10 @@ import (
 
 	"github.com/urfave/cli/v3"
 
+	"multipaxos/checker/command/internal/filekind"
+	"multipaxos/checker/internal/optext"
 	"multipaxos/checker/linear"
 	"multipaxos/checker/linear/histories"
-	"multipaxos/checker/linear/word"
-	"multipaxos/checker/sniff"
 	"multipaxos/internal/cli/clinote"
 	"multipaxos/internal/cli/flags"
 	"multipaxos/internal/system/usage"
@@ -106,12 +106,12 @@ func afterTimeout(c *cli.Command, grace time.Duration) (context.Context, context
 const softMemoryLimit = 7 << 30
 
 func verifyHistory(ctx context.Context, c *cli.Command, path string) error {
-	kind, err := requireKind(path, sniff.History, sniff.OtherHistory, sniff.HistoryFolder, sniff.Histories, sniff.Run,
-		sniff.Journals, sniff.FiledRun, sniff.UnknownFolder, sniff.Scenario)
+	kind, err := requireKind(path, filekind.History, filekind.OtherHistory, filekind.HistoryFolder, filekind.Histories, filekind.Run,
+		filekind.Journals, filekind.FiledRun, filekind.UnknownFolder, filekind.Scenario)
 	if err != nil {
 		return err
 	}
-	if kind == sniff.Scenario {
+	if kind == filekind.Scenario {
 		if sameFile(c.String("html"), path) {
 			return fmt.Errorf("history: --html %s would overwrite the scenario", path)
 		}
@@ -126,7 +126,7 @@ func verifyHistory(ctx context.Context, c *cli.Command, path string) error {
 			return verifyFiles(c, []string{run.files.History})
 		})
 	}
-	if kind == sniff.Histories && c.String("layout") != "clients" {
+	if kind == filekind.Histories && c.String("layout") != "clients" {
 		if c.String("html") != "" {
 			return fmt.Errorf("history: --html takes one run, but %s has several", path)
 		}
@@ -204,7 +204,7 @@ func verifyRuns(c *cli.Command, store string) error {
 		if len(report.Assumptions) > 0 {
 			reason += ", assuming that " + strings.Join(report.Assumptions, ", and that ")
 		}
-		fmt.Fprintf(stdout, "%-12s  %s: %s\n", strings.ToUpper(report.Verdict.String()), run.Dir, word.Printable(reason))
+		fmt.Fprintf(stdout, "%-12s  %s: %s\n", strings.ToUpper(report.Verdict.String()), run.Dir, optext.Printable(reason))
 	})
 	if err != nil {
 		return err

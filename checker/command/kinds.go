@@ -17,10 +17,10 @@ import (
 
 	"github.com/urfave/cli/v3"
 
+	"multipaxos/checker/command/internal/filekind"
+	"multipaxos/checker/internal/optext"
 	"multipaxos/checker/linear"
-	"multipaxos/checker/linear/word"
-	"multipaxos/checker/page"
-	"multipaxos/checker/sniff"
+	"multipaxos/checker/tracepage"
 	"multipaxos/fuzz/filed"
 	"multipaxos/impl/trace"
 	"multipaxos/internal/text/shell"
@@ -38,39 +38,39 @@ func withVerb(args []string) []string {
 }
 
 // advice says what to do with each kind of file that no command accepts.
-var advice = map[sniff.Kind]string{
-	sniff.ChangedTrace:  "use the original file, or remove the marks",
-	sniff.Journal:       "give 'check verify' the directory with the journals of all nodes",
-	sniff.Verdict:       "read it, or verify the trace beside it",
-	sniff.Page:          "open it in a browser",
-	sniff.UTF16:         "save it as UTF-8",
-	sniff.Compressed:    "unpack it first",
-	sniff.JepsenTest:    "give the history.edn or history.txt beside it",
-	sniff.FiledRuns:     "name one of the .txtar files in it",
-	sniff.UnknownFolder: "name one that 'check run' or 'cluster serve --trace' wrote",
-	sniff.Unknown:       "expected a trace, history, schedule, scenario or saved run",
-	sniff.Empty:         "expected a trace, history, schedule, scenario or saved run",
+var advice = map[filekind.Kind]string{
+	filekind.ChangedTrace:  "use the original file, or remove the marks",
+	filekind.Journal:       "give 'check verify' the directory with the journals of all nodes",
+	filekind.Verdict:       "read it, or verify the trace beside it",
+	filekind.Page:          "open it in a browser",
+	filekind.UTF16:         "save it as UTF-8",
+	filekind.Compressed:    "unpack it first",
+	filekind.JepsenTest:    "give the history.edn or history.txt beside it",
+	filekind.FiledRuns:     "name one of the .txtar files in it",
+	filekind.UnknownFolder: "name one that 'check run' or 'cluster serve --trace' wrote",
+	filekind.Unknown:       "expected a trace, history, schedule, scenario or saved run",
+	filekind.Empty:         "expected a trace, history, schedule, scenario or saved run",
 }
 
 // requireKind returns the kind of a file. If the kind is known but not one of want, the error names
 // the right command. An unknown kind is no error here, because the caller's reader can say more.
-func requireKind(path string, want ...sniff.Kind) (sniff.Kind, error) {
-	kind, err := sniff.Path(path)
-	if err == nil && kind == sniff.Unknown {
+func requireKind(path string, want ...filekind.Kind) (filekind.Kind, error) {
+	kind, err := filekind.Path(path)
+	if err == nil && kind == filekind.Unknown {
 		return kind, rejectFuzzInput(path)
 	}
-	if err != nil || slices.Contains(want, kind) || kind == sniff.Empty {
+	if err != nil || slices.Contains(want, kind) || kind == filekind.Empty {
 		return kind, err
 	}
 	return kind, wrongKindError(path, kind)
 }
 
-func wrongKindError(path string, kind sniff.Kind) error {
+func wrongKindError(path string, kind filekind.Kind) error {
 	if verb := verifierOf(kind).verb; verb != "" {
 		return fmt.Errorf("%s is %s: use '%s %s %s'", path, kind, program(), verb, shell.Quote(path))
 	}
 	err := fmt.Errorf("%s is %s: %s", path, kind, advice[kind])
-	if kind == sniff.Unknown {
+	if kind == filekind.Unknown {
 		return cmp.Or(rejectFuzzInput(path), withBankAdvice(err, path, bankHistory+" or "+bankScenario))
 	}
 	return err
@@ -138,7 +138,7 @@ func verifyAny(ctx context.Context, c *cli.Command, path string) error {
 		}
 		return verifySchedule(ctx, c, path)
 	}
-	kind, err := sniff.Path(path)
+	kind, err := filekind.Path(path)
 	if err != nil {
 		return err
 	}
@@ -159,35 +159,35 @@ type verifier struct {
 	flags  []string // the flags of 'check verify' that apply
 }
 
-func verifierOf(kind sniff.Kind) verifier {
+func verifierOf(kind filekind.Kind) verifier {
 	tlc := []string{"tlc", "dir", "workers", "properties", "segment"}
 	switch kind {
-	case sniff.Trace:
+	case filekind.Trace:
 		return verifier{"trace", func(ctx context.Context, c *cli.Command, path string) error {
 			return runChecks(func() error { return verifyTrace(path) }, func() error { return verifyWithTLC(ctx, c, path, 0) })
 		}, tlc}
-	case sniff.Run:
+	case filekind.Run:
 		return verifier{"verify", verifyRun, append(tlc, "timeout")}
-	case sniff.Journals:
+	case filekind.Journals:
 		return verifier{"verify", verifyCluster, append(tlc, "timeout")}
-	case sniff.History, sniff.OtherHistory, sniff.HistoryFolder, sniff.Histories:
+	case filekind.History, filekind.OtherHistory, filekind.HistoryFolder, filekind.Histories:
 		var names []string
 		for _, flag := range historyFlags() {
 			names = append(names, flag.Names()...)
 		}
-		if kind == sniff.HistoryFolder {
+		if kind == filekind.HistoryFolder {
 			return verifier{"history", verifyHistoryFolder, names}
 		}
 		return verifier{"history", func(ctx context.Context, c *cli.Command, path string) error {
 			return untilCanceled(ctx, c.Name, func() error { return verifyHistory(ctx, c, path) })
 		}, names}
-	case sniff.Schedule:
+	case filekind.Schedule:
 		return verifier{"replay", verifySchedule, tlc}
-	case sniff.FiledRun:
+	case filekind.FiledRun:
 		return verifier{"replay", verifySavedRun, nil}
-	case sniff.Behaviour:
+	case filekind.Behaviour:
 		return verifier{"replay", verifySchedule, nil}
-	case sniff.Scenario:
+	case filekind.Scenario:
 		return verifier{"play", verifyScenario, tlc}
 	}
 	return verifier{}
@@ -234,15 +234,15 @@ func verifyRun(ctx context.Context, c *cli.Command, dir string) error {
 // reportSavedFailure reports the failure in the verdict on a trace. Only the simulator sees some
 // failures, such as a stuck call. A verdict that is unreadable, or of another trace, says nothing.
 func reportSavedFailure(path, trace string) error {
-	v, err := page.ReadVerdict(path)
-	if err != nil || v.Outcome != page.Failed || !v.IsOf(trace) {
+	v, err := tracepage.ReadVerdict(path)
+	if err != nil || v.Outcome != tracepage.Failed || !v.IsOf(trace) {
 		return nil
 	}
 	fmt.Fprintf(stdout,
 		"VIOLATION: %s says that the run failed, for a reason that its trace and history do not show: %s\n",
-		path, word.Printable(v.Title))
+		path, optext.Printable(v.Title))
 	if v.Command != "" {
-		fmt.Fprintf(stdout, "to repeat the run: %s\n", word.Printable(v.Command))
+		fmt.Fprintf(stdout, "to repeat the run: %s\n", optext.Printable(v.Command))
 	}
 	return errViolated
 }

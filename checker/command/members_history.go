@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"multipaxos/checker/linear"
+	"multipaxos/checker/linear/linearize"
+	"multipaxos/checker/linear/tallycheck"
 	"multipaxos/impl/member/fullsim"
-	"multipaxos/internal/verify/linearize"
-	"multipaxos/internal/verify/tallycheck"
 )
 
 // judgeResponses has Porcupine check a run that has passed. The simulator's own oracles should have

@@ -11,8 +11,8 @@ import (
 
 	"github.com/urfave/cli/v3"
 
+	"multipaxos/checker/linear/linearize"
 	"multipaxos/impl/member/fullsim"
-	"multipaxos/internal/verify/linearize"
 )
 
 // Soak validates the traces of the seeds that are multiples of tracedEvery, for which fullsim.Random

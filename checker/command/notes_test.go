@@ -50,7 +50,7 @@ func writeInputs(t *testing.T) []string {
 	files := map[string]string{
 		"schedule": "schedule 1\nmachine kv\nnodes 2\nclients 1\noperations 2\ncheckpoint 0\nwindow 0\nseed 1\nend\n",
 		"scenario": "# One node.\n\ncluster 1\nbootstrap\ninvoke N1 c1#1 \"add x 1\"\nsettle\n----\n",
-		"behavior": projectFile(t, "checker/replay/testdata/flaws/C.ndjson"),
+		"behavior": projectFile(t, "checker/tlc/replay/testdata/flaws/C.ndjson"),
 		"foreign":  `{"f": "read", "result": 7, "call": 1, "return": 2}`,
 	}
 	t.Chdir(t.TempDir())

@@ -14,8 +14,8 @@ import (
 
 	"github.com/urfave/cli/v3"
 
-	"multipaxos/checker/page"
-	"multipaxos/checker/sniff"
+	"multipaxos/checker/command/internal/filekind"
+	"multipaxos/checker/tracepage"
 	"multipaxos/fuzz/filed"
 	"multipaxos/internal/cli/clinote"
 	"multipaxos/internal/cli/flags"
@@ -111,14 +111,14 @@ func writePage(ctx context.Context, c *cli.Command, run string) error {
 	if sameFile(out, run) {
 		return fmt.Errorf("page: -o %s would overwrite the input", out)
 	}
-	kind, err := requireKind(run, sniff.Trace, sniff.ChangedTrace, sniff.FiledRun, sniff.Schedule)
+	kind, err := requireKind(run, filekind.Trace, filekind.ChangedTrace, filekind.FiledRun, filekind.Schedule)
 	if err != nil {
 		return err
 	}
 	is, err := isSavedRun(run)
 	switch {
 	case err != nil:
-	case kind == sniff.Schedule:
+	case kind == filekind.Schedule:
 		err = drawScheduleFile(run, out)
 	case is:
 		err = drawSavedRun(ctx, run, out)
@@ -156,23 +156,23 @@ func writeTracePage(path, out string, event uint64) error {
 		}
 		return ""
 	}
-	run := page.Run{Trace: path, Event: event}
+	run := tracepage.Run{Trace: path, Event: event}
 	if filepath.Base(path) == "trace.ndjson" {
 		run.History = beside("history.ndjson")
 		noteOtherRun(path, run.History)
 	}
 	var err error
-	if run.Verdict, err = page.ReadVerdict(filepath.Join(filepath.Dir(path), "verdict.json")); err != nil ||
+	if run.Verdict, err = tracepage.ReadVerdict(filepath.Join(filepath.Dir(path), "verdict.json")); err != nil ||
 		!run.Verdict.IsOf(path) {
-		if run.Verdict, err = page.Judge(path, run.History); err != nil {
+		if run.Verdict, err = tracepage.Judge(path, run.History); err != nil {
 			return err
 		}
 	}
 	linked := filepath.Join(filepath.Dir(out), "history.html") // where a link of the page leads
 	if drawing := beside("history.html"); sameFile(drawing, linked) && run.History != "" {
-		run.Links = page.Operations(drawing)
+		run.Links = tracepage.Operations(drawing)
 	}
-	return page.Write(out, run)
+	return tracepage.Write(out, run)
 }
 
 // drawSavedRun writes the page of a saved run.

@@ -12,9 +12,9 @@ import (
 
 	"github.com/urfave/cli/v3"
 
-	"multipaxos/checker/internal/behavior"
-	"multipaxos/checker/replay"
-	"multipaxos/checker/sniff"
+	"multipaxos/checker/command/internal/filekind"
+	"multipaxos/checker/command/internal/tlcmoves"
+	"multipaxos/checker/tlc/replay"
 	"multipaxos/fuzz/filed"
 	"multipaxos/fuzz/zoo"
 	"multipaxos/internal/failure/rerun"
@@ -86,12 +86,12 @@ func playgroundArgs(ctx context.Context, c *cli.Command, dir string) ([]string, 
 	}
 
 	var fragment string
-	kind, err := requireKind(path, sniff.FiledRun, sniff.Behaviour, sniff.Scenario)
+	kind, err := requireKind(path, filekind.FiledRun, filekind.Behaviour, filekind.Scenario)
 	switch {
 	case err != nil:
-	case kind == sniff.Behaviour:
+	case kind == filekind.Behaviour:
 		fragment, err = behaviorLink(path, bug)
-	case kind == sniff.Scenario:
+	case kind == filekind.Scenario:
 		fragment, err = scenarioLink(path, bug)
 	case bug != "":
 		err = errors.New("playground: --bug is for a counterexample; a saved run names its own bug")
@@ -176,7 +176,7 @@ func behaviorLink(path, bug string) (string, error) {
 	if bug != "" && run.Bug == "" {
 		return "", fmt.Errorf("playground: unknown bug %q; fuzz/zoo/README.md lists them", bug)
 	}
-	if run.Moves, err = behavior.Moves(&h.Model, b); err != nil {
+	if run.Moves, err = tlcmoves.Moves(&h.Model, b); err != nil {
 		return "", fmt.Errorf("%s: cannot be played: %w; '%s replay %s' runs it against the code",
 			path, err, program(), shell.Quote(path))
 	}

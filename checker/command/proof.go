@@ -10,8 +10,8 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"multipaxos/checker/internal/codeproof"
+	"multipaxos/checker/internal/coreproof"
 	"multipaxos/checker/internal/rules"
-	"multipaxos/checker/proof"
 	"multipaxos/internal/cli/flags"
 )
 
@@ -27,9 +27,9 @@ func proofCommand() *cli.Command {
 			"with other arguments or --source, only the core.\n" +
 			"A bug's ID, such as S1, selects the variants with that bug. A missing z3 is installed if possible.",
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "source", Value: proof.DefaultSource, Usage: "proof file"},
+			&cli.StringFlag{Name: "source", Value: coreproof.DefaultSource, Usage: "proof file"},
 			&cli.StringFlag{Name: "keep", Usage: "keep the SMT-LIB files in this directory"},
-			&flags.Duration{Name: "timeout", Value: proof.DefaultTimeout,
+			&flags.Duration{Name: "timeout", Value: coreproof.DefaultTimeout,
 				Usage: "wall-clock limit for each obligation, besides the resource limit of z3", Validator: positive},
 			&cli.BoolFlag{Name: "show", Usage: "also print the counterexamples to the core's variants that must fail"},
 		},
@@ -51,12 +51,12 @@ func proofCommand() *cli.Command {
 			if !c.IsSet("source") {
 				only = obligationNames(only)
 			}
-			outcome := proof.Check(ctx, stdout, proof.Options{
+			outcome := coreproof.Check(ctx, stdout, coreproof.Options{
 				Source: c.String("source"), Keep: c.String("keep"), Only: only,
 				Timeout: c.Duration("timeout"),
 				Show:    c.Bool("show"),
 			})
-			if _, err := os.Stat(c.String("source")); err != nil && outcome == proof.BadInput {
+			if _, err := os.Stat(c.String("source")); err != nil && outcome == coreproof.BadInput {
 				return fmt.Errorf("proof: no verdict%s", rootAdvice(err))
 			}
 			return outcomeError("proof", outcome)
@@ -98,7 +98,7 @@ func proveCode(ctx context.Context, c *cli.Command, theorems []string, packages 
 			Root: ".", Package: dir, Only: theorems, Keep: c.String("keep"), Timeout: c.Duration("timeout"),
 			Program: program(),
 		})
-		if outcome != proof.OK {
+		if outcome != coreproof.OK {
 			return outcomeError("proof", outcome)
 		}
 	}

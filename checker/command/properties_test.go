@@ -13,11 +13,11 @@ import (
 
 	"multipaxos/checker/model"
 	"multipaxos/checker/tlc"
+	"multipaxos/checker/tlc/property"
 	"multipaxos/checker/tracetlc"
 	"multipaxos/impl/trace"
 	"multipaxos/internal/testutil/testenv"
 	"multipaxos/internal/verify/predicate"
-	"multipaxos/internal/verify/property"
 	"multipaxos/spec"
 )
 

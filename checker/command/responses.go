@@ -15,13 +15,13 @@ import (
 
 	"github.com/urfave/cli/v3"
 
+	"multipaxos/checker/internal/optext"
 	"multipaxos/checker/linear"
-	"multipaxos/checker/linear/word"
-	"multipaxos/checker/merge"
+	"multipaxos/checker/linear/linearize"
+	"multipaxos/checker/refine/journalmerge"
 	"multipaxos/internal/evidence"
 	"multipaxos/internal/mutation/playback"
 	"multipaxos/internal/text/shell"
-	"multipaxos/internal/verify/linearize"
 )
 
 func noHistory(reason string) func() (*linear.History, error) {
@@ -35,7 +35,7 @@ func verifyClientHistory(c *cli.Command, dir string, recorded func() (*linear.Hi
 	h, err := linear.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		h, err = validHistory(recorded)
-		if errors.Is(err, merge.ErrUpgraded) {
+		if errors.Is(err, journalmerge.ErrUpgraded) {
 			return fmt.Errorf("%s: no verdict: the responses are not checked, because %w", dir, err)
 		}
 		if err != nil {
@@ -77,7 +77,7 @@ func verifyJournalResponses(c *cli.Command, dir string, recorded func() (*linear
 		return verifyRecordedHistory(c, dir, h)
 	}
 	fmt.Fprintf(stdout, "responses in the journals: the order of the log explains %s\n",
-		word.Count(responses, "response"))
+		optext.Count(responses, "response"))
 	return nil
 }
 

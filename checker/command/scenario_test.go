@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/checker/linear"
-	"multipaxos/checker/page"
+	"multipaxos/checker/tracepage"
 	"multipaxos/fuzz/runs"
 	"multipaxos/impl/scenario"
 	"multipaxos/internal/testutil/testenv"
@@ -90,9 +90,9 @@ func TestFailingScenarioReportsItsOwnRun(t *testing.T) {
 		assert.Contains(t, stderr, "\nPorcupine page: histories/out/scenarios/mine/history.html\n")
 		assert.Contains(t, stderr, " "+verb+" mine.txt\n")
 		assert.Contains(t, textOf(t, "histories/out/scenarios/mine/history.html"), "add zebra 5")
-		v, err := page.ReadVerdict("histories/out/scenarios/mine/verdict.json")
+		v, err := tracepage.ReadVerdict("histories/out/scenarios/mine/verdict.json")
 		require.NoError(t, err)
-		assert.Equal(t, page.Failed, v.Outcome)
+		assert.Equal(t, tracepage.Failed, v.Outcome)
 	}
 }
 

@@ -11,7 +11,7 @@ import (
 
 	"github.com/urfave/cli/v3"
 
-	"multipaxos/checker/sniff"
+	"multipaxos/checker/command/internal/filekind"
 	"multipaxos/fuzz/filed"
 	"multipaxos/fuzz/runs"
 	"multipaxos/impl/trace"
@@ -31,11 +31,11 @@ func scheduleCommand() *cli.Command {
 			&cli.BoolFlag{Name: "shrink", Usage: "if it fails, shrink it, and save a report in histories/out"},
 		},
 		Action: interruptible(onFile(func(ctx context.Context, c *cli.Command, name string) error {
-			kind, err := requireKind(name, sniff.Schedule, sniff.FiledRun)
+			kind, err := requireKind(name, filekind.Schedule, filekind.FiledRun)
 			if err != nil {
 				return err
 			}
-			if kind != sniff.FiledRun {
+			if kind != filekind.FiledRun {
 				return replaySchedule(ctx, c, name)
 			}
 			f, err := filed.Read(name)

@@ -8,8 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/checker/replay"
 	"multipaxos/checker/tlc"
+	"multipaxos/checker/tlc/replay"
 	"multipaxos/internal/testutil/testenv"
 )
 

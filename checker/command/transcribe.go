@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"multipaxos/checker/internal/transcribe"
+	"multipaxos/checker/command/internal/transcribe"
 	"multipaxos/fuzz/runs"
 	"multipaxos/internal/mutant/overlay"
 	"multipaxos/internal/text/shell"

@@ -9,8 +9,8 @@ import (
 	"sync"
 
 	"multipaxos/checker/internal/frozen"
+	"multipaxos/checker/internal/intern"
 	"multipaxos/checker/model"
-	"multipaxos/checker/table"
 )
 
 // Comparison compares the role code with the specification in each state that the code reaches. If
@@ -27,8 +27,8 @@ type Comparison struct {
 	images   []map[sentBy]uint32 // numbers the images, per node
 	imageOf  [][]*image          // the image of each extended state, per node
 	pairs    map[pairKey]*pair
-	seen     *table.Visited // the specification states compared so far
-	edges    int64          // the number of edges from those
+	seen     *intern.Visited // the specification states compared so far
+	edges    int64           // the number of edges from those
 	counting sync.Mutex
 }
 
@@ -49,7 +49,7 @@ type sentBy struct{ node, messages uint32 }
 // reduction.
 func New(code States, c *model.Config) *Comparison {
 	r := &Comparison{code: code, nodes: len(c.Nodes), steps: newSteps(code, unreduced(c)),
-		imageOf: make([][]*image, len(c.Nodes)), pairs: map[pairKey]*pair{}, seen: table.NewVisited()}
+		imageOf: make([][]*image, len(c.Nodes)), pairs: map[pairKey]*pair{}, seen: intern.NewVisited()}
 	for range c.Nodes {
 		r.images = append(r.images, map[sentBy]uint32{})
 	}

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"slices"
 
+	"multipaxos/checker/internal/projection"
 	"multipaxos/checker/model"
-	"multipaxos/checker/project"
 	"multipaxos/impl/paxos"
 )
 
@@ -69,7 +69,7 @@ func (s *Nodes) node(n int, local uint32) (*model.Node, error) {
 	if x := s.known[n][local]; x != nil {
 		return x, nil
 	}
-	p := project.NewStrict()
+	p := projection.NewStrict()
 	p.Volatile, p.Config = s.Volatile, s.config
 	code, disk := s.Code.Node(n, local)
 	x := p.Node(code, disk, s.config.Follow)
@@ -94,7 +94,7 @@ func (s *Nodes) effect(id uint32) (e *effect, err error) {
 }
 
 func (s *Nodes) translate(id uint32) (*effect, error) {
-	p := project.NewStrict()
+	p := projection.NewStrict()
 	from, to, body := s.Message(id)
 	if a, ok := body.(paxos.Answer); ok {
 		return &effect{answer: p.Answer(a)}, p.Wrong
@@ -109,7 +109,7 @@ func (s *Nodes) translate(id uint32) (*effect, error) {
 	return &effect{message: &m}, p.Wrong
 }
 
-func messageOf(p *project.Strict, from, to int, m paxos.Message) model.Message {
+func messageOf(p *projection.Strict, from, to int, m paxos.Message) model.Message {
 	x := model.Message{From: from + 1, To: to + 1}
 	p.Message(&x, m)
 	return x
@@ -131,10 +131,10 @@ func (s *Nodes) codeMessage(m *model.Message) uint32 {
 		}
 		made := *m
 		if p := &made.Proposal; p.ClientID != 0 {
-			p.Input = project.Input(paxos.ClientID(p.ClientID), uint64(p.Seq))
+			p.Input = projection.Input(paxos.ClientID(p.ClientID), uint64(p.Seq))
 		}
 		id = s.Send(paxos.Envelope{From: paxos.Address(m.From), To: paxos.Address(m.To),
-			Message: project.MessageOf(&made)})
+			Message: projection.MessageOf(&made)})
 		s.ids[key] = id
 	}
 	return id

@@ -3,17 +3,17 @@ package conform
 import (
 	"slices"
 
+	"multipaxos/checker/internal/intern"
 	"multipaxos/checker/model"
-	"multipaxos/checker/table"
 )
 
 // reachedStates numbers the states of a search in the order of their visits. Each includes the
 // local states of the code. There are many, so they are stored without pointers.
 type reachedStates struct {
 	graph   *model.Graph
-	states  *table.Codes // the specification states
-	classes *table.Codes // the same, up to client symmetry
-	visited *table.Codes // the number of a state, and the local states
+	states  *intern.Codes // the specification states
+	classes *intern.Codes // the same, up to client symmetry
+	visited *intern.Codes // the number of a state, and the local states
 	how     []reachedBy
 }
 
@@ -26,8 +26,8 @@ type reachedBy struct {
 }
 
 func newReachedStates(g *model.Graph, nodes int) *reachedStates {
-	return &reachedStates{graph: g, states: table.NewCodes(nodes + 1), classes: table.NewCodes(nodes + 1),
-		visited: table.NewCodes(nodes + 1)}
+	return &reachedStates{graph: g, states: intern.NewCodes(nodes + 1), classes: intern.NewCodes(nodes + 1),
+		visited: intern.NewCodes(nodes + 1)}
 }
 
 // add records a specification state with the code's local states in locals[1:], and returns the

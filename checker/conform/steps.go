@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"multipaxos/checker/internal/intern"
 	"multipaxos/checker/model"
-	"multipaxos/checker/table"
 )
 
 // This file compares one node at a time: from the same state and with the same message, the role
@@ -23,7 +23,7 @@ type steps struct {
 	*Nodes
 	config *model.Config
 	graph  *model.Graph
-	sets   *table.Sets    // interns sets of the graph's messages
+	sets   *intern.Sets   // interns sets of the graph's messages
 	asks   map[uint32]int // the read number of each Ask
 	done   map[input][]step
 	locals map[part]uint32 // the graph's numbers of local states
@@ -56,7 +56,7 @@ func newSteps(code Code, c *model.Config) *steps {
 	kept.Next = slices.DeleteFunc(slices.Clone(c.Next), func(name string) bool {
 		return c.MaxCrashes == 0 && model.Crashes(name)
 	})
-	return &steps{Nodes: NewNodes(code, c), config: &kept, graph: model.NewGraph(&kept), sets: table.NewSets(),
+	return &steps{Nodes: NewNodes(code, c), config: &kept, graph: model.NewGraph(&kept), sets: intern.NewSets(),
 		asks: map[uint32]int{}, done: map[input][]step{}, locals: map[part]uint32{}, sends: map[part]sent{}}
 }
 

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"multipaxos/checker/table"
+	"multipaxos/checker/internal/intern"
 )
 
 // This file has one goroutine's share of a Comparison. A Worker keeps its own caches in front of
@@ -13,10 +13,10 @@ import (
 // Worker compares states for one goroutine.
 type Worker struct {
 	comparison *Comparison
-	index      *table.Cache // indexes into pairs
+	index      *intern.Cache // indexes into pairs
 	pairs      []*pair
 	imageOf    [][]*image
-	unions     *table.Cache // caches unions of answer sets
+	unions     *intern.Cache // caches unions of answer sets
 	edges      []edge
 	selfLoops  map[int]bool // actions with an edge that leads back to the state
 	numbers    []uint32     // scratch space for the numbers of images
@@ -24,8 +24,8 @@ type Worker struct {
 
 // Worker returns a new Worker.
 func (r *Comparison) Worker() *Worker {
-	return &Worker{comparison: r, index: table.NewCache(), imageOf: make([][]*image, r.nodes),
-		unions: table.NewCache(), selfLoops: map[int]bool{}}
+	return &Worker{comparison: r, index: intern.NewCache(), imageOf: make([][]*image, r.nodes),
+		unions: intern.NewCache(), selfLoops: map[int]bool{}}
 }
 
 // Visit compares the steps from a state, which has the number of each node's extended state and the
@@ -67,11 +67,11 @@ func (w *Worker) countEdges(n int, e uint32, mayCrash bool) (count int) {
 
 // specState returns the key of a state of the specification.
 func specState(images []uint32, answers, crashes uint32) uint64 {
-	key := table.Mix(1)
+	key := intern.Mix(1)
 	for _, number := range images {
-		key = table.Mix(key^uint64(number)) + 1
+		key = intern.Mix(key^uint64(number)) + 1
 	}
-	return max(1, table.Mix(table.Mix(key^uint64(answers))^uint64(crashes)))
+	return max(1, intern.Mix(intern.Mix(key^uint64(answers))^uint64(crashes)))
 }
 
 // key returns the key of a state as the specification sees it.
@@ -127,7 +127,7 @@ func (w *Worker) union(a, b uint32) uint32 {
 
 // pair is Comparison.pair with a cache.
 func (w *Worker) pair(n int, e uint32, i int, f uint32) *pair {
-	key := table.PairKey(n, e, i, f)
+	key := intern.PairKey(n, e, i, f)
 	at, ok := w.index.Get(key)
 	if !ok {
 		at = uint32(len(w.pairs))

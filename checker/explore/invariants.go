@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"multipaxos/checker/project"
+	"multipaxos/checker/internal/projection"
 	"multipaxos/checker/space"
 	"multipaxos/impl/paxos"
 )
@@ -250,7 +250,7 @@ func answersAgree(a, b *view) error {
 }
 
 // durableAgrees checks that an Acceptor's state is on its disk.
-func durableAgrees(l *member, _ *view) error { return project.DurableAgrees(l.node, &l.disk) }
+func durableAgrees(l *member, _ *view) error { return projection.DurableAgrees(l.node, &l.disk) }
 
 // exactlyOnce checks that no command is executed twice.
 func exactlyOnce(_ *member, v *view) error {

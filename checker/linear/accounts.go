@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"multipaxos/checker/linear/word"
+	"multipaxos/checker/internal/optext"
 )
 
 // accounts models the bank that Jepsen tests. Its responses say less than those of package bank:
@@ -25,7 +25,7 @@ func (s *accounts) Apply(input string) (output string) {
 	if transfer, found := strings.CutSuffix(input, successSuffix); found {
 		return strconv.FormatBool(s.Apply(transfer) == "ok")
 	}
-	words := word.Split(input)
+	words := optext.Split(input)
 	switch {
 	case len(words) == 1 && words[0] == "read":
 		return s.Snapshot()
@@ -44,7 +44,7 @@ func (s *accounts) Apply(input string) (output string) {
 }
 
 func knowsTransfer(input string) bool {
-	words := word.Split(strings.TrimSuffix(input, successSuffix))
+	words := optext.Split(strings.TrimSuffix(input, successSuffix))
 	if len(words) != 4 || words[0] != "transfer" {
 		return input == "read"
 	}
@@ -70,7 +70,7 @@ func (s *accounts) Snapshot() string {
 
 func restoreAccounts(snapshot string, debts bool) (state, error) {
 	s := &accounts{debts: debts}
-	for _, w := range word.Split(snapshot) {
+	for _, w := range optext.Split(snapshot) {
 		at := strings.LastIndexByte(w, '=')
 		amount, err := strconv.ParseInt(w[at+1:], 10, 64)
 		if at < 1 || err != nil {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/anishathalye/porcupine"
 
-	"multipaxos/internal/failure/figure"
+	"multipaxos/checker/linear/figure"
 	"multipaxos/internal/text/abbrev"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/internal/verify/linearize"
+	"multipaxos/checker/linear/linearize"
 )
 
 func check(t *testing.T, h *History, options Options) *Report {

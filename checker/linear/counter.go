@@ -8,7 +8,7 @@ import (
 	"sort"
 	"strconv"
 
-	"multipaxos/checker/linear/word"
+	"multipaxos/checker/internal/optext"
 )
 
 // This file infers the order of a counter's operations, or a contradiction among them, from the
@@ -95,7 +95,7 @@ func (c *counter) add(i int, a access) bool {
 // counterValue parses a counter's value. Nil counts as 0.
 func counterValue(w string) (value int64, ok bool) {
 	value, err := strconv.ParseInt(w, 10, 62)
-	return value, err == nil || w == word.Nil
+	return value, err == nil || w == optext.Nil
 }
 
 func (c *counter) findImpossible() *impossibility {

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"multipaxos/checker/linear/word"
+	"multipaxos/checker/internal/optext"
 )
 
 // A subhistory of transactions needs the writer of every value that it reads, so it may be long. A
@@ -187,7 +187,7 @@ func (g *dependencyGraph) cycleThrough(start int) (cycle []dependency) {
 
 	for to := start; cycle == nil || to != start; to = predecessor[to] {
 		from := predecessor[to]
-		cycle = append(cycle, dependency{from, word.Printable(g.reasons[[2]int{from, to}])})
+		cycle = append(cycle, dependency{from, optext.Printable(g.reasons[[2]int{from, to}])})
 	}
 	slices.Reverse(cycle)
 	return cycle

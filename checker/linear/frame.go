@@ -7,7 +7,7 @@ import (
 	"io"
 	"strings"
 
-	"multipaxos/checker/linear/word"
+	"multipaxos/checker/internal/optext"
 	"multipaxos/internal/text/abbrev"
 	"multipaxos/internal/text/license"
 )
@@ -69,7 +69,7 @@ func (b banner) Shown() string {
 	case b.Window.last != 0 && b.Report.Slots != 0:
 		return fmt.Sprintf("%v of %d are drawn", b.Window, b.Report.Slots)
 	case b.Boxes < b.Report.Operations:
-		return fmt.Sprintf("The drawing has %d of %s", b.Boxes, word.Count(b.Report.Operations, "operation"))
+		return fmt.Sprintf("The drawing has %d of %s", b.Boxes, optext.Count(b.Report.Operations, "operation"))
 	case b.Boxes == 1:
 		return "1 operation is drawn"
 	}

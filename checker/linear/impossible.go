@@ -5,7 +5,7 @@ import (
 	"math/big"
 	"slices"
 
-	"multipaxos/checker/linear/word"
+	"multipaxos/checker/internal/optext"
 )
 
 // Some responses are wrong in every order: a bank's total has changed, or a read returns a value
@@ -103,7 +103,7 @@ func (k *origins) addValue(value content, call int64) {
 	for _, item := range value.items {
 		supply(k.elements, item, call)
 	}
-	if _, isText := word.Text(value.text); isText {
+	if _, isText := optext.Text(value.text); isText {
 		k.hasText = true
 	}
 }
@@ -114,7 +114,7 @@ func (k *origins) add(a access, call int64) {
 	case "write", "cas":
 		k.addValue(contentOf(a.arguments[len(a.arguments)-1]), call)
 	case "delete", "unset":
-		k.addValue(content{text: word.Nil}, call)
+		k.addValue(content{text: optext.Nil}, call)
 	case "append", "insert", "enqueue":
 		supply(k.elements, a.arguments[0], call)
 		k.changes, k.appends = true, k.appends || a.verb == "append"
@@ -145,7 +145,7 @@ func (s sighting) unwritten() string {
 		return ""
 	}
 
-	elements, isList := word.Items(s.word)
+	elements, isList := optext.Items(s.word)
 	if s.isElement {
 		elements = []string{s.word}
 	} else if !isList || !k.changes {
@@ -170,7 +170,7 @@ func (s *store) findUnwritten(operations []Operation) (first *impossibility) {
 		accesses, outputs := s.layout.accesses(o.Input), []string{o.Output}
 		if s.layout == inTransactions { // A dequeue ends a transaction, and gives it its own output.
 			isClear = isClear && !slices.ContainsFunc(accesses, func(a access) bool { return a.verb == "dequeue" })
-			outputs = word.Split(o.Output)
+			outputs = optext.Split(o.Output)
 		}
 
 		for _, a := range accesses {
@@ -190,7 +190,7 @@ func (s *store) findUnwritten(operations []Operation) (first *impossibility) {
 				sightings = append(sightings, sighting{o, k, a.arguments[0], false})
 			case a.verb == "dequeue" && len(a.arguments) > 0:
 				sightings = append(sightings, sighting{o, k, a.arguments[0], true})
-			case a.verb == "dequeue" && o.Output != word.Nil:
+			case a.verb == "dequeue" && o.Output != optext.Nil:
 				sightings = append(sightings, sighting{o, k, o.Output, true})
 			}
 		}

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"multipaxos/checker/linear/word"
+	"multipaxos/checker/internal/optext"
 )
 
 // This file makes a search smaller. It drops the pending operations that no response can depend on,
@@ -93,7 +93,7 @@ func (t *traits) unseen(operations []Operation, choose func(*Operation) bool, b 
 	}
 	for _, traces := range all {
 		for _, s := range traces { // Whether an append succeeds depends on the type of the value.
-			if _, isText := word.Text(s.value); s.how == left && growing[s.key] && !isText {
+			if _, isText := optext.Text(s.value); s.how == left && growing[s.key] && !isText {
 				mixed[s.key] = true
 			}
 		}

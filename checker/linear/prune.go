@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strconv"
 
-	"multipaxos/checker/linear/word"
+	"multipaxos/checker/internal/optext"
 )
 
 // This file has the reductions that keep a frontier small on easy histories. None changes a
@@ -106,7 +106,7 @@ func newRisingCounter(initial state, operations []Operation) *risingCounter {
 		return nil
 	}
 	c := parseCounter(s, operations)
-	if c == nil || !c.rising || s.value(c.key).text == word.Nil { // Adding 0 to nil changes it.
+	if c == nil || !c.rising || s.value(c.key).text == optext.Nil { // Adding 0 to nil changes it.
 		return nil
 	}
 	// A prefix that explains a violation has unanswered reads. Its search must try all increments, to

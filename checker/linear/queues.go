@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"multipaxos/checker/linear/word"
+	"multipaxos/checker/internal/optext"
 )
 
 // This file proposes an order for the operations of a queue or a bag without a search.
@@ -73,7 +73,7 @@ func scheduleQueue(l layout, initial state, operations []Operation, b *budget) i
 			value = a.arguments[0]
 		case len(a.arguments) > 0:
 			return inference{}
-		case o.Pending() || value == word.Nil:
+		case o.Pending() || value == optext.Nil:
 			continue
 		}
 		e, known := byValue[value]

@@ -3,7 +3,7 @@ package linear
 import (
 	"slices"
 
-	"multipaxos/checker/linear/word"
+	"multipaxos/checker/internal/optext"
 )
 
 // A replayer applies operations to a state that nobody else uses. A store shares its lists with its
@@ -33,7 +33,7 @@ func (r *replayer) apply(input string) string {
 			return "ok"
 		case a.verb == "dequeue" && r.take(s, a):
 			if len(r.items) == 0 {
-				return word.Nil
+				return optext.Nil
 			}
 			first := r.items[0]
 			r.items = r.items[1:]

@@ -5,15 +5,15 @@ import (
 	"strings"
 	"time"
 
-	"multipaxos/checker/linear/word"
+	"multipaxos/checker/internal/optext"
 )
 
 // String formats the report in several lines, starting with the verdict, without a final newline.
 func (r *Report) String() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s: %s\n", strings.ToUpper(r.Verdict.String()), word.Printable(r.Reason))
+	fmt.Fprintf(&b, "%s: %s\n", strings.ToUpper(r.Verdict.String()), optext.Printable(r.Reason))
 	for _, assumption := range r.Assumptions {
-		fmt.Fprintf(&b, "  assuming that %s\n", word.Printable(assumption))
+		fmt.Fprintf(&b, "  assuming that %s\n", optext.Printable(assumption))
 	}
 	if r.Disagreement != "" {
 		fmt.Fprintf(&b, "DISAGREEMENT: %s\n", r.Disagreement)
@@ -27,11 +27,11 @@ func (r *Report) String() string {
 	if r.Smallest != nil {
 		b.WriteString(r.Smallest.String() + "\n")
 	}
-	fmt.Fprintf(&b, "%s: %s%s\n", word.Printable(r.Name), r.Machine, r.run())
+	fmt.Fprintf(&b, "%s: %s%s\n", optext.Printable(r.Name), r.Machine, r.run())
 	fmt.Fprintf(&b, "%s of %s, %d answered, up to %d of them open at once%s\n",
-		word.Count(r.Operations, "operation"), word.Count(r.Clients, "client"), r.Answered, r.Width, r.order())
+		optext.Count(r.Operations, "operation"), optext.Count(r.Clients, "client"), r.Answered, r.Width, r.order())
 	for _, note := range r.Notes {
-		b.WriteString(word.Printable(note) + "\n")
+		b.WriteString(optext.Printable(note) + "\n")
 	}
 	for _, j := range r.Judgements {
 		fmt.Fprintf(&b, "  %-12s %-20s %8d operations %10v  %-12v  %s\n", j.Judge, j.Scope, j.Operations,
@@ -45,15 +45,15 @@ func (r *Report) run() string {
 	if r.Nodes == 0 && r.Seed == 0 {
 		return ""
 	}
-	return fmt.Sprintf(", %s, seed %d", word.Count(r.Nodes, "node"), r.Seed)
+	return fmt.Sprintf(", %s, seed %d", optext.Count(r.Nodes, "node"), r.Seed)
 }
 
 func (r *Report) order() string {
 	switch {
 	case r.Slots > 0:
-		return fmt.Sprintf("; %s", word.Count(r.Slots, "decided slot"))
+		return fmt.Sprintf("; %s", optext.Count(r.Slots, "decided slot"))
 	case r.Keys > 1:
-		return fmt.Sprintf("; %s, each checked separately", word.Count(r.Keys, "key"))
+		return fmt.Sprintf("; %s, each checked separately", optext.Count(r.Keys, "key"))
 	}
 	return ""
 }

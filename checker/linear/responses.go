@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"multipaxos/checker/linear/word"
+	"multipaxos/checker/internal/optext"
 )
 
 // This file checks a history that has no slots, so that only the responses and their times
@@ -30,14 +30,14 @@ type outcome struct {
 func (r *Report) checkResponses(p *parsed, options Options) {
 	start := time.Now()
 	operations, out := relevant(p.Machine, p.operations, options.budget)
-	r.Notes = append(r.Notes, word.LeftOut(out.Reads, "unanswered read", ": the result is unknown")...)
-	r.Notes = append(r.Notes, word.LeftOut(out.Writes, "unanswered write", ": nobody saw the value")...)
+	r.Notes = append(r.Notes, optext.LeftOut(out.Reads, "unanswered read", ": the result is unknown")...)
+	r.Notes = append(r.Notes, optext.LeftOut(out.Writes, "unanswered write", ": nobody saw the value")...)
 	initial := p.initial()
 	outcomes := checkPartitions(p.Machine, initial, partsOf(p.Machine, operations), options)
 	scope := "whole history"
 	if t := traitsOf(p.Machine); t.keys != nil && p.Machine != "bank" {
 		if r.Keys = len(outcomes); r.Keys > 1 {
-			scope = word.Count(r.Keys, "key")
+			scope = optext.Count(r.Keys, "key")
 		}
 	}
 	verdicts, judges := map[Verdict]int{}, map[string]bool{}
@@ -233,9 +233,9 @@ const maxListed = 5
 
 // abbreviateList truncates the long lists in an output for display.
 func abbreviateList(answer string) string {
-	words := word.Split(answer)
+	words := optext.Split(answer)
 	for i, w := range words {
-		if items, isList := word.Items(w); isList && len(w) > 80 {
+		if items, isList := optext.Items(w); isList && len(w) > 80 {
 			words[i] = fmt.Sprintf("[%s … %d in all]", strings.Join(items[:min(len(items), maxListed)], " "), len(items))
 		}
 	}
@@ -244,11 +244,11 @@ func abbreviateList(answer string) string {
 
 // difference describes how a long list differs from another one.
 func difference(want, found string) string {
-	if len(word.Split(want)) > 1 { // several reads of a transaction, or alternatives
+	if len(optext.Split(want)) > 1 { // several reads of a transaction, or alternatives
 		return abbreviateList(want)
 	}
-	wanted, isList := word.Items(want)
-	items, both := word.Items(found)
+	wanted, isList := optext.Items(want)
+	items, both := optext.Items(found)
 	if !isList || !both || len(want) <= 80 {
 		return want
 	}
@@ -264,10 +264,10 @@ func difference(want, found string) string {
 	less := slices.DeleteFunc(items, func(item string) bool { return needs[item] })
 	text := "the same"
 	if len(more) > 0 {
-		text += " with " + abbreviateList(word.List(more...))
+		text += " with " + abbreviateList(optext.List(more...))
 	}
 	if len(less) > 0 {
-		text += " without " + abbreviateList(word.List(less...))
+		text += " without " + abbreviateList(optext.List(less...))
 	}
 	if len(more)+len(less) == 0 {
 		text += " in another order, or each once"
@@ -316,7 +316,7 @@ func whyUnknown(outcomes []outcome) string {
 	}
 	where := ""
 	if hardest.key != "" {
-		where = fmt.Sprintf(" on %s, the longest of them %s", word.Count(unknown, "key"), hardest.key)
+		where = fmt.Sprintf(" on %s, the longest of them %s", optext.Count(unknown, "key"), hardest.key)
 	}
 	return fmt.Sprintf("the searches gave up%s: up to %d operations are open at once, %d are never answered. "+
 		"More time may help (--timeout), or fewer clients for a key, a shorter run, fewer lost responses", where,
@@ -346,7 +346,7 @@ func (s *Smallest) String() string {
 		lines = append(lines, s.describe(d.operation), "    "+d.reason)
 	}
 	if s.cycle == nil {
-		lines[0] = "the smallest part that shows it, from the state " + word.Printable(s.Initial) + ":"
+		lines[0] = "the smallest part that shows it, from the state " + optext.Printable(s.Initial) + ":"
 		for i := range s.Operations {
 			lines = append(lines, s.describe(i))
 		}
@@ -368,10 +368,10 @@ func (s *Smallest) describe(operation int) string {
 	}
 	where := "line " + s.line(o.Call) + end
 	if lines := s.history.Lines; int(o.Call) < len(lines) && lines[o.Call].File != "" {
-		where = word.Printable(s.history.Where(int(o.Call)))
+		where = optext.Printable(s.history.Where(int(o.Call)))
 	}
 	return fmt.Sprintf("  %-16s client %-4d %s -> %s", where, o.Client,
-		word.Printable(abbreviateAmong(o.Input, s.Operations)), word.Printable(answer))
+		optext.Printable(abbreviateAmong(o.Input, s.Operations)), optext.Printable(answer))
 }
 
 func (s *Smallest) line(event int64) string {

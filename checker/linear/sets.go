@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"multipaxos/checker/linear/word"
+	"multipaxos/checker/internal/optext"
 )
 
 // This file proposes an order for the operations of a grow-only set without a search.
@@ -23,7 +23,7 @@ func orderSet(l layout, initial state, operations []Operation) inference {
 	answers := make([][]string, len(operations))
 	for i := range operations {
 		o := &operations[i]
-		items, isList := word.Items(o.Output)
+		items, isList := optext.Items(o.Output)
 		switch a := l.accesses(o.Input)[0]; {
 		case a.verb == "read" && isList:
 			reads, answers[i] = append(reads, i), items
@@ -116,7 +116,7 @@ func missing(without, with []string) []string {
 func onlyElements(l layout, initial state, operations []Operation, added map[string]int,
 	elements []string, some []int) inference {
 	of := func(items []string) string {
-		return word.List(slices.DeleteFunc(slices.Clone(items), func(item string) bool {
+		return optext.List(slices.DeleteFunc(slices.Clone(items), func(item string) bool {
 			return !slices.Contains(elements, item)
 		})...)
 	}
@@ -130,7 +130,7 @@ func onlyElements(l layout, initial state, operations []Operation, added map[str
 	t.initial.(*store).first = contentOf(of(initial.(*store).value(l.accesses(operations[0].Input)[0].key).items))
 	for _, i := range slices.Compact(some) {
 		o := operations[i]
-		if items, isList := word.Items(o.Output); isList {
+		if items, isList := optext.Items(o.Output); isList {
 			o.Output = of(items)
 		}
 		t.conflict = append(t.conflict, o)

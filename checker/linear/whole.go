@@ -9,7 +9,7 @@ import (
 
 	"github.com/anishathalye/porcupine"
 
-	"multipaxos/internal/verify/linearize"
+	"multipaxos/checker/linear/linearize"
 )
 
 // Porcupine is the only checker here that others have written, so it sees all of a cluster's

@@ -16,9 +16,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/checker/tlc"
+	"multipaxos/checker/tlc/property"
+	"multipaxos/checker/tlc/tlamodule"
 	"multipaxos/internal/testutil/testenv"
-	"multipaxos/internal/verify/property"
-	"multipaxos/internal/verify/tlamodule"
 )
 
 var spec = testenv.Path("spec")
@@ -218,9 +218,9 @@ func TestNoImportOfImpl(t *testing.T) {
 			path := strings.Trim(i.Path.Value, `"`)
 			if strings.HasPrefix(path, "multipaxos/") {
 				require.Contains(t, []string{"multipaxos/internal/mutant", "multipaxos/checker/tlc",
-					"multipaxos/internal/text/textfile", "multipaxos/checker/table", "multipaxos/internal/verify/tlamodule",
+					"multipaxos/internal/text/textfile", "multipaxos/checker/internal/intern", "multipaxos/checker/tlc/tlamodule",
 					"multipaxos/internal/system/parallel", "multipaxos/internal/testutil/testenv",
-					"multipaxos/internal/verify/property"},
+					"multipaxos/checker/tlc/property"},
 					path, file)
 			}
 		}

@@ -12,9 +12,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/checker/tlc"
+	"multipaxos/checker/tlc/tlamodule"
 	"multipaxos/internal/mutant"
 	"multipaxos/internal/testutil/testenv"
-	"multipaxos/internal/verify/tlamodule"
 )
 
 var moduleRoot = testenv.Root()

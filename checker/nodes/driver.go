@@ -24,7 +24,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"multipaxos/checker/internal/subprocess"
+	"multipaxos/checker/nodes/internal/subprocess"
 	"multipaxos/internal/text/abbrev"
 )
 

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"multipaxos/checker/table"
+	"multipaxos/checker/internal/intern"
 )
 
 // generated is a small random protocol. Its steps and statuses are hashes of their arguments.
@@ -44,9 +44,9 @@ func (g *generated) draw(n int, what string, args ...int) int {
 		h = h*131 + uint64(c)
 	}
 	for _, a := range args {
-		h = table.Mix(h) + uint64(a)
+		h = intern.Mix(h) + uint64(a)
 	}
-	return int(table.Mix(h) % uint64(n))
+	return int(intern.Mix(h) % uint64(n))
 }
 
 func (g *generated) oneIn(n int, what string, args ...int) bool {
@@ -193,7 +193,7 @@ func numbersOf(nodes []Node) (numbers []int) {
 func generateModel(seed uint64) (*generated, Model) {
 	r := rand.New(rand.NewPCG(seed, 0))
 	pick := func(list ...int) int { return list[r.IntN(len(list))] }
-	g := &generated{seed: table.Mix(seed), size: pick(1, 2, 2, 2, 3), numbers: pick(3, 4), cyclic: r.IntN(2) == 0,
+	g := &generated{seed: intern.Mix(seed), size: pick(1, 2, 2, 2, 3), numbers: pick(3, 4), cyclic: r.IntN(2) == 0,
 		encodings: encodings[r.IntN(len(encodings))], terms: pick(1, 2, 3), leads: pick(0, 0, 2, 4),
 		logs: pick(0, 1, 1, 2), conflicts: pick(0, 4, 10), answers: pick(1, 1, 2), panics: pick(0, 0, 0, 40)}
 	g.fuel = pick(1, 2, 3) - g.size/3

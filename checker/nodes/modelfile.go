@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"multipaxos/checker/internal/subprocess"
+	"multipaxos/checker/nodes/internal/subprocess"
 	"multipaxos/internal/system/bounded"
 	"multipaxos/internal/text/shell"
 )

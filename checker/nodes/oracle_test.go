@@ -12,8 +12,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/checker/internal/intern"
 	"multipaxos/checker/space"
-	"multipaxos/checker/table"
 )
 
 // This file compares the checker with an oracle that knows only what clients know: their calls, and
@@ -262,7 +262,7 @@ func (n *serviceNode) Status() (s Status) {
 func generateService(seed uint64) (*service, Model) {
 	r := rand.New(rand.NewPCG(seed, 2))
 	rarity := func() int { return []int{0, 0, 0, 2, 4}[r.IntN(5)] }
-	s := &service{generated: generated{seed: table.Mix(seed)}, workload: []Workload{"", "", Register, KeyValue}[seed%4],
+	s := &service{generated: generated{seed: intern.Mix(seed)}, workload: []Workload{"", "", Register, KeyValue}[seed%4],
 		local: rarity(), early: rarity(), wrongValue: rarity(), wrongIndex: rarity(), forgets: rarity(), silent: rarity()}
 	m := Model{Name: fmt.Sprint("seed ", seed), Size: 2, Once: true, Workload: s.workload, Ignore: []string{"service"},
 		New: func(id int) Node { return &serviceNode{service: s, id: id} }}

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"multipaxos/checker/internal/subprocess"
+	"multipaxos/checker/nodes/internal/subprocess"
 	"multipaxos/internal/text/abbrev"
 )
 

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"multipaxos/checker/internal/subprocess"
+	"multipaxos/checker/nodes/internal/subprocess"
 	"multipaxos/internal/system/stall"
 )
 

@@ -16,8 +16,8 @@ import (
 	"math"
 	"slices"
 
+	"multipaxos/checker/internal/projection"
 	"multipaxos/checker/model"
-	"multipaxos/checker/project"
 	"multipaxos/impl/paxos"
 )
 
@@ -70,7 +70,7 @@ func truthfulPromise(s *step, m *model.Message) error {
 	acceptor, first := &s.after.Acceptor, s.received.Slot
 	if model.Less(acceptor.BallotNum, m.BallotNum) {
 		return fmt.Errorf("%v sends a Promise for %v, but has not stored that promise",
-			s.node(), project.BallotOf(m.BallotNum))
+			s.node(), projection.BallotOf(m.BallotNum))
 	}
 	if first < firstVote(acceptor) {
 		return fmt.Errorf("%v's Promise covers slot %d, whose vote it may have discarded", s.node(), first)
@@ -83,7 +83,7 @@ func truthfulPromise(s *step, m *model.Message) error {
 	for _, reported := range m.AcceptedProposals.From(first) {
 		if held, _ := acceptor.Accepted.Get(reported.Slot); held != reported.Value {
 			return fmt.Errorf("%v's Promise reports the vote %v in slot %d, which is not its vote there",
-				s.node(), project.VoteOf(reported.Value), reported.Slot)
+				s.node(), projection.VoteOf(reported.Value), reported.Slot)
 		}
 	}
 	return nil
@@ -95,14 +95,14 @@ func truthfulAccepted(s *step, m *model.Message) error {
 	vote := model.Vote{BallotNum: m.BallotNum, Proposal: s.received.Proposal}
 	if promised := s.before.Acceptor.BallotNum; model.Less(m.BallotNum, promised) {
 		return fmt.Errorf("%v votes in ballot %v, although it has promised %v",
-			s.node(), project.BallotOf(m.BallotNum), project.BallotOf(promised))
+			s.node(), projection.BallotOf(m.BallotNum), projection.BallotOf(promised))
 	}
 	if held, _ := s.after.Acceptor.Accepted.Get(m.Slot); held != vote {
 		return fmt.Errorf("%v sends Accepted for slot %d, but has not stored the vote %v",
-			s.node(), m.Slot, project.VoteOf(vote))
+			s.node(), m.Slot, projection.VoteOf(vote))
 	}
 	if model.Less(s.after.Acceptor.BallotNum, m.BallotNum) {
-		return fmt.Errorf("%v votes in ballot %v without promising it", s.node(), project.BallotOf(m.BallotNum))
+		return fmt.Errorf("%v votes in ballot %v without promising it", s.node(), projection.BallotOf(m.BallotNum))
 	}
 	return nil
 }
@@ -129,7 +129,7 @@ func leadersPromised(s *step) error {
 		promised := s.count(slot, s.promises, func(r *response) bool { return r.ballot == leader.BallotNum })
 		if !model.IsPhase1Quorum(promised.nodes, promised.members) {
 			return fmt.Errorf("%v leads in ballot %v, but has promises only from %v",
-				s.node(), project.BallotOf(leader.BallotNum), promised)
+				s.node(), projection.BallotOf(leader.BallotNum), promised)
 		}
 	}
 	return nil
@@ -166,7 +166,7 @@ func safeProposal(s *step, m *model.Message) error {
 	promised := s.count(m.Slot, s.promises, covers)
 	if !model.IsPhase1Quorum(promised.nodes, promised.members) {
 		return fmt.Errorf("%v proposes in ballot %v, but has promises that cover the slot only from %v",
-			s.node(), project.BallotOf(m.BallotNum), promised)
+			s.node(), projection.BallotOf(m.BallotNum), promised)
 	}
 
 	// A promise allows the value unless it reports a vote above support, which is the highest ballot
@@ -178,7 +178,7 @@ func safeProposal(s *step, m *model.Message) error {
 	})
 	if !model.IsPhase1Quorum(allowing.nodes, allowing.members) {
 		return fmt.Errorf("%v proposes %v in slot %d, although the highest reported vote there is %v",
-			s.node(), project.ProposalOf(m.Proposal), m.Slot, project.VoteOf(highest))
+			s.node(), projection.ProposalOf(m.Proposal), m.Slot, projection.VoteOf(highest))
 	}
 	return nil
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/checker/refine/corrupt"
+	"multipaxos/checker/internal/corrupt"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/trace"
 )

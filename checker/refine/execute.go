@@ -7,8 +7,8 @@ package refine
 import (
 	"fmt"
 
+	"multipaxos/checker/internal/projection"
 	"multipaxos/checker/model"
-	"multipaxos/checker/project"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/trace"
 )
@@ -135,7 +135,7 @@ func (v *Validator) bootstrapState(x *model.Node, e *trace.Event) paxos.State {
 	if v.initial != nil {
 		s.Machine = *v.initial
 	}
-	s.Voters = project.VotesOf(x.Replica.Votes)
+	s.Voters = projection.VotesOf(x.Replica.Votes)
 	return s
 }
 

@@ -1,8 +1,8 @@
 package refine
 
 import (
+	"multipaxos/checker/internal/projection"
 	"multipaxos/checker/model"
-	"multipaxos/checker/project"
 	"multipaxos/impl/paxos"
 )
 
@@ -20,8 +20,8 @@ func (v *Validator) AssumeFormed(first paxos.State) {
 		n.disk.Apply(paxos.Checkpointed{Slot: 1, First: 1, State: first, Retained: true})
 
 		d := model.Disk{Disk: int(voter.Disk), Slot: 1}
-		d.State.Votes = project.Votes(first.Voters)
+		d.State.Votes = projection.Votes(first.Voters)
 		n.model = v.config.StartedNode(n.model.Self, d, model.FormattedAcceptor, false)
 	}
-	_ = v.history.admit(1, project.Votes(first.Voters)) // there are no earlier voters to contradict
+	_ = v.history.admit(1, projection.Votes(first.Voters)) // there are no earlier voters to contradict
 }

@@ -1,8 +1,8 @@
 package refine
 
 import (
+	"multipaxos/checker/internal/projection"
 	"multipaxos/checker/model"
-	"multipaxos/checker/project"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/trace"
 )
@@ -17,26 +17,26 @@ func (v *Validator) project(n *node) (s trace.State) {
 	}
 	if r := x.Replica; r.Running {
 		s.Replica = &paxos.Replica{Slot: paxos.Slot(r.Slot),
-			NextSlot: paxos.Slot(r.NextSlot), Proposals: project.SlotsOf(r.Proposals, project.ProposalOf),
-			Decisions: project.SlotsOf(r.Decisions, project.ProposalOf), First: paxos.Slot(r.First),
-			Sessions: v.sessions(r.Sessions), Voters: project.VotesOf(r.Votes), Leader: paxos.Address(r.Leader)}
-		s.Replica.Reading, s.Replica.Told = uint64(r.Reading), project.ToldOf(r.Told)
+			NextSlot: paxos.Slot(r.NextSlot), Proposals: projection.SlotsOf(r.Proposals, projection.ProposalOf),
+			Decisions: projection.SlotsOf(r.Decisions, projection.ProposalOf), First: paxos.Slot(r.First),
+			Sessions: v.sessions(r.Sessions), Voters: projection.VotesOf(r.Votes), Leader: paxos.Address(r.Leader)}
+		s.Replica.Reading, s.Replica.Told = uint64(r.Reading), projection.ToldOf(r.Told)
 	}
 	if l := x.Leader; l.Running {
-		s.Leader = &paxos.Leader{BallotNum: project.BallotOf(l.BallotNum), Active: l.Active,
-			Proposals: project.SlotsOf(l.Proposals, project.ProposalOf)}
+		s.Leader = &paxos.Leader{BallotNum: projection.BallotOf(l.BallotNum), Active: l.Active,
+			Proposals: projection.SlotsOf(l.Proposals, projection.ProposalOf)}
 	}
 	if c := x.Scout; c.Running {
-		s.Scout = &paxos.Scout{BallotNum: project.BallotOf(c.BallotNum), Promised: paxos.Addresses(c.Promised),
-			AcceptedProposals: project.SlotsOf(c.AcceptedProposals, project.VoteOf)}
+		s.Scout = &paxos.Scout{BallotNum: projection.BallotOf(c.BallotNum), Promised: paxos.Addresses(c.Promised),
+			AcceptedProposals: projection.SlotsOf(c.AcceptedProposals, projection.VoteOf)}
 	}
-	s.Commanders = project.SlotsOf(x.Commanders, project.CommanderOf)
+	s.Commanders = projection.SlotsOf(x.Commanders, projection.CommanderOf)
 	if b := x.Bootstrap; b.Running {
 		s.Bootstrap = &paxos.Bootstrap{Peer: paxos.Address(b.Peer),
-			Decisions: project.SlotsOf(b.Decisions, project.ProposalOf)}
+			Decisions: projection.SlotsOf(b.Decisions, projection.ProposalOf)}
 	}
 	if d := x.Seed; d.Running {
-		s.Seed = &paxos.Seed{Disks: project.VotersOf(d.Disks)}
+		s.Seed = &paxos.Seed{Disks: projection.VotersOf(d.Disks)}
 	}
 	for _, of := range n.calls {
 		if !of.cancelled {
@@ -47,14 +47,14 @@ func (v *Validator) project(n *node) (s trace.State) {
 }
 
 func acceptorOf(a *model.Acceptor) *paxos.Acceptor {
-	return &paxos.Acceptor{BallotNum: project.BallotOf(a.BallotNum), First: paxos.Slot(a.First),
-		Accepted: project.SlotsOf(a.Accepted, project.VoteOf), Decided: paxos.Slot(a.Decided)}
+	return &paxos.Acceptor{BallotNum: projection.BallotOf(a.BallotNum), First: paxos.Slot(a.First),
+		Accepted: projection.SlotsOf(a.Accepted, projection.VoteOf), Decided: paxos.Slot(a.Decided)}
 }
 
 // envelope returns a message of node n as the code sends it.
 func (v *Validator) envelope(n *node, m *model.Message) paxos.Envelope {
 	e := paxos.Envelope{Config: v.header.Config, From: paxos.Address(m.From), To: paxos.Address(m.To),
-		Message: project.MessageOf(m)}
+		Message: projection.MessageOf(m)}
 	if w, ok := e.Message.(paxos.Welcome); ok {
 		w.State = v.state(v.welcomeSnapshot(n), m.State)
 		e.Message = w
@@ -64,7 +64,7 @@ func (v *Validator) envelope(n *node, m *model.Message) paxos.Envelope {
 
 // state returns the state after a prefix of the log; machine is the snapshot.
 func (v *Validator) state(machine string, m model.MachineState) paxos.State {
-	return paxos.State{Machine: machine, Sessions: v.sessions(m.Sessions), Voters: project.VotesOf(m.Votes)}
+	return paxos.State{Machine: machine, Sessions: v.sessions(m.Sessions), Voters: projection.VotesOf(m.Votes)}
 }
 
 // sessions returns sessions in the code's order, which differs because the model's client IDs are

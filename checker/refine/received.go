@@ -3,15 +3,15 @@ package refine
 // This file converts a received message from the code's types to those of the Go specification.
 
 import (
+	"multipaxos/checker/internal/projection"
 	"multipaxos/checker/model"
-	"multipaxos/checker/project"
 	"multipaxos/impl/paxos"
 )
 
 // inputsOnly keeps the inputs of commands, and drops their outputs, which the real machine checks.
-var inputsOnly = project.Projection{Proposal: project.Proposal, State: func(s paxos.State) model.MachineState {
-	m := model.MachineState{Sessions: project.Sessions(s.Sessions)}
-	m.Votes = project.Votes(s.Voters)
+var inputsOnly = projection.Projection{Proposal: projection.Proposal, State: func(s paxos.State) model.MachineState {
+	m := model.MachineState{Sessions: projection.Sessions(s.Sessions)}
+	m.Votes = projection.Votes(s.Voters)
 	return m
 }}
 

@@ -11,8 +11,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/checker/internal/projection"
 	"multipaxos/checker/model"
-	"multipaxos/checker/project"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/sim"
 	"multipaxos/impl/trace"
@@ -65,7 +65,7 @@ func TestRunsAreAccepted(t *testing.T) {
 		require.Nil(t, v.End(), "seed %d", seed)
 	}
 	for action := range methods {
-		if action != trace.AskAhead { // only members take this step; see the tests of package merge
+		if action != trace.AskAhead { // only members take this step; see the tests of package journalmerge
 			assert.Positive(t, events[action], action)
 		}
 	}
@@ -200,7 +200,7 @@ func TestRejectsCountingVoteOfReplacedDisk(t *testing.T) {
 				known := &v.nodes[e.Node].model.Replica
 				known.Votes = known.Votes.Put(int(e.Message.From), []model.Voter{{Disk: 99}})
 				r := *e.State.Replica
-				r.Voters = project.VotesOf(known.Votes)
+				r.Voters = projection.VotesOf(known.Votes)
 				e.State.Replica = &r
 			}
 			verdict := v.Step(&e)

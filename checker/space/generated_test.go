@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"multipaxos/checker/table"
+	"multipaxos/checker/internal/intern"
 )
 
 // generated is a small random protocol. Its steps and properties are hashes of their arguments, so
@@ -40,14 +40,14 @@ func (v value) Key() string {
 
 // draw returns a number below n that depends only on the seed and the arguments.
 func (g *generated) draw(n int, what string, args ...int) int {
-	h := table.Mix(g.seed)
+	h := intern.Mix(g.seed)
 	for i := range len(what) {
 		h = h*131 + uint64(what[i])
 	}
 	for _, a := range args {
-		h = table.Mix(h) + uint64(a)
+		h = intern.Mix(h) + uint64(a)
 	}
-	return int(table.Mix(h) % uint64(n))
+	return int(intern.Mix(h) % uint64(n))
 }
 
 func (g *generated) fails(what string, args ...int) error {

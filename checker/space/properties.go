@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"multipaxos/checker/table"
+	"multipaxos/checker/internal/intern"
 )
 
 // properties holds the properties of a System that range over all nodes.
@@ -47,7 +47,7 @@ type evaluator struct {
 	network *network
 	bases   [][]uint32 // bases maps each node's extended states to their bases.
 	tuple   []uint32
-	tuples  *table.Codes
+	tuples  *intern.Codes
 	results []evaluation
 }
 
@@ -58,7 +58,7 @@ func (s *search) newEvaluator() *evaluator {
 	}
 	w := s.space.common()
 	return &evaluator{search: s, network: w, bases: make([][]uint32, w.nodes), tuple: make([]uint32, w.nodes),
-		tuples: table.NewCodes(w.nodes)}
+		tuples: intern.NewCodes(w.nodes)}
 }
 
 func (v *evaluator) evaluate(state []uint64) evaluation {
@@ -66,7 +66,7 @@ func (v *evaluator) evaluate(state []uint64) evaluation {
 		return evaluation{}
 	}
 	if len(v.results) > maxEntries {
-		v.tuples, v.results = table.NewCodes(len(v.tuple)), nil
+		v.tuples, v.results = intern.NewCodes(len(v.tuple)), nil
 	}
 	for n := range v.tuple {
 		v.tuple[n] = v.base(n, v.network.parts[n].get(state))

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"multipaxos/checker/table"
+	"multipaxos/checker/internal/intern"
 )
 
 // queued is the state space over a network that delivers each message at most once. A global state
@@ -15,7 +15,7 @@ import (
 // needs no step: a lost message is one that is never delivered.
 type queued struct {
 	network
-	queues []*table.Sets // queues interns the inboxes of each node.
+	queues []*intern.Sets // queues interns the inboxes of each node.
 	// consumeIgnored makes the delivery of a message that changes nothing a step. Safety does not
 	// depend on such steps, and Stateright omits them. But they unblock a FIFO link, and they may
 	// waste a message that progress needs later.
@@ -29,7 +29,7 @@ func newQueued(y *System, width int) *queued {
 		q.delivery = inOrder
 	}
 	for range q.nodes {
-		q.queues = append(q.queues, table.NewSets())
+		q.queues = append(q.queues, intern.NewSets())
 	}
 	return q
 }
@@ -153,7 +153,7 @@ func (q *queued) overtakes(id, predecessor uint32) bool {
 
 // apply changes s into the state after a move of node n.
 func (q *queued) apply(s []uint64, n int, m *move, enqueue func(k int, inbox, list uint32) uint32,
-	histories *table.Cache) error {
+	histories *intern.Cache) error {
 	q.place(s, n, m.state)
 	q.place(s, q.nodes+n, m.inbox)
 	for k, list := range m.adds {
@@ -187,18 +187,18 @@ func (q *queued) steps(s []uint64) (list []labeledStep) {
 // queuedWorker computes successors for one goroutine. Its caches spare it the lock.
 type queuedWorker struct {
 	*queued
-	moveIndex    *table.Cache // moveIndex maps a node, its state and its inbox to an index in moveLists.
+	moveIndex    *intern.Cache // moveIndex maps a node, its state and its inbox to an index in moveLists.
 	moveLists    []moves
-	pairIndex    *table.Cache // pairIndex maps two nodes and their states to an index in pairs.
+	pairIndex    *intern.Cache // pairIndex maps two nodes and their states to an index in pairs.
 	pairs        []pairResult
-	enqueued     *table.Cache
-	historyCache *table.Cache
+	enqueued     *intern.Cache
+	historyCache *intern.Cache
 	supports     []uint64
 }
 
 func (q *queued) worker() worker {
-	return &queuedWorker{queued: q, moveIndex: table.NewCache(), pairIndex: table.NewCache(),
-		enqueued: table.NewCache(), historyCache: table.NewCache(), supports: make([]uint64, q.nodes)}
+	return &queuedWorker{queued: q, moveIndex: intern.NewCache(), pairIndex: intern.NewCache(),
+		enqueued: intern.NewCache(), historyCache: intern.NewCache(), supports: make([]uint64, q.nodes)}
 }
 
 func (w *queuedWorker) canonicalize([]uint64) {}
@@ -230,7 +230,7 @@ func (w *queuedWorker) cachedEnqueue(k int, inbox, list uint32) uint32 {
 
 func (w *queuedWorker) cachedPair(s []uint64, n, i int) *pairResult {
 	e, f := w.parts[n].get(s), w.parts[i].get(s)
-	key := table.PairKey(n, e, i, f)
+	key := intern.PairKey(n, e, i, f)
 	at, ok := w.pairIndex.Get(key)
 	if !ok {
 		at = uint32(len(w.pairs))

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"sync"
 
-	"multipaxos/checker/table"
+	"multipaxos/checker/internal/intern"
 )
 
 // A search that resumes does not visit the checkpoint's states again, but its properties may have
@@ -24,14 +24,14 @@ import (
 // arguments collects the local states on which the properties are evaluated. The memo's lock guards
 // it. A search without a checkpoint has none.
 type arguments struct {
-	tuples *table.Codes // tuples holds a base for each node.
-	pairs  *table.Codes // pairs holds a node and its base, twice.
+	tuples *intern.Codes // tuples holds a base for each node.
+	pairs  *intern.Codes // pairs holds a node and its base, twice.
 }
 
 const pairWidth = 4
 
 func newArguments(nodes int) *arguments {
-	return &arguments{tuples: table.NewCodes(nodes), pairs: table.NewCodes(pairWidth)}
+	return &arguments{tuples: intern.NewCodes(nodes), pairs: intern.NewCodes(pairWidth)}
 }
 
 // savedArguments is the part of a checkpoint that lists the arguments of the properties.
@@ -67,7 +67,7 @@ func (w *network) saveArguments() *savedArguments {
 	return saved
 }
 
-func flatten(codes *table.Codes) (all []uint32) {
+func flatten(codes *intern.Codes) (all []uint32) {
 	for id := range codes.Len() {
 		all = append(all, codes.At(uint32(id))...)
 	}

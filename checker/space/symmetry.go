@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"multipaxos/checker/table"
+	"multipaxos/checker/internal/intern"
 )
 
 // This file maps states that differ only by a renaming to one representative, so that the search
@@ -118,7 +118,7 @@ func (v *Visited) StandsFor() (states int) {
 	if !ok || w.width != 1 {
 		panic("space: StandsFor requires the default network and states of one word")
 	}
-	for i := range table.Shards {
+	for i := range intern.Shards {
 		for words := range slices.Chunk(v.search.table.Words(i), 2) {
 			states += w.orbitSize(stateOf(words[0]))
 		}

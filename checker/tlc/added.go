@@ -13,7 +13,7 @@ import (
 	"strings"
 
 	"multipaxos/checker/internal/sany"
-	"multipaxos/internal/verify/property"
+	"multipaxos/checker/tlc/property"
 )
 
 // An addition holds the added properties, and a directory for the generated modules.

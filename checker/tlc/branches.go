@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"multipaxos/internal/verify/tlamodule"
+	"multipaxos/checker/tlc/tlamodule"
 )
 
 // A Branch is an arm of an IF or CASE, or the new state of a node in a step.

@@ -8,7 +8,7 @@ import (
 	"regexp"
 	"strings"
 
-	"multipaxos/internal/verify/property"
+	"multipaxos/checker/tlc/property"
 )
 
 // This file reduces a report of TLC or its parser about bad input to one line with a position.

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"multipaxos/internal/verify/tlamodule"
+	"multipaxos/checker/tlc/tlamodule"
 )
 
 // This file detects pinned results that are out of date, without running TLC. It hashes only the

@@ -1,6 +1,6 @@
 package tlc
 
-import "multipaxos/internal/verify/tlamodule"
+import "multipaxos/checker/tlc/tlamodule"
 
 // Token is a word, number, string or symbol of a TLA+ module.
 type Token tlamodule.Token

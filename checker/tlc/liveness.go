@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"multipaxos/checker/tlc/tlamodule"
 	"multipaxos/internal/system/glob"
-	"multipaxos/internal/verify/tlamodule"
 )
 
 // livenessProperty returns the first liveness property of a configuration, or "". TLC's distributed

@@ -10,8 +10,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/checker/tlc/tlamodule"
 	"multipaxos/internal/testutil/testenv"
-	"multipaxos/internal/verify/tlamodule"
 )
 
 // TestMutantsOfInvariants removes each conjunct of the invariants and action properties in turn.

@@ -14,8 +14,8 @@ import (
 	"strings"
 
 	"multipaxos/checker/tlc"
+	"multipaxos/checker/tlc/property"
 	"multipaxos/internal/text/abbrev"
-	"multipaxos/internal/verify/property"
 )
 
 // addedField is the Field of a report about an added property.

@@ -6,8 +6,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
+	"multipaxos/checker/tlc/property"
 	"multipaxos/internal/testutil/testenv"
-	"multipaxos/internal/verify/property"
 )
 
 func TestJudgeRefusesPropertiesThatItWouldMisread(t *testing.T) {

@@ -19,13 +19,13 @@ import (
 	"multipaxos/checker/internal/evaluator"
 	"multipaxos/checker/refine"
 	"multipaxos/checker/tlc"
+	"multipaxos/checker/tlc/property"
 	"multipaxos/fuzz/runs"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/scenario/registers"
 	"multipaxos/impl/sim"
 	"multipaxos/impl/trace"
 	"multipaxos/internal/testutil/testenv"
-	"multipaxos/internal/verify/property"
 )
 
 // shown defines what the replay and the evaluator both print. Step shows each change of each element

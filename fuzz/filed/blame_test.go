@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/checker/page"
+	"multipaxos/checker/tracepage"
 	"multipaxos/fuzz/internal/blame"
 	"multipaxos/fuzz/runs"
 	"multipaxos/fuzz/zoo"
@@ -151,7 +151,7 @@ func printBlame(t *testing.T, id string) {
 		require.NoError(t, err)
 	}
 	fmt.Println(o.Refinement)
-	for _, name := range page.WrongStep(o.Refinement).Code {
+	for _, name := range tracepage.WrongStep(o.Refinement).Code {
 		fmt.Println("code:", name)
 	}
 }

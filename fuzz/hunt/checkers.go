@@ -12,7 +12,7 @@ import (
 
 	"multipaxos/checker/explore"
 	"multipaxos/checker/linear"
-	"multipaxos/checker/replay"
+	"multipaxos/checker/tlc/replay"
 	"multipaxos/fuzz/runs"
 	"multipaxos/fuzz/search"
 	"multipaxos/fuzz/shrink"

@@ -11,8 +11,8 @@ import (
 	"sync"
 	"time"
 
-	"multipaxos/checker/replay"
 	"multipaxos/checker/tlc"
+	"multipaxos/checker/tlc/replay"
 	"multipaxos/fuzz/zoo"
 	"multipaxos/internal/manual"
 	"multipaxos/internal/mutant"

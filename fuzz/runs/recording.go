@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	"multipaxos/checker/linear"
-	"multipaxos/checker/page"
 	"multipaxos/checker/refine"
+	"multipaxos/checker/tracepage"
 	"multipaxos/impl/sim"
 	"multipaxos/internal/text/abbrev"
 	"multipaxos/internal/text/textfile"
@@ -65,7 +65,7 @@ func (r Recording) Save(dir string) (failure string, f Files, err error) {
 	}
 	save := o.saveHistory
 	if r.Trace != "" {
-		save = func(f Files) (page.Verdict, error) { return o.saveWithTrace(f, r.Trace) }
+		save = func(f Files) (tracepage.Verdict, error) { return o.saveWithTrace(f, r.Trace) }
 	}
 	v, err := save(f)
 	if err != nil {
@@ -101,13 +101,13 @@ func ReadSavedResult(path string) (SavedResult, error) {
 	return SavedResult{Failure: m[1], Unjudged: m[2], Command: m[3]}, nil
 }
 
-func (o *Outcome) saveWithTrace(f Files, text string) (page.Verdict, error) {
+func (o *Outcome) saveWithTrace(f Files, text string) (tracepage.Verdict, error) {
 	if err := textfile.Write(f.Trace, text); err != nil {
-		return page.Verdict{}, err
+		return tracepage.Verdict{}, err
 	}
 	result, err := refine.File(f.Trace)
 	if err != nil {
-		return page.Verdict{}, err
+		return tracepage.Verdict{}, err
 	}
 	o.Refinement, o.Virtual = result.Verdict, result.Summary.Time
 	if x := result.Violation; x != nil && o.Refinement == nil && o.Violation == nil {
@@ -116,13 +116,13 @@ func (o *Outcome) saveWithTrace(f Files, text string) (page.Verdict, error) {
 	return o.save(f)
 }
 
-func (o *Outcome) saveHistory(f Files) (page.Verdict, error) {
-	v := page.Verdict{Command: o.Command()}
+func (o *Outcome) saveHistory(f Files) (tracepage.Verdict, error) {
+	v := tracepage.Verdict{Command: o.Command()}
 	for x := o.Violation; x != nil; x = x.Next {
-		v.Findings = append(v.Findings, page.Finding{Property: x.Property, Text: x.Detail})
+		v.Findings = append(v.Findings, tracepage.Finding{Property: x.Property, Text: x.Detail})
 	}
 	if o.Report.Verdict == linear.Violation {
-		v.Findings = append(v.Findings, page.Finding{Property: Linearizability, Text: o.Report.Reason})
+		v.Findings = append(v.Findings, tracepage.Finding{Property: Linearizability, Text: o.Report.Reason})
 	}
 	story := v.Story("")
 	story.Page, story.Cause = "", strings.ReplaceAll(story.Cause, ", event 0", "") // there is no trace
@@ -136,7 +136,7 @@ func (o *Outcome) saveHistory(f Files) (page.Verdict, error) {
 }
 
 // describeFindings returns the text of each finding, and then the code of a wrong step.
-func describeFindings(findings []page.Finding) (text string) {
+func describeFindings(findings []tracepage.Finding) (text string) {
 	word, code := "FAILED", ""
 	for _, f := range findings {
 		line, rest, _ := strings.Cut(abbrev.Tokens(f.Text), "\n")

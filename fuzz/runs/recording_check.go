@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"multipaxos/checker/linear"
-	"multipaxos/checker/page"
 	"multipaxos/checker/refine"
+	"multipaxos/checker/tracepage"
 	"multipaxos/impl/trace"
 )
 
@@ -21,9 +21,9 @@ func (r Recording) Check() (failure string, err error) {
 	return failure, err
 }
 
-func (r Recording) findings() ([]page.Finding, error) {
+func (r Recording) findings() ([]tracepage.Finding, error) {
 	if x := r.Violation; x != nil {
-		return []page.Finding{{Property: x.Property, Text: x.Detail, Event: x.Event}}, nil
+		return []tracepage.Finding{{Property: x.Property, Text: x.Detail, Event: x.Event}}, nil
 	}
 	if r.Trace != "" {
 		events, err := trace.Read(strings.NewReader(r.Trace), "trace.ndjson")
@@ -34,9 +34,9 @@ func (r Recording) findings() ([]page.Finding, error) {
 		case err != nil:
 			return nil, err
 		case result.Verdict != nil:
-			return []page.Finding{page.WrongStep(result.Verdict)}, nil
+			return []tracepage.Finding{tracepage.WrongStep(result.Verdict)}, nil
 		case result.Violation != nil:
-			return []page.Finding{{Property: "Trace", Text: result.Violation.Error()}}, nil
+			return []tracepage.Finding{{Property: "Trace", Text: result.Violation.Error()}}, nil
 		}
 	}
 	if r.Unjudged != "" || len(r.History.Events) == 0 {
@@ -47,7 +47,7 @@ func (r Recording) findings() ([]page.Finding, error) {
 	}
 	if verdict, bad := linear.Certificate(r.History, linear.Options{}); verdict == linear.Violation {
 		text := fmt.Sprintf("the responses break the rule %s in slot %d", bad.Rule, bad.Slot)
-		return []page.Finding{{Property: Linearizability, Text: text}}, nil
+		return []tracepage.Finding{{Property: Linearizability, Text: text}}, nil
 	}
 	return nil, nil
 }

@@ -11,13 +11,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/checker/linear"
-	"multipaxos/checker/page"
+	"multipaxos/checker/tracepage"
 	"multipaxos/fuzz/testkit"
 	"multipaxos/impl/sim"
 )
 
 func TestFindingKeepsAllItsLines(t *testing.T) {
-	findings := []page.Finding{
+	findings := []tracepage.Finding{
 		{Property: "Expectation", Text: "messages are in flight:\n  N1->N2 Active\n  N1->N3 Active\n", Event: 7},
 		{Property: "Agreement", Text: "two values"},
 	}

@@ -11,9 +11,9 @@ import (
 	"sync"
 	"time"
 
+	"multipaxos/checker/linear/linearize"
 	"multipaxos/impl/sim"
 	"multipaxos/impl/workload"
-	"multipaxos/internal/verify/linearize"
 )
 
 // Summary describes a soak.

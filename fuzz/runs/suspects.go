@@ -3,17 +3,17 @@ package runs
 import (
 	"slices"
 
-	"multipaxos/checker/page"
+	"multipaxos/checker/tracepage"
+	"multipaxos/checker/tracepage/suspect"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/sim"
 	"multipaxos/impl/sim/probe"
-	"multipaxos/internal/failure/suspect"
 	"multipaxos/internal/system/stall"
 )
 
 // findingOf describes a violation. For a panic or a stuck cluster, it names the code at fault.
-func (o *Outcome) findingOf(x *sim.Violation) page.Finding {
-	f := page.Finding{Property: x.Property, Event: x.Event, Text: x.Detail}
+func (o *Outcome) findingOf(x *sim.Violation) tracepage.Finding {
+	f := tracepage.Finding{Property: x.Property, Event: x.Event, Text: x.Detail}
 	if !o.keepGoing {
 		f.Time = o.Virtual // the violation ended the run
 	}

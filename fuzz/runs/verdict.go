@@ -3,17 +3,17 @@ package runs
 import (
 	"slices"
 
-	"multipaxos/checker/page"
+	"multipaxos/checker/tracepage"
 	"multipaxos/impl/trace"
 	"multipaxos/impl/trace/ballots"
 )
 
 // Judged returns the verdict in the form that programs and the trace page read. open opens the
 // trace of the run.
-func (o *Outcome) Judged(open func() (*trace.Reader, error)) (page.Verdict, error) {
-	v := page.Verdict{Title: page.AllWell, Command: o.Command()}
+func (o *Outcome) Judged(open func() (*trace.Reader, error)) (tracepage.Verdict, error) {
+	v := tracepage.Verdict{Title: tracepage.AllWell, Command: o.Command()}
 	if o.Refinement != nil {
-		v.Findings = append(v.Findings, page.WrongStep(o.Refinement))
+		v.Findings = append(v.Findings, tracepage.WrongStep(o.Refinement))
 	}
 	for x := o.Violation; x != nil; x = x.Next {
 		v.Findings = append(v.Findings, o.findingOf(x))
@@ -25,7 +25,7 @@ func (o *Outcome) Judged(open func() (*trace.Reader, error)) (page.Verdict, erro
 		}
 	}
 	if x := o.Anomaly; x != nil {
-		v.Findings = append(v.Findings, page.Finding{Property: x.Property, Event: x.Event, Time: o.Virtual,
+		v.Findings = append(v.Findings, tracepage.Finding{Property: x.Property, Event: x.Event, Time: o.Virtual,
 			Text: x.Detail})
 		return v.With(nil, open)
 	}
@@ -34,7 +34,7 @@ func (o *Outcome) Judged(open func() (*trace.Reader, error)) (page.Verdict, erro
 
 // withConflict adds the step in which a slot is first decided twice, if there is one. The simulator
 // notices that only when a node executes the second value, which may be much later, or never.
-func withConflict(findings []page.Finding, open func() (*trace.Reader, error)) ([]page.Finding, error) {
+func withConflict(findings []tracepage.Finding, open func() (*trace.Reader, error)) ([]tracepage.Finding, error) {
 	r, err := open()
 	if err != nil {
 		return nil, err
@@ -50,11 +50,11 @@ func withConflict(findings []page.Finding, open func() (*trace.Reader, error)) (
 		run.Follow(&e)
 	}
 	c := run.Conflict
-	findings = slices.DeleteFunc(findings, func(f page.Finding) bool {
+	findings = slices.DeleteFunc(findings, func(f tracepage.Finding) bool {
 		return f.Property == ballots.Agreement && (f.Event == 0 || f.Event >= c.Event)
 	})
-	if slices.ContainsFunc(findings, func(f page.Finding) bool { return f.Property == ballots.Agreement }) {
+	if slices.ContainsFunc(findings, func(f tracepage.Finding) bool { return f.Property == ballots.Agreement }) {
 		return findings, nil // a node has executed a value that was never decided
 	}
-	return append(findings, page.Finding{Property: ballots.Agreement, Event: c.Event, Time: c.Time, Text: c.Text}), nil
+	return append(findings, tracepage.Finding{Property: ballots.Agreement, Event: c.Event, Time: c.Time, Text: c.Text}), nil
 }

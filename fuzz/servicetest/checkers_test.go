@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/checker/linear"
-	"multipaxos/checker/merge"
+	"multipaxos/checker/refine/journalmerge"
 	"multipaxos/fuzz/runs"
 	"multipaxos/impl/bank"
 	"multipaxos/impl/member"
@@ -77,7 +77,7 @@ func TestSimulatedRunsOfAnyMachine(t *testing.T) {
 }
 
 // record returns the merged journals of a cluster that has served a few calls, and run on for a time.
-func record(t *testing.T, name string, lasts time.Duration, create func(paxos.NodeID) paxos.Machine) merge.Result {
+func record(t *testing.T, name string, lasts time.Duration, create func(paxos.NodeID) paxos.Machine) journalmerge.Result {
 	runs.Register(name, func() workload.Workload {
 		return workload.Workload{NewMachine: func() paxos.Machine { return create(1) },
 			ReadOnly: func(input string) bool { return input[0] == '?' }}
@@ -99,7 +99,7 @@ func record(t *testing.T, name string, lasts time.Duration, create func(paxos.No
 		require.NoError(t, err)
 		time.Sleep(lasts)
 	})
-	result, err := merge.Dir(dir, io.Discard, merge.Options{})
+	result, err := journalmerge.Dir(dir, io.Discard, journalmerge.Options{})
 	require.NoError(t, err)
 	return result
 }

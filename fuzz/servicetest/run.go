@@ -11,12 +11,12 @@ import (
 	"testing"
 	"time"
 
+	"multipaxos/checker/linear/tallycheck"
 	"multipaxos/impl/machinecheck"
 	_ "multipaxos/impl/member/fullsim" // sets machinecheck.OnServers
 	"multipaxos/impl/paxos"
 	"multipaxos/internal/system/ospath"
 	"multipaxos/internal/system/usage"
-	"multipaxos/internal/verify/tallycheck"
 )
 
 const (

@@ -4,7 +4,7 @@
 //
 // The roles are deterministic: a node's inputs determine its effects. So a journal holds the input
 // of each step (the durable state at the start, messages, timers, clients' commands) and a checksum
-// of its effects. Package checker/merge replays the inputs, compares the checksums, and merges the
+// of its effects. Package checker/refine/journalmerge replays the inputs, compares the checksums, and merges the
 // steps of all nodes into one trace.
 //
 // # Recording
@@ -20,7 +20,7 @@
 // send their messages before it is synced, and Synced is called once no such vote is left.
 //
 // A journal also holds the calls of the node's clients and their responses (Called, Responded),
-// from which package merge derives a history.
+// from which package journalmerge derives a history.
 //
 // Flush comes before the log is written, so the journal has every step that the log may hold. Flush
 // does not fsync: the journal is complete after kill -9, but a power failure may truncate it.

@@ -31,7 +31,7 @@ func TestPatternsSelectTests(t *testing.T) {
 			names = append(names, m[1])
 		}
 	}
-	list := exec.Command("go", "run", "./internal/cmd/suite", "-list")
+	list := exec.Command("go", "run", "./checker/internal/cmd/suite", "-list")
 	list.Dir = root
 	parts, err := list.Output()
 	require.NoError(t, err)

@@ -10,8 +10,8 @@ import (
 	"regexp"
 	"strings"
 
+	"multipaxos/checker/tlc/tlamodule"
 	"multipaxos/internal/system/glob"
-	"multipaxos/internal/verify/tlamodule"
 )
 
 // A handler is a function of impl/paxos, and its operator in the specification.

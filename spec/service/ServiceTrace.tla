@@ -1,7 +1,7 @@
 ---------------------------- MODULE ServiceTrace ----------------------------
 (***************************************************************************)
 (* Checks that a recorded run of full members is a behavior of Service.    *)
-(* checker/merge derives the events from the members' journals.            *)
+(* checker/refine/journalmerge derives the events from the members' journals.            *)
 (*                                                                         *)
 (* The events are the calls, the log and the responses of a simulated run. *)
 (* A journal does not record the commands that its node forwards, so the   *)

@@ -11,7 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/checker/proof"
+	"multipaxos/checker/internal/coreproof"
 	"multipaxos/internal/testutil/testenv"
 )
 
@@ -43,7 +43,7 @@ func proveSecond(n int8) { split(n > 0, "yes", "no"); m := second(n); holds("sec
 	return o
 }
 
-func requireOutcome(t *testing.T, o Options, want proof.Outcome, pattern string) {
+func requireOutcome(t *testing.T, o Options, want coreproof.Outcome, pattern string) {
 	t.Helper()
 	var out bytes.Buffer
 	require.Equal(t, want, Check(t.Context(), &out, o), "%s", &out)
@@ -54,18 +54,18 @@ func requireOutcome(t *testing.T, o Options, want proof.Outcome, pattern string)
 func TestVerdicts(t *testing.T) {
 	for _, c := range []struct {
 		old, new, only string
-		want           proof.Outcome
+		want           coreproof.Outcome
 		pattern        string
 	}{
-		{"", "", "", proof.OK, `obligations\nFirst +1 +1\nSecond +2 +2\n\n3 obligations .*\nfunctions: 2 proved`},
-		{"max(n, 0)", "n", "", proof.Violation, `(?s)second rule.*Second \(no\).*again: make proof\n$`},
-		{"max(n, 0)", "n", "Second", proof.Violation, "second rule"},
-		{"max(n, 0)", "n", "First", proof.OK, `\n1 obligations .*\n$`},
-		{"", "", "Third", proof.BadInput, `no theorem "Third"`},
-		{"return max", "for n == 7 {}; return max", "", proof.BadInput, "(?s)A loop must end.*proof:ends"},
-		{"return max", "go first(n); return max", "", proof.BadInput, "does not support go"},
-		{"return max", "return maximum", "", proof.BadInput, "undefined: maximum"},
-		{"func first", "func third(p *int) { *p++ }\nfunc first", "", proof.BadInput, "third may change the state"},
+		{"", "", "", coreproof.OK, `obligations\nFirst +1 +1\nSecond +2 +2\n\n3 obligations .*\nfunctions: 2 proved`},
+		{"max(n, 0)", "n", "", coreproof.Violation, `(?s)second rule.*Second \(no\).*again: make proof\n$`},
+		{"max(n, 0)", "n", "Second", coreproof.Violation, "second rule"},
+		{"max(n, 0)", "n", "First", coreproof.OK, `\n1 obligations .*\n$`},
+		{"", "", "Third", coreproof.BadInput, `no theorem "Third"`},
+		{"return max", "for n == 7 {}; return max", "", coreproof.BadInput, "(?s)A loop must end.*proof:ends"},
+		{"return max", "go first(n); return max", "", coreproof.BadInput, "does not support go"},
+		{"return max", "return maximum", "", coreproof.BadInput, "undefined: maximum"},
+		{"func first", "func third(p *int) { *p++ }\nfunc first", "", coreproof.BadInput, "third may change the state"},
 	} {
 		o := smallProject(t, strings.Replace(rightCode, c.old, c.new, 1))
 		o.Only = strings.Fields(c.only)
@@ -76,11 +76,11 @@ func TestVerdicts(t *testing.T) {
 func TestFailureOfTheEnvironmentIsNoVerdict(t *testing.T) {
 	o := smallProject(t, rightCode)
 	o.Keep = t.TempDir()
-	requireOutcome(t, o, proof.OK, "3 obligations")
+	requireOutcome(t, o, coreproof.OK, "3 obligations")
 	query := filepath.Join(o.Keep, "code-Second-no.smt2")
 	require.NoError(t, os.Remove(query))
 	require.NoError(t, os.Mkdir(query, 0o755))
-	requireOutcome(t, o, proof.BadInput, "error: .*is a directory")
+	requireOutcome(t, o, coreproof.BadInput, "error: .*is a directory")
 
 	o.Keep = ""
 	const version = `[ "$1" = --version ] && echo Z3 version 0 && exit; read -r line; `
@@ -93,11 +93,11 @@ func TestFailureOfTheEnvironmentIsNoVerdict(t *testing.T) {
 		version + "case $line in *cores*) exit 2;; esac; echo unknown": "error: z3: exit status 2",
 	} {
 		t.Setenv("PATH", filepath.Dir(fakeSolver(t, script).path))
-		requireOutcome(t, o, proof.BadInput, pattern)
+		requireOutcome(t, o, coreproof.BadInput, pattern)
 	}
 
 	require.NoError(t, os.Remove(filepath.Join(o.Root, pinFile)))
-	requireOutcome(t, o, proof.BadInput, "error: .*trusted.txt")
+	requireOutcome(t, o, coreproof.BadInput, "error: .*trusted.txt")
 }
 
 // A cancelingWriter interrupts the proof once its report has begun.
@@ -113,9 +113,9 @@ func TestInterruptionIsNoVerdict(t *testing.T) {
 	t.Setenv(cacheVariable, t.TempDir())
 	o := smallProject(t, rightCode)
 	o.Only = []string{"First"}
-	requireOutcome(t, o, proof.OK, "1 obligations")
+	requireOutcome(t, o, coreproof.OK, "1 obligations")
 	ctx, cancel := context.WithCancel(t.Context())
-	require.Equal(t, proof.BadInput, Check(ctx, cancelingWriter(cancel), o))
+	require.Equal(t, coreproof.BadInput, Check(ctx, cancelingWriter(cancel), o))
 }
 
 func TestProverIgnoresEditorsLock(t *testing.T) {

@@ -7,11 +7,11 @@ import (
 	"slices"
 	"strings"
 
-	"multipaxos/checker/proof"
+	"multipaxos/checker/internal/coreproof"
 )
 
 // This file runs the core beside the code. Guards, updates and invariants come from the text that
-// package proof proves, and only its actions change its variables. The proof files interpret its
+// package coreproof proves, and only its actions change its variables. The proof files interpret its
 // sort S by the type sortS, restricted by the function inS if there is one, and its constant c by
 // the function coreC.
 
@@ -22,7 +22,7 @@ type coreBindings map[string]value
 const updateLevel = 48
 
 func (x *executor) coreType(sort string) types.Type {
-	if sort == proof.Bool {
+	if sort == coreproof.Bool {
 		return types.Typ[types.Bool]
 	}
 	o := x.pkg.Scope().Lookup("sort" + sort)
@@ -51,7 +51,7 @@ func (x *executor) inSort(v value, sort string) *term {
 
 // useCore reads a variable of the core, or takes an action on behalf of the node me.
 func (x *executor) useCore(name string, args []value) value {
-	if i := slices.IndexFunc(x.core.States, func(s proof.Symbol) bool { return s.Name == name }); i >= 0 {
+	if i := slices.IndexFunc(x.core.States, func(s coreproof.Symbol) bool { return s.Name == name }); i >= 0 {
 		g := x.globalNamed["core."+name]
 		x.accessed = append(x.accessed, g.name)
 		list := make([]*term, len(args))
@@ -60,7 +60,7 @@ func (x *executor) useCore(name string, args []value) value {
 		}
 		return value{typ: x.coreType(x.core.States[i].Result), term: x.resolve(x.st.globals[g.index].read(list...))}
 	}
-	i := slices.IndexFunc(x.core.Actions, func(a proof.Action) bool { return a.Name == name })
+	i := slices.IndexFunc(x.core.Actions, func(a coreproof.Action) bool { return a.Name == name })
 	x.require(i >= 0 && !x.assuming && x.bound == 0, "core.%s here", name)
 	a := x.core.Actions[i]
 	x.require(x.actsAsTrusted() || !x.marks["input "+name], "core.%s outside the trusted files", name)
@@ -73,7 +73,7 @@ func (x *executor) useCore(name string, args []value) value {
 		x.oblige(fmt.Sprintf("A %s must be valid.", p.Result), x.inSort(args[i], p.Result))
 	}
 	for _, g := range a.Guards {
-		x.checkFormula(fmt.Sprintf("%s (guard %s of %s, %s:%d)", g.Text, g.Name, name, proof.DefaultSource, g.Line),
+		x.checkFormula(fmt.Sprintf("%s (guard %s of %s, %s:%d)", g.Text, g.Name, name, coreproof.DefaultSource, g.Line),
 			g.Term, env)
 	}
 	x.update(a, env)
@@ -81,12 +81,12 @@ func (x *executor) useCore(name string, args []value) value {
 	return value{}
 }
 
-func hasActor(a proof.Action) bool { return a.Params[0].Result == "NodeID" }
+func hasActor(a coreproof.Action) bool { return a.Params[0].Result == "NodeID" }
 
 func (x *executor) me() value { return x.load(x.packageCells["me"]) }
 
 // checkFormula proves a formula of the core. It gives the outermost variables fresh constants.
-func (x *executor) checkFormula(rule string, t proof.Term, env coreBindings) {
+func (x *executor) checkFormula(rule string, t coreproof.Term, env coreBindings) {
 	if x.dry {
 		return
 	}
@@ -113,7 +113,7 @@ func (x *executor) checkFormula(rule string, t proof.Term, env coreBindings) {
 }
 
 // update applies the updates of an action. They all read the state before it.
-func (x *executor) update(a proof.Action, env coreBindings) {
+func (x *executor) update(a coreproof.Action, env coreBindings) {
 	next := slices.Clone(x.st.globals)
 	for _, u := range a.Updates {
 		restore := set(&x.bound, 1)
@@ -189,13 +189,13 @@ func interpretation(constant string) string {
 // coreFormula returns a conjunct or a goal of the core.
 func (x *executor) coreFormula(name string) *term {
 	list := slices.Concat(x.core.Conjuncts, x.core.Goals)
-	i := slices.IndexFunc(list, func(f proof.Formula) bool { return f.Name == name })
+	i := slices.IndexFunc(list, func(f coreproof.Formula) bool { return f.Name == name })
 	x.require(i >= 0, "%s, which the core does not have", name)
 	return x.coreTerm(list[i].Term, nil).term
 }
 
-func (x *executor) coreTerm(t proof.Term, env coreBindings) value {
-	head, list := t.Symbol, []proof.Term(nil)
+func (x *executor) coreTerm(t coreproof.Term, env coreBindings) value {
+	head, list := t.Symbol, []coreproof.Term(nil)
 	if v, ok := env[head]; ok {
 		return v
 	}
@@ -228,20 +228,20 @@ func (x *executor) coreTerm(t proof.Term, env coreBindings) value {
 		}
 		return boolean(x.equal(x.bool(head == "="), x.equal(operands[0], operands[1])))
 	}
-	if i := slices.IndexFunc(x.core.Defines, func(d proof.Define) bool { return d.Name == head }); i >= 0 {
+	if i := slices.IndexFunc(x.core.Defines, func(d coreproof.Define) bool { return d.Name == head }); i >= 0 {
 		inner := coreBindings{}
 		for j, p := range x.core.Defines[i].Params {
 			inner[p.Name] = args[j]
 		}
 		return x.coreTerm(x.core.Defines[i].Term, inner)
 	}
-	if slices.ContainsFunc(x.core.Constants, func(s proof.Symbol) bool { return s.Name == head }) {
+	if slices.ContainsFunc(x.core.Constants, func(s coreproof.Symbol) bool { return s.Name == head }) {
 		return x.interpret(interpretation(head), args...)
 	}
 	return x.useCore(head, args)
 }
 
-func (x *executor) coreQuantifier(quantifier string, bound []proof.Term, body proof.Term, env coreBindings) *term {
+func (x *executor) coreQuantifier(quantifier string, bound []coreproof.Term, body coreproof.Term, env coreBindings) *term {
 	if len(bound) == 0 {
 		return x.coreTerm(body, env).term
 	}

@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/checker/proof"
+	"multipaxos/checker/internal/coreproof"
 	"multipaxos/internal/testutil/testenv"
 )
 
@@ -28,15 +28,15 @@ func TestSecondSolver(t *testing.T) {
 		t.Skip("this needs the flag -cvc5, as in make check-long")
 	}
 	total, proved := 0, 0
-	count := func(name, script string, answer proof.Answer) {
+	count := func(name, script string, answer coreproof.Answer) {
 		for _, strategy := range []string{"--full-saturate-quant", "--mbqi"} {
-			if answer == proof.Unknown {
+			if answer == coreproof.Unknown {
 				answer = askCVC5(t, script, strategy)[0]
 			}
 		}
-		require.NotEqual(t, proof.Sat, answer, "cvc5 refutes %s", name)
+		require.NotEqual(t, coreproof.Sat, answer, "cvc5 refutes %s", name)
 		total++
-		if answer == proof.Unsat {
+		if answer == coreproof.Unsat {
 			proved++
 		} else {
 			t.Logf("cvc5 gives up on %s", name)
@@ -44,8 +44,8 @@ func TestSecondSolver(t *testing.T) {
 	}
 
 	for _, o := range realProgram(t, Protocol).core.Obligations() {
-		if o.Want == proof.Unsat {
-			count(o.Name, o.Text, proof.Unknown)
+		if o.Want == coreproof.Unsat {
+			count(o.Name, o.Text, coreproof.Unknown)
 		}
 	}
 	for _, dir := range packages {
@@ -55,7 +55,7 @@ func TestSecondSolver(t *testing.T) {
 			require.Len(t, answers, len(obligations), r.name())
 			for i, o := range obligations {
 				alone := newScript(r.builder)
-				if answers[i] == proof.Unknown {
+				if answers[i] == coreproof.Unknown {
 					alone.ask(o, 0)
 				}
 				count(r.name()+": "+o.rule, alone.String(), answers[i])
@@ -66,14 +66,14 @@ func TestSecondSolver(t *testing.T) {
 	require.GreaterOrEqual(t, 100*proved, 99*total)
 }
 
-func askCVC5(t *testing.T, script string, options ...string) (answers []proof.Answer) {
+func askCVC5(t *testing.T, script string, options ...string) (answers []coreproof.Answer) {
 	cmd := exec.CommandContext(t.Context(), "cvc5", append(options, "--incremental", "--rlimit-per=500000")...)
 	cmd.Stdin = strings.NewReader("(set-logic ALL)\n" + z3Options.ReplaceAllString(script, ""))
 	out, err := cmd.CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	for _, word := range strings.Fields(string(out)) {
-		require.Contains(t, []proof.Answer{proof.Sat, proof.Unsat, proof.Unknown}, proof.Answer(word), "%s", out)
-		answers = append(answers, proof.Answer(word))
+		require.Contains(t, []coreproof.Answer{coreproof.Sat, coreproof.Unsat, coreproof.Unknown}, coreproof.Answer(word), "%s", out)
+		answers = append(answers, coreproof.Answer(word))
 	}
 	return answers
 }

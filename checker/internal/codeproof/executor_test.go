@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/checker/proof"
+	"multipaxos/checker/internal/coreproof"
 )
 
 // smallCore is a lock: a node may take it only while it is free.
@@ -71,7 +71,7 @@ func bump(p *uint8, by uint8) (before uint8) { before = *p; *p += by; return }
 func loadSmall(t *testing.T, code, trusted, untrusted string) (*program, error) {
 	language, err := os.ReadFile(filepath.Join(root, Protocol, languageFile))
 	require.NoError(t, err)
-	core, err := proof.Parse("lock.proof", smallCore)
+	core, err := coreproof.Parse("lock.proof", smallCore)
 	require.NoError(t, err)
 	const header = "package main\nimport \"slices\"\nvar _ = slices.Max[[]int]\n"
 	return load(map[string]string{
@@ -378,13 +378,13 @@ func TestOutcomeOfCounterexample(t *testing.T) {
 	const count = "n := 0; for range s { n *= 2 }; "
 	for _, c := range []struct {
 		body, untrusted string
-		want            proof.Outcome
+		want            coreproof.Outcome
 	}{
-		{count + "_ = n; return len(s)", "", proof.Violation},
-		{count + "return n", "//proof:invariant f loop 1\nfunc h(gone bool) {}", proof.BadInput},
-		{count + "return n", "", proof.BadInput},
-		{count + "return n", "//proof:invariant f loop 1\nfunc h(n int) { holds(``, n > 0) }", proof.BadInput},
-		{"return len(s)", "//proof:before bump\nfunc h() {}", proof.BadInput},
+		{count + "_ = n; return len(s)", "", coreproof.Violation},
+		{count + "return n", "//proof:invariant f loop 1\nfunc h(gone bool) {}", coreproof.BadInput},
+		{count + "return n", "", coreproof.BadInput},
+		{count + "return n", "//proof:invariant f loop 1\nfunc h(n int) { holds(``, n > 0) }", coreproof.BadInput},
+		{"return len(s)", "//proof:before bump\nfunc h() {}", coreproof.BadInput},
 	} {
 		p, err := loadSmall(t, "func f(s []uint8) int { "+c.body+" }", theoremOf(`n := f(s); holds("zero", n == 0)`),
 			c.untrusted)

@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"strings"
 
-	"multipaxos/checker/proof"
+	"multipaxos/checker/internal/coreproof"
 )
 
 // This file describes a failed obligation: the line, the rule, and a counterexample. The executor
@@ -284,7 +284,7 @@ func (p *program) explain(ctx context.Context, z3 *solver, r *run, o *obligation
 		if err != nil {
 			return "", false, err
 		}
-		if answer == proof.Sat {
+		if answer == coreproof.Sat {
 			e.model = values
 			return e.describe("counterexample, from a state that satisfies the invariants:"), true, nil
 		}
@@ -313,7 +313,7 @@ type model map[*term]string
 // punctuation turns z3's output into a list of words.
 var punctuation = strings.NewReplacer("(- ", "-", "(", " ", ")", " ")
 
-func (e *explanation) search(ctx context.Context, z3 *solver, how search) (proof.Answer, model, error) {
+func (e *explanation) search(ctx context.Context, z3 *solver, how search) (coreproof.Answer, model, error) {
 	b := e.builder
 	var bounded []int // indexes in wanted
 	for i, t := range e.wanted {
@@ -335,10 +335,10 @@ func (e *explanation) search(ctx context.Context, z3 *solver, how search) (proof
 		s.checkSat(resourceLimit)
 		lines, err := z3.run(ctx, s.String()+e.queries(), func(string) bool { return false })
 		if err != nil || len(lines) == 0 {
-			return proof.Unknown, nil, err
+			return coreproof.Unknown, nil, err
 		}
 		words := strings.Fields(punctuation.Replace(strings.Join(lines[1:], " ")))
-		if answer := proof.Answer(lines[0]); answer != proof.Unsat {
+		if answer := coreproof.Answer(lines[0]); answer != coreproof.Unsat {
 			return answer, e.parseModel(words), nil
 		}
 		// The bug needs a large number. Give up the bounds that exclude it.
@@ -348,7 +348,7 @@ func (e *explanation) search(ctx context.Context, z3 *solver, how search) (proof
 			break
 		}
 	}
-	return proof.Unknown, nil, nil
+	return coreproof.Unknown, nil, nil
 }
 
 // queries asks for a core and for the values. z3 has only one of them, and complains of the other.

@@ -17,8 +17,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/checker/internal/coreproof"
 	"multipaxos/checker/internal/rescue"
-	"multipaxos/checker/proof"
 	"multipaxos/internal/testutil/testenv"
 )
 
@@ -258,7 +258,7 @@ func accept(t *testing.T, samples []sample) (trials []*trial) {
 	for _, s := range samples {
 		texts[s.codeFile()], texts[s.proofFile()] = goFile(s.texts["code"]), goFile(s.texts["proof"])
 	}
-	p, err := load(texts, nil, &proof.Source{})
+	p, err := load(texts, nil, &coreproof.Source{})
 	if err != nil {
 		file, _, _ := strings.Cut(err.Error(), ":")
 		t.Fatalf("%v\n%s", err, texts[file])
@@ -370,7 +370,7 @@ func (q *questions) answer(t *testing.T, z3 *solver) {
 	require.Len(t, answers, q.queries)
 	var proved []bool
 	for _, a := range answers {
-		proved = append(proved, proof.Answer(a) == proof.Unsat)
+		proved = append(proved, coreproof.Answer(a) == coreproof.Unsat)
 	}
 	for _, read := range q.readers {
 		read(proved)

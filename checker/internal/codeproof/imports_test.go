@@ -11,7 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/checker/proof"
+	"multipaxos/checker/internal/coreproof"
 	"multipaxos/internal/testutil/testenv"
 )
 
@@ -62,7 +62,7 @@ func TestUnusableGoCommand(t *testing.T) {
 		"echo 'go: no go.mod' >&2; exit 1": "go list: go: no go.mod",
 	} {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, "go"), []byte("#!/bin/sh\n"+script+"\n"), 0o755))
-		_, err := load(map[string]string{"code.go": "package main\nimport _ \"later\""}, nil, &proof.Source{})
+		_, err := load(map[string]string{"code.go": "package main\nimport _ \"later\""}, nil, &coreproof.Source{})
 		require.ErrorContains(t, err, want)
 		delete(knownExports.files, "later")
 	}

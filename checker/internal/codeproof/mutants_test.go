@@ -12,7 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/checker/proof"
+	"multipaxos/checker/internal/coreproof"
 	"multipaxos/internal/mutant"
 	"multipaxos/internal/testutil/testenv"
 )
@@ -257,7 +257,7 @@ func TestMutantsAreExplained(t *testing.T) {
 		edited := map[string]string{file: strings.Replace(string(data), remember+write, kept, 1)}
 		var out bytes.Buffer
 		outcome := Check(t.Context(), &out, Options{Root: root, Only: []string{"Receive"}, edited: edited})
-		require.Equal(t, proof.Violation, outcome, "%s", &out)
+		require.Equal(t, coreproof.Violation, outcome, "%s", &out)
 		require.Regexp(t, `FAIL impl/paxos/acceptor.go:\d+: in Acceptor.HandlePrepare`, out.String())
 		require.Regexp(t, `Message = \{BallotNum:\(\d,N\d\) Slot:\d\}`, out.String())
 		require.Regexp(t, want, out.String())

@@ -15,7 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/checker/proof"
+	"multipaxos/checker/internal/coreproof"
 	"multipaxos/internal/testutil/testenv"
 )
 
@@ -30,7 +30,7 @@ func TestProof(t *testing.T) {
 	for _, dir := range packages {
 		t.Run(path.Base(dir), func(t *testing.T) {
 			var out bytes.Buffer
-			require.Equal(t, proof.OK, Check(t.Context(), &out, Options{Root: root, Package: dir}), "%s", &out)
+			require.Equal(t, coreproof.OK, Check(t.Context(), &out, Options{Root: root, Package: dir}), "%s", &out)
 			require.Regexp(t, `\nfunctions: \d+ proved`, out.String())
 			t.Log(out.String())
 		})
@@ -110,12 +110,12 @@ func newChecker(t *testing.T, p *program) *checker {
 
 // findModel asks whether the facts and the path of a query are consistent. Whether z3 finds a model
 // depends on its seed, so each attempt has its own. It finds most sooner without its triggers.
-func findModel(t *testing.T, c *checker, r *run, o *obligation, limit, attempt int) proof.Answer {
+func findModel(t *testing.T, c *checker, r *run, o *obligation, limit, attempt int) coreproof.Answer {
 	s := newScript(r.builder)
 	s.ask(o, limit)
 	options := fmt.Sprintf("(set-option :smt.ematching %t)\n(set-option :smt.random_seed %d)\n",
 		attempt == 1, max(attempt-1, 0))
-	answers, err := c.z3.answers(t.Context(), options+s.String(), 1, proof.Sat)
+	answers, err := c.z3.answers(t.Context(), options+s.String(), 1, coreproof.Sat)
 	require.NoError(t, err)
 	return answers[0]
 }
@@ -136,7 +136,7 @@ func checkNotVacuous(t *testing.T, p *program, runs []*run) {
 		for attempt := range 30 {
 			for _, r := range runs {
 				for _, o := range queries(r) {
-					if findModel(t, c, r, o, resourceLimit/3, attempt) == proof.Sat {
+					if findModel(t, c, r, o, resourceLimit/3, attempt) == coreproof.Sat {
 						return
 					}
 				}
@@ -147,11 +147,11 @@ func checkNotVacuous(t *testing.T, p *program, runs []*run) {
 
 	for _, r := range runs {
 		end := findModel(t, c, r, r.end, resourceLimit/10, 0)
-		if end == proof.Unknown {
+		if end == coreproof.Unknown {
 			end = findModel(t, c, r, r.end, resourceLimit/10, 1)
 		}
-		require.NotEqual(t, proof.Unsat, end, "%s cannot reach its end", r.name())
-		if end != proof.Sat && r.hypotheses != nil {
+		require.NotEqual(t, coreproof.Unsat, end, "%s cannot reach its end", r.name())
+		if end != coreproof.Sat && r.hypotheses != nil {
 			requireModel("the hypotheses of "+r.name(), []*run{r},
 				func(r *run) []*obligation { return []*obligation{r.hypotheses} })
 		}

@@ -6,26 +6,26 @@ import (
 	"fmt"
 	"os/exec"
 
+	"multipaxos/checker/internal/coreproof"
 	"multipaxos/checker/internal/z3"
-	"multipaxos/checker/proof"
 )
 
 // firstUnproved returns the first of the obligations that z3 does not prove, or nil. script has
 // their queries.
 func (s *solver) firstUnproved(ctx context.Context, r *run, list []*obligation, script string) (*obligation, error) {
 	for {
-		answers, err := s.answers(ctx, script, len(list), proof.Unsat)
+		answers, err := s.answers(ctx, script, len(list), coreproof.Unsat)
 		if err != nil {
 			return nil, withRule(err, list[len(answers)])
 		}
 		last := len(answers) - 1
 		answer := answers[last]
-		if answer == proof.Unknown {
+		if answer == coreproof.Unknown {
 			if answer, err = s.retry(ctx, r, list[last]); err != nil {
 				return nil, withRule(err, list[last])
 			}
 		}
-		if answer != proof.Unsat {
+		if answer != coreproof.Unsat {
 			return list[last], nil
 		}
 
@@ -38,17 +38,17 @@ func (s *solver) firstUnproved(ctx context.Context, r *run, list []*obligation, 
 
 // retry asks for one obligation alone, with one seed after another, until z3 has an answer. The
 // seeds are fixed, and z3 runs under a resource limit, so load does not change a verdict.
-func (s *solver) retry(ctx context.Context, r *run, o *obligation) (proof.Answer, error) {
+func (s *solver) retry(ctx context.Context, r *run, o *obligation) (coreproof.Answer, error) {
 	for _, a := range z3.Attempts(resourceLimit) {
-		answers, err := s.answers(ctx, a.SeedOption()+r.script([]*obligation{o}, a.Limit), 1, proof.Unsat)
+		answers, err := s.answers(ctx, a.SeedOption()+r.script([]*obligation{o}, a.Limit), 1, coreproof.Unsat)
 		if err != nil {
 			return "", err
 		}
-		if answers[0] != proof.Unknown {
+		if answers[0] != coreproof.Unknown {
 			return answers[0], nil
 		}
 	}
-	return proof.Unknown, nil
+	return coreproof.Unknown, nil
 }
 
 // withRule adds the obligation's rule to err, if z3 has crashed on that obligation.

@@ -14,8 +14,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"multipaxos/checker/internal/coreproof"
 	"multipaxos/checker/internal/z3"
-	"multipaxos/checker/proof"
 	"multipaxos/internal/system/childproc"
 	"multipaxos/internal/system/install"
 )
@@ -35,7 +35,7 @@ type solver struct {
 // findSolver locates z3, and installs it if that is possible.
 func findSolver(ctx context.Context, log io.Writer) (*solver, error) {
 	path, version, err := z3.Find(ctx, install.ThisMachine("proof", log))
-	return &solver{path: path, version: version, cache: os.Getenv(cacheVariable), timeout: proof.DefaultTimeout}, err
+	return &solver{path: path, version: version, cache: os.Getenv(cacheVariable), timeout: coreproof.DefaultTimeout}, err
 }
 
 // run returns the lines that z3 prints for a script, up to the first for which stop is true.
@@ -87,24 +87,24 @@ func (s *solver) run(ctx context.Context, script string, stop func(line string) 
 //
 // The cache records only that a script got the wanted answer throughout. Any other result is
 // computed again, because a z3 that is interrupted answers unknown.
-func (s *solver) answers(ctx context.Context, script string, n int, want proof.Answer) ([]proof.Answer, error) {
+func (s *solver) answers(ctx context.Context, script string, n int, want coreproof.Answer) ([]coreproof.Answer, error) {
 	entry := filepath.Join(s.cache, fmt.Sprintf("%x.%s", sha256.Sum256([]byte(s.version+"\n"+script)), want))
 	_, isRepeated := s.asked.LoadOrStore(entry, true)
 	if _, err := os.Stat(entry); s.cache != "" && err == nil {
 		if !isRepeated {
 			s.cached.Add(1)
 		}
-		return slices.Repeat([]proof.Answer{want}, n), nil
+		return slices.Repeat([]coreproof.Answer{want}, n), nil
 	}
 
 	lines, err := s.run(ctx, script, func(line string) bool { return line != string(want) })
 	if err != nil {
-		return slices.Repeat([]proof.Answer{want}, min(len(lines), n-1)), err
+		return slices.Repeat([]coreproof.Answer{want}, min(len(lines), n-1)), err
 	}
-	var list []proof.Answer
+	var list []coreproof.Answer
 	for _, line := range lines {
-		answer := proof.Answer(line)
-		if answer != proof.Sat && answer != proof.Unsat && answer != proof.Unknown {
+		answer := coreproof.Answer(line)
+		if answer != coreproof.Sat && answer != coreproof.Unsat && answer != coreproof.Unknown {
 			return nil, fmt.Errorf("z3: unexpected output %q", line)
 		}
 		list = append(list, answer)

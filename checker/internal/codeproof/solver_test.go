@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/checker/proof"
+	"multipaxos/checker/internal/coreproof"
 )
 
 // fakeSolver returns a solver that runs a shell script, and has no cache.
@@ -52,32 +52,32 @@ func TestErrorsOfTheSolver(t *testing.T) {
 		"echo unsat; exit 2":                "exit status 2",
 		"echo unsat; exec cat /dev/zero":    "signal: killed",
 	} {
-		_, err := fakeSolver(t, script).answers(t.Context(), "", 1, proof.Unsat)
+		_, err := fakeSolver(t, script).answers(t.Context(), "", 1, coreproof.Unsat)
 		require.ErrorContains(t, err, want, script)
 	}
 
 	hanging := fakeSolver(t, "echo unsat; exec sleep 1000")
 	hanging.timeout = 10 * time.Millisecond
-	_, err := hanging.answers(t.Context(), "", 1, proof.Unsat)
+	_, err := hanging.answers(t.Context(), "", 1, coreproof.Unsat)
 	require.ErrorIs(t, err, context.DeadlineExceeded)
 }
 
 func TestCacheAnswersOnlyTheSameQuestion(t *testing.T) {
 	t.Chdir(t.TempDir())
-	ask := func(prints, cache, version, script string, want proof.Answer) proof.Answer {
+	ask := func(prints, cache, version, script string, want coreproof.Answer) coreproof.Answer {
 		s := fakeSolver(t, "echo "+prints)
 		s.cache, s.version = cache, version
 		answers, err := s.answers(t.Context(), script, 1, want)
 		require.NoError(t, err)
 		return answers[0]
 	}
-	require.Equal(t, proof.Unsat, ask("unsat", ".", "1", "a", proof.Unsat))
-	require.Equal(t, proof.Unsat, ask("unknown", ".", "1", "a", proof.Unsat))
+	require.Equal(t, coreproof.Unsat, ask("unsat", ".", "1", "a", coreproof.Unsat))
+	require.Equal(t, coreproof.Unsat, ask("unknown", ".", "1", "a", coreproof.Unsat))
 
-	require.Equal(t, proof.Unknown, ask("unknown", "", "1", "a", proof.Unsat))
-	require.Equal(t, proof.Unknown, ask("unknown", ".", "2", "a", proof.Unsat))
-	require.Equal(t, proof.Unknown, ask("unknown", ".", "1", "b", proof.Unsat))
-	require.Equal(t, proof.Unknown, ask("unknown", ".", "1", "a", proof.Sat))
+	require.Equal(t, coreproof.Unknown, ask("unknown", "", "1", "a", coreproof.Unsat))
+	require.Equal(t, coreproof.Unknown, ask("unknown", ".", "2", "a", coreproof.Unsat))
+	require.Equal(t, coreproof.Unknown, ask("unknown", ".", "1", "b", coreproof.Unsat))
+	require.Equal(t, coreproof.Unknown, ask("unknown", ".", "1", "a", coreproof.Sat))
 }
 
 func TestCrashOfSolverNamesRule(t *testing.T) {

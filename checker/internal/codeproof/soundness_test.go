@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/checker/proof"
+	"multipaxos/checker/internal/coreproof"
 )
 
 // The real proof holds, so it cannot show that the prover has dropped a refusal or an obligation.
@@ -218,6 +218,6 @@ func TestVacuityCoversProgress(t *testing.T) {
 	r, err := p.execute(p.theorems[0], nil)
 	require.NoError(t, err)
 	for _, o := range []*obligation{r.hypotheses, r.end} {
-		assert.Equal(t, proof.Unsat, findModel(t, newChecker(t, p), r, o, resourceLimit, 0), o.rule)
+		assert.Equal(t, coreproof.Unsat, findModel(t, newChecker(t, p), r, o, resourceLimit, 0), o.rule)
 	}
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/checker/proof"
+	"multipaxos/checker/internal/coreproof"
 	"multipaxos/internal/mutant"
 	"multipaxos/internal/testutil/testenv"
 )
@@ -122,7 +122,7 @@ func provesRule(t *testing.T, z3 *solver, r *run, rule string, limit int) bool {
 	if len(list) == 0 {
 		return true
 	}
-	answers, err := z3.answers(t.Context(), r.script(list, limit), len(list), proof.Unsat)
+	answers, err := z3.answers(t.Context(), r.script(list, limit), len(list), coreproof.Unsat)
 	require.NoError(t, err)
-	return answers[len(answers)-1] == proof.Unsat
+	return answers[len(answers)-1] == coreproof.Unsat
 }

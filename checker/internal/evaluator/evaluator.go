@@ -29,11 +29,11 @@ import (
 
 	"multipaxos/checker/internal/fasttool"
 	"multipaxos/checker/tlc"
+	"multipaxos/checker/tlc/property"
+	"multipaxos/checker/tlc/tlamodule"
 	"multipaxos/internal/system/bounded"
 	"multipaxos/internal/system/childproc"
 	"multipaxos/internal/system/toolcache"
-	"multipaxos/internal/verify/property"
-	"multipaxos/internal/verify/tlamodule"
 )
 
 //go:embed classes java/Added_Stream.tla

@@ -18,12 +18,12 @@ import (
 
 	"multipaxos/checker/internal/fasttool"
 	"multipaxos/checker/tlc"
+	"multipaxos/checker/tlc/property"
 	"multipaxos/fuzz/runs"
 	"multipaxos/impl/sim"
 	"multipaxos/impl/trace"
 	"multipaxos/internal/testutil/testenv"
 	"multipaxos/internal/verify/predicate"
-	"multipaxos/internal/verify/property"
 )
 
 var update = flag.Bool("update", false, "compile the Java sources again")

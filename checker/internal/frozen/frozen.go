@@ -4,7 +4,7 @@ package frozen
 
 import "slices"
 
-// Actions are the disjuncts of Next that checker/explore and checker/replay can take.
+// Actions are the disjuncts of Next that checker/explore and checker/tlc/replay can take.
 var Actions = []string{
 	"ReceivePropose", "ReceivePrepare", "ReceivePromise", "ReceiveAccept", "ReceiveAccepted", "ReceivePreempted",
 	"ReceiveDecision", "ReceiveActive", "ReceiveJoin", "ReceiveWelcome", "ReceiveAsk", "ReceiveTold",

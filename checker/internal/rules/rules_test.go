@@ -10,10 +10,10 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/checker/proof"
+	"multipaxos/checker/internal/coreproof"
 	"multipaxos/checker/tlc"
+	"multipaxos/checker/tlc/tlamodule"
 	"multipaxos/internal/testutil/testenv"
-	"multipaxos/internal/verify/tlamodule"
 )
 
 var root = testenv.Root()
@@ -48,7 +48,7 @@ func TestEveryModelAndVariantHasAnID(t *testing.T) {
 	}
 	assert.ElementsMatch(t, flawedModels(t), models, "update checker/internal/rules/rules.go")
 
-	source, err := proof.ReadFile(filepath.Join(root, proof.DefaultSource))
+	source, err := coreproof.ReadFile(filepath.Join(root, coreproof.DefaultSource))
 	require.NoError(t, err)
 	var declared []string
 	for _, v := range source.Variants {

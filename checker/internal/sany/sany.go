@@ -16,8 +16,8 @@ import (
 	"regexp"
 	"strings"
 
-	"multipaxos/internal/verify/property"
-	"multipaxos/internal/verify/tlamodule"
+	"multipaxos/checker/tlc/property"
+	"multipaxos/checker/tlc/tlamodule"
 )
 
 // An export is the part of SANY's XML that lists definitions. The entries include the definitions

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"multipaxos/checker/internal/optext"
 	"multipaxos/checker/linear"
-	"multipaxos/checker/linear/word"
 )
 
 // This file chooses what a history leaves unsaid, above all the initial state. The report states an
@@ -104,7 +104,7 @@ func (c conversion) interpretations(operations []operation, o Options) []interpr
 	case c.name == "mutex":
 		all = []interpretation{{model: c.model, initial: "free"}}
 	case c.machine == "unordered-queue":
-		all = []interpretation{{model: c.model, initial: word.Nil}}
+		all = []interpretation{{model: c.model, initial: optext.Nil}}
 	case c.isQueue():
 		all = []interpretation{{model: c.model, initial: "[]"}}
 	default:
@@ -148,13 +148,13 @@ func (c conversion) valueInterpretations(operations []operation) []interpretatio
 		written, ok := zeroWritten[key]
 		return ok && written < record
 	})
-	initial, others := word.Nil, zeroValues
+	initial, others := optext.Nil, zeroValues
 	switch {
 	case c.name == "counter":
-		initial, others = "0", []string{word.Nil}
+		initial, others = "0", []string{optext.Nil}
 	case c.name == "set":
-		initial, others = "[]", []string{word.Nil}
-	case c.name == "transactions" && len(zeroRead) > 0 && !read[word.Nil]:
+		initial, others = "[]", []string{optext.Nil}
+	case c.name == "transactions" && len(zeroRead) > 0 && !read[optext.Nil]:
 		// No key ever reads as nil, and one reads as 0 before anything tries to write that to it.
 		initial = "0"
 	}
@@ -167,7 +167,7 @@ func (c conversion) valueInterpretations(operations []operation) []interpretatio
 	return all
 }
 
-var zeroValues = []string{word.Nil, "0", `""`, "[]", "false"}
+var zeroValues = []string{optext.Nil, "0", `""`, "[]", "false"}
 
 // emptyValues has the value of an unwritten key, for the models in which that is not nil.
 var emptyValues = map[string]string{"counter": "0", "set": "[]", "queue": "[]"}
@@ -267,7 +267,7 @@ func (c conversion) isStale(operations []operation, invalid *linear.Operation) b
 }
 
 func initialFlag(value string) string {
-	if value == "0" || value == word.Nil {
+	if value == "0" || value == optext.Nil {
 		return "--initial " + value
 	}
 	return "--initial '" + strings.ReplaceAll(value, "'", `'\''`) + "'"
@@ -377,9 +377,9 @@ func (c conversion) parseInitial(asked string) string {
 	case v.kind != table || c.machine != "store" && c.machine != "transactions":
 		return c.written(v)
 	}
-	words := []string{cmp.Or(emptyValues[c.name], word.Nil)}
+	words := []string{cmp.Or(emptyValues[c.name], optext.Nil)}
 	for i := 0; i < len(v.items); i += 2 {
-		words = append(words, word.List(v.items[i].key(), c.written(v.items[i+1])))
+		words = append(words, optext.List(v.items[i].key(), c.written(v.items[i+1])))
 	}
 	return strings.Join(words, " ")
 }
@@ -387,10 +387,10 @@ func (c conversion) parseInitial(asked string) string {
 // elementCounts returns the snapshot of the machine "unordered-queue" that holds the given
 // elements.
 func elementCounts(elements []value) string {
-	counts, words := map[string]int{}, []string{word.Nil}
+	counts, words := map[string]int{}, []string{optext.Nil}
 	for _, e := range elements {
 		counts[e.word()]++ // Of several entries for one element, the last counts.
-		words = append(words, word.List(e.word(), strconv.Itoa(counts[e.word()])))
+		words = append(words, optext.List(e.word(), strconv.Itoa(counts[e.word()])))
 	}
 	return strings.Join(words, " ")
 }

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"multipaxos/checker/linear/word"
+	"multipaxos/checker/internal/optext"
 )
 
 // This file orders calls and responses by their timestamps, and detects a file whose order of lines
@@ -72,7 +72,7 @@ func movedNote(moved int) []string {
 	if moved == 0 {
 		return nil
 	}
-	return []string{"shown as further clients: " + word.Count(moved, "operation") +
+	return []string{"shown as further clients: " + optext.Count(moved, "operation") +
 		" that began before or just when another of the same client ended"}
 }
 

@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"multipaxos/checker/internal/historyformat"
+	"multipaxos/checker/internal/optext"
 	"multipaxos/checker/internal/rescue"
-	"multipaxos/checker/linear/word"
 	"multipaxos/internal/text/abbrev"
 )
 
@@ -72,7 +72,7 @@ func errNoHistory(dir string) error {
 
 func (f *File) noteLeftOut(files []string, why string) {
 	names := abbrev.Truncate(strings.Join(files, ", "), 200)
-	f.History.Notes = append(f.History.Notes, word.LeftOut(len(files), "file", why+names)...)
+	f.History.Notes = append(f.History.Notes, optext.LeftOut(len(files), "file", why+names)...)
 }
 
 // readTree reads all files below a directory as one history.

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"unicode"
 
+	"multipaxos/checker/internal/optext"
 	"multipaxos/checker/internal/rescue"
-	"multipaxos/checker/linear/word"
 	"multipaxos/internal/text/abbrev"
 	"multipaxos/internal/text/shell"
 )
@@ -283,7 +283,7 @@ func (l *errorLog) note() []string {
 		}
 	}
 	if others > 0 {
-		listed = append(listed, fmt.Sprintf("%s (%d)", word.Count(len(texts)-maxListedErrors, "other text"), others))
+		listed = append(listed, fmt.Sprintf("%s (%d)", optext.Count(len(texts)-maxListedErrors, "other text"), others))
 	}
 	return []string{"errors that were not checked: " + strings.Join(listed, ", ")}
 }
@@ -313,7 +313,7 @@ func (c conversion) missingValue(operations []operation, o Options) value {
 	}
 	_, v := readInitial(initial)
 	if v.kind == table {
-		_, v = readInitial(cmp.Or(emptyValues[c.name], word.Nil))
+		_, v = readInitial(cmp.Or(emptyValues[c.name], optext.Nil))
 	}
 	if o.dump == nil && !v.isZero() {
 		return value{}
@@ -358,6 +358,6 @@ func (c *conversion) turnErrorsIntoResults(operations []operation, options Optio
 		}
 	}
 	if count > 0 {
-		c.notes = append(c.notes, "checked as results: "+word.Count(count, "error")+" (--errors sets their meaning)")
+		c.notes = append(c.notes, "checked as results: "+optext.Count(count, "error")+" (--errors sets their meaning)")
 	}
 }

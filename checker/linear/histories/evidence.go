@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"multipaxos/checker/internal/optext"
 	"multipaxos/checker/linear"
-	"multipaxos/checker/linear/word"
 )
 
 // A system that loses every write has a linearizable history, as long as nobody looks. So a pass
@@ -68,7 +68,7 @@ func weighEvidence(probes iter.Seq[probe]) (lack string, dueToFailures bool) {
 	case observes:
 		lack = "no read succeeded after a write that is known to have happened"
 	case failedReads > 0:
-		lack = "no read succeeded in " + word.Count(failedReads, "attempt")
+		lack = "no read succeeded in " + optext.Count(failedReads, "attempt")
 	default:
 		lack = "no operation reads the state"
 	}
@@ -127,12 +127,12 @@ func probeOf(h *linear.History, o *linear.Operation) probe {
 
 // stepsOf returns the words of each step of an input. Only a transaction has several.
 func stepsOf(machine, input string) [][]string {
-	steps := [][]string{word.Split(input)}
+	steps := [][]string{optext.Split(input)}
 	if machine == "transactions" {
 		lists := steps[0]
 		steps = make([][]string, len(lists))
 		for i := range lists {
-			steps[i], _ = word.Items(lists[i])
+			steps[i], _ = optext.Items(lists[i])
 		}
 	}
 	return slices.DeleteFunc(steps, func(words []string) bool { return len(words) == 0 })

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"multipaxos/checker/internal/optext"
 	"multipaxos/checker/linear"
-	"multipaxos/checker/linear/word"
 	"multipaxos/internal/text/shell"
 )
 
@@ -126,7 +126,7 @@ func (in *intake) applyTo(f *File, o Options) *File {
 	if len(in.ignored) == maxIgnored {
 		all += ", and perhaps more"
 	}
-	f.History.Notes = append(f.History.Notes, word.Printable("ignored: "+all))
+	f.History.Notes = append(f.History.Notes, optext.Printable("ignored: "+all))
 	if !o.Partial {
 		f.incomplete = in.obstacle
 	}

@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"strings"
 
+	"multipaxos/checker/internal/optext"
 	"multipaxos/checker/internal/rescue"
-	"multipaxos/checker/linear/word"
 )
 
 // This file selects the sequential model for another system's history, and translates the
@@ -438,7 +438,7 @@ func (c conversion) observed(v value) string {
 	if w := v.word(); w != c.absent {
 		return w
 	}
-	return word.Nil
+	return optext.Nil
 }
 
 // written returns the word for a value that a key holds.
@@ -462,9 +462,9 @@ func (c conversion) transaction(v value) string {
 		}
 		switch verb {
 		case "r", "read":
-			steps[i] = word.List(verb, s.items[1].key())
+			steps[i] = optext.List(verb, s.items[1].key())
 		case "w", "write", "append":
-			steps[i] = word.List(verb, s.items[1].key(), s.items[2].word())
+			steps[i] = optext.List(verb, s.items[1].key(), s.items[2].word())
 		default:
 			c.fail(s.line, "invalid step %v: expected [:r x nil], [:w x 1] or [:append x 1]", s)
 		}

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"multipaxos/checker/linear/word"
+	"multipaxos/checker/internal/optext"
 )
 
 // This file reads operations that have a call time and a return time:
@@ -44,7 +44,7 @@ func readTimed(name string, readers []*reader, o Options) (*pairing, Options) {
 	t.sortByTime(t.intervals)
 
 	if len(readers) > 1 {
-		t.notes = append(t.notes, "operations of "+word.Count(len(readers), "file")+", ordered by their times")
+		t.notes = append(t.notes, "operations of "+optext.Count(len(readers), "file")+", ordered by their times")
 	}
 	return t.pairing, o
 }

@@ -9,9 +9,9 @@ import (
 	"unicode/utf8"
 
 	"multipaxos/checker/internal/historyformat"
+	"multipaxos/checker/internal/optext"
 	"multipaxos/checker/internal/rescue"
 	"multipaxos/checker/internal/surrogate"
-	"multipaxos/checker/linear/word"
 )
 
 // This file parses EDN and JSON into one representation of values.
@@ -94,11 +94,11 @@ func (v value) path(keys ...string) value {
 func (v value) word() string {
 	switch v.kind {
 	case nothing:
-		return word.Nil
+		return optext.Nil
 	case boolean, number:
 		return v.text
 	case text, name, unclear:
-		return word.Quote(v.text)
+		return optext.Quote(v.text)
 	}
 	words := make([]string, len(v.items))
 	for i := range v.items {
@@ -110,12 +110,12 @@ func (v value) word() string {
 	case table:
 		pairs := make([]string, 0, len(words)/2)
 		for pair := range slices.Chunk(words, 2) {
-			pairs = append(pairs, word.List(pair...))
+			pairs = append(pairs, optext.List(pair...))
 		}
 		slices.Sort(pairs)
 		words = pairs
 	}
-	return word.List(words...)
+	return optext.List(words...)
 }
 
 // key is like word for a value that is used as a key. JSON keys are always strings, so "0" equals
@@ -160,7 +160,7 @@ func (r *reader) fail(line int, format string, arguments ...any) {
 	if line > 0 && line == r.unendedLine && !strings.HasSuffix(format, "truncated") {
 		format += "; the line has no newline, so the file may be truncated"
 	}
-	rescue.Fail(fmt.Errorf("%s: %s", r.where(line), word.Printable(fmt.Sprintf(format, arguments...))))
+	rescue.Fail(fmt.Errorf("%s: %s", r.where(line), optext.Printable(fmt.Sprintf(format, arguments...))))
 }
 
 // skipSpace skips separators: white space, commas and comments.

@@ -19,7 +19,7 @@ package blame
 import (
 	"slices"
 
-	"multipaxos/internal/failure/suspect"
+	"multipaxos/checker/tracepage/suspect"
 )
 
 // maxSuspects limits the functions that lead to the field. A list that is much longer names half of

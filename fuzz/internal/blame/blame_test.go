@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/internal/failure/suspect"
+	"multipaxos/checker/tracepage/suspect"
 	"multipaxos/internal/testutil/testenv"
 )
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"multipaxos/internal/failure/suspect"
+	"multipaxos/checker/tracepage/suspect"
 )
 
 // This file says which functions a step runs. The node calls its roles through an interface, which

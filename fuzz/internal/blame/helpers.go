@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"multipaxos/internal/failure/suspect"
+	"multipaxos/checker/tracepage/suspect"
 )
 
 // This file ranks the helpers: functions that assign nothing wrong themselves, but on whose result a

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"multipaxos/internal/failure/suspect"
+	"multipaxos/checker/tracepage/suspect"
 )
 
 // This file finds the leads of a wrong step; see helpers.go.

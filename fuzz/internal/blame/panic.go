@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"multipaxos/internal/failure/suspect"
+	"multipaxos/checker/tracepage/suspect"
 )
 
 // maxFrames limits the functions of a stack whose source is shown. The fault may be a caller's, such

@@ -15,7 +15,7 @@ import (
 	"strings"
 	"sync"
 
-	"multipaxos/internal/failure/suspect"
+	"multipaxos/checker/tracepage/suspect"
 	"multipaxos/internal/mutant"
 	"multipaxos/internal/mutant/overlay"
 	"multipaxos/internal/system/glob"

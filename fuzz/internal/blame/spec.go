@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"multipaxos/internal/failure/suspect"
-	"multipaxos/internal/verify/tlamodule"
+	"multipaxos/checker/tlc/tlamodule"
+	"multipaxos/checker/tracepage/suspect"
 )
 
 // An operator is a definition of the specification.

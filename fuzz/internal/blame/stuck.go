@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"multipaxos/internal/failure/suspect"
+	"multipaxos/checker/tracepage/suspect"
 )
 
 // The specification leaves open when a timer acts, so a cluster can be stuck without a wrong step.

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"multipaxos/internal/failure/suspect"
+	"multipaxos/checker/tracepage/suspect"
 )
 
 // This file finds the lines that assign what differs. A trace spells a field acceptor.ballot_num,

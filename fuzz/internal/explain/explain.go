@@ -14,18 +14,18 @@ import (
 	"strings"
 
 	"multipaxos/checker/linear"
-	"multipaxos/checker/page"
+	"multipaxos/checker/linear/figure"
+	"multipaxos/checker/tracepage"
+	"multipaxos/checker/tracepage/narrate"
+	"multipaxos/checker/tracepage/suspect"
 	"multipaxos/impl/sim/probe"
 	"multipaxos/impl/trace"
-	"multipaxos/internal/failure/figure"
-	"multipaxos/internal/failure/suspect"
 	"multipaxos/internal/text/abbrev"
-	"multipaxos/internal/text/narrate"
 )
 
 // A Run is a checked run, and the pages that show it.
 type Run struct {
-	Verdict page.Verdict
+	Verdict tracepage.Verdict
 	History *linear.History
 	Report  *linear.Report
 	Trace   func() (*trace.Reader, error)
@@ -50,7 +50,7 @@ const maxReceived = 160
 
 // A stage is a finding, as a link of the chain from the cause to the response.
 type stage struct {
-	page.Finding
+	tracepage.Finding
 	Title, Sentence string
 	Place           string // its name in a link to the playground
 	SharesEvent     bool   // another finding has the same event, so that a link must name this one
@@ -148,14 +148,14 @@ func (r Run) stuckCall() *figure.Bar {
 	return nil
 }
 
-func (c *content) addStage(f page.Finding) {
+func (c *content) addStage(f tracepage.Finding) {
 	s := stage{Finding: f, Title: f.Property + " is broken"}
 	s.Text = narrate.Plain(f.Text) + "."
-	s.SharesEvent = slices.ContainsFunc(c.Verdict.Findings, func(other page.Finding) bool {
+	s.SharesEvent = slices.ContainsFunc(c.Verdict.Findings, func(other tracepage.Finding) bool {
 		return other.Event == f.Event && other.Property != f.Property
 	})
 	switch f.Property {
-	case page.Refinement:
+	case tracepage.Refinement:
 		s.Title, s.Place = "First wrong step", "cause"
 		s.Text = narrate.Difference(f.Field, f.Expected, f.Found)
 		s.Received = abbrev.Truncate(abbrev.Tokens(f.Received), maxReceived)
@@ -177,12 +177,12 @@ func (c *content) addStage(f page.Finding) {
 	}
 }
 
-func (c *content) listingOf(f page.Finding) (l listing) {
+func (c *content) listingOf(f tracepage.Finding) (l listing) {
 	switch {
 	case f.Invariant != "":
 		l.Heading = "The step that breaks " + f.Invariant +
 			", in Go and in TLA+; the mistake may lie in an earlier step"
-	case f.Property == page.Refinement:
+	case f.Property == tracepage.Refinement:
 		l.Heading, l.Marked = "The first wrong step in Go, and what TLA+ specifies", describeMarks(f.Field)
 		l.IsWrongStep = true
 	case len(f.Stack) > 0:

@@ -11,14 +11,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/checker/linear"
-	"multipaxos/checker/page"
+	"multipaxos/checker/linear/figure"
 	"multipaxos/checker/refine"
+	"multipaxos/checker/tracepage"
+	"multipaxos/checker/tracepage/suspect"
 	"multipaxos/fuzz/filed"
 	"multipaxos/fuzz/internal/explain"
 	"multipaxos/impl/sim/probe"
 	"multipaxos/impl/trace"
-	"multipaxos/internal/failure/figure"
-	"multipaxos/internal/failure/suspect"
 	"multipaxos/internal/testutil/testenv"
 )
 
@@ -31,7 +31,7 @@ func TestStoryHasBothLeadersAndBothDecisions(t *testing.T) {
 	history, err := linear.Read(strings.NewReader(hostile.Replace(f.History)), "history")
 	require.NoError(t, err)
 	story, err := explain.Run{
-		Verdict: page.Verdict{Findings: []page.Finding{{Property: "Agreement", Text: "<dave>"}}},
+		Verdict: tracepage.Verdict{Findings: []tracepage.Finding{{Property: "Agreement", Text: "<dave>"}}},
 		History: history, Report: &linear.Report{}, Notes: []string{"<dave>"},
 		Trace: func() (*trace.Reader, error) {
 			return trace.Read(strings.NewReader(hostile.Replace(f.Trace)), "trace")
@@ -73,7 +73,7 @@ func TestBarsFollowTheOrderOfTheTrace(t *testing.T) {
 			return e.Kind == linear.Note || e.Kind == linear.Decided
 		})
 		story, err := explain.Run{
-			Verdict: page.Verdict{Findings: []page.Finding{{Property: "Agreement"}}},
+			Verdict: tracepage.Verdict{Findings: []tracepage.Finding{{Property: "Agreement"}}},
 			History: history, Report: &linear.Report{},
 			Trace: func() (*trace.Reader, error) { return trace.Read(strings.NewReader(f.Trace), "trace") },
 		}.Story()
@@ -97,7 +97,7 @@ func TestStoryHasTheStuckCallBesideTheDrawing(t *testing.T) {
 	require.NoError(t, err)
 	history.Events = append(history.Events, linear.Event{Kind: linear.Call, Client: 99, Node: "N2", Input: "<dave>"})
 	story, err := explain.Run{
-		Verdict: page.Verdict{Findings: []page.Finding{{Property: "Liveness"}}},
+		Verdict: tracepage.Verdict{Findings: []tracepage.Finding{{Property: "Liveness"}}},
 		History: history, Report: &linear.Report{},
 		Stuck: &probe.Report{Client: 99, Call: "<dave>", Nodes: []string{"N1 campaigns"}},
 		Trace: func() (*trace.Reader, error) { return trace.Read(strings.NewReader(f.Trace), "trace") },
@@ -122,9 +122,9 @@ func TestStoryNamesTheBrokenInvariant(t *testing.T) {
 			Conjunct: "DecidedChosen", Field: "slot 2", Expected: "x", Found: "y"},
 	} {
 		v.Seq, v.Action, v.IsInvariant = 9, "ReceivePrepare", true
-		wrong := page.WrongStep(&v)
+		wrong := tracepage.WrongStep(&v)
 		wrong.Suspects = []suspect.Suspect{{}}
-		verdict, err := page.Verdict{Findings: []page.Finding{wrong}}.With(nil, nil)
+		verdict, err := tracepage.Verdict{Findings: []tracepage.Finding{wrong}}.With(nil, nil)
 		require.NoError(t, err)
 		story, err := explain.Run{
 			Verdict: verdict, History: history, Report: &linear.Report{},
@@ -150,7 +150,7 @@ func TestStoryQuotesOnlyRealResponses(t *testing.T) {
 	bad := &linear.Counterexample{Rule: linear.RuleOrder, Want: "another response",
 		Operation: &linear.Operation{Client: 1, Input: "get-balance alice", Output: "ok 7"}}
 	story, err := explain.Run{
-		Verdict: page.Verdict{Findings: []page.Finding{{Property: "Linearizability"}}},
+		Verdict: tracepage.Verdict{Findings: []tracepage.Finding{{Property: "Linearizability"}}},
 		History: history, Report: &linear.Report{Verdict: linear.Violation, Counterexample: bad},
 		Trace: func() (*trace.Reader, error) { return trace.Read(strings.NewReader(f.Trace), "trace") },
 	}.Story()

@@ -6,8 +6,8 @@ import (
 
 	"multipaxos/checker/linear"
 	"multipaxos/checker/refine"
+	"multipaxos/checker/tracepage/narrate"
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/text/narrate"
 )
 
 // maxOperations limits the histories in which describeLoss looks for the lost operations. Its cost

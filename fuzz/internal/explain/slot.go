@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"slices"
 
+	"multipaxos/checker/tracepage/narrate"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/trace/ballots"
-	"multipaxos/internal/text/narrate"
 )
 
 // A slotTable shows what each acceptor did in each ballot of a slot, as the playground does.

@@ -4,11 +4,11 @@ import (
 	"fmt"
 
 	"multipaxos/checker/linear"
+	"multipaxos/checker/linear/figure"
+	"multipaxos/checker/tracepage/narrate"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/trace"
 	"multipaxos/impl/trace/ballots"
-	"multipaxos/internal/failure/figure"
-	"multipaxos/internal/text/narrate"
 )
 
 // A timeline places the leaders and decisions of a trace among the events of its history, whose

@@ -6,7 +6,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"multipaxos/checker/page"
+	"multipaxos/checker/tracepage"
 	"multipaxos/fuzz/runs"
 	"multipaxos/impl/sim"
 	"multipaxos/internal/text/shell"
@@ -32,7 +32,7 @@ func DrawSmall(out io.Writer, dir string) (failure string, err error) {
 	if err != nil {
 		return "", err
 	}
-	verdict, err := page.ReadVerdict(files.Verdict)
+	verdict, err := tracepage.ReadVerdict(files.Verdict)
 	if err != nil {
 		return "", err
 	}
@@ -48,9 +48,9 @@ func DrawSmall(out io.Writer, dir string) (failure string, err error) {
 
 	verdict.Command = "make demo"
 	path := filepath.Join(dir, "small.html")
-	if err := page.Write(path, page.Run{
+	if err := tracepage.Write(path, tracepage.Run{
 		Trace: trace, History: files.History, Verdict: verdict,
-		Links: []page.Link{{File: filepath.Base(files.Page), Text: "next: five nodes under faults"}},
+		Links: []tracepage.Link{{File: filepath.Base(files.Page), Text: "next: five nodes under faults"}},
 	}); err != nil {
 		return "", err
 	}

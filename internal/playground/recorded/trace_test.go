@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/checker/tracepage/narrate"
 	"multipaxos/fuzz/runs"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/scenario"
@@ -16,7 +17,6 @@ import (
 	"multipaxos/internal/failure/episode"
 	"multipaxos/internal/playground/recorded"
 	"multipaxos/internal/testutil/testenv"
-	"multipaxos/internal/text/narrate"
 )
 
 // A transcript has the sentences of the steps that have an effect. It is a [scenario.Observer].

@@ -1,9 +1,9 @@
 package session
 
 import (
+	"multipaxos/checker/tracepage/narrate"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/scenario"
-	"multipaxos/internal/text/narrate"
 )
 
 // A Slot has the table of ballots by acceptors for one place of the log. A vote stays in it after

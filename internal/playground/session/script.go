@@ -7,9 +7,9 @@ import (
 	"strconv"
 	"strings"
 
+	"multipaxos/checker/tracepage/narrate"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/scenario"
-	"multipaxos/internal/text/narrate"
 )
 
 // A Script is a lesson, or the solution of a challenge. Its text has blocks of scenario commands,

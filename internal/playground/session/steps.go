@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"slices"
 
+	"multipaxos/checker/tracepage/narrate"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/trace"
-	"multipaxos/internal/text/narrate"
 )
 
 // A Step describes a move, in words and for the diagram of time.

@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strings"
 
+	"multipaxos/checker/tracepage/narrate"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/scenario"
 	"multipaxos/impl/trace"
-	"multipaxos/internal/text/narrate"
 )
 
 // A View is all that the page draws. web/types.d.ts repeats these types for the scripts.

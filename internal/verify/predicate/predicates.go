@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"multipaxos/checker/model"
-	"multipaxos/internal/verify/property"
+	"multipaxos/checker/tlc/property"
 )
 
 // All holds your own invariants, by name. A predicate returns an error that describes the

@@ -11,8 +11,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/checker/tlc/property"
 	"multipaxos/internal/testutil/testenv"
-	"multipaxos/internal/verify/property"
 )
 
 func TestAddedRowOfInvariantsIsRefused(t *testing.T) {

@@ -11,28 +11,28 @@ import (
 	"syscall"
 
 	"multipaxos/checker/internal/codeproof"
-	"multipaxos/checker/proof"
+	"multipaxos/checker/internal/coreproof"
 	"multipaxos/checker/tlc"
 )
 
 func main() {
 	mutants := flag.Bool("mutants", true, "also show that the proof of the core fails with each of its mutants")
 	flag.Parse()
-	core := proof.Options{Cache: os.Getenv(tlc.ResultsVariable)}
+	core := coreproof.Options{Cache: os.Getenv(tlc.ResultsVariable)}
 	if !*mutants {
-		core.Only = []string{string(proof.Init), string(proof.Step), string(proof.Goal), string(proof.Can)}
+		core.Only = []string{string(coreproof.Init), string(coreproof.Step), string(coreproof.Goal), string(coreproof.Can)}
 	}
 	os.Exit(int(prove(core)))
 }
 
-func prove(core proof.Options) proof.Outcome {
+func prove(core coreproof.Options) coreproof.Outcome {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	for _, dir := range append([]string{codeproof.Protocol}, codeproof.Server...) {
-		if outcome := codeproof.Check(ctx, os.Stdout, codeproof.Options{Root: ".", Package: dir}); outcome != proof.OK {
+		if outcome := codeproof.Check(ctx, os.Stdout, codeproof.Options{Root: ".", Package: dir}); outcome != coreproof.OK {
 			return outcome
 		}
 		fmt.Println()
 	}
-	return proof.Check(ctx, os.Stdout, core)
+	return coreproof.Check(ctx, os.Stdout, core)
 }

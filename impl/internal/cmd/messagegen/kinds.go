@@ -15,8 +15,8 @@ type kind struct {
 	rename string // checker/model: with the clients permuted; empty if it has none
 	clip   string // checker/model: without spare capacity; empty if it has none
 
-	toModel   string // checker/project
-	fromModel string // checker/project; empty if the model has only a part of it
+	toModel   string // checker/internal/projection
+	fromModel string // checker/internal/projection; empty if the model has only a part of it
 
 	sameInModel string // checker/refine; empty if it is compared elsewhere
 	sameInCode  string // checker/refine; empty if == compares it

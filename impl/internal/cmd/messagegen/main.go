@@ -72,11 +72,11 @@ func generate(root string, source []byte) (map[string][]byte, error) {
 	}
 	files := map[string][]byte{}
 	for dir, write := range map[string]func(*printer, schema){
-		"impl/trace":       writeCodec,
-		"checker/model":    writeModel,
-		"checker/project":  writeProjection,
-		"checker/refine":   writeComparisons,
-		"checker/tracetlc": writeTLCPrinter,
+		"impl/trace":                  writeCodec,
+		"checker/model":               writeModel,
+		"checker/internal/projection": writeProjection,
+		"checker/refine":              writeComparisons,
+		"checker/tracetlc":            writeTLCPrinter,
 
 		"checker/internal/evaluator": writeStream,
 	} {

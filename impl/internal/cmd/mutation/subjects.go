@@ -21,7 +21,7 @@ const (
 
 // findSubjects returns the packages of the server in the module at root.
 func findSubjects(root string) ([]subject, error) {
-	memberTests := []string{"impl/member", simulator, "impl/httpapi", "checker/merge"}
+	memberTests := []string{"impl/member", simulator, "impl/httpapi", "checker/refine/journalmerge"}
 	subjects := []subject{
 		{"impl/member", memberTests},
 		{"impl/disk", []string{"impl/disk", "impl/member", simulator}},

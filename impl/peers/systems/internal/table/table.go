@@ -1,4 +1,4 @@
-// Package table is the database of the overwrites. This library and dragonboat use it in the same
+// Package intern is the database of the overwrites. This library and dragonboat use it in the same
 // way: commands go into one open transaction of bbolt, which ends when the system asks for that.
 package table
 

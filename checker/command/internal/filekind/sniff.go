@@ -1,0 +1,191 @@
+// Package filekind is an implementation detail that identifies the kind of a file or directory by its
+// content.
+package filekind
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+
+	"multipaxos/checker/internal/historyformat"
+	"multipaxos/checker/linear"
+	"multipaxos/checker/linear/histories"
+	"multipaxos/impl/journal"
+	"multipaxos/impl/trace"
+)
+
+// Kind is the kind of a file or a directory.
+type Kind string
+
+// The kinds of files, worded for messages.
+const (
+	Trace        Kind = "a trace"
+	ChangedTrace Kind = "a trace that an editor or Git has changed: it begins with a byte-order mark, or its lines end in CRLF"
+	History      Kind = "a history"
+	OtherHistory Kind = "a history of another system" // See package linear/histories.
+	Schedule     Kind = "a schedule"                  // See package runs.
+	Scenario     Kind = "a scenario"                  // See package scenario.
+	FiledRun     Kind = "a saved run"
+	Behaviour    Kind = "a behaviour of the specification"
+	Journal      Kind = "the journal of one node"
+	Verdict      Kind = "a verdict"
+	Page         Kind = "a page for a browser"
+	Empty        Kind = "empty"
+	UTF16        Kind = "UTF-16 text"
+	Compressed   Kind = "compressed"
+	JepsenTest   Kind = "a Jepsen test in binary format"
+	Unknown      Kind = "a file of an unknown kind"
+)
+
+// The kinds of directories.
+const (
+	Journals      Kind = "a directory with the journals of a real cluster"
+	Run           Kind = "the directory of a run"
+	HistoryFolder Kind = "a directory with a history"
+	Histories     Kind = "a directory with the histories of several runs"
+	FiledRuns     Kind = "a directory with saved runs"
+	UnknownFolder Kind = "a directory without traces, histories, journals or saved runs"
+)
+
+// These are the numbers of bytes that are examined. A saved run has some lines of text before its
+// first section, and a log may have many before its first operation.
+const (
+	sniffLen    = 64 << 10
+	logSniffLen = 64 << 20
+)
+
+// Path identifies a file or a directory. A pipe is Unknown, because reading would consume its start.
+func Path(path string) (Kind, error) {
+	switch info, err := os.Stat(path); {
+	case err != nil: // Open reports it.
+	case info.IsDir():
+		return kindOfDir(path)
+	case info.Mode()&fs.ModeNamedPipe != 0:
+		return Unknown, nil
+	}
+
+	file, err := os.Open(path)
+	if err != nil {
+		return "", err
+	}
+	defer file.Close()
+	start, err := io.ReadAll(io.LimitReader(file, sniffLen))
+	if kind := Content(start); kind != Unknown || err != nil {
+		return kind, err
+	}
+	more, err := io.ReadAll(io.LimitReader(file, logSniffLen))
+	if historyformat.Detect(string(start)+string(more)) == historyformat.Log {
+		return OtherHistory, err
+	}
+	return Unknown, err
+}
+
+var (
+	format   = regexp.MustCompile(`^\{(?:\s*|[^\n]*,\s*)"format"\s*:\s*"([^"]*)"`)
+	schedule = regexp.MustCompile(`^(?:\s*(?:#[^\n]*)?\n)*\s*(?:schedule|choices)[ \t]+[0-9]`)
+	filedRun = regexp.MustCompile(`(?m)^-- meta\.json --[ \t\r]*$`)
+	process  = regexp.MustCompile(`:process|"process"|"ClientId"`)
+)
+
+// scenario matches all that package scenario accepts up to the command "cluster": comments, blocks
+// without commands, and "quietly" or "1 times". It does not require the first comment, so that the
+// player can name that mistake. An underscore stands for any space, as in strings.Fields.
+var scenario = regexp.MustCompile(strings.ReplaceAll(
+	`^(?:_*(?:#[^\n]*|----(?:\n[^\n]+)*)\n)*_*(?:(?:quietly|1_+times)_+)*cluster_+\+?[0-9]`, "_", `[\s\v\x85\pZ]`))
+
+// Content identifies a file by its first bytes.
+func Content(start []byte) Kind {
+	normalized := historyformat.Normalize(string(start))
+	marked := len(normalized) < len(start)
+	text := bytes.TrimSpace([]byte(normalized))
+	foreign := historyformat.Detect(normalized)
+	switch {
+	case len(text) == 0:
+		return Empty
+	case foreign == historyformat.UTF16:
+		return UTF16
+	case foreign == historyformat.Compressed:
+		return Compressed
+	case foreign == historyformat.JepsenBinary:
+		return JepsenTest
+	case bytes.HasPrefix(start, []byte("multipaxos journal ")):
+		return Journal
+	case schedule.Match(text):
+		return Schedule
+	case scenario.Match(text):
+		return Scenario
+	case filedRun.Match(text):
+		return FiledRun
+	case bytes.HasPrefix(bytes.ToLower(text[:min(len(text), 14)]), []byte("<!doctype html")):
+		return Page
+	}
+	if f := format.FindSubmatch(text); f != nil {
+		return kindOfFormat(string(f[1]), marked || bytes.Contains(start, []byte("\r\n")))
+	}
+	holdsAnyData := foreign == historyformat.EDN || foreign == historyformat.JSON
+	namesOperations := process.Match(text) || historyformat.HasCallTimes(normalized)
+	if foreign == historyformat.Unknown || holdsAnyData && !namesOperations {
+		return Unknown
+	}
+	return OtherHistory
+}
+
+// kindOfFormat returns the kind of a file that names its format.
+func kindOfFormat(name string, changed bool) Kind {
+	switch {
+	case name == trace.Format && changed:
+		return ChangedTrace
+	case name == trace.Format:
+		return Trace
+	case name == linear.Format:
+		return History
+	case name == "multipaxos-verdict":
+		return Verdict
+	case strings.HasPrefix(name, "multipaxos replay "):
+		return Behaviour
+	}
+	return Unknown
+}
+
+// kindOfDir identifies a directory. One with journals may also contain their trace.
+func kindOfDir(dir string) (Kind, error) {
+	// This test comes first, because commands write journals below a directory of saved runs.
+	if files, err := fs.Glob(os.DirFS(dir), "*.txtar"); err != nil || len(files) > 0 {
+		return FiledRuns, err
+	}
+	found := errors.New("found")
+	err := filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
+		if err == nil && !entry.IsDir() && strings.HasSuffix(path, journal.Suffix) {
+			return found
+		}
+		return err
+	})
+	if errors.Is(err, found) {
+		return Journals, nil
+	} else if err != nil {
+		return "", err
+	}
+	for _, of := range []struct {
+		names string
+		kind  Kind
+	}{
+		{"trace.ndjson", Run}, {"client-*/operations.json", HistoryFolder}, {"history.*", HistoryFolder},
+		{"jepsen.log", HistoryFolder},
+	} {
+		if files, err := fs.Glob(os.DirFS(dir), of.names); err != nil || len(files) > 0 {
+			return of.kind, err
+		}
+	}
+	if runs, err := histories.Runs(dir); err != nil || len(runs) > 0 {
+		return Histories, err
+	}
+	if files, _, err := historyformat.OperationFiles(dir); err != nil || len(files) > 0 {
+		return HistoryFolder, err
+	}
+	return UnknownFolder, nil
+}

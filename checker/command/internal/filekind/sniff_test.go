@@ -1,0 +1,100 @@
+package filekind
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/checker/tracepage"
+	"multipaxos/impl/journal"
+	"multipaxos/internal/testutil/testenv"
+)
+
+const traceLine = `{"format":"multipaxos-trace","version":1,"nodes":["N1"]}` + "\n"
+
+func TestKindIsDetectedFromContent(t *testing.T) {
+	for want, texts := range map[Kind][]string{
+		Trace:        {traceLine, " \n" + traceLine},
+		ChangedTrace: {"\ufeff" + traceLine, strings.ReplaceAll(traceLine, "\n", "\r\n")},
+		History: {`{"format":"multipaxos-history","version":1,"machine":"bank"}`,
+			`{"format":"multipaxos-history","version":2,"machine":"kv"}`,
+			"\ufeff{\"version\": 1, \"format\": \"multipaxos-history\"}\r\n"},
+		Schedule: {"schedule 1\nmachine kv\n", "\ufeff# mine\r\n\r\n  schedule 1\r\n", "choices 2\nmachine kv\n"},
+		Scenario: {"# Mine.\n\ncluster 3\n----\n", "\ufeff# Mine.\r\n# Two lines.\r\n\r\ncluster 3"},
+		FiledRun: {"a title\n\n-- meta.json --\n{", "a title\r\n\r\n-- meta.json --\r\n{",
+			"a title\r-- meta.json --\r{", "a title\n-- meta.json -- \n{", "{}\n-- meta.json --\n"},
+		OtherHistory: {
+			`{:type :invoke, :f :read, :process 0}`, "; it failed\n[{:process 4, :type :invoke}",
+			"0\t:invoke\t:read\tnil\n", "INFO  jepsen.util - 0\t:invoke\t:read\tnil",
+			"2023-01-30 20:00:01,000{GMT}\tINFO\t[main] jepsen.core: go\n2023-01-30 20:00:01,100{GMT}\tINFO\t[w 0] jepsen.util: 0\t:invoke\t:read\tnil",
+			`[{"type":"invoke","f":"read","process":0}]`, `[{"ClientId":1,"Input":{}}]`,
+		},
+		Journal: {"multipaxos journal 1\n\x00\x01"}, Page: {"<!doctype html>\n<title>", "<!DOCTYPE html>"},
+		Verdict: {`{"format":"` + tracepage.VerdictFormat + `"}`},
+		Empty:   {"", " \n\n", "\ufeff"}, UTF16: {"\xff\xfe{\x00", "\xfe\xff\x00{", "{\x00\"\x00"},
+		Compressed: {"\x1f\x8b\x08", "PK\x03\x04"}, JepsenTest: {"JEPSEN\x00\x01"},
+		Unknown: {"hello\n", "# A page\n", "# A page\n\ncluster computing\n", `{"name": "x"}`,
+			"[nodes.N1]\n", "\x00\x01\x02"},
+	} {
+		for _, text := range texts {
+			assert.Equal(t, want, Content([]byte(text)), "%q", text)
+		}
+	}
+}
+
+// TestKindIsDetectedFromPath identifies files of this repository, and each kind of directory.
+func TestKindIsDetectedFromPath(t *testing.T) {
+	root := testenv.Root()
+	for path, want := range map[string]Kind{
+		"histories":                         FiledRuns,
+		"histories/S1.txtar":                FiledRun,
+		"histories/S1.html":                 Page,
+		"checker/tlc/replay/testdata/flaws": UnknownFolder,
+		"checker/linear/histories/testdata/violation/etcd":           HistoryFolder,
+		"checker/linear/histories/testdata/violation":                Histories,
+		"checker/linear/histories/testdata/violation/stale-read.edn": OtherHistory,
+		"checker/linear/histories/testdata/violation/own.ndjson":     History,
+		"impl/paxos/testdata/S1.txt":                                 Scenario,
+		"go.mod":                                                     Unknown,
+	} {
+		found, err := Path(filepath.Join(root, filepath.FromSlash(path)))
+		require.NoError(t, err)
+		assert.Equal(t, want, found, path)
+	}
+	behaviors, err := filepath.Glob(filepath.Join(root, "checker", "replay", "testdata", "flaws", "[^.]*"))
+	require.NoError(t, err)
+	require.NotEmpty(t, behaviors)
+	found, err := Path(behaviors[0])
+	require.NoError(t, err)
+	assert.Equal(t, Behaviour, found)
+
+	dir := t.TempDir()
+	log := filepath.Join(dir, "long.log")
+	require.NoError(t, os.WriteFile(log, []byte(strings.Repeat("x\n", sniffLen)+"ops: 0 :invoke :read nil"), 0o644))
+	found, err = Path(log)
+	require.NoError(t, err)
+	assert.Equal(t, OtherHistory, found)
+
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "trace.ndjson"), []byte(traceLine), 0o644))
+	found, err = Path(dir)
+	require.NoError(t, err)
+	assert.Equal(t, Run, found)
+	r, err := journal.Create(filepath.Join(dir, "n1"), journal.Header{Node: 1}, 0)
+	require.NoError(t, err)
+	require.NoError(t, r.Close())
+	found, err = Path(dir)
+	require.NoError(t, err)
+	assert.Equal(t, Journals, found, "journals take precedence over the trace merged from them")
+	journals, err := filepath.Glob(filepath.Join(dir, "n1", "*"))
+	require.NoError(t, err)
+	found, err = Path(journals[0])
+	require.NoError(t, err)
+	assert.Equal(t, Journal, found)
+
+	_, err = Path(filepath.Join(dir, "none"))
+	assert.ErrorIs(t, err, os.ErrNotExist)
+}

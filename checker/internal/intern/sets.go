@@ -1,0 +1,83 @@
+package intern
+
+import (
+	"encoding/binary"
+	"slices"
+)
+
+// Sets interns lists of numbers. The empty list has the number 0. Union, Sum and Without treat
+// lists as sets or multisets, and need them sorted.
+type Sets struct {
+	Members [][]uint32 // Members holds each list at its number.
+	ids     map[string]uint32
+	unions  map[uint64]uint32
+	key     []byte
+}
+
+// NewSets returns a Sets that holds only the empty list.
+func NewSets() *Sets {
+	s := &Sets{ids: map[string]uint32{}, unions: map[uint64]uint32{}}
+	s.ID(nil)
+	return s
+}
+
+// ID returns the number of a list, and adds the list if it is new.
+func (s *Sets) ID(list []uint32) uint32 {
+	if id, ok := s.Find(list); ok {
+		return id
+	}
+	id := uint32(len(s.Members))
+	s.Members = append(s.Members, slices.Clone(list))
+	s.ids[string(s.key)] = id // Find has left the encoding in key.
+	return id
+}
+
+// Find returns the number of a list, and reports whether it has one.
+func (s *Sets) Find(list []uint32) (id uint32, ok bool) {
+	s.key = s.key[:0]
+	for _, m := range list {
+		s.key = binary.AppendUvarint(s.key, uint64(m))
+	}
+	id, ok = s.ids[string(s.key)]
+	return id, ok
+}
+
+// Union returns the union of the sets a and b.
+func (s *Sets) Union(a, b uint32) uint32 {
+	if a == b {
+		return a
+	}
+	return s.merge(a, b, true)
+}
+
+// Sum returns the sum of the multisets a and b.
+func (s *Sets) Sum(a, b uint32) uint32 { return s.merge(a, b, false) }
+
+// merge caches its results, so one Sets must not be used for both Union and Sum.
+func (s *Sets) merge(a, b uint32, sets bool) uint32 {
+	switch {
+	case b == 0:
+		return a
+	case a == 0:
+		return b
+	}
+	pair := uint64(a)<<32 | uint64(b)
+	if u, ok := s.unions[pair]; ok {
+		return u
+	}
+	list := slices.Concat(s.Members[a], s.Members[b])
+	slices.Sort(list)
+	if sets {
+		list = slices.Compact(list)
+	}
+	u := s.ID(list)
+	s.unions[pair] = u
+	return u
+}
+
+// Without returns the multiset a with one copy of m removed. a must contain m.
+func (s *Sets) Without(a, m uint32) uint32 {
+	list := s.Members[a]
+	i, _ := slices.BinarySearch(list, m)
+	return s.ID(slices.Concat(list[:i], list[i+1:]))
+}

@@ -1,0 +1,66 @@
+package projection
+
+import (
+	"multipaxos/checker/model"
+	"multipaxos/impl/paxos"
+)
+
+// This file converts values of the specification to values of the code.
+
+// BallotOf converts a ballot.
+func BallotOf(b model.Ballot) paxos.Ballot {
+	return paxos.Ballot{N: uint64(b.N), Leader: paxos.Address(b.Leader)}
+}
+
+// ProposalOf converts a proposal.
+func ProposalOf(p model.Proposal) paxos.Proposal {
+	return paxos.Proposal{Caller: paxos.Address(p.Caller), ClientID: paxos.ClientID(p.ClientID), Seq: uint64(p.Seq),
+		Input: p.Input, Disk: paxos.DiskID(p.Disk)}
+}
+
+// VoteOf converts a vote.
+func VoteOf(v model.Vote) paxos.Vote {
+	return paxos.Vote{BallotNum: BallotOf(v.BallotNum), Proposal: ProposalOf(v.Proposal)}
+}
+
+// CommanderOf converts a Commander.
+func CommanderOf(c model.Commander) *paxos.Commander {
+	return &paxos.Commander{BallotNum: BallotOf(c.BallotNum), Slot: paxos.Slot(c.Slot),
+		Proposal: ProposalOf(c.Proposal), Accepted: paxos.Addresses(c.Accepted)}
+}
+
+// SlotsOf converts a table by slot.
+func SlotsOf[V, W any](t model.Table[V], of func(V) W) (s paxos.Slots[W]) {
+	for _, e := range t {
+		s.Put(paxos.Slot(e.Slot), of(e.Value))
+	}
+	return s
+}
+
+// VotesOf converts the voters.
+func VotesOf(votes model.Votes) (voters paxos.Voters) {
+	for _, e := range votes {
+		for _, v := range e.Value {
+			voters = append(voters, paxos.Voter{Address: paxos.Address(e.Slot), Disk: paxos.DiskID(v.Disk),
+				From: paxos.Slot(v.From)})
+		}
+	}
+	return voters
+}
+
+// VotersOf converts the disks of a Seed.
+func VotersOf(t model.Table[int]) (voters paxos.Voters) {
+	for _, e := range t {
+		voters = append(voters, paxos.Voter{Address: paxos.Address(e.Slot), Disk: paxos.DiskID(e.Value)})
+	}
+	return voters
+}
+
+// ToldOf converts the responses to a read.
+func ToldOf(t model.Table[model.Unused]) (told []paxos.Open) {
+	for _, e := range t {
+		told = append(told, paxos.Open{From: paxos.Address(e.Slot), Slot: paxos.Slot(e.Value.Slot),
+			Disk: paxos.DiskID(e.Value.Disk)})
+	}
+	return told
+}

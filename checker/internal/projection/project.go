@@ -1,0 +1,80 @@
+// Package projection is an implementation detail that maps states and messages of the role code to
+// those of the specification (package model), and back.
+package projection
+
+import (
+	"cmp"
+	"slices"
+
+	"multipaxos/checker/model"
+	"multipaxos/impl/paxos"
+)
+
+// Ballot converts a ballot.
+func Ballot(b paxos.Ballot) model.Ballot { return model.Ballot{N: int(b.N), Leader: int(b.Leader)} }
+
+// Table converts a table by slot.
+func Table[T, V any](s *paxos.Slots[T], value func(T) V) model.Table[V] {
+	t := make(model.Table[V], 0, s.Len())
+	for slot, v := range s.All() {
+		t = append(t, model.Entry[V]{Slot: int(slot), Value: value(v)})
+	}
+	return t
+}
+
+// Votes converts the voters.
+func Votes(voters paxos.Voters) (votes model.Votes) {
+	for _, v := range voters {
+		if len(votes) == 0 || votes.Last() != int(v.Address) {
+			votes = append(votes, model.Entry[[]model.Voter]{Slot: int(v.Address)})
+		}
+		of := &votes[len(votes)-1].Value
+		*of = append(*of, model.Voter{Disk: int(v.Disk), From: int(v.From)})
+	}
+	return votes
+}
+
+// Voters converts the disks of a Seed.
+func Voters(voters paxos.Voters) (t model.Table[int]) {
+	for _, v := range voters {
+		t = append(t, model.Entry[int]{Slot: int(v.Address), Value: int(v.Disk)})
+	}
+	return t
+}
+
+// Sessions converts sessions, without their outputs. It sorts them again, because the model's
+// client IDs are signed.
+func Sessions(sessions paxos.Sessions) (t model.Table[model.Session]) {
+	for _, s := range sessions {
+		t = append(t, model.Entry[model.Session]{Slot: int(s.ClientID),
+			Value: model.Session{Seq: int(s.Seq), Slot: int(s.Slot)}})
+	}
+	slices.SortFunc(t, func(a, b model.Entry[model.Session]) int { return cmp.Compare(a.Slot, b.Slot) })
+	return t
+}
+
+// Told converts the answers to a read.
+func Told(told []paxos.Open) (t model.Table[model.Unused]) {
+	for _, o := range told {
+		t = append(t, model.Entry[model.Unused]{Slot: int(o.From),
+			Value: model.Unused{Slot: int(o.Slot), Disk: int(o.Disk)}})
+	}
+	return t
+}
+
+// Proposal converts a proposal, with the command's input.
+func Proposal(p paxos.Proposal) model.Proposal {
+	return model.Proposal{Caller: int(p.Caller), ClientID: int(p.ClientID), Seq: int(p.Seq),
+		Disk: int(p.Disk), Input: p.Input}
+}
+
+// Projection converts values of which the specification keeps only a part.
+type Projection struct {
+	Proposal func(paxos.Proposal) model.Proposal
+	State    func(paxos.State) model.MachineState
+}
+
+// Vote converts a vote.
+func (p *Projection) Vote(v paxos.Vote) model.Vote {
+	return model.Vote{BallotNum: Ballot(v.BallotNum), Proposal: p.Proposal(v.Proposal)}
+}

@@ -1,0 +1,148 @@
+package journalmerge
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"reflect"
+	"slices"
+	"strings"
+
+	"multipaxos/impl/paxos"
+	"multipaxos/impl/wire"
+)
+
+// This file explains why journals cannot be merged, for example because a node has received a
+// message that no journal shows as sent.
+
+// explainStall determines why no remaining event can come next. Each of them receives a message
+// that was not sent. One such message is the violation; the others are its consequences.
+func (m *merger) explainStall() error {
+	var first *node
+	var why error
+	lostEnd := ""
+	for _, a := range m.result.Header.Nodes {
+		n := m.nodes[a]
+		if n.ended != "" {
+			m.result.Partial = fmt.Sprintf("the recording of %v ended early: %s", a, n.ended)
+		}
+		if len(n.next) == 0 {
+			continue
+		}
+		e := &n.next[0]
+		sender := m.nodes[e.From]
+		switch {
+		case sender == nil || sender.path == "":
+			return fmt.Errorf("the journal of %v is missing, but %v received messages from it", e.From, a)
+		case len(sender.next) == 0 && sender.journalIsGrowing():
+			m.result.Partial = fmt.Sprintf("%v is still running, and its journal is growing", e.From)
+			return nil
+		case slices.Contains(m.arrived[:], e.key):
+			repeats := fmt.Sprintf("the network duplicates messages: %v received one from %v twice", a, e.From)
+			m.result.Partial = cmp.Or(m.result.Partial, repeats) // a journal that ended early explains it, too
+			continue
+		}
+		evidence := m.explainUnsent(e)
+		if m.unsent[e.key] {
+			// This is certain. Other nodes may wait only for this one, and their causes are guesses.
+			m.reportViolation(n.self, e, evidence)
+			return nil
+		}
+		if sender.mayHaveLostSend(n) {
+			lostEnd = fmt.Sprintf("a journal of %v may have lost its end, %s: it lacks the sending of %s to %v",
+				e.From, lostEndCause, describeEvent(e), a)
+		}
+		if first == nil || why == nil && (evidence != nil || m.eventTime(n, e) < m.eventTime(first, &first.next[0])) {
+			first, why = n, evidence
+		}
+	}
+	if lostEnd != "" { // That explains why all others wait.
+		m.result.Partial = cmp.Or(m.result.Partial, lostEnd)
+		return nil
+	}
+	if first == nil || why == nil && m.result.Partial != "" {
+		return nil
+	}
+	e := &first.next[0]
+	if why == nil {
+		why = fmt.Errorf("%v never sent this message", e.From)
+	}
+	m.reportViolation(first.self, e, why)
+	return nil
+}
+
+// explainUnsent returns the likely origin of a received message that was never sent, or nil.
+func (m *merger) explainUnsent(e *event) error {
+	if m.unsent[e.key] {
+		return fmt.Errorf("the message was sent before its step was durable: %v lost that step in a crash", e.From)
+	}
+	received, _, err := wire.ReadMessage(e.Message)
+	if err != nil {
+		return err
+	}
+	for _, sent := range m.lost {
+		if sent.From == e.From && reflect.TypeOf(sent.Message) == reflect.TypeOf(received) &&
+			messageSubject(sent.Message) == messageSubject(received) {
+			return fmt.Errorf("the message was altered in transit: %v sent %s", e.From, excerpt(sent.Message.String()))
+		}
+	}
+	return nil
+}
+
+// messageSubject returns the first words of a message: its type and its slot or ballot.
+func messageSubject(m paxos.Message) string {
+	words := strings.SplitN(m.String(), " ", 3)
+	return strings.Join(words[:min(2, len(words))], " ")
+}
+
+// journalIsGrowing reports whether the last journal is still being written.
+func (n *node) journalIsGrowing() bool {
+	info, err := os.Stat(n.path)
+	return err == nil && info.Size() > n.size
+}
+
+func (m *merger) reportViolation(node paxos.Address, e *event, err error) {
+	m.result.Wrong = &Violation{node, describeEvent(e), err}
+}
+
+// rolesChanged is the error for a step of another release that does not replay. That is no evidence
+// of a fault.
+func rolesChanged(path string) error {
+	return fmt.Errorf("%s: the roles have changed since this journal was written, and this version cannot replay it: "+
+		"use the release that wrote it", path)
+}
+
+// describeEvent describes an event in one line.
+func describeEvent(e *event) string {
+	switch {
+	case e.Durable != nil:
+		return "Start"
+	case e.Message != nil:
+		m, _, err := wire.ReadMessage(e.Message)
+		if err != nil {
+			return fmt.Sprintf("a message from %v", e.From)
+		}
+		return fmt.Sprintf("%s from %v", excerpt(m.String()), e.From)
+	case e.Timer != nil:
+		return "the timer " + e.Timer.Kind.String()
+	case e.Invoked != nil:
+		return fmt.Sprintf("the command c%d#%d %s", e.Invoked.Client, e.Invoked.Seq, excerpt(e.Invoked.Input))
+	case e.Removed != 0:
+		return fmt.Sprintf("Remove %v", e.Removed)
+	case e.Ahead:
+		return fmt.Sprintf("AskAhead %d", e.Read)
+	case e.Read != 0:
+		return fmt.Sprintf("Read %d", e.Read)
+	case e.Written != 0:
+		return fmt.Sprintf("the checkpoint of slot %d", e.Written)
+	}
+	return "Cancel"
+}
+
+// excerpt shortens a text to fit in a line.
+func excerpt(s string) string {
+	if len(s) > 200 {
+		return s[:100] + " … " + s[len(s)-100:]
+	}
+	return s
+}

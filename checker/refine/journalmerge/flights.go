@@ -1,0 +1,102 @@
+package journalmerge
+
+import (
+	"cmp"
+	"hash/maphash"
+	"time"
+
+	"multipaxos/impl/journal"
+	"multipaxos/impl/paxos"
+)
+
+// key identifies a message by its sender, receiver and content.
+type key uint64
+
+var seed = maphash.MakeSeed()
+
+// keyOf returns the key of a message in the encoding of package wire.
+func keyOf(from, to paxos.Address, message []byte) key {
+	var h maphash.Hash
+	h.SetSeed(seed)
+	_ = h.WriteByte(byte(from))
+	_ = h.WriteByte(byte(to))
+	_, _ = h.Write(message)
+	return key(h.Sum64())
+}
+
+// A flight is a message in flight.
+type flight struct {
+	id   uint64
+	at   time.Duration // when it was sent
+	life int           // that of the sender
+}
+
+// flights holds the messages in flight. Equal messages are in the order in which they were sent.
+type flights map[key][]flight
+
+func (f flights) send(k key, m flight) { f[k] = append(f[k], m) }
+
+// receive removes the first message with this key.
+func (f flights) receive(k key) flight {
+	list := f[k]
+	if len(list) == 1 {
+		delete(f, k)
+	} else {
+		f[k] = list[1:]
+	}
+	return list[0]
+}
+
+// lookaheadLimit is the number of messages that a lookahead holds. A message that is overtaken by
+// as many others counts as lost.
+const lookaheadLimit = 1 << 20
+
+// A lookahead reads the journals of a node ahead of the merge, to learn which messages it will
+// receive.
+type lookahead struct {
+	self      paxos.Address
+	lifetimes []lifetime
+	reader    *journal.Reader
+	expected  map[key]int // counts the messages that the node will receive, and that are not yet sent
+	pending   int         // the number of messages read ahead and not yet received
+}
+
+// fill reads further ahead once half of the known messages have been received.
+func (a *lookahead) fill() (err error) {
+	if a.pending > lookaheadLimit/2 {
+		return nil
+	}
+	for a.pending < lookaheadLimit {
+		if a.reader == nil {
+			if len(a.lifetimes) == 0 {
+				return nil
+			}
+			if a.reader, err = journal.Open(a.lifetimes[0].path); err != nil {
+				return err
+			}
+			a.lifetimes = a.lifetimes[1:]
+		}
+		r, more, err := readRecord(a.reader)
+		if !more {
+			err, a.reader = cmp.Or(err, a.reader.Close()), nil
+		} else if r.Message != nil {
+			a.expected[keyOf(r.From, a.self, r.Message)]++
+			a.pending++
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// claim reports whether a message that is sent now will be received.
+func (a *lookahead) claim(k key) bool {
+	n := a.expected[k]
+	if n == 1 {
+		delete(a.expected, k)
+	} else if n > 1 {
+		a.expected[k] = n - 1
+	}
+	return n > 0
+}

@@ -1,0 +1,49 @@
+package property
+
+// This file finds the definitions that the models use for another purpose than as a property.
+
+import (
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+
+	"multipaxos/checker/tlc/tlamodule"
+)
+
+// In a configuration, each keyword begins a section. Only some sections list properties.
+var (
+	beginsProperties = regexp.MustCompile(`^(INVARIANTS?|PROPERTY|PROPERTIES)$`).MatchString
+	beginsHelpers    = regexp.MustCompile(`^(CONSTANTS?|INIT|NEXT|SPECIFICATION|VIEW|(\w+_)?CONSTRAINTS?)$`).MatchString
+)
+
+// usesInModels maps each name that a model of the correct protocol uses as a helper, or must
+// violate, to a description of that use. An unreadable file only causes more properties to be
+// checked.
+func usesInModels(dir string) map[string]string {
+	read := func(name string) []byte {
+		text, _ := os.ReadFile(filepath.Join(dir, name))
+		return text
+	}
+	var models []struct{ Name, Module, Cfg, Property string }
+	_ = json.Unmarshal(read("models.json"), &models)
+
+	uses := map[string]string{}
+	for _, t := range tlamodule.Tokens(string(read("MC.tla"))) {
+		uses[t.Text] = "it is a helper of MC.tla"
+	}
+	for _, m := range models {
+		if m.Module != "MC.tla" && m.Module != "MultiPaxos.tla" && !strings.HasPrefix(m.Name, "sometimes-") {
+			continue
+		}
+		isHelper := false
+		for _, t := range tlamodule.Tokens(string(read(m.Cfg))) {
+			if isHelper = beginsHelpers(t.Text) || isHelper && !beginsProperties(t.Text); isHelper {
+				uses[t.Text] = "it is a helper of the model " + m.Name
+			}
+		}
+		uses[m.Property] = "the model " + m.Name + " expects a violation"
+	}
+	return uses
+}

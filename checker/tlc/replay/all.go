@@ -1,0 +1,97 @@
+package replay
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"path/filepath"
+	"slices"
+
+	"multipaxos/checker/internal/frozen"
+	"multipaxos/checker/tlc"
+)
+
+// These models are only for random walks: nothing in them is bounded or disabled.
+var (
+	// Everything enables every action of MultiPaxos, except membership changes and returning disks.
+	Everything = tlc.Entry{Name: "everything", Module: "MC.tla", Cfg: "../checker/tlc/replay/walks/Everything.cfg"}
+	// Pair has only two nodes, so that its walks reach checkpoints, Welcomes, and Prepares for
+	// discarded slots.
+	Pair = tlc.Entry{Name: "pair", Module: "MC.tla", Cfg: "../checker/tlc/replay/walks/Pair.cfg",
+		Cover: []string{"CrashRestart", "FireReplicaWriteCheckpoint", "ReceiveDecision", "ReceivePropose"}}
+	// changes has two nodes that leave and join. The other models have no membership changes.
+	membershipChanges = tlc.Entry{Name: "changes", Module: "MC.tla", Cfg: "../checker/tlc/replay/walks/Members.cfg",
+		Cover: []string{"Remove"}}
+)
+
+// maxGraph is the number of states up to which All replays a whole graph.
+const maxGraph = 20_000
+
+// All replays the whole state graph of each small model in the quick tier of specDir/models.json,
+// and random walks through the other models, Everything and Pair. It writes tables of the replayed
+// steps, with one row per action. Every action must be replayed in some model. The errors are those
+// of [Simulate].
+func All(ctx context.Context, w io.Writer, specDir string, walks tlc.Simulation) error {
+	entries, err := tlc.ReadModels(filepath.Join(specDir, "models.json"))
+	if err != nil {
+		return err
+	}
+	var graphs, walked []*Coverage
+	for _, e := range append(entries, Everything, Pair, membershipChanges) {
+		ours := e.Module == "MC.tla" && e.Property == ""
+		var c *Coverage
+		switch {
+		case !ours:
+			continue // a violation is replayed by its counterexample, and other modules are not MultiPaxos
+		case e.Tier == tlc.Quick && e.Distinct > 0 && e.Distinct <= maxGraph && hasOnlyKnownActions(specDir, e):
+			c, err = Graph(ctx, specDir, e)
+			graphs = append(graphs, c)
+		default:
+			e.Cover = requiredActions(e)
+			c, err = Simulate(ctx, specDir, e, walks, nil)
+			walked = append(walked, c)
+		}
+		if err != nil {
+			return err
+		}
+		fmt.Fprintf(w, "%s: %d steps replayed\n", e.Name, c.Total())
+	}
+	fmt.Fprintf(w, "\nEvery edge of a graph: steps, and in brackets those that changed the state\n")
+	PrintCoverage(w, graphs)
+	fmt.Fprintf(w, "\n%d random walks of up to %d states, seed %d\n", walks.Traces, walks.Depth, walks.Seed)
+	PrintCoverage(w, walked)
+	return checkEveryActionReplayed(slices.Concat(graphs, walked))
+}
+
+// hasOnlyKnownActions reports whether every edge of a model's graph can be replayed. Walks can leave
+// out the other actions, and report a model that cannot be read.
+func hasOnlyKnownActions(specDir string, e tlc.Entry) bool {
+	c, _, err := readModel(specDir, e)
+	return err == nil && frozen.KnowsAll(c.Next)
+}
+
+// checkEveryActionReplayed returns a *CoverageError if no model replayed some action. Whether the
+// walks through a particular model take a rare action depends on the seed.
+func checkEveryActionReplayed(all []*Coverage) error {
+	var never []string
+	for _, action := range frozen.Actions {
+		if !slices.ContainsFunc(all, func(c *Coverage) bool { return c.Steps[action] > 0 }) {
+			never = append(never, action)
+		}
+	}
+	if never != nil {
+		return &CoverageError{"all models", never}
+	}
+	return nil
+}
+
+// requiredActions returns the actions that the random walks through a model must take.
+func requiredActions(e tlc.Entry) []string {
+	if e.Name == Pair.Name || e.Name == membershipChanges.Name {
+		return e.Cover
+	}
+	if len(e.Cover) > 0 && !slices.Contains(e.Cover, "ReceivePrepare") {
+		return e.Cover[:1] // the model has no elections
+	}
+	return []string{"ReceivePrepare"} // a few walks through a large model need not take every action
+}

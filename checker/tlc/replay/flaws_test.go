@@ -1,0 +1,168 @@
+package replay
+
+import (
+	"bytes"
+	"flag"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/checker/tlc"
+	"multipaxos/checker/tlc/tlamodule"
+	"multipaxos/internal/testutil/testenv"
+)
+
+const flawsDir = "testdata/flaws"
+
+// flaws are the mutants of fuzz/zoo that remove the same rule as the model of that name in
+// Flaws.tla. S1 is missing: its mutant differs slightly from the flaw, and its shortest
+// counterexample needs four ballots, which takes TLC too long.
+var flaws = []string{"B", "C", "D", "L1", "L10", "L2", "L4", "L5", "L6", "L7", "L8", "L9", "S2", "S3", "S4", "S5"}
+
+var onlyFlaws = flag.String("only", "", "with -update: these counterexamples, separated by commas; empty: all")
+
+func flawFile(id string) string { return filepath.Join(flawsDir, id+".ndjson") }
+
+var formatName = regexp.MustCompile(`multipaxos replay \d+`)
+
+// TLC must find the stored counterexamples again. -update rewrites those that differ in more than
+// the version of their format.
+func TestLongCounterexamplesAreCurrent(t *testing.T) {
+	testenv.Need(t, testenv.CI)
+	testenv.NeedTLC(t)
+	if !*full && !*update {
+		t.Skip("takes minutes: make check-long runs it")
+	}
+	for _, id := range flaws {
+		if *onlyFlaws != "" && !slices.Contains(strings.Split(*onlyFlaws, ","), id) {
+			continue
+		}
+		h, b, err := Counterexample(t.Context(), specDir, modelEntry(t, "flaw-"+strings.ToLower(id)), id)
+		require.NoError(t, err)
+		var text bytes.Buffer
+		require.NoError(t, WriteSchedule(&text, h, b))
+		stored, _ := os.ReadFile(flawFile(id)) // a missing file is out of date
+		want, found := text.String(), formatName.ReplaceAllString(string(stored), Format)
+		if *update && want != found {
+			require.NoError(t, os.MkdirAll(flawsDir, 0o755))
+			require.NoError(t, os.WriteFile(flawFile(id), text.Bytes(), 0o644))
+			continue
+		}
+		require.Equal(t, want, found, "%s is out of date: run go test with -update", flawFile(id))
+	}
+}
+
+// Each counterexample is replayed twice. The mutant that lacks the rule must reach the same
+// violation, and the unmodified code must not.
+func TestMutantsReachCounterexamples(t *testing.T) {
+	testenv.Need(t, testenv.Release)
+	player := buildPlayer(t)
+	for _, id := range flaws {
+		t.Run(id, func(t *testing.T) {
+			h := readHeader(t, flawFile(id))
+			require.Equal(t, id, h.Plant)
+			var output bytes.Buffer
+			require.Equal(t, Fine, File(t.Context(), &output, flawFile(id)), output.String())
+			require.Contains(t, output.String(), "as expected")
+
+			text, outcome := play(t, player, id, flawFile(id))
+			require.Equal(t, Violation, outcome, text)
+			require.Contains(t, text, "steps, and then violates "+h.Property)
+			t.Logf("rejected at step %d of %d; the mutant: %s", h.Refuses, h.Steps, text)
+		})
+	}
+}
+
+func readHeader(t *testing.T, path string) Header {
+	text, err := os.ReadFile(path)
+	require.NoError(t, err)
+	h, _, err := ReadSchedule(path, bytes.NewReader(text))
+	require.NoError(t, err)
+	return h
+}
+
+// A counterexample can be saved only if its model's constants can be read.
+func TestReadsEveryFlawConfig(t *testing.T) {
+	entries, err := tlc.ReadModels(filepath.Join(specDir, tlc.ModelsFile))
+	require.NoError(t, err)
+	read := 0
+	for _, e := range entries {
+		if e.Module == "Flaws.tla" {
+			_, err := ReadModel(filepath.Join(specDir, e.Cfg))
+			assert.NoError(t, err, e.Name)
+			read++
+		}
+	}
+	require.GreaterOrEqual(t, read, len(flaws))
+}
+
+// The same holds for the other models of the protocol, whose modules define further constants.
+func TestReadsConfigOfEveryCounterexample(t *testing.T) {
+	entries, err := tlc.ReadModels(filepath.Join(specDir, tlc.ModelsFile))
+	require.NoError(t, err)
+	read := map[string]bool{}
+	for _, e := range entries {
+		if e.Expect != tlc.ExpectViolates {
+			continue
+		}
+		modules, err := tlamodule.Read(filepath.Join(specDir, e.Module))
+		require.NoError(t, err)
+		if slices.ContainsFunc(modules, func(m tlamodule.Module) bool { return m.File == "MultiPaxos.tla" }) {
+			_, _, err := FromTrace(specDir, e, tlc.Result{})
+			switch {
+			case e.Module == "MCLive.tla": // a schedule cannot express a temporal formula
+				assert.ErrorContains(t, err, `unsupported setting "SPECIFICATION `, e.Name)
+			case e.Name == "sometimes-readcheckpoints" || e.Name == "reads-forgotten": // nor a window of 0
+				assert.ErrorContains(t, err, "Window (0) must be positive", e.Name)
+			default:
+				assert.NoError(t, err, e.Name)
+			}
+			read[e.Module] = true
+		}
+	}
+	require.Contains(t, read, "MCReads.tla")
+}
+
+// The models that refine Paxos.tla have history variables, which the code lacks.
+func TestLongCounterexampleOfRefinementReplays(t *testing.T) {
+	testenv.Need(t, testenv.Release)
+	testenv.NeedTLC(t)
+	e := modelEntry(t, "paxos-ignored")
+	checks, err := tlc.CheckModels(t.Context(), specDir, []tlc.Entry{e}, 1, tlc.Reporter{})
+	require.NoError(t, err)
+	h, b, err := FromTrace(specDir, e, checks[0].Result)
+	require.NoError(t, err)
+	report := replaySchedule(h, b).Text
+	require.Contains(t, report, "ReceivePromise: code and spec differ")
+}
+
+// The code has one of the two kinds of restart. A graph leaves out the other, and a counterexample
+// that needs it says so.
+func TestLongOtherKindOfRestart(t *testing.T) {
+	testenv.Need(t, testenv.Release)
+	testenv.NeedTLC(t)
+	e := modelEntry(t, "restarts")
+	_, err := Graph(t.Context(), specDir, e)
+	require.NoError(t, err)
+
+	dir := t.TempDir()
+	require.NoError(t, os.CopyFS(dir, os.DirFS(specDir)))
+	config, err := os.ReadFile(filepath.Join(dir, e.Cfg))
+	require.NoError(t, err)
+	e.Module = "Again.tla"
+	const module = "---- MODULE Again ----\nEXTENDS MC\nOneBallot == disk[1].scouted.n < 2\n====\n"
+	require.NoError(t, os.WriteFile(filepath.Join(dir, e.Module), []byte(module), 0o644))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, e.Cfg), append(config, "INVARIANT OneBallot\n"...), 0o644))
+	checks, err := tlc.CheckModels(t.Context(), dir, []tlc.Entry{e}, 1, tlc.Reporter{})
+	require.NoError(t, err)
+	h, b, err := FromTrace(dir, e, checks[0].Result)
+	require.NoError(t, err)
+	report := replaySchedule(h, b).Text
+	require.Contains(t, report, "add "+alwaysResigns)
+}

@@ -1,0 +1,40 @@
+package tracepage
+
+import (
+	"multipaxos/impl/paxos"
+	"multipaxos/impl/trace"
+	"multipaxos/impl/trace/ballots"
+)
+
+// A decision is the event in which a slot gets a value.
+type decision struct {
+	Slot  paxos.Slot `json:"slot"`
+	Event uint64     `json:"event"`
+}
+
+// conflictingDecisions returns the decisions of the slot that is first decided twice, up to the end
+// of the window. The page's scripts see only the decisions that a leader announces, and a run may
+// end before the second of those.
+func (w *window) conflictingDecisions(path string) ([]decision, error) {
+	r, err := trace.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer r.Close()
+
+	var run ballots.Run
+	decisions := map[paxos.Slot][]decision{}
+	for seq := 1; seq < w.to; seq++ {
+		e, err := r.Next()
+		if err != nil {
+			break // The page reports malformed lines.
+		}
+		for _, slot := range run.Follow(&e) {
+			decisions[slot] = append(decisions[slot], decision{slot, e.Seq})
+		}
+	}
+	if run.Conflict == nil {
+		return nil, nil
+	}
+	return decisions[run.Conflict.Slot], nil
+}

@@ -1,0 +1,32 @@
+package tracepage
+
+import (
+	"bytes"
+	"strings"
+
+	"multipaxos/checker/tracepage/narrate"
+	"multipaxos/impl/trace"
+)
+
+// sentences returns a line for each event of the window. It stops at an event that the trace's
+// Reader rejects; from there on, the page only names the actions.
+func (w *window) sentences(path string) ([]byte, error) {
+	r, err := trace.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer r.Close()
+
+	var narrator narrate.Narrator
+	var lines bytes.Buffer
+	for seq := 1; seq < w.to; seq++ {
+		e, err := r.Next()
+		if err != nil {
+			break
+		}
+		if text := narrator.Describe(&e); seq >= w.from {
+			lines.WriteString(strings.ReplaceAll(text, "\n", " ") + "\n")
+		}
+	}
+	return lines.Bytes(), nil
+}
