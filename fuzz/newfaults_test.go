@@ -5,8 +5,8 @@ import (
 	"slices"
 	"testing"
 
+	"multipaxos/fuzz/episode/fuzzinput"
 	"multipaxos/fuzz/runs"
-	"multipaxos/internal/failure/fuzzinput"
 	"multipaxos/internal/failure/newfaults"
 )
 

@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"testing"
 
+	"multipaxos/fuzz/episode"
 	"multipaxos/fuzz/runs"
 	"multipaxos/impl/sim/probe"
 	"multipaxos/internal/evidence"
-	"multipaxos/internal/failure/episode"
 	"multipaxos/internal/testutil/testenv"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"multipaxos/internal/failure/triage"
+	"multipaxos/fuzz/triage"
 	"multipaxos/internal/testutil/testenv"
 )
 

@@ -8,8 +8,8 @@ import (
 	"path/filepath"
 
 	"multipaxos/fuzz/runs"
+	"multipaxos/fuzz/triage"
 	"multipaxos/internal/failure/rerun"
-	"multipaxos/internal/failure/triage"
 )
 
 // quickBudget limits each stage of Report. Go 1.26 kills a fuzz target after 10 seconds, and

@@ -11,11 +11,11 @@ import (
 	"strings"
 	"testing"
 
+	"multipaxos/fuzz/episode"
 	"multipaxos/fuzz/runs"
+	"multipaxos/fuzz/runs/faultyroles"
 	"multipaxos/fuzz/shrink"
-	"multipaxos/fuzz/testkit"
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/failure/episode"
 	"multipaxos/internal/failure/rerun"
 	"multipaxos/internal/testutil/testenv"
 	"multipaxos/internal/text/shell"
@@ -55,12 +55,12 @@ func TestLongReportWritesOnlyBelowHistoriesOut(t *testing.T) {
 	t.Setenv("TMPDIR", filepath.Join(root, "tmp"))
 	t.Setenv("HOME", filepath.Join(root, "home"))
 	before := listTree(t, root)
-	checkSchedule(t, runs.AllActs.Schedule(testkit.RandomBytes(1, 400)))
+	checkSchedule(t, runs.AllActs.Schedule(faultyroles.RandomBytes(1, 400)))
 	if after := listTree(t, root); !slices.Equal(before, after) {
 		t.Fatalf("a passing run changed %v to %v", before, after)
 	}
 
-	small, err := shrink.FromFounding(runs.Schedule{Roles: testkit.Plants["forgetful"]},
+	small, err := shrink.FromFounding(runs.Schedule{Roles: faultyroles.Plants["forgetful"]},
 		shrink.Options{Property: runs.Refinement})
 	must(t, err)
 	s := *small.Repro.Schedule
@@ -121,7 +121,7 @@ func TestFirstReportSavesTheRun(t *testing.T) {
 	root := t.TempDir()
 	must(t, os.WriteFile(filepath.Join(root, "go.mod"), nil, 0o644))
 	t.Chdir(root)
-	o, err := episode.Walk{Seed: 1, Roles: testkit.Plants["forgetful"]}.Run()
+	o, err := episode.Walk{Seed: 1, Roles: faultyroles.Plants["forgetful"]}.Run()
 	must(t, err)
 
 	report := firstReport(o)

@@ -21,9 +21,9 @@ import (
 	"multipaxos/checker/tlc/replay"
 	"multipaxos/checker/tracetlc"
 	"multipaxos/fuzz/filed"
-	"multipaxos/fuzz/hunt"
 	"multipaxos/fuzz/runs"
 	"multipaxos/fuzz/servicetest"
+	"multipaxos/fuzz/zoo/score"
 	"multipaxos/impl/member"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/sim"
@@ -143,7 +143,7 @@ func writeStuckRuns(t *testing.T, schedule string) {
 
 // writeMeasurements writes a table in which a hunt has missed a bug.
 func writeMeasurements(t *testing.T) {
-	missed := hunt.Table{}
+	missed := score.Table{}
 	missed.Enter("S1", []string{"refine"}, nil)
 	putFile(t, "missed.md", "<!-- kills -->\n"+missed.Markdown([]string{"S1"})+"<!-- end of kills -->\n")
 }

@@ -7,8 +7,8 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"multipaxos/fuzz/filed"
-	"multipaxos/fuzz/hunt"
 	"multipaxos/fuzz/zoo"
+	"multipaxos/fuzz/zoo/score"
 	"multipaxos/internal/cli/clinote"
 	"multipaxos/internal/cli/flags"
 )
@@ -35,14 +35,14 @@ func galleryCommand() *cli.Command {
 				if err != nil {
 					return err
 				}
-				return hunt.FileBug(ctx, stdout, galleryDir, bug, c.Duration("limit"))
+				return score.FileBug(ctx, stdout, galleryDir, bug, c.Duration("limit"))
 			}
 			if !c.Bool("readme") {
 				bugs, err := galleryBugs(c.Args().Slice())
 				if err != nil {
 					return err
 				}
-				if err := hunt.FileBugs(ctx, bugs, c.Duration("limit")); err != nil {
+				if err := score.FileBugs(ctx, bugs, c.Duration("limit")); err != nil {
 					return err
 				}
 			} else if c.Args().Present() {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/urfave/cli/v3"
 
-	"multipaxos/fuzz/hunt"
+	"multipaxos/fuzz/zoo/score"
 	"multipaxos/internal/cli/clinote"
 	"multipaxos/internal/cli/flags"
 )
@@ -29,14 +29,14 @@ func huntCommand() *cli.Command {
 			if c.Args().Len() != 1 {
 				return fmt.Errorf("hunt: expected one hunt, got %d arguments", c.Args().Len())
 			}
-			h, err := hunt.Find(c.Args().First())
+			h, err := score.Find(c.Args().First())
 			if err != nil {
 				return err
 			}
 			if h.Name != "replay" && c.String("walks") != "" {
 				clinote.NoEffect(c, "except in the hunt 'replay'", "walks")
 			}
-			found, err := h.Run(ctx, hunt.Options{Limit: c.Duration("limit"), Walks: c.String("walks")})
+			found, err := h.Run(ctx, score.Options{Limit: c.Duration("limit"), Walks: c.String("walks")})
 			for _, f := range found {
 				if err := json.NewEncoder(stdout).Encode(f); err != nil {
 					return err

@@ -11,7 +11,7 @@ import (
 
 	"multipaxos/fuzz/filed"
 	"multipaxos/fuzz/runs"
-	"multipaxos/fuzz/testkit"
+	"multipaxos/fuzz/runs/faultyroles"
 	"multipaxos/impl/sim"
 	"multipaxos/internal/mutant/overlay"
 	"multipaxos/internal/testutil/testenv"
@@ -45,7 +45,7 @@ func TestReplayComparesWithTheFile(t *testing.T) {
 }
 
 func TestReplayNamesTheCode(t *testing.T) {
-	s := runs.Schedule{Machine: "kv", Nodes: 1, Clients: 1, Operations: 1, Roles: testkit.Plants["forgetful"]}
+	s := runs.Schedule{Machine: "kv", Nodes: 1, Clients: 1, Operations: 1, Roles: faultyroles.Plants["forgetful"]}
 	f, err := filed.New("a lost write", "", "", runs.Repro{Schedule: &s})
 	require.NoError(t, err)
 	stdout := capture(t, &os.Stdout, func() { assert.NoError(t, replayHere(f, "run.txtar", replayCommand())) })
@@ -171,7 +171,7 @@ func TestReplayHereNamesTheMissingMutant(t *testing.T) {
 // A violation by today's protocol is reported, however old the schedule is.
 func TestOutdatedSavedRunThatStillFails(t *testing.T) {
 	f, path := savedRun(t)
-	f.TraceVersion, f.Repro.Schedule.Roles = 1, testkit.Plants["forgetful"]
+	f.TraceVersion, f.Repro.Schedule.Roles = 1, faultyroles.Plants["forgetful"]
 	stdout := capture(t, &os.Stdout, func() { assert.ErrorIs(t, checkOutdated(f, path, false), errViolated) })
 	assert.Contains(t, stdout, "its schedule now FAILS: Refinement: ")
 	assert.ErrorContains(t, checkOutdated(f, path, true), "cannot replay", "a mutant's violation is not today's")
@@ -209,7 +209,7 @@ func TestReplayRejectsInvalidFiles(t *testing.T) {
 func TestSeedReportShowsCauseAndEffect(t *testing.T) {
 	t.Chdir(t.TempDir())
 	o, err := runs.Scenario{Machine: "kv", Nodes: 3, Clients: 3, Operations: 30, Faults: sim.AllFaults(), Seed: 1,
-		Roles: testkit.Plants["forgetful"]}.Run(nil, nil)
+		Roles: faultyroles.Plants["forgetful"]}.Run(nil, nil)
 	require.NoError(t, err)
 	stderr := capture(t, &os.Stderr, func() { require.ErrorIs(t, reportSeed(t.Context(), o, ""), errViolated) })
 	found, err := filepath.Glob(filepath.Join(outDir, "*.txtar"))

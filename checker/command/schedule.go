@@ -12,12 +12,12 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"multipaxos/checker/command/internal/filekind"
+	"multipaxos/fuzz/episode/fuzzinput"
 	"multipaxos/fuzz/filed"
 	"multipaxos/fuzz/runs"
+	"multipaxos/fuzz/triage"
 	"multipaxos/impl/trace"
 	"multipaxos/internal/cli/clinote"
-	"multipaxos/internal/failure/fuzzinput"
-	"multipaxos/internal/failure/triage"
 	"multipaxos/internal/text/shell"
 )
 

@@ -15,10 +15,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/checker/tracepage"
+	"multipaxos/fuzz/episode"
 	"multipaxos/fuzz/internal/blame"
 	"multipaxos/fuzz/runs"
 	"multipaxos/fuzz/zoo"
-	"multipaxos/internal/failure/episode"
 	"multipaxos/internal/mutant"
 	"multipaxos/internal/mutant/overlay"
 	"multipaxos/internal/testutil/testenv"

@@ -13,7 +13,7 @@ import (
 
 	"multipaxos/checker/linear"
 	"multipaxos/fuzz/runs"
-	"multipaxos/fuzz/testkit"
+	"multipaxos/fuzz/runs/faultyroles"
 	"multipaxos/fuzz/zoo"
 	"multipaxos/impl/sim"
 	"multipaxos/internal/failure/rerun"
@@ -102,7 +102,7 @@ func TestGalleryHasNonLinearizableHistories(t *testing.T) {
 				assert.NotRegexp(t, "quorum|majority", f.Title, "%s needs a script with more nodes", names[i])
 			}
 		} else if slices.Equal(f.Properties(), []string{runs.Refinement}) {
-			assert.Regexp(t, `^The (bug|read) `, f.Note, "%s shows only a wrong step; see harmless in fuzz/hunt", names[i])
+			assert.Regexp(t, `^The (bug|read) `, f.Note, "%s shows only a wrong step; see harmless in fuzz/zoo/score", names[i])
 		}
 	}
 	assert.GreaterOrEqual(t, len(anomalies), 15)
@@ -176,7 +176,7 @@ func TestUnplayableRunSaysWhy(t *testing.T) {
 // restarts.
 func lostDeposit() *runs.Schedule {
 	return &runs.Schedule{Machine: "bank", Nodes: 1, Clients: 1, Operations: 1, KeepGoing: true,
-		Calls: [][]runs.Call{{runs.CallDeposit}}, Roles: testkit.Plants["forgetful"],
+		Calls: [][]runs.Call{{runs.CallDeposit}}, Roles: faultyroles.Plants["forgetful"],
 		Acts: append(make([]sim.Act, 12), sim.Act{Kind: sim.Kill})}
 }
 

@@ -13,13 +13,13 @@ import (
 
 	"multipaxos/fuzz/filed"
 	"multipaxos/fuzz/runs"
+	"multipaxos/fuzz/runs/faultyroles"
 	"multipaxos/fuzz/shrink"
-	"multipaxos/fuzz/testkit"
 	"multipaxos/internal/text/textfile"
 )
 
 var smallFailure = sync.OnceValues(func() (shrink.Result, error) {
-	return shrink.FromFounding(runs.Schedule{Roles: testkit.Plants["pliant"]},
+	return shrink.FromFounding(runs.Schedule{Roles: faultyroles.Plants["pliant"]},
 		shrink.Options{Property: "PromisesNeverFall"})
 })
 
@@ -63,7 +63,7 @@ func TestSavedRunRoundTrip(t *testing.T) {
 	assert.NotEmpty(t, real.Differences)
 	assert.Empty(t, real.Again.Failure)
 
-	read.Repro.Schedule.Roles = testkit.Plants["pliant"]
+	read.Repro.Schedule.Roles = faultyroles.Plants["pliant"]
 	mutated, err := read.Replay()
 	require.NoError(t, err)
 	assert.True(t, mutated.Reproduced())

@@ -12,7 +12,7 @@ import (
 
 	"multipaxos/checker/linear"
 	"multipaxos/checker/tracepage"
-	"multipaxos/fuzz/testkit"
+	"multipaxos/fuzz/runs/faultyroles"
 	"multipaxos/impl/sim"
 )
 
@@ -52,7 +52,7 @@ func TestRecordingFailsWithItsTrace(t *testing.T) {
 	}
 	s := Schedule{Machine: "kv", Nodes: 3, Clients: 1, Operations: 1}
 	right, history := record(s)
-	s.Roles = testkit.Plants["forgetful"]
+	s.Roles = faultyroles.Plants["forgetful"]
 	wrong, _ := record(s)
 	panicked := strings.Replace(right, `"action":"End"`, `"action":"End","text":"NoPanic: planted"`, 1)
 	for text, want := range map[string]string{right: "^$", wrong: "^FAILED Refinement", panicked: "^FAILED Trace"} {

@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/fuzz/testkit"
+	"multipaxos/fuzz/runs/faultyroles"
 	"multipaxos/impl/sim"
 	"multipaxos/internal/testutil/testenv"
 )
@@ -120,7 +120,7 @@ func TestSoakCoversCheckpointSettings(t *testing.T) {
 func TestSoakFindsAcceptorThatSkipsWrites(t *testing.T) {
 	withBug := func(seed uint64) Scenario {
 		s := SoakScenario(seed)
-		s.Roles = testkit.Plants["forgetful"]
+		s.Roles = faultyroles.Plants["forgetful"]
 		return s
 	}
 	result, err := Soak(context.Background(), SoakOptions{Scenario: withBug, First: 1, Last: 200, Workers: 2})
@@ -148,7 +148,7 @@ func TestSoakReportsFailingExtraRun(t *testing.T) {
 	options.Extra = func(s Scenario) (*Outcome, error) {
 		extra := s.Cluster()
 		if s.Seed > first {
-			extra.Roles = testkit.Plants["forgetful"]
+			extra.Roles = faultyroles.Plants["forgetful"]
 		}
 		return extra.Run(nil)
 	}
@@ -164,7 +164,7 @@ func TestSoakReportsFailingExtraRun(t *testing.T) {
 func TestFailureStartsWithWrongStep(t *testing.T) {
 	for seed := range uint64(200) {
 		s := Scenario{Machine: "kv", Nodes: 3, Clients: 3, Operations: 30, Faults: sim.AllFaults(), Seed: seed,
-			Roles: testkit.Plants["pliant"]}
+			Roles: faultyroles.Plants["pliant"]}
 		o, err := s.Run(nil, nil)
 		require.NoError(t, err)
 		if o.Violation == nil || o.Refinement == nil {

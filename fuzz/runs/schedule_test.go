@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/fuzz/testkit"
+	"multipaxos/fuzz/runs/faultyroles"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/sim"
 	"multipaxos/internal/system/usage"
@@ -43,7 +43,7 @@ func TestEmptyInputRunsWithoutFaults(t *testing.T) {
 func TestScheduleRoundTrip(t *testing.T) {
 	for seed := range uint64(300) {
 		for _, palette := range []Palette{AllActs, DiskActs, JoinActs} {
-			s := palette.Schedule(testkit.RandomBytes(seed, int(seed)))
+			s := palette.Schedule(faultyroles.RandomBytes(seed, int(seed)))
 			require.NoError(t, s.Validate())
 			require.Equal(t, s, palette.Schedule(palette.Bytes(s)))
 			if slices.ContainsFunc(s.Acts, func(a sim.Act) bool { return a.Kind == sim.Return }) {
@@ -62,7 +62,7 @@ func TestScheduleRoundTrip(t *testing.T) {
 
 // Changing one byte of an act changes no other act.
 func TestChangingOneByteChangesOneAct(t *testing.T) {
-	b := testkit.RandomBytes(1, HeaderBytes+30*ActBytes)
+	b := faultyroles.RandomBytes(1, HeaderBytes+30*ActBytes)
 	before := AllActs.Schedule(b)
 	for i := HeaderBytes; i < len(b)-ActBytes; i++ { // the last act could become zero and be trimmed
 		changed := bytes.Clone(b)
@@ -83,7 +83,7 @@ var schedules = flag.Uint64("schedules", 150, "number of schedules for TestRando
 func TestRandomSchedulesPass(t *testing.T) {
 	total := SoakResult{Failures: map[string]int{}}
 	for seed := range *schedules {
-		s := AllActs.Schedule(testkit.RandomBytes(seed, 600))
+		s := AllActs.Schedule(faultyroles.RandomBytes(seed, 600))
 		for k := range s.Acts {
 			if k%4 != 0 {
 				s.Acts[k] = sim.Act{}
@@ -106,7 +106,7 @@ func TestSchedulesAreDeterministic(t *testing.T) {
 		seeds = 5 // the part "determinism" runs this twice under the race detector
 	}
 	for seed := range seeds {
-		s := AllActs.Schedule(testkit.RandomBytes(seed, 400))
+		s := AllActs.Schedule(faultyroles.RandomBytes(seed, 400))
 		var first, again bytes.Buffer
 		traced, err := s.Run(&first)
 		require.NoError(t, err)
@@ -129,7 +129,7 @@ func TestWorkersRunTheSameSchedules(t *testing.T) {
 	for worker := range digests {
 		group.Go(func() {
 			for seed := range digests[worker] {
-				o, err := AllActs.Schedule(testkit.RandomBytes(uint64(seed), 400)).Run(nil)
+				o, err := AllActs.Schedule(faultyroles.RandomBytes(uint64(seed), 400)).Run(nil)
 				if assert.NoError(t, err) {
 					digests[worker][seed] = fmt.Sprintf("%+v", o.Stats)
 				}
@@ -196,7 +196,7 @@ func TestParseRejectsInvalidSchedules(t *testing.T) {
 func benchmarkSchedules(b *testing.B, operations, acts int, checks func(*Schedule)) {
 	start := usage.Self().CPU
 	for i := range b.N {
-		s := AllActs.Schedule(testkit.RandomBytes(uint64(i), HeaderBytes+acts*ActBytes))
+		s := AllActs.Schedule(faultyroles.RandomBytes(uint64(i), HeaderBytes+acts*ActBytes))
 		s.Nodes, s.Operations = 3, operations
 		checks(&s)
 		if _, err := s.Run(nil); err != nil {
@@ -227,7 +227,7 @@ func BenchmarkSchedule(b *testing.B) {
 func TestRunsShareNoState(t *testing.T) {
 	run := func(seed uint64) string {
 		var traced bytes.Buffer
-		_, err := AllActs.Schedule(testkit.RandomBytes(seed, 300)).Run(&traced)
+		_, err := AllActs.Schedule(faultyroles.RandomBytes(seed, 300)).Run(&traced)
 		require.NoError(t, err)
 		return traced.String()
 	}
@@ -236,7 +236,7 @@ func TestRunsShareNoState(t *testing.T) {
 		first = append(first, run(seed))
 	}
 	for seed := range uint64(100) {
-		mustPass(t, AllActs.Schedule(testkit.RandomBytes(1000+seed, 300)))
+		mustPass(t, AllActs.Schedule(faultyroles.RandomBytes(1000+seed, 300)))
 	}
 	for seed := uint64(12); seed > 0; seed-- {
 		require.Equal(t, first[seed-1], run(seed-1), "seed %d", seed-1)
@@ -251,7 +251,7 @@ func (deafAcceptor) Deliver(*paxos.Out, paxos.Address, paxos.Message) {}
 
 // A run that exceeds its budget of steps or of virtual time ends with a violation that says so.
 func TestBudgetsAreReported(t *testing.T) {
-	s := AllActs.Schedule(testkit.RandomBytes(1, 400))
+	s := AllActs.Schedule(faultyroles.RandomBytes(1, 400))
 	o, err := s.RunWithin(50, &follower{acts: s.Acts}, nil)
 	require.NoError(t, err)
 	require.Equal(t, "Budget", o.Property())

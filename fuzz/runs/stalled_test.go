@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/checker/refine"
-	"multipaxos/fuzz/testkit"
+	"multipaxos/fuzz/runs/faultyroles"
 	"multipaxos/impl/sim"
 	"multipaxos/internal/system/stall"
 )
@@ -20,7 +20,7 @@ var shortWatch = stall.Watch{Patience: 50 * time.Millisecond}
 // A step that does not return ends the soak with an error that has its stack and a command to
 // reproduce it.
 func TestSoakReportsHangingSeed(t *testing.T) {
-	roles := testkit.Endless(t, 20)
+	roles := faultyroles.Endless(t, 20)
 	withBug := func(seed uint64) Scenario {
 		s := SoakScenario(seed)
 		if seed == 3 {
@@ -45,7 +45,7 @@ func TestSoakReportsHangingSeed(t *testing.T) {
 // A hanging run that no seed determines is saved to a file, which hangs in the same step.
 func TestHangingScheduleIsSaved(t *testing.T) {
 	t.Setenv("TMPDIR", t.TempDir())
-	s := Schedule{Machine: "kv", Nodes: 3, Clients: 2, Operations: 9, Seed: 3, Roles: testkit.Endless(t, 5),
+	s := Schedule{Machine: "kv", Nodes: 3, Clients: 2, Operations: 9, Seed: 3, Roles: faultyroles.Endless(t, 5),
 		Watch: shortWatch, Acts: []sim.Act{{Kind: sim.Drop}, {}, {Kind: sim.Kill, Which: 1}}}
 	_, err := s.Run(nil)
 	step := requireSavedHang(t, err, s)
@@ -83,7 +83,7 @@ func TestPanicWithUnknownFormatOfStackSaysSo(t *testing.T) {
 
 // The directory of a run with a step that does not return has the events so far, and says why they end.
 func TestHangingRunIsSaved(t *testing.T) {
-	s := Scenario{Machine: "kv", Nodes: 3, Clients: 2, Operations: 30, Roles: testkit.Endless(t, 9), Watch: shortWatch}
+	s := Scenario{Machine: "kv", Nodes: 3, Clients: 2, Operations: 30, Roles: faultyroles.Endless(t, 9), Watch: shortWatch}
 	_, f, err := RunAndSave(s, t.TempDir(), nil)
 	require.ErrorAs(t, err, new(*Stalled))
 	require.ErrorContains(t, err, f.Dir)

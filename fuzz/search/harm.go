@@ -9,10 +9,10 @@ import (
 	"sync"
 
 	"multipaxos/checker/linear"
+	"multipaxos/fuzz/episode"
 	"multipaxos/fuzz/runs"
 	"multipaxos/fuzz/shrink"
 	"multipaxos/impl/workload"
-	"multipaxos/internal/failure/episode"
 )
 
 // HarmBudget is the default budget of [Harm], in the units of [shrink.Cost].

@@ -8,8 +8,8 @@ import (
 
 	"multipaxos/checker/linear"
 	"multipaxos/fuzz/runs"
+	"multipaxos/fuzz/runs/faultyroles"
 	"multipaxos/fuzz/shrink"
-	"multipaxos/fuzz/testkit"
 	"multipaxos/impl/paxos"
 	"multipaxos/internal/testutil/testenv"
 )
@@ -18,7 +18,7 @@ import (
 // crash and another operation for a client to notice.
 func TestHarmFindsLostWrite(t *testing.T) {
 	from := runs.Repro{Schedule: &runs.Schedule{Machine: "kv", Nodes: 3, Clients: 1, Operations: 1,
-		Roles: testkit.Plants["forgetful"]}}
+		Roles: faultyroles.Plants["forgetful"]}}
 	origin, err := from.Run(nil)
 	require.NoError(t, err)
 	require.Equal(t, runs.Refinement, origin.Property())

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"multipaxos/fuzz/episode"
 	"multipaxos/fuzz/runs"
-	"multipaxos/internal/failure/episode"
 )
 
 // Mixed is the method for a search without trace validation. A wrong step then goes unnoticed, so a

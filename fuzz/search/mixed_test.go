@@ -8,11 +8,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/fuzz/runs"
-	"multipaxos/fuzz/testkit"
+	"multipaxos/fuzz/runs/faultyroles"
 )
 
 func TestMixedFindsHarmThatItsScheduleRepeats(t *testing.T) {
-	r, err := Search(t.Context(), Options{Method: Mixed, Runs: 2000, Roles: testkit.Plants["forgetful"]})
+	r, err := Search(t.Context(), Options{Method: Mixed, Runs: 2000, Roles: faultyroles.Plants["forgetful"]})
 	require.NoError(t, err)
 	require.NotNil(t, r.Failure)
 	require.Nil(t, r.Failure.Refinement)

@@ -3,7 +3,7 @@ package search
 import (
 	"math/rand/v2"
 
-	"multipaxos/internal/failure/episode"
+	"multipaxos/fuzz/episode"
 )
 
 // A population keeps one plan for each state of a slot that its runs have reached, and prefers the

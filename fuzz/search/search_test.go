@@ -12,8 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/fuzz/runs"
+	"multipaxos/fuzz/runs/faultyroles"
 	"multipaxos/fuzz/shrink"
-	"multipaxos/fuzz/testkit"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/sim"
 	"multipaxos/impl/workload"
@@ -70,7 +70,7 @@ func TestSearchReturnsEarlierDisks(t *testing.T) {
 	}
 }
 
-func forgetfulRoles() paxos.Constructors { return testkit.Plants["forgetful"] }
+func forgetfulRoles() paxos.Constructors { return faultyroles.Plants["forgetful"] }
 
 // Every method finds the mutant, and its schedule fails in the same way after a round trip through
 // the text form.

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/fuzz/runs"
-	"multipaxos/fuzz/testkit"
+	"multipaxos/fuzz/runs/faultyroles"
 	"multipaxos/internal/system/stall"
 )
 
@@ -18,7 +18,7 @@ func TestSearchSavesHangingSchedule(t *testing.T) {
 	t.Setenv("TMPDIR", t.TempDir())
 	for _, method := range Methods {
 		t.Run(method, func(t *testing.T) {
-			roles, watch := testkit.Endless(t, 7), stall.Watch{Patience: 50 * time.Millisecond}
+			roles, watch := faultyroles.Endless(t, 7), stall.Watch{Patience: 50 * time.Millisecond}
 			_, err := Search(t.Context(), Options{Method: method, Seed: 1, Roles: roles, Watch: watch})
 			var stalled, again *runs.Stalled
 			require.ErrorAs(t, err, &stalled)

@@ -14,12 +14,12 @@ import (
 	"multipaxos/checker/linear"
 	"multipaxos/checker/refine/journalmerge"
 	"multipaxos/fuzz/runs"
+	"multipaxos/fuzz/triage"
 	"multipaxos/impl/bank"
 	"multipaxos/impl/member"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/sim"
 	"multipaxos/impl/workload"
-	"multipaxos/internal/failure/triage"
 )
 
 // These tests give this package's awkward machines to the checkers that runs.Register serves.

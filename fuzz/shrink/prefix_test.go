@@ -8,10 +8,10 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/fuzz/episode"
 	"multipaxos/fuzz/runs"
-	"multipaxos/fuzz/testkit"
+	"multipaxos/fuzz/runs/faultyroles"
 	"multipaxos/impl/sim"
-	"multipaxos/internal/failure/episode"
 )
 
 // Another client changes the rank of every pending event, and the trace does not tell a returning
@@ -41,7 +41,7 @@ func TestPrefixRepeatsFaultsOnAnotherCluster(t *testing.T) {
 // if its script tells them apart.
 func TestScriptRepeatsAdversarialRun(t *testing.T) {
 	for seed := range uint64(40) {
-		p := episode.Decode(testkit.RandomBytes(seed, 4*8))
+		p := episode.Decode(faultyroles.RandomBytes(seed, 4*8))
 		p.Challenge, p.Cluster.Unjudged, p.Cluster.Unrefined = 1, true, true
 		want, err := p.Run()
 		require.NoError(t, err)

@@ -12,5 +12,5 @@ $(SMALL_HEAPS) $(LARGE_HEAPS): export GODEBUG ?= madvdontneed=0
 
 # An edit of the protocol makes Go compile it and its importers again. Without inlining, that takes a fifth less time,
 # and they run only a little slower. The other packages keep the usual flags, and so come from the cache.
-IMPORTERS = $(shell $(GO) list -deps -f '{{.ImportPath}} {{.Deps}}' ./internal/cmd/try | grep impl/paxos | cut -d ' ' -f 1)
+IMPORTERS = $(shell $(GO) list -deps -f '{{.ImportPath}} {{.Deps}}' ./fuzz/internal/cmd/try | grep impl/paxos | cut -d ' ' -f 1)
 QUICK_RUN = GOGC=400 $(GO) run $(foreach p,$(IMPORTERS),'-gcflags=$p=-l -dwarf=false')

@@ -54,7 +54,7 @@ var keptIn = []struct{ prefix, pattern, meaning string }{
 	{"internal/system/toolcache/", `"NAME"`, "a cache directory"},
 	{"checker/command/spec_test.go", `"NAME"`, "a cache directory"},
 	{"Makefile", `GOCACHE .*/NAME$`, "a cache directory"},
-	{"internal/cmd/fuzzall/", `"fuzz/NAME/fuzz"`, "a cache directory"},
+	{"fuzz/internal/cmd/fuzzall/", `"fuzz/NAME/fuzz"`, "a cache directory"},
 	{"internal/manual/places_test.go", `"fuzz/NAME/fuzz"`, "that directory"},
 	{"Makefile", `example\.org/NAME`, "an example of a new path"},
 	{"impl/httpapi/download.go", `"NAME"`, "the User-Agent"},

@@ -19,7 +19,7 @@ func Replay(path string) string {
 	if path = filepath.ToSlash(path); safeForMake.MatchString(path) {
 		return "make try REPLAY=" + path
 	}
-	return "go run ./internal/cmd/try -replay " + shell.Quote(path)
+	return "go run ./fuzz/internal/cmd/try -replay " + shell.Quote(path)
 }
 
 // Scenario returns the command that writes a saved run or a schedule as a scenario, in a directory

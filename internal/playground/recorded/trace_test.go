@@ -10,11 +10,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/checker/tracepage/narrate"
+	"multipaxos/fuzz/episode"
 	"multipaxos/fuzz/runs"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/scenario"
 	"multipaxos/impl/trace"
-	"multipaxos/internal/failure/episode"
 	"multipaxos/internal/playground/recorded"
 	"multipaxos/internal/testutil/testenv"
 )

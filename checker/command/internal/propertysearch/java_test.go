@@ -17,10 +17,10 @@ import (
 	"multipaxos/checker/tlc"
 	"multipaxos/checker/tlc/property"
 	"multipaxos/checker/tracetlc"
+	"multipaxos/fuzz/episode"
 	"multipaxos/fuzz/runs"
-	"multipaxos/fuzz/testkit"
+	"multipaxos/fuzz/runs/faultyroles"
 	"multipaxos/impl/trace"
-	"multipaxos/internal/failure/episode"
 	"multipaxos/spec"
 )
 
@@ -139,7 +139,7 @@ func TestOnlyAWholeValidTraceIsEvaluated(t *testing.T) {
 	_, err := read(source)
 	assert.ErrorIs(t, err, broken)
 
-	wrong := runs.Schedule{Machine: "kv", Nodes: 3, Clients: 1, Operations: 1, Roles: testkit.Plants["forgetful"]}
+	wrong := runs.Schedule{Machine: "kv", Nodes: 3, Clients: 1, Operations: 1, Roles: faultyroles.Plants["forgetful"]}
 	source, err = sourceOf(runs.Repro{Schedule: &wrong}, 0)
 	require.NoError(t, err)
 	_, err = read(source)

@@ -12,8 +12,8 @@ import (
 	"multipaxos/checker/tlc"
 	"multipaxos/checker/tlc/property"
 	"multipaxos/checker/tracetlc"
+	"multipaxos/fuzz/episode"
 	"multipaxos/fuzz/runs"
-	"multipaxos/internal/failure/episode"
 	"multipaxos/internal/verify/predicate"
 )
 

@@ -7,9 +7,9 @@ import (
 
 	"multipaxos/checker/tracetlc"
 	"multipaxos/fuzz/runs"
+	"multipaxos/fuzz/triage"
 	"multipaxos/impl/sim"
 	"multipaxos/impl/trace"
-	"multipaxos/internal/failure/triage"
 	"multipaxos/internal/verify/predicate"
 )
 

@@ -17,12 +17,12 @@ import (
 
 	"multipaxos/checker/tlc/property"
 	"multipaxos/checker/tracetlc"
+	"multipaxos/fuzz/episode"
 	"multipaxos/fuzz/runs"
-	"multipaxos/fuzz/testkit"
+	"multipaxos/fuzz/runs/faultyroles"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/sim"
 	"multipaxos/impl/trace"
-	"multipaxos/internal/failure/episode"
 	"multipaxos/internal/testutil/testenv"
 	"multipaxos/internal/verify/predicate"
 )
@@ -197,7 +197,7 @@ func TestRunThatFailsABuiltInCheckIsKept(t *testing.T) {
 		}
 	}
 	for i := 0; s.Failure == nil && i < 50; i++ {
-		o, _, err := s.sample(planted(testkit.Plants["pliant"]))
+		o, _, err := s.sample(planted(faultyroles.Plants["pliant"]))
 		require.NoError(t, err)
 		require.Equal(t, o == nil, s.Failure != nil)
 	}

@@ -10,9 +10,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/checker/tracepage"
+	"multipaxos/fuzz/episode"
 	"multipaxos/fuzz/runs"
 	"multipaxos/impl/trace"
-	"multipaxos/internal/failure/episode"
 	"multipaxos/internal/mutation/playback"
 	"multipaxos/internal/testutil/testenv"
 	"multipaxos/internal/text/textfile"

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	tlcscenarios "multipaxos/checker/tracetlc/testdata"
+	"multipaxos/fuzz/episode"
 	"multipaxos/fuzz/runs"
 	"multipaxos/impl/paxos"
 	paxosscenarios "multipaxos/impl/paxos/testdata"
@@ -18,7 +19,6 @@ import (
 	"multipaxos/impl/sim"
 	"multipaxos/impl/trace"
 	"multipaxos/impl/workload"
-	"multipaxos/internal/failure/episode"
 )
 
 // A source is a run of the code.

@@ -18,7 +18,7 @@ var checkout = testenv.Root()
 func TestMakePassesItsVariablesOn(t *testing.T) {
 	testenv.NeedProgram(t, "make")
 	for args, want := range map[string]string{
-		`demo SEED=7`:                          "run ./internal/cmd/demo --seed 7\n", // the same run as check demo
+		`demo SEED=7`:                          "run ./fuzz/internal/cmd/demo --seed 7\n", // the same run as check demo
 		`cluster`:                              "check cluster\n",
 		`kills KILLS=5`:                        "check cluster --kills 5\n",
 		`soak SEEDS=9`:                         "check soak --seeds 9 --tlc 1\n",
@@ -42,7 +42,7 @@ func TestMakePassesItsVariablesOn(t *testing.T) {
 		`race`:                                 "suite race\n",
 		`lint`:                                 "suite format lint\n",
 		`module MODULE=example.org/m DIR=../m`: "run ./internal/cmd/module example.org/m ../m\n",
-		`try LIMIT=5s SEED=3 RUNS=9`:           "./internal/cmd/try -limit 5s -seed 3 -runs 9\n",
+		`try LIMIT=5s SEED=3 RUNS=9`:           "./fuzz/internal/cmd/try -limit 5s -seed 3 -runs 9\n",
 		`try REPLAY=a.txtar`:                   "-replay a.txtar\n",
 		`check PARTS='simulation proof'`:       " simulation proof\n",
 		`check PARTS=experiment`:               "suite experiment\n",

@@ -42,7 +42,7 @@ const (
 	// packages with only slow tests. make check omits them, because linking a package's tests costs
 	// more than running most of them.
 	packagesLeftToCI = "./checker/conform ./checker/explore ./checker/command/internal/specmutants ./checker/tlc/replay " +
-		"./internal/cmd/module ./checker/nodes/examples/... ./impl/cmd/kvstore ./internal/cmd/fuzzall " +
+		"./internal/cmd/module ./checker/nodes/examples/... ./impl/cmd/kvstore ./fuzz/internal/cmd/fuzzall " +
 		"./impl/internal/cmd/mutation/... ./internal/playground/... ./impl/internal/loadtest ./impl/internal/server/simhook"
 
 	// go test's cache does not see what a child process reads, and many tests start one.
@@ -76,7 +76,7 @@ var overlap = fmt.Sprintf(`export GOFLAGS="-p=%d $(go env GOFLAGS)"; `, runtime.
 // evidence.
 var parts = []part{
 	{name: "simulation", suite: "check", hurried: true, claim: simulated,
-		script: "go run ./internal/cmd/demo --out histories/out/simulation"},
+		script: "go run ./fuzz/internal/cmd/demo --out histories/out/simulation"},
 	{name: "proof", suite: "check", needs: []*tool{z3}, claim: proved, covers: true,
 		script: "go run ./checker/internal/cmd/prove -mutants=false"},
 	{name: "build", suite: "check", exclusive: true, script: "make -s build"},

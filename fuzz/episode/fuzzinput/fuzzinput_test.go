@@ -1,0 +1,153 @@
+package fuzzinput
+
+import (
+	"bytes"
+	"fmt"
+	"hash/crc32"
+	"maps"
+	"reflect"
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/fuzz/episode"
+	"multipaxos/fuzz/runs"
+	"multipaxos/fuzz/runs/faultyroles"
+	"multipaxos/fuzz/triage"
+	"multipaxos/internal/failure/newfaults"
+	"multipaxos/internal/testutil/testenv"
+)
+
+// The corpus finds the known bugs with these seeds, so the batches must not lose one.
+func TestBatchesHaveEachSeedOnce(t *testing.T) {
+	count := map[string]int{}
+	for _, batch := range Corpus()[:corpusBatches] {
+		for _, input := range Expand(batch) {
+			count[string(input)]++
+		}
+	}
+	for _, want := range []struct {
+		tag         string
+		first, last uint32
+	}{{"RANDOM", 0, 299}, {"LEARNERS", 300, 339}, {"SOAK", 1, 90}} {
+		for seed := want.first; seed <= want.last; seed++ {
+			if n := count[string(seedInput(want.tag, seed))]; n != 1 {
+				t.Errorf("%s %d runs %d times", want.tag, seed, n)
+			}
+		}
+	}
+}
+
+// A failing input that Go has saved is often a mutated batch, so these must keep their runs.
+func TestMutatedBatchIsOneNewRun(t *testing.T) {
+	var all []byte
+	for at := range 200 {
+		input := seedInput(batchTag, 3)
+		input[len(batchTag)+at] ^= 1
+		inputs := Expand(input)
+		if len(inputs) != 1 || bytes.Contains(all, inputs[0]) {
+			t.Fatalf("a change of byte %d gives %q, want one new input", at, inputs)
+		}
+		all = append(all, inputs[0]...)
+	}
+	for _, tag := range []string{"WALK", "RANDOM", "LEARNERS", "SOAK"} {
+		if !bytes.Contains(all, []byte(tag)) {
+			t.Errorf("no mutated batch stands for %s", tag)
+		}
+	}
+	testenv.Compatibility(t)
+	if got, want := crc32.ChecksumIEEE(all), uint32(0xb449aba); got != want {
+		t.Errorf("mutated batches have changed their meaning: the checksum is %#x, want %#x", got, want)
+	}
+}
+
+// Saved inputs name their walks by these bytes.
+func TestDecodeWalk(t *testing.T) {
+	phases := [episode.WalkPhases]byte{0: 7, episode.WalkPhases - 1: 9}
+	for _, c := range []struct {
+		input []byte
+		want  episode.Walk
+	}{
+		{nil, episode.Walk{}},
+		{[]byte{7}, episode.Walk{Phases: [episode.WalkPhases]byte{7}}},
+		{append(phases[:], 1, 2), episode.Walk{Phases: phases, Seed: 0x201}},
+	} {
+		if got := decodeWalk(c.input); got.Seed != c.want.Seed || got.Phases != c.want.Phases {
+			t.Errorf("%v is decoded as %+v, want %+v", c.input, got, c.want)
+		}
+	}
+}
+
+// describe returns all that determines the runs of an input.
+func describe(input []byte) (text string) {
+	for _, single := range Expand(input) {
+		switch c := Decode(single); {
+		case c.Acts != nil:
+			text += fmt.Sprintln("acts", c.Acts, withReturns(*c.Acts))
+		case c.Plan != nil:
+			text += fmt.Sprintln("plan", c.Plan.Cluster, c.Plan.Style, c.Plan.Episodes, c.Plan.Split)
+		case c.Soak != nil:
+			text += fmt.Sprintln("soak", c.Soak.Command())
+		default:
+			s := runs.Schedule{Nodes: 5, Alpha: 2}
+			if c.Walk.Adapt != nil {
+				s = c.Walk.Adapt(s)
+			}
+			text += fmt.Sprintln("walk", c.Walk.Seed, c.Walk.Phases, s, s.ProbeEvery, s.ProbeEndless,
+				reflect.ValueOf(*c.Walk).FieldByName("minMembers"))
+		}
+	}
+	return text
+}
+
+// The checksums are those of release 14. Inputs with two tags show which of them counts.
+func TestInputsKeepTheirMeaning(t *testing.T) {
+	testenv.Compatibility(t)
+	defer func(classes []string) { newfaults.Classes = classes }(newfaults.Classes)
+	newfaults.Classes = []string{"Far"}
+	tags := []string{"", "PLAN", "SOAK", "RANDOM", "LEARNERS", "WALK", "BATCH", "SPLIT", "LIMITS", "PROBES", "ENDLESS",
+		"FAULTFar:"}
+
+	sums := map[string]uint32{}
+	add := func(name string, input []byte) {
+		sums[name] = crc32.Update(sums[name], crc32.IEEETable, []byte(describe(input)))
+	}
+	for _, input := range Corpus() {
+		add("corpus", input)
+	}
+	for i, tag := range tags {
+		for n := range 1000 {
+			b, other := faultyroles.RandomBytes(uint64(1000*i+n), 3+n%300), []byte(tags[n%len(tags)])
+			add(tag, slices.Concat(b[:n%3], []byte(tag), b[3:]))
+			add("two tags", slices.Concat([]byte(tag), b[:3], other, b[3:]))
+		}
+	}
+	want := map[string]uint32{
+		"": 0xc6adcb70, "BATCH": 0x4451309e, "ENDLESS": 0x9ee6ddf6, "FAULTFar:": 0x1c33ecfb, "LEARNERS": 0x70a1c509,
+		"LIMITS": 0x1eb4b357, "PLAN": 0xe952eecf, "PROBES": 0xb49a79fb, "RANDOM": 0x44963f0a, "SOAK": 0x776d485,
+		"SPLIT": 0x1363831, "WALK": 0x394de7b8, "corpus": 0x20528d0f, "two tags": 0xdbaed918,
+	}
+	if !maps.Equal(sums, want) {
+		t.Errorf("inputs have changed their meaning: the checksums are\n%#v, want\n%#v", sums, want)
+	}
+}
+
+func TestReproRepeatsEachKind(t *testing.T) {
+	for _, k := range append(kinds, kind{tag: "acts"}) {
+		for seed := range uint32(2) {
+			err := Decode(Expand(seedInput(k.tag, seed))[0]).Run(func(o *runs.Outcome) {
+				r, err := triage.ReproOf(o)
+				require.NoError(t, err)
+				again, err := r.Run(nil)
+				require.NoError(t, err)
+				if o.Healing == 0 { // the walk has stopped
+					require.GreaterOrEqual(t, again.Steps, o.Steps, k.tag)
+				} else {
+					require.Equal(t, o.Stats, again.Stats, k.tag)
+				}
+			})
+			require.NoError(t, err)
+		}
+	}
+}

@@ -1,0 +1,101 @@
+// Try is the search of 'check search --refine=false', without the rest of that program, which takes
+// long to compile after an edit of the protocol. make try runs it. With -replay, it instead repeats
+// a saved run or a schedule.
+//
+// It exits with code 1 if a run fails, and 2 after an error.
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"time"
+
+	"multipaxos/fuzz/runs"
+	"multipaxos/fuzz/search"
+	"multipaxos/fuzz/triage"
+	"multipaxos/internal/text/abbrev"
+	"multipaxos/internal/verify/predicate"
+)
+
+// investigationLimit is the CPU time for shrinking a failure and searching for its effect.
+const investigationLimit = 20 * time.Second
+
+func main() {
+	o := search.Options{Method: search.Mixed}
+	flag.DurationVar(&o.Limit, "limit", 10*time.Second, "CPU time after which to give up; 0: never")
+	flag.IntVar(&o.Runs, "runs", 0, "runs after which to give up; 0: never")
+	flag.Uint64Var(&o.Seed, "seed", 1, "seed of all random choices")
+	path := flag.String("replay", "", "`file` of a saved run or a schedule to repeat, instead of a search")
+	flag.Parse()
+	fmt.Fprint(os.Stderr, predicate.Unevaluated("spec"))
+
+	var failed bool
+	var err error
+	if *path != "" {
+		var report string
+		report, failed, err = triage.Replay(*path)
+		fmt.Print(report)
+	} else {
+		failed, err = try(context.Background(), o)
+	}
+	switch {
+	case errors.As(err, new(*runs.Stalled)):
+		fmt.Println("FAILED", err)
+		failed = true
+	case err != nil:
+		fmt.Fprintln(os.Stderr, "try:", err)
+	}
+	if failed {
+		os.Exit(1)
+	}
+	if err != nil {
+		os.Exit(2)
+	}
+}
+
+func try(ctx context.Context, o search.Options) (failed bool, err error) {
+	var nextLine time.Duration
+	o.Progress = func(r search.Result) {
+		if r.CPU >= nextLine {
+			fmt.Fprintf(os.Stderr, "searching for harm: %.0f s of CPU so far\n", r.CPU.Seconds())
+			nextLine += min(max(nextLine, 3*time.Second), time.Minute)
+		}
+	}
+	r, err := search.Search(ctx, o)
+	if err != nil {
+		return false, err
+	}
+	if r.Failure == nil {
+		report, failed, err := triage.Passed(ctx, o, r)
+		fmt.Print(report)
+		return failed, err
+	}
+
+	r.Failure.Again = fmt.Sprintf("make try SEED=%d LIMIT=0 RUNS=%d", o.Seed, r.Runs)
+	fmt.Printf("FAILED %s\nfound in %.1f s of CPU; to find it again: %s\n",
+		abbrev.Tokens(r.Failure.Failure()), r.CPU.Seconds(), r.Failure.Again)
+	return true, investigate(ctx, triage.Searched(o, r))
+}
+
+func investigate(ctx context.Context, failure triage.Failure) error {
+	fmt.Fprintln(os.Stderr, "shrinking the failure and searching for its effect on clients; Ctrl-C skips this")
+	failure.Limit(investigationLimit)
+	file, err := failure.Investigate(ctx)
+	if broken, ok := errors.AsType[*triage.MachineError](err); ok {
+		fmt.Printf("\n%v\n", broken)
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+
+	path, err := file.SaveFound("histories/out")
+	if err != nil {
+		return err
+	}
+	fmt.Print("\n", triage.Report(file, path, triage.WithoutCheck))
+	return nil
+}

@@ -1,0 +1,95 @@
+package triage
+
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/checker/model"
+	"multipaxos/checker/refine"
+	"multipaxos/fuzz/filed"
+	"multipaxos/fuzz/runs"
+	"multipaxos/fuzz/runs/faultyroles"
+	"multipaxos/fuzz/search"
+	"multipaxos/impl/sim"
+	"multipaxos/internal/verify/predicate"
+)
+
+func TestVerdictsSeparateDifferenceFromHarm(t *testing.T) {
+	refinement := func(conjunct string) string {
+		return runs.Refinement + ": " + (&refine.Verdict{Action: "ReceiveAccept", Conjunct: conjunct}).Error()
+	}
+	for _, c := range []struct{ conjunct, broken, want string }{
+		{refine.Messages, "Refinement", `the code differs.*\nharm: +none in this run\nnext: .*make try`},
+		{refine.Messages, "Refinement Agreement", `the code differs.*\nharm: +found: Agreement\nnext: +fix`},
+		{refine.Messages, "Refinement ReadsSeeAll", `\ninvariants: +broken: ReadsSeeAll\nharm: +none.*\nnext: +today's`},
+		{refine.Messages, "Refinement ReadsSeeAll Linearizability", `broken: ReadsSeeAll\nharm: +found: Linearizability\n`},
+		{"DecidedChosen", "Refinement", `no step .*\ninvariants: +broken: DecidedChosen\nharm: +none`},
+		{"Agreement", "Refinement", `no step .*\nharm: +found: Agreement\nnext: .*same mistake`},
+		{"Agreement", "Refinement Agreement", `no step .*\nharm: +found: Agreement\nnext: .*same mistake`},
+	} {
+		f := &filed.File{Meta: filed.Meta{Failure: refinement(c.conjunct)}, Broken: strings.Fields(c.broken)}
+		assert.Regexp(t, c.want, verdicts(f))
+	}
+}
+
+func TestVerdictsListEveryBrokenInvariant(t *testing.T) {
+	wrong := refine.Verdict{Action: "ReceiveAccepted", Conjunct: "DecidedChosen",
+		AlsoBroken: []string{"Agreement", "ChosenInOneBallot"}}
+	f := &filed.File{Broken: []string{runs.Refinement}}
+	f.Failure = runs.Refinement + ": " + wrong.Error()
+	assert.Regexp(t, `broken: DecidedChosen, ChosenInOneBallot\nharm: +found: Agreement\n`, verdicts(f))
+}
+
+func TestPassedSaysWhetherCodeDiffers(t *testing.T) {
+	o := search.Options{Method: search.Mixed}
+	report, _, err := Passed(t.Context(), o, search.Result{Runs: 3})
+	require.NoError(t, err)
+	assert.Regexp(t, `(?s)agrees with it in the first 3 runs.*only the proof`, report)
+
+	o.Roles = faultyroles.Plants["forgetful"]
+	report, _, err = Passed(t.Context(), o, search.Result{Runs: 3})
+	require.NoError(t, err)
+	assert.Contains(t, report, "the code differs from it: event")
+	assert.Regexp(t, `(?s)\ncode: .*\nhelpers: `, report)
+}
+
+func TestVerdictsKeepTheHarmThatShrinkingLost(t *testing.T) {
+	for unshrunk, want := range map[string]string{
+		"Liveness": "found: Liveness, but only in the run before it was shrunk\nnext: +fix",
+		"":         "none in this run", runs.Refinement: "none in this run", "ReadsSeeAll": "none in this run",
+	} {
+		assert.Regexp(t, `harm: +`+want, verdicts(&filed.File{Broken: []string{runs.Refinement}, Unshrunk: unshrunk}))
+	}
+	both := &filed.File{Broken: []string{runs.Refinement, "Agreement"}, Unshrunk: "Liveness"}
+	assert.Regexp(t, `harm: +found: Agreement\n`, verdicts(both))
+}
+
+func TestInvestigateRemembersTheOriginalHarm(t *testing.T) {
+	s := runs.Schedule{Machine: "kv", Nodes: 3, Clients: 1, Operations: 1, Roles: faultyroles.Plants["forgetful"]}
+	o, err := s.Run(nil)
+	require.NoError(t, err)
+	require.Equal(t, runs.Refinement, o.Property())
+	o.Violation = &sim.Violation{Property: "Liveness"} // which no shrunk run will have
+
+	f := Schedule(s, o, "found by a test")
+	f.ShrinkBudget, f.HarmBudget = 1000, 1
+	file, err := f.Investigate(t.Context())
+	require.NoError(t, err)
+	assert.Regexp(t, `harm: +found: Liveness, but only`, Report(file, "run.txtar", "check"))
+}
+
+// A safe design may break an invariant on purpose, so the report must offer a remedy. A predicate
+// stands in for the invariant, which only a changed specification could break.
+func TestPassedOffersRemedyForBrokenInvariant(t *testing.T) {
+	predicate.All["TestNever"] = func([]*model.Node) error { return errors.New("never") }
+	defer delete(predicate.All, "TestNever")
+	report, failed, err := Passed(t.Context(), search.Options{Method: search.Mixed}, search.Result{Runs: 1})
+	require.NoError(t, err)
+	assert.True(t, failed)
+	assert.Regexp(t, `the code agrees with it\ninvariants: +broken by both: .*TestNever`, report)
+	assert.Contains(t, report, "if your design does not rely on it, see "+rulesGuide)
+}

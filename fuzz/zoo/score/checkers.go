@@ -1,0 +1,191 @@
+package score
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"path/filepath"
+	"strings"
+
+	"multipaxos/checker/explore"
+	"multipaxos/checker/linear"
+	"multipaxos/checker/tlc/replay"
+	"multipaxos/fuzz/runs"
+	"multipaxos/fuzz/search"
+	"multipaxos/fuzz/shrink"
+	"multipaxos/impl/paxos"
+	"multipaxos/impl/sim"
+	"multipaxos/internal/system/glob"
+)
+
+// The checkers of a soak. Validator does its own runs; the others share theirs.
+const (
+	Invariants = "invariants"
+	Liveness   = "liveness"
+	Histories  = "histories"
+	Validator  = "trace validator"
+)
+
+// checkerOf returns the checker of a property.
+func checkerOf(property string) string {
+	switch property {
+	case "Liveness", "SameState", "Budget", runs.Recovery, runs.OneElection, runs.Fairness, sim.Progress:
+		return Liveness
+	}
+	return Invariants
+}
+
+// soakScenario returns a scenario of 'check soak'. In every other block of sixty seeds, it adds
+// learners where nodes join. Once the hunt is over, it soon abandons a step that does not return.
+func soakScenario(ctx context.Context, seed uint64) runs.Scenario {
+	s := runs.SoakScenario(seed)
+	s.Faults.Learners = (s.Faults.Members || s.Faults.Return) && seed/60%2 == 1
+	s.Watch.Hurry = ctx.Done()
+	return s
+}
+
+// soak runs the seeds of 'check soak'. A run ends at its first violation, so it hides later ones.
+// The history up to there is checked in any case.
+func soak(ctx context.Context, _ Options, f *findings) error {
+	for seed := uint64(1); !f.done(ctx); seed++ {
+		scenario := soakScenario(ctx, seed)
+		scenario.Unrefined = true
+		o, err := scenario.Run(nil, nil)
+		if err != nil {
+			return err
+		}
+		if o.Violation != nil {
+			f.add(checkerOf(o.Violation.Property), o.Violation.Error())
+		}
+		if o.Report != nil && o.Report.Verdict == linear.Violation {
+			f.add(Histories, "Linearizability: "+o.Report.Reason)
+		}
+	}
+	return nil
+}
+
+// validate runs the same seeds with trace validation, and without the linearizability check.
+func validate(ctx context.Context, _ Options, f *findings) error {
+	for seed := uint64(1); !f.done(ctx); seed++ {
+		scenario := soakScenario(ctx, seed)
+		scenario.Unjudged = true
+		o, err := scenario.Run(nil, nil)
+		if err != nil {
+			return err
+		}
+		if o.Refinement != nil {
+			f.add(Validator, o.Refinement.Action+": "+o.Refinement.Error())
+		}
+	}
+	return nil
+}
+
+// shrinkBudget limits shrinking to a few seconds.
+const shrinkBudget = shrink.Budget / 10
+
+// searchGuided runs 'check search --method guided --refine=false', and shrinks the failure. It
+// leaves the steps of the specification to the trace validator.
+func searchGuided(ctx context.Context, o Options, f *findings) error {
+	r, err := search.Search(ctx, search.Options{Method: "guided", Seed: 1, Limit: o.Limit})
+	if err != nil || r.Failure == nil {
+		return err
+	}
+	f.add("search", r.Failure.Failure())
+	small, err := shrink.Schedule(r.Schedule, shrink.Options{Budget: shrinkBudget})
+	if errors.Is(err, shrink.ErrPasses) {
+		return nil // the mutant makes runs non-deterministic
+	}
+	f.list[0].Acts = small.Repro.Size()
+	return err
+}
+
+// exploreModels explores all models, with ever higher limits of states.
+func exploreModels(ctx context.Context, _ Options, f *findings) error {
+	for states := 30_000; !f.done(ctx) && states < 1<<30; states *= 10 {
+		for _, m := range explore.Models {
+			if f.done(ctx) || m.States > 0 && m.States < states/10 {
+				continue // the hunt is over, or the model is already exhausted
+			}
+			out, err := explore.Run(ctx, io.Discard,
+				explore.Options{Model: m, MaxStates: states, Symmetry: true, Reduction: true})
+			if err != nil && ctx.Err() == nil {
+				return fmt.Errorf("model %s: %w", m.Name, err)
+			}
+			f.add("explorer", explorerFinding(m.Name, out))
+		}
+	}
+	return nil
+}
+
+func explorerFinding(model string, out explore.Outcome) string {
+	switch {
+	case out.Violation != "":
+		return fmt.Sprintf("%s (model %s, %d steps)", out.Violation, model, len(out.Path))
+	case len(out.Missing) > 0:
+		return fmt.Sprintf("never: %s (model %s)", out.Missing[0], model)
+	}
+	return ""
+}
+
+// replayWalks replays walks that TLC recorded with the correct protocol.
+func replayWalks(ctx context.Context, o Options, f *findings) error {
+	files, err := glob.In(o.Walks, "*.ndjson")
+	if err == nil && len(files) == 0 {
+		err = fmt.Errorf("replay: no schedules match %s", filepath.Join(o.Walks, "*.ndjson"))
+	}
+	if err != nil {
+		return err
+	}
+	for _, file := range files {
+		switch result, err := replay.Run(file); {
+		case f.done(ctx):
+			return nil
+		case err != nil:
+			return fmt.Errorf("replay: %w", err)
+		case result.Outcome == replay.BadInput:
+			return fmt.Errorf("replay: %s: %s", file, result.Text)
+		case result.Cause != "":
+			firstLine, _, _ := strings.Cut(result.Text, "\n")
+			f.add("replay", fmt.Sprintf("%s: %s: %s", result.Cause, file, firstLine))
+		}
+	}
+	return nil
+}
+
+// repeats is the number of seeds that checkDeterminism runs twice.
+const repeats = 2
+
+// checkDeterminism runs seeds twice, and compares the traces byte for byte.
+func checkDeterminism(ctx context.Context, _ Options, f *findings) error {
+	for seed := uint64(1); seed <= repeats && !f.done(ctx); seed++ {
+		scenario := soakScenario(ctx, seed)
+		scenario.Unjudged, scenario.Unrefined = true, true
+		var first, second bytes.Buffer
+		for _, trace := range []*bytes.Buffer{&first, &second} {
+			if _, err := scenario.Run(trace, nil); err != nil {
+				return err
+			}
+		}
+		if !bytes.Equal(first.Bytes(), second.Bytes()) {
+			f.add("repeat", fmt.Sprintf("Determinism: seed %d gives different traces in two runs", seed))
+		}
+	}
+	return nil
+}
+
+// longLife runs one cluster through many commands without a restart. It ends early when the hunt is
+// over.
+func longLife(ctx context.Context, _ Options, f *findings) error {
+	s, scheduler := runs.LongLife(runs.LongLifeCommands, paxos.Constructors{})
+	s.Unjudged, s.Unrefined, s.Watch.Hurry = true, true, ctx.Done()
+	s.Until = func() bool { return ctx.Err() != nil } // a run goes on after the end of its schedule
+	o, err := s.RunWithin(math.MaxInt, scheduler, nil)
+	if err != nil {
+		return err
+	}
+	f.add("long life", o.Failure())
+	return nil
+}

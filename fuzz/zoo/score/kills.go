@@ -1,0 +1,187 @@
+package score
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"regexp"
+	"slices"
+	"sync"
+	"time"
+
+	"multipaxos/checker/tlc"
+	"multipaxos/checker/tlc/replay"
+	"multipaxos/fuzz/zoo"
+	"multipaxos/internal/manual"
+	"multipaxos/internal/mutant"
+)
+
+// Kills measures which checkers find which bugs, in what time.
+type Kills struct {
+	Hunts    []string
+	Limit    time.Duration // CPU time of each hunt
+	Workers  int           // number of mutants measured concurrently
+	Document string        // if set, its section Part is updated after each mutant
+	Walks    string        // directory of schedules for the hunt "replay"; if empty, TLC generates them
+	Missed   bool          // only bugs that the document says no checker found
+	Empty    bool          // run only the hunts whose cell in the document is empty
+
+	mutex sync.Mutex
+	table Table
+}
+
+// Measure returns the table of the bugs, in Markdown.
+func (k *Kills) Measure(ctx context.Context, bugs []zoo.Bug) (text string, err error) {
+	if k.Workers < 1 {
+		return "", fmt.Errorf("zoo: workers must be at least 1, not %d", k.Workers)
+	}
+	for _, name := range k.Hunts {
+		if _, err := Find(name); name != Tests && err != nil {
+			return "", err
+		}
+	}
+	if err := k.updateDocument(); err != nil {
+		return "", err
+	}
+	if k.Missed {
+		bugs = slices.DeleteFunc(bugs, func(b zoo.Bug) bool { return len(k.table.Killed(b.ID)) > 0 })
+	}
+	if k.Walks == "" && slices.Contains(k.Hunts, "replay") {
+		if k.Walks, err = os.MkdirTemp("", "walks"); err != nil {
+			return "", err
+		}
+		defer func() { err = errors.Join(err, os.RemoveAll(k.Walks)) }()
+		if err := recordWalks(ctx, k.Walks); err != nil {
+			return "", err
+		}
+	}
+	open := slices.DeleteFunc(slices.Clone(bugs), func(b zoo.Bug) bool { return len(k.pendingHunts(b.ID)) == 0 })
+	measureAll := func(tests *zoo.Together) error {
+		return eachMutant(ctx, open, k.Workers, func(program mutatedProgram) error {
+			return k.measure(ctx, program, mutatedProgram{tests, program.bug})
+		})
+	}
+	if slices.Contains(k.Hunts, Tests) && len(open) > 0 {
+		err = withProtocolTests(ctx, measureAll)
+	} else {
+		err = measureAll(nil)
+	}
+	if err != nil {
+		return "", err
+	}
+	return k.table.Markdown(idsOf(bugs)), nil
+}
+
+func idsOf(bugs []zoo.Bug) (ids []string) {
+	for _, b := range bugs {
+		ids = append(ids, b.ID)
+	}
+	return ids
+}
+
+// updateDocument writes the table to the document. The first call loads the earlier measurements
+// from it.
+func (k *Kills) updateDocument() error {
+	if k.Document == "" {
+		if k.table == nil {
+			k.table = Table{}
+		}
+		return nil
+	}
+	return manual.Update(k.Document, Part, func(old string) string {
+		if k.table == nil {
+			k.table = ReadTable(old)
+		}
+		ids := idsOf(zoo.Bugs())
+		return k.table.Markdown(ids) + "\n" + k.table.Summary(ids)
+	})
+}
+
+// pendingHunts returns the hunts to run for a mutant.
+func (k *Kills) pendingHunts(bug string) (hunts []string) {
+	for _, name := range k.Hunts {
+		if !k.Empty || !k.table.Measured(bug, name) {
+			hunts = append(hunts, name)
+		}
+	}
+	return hunts
+}
+
+// measure runs the hunts in a program that was built with the mutant, and updates the document.
+func (k *Kills) measure(ctx context.Context, program, tests mutatedProgram) error {
+	k.mutex.Lock()
+	hunts := k.pendingHunts(program.bug)
+	k.mutex.Unlock()
+	var found []Finding
+	for _, name := range hunts {
+		of, err := k.hunt(ctx, program, tests, name)
+		if err != nil {
+			return fmt.Errorf("%s: %w", name, err)
+		}
+		found = append(found, of...)
+	}
+	k.mutex.Lock()
+	defer k.mutex.Unlock()
+	k.table.Enter(program.bug, hunts, found)
+	return k.updateDocument()
+}
+
+// hunt runs one hunt in the program. For Tests, it runs the tests of the protocol instead.
+func (k *Kills) hunt(ctx context.Context, program, tests mutatedProgram, name string) ([]Finding, error) {
+	if name == Tests {
+		return runTests(ctx, tests)
+	}
+	return runForJSON[Finding](ctx, program, "dev", "hunt", name, "--limit", k.Limit.String(), "--walks", k.Walks)
+}
+
+// withProtocolTests calls do with the tests of impl/paxos. They must pass without a mutant, or they
+// would seem to find every one.
+func withProtocolTests(ctx context.Context, do func(*zoo.Together) error) error {
+	return withAllMutants(ctx, "./impl/paxos", zoo.BuildTestTogether, func(tests *zoo.Together) error {
+		found, err := runTests(ctx, mutatedProgram{tests, mutant.None})
+		if err != nil {
+			return err
+		}
+		if len(found) > 0 {
+			return errors.New("zoo: the tests fail without a bug: run go test ./impl/paxos")
+		}
+		return do(tests)
+	})
+}
+
+var failed = regexp.MustCompile(`(?m)^ *--- FAIL: (\S+)`)
+
+// runTests runs the tests of impl/paxos, built with a mutant, and returns a finding if any fails.
+func runTests(ctx context.Context, tests mutatedProgram) ([]Finding, error) {
+	cmd, err := tests.command(ctx, "-test.v", "-test.timeout", "1m") // a test that hangs must fail
+	if err != nil {
+		return nil, err
+	}
+	o, err := mutant.RunTest(ctx, cmd, "impl/paxos", 0)
+	if err != nil || o.Passed {
+		return nil, err
+	}
+	text := fmt.Sprintf("%d fail", len(failed.FindAll(o.Output, -1)))
+	if bytes.Contains(o.Output, []byte("panic: test timed out")) {
+		text = "hangs"
+	}
+	return []Finding{{Checker: Tests, Found: text, Seconds: o.CPU.Seconds()}}, nil
+}
+
+// recordWalks has TLC generate random behaviors for the hunt "replay".
+func recordWalks(ctx context.Context, dir string) error {
+	for _, w := range []struct {
+		model tlc.Entry
+		walks tlc.Simulation
+	}{
+		{replay.Pair, tlc.Simulation{Traces: 10, Depth: 120, Seed: 1}},
+		{replay.Everything, tlc.Simulation{Traces: 12, Depth: 100, Seed: 1}},
+	} {
+		if _, err := replay.Record(ctx, dir, "spec", w.model, w.walks); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,126 @@
+package score
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"strconv"
+
+	"multipaxos/fuzz/runs"
+	"multipaxos/impl/paxos"
+	"multipaxos/impl/sim"
+	"multipaxos/internal/system/stall"
+)
+
+// probes is the number of clusters that probe runs.
+const probes = 200
+
+// probe runs clusters with commands that make the state machine panic, and with messages that nodes
+// must reject. Ordinary simulated runs have neither.
+func probe(ctx context.Context, _ Options, f *findings) error {
+	for seed := uint64(1); seed <= probes && !f.done(ctx); seed++ {
+		p := &prober{r: rand.New(rand.NewPCG(seed, 0)), left: 200}
+		result, err := sim.Run(sim.Options{
+			Nodes: 3, Clients: 2, Operations: 10, Scheduler: p, MaxSteps: 100_000,
+			Watch:      stall.Watch{Hurry: ctx.Done()},
+			NewMachine: func() paxos.Machine { return new(panickyCounter) },
+			Next:       func(c sim.Chooser, _ int) string { return []string{"count", "panic"}[c.Choose(2)] },
+		}, sim.Seeded(seed))
+		if err != nil {
+			return err
+		}
+		f.add("probe", p.found)
+		if result.Violation != nil {
+			f.add("probe", result.Violation.Error())
+		}
+	}
+	return nil
+}
+
+// panickyCounter is a state machine that counts, and panics on request.
+type panickyCounter struct{ count int }
+
+func (m *panickyCounter) Apply(input string) string {
+	if input == "panic" {
+		panic("the state machine was asked to panic")
+	}
+	m.count++
+	return m.Snapshot()
+}
+
+func (m *panickyCounter) Snapshot() string { return strconv.Itoa(m.count) }
+
+func (m *panickyCounter) Restore(snapshot string) (err error) {
+	m.count, err = strconv.Atoi(snapshot)
+	return err
+}
+
+// prober is a Scheduler that draws random acts. Before each, it gives a copy of a node a message
+// that the node must reject.
+type prober struct {
+	r     *rand.Rand
+	left  int
+	found string
+}
+
+func (p *prober) Next(v sim.View) (sim.Act, bool) {
+	if p.left == 0 || p.found != "" {
+		return sim.Act{}, false
+	}
+	p.left--
+	members := v.Members()
+	to, from := members[p.r.IntN(len(members))], members[p.r.IntN(len(members))]
+	if n := v.Node(to); n != nil {
+		p.expectRejected(n.Clone(), p.invalidMessage(from, to))
+	}
+	return sim.Act{Kind: runs.AllActs[p.r.IntN(len(runs.AllActs))], Which: uint8(p.r.Uint32()),
+		How: uint8(p.r.Uint32())}, true
+}
+
+func (p *prober) expectRejected(n *paxos.Node, e paxos.Envelope) {
+	if err := n.Receive(e, &paxos.Out{}); err == nil {
+		p.found = fmt.Sprintf("Refused: %v accepted the invalid message %v of configuration %d", n.Self, e, e.Config)
+	}
+}
+
+// invalidMessage returns a message with one defect.
+func (p *prober) invalidMessage(from, to paxos.Address) paxos.Envelope {
+	const stranger = paxos.Address(paxos.MaxAddress + 1) // no node has this address
+	b := func(n uint64, leader paxos.Address) paxos.Ballot { return paxos.Ballot{N: n, Leader: leader} }
+	checkPackage := paxos.Proposal{Caller: from, ClientID: 1, Seq: 1, Input: "count"}
+	theirs := checkPackage
+	theirs.Caller = stranger
+	e := paxos.Envelope{Config: 1, From: from, To: to,
+		Message: paxos.Accept{Slot: 1, BallotNum: b(9, from), Proposal: checkPackage}}
+	switch bad := []paxos.Message{
+		paxos.Accept{BallotNum: b(9, from), Proposal: checkPackage},
+		paxos.Accept{Slot: 1, BallotNum: b(math.MaxUint64, from), Proposal: checkPackage},
+		paxos.Accept{Slot: 1, BallotNum: b(9, stranger), Proposal: checkPackage},
+		paxos.Accept{Slot: 1, BallotNum: b(9, from), Proposal: theirs},
+		paxos.Prepare{BallotNum: b(9, from)},
+		paxos.Prepare{BallotNum: b(0, from), Slot: 1},
+		paxos.Promise{BallotNum: b(1, stranger)},
+		paxos.Accepted{BallotNum: b(1, to)},
+		paxos.Preempted{PreemptedBy: b(math.MaxUint64, from)},
+		paxos.Preempted{PreemptedBy: b(1, stranger)},
+		paxos.Propose{Proposal: checkPackage},
+		paxos.Propose{Slot: math.MaxUint64, Proposal: checkPackage},
+		paxos.Decision{Slot: 1, Proposal: theirs},
+		paxos.Active{BallotNum: b(1, from)},
+		paxos.Active{BallotNum: b(1, stranger), Slot: 1},
+		paxos.Join{},
+		paxos.Welcome{Slot: 1, State: paxos.State{Machine: "no number"}},
+		paxos.Decided{Slot: 1},
+	}; p.r.IntN(4) {
+	case 0:
+		e.Config++
+	case 1:
+		e.From, e.Message = stranger, paxos.Join{Disk: 9}
+	case 2:
+		e.To = to%3 + 1
+	default:
+		e.Message = bad[p.r.IntN(len(bad))]
+	}
+	return e
+}

@@ -1,0 +1,56 @@
+package score
+
+import (
+	"context"
+	"embed"
+	"errors"
+	"io/fs"
+
+	"multipaxos/fuzz/episode"
+	"multipaxos/fuzz/runs"
+	probing "multipaxos/impl/sim/probe"
+)
+
+// savedProbes has schedules that fail with the mutant of the same name. Random probes take thousands
+// of calls to find some of those.
+//
+//go:embed probes/[^.]*.txt
+var savedProbes embed.FS
+
+// checkProgress runs all saved probes, whatever the limit, and then walks with probes.
+func checkProgress(ctx context.Context, _ Options, f *findings) error {
+	unchecked := func(s runs.Schedule) runs.Schedule {
+		s.Unrefined, s.Unjudged, s.Watch.Hurry = true, true, ctx.Done()
+		return s
+	}
+	names, _ := fs.Glob(savedProbes, "probes/*") // the pattern is valid
+	for _, name := range names {
+		text, err := savedProbes.ReadFile(name)
+		if err != nil {
+			return err
+		}
+		s, err := runs.ParseSchedule(name, string(text))
+		if err != nil {
+			return err
+		}
+		o, err := unchecked(s).Run(nil)
+		if err != nil {
+			return err
+		}
+		if o.Failure() != "" {
+			f.add("progress", o.Failure()+"; see fuzz/zoo/score/"+name)
+			return nil
+		}
+	}
+
+	for seed := uint64(1); !f.done(ctx); seed++ {
+		o, err := episode.Walk{Seed: seed, Machine: "kv", Adapt: unchecked}.WithProbes().Run()
+		if errors.Is(err, probing.ErrDiverged) {
+			continue // the mutant makes runs non-deterministic, or its disk differs from its memory
+		} else if err != nil {
+			return err
+		}
+		f.add("progress", o.Failure())
+	}
+	return nil
+}
