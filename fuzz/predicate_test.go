@@ -11,9 +11,9 @@ import (
 	"testing"
 
 	"multipaxos/checker/model"
+	"multipaxos/checker/predicate"
 	"multipaxos/internal/testutil/testenv"
 	"multipaxos/internal/text/textfile"
-	"multipaxos/internal/verify/predicate"
 )
 
 // predicateEnv adds a false predicate to the fuzzer and its workers. An edit of predicates.go would

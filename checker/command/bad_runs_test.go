@@ -20,8 +20,8 @@ import (
 	"multipaxos/checker/tlc"
 	"multipaxos/checker/tlc/replay"
 	"multipaxos/checker/tracetlc"
-	"multipaxos/fuzz/filed"
 	"multipaxos/fuzz/runs"
+	"multipaxos/fuzz/savedrun"
 	"multipaxos/fuzz/servicetest"
 	"multipaxos/fuzz/zoo/score"
 	"multipaxos/impl/member"
@@ -134,7 +134,7 @@ func writeStuckRuns(t *testing.T, schedule string) {
 	require.NoError(t, err)
 	_, err = r.Save("stuck")
 	require.NoError(t, err)
-	f, err := filed.New("a stuck call", "", "", r)
+	f, err := savedrun.New("a stuck call", "", "", r)
 	require.NoError(t, err)
 	putFile(t, "stuck.txtar", f.String())
 	f.Bug = "S1"

@@ -7,10 +7,10 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/checker/internal/playback"
 	"multipaxos/fuzz/zoo"
 	"multipaxos/impl/bank"
 	"multipaxos/impl/workload"
-	"multipaxos/internal/mutation/playback"
 	"multipaxos/internal/testutil/testenv"
 )
 

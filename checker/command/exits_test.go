@@ -19,11 +19,11 @@ import (
 
 	"multipaxos/checker/command/internal/coverage"
 	"multipaxos/checker/model"
+	"multipaxos/checker/predicate"
 	"multipaxos/checker/refine/journalmerge"
 	"multipaxos/checker/tlc"
 	"multipaxos/checker/tlc/property"
 	"multipaxos/internal/testutil/testenv"
-	"multipaxos/internal/verify/predicate"
 )
 
 // An exit is a command line, its exit code, and a pattern that shows the reason in its output.

@@ -11,8 +11,8 @@ import (
 
 	"multipaxos/checker/tracepage"
 	"multipaxos/checker/tracetlc"
-	"multipaxos/fuzz/filed"
 	"multipaxos/fuzz/runs"
+	"multipaxos/fuzz/savedrun"
 	"multipaxos/impl/paxos"
 )
 
@@ -47,7 +47,7 @@ func TestPanicFailsTheFilesOfItsRun(t *testing.T) {
 }
 
 func TestSavedPanicOfRelease14IsReproduced(t *testing.T) {
-	f, err := filed.New("a panic", "", "", panickingRun())
+	f, err := savedrun.New("a panic", "", "", panickingRun())
 	require.NoError(t, err)
 	old := regexp.MustCompile(`"End","text":".*","in_flight"`).ReplaceAllString(f.Trace, `"End","in_flight"`)
 	require.NotEqual(t, f.Trace, old)

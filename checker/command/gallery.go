@@ -6,7 +6,7 @@ import (
 
 	"github.com/urfave/cli/v3"
 
-	"multipaxos/fuzz/filed"
+	"multipaxos/fuzz/savedrun"
 	"multipaxos/fuzz/zoo"
 	"multipaxos/fuzz/zoo/score"
 	"multipaxos/internal/cli/clinote"
@@ -48,7 +48,7 @@ func galleryCommand() *cli.Command {
 			} else if c.Args().Present() {
 				clinote.Printf(c, "the arguments have no effect with --readme")
 			}
-			return filed.WriteIndex(galleryDir)
+			return savedrun.WriteIndex(galleryDir)
 		},
 	}
 }
@@ -56,7 +56,7 @@ func galleryCommand() *cli.Command {
 // galleryBugs returns the named mutants, or else those of the gallery, or else all.
 func galleryBugs(ids []string) ([]zoo.Bug, error) {
 	if len(ids) == 0 {
-		files, _, err := filed.ReadGallery(galleryDir)
+		files, _, err := savedrun.ReadGallery(galleryDir)
 		if err != nil {
 			return nil, err
 		}

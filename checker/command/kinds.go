@@ -21,7 +21,7 @@ import (
 	"multipaxos/checker/internal/optext"
 	"multipaxos/checker/linear"
 	"multipaxos/checker/tracepage"
-	"multipaxos/fuzz/filed"
+	"multipaxos/fuzz/savedrun"
 	"multipaxos/impl/trace"
 	"multipaxos/internal/text/shell"
 )
@@ -199,7 +199,7 @@ func verifySavedRun(ctx context.Context, c *cli.Command, path string) error {
 	if err := verifySchedule(ctx, c, path); err != nil {
 		return err
 	}
-	f, err := filed.Read(path)
+	f, err := savedrun.Read(path)
 	if err == nil && f.Bug == "" && f.Failure != "" {
 		fmt.Fprintln(stdout, "VIOLATION: the run fails without a mutant")
 		return errViolated

@@ -10,8 +10,8 @@ import (
 	"os"
 	"os/exec"
 
+	"multipaxos/checker/internal/playback"
 	"multipaxos/fuzz/zoo"
-	"multipaxos/internal/mutation/playback"
 	"multipaxos/internal/text/progress"
 )
 
@@ -29,7 +29,7 @@ func mutantPlayer(ctx context.Context, b zoo.Bug, dir string) (player, error) {
 	}
 	var path string
 	err := progress.During("compiling the protocol with bug "+b.ID, func() (err error) {
-		path, err = b.Build(ctx, ".", dir, "./internal/cmd/playmutant")
+		path, err = b.Build(ctx, ".", dir, "./checker/internal/cmd/playmutant")
 		return err
 	})
 	if err != nil {

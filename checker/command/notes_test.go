@@ -12,8 +12,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/fuzz/filed"
 	"multipaxos/fuzz/runs"
+	"multipaxos/fuzz/savedrun"
 	"multipaxos/impl/sim"
 	"multipaxos/internal/testutil/testenv"
 )
@@ -62,7 +62,7 @@ func writeInputs(t *testing.T) []string {
 	require.NoError(t, err)
 	_, err = r.Save("run")
 	require.NoError(t, err)
-	f, err := filed.New("a run", "", "", r)
+	f, err := savedrun.New("a run", "", "", r)
 	require.NoError(t, err)
 	_, err = f.Save(".", "saved")
 	require.NoError(t, err)

@@ -16,7 +16,7 @@ import (
 
 	"multipaxos/checker/command/internal/filekind"
 	"multipaxos/checker/tracepage"
-	"multipaxos/fuzz/filed"
+	"multipaxos/fuzz/savedrun"
 	"multipaxos/internal/cli/clinote"
 	"multipaxos/internal/cli/flags"
 	"multipaxos/internal/system/glob"
@@ -101,7 +101,7 @@ func writePage(ctx context.Context, c *cli.Command, run string) error {
 	if name == "trace.ndjson" {
 		out = "page.html"
 	}
-	if c.String("o") == "" && filed.IsKeptByGallery(filepath.Join(dir, out)) {
+	if c.String("o") == "" && savedrun.IsKeptByGallery(filepath.Join(dir, out)) {
 		dir = filepath.Join(dir, "out")
 		if err := os.MkdirAll(dir, 0o755); err != nil {
 			return err
@@ -178,7 +178,7 @@ func writeTracePage(path, out string, event uint64) error {
 // drawSavedRun writes the page of a saved run.
 func drawSavedRun(ctx context.Context, path, out string) error {
 	const notReproduced = "%s was not reproduced; the page shows the run as it is now\n"
-	f, err := filed.Read(path)
+	f, err := savedrun.Read(path)
 	if err != nil {
 		return err
 	}

@@ -14,12 +14,12 @@ import (
 
 	"multipaxos/checker/command/internal/filekind"
 	"multipaxos/checker/command/internal/tlcmoves"
+	"multipaxos/checker/playground/limits"
+	"multipaxos/checker/playground/recorded"
 	"multipaxos/checker/tlc/replay"
-	"multipaxos/fuzz/filed"
+	"multipaxos/fuzz/savedrun"
 	"multipaxos/fuzz/zoo"
 	"multipaxos/internal/failure/rerun"
-	"multipaxos/internal/playground/limits"
-	"multipaxos/internal/playground/recorded"
 	"multipaxos/internal/system/childproc"
 	"multipaxos/internal/text/shell"
 	"multipaxos/internal/text/textfile"
@@ -27,7 +27,7 @@ import (
 
 // playgroundProgram writes the page. It is compiled on each use, because all parts of the page must
 // come from the same checkout, which may be newer than this program.
-const playgroundProgram = "./internal/playground"
+const playgroundProgram = "./checker/playground"
 
 func playgroundCommand() *cli.Command {
 	return &cli.Command{
@@ -107,7 +107,7 @@ func playgroundArgs(ctx context.Context, c *cli.Command, dir string) ([]string, 
 
 // savedRunLink returns the fragment that opens a saved run.
 func savedRunLink(ctx context.Context, path, dir string) (string, error) {
-	f, err := filed.Read(path)
+	f, err := savedrun.Read(path)
 	if err != nil {
 		return "", err
 	}
@@ -115,7 +115,7 @@ func savedRunLink(ctx context.Context, path, dir string) (string, error) {
 		return "", outdatedError(f, path)
 	}
 	unplayable := func(reason error) error {
-		tracePage, _ := filed.Pages(path)
+		tracePage, _ := savedrun.Pages(path)
 		return fmt.Errorf("%s: cannot be played: %w; '%s page %s' writes its trace page, %s",
 			path, reason, program(), shell.Quote(path), tracePage)
 	}
@@ -136,7 +136,7 @@ func savedRunLink(ctx context.Context, path, dir string) (string, error) {
 }
 
 // recordWholeTrace replays a run of which the file has only the first events.
-func recordWholeTrace(ctx context.Context, f *filed.File, path, dir string) (string, error) {
+func recordWholeTrace(ctx context.Context, f *savedrun.File, path, dir string) (string, error) {
 	if f.Bug == "" {
 		var text strings.Builder
 		_, err := f.Repro.Run(&text)

@@ -12,12 +12,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/checker/model"
+	"multipaxos/checker/predicate"
 	"multipaxos/checker/tlc"
 	"multipaxos/checker/tlc/property"
 	"multipaxos/checker/tracetlc"
 	"multipaxos/impl/trace"
 	"multipaxos/internal/testutil/testenv"
-	"multipaxos/internal/verify/predicate"
 	"multipaxos/spec"
 )
 

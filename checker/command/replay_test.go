@@ -9,9 +9,9 @@ import (
 	"strings"
 	"testing"
 
-	"multipaxos/fuzz/filed"
 	"multipaxos/fuzz/runs"
 	"multipaxos/fuzz/runs/faultyroles"
+	"multipaxos/fuzz/savedrun"
 	"multipaxos/impl/sim"
 	"multipaxos/internal/mutant/overlay"
 	"multipaxos/internal/testutil/testenv"
@@ -21,8 +21,8 @@ import (
 )
 
 // savedRun returns a saved run that passes, and its path.
-func savedRun(t *testing.T) (f *filed.File, path string) {
-	f, err := filed.New("two operations", "", "",
+func savedRun(t *testing.T) (f *savedrun.File, path string) {
+	f, err := savedrun.New("two operations", "", "",
 		runs.Repro{Schedule: &runs.Schedule{Machine: "kv", Nodes: 3, Clients: 1, Operations: 2}})
 	require.NoError(t, err)
 	path, err = f.Save(t.TempDir(), "run")
@@ -46,7 +46,7 @@ func TestReplayComparesWithTheFile(t *testing.T) {
 
 func TestReplayNamesTheCode(t *testing.T) {
 	s := runs.Schedule{Machine: "kv", Nodes: 1, Clients: 1, Operations: 1, Roles: faultyroles.Plants["forgetful"]}
-	f, err := filed.New("a lost write", "", "", runs.Repro{Schedule: &s})
+	f, err := savedrun.New("a lost write", "", "", runs.Repro{Schedule: &s})
 	require.NoError(t, err)
 	stdout := capture(t, &os.Stdout, func() { assert.NoError(t, replayHere(f, "run.txtar", replayCommand())) })
 	assert.Regexp(t, `\nreceived: +N1->N1 Prepare bal=`, stdout)
@@ -83,7 +83,7 @@ func TestOutdatedSavedRunHasNoVerdict(t *testing.T) {
 	f, path := savedRun(t)
 	f.TraceVersion = 1
 	require.NoError(t, os.WriteFile(path, []byte(f.String()), 0o644))
-	released := testenv.Path("fuzz/filed/testdata/S3.v1.txtar") // names a mutant
+	released := testenv.Path("fuzz/savedrun/testdata/S3.v1.txtar") // names a mutant
 	out := filepath.Join(t.TempDir(), "out")
 	for _, file := range []string{path, released} {
 		for _, args := range [][]string{
@@ -120,7 +120,7 @@ func TestOutdatedSavedRunHasNoVerdict(t *testing.T) {
 func TestSavedRunOfEarlierVersionReplaysIfUnchanged(t *testing.T) {
 	for _, operations := range []int{1, 30} {
 		repro := runs.Repro{Schedule: &runs.Schedule{Machine: "kv", Nodes: 1, Clients: 1, Operations: operations}}
-		f, err := filed.New("no faults", "", "", repro)
+		f, err := savedrun.New("no faults", "", "", repro)
 		require.NoError(t, err)
 		var whole strings.Builder
 		_, err = repro.Run(&whole)
@@ -215,14 +215,14 @@ func TestSeedReportShowsCauseAndEffect(t *testing.T) {
 	found, err := filepath.Glob(filepath.Join(outDir, "*.txtar"))
 	require.NoError(t, err)
 	require.Len(t, found, 1)
-	f, err := filed.Read(found[0])
+	f, err := savedrun.Read(found[0])
 	require.NoError(t, err)
 	assert.Equal(t, runs.Refinement, f.Property())
 	assert.Contains(t, f.Properties(), runs.Linearizability)
 	assert.Regexp(t, `^first wrong step: Receive\w+, then Linearizability broken, found by seed 1`, f.Title)
 	assert.Contains(t, stderr, "seed 1 FAILED: Refinement: ")
 	assert.Contains(t, stderr, "reproduce it with\n  go run ./checker/cmd/check replay "+found[0]+"\n")
-	trace, history := filed.Pages(found[0])
+	trace, history := savedrun.Pages(found[0])
 	for _, page := range []string{trace, history} {
 		assert.FileExists(t, page)
 		assert.Contains(t, stderr, " "+page+"\n")

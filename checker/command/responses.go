@@ -16,11 +16,11 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"multipaxos/checker/internal/optext"
+	"multipaxos/checker/internal/playback"
 	"multipaxos/checker/linear"
 	"multipaxos/checker/linear/linearize"
 	"multipaxos/checker/refine/journalmerge"
 	"multipaxos/internal/evidence"
-	"multipaxos/internal/mutation/playback"
 	"multipaxos/internal/text/shell"
 )
 

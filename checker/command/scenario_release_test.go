@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/fuzz/filed"
+	"multipaxos/fuzz/savedrun"
 	"multipaxos/internal/testutil/testenv"
 )
 
@@ -33,7 +33,7 @@ func TestScenarioOfEarlierReleaseRunsUnderTodaysRules(t *testing.T) {
 
 // Without its bug, a run has other events. That does not show that the protocol has changed.
 func TestScheduleOfEarlierRunWithBug(t *testing.T) {
-	f, err := filed.Read(testenv.Path("histories/S4.txtar"))
+	f, err := savedrun.Read(testenv.Path("histories/S4.txtar"))
 	require.NoError(t, err)
 	f.Trace = strings.Replace(f.Trace, fmt.Sprint(`"version":`, f.TraceVersion), `"version":9`, 1)
 	f.TraceVersion = 9

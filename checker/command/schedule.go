@@ -13,8 +13,8 @@ import (
 
 	"multipaxos/checker/command/internal/filekind"
 	"multipaxos/fuzz/episode/fuzzinput"
-	"multipaxos/fuzz/filed"
 	"multipaxos/fuzz/runs"
+	"multipaxos/fuzz/savedrun"
 	"multipaxos/fuzz/triage"
 	"multipaxos/impl/trace"
 	"multipaxos/internal/cli/clinote"
@@ -38,7 +38,7 @@ func scheduleCommand() *cli.Command {
 			if kind != filekind.FiledRun {
 				return replaySchedule(ctx, c, name)
 			}
-			f, err := filed.Read(name)
+			f, err := savedrun.Read(name)
 			if err != nil {
 				return err
 			}
@@ -177,7 +177,7 @@ func drawSchedule(r runs.Repro, path, page string) error {
 	if sameFile(page, path) {
 		return fmt.Errorf("the page %s would overwrite the schedule", page)
 	}
-	f, err := filed.New("the schedule "+filepath.Base(path), "", "", r)
+	f, err := savedrun.New("the schedule "+filepath.Base(path), "", "", r)
 	if err != nil {
 		return fmt.Errorf("%s: %w", path, err)
 	}

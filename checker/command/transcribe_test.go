@@ -8,8 +8,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/fuzz/filed"
 	"multipaxos/fuzz/runs"
+	"multipaxos/fuzz/savedrun"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/sim"
 	"multipaxos/impl/workload"
@@ -24,7 +24,7 @@ func TestLongReplayWritesAScenario(t *testing.T) {
 	putFile(t, "input", "go test fuzz v1\n[]byte(\"abcdefghijkl\")\n")
 	r, err := runs.ReadRepro("schedule.txt")
 	require.NoError(t, err)
-	f, err := filed.New("a crash", "", "", r)
+	f, err := savedrun.New("a crash", "", "", r)
 	require.NoError(t, err)
 	saved, err := f.Save(".", "saved")
 	require.NoError(t, err)

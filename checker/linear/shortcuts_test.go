@@ -12,7 +12,7 @@ import (
 	"multipaxos/impl/bank"
 	"multipaxos/impl/kv"
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/testutil/edgecase"
+	"multipaxos/impl/workload/edgecase"
 )
 
 // The checker shortens its search with what builtin.go says about each command. If builtin.go does

@@ -5,7 +5,7 @@
 // It is written from the specification alone, and has the same roles, actions and invariants under
 // the same names. A name that no other package needs begins in lower case.
 //
-// To check an invariant of your own on recorded runs, add it to internal/verify/predicate.
+// To check an invariant of your own on recorded runs, add it to checker/predicate.
 //
 // # How to read it
 //

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"multipaxos/checker/model"
-	"multipaxos/internal/verify/predicate"
+	"multipaxos/checker/predicate"
 )
 
 // checkPredicates returns the verdict of a predicate that the nodes violate, or nil. Of several

@@ -9,8 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/checker/model"
+	"multipaxos/checker/predicate"
 	"multipaxos/impl/trace"
-	"multipaxos/internal/verify/predicate"
 )
 
 type predicates = map[string]func([]*model.Node) error

@@ -11,11 +11,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/checker/model"
+	"multipaxos/checker/predicate"
 	"multipaxos/checker/tlc"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/trace"
 	"multipaxos/internal/testutil/testenv"
-	"multipaxos/internal/verify/predicate"
 )
 
 // These tests give the reader of TLC's output one sign of trouble at a time, which TLC never does.

@@ -5,9 +5,9 @@ package episode
 import (
 	"math/rand/v2"
 
+	"multipaxos/checker/predicate"
 	"multipaxos/fuzz/runs"
 	"multipaxos/impl/sim"
-	"multipaxos/internal/verify/predicate"
 )
 
 // SmallClusters have small limits, so that compaction, expiry and membership changes happen soon.

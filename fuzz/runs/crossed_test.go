@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/checker/model"
+	"multipaxos/checker/predicate"
 	"multipaxos/impl/trace"
-	"multipaxos/internal/verify/predicate"
 )
 
 // A cutter edits events, as if the simulator cut the link from N2 to N1 whenever a node starts.

@@ -15,7 +15,7 @@ import (
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/sim"
 	"multipaxos/impl/workload"
-	"multipaxos/internal/testutil/edgecase"
+	"multipaxos/impl/workload/edgecase"
 )
 
 var edgeRuns = flag.Uint64("edge-runs", 12, "the number of runs of each machine in TestRunsWithEdgeCases")

@@ -12,7 +12,7 @@ import (
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/sim"
 	"multipaxos/impl/workload"
-	"multipaxos/internal/testutil/edgecase"
+	"multipaxos/impl/workload/edgecase"
 )
 
 // bankWithSerials returns the constructor of the simulated bank in format 2. The serials up to 3

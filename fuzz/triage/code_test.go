@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/fuzz/filed"
 	"multipaxos/fuzz/runs"
+	"multipaxos/fuzz/savedrun"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/sim"
 )
@@ -30,11 +30,11 @@ func reportOn(t *testing.T, bug string, fire func(*paxos.Requester, *paxos.Out))
 	}
 	s := runs.Schedule{Machine: "bank", Nodes: 2, Clients: 1, Operations: 1, Roles: roles, Unrefined: true,
 		Calls: [][]runs.Call{{runs.CallRead}}, Acts: []sim.Act{{Kind: sim.Turn}}}
-	f, err := filed.New("a title", bug, "", runs.Repro{Schedule: &s})
+	f, err := savedrun.New("a title", bug, "", runs.Repro{Schedule: &s})
 	require.NoError(t, err)
 	path, err := f.Save(t.TempDir(), "run")
 	require.NoError(t, err)
-	_, history := filed.Pages(path)
+	_, history := savedrun.Pages(path)
 	text, err := os.ReadFile(history)
 	require.NoError(t, err)
 	return Report(f, path, WithoutCheck), string(text)

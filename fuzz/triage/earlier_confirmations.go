@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"strings"
 
-	"multipaxos/fuzz/filed"
+	"multipaxos/fuzz/savedrun"
 	"multipaxos/impl/trace"
 )
 
@@ -17,7 +17,7 @@ const firstConfirmedVersion = 14
 
 // isEarlierDigest reports whether an earlier release has confirmed the same events. A digest covers
 // the trace's header, so it changes with the trace's version even if the run does not.
-func isEarlierDigest(confirmed string, again *filed.File) bool {
+func isEarlierDigest(confirmed string, again *savedrun.File) bool {
 	var whole strings.Builder // again.Trace may be truncated
 	if _, err := again.Repro.Run(&whole); err != nil {
 		return false

@@ -7,7 +7,7 @@ import (
 	"reflect"
 	"strings"
 
-	"multipaxos/fuzz/filed"
+	"multipaxos/fuzz/savedrun"
 	"multipaxos/internal/text/shell"
 )
 
@@ -59,7 +59,7 @@ func CheckRegression(path string) error {
 
 // doubtAboutReplay returns "" if the replay has come to the saved wrong step, in the same state and
 // with the same input, and has acted differently there. Otherwise it returns the reason for doubt.
-func doubtAboutReplay(saved, again *filed.File) string {
+func doubtAboutReplay(saved, again *savedrun.File) string {
 	wrong := saved.WrongStep.Event
 	was := strings.Split(strings.TrimSpace(saved.Trace), "\n")
 	if wrong == 0 || wrong >= len(was) {

@@ -10,18 +10,18 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/fuzz/filed"
 	"multipaxos/fuzz/runs"
 	"multipaxos/fuzz/runs/faultyroles"
+	"multipaxos/fuzz/savedrun"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/workload"
 	"multipaxos/internal/testutil/testenv"
 )
 
 // fixedRun returns a run that failed. A file does not store the faulty roles, so a replay passes.
-func fixedRun(t *testing.T) *filed.File {
+func fixedRun(t *testing.T) *savedrun.File {
 	s := runs.Schedule{Machine: "kv", Nodes: 1, Clients: 1, Operations: 1, Roles: faultyroles.Plants["forgetful"]}
-	f, err := filed.New("a lost write", "", "", runs.Repro{Schedule: &s})
+	f, err := savedrun.New("a lost write", "", "", runs.Repro{Schedule: &s})
 	require.NoError(t, err)
 	require.Greater(t, f.WrongStep.Event, 1)
 	return f
@@ -30,11 +30,11 @@ func fixedRun(t *testing.T) *filed.File {
 func TestRegressionPassesOnlyIfItReachesItsBug(t *testing.T) {
 	require.NoError(t, CheckRegression(write(t, "fixed.txtar", fixedRun(t).String())))
 
-	for name, change := range map[string]func(*filed.File){
-		"earlier event": func(f *filed.File) { f.Trace = strings.Replace(f.Trace, `"seq":1,`, `"seq":1, `, 1) },
-		"other input":   func(f *filed.File) { f.Trace = strings.Replace(f.Trace, "ReceivePrepare", "ReceiveAsk", 1) },
-		"no wrong step": func(f *filed.File) { f.Failure, f.WrongStep = "Liveness: a call has no response", filed.Step{} },
-		"truncated": func(f *filed.File) {
+	for name, change := range map[string]func(*savedrun.File){
+		"earlier event": func(f *savedrun.File) { f.Trace = strings.Replace(f.Trace, `"seq":1,`, `"seq":1, `, 1) },
+		"other input":   func(f *savedrun.File) { f.Trace = strings.Replace(f.Trace, "ReceivePrepare", "ReceiveAsk", 1) },
+		"no wrong step": func(f *savedrun.File) { f.Failure, f.WrongStep = "Liveness: a call has no response", savedrun.Step{} },
+		"truncated": func(f *savedrun.File) {
 			f.Trace = strings.Join(strings.SplitAfter(f.Trace, "\n")[:f.WrongStep.Event], "")
 		},
 	} {
@@ -47,7 +47,7 @@ func TestRegressionPassesOnlyIfItReachesItsBug(t *testing.T) {
 // Deleting a predicate, or copying a bug into the Go specification, fixes nothing.
 func TestRegressionNoticesAWeakenedCheck(t *testing.T) {
 	s := runs.Schedule{Machine: "kv", Nodes: 1, Clients: 1, Operations: 1}
-	f, err := filed.New("a deleted predicate", "", "", runs.Repro{Schedule: &s})
+	f, err := savedrun.New("a deleted predicate", "", "", runs.Repro{Schedule: &s})
 	require.NoError(t, err)
 	f.Failure = "Refinement: event 2, Invoke: Deleted: N1 is busy"
 	assert.ErrorContains(t, CheckRegression(write(t, "same.txtar", f.String())), "event 2 is unchanged")

@@ -6,8 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 
-	"multipaxos/fuzz/filed"
 	"multipaxos/fuzz/runs"
+	"multipaxos/fuzz/savedrun"
 	"multipaxos/impl/sim"
 )
 
@@ -47,17 +47,17 @@ func Replay(path string) (report string, failed bool, err error) {
 }
 
 // recordAgain reads a saved run or a schedule, and runs it on the protocol of this program.
-func recordAgain(path string) (saved, again *filed.File, err error) {
-	saved = &filed.File{}
+func recordAgain(path string) (saved, again *savedrun.File, err error) {
+	saved = &savedrun.File{}
 	if filepath.Ext(path) == ".txtar" {
-		saved, err = filed.Read(path)
+		saved, err = savedrun.Read(path)
 	} else {
 		saved.Repro, err = runs.ReadRepro(path)
 	}
 	if err != nil {
 		return nil, nil, err
 	}
-	again, err = filed.New(saved.Title, "", saved.Found, saved.Repro)
+	again, err = savedrun.New(saved.Title, "", saved.Found, saved.Repro)
 	return saved, again, err
 }
 

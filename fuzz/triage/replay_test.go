@@ -9,8 +9,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/fuzz/filed"
 	"multipaxos/fuzz/runs"
+	"multipaxos/fuzz/savedrun"
 	"multipaxos/internal/testutil/testenv"
 )
 
@@ -23,7 +23,7 @@ func write(t *testing.T, name, text string) string {
 // This program lacks the bug of the saved run, as after a fix. The pass counts only if the run has
 // come as far as the wrong step.
 func TestReplayPassesOnlyWithTheSavedSteps(t *testing.T) {
-	f, err := filed.Read(testenv.Path("histories/lowest-vote.txtar"))
+	f, err := savedrun.Read(testenv.Path("histories/lowest-vote.txtar"))
 	require.NoError(t, err)
 	report, failed, err := Replay(write(t, "fixed.txtar", f.String()))
 	require.NoError(t, err)

@@ -28,8 +28,8 @@ import (
 	"time"
 
 	"multipaxos/fuzz/episode"
-	"multipaxos/fuzz/filed"
 	"multipaxos/fuzz/runs"
+	"multipaxos/fuzz/savedrun"
 	"multipaxos/fuzz/search"
 	"multipaxos/fuzz/shrink"
 	"multipaxos/impl/sim"
@@ -99,7 +99,7 @@ func (f *Failure) Limit(cpu time.Duration) {
 // history, or else one that violates an invariant or stalls, or else the first wrong step. The
 // result depends only on the failure and the budgets. If the state machine is at fault, the error is
 // a *MachineError.
-func (f Failure) Investigate(ctx context.Context) (*filed.File, error) {
+func (f Failure) Investigate(ctx context.Context) (*savedrun.File, error) {
 	if err := CheckMachine(f.Outcome); err != nil {
 		return nil, err
 	}
@@ -212,7 +212,7 @@ func (f Failure) findStuckProbe() *runs.Schedule {
 
 // investigateProbe shrinks a probe without progress. That is harm enough, so the budget of the
 // search for it goes to shrinking too.
-func (f Failure) investigateProbe() (*filed.File, error) {
+func (f Failure) investigateProbe() (*savedrun.File, error) {
 	budget := min(shrink.Budget, cmp.Or(f.ShrinkBudget, shrink.Budget)+cmp.Or(f.HarmBudget, search.HarmBudget))
 	small, err := withProgress(f, "shrinking", budget, func(o shrink.Options) (shrink.Result, error) {
 		o.Property = sim.Progress
@@ -269,13 +269,13 @@ const WithoutCheck = ""
 
 // Report describes a saved run, and names the code at fault, the pages, and the command that
 // reproduces it. path is where the run was saved, and program is how to call the check command.
-func Report(f *filed.File, path, program string) string {
+func Report(f *savedrun.File, path, program string) string {
 	var b strings.Builder
 	b.WriteString(f.Verdicts)
 	if f.Note != "" {
 		fmt.Fprintln(&b, f.Note)
 	}
-	trace, history := filed.Pages(path)
+	trace, history := savedrun.Pages(path)
 	fmt.Fprintf(&b, "\nshrunk to %s steps\n", runs.Thousands(f.Steps))
 	b.WriteString(Code(f))
 	fmt.Fprintf(&b, "trace page:     %s\n", trace)
@@ -304,7 +304,7 @@ func Report(f *filed.File, path, program string) string {
 }
 
 // Code returns the lines of a report that name the code at fault and its input, as far as known.
-func Code(f *filed.File) (text string) {
+func Code(f *savedrun.File) (text string) {
 	if f.Received != "" {
 		text = labeled("received:", []string{abbrev.Tokens(f.Received)})
 	}

@@ -7,14 +7,14 @@ import (
 	"slices"
 	"strings"
 
+	"multipaxos/checker/predicate"
 	"multipaxos/checker/tracepage"
-	"multipaxos/fuzz/filed"
 	"multipaxos/fuzz/runs"
+	"multipaxos/fuzz/savedrun"
 	"multipaxos/fuzz/search"
 	"multipaxos/impl/sim"
 	"multipaxos/impl/trace/ballots"
 	"multipaxos/internal/text/abbrev"
-	"multipaxos/internal/verify/predicate"
 )
 
 // This file gives the verdicts on a change. A step that the specification forbids may be safe,
@@ -43,7 +43,7 @@ var designRules = []string{
 }
 
 // verdicts returns the end of the report on a run.
-func verdicts(f *filed.File) string {
+func verdicts(f *savedrun.File) string {
 	var harm, rules []string
 	differs := false
 	for _, property := range f.Broken {
@@ -127,7 +127,7 @@ func Passed(ctx context.Context, o search.Options, r search.Result) (report stri
 		}
 		specification = "the code differs from it: " + reason
 		step := tracepage.WrongStep(wrong.Refinement)
-		code = Code(&filed.File{Code: step.Code, Helpers: step.Helpers})
+		code = Code(&savedrun.File{Code: step.Code, Helpers: step.Helpers})
 	}
 	searched := "searched for:   two values in a slot, a wrong response, a lost write, a panic, a call that never ends\n" +
 		"in:             " + r.Kinds + "\n"

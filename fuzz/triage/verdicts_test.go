@@ -9,13 +9,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/checker/model"
+	"multipaxos/checker/predicate"
 	"multipaxos/checker/refine"
-	"multipaxos/fuzz/filed"
 	"multipaxos/fuzz/runs"
 	"multipaxos/fuzz/runs/faultyroles"
+	"multipaxos/fuzz/savedrun"
 	"multipaxos/fuzz/search"
 	"multipaxos/impl/sim"
-	"multipaxos/internal/verify/predicate"
 )
 
 func TestVerdictsSeparateDifferenceFromHarm(t *testing.T) {
@@ -31,7 +31,7 @@ func TestVerdictsSeparateDifferenceFromHarm(t *testing.T) {
 		{"Agreement", "Refinement", `no step .*\nharm: +found: Agreement\nnext: .*same mistake`},
 		{"Agreement", "Refinement Agreement", `no step .*\nharm: +found: Agreement\nnext: .*same mistake`},
 	} {
-		f := &filed.File{Meta: filed.Meta{Failure: refinement(c.conjunct)}, Broken: strings.Fields(c.broken)}
+		f := &savedrun.File{Meta: savedrun.Meta{Failure: refinement(c.conjunct)}, Broken: strings.Fields(c.broken)}
 		assert.Regexp(t, c.want, verdicts(f))
 	}
 }
@@ -39,7 +39,7 @@ func TestVerdictsSeparateDifferenceFromHarm(t *testing.T) {
 func TestVerdictsListEveryBrokenInvariant(t *testing.T) {
 	wrong := refine.Verdict{Action: "ReceiveAccepted", Conjunct: "DecidedChosen",
 		AlsoBroken: []string{"Agreement", "ChosenInOneBallot"}}
-	f := &filed.File{Broken: []string{runs.Refinement}}
+	f := &savedrun.File{Broken: []string{runs.Refinement}}
 	f.Failure = runs.Refinement + ": " + wrong.Error()
 	assert.Regexp(t, `broken: DecidedChosen, ChosenInOneBallot\nharm: +found: Agreement\n`, verdicts(f))
 }
@@ -62,9 +62,9 @@ func TestVerdictsKeepTheHarmThatShrinkingLost(t *testing.T) {
 		"Liveness": "found: Liveness, but only in the run before it was shrunk\nnext: +fix",
 		"":         "none in this run", runs.Refinement: "none in this run", "ReadsSeeAll": "none in this run",
 	} {
-		assert.Regexp(t, `harm: +`+want, verdicts(&filed.File{Broken: []string{runs.Refinement}, Unshrunk: unshrunk}))
+		assert.Regexp(t, `harm: +`+want, verdicts(&savedrun.File{Broken: []string{runs.Refinement}, Unshrunk: unshrunk}))
 	}
-	both := &filed.File{Broken: []string{runs.Refinement, "Agreement"}, Unshrunk: "Liveness"}
+	both := &savedrun.File{Broken: []string{runs.Refinement, "Agreement"}, Unshrunk: "Liveness"}
 	assert.Regexp(t, `harm: +found: Agreement\n`, verdicts(both))
 }
 

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/checker/linear"
-	"multipaxos/fuzz/filed"
+	"multipaxos/fuzz/savedrun"
 	"multipaxos/internal/testutil/testenv"
 )
 
@@ -33,7 +33,7 @@ func TestMutantsGiveOneReport(t *testing.T) {
 	assert.Regexp(t, `(?s)\nFAILED Refinement: .*REPLAY=\S+unshrunk-\w+\.txt\nfuzz: shrinking`, string(output),
 		"the failure is reported before it is shrunk")
 
-	saved, _, err := filed.ReadGallery(filepath.Join(root, "histories", "out"))
+	saved, _, err := savedrun.ReadGallery(filepath.Join(root, "histories", "out"))
 	require.NoError(t, err)
 	require.Len(t, saved, 1)
 	history, err := linear.Read(strings.NewReader(saved[0].History), "history")

@@ -23,7 +23,7 @@ func shippedScenarios(t *testing.T) map[string][]string {
 	scenarios := map[string][]string{}
 	for _, dir := range []string{
 		"impl/paxos/testdata", "checker/tracetlc/testdata", "checker/command/internal/vectors/scenarios/*",
-		"internal/playground/lessons", "internal/playground/challenges", "histories/bank",
+		"checker/playground/lessons", "checker/playground/challenges", "histories/bank",
 	} {
 		paths, err := filepath.Glob(testenv.Path(dir + "/[^.]*.txt"))
 		require.NoError(t, err)

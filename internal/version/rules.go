@@ -1,5 +1,5 @@
 package version
 
 // Rules is the latest release that has changed what the moves of a scenario do. Links of the
-// playground carry this number, which internal/playground/web/link.js repeats.
+// playground carry this number, which checker/playground/web/link.js repeats.
 const Rules = 15

@@ -17,13 +17,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/checker/internal/fasttool"
+	"multipaxos/checker/predicate"
 	"multipaxos/checker/tlc"
 	"multipaxos/checker/tlc/property"
 	"multipaxos/fuzz/runs"
 	"multipaxos/impl/sim"
 	"multipaxos/impl/trace"
 	"multipaxos/internal/testutil/testenv"
-	"multipaxos/internal/verify/predicate"
 )
 
 var update = flag.Bool("update", false, "compile the Java sources again")

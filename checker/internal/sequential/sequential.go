@@ -19,7 +19,7 @@
 //   - If it uses more than two accounts, make bankKeys in checker/linear/builtin.go return them
 //     all, because the checker may check unrelated accounts separately.
 //   - If it belongs to the key-value store, edit impl/kv, kv.go, and storeCommand and Outcomes in
-//     internal/testutil/edgecase. An operation has only one key.
+//     impl/workload/edgecase. An operation has only one key.
 //
 // The linearizability checker must also know what a key-value operation reads and writes. In
 // checker/linear/builtin.go, add a new read to kvReadOnly, and describe the operation in kvTraces,

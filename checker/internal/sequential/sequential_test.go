@@ -19,7 +19,7 @@ import (
 
 	"multipaxos/impl/bank"
 	"multipaxos/impl/kv"
-	"multipaxos/internal/testutil/edgecase"
+	"multipaxos/impl/workload/edgecase"
 	"multipaxos/internal/testutil/testenv"
 )
 
@@ -147,7 +147,7 @@ func TestEveryVerbIsDrawn(t *testing.T) {
 		require.NotEmpty(t, verbs)
 		for _, verb := range verbs {
 			require.Contains(t, edgecase.Outcomes[name], verb[1]+" ok",
-				"draw the operation in internal/testutil/edgecase, and list its outcomes there")
+				"draw the operation in impl/workload/edgecase, and list its outcomes there")
 		}
 	}
 }

@@ -12,7 +12,7 @@ import (
 	"multipaxos/internal/testutil/testenv"
 )
 
-// TestMutants in fuzz/filed judges the suspects of all known bugs.
+// TestMutants in fuzz/savedrun judges the suspects of all known bugs.
 
 func read(t *testing.T, bug string) *Source {
 	s, err := Read(testenv.Root(), bug)

@@ -15,8 +15,8 @@ import (
 	"multipaxos/checker/refine"
 	"multipaxos/checker/tracepage"
 	"multipaxos/checker/tracepage/suspect"
-	"multipaxos/fuzz/filed"
 	"multipaxos/fuzz/internal/explain"
+	"multipaxos/fuzz/savedrun"
 	"multipaxos/impl/sim/probe"
 	"multipaxos/impl/trace"
 	"multipaxos/internal/testutil/testenv"
@@ -25,7 +25,7 @@ import (
 // In this run, two nodes lead at once, and each gets another deposit decided in slot 2. A client's
 // text stays text.
 func TestStoryHasBothLeadersAndBothDecisions(t *testing.T) {
-	f, err := filed.Read(testenv.Path("histories/lowest-vote.txtar"))
+	f, err := savedrun.Read(testenv.Path("histories/lowest-vote.txtar"))
 	require.NoError(t, err)
 	hostile := strings.NewReplacer("deposit alice 30", `deposit \u003cdave\u003e 30`)
 	history, err := linear.Read(strings.NewReader(hostile.Replace(f.History)), "history")
@@ -57,7 +57,7 @@ func TestStoryHasBothLeadersAndBothDecisions(t *testing.T) {
 
 // In every run of the gallery, bars are drawn in the order of the events at which they begin.
 func TestBarsFollowTheOrderOfTheTrace(t *testing.T) {
-	files, names, err := filed.ReadGallery(testenv.Path("histories"))
+	files, names, err := savedrun.ReadGallery(testenv.Path("histories"))
 	require.NoError(t, err)
 	firstEvent := regexp.MustCompile(`event (\d+)`)
 	eventOf := func(bar figure.Bar) int {
@@ -91,7 +91,7 @@ func TestBarsFollowTheOrderOfTheTrace(t *testing.T) {
 }
 
 func TestStoryHasTheStuckCallBesideTheDrawing(t *testing.T) {
-	f, err := filed.Read(testenv.Path("histories/lowest-vote.txtar"))
+	f, err := savedrun.Read(testenv.Path("histories/lowest-vote.txtar"))
 	require.NoError(t, err)
 	history, err := linear.Read(strings.NewReader(f.History), "history")
 	require.NoError(t, err)
@@ -111,7 +111,7 @@ func TestStoryHasTheStuckCallBesideTheDrawing(t *testing.T) {
 
 // If the specification breaks an invariant too, then the code does not differ from it.
 func TestStoryNamesTheBrokenInvariant(t *testing.T) {
-	f, err := filed.Read(testenv.Path("histories/lowest-vote.txtar"))
+	f, err := savedrun.Read(testenv.Path("histories/lowest-vote.txtar"))
 	require.NoError(t, err)
 	history, err := linear.Read(strings.NewReader(f.History), "history")
 	require.NoError(t, err)
@@ -143,7 +143,7 @@ func TestStoryNamesTheBrokenInvariant(t *testing.T) {
 }
 
 func TestStoryQuotesOnlyRealResponses(t *testing.T) {
-	f, err := filed.Read(testenv.Path("histories/lowest-vote.txtar"))
+	f, err := savedrun.Read(testenv.Path("histories/lowest-vote.txtar"))
 	require.NoError(t, err)
 	history, err := linear.Read(strings.NewReader(f.History), "history")
 	require.NoError(t, err)

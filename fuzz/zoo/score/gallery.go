@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"multipaxos/fuzz/filed"
 	"multipaxos/fuzz/runs"
+	"multipaxos/fuzz/savedrun"
 	"multipaxos/fuzz/search"
 	"multipaxos/fuzz/shrink"
 	"multipaxos/fuzz/triage"
@@ -89,8 +89,8 @@ func isAboutQuorums(bug zoo.Bug) bool {
 
 // replaySaved replays the run at path. It returns the new recording if that has the saved result.
 // Otherwise it returns the schedule, if there is one, as a start for a search.
-func replaySaved(path string) (current *filed.File, stale *runs.Schedule, err error) {
-	f, err := filed.Read(path)
+func replaySaved(path string) (current *savedrun.File, stale *runs.Schedule, err error) {
+	f, err := savedrun.Read(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil, nil
 	} else if err != nil {
@@ -108,7 +108,7 @@ func replaySaved(path string) (current *filed.File, stale *runs.Schedule, err er
 
 // findRun investigates the first failure that it gets: from the bug's script, the stale schedule,
 // or a random search. It returns nil if none of them fails.
-func findRun(ctx context.Context, bug zoo.Bug, stale *runs.Schedule, limit time.Duration) (*filed.File, error) {
+func findRun(ctx context.Context, bug zoo.Bug, stale *runs.Schedule, limit time.Duration) (*savedrun.File, error) {
 	script, err := readScript(bug.ID)
 	if err != nil {
 		return nil, err
@@ -117,7 +117,7 @@ func findRun(ctx context.Context, bug zoo.Bug, stale *runs.Schedule, limit time.
 		// Shrinking could leave one node, so a script that misleads a client is saved as it is.
 		whole := *script
 		whole.KeepGoing = true
-		file, err := filed.New(bug.Title, bug.ID, galleryCommand+bug.ID, runs.Repro{Schedule: &whole})
+		file, err := savedrun.New(bug.Title, bug.ID, galleryCommand+bug.ID, runs.Repro{Schedule: &whole})
 		if err != nil || file.Harm != "" {
 			return file, err
 		}
@@ -148,7 +148,7 @@ func findRun(ctx context.Context, bug zoo.Bug, stale *runs.Schedule, limit time.
 
 const galleryCommand = "go run ./checker/cmd/check dev gallery "
 
-func investigate(ctx context.Context, bug zoo.Bug, s runs.Schedule, o *runs.Outcome) (*filed.File, error) {
+func investigate(ctx context.Context, bug zoo.Bug, s runs.Schedule, o *runs.Outcome) (*savedrun.File, error) {
 	o.Again = galleryCommand + bug.ID
 	failure := triage.Failure{Outcome: o, Bug: bug.ID, Schedule: &s, Scripted: true, ShrinkBudget: shrink.Budget / 16}
 	failure.NewBar = func(name string, total int) triage.Bar { return progress.New(name, total) }

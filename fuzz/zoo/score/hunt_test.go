@@ -17,7 +17,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/fuzz/filed"
+	"multipaxos/fuzz/savedrun"
 	"multipaxos/fuzz/zoo"
 	"multipaxos/internal/manual"
 	"multipaxos/internal/testutil/testenv"
@@ -126,7 +126,7 @@ func TestMutantsGetAReportOfTheStuckCall(t *testing.T) {
 	require.Equal(t, 1, code, output)
 	require.Contains(t, output, "steps that keep repeating")
 
-	saved, names, err := filed.ReadGallery(dir + "/histories/out")
+	saved, names, err := savedrun.ReadGallery(dir + "/histories/out")
 	require.NoError(t, err)
 	require.Len(t, saved, 1)
 	assert.Less(t, saved[0].Repro.Size(), 10, saved[0].Schedule)
@@ -191,7 +191,7 @@ func TestDocs(t *testing.T) {
 
 // bugRows returns the table of mutants, with their saved runs.
 func bugRows(t *testing.T) string {
-	files, names, err := filed.ReadGallery(moduleRoot + "/histories")
+	files, names, err := savedrun.ReadGallery(moduleRoot + "/histories")
 	require.NoError(t, err)
 	runs := map[string]string{}
 	for i, f := range files {

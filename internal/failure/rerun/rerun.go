@@ -43,5 +43,5 @@ func LinkFile(path string) string { return strings.TrimSuffix(path, filepath.Ext
 // Playground returns the command that writes a playground that opens at that link.
 func Playground(path string) string {
 	page, link := filepath.Join(filepath.Dir(path), PlaygroundPage), LinkFile(path)
-	return "go run ./internal/playground " + shell.Quote(filepath.ToSlash(page)) + " " + shell.Quote(filepath.ToSlash(link))
+	return "go run ./checker/playground " + shell.Quote(filepath.ToSlash(page)) + " " + shell.Quote(filepath.ToSlash(link))
 }

@@ -16,7 +16,7 @@ func TestWalkProjectOmitsStrayFiles(t *testing.T) {
 	own := strings.Fields(".clusterfuzzlite/build.sh Makefile README.md impl/NEW.md impl/paxos/acceptor.go")
 	strays := strings.Fields(`my.diff NOTES.md README.md.orig .DS_Store .git/HEAD vendor/a/a.go impl2/a.md
 		fuzz/testdata/.DS_Store impl/paxos/.#acceptor.go impl/examples/vendor/a/a.go histories/out/a.md
-		internal/playground/node_modules/a/README.md checker/env/site-packages/a.py`)
+		checker/playground/node_modules/a/README.md checker/env/site-packages/a.py`)
 	root := t.TempDir()
 	for _, name := range append(strays, own...) {
 		require.NoError(t, os.MkdirAll(filepath.Dir(filepath.Join(root, name)), 0o755))

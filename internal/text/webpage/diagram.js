@@ -1,6 +1,6 @@
 'use strict';
 // The diagram of time of the trace page and the playground: one lane per node, drawn on a canvas.
-// Both pages have the same content as text. internal/playground/web/types.d.ts describes its input.
+// Both pages have the same content as text. checker/playground/web/types.d.ts describes its input.
 
 const BANDS = ['silent', 'promised', 'asks', 'leads', 'down'];
 const FATES = { loss: 'lost', partition: 'dropped by a partition', crashed: 'the receiver was down', refused: 'rejected' };

@@ -9,12 +9,12 @@ import (
 	"time"
 
 	"multipaxos/checker/internal/evaluator"
+	"multipaxos/checker/predicate"
 	"multipaxos/checker/tlc"
 	"multipaxos/checker/tlc/property"
 	"multipaxos/checker/tracetlc"
 	"multipaxos/fuzz/episode"
 	"multipaxos/fuzz/runs"
-	"multipaxos/internal/verify/predicate"
 )
 
 // builtIn is a model that uses every action and every built-in property, but no added property.

@@ -5,12 +5,12 @@ package propertysearch
 import (
 	"bytes"
 
+	"multipaxos/checker/predicate"
 	"multipaxos/checker/tracetlc"
 	"multipaxos/fuzz/runs"
 	"multipaxos/fuzz/triage"
 	"multipaxos/impl/sim"
 	"multipaxos/impl/trace"
-	"multipaxos/internal/verify/predicate"
 )
 
 // simulatedRun is the name of a sampled run's trace in messages.

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"multipaxos/checker/internal/evaluator"
+	"multipaxos/checker/predicate"
 	"multipaxos/checker/tlc/property"
 	"multipaxos/checker/tracetlc"
 	"multipaxos/fuzz/episode"
@@ -23,7 +24,6 @@ import (
 	"multipaxos/impl/trace"
 	"multipaxos/internal/system/usage"
 	"multipaxos/internal/text/progress"
-	"multipaxos/internal/verify/predicate"
 )
 
 // SearchOptions say what to search for, and for how long.

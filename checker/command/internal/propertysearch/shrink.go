@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"multipaxos/checker/internal/evaluator"
+	"multipaxos/checker/predicate"
 	"multipaxos/fuzz/runs"
 	"multipaxos/fuzz/shrink"
 	"multipaxos/impl/trace"
-	"multipaxos/internal/verify/predicate"
 )
 
 func (s *search) settleSuspects(ctx context.Context) error {

@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/checker/predicate"
 	"multipaxos/checker/tlc/property"
 	"multipaxos/checker/tracetlc"
 	"multipaxos/fuzz/episode"
@@ -24,7 +25,6 @@ import (
 	"multipaxos/impl/sim"
 	"multipaxos/impl/trace"
 	"multipaxos/internal/testutil/testenv"
-	"multipaxos/internal/verify/predicate"
 )
 
 func options(t *testing.T, definitions ...string) tracetlc.Options {

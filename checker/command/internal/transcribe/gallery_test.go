@@ -11,10 +11,10 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/checker/internal/playback"
 	"multipaxos/checker/refine"
-	"multipaxos/fuzz/filed"
+	"multipaxos/fuzz/savedrun"
 	"multipaxos/fuzz/zoo"
-	"multipaxos/internal/mutation/playback"
 	"multipaxos/internal/testutil/testenv"
 )
 
@@ -42,7 +42,7 @@ func TestMutantsFailTheirScenariosAsTheirSavedRuns(t *testing.T) {
 		t.Run(filepath.Base(path), func(t *testing.T) {
 			path, err := filepath.Abs(path)
 			require.NoError(t, err)
-			f, err := filed.Read(path)
+			f, err := savedrun.Read(path)
 			require.NoError(t, err)
 			name, _, _ := strings.Cut(t.Name(), "/")
 			cmd, err := tests.Command(t.Context(), f.Bug, "-test.run", name)
@@ -59,7 +59,7 @@ func TestMutantsFailTheirScenariosAsTheirSavedRuns(t *testing.T) {
 // requireSameFailure checks that the scenario of a saved run has the same wrong step, and violates
 // every other property that the run does.
 func requireSameFailure(t *testing.T, path string) {
-	f, err := filed.Read(path)
+	f, err := savedrun.Read(path)
 	require.NoError(t, err)
 	files, err := f.Repro.Save(t.TempDir())
 	require.NoError(t, err)

@@ -13,12 +13,12 @@ import (
 	"slices"
 	"strings"
 
+	"multipaxos/checker/internal/playback"
 	"multipaxos/checker/linear"
+	"multipaxos/checker/playground/recorded"
 	"multipaxos/checker/tracepage"
 	"multipaxos/fuzz/runs"
 	"multipaxos/impl/trace"
-	"multipaxos/internal/mutation/playback"
-	"multipaxos/internal/playground/recorded"
 	"multipaxos/internal/text/textfile"
 )
 

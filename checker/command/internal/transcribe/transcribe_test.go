@@ -9,11 +9,11 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/checker/internal/playback"
 	"multipaxos/checker/tracepage"
 	"multipaxos/fuzz/episode"
 	"multipaxos/fuzz/runs"
 	"multipaxos/impl/trace"
-	"multipaxos/internal/mutation/playback"
 	"multipaxos/internal/testutil/testenv"
 	"multipaxos/internal/text/textfile"
 )

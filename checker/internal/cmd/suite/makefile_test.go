@@ -27,7 +27,7 @@ func TestMakePassesItsVariablesOn(t *testing.T) {
 		`fuzz FUZZ=Schedule`:                   "fuzzall -time 10s -run ^(Fuzz)?(Schedule)$\n",
 		`peers ROUNDS=1`:                       "run . -rounds 1 ",
 		`peers PEERS='-ops overwrite'`:         "peers.svg -ops overwrite\n",
-		`playground`:                           "run ./internal/playground .bin/playground.html\n",
+		`playground`:                           "run ./checker/playground .bin/playground.html\n",
 		`spec`:                                 "check spec --tier quick\n",
 		`spec TIER=flaws`:                      "check spec --tier flaws\n",
 		`spec MODEL='crash votes'`:             "check spec --tier quick crash votes\n",

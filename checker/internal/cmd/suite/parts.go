@@ -43,7 +43,7 @@ const (
 	// more than running most of them.
 	packagesLeftToCI = "./checker/conform ./checker/explore ./checker/command/internal/specmutants ./checker/tlc/replay " +
 		"./internal/cmd/module ./checker/nodes/examples/... ./impl/cmd/kvstore ./fuzz/internal/cmd/fuzzall " +
-		"./impl/internal/cmd/mutation/... ./internal/playground/... ./impl/internal/loadtest ./impl/internal/server/simhook"
+		"./impl/internal/cmd/mutation/... ./checker/playground/... ./impl/internal/loadtest ./impl/internal/server/simhook"
 
 	// go test's cache does not see what a child process reads, and many tests start one.
 	uncachedTest = "go test -json -vet=off -count=1 -timeout 3h "
@@ -101,7 +101,7 @@ var parts = []part{
 	{name: "ci-tests", suite: "check-deep", uses: testTools, goTest: true,
 		level: testenv.CI, script: allTests(testenv.CI, "$(go list ./...)")},
 	{name: "upgrade", suite: "check-deep", needs: []*tool{lastRelease}, script: "make -s upgrade"},
-	{name: "playground", suite: "check-deep", needs: []*tool{node, chromium}, script: "internal/playground/check"},
+	{name: "playground", suite: "check-deep", needs: []*tool{node, chromium}, script: "checker/playground/check"},
 	{name: "race-real", suite: "check-deep", uses: []*tool{haproxy, strace}, goTest: true,
 		script: race + "-skip '" + bulkTests + "' " +
 			"./impl/member ./impl/transport ./impl/httpapi ./impl/command ./impl/disk " +
@@ -202,7 +202,7 @@ const (
 	staticcheck = "honnef.co/go/tools/cmd/staticcheck@v0.8.2"
 
 	// wasmPackage compiles only for browsers, so ./... omits it.
-	wasmPackage = "./internal/playground/wasm"
+	wasmPackage = "./checker/playground/wasm"
 )
 
 // allTests returns a script that announces the number of packages, and runs their tests at a level.

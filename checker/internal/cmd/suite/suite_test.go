@@ -185,7 +185,7 @@ func TestToolsShowErrorOfZ3ThatCannotStart(t *testing.T) {
 
 // The first commands of a newcomer must not wait for the server, or for the network's packages.
 func TestFirstProgramsAreSmall(t *testing.T) {
-	for _, program := range []string{".", testenv.Path("fuzz/internal/cmd/demo"), testenv.Path("checker/internal/cmd/prove"), testenv.Path("internal/playground")} {
+	for _, program := range []string{".", testenv.Path("fuzz/internal/cmd/demo"), testenv.Path("checker/internal/cmd/prove"), testenv.Path("checker/playground")} {
 		list, err := exec.Command("go", "list", "-deps", program).Output()
 		require.NoError(t, err)
 		packages := strings.Fields(string(list))

@@ -9,9 +9,9 @@ import (
 	"fmt"
 	"os"
 
+	"multipaxos/checker/predicate"
 	"multipaxos/fuzz/runs/demo"
 	"multipaxos/internal/evidence"
-	"multipaxos/internal/verify/predicate"
 )
 
 func main() {

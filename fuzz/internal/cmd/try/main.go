@@ -13,11 +13,11 @@ import (
 	"os"
 	"time"
 
+	"multipaxos/checker/predicate"
 	"multipaxos/fuzz/runs"
 	"multipaxos/fuzz/search"
 	"multipaxos/fuzz/triage"
 	"multipaxos/internal/text/abbrev"
-	"multipaxos/internal/verify/predicate"
 )
 
 // investigationLimit is the CPU time for shrinking a failure and searching for its effect.

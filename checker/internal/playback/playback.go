@@ -1,0 +1,63 @@
+// Package playback plays a scenario in this process or, by way of JSON, in checker/internal/cmd/playmutant.
+// That program has little but the protocol and package scenario, so it compiles with a mutant in seconds.
+package playback
+
+import (
+	"regexp"
+
+	"multipaxos/impl/scenario"
+)
+
+// A Request asks for a scenario to be played.
+type Request struct {
+	Scenario string
+
+	// If Shows is set, the result is the story of the first problem that contains it, and has no
+	// other problem. See [scenario.Story].
+	Shows string
+}
+
+// A Result is the output of a scenario, and its problems.
+type Result struct {
+	Output   string
+	Problems []Problem
+
+	Recording *Recording // Recording is nil after a syntax error, and for a story.
+}
+
+// A Problem is a [scenario.Problem] in words.
+type Problem struct {
+	Line    int
+	Text    string
+	Misread bool
+}
+
+// Play carries out a request with the protocol that this program was built with.
+func Play(q Request) (r Result) {
+	var problems []scenario.Problem
+	if q.Shows != "" {
+		if story, violation, ok := scenario.Story(q.Scenario, q.Shows); ok {
+			r.Output, problems = story, []scenario.Problem{violation}
+		}
+	} else if misfit := scenario.Misfit(q.Scenario); misfit != nil {
+		problems = []scenario.Problem{*misfit}
+	} else {
+		r.Output, problems, r.Recording = record(q.Scenario)
+	}
+	for _, p := range problems {
+		r.Problems = append(r.Problems, Problem{p.Line, p.Text(), p.Misread()})
+	}
+	return r
+}
+
+// namedBug matches the first line of a scenario that the playground or check replay has written.
+// checker/playground/web/main.js has the same pattern.
+var namedBug = regexp.MustCompile(`^#.*\bcheck play --bug[ =](\S+)`)
+
+// BugOf returns the ID of the planted bug that the first line of a scenario names, or "".
+func BugOf(scenario string) string {
+	if m := namedBug.FindStringSubmatch(scenario); m != nil {
+		return m[1]
+	}
+	return ""
+}

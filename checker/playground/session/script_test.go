@@ -1,0 +1,138 @@
+package session
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/checker/internal/playback"
+	"multipaxos/checker/refine"
+	"multipaxos/impl/paxos"
+	"multipaxos/impl/scenario/registers"
+	"multipaxos/internal/testutil/testenv"
+)
+
+func init() {
+	refine.Register(playback.Registers, func() paxos.Machine { return registers.Registers{} })
+}
+
+// openScript begins a lesson or a challenge.
+func openScript(t *testing.T, path string) (*Session, *View) {
+	text, err := os.ReadFile(path)
+	require.NoError(t, err)
+	s := new(Session)
+	resp := mustHandle(t, s, Request{Op: "open", Script: string(text)})
+	require.False(t, resp.Script.Broken, strings.Join(s.script.moves, "\n"))
+	return s, resp.View
+}
+
+// followToEnd presses the guide's button while there is one.
+func followToEnd(t *testing.T, s *Session, v *View) *View {
+	for v.Guide.Label != "" {
+		for action, more := v.Guide.Action, true; more; {
+			resp := mustHandle(t, s, Request{Op: "follow", Action: action})
+			v, more = resp.View, resp.More
+		}
+	}
+	require.Equal(t, len(s.script.Parts), v.Guide.Part, v.Run)
+	return v
+}
+
+// Each lesson ends by its own moves, and also if the reader makes two of them in the other order.
+func TestLessonsEndByAnyRoute(t *testing.T) {
+	paths, err := filepath.Glob(testenv.Path("checker/playground/lessons/[^.]*.txt"))
+	require.NoError(t, err)
+	require.NotEmpty(t, paths)
+	for _, path := range paths {
+		if _, err := os.Stat(strings.TrimSuffix(path, "txt") + "diff"); err == nil {
+			continue // it needs other code, so the browser's tests play it
+		}
+		t.Run(filepath.Base(path), func(t *testing.T) {
+			s, v := openScript(t, path)
+			require.Zero(t, v.Guide.Part)
+			requirePassed(t, followToEnd(t, s, v))
+			require.Equal(t, s.script.moves, s.run.moves)
+			requireQuestions(t, s.script)
+			requireSavedRunIsValid(t, s)
+			require.True(t, endsInOtherOrder(t, s))
+		})
+	}
+}
+
+// requireSavedRunIsValid plays the saved run as check trace does, and validates its trace.
+func requireSavedRunIsValid(t *testing.T, s *Session) {
+	played := playback.Play(playback.Request{Scenario: mustHandle(t, s, Request{Op: "save"}).Scenario})
+	require.Empty(t, played.Problems)
+	require.Nil(t, played.Recording.Unspecified)
+
+	path := filepath.Join(t.TempDir(), "trace.ndjson")
+	require.NoError(t, os.WriteFile(path, played.Recording.Trace, 0o644))
+	result, err := refine.File(path)
+	require.NoError(t, err)
+	require.Nil(t, result.Violation)
+	require.Nil(t, result.Verdict)
+}
+
+func requireQuestions(t *testing.T, s *Script) {
+	questions := 0
+	for _, p := range s.Parts {
+		require.NotEmpty(t, p.goals)
+		if p.Question == "" {
+			continue
+		}
+		questions++
+		wrong := slices.DeleteFunc(slices.Clone(p.Choices), func(c Choice) bool { return c.Right })
+		require.Len(t, wrong, len(p.Choices)-1, p.Question)
+		for _, c := range p.Choices {
+			require.NotEmpty(t, c.Reason, c.Text)
+		}
+	}
+	require.NotZero(t, questions)
+}
+
+// endsInOtherOrder makes some move of a finished lesson early, and follows the guide from there.
+func endsInOtherOrder(t *testing.T, s *Session) bool {
+	moves := s.script.moves
+	var choices []int
+	for i := s.start; i < len(moves); i++ {
+		if !s.run.steps[i].isMinor(s.network) {
+			choices = append(choices, i)
+		}
+	}
+	for n, later := range choices[1:] {
+		s.run = replay(moves[:choices[n]])
+		resp := s.Handle(Request{Op: "command", Line: moves[later]})
+		if resp.Error == "" && resp.View.Guide.Label != "" && moves[later] != moves[choices[n]] {
+			requirePassed(t, followToEnd(t, s, resp.View))
+			return true
+		}
+	}
+	return false
+}
+
+func TestLessonLeadsBackFromDeadEnd(t *testing.T) {
+	s, v := openScript(t, testenv.Path("checker/playground/lessons/command.txt"))
+	v = mustHandle(t, s, Request{Op: "follow", Action: v.Guide.Action}).View
+	require.Equal(t, "Deliver N1’s Accept to N2", v.Guide.Label)
+	v = mustHandle(t, s, Request{Op: "command", Line: "drop Accept N1->N2"}).View
+	require.Equal(t, "Deliver N1’s Accept to N3", v.Guide.Label)
+	lost := mustHandle(t, s, Request{Op: "command", Line: "drop Accept N1->N3"}).View
+	require.Equal(t, Guide{Part: 1, Resume: v.Position}, lost.Guide)
+
+	// The goal can still be reached, by a move that the script does not have.
+	followToEnd(t, s, mustHandle(t, s, Request{Op: "command", Line: "fire N1 Commander"}).View)
+}
+
+// A link of an earlier release has another setup than today's lesson. Its run opens as it was.
+func TestLessonKeepsRunWithOtherSetup(t *testing.T) {
+	text, err := os.ReadFile(testenv.Path("checker/playground/lessons/command.txt"))
+	require.NoError(t, err)
+	const run = "cluster 3\nbootstrap\ninvoke N2 c1#1 \"add x 5\"\ndeliver N2->N1 Propose slot=2"
+	v := mustHandle(t, new(Session), Request{Op: "open", Script: string(text), Run: run}).View
+	require.Equal(t, run, v.Run)
+	require.True(t, v.Guide.Foreign)
+}

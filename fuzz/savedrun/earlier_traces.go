@@ -1,0 +1,34 @@
+package savedrun
+
+import (
+	"bytes"
+	"fmt"
+	"regexp"
+)
+
+// This file compares a replay with a run that was saved with an earlier version of the trace.
+
+// RolesChanged reports whether the run was saved with an earlier version of the protocol, and the
+// same choices now give another run.
+func (r Replayed) RolesChanged() bool {
+	if r.Filed.TraceVersion >= r.Again.TraceVersion {
+		return false
+	}
+	return r.Again.recording == nil || len(differences(r.Filed, r.Again.withTraceVersion(r.Filed.TraceVersion))) > 0
+}
+
+var textOfEnd = regexp.MustCompile(`"action":"End","text":".*","in_flight"`)
+
+// withTraceVersion returns a copy of a new recording, with another version in its trace's header.
+// A long trace is saved as a digest that covers the header, so events cannot be compared directly.
+func (f *File) withTraceVersion(version int) *File {
+	field := func(version int) []byte { return fmt.Appendf(nil, `"version":%d,`, version) }
+	relabeled := *f
+	relabeled.TraceVersion = version
+	text := bytes.Replace(f.recording.trace, field(f.TraceVersion), field(version), 1)
+	if version < 15 { // those did not record a panic
+		text = textOfEnd.ReplaceAll(text, []byte(`"action":"End","in_flight"`))
+	}
+	relabeled.setTrace(text)
+	return &relabeled
+}

@@ -1,0 +1,300 @@
+// Package savedrun is an implementation detail that saves failing runs as files, and replays them.
+package savedrun
+
+import (
+	"bytes"
+	"cmp"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"multipaxos/checker/linear"
+	"multipaxos/checker/tracepage"
+	_ "multipaxos/fuzz/internal/blame" // finds the code of a wrong step
+	"multipaxos/fuzz/runs"
+	"multipaxos/impl/trace"
+	"multipaxos/internal/text/abbrev"
+)
+
+// The format of a File.
+const (
+	Format  = "multipaxos-run"
+	Version = 2
+)
+
+// File is a saved run. On disk it is a txtar archive. Its Repro determines the trace and the
+// history byte for byte, so a replay records the run again and compares.
+type File struct {
+	Meta
+	Repro    runs.Repro
+	Schedule string // schedule.txt: the Repro, with the event that each act selected
+	Verdicts string // verdicts.txt: the checkers' verdicts
+	Ladder   string // ladder.txt: a sequence diagram
+	History  string // history.ndjson: what clients saw, see package linear
+	Trace    string // trace.ndjson: every step; trace.head.ndjson if it is truncated
+
+	// Code names the functions that may have caused the failure, with file and line. Helpers names
+	// functions that those rely on, and Stack the calls of a panic. They are not saved, because they
+	// describe this program's source.
+	Code, Helpers, Stack []string
+
+	// Received is the message that the first wrong step handled, if any. It is saved only in the trace.
+	Received string
+
+	// Broken names every property that the run violates, from cause to consequence, whereas Meta has
+	// room for one invariant. It is nil if the file was read from disk.
+	Broken []string
+
+	// Unshrunk is the property that the run violated last before it was shrunk, or "". It is not saved.
+	Unshrunk string
+
+	recording *recording // nil if the file was read from disk
+}
+
+// Meta is meta.json.
+type Meta struct {
+	Format  string `json:"format"`
+	Version int    `json:"version"`
+	Title   string `json:"title"`           // describes the failure
+	Bug     string `json:"bug,omitempty"`   // ID of the mutant from package zoo, if any
+	Failure string `json:"failure"`         // the first violation; empty if the run passes
+	Then    string `json:"then,omitempty"`  // the violation after a wrong step; in version 1 it is the Failure
+	Harm    string `json:"harm,omitempty"`  // the response that is not linearizable; see runs.Outcome.Anomaly
+	Note    string `json:"note,omitempty"`  // why the run shows no such response
+	Found   string `json:"found,omitempty"` // the command that found it, before shrinking
+
+	WrongStep Step `json:"wrong_step,omitzero"` // the first one, if the Failure is a wrong step
+
+	Steps          int    `json:"steps"`
+	TraceVersion   int    `json:"trace_version"`
+	TraceLines     int    `json:"trace_lines"`
+	TraceSHA256    string `json:"trace_sha256"`
+	HistoryVersion int    `json:"history_version"`
+}
+
+// A Step is an event of the trace.
+type Step struct {
+	Event  int    `json:"event"` // 0 if the run is wrong from the start
+	Action string `json:"action"`
+}
+
+// maxTrace is the number of bytes up to which a trace is saved in full. Of longer traces, only
+// the first headLines lines are saved.
+const (
+	maxTrace  = 64 << 10
+	headLines = 60
+)
+
+// New runs r and returns its complete record.
+func New(title, bug, found string, r runs.Repro) (*File, error) {
+	var recorded bytes.Buffer
+	o, err := r.Run(&recorded)
+	if err != nil {
+		return nil, err
+	}
+	f := &File{Repro: r, recording: &recording{o, recorded.Bytes()}, Meta: Meta{
+		Format: Format, Version: Version, Title: oneLine(title), Bug: bug, Found: found,
+		Steps: o.Steps, TraceVersion: trace.Version, HistoryVersion: linear.Version,
+	}}
+	first, then := o.Failures()
+	f.Failure, f.Then = oneLine(abbrev.Tokens(first)), oneLine(abbrev.Tokens(then))
+	if o.Anomaly != nil {
+		f.Harm = oneLine(o.Anomaly.Error())
+	}
+	var failures []string
+	if f.Failure != "" {
+		v, err := o.Judged(f.openTrace)
+		if err != nil {
+			return nil, err
+		}
+		failures = f.allFailures(v.Findings)
+		f.setCode(v.Findings)
+	}
+	if o.Refinement != nil {
+		f.Received = o.Refinement.Received
+	}
+	if f.Property() == runs.Refinement {
+		f.WrongStep = Step{Event: int(o.Refinement.Seq), Action: o.Refinement.Action}
+	}
+	f.Verdicts, f.Broken = verdictsOf(o, failures), propertiesOf(failures)
+	if f.Schedule, err = r.Text(); err != nil {
+		return nil, err
+	}
+	f.setTrace(recorded.Bytes())
+	if err := f.setLadder(recorded.Bytes()); err != nil {
+		return nil, err
+	}
+	var history strings.Builder
+	if err := linear.Write(&history, o.History); err != nil {
+		return nil, err
+	}
+	f.History = history.String()
+	return f, nil
+}
+
+// setCode names the code of the first finding that has any, and the stack of a panic.
+func (f *File) setCode(findings []tracepage.Finding) {
+	for _, finding := range findings {
+		if len(f.Code)+len(f.Helpers) == 0 {
+			f.Code, f.Helpers = finding.Code, finding.Helpers
+		}
+		f.Stack = append(f.Stack, finding.Stack...)
+	}
+}
+
+// oneLine collapses white space and escapes control characters.
+func oneLine(text string) string {
+	quoted := fmt.Sprintf("%q", strings.Join(strings.Fields(text), " "))
+	return strings.ReplaceAll(quoted[1:len(quoted)-1], `\"`, `"`)
+}
+
+func (f *File) setTrace(recorded []byte) {
+	sum := sha256.Sum256(recorded)
+	f.TraceLines, f.TraceSHA256 = bytes.Count(recorded, []byte("\n")), hex.EncodeToString(sum[:])
+	f.Trace = string(recorded)
+	if len(recorded) > maxTrace {
+		lines := strings.SplitAfterN(f.Trace, "\n", headLines+1)
+		f.Trace = strings.Join(lines[:headLines], "")
+	}
+}
+
+// A long sequence diagram keeps this many lines at its beginning and at its end.
+const (
+	ladderFirst = 160
+	ladderLast  = 60
+)
+
+func (f *File) setLadder(recorded []byte) error {
+	reader, err := trace.Read(bytes.NewReader(recorded), "trace.ndjson")
+	if err != nil {
+		return err
+	}
+	var b strings.Builder
+	if err := trace.Ladder(&b, reader, trace.Options{}); err != nil {
+		return err
+	}
+	lines := strings.SplitAfter(strings.TrimSuffix(b.String(), "\n"), "\n")
+	if left := len(lines) - ladderFirst - ladderLast; left > 0 {
+		between := fmt.Sprintf("        … %s lines, which check replay --out DIR writes …\n", runs.Thousands(left))
+		lines = append(append(lines[:ladderFirst:ladderFirst], between), lines[len(lines)-ladderLast:]...)
+	}
+	f.Ladder = strings.Join(lines, "") + "\n"
+	return nil
+}
+
+// allFailures describes the first violation of each property, in the order and with the events
+// that the pages have.
+func (f *File) allFailures(findings []tracepage.Finding) (list []string) {
+	saved := f.failures()
+	for _, finding := range findings {
+		text := finding.Property + ": " + oneLine(abbrev.Tokens(finding.Text))
+		// The saved texts of these two say more.
+		if i := slices.Index(propertiesOf(saved), finding.Property); i >= 0 {
+			if finding.Property == runs.Refinement || finding.Property == runs.Linearizability {
+				text = saved[i]
+			}
+			saved = slices.Delete(saved, i, i+1)
+		}
+		if finding.Event != 0 && finding.Property != runs.Refinement {
+			text += fmt.Sprintf(" (event %d)", finding.Event)
+		}
+		list = append(list, text)
+	}
+	return append(list, saved...) // a history without a verdict is a failure, but no finding
+}
+
+// verdictsOf is like Outcome.Verdict, without the times and stacks that differ between machines.
+func verdictsOf(o *runs.Outcome, failures []string) string {
+	if len(failures) == 0 && o.Probed != nil {
+		return fmt.Sprintf("passed: %s; %s\n", o.Probed.Summary(), o.Report.Reason)
+	}
+	if len(failures) == 0 {
+		return fmt.Sprintf("passed: %s\n", o.Report.Reason)
+	}
+	var b strings.Builder
+	fmt.Fprintf(&b, "FAILED %s\n", strings.Join(failures, "\nthen "))
+	if o.Stuck != nil {
+		b.WriteString(abbrev.Tokens(o.Stuck.String()))
+	}
+	// Beside a stuck call or a panic, a history without a violation says nothing.
+	isCutShort := o.Stuck != nil || slices.Contains(propertiesOf(failures), "NoPanic")
+	if o.Anomaly != nil {
+		b.WriteString(describeContradiction(o.Report))
+	} else if o.Report != nil && (!isCutShort || o.Report.Verdict == linear.Violation) {
+		fmt.Fprintf(&b, "history: %v: %s\n", o.Report.Verdict, o.Report.Reason)
+		for _, j := range o.Report.Judgements {
+			fmt.Fprintf(&b, "  %-12s %-20s %4d operations  %-12v  %s\n", j.Judge, j.Scope,
+				j.Operations, j.Verdict, j.Comment)
+		}
+		if o.Report.Counterexample != nil {
+			fmt.Fprintln(&b, o.Report.Counterexample)
+		}
+	}
+	return b.String()
+}
+
+// failures lists what went wrong, from cause to consequence.
+func (m *Meta) failures() []string {
+	return slices.Compact(slices.DeleteFunc([]string{m.Failure, m.Then, m.Harm}, func(s string) bool { return s == "" }))
+}
+
+// signature matches the signature of a deposit, which would fill the line.
+var signature = regexp.MustCompile(` \S{40,}$`)
+
+// describeContradiction lists the operations that cannot be linearized, in the order of their
+// calls.
+func describeContradiction(r *linear.Report) string {
+	if r.Smallest == nil {
+		return ""
+	}
+	var b strings.Builder
+	for _, op := range r.Smallest.Operations {
+		input, response := describeOperation(op)
+		fmt.Fprintf(&b, "  client %d at %s: %-26s -> %s\n", op.Client, op.Node, input, response)
+	}
+	return b.String()
+}
+
+// describeOperation returns the input and the response of an operation, each on one line.
+func describeOperation(op linear.Operation) (input, response string) {
+	response = op.Output
+	if op.Pending() {
+		response = "no response"
+	}
+	return oneLine(signature.ReplaceAllString(op.Input, "")), oneLine(response)
+}
+
+func (m *Meta) text() string {
+	text, err := json.MarshalIndent(m, "", "  ")
+	if err != nil {
+		panic(err) // Meta has only strings and numbers
+	}
+	return string(text)
+}
+
+// sections lists the archive's files, in order.
+func (f *File) sections() []section {
+	name := "trace.ndjson"
+	if strings.Count(f.Trace, "\n") < f.TraceLines {
+		name = "trace.head.ndjson"
+	}
+	return []section{
+		{name: "meta.json", text: f.Meta.text() + "\n"}, {name: "schedule.txt", text: f.Schedule},
+		{name: "verdicts.txt", text: f.Verdicts}, {name: "ladder.txt", text: f.Ladder},
+		{name: "history.ndjson", text: f.History}, {name: name, text: f.Trace},
+	}
+}
+
+// String returns the archive.
+func (f *File) String() string {
+	what := cmp.Or(strings.Join(f.failures(), "\nthen "), "the run passes")
+	if f.Note != "" {
+		what += "\n" + f.Note
+	}
+	comment := fmt.Sprintf("%s\n%s\n\n%s\n\n", f.Title, what, runs.ReplayCommand)
+	return formatArchive(comment, f.sections())
+}

@@ -1,0 +1,176 @@
+package savedrun
+
+import (
+	"cmp"
+	_ "embed"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"text/template"
+
+	"multipaxos/checker/linear"
+	"multipaxos/fuzz/runs"
+	"multipaxos/internal/failure/rerun"
+	"multipaxos/internal/system/glob"
+	"multipaxos/internal/text/textfile"
+)
+
+// ReadGallery reads the saved runs of a directory, sorted by name.
+func ReadGallery(dir string) (files []*File, names []string, err error) {
+	paths, err := glob.In(dir, "*.txtar") // sorted
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, path := range paths {
+		f, err := Read(path)
+		if err != nil {
+			return nil, nil, err
+		}
+		files = append(files, f)
+		names = append(names, strings.TrimSuffix(filepath.Base(path), ".txtar"))
+	}
+	return files, names, nil
+}
+
+// showcase is the only run of the gallery whose trace page is under version control.
+const showcase = "S1"
+
+// galleryPages returns the names of the pages that the gallery keeps for a run. The others are
+// generated on demand.
+func (f *File) galleryPages(name string) []string {
+	trace, history := Pages(name + ".txtar")
+	switch {
+	case name == showcase:
+		return []string{history, trace, rerun.LinkFile(trace)}
+	case f.Harm != "":
+		return []string{history, rerun.LinkFile(trace)}
+	}
+	return nil
+}
+
+// IsKeptByGallery reports whether a gallery has the page or link at path under version control, as
+// the .gitignore of WriteIndex says. Only SaveToGallery may replace such a file.
+func IsKeptByGallery(path string) bool {
+	ignore, err := textfile.Read(filepath.Join(filepath.Dir(path), ".gitignore"))
+	if err != nil || !strings.HasPrefix(ignore, ignoreHeader) {
+		return false
+	}
+	_, err = os.Stat(path)
+	return err == nil && slices.Contains(strings.Fields(ignore), "!/"+filepath.Base(path))
+}
+
+const ignoreHeader = "# Written by 'check dev gallery'."
+
+// SaveToGallery is like Save, but writes only the pages that a gallery keeps. A run that
+// the gallery has already keeps its trace's version, so that a new version rewrites only the runs
+// whose events have changed.
+func (f *File) SaveToGallery(dir, name string) (path string, err error) {
+	saved, err := Read(filepath.Join(dir, name+".txtar"))
+	if err == nil && f.recording != nil && !(Replayed{Filed: saved, Again: f}).RolesChanged() {
+		f = f.withTraceVersion(saved.TraceVersion)
+	}
+	if path, err = f.Save(dir, name); err != nil || name == showcase {
+		return path, err
+	}
+	trace, history := Pages(path)
+	if f.Harm == "" {
+		return path, errors.Join(os.Remove(trace), os.Remove(history), os.RemoveAll(rerun.LinkFile(path)))
+	}
+	v, err := f.verdict(path)
+	if err != nil {
+		return path, err
+	}
+	return path, errors.Join(os.Remove(trace), f.drawHistory(v, path, "", history))
+}
+
+// WriteIndex writes the README.md of a gallery, and a .gitignore for what is generated on demand.
+func WriteIndex(dir string) error {
+	files, names, err := ReadGallery(dir)
+	if err != nil {
+		return err
+	}
+	ignore := ignoreHeader + " Other pages are generated on demand.\n/*.verdict.json\n/*.html\n/*.link\n"
+	for i, f := range files {
+		for _, page := range f.galleryPages(names[i]) {
+			ignore += "!/" + page + "\n"
+		}
+	}
+	readme, err := Readme(dir)
+	if err != nil {
+		return err
+	}
+	return errors.Join(
+		textfile.Write(filepath.Join(dir, ".gitignore"), ignore), textfile.Write(filepath.Join(dir, "README.md"), readme))
+}
+
+//go:embed gallery.md.tmpl
+var readmeTemplate string
+
+// A row describes a run in the README.
+type row struct {
+	*File
+	Name, WrongStep, Violated string
+	Contradiction             string // the operations that cannot be linearized
+	Pages                     []string
+}
+
+// Readme returns the page that lists the saved runs of a directory.
+func Readme(dir string) (string, error) {
+	files, names, err := ReadGallery(dir)
+	if err != nil {
+		return "", err
+	}
+	var tables struct{ Anomalies, Others []row }
+	for i, f := range files {
+		r := f.row(names[i])
+		if f.Harm == "" {
+			tables.Others = append(tables.Others, r)
+			continue
+		}
+		if r.Contradiction, err = f.contradiction(names[i]); err != nil {
+			return "", err
+		}
+		tables.Anomalies = append(tables.Anomalies, r)
+	}
+	cell := func(text string) string { return cmp.Or(strings.ReplaceAll(text, "|", "/"), "–") }
+	var b strings.Builder
+	t, err := template.New("README.md").Funcs(template.FuncMap{"cell": cell}).Parse(readmeTemplate)
+	if err == nil {
+		err = t.Execute(&b, tables)
+	}
+	return b.String(), err
+}
+
+func (f *File) row(name string) row {
+	r := row{File: f, Name: name, Pages: f.galleryPages(name)}
+	for _, property := range f.Properties() {
+		switch {
+		case property == runs.Refinement:
+			r.WrongStep = f.WrongStep.Action
+		case property != runs.Linearizability || f.Harm == "":
+			r.Violated = property
+		}
+	}
+	return r
+}
+
+// contradiction lists the operations of the saved history that cannot be linearized.
+func (f *File) contradiction(name string) (string, error) {
+	h, err := linear.Read(strings.NewReader(f.History), name+".txtar/history.ndjson")
+	if err != nil {
+		return "", err
+	}
+	report, err := runs.CheckResponses(h, linear.Options{})
+	if err != nil || report.Smallest == nil {
+		return "", err
+	}
+	var operations []string
+	for _, o := range report.Smallest.Operations {
+		input, response := describeOperation(o)
+		operations = append(operations, fmt.Sprintf("`%s` → %s", input, response))
+	}
+	return strings.Join(operations, "<br>"), nil
+}

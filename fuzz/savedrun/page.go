@@ -1,0 +1,161 @@
+package savedrun
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"multipaxos/checker/linear"
+	"multipaxos/checker/playground/recorded"
+	"multipaxos/checker/tracepage"
+	"multipaxos/fuzz/internal/explain"
+	"multipaxos/fuzz/runs"
+	"multipaxos/impl/trace"
+	"multipaxos/impl/workload"
+	"multipaxos/internal/failure/rerun"
+	"multipaxos/internal/text/shell"
+	"multipaxos/internal/text/textfile"
+)
+
+// A recording holds what the pages need and the archive lacks: the outcome and the complete trace.
+type recording struct {
+	outcome *runs.Outcome
+	trace   []byte
+}
+
+// Pages returns the paths of the trace page and the Porcupine page that belong to a saved run.
+func Pages(file string) (trace, history string) {
+	base := strings.TrimSuffix(file, filepath.Ext(file))
+	return base + ".html", base + ".history.html"
+}
+
+// Draw writes the trace page to path, and beside it the Porcupine page, the verdict as JSON, and the
+// link that opens the run in the playground. file is the path of the saved run. A File that was read
+// from disk must be replayed first. Draw leaves the link and the Porcupine page as they are if a
+// gallery keeps them under version control.
+func (f *File) Draw(path, file string) error { return f.draw(path, file, IsKeptByGallery) }
+
+func (f *File) draw(path, file string, isKept func(path string) bool) error {
+	v, err := f.verdict(file)
+	if err != nil {
+		return err
+	}
+	if fragment, err := f.PlaygroundLink(file); err == nil && !isKept(rerun.LinkFile(path)) {
+		if err := textfile.Write(rerun.LinkFile(path), fragment); err != nil {
+			return err
+		}
+	}
+
+	_, drawing := Pages(path)
+	if !isKept(drawing) {
+		if err := f.drawHistory(v, file, filepath.Base(path), drawing); err != nil {
+			return err
+		}
+	}
+	return f.writeTracePage(path, tracepage.Run{Verdict: v, Links: tracepage.Operations(drawing)})
+}
+
+// drawHistory writes the Porcupine page of the run that is saved as file. tracePage may be empty.
+func (f *File) drawHistory(v tracepage.Verdict, file, tracePage, path string) error {
+	o := f.recording.outcome
+	report := o.Report
+	if report == nil { // for example, an invariant has failed before the first call
+		report = &linear.Report{Verdict: linear.Unknown, Reason: "the run has no history that could be checked"}
+	}
+
+	run := explain.Run{Verdict: v, History: o.History, Report: report, Trace: f.openTrace, TracePage: tracePage}
+	run.Stuck = o.Stuck
+	if tracePage == "" {
+		run.PageCommand = rerun.Page(file)
+	}
+	if f.Bug != "" {
+		run.Bug = f.Bug + ": " + f.Title
+	}
+	if f.Note != "" {
+		run.Notes = append(run.Notes, f.Note)
+	}
+	if _, err := f.PlaygroundLink(file); err != nil {
+		run.Unplayable = err.Error()
+	} else if tracePage == "" {
+		run.PlayCommand = rerun.Playground(file)
+	} else {
+		run.PlayCommand = rerun.Playground(filepath.Join(filepath.Dir(path), tracePage))
+	}
+
+	story, err := run.Story()
+	if err != nil {
+		return err
+	}
+	return linear.Draw(o.History, report, story, path)
+}
+
+func (f *File) openTrace() (*trace.Reader, error) {
+	if f.recording != nil {
+		return trace.Read(bytes.NewReader(f.recording.trace), "trace.ndjson")
+	}
+	return trace.Read(strings.NewReader(f.Trace), "trace.ndjson")
+}
+
+// PlaygroundLink returns the fragment of a link that opens the run in the playground, or why that
+// cannot play it. file is the path of the saved run. If f was read from there, its Trace must be whole.
+func (f *File) PlaygroundLink(file string) (fragment string, err error) {
+	history, err := linear.Read(strings.NewReader(f.History), "history.ndjson")
+	if err != nil {
+		return "", err
+	}
+	events, err := f.openTrace()
+	if err != nil {
+		return "", err
+	}
+	defer events.Close()
+
+	name := filepath.Base(file)
+	run := recorded.Run{Bug: f.Bug, Properties: f.Properties(), Name: name}
+	run.TracePage, _ = Pages(name)
+	if run.Moves, run.Events, err = recorded.FromTrace(events, history); err != nil {
+		return "", err
+	}
+	return run.Fragment(), nil
+}
+
+// verdict returns the outcome's verdict, with the file's title and replay command.
+func (f *File) verdict(file string) (tracepage.Verdict, error) {
+	if f.recording == nil {
+		return tracepage.Verdict{}, errors.New("a run that was read from a file must be replayed before it is drawn")
+	}
+	v, err := f.recording.outcome.Judged(f.openTrace)
+	v.Command = rerun.Replay(file)
+	if !slices.Contains(workload.Machines, f.recording.outcome.Machine) {
+		v.Command = "" // only the application's own programs know its state machine
+	}
+	if f.Bug != "" { // only check can inject it
+		v.Command = runs.ReplayPrefix + shell.Quote(filepath.ToSlash(file))
+		v.Title += fmt.Sprintf(" (injected bug %s: %s)", f.Bug, f.Title)
+	}
+	return v, err
+}
+
+// writeTracePage writes the trace page and the verdict. Package tracepage reads its input from files.
+func (f *File) writeTracePage(path string, run tracepage.Run) (err error) {
+	dir, err := os.MkdirTemp("", "page")
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
+	run.Trace, run.History = filepath.Join(dir, "trace.ndjson"), filepath.Join(dir, "history.ndjson")
+	run.IsTraceTemporary = true
+	if err := textfile.Write(run.Trace, string(f.recording.trace)); err != nil {
+		return err
+	}
+	if err := textfile.Write(run.History, f.History); err != nil {
+		return err
+	}
+	if err := run.Verdict.Write(path[:len(path)-len(filepath.Ext(path))]+".verdict.json", run.Trace); err != nil {
+		return err
+	}
+	return tracepage.Write(path, run)
+}

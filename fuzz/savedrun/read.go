@@ -1,0 +1,203 @@
+package savedrun
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"multipaxos/checker/linear"
+	"multipaxos/fuzz/runs"
+	"multipaxos/impl/trace"
+	"multipaxos/internal/text/textfile"
+)
+
+// section is a file of an archive.
+type section struct {
+	name, text string
+	line       int // where the text begins in the archive
+}
+
+// formatArchive writes the format of golang.org/x/tools/txtar. Each text ends with a newline.
+func formatArchive(comment string, sections []section) string {
+	var b strings.Builder
+	b.WriteString(comment)
+	for _, s := range sections {
+		fmt.Fprintf(&b, "-- %s --\n%s", s.name, s.text)
+	}
+	return b.String()
+}
+
+// parseArchive reads the output of formatArchive. Unlike txtar.Parse, it records the line of each
+// section.
+func parseArchive(text string) (sections []section) {
+	number, offset, begin := 0, 0, 0
+	for line := range strings.Lines(text) {
+		number++
+		offset += len(line)
+		name, isMarker := strings.CutPrefix(line, "-- ")
+		name, ends := strings.CutSuffix(strings.TrimRight(name, " \t\n"), " --")
+		switch {
+		case isMarker && ends && name != "":
+			sections, begin = append(sections, section{name: name, line: number + 1}), offset
+		case len(sections) > 0:
+			sections[len(sections)-1].text = text[begin:offset]
+		}
+	}
+	return sections
+}
+
+// Read reads a File. Errors name the file and the line.
+func Read(path string) (*File, error) {
+	text, err := textfile.Read(path)
+	if err != nil {
+		return nil, err
+	}
+	return Parse(path, text)
+}
+
+// Parse reads the output of File.String. The name is for errors. Editors may change line endings,
+// and people may add notes above the first section, and comments to the schedule.
+func Parse(name, text string) (*File, error) {
+	if text = textfile.Plain(text); strings.HasSuffix(text, "}") {
+		text += "\n" // the last event is complete
+	}
+	if err := textfile.Check(name, text, "saved run"); err != nil {
+		return nil, err
+	}
+	return (&fileParser{name: name, sections: parseArchive(text)}).parse()
+}
+
+func truncate(text string) string {
+	if len(text) <= 120 {
+		return text
+	}
+	return strings.ToValidUTF8(text[:120], "") + "…"
+}
+
+// firstDifference returns the first line, counted from 1, in which two texts differ, or 0. It
+// ignores trailing spaces.
+func firstDifference(want, found string) (line int, wanted, other string) {
+	if want == found {
+		return 0, "", ""
+	}
+	a, b := strings.Split(want, "\n"), strings.Split(found, "\n")
+	for i := 0; ; i++ {
+		if i >= len(a) && i >= len(b) {
+			return 0, "", ""
+		}
+		if i >= len(a) || i >= len(b) || strings.TrimRight(a[i], " \t") != strings.TrimRight(b[i], " \t") {
+			return i + 1, strings.Join(a[min(i, len(a)):min(i+1, len(a))], ""),
+				strings.Join(b[min(i, len(b)):min(i+1, len(b))], "")
+		}
+	}
+}
+
+type fileParser struct {
+	name     string
+	sections []section
+	next     int
+}
+
+// section returns the next section, which must have one of the names.
+func (p *fileParser) section(names ...string) (section, error) {
+	line, found := 0, "the end of the file"
+	if p.next < len(p.sections) {
+		s := p.sections[p.next]
+		p.next++
+		for _, name := range names {
+			if s.name == name {
+				return s, nil
+			}
+		}
+		line, found = s.line-1, s.name
+	} else if n := len(p.sections); n > 0 {
+		line = p.sections[n-1].line + strings.Count(p.sections[n-1].text, "\n") - 1
+	} else {
+		line = 1
+	}
+	return section{}, fmt.Errorf("%s:%d: expected section %s, got %s", p.name, line,
+		strings.Join(names, " or "), found)
+}
+
+func (p *fileParser) parse() (*File, error) {
+	f := &File{}
+	meta, err := p.section("meta.json")
+	if err == nil {
+		err = f.Meta.read(p.name, meta)
+	}
+	if err != nil {
+		return nil, err
+	}
+	schedule, err := p.section("schedule.txt")
+	if err == nil {
+		f.Schedule = schedule.text
+		f.Repro, err = runs.ParseRepro(p.name, schedule.text, schedule.line)
+	}
+	if err != nil {
+		return nil, err
+	}
+	for _, to := range []struct {
+		text  *string
+		names []string
+	}{
+		{&f.Verdicts, []string{"verdicts.txt"}}, {&f.Ladder, []string{"ladder.txt"}},
+		{&f.History, []string{"history.ndjson"}}, {&f.Trace, []string{"trace.ndjson", "trace.head.ndjson"}},
+	} {
+		s, err := p.section(to.names...)
+		if err != nil {
+			return nil, err
+		}
+		*to.text = s.text
+	}
+	if p.next < len(p.sections) {
+		s := p.sections[p.next]
+		return nil, fmt.Errorf("%s:%d: unexpected section %s", p.name, s.line-1, s.name)
+	}
+	return f, nil
+}
+
+// read reads meta.json.
+func (m *Meta) read(name string, s section) error {
+	d := json.NewDecoder(strings.NewReader(s.text))
+	d.DisallowUnknownFields()
+	if err := d.Decode(m); err != nil {
+		line := s.line + bytes.Count([]byte(s.text[:min(int(d.InputOffset()), len(s.text))]), []byte("\n"))
+		return fmt.Errorf("%s:%d: meta.json: %w", name, line, err)
+	}
+	switch {
+	case m.Format != Format:
+		return fmt.Errorf("%s:%d: unknown format %q; a saved run has %q", name, s.line, m.Format, Format)
+	case m.Version < 1 || m.Version > Version:
+		return fmt.Errorf("%s:%d: unsupported version %d; this program reads 1 to %d", name, s.line, m.Version, Version)
+	case m.TraceVersion < 1 || m.TraceVersion > trace.Version || m.HistoryVersion != linear.Version:
+		return fmt.Errorf("%s:%d: unsupported trace version %d or history version %d; this program reads 1 to %d, and %d",
+			name, s.line, m.TraceVersion, m.HistoryVersion, trace.Version, linear.Version)
+	}
+	if err := m.checkCanonical(name, s); err != nil {
+		return err
+	}
+	if match := wrongStepInFailure.FindStringSubmatch(m.Failure); match != nil && m.WrongStep == (Step{}) {
+		m.WrongStep.Event, _ = strconv.Atoi(match[1]) // The pattern admits only a number that fits.
+		m.WrongStep.Action = match[2]
+	}
+	return nil
+}
+
+// wrongStepInFailure matches the only record of a wrong step in a file that has no "wrong_step".
+var wrongStepInFailure = regexp.MustCompile(`^Refinement: event (\d{1,9}), (\w+)`)
+
+// checkCanonical rejects keys that are repeated or differ in case, which encoding/json would accept
+// silently.
+func (m *Meta) checkCanonical(name string, s section) error {
+	var written bytes.Buffer
+	if err := json.Indent(&written, []byte(strings.TrimSpace(s.text)), "", "  "); err != nil {
+		return fmt.Errorf("%s:%d: meta.json: %w", name, s.line, err)
+	}
+	if line, want, found := firstDifference(m.text(), written.String()); line > 0 {
+		return fmt.Errorf("%s:%d: got %q, want %q", name, s.line+line-1, truncate(found), truncate(want))
+	}
+	return nil
+}
