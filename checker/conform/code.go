@@ -1,6 +1,5 @@
-// Package conform is an implementation detail that checks that the role code conforms to the
-// specification: in every state of a small model, both have the same steps. Package explore runs
-// the code.
+// Package conform checks that the role code conforms to the specification: in every state of a
+// small model, both have the same steps. Package explore runs the code.
 //
 // Package runs checks that simulated runs conform to the specification.
 package conform

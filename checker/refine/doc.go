@@ -1,5 +1,5 @@
-// Package refine is an implementation detail that validates traces: each event of a run must be one
-// step of the specification. It checks a run in progress, or a trace in a file.
+// Package refine validates traces: each event of a run must be one step of the specification. It
+// checks a run in progress, or a trace in a file.
 //
 // # Method
 //

@@ -1,5 +1,5 @@
-// Package tracepage is an implementation detail that writes the trace page of a run: one HTML file that
-// shows, event by event, what the nodes did, their state, and the first wrong step.
+// Package tracepage writes the trace page of a run: one HTML file that shows, event by event, what
+// the nodes did, their state, and the first wrong step.
 //
 // The page embeds the trace, and its content security policy forbids requests. The scripts in web
 // parse the trace itself, so there is no second format to maintain. The sentences are those of

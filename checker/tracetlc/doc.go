@@ -1,5 +1,4 @@
-// Package tracetlc is an implementation detail that validates traces with TLC: each event must be
-// one step of spec/MultiPaxos.tla.
+// Package tracetlc validates traces with TLC: each event must be one step of spec/MultiPaxos.tla.
 //
 // It is slow, but independent of package refine, which compares traces with a model in Go. Here TLC
 // evaluates the specification itself. The packages share only the trace reader and the names in

@@ -1,4 +1,4 @@
-// Package savedrun is an implementation detail that saves failing runs as files, and replays them.
+// Package savedrun saves failing runs as files, and replays them.
 package savedrun
 
 import (

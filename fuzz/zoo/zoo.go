@@ -1,5 +1,5 @@
-// Package zoo is an implementation detail that injects known bugs into the protocol, to test the
-// checkers. A [Bug] is a mutant: a diff that go build -overlay applies to copies of the source.
+// Package zoo injects known bugs into the protocol, to test the checkers. A [Bug] is a mutant: a
+// diff that go build -overlay applies to copies of the source.
 //
 // A diff has a header and hunks, in files bugs/<ID>.diff:
 //

@@ -1,6 +1,5 @@
-// Package journal is an implementation detail that records the inputs of a node's roles, so that a
-// real run can be replayed and checked like a simulated one. A journal is not the write-ahead log:
-// recovery never reads it.
+// Package journal records the inputs of a node's roles, so that a real run can be replayed and
+// checked like a simulated one. A journal is not the write-ahead log: recovery never reads it.
 //
 // The roles are deterministic: a node's inputs determine its effects. So a journal holds the input
 // of each step (the durable state at the start, messages, timers, clients' commands) and a checksum

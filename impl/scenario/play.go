@@ -1,5 +1,4 @@
-// Package scenario is an implementation detail that runs scenarios: scripts that show the protocol
-// message by message.
+// Package scenario runs scenarios: scripts that show the protocol message by message.
 //
 // A scenario has comments (lines that start with #) and blocks. A block is commands, a line of
 // dashes, and their output:

@@ -1,5 +1,5 @@
-// Package trace is an implementation detail that writes, reads and draws the record of a run: each
-// step of each node, and what happened to each message.
+// Package trace writes, reads and draws the record of a run: each step of each node, and what
+// happened to each message.
 //
 // A trace is NDJSON: a [Header], then one [Event] per line, then an End event. A [Recorder] only
 // observes the inputs and outputs of nodes, so a run is the same with and without it. Each message

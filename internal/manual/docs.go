@@ -1,4 +1,4 @@
-// Package manual is an implementation detail that keeps generated sections of Markdown files current.
+// Package manual keeps generated sections of Markdown files current.
 //
 // A section lies between the comments <!-- NAME --> and <!-- end of NAME -->. A test next to the
 // code fails when its section is stale, and rewrites it with -update; "make docs" does that for

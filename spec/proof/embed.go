@@ -1,4 +1,4 @@
-// Package proof is an implementation detail that embeds the text of the proved transition system.
+// Package proof embeds the text of the proved transition system.
 package proof
 
 import _ "embed" // for go:embed

@@ -1,5 +1,5 @@
-// Package coreproof is an implementation detail that proves with z3 that the protocol is safe for any
-// number of nodes, slots, ballots and values.
+// Package coreproof proves with z3 that the protocol is safe for any number of nodes, slots,
+// ballots and values.
 //
 // The core is an abstraction of the protocol that keeps only what safety depends on.
 // spec/proof/MultiPaxos.proof defines it and an inductive invariant in a small text format. This

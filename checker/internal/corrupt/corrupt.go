@@ -1,4 +1,4 @@
-// Package corrupt is an implementation detail that corrupts valid traces, to test trace validators.
+// Package corrupt corrupts valid traces, to test trace validators.
 //
 // A corruption changes a trace at one random place, and names the event that a validator must
 // reject. Some changes leave a possible run: two independent events are swapped, or a timer without

@@ -1,5 +1,4 @@
-// Package intern is an implementation detail that provides the compact data structures of
-// explicit-state model checking.
+// Package intern provides the compact data structures of explicit-state model checking.
 //
 // A search interns the parts of its states as small numbers, so that a state is a few words:
 // [Sets] interns lists of any length, such as sets of messages, and [Codes] lists of one length.

@@ -1,5 +1,5 @@
-// Package optext is an implementation detail that encodes values as the words of an operation's text,
-// such as `write x "two words"` or `append x [1 2]`.
+// Package optext encodes values as the words of an operation's text, such as `write x "two words"`
+// or `append x [1 2]`.
 //
 // A word is a number, nil, true or false; a string, quoted unless it looks like a name; or a list
 // of words in brackets. Equal values have equal words.

@@ -1,5 +1,5 @@
-// Package projection is an implementation detail that maps states and messages of the role code to
-// those of the specification (package model), and back.
+// Package projection maps states and messages of the role code to those of the specification
+// (package model), and back.
 package projection
 
 import (

@@ -1,5 +1,5 @@
-// Package journalmerge is an implementation detail that combines the journals of a real cluster's nodes
-// into one trace, so that a real run can be checked like a simulated one.
+// Package journalmerge combines the journals of a real cluster's nodes into one trace, so that a
+// real run can be checked like a simulated one.
 //
 // # Method
 //

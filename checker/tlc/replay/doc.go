@@ -1,5 +1,4 @@
-// Package replay is an implementation detail that replays behaviors of the specification against
-// the role code.
+// Package replay replays behaviors of the specification against the role code.
 //
 // TLC generates the behaviors: random walks ([Simulate]), every edge of a state graph ([Graph]), or
 // the error trace of a flawed model that has a matching mutant of the code ([Counterexample]). Real

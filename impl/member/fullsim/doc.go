@@ -1,7 +1,7 @@
 // Package fullsim is the full-node simulator. It runs real members (package member) through their
 // public API: event loop, sessions, batching, write-ahead log, checkpoints and snapshot transfers
-// are the code of a real cluster. Only goroutines, clock, files and network are simulated. Apart
-// from [Check], which tests an application's own state machine, it is an implementation detail.
+// are the code of a real cluster. Only goroutines, clock, files and network are simulated.
+// [Check] tests an application's own state machine in it.
 //
 //	result, err := fullsim.Run(fullsim.Random(17))
 //

@@ -1,5 +1,4 @@
-// Package testdata is an implementation detail that lets 'check vectors' play these scenarios
-// without a checkout.
+// Package testdata lets 'check vectors' play these scenarios without a checkout.
 package testdata
 
 import "embed"

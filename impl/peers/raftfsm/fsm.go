@@ -1,6 +1,6 @@
-// Package raftfsm is an implementation detail that tests a file for users to copy. It runs an FSM of
-// hashicorp/raft on a member: see docs/library/from-hashicorp-raft.md. It is in the module of the
-// benchmarks, which already depends on hashicorp/raft.
+// Package raftfsm tests a file for users to copy. It runs an FSM of hashicorp/raft on a member: see
+// docs/library/from-hashicorp-raft.md. It is in the module of the benchmarks, which already depends
+// on hashicorp/raft.
 package raftfsm
 
 import (

@@ -1,5 +1,4 @@
-// Package registers is an implementation detail that holds the state machine of scenarios, which is
-// small enough to follow by eye.
+// Package registers holds the state machine of scenarios, which is small enough to follow by eye.
 package registers
 
 import (

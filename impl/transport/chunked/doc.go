@@ -1,6 +1,5 @@
-// Package chunked is an implementation detail that sends a large snapshot from one member to
-// another in chunks. The receiver requests only lost chunks again, and a transfer resumes after a
-// broken connection.
+// Package chunked sends a large snapshot from one member to another in chunks. The receiver
+// requests only lost chunks again, and a transfer resumes after a broken connection.
 //
 // A node brings a peer up to date with a Welcome, which holds the whole state. The state machine's
 // snapshot in it may be large, so it travels separately, from file to file. The sender keeps the

@@ -1,5 +1,4 @@
-// Package flags is an implementation detail that provides command-line flags for numbers and
-// durations in common notations.
+// Package flags provides command-line flags for numbers and durations in common notations.
 package flags
 
 import (

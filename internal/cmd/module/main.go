@@ -1,5 +1,5 @@
 // Command module copies this module under another module path, so that it can be published and
-// installed with a plain go get. It is an implementation detail. Run it in the module root:
+// installed with a plain go get. Run it in the module root:
 //
 //	go run ./internal/cmd/module example.org/paxos DIR
 //

@@ -1,6 +1,5 @@
-// Package overlay is an implementation detail that builds one binary with many alternative edits of
-// its source, of which an environment variable selects one. Testing an edit then costs a fraction
-// of a build.
+// Package overlay builds one binary with many alternative edits of its source, of which an
+// environment variable selects one. Testing an edit then costs a fraction of a build.
 package overlay
 
 import (

@@ -1,5 +1,5 @@
-// Package coverage is an implementation detail that measures which actions of the specification and
-// which branches of the role code the checks reach.
+// Package coverage measures which actions of the specification and which branches of the role code
+// the checks reach.
 //
 // It maps actions to handlers and back, and counts how often simulated runs, the fuzz corpus, the
 // explorer and TLC's behaviors execute each branch. A branch is a basic block as Go's coverage

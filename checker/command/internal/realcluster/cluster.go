@@ -1,6 +1,6 @@
-// Package realcluster is an implementation detail that runs clusters of real processes for "check
-// cluster". It puts them under load on this machine, kills and upgrades their nodes, cuts their
-// links, and records the clients' history and the nodes' journals for the checkers.
+// Package realcluster runs clusters of real processes for "check cluster". It puts them under load
+// on this machine, kills and upgrades their nodes, cuts their links, and records the clients'
+// history and the nodes' journals for the checkers.
 //
 // # Network faults
 //

@@ -1,5 +1,5 @@
-// Package twoversions is an implementation detail that checks a run in which nodes ran different
-// binaries, as during and after a rolling upgrade.
+// Package twoversions checks a run in which nodes ran different binaries, as during and after a
+// rolling upgrade.
 //
 // Package journalmerge replays every node's steps with the current roles, which cannot reproduce the steps
 // of an older binary. But every journal holds the messages that its node received, and those

@@ -1,5 +1,4 @@
-// Package score is an implementation detail that does mutation testing: it measures which checkers
-// find which mutants, and how soon.
+// Package score does mutation testing: it measures which checkers find which mutants, and how soon.
 //
 // A [Hunt] runs checkers on the protocol that this program was built with. [Kills] builds the
 // program with each mutant of package zoo, and produces the table of fuzz/zoo/measured.md.

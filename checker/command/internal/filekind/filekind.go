@@ -1,5 +1,4 @@
-// Package filekind is an implementation detail that identifies the kind of a file or directory by its
-// content.
+// Package filekind identifies the kind of a file or directory by its content.
 package filekind
 
 import (

@@ -1,5 +1,4 @@
-// Package faultyroles is an implementation detail that has test helpers for the packages below fuzz:
-// faulty roles, and random input.
+// Package faultyroles has test helpers for the packages below fuzz: faulty roles, and random input.
 //
 // It serves only this module's tests.
 package faultyroles

@@ -1,5 +1,5 @@
-// Package specmutants is an implementation detail that runs mutation tests on the specification: it
-// changes one operator at a time, and some model must detect the change.
+// Package specmutants runs mutation tests on the specification: it changes one operator at a time,
+// and some model must detect the change.
 //
 // [All] lists the mutants of the protocol, its invariants and its properties. [Run] samples them at
 // random and, for each, runs the models of a tier until a result differs from its pin.
