@@ -30,7 +30,9 @@ var (
 	moduleRoot = testenv.Root()
 	document   = moduleRoot + "/fuzz/zoo/README.md"
 	measured   = moduleRoot + "/fuzz/zoo/measured.md"
-	walks      = moduleRoot + "/checker/replay/testdata/flaws" // behaviors with flaws, which the unmodified protocol must reject
+
+	// walks has behaviors with flaws, which the unmodified protocol must reject.
+	walks = testenv.Path("checker/tlc/replay/testdata/flaws")
 )
 
 // TestHuntsFindNothingInCorrectProtocol checks that no checker finds anything in the unmodified

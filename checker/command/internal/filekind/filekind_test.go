@@ -65,7 +65,7 @@ func TestKindIsDetectedFromPath(t *testing.T) {
 		require.NoError(t, err)
 		assert.Equal(t, want, found, path)
 	}
-	behaviors, err := filepath.Glob(filepath.Join(root, "checker", "replay", "testdata", "flaws", "[^.]*"))
+	behaviors, err := filepath.Glob(testenv.Path("checker/tlc/replay/testdata/flaws/[^.]*"))
 	require.NoError(t, err)
 	require.NotEmpty(t, behaviors)
 	found, err := Path(behaviors[0])
