@@ -7,19 +7,18 @@ import (
 
 	"multipaxos/fuzz/episode/fuzzinput"
 	"multipaxos/fuzz/runs"
-	"multipaxos/internal/failure/newfaults"
 )
 
 // TestNewFaults runs each class that was added to sim.Faults as the only fault. With -v, it prints
 // what the class did.
 func TestNewFaults(t *testing.T) {
-	must(t, newfaults.Verify())
-	for _, class := range newfaults.Classes {
+	must(t, runs.VerifyNewFaults())
+	for _, class := range runs.NewFaultClasses {
 		t.Run(class, func(t *testing.T) {
-			alone := func(n uint64) runs.Scenario {
-				return newfaults.Add(runs.SoakScenario(n*newfaults.AloneEvery), class)
+			alone := func(n uint64) runs.Simulation {
+				return runs.WithNewFault(runs.SoakSimulation(n*runs.NewFaultAloneEvery), class)
 			}
-			r, err := runs.Soak(t.Context(), runs.SoakOptions{Scenario: alone, First: 1, Last: 20, Workers: 1})
+			r, err := runs.Soak(t.Context(), runs.SoakOptions{Simulation: alone, First: 1, Last: 20, Workers: 1})
 			must(t, err)
 			if r.Failure != nil {
 				check(t, r.Failure)
@@ -32,9 +31,9 @@ func TestNewFaults(t *testing.T) {
 }
 
 func pretendNewFaults(t *testing.T, classes ...string) {
-	before := newfaults.Classes
-	t.Cleanup(func() { newfaults.Classes = before })
-	newfaults.Classes = classes
+	before := runs.NewFaultClasses
+	t.Cleanup(func() { runs.NewFaultClasses = before })
+	runs.NewFaultClasses = classes
 }
 
 // Go mutates all inputs of the corpus equally often, so new faults must remain a small part of it.
@@ -51,8 +50,8 @@ func TestAddedClassesExtendTheCorpus(t *testing.T) {
 		t.Fatalf("%d of %d inputs have a new fault, want up to a tenth", len(added), len(all))
 	}
 
-	for i, class := range newfaults.Classes {
-		want, err := newfaults.Add(runs.SoakScenario(1), class).Run(nil, nil)
+	for i, class := range runs.NewFaultClasses {
+		want, err := runs.WithNewFault(runs.SoakSimulation(1), class).Run(nil, nil)
 		must(t, err)
 		before := ran.Steps
 		checkInput(t, fuzzinput.Expand(added[i])[0])
@@ -64,7 +63,7 @@ func TestAddedClassesExtendTheCorpus(t *testing.T) {
 
 // The main process repeats a worker's failing run from its description.
 func TestDescriptionKeepsTheFaults(t *testing.T) {
-	for _, s := range []runs.Scenario{runs.SoakScenario(2), newfaults.Add(runs.SoakScenario(2), "Far")} {
+	for _, s := range []runs.Simulation{runs.SoakSimulation(2), runs.WithNewFault(runs.SoakSimulation(2), "Far")} {
 		o, err := s.Run(nil, nil)
 		must(t, err)
 		check(t, o)

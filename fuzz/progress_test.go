@@ -36,7 +36,7 @@ func TestProgress(t *testing.T) {
 	for i := 0; total.Ended < *progressCalls; i++ {
 		seed, kind := *progressFirst+uint64(i/len(kinds)), kinds[i%len(kinds)]
 		o, err := kind(episode.Walk{Seed: seed, Machine: "kv", Adapt: func(s runs.Schedule) runs.Schedule {
-			s.Unrefined, s.Unjudged, s.ProbeEvery = true, true, s.ProbeEvery/2
+			s.SkipValidation, s.SkipLinearizability, s.ProbeEvery = true, true, s.ProbeEvery/2
 			return s
 		}}).Run()
 		if err != nil {

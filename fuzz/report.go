@@ -9,7 +9,7 @@ import (
 
 	"multipaxos/fuzz/runs"
 	"multipaxos/fuzz/triage"
-	"multipaxos/internal/failure/rerun"
+	"multipaxos/internal/text/shell"
 )
 
 // quickBudget limits each stage of Report. Go 1.26 kills a fuzz target after 10 seconds, and
@@ -27,7 +27,7 @@ func Report(t interface {
 	t.Helper()
 	report := investigateQuickly(&s, o)
 	if test, ok := t.(interface{ Name() string }); ok {
-		report += "run the test again with\n  " + rerun.Test(test.Name())
+		report += "run the test again with\n  " + shell.GoTest(test.Name())
 	}
 	t.Fatalf("%s", report)
 }

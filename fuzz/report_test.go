@@ -16,7 +16,6 @@ import (
 	"multipaxos/fuzz/runs/faultyroles"
 	"multipaxos/fuzz/shrink"
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/failure/rerun"
 	"multipaxos/internal/testutil/testenv"
 	"multipaxos/internal/text/shell"
 )
@@ -79,7 +78,7 @@ func TestLongReportWritesOnlyBelowHistoriesOut(t *testing.T) {
 	wantText(t, first.text, "\nPorcupine page: "+files[0]+"\n")
 	wantMatch(t, first.text, `\ncode: +\(\*Acceptor\)\.HandlePrepare \(impl/paxos/acceptor\.go:\d+\)\n`)
 	wantText(t, first.text, "\ntrace page:     "+files[1]+"\n")
-	wantText(t, first.text, " "+shell.Quote(files[2])+"\nreproduce it with\n  "+rerun.Replay(files[3])+"\n")
+	wantText(t, first.text, " "+shell.Quote(files[2])+"\nreproduce it with\n  "+runs.CommandToReplay(files[3])+"\n")
 	scenario := "\nscenario:       go run ./checker/cmd/check replay --out " +
 		shell.Quote(strings.TrimSuffix(files[3], ".txtar")) + " " + shell.Quote(files[3]) + "\n"
 	wantText(t, first.text, scenario)
@@ -130,7 +129,7 @@ func TestFirstReportSavesTheRun(t *testing.T) {
 	if err != nil || len(files) != 1 {
 		t.Fatalf("saved %v (error: %v), want one file", files, err)
 	}
-	wantText(t, report, rerun.Replay(files[0])+"\n")
+	wantText(t, report, runs.CommandToReplay(files[0])+"\n")
 
 	s, err := runs.ReadSchedule(files[0])
 	must(t, err)

@@ -193,7 +193,7 @@ func drawSavedRun(ctx context.Context, path, out string) error {
 		if len(r.Differences) > 0 {
 			fmt.Fprintf(stdout, notReproduced, path)
 		}
-		return r.Again.Draw(out, path)
+		return r.Rerun.Draw(out, path)
 	}
 	cmd, err := mutantProgram.command(ctx, f.Bug, "replay", "--here", "--page", out, path)
 	if err != nil {

@@ -17,9 +17,9 @@ import (
 	"multipaxos/checker/playground/limits"
 	"multipaxos/checker/playground/recorded"
 	"multipaxos/checker/tlc/replay"
+	"multipaxos/fuzz/runs"
 	"multipaxos/fuzz/savedrun"
 	"multipaxos/fuzz/zoo"
-	"multipaxos/internal/failure/rerun"
 	"multipaxos/internal/system/childproc"
 	"multipaxos/internal/text/shell"
 	"multipaxos/internal/text/textfile"
@@ -79,7 +79,7 @@ func playgroundArgs(ctx context.Context, c *cli.Command, dir string) ([]string, 
 	case c.NArg() == 0:
 		return []string{page}, nil
 	case !c.IsSet("o"):
-		page = filepath.Join(filepath.Dir(path), rerun.PlaygroundPage)
+		page = filepath.Join(filepath.Dir(path), runs.PlaygroundPage)
 	}
 	if sameFile(page, path) {
 		return nil, fmt.Errorf("playground: -o %s would overwrite the input", page)

@@ -208,7 +208,7 @@ func TestReplayRejectsInvalidFiles(t *testing.T) {
 // The report of a seed begins with the wrong step, goes on to the harm, and names both pages.
 func TestSeedReportShowsCauseAndEffect(t *testing.T) {
 	t.Chdir(t.TempDir())
-	o, err := runs.Scenario{Machine: "kv", Nodes: 3, Clients: 3, Operations: 30, Faults: sim.AllFaults(), Seed: 1,
+	o, err := runs.Simulation{Machine: "kv", Nodes: 3, Clients: 3, Operations: 30, Faults: sim.AllFaults(), Seed: 1,
 		Roles: faultyroles.Plants["forgetful"]}.Run(nil, nil)
 	require.NoError(t, err)
 	stderr := capture(t, &os.Stderr, func() { require.ErrorIs(t, reportSeed(t.Context(), o, ""), errViolated) })

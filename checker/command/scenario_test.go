@@ -220,7 +220,7 @@ func TestRecordingFindsAWrongResponse(t *testing.T) {
 		failure, err = runs.Recording{Trace: trace, History: h}.Check()
 		require.NoError(t, err)
 		assert.Contains(t, failure, "FAILED Linearizability")
-		failure, _, err = runs.Recording{Trace: trace, History: h, Unjudged: "a reason"}.Save("forged")
+		failure, _, err = runs.Recording{Trace: trace, History: h, WhyNoVerdict: "a reason"}.Save("forged")
 		require.NoError(t, err)
 		assert.Empty(t, failure)
 	}

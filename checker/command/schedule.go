@@ -160,7 +160,7 @@ func writeScheduleFiles(c *cli.Command, r runs.Repro, path string) error {
 
 // saveReplayed writes the files of the run at path to dir, with the command that repeats the run.
 func saveReplayed(r runs.Repro, path, dir string) (runs.Files, error) {
-	r.Again = program() + " replay " + shell.Quote(path)
+	r.RepeatCommand = program() + " replay " + shell.Quote(path)
 	return r.Save(dir)
 }
 

@@ -23,7 +23,7 @@ func noteIdleActs(path string, s runs.Schedule) error {
 		return err
 	}
 	w := &actWatcher{schedule: s, idle: map[int]string{}}
-	s.Unrefined, s.Unjudged = true, true
+	s.SkipValidation, s.SkipLinearizability = true, true
 	if _, err := s.RunBy(w, nil); err != nil {
 		return err
 	}

@@ -32,7 +32,7 @@ func TestAdversaryCannotHarmCorrectProtocol(t *testing.T) {
 	for seed := range uint64(plans) {
 		p := adversarialPlan(seed)
 		p.Brief = seed%8 != 0
-		p.Cluster.Unjudged = p.Brief
+		p.Cluster.SkipLinearizability = p.Brief
 		r, err := p.Run()
 		require.NoError(t, err)
 		require.Empty(t, r.Failure(), "%v", r.Schedule)
@@ -44,7 +44,7 @@ func TestAdversaryShowsLostWritesToClients(t *testing.T) {
 	countAnomalies := func(adversarial bool) (n int) {
 		for seed := range uint64(200) {
 			p := adversarialPlan(seed)
-			p.Cluster.Roles, p.Cluster.Unjudged, p.Cluster.Unrefined = faultyroles.Plants["forgetful"], true, true
+			p.Cluster.Roles, p.Cluster.SkipLinearizability, p.Cluster.SkipValidation = faultyroles.Plants["forgetful"], true, true
 			if !adversarial {
 				p.Challenge = 0
 			}
@@ -118,7 +118,7 @@ func TestMutationKeepsEarlierEpisodes(t *testing.T) {
 func TestLostWritesAreUnsafe(t *testing.T) {
 	for seed := range uint64(100) {
 		p := randomPlan(seed)
-		p.Cluster.Roles, p.Cluster.KeepGoing, p.Cluster.Unjudged = faultyroles.Plants["forgetful"], true, true
+		p.Cluster.Roles, p.Cluster.KeepGoing, p.Cluster.SkipLinearizability = faultyroles.Plants["forgetful"], true, true
 		r, err := p.Run()
 		require.NoError(t, err)
 		for _, end := range r.Ends {

@@ -11,7 +11,7 @@ import (
 )
 
 // SmallClusters have small limits, so that compaction, expiry and membership changes happen soon.
-var SmallClusters = []runs.Scenario{
+var SmallClusters = []runs.Simulation{
 	{Nodes: 3, Checkpoint: 2, Window: 1, Sessions: 1},
 	{Nodes: 4, Checkpoint: 2, Window: 2, Faults: sim.Faults{Members: true}},
 	{Nodes: 3, Checkpoint: 1, Window: 1, Faults: sim.Faults{Members: true, Learners: true}},
@@ -41,7 +41,7 @@ func sampleWalk(random *rand.Rand, watcher predicate.NewWatcher) (*runs.Outcome,
 	w := Walk{Seed: random.Uint64()}
 	likeServer := random.IntN(2) == 0
 	w.Adapt = func(s runs.Schedule) runs.Schedule {
-		s.Watcher, s.Unjudged, s.AskAhead = watcher, true, likeServer
+		s.ExtraCheck, s.SkipLinearizability, s.AskAhead = watcher, true, likeServer
 		return s
 	}
 	if likeServer {
@@ -52,14 +52,14 @@ func sampleWalk(random *rand.Rand, watcher predicate.NewWatcher) (*runs.Outcome,
 
 // SampleSoak is the Sampler of long runs with random faults.
 func SampleSoak(random *rand.Rand, watcher predicate.NewWatcher) (*runs.Outcome, error) {
-	s := runs.SoakScenario(uint64(random.Uint32()))
-	s.Watcher, s.Unjudged = watcher, true
+	s := runs.SoakSimulation(uint64(random.Uint32()))
+	s.ExtraCheck, s.SkipLinearizability = watcher, true
 	return s.Run(nil, nil)
 }
 
 // SampleShort draws a short run of the cluster s. In most runs, leaders compete for a slot, across a
 // partition or under the adversary. Random faults almost never get conflicting votes so early.
-func SampleShort(s runs.Scenario, random *rand.Rand, watcher predicate.NewWatcher) (*runs.Outcome, error) {
+func SampleShort(s runs.Simulation, random *rand.Rand, watcher predicate.NewWatcher) (*runs.Outcome, error) {
 	s.Machine, s.Operations = "bank", 12
 	if s.Nodes > 2 && random.IntN(4) > 0 { // two nodes have only one quorum
 		plan, episodes := Plan{Cluster: Resize(s.Cluster(), s.Nodes), Style: random.Uint32()}, 12
@@ -73,12 +73,12 @@ func SampleShort(s runs.Scenario, random *rand.Rand, watcher predicate.NewWatche
 	faults := sim.AllFaults()
 	faults.Members, faults.Learners, faults.Return = s.Faults.Members, s.Faults.Learners, random.IntN(2) == 0
 	s.Clients, s.Operations, s.Reads = 2+random.IntN(4), 2+random.IntN(24), random.IntN(2) == 0
-	s.Faults, s.Seed, s.Watcher, s.Unjudged = faults, random.Uint64(), watcher, true
+	s.Faults, s.Seed, s.ExtraCheck, s.SkipLinearizability = faults, random.Uint64(), watcher, true
 	return s.Run(nil, nil)
 }
 
 func (p Plan) sample(watcher predicate.NewWatcher) (*runs.Outcome, error) {
-	p.Unobserved, p.Cluster.Watcher, p.Cluster.Unjudged = true, watcher, true
+	p.Unobserved, p.Cluster.ExtraCheck, p.Cluster.SkipLinearizability = true, watcher, true
 	run, err := p.Run()
 	if err != nil {
 		return nil, err

@@ -29,9 +29,9 @@ type Walk struct {
 	// Phases varies the walk of a seed. A change to one element keeps the run up to that phase.
 	Phases [WalkPhases]byte
 
-	Machine string             // "" means the bank
-	Roles   paxos.Constructors // the zero value means the real ones
-	Watch   stall.Watch        // limits the CPU time of one step
+	Machine  string             // "" means the bank
+	Roles    paxos.Constructors // the zero value means the real ones
+	Watchdog stall.Watch        // limits the CPU time of one step
 
 	Adapt func(runs.Schedule) runs.Schedule // changes the cluster that the seed gives; may be nil
 
@@ -46,7 +46,7 @@ func (w Walk) Run() (*runs.Outcome, error) {
 	walker.source.Seed(w.Seed, 0)
 	walker.random = rand.New(&walker.source)
 	cluster := walker.chooseCluster()
-	cluster.Roles, cluster.Watch = w.Roles, w.Watch
+	cluster.Roles, cluster.Watchdog = w.Roles, w.Watchdog
 	if w.Adapt != nil {
 		cluster = w.Adapt(cluster)
 	}

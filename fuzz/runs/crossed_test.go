@@ -24,7 +24,7 @@ func (cutter) End(uint64) (string, uint64) { return "", 0 }
 
 func TestRunFailsIfAMessageCrossesACutLink(t *testing.T) {
 	s := Schedule{Machine: "kv", Nodes: 3, Clients: 1, Operations: 1,
-		Watcher: func(trace.Header) predicate.Watcher { return cutter{} }}
+		ExtraCheck: func(trace.Header) predicate.Watcher { return cutter{} }}
 	o, err := s.Run(nil)
 	require.NoError(t, err)
 	assert.Contains(t, o.Failure(), "crossed a cut link")

@@ -35,7 +35,7 @@ func TestLeaderThatCampaignsAfterEachRestartHasNoExcuse(t *testing.T) {
 	s := withStages(t, "delay=100ms flap=N1:down:100ms:100ms writer=N1 write=N2")
 	require.Empty(t, mustRun(t, s).Failure())
 
-	s.Roles, s.Unrefined, s.Unjudged = paxos.DefaultRoles(), true, true
+	s.Roles, s.SkipValidation, s.SkipLinearizability = paxos.DefaultRoles(), true, true
 	s.Roles.Replica = func(n *paxos.Node, d *paxos.Durable) paxos.Role {
 		r := paxos.NewReplica(n, d)
 		r.Leader = 1

@@ -7,7 +7,7 @@ import (
 	"multipaxos/impl/workload"
 )
 
-// Register makes a state machine and its client operations available under a name: to scenarios and
+// Register makes a state machine and its client operations available under a name: to simulations and
 // schedules, and so to soaks and searches, and to the checkers of traces, journals and histories.
 // create must return a new workload for each run. Registering a name again replaces its workload;
 // Register panics if the state machine is then of another type.

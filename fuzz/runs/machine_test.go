@@ -51,8 +51,8 @@ func ticketsOf(leaks *int) func() workload.Workload {
 // soakMachine runs ten clusters with the given state machine under faults.
 func soakMachine(machine string) (runs.SoakResult, error) {
 	return runs.Soak(context.Background(), runs.SoakOptions{First: 1, Last: 10, Workers: 1,
-		Scenario: func(seed uint64) runs.Scenario {
-			s := runs.SoakScenario(seed)
+		Simulation: func(seed uint64) runs.Simulation {
+			s := runs.SoakSimulation(seed)
 			s.Machine = machine
 			return s
 		}})
@@ -89,7 +89,7 @@ func TestWorkloadReadOnlyReachesChecker(t *testing.T) {
 		w.ReadOnly = func(input string) bool { return input == "taken" }
 		return w
 	})
-	o, err := runs.Scenario{Machine: "readable tickets", Nodes: 3, Clients: 2, Operations: 20, Reads: true}.Run(nil, nil)
+	o, err := runs.Simulation{Machine: "readable tickets", Nodes: 3, Clients: 2, Operations: 20, Reads: true}.Run(nil, nil)
 	require.NoError(t, err)
 	require.Empty(t, o.Failure())
 	require.Positive(t, o.Stats.Reads)

@@ -39,7 +39,7 @@ func TestRunsWithEdgeCases(t *testing.T) {
 			for seed := range *edgeRuns {
 				commands, err := edgecase.New(seed, w.NewMachine().Snapshot(), workload.Teller)
 				require.NoError(t, err)
-				s := Scenario{Machine: machine, Nodes: 3, Clients: 1 + int(seed%3), Operations: 300, Checkpoint: 16,
+				s := Simulation{Machine: machine, Nodes: 3, Clients: 1 + int(seed%3), Operations: 300, Checkpoint: 16,
 					Reads: seed%2 == 0, Faults: sim.Faults{Crash: true}, Seed: seed}
 				options := sim.Options{Faults: s.Faults, Next: func(sim.Chooser, int) string { return commands.Next() }}
 				o, err := s.run(w, options, sim.Seeded(seed), linear.Options{}, nil, nil)
@@ -77,7 +77,7 @@ func TestWrongBankIsNotBlamedOnTheProtocol(t *testing.T) {
 	honest := w.NewMachine
 	w.NewMachine = func() paxos.Machine { return idleBank{honest().(*bank.Bank)} }
 
-	s := Scenario{Machine: "bank", Nodes: 3, Clients: 2, Operations: 30}
+	s := Simulation{Machine: "bank", Nodes: 3, Clients: 2, Operations: 30}
 	o, err := s.run(w, sim.Options{Next: w.Next}, sim.Seeded(1), linear.Options{}, nil, nil)
 	require.NoError(t, err)
 	require.Equal(t, Linearizability, o.Property())

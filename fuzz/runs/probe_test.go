@@ -75,7 +75,7 @@ func TestProbeTakesTheSameStepsInACopy(t *testing.T) {
 	for seed := range uint64(80) {
 		s := randomActs(seed)
 		first, p := s, &probeAtEnd{Scheduler: Follow(s.Acts), seed: seed}
-		first.ProbeEvery, first.Unrefined, first.Unjudged = 1, true, true
+		first.ProbeEvery, first.SkipValidation, first.SkipLinearizability = 1, true, true
 		first.ProbeEndless = seed >= 40
 		_, err := first.RunBy(p, nil)
 		require.NoError(t, err)
@@ -138,7 +138,7 @@ func (l noRelay) Deliver(out *paxos.Out, from paxos.Address, m paxos.Message) {
 
 func TestStuckCallIsDescribed(t *testing.T) {
 	s := withStages(t, "delay=50ms cut=N1->N2,N2->N1 write=N2")
-	s.Roles, s.Unrefined = paxos.DefaultRoles(), true
+	s.Roles, s.SkipValidation = paxos.DefaultRoles(), true
 	s.Roles.Leader = func(n *paxos.Node, d *paxos.Durable) paxos.Role { return noRelay{paxos.NewLeader(n, d)} }
 	o, err := s.Run(nil)
 	require.NoError(t, err)

@@ -16,12 +16,12 @@ import (
 
 var readSeeds = flag.Int("readseeds", 20, "number of seeds for TestReadsDuringEveryFault")
 
-// Clients use quorum reads in the scenarios of a soak. In every second one, members also leave and
+// Clients use quorum reads in the simulations of a soak. In every second one, members also leave and
 // join.
 func TestReadsDuringEveryFault(t *testing.T) {
 	total := sim.Stats{}
 	for seed := range uint64(*readSeeds) {
-		s := SoakScenario(seed)
+		s := SoakSimulation(seed)
 		s.Reads = true
 		if seed%2 == 0 {
 			s.Faults, s.Swarm = sim.AllFaults(), false
@@ -59,8 +59,8 @@ func TestLongPageDrawsTheReadThatMissedASlot(t *testing.T) {
 	roles.Replica = func(n *paxos.Node, d *paxos.Durable) paxos.Role { return hastyReader{paxos.NewReplica(n, d)} }
 	linearizable := 0
 	for seed := range uint64(5) {
-		s := Scenario{Machine: "kv", Nodes: 5, Clients: 10, Operations: 600, Reads: true, Seed: seed, Roles: roles,
-			Faults: sim.Faults{Loss: 0.05}, Unrefined: true}
+		s := Simulation{Machine: "kv", Nodes: 5, Clients: 10, Operations: 600, Reads: true, Seed: seed, Roles: roles,
+			Faults: sim.Faults{Loss: 0.05}, SkipValidation: true}
 		o, files, err := RunAndSave(s, t.TempDir(), nil)
 		require.NoError(t, err)
 		require.Equal(t, sim.ReadsSeeAll, o.Property())

@@ -25,7 +25,7 @@ type Recording struct {
 	Command   string         // Command repeats the run.
 	Bug       string         // Bug has the ID and title of the mutant that the run was made with, if any.
 
-	Unjudged string // Unjudged, if set, says why the history can neither pass nor fail.
+	WhyNoVerdict string // WhyNoVerdict, if set, says why the history can neither pass nor fail.
 }
 
 // Save checks the run, and writes the files of [RunAndSave] to dir. Without a trace, these are only
@@ -47,15 +47,15 @@ func (r Recording) Save(dir string) (failure string, f Files, err error) {
 	saved.Name, saved.Lines = f.History, nil
 	r.History = &saved
 
-	o := &Outcome{Scenario: Scenario{Again: r.Command, keepGoing: true}, History: r.History, bug: r.Bug}
+	o := &Outcome{Simulation: Simulation{RepeatCommand: r.Command, keepGoing: true}, History: r.History, bug: r.Bug}
 	o.Violation, o.Report = r.Violation, &linear.Report{Verdict: linear.Unknown, Reason: "no client has made a call"}
 	if len(r.History.Events) > 0 {
 		if o.Report, err = linear.Check(r.History, linear.Options{}); err != nil {
 			return "", f, err
 		}
 	}
-	if r.Unjudged != "" {
-		o.Report.Verdict, o.Report.Reason = linear.Unknown, "no verdict: "+r.Unjudged
+	if r.WhyNoVerdict != "" {
+		o.Report.Verdict, o.Report.Reason = linear.Unknown, "no verdict: "+r.WhyNoVerdict
 	} else if o.Report.Verdict == linear.Violation {
 		// If the responses alone are wrong, that says more than a conflict between their slots.
 		seen, err := CheckResponses(r.History, linear.Options{})
@@ -79,9 +79,9 @@ func (r Recording) Save(dir string) (failure string, f Files, err error) {
 // A SavedResult is what [Recording.Save] has found. Without a trace, only the summary records it:
 // the history does not show that replicas diverge, for example.
 type SavedResult struct {
-	Failure  string // Failure is the first finding, or empty.
-	Unjudged string // Unjudged and Command are those of the Recording.
-	Command  string
+	Failure      string // Failure is the first finding, or empty.
+	WhyNoVerdict string // WhyNoVerdict and Command are those of the Recording.
+	Command      string
 }
 
 // savedSummary matches the summary of a Recording, and has the fields of a SavedResult.
@@ -98,7 +98,7 @@ func ReadSavedResult(path string) (SavedResult, error) {
 	if m == nil {
 		return SavedResult{}, fmt.Errorf("%s is not the summary of a scenario's run", path)
 	}
-	return SavedResult{Failure: m[1], Unjudged: m[2], Command: m[3]}, nil
+	return SavedResult{Failure: m[1], WhyNoVerdict: m[2], Command: m[3]}, nil
 }
 
 func (o *Outcome) saveWithTrace(f Files, text string) (tracepage.Verdict, error) {

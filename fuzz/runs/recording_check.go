@@ -39,7 +39,7 @@ func (r Recording) findings() ([]tracepage.Finding, error) {
 			return []tracepage.Finding{{Property: "Trace", Text: result.Violation.Error()}}, nil
 		}
 	}
-	if r.Unjudged != "" || len(r.History.Events) == 0 {
+	if r.WhyNoVerdict != "" || len(r.History.Events) == 0 {
 		return nil, nil
 	}
 	if err := linear.Validate(r.History); err != nil {

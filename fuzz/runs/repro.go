@@ -17,22 +17,22 @@ const ReplayCommand = ReplayPrefix + "FILE"
 // ReplayPrefix is the command that replays a saved run, without its argument.
 const ReplayPrefix = "go run ./checker/cmd/check replay "
 
-// Repro determines a run: by a schedule, or by a scenario and the simulator's choices.
+// Repro determines a run: by a schedule, or by a simulation and the simulator's choices.
 type Repro struct {
-	Schedule *Schedule
-	Scenario Scenario // used if Schedule is nil; Seed and Swarm are ignored
-	Choices  []int    // trailing zeros are omitted
+	Schedule   *Schedule
+	Simulation Simulation // used if Schedule is nil; Seed and Swarm are ignored
+	Choices    []int      // trailing zeros are omitted
 
-	// Again, if set, is the command that the report of the run names. Its trace and history always have
+	// RepeatCommand, if set, is the command that the report of the run names. Its trace and history always have
 	// a placeholder for the file, because they must not depend on the file's name.
-	Again string
+	RepeatCommand string
 }
 
 // Run reproduces the run, and writes the trace to traceTo unless that is nil.
 func (r Repro) Run(traceTo io.Writer) (*Outcome, error) {
 	o, err := r.run(traceTo)
-	if o != nil && r.Again != "" {
-		o.Again = r.Again
+	if o != nil && r.RepeatCommand != "" {
+		o.RepeatCommand = r.RepeatCommand
 	}
 	return o, err
 }
@@ -41,8 +41,8 @@ func (r Repro) run(traceTo io.Writer) (*Outcome, error) {
 	if r.Schedule != nil {
 		return r.Schedule.Run(traceTo)
 	}
-	s := r.Scenario
-	s.Seed, s.Swarm, s.Again = 0, false, ReplayCommand
+	s := r.Simulation
+	s.Seed, s.Swarm, s.RepeatCommand = 0, false, ReplayCommand
 	o, err := s.RunWith(&sim.Recorded{Choices: r.Choices}, traceTo, nil)
 	if stalled := (*Stalled)(nil); errors.As(err, &stalled) {
 		text, _ := r.Text() // which only fails for schedules
@@ -87,7 +87,7 @@ func (r Repro) Text() (string, error) {
 		return Explain(*r.Schedule)
 	}
 	var b strings.Builder
-	s := r.Scenario
+	s := r.Simulation
 	fmt.Fprintf(&b, "%s\nmachine %s\nnodes %d\nclients %d\noperations %d\ncheckpoint %d\nwindow %d\n",
 		choicesVersion, s.Machine, s.Nodes, s.Clients, s.Operations, s.Checkpoint, s.Window)
 	if s.Sessions > 0 {
@@ -140,10 +140,10 @@ func (p *scheduleParser) parseRepro() (r Repro, err error) {
 // maxChoices exceeds what any run needs, and keeps a malformed file from exhausting memory.
 const maxChoices = 1 << 20
 
-// parseChoices reads the choices of a scenario.
+// parseChoices reads the choices of a simulation.
 func (p *scheduleParser) parseChoices(r *Repro) {
 	p.nextLine()
-	s := &r.Scenario
+	s := &r.Simulation
 	s.Machine = p.parseValue("machine")
 	s.Nodes, s.Clients = p.parseNumber("nodes", p.parseValue("nodes")), p.parseNumber("clients", p.parseValue("clients"))
 	s.Operations = p.parseNumber("operations", p.parseValue("operations"))

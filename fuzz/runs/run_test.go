@@ -26,7 +26,7 @@ func TestSoakPasses(t *testing.T) {
 		seeds = 10 // a run takes fourteen times as long under the race detector
 	}
 	result, err := Soak(context.Background(),
-		SoakOptions{Scenario: SoakScenario, First: 1, Last: uint64(seeds), Workers: 2})
+		SoakOptions{Simulation: SoakSimulation, First: 1, Last: uint64(seeds), Workers: 2})
 	require.NoError(t, err)
 	if result.Failure != nil {
 		require.Fail(t, result.Failure.Failure(), result.Failure.Command())
@@ -50,20 +50,20 @@ func TestSoakSeedsKeepTheirScenarios(t *testing.T) {
 	testenv.Compatibility(t)
 	sum := sha256.New()
 	for seed := range uint64(1000) {
-		fmt.Fprintln(sum, SoakScenario(seed).Command())
+		fmt.Fprintln(sum, SoakSimulation(seed).Command())
 	}
 	require.Equal(t, "485e39d281b65f5a", fmt.Sprintf("%x", sum.Sum(nil)[:8]))
 }
 
 // No seed of the soak has learners, so this adds them to the seeds in which nodes join.
 func TestSoakPassesWithLearners(t *testing.T) {
-	withLearners := func(n uint64) Scenario {
+	withLearners := func(n uint64) Simulation {
 		joining := []uint64{1, 5, 6, 9, 14, 19}
-		s := SoakScenario(60 + n/6*20 + joining[n%6])
+		s := SoakSimulation(60 + n/6*20 + joining[n%6])
 		s.Faults.Learners = true
 		return s
 	}
-	result, err := Soak(t.Context(), SoakOptions{Scenario: withLearners, Last: 17, Workers: 2})
+	result, err := Soak(t.Context(), SoakOptions{Simulation: withLearners, Last: 17, Workers: 2})
 	require.NoError(t, err)
 	require.Empty(t, result.Failures)
 	assert.Positive(t, result.Total.Deferred)
@@ -74,7 +74,7 @@ func TestSoakPassesWithLearners(t *testing.T) {
 func TestSoakPassesWithLoopbackLoss(t *testing.T) {
 	repeated := 0
 	for seed := range uint64(12) {
-		s := SoakScenario(10 * seed)
+		s := SoakSimulation(10 * seed)
 		s.Faults.Loopback, s.Swarm, s.Operations = true, false, 60
 		var recorded bytes.Buffer
 		outcome, err := s.Run(&recorded, nil)
@@ -89,7 +89,7 @@ func TestSoakPassesWithLoopbackLoss(t *testing.T) {
 func TestSoakCoversClusterSizes(t *testing.T) {
 	sizes := map[string]int{}
 	for seed := range uint64(60) {
-		s := SoakScenario(seed)
+		s := SoakSimulation(seed)
 		sizes[fmt.Sprintf("%d %s", s.Nodes, s.Machine)]++
 	}
 	assert.Equal(t, map[string]int{
@@ -103,7 +103,7 @@ func TestSoakCoversClusterSizes(t *testing.T) {
 func TestSoakCoversCheckpointSettings(t *testing.T) {
 	ways := map[[2]int]int{}
 	for seed := range uint64(256) {
-		s := SoakScenario(seed)
+		s := SoakSimulation(seed)
 		ways[[2]int{s.Checkpoint, s.Window}]++
 		if flags := fmt.Sprintf(" --checkpoint %d --window %d ", s.Checkpoint, s.Window); s.Checkpoint+s.Window > 0 {
 			require.Contains(t, s.Command(), flags)
@@ -118,12 +118,12 @@ func TestSoakCoversCheckpointSettings(t *testing.T) {
 
 // A bug in a role stops the soak, and running the failed seed again gives the same failure.
 func TestSoakFindsAcceptorThatSkipsWrites(t *testing.T) {
-	withBug := func(seed uint64) Scenario {
-		s := SoakScenario(seed)
+	withBug := func(seed uint64) Simulation {
+		s := SoakSimulation(seed)
 		s.Roles = faultyroles.Plants["forgetful"]
 		return s
 	}
-	result, err := Soak(context.Background(), SoakOptions{Scenario: withBug, First: 1, Last: 200, Workers: 2})
+	result, err := Soak(context.Background(), SoakOptions{Simulation: withBug, First: 1, Last: 200, Workers: 2})
 	require.NoError(t, err)
 	require.NotNil(t, result.Failure, "none of 200 seeds exposed the bug")
 	t.Logf("seed %d: %s", result.Failure.Seed, result.Failure.Failure())
@@ -139,13 +139,13 @@ func TestSoakFindsAcceptorThatSkipsWrites(t *testing.T) {
 func TestSoakReportsFailingExtraRun(t *testing.T) {
 	const first = 1 << 20
 	options := SoakOptions{First: first, Last: first + 2, Workers: 1, KeepGoing: true}
-	options.Scenario = func(seed uint64) Scenario {
-		return Scenario{Machine: "kv", Nodes: 1, Clients: 1, Operations: 2, Seed: seed}
+	options.Simulation = func(seed uint64) Simulation {
+		return Simulation{Machine: "kv", Nodes: 1, Clients: 1, Operations: 2, Seed: seed}
 	}
 	without, err := Soak(t.Context(), options)
 	require.NoError(t, err)
 
-	options.Extra = func(s Scenario) (*Outcome, error) {
+	options.Extra = func(s Simulation) (*Outcome, error) {
 		extra := s.Cluster()
 		if s.Seed > first {
 			extra.Roles = faultyroles.Plants["forgetful"]
@@ -163,7 +163,7 @@ func TestSoakReportsFailingExtraRun(t *testing.T) {
 // Every description of a failure begins with the first step that the specification forbids.
 func TestFailureStartsWithWrongStep(t *testing.T) {
 	for seed := range uint64(200) {
-		s := Scenario{Machine: "kv", Nodes: 3, Clients: 3, Operations: 30, Faults: sim.AllFaults(), Seed: seed,
+		s := Simulation{Machine: "kv", Nodes: 3, Clients: 3, Operations: 30, Faults: sim.AllFaults(), Seed: seed,
 			Roles: faultyroles.Plants["pliant"]}
 		o, err := s.Run(nil, nil)
 		require.NoError(t, err)
@@ -178,7 +178,7 @@ func TestFailureStartsWithWrongStep(t *testing.T) {
 	require.Fail(t, "no seed had both a wrong step and a violated invariant")
 }
 
-// The same scenario writes the same files. The HTML is not compared, because Porcupine orders parts
+// The same simulation writes the same files. The HTML is not compared, because Porcupine orders parts
 // of it at random.
 func TestSavedRunsAreDeterministic(t *testing.T) {
 	t.Run("small", func(t *testing.T) { checkSavedTwice(t, 32) })
@@ -188,7 +188,7 @@ func TestSavedRunsAreDeterministic(t *testing.T) {
 }
 
 func checkSavedTwice(t *testing.T, operations int) {
-	s := Scenario{Machine: "bank", Nodes: 5, Clients: 10, Operations: operations, Faults: sim.AllFaults(), Seed: 3}
+	s := Simulation{Machine: "bank", Nodes: 5, Clients: 10, Operations: operations, Faults: sim.AllFaults(), Seed: 3}
 	sum := func() map[string][32]byte {
 		progress := 0.0
 		outcome, files, err := RunAndSave(s, filepath.Join(t.TempDir(), "run"), func(done float64) { progress = done })
@@ -209,16 +209,16 @@ func checkSavedTwice(t *testing.T, operations int) {
 	assert.Equal(t, sum(), sum())
 }
 
-// A rejected scenario leaves the previous files in place, the directory is locked during a run, and
+// A rejected simulation leaves the previous files in place, the directory is locked during a run, and
 // leftovers of a killed run are removed.
 func TestRunAndSaveReplacesFilesAtomically(t *testing.T) {
-	dir, s := t.TempDir(), Scenario{Machine: "kv", Nodes: 1, Clients: 1, Operations: 2}
+	dir, s := t.TempDir(), Simulation{Machine: "kv", Nodes: 1, Clients: 1, Operations: 2}
 	_, files, err := RunAndSave(s, dir, nil)
 	require.NoError(t, err)
 	before, err := os.ReadFile(files.Trace)
 	require.NoError(t, err)
 
-	_, _, err = RunAndSave(Scenario{Machine: "kv"}, dir, nil)
+	_, _, err = RunAndSave(Simulation{Machine: "kv"}, dir, nil)
 	require.EqualError(t, err, "nodes must be between 1 and 63, not 0")
 	after, err := os.ReadFile(files.Trace)
 	require.NoError(t, err)
@@ -238,7 +238,7 @@ func TestRunAndSaveReplacesFilesAtomically(t *testing.T) {
 }
 
 func TestRunRejectsInvalidScenarios(t *testing.T) {
-	for want, s := range map[string]Scenario{
+	for want, s := range map[string]Simulation{
 		`unknown state machine "stack": the built-in ones are bank and kv`: {Machine: "stack", Nodes: 3, Clients: 1,
 			Operations: 1},
 		"nodes must be between 1 and 63, not 0":            {Machine: "kv", Clients: 1, Operations: 1},

@@ -211,9 +211,9 @@ func benchmarkSchedules(b *testing.B, operations, acts int, checks func(*Schedul
 func BenchmarkSchedule(b *testing.B) {
 	for _, size := range []struct{ operations, acts int }{{5, 60}, {30, 200}} {
 		for name, checks := range map[string]func(*Schedule){
-			"invariants": func(s *Schedule) { s.Unjudged, s.Unrefined = true, true },
-			"histories":  func(s *Schedule) { s.Unrefined = true },
-			"validator":  func(s *Schedule) { s.Unjudged = true },
+			"invariants": func(s *Schedule) { s.SkipLinearizability, s.SkipValidation = true, true },
+			"histories":  func(s *Schedule) { s.SkipValidation = true },
+			"validator":  func(s *Schedule) { s.SkipLinearizability = true },
 			"all":        func(s *Schedule) {},
 		} {
 			b.Run(fmt.Sprintf("operations=%d/%s", size.operations, name), func(b *testing.B) {
@@ -309,7 +309,7 @@ func TestOptionalNumbersSurviveText(t *testing.T) {
 	_, err = ParseSchedule("s", strings.Replace(s.String(), "joiners 1", "joiners 3", 1))
 	assert.EqualError(t, err, "s: joiners must be between 0 and 2, not 3")
 
-	r := Repro{Scenario: Scenario{Machine: "kv", Nodes: 3, Clients: 1, Operations: 1, Sessions: 2}}
+	r := Repro{Simulation: Simulation{Machine: "kv", Nodes: 3, Clients: 1, Operations: 1, Sessions: 2}}
 	text, err := r.Text()
 	require.NoError(t, err)
 	parsed, err := ParseRepro("r", text, 1)

@@ -46,7 +46,7 @@ func runRepeatedDeposits(t *testing.T, newBank func() paxos.Machine, seed uint64
 		return bank.DepositWithSerial(bank.TellerKey(workload.Teller), payees[serial%len(payees)], 1, uint64(serial))
 	}
 
-	s := Scenario{Machine: "bank", Nodes: 3, Clients: 4, Operations: 100, Checkpoint: 16,
+	s := Simulation{Machine: "bank", Nodes: 3, Clients: 4, Operations: 100, Checkpoint: 16,
 		Faults: sim.AllFaults(), Seed: seed}
 	o, err := s.run(w, sim.Options{Faults: s.Faults, Next: next}, sim.Seeded(seed), linear.Options{}, nil, nil)
 	require.NoError(t, err)

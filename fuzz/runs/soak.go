@@ -54,7 +54,7 @@ var lasting = []sim.Faults{
 	{Deaf: true}, {Mute: true}, {OneWayLong: true}, {Flap: true}, {Far: true},
 	{Deaf: true, Mute: true, Flap: true, Far: true}}
 
-// SoakScenario returns the scenario of a seed: the bank or the key-value store, three or five
+// SoakSimulation returns the simulation of a seed: the bank or the key-value store, three or five
 // nodes, and one of sixteen combinations of checkpoint interval and log retention. One seed in four
 // has all faults, the others a random subset. Every tenth seed has one, two or four nodes. Of every
 // twenty seeds, these are special:
@@ -68,9 +68,9 @@ var lasting = []sim.Faults{
 //	1  lasting faults and all others
 //	1  no faults
 //
-// A seed keeps its scenario from release to release, so none has the fault Learners.
-func SoakScenario(seed uint64) Scenario {
-	s := Scenario{
+// A seed keeps its simulation from release to release, so none has the fault Learners.
+func SoakSimulation(seed uint64) Simulation {
+	s := Simulation{
 		Machine: workload.Machines[seed%2], Nodes: 3 + 2*int(seed/2%2), Clients: 6, Operations: 200,
 		Faults: sim.AllFaults(), Swarm: seed%4 != seed/4%4, Seed: seed,
 		Checkpoint: windows[seed/16%4], Window: windows[(seed/16+seed/64)%4],
@@ -124,22 +124,22 @@ type SoakResult struct {
 
 // SoakOptions selects the runs of a soak.
 type SoakOptions struct {
-	Scenario    func(seed uint64) Scenario
+	Simulation  func(seed uint64) Simulation
 	First, Last uint64 // range of seeds, inclusive
 	Workers     int    // number of concurrent runs
 	KeepGoing   bool   // continue after a failure
 	Progress    func(SoakResult)
 
-	// Extra, unless it is nil, does a second run for each scenario that passes. If that fails, so
-	// does the seed. The result's statistics cover only the scenarios.
-	Extra func(Scenario) (*Outcome, error)
+	// Extra, unless it is nil, does a second run for each simulation that passes. If that fails, so
+	// does the seed. The result's statistics cover only the simulations.
+	Extra func(Simulation) (*Outcome, error)
 }
 
 // soakGC is the GOGC of a soak, whose runs allocate much and keep little. It saves a third of the
 // time for about 100 MB.
 const soakGC = 800
 
-// Soak runs the scenarios of the seeds until one fails or ctx ends. If a step does not return, the
+// Soak runs the simulations of the seeds until one fails or ctx ends. If a step does not return, the
 // error is a *Stalled.
 func Soak(ctx context.Context, o SoakOptions) (SoakResult, error) {
 	ctx, stop := context.WithCancel(ctx)
@@ -161,12 +161,12 @@ func Soak(ctx context.Context, o SoakOptions) (SoakResult, error) {
 	for range o.Workers {
 		group.Go(func() {
 			for seed := range seeds {
-				scenario := o.Scenario(seed)
-				scenario.Watch.Hurry = ctx.Done()
-				outcome, err := scenario.Run(nil, nil)
+				simulation := o.Simulation(seed)
+				simulation.Watchdog.Hurry = ctx.Done()
+				outcome, err := simulation.Run(nil, nil)
 				last := outcome
 				if err == nil && outcome.Failure() == "" && o.Extra != nil {
-					last, err = o.Extra(scenario)
+					last, err = o.Extra(simulation)
 				}
 
 				mutex.Lock()
@@ -241,9 +241,9 @@ func (r *SoakResult) addFailure(seed uint64, o *Outcome) bool {
 	}
 
 	// The run may be repeated after the soak's context has ended.
-	o.Watch.Hurry = nil
+	o.Watchdog.Hurry = nil
 	if o.Schedule != nil {
-		o.Schedule.Watch.Hurry = nil
+		o.Schedule.Watchdog.Hurry = nil
 		o.Seed = seed // a schedule's own seed has only 16 bits
 	}
 

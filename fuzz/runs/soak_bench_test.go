@@ -31,7 +31,7 @@ var soakModes = []soakMode{
 	{name: "written and judged", written: true},
 }
 
-// BenchmarkSoak runs the scenarios of a soak in each mode, and reports the cost of tracing and
+// BenchmarkSoak runs the simulations of a soak in each mode, and reports the cost of tracing and
 // validation as ratios of CPU time.
 func BenchmarkSoak(b *testing.B) {
 	defer debug.SetGCPercent(debug.SetGCPercent(soakGC))
@@ -39,7 +39,7 @@ func BenchmarkSoak(b *testing.B) {
 	steps := 0
 	for i := range b.N {
 		for _, mode := range soakModes {
-			s := SoakScenario(uint64(i + 1))
+			s := SoakSimulation(uint64(i + 1))
 			start := usage.Self().CPU
 			o := mode.run(b, s)
 			spent := usage.Self().CPU - start
@@ -62,13 +62,13 @@ func BenchmarkSoak(b *testing.B) {
 	b.ReportMetric(float64(steps)/took["judged"].Seconds(), "steps/cpu-s")
 }
 
-// run is like Scenario.Run, in the given mode.
-func (mode soakMode) run(b *testing.B, s Scenario) *Outcome {
+// run is like Simulation.Run, in the given mode.
+func (mode soakMode) run(b *testing.B, s Simulation) *Outcome {
 	chooser := sim.Seeded(s.Seed)
 	if s.Swarm {
 		s.Faults = sim.Swarm(chooser)
 	}
-	s.Unrefined = mode.unrefined
+	s.SkipValidation = mode.unrefined
 	w, err := workload.New(s.Machine)
 	require.NoError(b, err)
 	options := sim.Options{Faults: s.Faults, Next: w.Next, Nodes: s.Nodes}

@@ -6,7 +6,6 @@ import (
 	"os"
 
 	"multipaxos/impl/sim"
-	"multipaxos/internal/failure/rerun"
 	"multipaxos/internal/system/stall"
 )
 
@@ -26,7 +25,7 @@ func (s *Stalled) Error() string {
 func (s *Stalled) Unwrap() error { return s.Cause }
 
 // wrapStall wraps err in a *Stalled if it reports a step that does not return.
-func (s Scenario) wrapStall(err error, before *Outcome) error {
+func (s Simulation) wrapStall(err error, before *Outcome) error {
 	if cause := (*stall.Error)(nil); errors.As(err, &cause) {
 		return &Stalled{Run: fmt.Sprintf("seed %d", s.Seed), Command: s.Command(), Cause: cause, before: before}
 	}
@@ -49,7 +48,7 @@ func (s *Stalled) save(run, text string) error {
 		return errors.Join(s, err)
 	}
 	_, err = f.WriteString(text)
-	s.Run, s.Command = run, rerun.Replay(f.Name())
+	s.Run, s.Command = run, CommandToReplay(f.Name())
 	if err = errors.Join(err, f.Close()); err != nil {
 		return errors.Join(s, err)
 	}

@@ -21,18 +21,18 @@ var shortWatch = stall.Watch{Patience: 50 * time.Millisecond}
 // reproduce it.
 func TestSoakReportsHangingSeed(t *testing.T) {
 	roles := faultyroles.Endless(t, 20)
-	withBug := func(seed uint64) Scenario {
-		s := SoakScenario(seed)
+	withBug := func(seed uint64) Simulation {
+		s := SoakSimulation(seed)
 		if seed == 3 {
-			s.Roles, s.Watch = roles, shortWatch
+			s.Roles, s.Watchdog = roles, shortWatch
 		}
 		return s
 	}
-	_, err := Soak(context.Background(), SoakOptions{Scenario: withBug, First: 1, Last: 1 << 40, Workers: 1})
+	_, err := Soak(context.Background(), SoakOptions{Simulation: withBug, First: 1, Last: 1 << 40, Workers: 1})
 	var stalled *Stalled
 	require.ErrorAs(t, err, &stalled)
 	assert.Equal(t, "seed 3", stalled.Run)
-	assert.Equal(t, SoakScenario(3).Command(), stalled.Command)
+	assert.Equal(t, SoakSimulation(3).Command(), stalled.Command)
 	require.NotEmpty(t, stalled.Cause.Stack)
 	assert.Contains(t, stalled.Cause.Stack[0], "testkit.endless.Deliver")
 
@@ -46,12 +46,12 @@ func TestSoakReportsHangingSeed(t *testing.T) {
 func TestHangingScheduleIsSaved(t *testing.T) {
 	t.Setenv("TMPDIR", t.TempDir())
 	s := Schedule{Machine: "kv", Nodes: 3, Clients: 2, Operations: 9, Seed: 3, Roles: faultyroles.Endless(t, 5),
-		Watch: shortWatch, Acts: []sim.Act{{Kind: sim.Drop}, {}, {Kind: sim.Kill, Which: 1}}}
+		Watchdog: shortWatch, Acts: []sim.Act{{Kind: sim.Drop}, {}, {Kind: sim.Kill, Which: 1}}}
 	_, err := s.Run(nil)
 	step := requireSavedHang(t, err, s)
 
-	choices := Repro{Scenario: Scenario{Machine: "kv", Nodes: 3, Clients: 2, Operations: 9, Roles: s.Roles,
-		Watch: shortWatch}, Choices: []int{0, 7}}
+	choices := Repro{Simulation: Simulation{Machine: "kv", Nodes: 3, Clients: 2, Operations: 9, Roles: s.Roles,
+		Watchdog: shortWatch}, Choices: []int{0, 7}}
 	_, err = choices.Run(nil)
 	requireSavedHang(t, err, s)
 	assert.Positive(t, step)
@@ -66,9 +66,9 @@ func requireSavedHang(t *testing.T, err error, s Schedule) uint64 {
 	require.True(t, ok, stalled.Command)
 	r, err := ReadRepro(file)
 	require.NoError(t, err)
-	r.Scenario.Roles, r.Scenario.Watch = s.Roles, s.Watch
+	r.Simulation.Roles, r.Simulation.Watchdog = s.Roles, s.Watchdog
 	if r.Schedule != nil {
-		r.Schedule.Roles, r.Schedule.Watch = s.Roles, s.Watch
+		r.Schedule.Roles, r.Schedule.Watchdog = s.Roles, s.Watchdog
 	}
 	_, err = r.Run(nil)
 	require.ErrorAs(t, err, &again)
@@ -83,7 +83,7 @@ func TestPanicWithUnknownFormatOfStackSaysSo(t *testing.T) {
 
 // The directory of a run with a step that does not return has the events so far, and says why they end.
 func TestHangingRunIsSaved(t *testing.T) {
-	s := Scenario{Machine: "kv", Nodes: 3, Clients: 2, Operations: 30, Roles: faultyroles.Endless(t, 9), Watch: shortWatch}
+	s := Simulation{Machine: "kv", Nodes: 3, Clients: 2, Operations: 30, Roles: faultyroles.Endless(t, 9), Watchdog: shortWatch}
 	_, f, err := RunAndSave(s, t.TempDir(), nil)
 	require.ErrorAs(t, err, new(*Stalled))
 	require.ErrorContains(t, err, f.Dir)

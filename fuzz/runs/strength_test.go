@@ -45,9 +45,9 @@ var faultClasses = []struct {
 // strengthSeeds is the number of runs for each class.
 const strengthSeeds = 20
 
-func strengthScenario(faults sim.Faults, seed uint64) Scenario {
-	return Scenario{Machine: "kv", Nodes: 3 + 2*int(seed%2), Clients: 6, Operations: 300, Faults: faults, Seed: seed,
-		Unjudged: true, Unrefined: true}
+func strengthSimulation(faults sim.Faults, seed uint64) Simulation {
+	return Simulation{Machine: "kv", Nodes: 3 + 2*int(seed%2), Clients: 6, Operations: 300, Faults: faults, Seed: seed,
+		SkipLinearizability: true, SkipValidation: true}
 }
 
 // TestLongFaultStrength pins the statistics of runs under each class of faults. Without it, a fault
@@ -61,7 +61,7 @@ func TestLongFaultStrength(t *testing.T) {
 	for i, f := range faultClasses {
 		runs := SoakResult{Failures: map[string]int{}}
 		for seed := range uint64(strengthSeeds) {
-			o, err := strengthScenario(f.faults, seed).Run(nil, nil)
+			o, err := strengthSimulation(f.faults, seed).Run(nil, nil)
 			require.NoError(t, err)
 			require.Empty(t, o.Property(), "%s, seed %d", f.name, seed)
 			runs.add(o)
@@ -91,7 +91,7 @@ func TestProgressCheckDetectsStalls(t *testing.T) {
 	roles := paxos.DefaultRoles()
 	roles.Acceptor = func(n *paxos.Node, d *paxos.Durable) paxos.Role { return stallingAcceptor{paxos.NewAcceptor(n, d)} }
 	for _, f := range faultClasses {
-		s := strengthScenario(f.faults, 1)
+		s := strengthSimulation(f.faults, 1)
 		s.Roles = roles
 		o, err := s.Run(nil, nil)
 		require.NoError(t, err)

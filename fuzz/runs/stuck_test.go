@@ -24,9 +24,9 @@ func TestEveryCheckDescribesAStuckCall(t *testing.T) {
 	roles := paxos.DefaultRoles()
 	roles.Acceptor = func(n *paxos.Node, d *paxos.Durable) paxos.Role { return tiredAcceptor{paxos.NewAcceptor(n, d)} }
 	probed := withStages(t, "delay=50ms write=N1")
-	probed.Roles, probed.Unrefined = roles, true
-	plain := Schedule{Machine: "kv", Nodes: 3, Clients: 1, Operations: 2, Roles: roles, Unrefined: true}
-	timed := Scenario{Machine: "kv", Nodes: 3, Clients: 1, Operations: 9, Roles: roles, Unrefined: true}
+	probed.Roles, probed.SkipValidation = roles, true
+	plain := Schedule{Machine: "kv", Nodes: 3, Clients: 1, Operations: 2, Roles: roles, SkipValidation: true}
+	timed := Simulation{Machine: "kv", Nodes: 3, Clients: 1, Operations: 9, Roles: roles, SkipValidation: true}
 
 	for _, c := range []struct {
 		name, property string

@@ -39,7 +39,7 @@ const (
 
 // maxSilence returns the bound on the time without a response during faults, or 0 for none. There
 // is none under heavy loss, where each round of votes needs several retransmissions.
-func (s Scenario) maxSilence(f sim.Faults) time.Duration {
+func (s Simulation) maxSilence(f sim.Faults) time.Duration {
 	if s.Nodes > smallNodes || s.Clients > smallClients || f.Loss > 0.05 || f.Straggle > 0.2 {
 		return 0
 	}

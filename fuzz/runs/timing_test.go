@@ -42,8 +42,8 @@ func TestBadTimersFailTheRun(t *testing.T) {
 		}
 		found := map[string]bool{}
 		for seed := uint64(1); seed <= 30 && !found[c.property]; seed++ {
-			s := SoakScenario(seed)
-			s.Roles, s.Unjudged, s.Unrefined = roles, true, true
+			s := SoakSimulation(seed)
+			s.Roles, s.SkipLinearizability, s.SkipValidation = roles, true, true
 			o, err := s.Run(nil, nil)
 			require.NoError(t, err)
 			found[o.Property()] = true
@@ -83,7 +83,7 @@ func TestLongRunsWithoutFaultsPass(t *testing.T) {
 	testenv.Need(t, testenv.CI)
 	var span, call time.Duration
 	for i := range int(*faultless) {
-		s := Scenario{Machine: []string{"kv", "bank"}[i/70%2], Nodes: 1 + i%smallNodes, Clients: 1 + i%smallClients,
+		s := Simulation{Machine: []string{"kv", "bank"}[i/70%2], Nodes: 1 + i%smallNodes, Clients: 1 + i%smallClients,
 			Operations: 20, Reads: i%3 == 0, Seed: *faultlessFrom + uint64(i)}
 		o, err := s.Run(nil, nil)
 		require.NoError(t, err)
@@ -98,8 +98,8 @@ func TestLongRunsWithoutFaultsPass(t *testing.T) {
 func TestLongSlowFirstElectionIsNoViolation(t *testing.T) {
 	testenv.Need(t, testenv.CI)
 	for seed := range uint64(20_000) {
-		s := Scenario{Machine: "kv", Nodes: 6, Clients: 6, Operations: 12, Reads: true, Seed: seed,
-			Unrefined: true, Unjudged: true}
+		s := Simulation{Machine: "kv", Nodes: 6, Clients: 6, Operations: 12, Reads: true, Seed: seed,
+			SkipValidation: true, SkipLinearizability: true}
 		o, err := s.Run(nil, nil)
 		require.NoError(t, err)
 		require.Empty(t, o.Failure(), s.Command())
@@ -120,7 +120,7 @@ func TestFairnessIgnoresTimeBeforeNodeJoins(t *testing.T) {
 	slowCalls := 0
 	for nodes := 3; nodes <= smallNodes; nodes++ {
 		for seed := uint64(1); seed <= 10; seed++ {
-			s := Scenario{Machine: "kv", Nodes: nodes, Clients: 1, Operations: 2, Seed: seed, Unrefined: true}
+			s := Simulation{Machine: "kv", Nodes: nodes, Clients: 1, Operations: 2, Seed: seed, SkipValidation: true}
 			o, err := s.Run(nil, nil)
 			require.NoError(t, err)
 			assert.Empty(t, o.Failure(), s.Command())
@@ -137,7 +137,7 @@ func TestFairnessIgnoresTimeBeforeNodeJoins(t *testing.T) {
 
 // The first call at a node that has joined is not excused.
 func TestFairnessFailsIfLeaderIgnoresOneNode(t *testing.T) {
-	s := Scenario{Machine: "kv", Nodes: 3, Clients: 1, Operations: 40, Seed: 1, Unrefined: true}
+	s := Simulation{Machine: "kv", Nodes: 3, Clients: 1, Operations: 40, Seed: 1, SkipValidation: true}
 	s.Roles = paxos.DefaultRoles()
 	s.Roles.Leader = func(n *paxos.Node, d *paxos.Durable) paxos.Role {
 		return &unfairLeader{Leader: paxos.NewLeader(n, d), ignores: 6}
@@ -164,7 +164,7 @@ func (u *unfairLeader) Deliver(out *paxos.Out, from paxos.Address, m paxos.Messa
 // A large cluster, or one with many clients, may take longer.
 func TestTimingIsCheckedInSmallClustersOnly(t *testing.T) {
 	for nodes, want := range map[int]bool{smallNodes: true, smallNodes + 1: false} {
-		o := Outcome{Scenario: Scenario{Nodes: nodes}, Result: sim.Result{Stats: sim.Stats{Healing: sim.HealBound}}}
+		o := Outcome{Simulation: Simulation{Nodes: nodes}, Result: sim.Result{Stats: sim.Stats{Healing: sim.HealBound}}}
 		assert.Equal(t, want, o.checkTiming(false, 9) != nil)
 	}
 }

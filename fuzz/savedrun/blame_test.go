@@ -146,7 +146,7 @@ func printBlame(t *testing.T, id string) {
 		if seed%2 == 0 {
 			o, err = episode.Walk{Seed: seed}.Run()
 		} else {
-			o, err = runs.SoakScenario(seed).Run(nil, nil)
+			o, err = runs.SoakSimulation(seed).Run(nil, nil)
 		}
 		require.NoError(t, err)
 	}

@@ -11,10 +11,10 @@ import (
 // RolesChanged reports whether the run was saved with an earlier version of the protocol, and the
 // same choices now give another run.
 func (r Replayed) RolesChanged() bool {
-	if r.Filed.TraceVersion >= r.Again.TraceVersion {
+	if r.Saved.TraceVersion >= r.Rerun.TraceVersion {
 		return false
 	}
-	return r.Again.recording == nil || len(differences(r.Filed, r.Again.withTraceVersion(r.Filed.TraceVersion))) > 0
+	return r.Rerun.recording == nil || len(differences(r.Saved, r.Rerun.withTraceVersion(r.Saved.TraceVersion))) > 0
 }
 
 var textOfEnd = regexp.MustCompile(`"action":"End","text":".*","in_flight"`)

@@ -16,7 +16,6 @@ import (
 	"multipaxos/fuzz/runs/faultyroles"
 	"multipaxos/fuzz/zoo"
 	"multipaxos/impl/sim"
-	"multipaxos/internal/failure/rerun"
 	"multipaxos/internal/testutil/testenv"
 )
 
@@ -39,7 +38,7 @@ func TestSaveFoundNamesAreUnique(t *testing.T) {
 func TestSaveChoices(t *testing.T) {
 	faults, err := sim.ParseFaults("loss=0.05,crash")
 	require.NoError(t, err)
-	repro := runs.Repro{Scenario: runs.Scenario{Machine: "bank", Nodes: 3, Clients: 2, Operations: 4, Faults: faults},
+	repro := runs.Repro{Simulation: runs.Simulation{Machine: "bank", Nodes: 3, Clients: 2, Operations: 4, Faults: faults},
 		Choices: []int{0, 7, 0, 9999}}
 	f, err := New("a lost message", "", "", repro)
 	require.NoError(t, err)
@@ -55,7 +54,7 @@ func TestSaveChoices(t *testing.T) {
 // A long run is saved with the beginning of its trace, and both ends of its sequence diagram.
 func TestTruncateLongRuns(t *testing.T) {
 	f, err := New("no faults", "",
-		"", runs.Repro{Scenario: runs.Scenario{Machine: "kv", Nodes: 5, Clients: 5, Operations: 200}})
+		"", runs.Repro{Simulation: runs.Simulation{Machine: "kv", Nodes: 5, Clients: 5, Operations: 200}})
 	require.NoError(t, err)
 	text := f.String()
 	assert.Less(t, len(text), 200_000)
@@ -147,11 +146,11 @@ func TestDrawKeepsStandalonePage(t *testing.T) {
 	assert.Contains(t, string(before), "It is as if “deposit alice 10” had never happened")
 	assert.Contains(t, string(before), "go run ./checker/playground ")
 	assert.NotRegexp(t, `<a href="[^h]`, string(before), "no other page exists")
-	assert.Contains(t, string(before), rerun.Page(path))
-	assert.FileExists(t, rerun.LinkFile(path))
+	assert.Contains(t, string(before), runs.CommandToWritePage(path))
+	assert.FileExists(t, runs.LinkFile(path))
 
 	require.NoError(t, WriteIndex(dir))
-	tracked := []string{history, rerun.LinkFile(path)}
+	tracked := []string{history, runs.LinkFile(path)}
 	for _, file := range tracked {
 		require.NoError(t, os.WriteFile(file, []byte("earlier"), 0o644))
 	}
@@ -278,7 +277,7 @@ func requireExactReplay(t *testing.T, paths []string) {
 		assert.Empty(t, r.Differences, "%s is stale; run: go run ./checker/cmd/check dev gallery", path)
 		assert.False(t, r.RolesChanged() && filepath.Dir(path) == gallery,
 			"%s has other events now; run: go run ./checker/cmd/check dev gallery", path)
-		t.Logf("%s: %s, compared byte for byte", path, r.Again.Failure)
+		t.Logf("%s: %s, compared byte for byte", path, r.Rerun.Failure)
 	}
 }
 
@@ -325,5 +324,5 @@ func TestReplayOldTraceVersion(t *testing.T) {
 	require.NoError(t, err)
 	assert.True(t, r.RolesChanged())
 	assert.Empty(t, r.Differences)
-	assert.Empty(t, r.Again.Failure, "the run passes without its mutant")
+	assert.Empty(t, r.Rerun.Failure, "the run passes without its mutant")
 }

@@ -13,7 +13,6 @@ import (
 
 	"multipaxos/checker/linear"
 	"multipaxos/fuzz/runs"
-	"multipaxos/internal/failure/rerun"
 	"multipaxos/internal/system/glob"
 	"multipaxos/internal/text/textfile"
 )
@@ -44,9 +43,9 @@ func (f *File) galleryPages(name string) []string {
 	trace, history := Pages(name + ".txtar")
 	switch {
 	case name == showcase:
-		return []string{history, trace, rerun.LinkFile(trace)}
+		return []string{history, trace, runs.LinkFile(trace)}
 	case f.Harm != "":
-		return []string{history, rerun.LinkFile(trace)}
+		return []string{history, runs.LinkFile(trace)}
 	}
 	return nil
 }
@@ -69,7 +68,7 @@ const ignoreHeader = "# Written by 'check dev gallery'."
 // whose events have changed.
 func (f *File) SaveToGallery(dir, name string) (path string, err error) {
 	saved, err := Read(filepath.Join(dir, name+".txtar"))
-	if err == nil && f.recording != nil && !(Replayed{Filed: saved, Again: f}).RolesChanged() {
+	if err == nil && f.recording != nil && !(Replayed{Saved: saved, Rerun: f}).RolesChanged() {
 		f = f.withTraceVersion(saved.TraceVersion)
 	}
 	if path, err = f.Save(dir, name); err != nil || name == showcase {
@@ -77,7 +76,7 @@ func (f *File) SaveToGallery(dir, name string) (path string, err error) {
 	}
 	trace, history := Pages(path)
 	if f.Harm == "" {
-		return path, errors.Join(os.Remove(trace), os.Remove(history), os.RemoveAll(rerun.LinkFile(path)))
+		return path, errors.Join(os.Remove(trace), os.Remove(history), os.RemoveAll(runs.LinkFile(path)))
 	}
 	v, err := f.verdict(path)
 	if err != nil {

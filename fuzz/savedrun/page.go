@@ -16,7 +16,6 @@ import (
 	"multipaxos/fuzz/runs"
 	"multipaxos/impl/trace"
 	"multipaxos/impl/workload"
-	"multipaxos/internal/failure/rerun"
 	"multipaxos/internal/text/shell"
 	"multipaxos/internal/text/textfile"
 )
@@ -44,8 +43,8 @@ func (f *File) draw(path, file string, isKept func(path string) bool) error {
 	if err != nil {
 		return err
 	}
-	if fragment, err := f.PlaygroundLink(file); err == nil && !isKept(rerun.LinkFile(path)) {
-		if err := textfile.Write(rerun.LinkFile(path), fragment); err != nil {
+	if fragment, err := f.PlaygroundLink(file); err == nil && !isKept(runs.LinkFile(path)) {
+		if err := textfile.Write(runs.LinkFile(path), fragment); err != nil {
 			return err
 		}
 	}
@@ -70,7 +69,7 @@ func (f *File) drawHistory(v tracepage.Verdict, file, tracePage, path string) er
 	run := explain.Run{Verdict: v, History: o.History, Report: report, Trace: f.openTrace, TracePage: tracePage}
 	run.Stuck = o.Stuck
 	if tracePage == "" {
-		run.PageCommand = rerun.Page(file)
+		run.PageCommand = runs.CommandToWritePage(file)
 	}
 	if f.Bug != "" {
 		run.Bug = f.Bug + ": " + f.Title
@@ -81,9 +80,9 @@ func (f *File) drawHistory(v tracepage.Verdict, file, tracePage, path string) er
 	if _, err := f.PlaygroundLink(file); err != nil {
 		run.Unplayable = err.Error()
 	} else if tracePage == "" {
-		run.PlayCommand = rerun.Playground(file)
+		run.PlayCommand = runs.CommandToWritePlayground(file)
 	} else {
-		run.PlayCommand = rerun.Playground(filepath.Join(filepath.Dir(path), tracePage))
+		run.PlayCommand = runs.CommandToWritePlayground(filepath.Join(filepath.Dir(path), tracePage))
 	}
 
 	story, err := run.Story()
@@ -128,7 +127,7 @@ func (f *File) verdict(file string) (tracepage.Verdict, error) {
 		return tracepage.Verdict{}, errors.New("a run that was read from a file must be replayed before it is drawn")
 	}
 	v, err := f.recording.outcome.Judged(f.openTrace)
-	v.Command = rerun.Replay(file)
+	v.Command = runs.CommandToReplay(file)
 	if !slices.Contains(workload.Machines, f.recording.outcome.Machine) {
 		v.Command = "" // only the application's own programs know its state machine
 	}

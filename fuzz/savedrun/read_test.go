@@ -61,7 +61,7 @@ func TestSavedRunRoundTrip(t *testing.T) {
 	require.NoError(t, err)
 	assert.False(t, real.Reproduced(), "the run passes without the mutant")
 	assert.NotEmpty(t, real.Differences)
-	assert.Empty(t, real.Again.Failure)
+	assert.Empty(t, real.Rerun.Failure)
 
 	read.Repro.Schedule.Roles = faultyroles.Plants["pliant"]
 	mutated, err := read.Replay()

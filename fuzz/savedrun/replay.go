@@ -14,15 +14,15 @@ import (
 
 // Replayed is the result of replaying a saved run.
 type Replayed struct {
-	Filed, Again *File
+	Saved, Rerun *File
 	Differences  []string // one per line; empty if trace and history match byte for byte
 }
 
 // Reproduced reports whether the replay violates the same properties as the saved run. A version 1
 // file names only one.
 func (r Replayed) Reproduced() bool {
-	was, is := r.Filed.Properties(), r.Again.Properties()
-	return slices.Equal(was, is) || r.Filed.Version == 1 && len(was) == 1 && slices.Contains(is, was[0])
+	was, is := r.Saved.Properties(), r.Rerun.Properties()
+	return slices.Equal(was, is) || r.Saved.Version == 1 && len(was) == 1 && slices.Contains(is, was[0])
 }
 
 // Property returns the name of the property that was violated first.
@@ -49,7 +49,7 @@ func (f *File) Replay() (Replayed, error) {
 		return Replayed{}, err
 	}
 	again.Note = f.Note
-	r := Replayed{Filed: f, Again: again}
+	r := Replayed{Saved: f, Rerun: again}
 	if f.TraceVersion >= again.TraceVersion { // Otherwise, see RolesChanged.
 		r.Differences = differences(f, again)
 	}

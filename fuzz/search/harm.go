@@ -49,7 +49,7 @@ func Harm(ctx context.Context, from runs.Repro, o shrink.Options) (Result, error
 	h.options.Budget = cmp.Or(o.Budget, HarmBudget)
 	if from.Schedule != nil {
 		s := from.Schedule.Canonical()
-		s.KeepGoing, s.Unjudged, s.Unrefined = true, true, true
+		s.KeepGoing, s.SkipLinearizability, s.SkipValidation = true, true, true
 		o, err := s.Record(runs.Follow(s.Acts))
 		if err != nil {
 			return Result{}, err
@@ -125,7 +125,7 @@ func (h *harmSearch) newPlan(prefixes []runs.Schedule) episode.Plan {
 		return episode.Plan{Cluster: prefixes[h.r.IntN(len(prefixes))], Style: h.r.Uint32()}
 	}
 	p := episode.New(h.r.Uint32())
-	if h.origin.Scenario.Reads && !p.Cluster.Reads {
+	if h.origin.Simulation.Reads && !p.Cluster.Reads {
 		p = episode.New(h.r.Uint32()) // prefer clusters that are like the origin
 	}
 	if h.r.IntN(8) == 0 {
@@ -143,8 +143,8 @@ func (h *harmSearch) newPlan(prefixes []runs.Schedule) episode.Plan {
 // adapt returns the cluster with the origin's roles and, unless that is a built-in one, its
 // machine.
 func (h *harmSearch) adapt(s runs.Schedule) runs.Schedule {
-	s.Roles, s.Watch, s.KeepGoing, s.Unjudged, s.Unrefined = h.origin.Roles, h.origin.Watch, true, true, false
-	s.Watch.Hurry = h.ctx.Done()
+	s.Roles, s.Watchdog, s.KeepGoing, s.SkipLinearizability, s.SkipValidation = h.origin.Roles, h.origin.Watchdog, true, true, false
+	s.Watchdog.Hurry = h.ctx.Done()
 	if !slices.Contains(workload.Machines, h.origin.Machine) {
 		s.Machine, s.Calls, s.Seed = h.origin.Machine, nil, uint16(h.r.Uint32())
 	}
@@ -278,7 +278,7 @@ func breaksInvariant(o *runs.Outcome) bool {
 
 // offer charges for a run, and keeps it if it is the best so far.
 func (h *harmSearch) offer(o *runs.Outcome) {
-	h.spent += shrink.Cost(1, o.Steps+len(o.Schedule.Acts), !o.Unrefined)
+	h.spent += shrink.Cost(1, o.Steps+len(o.Schedule.Acts), !o.SkipValidation)
 	if o.Anomaly != nil {
 		h.spent += 20 * o.Calls << (o.Calls - o.Answered) // Porcupine tries each set of open calls
 	}
@@ -288,7 +288,7 @@ func (h *harmSearch) offer(o *runs.Outcome) {
 		(best == nil || slices.Compare(harmRank(o), harmRank(best)) < 0) {
 		h.result.Failure, h.result.Schedule = o, *o.Schedule
 		h.result.Schedule.KeepGoing = o.Anomaly != nil
-		h.result.Schedule.Unjudged, h.result.Schedule.Unrefined = false, h.origin.Unrefined
+		h.result.Schedule.SkipLinearizability, h.result.Schedule.SkipValidation = false, h.origin.SkipValidation
 	}
 	// Look for a shorter run, but not for long. Mutations shorten a long one faster than shrinking.
 	if o.Anomaly != nil && o.Steps <= shortRun {

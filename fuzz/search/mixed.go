@@ -122,7 +122,7 @@ func (m *mixed) adaptPlan(p episode.Plan) episode.Plan {
 func (m *mixed) newAdversary() (*runs.Outcome, error) {
 	p := m.newPlan(2 + m.r.IntN(7))
 	p.Challenge, p.Brief = 1|m.r.Uint32(), true
-	p.Cluster.Unjudged = true // a brief run may have no response, and its history no verdict
+	p.Cluster.SkipLinearizability = true // a brief run may have no response, and its history no verdict
 	return m.runAdversary(p)
 }
 

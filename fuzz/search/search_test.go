@@ -81,7 +81,7 @@ func TestSearchFindsAcceptorThatSkipsWrites(t *testing.T) {
 		t.Logf("%s: %d runs, %d acts: %s", method, r.Runs, r.Schedule.Size(), r.Failure.Failure())
 		s, err := runs.ParseSchedule(method, r.Schedule.String())
 		require.NoError(t, err)
-		s.Roles, s.Unrefined = forgetfulRoles(), true
+		s.Roles, s.SkipValidation = forgetfulRoles(), true
 		again, err := s.Run(nil)
 		require.NoError(t, err)
 		assert.Equal(t, r.Failure.Failure(), again.Failure(), method)

@@ -19,12 +19,12 @@ func TestSearchSavesHangingSchedule(t *testing.T) {
 	for _, method := range Methods {
 		t.Run(method, func(t *testing.T) {
 			roles, watch := faultyroles.Endless(t, 7), stall.Watch{Patience: 50 * time.Millisecond}
-			_, err := Search(t.Context(), Options{Method: method, Seed: 1, Roles: roles, Watch: watch})
+			_, err := Search(t.Context(), Options{Method: method, Seed: 1, Roles: roles, Watchdog: watch})
 			var stalled, again *runs.Stalled
 			require.ErrorAs(t, err, &stalled)
 			s, err := runs.ReadRepro(strings.TrimPrefix(stalled.Command, "make try REPLAY="))
 			require.NoError(t, err)
-			s.Schedule.Roles, s.Schedule.Watch = roles, watch
+			s.Schedule.Roles, s.Schedule.Watchdog = roles, watch
 			_, err = s.Run(nil)
 			require.ErrorAs(t, err, &again)
 			assert.Equal(t, stalled.Cause.Step, again.Cause.Step)

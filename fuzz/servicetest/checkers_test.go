@@ -67,7 +67,7 @@ func TestSimulatedRunsOfAnyMachine(t *testing.T) {
 		return r
 	})
 	for seed := range uint64(8) {
-		s := runs.Scenario{Machine: "registry", Nodes: 3, Clients: 3, Operations: 4 + 4*int(seed), Reads: seed%2 == 0,
+		s := runs.Simulation{Machine: "registry", Nodes: 3, Clients: 3, Operations: 4 + 4*int(seed), Reads: seed%2 == 0,
 			Faults: sim.AllFaults(), Checkpoint: 2, Seed: seed}
 		o, err := s.Run(nil, nil)
 		require.NoError(t, err)
@@ -127,7 +127,7 @@ func TestRecordingOfDivergedCluster(t *testing.T) {
 
 func TestShrinkingChecksTheMachineFirst(t *testing.T) {
 	register("forgetful", func() paxos.Machine { return newRegistry("omitted field") })
-	o, err := runs.Scenario{Machine: "forgetful", Nodes: 3, Clients: 3, Operations: 40, Checkpoint: 2,
+	o, err := runs.Simulation{Machine: "forgetful", Nodes: 3, Clients: 3, Operations: 40, Checkpoint: 2,
 		Faults: sim.AllFaults()}.Run(nil, nil)
 	require.NoError(t, err)
 	require.NotEmpty(t, o.Failure())
@@ -156,7 +156,7 @@ func TestSimulatedRunsCheckTheMoney(t *testing.T) {
 	}
 	runs.Register("greedy", func() workload.Workload { return w })
 
-	o, err := runs.Scenario{Machine: "greedy", Nodes: 3, Clients: 2, Operations: 100}.Run(nil, nil)
+	o, err := runs.Simulation{Machine: "greedy", Nodes: 3, Clients: 2, Operations: 100}.Run(nil, nil)
 	require.NoError(t, err)
 	require.Equal(t, "Invariant", o.Property())
 	require.Regexp(t, `without a cluster:\n  Apply\("deposit .*\nmoney is not conserved`, o.Verdict())

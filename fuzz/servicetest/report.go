@@ -8,7 +8,6 @@ import (
 
 	"multipaxos/checker/linear"
 	"multipaxos/impl/machinecheck"
-	"multipaxos/internal/failure/rerun"
 	"multipaxos/internal/text/abbrev"
 	"multipaxos/internal/text/shell"
 )
@@ -34,7 +33,7 @@ func (f *serverFailure) Error() string {
 // report describes the failure of a seed, and draws it if a response was wrong.
 func (t *tester) report(test string, seed uint64, failure error) string {
 	text := fmt.Sprintf("seed %d: %v\n", seed, failure)
-	story := linear.Story{Command: fmt.Sprintf("%s=%d %s", seedsVariable, seed, rerun.Test(test))}
+	story := linear.Story{Command: fmt.Sprintf("%s=%d %s", seedsVariable, seed, shell.GoTest(test))}
 	if t.previous != "" {
 		story.Command = fmt.Sprintf("%s=%s %s", previousVariable, shell.Quote(t.previous), story.Command)
 	}

@@ -52,10 +52,10 @@ func endOfFaults(o *runs.Outcome) time.Duration {
 	return events[slices.IndexFunc(events, func(e linear.Event) bool { return e.Text == sim.FaultsEnd })].Time
 }
 
-// requireScriptRepeats checks that the script of a scenario's run takes the same steps until the
+// requireScriptRepeats checks that the script of a simulation's run takes the same steps until the
 // faults end. After that the run adds clients, whose sessions a script cannot number alike.
-func requireScriptRepeats(t *testing.T, s runs.Scenario) *scripted {
-	s.Unjudged, s.Unrefined = true, true
+func requireScriptRepeats(t *testing.T, s runs.Simulation) *scripted {
+	s.SkipLinearizability, s.SkipValidation = true, true
 	var original, repeated bytes.Buffer
 	o, err := s.Run(&original, nil)
 	require.NoError(t, err)
@@ -73,7 +73,7 @@ func requireScriptRepeats(t *testing.T, s runs.Scenario) *scripted {
 	if s.Reads {
 		cluster = clusters[len(clusters)-1]
 	}
-	cluster.Unjudged = true
+	cluster.SkipLinearizability = true
 	exact := replay{matching: bySender, mayPromote: true}
 	again := &scripted{script: script, look: sim.View.Stop, messages: matcher{replay: exact}}
 	_, err = cluster.RunWithin(runs.Budget, again, &repeated)
@@ -87,11 +87,11 @@ func requireScriptRepeats(t *testing.T, s runs.Scenario) *scripted {
 }
 
 // A failure can be shrunk only if the script takes the course of its run. Twenty seeds have every
-// kind of scenario.
+// kind of simulation.
 func TestScriptRepeatsShortRun(t *testing.T) {
 	for seed := uint64(1); seed <= 20; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			s := runs.SoakScenario(seed)
+			s := runs.SoakSimulation(seed)
 			s.Operations = 20
 			requireScriptRepeats(t, s)
 		})
@@ -104,7 +104,7 @@ func TestLongScriptRepeatsSoakRun(t *testing.T) {
 	promoted := 0
 	for seed := uint64(1); seed <= 40; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			again := requireScriptRepeats(t, runs.SoakScenario(seed))
+			again := requireScriptRepeats(t, runs.SoakSimulation(seed))
 			promoted += toInt(slices.ContainsFunc(again.acts, isPromotion))
 		})
 	}

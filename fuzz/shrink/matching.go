@@ -10,7 +10,7 @@ const (
 	byContent matching = iota
 
 	// bySender prefers a message from the same event of the script, and then is like byContent. It
-	// repeats a scenario's run, although a schedule has other operations and sessions, so that its
+	// repeats a simulation's run, although a schedule has other operations and sessions, so that its
 	// messages differ from the recorded ones.
 	bySender
 

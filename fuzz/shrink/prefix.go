@@ -15,12 +15,12 @@ func Prefix(r runs.Repro, event uint64, cluster runs.Schedule) (runs.Schedule, e
 	if err != nil {
 		return cluster, err
 	}
-	script, err := scriptOf(&recorded, o.History, o.Clients, event, o.Scenario.Reads)
+	script, err := scriptOf(&recorded, o.History, o.Clients, event, o.Simulation.Reads)
 	if err != nil {
 		return cluster, err
 	}
 	scheduler, unchecked := &scripted{script: script}, cluster
-	unchecked.Unjudged, unchecked.Unrefined = true, true
+	unchecked.SkipLinearizability, unchecked.SkipValidation = true, true
 	// Each event takes an act and at most a few steps. The rest of the run is not needed.
 	_, err = unchecked.RunWithin(cluster.Nodes+4*len(script), scheduler, nil)
 	return scheduler.schedule(cluster), err

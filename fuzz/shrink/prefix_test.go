@@ -42,7 +42,7 @@ func TestPrefixRepeatsFaultsOnAnotherCluster(t *testing.T) {
 func TestScriptRepeatsAdversarialRun(t *testing.T) {
 	for seed := range uint64(40) {
 		p := episode.Decode(faultyroles.RandomBytes(seed, 4*8))
-		p.Challenge, p.Cluster.Unjudged, p.Cluster.Unrefined = 1, true, true
+		p.Challenge, p.Cluster.SkipLinearizability, p.Cluster.SkipValidation = 1, true, true
 		want, err := p.Run()
 		require.NoError(t, err)
 		var recorded bytes.Buffer

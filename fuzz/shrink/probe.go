@@ -26,7 +26,7 @@ func newCluster(s runs.Schedule) runs.Schedule {
 	joiners := min(toInt(s.Probe.Learner() != 0), s.Nodes-1)
 	return runs.Schedule{
 		Machine: s.Machine, Nodes: s.Nodes, Clients: 1, Operations: 1, Reads: s.Reads, AskAhead: s.AskAhead,
-		Roles: s.Roles, Unrefined: s.Unrefined, Watch: s.Watch, ProbeEndless: s.ProbeEndless, Joiners: joiners,
+		Roles: s.Roles, SkipValidation: s.SkipValidation, Watchdog: s.Watchdog, ProbeEndless: s.ProbeEndless, Joiners: joiners,
 	}
 }
 
@@ -52,7 +52,7 @@ func (m *minimizer) probeNewClusters() bool {
 	for nodes := s.Nodes; m.Spent < m.Budget/3; s.Seed++ {
 		s.Nodes = []int{min(nodes, 3), nodes}[s.Seed%2]
 		probed := s
-		probed.ProbeEvery, probed.Unjudged, probed.Unrefined = every, true, m.skipsValidation(s.Unrefined)
+		probed.ProbeEvery, probed.SkipLinearizability, probed.SkipValidation = every, true, m.skipsValidation(s.SkipValidation)
 		o, err := probed.Record(runs.Follow(make([]sim.Act, acts)))
 		if err != nil {
 			return false

@@ -28,7 +28,7 @@ func reportOn(t *testing.T, bug string, fire func(*paxos.Requester, *paxos.Out))
 	roles.Requester = func(n *paxos.Node, client paxos.ClientID, seq uint64, input string) paxos.Role {
 		return faultyRequester{paxos.NewRequester(n, client, seq, input), fire}
 	}
-	s := runs.Schedule{Machine: "bank", Nodes: 2, Clients: 1, Operations: 1, Roles: roles, Unrefined: true,
+	s := runs.Schedule{Machine: "bank", Nodes: 2, Clients: 1, Operations: 1, Roles: roles, SkipValidation: true,
 		Calls: [][]runs.Call{{runs.CallRead}}, Acts: []sim.Act{{Kind: sim.Turn}}}
 	f, err := savedrun.New("a title", bug, "", runs.Repro{Schedule: &s})
 	require.NoError(t, err)

@@ -21,7 +21,7 @@ func isBuiltIn(r runs.Repro) bool {
 	if r.Schedule != nil {
 		return slices.Contains(workload.Machines, r.Schedule.Machine)
 	}
-	return slices.Contains(workload.Machines, r.Scenario.Machine)
+	return slices.Contains(workload.Machines, r.Simulation.Machine)
 }
 
 // CheckMachine returns a *MachineError, or nil if the state machine keeps its rules in the run.

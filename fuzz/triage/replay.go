@@ -91,11 +91,11 @@ func ReproOf(o *runs.Outcome) (runs.Repro, error) {
 	if o.Schedule != nil {
 		return runs.Repro{Schedule: o.Schedule}, nil
 	}
-	s, seeded := o.Scenario, sim.Seeded(o.Seed)
+	s, seeded := o.Simulation, sim.Seeded(o.Seed)
 	if s.Swarm {
 		s.Faults, s.Swarm = sim.Swarm(seeded), false
 	}
 	choices := &sim.Recording{Chooser: seeded}
 	_, err := s.RunWith(choices, nil, nil)
-	return runs.Repro{Scenario: s, Choices: choices.Choices}, err
+	return runs.Repro{Simulation: s, Choices: choices.Choices}, err
 }

@@ -37,7 +37,7 @@ func TestReplayPassesOnlyWithTheSavedSteps(t *testing.T) {
 
 func TestUnshrunkRepeatsSeededRun(t *testing.T) {
 	for seed := range uint64(12) {
-		s := runs.SoakScenario(seed)
+		s := runs.SoakSimulation(seed)
 		s.Operations = 10
 		o, err := s.Run(nil, nil)
 		require.NoError(t, err)

@@ -33,7 +33,6 @@ import (
 	"multipaxos/fuzz/search"
 	"multipaxos/fuzz/shrink"
 	"multipaxos/impl/sim"
-	"multipaxos/internal/failure/rerun"
 	"multipaxos/internal/text/abbrev"
 	"multipaxos/internal/text/shell"
 )
@@ -44,7 +43,7 @@ type Failure struct {
 	Origin  string // completes the title, as in "found by seed 7"
 	Bug     string // ID of the mutant that this program was built with, if any
 
-	// Schedule repeats the run. If it is nil, the Outcome's scenario does.
+	// Schedule repeats the run. If it is nil, the Outcome's simulation does.
 	Schedule *runs.Schedule
 
 	// Scripted says that the schedule was written for this failure. No other run then replaces it,
@@ -197,13 +196,13 @@ func (f Failure) findStuckProbe() *runs.Schedule {
 	}
 	s := f.Schedule
 	unchecked := func(s runs.Schedule) runs.Schedule {
-		s.Unrefined, s.Unjudged = true, true
+		s.SkipValidation, s.SkipLinearizability = true, true
 		return s
 	}
 	for seed := range uint64(walks) {
-		walk := episode.Walk{Seed: seed, Machine: s.Machine, Roles: s.Roles, Watch: s.Watch, Adapt: unchecked}
+		walk := episode.Walk{Seed: seed, Machine: s.Machine, Roles: s.Roles, Watchdog: s.Watchdog, Adapt: unchecked}
 		if o, err := walk.WithProbes().Run(); err == nil && o.Property() == sim.Progress {
-			o.Schedule.Unrefined, o.Schedule.Unjudged = s.Unrefined, false
+			o.Schedule.SkipValidation, o.Schedule.SkipLinearizability = s.SkipValidation, false
 			return o.Schedule
 		}
 	}
@@ -242,7 +241,7 @@ func (f Failure) reduce(ctx context.Context, o shrink.Options) (shrink.Result, e
 	return shrink.Failure(f.Outcome, o, func(o shrink.Options) (shrink.Result, error) {
 		switch {
 		case f.Schedule == nil:
-			return search.ShrinkScenario(ctx, f.Outcome, o)
+			return search.ShrinkSimulation(ctx, f.Outcome, o)
 		case f.Scripted:
 			return shrink.Schedule(*f.Schedule, o)
 		}
@@ -287,12 +286,12 @@ func Report(f *savedrun.File, path, program string) string {
 		}
 		return b.String() + verdicts(f)
 	}
-	play, replay, check := rerun.Playground(path), rerun.Replay(path), "go run ./checker/cmd/check"
+	play, replay, check := runs.CommandToWritePlayground(path), runs.CommandToReplay(path), "go run ./checker/cmd/check"
 	if program != WithoutCheck {
 		check = program
 		play, replay = program+" playground "+shell.Quote(path), program+" replay "+shell.Quote(path)
 	}
-	fmt.Fprintf(&b, "scenario:       %s\n", rerun.Scenario(check, path))
+	fmt.Fprintf(&b, "scenario:       %s\n", runs.CommandToWriteScenario(check, path))
 	if _, err := f.PlaygroundLink(path); err == nil {
 		fmt.Fprintf(&b, "playground:     %s\n", play)
 	}

@@ -39,7 +39,7 @@ func (t *transcript) Event(e *trace.Event, _ []paxos.Alarm) {
 // simulate records a short soak run or, for an odd seed, a walk.
 func simulate(t *testing.T, seed uint64, traceTo io.Writer) *runs.Outcome {
 	if seed%2 == 0 {
-		s := runs.SoakScenario(seed)
+		s := runs.SoakSimulation(seed)
 		s.Operations = 12
 		o, err := s.Run(traceTo, nil)
 		require.NoError(t, err)

@@ -10,8 +10,8 @@ import (
 	"sync"
 
 	"multipaxos/fuzz/episode"
+	"multipaxos/fuzz/runs"
 	"multipaxos/fuzz/runs/faultyroles"
-	"multipaxos/internal/failure/newfaults"
 )
 
 const corpusBatches, corpusWalks, corpusSplits, corpusLimits, corpusProbes, corpusEndless = 86, 12, 12, 8, 16, 7
@@ -44,8 +44,8 @@ func Corpus() (inputs [][]byte) {
 // a tenth of the corpus, so that the walks keep most of the time.
 func newFaultInputs() (inputs [][]byte) {
 	const shared = 15
-	for n := range max(1, shared/max(1, len(newfaults.Classes))) {
-		for _, class := range newfaults.Classes {
+	for n := range max(1, shared/max(1, len(runs.NewFaultClasses))) {
+		for _, class := range runs.NewFaultClasses {
 			inputs = append(inputs, seedInput(faultTag(class), uint32(1+n)))
 		}
 	}

@@ -13,7 +13,6 @@ import (
 	"multipaxos/fuzz/runs"
 	"multipaxos/fuzz/runs/faultyroles"
 	"multipaxos/impl/sim"
-	"multipaxos/internal/failure/newfaults"
 )
 
 // A Case is a decoded input. Exactly one of its pointers is set.
@@ -23,7 +22,7 @@ type Case struct {
 	Acts *runs.Schedule
 	Plan *episode.Plan
 	Walk *episode.Walk
-	Soak *runs.Scenario
+	Soak *runs.Simulation
 }
 
 // A kind is a way to read the bytes after a tag.
@@ -37,7 +36,7 @@ type kind struct {
 // belong at its end.
 var kinds = []kind{
 	{"PLAN", "a plan", func(b []byte) Case { return Case{Plan: new(episode.Decode(b))} }},
-	{"SOAK", "a seed of check soak", func(b []byte) Case { return Case{Soak: new(runs.SoakScenario(seedOf(b)))} }},
+	{"SOAK", "a seed of check soak", func(b []byte) Case { return Case{Soak: new(runs.SoakSimulation(seedOf(b)))} }},
 	{"RANDOM", "a random plan", func(b []byte) Case { return Case{Plan: new(randomPlan(seedOf(b)))} }},
 	{"LEARNERS", "a random plan with learners", func(b []byte) Case { return Case{Plan: new(learnersPlan(seedOf(b)))} }},
 	{"WALK", "a walk", func(b []byte) Case { return Case{Walk: new(decodeWalk(b))} }},
@@ -70,9 +69,9 @@ func Decode(input []byte) Case {
 			return c
 		}
 	}
-	for _, class := range newfaults.Classes {
+	for _, class := range runs.NewFaultClasses {
 		if _, rest, ok := bytes.Cut(input, []byte(faultTag(class))); ok {
-			s := newfaults.Add(runs.SoakScenario(seedOf(rest)), class)
+			s := runs.WithNewFault(runs.SoakSimulation(seedOf(rest)), class)
 			return Case{Kind: "a seed of check soak with the fault " + class, Soak: &s}
 		}
 	}

@@ -15,7 +15,6 @@ import (
 	"multipaxos/fuzz/runs"
 	"multipaxos/fuzz/runs/faultyroles"
 	"multipaxos/fuzz/triage"
-	"multipaxos/internal/failure/newfaults"
 	"multipaxos/internal/testutil/testenv"
 )
 
@@ -104,8 +103,8 @@ func describe(input []byte) (text string) {
 // The checksums are those of release 14. Inputs with two tags show which of them counts.
 func TestInputsKeepTheirMeaning(t *testing.T) {
 	testenv.Compatibility(t)
-	defer func(classes []string) { newfaults.Classes = classes }(newfaults.Classes)
-	newfaults.Classes = []string{"Far"}
+	defer func(classes []string) { runs.NewFaultClasses = classes }(runs.NewFaultClasses)
+	runs.NewFaultClasses = []string{"Far"}
 	tags := []string{"", "PLAN", "SOAK", "RANDOM", "LEARNERS", "WALK", "BATCH", "SPLIT", "LIMITS", "PROBES", "ENDLESS",
 		"FAULTFar:"}
 

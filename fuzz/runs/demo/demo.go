@@ -11,7 +11,7 @@ import (
 	"multipaxos/internal/text/progress"
 )
 
-// Introduction explains the words in the summary of [Scenario].
+// Introduction explains the words in the summary of [Simulation].
 const Introduction = `A simulated bank runs under faults. Messages are lost, duplicated or delayed (straggle), and
 links are cut (partition, oneway). Nodes crash, also within a step (torn), lose their disks (wipe),
 lag (slow) or have drifting clocks (skew). Clients retry at another node (elsewhere) or give up
@@ -19,14 +19,14 @@ lag (slow) or have drifting clocks (skew). Clients retry at another node (elsewh
 
 `
 
-// Scenario returns the run of make demo.
-func Scenario(seed uint64) runs.Scenario {
-	return runs.Scenario{Machine: "bank", Nodes: 5, Clients: 10, Operations: 2000, Faults: sim.AllFaults(), Seed: seed}
+// Simulation returns the run of make demo.
+func Simulation(seed uint64) runs.Simulation {
+	return runs.Simulation{Machine: "bank", Nodes: 5, Clients: 10, Operations: 2000, Faults: sim.AllFaults(), Seed: seed}
 }
 
-// Run runs a scenario with a progress bar, saves its files in dir, and prints its summary and
+// Run runs a simulation with a progress bar, saves its files in dir, and prints its summary and
 // verdicts.
-func Run(out io.Writer, s runs.Scenario, dir string) (*runs.Outcome, runs.Files, error) {
+func Run(out io.Writer, s runs.Simulation, dir string) (*runs.Outcome, runs.Files, error) {
 	bar := progress.New("simulating", 1000)
 	start := time.Now()
 	outcome, files, err := runs.RunAndSave(s, dir, func(done float64) { bar.Set(int(done * 1000)) })

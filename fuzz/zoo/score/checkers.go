@@ -38,12 +38,12 @@ func checkerOf(property string) string {
 	return Invariants
 }
 
-// soakScenario returns a scenario of 'check soak'. In every other block of sixty seeds, it adds
+// soakScenario returns a simulation of 'check soak'. In every other block of sixty seeds, it adds
 // learners where nodes join. Once the hunt is over, it soon abandons a step that does not return.
-func soakScenario(ctx context.Context, seed uint64) runs.Scenario {
-	s := runs.SoakScenario(seed)
+func soakSimulation(ctx context.Context, seed uint64) runs.Simulation {
+	s := runs.SoakSimulation(seed)
 	s.Faults.Learners = (s.Faults.Members || s.Faults.Return) && seed/60%2 == 1
-	s.Watch.Hurry = ctx.Done()
+	s.Watchdog.Hurry = ctx.Done()
 	return s
 }
 
@@ -51,9 +51,9 @@ func soakScenario(ctx context.Context, seed uint64) runs.Scenario {
 // The history up to there is checked in any case.
 func soak(ctx context.Context, _ Options, f *findings) error {
 	for seed := uint64(1); !f.done(ctx); seed++ {
-		scenario := soakScenario(ctx, seed)
-		scenario.Unrefined = true
-		o, err := scenario.Run(nil, nil)
+		simulation := soakSimulation(ctx, seed)
+		simulation.SkipValidation = true
+		o, err := simulation.Run(nil, nil)
 		if err != nil {
 			return err
 		}
@@ -70,9 +70,9 @@ func soak(ctx context.Context, _ Options, f *findings) error {
 // validate runs the same seeds with trace validation, and without the linearizability check.
 func validate(ctx context.Context, _ Options, f *findings) error {
 	for seed := uint64(1); !f.done(ctx); seed++ {
-		scenario := soakScenario(ctx, seed)
-		scenario.Unjudged = true
-		o, err := scenario.Run(nil, nil)
+		simulation := soakSimulation(ctx, seed)
+		simulation.SkipLinearizability = true
+		o, err := simulation.Run(nil, nil)
 		if err != nil {
 			return err
 		}
@@ -161,11 +161,11 @@ const repeats = 2
 // checkDeterminism runs seeds twice, and compares the traces byte for byte.
 func checkDeterminism(ctx context.Context, _ Options, f *findings) error {
 	for seed := uint64(1); seed <= repeats && !f.done(ctx); seed++ {
-		scenario := soakScenario(ctx, seed)
-		scenario.Unjudged, scenario.Unrefined = true, true
+		simulation := soakSimulation(ctx, seed)
+		simulation.SkipLinearizability, simulation.SkipValidation = true, true
 		var first, second bytes.Buffer
 		for _, trace := range []*bytes.Buffer{&first, &second} {
-			if _, err := scenario.Run(trace, nil); err != nil {
+			if _, err := simulation.Run(trace, nil); err != nil {
 				return err
 			}
 		}
@@ -180,7 +180,7 @@ func checkDeterminism(ctx context.Context, _ Options, f *findings) error {
 // over.
 func longLife(ctx context.Context, _ Options, f *findings) error {
 	s, scheduler := runs.LongLife(runs.LongLifeCommands, paxos.Constructors{})
-	s.Unjudged, s.Unrefined, s.Watch.Hurry = true, true, ctx.Done()
+	s.SkipLinearizability, s.SkipValidation, s.Watchdog.Hurry = true, true, ctx.Done()
 	s.Until = func() bool { return ctx.Err() != nil } // a run goes on after the end of its schedule
 	o, err := s.RunWithin(math.MaxInt, scheduler, nil)
 	if err != nil {

@@ -101,7 +101,7 @@ func replaySaved(path string) (current *savedrun.File, stale *runs.Schedule, err
 		return nil, nil, err
 	}
 	if investigated := f.Harm != "" || f.Note != ""; investigated && r.Reproduced() {
-		return r.Again, nil, nil
+		return r.Rerun, nil, nil
 	}
 	return nil, f.Repro.Schedule, nil
 }
@@ -149,7 +149,7 @@ func findRun(ctx context.Context, bug zoo.Bug, stale *runs.Schedule, limit time.
 const galleryCommand = "go run ./checker/cmd/check dev gallery "
 
 func investigate(ctx context.Context, bug zoo.Bug, s runs.Schedule, o *runs.Outcome) (*savedrun.File, error) {
-	o.Again = galleryCommand + bug.ID
+	o.RepeatCommand = galleryCommand + bug.ID
 	failure := triage.Failure{Outcome: o, Bug: bug.ID, Schedule: &s, Scripted: true, ShrinkBudget: shrink.Budget / 16}
 	failure.NewBar = func(name string, total int) triage.Bar { return progress.New(name, total) }
 	if strings.HasPrefix(bug.Breaks, "liveness") || harmless[bug.ID] != "" {

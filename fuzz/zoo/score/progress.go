@@ -20,7 +20,7 @@ var savedProbes embed.FS
 // checkProgress runs all saved probes, whatever the limit, and then walks with probes.
 func checkProgress(ctx context.Context, _ Options, f *findings) error {
 	unchecked := func(s runs.Schedule) runs.Schedule {
-		s.Unrefined, s.Unjudged, s.Watch.Hurry = true, true, ctx.Done()
+		s.SkipValidation, s.SkipLinearizability, s.Watchdog.Hurry = true, true, ctx.Done()
 		return s
 	}
 	names, _ := fs.Glob(savedProbes, "probes/*") // the pattern is valid

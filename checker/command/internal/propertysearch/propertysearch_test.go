@@ -50,7 +50,7 @@ func TestLongViolationIsShrunkAndEndsItsRun(t *testing.T) {
 	f := report.Findings[0]
 	require.True(t, f.Violated, f.Error)
 	assert.Less(t, f.Run.Schedule.Clients, f.suspect.Clients)
-	assert.Less(t, f.Run.Schedule.Operations, f.suspect.Scenario.Operations)
+	assert.Less(t, f.Run.Schedule.Operations, f.suspect.Simulation.Operations)
 	assert.LessOrEqual(t, len(f.Run.Schedule.Acts), int(f.Seq))
 	assert.Contains(t, strings.Join(f.Values, "\n"), ".active = TRUE   (before this event: FALSE)")
 	assert.Equal(t, int(f.Seq)+2, bytes.Count(f.Trace, []byte("\n")), "the header, the events and End")
@@ -69,8 +69,8 @@ func TestLongInterruptedSearchConfirmsItsSuspects(t *testing.T) {
 		if drawn > 1 {
 			interrupt()
 		}
-		return runs.Scenario{Machine: "kv", Nodes: 3, Clients: 2, Operations: 100, Seed: 1,
-			Faults: sim.Faults{Crash: true}, Watcher: watcher}.Run(nil, nil)
+		return runs.Simulation{Machine: "kv", Nodes: 3, Clients: 2, Operations: 100, Seed: 1,
+			Faults: sim.Faults{Crash: true}, ExtraCheck: watcher}.Run(nil, nil)
 	}}
 	report, err := Search(ctx, o)
 	require.NoError(t, err)
@@ -118,7 +118,7 @@ func TestLongReplayLeavesOutAPropertyThatBecomesSlow(t *testing.T) {
 	require.NoError(t, s.startEvaluator(t.Context()))
 	defer s.closeEvaluator()
 	_, states, err := s.sample(func(_ *rand.Rand, watcher predicate.NewWatcher) (*runs.Outcome, error) {
-		return runs.Scenario{Machine: "kv", Nodes: 3, Clients: 1, Operations: 20, Watcher: watcher}.Run(nil, nil)
+		return runs.Simulation{Machine: "kv", Nodes: 3, Clients: 1, Operations: 20, ExtraCheck: watcher}.Run(nil, nil)
 	})
 	require.NoError(t, err)
 	left := s.withoutSlow(o.Added, states, batch{segment: 20, last: states.Events})
@@ -169,7 +169,7 @@ func TestCutKeepsThePrefixOfEveryKindOfRun(t *testing.T) {
 		if o.Schedule != nil {
 			_, err = o.Schedule.Run(&original)
 		} else {
-			_, err = o.Scenario.Run(&original, nil)
+			_, err = o.Simulation.Run(&original, nil)
 		}
 		require.NoError(t, err)
 		last := min(o.Steps/2, 300)

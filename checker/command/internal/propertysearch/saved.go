@@ -24,10 +24,10 @@ type SavedRun struct {
 
 // withWatcher returns a copy of r that has the watcher, and ends after the event last unless last is 0.
 func withWatcher(r runs.Repro, watcher predicate.NewWatcher, last uint64) runs.Repro {
-	r.Scenario.Watcher, r.Scenario.Last, r.Scenario.Unjudged = watcher, last, true
+	r.Simulation.ExtraCheck, r.Simulation.StopAfterEvent, r.Simulation.SkipLinearizability = watcher, last, true
 	if r.Schedule != nil {
 		r.Schedule = new(r.Schedule.Canonical())
-		r.Schedule.Watcher, r.Schedule.Last, r.Schedule.Unjudged = watcher, last, true
+		r.Schedule.ExtraCheck, r.Schedule.StopAfterEvent, r.Schedule.SkipLinearizability = watcher, last, true
 	}
 	return r
 }
@@ -35,7 +35,7 @@ func withWatcher(r runs.Repro, watcher predicate.NewWatcher, last uint64) runs.R
 // reproOf returns the schedule of a sampled run, or the choices that its seed has made.
 func reproOf(o *runs.Outcome) runs.Repro {
 	plain := *o
-	plain.Watcher, plain.Unjudged = nil, true
+	plain.ExtraCheck, plain.SkipLinearizability = nil, true
 	r, _ := triage.ReproOf(&plain) // The run has been done before, without an error.
 	return withWatcher(r, nil, 0)
 }
@@ -51,7 +51,7 @@ func cut(r runs.Repro, last uint64) (SavedRun, error) {
 		r.Schedule = o.Schedule
 	} else {
 		choices := &sim.Recording{Chooser: &sim.Recorded{Choices: r.Choices}}
-		if _, err := r.Scenario.RunWith(choices, nil, nil); err != nil {
+		if _, err := r.Simulation.RunWith(choices, nil, nil); err != nil {
 			return SavedRun{}, err
 		}
 		r.Choices = choices.Choices

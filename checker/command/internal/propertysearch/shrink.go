@@ -144,13 +144,13 @@ func (s *search) shrink(ctx context.Context, f *Finding, share time.Duration) {
 		last = 2*f.Seq + spareEvents
 		return j
 	}
-	r := withWatcher(runs.Repro{Schedule: f.suspect.Schedule, Scenario: f.suspect.Scenario}, watcher, 0)
+	r := withWatcher(runs.Repro{Schedule: f.suspect.Schedule, Simulation: f.suspect.Simulation}, watcher, 0)
 	var result shrink.Result
 	var err error
 	if r.Schedule != nil {
 		result, err = shrink.Schedule(*r.Schedule, o)
 	} else {
-		result, err = shrink.Scenario(r.Scenario, o)
+		result, err = shrink.Simulation(r.Simulation, o)
 	}
 	if err == nil {
 		f.shrunk = &result.Repro

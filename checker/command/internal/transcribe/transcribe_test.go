@@ -21,7 +21,7 @@ import (
 // simulate saves a short soak run or, for an odd seed, a walk.
 func simulate(t *testing.T, seed uint64) runs.Files {
 	if seed%2 == 0 {
-		s := runs.SoakScenario(seed)
+		s := runs.SoakSimulation(seed)
 		s.Operations = 12
 		_, files, err := runs.RunAndSave(s, t.TempDir(), nil)
 		require.NoError(t, err)

@@ -102,7 +102,7 @@ func simulations() (all []source) {
 		all = append(all, source{fmt.Sprint(kind, "-", seed), func(f *follower) error { return simulate(f, run) }})
 	}
 	for seed := uint64(1); seed <= 12; seed++ {
-		s := runs.Scenario{Machine: "kv", Nodes: 3 + int(seed-1)%3, Clients: 3, Operations: 16, Seed: seed,
+		s := runs.Simulation{Machine: "kv", Nodes: 3 + int(seed-1)%3, Clients: 3, Operations: 16, Seed: seed,
 			Checkpoint: 4}
 		faults := "loss=0.15,duplicate=0.1,straggle=0.2,partition,oneway,crash,elsewhere,abandon,loopback"
 		if seed > 6 {

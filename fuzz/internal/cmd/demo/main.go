@@ -20,7 +20,7 @@ func main() {
 	flag.Parse()
 
 	fmt.Fprint(os.Stderr, demo.Introduction)
-	outcome, files, err := demo.Run(os.Stdout, demo.Scenario(*seed), *dir)
+	outcome, files, err := demo.Run(os.Stdout, demo.Simulation(*seed), *dir)
 	var smallFailure string
 	if err == nil {
 		fmt.Print(predicate.Unevaluated("spec"))

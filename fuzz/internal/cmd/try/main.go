@@ -74,9 +74,9 @@ func try(ctx context.Context, o search.Options) (failed bool, err error) {
 		return failed, err
 	}
 
-	r.Failure.Again = fmt.Sprintf("make try SEED=%d LIMIT=0 RUNS=%d", o.Seed, r.Runs)
+	r.Failure.RepeatCommand = fmt.Sprintf("make try SEED=%d LIMIT=0 RUNS=%d", o.Seed, r.Runs)
 	fmt.Printf("FAILED %s\nfound in %.1f s of CPU; to find it again: %s\n",
-		abbrev.Tokens(r.Failure.Failure()), r.CPU.Seconds(), r.Failure.Again)
+		abbrev.Tokens(r.Failure.Failure()), r.CPU.Seconds(), r.Failure.RepeatCommand)
 	return true, investigate(ctx, triage.Searched(o, r))
 }
 

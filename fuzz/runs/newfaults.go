@@ -1,9 +1,4 @@
-// Package newfaults takes each class that is added to sim.Faults to the soak and to FuzzSchedule.
-//
-// A seed must keep its run, so a new class cannot join the scenarios of runs.SoakScenario. It gets
-// runs of its own, which depend only on the class and a seed. Adding a second class therefore
-// changes no run of the first.
-package newfaults
+package runs
 
 import (
 	"fmt"
@@ -11,17 +6,22 @@ import (
 	"slices"
 	"strings"
 
-	"multipaxos/fuzz/runs"
 	"multipaxos/impl/sim"
 )
+
+// This file takes each class that is added to sim.Faults to the soak and to FuzzSchedule.
+//
+// A seed must keep its run, so a new class cannot join the simulations of SoakSimulation. It gets
+// runs of its own, which depend only on the class and a seed. Adding a second class therefore
+// changes no run of the first.
 
 // established lists the fields of sim.Faults that the seeds of the soak, or tests of their own,
 // already cover. Do not add to it.
 const established = `Loss Duplicate Straggle Partition OneWay Crash Torn Wipe Slow Skew Elsewhere Abandon
 	Founding Members Return Learners Loopback Deaf Mute OneWayLong Flap Far`
 
-// Classes lists the names of the other fields.
-var Classes = newFields(reflect.TypeFor[sim.Faults]())
+// NewFaultClasses lists the names of the other fields.
+var NewFaultClasses = newFields(reflect.TypeFor[sim.Faults]())
 
 func newFields(faults reflect.Type) (names []string) {
 	for field := range faults.Fields() {
@@ -32,15 +32,15 @@ func newFields(faults reflect.Type) (names []string) {
 	return names
 }
 
-// AloneEvery selects the seeds in which a class is the only fault, and so strikes most often: the
+// NewFaultAloneEvery selects the seeds in which a class is the only fault, and so strikes most often: the
 // multiples of this number.
-const AloneEvery = 3
+const NewFaultAloneEvery = 3
 
-// Add returns a scenario of the soak with the class switched on.
-func Add(s runs.Scenario, class string) runs.Scenario {
+// WithNewFault returns a simulation of the soak with the class switched on.
+func WithNewFault(s Simulation, class string) Simulation {
 	s = background(s)
 	switch field := reflect.ValueOf(&s.Faults).Elem().FieldByName(class); {
-	case !field.CanSet(): // Verify reports this
+	case !field.CanSet(): // VerifyNewFaults reports this
 	case field.CanFloat():
 		field.SetFloat(0.05)
 	case field.Kind() == reflect.Bool:
@@ -49,20 +49,20 @@ func Add(s runs.Scenario, class string) runs.Scenario {
 	return s
 }
 
-// background returns the scenario with the faults that accompany a new class.
-func background(s runs.Scenario) runs.Scenario {
+// background returns the simulation with the faults that accompany a new class.
+func background(s Simulation) Simulation {
 	s.Swarm = false // a swarm would ignore s.Faults
-	if s.Seed%AloneEvery == 0 {
+	if s.Seed%NewFaultAloneEvery == 0 {
 		s.Faults = sim.Faults{}
 	}
 	return s
 }
 
-// Verify returns an error if a class is not connected to the simulator. Its runs would otherwise
+// VerifyNewFaults returns an error if a class is not connected to the simulator. Its runs would otherwise
 // pass without testing it, or be saved without it.
-func Verify() error {
-	for _, class := range Classes {
-		if alone := Add(runs.Scenario{}, class).Faults; !isNameOf(alone.String(), alone) {
+func VerifyNewFaults() error {
+	for _, class := range NewFaultClasses {
+		if alone := WithNewFault(Simulation{}, class).Faults; !isNameOf(alone.String(), alone) {
 			return fmt.Errorf("the fault %s has no name that selects it: "+
 				"give it a unique, lower-case name in the method classes in impl/sim/faults.go", class)
 		}
@@ -83,9 +83,9 @@ func isNameOf(name string, faults sim.Faults) bool {
 // The caller's own runs then report that failure.
 func changesSomeRun(class string) bool {
 	for seed := range uint64(20) {
-		s := runs.SoakScenario(seed)
-		s.Unjudged, s.Unrefined = true, true
-		with, errWith := Add(s, class).Run(nil, nil)
+		s := SoakSimulation(seed)
+		s.SkipLinearizability, s.SkipValidation = true, true
+		with, errWith := WithNewFault(s, class).Run(nil, nil)
 		without, errWithout := background(s).Run(nil, nil)
 		if errWith != nil || errWithout != nil || with.Failure() != "" || with.Stats != without.Stats {
 			return true

@@ -1,21 +1,19 @@
-package rerun
+package shell
 
 import (
 	"os"
 	"regexp"
 	"runtime/debug"
 	"strings"
-
-	"multipaxos/internal/text/shell"
 )
 
-// Test returns the command that runs a test of this binary again, from anywhere in its module.
-func Test(name string) string {
+// GoTest returns the command that runs a test of this binary again, from anywhere in its module.
+func GoTest(name string) string {
 	levels := strings.Split(name, "/")
 	for i, level := range levels {
 		levels[i] = "^" + regexp.QuoteMeta(level) + "$"
 	}
-	return "go test -run " + shell.Quote(strings.Join(levels, "/")) + " " + shell.Quote(testedPackage())
+	return "go test -run " + Quote(strings.Join(levels, "/")) + " " + Quote(testedPackage())
 }
 
 func testedPackage() string {

@@ -1,4 +1,4 @@
-package newfaults
+package runs
 
 import (
 	"reflect"
@@ -6,7 +6,6 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"multipaxos/fuzz/runs"
 	"multipaxos/impl/sim"
 )
 
@@ -16,13 +15,13 @@ func TestAddedFieldIsANewClass(t *testing.T) {
 }
 
 func TestClassRunsAloneAndAmongOthers(t *testing.T) {
-	assert.Equal(t, sim.Faults{Far: true}, Add(runs.SoakScenario(12), "Far").Faults)
-	assert.Equal(t, sim.Faults{Loss: 0.05}, Add(runs.SoakScenario(12), "Loss").Faults)
+	assert.Equal(t, sim.Faults{Far: true}, WithNewFault(SoakSimulation(12), "Far").Faults)
+	assert.Equal(t, sim.Faults{Loss: 0.05}, WithNewFault(SoakSimulation(12), "Loss").Faults)
 
 	want := sim.AllFaults()
 	want.Far = true
-	assert.True(t, runs.SoakScenario(2).Swarm)
-	assert.Contains(t, Add(runs.SoakScenario(2), "Far").Command(), " --faults "+want.String()+" ")
+	assert.True(t, SoakSimulation(2).Swarm)
+	assert.Contains(t, WithNewFault(SoakSimulation(2), "Far").Command(), " --faults "+want.String()+" ")
 }
 
 func TestNameMustSelectItsClass(t *testing.T) {
@@ -32,11 +31,11 @@ func TestNameMustSelectItsClass(t *testing.T) {
 }
 
 func TestUnconnectedClassIsAnError(t *testing.T) {
-	defer func(before []string) { Classes = before }(Classes)
-	Classes = []string{"Far", "Loopback"} // Loopback has an effect only together with Loss.
-	assert.NoError(t, Verify())
+	defer func(before []string) { NewFaultClasses = before }(NewFaultClasses)
+	NewFaultClasses = []string{"Far", "Loopback"} // Loopback has an effect only together with Loss.
+	assert.NoError(t, VerifyNewFaults())
 
-	Classes = []string{"Far", "Unlisted"}
-	assert.ErrorContains(t, Verify(), "Unlisted has no name")
+	NewFaultClasses = []string{"Far", "Unlisted"}
+	assert.ErrorContains(t, VerifyNewFaults(), "Unlisted has no name")
 	assert.False(t, changesSomeRun("Unlisted"))
 }

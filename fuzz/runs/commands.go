@@ -1,7 +1,4 @@
-// Package rerun has the commands that the report of a failure prints. The reader has just edited
-// the protocol, and the program check would take minutes to compile again, so they do without it.
-// Only a scenario and a page of the gallery need check.
-package rerun
+package runs
 
 import (
 	"path/filepath"
@@ -11,26 +8,30 @@ import (
 	"multipaxos/internal/text/shell"
 )
 
+// This file has the commands that the report of a failure prints. The reader has just edited
+// the protocol, and the program check would take minutes to compile again, so they do without it.
+// Only a scenario and a page of the gallery need check.
+
 // safeForMake matches the paths that make and its shell leave as they are.
 var safeForMake = regexp.MustCompile(`^[\w./+-]+$`)
 
-// Replay returns the command that replays a saved run or a schedule.
-func Replay(path string) string {
+// CommandToReplay returns the command that replays a saved run or a schedule.
+func CommandToReplay(path string) string {
 	if path = filepath.ToSlash(path); safeForMake.MatchString(path) {
 		return "make try REPLAY=" + path
 	}
 	return "go run ./fuzz/internal/cmd/try -replay " + shell.Quote(path)
 }
 
-// Scenario returns the command that writes a saved run or a schedule as a scenario, in a directory
+// CommandToWriteScenario returns the command that writes a saved run or a schedule as a scenario, in a directory
 // beside it. check is how to call that program.
-func Scenario(check, path string) string {
+func CommandToWriteScenario(check, path string) string {
 	dir := strings.TrimSuffix(path, filepath.Ext(path))
 	return check + " replay --out " + shell.Quote(dir) + " " + shell.Quote(path)
 }
 
-// Page returns the command that writes the trace page of a saved run.
-func Page(path string) string {
+// CommandToWritePage returns the command that writes the trace page of a saved run.
+func CommandToWritePage(path string) string {
 	return "go run ./checker/cmd/check page " + shell.Quote(filepath.ToSlash(path))
 }
 
@@ -40,8 +41,8 @@ const PlaygroundPage = "playground.html"
 // LinkFile returns the path of the playground's link that belongs to a saved run or its trace page.
 func LinkFile(path string) string { return strings.TrimSuffix(path, filepath.Ext(path)) + ".link" }
 
-// Playground returns the command that writes a playground that opens at that link.
-func Playground(path string) string {
+// CommandToWritePlayground returns the command that writes a playground that opens at that link.
+func CommandToWritePlayground(path string) string {
 	page, link := filepath.Join(filepath.Dir(path), PlaygroundPage), LinkFile(path)
 	return "go run ./checker/playground " + shell.Quote(filepath.ToSlash(page)) + " " + shell.Quote(filepath.ToSlash(link))
 }
