@@ -9,7 +9,7 @@ import (
 
 	"multipaxos/checker/internal/optext"
 	"multipaxos/internal/text/abbrev"
-	"multipaxos/internal/text/license"
+	"multipaxos/internal/text/webpage"
 )
 
 // This file wraps Porcupine's HTML page, to add the verdict, an explanation and the clients' names.
@@ -187,6 +187,6 @@ if (wrong) {
   if (label.right > view.right) canvas.scrollLeft = label.left - view.left - Math.max(marginWidth, (view.width - label.width) / 2)
 }
 </script>
-<details><summary>The drawing is Porcupine's: its license</summary><pre>` + license.Porcupine + `</pre></details>
+<details><summary>The drawing is Porcupine's: its license</summary><pre>` + webpage.PorcupineLicense + `</pre></details>
 ` + factsText))
 )

@@ -11,7 +11,6 @@ import (
 	"strings"
 
 	"multipaxos/internal/mutant/overlay"
-	"multipaxos/internal/text/license"
 	"multipaxos/internal/text/webpage"
 )
 
@@ -85,12 +84,14 @@ func buildPage(ctx context.Context, root string, log io.Writer) (*page, error) {
 		script.WriteString(importLine.ReplaceAllString(asset(name), ""))
 	}
 	p := &page{
-		Style:    template.CSS(webpage.Theme + asset("page.css")),
-		Script:   template.JS(script.String()),
-		Module:   webpage.Pack(module),
-		Content:  c,
-		Article:  article,
-		Licenses: map[string]string{"Multi-Paxos": string(ownLicense), "Go": goLicense, "Porcupine": license.Porcupine},
+		Style:   template.CSS(webpage.Theme + asset("page.css")),
+		Script:  template.JS(script.String()),
+		Module:  webpage.Pack(module),
+		Content: c,
+		Article: article,
+		Licenses: map[string]string{
+			"Multi-Paxos": string(ownLicense), "Go": goLicense, "Porcupine": webpage.PorcupineLicense,
+		},
 	}
 	p.Policy = webpage.Policy(p.Script) + " 'wasm-unsafe-eval'; worker-src blob:"
 	return p, nil

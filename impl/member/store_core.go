@@ -5,7 +5,6 @@ import (
 
 	"multipaxos/impl/internal/member/apply"
 	"multipaxos/impl/internal/member/store"
-	"multipaxos/impl/internal/server/storedirs"
 	"multipaxos/impl/paxos"
 )
 
@@ -19,7 +18,7 @@ func (o *Options) newStores() *store.Set {
 	}
 	dirs := o.storeDirs
 	if dirs == nil {
-		dirs = storedirs.In(o.Dir)
+		dirs = store.DirsIn(o.Dir)
 	}
 	open := o.Store
 	return store.NewSet(dirs, func(dir string) (store.Store, error) { return open(dir) })

@@ -10,7 +10,6 @@ import (
 
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/trace"
-	"multipaxos/internal/verify/cleanstart"
 )
 
 // An Observer follows a World. It sees the run as the events of a trace.
@@ -124,7 +123,7 @@ func (w *World) beginTrace() {
 		Nodes: c.Contacts, Founders: c.Members, Quorum: len(c.Members)/2 + 1, Machine: "registers",
 		CheckpointEvery: c.CheckpointEvery, Window: cmp.Or(c.Window, paxos.DefaultWindow), Alpha: c.Alpha, Config: c.ID,
 		Sessions: c.Sessions, CatchupWindow: c.CatchupWindow,
-		Run: map[string]string{cleanstart.ScenarioKey: "true"},
+		Run: map[string]string{trace.ScenarioKey: "true"},
 	})
 	w.Recorder.Observe(func(e *trace.Event) { w.observer.Event(e, w.alarms) })
 	w.observer.Begin(w.Recorder.Header())

@@ -13,7 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/impl/internal/server/fdlimit"
+	"multipaxos/impl/internal/server/accept"
 	"multipaxos/impl/paxos"
 )
 
@@ -145,7 +145,7 @@ func (h *harness) verify() {
 // verifyAccepted checks that each open connection is served, unless too many are in their
 // handshake.
 func (h *harness) verifyAccepted(p *process) {
-	handshakes, waiting, limit := 0, 0, min(64, fdlimit.ForStrangers())
+	handshakes, waiting, limit := 0, 0, min(64, accept.MaxStrangers())
 	for _, l := range p.accepted {
 		switch {
 		case l.listenerClosed:

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"multipaxos/internal/text/terminal"
+	"multipaxos/internal/text/progress"
 )
 
 // report prints a line for each group of obligations, and every problem.
@@ -42,7 +42,7 @@ func (t *tally) add(r result) {
 }
 
 func newReport(w io.Writer, s *Source, version string, o Options, total int) *report {
-	r := &report{w: w, source: s, options: o, total: total, started: time.Now(), terminal: terminal.Is(w)}
+	r := &report{w: w, source: s, options: o, total: total, started: time.Now(), terminal: progress.IsTerminal(w)}
 	r.printf("%v\nz3 %s, %d at a time, at most %v each\n", s, version, o.Workers, o.Timeout)
 	return r
 }
@@ -52,7 +52,7 @@ func (r *report) printf(format string, args ...any) { fmt.Fprintf(r.w, format, a
 // done prints a result.
 func (r *report) done(d result) {
 	if r.terminal {
-		r.printf(terminal.EraseLine)
+		r.printf(progress.EraseLine)
 	}
 	r.answered++
 	r.begin(d)
@@ -149,7 +149,7 @@ func (r *report) printCounterexample(d result) {
 
 func (r *report) finish() Outcome {
 	if r.terminal {
-		r.printf(terminal.EraseLine)
+		r.printf(progress.EraseLine)
 	}
 	r.endRow()
 	r.printf("\n%d of %d obligations proved, %d of %d counterexamples found, %.1f s\n",

@@ -11,8 +11,6 @@ import (
 	"strings"
 	"sync"
 	"time"
-
-	"multipaxos/internal/text/terminal"
 )
 
 // Bar shows how much of some work is done. It is safe for concurrent use.
@@ -38,7 +36,7 @@ const (
 // New starts a bar. A total of 0 means that it is unknown.
 func New(name string, total int) *Bar {
 	now := time.Now()
-	return &Bar{name: name, total: total, drawn: terminal.Is(os.Stderr), started: now, last: now}
+	return &Bar{name: name, total: total, drawn: IsTerminal(os.Stderr), started: now, last: now}
 }
 
 // Set records how much is done.
@@ -49,7 +47,7 @@ func (b *Bar) Set(done int) {
 	case b.ended:
 	case b.drawn && since >= redraw:
 		b.last = time.Now()
-		fmt.Fprint(os.Stderr, terminal.EraseLine+b.count(done)+picture(done, b.total, time.Since(b.started)))
+		fmt.Fprint(os.Stderr, EraseLine+b.count(done)+picture(done, b.total, time.Since(b.started)))
 	case !b.drawn && done > b.atLast && since >= pause:
 		b.last, b.atLast = time.Now(), done
 		fmt.Fprintln(os.Stderr, b.count(done))
@@ -78,7 +76,7 @@ func (b *Bar) End() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.drawn && !b.ended {
-		fmt.Fprint(os.Stderr, terminal.EraseLine)
+		fmt.Fprint(os.Stderr, EraseLine)
 	}
 	b.ended = true
 }

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"multipaxos/internal/text/terminal"
+	"multipaxos/internal/text/progress"
 )
 
 const (
@@ -72,7 +72,7 @@ func (d *display) recall(part string, lines []string) {
 
 func (d *display) show(line string) {
 	if d.drawn {
-		line = terminal.EraseLine + line
+		line = progress.EraseLine + line
 	}
 	fmt.Fprintln(d.out, line)
 	d.drawn, d.lastLine = false, time.Now()
@@ -127,8 +127,8 @@ func (d *display) drawProgress(elapsed time.Duration) {
 	}
 	line := fmt.Sprintf("%v: %d of %d parts left; running %s", elapsed.Truncate(time.Second), d.total-d.done, d.total,
 		cmp.Or(strings.Join(running, ", "), "none"))
-	if terminal.Is(d.out) {
-		fmt.Fprintf(d.out, "%s%.*s", terminal.EraseLine, columns, line)
+	if progress.IsTerminal(d.out) {
+		fmt.Fprintf(d.out, "%s%.*s", progress.EraseLine, columns, line)
 		d.drawn = true
 	} else if time.Since(d.lastLine) >= heartbeat {
 		d.show(line)

@@ -16,7 +16,6 @@ import (
 	"multipaxos/impl/internal/member/membertest"
 	"multipaxos/impl/internal/member/store"
 	"multipaxos/impl/internal/server/backup"
-	"multipaxos/impl/internal/server/storedirs"
 	"multipaxos/impl/paxos"
 )
 
@@ -176,7 +175,7 @@ func TestUnusableBackupIsRefused(t *testing.T) {
 		c, m := restoring(test.input), text{upgrades: test.upgrades}
 		c.NewMachine, c.BackupVersion = machines(m), test.option
 		if test.hasStore {
-			c = withStores(t, c, storedirs.In(t.TempDir()), m)
+			c = withStores(t, c, store.DirsIn(t.TempDir()), m)
 		}
 		_, err := (&host{t: t}).open(c)
 		require.ErrorContains(t, err, test.want)
@@ -245,7 +244,7 @@ func TestNodeThatHasTriedToJoinBootstrapsTheCurrentSessionProtocol(t *testing.T)
 }
 
 func TestStoreIsKeptUntilTheLogRefersToAnother(t *testing.T) {
-	h, dirs := &host{t: t}, storedirs.In(t.TempDir())
+	h, dirs := &host{t: t}, store.DirsIn(t.TempDir())
 	d := h.mustOpen(withStores(t, restoring("backup"), dirs, text{}))
 	commit := func(slot paxos.Slot) *store.Machine {
 		m := store.Of(d.NewMachine().(*batch.Machine).Inner())

@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"multipaxos/impl/internal/member/base"
-	"multipaxos/impl/internal/server/storedirs"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/wire"
 )
@@ -27,7 +26,7 @@ func Referred(snapshot string) (number uint64, ok bool) {
 	if !ok {
 		return 0, false
 	}
-	return storedirs.ParseNumber(text)
+	return parseNumber(text)
 }
 
 // A Mark is what a commit stores besides the application's changes: a checkpoint without the

@@ -1,5 +1,5 @@
-// Package accept lets a server stop even if a program's own listener does not. The listener of a
-// shared port often has a Close that does nothing, because other protocols still need the port.
+// Package accept has what the servers for clients and for members share when they accept
+// connections: how many they may hold, and a way to stop even if a program's own listener does not.
 package accept
 
 import (
@@ -13,7 +13,8 @@ import (
 const grace = 2 * time.Second
 
 // Next returns the result of l.Accept. The caller must cancel ctx when it closes l. If Accept then
-// still blocks, Next logs a warning and returns net.ErrClosed.
+// still blocks, Next logs a warning and returns net.ErrClosed. The listener of a shared port often
+// has a Close that does nothing, because other protocols still need the port.
 func Next(ctx context.Context, l net.Listener, log *slog.Logger) (net.Conn, error) {
 	var c net.Conn
 	result := make(chan error, 1)

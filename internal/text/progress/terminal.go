@@ -1,5 +1,4 @@
-// Package terminal tells whether output can show progress on a line that is later overwritten.
-package terminal
+package progress
 
 import (
 	"io"
@@ -9,9 +8,9 @@ import (
 // EraseLine is the ANSI sequence that returns to the start of the line and erases it.
 const EraseLine = "\r\x1b[K"
 
-// Is reports whether a line written to w can be overwritten, unlike in a CI log. Any character
-// device counts, since an exact test would make the fuzzer compile golang.org/x/sys.
-func Is(w io.Writer) bool {
+// IsTerminal reports whether a line written to w can be overwritten, unlike in a CI log. Any
+// character device counts, since an exact test would make the fuzzer compile golang.org/x/sys.
+func IsTerminal(w io.Writer) bool {
 	f, ok := w.(interface{ Fd() uintptr })
 	if !ok || os.Getenv("CI") != "" || os.Getenv("TERM") == "dumb" {
 		return false

@@ -1,4 +1,4 @@
-package cleanstart_test
+package trace_test
 
 import (
 	"testing"
@@ -7,7 +7,6 @@ import (
 
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/trace"
-	"multipaxos/internal/verify/cleanstart"
 )
 
 func TestOnlyTheInitialStateOfAScenarioIsACleanStart(t *testing.T) {
@@ -27,11 +26,11 @@ func TestOnlyTheInitialStateOfAScenarioIsACleanStart(t *testing.T) {
 		"a shared disk":        func() { state.Voters[1].Disk = 7 },
 	} {
 		h = trace.Header{Nodes: []paxos.Address{1, 2, 3}, Founders: []paxos.Address{1, 2},
-			Run: map[string]string{cleanstart.ScenarioKey: "true"}}
+			Run: map[string]string{trace.ScenarioKey: "true"}}
 		e = trace.Event{Seq: 1, Node: 1, Action: trace.Start, Durable: &paxos.Durable{Disk: 7, Slot: 1}}
 		state = &e.Durable.State
 		state.Voters = paxos.Voters{{Address: 1, Disk: 7}, {Address: 2, Disk: 8}}
 		edit()
-		assert.Equal(t, name == "", cleanstart.Is(h.Run, h.Founding(), e.Durable), name)
+		assert.Equal(t, name == "", h.StartsClean(e.Durable), name)
 	}
 }

@@ -1,4 +1,4 @@
-package storedirs
+package store
 
 import (
 	"os"
@@ -11,7 +11,7 @@ import (
 
 func TestNamesOfAStoreAreSynced(t *testing.T) {
 	synctrace.Run(t, func(dir string) {
-		d := In(dir)
+		d := DirsIn(dir)
 		lock, err := d.Lock()
 		require.NoError(t, err)
 		defer lock.Close()
@@ -23,7 +23,7 @@ func TestNamesOfAStoreAreSynced(t *testing.T) {
 }
 
 func TestLifeOfAStore(t *testing.T) {
-	d := In(t.TempDir())
+	d := DirsIn(t.TempDir())
 	requireStores := func(want ...uint64) {
 		t.Helper()
 		got, err := d.List()

@@ -1,10 +1,10 @@
 //go:build unix
 
-package fdlimit
+package accept
 
 import "syscall"
 
-func files() int {
+func descriptors() int {
 	var limit syscall.Rlimit
 	if syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit) != nil || uint64(limit.Cur) > unlimited {
 		return unlimited

@@ -1,8 +1,8 @@
-// Package license holds the notices that generated pages must carry.
-package license
+package webpage
 
-// Porcupine covers the script and style of the drawings of github.com/anishathalye/porcupine.
-const Porcupine = `The MIT License (MIT)
+// PorcupineLicense is the notice that a page must carry if it has the script and style of the
+// drawings of github.com/anishathalye/porcupine.
+const PorcupineLicense = `The MIT License (MIT)
 
 Copyright (c) Anish Athalye (me@anishathalye.com)
 

@@ -1,0 +1,5 @@
+//go:build !unix
+
+package accept
+
+func descriptors() int { return unlimited }

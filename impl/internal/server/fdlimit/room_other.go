@@ -1,5 +1,0 @@
-//go:build !unix
-
-package fdlimit
-
-func files() int { return unlimited }
