@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"multipaxos/internal/text/textfile"
+	"multipaxos/internal/system/atomicfile"
 )
 
 //go:embed page.html
@@ -44,7 +44,7 @@ func (c *command) savePages(out *Outcome) (err error) {
 	}, out.Model)
 	save := func(title, file string, write func(io.Writer) error) {
 		path := filepath.Join(dir, file+".html")
-		if failed := textfile.WriteWith(path, write); failed != nil {
+		if failed := atomicfile.Replace(path, 0o600, write); failed != nil {
 			err = failed
 		} else {
 			fmt.Fprintf(c.stdout, "     %s: %s\n", title, path)

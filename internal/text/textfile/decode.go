@@ -1,0 +1,48 @@
+package textfile
+
+import (
+	"bufio"
+	"errors"
+	"io"
+	"os"
+	"strings"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
+)
+
+// decoder removes a byte-order mark, and converts UTF-16 that begins with one to UTF-8. All other
+// bytes pass unchanged: replacing invalid UTF-8 would make different values equal.
+func decoder() transform.Transformer { return unicode.BOMOverride(transform.Nop) }
+
+// NewReader returns the text in r as UTF-8, without a byte-order mark. The text may be invalid.
+// Binary data may begin like a mark, so it must not be read this way.
+func NewReader(r io.Reader) io.Reader {
+	return transform.NewReader(bufio.NewReaderSize(r, 64<<10), decoder()) // It reads only 4 KiB at a time.
+}
+
+// Decode is like NewReader for text in memory.
+func Decode(data []byte) []byte {
+	text, _, _ := transform.Bytes(decoder(), data) // The decoder rejects nothing.
+	return text
+}
+
+// ReadLimited returns at most limit+1 bytes of the decoded text of a file, because a device may
+// never end. The caller recognizes a text that is too large by the last byte.
+func ReadLimited(path string, limit int64) ([]byte, error) {
+	file, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	return io.ReadAll(io.LimitReader(NewReader(file), limit+1))
+}
+
+// CheckLineEnds rejects a text whose lines end in a carriage return alone. A parser would see a
+// single line, which might be a comment.
+func CheckLineEnds(text string) error {
+	if text = strings.TrimSpace(text); !strings.Contains(text, "\n") && strings.Contains(text, "\r") {
+		return errors.New("lines end in a carriage return alone: save the file with LF or CRLF")
+	}
+	return nil
+}
