@@ -5,7 +5,7 @@ import (
 
 	"github.com/urfave/cli/v3"
 
-	"multipaxos/checker/model"
+	"multipaxos/checker/internal/stategraph"
 	"multipaxos/checker/tlc"
 	"multipaxos/internal/cli/clinote"
 	"multipaxos/internal/text/progress"
@@ -21,12 +21,12 @@ func modelCommand() *cli.Command {
 			&cli.StringFlag{Name: "dir", Value: "spec", Usage: "directory of models.json"},
 		},
 		Action: func(ctx context.Context, c *cli.Command) error {
-			o := model.Options{Dir: c.String("dir"), Tier: c.String("tier"), Names: c.Args().Slice()}
+			o := stategraph.Options{Dir: c.String("dir"), Tier: c.String("tier"), Names: c.Args().Slice()}
 			if c.Args().Present() {
 				clinote.NoEffect(c, "if models are named", "tier")
 			}
 			return progress.During("comparing models", func() error {
-				return outcomeError("model", model.Equal(ctx, stdout, o))
+				return outcomeError("model", stategraph.Equal(ctx, stdout, o))
 			})
 		},
 	}

@@ -10,6 +10,7 @@ import (
 
 	"multipaxos/checker/internal/frozen"
 	"multipaxos/checker/internal/intern"
+	"multipaxos/checker/internal/stategraph"
 	"multipaxos/checker/model"
 )
 
@@ -67,7 +68,7 @@ func unreduced(c *model.Config) *model.Config {
 
 // Search counts, with an independent search, the specification states that a Comparison visits.
 func Search(ctx context.Context, c *model.Config, workers int) (states int64, err error) {
-	result, err := model.Search(ctx, unreduced(c), max(1, workers))
+	result, err := stategraph.Search(ctx, unreduced(c), max(1, workers))
 	return result.Distinct, err
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/checker/internal/stategraph"
 	"multipaxos/checker/model"
 	"multipaxos/internal/testutil/testenv"
 )
@@ -16,9 +17,10 @@ import (
 func TestStepDependsOnOneMessage(t *testing.T) {
 	compared := 0
 	for _, name := range []string{"admit", "wipe", "follow"} {
-		config, err := model.ReadConfig(testenv.Path("spec/MC.tla"), testenv.Path("checker/explore/testdata/"+name+".cfg"))
+		config, err := stategraph.ReadConfig(testenv.Path("spec/MC.tla"),
+			testenv.Path("checker/explore/testdata/"+name+".cfg"))
 		require.NoError(t, err)
-		random, graph := rand.New(rand.NewPCG(1, 2)), model.NewGraph(config)
+		random, graph := rand.New(rand.NewPCG(1, 2)), stategraph.NewGraph(config)
 		start := graph.State(graph.Init())
 		for range 20 {
 			var cells []*model.Cell

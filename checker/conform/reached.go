@@ -4,13 +4,13 @@ import (
 	"slices"
 
 	"multipaxos/checker/internal/intern"
-	"multipaxos/checker/model"
+	"multipaxos/checker/internal/stategraph"
 )
 
 // reachedStates numbers the states of a search in the order of their visits. Each includes the
 // local states of the code. There are many, so they are stored without pointers.
 type reachedStates struct {
-	graph   *model.Graph
+	graph   *stategraph.Graph
 	states  *intern.Codes // the specification states
 	classes *intern.Codes // the same, up to client symmetry
 	visited *intern.Codes // the number of a state, and the local states
@@ -25,7 +25,7 @@ type reachedBy struct {
 	fresh  bool // it is the first that maps to its specification state
 }
 
-func newReachedStates(g *model.Graph, nodes int) *reachedStates {
+func newReachedStates(g *stategraph.Graph, nodes int) *reachedStates {
 	return &reachedStates{graph: g, states: intern.NewCodes(nodes + 1), classes: intern.NewCodes(nodes + 1),
 		visited: intern.NewCodes(nodes + 1)}
 }

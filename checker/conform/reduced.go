@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"multipaxos/checker/internal/stategraph"
 	"multipaxos/checker/model"
 )
 
@@ -35,7 +36,7 @@ type cellOf struct{ node, local, cell, inbox uint32 }
 
 // cellStep is a step from a cell.
 type cellStep struct {
-	model.Step
+	stategraph.Step
 	of *step
 }
 

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"multipaxos/checker/internal/intern"
+	"multipaxos/checker/internal/stategraph"
 	"multipaxos/checker/model"
 )
 
@@ -22,7 +23,7 @@ const noMessage = ^uint32(0)
 type steps struct {
 	*Nodes
 	config *model.Config
-	graph  *model.Graph
+	graph  *stategraph.Graph
 	sets   *intern.Sets   // interns sets of the graph's messages
 	asks   map[uint32]int // the read number of each Ask
 	done   map[input][]step
@@ -41,7 +42,7 @@ type sent struct{ messages, answers uint32 }
 
 // step is a step that both sides have.
 type step struct {
-	model.Transition
+	stategraph.Transition
 	sent
 	taken  Step // the code's step
 	action int  // an index into the model's Next
@@ -56,7 +57,7 @@ func newSteps(code Code, c *model.Config) *steps {
 	kept.Next = slices.DeleteFunc(slices.Clone(c.Next), func(name string) bool {
 		return c.MaxCrashes == 0 && model.Crashes(name)
 	})
-	return &steps{Nodes: NewNodes(code, c), config: &kept, graph: model.NewGraph(&kept), sets: intern.NewSets(),
+	return &steps{Nodes: NewNodes(code, c), config: &kept, graph: stategraph.NewGraph(&kept), sets: intern.NewSets(),
 		asks: map[uint32]int{}, done: map[input][]step{}, locals: map[part]uint32{}, sends: map[part]sent{}}
 }
 
@@ -112,7 +113,7 @@ func (s *steps) compareSteps(n int, local, message uint32) (list []step, err err
 			taken = append(taken, t)
 		}
 	}
-	var mine []model.Transition
+	var mine []stategraph.Transition
 	for _, t := range taken {
 		x, err := s.translateStep(n, t)
 		if err != nil {
@@ -126,7 +127,7 @@ func (s *steps) compareSteps(n int, local, message uint32) (list []step, err err
 		return nil, err
 	}
 	theirs := s.graph.Transitions(node, m)
-	onlyCode, onlySpec := model.Without(mine, theirs), model.Without(theirs, mine)
+	onlyCode, onlySpec := stategraph.Without(mine, theirs), stategraph.Without(theirs, mine)
 	if len(onlyCode)+len(onlySpec) > 0 {
 		return nil, s.difference(s.known[n][local], m, onlyCode, onlySpec)
 	}
@@ -204,12 +205,12 @@ func (s *steps) translateSent(n int, set uint32) (x sent, err error) {
 }
 
 // difference describes the steps of a node with a message that only one side has.
-func (s *steps) difference(x *model.Node, m *model.Message, onlyCode, onlySpec []model.Transition) error {
+func (s *steps) difference(x *model.Node, m *model.Message, onlyCode, onlySpec []stategraph.Transition) error {
 	cell := s.graph.CellOf(x, m)
 	var b strings.Builder
 	for _, side := range []struct {
 		name string
-		list []model.Transition
+		list []stategraph.Transition
 	}{{"the specification", onlySpec}, {"the code", onlyCode}} {
 		for _, t := range side.list {
 			step := s.graph.StepOf(cell, t)

@@ -11,7 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/checker/model"
+	"multipaxos/checker/internal/stategraph"
 	"multipaxos/internal/testutil/testenv"
 )
 
@@ -110,7 +110,7 @@ func TestRejectsDamagedCheckpoints(t *testing.T) {
 	other := o
 	other.Seed = 3
 	fails("belongs to another model", good, other)
-	config, err := model.ReadConfig(testenv.Path("spec/MC.tla"), "testdata/found.cfg")
+	config, err := stategraph.ReadConfig(testenv.Path("spec/MC.tla"), "testdata/found.cfg")
 	require.NoError(t, err)
 	compared := Options{Equal: config, Checkpoint: path}
 	compared.Model, err = FromSpec("found", config)

@@ -84,14 +84,14 @@ func (c *Config) NodePromote(x *Node) {
 	x.Leader = c.StartedLeader(x.Self, &d)
 }
 
-// mayLearn reports whether node n may defer its vote, and receive copies.
-func (c *Config) mayLearn(n Address) bool { return slices.Contains(c.Learners, n) }
+// MayLearn reports whether node n may defer its vote, and receive copies.
+func (c *Config) MayLearn(n Address) bool { return slices.Contains(c.Learners, n) }
 
-// isCopied reports whether the Learners get copies of m, which a leader has then sent to itself.
-func isCopied(m *Message) bool { return m.To == m.From && (m.Type == Decision || m.Type == Active) }
+// IsCopied reports whether the Learners get copies of m, which a leader has then sent to itself.
+func IsCopied(m *Message) bool { return m.To == m.From && (m.Type == Decision || m.Type == Active) }
 
 // CopyReaches reports whether node n may receive a copy of m.
-func (c *Config) CopyReaches(m *Message, n Address) bool { return c.mayLearn(n) && isCopied(m) }
+func (c *Config) CopyReaches(m *Message, n Address) bool { return c.MayLearn(n) && IsCopied(m) }
 
 // Reaches reports whether node n may receive m, or a copy of it.
 func (c *Config) Reaches(m *Message, n Address) bool { return m.To == n || c.CopyReaches(m, n) }

@@ -52,8 +52,8 @@ type Message struct {
 	Decisions         Table[Proposal] // in Welcome
 }
 
-// messageFields are the fields of a message besides type, from and to.
-var messageFields = map[MessageType][]messageField{
+// MessageFields are the fields of a message besides type, from and to.
+var MessageFields = map[MessageType][]MessageField{
 	Propose:   {{"slot", "Slot"}, {"proposal", "Proposal"}},
 	Prepare:   {{"ballotNum", "BallotNum"}, {"slot", "Slot"}},
 	Promise:   {{"ballotNum", "BallotNum"}, {"acceptedProposals", "AcceptedProposals"}, {"disk", "Disk"}},
@@ -203,7 +203,7 @@ func (m *Message) encode(b []byte) []byte {
 	return b
 }
 
-func (to rename) message(m Message) Message {
+func (to Renaming) Message(m Message) Message {
 	m.Proposal = to.proposal(m.Proposal)
 	m.AcceptedProposals = mapValues(m.AcceptedProposals, to.vote)
 	m.State = to.state(m.State)
@@ -211,7 +211,7 @@ func (to rename) message(m Message) Message {
 	return m
 }
 
-func (m Message) clipped() Message {
+func (m Message) Clipped() Message {
 	m.AcceptedProposals = slices.Clip(m.AcceptedProposals)
 	m.State = m.State.clipped()
 	m.Decisions = slices.Clip(m.Decisions)

@@ -1,7 +1,6 @@
 package model
 
 import (
-	"bytes"
 	"slices"
 )
 
@@ -47,7 +46,7 @@ func (c *Config) PrepareCounts(x *Node, m *Message, open func(prepare *Message) 
 
 // Open reports whether a Prepare would get a Promise that counts, and that was not sent yet.
 func (c *Config) Open(s *State, prepare *Message) bool {
-	p, from := promise(s.Cells[prepare.To-1].Node, prepare), s.Cells[prepare.From-1]
+	p, from := PromiseFor(s.Cells[prepare.To-1].Node, prepare), s.Cells[prepare.From-1]
 	sent := func(m *Message) bool { return m.Type == Promise && m.Key() == p.Key() }
 	return c.PromiseCounts(from.Node, &p) && !slices.ContainsFunc(from.Inbox, sent)
 }
@@ -103,13 +102,8 @@ func (c *Config) Refusable(n, a Address) Message {
 	return Message{Type: Prepare, From: n, To: a, BallotNum: Ballot{1, n}, Slot: 1}
 }
 
-// Useful returns the messages to x that the reduction keeps.
-func (c *Config) Useful(x *Node, inbox []*Message, mayCrash bool, open func(prepare *Message) bool) []Message {
-	return distinct(c.useful(x, inbox, mayCrash, open))
-}
-
-// useful is Useful, but may return duplicates.
-func (c *Config) useful(x *Node, inbox []*Message, mayCrash bool, open func(prepare *Message) bool) (kept []Message) {
+// Useful returns the messages to x that the reduction keeps. The list may have duplicates.
+func (c *Config) Useful(x *Node, inbox []*Message, mayCrash bool, open func(prepare *Message) bool) (kept []Message) {
 	var asked, answered []Address
 	for _, m := range inbox {
 		asks := m.Type == Prepare || m.Type == Accept
@@ -129,10 +123,4 @@ func (c *Config) useful(x *Node, inbox []*Message, mayCrash bool, open func(prep
 		}
 	}
 	return kept
-}
-
-// distinct sorts messages and removes duplicates.
-func distinct(messages []Message) []Message {
-	slices.SortFunc(messages, func(a, b Message) int { return bytes.Compare(a.encode(nil), b.encode(nil)) })
-	return slices.CompactFunc(messages, func(a, b Message) bool { return bytes.Equal(a.encode(nil), b.encode(nil)) })
 }

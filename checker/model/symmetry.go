@@ -1,31 +1,33 @@
 package model
 
-// This file renames the clients in a state, so that the search visits only one of the states that
+// This file is the specification's Symmetry. With it, a search visits only one of the states that
 // differ in nothing but the clients' names.
 
 import "slices"
 
-// A rename is a permutation of the clients: client i becomes to[i-1].
-type rename []int
+// A Renaming is a permutation of the clients: client i becomes to[i-1].
+type Renaming []int
 
-func (to rename) client(id int) int {
+func (to Renaming) client(id int) int {
 	if id == 0 {
 		return 0 // the no-op has no client
 	}
 	return to[id-1]
 }
 
-func (to rename) command(c Command) Command { return Command{to.client(c.ClientID), c.Seq} }
-func (to rename) proposal(p Proposal) Proposal {
+func (to Renaming) command(c Command) Command { return Command{to.client(c.ClientID), c.Seq} }
+func (to Renaming) proposal(p Proposal) Proposal {
 	p.ClientID = to.client(p.ClientID)
 	return p
 }
-func (to rename) vote(v Vote) Vote { return Vote{v.BallotNum, to.proposal(v.Proposal)} }
-func (to rename) answer(a Answer) Answer {
+func (to Renaming) vote(v Vote) Vote { return Vote{v.BallotNum, to.proposal(v.Proposal)} }
+
+// Answer returns a with its client renamed.
+func (to Renaming) Answer(a Answer) Answer {
 	return Answer{to.client(a.ClientID), a.Seq, a.Slot}
 }
 
-func (to rename) commander(c Commander) Commander {
+func (to Renaming) commander(c Commander) Commander {
 	c.Proposal = to.proposal(c.Proposal)
 	return c
 }
@@ -42,7 +44,7 @@ func mapValues[V any](t Table[V], f func(V) V) Table[V] {
 	return mapSlice(t, func(e Entry[V]) Entry[V] { return Entry[V]{e.Slot, f(e.Value)} })
 }
 
-func (to rename) state(s MachineState) MachineState {
+func (to Renaming) state(s MachineState) MachineState {
 	var sessions Table[Session]
 	for _, e := range s.Sessions {
 		sessions = sessions.Put(to.client(e.Slot), e.Value)
@@ -51,12 +53,13 @@ func (to rename) state(s MachineState) MachineState {
 	return s
 }
 
-func (to rename) disk(d Disk) Disk {
+func (to Renaming) disk(d Disk) Disk {
 	d.State, d.Log.Accepted = to.state(d.State), mapValues(d.Log.Accepted, to.vote)
 	return d
 }
 
-func (to rename) node(x Node) Node {
+// Node returns x with its clients renamed.
+func (to Renaming) Node(x Node) Node {
 	x.Acceptor.Accepted = mapValues(x.Acceptor.Accepted, to.vote)
 	x.Replica.Proposals = mapValues(x.Replica.Proposals, to.proposal)
 	x.Replica.Decisions = mapValues(x.Replica.Decisions, to.proposal)
@@ -76,10 +79,10 @@ func (to rename) node(x Node) Node {
 }
 
 // Symmetry returns every permutation of n clients except the identity.
-func Symmetry(n int) []rename {
-	all := []rename{{}}
+func Symmetry(n int) []Renaming {
+	all := []Renaming{{}}
 	for id := 1; id <= n; id++ {
-		var longer []rename
+		var longer []Renaming
 		for _, p := range all {
 			for at := 0; at <= len(p); at++ {
 				longer = append(longer, slices.Insert(slices.Clone(p), at, id))
@@ -87,5 +90,5 @@ func Symmetry(n int) []rename {
 		}
 		all = longer
 	}
-	return slices.DeleteFunc(all, func(p rename) bool { return slices.IsSorted(p) })
+	return slices.DeleteFunc(all, func(p Renaming) bool { return slices.IsSorted(p) })
 }

@@ -22,8 +22,8 @@ type logEntry struct {
 	Member bool
 }
 
-func (e logEntry) fields() []recordField {
-	all := fieldsOf(reflect.TypeFor[logEntry]())
+func (e logEntry) fields() []RecordField {
+	all := RecordFields(reflect.TypeFor[logEntry]())
 	if e.Node != Nobody {
 		return all[2:]
 	}
@@ -92,7 +92,7 @@ func logCopy() moduleCopy[logState] {
 		actions:        []string{"LogNext"},
 		steps:          logState.steps,
 		invariants:     []string{"OneMachine", "EffectOnce", "AnswersFollow", "OnlyCalled"},
-		stepInvariants: []string{"LogOnlyGrows"},
+		StepInvariants: []string{"LogOnlyGrows"},
 		judge:          logState.judge,
 		quota:          func(string) int { return 5 },
 	}

@@ -109,11 +109,11 @@ func multiPaxosCopy(config Config) moduleCopy[cluster] {
 		}
 	}
 	m.actions = append(m.actions, "Next")
-	for _, i := range invariants {
-		m.invariants = append(m.invariants, i.name)
+	for _, i := range Invariants {
+		m.invariants = append(m.invariants, i.Name)
 	}
-	for _, i := range stepInvariants {
-		m.stepInvariants = append(m.stepInvariants, i.name)
+	for _, i := range StepInvariants {
+		m.StepInvariants = append(m.StepInvariants, i.Name)
 	}
 
 	if c.MaxDisks == 1 {
@@ -307,7 +307,7 @@ func (c *Config) features(s cluster) (features []string) {
 		for i, m := range s.Msgs {
 			if y := *x; m.To != n {
 				if c.NodeReceive(&y, &s.Msgs[i]); effect(&y) != unchanged {
-					features = append(features, fmt.Sprint("misdelivered ", m.Type, m.To == m.From, c.mayLearn(n)))
+					features = append(features, fmt.Sprint("misdelivered ", m.Type, m.To == m.From, c.MayLearn(n)))
 				}
 			}
 		}
@@ -328,15 +328,7 @@ func (c *Config) features(s cluster) (features []string) {
 }
 
 // needTypes lists the properties that may have no value in a state that violates TypeOK.
-var needTypes = func() (names []string) {
-	for _, i := range invariants {
-		names = append(names, i.name)
-	}
-	for _, i := range stepInvariants {
-		names = append(names, i.name)
-	}
-	return without(names, []string{"TypeOK"})
-}()
+var needTypes = without(InvariantNames(), []string{"TypeOK"})
 
 // A clusterJudge reuses its memory, because it judges every corruption.
 type clusterJudge struct {
@@ -359,22 +351,22 @@ func (j *clusterJudge) judge(before, after cluster) (violated, undefined []strin
 		s.Cells[0].Inbox = append(s.Cells[0].Inbox, &after.Msgs[i])
 	}
 	for _, at := range s.Cells {
-		at.deriveFields()
+		at.DeriveFields()
 	}
 
-	for _, i := range invariants {
-		if i.state != nil && !i.state(c, s) ||
-			i.cell != nil && slices.ContainsFunc(s.Cells, func(at *Cell) bool { return !i.cell(c, at) }) {
-			if violated = append(violated, i.name); i.name == "TypeOK" {
+	for _, i := range Invariants {
+		if i.State != nil && !i.State(c, s) ||
+			i.Cell != nil && slices.ContainsFunc(s.Cells, func(at *Cell) bool { return !i.Cell(c, at) }) {
+			if violated = append(violated, i.Name); i.Name == "TypeOK" {
 				return violated, needTypes
 			}
 		}
 	}
 	for _, at := range s.Cells {
 		j.before = before.node(at.Node.Self)
-		for _, i := range stepInvariants {
-			if !i.node(c, &j.before, at.Node, after.Crashes != before.Crashes) {
-				violated = append(violated, i.name)
+		for _, i := range StepInvariants {
+			if !i.Node(c, &j.before, at.Node, after.Crashes != before.Crashes) {
+				violated = append(violated, i.Name)
 			}
 		}
 	}

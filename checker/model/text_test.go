@@ -22,6 +22,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/checker/internal/intern"
 	"multipaxos/checker/tlc"
 	"multipaxos/internal/mutant"
 	"multipaxos/internal/testutil/testenv"
@@ -46,7 +47,7 @@ type moduleCopy[S any] struct {
 
 	// judge returns the properties that a step or its last state violates, and those that have no
 	// value there, like a field of None.
-	invariants, stepInvariants []string
+	invariants, StepInvariants []string
 	judge                      func(before, after S) (violated, undefined []string)
 
 	// quota returns how many corruptions of one kind TLC judges by a property, for each verdict.
@@ -107,7 +108,7 @@ func (m moduleCopy[S]) corruptions() [][]corruption {
 	}
 	type tally struct{ changed, kept, nextSample int }
 	tallies, legal := map[string][]tally{}, map[string]int{}
-	properties, all := slices.Concat(m.invariants, m.stepInvariants), make([][]corruption, len(m.samples))
+	properties, all := slices.Concat(m.invariants, m.StepInvariants), make([][]corruption, len(m.samples))
 	for i, s := range m.samples {
 		add := func(after S, judged []string) []string {
 			violated, undefined := m.judge(s.state, after)
@@ -119,7 +120,7 @@ func (m moduleCopy[S]) corruptions() [][]corruption {
 		violatedBefore, changedHere := add(s.state, properties), make([]bool, len(properties))
 		consider := func(kind string, after S) {
 			violated, undefined := m.judge(s.state, after)
-			counts := memoize(&tallies, kind, func() []tally { return make([]tally, len(properties)) })
+			counts := intern.Memoize(&tallies, kind, func() []tally { return make([]tally, len(properties)) })
 			var judged []string
 			for p, name := range properties {
 				n, changes := &counts[p], slices.Contains(violated, name) != slices.Contains(violatedBefore, name)
@@ -151,7 +152,7 @@ func (m moduleCopy[S]) corruptions() [][]corruption {
 		for _, action := range m.actions {
 			if name := word.FindString(action); steps[action] != nil && legal[name] < 4 {
 				legal[name]++
-				add(pick(c.rand, steps[action]), m.stepInvariants)
+				add(pick(c.rand, steps[action]), m.StepInvariants)
 			}
 		}
 	}
@@ -191,17 +192,17 @@ func (m moduleCopy[S]) text(corruptions [][]corruption) string {
 		parts[part] = append(parts[part], fmt.Sprintf(format, args...))
 	}
 	var record []string
-	for _, f := range fieldsOf(reflect.TypeFor[S]()) {
-		record = append(record, f.name+" |-> "+f.name)
-		add("load", "%s = s.%[1]s", f.name)
-		add("loadNext", "%s' = s.%[1]s", f.name)
-		switch genericName(reflect.TypeFor[S]().FieldByIndex(f.index).Type) {
+	for _, f := range RecordFields(reflect.TypeFor[S]()) {
+		record = append(record, f.Name+" |-> "+f.Name)
+		add("load", "%s = s.%[1]s", f.Name)
+		add("loadNext", "%s' = s.%[1]s", f.Name)
+		switch genericName(reflect.TypeFor[S]().FieldByIndex(f.Index).Type) {
 		case "set":
-			add("changes", "SetChanges(%s, %[1]s')", f.name)
+			add("changes", "SetChanges(%s, %[1]s')", f.Name)
 		case "perNode":
-			add("changes", "NodeChanges(%s, %[1]s')", f.name)
+			add("changes", "NodeChanges(%s, %[1]s')", f.Name)
 		default:
-			add("changes", `{%s'} \ {%[1]s}`, f.name)
+			add("changes", `{%s'} \ {%[1]s}`, f.Name)
 		}
 	}
 	for i, predicate := range slices.Sorted(maps.Keys(m.initial)) {
@@ -213,14 +214,14 @@ func (m moduleCopy[S]) text(corruptions [][]corruption) string {
 	for _, name := range m.invariants {
 		add("properties", "name = %q -> %[1]s'", name)
 	}
-	for _, name := range m.stepInvariants {
+	for _, name := range m.StepInvariants {
 		add("properties", "name = %q -> %[1]s!1", name) // If P is [][A]_v, then P!1 is [A]_v.
 	}
 
 	// TLC parses slowly, so each record is written once.
 	var names map[string]string
 	define := func(value string) string {
-		return memoize(&names, value, func() string {
+		return intern.Memoize(&names, value, func() string {
 			add("definitions", "V%d == %s", len(names), value)
 			return fmt.Sprint("V", len(names))
 		})
@@ -280,13 +281,13 @@ func (m moduleCopy[S]) compare(t *testing.T, dir string) textFindings {
 	found := m.evaluate(t, dir, corruptions)
 	result := textFindings{map[string]string{}, map[string]bool{}}
 	report := func(operator, format string, args ...any) {
-		memoize(&result.differences, word.FindString(operator), func() string {
+		intern.Memoize(&result.differences, word.FindString(operator), func() string {
 			return operator + " " + fmt.Sprintf(format, args...)
 		})
 	}
 	var parsed map[string]string
 	canonical := func(text string) string {
-		return memoize(&parsed, text, func() string {
+		return intern.Memoize(&parsed, text, func() string {
 			v, err := tlc.ParseValue(text)
 			require.NoError(t, err)
 			return v.Canonical()
@@ -341,7 +342,7 @@ func (m moduleCopy[S]) compare(t *testing.T, dir string) textFindings {
 // requireEqualText requires that the specification equals the copies, which differ in their
 // constants. Together they must take each action, and violate each property.
 func requireEqualText[S any](t *testing.T, copies ...moduleCopy[S]) {
-	unseen := slices.Concat(copies[0].actions, copies[0].invariants, copies[0].stepInvariants)
+	unseen := slices.Concat(copies[0].actions, copies[0].invariants, copies[0].StepInvariants)
 	for _, m := range copies {
 		result := m.compare(t, spec)
 		if names := slices.Sorted(maps.Keys(result.differences)); len(names) > 0 {
@@ -364,7 +365,7 @@ func TestMutantsOfTextDiffer(t *testing.T) {
 	require.NoError(t, err)
 	for _, m := range mutants {
 		t.Run(m.ID, func(t *testing.T) {
-			edited, err := m.Apply(moduleRoot)
+			edited, err := m.Apply(testenv.Root())
 			require.NoError(t, err)
 			dir := t.TempDir()
 			require.NoError(t, os.CopyFS(dir, os.DirFS(spec)))

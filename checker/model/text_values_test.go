@@ -45,13 +45,13 @@ func genericName(t reflect.Type) string {
 }
 
 // recordOf returns the fields that a struct has in TLA+. It has none if it is None.
-func recordOf(v reflect.Value) (fields []recordField) {
+func recordOf(v reflect.Value) (fields []RecordField) {
 	switch t := v.Type(); {
 	case t == reflect.TypeFor[Message]():
-		common := []messageField{{"type", "Type"}, {"from", "From"}, {"to", "To"}}
-		for _, f := range append(common, messageFields[MessageType(v.FieldByName("Type").Uint())]...) {
-			field, _ := t.FieldByName(f.goName)
-			fields = append(fields, recordField{f.name, field.Index})
+		common := []MessageField{{"type", "Type"}, {"from", "From"}, {"to", "To"}}
+		for _, f := range append(common, MessageFields[MessageType(v.FieldByName("Type").Uint())]...) {
+			field, _ := t.FieldByName(f.GoName)
+			fields = append(fields, RecordField{f.Name, field.Index})
 		}
 		return fields
 	case t == reflect.TypeFor[logEntry]():
@@ -59,7 +59,7 @@ func recordOf(v reflect.Value) (fields []recordField) {
 	case t.Field(0).Name == "Running" && !v.Field(0).Bool():
 		return nil
 	}
-	return fieldsOf(v.Type())
+	return RecordFields(v.Type())
 }
 
 func tla(x any) string { return tlaValue(reflect.ValueOf(x)) }
@@ -75,7 +75,7 @@ func tlaValue(v reflect.Value) string {
 	case reflect.Struct:
 		var fields []string
 		for _, f := range recordOf(v) {
-			fields = append(fields, f.name+" |-> "+tlaValue(v.FieldByIndex(f.index)))
+			fields = append(fields, f.Name+" |-> "+tlaValue(v.FieldByIndex(f.Index)))
 		}
 		if fields == nil {
 			return "None"
@@ -147,7 +147,7 @@ func tlaExcept(path string, a, b reflect.Value) (clauses []string) {
 		}
 	case a.Kind() == reflect.Struct && reflect.DeepEqual(recordOf(a), recordOf(b)):
 		for _, f := range recordOf(a) {
-			clauses = append(clauses, tlaExcept(path+"."+f.name, a.FieldByIndex(f.index), b.FieldByIndex(f.index))...)
+			clauses = append(clauses, tlaExcept(path+"."+f.Name, a.FieldByIndex(f.Index), b.FieldByIndex(f.Index))...)
 		}
 	default:
 		return []string{path + " = " + tlaValue(b)}
@@ -192,7 +192,7 @@ func showChanges[S any](changes string) (text string) {
 	tuple, _ := tlc.ParseValue(changes)
 	for i, item := range tuple.Items {
 		for _, change := range item.Items {
-			text += fmt.Sprintf("\n    %s: %v", fieldsOf(reflect.TypeFor[S]())[i].name, change)
+			text += fmt.Sprintf("\n    %s: %v", RecordFields(reflect.TypeFor[S]())[i].Name, change)
 		}
 	}
 	return text
@@ -210,7 +210,7 @@ func (c corrupter) collect(v reflect.Value) {
 	switch v.Kind() {
 	case reflect.Struct:
 		for _, f := range recordOf(v) {
-			c.collect(v.FieldByIndex(f.index))
+			c.collect(v.FieldByIndex(f.Index))
 		}
 	case reflect.Slice:
 		for _, item := range v.Seq2() {
@@ -261,7 +261,7 @@ func (c corrupter) corrupt(v reflect.Value, path string, visit func(kind string)
 		}
 		fields := recordOf(v)
 		for _, i := range c.rand.Perm(len(fields)) {
-			c.corrupt(v.FieldByIndex(fields[i].index), path+"."+fields[i].name, visit)
+			c.corrupt(v.FieldByIndex(fields[i].Index), path+"."+fields[i].Name, visit)
 		}
 	case reflect.Slice:
 		if visitAny := visit; genericName(t) == "Table" {

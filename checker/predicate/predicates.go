@@ -25,7 +25,7 @@ import (
 //	},
 //
 // The trace validator calls each predicate after every step of a node, so "check trace", the demo
-// and the fuzzer all check it. TLC and [model.Search] do not.
+// and the fuzzer all check it. TLC and "check dev model" do not.
 //
 // A predicate gets all nodes of the run. A role that a node does not play has its zero value, and a
 // crashed node keeps its last state until it restarts. The fields Out, Answers and Machine are
@@ -55,8 +55,9 @@ func Validate() error {
 				file, name, validName)
 		}
 	}
-	for i, name := range property.CopiedToGo {
-		if !slices.Contains(shippedInvariants, name) || slices.Contains(property.CopiedToGo[:i], name) {
+	copied := model.InvariantNames()
+	for i, name := range copied {
+		if !slices.Contains(shippedInvariants, name) || slices.Contains(copied[:i], name) {
 			return fmt.Errorf("checker/model/invariants.go: the added invariant %s would be checked on no run; "+
 				"move it to %s", name, file)
 		}

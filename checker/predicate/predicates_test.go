@@ -11,17 +11,17 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/checker/tlc/property"
+	"multipaxos/checker/model"
 	"multipaxos/internal/testutil/testenv"
 )
 
 func TestAddedRowOfInvariantsIsRefused(t *testing.T) {
 	require.NoError(t, Validate())
-	rows := slices.Clip(property.CopiedToGo)
-	require.ElementsMatch(t, shippedInvariants, rows)
-	t.Cleanup(func() { property.CopiedToGo = rows })
+	require.ElementsMatch(t, shippedInvariants, model.InvariantNames())
+	rows := slices.Clip(model.Invariants)
+	t.Cleanup(func() { model.Invariants = rows })
 	for _, name := range []string{"FewSlots", "Agreement"} {
-		property.CopiedToGo = append(rows, name)
+		model.Invariants = append(rows, model.Invariant{Name: name})
 		require.ErrorContains(t, Validate(), name+" would be checked on no run; move it to")
 	}
 }
@@ -49,7 +49,7 @@ func TestEveryFunctionOfInvariantsIsUsed(t *testing.T) {
 		}
 	}
 	require.NotEmpty(t, declaredIn)
-	calledFromOutside := []string{"init", "Violates", "Validate", "Unevaluated"}
+	calledFromOutside := []string{"Violates", "Validate", "Unevaluated"}
 	for name, file := range declaredIn {
 		if mentions[name] == 1 && !slices.Contains(calledFromOutside, name) {
 			t.Errorf("%s: nothing checks %s; list it in checker/predicate/predicates.go", file, name)

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"multipaxos/checker/internal/frozen"
+	"multipaxos/checker/internal/stategraph"
 	"multipaxos/checker/model"
 	"multipaxos/checker/refine"
 	"multipaxos/impl/paxos"
@@ -57,7 +58,7 @@ func formatMessageText(text string) string {
 	for n := range paxos.MaxAddress {
 		c.Nodes = append(c.Nodes, model.Address(n+1))
 	}
-	m, err := parseAs(text, c.ParseMessage)
+	m, err := parseAs(&c, text, stategraph.ParseMessage)
 	if err != nil {
 		return text
 	}

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"multipaxos/checker/internal/stategraph"
 	"multipaxos/checker/model"
 	"multipaxos/checker/tlc"
 	"multipaxos/impl/paxos"
@@ -59,7 +60,7 @@ type Model struct {
 
 // ReadModel reads the constants of a TLC configuration in a subdirectory of the specification.
 func ReadModel(path string) (Model, error) {
-	c, others, err := model.ReadFlaw(filepath.Dir(filepath.Dir(path)), path)
+	c, others, err := stategraph.ReadFlaw(filepath.Dir(filepath.Dir(path)), path)
 	if err != nil {
 		return Model{}, err
 	}
@@ -69,7 +70,7 @@ func ReadModel(path string) (Model, error) {
 // readModel reads the constants of a model in specDir.
 func readModel(specDir string, e tlc.Entry) (*model.Config, Model, error) {
 	path := filepath.Join(specDir, e.Cfg)
-	c, others, err := model.ReadExtension(filepath.Join(specDir, e.Module), path)
+	c, others, err := stategraph.ReadExtension(filepath.Join(specDir, e.Module), path)
 	if err != nil {
 		return nil, Model{}, err
 	}

@@ -63,7 +63,7 @@ func TestLongReplayEveryEdgeOfJoins(t *testing.T) {
 func TestLongReplayEveryEdgeOfLearner(t *testing.T) {
 	testenv.Need(t, testenv.Release)
 	testenv.NeedTLC(t)
-	e := tlc.Entry{Name: "learner", Module: "MC.tla", Cfg: "../checker/model/testdata/learner.cfg",
+	e := tlc.Entry{Name: "learner", Module: "MC.tla", Cfg: "../checker/internal/stategraph/testdata/learner.cfg",
 		Cover: []string{"ReceiveDecision", "FireReplicaAskMissing", "CrashRestart"}}
 	c, err := Graph(t.Context(), specDir, e)
 	require.NoError(t, err)

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"multipaxos/checker/internal/stategraph"
 	"multipaxos/checker/model"
 	"multipaxos/checker/tlc"
 )
@@ -141,7 +142,7 @@ func (c *cluster) parseState(s *State) (*world, error) {
 	}
 	for _, text := range s.Msgs {
 		if c.sent[text] == nil {
-			m, err := parseAs(text, c.config.ParseMessage)
+			m, err := parseAs(c.config, text, stategraph.ParseMessage)
 			if err != nil {
 				return nil, fmt.Errorf("message: %w", err)
 			}
@@ -151,7 +152,7 @@ func (c *cluster) parseState(s *State) (*world, error) {
 		w.msgs = append(w.msgs, c.sent[text])
 	}
 	for _, text := range s.Answers {
-		a, err := parseAs(text, c.config.ParseAnswer)
+		a, err := parseAs(c.config, text, stategraph.ParseAnswer)
 		if err != nil {
 			return nil, fmt.Errorf("answer: %w", err)
 		}
@@ -162,12 +163,12 @@ func (c *cluster) parseState(s *State) (*world, error) {
 	return w, nil
 }
 
-func parseAs[T any](text string, read func(tlc.Value) (T, error)) (x T, err error) {
+func parseAs[T any](c *model.Config, text string, read func(*model.Config, tlc.Value) (T, error)) (x T, err error) {
 	v, err := tlc.ParseValue(text)
 	if err != nil {
 		return x, err
 	}
-	return read(v)
+	return read(c, v)
 }
 
 // parseNode parses a node, and adds the fields that schedules omit.
@@ -195,7 +196,7 @@ func (c *cluster) parseNode(at nodeKey) (*item[model.Node], error) {
 		}
 		variables[name] = v
 	}
-	node, err := c.config.ParseNode(at.n+1, variables)
+	node, err := stategraph.ParseNode(c.config, at.n+1, variables)
 	if err != nil {
 		return nil, err
 	}

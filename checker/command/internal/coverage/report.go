@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"multipaxos/checker/internal/stategraph"
 	"multipaxos/checker/model"
 	"multipaxos/checker/tlc"
 	"multipaxos/internal/text/markdown"
@@ -221,8 +222,8 @@ func callCount(f *Function, p Profile) int64 {
 }
 
 // modelDirs are the directories with a models.json. check spec runs the models of the first, and a
-// test of package model those of the second.
-var modelDirs = []string{"spec", "checker/model/testdata"}
+// test of package stategraph those of the second.
+var modelDirs = []string{"spec", "checker/internal/stategraph/testdata"}
 
 // modelsOf adds the models that cover an action to the action's entry.
 func modelsOf(dir string, taken map[string][]string) error {
@@ -231,12 +232,12 @@ func modelsOf(dir string, taken map[string][]string) error {
 		return err
 	}
 	for _, e := range entries {
-		if !model.Modelled(e) || e.Expect != tlc.ExpectPass {
+		if !stategraph.Modelled(e) || e.Expect != tlc.ExpectPass {
 			continue
 		}
 		actions := e.Cover
 		if len(actions) == 0 {
-			config, err := model.ReadConfig(filepath.Join(dir, e.Module), filepath.Join(dir, e.Cfg))
+			config, err := stategraph.ReadConfig(filepath.Join(dir, e.Module), filepath.Join(dir, e.Cfg))
 			if err != nil {
 				return err
 			}

@@ -15,7 +15,7 @@ import (
 	"strings"
 	"time"
 
-	"multipaxos/checker/model"
+	"multipaxos/checker/internal/stategraph"
 	"multipaxos/checker/tlc"
 	"multipaxos/checker/tlc/tlamodule"
 	"multipaxos/internal/system/usage"
@@ -247,10 +247,10 @@ func firstWords(s string) string {
 // tryOtherChecks compares TLC's transitions with the Go model's, and checks branch coverage.
 func (t *tester) tryOtherChecks(ctx context.Context, dir string, found Outcome) (Outcome, error) {
 	for _, e := range t.entries {
-		if !model.Modelled(e) {
+		if !stategraph.Modelled(e) {
 			continue
 		}
-		if model.Equal(ctx, io.Discard, model.Options{Dir: dir, Names: []string{e.Name}}) == tlc.Violation {
+		if stategraph.Equal(ctx, io.Discard, stategraph.Options{Dir: dir, Names: []string{e.Name}}) == tlc.Violation {
 			found.NoticedBy = "`check dev model " + e.Name + "`: another edge"
 			return found, nil
 		}

@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"multipaxos/checker/internal/projection"
+	"multipaxos/checker/internal/stategraph"
 	"multipaxos/checker/model"
 	"multipaxos/checker/tlc"
 	"multipaxos/checker/tlc/replay"
@@ -130,7 +131,7 @@ func (c *converter) convertMessage(i int, e replay.Event) error {
 	if err != nil {
 		return err
 	}
-	m, err := c.config.ParseMessage(value)
+	m, err := stategraph.ParseMessage(&c.config, value)
 	if err != nil {
 		return err
 	}

@@ -117,8 +117,9 @@ var parts = []part{
 	{name: "race-models", suite: "check-deep", uses: []*tool{java, z3}, goTest: true,
 		script: race + `-run 'Workers|Concurrently|SoakPasses|HangingSeed|CheckSpecPasses|ReachEnds|` +
 			`^Test(SmallModels|Resumed|StateCountsMatch|ReportMatches|RecorderOf|CheckersAgreeOnEach)' ` +
-			"./checker/explore ./checker/linear ./checker/model ./checker/internal/coreproof ./checker/space ./checker/internal/intern " +
-			"./checker/tlc ./checker/internal/codeproof ./fuzz/runs ./impl/paxos"},
+			"./checker/explore ./checker/linear ./checker/internal/stategraph ./checker/internal/coreproof " +
+			"./checker/space ./checker/internal/intern ./checker/tlc ./checker/internal/codeproof " +
+			"./fuzz/runs ./impl/paxos"},
 	{name: "determinism", suite: "check-deep", goTest: true,
 		script: race + "-cpu 1,2 -run Deterministic ./impl/sim ./fuzz/runs ./fuzz/shrink"},
 	// Beside vet, this would compile the dependencies of all modules a second time.
@@ -182,7 +183,8 @@ var parts = []part{
 	{name: "explorers", suite: "check-long", goTest: true,
 		script: goTest + "-run Differential ./checker/space ./checker/nodes -args -protocols 100000"},
 	{name: "graphs", suite: "check-long", needs: []*tool{java},
-		script: ".bin/check dev model; .bin/check dev model --dir checker/model/testdata followall; " +
+		script: ".bin/check dev model; " +
+			".bin/check dev model --dir checker/internal/stategraph/testdata followall; " +
 			".bin/check dev explore --equal --reduced all"},
 	{name: "traces", suite: "check-long", needs: []*tool{java}, goTest: true,
 		script: goTest + "-run CorruptTraces ./checker/refine -args -traces 200; " +

@@ -113,8 +113,8 @@ func writeModel(p *printer, s schema) {
 	}
 	p.line("return b\n}")
 
-	writeMapping(p, "func (to rename) message(m Message) Message", fields, func(f field) string { return f.rename })
-	writeMapping(p, "func (m Message) clipped() Message", fields, func(f field) string { return f.clip })
+	writeMapping(p, "func (to Renaming) Message(m Message) Message", fields, func(f field) string { return f.rename })
+	writeMapping(p, "func (m Message) Clipped() Message", fields, func(f field) string { return f.clip })
 }
 
 func writeModelTypes(p *printer, s schema) {
@@ -143,8 +143,8 @@ func writeModelTypes(p *printer, s schema) {
 		}
 		p.line("%s %s // in %s", f.model, f.modelType, strings.Join(users, ", "))
 	}
-	p.line("}\n\n// messageFields are the fields of a message besides type, from and to.")
-	p.line("var messageFields = map[MessageType][]messageField{")
+	p.line("}\n\n// MessageFields are the fields of a message besides type, from and to.")
+	p.line("var MessageFields = map[MessageType][]MessageField{")
 	for _, m := range s {
 		p.line("%s: {%s},", m.name, strings.Join(each(m.fields, func(f field) string {
 			return fmt.Sprintf("{%q, %q}", f.tlaName(), f.model)

@@ -1,4 +1,4 @@
-package model
+package stategraph
 
 import (
 	"os"
@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/checker/model"
 	"multipaxos/checker/tlc"
 	"multipaxos/internal/testutil/testenv"
 )
@@ -25,9 +26,9 @@ func TestMutantsOfStatesViolateSameInvariants(t *testing.T) {
 	require.NoError(t, err)
 	text, err := os.ReadFile(dump)
 	require.NoError(t, err)
-	c := &Config{Nodes: []Address{1, 2}, Clients: []string{"c1", "c2"}, Commands: []Command{{1, 1}, {1, 2}},
-		MaxDisks: 2, Reads: []int{1}}
-	var sound State // TLC's first state
+	c := &model.Config{Nodes: []model.Address{1, 2}, Clients: []string{"c1", "c2"},
+		Commands: []model.Command{{ClientID: 1, Seq: 1}, {ClientID: 1, Seq: 2}}, MaxDisks: 2, Reads: []int{1}}
+	var sound model.State // TLC's first state
 	said := map[string]bool{}
 	for i, part := range regexp.MustCompile(`(?m)^State \d+:`).Split(string(text), -1)[1:] {
 		own := regexp.MustCompile(`(?m)^/\\ (step|broken) = (.*(?:\n  .*)*)\n?`)
@@ -37,7 +38,7 @@ func TestMutantsOfStatesViolateSameInvariants(t *testing.T) {
 				broken = regexp.MustCompile(`\w+`).FindAllString(m[2], -1)
 			}
 		}
-		s, err := c.ParseState(own.ReplaceAllString(part, ""))
+		s, err := parseState(c, own.ReplaceAllString(part, ""))
 		if err != nil { // the state has a negative slot, or a message to an unknown node
 			require.Contains(t, broken, "TypeOK", part)
 			continue
@@ -45,7 +46,7 @@ func TestMutantsOfStatesViolateSameInvariants(t *testing.T) {
 		if i == 0 {
 			sound = s
 		}
-		require.ElementsMatch(t, broken, c.violatedInvariants(&sound, &s), part)
+		require.ElementsMatch(t, broken, violatedInvariants(c, &sound, &s), part)
 		// Each must be the only one that some state violates, apart from two that overlap others.
 		for _, name := range []string{"ExecutedIsStored", "StagesAdvance"} {
 			if at := slices.Index(broken, name); at >= 0 {
@@ -54,33 +55,33 @@ func TestMutantsOfStatesViolateSameInvariants(t *testing.T) {
 		}
 		said[strings.Join(broken, " ")] = true
 	}
-	for _, i := range stepInvariants {
-		require.True(t, said[i.name], i.name)
+	for _, i := range model.StepInvariants {
+		require.True(t, said[i.Name], i.Name)
 	}
-	for _, i := range invariants {
-		if !strings.HasPrefix(i.name, "No") { // these negate events, and are not invariants of the protocol
-			require.True(t, said[i.name], i.name)
+	for _, i := range model.Invariants {
+		if !strings.HasPrefix(i.Name, "No") { // these negate events, and are not invariants of the protocol
+			require.True(t, said[i.Name], i.Name)
 		}
 	}
 }
 
 // violatedInvariants returns the invariants that a state, or the step to it, violates.
-func (c *Config) violatedInvariants(before, after *State) (names []string) {
+func violatedInvariants(c *model.Config, before, after *model.State) (names []string) {
 	for i, at := range after.Cells {
-		at.deriveFields()
-		for _, inv := range stepInvariants {
-			if !inv.node(c, before.Cells[i].Node, at.Node, after.Crashes > before.Crashes) {
-				names = append(names, inv.name)
+		at.DeriveFields()
+		for _, inv := range model.StepInvariants {
+			if !inv.Node(c, before.Cells[i].Node, at.Node, after.Crashes > before.Crashes) {
+				names = append(names, inv.Name)
 			}
 		}
 	}
-	for _, inv := range invariants {
-		holds := inv.state == nil || inv.state(c, after)
+	for _, inv := range model.Invariants {
+		holds := inv.State == nil || inv.State(c, after)
 		for _, at := range after.Cells {
-			holds = holds && (inv.cell == nil || inv.cell(c, at))
+			holds = holds && (inv.Cell == nil || inv.Cell(c, at))
 		}
-		if !holds && !strings.HasPrefix(inv.name, "No") {
-			names = append(names, inv.name)
+		if !holds && !strings.HasPrefix(inv.Name, "No") {
+			names = append(names, inv.Name)
 		}
 	}
 	return names

@@ -1,4 +1,4 @@
-package model
+package stategraph
 
 import (
 	"bytes"
@@ -26,7 +26,8 @@ func TestMutants(t *testing.T) {
 	graphs := comparisons(t)
 	mutants, err := mutant.Load(os.DirFS("."), "testdata/mutants")
 	require.NoError(t, err)
-	target := mutant.Target{Root: moduleRoot, Dir: t.TempDir(), Package: "./checker/model/testdata/compare"}
+	target := mutant.Target{Root: moduleRoot, Dir: t.TempDir(),
+		Package: "./checker/internal/stategraph/testdata/compare"}
 	binary, err := target.BuildAll(t.Context(), mutants)
 	require.NoError(t, err)
 	for _, m := range mutants {

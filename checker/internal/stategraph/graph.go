@@ -1,6 +1,10 @@
-package model
+package stategraph
 
-import "slices"
+import (
+	"slices"
+
+	"multipaxos/checker/model"
+)
 
 // Graph is the state graph of a model, for a search that takes its steps from elsewhere: in package
 // conform the role code supplies them. A state is a list of numbers: a cell for each node, and one
@@ -11,7 +15,7 @@ type Graph struct {
 }
 
 // NewGraph returns the graph of c, without its invariants.
-func NewGraph(c *Config) *Graph {
+func NewGraph(c *model.Config) *Graph {
 	named := *c
 	named.Invariants, named.Properties, named.Symmetry = nil, nil, false
 	g := &Graph{w: newWorker(&named, newInterner())}
@@ -35,16 +39,11 @@ func (g *Graph) Canonical(s []uint32) []uint32 {
 }
 
 // Cell returns the cell with the given number.
-func (g *Graph) Cell(id uint32) *Cell { return g.w.view(id).cell }
-
-// Crashes reports whether the action is a crash. MaxCrashes limits them.
-func Crashes(action string) bool {
-	return slices.ContainsFunc(Actions, func(a Action) bool { return a.Name == action && a.Crash })
-}
+func (g *Graph) Cell(id uint32) *model.Cell { return &g.w.view(id).cell.Cell }
 
 // CellOf returns the number of the cell with node x and message m, which may be nil.
-func (g *Graph) CellOf(x *Node, m *Message) uint32 {
-	at := &Cell{Node: x}
+func (g *Graph) CellOf(x *model.Node, m *model.Message) uint32 {
+	at := &model.Cell{Node: x}
 	if m != nil {
 		at.Inbox = append(at.Inbox, m)
 	}
@@ -52,14 +51,14 @@ func (g *Graph) CellOf(x *Node, m *Message) uint32 {
 }
 
 // Number, Message and Answers intern a node, a message and a set of answers.
-func (g *Graph) Number(x *Node) uint32 {
+func (g *Graph) Number(x *model.Node) uint32 {
 	return locked(g.w.in, func() uint32 { return g.w.in.node(x) })
 }
-func (g *Graph) Message(m *Message) uint32 {
+func (g *Graph) Message(m *model.Message) uint32 {
 	return locked(g.w.in, func() uint32 { return g.w.in.message(m) })
 }
-func (g *Graph) Answers(list []Answer) uint32 {
-	slices.SortFunc(list, CompareAnswers)
+func (g *Graph) Answers(list []model.Answer) uint32 {
+	slices.SortFunc(list, model.CompareAnswers)
 	return locked(g.w.in, func() uint32 { return g.w.in.answerSet(slices.Compact(list)) })
 }
 
@@ -78,20 +77,20 @@ type Transition struct{ transition }
 // Transition returns the transition of an action that leads to node, and sends the given messages
 // and answers. messages must be sorted.
 func (g *Graph) Transition(action string, node uint32, messages []uint32, answers uint32) Transition {
-	at := slices.IndexFunc(g.w.actions, func(a Action) bool { return a.Name == action })
+	at := slices.IndexFunc(g.w.actions, func(a model.Action) bool { return a.Name == action })
 	return Transition{locked(g.w.in, func() transition { return g.w.transition(at, node, messages, answers) })}
 }
 
 // Transitions returns the steps that the specification allows a node with m, or without a message,
 // within the model's bounds.
-func (g *Graph) Transitions(node uint32, m *Message) []Transition {
+func (g *Graph) Transitions(node uint32, m *model.Message) []Transition {
 	message := noMessage
 	if m != nil {
 		message = g.Message(m)
 	}
 	var list []Transition
 	for _, t := range g.w.transitions(node, message) {
-		if !g.w.c.IsBounded || g.w.c.Bounded(locked(g.w.in, func() *Node { return g.w.in.nodeAt[t.node] })) {
+		if !g.w.c.IsBounded || g.w.c.Bounded(locked(g.w.in, func() *model.Node { return g.w.in.nodeAt[t.node] })) {
 			list = append(list, Transition{t})
 		}
 	}
@@ -110,7 +109,7 @@ func Without(list, other []Transition) []Transition {
 
 // StepOf returns a transition as a step of a cell.
 func (g *Graph) StepOf(id uint32, t Transition) Step {
-	return Step{g.w.appendMoves(nil, g.Cell(id), []transition{t.transition})[0]}
+	return Step{g.w.appendMoves(nil, g.w.view(id).cell, []transition{t.transition})[0]}
 }
 
 // After returns the state after a step of node n, counted from 0. It is valid until the next call.
@@ -123,8 +122,8 @@ func (g *Graph) After(s []uint32, n int, step Step) (to []uint32, ok bool) {
 }
 
 // State decodes s.
-func (g *Graph) State(s []uint32) *State {
-	var into State
+func (g *Graph) State(s []uint32) *model.State {
+	var into model.State
 	g.w.state(s, &into)
 	return &into
 }
@@ -132,14 +131,14 @@ func (g *Graph) State(s []uint32) *State {
 // Changes describes a step's changes of the node, its messages and its answers.
 func (g *Graph) Changes(id uint32, s Step) []string {
 	from, to := g.Cell(id), g.Cell(s.raw)
-	after := &Cell{Node: to.Node, Inbox: slices.Clone(to.Inbox)}
+	after := &model.Cell{Node: to.Node, Inbox: slices.Clone(to.Inbox)}
 	for _, p := range s.sent {
 		for _, m := range g.w.in.setAt[p.set] {
 			after.Inbox = append(after.Inbox, g.w.in.messageAt[m])
 		}
 	}
-	changes := g.w.c.Changes(&State{Cells: []*Cell{from}},
-		&State{Cells: []*Cell{after}, Answers: g.w.in.lookAnswers(s.answers)})
+	changes := g.w.c.Changes(&model.State{Cells: []*model.Cell{from}},
+		&model.State{Cells: []*model.Cell{after}, Answers: g.w.in.lookAnswers(s.answers)})
 	if len(changes) == 0 {
 		return []string{"nothing changes"}
 	}

@@ -1,10 +1,12 @@
-package model
+package stategraph
 
 import (
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"multipaxos/checker/model"
 
 	"github.com/stretchr/testify/require"
 )
@@ -67,12 +69,12 @@ func TestReadConfigFindsActions(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, []string{"ReceivePropose", "ReceivePrepare", "ReceivePromise", "ReceiveAccept", "ReceiveAccepted",
 		"ReceivePreempted", "CrashRestart"}, c.Next)
-	require.Equal(t, []Command{{1, 1}, {2, 1}}, c.Commands)
+	require.Equal(t, []model.Command{{ClientID: 1, Seq: 1}, {ClientID: 2, Seq: 1}}, c.Commands)
 	require.Equal(t, []int{2, 0, 0}, c.MaxBallot)
 	require.True(t, c.Symmetry && c.IsBounded && c.Reduced)
 	c, err = ReadConfig(spec+"/MC.tla", "testdata/alone.cfg")
 	require.NoError(t, err)
-	require.Len(t, c.Next, len(Actions))
+	require.Len(t, c.Next, len(model.Actions))
 }
 
 const initialState = `/\ msgs = { [ type |-> "Propose", from |-> 1, to |-> 1, slot |-> 1,
@@ -93,14 +95,15 @@ const initialState = `/\ msgs = { [ type |-> "Propose", from |-> 1, to |-> 1, sl
 /\ acceptor = << [ballotNum |-> [n |-> 0, leader |-> 0], accepted |-> <<>>, first |-> 1, decided |-> 0] >>`
 
 func TestParseStateIsStrict(t *testing.T) {
+	firstSession := model.Table[model.Session]{}.Put(1, model.Session{Seq: 1, Slot: 1})
 	c, err := ReadConfig(spec+"/MC.tla", "testdata/alone.cfg")
 	require.NoError(t, err)
-	s, err := c.ParseState(initialState)
+	s, err := parseState(c, initialState)
 	require.NoError(t, err)
-	require.Equal(t, CommandProposal(1, Command{1, 1}), s.Cells[0].Inbox[0].Proposal)
-	require.Equal(t, Table[Proposal]{{2, NoopProposal}}, s.Cells[0].Node.Leader.Proposals)
-	require.Equal(t, Table[Session]{{1, Session{1, 1}}}, s.Cells[0].Node.Replica.Sessions)
-	require.Equal(t, Votes{{1, []Voter{{1, 0}}}}, s.Cells[0].Node.Replica.Votes)
+	require.Equal(t, model.CommandProposal(1, model.Command{ClientID: 1, Seq: 1}), s.Cells[0].Inbox[0].Proposal)
+	require.Equal(t, model.Table[model.Proposal]{}.Put(2, model.NoopProposal), s.Cells[0].Node.Leader.Proposals)
+	require.Equal(t, firstSession, s.Cells[0].Node.Replica.Sessions)
+	require.Equal(t, model.Votes{}.Put(1, []model.Voter{{Disk: 1}}), s.Cells[0].Node.Replica.Votes)
 	for _, test := range []struct{ old, new, want string }{
 		{"/\\ crashes = 0\n", "", "state has 12 variables"},
 		{"/\\ crashes = 0\n", "/\\ crashes = 0\n/\\ crashes = 0\n", "crashes"},
@@ -115,16 +118,16 @@ func TestParseStateIsStrict(t *testing.T) {
 		{"requester = <<{}>>", "requester = <<>>", "requester does not have one value per node"},
 	} {
 		require.Contains(t, initialState, test.old)
-		_, err := c.ParseState(strings.Replace(initialState, test.old, test.new, 1))
+		_, err := parseState(c, strings.Replace(initialState, test.old, test.new, 1))
 		require.ErrorContains(t, err, test.want, test.new)
 	}
 	c.Clients = []string{"1"} // clients may be numbers: TLC then writes their sessions as a sequence
-	s, err = c.ParseState(strings.NewReplacer("(c1 :> [seq |-> 1, slot |-> 1])", "<<[seq |-> 1, slot |-> 1]>>", "c1",
+	s, err = parseState(c, strings.NewReplacer("(c1 :> [seq |-> 1, slot |-> 1])", "<<[seq |-> 1, slot |-> 1]>>", "c1",
 		"1").Replace(initialState))
 	require.NoError(t, err)
-	require.Equal(t, Table[Session]{{1, Session{1, 1}}}, s.Cells[0].Node.Replica.Sessions)
+	require.Equal(t, firstSession, s.Cells[0].Node.Replica.Sessions)
 	for cut := range len(initialState) {
-		_, err := c.ParseState(initialState[:cut])
+		_, err := parseState(c, initialState[:cut])
 		require.Error(t, err)
 	}
 }

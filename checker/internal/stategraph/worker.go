@@ -1,9 +1,8 @@
-package model
+package stategraph
 
-// This file is not part of the Go specification. It belongs to the model checker that searches the
-// specification (search.go), and computes the successors of a state.
+// This file computes the successors of a state.
 //
-// A Cell is one node with the messages sent to it. Many states share a cell, so the interner gives
+// A cell is one node with the messages sent to it. Many states share a cell, so the interner gives
 // each distinct cell a number, and the search works on those numbers:
 //
 //   - A code is a whole state: one cell number for each node, and a last word for the rest.
@@ -12,9 +11,14 @@ package model
 //
 // To take a step, a worker replaces the node's cell, and adds the sent messages to the cells of
 // their receivers. That result is called raw. A reduced model then drops the messages that can no
-// longer have an effect (reduce.go).
+// longer have an effect (model.Config.Useful).
 
-import "slices"
+import (
+	"slices"
+
+	"multipaxos/checker/internal/intern"
+	"multipaxos/checker/model"
+)
 
 // A code is an encoded state: the number of each node's cell, and then this word:
 //
@@ -24,7 +28,7 @@ type code = []uint32
 
 // A view caches what a worker has computed about a cell. Each field is computed on first use.
 type view struct {
-	cell     *Cell
+	cell     *cell
 	bounded  bool
 	violated int8 // the index plus 1 of the invariant that the cell violates, or 0
 
@@ -42,7 +46,7 @@ type view struct {
 // ask is a Prepare and the promise that it would get.
 type ask struct{ prepare, promise, from uint32 }
 
-// A move is a Move in interned form. raw is the resulting cell, before Kept is applied.
+// A move is a model.Move in interned form. raw is the resulting cell, before Kept is applied.
 type move struct {
 	action   uint16
 	violated int8 // the index plus 1 of the step invariant that it violates, or 0
@@ -60,13 +64,13 @@ type outgoing struct{ to, set uint32 }
 // A worker computes successor states. Its caches are its own; it shares the interner with the other
 // workers.
 type worker struct {
-	c       *Config
+	c       *model.Config
 	in      *interner
-	actions []Action
-	local   []invariant // checked on cells
-	global  []invariant // checked on states
-	steps   []stepInvariant
-	renames []rename
+	actions []model.Action
+	local   []model.Invariant // checked on cells
+	global  []model.Invariant // checked on states
+	steps   []model.StepInvariant
+	renames []model.Renaming
 	views   []*view
 	done    map[[2]uint32][]transition // keyed by node and message
 	unions  map[[2]uint32]uint32       // caches unions of answer sets
@@ -75,26 +79,26 @@ type worker struct {
 	other   code
 }
 
-func newWorker(c *Config, in *interner) *worker {
+func newWorker(c *model.Config, in *interner) *worker {
 	width := len(c.Nodes) + 1
 	w := &worker{c: c, in: in, raw: make(code, width), next: make(code, width), other: make(code, width)}
-	for _, a := range Actions {
+	for _, a := range model.Actions {
 		if slices.Contains(c.Next, a.Name) {
 			w.actions = append(w.actions, a)
 		}
 	}
-	for _, i := range invariants {
-		if slices.Contains(c.Invariants, i.name) {
+	for _, i := range model.Invariants {
+		if slices.Contains(c.Invariants, i.Name) {
 			w.local, w.global, in.checksInvariants = append(w.local, i), append(w.global, i), true
 		}
 	}
-	for _, i := range stepInvariants {
-		if slices.Contains(c.Properties, i.name) {
+	for _, i := range model.StepInvariants {
+		if slices.Contains(c.Properties, i.Name) {
 			w.steps = append(w.steps, i)
 		}
 	}
 	if c.Symmetry {
-		w.renames = Symmetry(len(c.Clients))
+		w.renames = model.Symmetry(len(c.Clients))
 	}
 	return w
 }
@@ -102,14 +106,14 @@ func newWorker(c *Config, in *interner) *worker {
 // initial is the code of the initial state.
 func (w *worker) initial() code {
 	s := make(code, len(w.c.Nodes)+1)
-	for i, cell := range inits[w.c.Start](w.c) {
+	for i, cell := range model.Inits[w.c.Start](w.c) {
 		s[i] = w.intern(cell)
 	}
 	return slices.Clone(w.canonical(s))
 }
 
 // intern returns the number of a cell that was built elsewhere.
-func (w *worker) intern(cell *Cell) uint32 {
+func (w *worker) intern(cell *model.Cell) uint32 {
 	return locked(w.in, func() uint32 {
 		var inbox []uint32
 		for _, m := range cell.Inbox {
@@ -120,11 +124,11 @@ func (w *worker) intern(cell *Cell) uint32 {
 }
 
 // state decodes s.
-func (w *worker) state(s code, into *State) {
+func (w *worker) state(s code, into *model.State) {
 	n := len(w.c.Nodes)
 	into.Cells = into.Cells[:0]
 	for _, id := range s[:n] {
-		into.Cells = append(into.Cells, w.view(id).cell)
+		into.Cells = append(into.Cells, &w.view(id).cell.Cell)
 	}
 	into.Answers = nil
 	if s[n]>>8 != 0 {
@@ -150,13 +154,13 @@ func (w *worker) newView(id uint32) *view {
 	v := &view{cell: w.in.lookCell(id)}
 	v.bounded = !w.c.IsBounded || w.c.Bounded(v.cell.Node)
 	for i, inv := range w.local {
-		if inv.cell != nil && !inv.cell(w.c, v.cell) {
+		if inv.Cell != nil && !inv.Cell(w.c, &v.cell.Cell) {
 			v.violated = int8(i + 1)
 			break
 		}
 	}
 	for _, m := range v.cell.Inbox {
-		if m.Type == Ask {
+		if m.Type == model.Ask {
 			v.asked = append(v.asked, readID{m.From, m.Number})
 		}
 	}
@@ -164,25 +168,13 @@ func (w *worker) newView(id uint32) *view {
 		return v
 	}
 	for i, m := range v.cell.Inbox {
-		if m.Type == Prepare && m.BallotNum == v.cell.Node.Acceptor.BallotNum {
-			p := promise(v.cell.Node, m)
+		if m.Type == model.Prepare && m.BallotNum == v.cell.Node.Acceptor.BallotNum {
+			p := model.PromiseFor(v.cell.Node, m)
 			number := locked(w.in, func() uint32 { return w.in.message(&p) })
 			v.asks = append(v.asks, ask{v.cell.inbox[i], number, uint32(m.From - 1)})
 		}
 	}
 	return v
-}
-
-// memoize returns the cached value of a key, and computes it on first use.
-func memoize[K comparable, V any](known *map[K]V, key K, compute func() V) V {
-	value, ok := (*known)[key]
-	if !ok {
-		if value = compute(); *known == nil {
-			*known = map[K]V{}
-		}
-		(*known)[key] = value
-	}
-	return value
 }
 
 // moves returns the steps of a cell, in the order of the actions.
@@ -206,8 +198,8 @@ func (w *worker) appendCopies(moves []move, learner *view, s code) []move {
 	for _, id := range s[:len(s)-1] {
 		sender := w.view(id).cell
 		for i, number := range sender.inbox {
-			if isCopied(sender.Inbox[i]) {
-				moves = append(moves, memoize(&learner.copies, number, func() []move {
+			if model.IsCopied(sender.Inbox[i]) {
+				moves = append(moves, intern.Memoize(&learner.copies, number, func() []move {
 					return w.appendMoves(nil, learner.cell, w.transitions(learner.cell.node, number))
 				})...)
 			}
@@ -216,9 +208,9 @@ func (w *worker) appendCopies(moves []move, learner *view, s code) []move {
 	return moves
 }
 
-func (w *worker) violatedStepInvariant(before, after *Node, crash bool) int8 {
+func (w *worker) violatedStepInvariant(before, after *model.Node, crash bool) int8 {
 	for i, s := range w.steps {
-		if !s.node(w.c, before, after, crash) {
+		if !s.Node(w.c, before, after, crash) {
 			return int8(i + 1)
 		}
 	}
@@ -228,7 +220,7 @@ func (w *worker) violatedStepInvariant(before, after *Node, crash bool) int8 {
 // addMessages returns the cell that results from adding a set of messages to cell id.
 func (w *worker) addMessages(id, set uint32) uint32 {
 	v := w.view(id)
-	return memoize(&v.gained, set, func() uint32 {
+	return intern.Memoize(&v.gained, set, func() uint32 {
 		return locked(w.in, func() uint32 {
 			return w.in.cell(v.cell.node, sortedSet(slices.Concat(v.cell.inbox, w.in.setAt[set])))
 		})
@@ -261,13 +253,11 @@ func (w *worker) step(s code, n int, m *move) code {
 }
 
 func (w *worker) union(a, b uint32) uint32 {
-	return memoize(&w.unions, [2]uint32{a, b}, func() uint32 {
+	return intern.Memoize(&w.unions, [2]uint32{a, b}, func() uint32 {
 		return locked(w.in, func() uint32 {
-			set := w.in.answersAt[a]
-			for _, answer := range w.in.answersAt[b] {
-				set = with(set, answer, CompareAnswers)
-			}
-			return w.in.answerSet(set)
+			both := slices.Concat(w.in.answersAt[a], w.in.answersAt[b])
+			slices.SortFunc(both, model.CompareAnswers)
+			return w.in.answerSet(slices.Compact(both))
 		})
 	})
 }
@@ -288,30 +278,30 @@ func (w *worker) reduceCell(i int, mayCrash bool) uint32 {
 			given |= 2 << k
 		}
 	}
-	return memoize(&v.kept, given, func() uint32 { return w.useful(v, mayCrash, given) })
+	return intern.Memoize(&v.kept, given, func() uint32 { return w.useful(v, mayCrash, given) })
 }
 
 func (w *worker) useful(v *view, mayCrash bool, given uint32) uint32 {
 	if len(v.asks) > 30 {
-		panic("model: more than 30 Prepares of one ballot at one node")
+		panic("stategraph: more than 30 Prepares of one ballot at one node")
 	}
 	at := v.cell
-	open := func(m *Message) bool {
+	open := func(m *model.Message) bool {
 		for k, a := range v.asks {
 			if at.Inbox[slices.Index(at.inbox, a.prepare)] == m {
 				return given&(2<<k) != 0
 			}
 		}
-		panic("model: a Prepare of the promised ballot is missing from view.asks")
+		panic("stategraph: a Prepare of the promised ballot is missing from view.asks")
 	}
-	kept := w.c.useful(at.Node, at.Inbox, mayCrash, open)
+	kept := w.c.Useful(at.Node, at.Inbox, mayCrash, open)
 	return locked(w.in, func() uint32 { return w.in.cell(at.node, w.in.inbox(kept)) })
 }
 
 // isOpen reports whether a Promise has not been sent to v, and would count there.
 func (w *worker) isOpen(v *view, number uint32) bool {
-	return memoize(&v.open, number, func() bool {
-		m := locked(w.in, func() *Message { return w.in.messageAt[number] })
+	return intern.Memoize(&v.open, number, func() bool {
+		m := locked(w.in, func() *model.Message { return w.in.messageAt[number] })
 		return !slices.Contains(v.cell.inbox, number) && w.c.PromiseCounts(v.cell.Node, m)
 	})
 }
@@ -343,13 +333,13 @@ func (w *worker) rename(s code, r int) {
 	}
 }
 
-func (w *worker) renameCell(at *Cell) []uint32 {
+func (w *worker) renameCell(at *cell) []uint32 {
 	var renamed []uint32
 	for _, to := range w.renames {
-		node := to.node(*at.Node)
-		var inbox []Message
+		node := to.Node(*at.Node)
+		var inbox []model.Message
 		for _, m := range at.Inbox {
-			inbox = append(inbox, to.message(*m))
+			inbox = append(inbox, to.Message(*m))
 		}
 		renamed = append(renamed, locked(w.in, func() uint32 { return w.in.cell(w.in.node(&node), w.in.inbox(inbox)) }))
 	}
@@ -357,22 +347,25 @@ func (w *worker) renameCell(at *Cell) []uint32 {
 }
 
 func (w *worker) renameAnswers(set uint32, r int) uint32 {
-	renamed := mapSlice(w.in.lookAnswers(set), w.renames[r].answer)
-	slices.SortFunc(renamed, CompareAnswers)
+	var renamed []model.Answer
+	for _, a := range w.in.lookAnswers(set) {
+		renamed = append(renamed, w.renames[r].Answer(a))
+	}
+	slices.SortFunc(renamed, model.CompareAnswers)
 	return locked(w.in, func() uint32 { return w.in.answerSet(renamed) })
 }
 
 // violatedInvariant returns the name of an invariant that s violates, or "".
-func (w *worker) violatedInvariant(s code, into *State) string {
+func (w *worker) violatedInvariant(s code, into *model.State) string {
 	for _, id := range s[:len(s)-1] {
 		if b := w.view(id).violated; b != 0 {
-			return w.local[b-1].name
+			return w.local[b-1].Name
 		}
 	}
 	w.state(s, into)
 	for _, inv := range w.global {
-		if inv.state != nil && !inv.state(w.c, into) {
-			return inv.name
+		if inv.State != nil && !inv.State(w.c, into) {
+			return inv.Name
 		}
 	}
 	return ""
@@ -386,4 +379,29 @@ func (w *worker) bounded(s code) bool {
 		}
 	}
 	return true
+}
+
+// A readID identifies a read by its node and number.
+type readID struct {
+	from   model.Address
+	number int
+}
+
+// freshRead reports whether node n has never read with the number, across restarts and disks.
+func (w *worker) freshRead(s code, n model.Address, number int) bool {
+	for _, id := range s[:len(s)-1] {
+		for _, q := range w.view(id).asked {
+			if q == (readID{n, number}) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// isEnabled reports whether the node with index n may take move m in s, as far as that depends on
+// other cells.
+func (w *worker) isEnabled(s code, n int, m *move) bool {
+	return (!m.crash || int(s[len(s)-1]&255) < w.c.MaxCrashes) &&
+		(m.reads == 0 || w.freshRead(s, w.c.Nodes[n], m.reads) != m.resumes)
 }

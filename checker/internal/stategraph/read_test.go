@@ -1,4 +1,4 @@
-package model
+package stategraph
 
 import (
 	"os"
@@ -11,15 +11,16 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/checker/model"
 	"multipaxos/checker/tlc"
 )
 
 // A readSearch searches a model of MCReads.tla. With each state it tracks that module's history
 // variables: the highest slot that any node has reached, and its value when each node's read began.
 type readSearch struct {
-	c      *Config
+	c      *model.Config
 	w      *worker
-	only   map[string][]Address // the nodes that take an action, if not all do
+	only   map[string][]model.Address // the nodes that take an action, if not all do
 	result Result
 	stale  bool // a read missed a completed write
 }
@@ -42,7 +43,7 @@ func numbersOf(list []int) (numbers []uint32) {
 }
 
 // newReadSearch reads a configuration of MCReads.tla, and handles what that module adds to MC.tla.
-func newReadSearch(t *testing.T, cfg string) (*readSearch, []*Cell) {
+func newReadSearch(t *testing.T, cfg string) (*readSearch, []*model.Cell) {
 	dir, modules := t.TempDir(), ""
 	for _, name := range []string{"MultiPaxos.tla", "MC.tla", "MCReads.tla"} {
 		text, err := os.ReadFile(filepath.Join(spec, name))
@@ -66,7 +67,7 @@ func newReadSearch(t *testing.T, cfg string) (*readSearch, []*Cell) {
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "M.cfg"), []byte(plain), 0o644))
 	c, err := ReadConfig(filepath.Join(dir, "MCReads.tla"), filepath.Join(dir, "M.cfg"))
 	require.NoError(t, err)
-	s := &readSearch{c: c, w: newWorker(c, newInterner()), only: map[string][]Address{}}
+	s := &readSearch{c: c, w: newWorker(c, newInterner()), only: map[string][]model.Address{}}
 	if strings.Contains(plain, "NEXT LookReplacedNext") {
 		for _, m := range regexp.MustCompile(`(\w+)\((\d)\)`).FindAllStringSubmatch(
 			modules[strings.Index(modules, "WipeSteps =="):strings.Index(modules, "RECURSIVE Delivered")], -1) {
@@ -81,43 +82,43 @@ func newReadSearch(t *testing.T, cfg string) (*readSearch, []*Cell) {
 	if strings.Contains(string(text), "FirstStart <- StartsSuperseded") {
 		return s, supersededInit(c)
 	}
-	return s, inits[c.Start](c)
+	return s, model.Inits[c.Start](c)
 }
 
 // supersededInit is StartsSuperseded: all nodes but N3 know that disk 6 has its vote.
-func supersededInit(c *Config) (cells []*Cell) {
+func supersededInit(c *model.Config) (cells []*model.Cell) {
 	for i, n := range c.Nodes {
 		disk := c.FirstStart(n, c.Nodes, nil).Disk
 		disk.Slot = []int{2, 3, 1}[i]
 		if n != 3 {
-			disk.State.Votes = disk.State.Votes.Put(3, []Voter{{Disk: 3}, {Disk: 6, From: 2}})
+			disk.State.Votes = disk.State.Votes.Put(3, []model.Voter{{Disk: 3}, {Disk: 6, From: 2}})
 		}
 
-		acceptor := FormattedAcceptor
+		acceptor := model.FormattedAcceptor
 		c.AcceptorForget(&acceptor, disk.Slot)
 		x := c.StartedNode(n, disk, acceptor, false)
-		cells = append(cells, &Cell{Node: &x})
+		cells = append(cells, &model.Cell{Node: &x})
 	}
 	return cells
 }
 
 // ledInit is LedInit: node who has a proposal for slot 1, and messages of some types have
 // arrived at some nodes.
-func ledInit(c *Config, who Address, arrived, at string) []*Cell {
-	types := map[string][]MessageType{"Elected": {Prepare, Promise},
-		"DecidedOnce": {Prepare, Promise, Accept, Accepted, Decision}}[arrived]
-	receivers := map[string][]Address{"Everybody": c.Nodes, "TwoAndThree": {2, 3}}[at]
-	var nodes []*Node
+func ledInit(c *model.Config, who model.Address, arrived, at string) []*model.Cell {
+	types := map[string][]model.MessageType{"Elected": {model.Prepare, model.Promise},
+		"DecidedOnce": {model.Prepare, model.Promise, model.Accept, model.Accepted, model.Decision}}[arrived]
+	receivers := map[string][]model.Address{"Everybody": c.Nodes, "TwoAndThree": {2, 3}}[at]
+	var nodes []*model.Node
 	for _, n := range c.Nodes {
 		x := c.FirstStart(n, c.Nodes, nil)
 		if n == who {
 			c.ReplicaFollow(&x, n)
-			c.LeaderHandlePropose(&x, &Message{Type: Propose, From: n, To: n, Slot: 1,
-				Proposal: CommandProposal(n, Command{1, 1})})
+			c.LeaderHandlePropose(&x, &model.Message{Type: model.Propose, From: n, To: n, Slot: 1,
+				Proposal: model.CommandProposal(n, model.Command{ClientID: 1, Seq: 1})})
 		}
 		nodes = append(nodes, &x)
 	}
-	var sent []Message
+	var sent []model.Message
 	for travels := true; travels; {
 		travels = false
 		for _, x := range nodes {
@@ -133,10 +134,10 @@ func ledInit(c *Config, who Address, arrived, at string) []*Cell {
 			}
 		}
 	}
-	var cells []*Cell
+	var cells []*model.Cell
 	for _, x := range nodes {
-		cell := &Cell{Node: x}
-		for _, m := range distinct(slices.Clone(sent)) {
+		cell := &model.Cell{Node: x}
+		for _, m := range sent { // The interner removes duplicates.
 			if m.To == x.Self {
 				cell.Inbox = append(cell.Inbox, &m)
 			}
@@ -147,7 +148,7 @@ func ledInit(c *Config, who Address, arrived, at string) []*Cell {
 }
 
 // run visits every state.
-func (s *readSearch) run(cells []*Cell) {
+func (s *readSearch) run(cells []*model.Cell) {
 	first := readState{state: make(code, len(cells)+1), reached: 1}
 	for i, cell := range cells {
 		first.state[i] = s.w.intern(cell)

@@ -1,4 +1,4 @@
-package model
+package stategraph
 
 // This file compares TLC's state graph with the graph of the Go specification, edge by edge, and
 // describes the first difference.
@@ -8,14 +8,16 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"multipaxos/checker/model"
 )
 
 // A difference is the first point at which two graphs diverge: Action leads from a common state to
 // different ones. For the action "Init", the initial states differ.
 type difference struct {
 	Action  string
-	Path    []TraceStep // the path to the common state
-	TLC, Go []State     // the successors that only TLC has, and that only the Go model has
+	Path    []TraceStep   // the path to the common state
+	TLC, Go []model.State // the successors that only TLC has, and that only the Go model has
 }
 
 // edge is an action and the number of the state that it leads to.
@@ -156,8 +158,8 @@ func (k *graphComparison) pathTo(to uint32) []TraceStep {
 
 // decodeStates decodes states. Under symmetry it picks the client names that differ least from
 // before.
-func (k *graphComparison) decodeStates(before *State, numbers []uint32) []State {
-	var states []State
+func (k *graphComparison) decodeStates(before *model.State, numbers []uint32) []model.State {
+	var states []model.State
 	for _, n := range numbers {
 		nearest := k.w.traceStep("", k.g.codes[n]).State
 		for r := range k.w.renames {
@@ -173,14 +175,14 @@ func (k *graphComparison) decodeStates(before *State, numbers []uint32) []State 
 }
 
 // format describes a difference, and a path to it.
-func (d *difference) format(c *Config) string {
+func (d *difference) format(c *model.Config) string {
 	var b strings.Builder
-	before := &State{}
+	before := &model.State{}
 	if len(d.Path) == 0 {
 		fmt.Fprintf(&b, "the initial states differ\n")
 	} else {
 		before = &d.Path[len(d.Path)-1].State
-		fmt.Fprintf(&b, "%s differs in state %d of this path\n%s", d.Action, len(d.Path), c.FormatTrace(d.Path))
+		fmt.Fprintf(&b, "%s differs in state %d of this path\n%s", d.Action, len(d.Path), formatTrace(c, d.Path))
 		fmt.Fprintf(&b, "the state\n")
 		for _, line := range c.Show(before) {
 			fmt.Fprintf(&b, "      %s\n", line)
@@ -191,7 +193,7 @@ func (d *difference) format(c *Config) string {
 	return b.String()
 }
 
-func formatSide(b *strings.Builder, c *Config, side, action string, before *State, states []State) {
+func formatSide(b *strings.Builder, c *model.Config, side, action string, before *model.State, states []model.State) {
 	if len(states) == 0 {
 		fmt.Fprintf(b, "%s: %s has no successor that the other side lacks\n", side, action)
 	}

@@ -6,12 +6,12 @@ import (
 	"fmt"
 	"os"
 
-	"multipaxos/checker/model"
+	"multipaxos/checker/internal/stategraph"
 )
 
 func main() {
 	for i := 1; i < len(os.Args); i += 3 {
-		report, err := model.Compare(os.Args[i], os.Args[i+1], os.Args[i+2])
+		report, err := stategraph.Compare(os.Args[i], os.Args[i+1], os.Args[i+2])
 		if err != nil {
 			fmt.Println(err)
 			os.Exit(2)

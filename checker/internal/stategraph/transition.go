@@ -1,8 +1,11 @@
-package model
+package stategraph
 
 import (
 	"slices"
 	"strings"
+
+	"multipaxos/checker/internal/intern"
+	"multipaxos/checker/model"
 )
 
 // A transition is a node's step with one message, or without any. It does not depend on other
@@ -18,11 +21,11 @@ const noMessage = ^uint32(0)
 
 // transitions returns the transitions of a node with a message.
 func (w *worker) transitions(node, message uint32) []transition {
-	return memoize(&w.done, [2]uint32{node, message}, func() (list []transition) {
-		at := locked(w.in, func() *Cell {
-			at := &Cell{Node: w.in.nodeAt[node]}
+	return intern.Memoize(&w.done, [2]uint32{node, message}, func() (list []transition) {
+		at := locked(w.in, func() *model.Cell {
+			at := &model.Cell{Node: w.in.nodeAt[node]}
 			if message != noMessage {
-				at.Inbox = []*Message{w.in.messageAt[message]}
+				at.Inbox = []*model.Message{w.in.messageAt[message]}
 			}
 			return at
 		})
@@ -30,7 +33,7 @@ func (w *worker) transitions(node, message uint32) []transition {
 			if strings.HasPrefix(a.Name, "Receive") == (message == noMessage) {
 				continue
 			}
-			a.Moves(w.c, at, func(m Move) {
+			a.Moves(w.c, at, func(m model.Move) {
 				t := locked(w.in, func() transition {
 					return w.transition(i, w.in.node(&m.After), w.in.inbox(m.After.Out),
 						w.in.answerSet(m.After.Answers))
@@ -72,7 +75,7 @@ func (w *worker) transition(action int, node uint32, messages []uint32, answers 
 }
 
 // appendMoves appends the moves that result from transitions of a cell's node.
-func (w *worker) appendMoves(moves []move, at *Cell, transitions []transition) []move {
+func (w *worker) appendMoves(moves []move, at *cell, transitions []transition) []move {
 	return locked(w.in, func() []move {
 		for i := range transitions {
 			t, inbox := &transitions[i], at.inbox

@@ -1,4 +1,4 @@
-package model
+package stategraph
 
 // This file is a parallel, breadth-first model checker for the Go specification. It keeps the
 // visited states and rebuilds counterexamples; worker.go computes the successors of a state.
@@ -9,9 +9,11 @@ import (
 	"fmt"
 	"runtime"
 	"slices"
+	"strings"
 	"sync"
 
 	"multipaxos/checker/internal/intern"
+	"multipaxos/checker/model"
 	"multipaxos/internal/system/parallel"
 )
 
@@ -26,7 +28,7 @@ type Result struct {
 // TraceStep is an action and the state that it led to. The first has the action "Init".
 type TraceStep struct {
 	Action string
-	State  State
+	State  model.State
 }
 
 const (
@@ -79,7 +81,7 @@ func (g *graph) add(s code, parent uint32) (reference uint32, isNew bool) {
 
 // A search is a breadth-first search in progress.
 type search struct {
-	c       *Config
+	c       *model.Config
 	in      *interner
 	graph   *graph
 	workers []*worker
@@ -100,7 +102,7 @@ type violation struct {
 
 // Search visits every state of c breadth first, until one violates a property. If workers is 0, it
 // uses one per CPU. The counterexample is deterministic. The only error is that of ctx.
-func Search(ctx context.Context, c *Config, workers int) (Result, error) {
+func Search(ctx context.Context, c *model.Config, workers int) (Result, error) {
 	s := newSearch(c, workers)
 	result, err := s.run(ctx)
 	if err == nil && result.Violated != "" && len(s.workers) > 1 {
@@ -109,7 +111,7 @@ func Search(ctx context.Context, c *Config, workers int) (Result, error) {
 	return result, err
 }
 
-func newSearch(c *Config, workers int) *search {
+func newSearch(c *model.Config, workers int) *search {
 	if workers == 0 {
 		workers = runtime.GOMAXPROCS(0)
 	}
@@ -125,7 +127,7 @@ func (s *search) run(ctx context.Context) (Result, error) {
 	first := w.initial()
 	root, _ := s.graph.add(first, noParent)
 	result := Result{Generated: 1}
-	if name := w.violatedInvariant(first, &State{}); name != "" {
+	if name := w.violatedInvariant(first, &model.State{}); name != "" {
 		s.violated = violation{name: name, parent: noParent}
 	}
 	frontier := []uint32{root}
@@ -153,7 +155,7 @@ func (s *search) expandLevel(ctx context.Context, frontier []uint32) []uint32 {
 	found := make([][]uint32, len(s.workers))
 	// The caller finds the reason for an early end in ctx or s.violated.
 	_ = parallel.For(ctx, len(s.workers), len(chunks), func(i, k int) error {
-		var state State
+		var state model.State
 		for _, reference := range chunks[k] {
 			found[i] = s.expand(i, s.workers[i], reference, &state, found[i])
 		}
@@ -175,13 +177,13 @@ func (s *search) checkViolation() error {
 }
 
 // expand adds the new successors of a state to found.
-func (s *search) expand(i int, w *worker, reference uint32, state *State, found []uint32) []uint32 {
+func (s *search) expand(i int, w *worker, reference uint32, state *model.State, found []uint32) []uint32 {
 	from, _ := s.graph.get(reference)
 	w.successors(from, func(n int, m *move, to code) {
 		s.counts[i]++
 		name := ""
 		if m.violated != 0 {
-			name = w.steps[m.violated-1].name
+			name = w.steps[m.violated-1].Name
 		}
 		to = w.canonical(to)
 		isNew := true
@@ -214,7 +216,7 @@ func (w *worker) successors(s code, yield func(node int, m *move, to code)) {
 	last := len(s) - 1
 	for n, id := range s[:last] {
 		moves := w.moves(w.view(id))
-		if w.c.mayLearn(w.c.Nodes[n]) {
+		if w.c.MayLearn(w.c.Nodes[n]) {
 			moves = w.appendCopies(slices.Clip(moves), w.view(id), s)
 		}
 		for k := range moves {
@@ -251,9 +253,9 @@ func (s *search) trace() []TraceStep {
 
 func (s *search) isViolation(w *worker, m *move, to code) bool {
 	if m.violated != 0 {
-		return w.steps[m.violated-1].name == s.violated.name
+		return w.steps[m.violated-1].Name == s.violated.name
 	}
-	return w.violatedInvariant(to, &State{}) == s.violated.name
+	return w.violatedInvariant(to, &model.State{}) == s.violated.name
 }
 
 // stepTo returns the first step from s that satisfies wanted.
@@ -266,7 +268,7 @@ func (w *worker) stepTo(s code, wanted func(*move, code) bool) (action string, t
 		}
 	})
 	if to == nil {
-		panic(fmt.Sprintf("model: cannot reconstruct the counterexample from state %v", s))
+		panic(fmt.Sprintf("stategraph: cannot reconstruct the counterexample from state %v", s))
 	}
 	return action, to
 }
@@ -275,4 +277,20 @@ func (w *worker) traceStep(action string, s code) TraceStep {
 	step := TraceStep{Action: action}
 	w.state(s, &step.State)
 	return step
+}
+
+// formatTrace renders a path: the actions and their changes.
+func formatTrace(c *model.Config, steps []TraceStep) string {
+	var b strings.Builder
+	for i, s := range steps {
+		fmt.Fprintf(&b, "%3d %s\n", i+1, s.Action)
+		before := &model.State{}
+		if i > 0 {
+			before = &steps[i-1].State
+		}
+		for _, line := range c.Changes(before, &s.State) {
+			fmt.Fprintf(&b, "      %s\n", line)
+		}
+	}
+	return b.String()
 }

@@ -1,4 +1,4 @@
-package model
+package stategraph
 
 // This file reads the state graph that TLC dumps in Graphviz's DOT format, for compare.go.
 
@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"multipaxos/checker/model"
 	"multipaxos/checker/tlc"
 )
 
@@ -22,12 +23,12 @@ type dotEdge struct {
 	action   uint16
 }
 
-// readDot reads a graph. Its errors are *[InputError]s with the line.
+// readDot reads a graph. Its errors are *[tlc.InputError]s with the line.
 func readDot(path string, w *worker) (*dotGraph, error) {
 	g := &dotGraph{numbers: map[int64]uint32{}}
 	return g, tlc.GraphReader{
 		State: func(fingerprint int64, text string, initial bool) error {
-			s, err := w.c.ParseState(text)
+			s, err := parseState(w.c, text)
 			if err != nil {
 				return err
 			}
@@ -40,7 +41,7 @@ func readDot(path string, w *worker) (*dotGraph, error) {
 			return nil
 		},
 		Edge: func(from, to int64, name string) error {
-			at := slices.IndexFunc(w.actions, func(a Action) bool { return a.Name == name })
+			at := slices.IndexFunc(w.actions, func(a model.Action) bool { return a.Name == name })
 			if at < 0 {
 				return fmt.Errorf("TLC's graph has action %s, which the model does not enable", name)
 			}
@@ -51,7 +52,7 @@ func readDot(path string, w *worker) (*dotGraph, error) {
 }
 
 // code encodes s in numbers.
-func (w *worker) code(s *State) code {
+func (w *worker) code(s *model.State) code {
 	numbers := make(code, len(s.Cells)+1)
 	for i, cell := range s.Cells {
 		numbers[i] = w.intern(cell)

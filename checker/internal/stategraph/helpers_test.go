@@ -1,4 +1,4 @@
-package model
+package stategraph
 
 import (
 	"flag"
@@ -17,5 +17,5 @@ func checkGolden(t *testing.T, path, found string) {
 	}
 	want, err := os.ReadFile(path)
 	require.NoError(t, err)
-	require.Equal(t, string(want), found, "if the change is intended, run go test ./checker/model -update")
+	require.Equal(t, string(want), found, "if the change is intended, run go test ./checker/internal/stategraph -update")
 }

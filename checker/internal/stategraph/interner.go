@@ -1,9 +1,11 @@
-package model
+package stategraph
 
 import (
 	"encoding/binary"
 	"slices"
 	"sync"
+
+	"multipaxos/checker/model"
 )
 
 // An interner assigns equal numbers to equal parts of states. Workers share it, and consult it only
@@ -17,11 +19,18 @@ type interner struct {
 	sets             map[string]uint32 // sets of messages to one node
 	answers          map[string]uint32 // sets of answers
 
-	nodeAt    []*Node
-	messageAt []*Message
-	cellAt    []*Cell
+	nodeAt    []*model.Node
+	messageAt []*model.Message
+	cellAt    []*cell
 	setAt     [][]uint32
-	answersAt [][]Answer
+	answersAt [][]model.Answer
+}
+
+// A cell is a model.Cell with the numbers of its parts.
+type cell struct {
+	model.Cell
+	node  uint32
+	inbox []uint32 // ascending
 }
 
 func newInterner() *interner {
@@ -33,56 +42,32 @@ func newInterner() *interner {
 
 // internKey returns the number of key, and assigns the next one if key is new. The caller holds the
 // lock.
-func internKey[T any](numbers map[string]uint32, at *[]T, key []byte, made func(number uint32) T) uint32 {
+func internKey[T any](numbers map[string]uint32, at *[]T, key []byte, made func() T) uint32 {
 	if n, ok := numbers[string(key)]; ok {
 		return n
 	}
 	n := uint32(len(*at))
 	numbers[string(key)] = n
-	*at = append(*at, made(n))
+	*at = append(*at, made())
 	return n
 }
 
-func (in *interner) node(x *Node) uint32 {
-	return internKey(in.nodes, &in.nodeAt, x.encode(nil), func(uint32) *Node {
-		kept := x.clipped()
+func (in *interner) node(x *model.Node) uint32 {
+	return internKey(in.nodes, &in.nodeAt, []byte(x.Key()), func() *model.Node {
+		kept := x.Clipped()
 		return &kept
 	})
 }
 
-func (in *interner) message(m *Message) uint32 {
-	return internKey(in.messages, &in.messageAt, m.encode(nil), func(uint32) *Message {
-		kept := m.clipped()
+func (in *interner) message(m *model.Message) uint32 {
+	return internKey(in.messages, &in.messageAt, []byte(m.Key()), func() *model.Message {
+		kept := m.Clipped()
 		return &kept
 	})
-}
-
-// clipped returns n without its output and with clipped tables, which any worker may then extend.
-func (n Node) clipped() Node {
-	n.Acceptor.Accepted = slices.Clip(n.Acceptor.Accepted)
-	n.Replica.Proposals = slices.Clip(n.Replica.Proposals)
-	n.Replica.Decisions = slices.Clip(n.Replica.Decisions)
-	n.Replica.MachineState = n.Replica.MachineState.clipped()
-	n.Replica.Told = slices.Clip(n.Replica.Told)
-	n.Leader.Proposals = slices.Clip(n.Leader.Proposals)
-	n.Scout.AcceptedProposals = slices.Clip(n.Scout.AcceptedProposals)
-	n.Commanders = slices.Clip(n.Commanders)
-	n.Bootstrap.Decisions = slices.Clip(n.Bootstrap.Decisions)
-	n.Seed.Disks = slices.Clip(n.Seed.Disks)
-	n.Disk.State = n.Disk.State.clipped()
-	n.Disk.Log.Accepted = slices.Clip(n.Disk.Log.Accepted)
-	n.Out, n.Answers = nil, nil
-	return n
-}
-
-func (s MachineState) clipped() MachineState {
-	s.Sessions = slices.Clip(s.Sessions)
-	s.Votes = slices.Clip(s.Votes)
-	return s
 }
 
 // inbox interns messages, and returns their numbers as a sorted set.
-func (in *interner) inbox(messages []Message) []uint32 {
+func (in *interner) inbox(messages []model.Message) []uint32 {
 	var numbers []uint32
 	for i := range messages {
 		numbers = append(numbers, in.message(&messages[i]))
@@ -105,26 +90,29 @@ func key(numbers []uint32) []byte {
 
 // cell returns the number of a cell. The caller holds the lock, and never changes inbox again.
 func (in *interner) cell(node uint32, inbox []uint32) uint32 {
-	places := key(inbox)
-	return internKey(in.cells, &in.cellAt, binary.LittleEndian.AppendUint32(places, node), func(id uint32) *Cell {
-		at := &Cell{Node: in.nodeAt[node], id: id, node: node, inbox: inbox}
+	parts := binary.LittleEndian.AppendUint32(key(inbox), node)
+	return internKey(in.cells, &in.cellAt, parts, func() *cell {
+		at := &cell{Cell: model.Cell{Node: in.nodeAt[node]}, node: node, inbox: inbox}
 		for _, m := range inbox {
 			at.Inbox = append(at.Inbox, in.messageAt[m])
 		}
 		if in.checksInvariants {
-			at.deriveFields()
+			at.DeriveFields()
 		}
 		return at
 	})
 }
 
 func (in *interner) set(inbox []uint32) uint32 {
-	return internKey(in.sets, &in.setAt, key(inbox), func(uint32) []uint32 { return inbox })
+	return internKey(in.sets, &in.setAt, key(inbox), func() []uint32 { return inbox })
 }
 
-func (in *interner) answerSet(set []Answer) uint32 {
-	return internKey(in.answers, &in.answersAt, appendList(nil, set, Answer.encode),
-		func(uint32) []Answer { return set })
+func (in *interner) answerSet(set []model.Answer) uint32 {
+	var encoded []byte
+	for _, a := range set {
+		encoded = append(encoded, a.Key()...)
+	}
+	return internKey(in.answers, &in.answersAt, encoded, func() []model.Answer { return set })
 }
 
 // locked runs f with the lock held.
@@ -135,13 +123,13 @@ func locked[T any](in *interner, f func() T) T {
 }
 
 // lookCell and lookAnswers may be called without the lock.
-func (in *interner) lookCell(id uint32) *Cell {
+func (in *interner) lookCell(id uint32) *cell {
 	in.mu.RLock()
 	defer in.mu.RUnlock()
 	return in.cellAt[id]
 }
 
-func (in *interner) lookAnswers(id uint32) []Answer {
+func (in *interner) lookAnswers(id uint32) []model.Answer {
 	in.mu.RLock()
 	defer in.mu.RUnlock()
 	return in.answersAt[id]

@@ -1,4 +1,4 @@
-package model
+package stategraph
 
 // This file checks that the Go specification equals the TLA+ specification on finite models. It
 // runs both searches, and compares their graphs or, for a large model, their numbers of states.
@@ -15,6 +15,7 @@ import (
 	"strings"
 	"time"
 
+	"multipaxos/checker/model"
 	"multipaxos/checker/tlc"
 	"multipaxos/internal/system/usage"
 )
@@ -90,7 +91,7 @@ func (o Options) entries() ([]tlc.Entry, error) {
 	return tlc.Select(entries, cmp.Or(o.Tier, tlc.Quick), o.Names)
 }
 
-func (o Options) config(e tlc.Entry) (*Config, error) {
+func (o Options) config(e tlc.Entry) (*model.Config, error) {
 	return ReadConfig(filepath.Join(o.dir(), e.Module), filepath.Join(o.dir(), e.Cfg))
 }
 

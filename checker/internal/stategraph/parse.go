@@ -1,7 +1,6 @@
-package model
+package stategraph
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"reflect"
@@ -9,20 +8,20 @@ import (
 	"sort"
 	"strconv"
 	"strings"
-	"sync"
 	"unicode"
 
+	"multipaxos/checker/model"
 	"multipaxos/checker/tlc"
 )
 
 // This file parses TLA+ values. A record becomes a struct, whose fields match by name or by their
 // tla tag.
 
-// ParseState reads a state as TLC prints it: every variable and field, and no others.
-func (c *Config) ParseState(text string) (s State, err error) {
+// parseState reads a state as TLC prints it: every variable and field, and no others.
+func parseState(c *model.Config, text string) (s model.State, err error) {
 	variables, err := tlc.ParseVariables(text)
 	if err != nil {
-		return State{}, err
+		return model.State{}, err
 	}
 	defer recoverSyntaxError(&err)
 	if want := len(nodeVariables) + 3; len(variables) != want {
@@ -30,7 +29,7 @@ func (c *Config) ParseState(text string) (s State, err error) {
 			len(variables), nodeVariables)))
 	}
 	for _, a := range c.Nodes {
-		s.Cells = append(s.Cells, &Cell{Node: c.decodeNode(a, func(name string) value {
+		s.Cells = append(s.Cells, &model.Cell{Node: decodeNode(c, a, func(name string) value {
 			items := itemsOf(variables[name], tlc.Sequence)
 			if len(items) != len(c.Nodes) {
 				panic(syntaxError(name + " does not have one value per node"))
@@ -39,10 +38,10 @@ func (c *Config) ParseState(text string) (s State, err error) {
 		})})
 	}
 	for _, v := range itemsOf(variables["msgs"], tlc.Set) {
-		m := c.decodeMessage(v)
+		m := decodeMessage(c, v)
 		s.Cells[m.To-1].Inbox = append(s.Cells[m.To-1].Inbox, &m)
 	}
-	s.Answers = setOf[Answer](c, variables["answers"], CompareAnswers)
+	s.Answers = setOf[model.Answer](c, variables["answers"], model.CompareAnswers)
 	s.Crashes = numberOf(variables["crashes"])
 	return s, nil
 }
@@ -52,9 +51,9 @@ var nodeVariables = []string{"acceptor", "replica", "leader", "scout", "commande
 	"bootstrap", "seed", "disk", "shelved"}
 
 // ParseNode reads a node: the values of its variables, by name. shelved is optional.
-func (c *Config) ParseNode(a Address, variables map[string]tlc.Value) (x *Node, err error) {
+func ParseNode(c *model.Config, a model.Address, variables map[string]tlc.Value) (x *model.Node, err error) {
 	defer recoverSyntaxError(&err)
-	return c.decodeNode(a, func(name string) value {
+	return decodeNode(c, a, func(name string) value {
 		if _, ok := variables[name]; !ok && name == "shelved" {
 			return value{Kind: tlc.Sequence}
 		}
@@ -63,23 +62,23 @@ func (c *Config) ParseNode(a Address, variables map[string]tlc.Value) (x *Node, 
 }
 
 // ParseMessage reads a message.
-func (c *Config) ParseMessage(v tlc.Value) (m Message, err error) {
+func ParseMessage(c *model.Config, v tlc.Value) (m model.Message, err error) {
 	defer recoverSyntaxError(&err)
-	return c.decodeMessage(v), nil
+	return decodeMessage(c, v), nil
 }
 
 // ParseAnswer reads an answer to a client.
-func (c *Config) ParseAnswer(v tlc.Value) (a Answer, err error) {
+func ParseAnswer(c *model.Config, v tlc.Value) (a model.Answer, err error) {
 	defer recoverSyntaxError(&err)
-	c.decodeValue(v, reflect.ValueOf(&a).Elem())
+	decodeValue(c, v, reflect.ValueOf(&a).Elem())
 	return a, nil
 }
 
-func (c *Config) decodeNode(a Address, at func(name string) value) *Node {
-	x := &Node{Self: a, Requester: setOf[Command](c, at("requester"), CompareCommands)}
+func decodeNode(c *model.Config, a model.Address, at func(name string) value) *model.Node {
+	x := &model.Node{Self: a, Requester: setOf[model.Command](c, at("requester"), model.CompareCommands)}
 	for _, name := range nodeVariables {
 		if name != "requester" {
-			c.decodeValue(at(name), fieldNamed(x, name))
+			decodeValue(c, at(name), fieldNamed(x, name))
 		}
 	}
 	return x
@@ -118,17 +117,17 @@ func itemsOf(v value, k tlc.Kind) []value {
 	return v.Items
 }
 
-func setOf[V any](c *Config, v value, compare func(a, b V) int) (items []V) {
+func setOf[V any](c *model.Config, v value, compare func(a, b V) int) (items []V) {
 	for _, item := range itemsOf(v, tlc.Set) {
 		var x V
-		c.decodeValue(item, reflect.ValueOf(&x).Elem())
+		decodeValue(c, item, reflect.ValueOf(&x).Elem())
 		items = append(items, x)
 	}
 	slices.SortFunc(items, compare)
 	return items
 }
 
-func (c *Config) decodeClient(v value) int {
+func decodeClient(c *model.Config, v value) int {
 	if v.Atom == "0" {
 		return 0 // the no-op has no client
 	}
@@ -140,7 +139,7 @@ func (c *Config) decodeClient(v value) int {
 }
 
 // decodeValue stores v in x, according to the type of x.
-func (c *Config) decodeValue(v value, x reflect.Value) {
+func decodeValue(c *model.Config, v value, x reflect.Value) {
 	switch x.Kind() {
 	case reflect.Int:
 		x.SetInt(int64(numberOf(v)))
@@ -150,20 +149,20 @@ func (c *Config) decodeValue(v value, x reflect.Value) {
 		}
 		x.SetBool(v.Atom == "TRUE")
 	case reflect.Uint64:
-		var set Nodes
+		var set model.Nodes
 		for _, a := range itemsOf(v, tlc.Set) {
 			set = set.With(numberOf(a))
 		}
 		x.SetUint(uint64(set))
 	case reflect.Slice:
-		c.readList(v, x)
+		readList(c, v, x)
 	case reflect.Struct:
-		c.readRecord(v, x)
+		readRecord(c, v, x)
 	}
 }
 
 // readList reads a sequence, or a function as a Table.
-func (c *Config) readList(v value, x reflect.Value) {
+func readList(c *model.Config, v value, x reflect.Value) {
 	entry := x.Type().Elem()
 	_, isTable := entry.FieldByName("Value")
 	if !isTable || v.Kind != tlc.Function {
@@ -172,17 +171,17 @@ func (c *Config) readList(v value, x reflect.Value) {
 	for i, item := range v.Items {
 		e := reflect.New(entry).Elem()
 		if !isTable {
-			c.decodeValue(item, e)
+			decodeValue(c, item, e)
 		} else {
 			key, keyOf := value{Atom: strconv.Itoa(i + 1)}, numberOf
 			if v.Kind == tlc.Function {
 				key = v.Keys[i]
 			}
-			if x.Type() == reflect.TypeFor[Table[Session]]() {
-				keyOf = c.decodeClient
+			if x.Type() == reflect.TypeFor[model.Table[model.Session]]() {
+				keyOf = func(v value) int { return decodeClient(c, v) }
 			}
 			e.Field(0).SetInt(int64(keyOf(key)))
-			c.decodeValue(item, e.Field(1))
+			decodeValue(c, item, e.Field(1))
 		}
 		x.Set(reflect.Append(x, e))
 	}
@@ -193,51 +192,29 @@ func (c *Config) readList(v value, x reflect.Value) {
 
 // readRecord reads a record, which must have all fields of the struct and no others. A role that a
 // node does not play is None.
-func (c *Config) readRecord(v value, x reflect.Value) {
+func readRecord(c *model.Config, v value, x reflect.Value) {
 	if running := x.FieldByName("Running"); running.IsValid() {
 		if v.Kind == tlc.Atom && v.Atom == "None" {
 			return
 		}
 		running.SetBool(true)
 	}
-	fields := fieldsOf(x.Type())
+	fields := model.RecordFields(x.Type())
 	if v.Kind != tlc.Record || len(v.Items) != len(fields) {
 		var names []string
 		for _, f := range fields {
-			names = append(names, f.name)
+			names = append(names, f.Name)
 		}
 		panic(syntaxError(fmt.Sprintf("%v is not a record with the fields %v", v, names)))
 	}
 	for _, f := range fields {
-		item, field := fieldOf(v, f.name), x.FieldByIndex(f.index)
-		if f.name == "clientID" {
-			field.SetInt(int64(c.decodeClient(item)))
+		item, field := fieldOf(v, f.Name), x.FieldByIndex(f.Index)
+		if f.Name == "clientID" {
+			field.SetInt(int64(decodeClient(c, item)))
 		} else {
-			c.decodeValue(item, field)
+			decodeValue(c, item, field)
 		}
 	}
-}
-
-// A recordField is the name of a record's field, and its index in the struct.
-type recordField struct {
-	name  string
-	index []int
-}
-
-var recordFields sync.Map // caches fieldsOf by type
-
-func fieldsOf(t reflect.Type) (list []recordField) {
-	if known, ok := recordFields.Load(t); ok {
-		return known.([]recordField)
-	}
-	for _, f := range reflect.VisibleFields(t) {
-		name := cmp.Or(f.Tag.Get("tla"), string(unicode.ToLower(rune(f.Name[0])))+f.Name[1:])
-		if !f.Anonymous && f.Name != "Running" && name != "-" {
-			list = append(list, recordField{name, f.Index})
-		}
-	}
-	recordFields.Store(t, list)
-	return list
 }
 
 func fieldOf(v value, name string) value {
@@ -254,25 +231,21 @@ func fieldNamed(x any, name string) reflect.Value {
 	return reflect.ValueOf(x).Elem().FieldByName(string(unicode.ToUpper(rune(name[0]))) + name[1:])
 }
 
-// A messageField is the name of a message's field in the specification, and in Message.
-type messageField struct{ name, goName string }
-
-func (f messageField) String() string { return f.name }
-
-func (c *Config) decodeMessage(v value) Message {
+func decodeMessage(c *model.Config, v value) model.Message {
 	name := fieldOf(v, "type")
-	m := Message{Type: MessageType(max(0, slices.Index(typeNames, strings.Trim(name.Atom, `"`))))}
-	fields := messageFields[m.Type]
+	m := model.Message{Type: model.MessageTypeNamed(strings.Trim(name.Atom, `"`))}
+	fields := model.MessageFields[m.Type]
 	if fields == nil || !strings.HasPrefix(name.Atom, `"`) {
 		panic(syntaxError(fmt.Sprintf("unknown message type %v", name)))
 	}
 	if v.Kind != tlc.Record || len(v.Items) != 3+len(fields) {
 		panic(syntaxError(fmt.Sprintf("%v is not a record with the fields type, from, to and %v", v, fields)))
 	}
-	for _, f := range append([]messageField{{"from", "From"}, {"to", "To"}}, fields...) {
-		c.decodeValue(fieldOf(v, f.name), fieldNamed(&m, f.goName))
+	m.From, m.To = numberOf(fieldOf(v, "from")), numberOf(fieldOf(v, "to"))
+	for _, f := range fields {
+		decodeValue(c, fieldOf(v, f.Name), fieldNamed(&m, f.GoName))
 	}
-	if !c.isNode(m.To) {
+	if !c.IsNode(m.To) {
 		panic(syntaxError(fmt.Sprintf("message is addressed to unknown node %d", m.To)))
 	}
 	return m
