@@ -145,7 +145,8 @@ func writeStuckRuns(t *testing.T, schedule string) {
 func writeMeasurements(t *testing.T) {
 	missed := score.Table{}
 	missed.Enter("S1", []string{"refine"}, nil)
-	putFile(t, "missed.md", "<!-- kills -->\n"+missed.Markdown([]string{"S1"})+"<!-- end of kills -->\n")
+	require.NoError(t, missed.Write("missed.csv", []string{"S1"}))
+	putFile(t, "missed.md", "<!-- kills -->\n<!-- end of kills -->\n")
 }
 
 // A counter is the state machine of the journals. Its fields select faults.

@@ -1,6 +1,7 @@
 package savedrun
 
 import (
+	"encoding/csv"
 	"flag"
 	"fmt"
 	"os"
@@ -22,7 +23,6 @@ import (
 	"multipaxos/internal/mutant"
 	"multipaxos/internal/mutant/overlay"
 	"multipaxos/internal/testutil/testenv"
-	"multipaxos/internal/text/markdown"
 )
 
 // misses explains each bug for which the report names neither an edited function nor a caller.
@@ -76,11 +76,11 @@ func testBlame(t *testing.T, run childRunner) {
 
 // foundByValidator returns the bugs for which the table of measurements, or the gallery, has a wrong step.
 func foundByValidator(t *testing.T) (bugs []zoo.Bug) {
-	text, err := os.ReadFile(testenv.Path("fuzz/zoo/measured.md"))
+	file, err := os.Open(testenv.Path("fuzz/zoo/measured.csv"))
 	require.NoError(t, err)
-	_, table, _ := strings.Cut(string(text), "<!-- kills -->")
-	table, _, _ = strings.Cut(table, "<!--")
-	rows := markdown.Rows(table)
+	defer file.Close()
+	rows, err := csv.NewReader(file).ReadAll()
+	require.NoError(t, err)
 	column := slices.Index(rows[0], "trace validator")
 	for _, row := range rows[1:] {
 		// An empty cell was not measured.

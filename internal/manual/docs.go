@@ -36,20 +36,8 @@ func Replace(document, name, text string) (string, error) {
 }
 
 // Update replaces a section in a file.
-func Update(path, name string, change func(old string) string) error {
-	document, err := os.ReadFile(path)
-	if err != nil {
-		return err
-	}
-	old, err := Section(string(document), name)
-	if err != nil {
-		return fmt.Errorf("%s: %w", path, err)
-	}
-	changed, err := Replace(string(document), name, change(old))
-	if err != nil {
-		return err
-	}
-	return textfile.Write(path, changed)
+func Update(path, name, text string) error {
+	return Check(path, name, text, true)
 }
 
 // Check returns an error if a file's section differs from text. With update, it rewrites the

@@ -23,38 +23,41 @@ type Kills struct {
 	Hunts    []string
 	Limit    time.Duration // CPU time of each hunt
 	Workers  int           // number of mutants measured concurrently
-	Document string        // if set, its section Part is updated after each mutant
+	Document string        // if set, its section Part and its DataFile are updated after each mutant
 	Walks    string        // directory of schedules for the hunt "replay"; if empty, TLC generates them
-	Missed   bool          // only bugs that the document says no checker found
-	Empty    bool          // run only the hunts whose cell in the document is empty
+	Missed   bool          // only bugs that, according to the data file, no checker found
+	Empty    bool          // run only the hunts whose cell in the data file is empty
 
 	mutex sync.Mutex
 	table Table
 }
 
-// Measure returns the table of the bugs, in Markdown.
-func (k *Kills) Measure(ctx context.Context, bugs []zoo.Bug) (text string, err error) {
+// Measure returns the table of the bugs in Markdown, and the IDs of those that no hunt has found.
+func (k *Kills) Measure(ctx context.Context, bugs []zoo.Bug) (text string, survivors []string, err error) {
 	if k.Workers < 1 {
-		return "", fmt.Errorf("zoo: workers must be at least 1, not %d", k.Workers)
+		return "", nil, fmt.Errorf("zoo: workers must be at least 1, not %d", k.Workers)
 	}
 	for _, name := range k.Hunts {
 		if _, err := Find(name); name != Tests && err != nil {
-			return "", err
+			return "", nil, err
 		}
 	}
+	if err := k.loadTable(); err != nil {
+		return "", nil, err
+	}
 	if err := k.updateDocument(); err != nil {
-		return "", err
+		return "", nil, err
 	}
 	if k.Missed {
 		bugs = slices.DeleteFunc(bugs, func(b zoo.Bug) bool { return len(k.table.Killed(b.ID)) > 0 })
 	}
 	if k.Walks == "" && slices.Contains(k.Hunts, "replay") {
 		if k.Walks, err = os.MkdirTemp("", "walks"); err != nil {
-			return "", err
+			return "", nil, err
 		}
 		defer func() { err = errors.Join(err, os.RemoveAll(k.Walks)) }()
 		if err := recordWalks(ctx, k.Walks); err != nil {
-			return "", err
+			return "", nil, err
 		}
 	}
 	open := slices.DeleteFunc(slices.Clone(bugs), func(b zoo.Bug) bool { return len(k.pendingHunts(b.ID)) == 0 })
@@ -69,9 +72,9 @@ func (k *Kills) Measure(ctx context.Context, bugs []zoo.Bug) (text string, err e
 		err = measureAll(nil)
 	}
 	if err != nil {
-		return "", err
+		return "", nil, err
 	}
-	return k.table.Markdown(idsOf(bugs)), nil
+	return k.table.Markdown(idsOf(bugs)), k.table.Survivors(idsOf(bugs)), nil
 }
 
 func idsOf(bugs []zoo.Bug) (ids []string) {
@@ -81,22 +84,26 @@ func idsOf(bugs []zoo.Bug) (ids []string) {
 	return ids
 }
 
-// updateDocument writes the table to the document. The first call loads the earlier measurements
-// from it.
+// loadTable starts from the earlier measurements, if there is a document.
+func (k *Kills) loadTable() (err error) {
+	k.table = Table{}
+	if k.Document != "" {
+		k.table, err = ReadTable(DataFile(k.Document))
+	}
+	return err
+}
+
+// updateDocument writes the totals to the document, and the table to its data file. The document
+// comes first, so that a mistaken path leaves no data file behind.
 func (k *Kills) updateDocument() error {
 	if k.Document == "" {
-		if k.table == nil {
-			k.table = Table{}
-		}
 		return nil
 	}
-	return manual.Update(k.Document, Part, func(old string) string {
-		if k.table == nil {
-			k.table = ReadTable(old)
-		}
-		ids := idsOf(zoo.Bugs())
-		return k.table.Markdown(ids) + "\n" + k.table.Summary(ids)
-	})
+	ids := idsOf(zoo.Bugs())
+	if err := manual.Update(k.Document, Part, k.table.Totals(ids)); err != nil {
+		return err
+	}
+	return k.table.Write(DataFile(k.Document), ids)
 }
 
 // pendingHunts returns the hunts to run for a mutant.

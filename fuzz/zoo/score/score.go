@@ -1,7 +1,8 @@
 // Package score does mutation testing: it measures which checkers find which mutants, and how soon.
 //
 // A [Hunt] runs checkers on the protocol that this program was built with. [Kills] builds the
-// program with each mutant of package zoo, and produces the table of fuzz/zoo/measured.md.
+// program with each mutant of package zoo, and produces the table fuzz/zoo/measured.csv, and its
+// totals in fuzz/zoo/measured.md.
 package score
 
 import (

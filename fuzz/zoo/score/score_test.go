@@ -7,6 +7,8 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -22,9 +24,10 @@ import (
 	"multipaxos/internal/manual"
 	"multipaxos/internal/testutil/testenv"
 	"multipaxos/internal/text/markdown"
+	"multipaxos/internal/text/textfile"
 )
 
-var update = flag.Bool("update", false, "regenerate the list of bugs in fuzz/zoo/README.md")
+var update = flag.Bool("update", false, "regenerate the list of bugs and the totals in fuzz/zoo")
 
 var (
 	moduleRoot = testenv.Root()
@@ -145,7 +148,7 @@ func TestMutantsGetAReportOfTheStuckCall(t *testing.T) {
 	}
 }
 
-// canaries are ten mutants that are easy to find, according to fuzz/zoo/measured.md.
+// canaries are ten mutants that are easy to find, according to fuzz/zoo/measured.csv.
 var canaries = []string{"C", "D", "L5", "L10", "S2", "S3", "S5", "accept-strict", "promise-falls", "local-read"}
 
 // canaryRuns is several times the number of schedules that the search needs to find all canaries.
@@ -173,25 +176,39 @@ func TestMutantsAreFoundQuickly(t *testing.T) {
 	require.Less(t, total, canaryRuns, "total number of schedules")
 }
 
-// TestDocs checks that a checker finds each bug, and that fuzz/zoo/README.md lists them all.
+// TestDocs checks that a checker finds each bug, that the pages have the totals of the table, and
+// that fuzz/zoo/README.md lists all bugs.
 func TestDocs(t *testing.T) {
-	text, err := os.ReadFile(measured)
+	table, err := ReadTable(DataFile(measured))
 	require.NoError(t, err)
-	kills, err := manual.Section(string(text), Part)
-	require.NoError(t, err)
-	table, ids := ReadTable(kills), []string{}
-	for _, b := range zoo.Bugs() {
-		ids = append(ids, b.ID)
-		// Some mutants are caught only by a scenario or another test of the protocol.
-		found := len(table.Survivors([]string{b.ID})) == 0
-		assert.True(t, found, "%s: no checker finds it: check dev zoo %s --write %s", b.ID, b.ID, measured)
+	ids := idsOf(zoo.Bugs())
+	// Some mutants are caught only by a scenario or another test of the protocol.
+	for _, id := range table.Survivors(ids) {
+		t.Errorf("%s: no checker finds it: check dev zoo %s --write %s", id, id, measured)
 	}
-	require.Contains(t, kills, table.Summary(ids))
 	assert.Len(t, table, len(ids), "the table has rows for unknown mutants")
+	require.NoError(t, manual.Check(measured, Part, table.Totals(ids), *update))
 	require.NoError(t, manual.Check(document, "bugs", bugRows(t), *update))
+	checkHeadline(t, regexp.MustCompile(`\d+ of \d+`).FindString(table.summary(ids)))
 }
 
-// bugRows returns the table of mutants, with their saved runs.
+// checkHeadline checks that the README repeats the count of found bugs, such as "9 of 10". With
+// -update, it corrects the count.
+func checkHeadline(t *testing.T, count string) {
+	path := moduleRoot + "/README.md"
+	text, err := os.ReadFile(path)
+	require.NoError(t, err)
+	stated := regexp.MustCompile(`\d+ of \d+ planted bugs`).FindString(string(text))
+	require.NotEmpty(t, stated, "README.md has no count of planted bugs")
+	want := count + " planted bugs"
+	if *update && stated != want {
+		require.NoError(t, textfile.Write(path, strings.Replace(string(text), stated, want, 1)))
+		return
+	}
+	require.Equal(t, want, stated, "README.md is stale: run make docs")
+}
+
+// bugRows returns the table of mutants, with their scenarios and saved runs.
 func bugRows(t *testing.T) string {
 	files, names, err := savedrun.ReadGallery(moduleRoot + "/histories")
 	require.NoError(t, err)
@@ -199,23 +216,30 @@ func bugRows(t *testing.T) string {
 	for i, f := range files {
 		runs[f.Bug] = fmt.Sprintf("[%d steps](../../histories/%s.txtar)", f.Steps, names[i])
 	}
-	rows := markdown.Rows(strings.ReplaceAll(zoo.Table(), "](../", "](../../")) // its links start from docs
-	table := markdown.Header(rows[0], "counterexample")
-	for _, row := range rows[1:] {
-		table += markdown.Row(row, runs[row[0]])
+	table := markdown.Header("bug", "breaks", "mutation", "scenario", "counterexample")
+	for _, bug := range zoo.Bugs() {
+		scenario := "–"
+		if bug.Scenario != "" {
+			scenario = fmt.Sprintf("[%s](../../impl/paxos/testdata/%[1]s.txt)", bug.Scenario)
+		}
+		table += markdown.Row(bug.ID, bug.Breaks, bug.Title, scenario, runs[bug.ID])
 	}
 	return table
 }
 
-// A table survives a round trip through Markdown, and cells can be updated separately.
+// A table survives a round trip through its file, and cells can be updated separately.
 func TestKillTableRoundTrip(t *testing.T) {
-	table := Table{}
+	path := filepath.Join(t.TempDir(), "table.csv")
+	table, err := ReadTable(path)
+	require.NoError(t, err, "a missing file is an empty table")
 	table.Enter("A", []string{Tests, "soak"},
 		[]Finding{{Checker: Histories, Found: "Linearizability: a, b", Seconds: 1.234}})
 	table.Enter("A", []string{"probe"}, nil)
 	text := table.Markdown([]string{"A"})
 	require.Contains(t, text, "| A | – | – | – | 1.23 Linearizability |  |")
-	again := ReadTable(text)
+	require.NoError(t, table.Write(path, []string{"A"}))
+	again, err := ReadTable(path)
+	require.NoError(t, err)
 	require.Equal(t, text, again.Markdown([]string{"A"}))
 	require.True(t, again.Measured("A", "probe"))
 	require.False(t, again.Measured("A", "search"))
@@ -226,10 +250,25 @@ func TestKillTableRoundTrip(t *testing.T) {
 	again.Enter("B", []string{Tests, "probe"},
 		[]Finding{{Checker: "probe", Found: "NoPanic", Seconds: 2}, {Checker: Tests, Found: "1 fail", Seconds: 9}})
 	again.Enter("C", []string{Tests, "probe"}, []Finding{{Checker: Tests, Found: "1 fail"}})
-	require.Equal(t, "Found by a checker, the tests not counted: 2 of 3 bugs; the last, B, after 2.00 s of CPU.\n",
-		again.Summary([]string{"A", "B", "C"}))
+	totals := again.Totals([]string{"A", "B", "C"})
+	require.Contains(t, totals, "| bugs found | 2 | 0 | 0 | 1 | 0 | 0 | 0 | 0 | 2 | 0 | 0 | 0 |\n")
+	require.Contains(t, totals, "the tests not counted: 2 of 3 bugs; the last, B, after 2.00 s of CPU.\n")
 	again.Enter("D", []string{Tests, "probe"}, nil)
 	require.Equal(t, []string{"D", "unmeasured"}, again.Survivors([]string{"A", "B", "C", "D", "unmeasured"}))
+}
+
+// A CSV file of the user's own must not be replaced just because it lies beside the document.
+func TestMeasureKeepsAnotherFile(t *testing.T) {
+	for _, text := range []string{"", "name,age\nAda,36\n", "bug,tests\nA\n"} {
+		page := filepath.Join(t.TempDir(), "notes.md")
+		require.NoError(t, os.WriteFile(page, []byte("<!-- kills -->\n<!-- end of kills -->\n"), 0o644))
+		require.NoError(t, os.WriteFile(DataFile(page), []byte(text), 0o644))
+		_, _, err := (&Kills{Workers: 1, Document: page}).Measure(t.Context(), nil)
+		require.ErrorContains(t, err, "notes.csv:")
+		after, err := os.ReadFile(DataFile(page))
+		require.NoError(t, err)
+		require.Equal(t, text, string(after))
+	}
 }
 
 func TestFindSearchByName(t *testing.T) {

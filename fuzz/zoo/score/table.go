@@ -1,13 +1,20 @@
 package score
 
 import (
+	"encoding/csv"
+	"errors"
 	"fmt"
+	"io"
+	"io/fs"
 	"math"
+	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
 
 	"multipaxos/internal/text/markdown"
+	"multipaxos/internal/text/textfile"
 )
 
 // Table is a kill table: the time that each checker needed for each bug.
@@ -28,22 +35,60 @@ const Tests = "tests"
 // Nothing is the cell of a checker that found nothing within its limit.
 const Nothing = "–"
 
-// ReadTable parses the output of [Table.Markdown].
-func ReadTable(text string) Table {
+// DataFile returns the path of the CSV file that holds the table of a document, such as
+// measured.csv for measured.md.
+func DataFile(document string) string {
+	return strings.TrimSuffix(document, filepath.Ext(document)) + ".csv"
+}
+
+// ReadTable reads a file that [Table.Write] has written. If the file does not exist, nothing has
+// been measured yet, and the table is empty.
+func ReadTable(path string) (Table, error) {
+	file, err := os.Open(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return Table{}, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	rows, err := csv.NewReader(file).ReadAll()
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	if len(rows) == 0 || !slices.Contains(rows[0], Tests) {
+		return nil, fmt.Errorf("%s:1: not a table of bugs: the column %q is missing", path, Tests)
+	}
 	t := Table{}
-	var header []string
-	for _, cells := range markdown.Rows(text) {
-		switch {
-		case cells[0] == "bug":
-			header = cells
-		case len(cells) == len(header):
-			t[cells[0]] = map[string]string{}
-			for i, cell := range cells[1:] {
-				t[cells[0]][header[i+1]] = cell
-			}
+	header := rows[0]
+	for _, row := range rows[1:] {
+		bug := row[0]
+		t[bug] = map[string]string{}
+		for i := 1; i < len(row); i++ {
+			t[bug][header[i]] = row[i]
 		}
 	}
-	return t
+	return t, nil
+}
+
+// Write saves the rows of the given mutants as a CSV file.
+func (t Table) Write(path string, bugs []string) error {
+	return textfile.WriteWith(path, func(w io.Writer) error {
+		return csv.NewWriter(w).WriteAll(t.rows(bugs))
+	})
+}
+
+// rows returns a header, and a row for each of the mutants.
+func (t Table) rows(bugs []string) [][]string {
+	rows := [][]string{append([]string{"bug"}, columns()...)}
+	for _, bug := range bugs {
+		row := []string{bug}
+		for _, c := range columns() {
+			row = append(row, t[bug][c])
+		}
+		rows = append(rows, row)
+	}
+	return rows
 }
 
 // Enter records the findings of all checkers of the given hunts.
@@ -79,20 +124,33 @@ func (t Table) Measured(bug, hunt string) bool {
 
 // Markdown returns the table with the rows of the given mutants.
 func (t Table) Markdown(bugs []string) string {
+	rows := t.rows(bugs)
 	var b strings.Builder
-	b.WriteString(markdown.Header("bug", columns()))
-	for _, bug := range bugs {
-		var cells []string
-		for _, c := range columns() {
-			cells = append(cells, t[bug][c])
-		}
-		b.WriteString(markdown.Row(bug, cells))
+	b.WriteString(markdown.Header(rows[0]))
+	for _, row := range rows[1:] {
+		b.WriteString(markdown.Row(row))
 	}
 	return b.String()
 }
 
-// Summary returns one line: how many of the mutants were found, and which took longest.
-func (t Table) Summary(bugs []string) string {
+// Totals returns the section [Part] of a document: how many of the mutants each checker found,
+// and how many they found together.
+func (t Table) Totals(bugs []string) string {
+	counts := []any{"bugs found"}
+	for _, c := range columns() {
+		found := 0
+		for _, bug := range bugs {
+			if t.isFound(bug, c) {
+				found++
+			}
+		}
+		counts = append(counts, found)
+	}
+	return markdown.Header("column", columns()) + markdown.Row(counts...) + "\n" + t.summary(bugs)
+}
+
+// summary returns one line: how many of the mutants were found, and which took longest.
+func (t Table) summary(bugs []string) string {
 	found, slowest, longest := 0, "", 0.0
 	for _, bug := range bugs {
 		soonest := math.Inf(1)
@@ -116,7 +174,7 @@ func (t Table) Summary(bugs []string) string {
 // Killed returns the checkers that found the mutant. The handwritten tests do not count.
 func (t Table) Killed(bug string) (by []string) {
 	for _, c := range columns()[1:] {
-		if cell := t[bug][c]; cell != "" && cell != Nothing {
+		if t.isFound(bug, c) {
 			by = append(by, c)
 		}
 	}
@@ -126,9 +184,13 @@ func (t Table) Killed(bug string) (by []string) {
 // Survivors returns those of the mutants that neither a checker nor a test has found.
 func (t Table) Survivors(bugs []string) []string {
 	return slices.DeleteFunc(slices.Clone(bugs), func(bug string) bool {
-		return len(t.Killed(bug)) > 0 || t[bug][Tests] != "" && t[bug][Tests] != Nothing
+		return len(t.Killed(bug)) > 0 || t.isFound(bug, Tests)
 	})
 }
 
-// Part names the kill table in fuzz/zoo/measured.md.
+func (t Table) isFound(bug, column string) bool {
+	return t[bug][column] != "" && t[bug][column] != Nothing
+}
+
+// Part names the section of fuzz/zoo/measured.md that has the totals.
 const Part = "kills"
