@@ -92,7 +92,7 @@ func TestFailureOfTheEnvironmentIsNoVerdict(t *testing.T) {
 		version + "case $line in *seed*) exit 2;; esac; echo unknown":  "error: First: z3: exit status 2",
 		version + "case $line in *cores*) exit 2;; esac; echo unknown": "error: z3: exit status 2",
 	} {
-		t.Setenv("PATH", filepath.Dir(fakeSolver(t, script).path))
+		t.Setenv("PATH", filepath.Dir(fakeSolver(t, script).Path))
 		requireOutcome(t, o, coreproof.BadInput, pattern)
 	}
 

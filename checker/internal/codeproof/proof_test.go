@@ -104,7 +104,7 @@ func newChecker(t *testing.T, p *program) *checker {
 	testenv.NeedZ3(t)
 	found, err := installedSolver()
 	require.NoError(t, err)
-	z3 := &solver{path: found.path, version: found.version, cache: found.cache, timeout: found.timeout}
+	z3 := &solver{Z3: found.Z3, cache: found.cache, timeout: found.timeout}
 	return &checker{program: p, z3: z3, w: t.Output()}
 }
 

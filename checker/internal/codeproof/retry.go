@@ -7,7 +7,6 @@ import (
 	"os/exec"
 
 	"multipaxos/checker/internal/coreproof"
-	"multipaxos/checker/internal/z3"
 )
 
 // firstUnproved returns the first of the obligations that z3 does not prove, or nil. script has
@@ -39,7 +38,7 @@ func (s *solver) firstUnproved(ctx context.Context, r *run, list []*obligation, 
 // retry asks for one obligation alone, with one seed after another, until z3 has an answer. The
 // seeds are fixed, and z3 runs under a resource limit, so load does not change a verdict.
 func (s *solver) retry(ctx context.Context, r *run, o *obligation) (coreproof.Answer, error) {
-	for _, a := range z3.Attempts(resourceLimit) {
+	for _, a := range coreproof.Attempts(resourceLimit) {
 		answers, err := s.answers(ctx, a.SeedOption()+r.script([]*obligation{o}, a.Limit), 1, coreproof.Unsat)
 		if err != nil {
 			return "", err

@@ -20,9 +20,9 @@ func TestUnknownIsRetriedWithOtherSeeds(t *testing.T) {
 	const unlucky = "#!/bin/sh\nread -r line; case $line in *'seed %d)') exec '%s' -in;; esac; echo unknown\n"
 	for seed, want := range map[int]string{2: "false", 99: "true"} {
 		c := newChecker(t, p)
-		script := fmt.Appendf(nil, unlucky, seed, c.z3.path)
-		c.z3.cache, c.z3.path = "", filepath.Join(t.TempDir(), "z3")
-		require.NoError(t, os.WriteFile(c.z3.path, script, 0o755))
+		script := fmt.Appendf(nil, unlucky, seed, c.z3.Path)
+		c.z3.cache, c.z3.Path = "", filepath.Join(t.TempDir(), "z3")
+		require.NoError(t, os.WriteFile(c.z3.Path, script, 0o755))
 
 		failed, err := c.solve(t.Context(), runs[0], safety)
 		require.NoError(t, err)

@@ -1,12 +1,13 @@
 package codeproof
 
 import (
-	"bufio"
 	"context"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"io"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -15,60 +16,43 @@ import (
 	"time"
 
 	"multipaxos/checker/internal/coreproof"
-	"multipaxos/checker/internal/z3"
-	"multipaxos/internal/system/childproc"
 	"multipaxos/internal/system/install"
 )
 
 // cacheVariable names the directory in which answers are cached. It is the one for TLC's results.
 const cacheVariable = "TLC_RESULTS"
 
-// A solver is a working z3.
+// A solver is a working z3 that remembers its answers.
 type solver struct {
-	path, version string
-	cache         string        // a directory, or "" for no cache
-	timeout       time.Duration // ends a z3 that ignores its resource limit
-	cached        atomic.Int64  // scripts that were answered by an earlier run
-	asked         sync.Map      // the entries of this run, which may have a script twice
+	coreproof.Z3
+	cache   string        // a directory, or "" for no cache
+	timeout time.Duration // ends a z3 that ignores its resource limit
+	cached  atomic.Int64  // scripts that were answered by an earlier run
+	asked   sync.Map      // the entries of this run, which may have a script twice
 }
 
 // findSolver locates z3, and installs it if that is possible.
 func findSolver(ctx context.Context, log io.Writer) (*solver, error) {
-	path, version, err := z3.Find(ctx, install.ThisMachine("proof", log))
-	return &solver{path: path, version: version, cache: os.Getenv(cacheVariable), timeout: coreproof.DefaultTimeout}, err
+	z3, err := coreproof.FindZ3(ctx, install.ThisMachine("proof", log))
+	return &solver{Z3: z3, cache: os.Getenv(cacheVariable), timeout: coreproof.DefaultTimeout}, err
 }
 
 // run returns the lines that z3 prints for a script, up to the first for which stop is true.
 func (s *solver) run(ctx context.Context, script string, stop func(line string) bool) ([]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()
-	cmd := z3.Command(ctx, s.path, "-in")
-	cmd.Stdin = strings.NewReader(script)
-	childproc.EndWithParent(cmd)
-	out, err := cmd.StdoutPipe()
-	if err != nil {
-		return nil, err
-	}
-	if err := cmd.Start(); err != nil {
-		return nil, err
-	}
 	var lines []string
 	var rejected string
 	stopped := false
-	scanner := bufio.NewScanner(out)
-	scanner.Buffer(nil, 16<<20)
-	for !stopped && scanner.Scan() {
-		line := scanner.Text()
+	_, err := s.Run(ctx, coreproof.Query{Args: []string{"-in"}, Input: script, Stop: func(line string) bool {
 		if strings.HasPrefix(line, "(error") && !strings.Contains(line, "is not available") {
 			rejected = line
 		}
 		lines = append(lines, line)
 		stopped = rejected != "" || stop(line)
-	}
-	if stopped || scanner.Err() != nil {
-		_ = cmd.Process.Kill() // It may have exited.
-	}
-	err = cmd.Wait()
+		return stopped
+	}})
+	exit, exited := errors.AsType[*exec.ExitError](err)
 	switch {
 	case rejected != "":
 		return nil, fmt.Errorf("z3 rejected a query: %s", rejected)
@@ -76,7 +60,9 @@ func (s *solver) run(ctx context.Context, script string, stop func(line string) 
 		return lines, nil
 	case ctx.Err() != nil:
 		return nil, context.Cause(ctx)
-	case err != nil && cmd.ProcessState.ExitCode() != 1: // 1 follows a request for a model that it lacks
+	case exited && exit.ExitCode() == 1: // z3 was asked for a model that it lacks
+		return lines, nil
+	case err != nil:
 		return lines, fmt.Errorf("z3: %w", err)
 	}
 	return lines, nil
@@ -88,7 +74,7 @@ func (s *solver) run(ctx context.Context, script string, stop func(line string) 
 // The cache records only that a script got the wanted answer throughout. Any other result is
 // computed again, because a z3 that is interrupted answers unknown.
 func (s *solver) answers(ctx context.Context, script string, n int, want coreproof.Answer) ([]coreproof.Answer, error) {
-	entry := filepath.Join(s.cache, fmt.Sprintf("%x.%s", sha256.Sum256([]byte(s.version+"\n"+script)), want))
+	entry := filepath.Join(s.cache, fmt.Sprintf("%x.%s", sha256.Sum256([]byte(s.Version+"\n"+script)), want))
 	_, isRepeated := s.asked.LoadOrStore(entry, true)
 	if _, err := os.Stat(entry); s.cache != "" && err == nil {
 		if !isRepeated {

@@ -14,8 +14,8 @@ import (
 
 // fakeSolver returns a solver that runs a shell script, and has no cache.
 func fakeSolver(t *testing.T, script string) *solver {
-	s := &solver{path: filepath.Join(t.TempDir(), "z3"), timeout: time.Hour}
-	require.NoError(t, os.WriteFile(s.path, []byte("#!/bin/sh\n"+script+"\n"), 0o755))
+	s := &solver{Z3: coreproof.Z3{Path: filepath.Join(t.TempDir(), "z3")}, timeout: time.Hour}
+	require.NoError(t, os.WriteFile(s.Path, []byte("#!/bin/sh\n"+script+"\n"), 0o755))
 	return s
 }
 
@@ -29,12 +29,12 @@ func TestOtherAnswersProveNothing(t *testing.T) {
 		"echo '(error x)'", "", "echo unsat; echo unsat; exit 2", "echo unsat; echo unsat; echo sat",
 		"echo unsat; echo unsat; echo unsat", "echo unsat; echo unsat; kill -9 $$"} {
 		c := newChecker(t, p)
-		z3 := c.z3.path
-		c.z3.cache, c.z3.path = t.TempDir(), fakeSolver(t, script).path
+		z3 := c.z3.Path
+		c.z3.cache, c.z3.Path = t.TempDir(), fakeSolver(t, script).Path
 		failed, err := c.solve(t.Context(), runs[0], safety)
 		require.True(t, failed != nil || err != nil, script)
 
-		c.z3.path = z3
+		c.z3.Path = z3
 		for cached := range int64(2) {
 			c.z3.asked.Clear() // as in a new run
 			failed, err = c.solve(t.Context(), runs[0], safety)
@@ -66,7 +66,7 @@ func TestCacheAnswersOnlyTheSameQuestion(t *testing.T) {
 	t.Chdir(t.TempDir())
 	ask := func(prints, cache, version, script string, want coreproof.Answer) coreproof.Answer {
 		s := fakeSolver(t, "echo "+prints)
-		s.cache, s.version = cache, version
+		s.cache, s.Version = cache, version
 		answers, err := s.answers(t.Context(), script, 1, want)
 		require.NoError(t, err)
 		return answers[0]

@@ -49,7 +49,7 @@ func (r *run) solveCached(ctx context.Context, list []Obligation, results []chan
 // cacheEntry returns the path of the file for a batch.
 func (r *run) cacheEntry(list []Obligation) string {
 	sum := sha256.New()
-	fmt.Fprintln(sum, r.version)
+	fmt.Fprintln(sum, r.solver.Version)
 	for _, o := range list {
 		fmt.Fprintln(sum, o.Want, len(o.Text), o.Text)
 	}

@@ -82,7 +82,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"multipaxos/checker/internal/z3"
 	"multipaxos/internal/evidence"
 	"multipaxos/internal/system/install"
 )
@@ -163,7 +162,7 @@ func check(ctx context.Context, w io.Writer, o Options) (Outcome, error) {
 	if o.machine != nil {
 		machine = *o.machine
 	}
-	path, version, err := z3.Find(ctx, machine)
+	z3, err := FindZ3(ctx, machine)
 	if err != nil {
 		return BadInput, err
 	}
@@ -174,9 +173,8 @@ func check(ctx context.Context, w io.Writer, o Options) (Outcome, error) {
 	if o.Keep == "" {
 		defer os.RemoveAll(dir)
 	}
-	run := &run{solver: solver{path, attempts[0].Limit}, options: o, dir: dir,
-		report: newReport(w, s, version, o, len(list))}
-	run.version = version
+	run := &run{solver: solver{z3, attempts[0].Limit}, options: o, dir: dir,
+		report: newReport(w, s, z3.Version, o, len(list))}
 	if err := run.solveAll(ctx, list); err != nil {
 		return BadInput, err
 	}
@@ -227,7 +225,6 @@ type run struct {
 	options Options
 	dir     string
 	report  *report
-	version string       // z3's version, which is part of the cache's key
 	cached  atomic.Int64 // obligations that were answered from the cache
 }
 
@@ -317,7 +314,7 @@ func (r *run) solve(ctx context.Context, o Obligation) result {
 }
 
 // ask makes attempts until z3 has an answer. The file that it leaves has the seed of the last one.
-func (r *run) ask(ctx context.Context, name, text string, attempts []z3.Attempt) (Answer, string, error) {
+func (r *run) ask(ctx context.Context, name, text string, attempts []Attempt) (Answer, string, error) {
 	path := filepath.Join(r.dir, name)
 	for _, a := range attempts {
 		if ctx.Err() != nil {

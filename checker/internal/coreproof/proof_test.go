@@ -146,7 +146,7 @@ func TestPartialAnswersProveNothing(t *testing.T) {
 func TestQueriesOfABatchAreIndependent(t *testing.T) {
 	testenv.NeedZ3(t)
 	const proved = "(declare-sort S 0) (declare-const a S) (assert (distinct a a)) (check-sat)"
-	r := &run{solver: solver{path: "z3"}, options: Options{}.withDefaults(), dir: t.TempDir()}
+	r := &run{solver: solver{Z3: Z3{Path: "z3"}}, options: Options{}.withDefaults(), dir: t.TempDir()}
 	require.False(t, r.prove(t.Context(), "assertions", []string{proved, "(check-sat)"}))
 	require.True(t, r.prove(t.Context(), "declarations", []string{proved, proved, proved}))
 }
@@ -154,7 +154,7 @@ func TestQueriesOfABatchAreIndependent(t *testing.T) {
 // If a query cannot be written, z3 must not answer whatever is in its place.
 func TestUnwrittenQueryProvesNothing(t *testing.T) {
 	fakeZ3(t, "echo unsat")
-	r := &run{solver: solver{path: "z3"}, options: Options{}.withDefaults(), dir: filepath.Join(t.TempDir(), "none")}
+	r := &run{solver: solver{Z3: Z3{Path: "z3"}}, options: Options{}.withDefaults(), dir: filepath.Join(t.TempDir(), "none")}
 	require.False(t, r.prove(t.Context(), "query", []string{""}))
 	require.False(t, r.solve(t.Context(), Obligation{Want: Unsat}).passed())
 }
@@ -262,7 +262,7 @@ func TestCounterexampleFormat(t *testing.T) {
 // A solver that prints too much is cut off, instead of filling the memory until its timeout.
 func TestSolverOutputIsLimited(t *testing.T) {
 	fakeZ3(t, fmt.Sprintf("printf '%%%ds' x", 2*outputLimit))
-	out, err := solver{path: "z3"}.run(t.Context(), "query.smt2", time.Hour)
+	out, err := solver{Z3: Z3{Path: "z3"}}.run(t.Context(), "query.smt2", time.Hour)
 	require.Error(t, err)
 	require.LessOrEqual(t, len(out), outputLimit)
 }

@@ -4,25 +4,19 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"strings"
 	"time"
-
-	"multipaxos/checker/internal/z3"
 )
 
 // solver is a working z3, with the resource limit for each of its queries.
 type solver struct {
-	path  string
+	Z3
 	limit int
 }
 
 // attempts bound the work of z3 on one obligation. The largest limit is about ten times what the
 // hardest obligation needs with z3 4.8.12, as "z3 -st" reports it (rlimit-count).
-var attempts = z3.Attempts(30_000_000)
-
-// outputLimit exceeds the size of any answer.
-const outputLimit = 4 << 20
+var attempts = Attempts(30_000_000)
 
 // ask runs z3 on a file, and returns its answer, with the values if the file asks for them.
 func (s solver) ask(ctx context.Context, file string, timeout time.Duration) (Answer, string, error) {
@@ -47,18 +41,13 @@ func (s solver) ask(ctx context.Context, file string, timeout time.Duration) (An
 	case Unknown, Timeout:
 		return answer, "", nil
 	}
-	return "", "", errors.New("z3: " + z3.Unexpected(out, err))
+	return "", "", errors.New("z3: " + unexpected(out, err))
 }
 
 // run returns z3's output for a file. The timeout applies to each query in it.
 func (s solver) run(ctx context.Context, file string, timeout time.Duration) (string, error) {
-	cmd := z3.Command(ctx, s.path, "-smt2", fmt.Sprintf("-t:%d", timeout.Milliseconds()),
-		fmt.Sprintf("rlimit=%d", s.limit), file)
-	out := &limitedBuffer{}
-	cmd.Stdout, cmd.Stderr = out, out
-	cmd.WaitDelay = time.Second
-	err := cmd.Run()
-	return out.String(), err
+	args := []string{"-smt2", fmt.Sprintf("-t:%d", timeout.Milliseconds()), fmt.Sprintf("rlimit=%d", s.limit), file}
+	return s.Run(ctx, Query{Args: args, Stderr: true})
 }
 
 // acceptUnsat accepts an unsat that is followed by nothing, or only by z3's complaint that there is
@@ -69,16 +58,5 @@ func acceptUnsat(answer Answer, rest string, err error) (Answer, string, error) 
 	if complaint == "" && err == nil || noValues {
 		return answer, "", nil
 	}
-	return "", "", errors.New("z3: " + z3.Unexpected(string(answer)+" "+complaint, err))
-}
-
-// A limitedBuffer fails once it would exceed outputLimit bytes, which ends z3. It must not have the
-// ReadFrom method of a bytes.Buffer, which package exec would call in place of Write.
-type limitedBuffer struct{ strings.Builder }
-
-func (l *limitedBuffer) Write(b []byte) (int, error) {
-	if l.Len()+len(b) > outputLimit {
-		return 0, io.ErrShortWrite
-	}
-	return l.Builder.Write(b)
+	return "", "", errors.New("z3: " + unexpected(string(answer)+" "+complaint, err))
 }

@@ -1,4 +1,4 @@
-package z3
+package coreproof
 
 import "fmt"
 
