@@ -14,7 +14,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"multipaxos/internal/system/glob"
+	"multipaxos/internal/system/ospath"
 	"multipaxos/internal/system/stall"
 )
 
@@ -39,7 +39,7 @@ func runWorker(dir string, run func() int) (code int, err error) {
 
 // adviceOnDeadWorker returns "" if all workers have ended normally.
 func adviceOnDeadWorker(dir string) string {
-	dead, _ := glob.In(dir, "*.running")
+	dead, _ := ospath.Glob(dir, "*.running")
 	if len(dead) == 0 {
 		return ""
 	}

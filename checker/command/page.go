@@ -19,7 +19,7 @@ import (
 	"multipaxos/fuzz/savedrun"
 	"multipaxos/internal/cli/clinote"
 	"multipaxos/internal/cli/flags"
-	"multipaxos/internal/system/glob"
+	"multipaxos/internal/system/ospath"
 )
 
 func pageCommand() *cli.Command {
@@ -67,7 +67,7 @@ func runsAt(path string) ([]string, error) {
 	if file := filepath.Join(path, "trace.ndjson"); isFile(file) {
 		return []string{file}, nil
 	}
-	runs, err := glob.In(path, "*.txtar")
+	runs, err := ospath.Glob(path, "*.txtar")
 	if err == nil && len(runs) == 0 {
 		err = fmt.Errorf("%s has neither a trace.ndjson nor saved runs (.txtar)", path)
 	}

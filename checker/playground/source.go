@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"multipaxos/checker/tlc/tlamodule"
-	"multipaxos/internal/system/glob"
+	"multipaxos/internal/system/ospath"
 )
 
 // A handler is a function of impl/paxos, and its operator in the specification.
@@ -40,7 +40,7 @@ func readHandlers(root string) (map[string]handler, error) {
 	if err != nil {
 		return nil, err
 	}
-	paths, err := glob.In(filepath.Join(root, "impl", "paxos"), "*.go")
+	paths, err := ospath.Glob(filepath.Join(root, "impl", "paxos"), "*.go")
 	if err != nil {
 		return nil, err
 	}

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"multipaxos/checker/tlc/tlamodule"
-	"multipaxos/internal/system/glob"
+	"multipaxos/internal/system/ospath"
 )
 
 // livenessProperty returns the first liveness property of a configuration, or "". TLC's distributed
@@ -30,7 +30,7 @@ func livenessProperty(module, config string) string {
 // definitions returns the tokens of each operator defined in a directory's modules.
 func definitions(directory string) map[string][]Token {
 	defined := map[string][]Token{}
-	files, _ := glob.In(directory, "*.tla")
+	files, _ := ospath.Glob(directory, "*.tla")
 	for _, file := range files {
 		text, _ := os.ReadFile(file) // TLC reports unreadable files.
 		for _, u := range tlamodule.Units(string(text)) {

@@ -13,13 +13,13 @@ import (
 
 	"multipaxos/checker/linear"
 	"multipaxos/fuzz/runs"
-	"multipaxos/internal/system/glob"
+	"multipaxos/internal/system/ospath"
 	"multipaxos/internal/text/textfile"
 )
 
 // ReadGallery reads the saved runs of a directory, sorted by name.
 func ReadGallery(dir string) (files []*File, names []string, err error) {
-	paths, err := glob.In(dir, "*.txtar") // sorted
+	paths, err := ospath.Glob(dir, "*.txtar") // sorted
 	if err != nil {
 		return nil, nil, err
 	}

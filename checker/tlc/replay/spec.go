@@ -11,7 +11,7 @@ import (
 	"multipaxos/checker/internal/frozen"
 	"multipaxos/checker/model"
 	"multipaxos/checker/tlc"
-	"multipaxos/internal/system/glob"
+	"multipaxos/internal/system/ospath"
 )
 
 // This file prepares models that generate behaviors: temporary copies of the specification,
@@ -55,7 +55,7 @@ func (p *prepared) remove() { _ = os.RemoveAll(p.dir) }
 
 // copyModules copies the modules of the specification.
 func (p *prepared) copyModules(specDir string) error {
-	files, err := glob.In(specDir, "*.tla")
+	files, err := ospath.Glob(specDir, "*.tla")
 	for _, file := range files {
 		text, wrong := os.ReadFile(file)
 		err = cmp.Or(err, wrong, os.WriteFile(filepath.Join(p.dir, filepath.Base(file)), text, 0o600))

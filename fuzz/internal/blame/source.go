@@ -18,7 +18,7 @@ import (
 	"multipaxos/checker/tracepage/suspect"
 	"multipaxos/internal/mutant"
 	"multipaxos/internal/mutant/overlay"
-	"multipaxos/internal/system/glob"
+	"multipaxos/internal/system/ospath"
 )
 
 // Paths below the module's root.
@@ -83,7 +83,7 @@ func Read(root, bug string) (*Source, error) {
 	if err != nil {
 		return nil, err
 	}
-	paths, err := glob.In(filepath.Join(root, protocolDir), "*.go")
+	paths, err := ospath.Glob(filepath.Join(root, protocolDir), "*.go")
 	if err != nil {
 		return nil, err
 	}

@@ -18,7 +18,7 @@ import (
 	"multipaxos/fuzz/shrink"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/sim"
-	"multipaxos/internal/system/glob"
+	"multipaxos/internal/system/ospath"
 )
 
 // The checkers of a soak. Validator does its own runs; the others share theirs.
@@ -132,7 +132,7 @@ func explorerFinding(model string, out explore.Outcome) string {
 
 // replayWalks replays walks that TLC recorded with the correct protocol.
 func replayWalks(ctx context.Context, o Options, f *findings) error {
-	files, err := glob.In(o.Walks, "*.ndjson")
+	files, err := ospath.Glob(o.Walks, "*.ndjson")
 	if err == nil && len(files) == 0 {
 		err = fmt.Errorf("replay: no schedules match %s", filepath.Join(o.Walks, "*.ndjson"))
 	}

@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"multipaxos/checker/tlc/tlamodule"
-	"multipaxos/internal/system/glob"
+	"multipaxos/internal/system/ospath"
 )
 
 // This file pairs the functions of the role code with the operators of the TLA+ specification, by
@@ -36,7 +36,7 @@ func (f *Function) contains(b Block) bool {
 
 // Functions lists the functions declared in the non-test Go files of a directory, in source order.
 func Functions(dir string) ([]Function, error) {
-	paths, err := glob.In(dir, "*.go")
+	paths, err := ospath.Glob(dir, "*.go")
 	if err != nil || len(paths) == 0 {
 		return nil, fmt.Errorf("coverage: no Go files in %s", dir)
 	}

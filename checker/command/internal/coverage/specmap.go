@@ -11,7 +11,7 @@ import (
 	"slices"
 	"strings"
 
-	"multipaxos/internal/system/glob"
+	"multipaxos/internal/system/ospath"
 	"multipaxos/internal/text/markdown"
 )
 
@@ -36,7 +36,7 @@ func Scenarios(ctx context.Context, root string) ([]Scenario, error) {
 	if err := run(ctx, root, nil, "go", append(build, "./impl/paxos")...); err != nil {
 		return nil, err
 	}
-	scripts, err := glob.In(root, "impl/paxos/testdata/*.txt")
+	scripts, err := ospath.Glob(root, "impl/paxos/testdata/*.txt")
 	if err != nil || len(scripts) == 0 {
 		return nil, errors.New("coverage: no scenarios in impl/paxos/testdata")
 	}

@@ -1,5 +1,4 @@
-// Package glob matches file names below a directory whose own name is not a pattern.
-package glob
+package ospath
 
 import (
 	"cmp"
@@ -7,18 +6,16 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-
-	"multipaxos/internal/system/ospath"
 )
 
-// In returns the sorted paths below dir that match a slash-separated pattern. Unlike
+// Glob returns the sorted paths below dir that match a slash-separated pattern. Unlike
 // [filepath.Glob] on a joined path, it treats brackets and other metacharacters in dir literally.
 // Like a shell, it omits hidden files, such as an editor's locks.
-func In(dir, pattern string) ([]string, error) {
+func Glob(dir, pattern string) ([]string, error) {
 	names, err := fs.Glob(os.DirFS(cmp.Or(dir, ".")), pattern)
 	names = slices.DeleteFunc(names, func(name string) bool { return filepath.Base(name)[0] == '.' })
 	for i, name := range names {
-		names[i] = ospath.Join(dir, filepath.FromSlash(name))
+		names[i] = Join(dir, filepath.FromSlash(name))
 	}
 	return names, err
 }
