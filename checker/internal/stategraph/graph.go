@@ -7,7 +7,7 @@ import (
 )
 
 // Graph is the state graph of a model, for a search that takes its steps from elsewhere: in package
-// conform the role code supplies them. A state is a list of numbers: a cell for each node, and one
+// explore the role code supplies them. A state is a list of numbers: a cell for each node, and one
 // for the answers and crashes. Clients are not renamed. A Graph is not safe for concurrent use.
 type Graph struct {
 	w      *worker

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"multipaxos/checker/internal/frozen"
+	"multipaxos/checker/explore"
 	"multipaxos/checker/tlc"
 )
 
@@ -67,14 +67,14 @@ func All(ctx context.Context, w io.Writer, specDir string, walks tlc.Simulation)
 // out the other actions, and report a model that cannot be read.
 func hasOnlyKnownActions(specDir string, e tlc.Entry) bool {
 	c, _, err := readModel(specDir, e)
-	return err == nil && frozen.KnowsAll(c.Next)
+	return err == nil && explore.SupportsAll(c.Next)
 }
 
 // checkEveryActionReplayed returns a *CoverageError if no model replayed some action. Whether the
 // walks through a particular model take a rare action depends on the seed.
 func checkEveryActionReplayed(all []*Coverage) error {
 	var never []string
-	for _, action := range frozen.Actions {
+	for _, action := range explore.Actions {
 		if !slices.ContainsFunc(all, func(c *Coverage) bool { return c.Steps[action] > 0 }) {
 			never = append(never, action)
 		}

@@ -5,7 +5,7 @@ import (
 	"regexp"
 	"strings"
 
-	"multipaxos/checker/internal/frozen"
+	"multipaxos/checker/explore"
 	"multipaxos/checker/internal/stategraph"
 	"multipaxos/checker/model"
 	"multipaxos/checker/refine"
@@ -67,7 +67,7 @@ func formatMessageText(text string) string {
 
 // isReplayable reports whether an action can be replayed.
 func isReplayable(action string) bool {
-	return action == lose || frozen.Knows(action)
+	return action == lose || explore.Supports(action)
 }
 
 // matches reports whether e matches want, whose zero fields match anything.

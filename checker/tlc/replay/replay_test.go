@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/checker/internal/frozen"
+	"multipaxos/checker/explore"
 	"multipaxos/checker/tlc"
 	"multipaxos/internal/testutil/testenv"
 )
@@ -89,16 +89,16 @@ func TestReplayRandomWalks(t *testing.T) {
 	c, err := Simulate(t.Context(), specDir, e, tlc.Simulation{Traces: 4, Depth: 60, Seed: 1}, nil)
 	require.Equal(t, &CoverageError{e.Name, []string{"Remove"}}, err, "the model has no removable member")
 	require.Equal(t, 4, c.Walks)
-	require.ElementsMatch(t, frozen.Actions, c.Actions)
+	require.ElementsMatch(t, explore.Actions, c.Actions)
 }
 
 func TestEveryActionMustBeReplayedInSomeModel(t *testing.T) {
 	first, second := newCoverage("first", nil), newCoverage("second", nil)
-	for _, action := range frozen.Actions[1:] {
+	for _, action := range explore.Actions[1:] {
 		first.count(action, true)
 	}
 	both := []*Coverage{first, second}
-	require.Equal(t, &CoverageError{"all models", []string{frozen.Actions[0]}}, checkEveryActionReplayed(both))
-	second.count(frozen.Actions[0], false)
+	require.Equal(t, &CoverageError{"all models", []string{explore.Actions[0]}}, checkEveryActionReplayed(both))
+	second.count(explore.Actions[0], false)
 	require.NoError(t, checkEveryActionReplayed(both))
 }

@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/checker/internal/frozen"
+	"multipaxos/checker/explore"
 	"multipaxos/checker/tlc"
 	"multipaxos/checker/tlc/tlamodule"
 )
@@ -148,7 +148,7 @@ func TestEveryActionHasGoMethods(t *testing.T) {
 	p, err := prepare(specDir, Everything, true)
 	require.NoError(t, err)
 	defer p.remove()
-	require.ElementsMatch(t, frozen.Actions, p.actions)
+	require.ElementsMatch(t, explore.Actions, p.actions)
 	for _, action := range p.actions {
 		require.Regexp(t, `^[(*\w).]+ \(impl/paxos/\w+\.go:\d+\)$`, methodsOf(action)[0])
 	}

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"multipaxos/checker/internal/frozen"
+	"multipaxos/checker/explore"
 	"multipaxos/checker/model"
 	"multipaxos/checker/tlc"
 	"multipaxos/internal/system/ospath"
@@ -37,7 +37,7 @@ func prepare(specDir string, e tlc.Entry, walk bool) (*prepared, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &prepared{model: m, actions: frozen.Known(c.Next)}
+	p := &prepared{model: m, actions: explore.Supported(c.Next)}
 	if p.dir, err = os.MkdirTemp("", "replay-"); err != nil {
 		return nil, err
 	}

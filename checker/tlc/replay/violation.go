@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"multipaxos/checker/internal/frozen"
+	"multipaxos/checker/explore"
 	"multipaxos/checker/model"
 )
 
@@ -56,7 +56,7 @@ var optionalTimers = []string{
 // isQuiescent reports whether no message and no timer can change the state. Clients are not part of
 // the system, so their actions do not count.
 func (w *world) isQuiescent(c *cluster) bool {
-	for _, action := range frozen.Actions {
+	for _, action := range explore.Actions {
 		if model.Crashes(action) || action == "Invoke" || action == "Cancel" || action == "FireReplicaWriteCheckpoint" ||
 			slices.Contains(optionalTimers, action) && !slices.Contains(c.Steps, action) {
 			continue

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"multipaxos/checker/conform"
 	"multipaxos/checker/explore"
 	"multipaxos/checker/model"
+	"multipaxos/checker/space"
 )
 
 // This file runs the role code in the states of a replayed behavior. Three forms of a state meet
@@ -20,7 +20,7 @@ import (
 type cluster struct {
 	*Model
 	config *model.Config
-	code   *conform.Nodes
+	code   *explore.Driver
 	texts  map[string]string // TLC's text of each message, by key
 	nodes  map[nodeKey]*item[model.Node]
 	sent   map[string]*item[model.Message] // the parsed messages, by text
@@ -101,7 +101,7 @@ func newWorld(c *cluster, first *world) (*world, error) {
 	if c.Founder != 0 && admitted {
 		joining, admitted = c.Nodes, false
 	}
-	c.code = conform.NewNodes(explore.Nodes(c.config, convertAll[model.Address](joining), admitted), c.config)
+	c.code = explore.NewDriver(c.config, convertAll[model.Address](joining), admitted)
 	c.code.Volatile = c.Volatile
 	w := &world{nodes: make([]*item[model.Node], len(c.Nodes)), locals: make([]uint32, len(c.Nodes))}
 	for _, m := range first.msgs {
@@ -123,7 +123,7 @@ func newWorld(c *cluster, first *world) (*world, error) {
 }
 
 // applyStep applies a step of node n.
-func (w *world) applyStep(c *cluster, n int, t *conform.Step) error {
+func (w *world) applyStep(c *cluster, n int, t *space.Numbered) error {
 	x, err := c.code.After(n, t)
 	if err != nil {
 		return err
@@ -200,7 +200,7 @@ func (w *world) deliveries(c *cluster, e, want Event, m *model.Message) (list []
 }
 
 // outcomeOf returns the outcome of a step of the code.
-func (w *world) outcomeOf(c *cluster, e Event, t *conform.Step) outcome {
+func (w *world) outcomeOf(c *cluster, e Event, t *space.Numbered) outcome {
 	next := *w
 	next.nodes, next.locals = slices.Clone(w.nodes), slices.Clone(w.locals)
 	if model.Crashes(e.Action) {

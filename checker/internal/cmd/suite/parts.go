@@ -41,7 +41,7 @@ const (
 	// packagesLeftToCI lists the explorer, the replay of TLC's behaviors, examples, tools and
 	// packages with only slow tests. make check omits them, because linking a package's tests costs
 	// more than running most of them.
-	packagesLeftToCI = "./checker/conform ./checker/explore ./checker/command/internal/specmutants ./checker/tlc/replay " +
+	packagesLeftToCI = "./checker/explore ./checker/command/internal/specmutants ./checker/tlc/replay " +
 		"./internal/cmd/module ./checker/nodes/examples/... ./impl/cmd/kvstore ./fuzz/internal/cmd/fuzzall " +
 		"./impl/internal/cmd/mutation/... ./checker/playground/... ./impl/internal/loadtest ./impl/internal/server/simhook"
 

@@ -1,4 +1,4 @@
-package conform
+package explore
 
 import (
 	"context"
@@ -40,8 +40,8 @@ type cellStep struct {
 	of *step
 }
 
-// Graph holds the size of the graph that Reduced visited.
-type Graph struct {
+// graphSize is the size of the graph that compareReducedGraph visited.
+type graphSize struct {
 	Code     int   // the number of distinct states of the role code
 	States   int   // the number of specification states that they map to
 	Classes  int   // the same, up to client symmetry
@@ -51,11 +51,11 @@ type Graph struct {
 	Complete bool  // every state was visited
 }
 
-// Reduced visits every state of the graph that TLC checks. If limit is not 0, it gives up after
-// that many states. The error describes the first difference.
-func Reduced(ctx context.Context, code Code, c *model.Config, limit int) (g Graph, err error) {
-	r := &reducedGraph{steps: newSteps(code, c), cells: map[cellOf][]cellStep{}, asSent: map[*model.Message]uint32{}}
-	r.reached = newReachedStates(r.graph, len(c.Nodes))
+// compareReducedGraph visits every state of the graph that TLC checks. If limit is not 0, it gives
+// up after that many states. The error describes the first difference.
+func compareReducedGraph(ctx context.Context, d *Driver, limit int) (g graphSize, err error) {
+	r := &reducedGraph{steps: newSteps(d), cells: map[cellOf][]cellStep{}, asSent: map[*model.Message]uint32{}}
+	r.reached = newReachedStates(r.graph, len(d.config.Nodes))
 	g.Depth, g.Complete, err = r.explore(ctx, limit)
 	g.Code, g.States, g.Classes, g.Edges, g.Pairs = r.reached.visited.Len(), r.reached.states.Len(),
 		r.reached.classes.Len(), r.edges, r.pairs
@@ -121,7 +121,7 @@ func (r *reducedGraph) compareDiscarded() error {
 	for n := range r.config.Nodes {
 		var inbox []uint32
 		for id := range messages {
-			if _, to, _ := r.Message(id); to == n {
+			if r.Message(id).To == n {
 				inbox = append(inbox, id)
 			}
 		}

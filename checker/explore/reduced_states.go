@@ -1,10 +1,11 @@
-package conform
+package explore
 
 import (
 	"slices"
 
 	"multipaxos/checker/internal/intern"
 	"multipaxos/checker/internal/stategraph"
+	"multipaxos/checker/space"
 )
 
 // reachedStates numbers the states of a search in the order of their visits. Each includes the
@@ -21,7 +22,7 @@ type reachedStates struct {
 type reachedBy struct {
 	parent int
 	node   int
-	step   *Step
+	step   *space.Numbered
 	fresh  bool // it is the first that maps to its specification state
 }
 

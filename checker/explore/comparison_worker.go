@@ -1,4 +1,4 @@
-package conform
+package explore
 
 import (
 	"cmp"
@@ -7,12 +7,12 @@ import (
 	"multipaxos/checker/internal/intern"
 )
 
-// This file has one goroutine's share of a Comparison. A Worker keeps its own caches in front of
+// This file has one goroutine's share of a comparison. A worker keeps its own caches in front of
 // the shared tables.
 
-// Worker compares states for one goroutine.
-type Worker struct {
-	comparison *Comparison
+// A worker compares states for one goroutine.
+type worker struct {
+	comparison *comparison
 	index      *intern.Cache // indexes into pairs
 	pairs      []*pair
 	imageOf    [][]*image
@@ -22,15 +22,16 @@ type Worker struct {
 	numbers    []uint32     // scratch space for the numbers of images
 }
 
-// Worker returns a new Worker.
-func (r *Comparison) Worker() *Worker {
-	return &Worker{comparison: r, index: intern.NewCache(), imageOf: make([][]*image, r.nodes),
+// Worker returns the function with which one goroutine of the search compares its states.
+func (r *comparison) Worker() func(state []uint32, crashes uint32) error {
+	w := &worker{comparison: r, index: intern.NewCache(), imageOf: make([][]*image, r.nodes),
 		unions: intern.NewCache(), selfLoops: map[int]bool{}}
+	return w.visit
 }
 
-// Visit compares the steps from a state, which has the number of each node's extended state and the
+// visit compares the steps from a state, which has the number of each node's extended state and the
 // crashes so far.
-func (w *Worker) Visit(state []uint32, crashes uint32) (err error) {
+func (w *worker) visit(state []uint32, crashes uint32) (err error) {
 	mayCrash := int(crashes) < w.comparison.steps.config.MaxCrashes
 	edges := 0
 	clear(w.selfLoops)
@@ -49,7 +50,7 @@ func (w *Worker) Visit(state []uint32, crashes uint32) (err error) {
 
 // countEdges counts the edges of node n that change the state. The others are the same edge
 // whichever node takes them.
-func (w *Worker) countEdges(n int, e uint32, mayCrash bool) (count int) {
+func (w *worker) countEdges(n int, e uint32, mayCrash bool) (count int) {
 	now := w.image(n, e).number
 	slices.SortFunc(w.edges, compareEdges)
 	for k, edge := range w.edges {
@@ -75,7 +76,7 @@ func specState(images []uint32, answers, crashes uint32) uint64 {
 }
 
 // key returns the key of a state as the specification sees it.
-func (w *Worker) key(state []uint32, crashes uint32) uint64 {
+func (w *worker) key(state []uint32, crashes uint32) uint64 {
 	w.numbers = w.numbers[:0]
 	answers := uint32(0)
 	for n, e := range state {
@@ -87,7 +88,7 @@ func (w *Worker) key(state []uint32, crashes uint32) uint64 {
 }
 
 // count adds a specification state and its edges to the totals, unless it was counted before.
-func (w *Worker) count(key uint64, edges int) {
+func (w *worker) count(key uint64, edges int) {
 	r := w.comparison
 	if r.seen.Add(key, 0) {
 		r.counting.Lock()
@@ -96,8 +97,8 @@ func (w *Worker) count(key uint64, edges int) {
 	}
 }
 
-// image is Comparison.image with a cache.
-func (w *Worker) image(n int, e uint32) *image {
+// image is comparison.image with a cache.
+func (w *worker) image(n int, e uint32) *image {
 	for len(w.imageOf[n]) <= int(e) {
 		w.imageOf[n] = append(w.imageOf[n], make([]*image, len(w.imageOf[n])+1024)...)
 	}
@@ -110,7 +111,7 @@ func (w *Worker) image(n int, e uint32) *image {
 }
 
 // union returns the union of two sets of answers, with a cache.
-func (w *Worker) union(a, b uint32) uint32 {
+func (w *worker) union(a, b uint32) uint32 {
 	if a == b || b == 0 {
 		return a
 	}
@@ -125,8 +126,8 @@ func (w *Worker) union(a, b uint32) uint32 {
 	return u
 }
 
-// pair is Comparison.pair with a cache.
-func (w *Worker) pair(n int, e uint32, i int, f uint32) *pair {
+// pair is comparison.pair with a cache.
+func (w *worker) pair(n int, e uint32, i int, f uint32) *pair {
 	key := intern.PairKey(n, e, i, f)
 	at, ok := w.index.Get(key)
 	if !ok {

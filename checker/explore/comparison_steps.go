@@ -1,4 +1,4 @@
-package conform
+package explore
 
 import (
 	"errors"
@@ -9,6 +9,7 @@ import (
 	"multipaxos/checker/internal/intern"
 	"multipaxos/checker/internal/stategraph"
 	"multipaxos/checker/model"
+	"multipaxos/checker/space"
 )
 
 // This file compares one node at a time: from the same state and with the same message, the role
@@ -21,7 +22,7 @@ const noMessage = ^uint32(0)
 // its state and on the message that it receives, in the code as in the specification. So each step
 // is executed and compared once, however many states have it.
 type steps struct {
-	*Nodes
+	*Driver
 	config *model.Config
 	graph  *stategraph.Graph
 	sets   *intern.Sets   // interns sets of the graph's messages
@@ -44,20 +45,21 @@ type sent struct{ messages, answers uint32 }
 type step struct {
 	stategraph.Transition
 	sent
-	taken  Step // the code's step
-	action int  // an index into the model's Next
+	taken  space.Numbered // the code's step
+	action int            // an index into the model's Next
 	node   uint32
 	crash  bool
 	reads  int // the number of a read that begins, or 0
 }
 
-func newSteps(code Code, c *model.Config) *steps {
+func newSteps(d *Driver) *steps {
+	c := d.config
 	kept := *c
 	kept.EitherRestart = false // the code has only one kind
 	kept.Next = slices.DeleteFunc(slices.Clone(c.Next), func(name string) bool {
 		return c.MaxCrashes == 0 && model.Crashes(name)
 	})
-	return &steps{Nodes: NewNodes(code, c), config: &kept, graph: stategraph.NewGraph(&kept), sets: intern.NewSets(),
+	return &steps{Driver: d, config: &kept, graph: stategraph.NewGraph(&kept), sets: intern.NewSets(),
 		asks: map[uint32]int{}, done: map[input][]step{}, locals: map[part]uint32{}, sends: map[part]sent{}}
 }
 
@@ -99,7 +101,7 @@ func (s *steps) compareSteps(n int, local, message uint32) (list []step, err err
 	if list, known := s.done[at]; known {
 		return list, nil
 	}
-	var taken []Step
+	var taken []space.Numbered
 	var m *model.Message
 	if message == noMessage {
 		taken = s.Choices(n, local)
@@ -136,7 +138,7 @@ func (s *steps) compareSteps(n int, local, message uint32) (list []step, err err
 }
 
 // translateStep translates a step of the code.
-func (s *steps) translateStep(n int, t Step) (x step, err error) {
+func (s *steps) translateStep(n int, t space.Numbered) (x step, err error) {
 	name, _, _ := strings.Cut(t.Action, " ")
 	x = step{taken: t, action: slices.Index(s.config.Next, name), crash: model.Crashes(name)}
 	if t.Err != nil {
@@ -163,7 +165,7 @@ func (s *steps) number(n int, local uint32) (uint32, error) {
 	at := part{uint32(n), local}
 	id, known := s.locals[at]
 	if !known {
-		x, err := s.Nodes.node(n, local)
+		x, err := s.Driver.node(n, local)
 		if err != nil {
 			return 0, err
 		}

@@ -1,28 +1,26 @@
-package conform
+package explore
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"sync"
 
-	"multipaxos/checker/internal/frozen"
 	"multipaxos/checker/internal/intern"
-	"multipaxos/checker/internal/stategraph"
 	"multipaxos/checker/model"
+	"multipaxos/checker/space"
 )
 
-// Comparison compares the role code with the specification in each state that the code reaches. If
-// the two start in the same state, and have the same steps in each state, then by induction they
+// A comparison compares the role code with the specification in each state that the code reaches.
+// If the two start in the same state, and have the same steps in each state, then by induction they
 // have the same states and the same labeled edges.
 //
 // An edge changes a node or its sent messages (the image of the node), the answers, or the number
 // of crashes. The edges of a node with all messages of another are computed once: a pair. Each
 // state looks up its pairs.
-type Comparison struct {
-	code     States
+type comparison struct {
+	code     *Driver
 	nodes    int
 	steps    *steps
 	images   []map[sentBy]uint32 // numbers the images, per node
@@ -32,9 +30,6 @@ type Comparison struct {
 	edges    int64           // the number of edges from those
 	counting sync.Mutex
 }
-
-// ErrDiffers reports that the code and the specification differ.
-var ErrDiffers = errors.New("explore: code and specification differ")
 
 // image is an extended state as the specification sees it.
 type image struct {
@@ -46,10 +41,11 @@ type image struct {
 // sentBy is a node and the set of messages that it has sent.
 type sentBy struct{ node, messages uint32 }
 
-// New returns a Comparison for a model. It keeps every message, even if the model has the message
-// reduction.
-func New(code States, c *model.Config) *Comparison {
-	r := &Comparison{code: code, nodes: len(c.Nodes), steps: newSteps(code, unreduced(c)),
+// newComparison returns a comparison for the search of p that has the given numbers. It keeps every
+// message, even if the model has the message reduction.
+func newComparison(p *protocol, numbers *space.Numbers, c *model.Config) *comparison {
+	code := newDriver(p, numbers, unreduced(c))
+	r := &comparison{code: code, nodes: len(c.Nodes), steps: newSteps(code),
 		imageOf: make([][]*image, len(c.Nodes)), pairs: map[pairKey]*pair{}, seen: intern.NewVisited()}
 	for range c.Nodes {
 		r.images = append(r.images, map[sentBy]uint32{})
@@ -62,18 +58,12 @@ func New(code States, c *model.Config) *Comparison {
 func unreduced(c *model.Config) *model.Config {
 	all := *c
 	all.Reduced, all.Symmetry, all.Invariants, all.Properties = false, false, nil, nil
-	all.Next, all.EitherRestart = frozen.Known(c.Next), false
+	all.Next, all.EitherRestart = Supported(c.Next), false
 	return &all
 }
 
-// Search counts, with an independent search, the specification states that a Comparison visits.
-func Search(ctx context.Context, c *model.Config, workers int) (states int64, err error) {
-	result, err := stategraph.Search(ctx, unreduced(c), max(1, workers))
-	return result.Distinct, err
-}
-
 // Start compares the initial states.
-func (r *Comparison) Start() error {
+func (r *comparison) Start() error {
 	r.code.Lock()
 	defer r.code.Unlock()
 	if _, _, err := r.steps.initial(); err != nil {
@@ -83,7 +73,7 @@ func (r *Comparison) Start() error {
 }
 
 // image returns node n's extended state e as the specification sees it. The caller holds the lock.
-func (r *Comparison) image(n int, e uint32) *image {
+func (r *comparison) image(n int, e uint32) *image {
 	for len(r.imageOf[n]) <= int(e) {
 		r.imageOf[n] = append(r.imageOf[n], nil)
 	}
@@ -102,7 +92,7 @@ func (r *Comparison) image(n int, e uint32) *image {
 }
 
 // number returns the number of a node that has sent a set of messages.
-func (r *Comparison) number(n int, x sentBy) uint32 {
+func (r *comparison) number(n int, x sentBy) uint32 {
 	id, ok := r.images[n][x]
 	if !ok {
 		id = uint32(len(r.images[n]))
@@ -113,7 +103,7 @@ func (r *Comparison) number(n int, x sentBy) uint32 {
 
 // Size returns the number of distinct states of the specification that were compared, and of the
 // distinct labeled edges from these.
-func (r *Comparison) Size() (states, edges int64) {
+func (r *comparison) Size() (states, edges int64) {
 	visited, _ := r.seen.Size()
 	return int64(visited), r.edges
 }
@@ -140,7 +130,7 @@ func compareEdges(a, b edge) int {
 
 // pair compares the steps of node n in its state e, with the messages that node i has sent in its
 // state f.
-func (r *Comparison) pair(n int, e uint32, i int, f uint32) *pair {
+func (r *comparison) pair(n int, e uint32, i int, f uint32) *pair {
 	r.code.Lock()
 	defer r.code.Unlock()
 	_, set := r.code.Extended(i, f)
@@ -153,12 +143,11 @@ func (r *Comparison) pair(n int, e uint32, i int, f uint32) *pair {
 	return p
 }
 
-func (r *Comparison) compare(n int, e uint32, i int, set uint32) *pair {
+func (r *comparison) compare(n int, e uint32, i int, set uint32) *pair {
 	local, _ := r.code.Extended(n, e)
 	x, p := r.image(n, e), &pair{}
 	inbox := slices.DeleteFunc(slices.Clone(r.code.Sent(i, set)), func(id uint32) bool {
-		_, to, _ := r.code.Message(id)
-		return to != n
+		return r.code.Message(id).To != n
 	})
 	if i == n {
 		inbox = append(inbox, noMessage)
@@ -181,7 +170,7 @@ func (r *Comparison) compare(n int, e uint32, i int, set uint32) *pair {
 }
 
 // hasRead reports whether a node's messages show that it has read with this number before.
-func (r *Comparison) hasRead(x *image, number int) bool {
+func (r *comparison) hasRead(x *image, number int) bool {
 	return slices.ContainsFunc(r.steps.sets.Members[x.messages], func(id uint32) bool {
 		return r.steps.asks[id] == number
 	})

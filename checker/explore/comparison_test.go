@@ -1,4 +1,4 @@
-package conform
+package explore
 
 import (
 	"math/rand/v2"

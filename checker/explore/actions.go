@@ -1,0 +1,26 @@
+package explore
+
+import "slices"
+
+// Actions are the disjuncts of Next that a [Driver] can take. The explorer and the replay of TLC's
+// behaviors leave out any other action.
+var Actions = []string{
+	"ReceivePropose", "ReceivePrepare", "ReceivePromise", "ReceiveAccept", "ReceiveAccepted", "ReceivePreempted",
+	"ReceiveDecision", "ReceiveActive", "ReceiveJoin", "ReceiveWelcome", "ReceiveAsk", "ReceiveTold",
+	"Invoke", "Cancel", "Read",
+	"FireReplicaSendAsk", "FireRequesterSendInvoke", "FireScoutSendPrepare", "FireCommanderSendAccept",
+	"FireLeaderSendActive", "FireLeaderRepeatDecisions", "FireReplicaFollowNext", "FireReplicaCampaign",
+	"FireReplicaAskMissing", "FireReplicaWriteCheckpoint", "FireBootstrapSendJoin",
+	"Remove", "CrashRestart", "WipeRestart", "ReturnRestart",
+}
+
+// Supports reports whether an action is one of Actions.
+func Supports(action string) bool { return slices.Contains(Actions, action) }
+
+// SupportsAll reports whether each of the given actions is one of Actions.
+func SupportsAll(actions []string) bool { return len(Supported(actions)) == len(actions) }
+
+// Supported returns those of the given actions that are among Actions.
+func Supported(actions []string) []string {
+	return slices.DeleteFunc(slices.Clone(actions), func(action string) bool { return !Supports(action) })
+}
