@@ -223,19 +223,19 @@ func (c tally) checkResponses(t *testing.T, h *History, kind string) {
 // value it reads.
 func requireWriters(t *testing.T, machine string, all, smallest []Operation) {
 	tr := traitsOf(machine)
-	if tr.traces == nil {
+	if tr.valueAccesses == nil {
 		return
 	}
-	seen, in := map[trace]bool{}, map[int64]bool{}
+	seen, in := map[valueAccess]bool{}, map[int64]bool{}
 	for _, o := range smallest {
 		in[o.Call] = true
-		for _, s := range tr.traces(o.Input, o.Output, !o.Pending()) {
-			seen[s] = s.how == saw
+		for _, s := range tr.valueAccesses(o.Input, o.Output, !o.Pending()) {
+			seen[s] = s.kind == readAccess
 		}
 	}
 	for _, o := range all {
-		for _, l := range tr.traces(o.Input, o.Output, !o.Pending()) {
-			if l.how == left && seen[trace{saw, l.key, l.value}] {
+		for _, l := range tr.valueAccesses(o.Input, o.Output, !o.Pending()) {
+			if l.kind == writeAccess && seen[valueAccess{readAccess, l.key, l.value}] {
 				require.True(t, in[o.Call], "%v is not in the smallest part %v", o.String(), smallest)
 			}
 		}

@@ -114,19 +114,19 @@ func kvKeys(input string) []string {
 // absent is the value of a missing key. No real value has a space.
 const absent = " "
 
-func kvTraces(input, output string, answered bool) []trace {
+func kvValueAccesses(input, output string, answered bool) []valueAccess {
 	op, malformed := sequential.ParseKV(input)
 	if malformed != "" {
 		return nil
 	}
-	var all []trace
+	var all []valueAccess
 	switch op.Verb {
 	case "put":
-		return []trace{{left, op.Key, op.Value}}
+		return []valueAccess{{writeAccess, op.Key, op.Value}}
 	case "cas":
-		all = []trace{{saw, op.Key, op.Old}, {left, op.Key, op.Value}}
+		all = []valueAccess{{readAccess, op.Key, op.Old}, {writeAccess, op.Key, op.Value}}
 	case "delete":
-		all = []trace{{left, op.Key, absent}}
+		all = []valueAccess{{writeAccess, op.Key, absent}}
 	}
 	if answered && (op.Verb != "cas" || !strings.HasPrefix(output, "ok ")) {
 		value, ok := strings.CutPrefix(output, "ok ")
@@ -136,7 +136,7 @@ func kvTraces(input, output string, answered bool) []trace {
 		if !ok {
 			value = absent
 		}
-		all = append(all, trace{saw, op.Key, value})
+		all = append(all, valueAccess{readAccess, op.Key, value})
 	}
 	return all
 }

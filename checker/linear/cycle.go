@@ -29,10 +29,10 @@ type dependencyGraph struct {
 	successors [][]int
 }
 
-// A keyAccess is a value that a transaction read or wrote.
-type keyAccess struct {
+// A transactionAccess is a value that a transaction read or wrote.
+type transactionAccess struct {
 	operation int
-	trace
+	valueAccess
 }
 
 // shortestCycle returns a shortest cycle among the transactions of a subhistory, or nil.
@@ -44,13 +44,13 @@ func (s *Smallest) shortestCycle(b *budget) (shortest []dependency) {
 	g := &dependencyGraph{s.Operations, initial, map[[2]int]string{}, make([][]int, len(s.Operations))}
 
 	hasOtherVerb := func(a access) bool { return a.verb != "read" && a.verb != "write" && a.verb != "append" }
-	var accesses []keyAccess
+	var accesses []transactionAccess
 	for i, o := range s.Operations {
 		if slices.ContainsFunc(inTransactions.accesses(o.Input), hasOtherVerb) {
 			return nil
 		}
-		for _, t := range inTransactions.traces(o.Input, o.Output, !o.Pending()) {
-			accesses = append(accesses, keyAccess{i, t})
+		for _, t := range inTransactions.valueAccesses(o.Input, o.Output, !o.Pending()) {
+			accesses = append(accesses, transactionAccess{i, t})
 		}
 	}
 	_, byKey := group(accesses, func(i int) string { return accesses[i].key })
@@ -90,19 +90,19 @@ func (g *dependencyGraph) add(from, to int, format string, arguments ...any) {
 
 // addKey adds the dependencies of a key that is only overwritten, or only appended to. Its values
 // must be unique, so that each names its writer.
-func (g *dependencyGraph) addKey(accesses []keyAccess, b *budget) {
+func (g *dependencyGraph) addKey(accesses []transactionAccess, b *budget) {
 	initial := g.initial.value(accesses[0].key)
-	var reads, writes []keyAccess
+	var reads, writes []transactionAccess
 	writer := map[string]int{}
 	for _, a := range accesses {
-		if a.how == saw {
+		if a.kind == readAccess {
 			reads = append(reads, a)
 			continue
 		}
 		writes = append(writes, a)
 		_, repeated := writer[a.value]
 		isInitial := a.value == initial.String() || slices.Contains(initial.items, a.value)
-		if repeated || isInitial || a.how != writes[0].how {
+		if repeated || isInitial || a.kind != writes[0].kind {
 			return
 		}
 		writer[a.value] = a.operation
@@ -112,7 +112,7 @@ func (g *dependencyGraph) addKey(accesses []keyAccess, b *budget) {
 		switch {
 		case len(writes) == 0 || !b.spend(len(writes)+len(reads)):
 			return
-		case writes[0].how == added:
+		case writes[0].kind == appendAccess:
 			g.addListRead(read, writes, writer)
 		default:
 			g.addRegisterRead(read, reads, writes, writer)
@@ -120,7 +120,7 @@ func (g *dependencyGraph) addKey(accesses []keyAccess, b *budget) {
 	}
 }
 
-func (g *dependencyGraph) addListRead(read keyAccess, appends []keyAccess, writer map[string]int) {
+func (g *dependencyGraph) addListRead(read transactionAccess, appends []transactionAccess, writer map[string]int) {
 	items, isList := contentOf(read.value).list()
 	if !isList {
 		return
@@ -145,7 +145,8 @@ func (g *dependencyGraph) addListRead(read keyAccess, appends []keyAccess, write
 	}
 }
 
-func (g *dependencyGraph) addRegisterRead(read keyAccess, reads, writes []keyAccess, writer map[string]int) {
+func (g *dependencyGraph) addRegisterRead(read transactionAccess, reads, writes []transactionAccess,
+	writer map[string]int) {
 	source, written := writer[read.value]
 	if written {
 		g.add(source, read.operation, "it wrote %s to key %s, which the next read", read.value, read.key)

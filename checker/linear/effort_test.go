@@ -110,7 +110,7 @@ func TestWorkOnLargeStatesIsCharged(t *testing.T) {
 	}
 	initial, err := newState("set", "[]")
 	require.NoError(t, err)
-	linear := (traceCost + 1) * len(operations)
+	linear := (accessCost + 1) * len(operations)
 	verdict, _ := checkInferred("set", initial, operations, budgetOf(linear))
 	require.Equal(t, Linearizable, verdict, "a replay does not copy the set")
 	verdict, _ = newFrontier("set", initial, operations, budgetOf(3*linear).effort(1<<30)).run(nil)

@@ -45,7 +45,7 @@ type completion struct {
 	others  []Operation // the operations that may be added, in order of invocation
 	left    *effort
 
-	writers map[trace][]Operation // those among the others, by the trace of a read of their value
+	writers map[valueAccess][]Operation // those among the others, by the read that would return their value
 }
 
 // complete extends e.smallest until the expectation follows from it. The candidates are the
@@ -99,26 +99,26 @@ func (c *completion) sort(candidates, subhistory []Operation, b *budget) {
 		}
 	}
 	c.others = c.others[max(0, len(c.others)-maxCandidates):]
-	if t.traces == nil || !b.spend(traceCost*len(c.others)) {
+	if t.valueAccesses == nil || !b.spend(accessCost*len(c.others)) {
 		return
 	}
 
-	c.writers = map[trace][]Operation{}
+	c.writers = map[valueAccess][]Operation{}
 	for _, o := range c.others {
-		for _, written := range t.traces(o.Input, o.Output, !o.Pending()) {
-			if read := (trace{saw, written.key, written.value}); written.how == left {
+		for _, written := range t.valueAccesses(o.Input, o.Output, !o.Pending()) {
+			if read := written.matchingRead(); written.kind == writeAccess {
 				c.writers[read] = append(c.writers[read], o)
 			}
 		}
 	}
 }
 
-// writersOf returns, for each value that an operation saw, the other operations that wrote it.
+// writersOf returns, for each value that an operation read, the other operations that wrote it.
 func (c *completion) writersOf(o Operation) (writers [][]Operation) {
 	if c.writers == nil {
 		return nil
 	}
-	for _, s := range traitsOf(c.machine).traces(o.Input, o.Output, !o.Pending()) {
+	for _, s := range traitsOf(c.machine).valueAccesses(o.Input, o.Output, !o.Pending()) {
 		if found := c.writers[s]; found != nil {
 			writers = append(writers, found)
 		}
@@ -176,7 +176,7 @@ func (c *completion) shows(operations []Operation, agrees func(expectation) bool
 		agrees(expectationAt(c.machine, c.initial, operations, c.wrong.Return, share))
 }
 
-// hasItsWriters reports whether every write of a value that an added operation saw is added too.
+// hasItsWriters reports whether every write of a value that an added operation read is added too.
 // Otherwise the subhistory would force an order that the history does not.
 func (c *completion) hasItsWriters(added []Operation) bool {
 	isMissing := func(o Operation) bool { return !slices.ContainsFunc(added, o.isSameCall) }
@@ -213,10 +213,11 @@ func (c *completion) lastWritesOfExpected() (writes []Operation) {
 func (c *completion) withoutReplaced(added []Operation, shows func([]Operation) bool) []Operation {
 	operations, t := c.with(added), traitsOf(c.machine)
 	dependsOnOthers := func(o Operation) bool {
-		traces := t.traces(o.Input, o.Output, !o.Pending())
-		return len(traces) == 0 || slices.ContainsFunc(traces, func(s trace) bool { return s.how != left })
+		accesses := t.valueAccesses(o.Input, o.Output, !o.Pending())
+		isNoPlainWrite := func(a valueAccess) bool { return a.kind != writeAccess }
+		return len(accesses) == 0 || slices.ContainsFunc(accesses, isNoPlainWrite)
 	}
-	if t.traces == nil || slices.ContainsFunc(added, dependsOnOthers) {
+	if t.valueAccesses == nil || slices.ContainsFunc(added, dependsOnOthers) {
 		return operations
 	}
 	for _, i := range slices.Backward(removable(c.machine, operations, c.wrong.Return, c.left.budget)) {

@@ -75,7 +75,7 @@ func (t *traits) families(initial state, operations []Operation) (all []*family,
 	for i := range operations {
 		o := &operations[i]
 		if t.readOnly(o.Input) { // Applying any read yields the initial value.
-			if seen := t.traces(o.Input, initial.Apply(o.Input), true); len(seen) == 1 {
+			if seen := t.valueAccesses(o.Input, initial.Apply(o.Input), true); len(seen) == 1 {
 				byValue[seen[0].value] = &family{write: -1, first: -1, last: -1, end: -1, begin: -1}
 			}
 			break
@@ -84,17 +84,17 @@ func (t *traits) families(initial state, operations []Operation) (all []*family,
 	all = slices.Collect(maps.Values(byValue))
 	for i := range operations {
 		o := &operations[i]
-		traces := t.traces(o.Input, o.Output, !o.Pending())
-		if len(traces) != 1 || traces[0].how > left {
+		accesses := t.valueAccesses(o.Input, o.Output, !o.Pending())
+		if len(accesses) != 1 || accesses[0].dependsOnOldValue() {
 			return nil, nil
 		}
-		f := byValue[traces[0].value]
+		f := byValue[accesses[0].value]
 		if f == nil {
 			f = &family{write: -1, end: Infinity, begin: -1, first: i, last: i}
-			byValue[traces[0].value] = f
+			byValue[accesses[0].value] = f
 			all = append(all, f)
 		}
-		if traces[0].how == left {
+		if accesses[0].kind == writeAccess {
 			if f.write >= 0 || f.end < 0 {
 				return nil, nil
 			}

@@ -21,7 +21,7 @@ type inference struct {
 // wrong inference can therefore only yield Unknown.
 func checkInferred(machine string, initial state, operations []Operation, b *budget) (Verdict, inference) {
 	t := traitsOf(machine)
-	if t.infer == nil || len(operations) == 0 || !b.spend(traceCost*len(operations)) {
+	if t.infer == nil || len(operations) == 0 || !b.spend(accessCost*len(operations)) {
 		return Unknown, inference{}
 	}
 	inferred := t.infer(&t, initial, operations, b)

@@ -72,15 +72,15 @@ type traits struct {
 	knows func(input string) bool
 	// hasResults is set if the machine knows the suffixes of results.go.
 	hasResults bool
-	// traces returns the values that an operation reads and writes. It may be nil.
-	traces func(input, output string, answered bool) []trace
+	// valueAccesses returns the values that an operation reads and writes. It may be nil.
+	valueAccesses func(input, output string, answered bool) []valueAccess
 	// infer proposes an order without a search, if the responses determine one. It may be nil.
 	infer func(t *traits, initial state, operations []Operation, b *budget) inference
 }
 
 var machines = map[string]traits{
 	"bank": {restore: restoreBank, readOnly: bankReadOnly, keys: bankKeys, tied: true, hasRead: true},
-	"kv": {restore: restoreKV, readOnly: kvReadOnly, keys: kvKeys, traces: kvTraces, infer: orderFamilies,
+	"kv": {restore: restoreKV, readOnly: kvReadOnly, keys: kvKeys, valueAccesses: kvValueAccesses, infer: orderFamilies,
 		hasRead: true},
 
 	"register":        storeTraits(oneValue),
@@ -105,7 +105,7 @@ func accountsTraits(debts bool) traits {
 
 func storeTraits(l layout) traits {
 	t := traits{restore: func(s string) (state, error) { return restoreStore(l, s) },
-		readOnly: l.readOnly, knows: l.knows, traces: l.traces, infer: l.infer, tied: l == inTransactions,
+		readOnly: l.readOnly, knows: l.knows, valueAccesses: l.valueAccesses, infer: l.infer, tied: l == inTransactions,
 		hasResults: true}
 	if l.keyed() {
 		t.keys = l.keys

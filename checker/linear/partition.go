@@ -7,56 +7,76 @@ import (
 	"multipaxos/checker/internal/optext"
 )
 
-// This file makes a search smaller. It drops the pending operations that no response can depend on,
-// and splits the rest into groups of keys that can be checked separately.
+// The time that a search for a linearization takes grows exponentially with the number of
+// concurrent operations. A pending operation, which has no response, is the worst kind, because it
+// is concurrent with all later ones. This file makes the search smaller in two ways, neither of
+// which changes the verdict.
+//
+// First, it drops the pending operations that no response can depend on: reads, and writes of a
+// value that nobody has read. A pending operation need not have taken effect, so an order without
+// them explains the whole history.
+//
+// Second, it partitions the remaining operations by key. Linearizability is local: a history is
+// linearizable if the operations on each independent set of keys are.
 
-// trace is a value that an operation read or wrote at a key.
-type trace struct {
-	how        how
+// A valueAccess is a value that an operation has read or written at a key. A compare-and-set has
+// two: it reads the old value, and writes the new one.
+type valueAccess struct {
+	kind       accessKind
 	key, value string
 }
 
-type how uint8
+type accessKind uint8
 
 const (
-	saw     how = iota // the operation requires the key to have this value
-	left               // the key has this value afterwards
-	added              // the key's value contains this one afterwards
-	changed            // the key's new value depends on the old one
+	readAccess   accessKind = iota // the operation requires the key to have this value
+	writeAccess                    // the key has this value afterwards
+	appendAccess                   // the key's value contains this one afterwards
+	updateAccess                   // the key's new value is an unknown function of the old one
 )
 
-// traceCost is the number of steps that parsing an operation and indexing its traces takes.
-const traceCost = 8
+func (a valueAccess) dependsOnOldValue() bool {
+	return a.kind == appendAccess || a.kind == updateAccess
+}
 
-// leftOut counts the pending operations that a search can ignore.
-type leftOut struct {
+// matchingRead returns the access of an operation that reads the value of a.
+func (a valueAccess) matchingRead() valueAccess { return valueAccess{readAccess, a.key, a.value} }
+
+// accessCost is the number of steps of a budget that it takes to parse an operation and index its
+// accesses.
+const accessCost = 8
+
+// droppedOperations counts the pending operations that a search can ignore.
+type droppedOperations struct {
 	Reads  int // They change nothing, and their response is unknown.
-	Writes int // No operation saw their value, so any order remains valid without them.
+	Writes int // No operation has read their value, so any order remains valid without them.
 }
 
 // relevant returns the operations that a search needs. It keeps more if the budget is exhausted.
-func relevant(machine string, operations []Operation, b *budget) ([]Operation, leftOut) {
-	var out leftOut
+func relevant(machine string, operations []Operation, b *budget) ([]Operation, droppedOperations) {
+	var dropped droppedOperations
 	t := traitsOf(machine)
 	kept := make([]Operation, 0, len(operations))
-	pending := false
+	hasPendingWrites := false
 	for i := range operations {
 		if o := &operations[i]; o.Pending() && t.readOnly(o.Input) {
-			out.Reads++
+			dropped.Reads++
 		} else {
 			kept = append(kept, *o)
-			pending = pending || o.Pending()
+			hasPendingWrites = hasPendingWrites || o.Pending()
 		}
 	}
-	for t.traces != nil && pending && b.spend(traceCost*len(kept)) {
-		unseen := t.unseen(kept, (*Operation).Pending, b)
-		if len(unseen) == 0 {
+
+	// A dropped compare-and-set may have been the only reader of another write, so this repeats.
+	for t.valueAccesses != nil && hasPendingWrites && b.spend(accessCost*len(kept)) {
+		unread := t.unreadWrites(kept, (*Operation).Pending, b)
+		if len(unread) == 0 {
 			break
 		}
-		out.Writes += len(unseen)
-		kept = without(kept, unseen)
+		dropped.Writes += len(unread)
+		kept = without(kept, unread)
 	}
-	return kept, out
+	return kept, dropped
 }
 
 // without returns the operations whose index is not in the sorted list.
@@ -72,60 +92,95 @@ func without(operations []Operation, indices []int) []Operation {
 	return kept
 }
 
-// unseen lists the chosen operations whose value no other operation read.
-func (t *traits) unseen(operations []Operation, choose func(*Operation) bool, b *budget) []int {
-	type seen struct{ key, value string }
-	values, growing, texts, mixed := map[seen]int{}, map[string]bool{}, map[string][]string{}, map[string]bool{}
-	all := make([][]trace, len(operations))
+// unreadWrites returns the indices of the candidates that write, but only values that no other
+// operation has read.
+func (t *traits) unreadWrites(operations []Operation, isCandidate func(*Operation) bool, b *budget) []int {
+	accesses := make([][]valueAccess, len(operations))
 	for i := range operations {
 		o := &operations[i]
-		all[i] = t.traces(o.Input, o.Output, !o.Pending())
-		for _, s := range all[i] {
-			switch s.how {
-			case saw:
-				values[seen{s.key, s.value}]++
-			case added:
-				growing[s.key] = true
-			case changed:
-				mixed[s.key] = true
-			}
-		}
+		accesses[i] = t.valueAccesses(o.Input, o.Output, !o.Pending())
 	}
-	for _, traces := range all {
-		for _, s := range traces { // Whether an append succeeds depends on the type of the value.
-			if _, isText := optext.Text(s.value); s.how == left && growing[s.key] && !isText {
-				mixed[s.key] = true
-			}
-		}
-	}
-	for s := range values {
-		if growing[s.key] { // A written value may be part of one that was read.
-			texts[s.key] = append(texts[s.key], s.value)
-		}
-	}
-	var unseen []int
+	reads := indexReads(accesses)
+
+	var unread []int
 	for i := range operations {
-		if !choose(&operations[i]) {
+		if isCandidate(&operations[i]) && reads.isUnreadWrite(accesses[i], b) {
+			unread = append(unread, i)
+		}
+	}
+	return unread
+}
+
+// A readIndex tells whether any operation of a history may have read a written value.
+type readIndex struct {
+	count map[valueAccess]int // how often each read occurs
+	// ofAppendedKey has the values that were read at each key to which an operation appends. A
+	// written value may be a part of them.
+	ofAppendedKey map[string][]string
+	// isOpaqueKey marks the keys at which a write can affect a response that does not show its
+	// value, as at a counter. All writes to them count as read.
+	isOpaqueKey map[string]bool
+}
+
+// indexReads takes the accesses of each operation.
+func indexReads(operations [][]valueAccess) *readIndex {
+	index := &readIndex{map[valueAccess]int{}, map[string][]string{}, map[string]bool{}}
+	isAppendedKey := map[string]bool{}
+	for _, accesses := range operations {
+		for _, a := range accesses {
+			switch a.kind {
+			case readAccess:
+				index.count[a]++
+			case appendAccess:
+				isAppendedKey[a.key] = true
+			case updateAccess:
+				index.isOpaqueKey[a.key] = true
+			}
+		}
+	}
+
+	// Whether an append succeeds depends on the type of the value that was written before it.
+	for _, accesses := range operations {
+		for _, a := range accesses {
+			if _, isText := optext.Text(a.value); a.kind == writeAccess && isAppendedKey[a.key] && !isText {
+				index.isOpaqueKey[a.key] = true
+			}
+		}
+	}
+
+	for read := range index.count {
+		if isAppendedKey[read.key] {
+			index.ofAppendedKey[read.key] = append(index.ofAppendedKey[read.key], read.value)
+		}
+	}
+	return index
+}
+
+// isUnreadWrite reports whether the operation with these accesses writes, and no other operation
+// can have read what it wrote.
+func (index *readIndex) isUnreadWrite(accesses []valueAccess, b *budget) bool {
+	writes := false
+	ownReads := map[valueAccess]int{}
+	for _, a := range accesses {
+		if a.kind == readAccess {
+			ownReads[a]++
 			continue
 		}
-		wrote, quiet, own := false, true, map[seen]int{}
-		for _, l := range all[i] {
-			if l.how == saw {
-				own[seen{l.key, l.value}]++
-				continue
-			}
-			wrote = true
-			s := seen{l.key, l.value}
-			quiet = quiet && !mixed[l.key] && values[s] == own[s] &&
-				!slices.ContainsFunc(texts[l.key], func(text string) bool {
-					return !b.spend(1+len(text)/bytesPerStep) || strings.Contains(text, strings.Trim(l.value, `"`))
-				})
+		read := a.matchingRead()
+		if index.isOpaqueKey[a.key] || index.count[read] > ownReads[read] || index.mayBePartOfRead(a, b) {
+			return false
 		}
-		if wrote && quiet {
-			unseen = append(unseen, i)
-		}
+		writes = true
 	}
-	return unseen
+	return writes
+}
+
+// mayBePartOfRead reports whether a value that appends have built contains the written value. Once
+// the budget is exhausted it assumes so, because keeping a write is always safe.
+func (index *readIndex) mayBePartOfRead(write valueAccess, b *budget) bool {
+	return slices.ContainsFunc(index.ofAppendedKey[write.key], func(read string) bool {
+		return !b.spend(1+len(read)/bytesPerStep) || strings.Contains(read, strings.Trim(write.value, `"`))
+	})
 }
 
 // A part holds the operations on a set of keys that is independent of all others.
@@ -140,31 +195,44 @@ func partsOf(machine string, operations []Operation) []part {
 	if t.keys == nil || machine == "bank" { // A later transfer may depend on any balance.
 		return []part{{operations: operations}}
 	}
-	above := map[string]string{} // a union-find forest of keys
-	var root func(key string) string
-	root = func(key string) string {
-		next, known := above[key]
-		if !known || next == key {
-			above[key] = key
-			return key
-		}
-		above[key] = root(next)
-		return above[key]
-	}
-	keys := make([]string, len(operations))
+
+	sets := keySets{}
+	firstKeys := make([]string, len(operations))
 	for i := range operations {
 		for j, key := range t.keys(operations[i].Input) {
 			if j == 0 {
-				keys[i] = root(key)
+				firstKeys[i] = key
 			} else {
-				above[root(key)] = root(keys[i])
+				sets.union(firstKeys[i], key)
 			}
 		}
 	}
-	roots, groups := group(operations, func(i int) string { return root(keys[i]) })
+
+	roots, groups := group(operations, func(i int) string { return sets.find(firstKeys[i]) })
 	parts := make([]part, 0, len(roots))
 	for i := range roots {
 		parts = append(parts, part{roots[i], groups[i]})
 	}
 	return parts
+}
+
+// keySets is a union-find forest. It maps each key that is not a root to its parent.
+type keySets map[string]string
+
+// find returns the root of a key's set.
+func (s keySets) find(key string) string {
+	parent, hasParent := s[key]
+	if !hasParent {
+		return key
+	}
+	root := s.find(parent)
+	s[key] = root
+	return root
+}
+
+// union merges the set of b into that of a, which keeps its root.
+func (s keySets) union(a, b string) {
+	if rootA, rootB := s.find(a), s.find(b); rootA != rootB {
+		s[rootB] = rootA
+	}
 }

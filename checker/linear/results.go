@@ -97,21 +97,21 @@ func putIfVersion(current content, expected, value string) (next content, ok boo
 	return content{items: []string{strconv.FormatUint(version+1, 10), value}}, true
 }
 
-// resultTraces returns the traces of a write whose result says more than its input. It reports
-// false if the traces of the plain write describe it.
-func resultTraces(a access, output string, answered bool) (traces []trace, differ bool) {
+// resultValueAccesses returns the accesses of a write whose result says more than its input. It
+// reports false if those of the plain write describe it.
+func resultValueAccesses(a access, output string, answered bool) (accesses []valueAccess, differ bool) {
 	switch {
 	case !answered || a.returns == "" || a.returns == writeVersion || a.returns == success && output == "true":
 		return nil, false
 	case a.returns == newValue && a.verb == "write" && output == a.arguments[0]:
 		return nil, false
 	case a.returns == oldValue && a.verb == "write":
-		return []trace{{saw, a.key, output}, {left, a.key, a.arguments[0]}}, true
+		return []valueAccess{{readAccess, a.key, output}, {writeAccess, a.key, a.arguments[0]}}, true
 	case a.returns == oldValue && (a.verb == "append" || a.verb == "concat"):
-		return []trace{{saw, a.key, output}, {added, a.key, a.arguments[0]}}, true
+		return []valueAccess{{readAccess, a.key, output}, {appendAccess, a.key, a.arguments[0]}}, true
 	}
 	// A refusal may be due to any other value, even one that no operation read.
-	return []trace{{how: changed, key: a.key}}, true
+	return []valueAccess{{kind: updateAccess, key: a.key}}, true
 }
 
 // isRefusal reports whether a write responded that it changed nothing. A search can then treat it

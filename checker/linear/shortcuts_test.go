@@ -27,11 +27,11 @@ func TestShortcutsKnowEachWrite(t *testing.T) {
 		require.False(t, kvReadOnly(command), "kvReadOnly takes %q for a read", command)
 		require.Contains(t, kvKeys(command), key, "kvKeys omits a key of %q", command)
 		for _, response := range []string{response, ""} {
-			traces := kvTraces(command, response, response != "")
-			require.True(t, slices.ContainsFunc(traces, func(x trace) bool {
-				return x.key == key && (x.how == changed || x.how == left && x.value == value ||
-					x.how == added && strings.Contains(value, x.value))
-			}), "kvTraces does not say that %q writes %q when the response is %q", command, value, response)
+			accesses := kvValueAccesses(command, response, response != "")
+			require.True(t, slices.ContainsFunc(accesses, func(x valueAccess) bool {
+				return x.key == key && (x.kind == updateAccess || x.kind == writeAccess && x.value == value ||
+					x.kind == appendAccess && strings.Contains(value, x.value))
+			}), "kvValueAccesses does not say that %q writes %q when the response is %q", command, value, response)
 		}
 	})
 }
@@ -41,15 +41,16 @@ func TestShortcutsKnowEachWrite(t *testing.T) {
 func TestShortcutsKnowEachRead(t *testing.T) {
 	reads := 0
 	forEachCommand(t, kv.New(), "kv 1", func(command, response string, before, _ map[string]string) {
-		key, traces := kvKeys(command)[0], kvTraces(command, response, true)
-		claimsRead := slices.ContainsFunc(traces, func(x trace) bool { return x.how == saw })
+		key, accesses := kvKeys(command)[0], kvValueAccesses(command, response, true)
+		claimsRead := slices.ContainsFunc(accesses, func(x valueAccess) bool { return x.kind == readAccess })
 		// A response that differs from that of an empty store depends on the key's value.
 		if claimsRead || response != kv.New().Apply(command) {
 			reads++
 			value := cmp.Or(before[key], absent)
-			require.True(t, slices.Contains(traces, trace{saw, key, value}) ||
-				slices.ContainsFunc(traces, func(x trace) bool { return x.how == changed && x.key == key }),
-				"kvTraces does not say that %q saw %q when the response is %q", command, value, response)
+			updatesKey := func(x valueAccess) bool { return x.kind == updateAccess && x.key == key }
+			require.True(t, slices.Contains(accesses, valueAccess{readAccess, key, value}) ||
+				slices.ContainsFunc(accesses, updatesKey),
+				"kvValueAccesses does not say that %q saw %q when the response is %q", command, value, response)
 		}
 	})
 	require.NotZero(t, reads)

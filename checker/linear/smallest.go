@@ -68,7 +68,7 @@ func explain(machine string, initial state, operations []Operation, bad int, b *
 	}
 	e := explanation{bad: &operations[answered[at]]}
 	sought, _ := relevant(machine, before(at), b)
-	for _, all := range [][]Operation{sought, before(at)} { // The second pass includes the unseen writes.
+	for _, all := range [][]Operation{sought, before(at)} { // The second pass includes the unread writes.
 		found := expectationAt(machine, far.state, all, e.bad.Return, b.effort(stepsIn(searchTime)))
 		if found.outputs != nil {
 			e.expectation = found
@@ -161,7 +161,7 @@ func (s start) after(operations []Operation) []Operation {
 }
 
 // shrink removes operations while the rest stays non-linearizable. It removes only reads, refusals
-// and unseen writes: a linearization of all operations would remain valid without them, so the rest
+// and unread writes: a linearization of all operations would remain valid without them, so the rest
 // proves the violation.
 func shrink(machine string, operations []Operation, initial state, end int64, left *effort) *Smallest {
 	operations, _ = relevant(machine, operations, left.budget)
@@ -201,19 +201,19 @@ func soonImpossible(machine string, initial state, operations []Operation, left 
 func smallConflict(machine string, operations []Operation, initial state, end int64, available *effort) []Operation {
 	t := traitsOf(machine)
 	wrong := slices.IndexFunc(operations, func(o Operation) bool { return o.Return == end })
-	if t.traces == nil || wrong < 0 {
+	if t.valueAccesses == nil || wrong < 0 {
 		return operations
 	}
-	traces, writers := make([][]trace, len(operations)), map[trace][]int{}
+	accesses, writers := make([][]valueAccess, len(operations)), map[valueAccess][]int{}
 	for i := range operations {
 		o := &operations[i]
-		traces[i] = t.traces(o.Input, o.Output, !o.Pending())
-		for _, l := range traces[i] {
-			if l.how > left { // The value depends on earlier ones.
+		accesses[i] = t.valueAccesses(o.Input, o.Output, !o.Pending())
+		for _, a := range accesses[i] {
+			if a.dependsOnOldValue() {
 				return operations
 			}
-			if l.how == left {
-				writers[trace{saw, l.key, l.value}] = append(writers[trace{saw, l.key, l.value}], i)
+			if a.kind == writeAccess {
+				writers[a.matchingRead()] = append(writers[a.matchingRead()], i)
 			}
 		}
 	}
@@ -225,9 +225,9 @@ func smallConflict(machine string, operations []Operation, initial state, end in
 				continue
 			}
 			in[j] = true
-			for _, s := range traces[j] {
-				if s.how == saw {
-					next = append(next, writers[s]...)
+			for _, a := range accesses[j] {
+				if a.kind == readAccess {
+					next = append(next, writers[a]...)
 				}
 			}
 		}
@@ -251,8 +251,8 @@ func removable(machine string, operations []Operation, end int64, b *budget) []i
 			all = append(all, i)
 		}
 	}
-	if t.traces != nil {
-		all = append(all, t.unseen(operations, func(o *Operation) bool { return o.Return != end }, b)...)
+	if t.valueAccesses != nil {
+		all = append(all, t.unreadWrites(operations, func(o *Operation) bool { return o.Return != end }, b)...)
 	}
 	slices.Sort(all)
 	return slices.Compact(all)
