@@ -57,8 +57,11 @@ func parseReport(text string) (slot paxos.Slot, from paxos.NodeID, r checksumRep
 
 // A comparison collects the reports about the state after the slots below slot.
 //
-// Invariant: a member has one report. Before the comparison is closed, only a majority yields a
-// verdict, because a missing report could still change any other.
+// Invariants:
+//   - A member has one report.
+//   - Only members count toward a majority. Learners are judged by it.
+//   - Before the comparison is closed, only a majority yields a verdict, because a missing report
+//     could still change any other.
 type comparison struct {
 	slot     paxos.Slot
 	number   int // see window.opened

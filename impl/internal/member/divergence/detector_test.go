@@ -114,7 +114,7 @@ func TestInstalledSnapshotIsDoubtedUntilConfirmed(t *testing.T) {
 	d.ObserveSnapshot(2, 1)
 	require.Empty(t, d.requests(false), "the initial state is right by definition")
 
-	d.lastPanic, d.convicted = 4, true
+	d.provenance.lastPanic, d.provenance.convicted = 4, true
 	d.ObserveSnapshot(2, 10)
 	d.requireUnsaved(t, QuarantineState{source: 2, slot: 10})
 	require.Equal(t, checksumReport{disk: 7, source: 2, since: 10}, d.report(11, 0))
@@ -298,7 +298,7 @@ func TestOldReportsDoNotJudgeAnInstalledSnapshot(t *testing.T) {
 		}
 
 		compare(80, checksumReport{sum: right, source: peers[0]})
-		require.Equal(t, QuarantineState{slot: 80}, d.quarantine)
+		require.Equal(t, QuarantineState{slot: 80}, d.quarantine.QuarantineState)
 	}
 }
 

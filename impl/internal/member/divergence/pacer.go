@@ -18,8 +18,7 @@ const (
 
 // A pacer spaces comparisons out. The member that asks for one observes the rest, and the others
 // take part. If each rested by its own clock, they could take turns in skipping comparisons, and
-// none would have a majority. Releases up to 7 do rest that way, so the pacer also waits for the
-// rests that the others' reports call for.
+// none would have a majority. The pacer also waits for the rests that the others' reports call for.
 type pacer struct {
 	self     paxos.NodeID
 	members  paxos.Addresses

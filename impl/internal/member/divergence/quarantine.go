@@ -13,8 +13,47 @@ import (
 // QuarantineState is what a member remembers across restarts about whether its state is right.
 type QuarantineState struct {
 	Quarantined bool
-	source      paxos.NodeID // see checksumReport
+	source      paxos.NodeID // whose snapshot the state descends from, until it is confirmed; or 0
 	slot        paxos.Slot   // comparisons of earlier states do not change the quarantine state
+}
+
+// isUnconfirmedCopy reports whether the state descends from a peer's snapshot, and no comparison
+// has found it right since.
+func (s QuarantineState) isUnconfirmedCopy() bool { return s.source != 0 }
+
+// A quarantineFile is a QuarantineState whose changes wait for save.
+type quarantineFile struct {
+	QuarantineState
+	unsaved   bool
+	writeFile func(name, text string) error
+}
+
+// markCopied records that the state below slot has been replaced by a peer's snapshot.
+func (f *quarantineFile) markCopied(from paxos.NodeID, slot paxos.Slot) {
+	f.source = from
+	f.slot = max(f.slot, slot) // After a restart, the snapshot may be older than the last verdict.
+	f.unsaved = true
+}
+
+// markWrong starts a quarantine because of the state below slot.
+func (f *quarantineFile) markWrong(slot paxos.Slot) {
+	f.Quarantined = true
+	f.slot = max(f.slot, slot)
+	f.unsaved = true
+}
+
+// markRight lifts a quarantine, and confirms a copied state.
+func (f *quarantineFile) markRight(slot paxos.Slot) {
+	f.QuarantineState = QuarantineState{slot: slot}
+	f.unsaved = true
+}
+
+func (f *quarantineFile) save(disk paxos.DiskID) error {
+	if !f.unsaved {
+		return nil
+	}
+	f.unsaved = false
+	return f.writeFile(QuarantineStateFile, f.encode(disk))
 }
 
 // QuarantineStateFile holds the quarantine state, the disk ID and a checksum, in one line. Its

@@ -27,15 +27,15 @@ type readFailure struct {
 
 func (d *Detector) recordFailure(slot paxos.Slot, err error) {
 	d.env.Log.Warn("cannot checksum the state", "slot", slot-1, "reason", err)
-	if isOfFormerInstance := slot <= d.instanceFrom; isOfFormerInstance {
+	if isOfFormerInstance := slot <= d.provenance.restoredAt; isOfFormerInstance {
 		return
 	}
 	d.failure = readFailure{err: err, slot: slot, repeated: d.failure.err != nil}
 
 	// An idle cluster would never try again, and an immediate retry would meet a transient cause.
-	d.doubt(slot)
+	d.schedule.doubt(slot)
 	if !d.failure.repeated {
-		d.nextRequest = d.env.Now.Add(d.env.Scaled(minRequestPeriod))
+		d.schedule.postponeRequest()
 	}
 }
 
@@ -44,9 +44,7 @@ func (d *Detector) quarantineIfUnreadable(members paxos.Addresses) {
 	if !d.failure.repeated || d.quarantine.Quarantined || !d.failsAlone(members) {
 		return
 	}
-	d.quarantine.Quarantined = true
-	d.quarantine.slot = max(d.quarantine.slot, d.failure.slot)
-	d.unsaved = true
+	d.quarantine.markWrong(d.failure.slot)
 	d.env.Log.Error("quarantined: "+d.describeFailure(), "slot", d.failure.slot-1)
 }
 

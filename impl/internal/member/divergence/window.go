@@ -14,10 +14,10 @@ const reach = 4
 
 // A window holds the comparisons that may still get a report.
 //
-// Those are not only the latest ones, because a checksum may outlast any number of comparisons. But a
-// member computes one checksum at a time, so it has begun the current one at about the time of its last
-// report. The comparisons of that time are kept for it. If it has begun later, as after a restart, one
-// report may be lost, and the next one counts.
+// Those are not only the latest ones, because a checksum may outlast any number of comparisons. But
+// a member computes one checksum at a time, so it has begun the current one at about the time of
+// its last report. The comparisons of that time are kept for it. If it has begun later, as after a
+// restart, one report may be lost, and the next one counts.
 type window struct {
 	comparisons []*comparison             // sorted by slot
 	opened      int                       // total number of comparisons opened
@@ -37,6 +37,14 @@ func (w *window) addReport(slot paxos.Slot, from paxos.NodeID, r checksumReport,
 	w.comparisons[i].add(from, r)
 	w.reportedAt[from] = w.opened
 	w.hasNewReports = true
+}
+
+// comparedSlot returns the last slot that the latest comparison covers, or 0.
+func (w *window) comparedSlot() paxos.Slot {
+	if n := len(w.comparisons); n > 0 {
+		return w.comparisons[n-1].slot - 1
+	}
+	return 0
 }
 
 // trim drops the comparisons that expect no more reports. They must have been evaluated.
