@@ -9,8 +9,8 @@ import (
 
 // A Branch is an arm of an IF or CASE, or the new state of a node in a step.
 type Branch struct {
-	Name  string // Name is like "LeaderAssign: IF taken ELSE", "ReplicaExecute: CASE p = NoopProposal" or "Invoke: Step".
-	Token Token  // Token is the first token of the branch.
+	Name  string          // Name is like "LeaderAssign: IF taken ELSE", "ReplicaExecute: CASE p = NoopProposal" or "Invoke: Step".
+	Token tlamodule.Token // Token is the first token of the branch.
 }
 
 // isAction reports whether the named branch is the new state of a node in a step.
@@ -22,7 +22,7 @@ func isAction(branch string) bool {
 func Branches(text string) []Branch {
 	f := branchFinder{text: text}
 	for _, u := range tlamodule.Units(text) {
-		f.tokens, f.operator, f.open = exported(u.Tokens), u.Name, nil
+		f.tokens, f.operator, f.open = u.Tokens, u.Name, nil
 		for i := range f.tokens {
 			f.token(i)
 		}
@@ -33,7 +33,7 @@ func Branches(text string) []Branch {
 // A branchFinder tracks the open brackets, IFs and CASEs.
 type branchFinder struct {
 	text     string
-	tokens   []Token
+	tokens   []tlamodule.Token
 	operator string
 	open     []opened
 	found    []Branch

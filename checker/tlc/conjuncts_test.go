@@ -6,24 +6,26 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"multipaxos/checker/tlc/tlamodule"
 )
 
 // A conjunct is an operand of a /\.
 type conjunct struct {
 	name string // "TypeOK: crashes \in 0 .. MaxCrashes"
 	line int
-	from Token
-	to   Token // to is inclusive.
+	from tlamodule.Token
+	to   tlamodule.Token // to is inclusive.
 }
 
 // conjunctsOf lists the operands of each /\ in the part of a module between two
 // texts, in its order.
 func conjunctsOf(text, from, to string) []conjunct {
-	c := conjunctFinder{text: text, tokens: Tokens(text)}
+	c := conjunctFinder{text: text, tokens: tlamodule.Tokens(text)}
 	first, last := strings.Index(text, from), strings.Index(text, to)
 	operator := ""
 	for i, t := range c.tokens {
-		if Defines(c.tokens[i:]) {
+		if tlamodule.Defines(c.tokens[i:]) {
 			operator = t.Text
 		}
 		if t.Text != `/\` || t.Offset < first || last < t.Offset {
@@ -42,7 +44,7 @@ func conjunctsOf(text, from, to string) []conjunct {
 
 type conjunctFinder struct {
 	text   string
-	tokens []Token
+	tokens []tlamodule.Token
 	found  []conjunct
 }
 

@@ -34,7 +34,7 @@ func (e Entry) Inputs(dir string) (string, error) {
 		return "", err
 	}
 	texts := map[string]bool{}
-	for _, u := range in.withDefinitions(append(in.declarations, Tokens(string(config)))) {
+	for _, u := range in.withDefinitions(append(in.declarations, tlamodule.Tokens(string(config)))) {
 		texts[u.String()] = true
 	}
 	sum := sha256.Sum256(fmt.Appendf(nil, "%t %q", e.Deadlock, slices.Sorted(maps.Keys(texts))))
@@ -42,7 +42,7 @@ func (e Entry) Inputs(dir string) (string, error) {
 }
 
 // A unit holds the tokens of a definition, a declaration or a configuration.
-type unit []Token
+type unit []tlamodule.Token
 
 // String returns the tokens without the layout, except what aligns lists of conjuncts and
 // disjuncts.
@@ -96,7 +96,7 @@ func (in *inputs) readModule(path string) error {
 		return err
 	}
 	for _, found := range tlamodule.Units(string(text)) {
-		u := unit(exported(found.Tokens))
+		u := unit(found.Tokens)
 		switch {
 		case u[0].Text == "THEOREM":
 			continue
@@ -123,7 +123,7 @@ func (in *inputs) readModule(path string) error {
 
 // readExtended reads the modules that follow EXTENDS. A module with a file counts by its contents,
 // and a standard module by its name.
-func (in *inputs) readExtended(names []Token) error {
+func (in *inputs) readExtended(names []tlamodule.Token) error {
 	for _, name := range names {
 		found, err := in.readNamed(name.Text)
 		if err != nil {

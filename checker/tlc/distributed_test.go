@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/internal/testutil/freeport"
 	"multipaxos/internal/testutil/testenv"
 )
 
@@ -44,11 +45,11 @@ func TestLongDistributedServerListensOnLoopback(t *testing.T) {
 	}
 	m := spec("Counter", "Counter")
 	r, err := m.withWorkDir(t.Context(), func(ctx context.Context, toolbox Toolbox, dir string) (Result, error) {
-		port, err := freePort()
+		ports, err := freeport.Take(1)
 		require.NoError(t, err)
 		pid := filepath.Join(dir, "pid")
 		return m.serve(ctx, 1, dir, func(ctx context.Context, name string, args ...string) (*exec.Cmd, error) {
-			java, err := m.distributedProcess(ctx, toolbox, filepath.Join(dir, name), port, args)
+			java, err := m.distributedProcess(ctx, toolbox, filepath.Join(dir, name), ports[0], args)
 			if name == "server" {
 				return shell(ctx, `echo $$ >"$0" && exec "$@"`, append([]string{pid}, java.Args...)...), err
 			}
@@ -58,7 +59,7 @@ func TestLongDistributedServerListensOnLoopback(t *testing.T) {
 			go func() {
 				var at []string
 				for ctx.Err() == nil && !slices.ContainsFunc(at, func(a string) bool {
-					return strings.HasSuffix(a, fmt.Sprintf(":%04X", port))
+					return strings.HasSuffix(a, fmt.Sprintf(":%04X", ports[0]))
 				}) {
 					time.Sleep(20 * time.Millisecond)
 					at = listenAddresses(pid)

@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"multipaxos/checker/tlc/tlamodule"
 )
 
 // A sourcePos is the position at which an expression begins.
@@ -87,7 +89,7 @@ func (c *Check) hasApplied(dir, operator string) bool {
 	for path := range in.read {
 		text, _ := readInput(path)
 		module := strings.TrimSuffix(filepath.Base(path), ".tla")
-		for _, t := range Tokens(string(text)) {
+		for _, t := range tlamodule.Tokens(string(text)) {
 			if t.Text == operator && c.evaluated[sourcePos{module, t.Line, t.Column}] {
 				return true
 			}

@@ -28,33 +28,33 @@ func livenessProperty(module, config string) string {
 }
 
 // definitions returns the tokens of each operator defined in a directory's modules.
-func definitions(directory string) map[string][]Token {
-	defined := map[string][]Token{}
+func definitions(directory string) map[string][]tlamodule.Token {
+	defined := map[string][]tlamodule.Token{}
 	files, _ := ospath.Glob(directory, "*.tla")
 	for _, file := range files {
 		text, _ := os.ReadFile(file) // TLC reports unreadable files.
 		for _, u := range tlamodule.Units(string(text)) {
-			defined[u.Name] = append(defined[u.Name], exported(u.Tokens)...)
+			defined[u.Name] = append(defined[u.Name], u.Tokens...)
 		}
 	}
 	return defined
 }
 
 // usesLiveness reports whether the named definition, or one that it uses, expresses liveness.
-func usesLiveness(defined map[string][]Token, name string, seen map[string]bool) bool {
+func usesLiveness(defined map[string][]tlamodule.Token, name string, seen map[string]bool) bool {
 	if seen[name] {
 		return false
 	}
 	seen[name] = true
 	tokens := defined[name]
-	return slices.ContainsFunc(tokens, func(t Token) bool { return usesLiveness(defined, t.Text, seen) }) ||
+	return slices.ContainsFunc(tokens, func(t tlamodule.Token) bool { return usesLiveness(defined, t.Text, seen) }) ||
 		hasLivenessOperator(tokens)
 }
 
 // hasLivenessOperator looks for fairness, <> and ~> (two tokens each), and a [] that is not a
 // top-level conjunct.
-func hasLivenessOperator(tokens []Token) bool {
-	before, inCase := Token{}, false // before is the last token other than "(".
+func hasLivenessOperator(tokens []tlamodule.Token) bool {
+	before, inCase := tlamodule.Token{}, false // before is the last token other than "(".
 	for i, t := range tokens {
 		switch {
 		case strings.HasPrefix(t.Text, "WF_") || strings.HasPrefix(t.Text, "SF_"),

@@ -41,7 +41,7 @@ func (j invariantModule) test(t *testing.T) {
 	require.NoError(t, err)
 	config, err := os.ReadFile(filepath.Join(protocolSpec, "models", j.breaker+".cfg"))
 	require.NoError(t, err)
-	used := in.withDefinitions([]unit{Tokens(string(config))})
+	used := in.withDefinitions([]unit{tlamodule.Tokens(string(config))})
 	all = slices.DeleteFunc(all, func(c conjunct) bool {
 		return j.module == "Invariants.tla" &&
 			!slices.ContainsFunc(used, func(u unit) bool { return strings.HasPrefix(c.name, u[0].Text+":") })

@@ -5,6 +5,9 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"unicode"
+
+	"multipaxos/checker/tlc/tlamodule"
 )
 
 // This file examines the settings of a configuration that TLC accepts, but that would give a
@@ -12,14 +15,14 @@ import (
 
 // An assignment is "Name = value" or "Name <- Definition" in a configuration.
 type assignment struct {
-	name     Token
+	name     tlamodule.Token
 	override bool   // override is set for <-.
 	value    string // value is on one line.
 }
 
 // assignments lists the assignments of a configuration.
 func assignments(config string) (list []assignment) {
-	tokens := Tokens(config)
+	tokens := tlamodule.Tokens(config)
 	for i := 1; i+1 < len(tokens); i++ {
 		if tokens[i].Text != "=" && tokens[i].Text != "<-" {
 			continue
@@ -63,7 +66,7 @@ func (e Entry) reviewConfig(dir string) (text string, notes []string, err error)
 	}
 	for _, a := range c.assigned {
 		// "c = c" only introduces a model value.
-		if name := a.name.Text; isLetter(rune(name[0])) && !a.override && a.value != name && !in.has(name) {
+		if name := a.name.Text; unicode.IsLetter(rune(name[0])) && !a.override && a.value != name && !in.has(name) {
 			notes = append(notes, fmt.Sprintf("%s:%d: TLC ignores %s, because the specification has no such constant",
 				path, a.name.Line, name))
 		}
@@ -111,7 +114,7 @@ func (c configuration) needsRestartOfCode() bool {
 	if hasOneKind || c.assigns("ResignChoices") || !c.in.has("AlwaysResigns") {
 		return false
 	}
-	properties := Tokens(strings.Join(configProperties(c.path), " "))
+	properties := tlamodule.Tokens(strings.Join(configProperties(c.path), " "))
 	return slices.ContainsFunc(c.in.withDefinitions([]unit{properties}), unit.isLiveness)
 }
 
@@ -144,5 +147,5 @@ func (in *inputs) has(name string) bool {
 }
 
 func (u unit) mentions(name string) bool {
-	return slices.ContainsFunc(u, func(t Token) bool { return t.Text == name })
+	return slices.ContainsFunc(u, func(t tlamodule.Token) bool { return t.Text == name })
 }

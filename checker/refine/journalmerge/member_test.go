@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"net"
 	"os"
 	"path/filepath"
 	"sync"
@@ -18,24 +17,15 @@ import (
 	"multipaxos/impl/kv"
 	"multipaxos/impl/member"
 	"multipaxos/impl/paxos"
+	"multipaxos/internal/testutil/freeport"
 )
-
-// freeAddresses returns unused loopback addresses.
-func freeAddresses(t testing.TB, n int) map[paxos.Address]string {
-	addresses := map[paxos.Address]string{}
-	for i := range n {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		require.NoError(t, err)
-		defer func() { _ = l.Close() }()
-		addresses[paxos.Address(i+1)] = l.Addr().String()
-	}
-	return addresses
-}
 
 // Members run over TCP and on real disks. Each is restarted once, one of them on an empty data
 // directory. The journals must replay to a valid trace and a linearizable history.
 func TestMergeJournalsOfRealMembers(t *testing.T) {
-	dir, addresses := t.TempDir(), freeAddresses(t, 3)
+	free, err := freeport.Addresses(3)
+	require.NoError(t, err)
+	dir, addresses := t.TempDir(), map[paxos.Address]string{1: free[0], 2: free[1], 3: free[2]}
 	start := func(a paxos.Address) *member.Member {
 		m, err := member.Start(member.Options{
 			Cluster: "test", Self: a, Members: addresses, Dir: filepath.Join(dir, "disk", a.String()),

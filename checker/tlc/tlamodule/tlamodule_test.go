@@ -93,3 +93,16 @@ func TestLibraryWithColon(t *testing.T) {
 		assert.DirExists(t, filepath.Join(list[1], "inside"))
 	}
 }
+
+func TestTokenizeTLA(t *testing.T) {
+	var texts []string
+	var last Token
+	for _, token := range Tokens("Op(x) == (* a (* b *) *) x' >= \"→ \\\\\" \\cup {1}\\* end\n  /\\ y |-> z\n====\n") {
+		texts = append(texts, token.Text)
+		last = token
+	}
+	require.Equal(t, []string{"Op", "(", "x", ")", "==", "x", "'", ">=", `"→ \\"`, `\cup`, "{", "1", "}", `/\`,
+		"y", "|->", "z"}, texts)
+	require.Equal(t, 2, last.Line)
+	require.Equal(t, 12, last.Column)
+}

@@ -145,3 +145,17 @@ func Operators(modules []Module) map[string]Operator {
 	}
 	return operators
 }
+
+// Defines reports whether tokens begin with a top-level operator definition: a name at the left
+// margin, optional parameters, and ==. Indented definitions belong to a LET.
+func Defines(tokens []Token) bool {
+	for i, t := range tokens {
+		switch {
+		case i == 0 && t.Column > 1, i == 1 && t.Text != "(" && t.Text != "==", i > 0 && t.Column == 1:
+			return false
+		case t.Text == "==":
+			return true
+		}
+	}
+	return false
+}

@@ -21,6 +21,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/checker/tlc"
+	"multipaxos/checker/tlc/tlamodule"
 	"multipaxos/internal/testutil/testenv"
 )
 
@@ -58,7 +59,7 @@ func readNext(t *testing.T) nextOperators {
 	definitions := map[string]string{}
 	require.NoError(t, tlc.ReadDefinitions(testenv.Path("spec/MultiPaxos.tla"), definitions))
 	namedIn := func(operator string) (names []string) {
-		for _, token := range tlc.Tokens(definitions[operator]) {
+		for _, token := range tlamodule.Tokens(definitions[operator]) {
 			if definitions[token.Text] != "" {
 				names = append(names, token.Text)
 			}

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"net"
 	"os"
 	"path/filepath"
 	"sync"
@@ -24,6 +23,7 @@ import (
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/sim"
 	"multipaxos/impl/workload"
+	"multipaxos/internal/testutil/freeport"
 )
 
 // counters is an FSM whose commands are the names to count.
@@ -68,10 +68,9 @@ func (f frozen) Persist(sink raft.SnapshotSink) error {
 }
 
 func freeAddress(t *testing.T) string {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	addresses, err := freeport.Addresses(1)
 	require.NoError(t, err)
-	defer l.Close()
-	return l.Addr().String()
+	return addresses[0]
 }
 
 // joinAndCount has node 2 join, count "a" and read the result from its own FSM.

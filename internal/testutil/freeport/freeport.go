@@ -1,4 +1,5 @@
-// Package freeport finds loopback ports for servers that tests and demonstrations start later.
+// Package freeport finds loopback ports for servers that start later, as in tests, demonstrations
+// and the distributed mode of TLC.
 package freeport
 
 import (
@@ -51,4 +52,13 @@ func Take(n int) (ports []string, err error) {
 		}
 	}
 	return ports, nil
+}
+
+// Addresses is like [Take], but returns addresses such as "127.0.0.1:10033".
+func Addresses(n int) (addresses []string, err error) {
+	ports, err := Take(n)
+	for _, port := range ports {
+		addresses = append(addresses, "127.0.0.1:"+port)
+	}
+	return addresses, err
 }

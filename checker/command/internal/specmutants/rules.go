@@ -3,7 +3,7 @@ package specmutants
 import (
 	"slices"
 
-	"multipaxos/checker/tlc"
+	"multipaxos/checker/tlc/tlamodule"
 )
 
 // This file has the small edits that turn a TLA+ module into mutants, such as dropping a conjunct.
@@ -19,7 +19,7 @@ var rules = []func(f *finder, i int){
 type finder struct {
 	module   string
 	text     string
-	tokens   []tlc.Token
+	tokens   []tlamodule.Token
 	operator string
 	found    []Mutant
 }

@@ -14,7 +14,7 @@ import (
 	"slices"
 	"strings"
 
-	"multipaxos/checker/tlc"
+	"multipaxos/checker/tlc/tlamodule"
 	"multipaxos/internal/text/abbrev"
 )
 
@@ -74,13 +74,13 @@ func shuffled(all []Mutant, seed uint64) []Mutant {
 
 // All lists every change that the rules can make, in the order of the module.
 func All(module, text string) []Mutant {
-	f := finder{module: module, text: text, tokens: tlc.Tokens(text)}
+	f := finder{module: module, text: text, tokens: tlamodule.Tokens(text)}
 	first := strings.Index(text, livenessHeading)
 	for i, t := range f.tokens {
 		if t.Offset < first {
 			continue
 		}
-		if tlc.Defines(f.tokens[i:]) {
+		if tlamodule.Defines(f.tokens[i:]) {
 			f.operator = t.Text
 		}
 		if f.operator == "" || exempt.MatchString(f.operator) {
