@@ -1,4 +1,9 @@
 // Package savedrun saves failing runs as files, and replays them.
+//
+// If a change of the protocol has altered the events of a saved run, check replay and check page
+// say so, and exit with code 2. If the schedule then fails on today's protocol, check replay exits
+// with 1 instead. The commands check history and check ladder read the saved history and trace, so
+// they work with a run of any version.
 package savedrun
 
 import (

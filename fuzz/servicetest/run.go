@@ -39,6 +39,9 @@ const (
 // restores it. For each check that is left out, the test's log has a line that begins with "not
 // checked".
 //
+// The filling also ends after a CPU second, after 20 s by the clock, at about 8 MiB, or if Command
+// panics or hangs.
+//
 // The environment variable SERVICETEST_SEEDS selects other seeds: one, as in 17, or a range, as in
 // 0-199. SERVICETEST_PREVIOUS names the test binary of your last release, from go test -c. Both
 // releases must then have the same outputs of Apply and the same snapshots, in each version that they

@@ -56,6 +56,11 @@ type recorded struct {
 // History returns the calls and responses that the nodes recorded, for package linear. It does not
 // rely on the nodes' clocks. Its slots number the executed commands, not their batches. Queries
 // that accept a stale state are left out. An error says why there is no history.
+//
+// The history is ordered by the progress of the log. If only the wall clock shows that one call
+// came after another client's response, the history does not have that order. There is no history
+// if the journals cover only a part of the run, or if the state machine's version changed during
+// the run. A bank that began with serials is the exception, because the upgrade does not change it.
 func (r Result) History() (*linear.History, error) {
 	if r.recorded == nil || r.Partial != "" || r.Wrong != nil {
 		return nil, errors.New("the journals cover only a part of the run")

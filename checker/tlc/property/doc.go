@@ -8,6 +8,22 @@
 //
 // docs/verify/properties.md is the manual. The sections below have the limits that it leaves out.
 //
+// # Properties and helpers
+//
+//   - A definition that only joins properties, as in Name == First /\ Second, is checked part by
+//     part, under the names of the parts. If another definition also uses a part, Name is checked
+//     as a whole, unless some part is about steps.
+//   - A definition that is evidently a set, a number or another value is a helper, and so is one in
+//     a nested module. A lone field, as in First == replica[1].slot, is taken for a formula, and
+//     TLC then reports an error. Mark such a definition as LOCAL.
+//   - A definition that MC.tla or a model's configuration uses, as after CONSTRAINT or NEXT, is a
+//     helper. A name after INVARIANT or PROPERTY remains a property.
+//   - A prime inside ENABLED does not make a formula a property of steps.
+//
+// Several modules must be joined with EXTENDS, because the formulas inside an INSTANCE are not
+// properties. A module may have at most 1 MiB, and no new CONSTANT or VARIABLE. TLC ignores its
+// ASSUME statements, and does not show what it prints.
+//
 // # Reading a module
 //
 // If TLC's parser cannot list the definitions, or finds one that this package has overlooked, the

@@ -1,5 +1,10 @@
 // Package install provides Java, Maven, z3 and other programs with the package clients that the
 // machine has. Every command that installs a program does so through this package.
+//
+// The clients are tried in this order: apt and Homebrew, then pip for z3, and micromamba, mamba or
+// conda for Java and Maven. The wheel of z3 is pinned by its SHA-256, while the other clients
+// install the versions that they offer. Maven, pip and conda also keep downloads in their own
+// caches, such as ~/.m2.
 package install
 
 import (

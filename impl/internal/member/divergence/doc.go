@@ -18,6 +18,9 @@
 //     Halt. With a store, any error quarantines that member, unless the cause is a value that
 //     encoding/json cannot encode.
 //
+// A quarantined member writes no checkpoint until its log reaches 128 MiB. So after a restart, it
+// can usually replay the log from a state that was still correct.
+//
 // The leader may change when a quarantine ends. If most members' processes are suspended during a
 // checksum, comparisons can pause for minutes.
 //

@@ -18,6 +18,9 @@ import (
 // queue too. It then ignores the follower's requests, and the follower's route times out and turns
 // to the next member. The leader still sends the new slots, so the two do not send the same data.
 //
+// If the other member fails during the transfer, writes can pause for a second or two longer than
+// after another failure.
+//
 // Invariant: a follower that gains nothing from the other members is ignored for at most
 // referralTimeout, and is then served for Limits.FetchTimeout.
 type Referrer struct {

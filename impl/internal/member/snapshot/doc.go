@@ -6,6 +6,11 @@
 // Neither side holds more than a few chunks of a snapshot file in memory, or reads or writes one in
 // the event loop. Neither begins a file for which the disk is known to lack the space.
 //
+// A transfer takes at most 1.3 times the snapshot's size divided by the link's rate, plus 1 s. That
+// holds if the link is otherwise idle, has a round trip well below 0.2 s, carries at least 100
+// kB/s, and has a bandwidth-delay product of at most 8 MB. If the state is in a store, add the time
+// to commit and export the state.
+//
 // TestSnapshotMovesAtTheSpeedOfTheLink in package member prints how long a transfer takes on links
 // of several speeds, in virtual time.
 //
