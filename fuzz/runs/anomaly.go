@@ -29,10 +29,9 @@ type anomalyDetector struct {
 // Each may double the search for a linearization, and nobody would read the result.
 const maxUnanswered = 7
 
-// check examines the history after a response, when clients have made this many calls. A nil
-// detector does nothing.
+// check examines the history after a response, when clients have made this many calls.
 func (d *anomalyDetector) check(calls int) {
-	if d == nil || d.found != nil {
+	if d.found != nil {
 		return
 	}
 	if d.responses++; calls-d.responses > maxUnanswered {

@@ -8,9 +8,9 @@ import (
 	"multipaxos/internal/text/shell"
 )
 
-// This file has the commands that the report of a failure prints. The reader has just edited
-// the protocol, and the program check would take minutes to compile again, so they do without it.
-// Only a scenario and a page of the gallery need check.
+// This file has the commands that the report of a failure prints. The reader has just edited the
+// protocol, and the program check would take minutes to compile again, so they do without it. Only
+// a scenario and a page of the gallery need check.
 
 // safeForMake matches the paths that make and its shell leave as they are.
 var safeForMake = regexp.MustCompile(`^[\w./+-]+$`)
@@ -23,8 +23,8 @@ func CommandToReplay(path string) string {
 	return "go run ./fuzz/internal/cmd/try -replay " + shell.Quote(path)
 }
 
-// CommandToWriteScenario returns the command that writes a saved run or a schedule as a scenario, in a directory
-// beside it. check is how to call that program.
+// CommandToWriteScenario returns the command that writes a saved run or a schedule as a
+// scenario, in a directory beside it. check is how to call that program.
 func CommandToWriteScenario(check, path string) string {
 	dir := strings.TrimSuffix(path, filepath.Ext(path))
 	return check + " replay --out " + shell.Quote(dir) + " " + shell.Quote(path)
@@ -43,6 +43,7 @@ func LinkFile(path string) string { return strings.TrimSuffix(path, filepath.Ext
 
 // CommandToWritePlayground returns the command that writes a playground that opens at that link.
 func CommandToWritePlayground(path string) string {
-	page, link := filepath.Join(filepath.Dir(path), PlaygroundPage), LinkFile(path)
-	return "go run ./checker/playground " + shell.Quote(filepath.ToSlash(page)) + " " + shell.Quote(filepath.ToSlash(link))
+	page := filepath.ToSlash(filepath.Join(filepath.Dir(path), PlaygroundPage))
+	link := filepath.ToSlash(LinkFile(path))
+	return "go run ./checker/playground " + shell.Quote(page) + " " + shell.Quote(link)
 }

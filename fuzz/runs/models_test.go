@@ -42,7 +42,7 @@ func TestRunsWithEdgeCases(t *testing.T) {
 				s := Simulation{Machine: machine, Nodes: 3, Clients: 1 + int(seed%3), Operations: 300, Checkpoint: 16,
 					Reads: seed%2 == 0, Faults: sim.Faults{Crash: true}, Seed: seed}
 				options := sim.Options{Faults: s.Faults, Next: func(sim.Chooser, int) string { return commands.Next() }}
-				o, err := s.run(w, options, sim.Seeded(seed), linear.Options{}, nil, nil)
+				o, err := s.run(w, options, sim.Seeded(seed), nil, nil)
 				require.NoError(t, err)
 				if o.Failure() != "" {
 					t.Fatalf("seed %d: %s\n%s", seed, o.Failure(), o.Verdict())
@@ -78,7 +78,7 @@ func TestWrongBankIsNotBlamedOnTheProtocol(t *testing.T) {
 	w.NewMachine = func() paxos.Machine { return idleBank{honest().(*bank.Bank)} }
 
 	s := Simulation{Machine: "bank", Nodes: 3, Clients: 2, Operations: 30}
-	o, err := s.run(w, sim.Options{Next: w.Next}, sim.Seeded(1), linear.Options{}, nil, nil)
+	o, err := s.run(w, sim.Options{Next: w.Next}, sim.Seeded(1), nil, nil)
 	require.NoError(t, err)
 	require.Equal(t, Linearizability, o.Property())
 	require.Equal(t, linear.Violation, o.Report.Porcupine().Verdict)

@@ -15,17 +15,17 @@ import (
 // runs of its own, which depend only on the class and a seed. Adding a second class therefore
 // changes no run of the first.
 
-// established lists the fields of sim.Faults that the seeds of the soak, or tests of their own,
+// establishedFaults lists the fields of sim.Faults that the seeds of the soak, or tests of their own,
 // already cover. Do not add to it.
-const established = `Loss Duplicate Straggle Partition OneWay Crash Torn Wipe Slow Skew Elsewhere Abandon
+const establishedFaults = `Loss Duplicate Straggle Partition OneWay Crash Torn Wipe Slow Skew Elsewhere Abandon
 	Founding Members Return Learners Loopback Deaf Mute OneWayLong Flap Far`
 
-// NewFaultClasses lists the names of the other fields.
+// NewFaultClasses lists the names of the other fields of sim.Faults.
 var NewFaultClasses = newFields(reflect.TypeFor[sim.Faults]())
 
 func newFields(faults reflect.Type) (names []string) {
 	for field := range faults.Fields() {
-		if !slices.Contains(strings.Fields(established), field.Name) {
+		if !slices.Contains(strings.Fields(establishedFaults), field.Name) {
 			names = append(names, field.Name)
 		}
 	}
@@ -38,7 +38,7 @@ const NewFaultAloneEvery = 3
 
 // WithNewFault returns a simulation of the soak with the class switched on.
 func WithNewFault(s Simulation, class string) Simulation {
-	s = background(s)
+	s = withBackgroundFaults(s)
 	switch field := reflect.ValueOf(&s.Faults).Elem().FieldByName(class); {
 	case !field.CanSet(): // VerifyNewFaults reports this
 	case field.CanFloat():
@@ -49,8 +49,8 @@ func WithNewFault(s Simulation, class string) Simulation {
 	return s
 }
 
-// background returns the simulation with the faults that accompany a new class.
-func background(s Simulation) Simulation {
+// withBackgroundFaults returns the simulation with the faults that accompany a new class.
+func withBackgroundFaults(s Simulation) Simulation {
 	s.Swarm = false // a swarm would ignore s.Faults
 	if s.Seed%NewFaultAloneEvery == 0 {
 		s.Faults = sim.Faults{}
@@ -86,7 +86,7 @@ func changesSomeRun(class string) bool {
 		s := SoakSimulation(seed)
 		s.SkipLinearizability, s.SkipValidation = true, true
 		with, errWith := WithNewFault(s, class).Run(nil, nil)
-		without, errWithout := background(s).Run(nil, nil)
+		without, errWithout := withBackgroundFaults(s).Run(nil, nil)
 		if errWith != nil || errWithout != nil || with.Failure() != "" || with.Stats != without.Stats {
 			return true
 		}

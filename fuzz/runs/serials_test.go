@@ -48,7 +48,7 @@ func runRepeatedDeposits(t *testing.T, newBank func() paxos.Machine, seed uint64
 
 	s := Simulation{Machine: "bank", Nodes: 3, Clients: 4, Operations: 100, Checkpoint: 16,
 		Faults: sim.AllFaults(), Seed: seed}
-	o, err := s.run(w, sim.Options{Faults: s.Faults, Next: next}, sim.Seeded(seed), linear.Options{}, nil, nil)
+	o, err := s.run(w, sim.Options{Faults: s.Faults, Next: next}, sim.Seeded(seed), nil, nil)
 	require.NoError(t, err)
 	return o
 }

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"runtime/debug"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -247,8 +246,7 @@ func (r *SoakResult) addFailure(seed uint64, o *Outcome) bool {
 		o.Seed = seed // a schedule's own seed has only 16 bits
 	}
 
-	property, _, _ := strings.Cut(o.Failure(), ":")
-	r.Failures[property]++
+	r.Failures[o.Cause()]++
 	if r.Failure == nil || o.Seed < r.Failure.Seed {
 		r.Failure = o
 	}

@@ -8,7 +8,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/checker/linear"
 	"multipaxos/impl/sim"
 	"multipaxos/impl/trace"
 	"multipaxos/impl/workload"
@@ -79,7 +78,7 @@ func (mode soakMode) run(b *testing.B, s Simulation) *Outcome {
 	if mode.written {
 		traceTo = io.Discard
 	}
-	o, err := s.run(w, options, chooser, linear.Options{}, traceTo, nil)
+	o, err := s.run(w, options, chooser, traceTo, nil)
 	require.NoError(b, err)
 	require.Empty(b, o.Failure())
 	return o

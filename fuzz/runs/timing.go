@@ -60,13 +60,13 @@ func (o *Outcome) maxRecovery() time.Duration {
 	return s.Limit()
 }
 
-// checkTiming returns the violated timing property, or nil. It blames the last event.
-func (o *Outcome) checkTiming(scheduled bool, last uint64) *sim.Violation {
+// checkTiming returns the violated timing property, or nil.
+func (o *Outcome) checkTiming() *sim.Violation {
 	broken := func(property, format string, args ...any) *sim.Violation {
-		return &sim.Violation{Property: property, Detail: fmt.Sprintf(format, args...), Event: last}
+		return &sim.Violation{Property: property, Detail: fmt.Sprintf(format, args...)}
 	}
 	switch {
-	case scheduled || o.Nodes > smallNodes || o.Clients > smallClients:
+	case o.Nodes > smallNodes || o.Clients > smallClients:
 	case o.Healing > o.maxRecovery():
 		return broken(Recovery, "recovery took %.1f s after the faults ended, want at most %v",
 			o.Healing.Seconds(), o.maxRecovery())

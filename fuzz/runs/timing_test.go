@@ -165,6 +165,6 @@ func (u *unfairLeader) Deliver(out *paxos.Out, from paxos.Address, m paxos.Messa
 func TestTimingIsCheckedInSmallClustersOnly(t *testing.T) {
 	for nodes, want := range map[int]bool{smallNodes: true, smallNodes + 1: false} {
 		o := Outcome{Simulation: Simulation{Nodes: nodes}, Result: sim.Result{Stats: sim.Stats{Healing: sim.HealBound}}}
-		assert.Equal(t, want, o.checkTiming(false, 9) != nil)
+		assert.Equal(t, want, o.checkTiming() != nil)
 	}
 }

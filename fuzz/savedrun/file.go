@@ -54,6 +54,9 @@ type File struct {
 	// room for one invariant. It is nil if the file was read from disk.
 	Broken []string
 
+	// BrokenInvariants is what runs.Outcome.BrokenInvariants returns. It is not saved.
+	BrokenInvariants []string
+
 	// Unshrunk is the property that the run violated last before it was shrunk, or "". It is not saved.
 	Unshrunk string
 
@@ -120,9 +123,7 @@ func New(title, bug, found string, r runs.Repro) (*File, error) {
 		f.setCode(v.Findings)
 	}
 	if o.Refinement != nil {
-		f.Received = o.Refinement.Received
-	}
-	if f.Property() == runs.Refinement {
+		f.Received, f.BrokenInvariants = o.Refinement.Received, o.BrokenInvariants()
 		f.WrongStep = Step{Event: int(o.Refinement.Seq), Action: o.Refinement.Action}
 	}
 	f.Verdicts, f.Broken = verdictsOf(o, failures), propertiesOf(failures)
@@ -139,6 +140,14 @@ func New(title, bug, found string, r runs.Repro) (*File, error) {
 	}
 	f.History = history.String()
 	return f, nil
+}
+
+// Outcome returns the outcome of the run that New has made, or nil if the file was read from disk.
+func (f *File) Outcome() *runs.Outcome {
+	if f.recording == nil {
+		return nil
+	}
+	return f.recording.outcome
 }
 
 // setCode names the code of the first finding that has any, and the stack of a panic.

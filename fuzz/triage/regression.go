@@ -33,20 +33,20 @@ func RegressionAdvice(path string) string {
 // the bug can then tell whether the run still finds it. So the user tries that once, and stores the
 // digest of the passing run as a confirmation, which holds until the run changes.
 func CheckRegression(path string) error {
-	saved, again, err := recordAgain(path)
+	saved, rerun, err := readAndRerun(path)
 	if err != nil {
 		return err
 	}
-	if again.Failure != "" {
-		return fmt.Errorf("%s fails:\n%s%s", path, again.Verdicts, Code(again))
+	if rerun.Failure != "" {
+		return fmt.Errorf("%s fails:\n%s%s", path, rerun.Verdicts, Code(rerun))
 	}
-	doubt := doubtAboutReplay(saved, again)
+	doubt := doubtAboutReplay(saved, rerun)
 	if doubt == "" {
 		return nil
 	}
-	digest := again.TraceSHA256[:digestLength]
+	digest := rerun.TraceSHA256[:digestLength]
 	if text, err := os.ReadFile(path + ConfirmedSuffix); err == nil {
-		if confirmed := strings.TrimSpace(string(text)); confirmed == digest || isEarlierDigest(confirmed, again) {
+		if confirmed := strings.TrimSpace(string(text)); confirmed == digest || isEarlierDigest(confirmed, rerun) {
 			return nil
 		}
 		doubt = "the run has changed since it was confirmed"
@@ -59,18 +59,18 @@ func CheckRegression(path string) error {
 
 // doubtAboutReplay returns "" if the replay has come to the saved wrong step, in the same state and
 // with the same input, and has acted differently there. Otherwise it returns the reason for doubt.
-func doubtAboutReplay(saved, again *savedrun.File) string {
+func doubtAboutReplay(saved, rerun *savedrun.File) string {
 	wrong := saved.WrongStep.Event
 	was := strings.Split(strings.TrimSpace(saved.Trace), "\n")
 	if wrong == 0 || wrong >= len(was) {
 		return "the file does not record a wrong step"
 	}
-	var whole strings.Builder // again.Trace may be truncated
-	if _, err := again.Repro.Run(&whole); err != nil {
+	var whole strings.Builder // rerun.Trace may be truncated
+	if _, err := rerun.Repro.Run(&whole); err != nil {
 		return err.Error()
 	}
 	is := strings.Split(strings.TrimSpace(whole.String()), "\n")
-	differs := min(firstOtherEvent(saved.Trace, whole.String()), len(is))
+	differs := min(firstDifferentEvent(saved.Trace, whole.String()), len(is))
 	if differs < wrong || wrong >= len(is) || !haveSameCause(was[wrong], is[wrong]) {
 		return fmt.Sprintf("event %d differs from the saved one, and the wrong step was event %d", differs, wrong)
 	}

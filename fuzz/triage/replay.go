@@ -1,6 +1,8 @@
 package triage
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"math"
 	"path/filepath"
@@ -8,46 +10,36 @@ import (
 
 	"multipaxos/fuzz/runs"
 	"multipaxos/fuzz/savedrun"
-	"multipaxos/impl/sim"
 )
 
-// Replay runs a saved run or a schedule on the protocol of this program, and reports whether that
-// fails. It is meant for a reader who tries a fix.
+// Someone who has edited the protocol replays a failing run to learn whether the edit fixes it. If
+// the run still fails, the answer is no. A pass is harder to trust. A schedule selects each event by
+// its position among the pending ones, so an edit that adds or removes one message changes all
+// later events. The run may then pass only because it no longer reaches the bug.
 //
-// A schedule selects events by their position, so after a change of the protocol it may pass only
-// because it no longer reaches the bug. A saved run also has the events, and that is an error.
+// A saved run also has the trace of the failure. Its replay counts as a pass only if it repeats
+// that trace up to the wrong step.
+
+// Replay runs a saved run or a schedule on the protocol of this program, and reports whether it
+// fails. It returns an error if the run passes for a reason that says nothing about the bug.
 func Replay(path string) (report string, failed bool, err error) {
-	saved, again, err := recordAgain(path)
+	saved, rerun, err := readAndRerun(path)
 	if err != nil {
 		return "", false, err
 	}
-	if again.Failure != "" {
-		if o, err := saved.Repro.Run(nil); err != nil {
-			return "", false, err
-		} else if broken := CheckMachine(o); broken != nil {
-			return broken.Error() + "\n", true, nil
-		}
-		return again.Verdicts + Code(again) + verdicts(again), true, nil
+	if rerun.Failure != "" {
+		return describeFailure(rerun), true, nil
 	}
 
-	if s := saved.Repro.Schedule; s != nil && s.Probe != nil {
-		o, err := s.Run(nil)
-		if err != nil {
-			return "", false, err
-		}
-		if o.Probed == nil || o.Probed.Majority == 0 {
-			return "", false, fmt.Errorf("%s: no verdict: the probe's caller has no connected majority; search again", path)
-		}
+	if err := cmp.Or(checkProbeHasMajority(rerun.Outcome()), checkReachesWrongStep(saved, rerun)); err != nil {
+		return "", false, fmt.Errorf("%s: no verdict: %w; search again", path, err)
 	}
-	if differs, wrong := firstOtherEvent(saved.Trace, again.Trace), saved.WrongStep.Event; differs < wrong {
-		return "", false, fmt.Errorf("%s: no verdict: the run passes, but already event %d differs from the saved one, "+
-			"and the first wrong step was event %d; search again", path, differs, wrong)
-	}
-	return again.Verdicts, false, nil
+	return rerun.Verdicts, false, nil
 }
 
-// recordAgain reads a saved run or a schedule, and runs it on the protocol of this program.
-func recordAgain(path string) (saved, again *savedrun.File, err error) {
+// readAndRerun reads a saved run or a schedule, and records a new run of it. For a schedule, saved
+// has only the Repro.
+func readAndRerun(path string) (saved, rerun *savedrun.File, err error) {
 	saved = &savedrun.File{}
 	if filepath.Ext(path) == ".txtar" {
 		saved, err = savedrun.Read(path)
@@ -57,45 +49,49 @@ func recordAgain(path string) (saved, again *savedrun.File, err error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	again, err = savedrun.New(saved.Title, "", saved.Found, saved.Repro)
-	return saved, again, err
+	rerun, err = savedrun.New(saved.Title, "", saved.Found, saved.Repro)
+	return saved, rerun, err
 }
 
-// firstOtherEvent returns the first event in which two traces differ. A long trace is truncated, so
-// if one ends before that, the result is above all events.
-func firstOtherEvent(a, b string) int {
-	was, is := strings.Split(strings.TrimSpace(a), "\n"), strings.Split(strings.TrimSpace(b), "\n")
-	for event := 1; event < min(len(was), len(is)); event++ { // the header is line 0
-		if was[event] != is[event] {
+// describeFailure returns the report on a failing run. The checkers trust the state machine, so if
+// that is wrong, the report names it instead of blaming the protocol.
+func describeFailure(f *savedrun.File) string {
+	if err := CheckMachine(f.Outcome()); err != nil {
+		return err.Error() + "\n"
+	}
+	return f.Verdicts + Code(f) + summarize(f)
+}
+
+// checkProbeHasMajority returns an error if the run's probe could not fail. A call need not be
+// answered at a node that cannot reach a majority.
+func checkProbeHasMajority(o *runs.Outcome) error {
+	hasProbe := o.Schedule != nil && o.Schedule.Probe != nil
+	if hasProbe && (o.Probed == nil || o.Probed.Majority == 0) {
+		return errors.New("the probe's caller has no connected majority")
+	}
+	return nil
+}
+
+// checkReachesWrongStep returns an error if the new run leaves the saved trace before the step that
+// was wrong. It accepts any run if the file records no wrong step.
+func checkReachesWrongStep(saved, rerun *savedrun.File) error {
+	differs, wrong := firstDifferentEvent(saved.Trace, rerun.Trace), saved.WrongStep.Event
+	if differs < wrong {
+		return fmt.Errorf("the run passes, but already event %d differs from the saved one, "+
+			"and the first wrong step was event %d", differs, wrong)
+	}
+	return nil
+}
+
+// firstDifferentEvent returns the number of the first event in which two traces differ. It compares
+// only the events that both have, because a long trace is truncated when it is saved. If those are
+// equal, it returns math.MaxInt.
+func firstDifferentEvent(a, b string) int {
+	linesA, linesB := strings.Split(strings.TrimSpace(a), "\n"), strings.Split(strings.TrimSpace(b), "\n")
+	for event := 1; event < min(len(linesA), len(linesB)); event++ { // line 0 is the header
+		if linesA[event] != linesB[event] {
 			return event
 		}
 	}
 	return math.MaxInt
-}
-
-// Unshrunk returns a text from which Replay repeats a run.
-func Unshrunk(o *runs.Outcome) (string, error) {
-	if o.Schedule != nil {
-		return o.Schedule.String(), nil
-	}
-	r, err := ReproOf(o)
-	if err != nil {
-		return "", err
-	}
-	return r.Text()
-}
-
-// ReproOf returns the schedule of a run, or else the random choices of its seed. A schedule always
-// ends with the recovery, even if the walk that it records has stopped before that.
-func ReproOf(o *runs.Outcome) (runs.Repro, error) {
-	if o.Schedule != nil {
-		return runs.Repro{Schedule: o.Schedule}, nil
-	}
-	s, seeded := o.Simulation, sim.Seeded(o.Seed)
-	if s.Swarm {
-		s.Faults, s.Swarm = sim.Swarm(seeded), false
-	}
-	choices := &sim.Recording{Chooser: seeded}
-	_, err := s.RunWith(choices, nil, nil)
-	return runs.Repro{Simulation: s, Choices: choices.Choices}, err
 }

@@ -8,7 +8,7 @@
 //  1. reduce it to a short run with the same first wrong step (packages search and shrink);
 //  2. search from there for a run in which clients see the consequence (search);
 //  3. shrink that run, with few operations as the first goal (shrink);
-//  4. record it, with a trace page and a Porcupine page (filed).
+//  4. record it, with a trace page and a Porcupine page (savedrun).
 //
 // A short schedule is a good enough start for stage 2. Stage 1 then waits, and is skipped if stage
 // 2 finds a non-linearizable history.
@@ -284,7 +284,7 @@ func Report(f *savedrun.File, path, program string) string {
 		if program != WithoutCheck {
 			fmt.Fprintf(&b, "reproduce it with\n  %s replay %s\n", program, shell.Quote(path))
 		}
-		return b.String() + verdicts(f)
+		return b.String() + summarize(f)
 	}
 	play, replay, check := runs.CommandToWritePlayground(path), runs.CommandToReplay(path), "go run ./checker/cmd/check"
 	if program != WithoutCheck {
@@ -297,7 +297,7 @@ func Report(f *savedrun.File, path, program string) string {
 	}
 	fmt.Fprintf(&b, "reproduce it with\n  %s\n", replay)
 	if f.Bug == "" { // an injected bug needs no advice
-		b.WriteString(RegressionAdvice(path) + verdicts(f))
+		b.WriteString(RegressionAdvice(path) + summarize(f))
 	}
 	return b.String()
 }

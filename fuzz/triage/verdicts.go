@@ -3,7 +3,6 @@ package triage
 import (
 	"context"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -25,16 +24,6 @@ const (
 	rulesGuide = "docs/verify/changing-the-protocol.md#search-for-harm"
 )
 
-// brokenInvariant matches the validator's verdict on a step that agrees with the specification's
-// action, and violates one of its invariants. Only those have capitalized names.
-var brokenInvariant = regexp.MustCompile(`^Refinement: event \d+, \w+: ([A-Z]\w*): `)
-
-// alsoBroken returns the further invariants that such a verdict names.
-func alsoBroken(verdict string) []string {
-	_, names, _ := strings.Cut(verdict, "; also broken: ")
-	return strings.Fields(strings.ReplaceAll(names, ",", " "))
-}
-
 // designRules are the simulator's invariants, which today's protocol keeps in order to be safe.
 // Another design may break one, and still do no harm. That holds for the validator's, too.
 var designRules = []string{
@@ -42,16 +31,16 @@ var designRules = []string{
 	"StagesAdvance", "ExecutedIsStored", "OneAlarmOfAKind", "DurableAgrees",
 }
 
-// verdicts returns the end of the report on a run.
-func verdicts(f *savedrun.File) string {
+// summarize returns the end of the report on a run.
+func summarize(f *savedrun.File) string {
 	var harm, rules []string
 	differs := false
 	for _, property := range f.Broken {
-		switch m := brokenInvariant.FindStringSubmatch(f.Failure); {
-		case property == runs.Refinement && m == nil:
+		switch {
+		case property == runs.Refinement && len(f.BrokenInvariants) == 0:
 			differs = true
 		case property == runs.Refinement:
-			for _, name := range append([]string{m[1]}, alsoBroken(f.Failure)...) {
+			for _, name := range f.BrokenInvariants {
 				if name == ballots.Agreement {
 					harm = append(harm, name)
 				} else {
@@ -118,7 +107,7 @@ func Passed(ctx context.Context, o search.Options, r search.Result) (report stri
 	var code string
 	if wrong := compared.Failure; wrong != nil {
 		reason := abbrev.Tokens(wrong.Refinement.Error())
-		if brokenInvariant.MatchString(wrong.Failure()) {
+		if len(wrong.BrokenInvariants()) > 0 {
 			return summary{
 				specification: "the code agrees with it", invariants: "broken by both: " + reason, harm: noHarm,
 				next: "go test -fuzz FuzzSchedule ./fuzz checks that invariant too, and shrinks what it finds; " +

@@ -19,9 +19,6 @@ import (
 )
 
 func TestVerdictsSeparateDifferenceFromHarm(t *testing.T) {
-	refinement := func(conjunct string) string {
-		return runs.Refinement + ": " + (&refine.Verdict{Action: "ReceiveAccept", Conjunct: conjunct}).Error()
-	}
 	for _, c := range []struct{ conjunct, broken, want string }{
 		{refine.Messages, "Refinement", `the code differs.*\nharm: +none in this run\nnext: .*make try`},
 		{refine.Messages, "Refinement Agreement", `the code differs.*\nharm: +found: Agreement\nnext: +fix`},
@@ -31,17 +28,18 @@ func TestVerdictsSeparateDifferenceFromHarm(t *testing.T) {
 		{"Agreement", "Refinement", `no step .*\nharm: +found: Agreement\nnext: .*same mistake`},
 		{"Agreement", "Refinement Agreement", `no step .*\nharm: +found: Agreement\nnext: .*same mistake`},
 	} {
-		f := &savedrun.File{Meta: savedrun.Meta{Failure: refinement(c.conjunct)}, Broken: strings.Fields(c.broken)}
-		assert.Regexp(t, c.want, verdicts(f))
+		o := runs.Outcome{Refinement: &refine.Verdict{Conjunct: c.conjunct, IsInvariant: c.conjunct != refine.Messages}}
+		f := &savedrun.File{Broken: strings.Fields(c.broken), BrokenInvariants: o.BrokenInvariants()}
+		assert.Regexp(t, c.want, summarize(f))
 	}
 }
 
 func TestVerdictsListEveryBrokenInvariant(t *testing.T) {
-	wrong := refine.Verdict{Action: "ReceiveAccepted", Conjunct: "DecidedChosen",
+	wrong := refine.Verdict{Action: "ReceiveAccepted", Conjunct: "DecidedChosen", IsInvariant: true,
 		AlsoBroken: []string{"Agreement", "ChosenInOneBallot"}}
 	f := &savedrun.File{Broken: []string{runs.Refinement}}
-	f.Failure = runs.Refinement + ": " + wrong.Error()
-	assert.Regexp(t, `broken: DecidedChosen, ChosenInOneBallot\nharm: +found: Agreement\n`, verdicts(f))
+	f.BrokenInvariants = (&runs.Outcome{Refinement: &wrong}).BrokenInvariants()
+	assert.Regexp(t, `broken: DecidedChosen, ChosenInOneBallot\nharm: +found: Agreement\n`, summarize(f))
 }
 
 func TestPassedSaysWhetherCodeDiffers(t *testing.T) {
@@ -62,10 +60,10 @@ func TestVerdictsKeepTheHarmThatShrinkingLost(t *testing.T) {
 		"Liveness": "found: Liveness, but only in the run before it was shrunk\nnext: +fix",
 		"":         "none in this run", runs.Refinement: "none in this run", "ReadsSeeAll": "none in this run",
 	} {
-		assert.Regexp(t, `harm: +`+want, verdicts(&savedrun.File{Broken: []string{runs.Refinement}, Unshrunk: unshrunk}))
+		assert.Regexp(t, `harm: +`+want, summarize(&savedrun.File{Broken: []string{runs.Refinement}, Unshrunk: unshrunk}))
 	}
 	both := &savedrun.File{Broken: []string{runs.Refinement, "Agreement"}, Unshrunk: "Liveness"}
-	assert.Regexp(t, `harm: +found: Agreement\n`, verdicts(both))
+	assert.Regexp(t, `harm: +found: Agreement\n`, summarize(both))
 }
 
 func TestInvestigateRemembersTheOriginalHarm(t *testing.T) {

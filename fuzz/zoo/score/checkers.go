@@ -38,7 +38,7 @@ func checkerOf(property string) string {
 	return Invariants
 }
 
-// soakScenario returns a simulation of 'check soak'. In every other block of sixty seeds, it adds
+// soakSimulation returns a simulation of 'check soak'. In every other block of sixty seeds, it adds
 // learners where nodes join. Once the hunt is over, it soon abandons a step that does not return.
 func soakSimulation(ctx context.Context, seed uint64) runs.Simulation {
 	s := runs.SoakSimulation(seed)

@@ -1,0 +1,128 @@
+package runs
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"multipaxos/checker/tracepage"
+	"multipaxos/impl/sim"
+)
+
+// This file prints an Outcome, as 'check run' and make demo show it.
+
+// Summary returns the statistics of the run as text.
+func (o *Outcome) Summary() string {
+	var b strings.Builder
+	s := &o.Stats
+	line := func(label, format string, args ...any) {
+		fmt.Fprintf(&b, "  %-12s %s\n", label, fmt.Sprintf(format, args...))
+	}
+	fmt.Fprintf(&b, "%d nodes, %d clients, machine %s, seed %d, faults %v\n",
+		o.Nodes, o.Clients, o.Machine, o.Seed, o.faultsText())
+	line("operations", "%s called, %s answered, %d abandoned, %s retried", Thousands(s.Calls), Thousands(s.Answered),
+		s.Abandoned, Thousands(s.Retried))
+	if s.Reads > 0 {
+		line("reads", "%s served by quorum reads, bypassing the log", Thousands(s.Reads))
+	}
+	line("log", "%s slots decided, %d of them no-ops; %d checkpoints, %d snapshots transferred", Thousands(s.Slots), s.Noops,
+		s.Checkpoints, s.Welcomes)
+	line("leaders", "%d elections", s.Elections)
+	line("messages", "%s sent between nodes: %s lost, %s blocked by partitions, %s to a node that was down, %s duplicated",
+		Thousands(s.Sent), Thousands(s.Lost), Thousands(s.Cut), Thousands(s.Missed), Thousands(s.Duplicated))
+	line("faults", "%d crashes (%d within a step, %d with disk loss); %d partitions; %d long faults", s.Crashes,
+		s.TornSteps, s.Wiped, s.Partitions, s.Lasting)
+	waits := Waits{}
+	waits.add(o.History)
+	line("latency", "p50, p99 and maximum, in s: %v", waits)
+	line("unavailable", "for at most %.1f s while a client's node could reach a majority", s.Silence.Seconds())
+	line("time", "%s steps in %.1f s of virtual time; recovered %.1f s after the faults ended",
+		Thousands(s.Steps), s.Virtual.Seconds(), s.Healing.Seconds())
+	return b.String()
+}
+
+// faultsText names the faults of the run. A schedule has them in its acts, and not in Faults.
+func (o *Outcome) faultsText() string {
+	isFault := func(a sim.Act) bool { return a.Kind >= sim.Torn && a.Kind != sim.Campaign }
+	injected := o.Stats.Crashes + o.Stats.Partitions + o.Stats.Lost + o.Stats.Duplicated // by any Scheduler
+	if s := o.Schedule; s != nil && (injected > 0 || s.Probe != nil || slices.ContainsFunc(s.Acts, isFault)) {
+		return "scheduled"
+	}
+	return o.Faults.String()
+}
+
+// Thousands formats n with separators, as in 12,345.
+func Thousands(n int) string {
+	text := strconv.Itoa(n)
+	for i := len(text) - 3; i > 0; i -= 3 {
+		text = text[:i] + "," + text[i:]
+	}
+	return text
+}
+
+// Verdict returns the checkers' verdicts, one per line.
+func (o *Outcome) Verdict() string {
+	var b strings.Builder
+	check := func(ok bool, name, text string) {
+		mark := "ok    "
+		if !ok {
+			mark = "FAILED"
+		}
+		fmt.Fprintf(&b, "  %s  %-14s %s\n", mark, name, text)
+	}
+	b.WriteString("verdicts\n")
+	if o.Failure() != "" {
+		if broken := o.CheckMachine(); broken != nil { // the other verdicts rely on the machine
+			check(false, "state machine", broken.Error())
+			return b.String()
+		}
+	}
+	if o.Refinement != nil || o.Violation == nil {
+		check(o.Refinement == nil, "refinement", o.refinementText())
+	}
+	if o.Refinement != nil {
+		wrong := *o.Refinement
+		wrong.Methods = tracepage.WrongStep(&wrong).Code
+		b.WriteString(wrong.Report("trace.ndjson"))
+	}
+	for x := o.Violation; x != nil; x = x.Next {
+		check(false, x.Property, x.Detail)
+		b.WriteString(x.Stack)
+	}
+	if o.Stuck != nil {
+		b.WriteString(o.Stuck.String())
+	}
+	if o.Anomaly != nil {
+		check(false, "linearizable", o.Anomaly.Detail)
+	}
+	if o.Violation != nil || o.Anomaly != nil {
+		return b.String()
+	}
+	check(true, "agreement",
+		fmt.Sprintf("no two nodes executed different proposals in any of %s slots", Thousands(o.Slots)))
+	check(true, "ballots",
+		"no ballot was used twice or had two proposals for a slot; no promise or ballot decreased")
+	check(true, "same state", fmt.Sprintf("%d nodes ended with equal state machines", o.Nodes))
+	check(true, "liveness", fmt.Sprintf(
+		"every call was answered, and every node had caught up, %.1f s after the faults ended", o.Healing.Seconds()))
+	if o.Probed != nil && o.Probed.Majority != 0 {
+		check(true, "progress", o.Probed.Summary())
+	}
+	check(o.Report.Passed(), "linearizable", o.Report.Reason)
+	for _, j := range o.Report.Judgements {
+		fmt.Fprintf(&b, "          %-14s %s: %s operations, %v (%v): %s\n", j.Judge, j.Scope, Thousands(j.Operations),
+			j.Verdict, j.Took.Round(time.Millisecond), j.Comment)
+	}
+	return strings.TrimRight(b.String(), "\n")
+}
+
+// refinementText describes the result of trace validation.
+func (o *Outcome) refinementText() string {
+	if o.Refinement != nil {
+		return o.Refinement.Error()
+	}
+	return fmt.Sprintf("the specification allows each of %s steps, and the state after it",
+		Thousands(o.Steps))
+}

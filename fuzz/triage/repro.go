@@ -1,0 +1,33 @@
+package triage
+
+import (
+	"multipaxos/fuzz/runs"
+	"multipaxos/impl/sim"
+)
+
+// Unshrunk returns a text from which Replay repeats a run.
+func Unshrunk(o *runs.Outcome) (string, error) {
+	if o.Schedule != nil {
+		return o.Schedule.String(), nil
+	}
+	r, err := ReproOf(o)
+	if err != nil {
+		return "", err
+	}
+	return r.Text()
+}
+
+// ReproOf returns the schedule of a run, or else the random choices of its seed. A schedule always
+// ends with the recovery, even if the walk that it records has stopped before that.
+func ReproOf(o *runs.Outcome) (runs.Repro, error) {
+	if o.Schedule != nil {
+		return runs.Repro{Schedule: o.Schedule}, nil
+	}
+	s, seeded := o.Simulation, sim.Seeded(o.Seed)
+	if s.Swarm {
+		s.Faults, s.Swarm = sim.Swarm(seeded), false
+	}
+	choices := &sim.Recording{Chooser: seeded}
+	_, err := s.RunWith(choices, nil, nil)
+	return runs.Repro{Simulation: s, Choices: choices.Choices}, err
+}
