@@ -34,7 +34,7 @@ func TestSoakReportsHangingSeed(t *testing.T) {
 	assert.Equal(t, "seed 3", stalled.Run)
 	assert.Equal(t, SoakSimulation(3).Command(), stalled.Command)
 	require.NotEmpty(t, stalled.Cause.Stack)
-	assert.Contains(t, stalled.Cause.Stack[0], "testkit.endless.Deliver")
+	assert.Contains(t, stalled.Cause.Stack[0], "faultyroles.endless.Deliver")
 
 	_, err = withBug(3).Run(nil, nil)
 	var again *Stalled
