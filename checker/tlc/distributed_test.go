@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -47,6 +48,8 @@ func TestLongDistributedServerListensOnLoopback(t *testing.T) {
 	r, err := m.withWorkDir(t.Context(), func(ctx context.Context, toolbox Toolbox, dir string) (Result, error) {
 		ports, err := freeport.Take(1)
 		require.NoError(t, err)
+		port, err := strconv.Atoi(ports[0])
+		require.NoError(t, err)
 		pid := filepath.Join(dir, "pid")
 		return m.serve(ctx, 1, dir, func(ctx context.Context, name string, args ...string) (*exec.Cmd, error) {
 			java, err := m.distributedProcess(ctx, toolbox, filepath.Join(dir, name), ports[0], args)
@@ -59,7 +62,7 @@ func TestLongDistributedServerListensOnLoopback(t *testing.T) {
 			go func() {
 				var at []string
 				for ctx.Err() == nil && !slices.ContainsFunc(at, func(a string) bool {
-					return strings.HasSuffix(a, fmt.Sprintf(":%04X", ports[0]))
+					return strings.HasSuffix(a, fmt.Sprintf(":%04X", port))
 				}) {
 					time.Sleep(20 * time.Millisecond)
 					at = listenAddresses(pid)
