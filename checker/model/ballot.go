@@ -6,8 +6,8 @@ package model
 // BallotStride separates the ballot numbers of a member's disks: see BallotOwner.
 const BallotStride = 10_000
 
-// Incarnation returns the number of disks that had the vote of member n before disk d.
-func Incarnation(votes Votes, n Address, d int) (k int) {
+// incarnation returns the number of disks that had the vote of member n before disk d.
+func incarnation(votes Votes, n Address, d int) (k int) {
 	for _, v := range VotesOf(votes, n) {
 		if v.Disk == d {
 			break
@@ -27,9 +27,9 @@ func BallotOwner(number int) int {
 	return number % BallotStride
 }
 
-// NextBallot returns the lowest ballot of disk d of member n with a number above after.
-func (c current) NextBallot(votes Votes, n Address, d, after int) Ballot {
-	k := Incarnation(votes, n, d)
+// nextBallot returns the lowest ballot of disk d of member n with a number above after.
+func (c current) nextBallot(votes Votes, n Address, d, after int) Ballot {
+	k := incarnation(votes, n, d)
 	own := max(after/BallotStride, 1)*BallotStride + k
 	switch {
 	case k == 0 && after+1 < BallotStride:
@@ -40,21 +40,21 @@ func (c current) NextBallot(votes Votes, n Address, d, after int) Ballot {
 	return Ballot{own + BallotStride, n}
 }
 
-// LeaderNextBallot returns the Leader's next ballot with a number above after.
-func (c *Config) LeaderNextBallot(x *Node, after int) Ballot {
-	return c.NextBallot(x.Replica.Votes, x.Self, x.Disk.Disk, after)
+// leaderNextBallot returns the Leader's next ballot with a number above after.
+func (c *Config) leaderNextBallot(x *Node, after int) Ballot {
+	return c.nextBallot(x.Replica.Votes, x.Self, x.Disk.Disk, after)
 }
 
-// LeaderFenced reports whether the node's disk never leads again: the log has given its member's
+// leaderFenced reports whether the node's disk never leads again: the log has given its member's
 // vote to a later disk, or no ballot numbers are left for it.
-func (c current) LeaderFenced(x *Node) bool {
+func (c current) leaderFenced(x *Node) bool {
 	votes, d := x.Replica.Votes, x.Disk.Disk
-	return LatestDisk(votes, x.Self) != d || Incarnation(votes, x.Self, d) >= BallotStride
+	return LatestDisk(votes, x.Self) != d || incarnation(votes, x.Self, d) >= BallotStride
 }
 
 // OwnsBallot reports whether the Leader's ballot number belongs to the node's disk.
 func (c current) OwnsBallot(x *Node) bool {
-	return BallotOwner(x.Leader.BallotNum.N) == Incarnation(x.Replica.Votes, x.Self, x.Disk.Disk)
+	return BallotOwner(x.Leader.BallotNum.N) == incarnation(x.Replica.Votes, x.Self, x.Disk.Disk)
 }
 
 // Round is what Config.MaxBallot bounds. Each incarnation has one ballot number per round.

@@ -13,7 +13,7 @@ func (c current) replicaAwaitBelow(x *Node, slot int) {
 // replicaMayHaveGap reports whether ReplicaAskMissing may not be enough.
 func (c *Config) replicaMayHaveGap(x *Node) bool {
 	r := &x.Replica
-	if !x.Leader.Active && c.ReplicaDecided(x, r.NextSlot-1) {
+	if !x.Leader.Active && c.replicaDecided(x, r.NextSlot-1) {
 		return false
 	}
 	for _, e := range r.Told {
@@ -21,7 +21,7 @@ func (c *Config) replicaMayHaveGap(x *Node) bool {
 			return true
 		}
 	}
-	return r.Slot+1 < c.ReplicaFreeSlot(x)
+	return r.Slot+1 < c.replicaFreeSlot(x)
 }
 
 // replicaFillGap proposes for the vacant slots at a leader, and elsewhere for the end of the gap.
@@ -33,11 +33,11 @@ func (c *Config) replicaFillGap(x *Node) {
 			last = max(last, e.Value.Slot)
 		}
 		p, _ := r.Proposals.Get(last) // or NoopProposal
-		c.ReplicaSendPropose(x, last, p)
+		c.replicaSendPropose(x, last, p)
 		return
 	}
-	for slot := r.Slot; slot < min(c.ReplicaFreeSlot(x), r.Slot+gapBatch); slot++ {
-		if !c.ReplicaDecided(x, slot) && !x.Leader.Proposals.Has(slot) {
+	for slot := r.Slot; slot < min(c.replicaFreeSlot(x), r.Slot+gapBatch); slot++ {
+		if !c.replicaDecided(x, slot) && !x.Leader.Proposals.Has(slot) {
 			p, _ := r.Proposals.Get(slot) // or NoopProposal
 			x.Send(Message{Type: Propose, To: x.Self, Slot: slot, Proposal: p})
 		}

@@ -13,10 +13,10 @@ const (
 	StageSuperseded
 )
 
-// DiskStage returns the stage of disk d of member n. votes result from the slots below slot.
-func DiskStage(votes Votes, n Address, d, slot int) int {
+// diskStage returns the stage of disk d of member n. votes result from the slots below slot.
+func diskStage(votes Votes, n Address, d, slot int) int {
 	switch {
-	case !HadVote(votes, n, d):
+	case !hadVote(votes, n, d):
 		return StageLearner
 	case LatestDisk(votes, n) != d:
 		return StageSuperseded
@@ -31,7 +31,7 @@ func NodeStage(x *Node) int {
 	if !x.Replica.Running {
 		return StageEmpty
 	}
-	return DiskStage(x.Replica.Votes, x.Self, x.Disk.Disk, x.Replica.Slot)
+	return diskStage(x.Replica.Votes, x.Self, x.Disk.Disk, x.Replica.Slot)
 }
 
 // Log returns the node's stored votes and decisions: the Acceptor, or else a learner's log.
@@ -42,46 +42,46 @@ func (x *Node) Log() *Acceptor {
 	return &x.Disk.Log
 }
 
-// NodeStoreDecision makes a slot's decision durable. A learner writes the record that an Acceptor
+// nodeStoreDecision makes a slot's decision durable. A learner writes the record that an Acceptor
 // would. A node without a log stores nothing: it only repeats what was executed before.
-func (c *Config) NodeStoreDecision(x *Node, slot int, p Proposal) {
+func (c *Config) nodeStoreDecision(x *Node, slot int, p Proposal) {
 	switch log := &x.Disk.Log; {
 	case x.Acceptor.Running:
-		c.AcceptorLearn(x, slot, p)
+		c.acceptorLearn(x, slot, p)
 	case log.Running:
 		log.Accepted = log.Accepted.Put(slot, Vote{NullBallot, p})
 		log.Decided = slot + 1
 	}
 }
 
-// ReplicaAskVote requests the vote for a learner's disk. If that request is for the first missing
+// replicaAskVote requests the vote for a learner's disk. If that request is for the first missing
 // slot, ReplicaAskDecision sends it.
-func (c *Config) ReplicaAskVote(x *Node) {
+func (c *Config) replicaAskVote(x *Node) {
 	if x.Acceptor.Running {
 		return
 	}
 	r := &x.Replica
-	vote := VoterProposal(x.Self, x.Disk.Disk, TurnOf(r.Votes, x.Self))
+	vote := voterProposal(x.Self, x.Disk.Disk, turnOf(r.Votes, x.Self))
 	if p, _ := r.Proposals.Get(r.Slot); p != vote {
-		c.ReplicaRequest(x, vote)
+		c.replicaRequest(x, vote)
 	}
 }
 
 // awaitsPromotion reports whether the log has given the vote to a learner's disk.
 func awaitsPromotion(x *Node) bool {
-	return !x.Acceptor.Running && HadVote(x.Replica.Votes, x.Self, x.Disk.Disk)
+	return !x.Acceptor.Running && hadVote(x.Replica.Votes, x.Self, x.Disk.Disk)
 }
 
-// NodePromote starts the roles of a voter, once the log has given the vote to a learner's disk. The
+// nodePromote starts the roles of a voter, once the log has given the vote to a learner's disk. The
 // checkpoint may predate the vote, so the Leader takes its ballot from the Replica's voters.
-func (c *Config) NodePromote(x *Node) {
+func (c *Config) nodePromote(x *Node) {
 	if !awaitsPromotion(x) {
 		return
 	}
 	x.Acceptor, x.Disk.Log = x.Disk.Log, Acceptor{}
 	d := x.Disk
 	d.State.Votes = x.Replica.Votes
-	x.Leader = c.StartedLeader(x.Self, &d)
+	x.Leader = c.startedLeader(x.Self, &d)
 }
 
 // MayLearn reports whether node n may defer its vote, and receive copies.

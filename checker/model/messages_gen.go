@@ -79,7 +79,7 @@ func (c *Config) hasValidFields(m *Message) bool {
 			m.Slot > 0
 	case Promise:
 		return c.isBallot(m.BallotNum) &&
-			IsTable(m.AcceptedProposals, c.isVote) &&
+			isTable(m.AcceptedProposals, c.isVote) &&
 			c.isDisk(m.Disk)
 	case Accept:
 		return m.Slot > 0 &&
@@ -103,7 +103,7 @@ func (c *Config) hasValidFields(m *Message) bool {
 	case Welcome:
 		return c.IsState(m.State) &&
 			m.Slot > 0 &&
-			IsTable(m.Decisions, c.isProposal)
+			isTable(m.Decisions, c.isProposal)
 	case Ask:
 		return slices.Contains(c.Reads, m.Number)
 	case Told:

@@ -22,13 +22,13 @@ func HasPhase1Quorum(votes Votes, set Nodes, slot int) bool {
 	return IsPhase1Quorum(tally(votes, set, slot))
 }
 
-// HasPhase2Quorum is like Decide, for IsPhase2Quorum.
-func HasPhase2Quorum(votes Votes, set Nodes, slot int) bool {
+// hasPhase2Quorum is like Decide, for IsPhase2Quorum.
+func hasPhase2Quorum(votes Votes, set Nodes, slot int) bool {
 	return IsPhase2Quorum(tally(votes, set, slot))
 }
 
-// HasReadQuorum is like Decide, for IsReadQuorum.
-func HasReadQuorum(votes Votes, set Nodes, slot int) bool {
+// hasReadQuorum is like Decide, for IsReadQuorum.
+func hasReadQuorum(votes Votes, set Nodes, slot int) bool {
 	return IsReadQuorum(tally(votes, set, slot))
 }
 

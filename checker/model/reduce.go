@@ -12,12 +12,12 @@ import (
 // would make it drop the very messages that show the mistake.
 func ballotPrecedes(b, c Ballot) bool { return b.N < c.N || b.N == c.N && b.Leader < c.Leader }
 
-// MayWelcome reports whether nodes can start on empty disks. Any Prepare or Accept may then get a
+// mayWelcome reports whether nodes can start on empty disks. Any Prepare or Accept may then get a
 // Welcome in response.
-func (c *Config) MayWelcome() bool { return c.Founder != Nobody || c.MaxDisks > 1 }
+func (c *Config) mayWelcome() bool { return c.Founder != Nobody || c.MaxDisks > 1 }
 
-// LowestBallot is a lower bound for the ballots of node x on its present disk.
-func (c *Config) LowestBallot(x *Node, mayCrash bool) Ballot {
+// lowestBallot is a lower bound for the ballots of node x on its present disk.
+func (c *Config) lowestBallot(x *Node, mayCrash bool) Ballot {
 	restarted := Ballot{x.Disk.Scouted.N + 1, x.Self}
 	if !x.Leader.Running || mayCrash && ballotPrecedes(restarted, x.Leader.BallotNum) {
 		return restarted
@@ -31,15 +31,15 @@ func (c *Config) PromiseCounts(x *Node, m *Message) bool {
 	return x.Scout.Running && x.Scout.BallotNum == m.BallotNum && !x.Scout.Promised.Has(m.From)
 }
 
-// AcceptedCounts reports whether a Commander waits for this Accepted.
-func (c *Config) AcceptedCounts(x *Node, m *Message) bool {
+// acceptedCounts reports whether a Commander waits for this Accepted.
+func (c *Config) acceptedCounts(x *Node, m *Message) bool {
 	commander, ok := x.Commanders.Get(m.Slot)
 	return ok && commander.BallotNum == m.BallotNum && !commander.Accepted.Has(m.From)
 }
 
-// PrepareCounts reports whether the Acceptor can still promise, or send another Promise that
+// prepareCounts reports whether the Acceptor can still promise, or send another Promise that
 // counts.
-func (c *Config) PrepareCounts(x *Node, m *Message, open func(prepare *Message) bool) bool {
+func (c *Config) prepareCounts(x *Node, m *Message, open func(prepare *Message) bool) bool {
 	return !x.Acceptor.Running || ballotPrecedes(x.Acceptor.BallotNum, m.BallotNum) ||
 		x.Acceptor.BallotNum == m.BallotNum && open(m)
 }
@@ -51,15 +51,15 @@ func (c *Config) Open(s *State, prepare *Message) bool {
 	return c.PromiseCounts(from.Node, &p) && !slices.ContainsFunc(from.Inbox, sent)
 }
 
-// AcceptCounts reports whether the Acceptor can still accept. Once it has, its Accepted was sent.
-func (c *Config) AcceptCounts(x *Node, m *Message) bool {
+// acceptCounts reports whether the Acceptor can still accept. Once it has, its Accepted was sent.
+func (c *Config) acceptCounts(x *Node, m *Message) bool {
 	vote, voted := x.Acceptor.Accepted.Get(m.Slot)
 	return !x.Acceptor.Running ||
 		!ballotPrecedes(m.BallotNum, x.Acceptor.BallotNum) && !(voted && vote.BallotNum == m.BallotNum)
 }
 
-// DecisionCounts reports whether the node does not know the decision, or may forget it.
-func (c *Config) DecisionCounts(x *Node, m *Message, mayCrash bool) bool {
+// decisionCounts reports whether the node does not know the decision, or may forget it.
+func (c *Config) decisionCounts(x *Node, m *Message, mayCrash bool) bool {
 	p, ok := x.Replica.Decisions.Get(m.Slot)
 	return mayCrash || !x.Replica.Running || !ok || p != m.Proposal || x.Leader.Proposals.Has(m.Slot) ||
 		x.Commanders.Has(m.Slot)
@@ -69,19 +69,19 @@ func (c *Config) DecisionCounts(x *Node, m *Message, mayCrash bool) bool {
 func (c *Config) Counts(x *Node, m *Message, mayCrash bool, open func(prepare *Message) bool) bool {
 	switch m.Type {
 	case Prepare:
-		return c.MayWelcome() || c.PrepareCounts(x, m, open)
+		return c.mayWelcome() || c.prepareCounts(x, m, open)
 	case Promise:
 		return c.PromiseCounts(x, m)
 	case Accept:
-		return c.MayWelcome() || c.AcceptCounts(x, m)
+		return c.mayWelcome() || c.acceptCounts(x, m)
 	case Accepted:
-		return c.AcceptedCounts(x, m)
+		return c.acceptedCounts(x, m)
 	case Preempted:
-		return c.DisksReturn && mayCrash || ballotPrecedes(c.LowestBallot(x, mayCrash), m.BallotNum)
+		return c.DisksReturn && mayCrash || ballotPrecedes(c.lowestBallot(x, mayCrash), m.BallotNum)
 	case Decision:
-		return c.DecisionCounts(x, m, mayCrash)
+		return c.decisionCounts(x, m, mayCrash)
 	case Told:
-		return c.ToldCounts(x, m)
+		return c.toldCounts(x, m)
 	}
 	return true
 }
@@ -97,8 +97,8 @@ func (c *Config) Same(m Message) Message {
 	return m
 }
 
-// Refusable stands for all messages from node n that node a can still reject.
-func (c *Config) Refusable(n, a Address) Message {
+// refusable stands for all messages from node n that node a can still reject.
+func (c *Config) refusable(n, a Address) Message {
 	return Message{Type: Prepare, From: n, To: a, BallotNum: Ballot{1, n}, Slot: 1}
 }
 
@@ -119,7 +119,7 @@ func (c *Config) Useful(x *Node, inbox []*Message, mayCrash bool, open func(prep
 	}
 	for _, from := range asked {
 		if !slices.Contains(answered, from) {
-			kept = append(kept, c.Refusable(from, x.Self))
+			kept = append(kept, c.refusable(from, x.Self))
 		}
 	}
 	return kept

@@ -11,8 +11,8 @@ func Shelve(x *Node, d int) Table[ShelvedDisk] {
 	return x.Shelved.Put(x.Disk.Disk, ShelvedDisk{x.Disk, x.Acceptor}).Take(d)
 }
 
-// FreshDisk returns the ID of the next empty disk of x.
-func (c *Config) FreshDisk(x *Node) int { return max(x.Disk.Disk, x.Shelved.Last()) + len(c.Nodes) }
+// freshDisk returns the ID of the next empty disk of x.
+func (c *Config) freshDisk(x *Node) int { return max(x.Disk.Disk, x.Shelved.Last()) + len(c.Nodes) }
 
 // Starts yields the ways to restart x on disk d, with Acceptor a. The Founder bootstraps a cluster
 // only on its first disk.
@@ -31,7 +31,7 @@ func (c *Config) Starts(x *Node, d Disk, a Acceptor, yield func(Move)) {
 func (c *Config) resignChoices(x Node, yield func(Move)) {
 	yield(Move{After: x})
 	if c.EitherRestart && x.Acceptor.Running && x.Replica.Leader != x.Self &&
-		c.StartedReplica(&x.Disk, &x.Acceptor).Leader == x.Self {
+		c.startedReplica(&x.Disk, &x.Acceptor).Leader == x.Self {
 		c.ReplicaFollow(&x, x.Self)
 		yield(Move{After: x})
 	}
@@ -42,15 +42,15 @@ func (c *Config) CrashRestart(at *Cell, yield func(Move)) {
 	c.Starts(at.Node, at.Node.Disk, at.Node.Acceptor, yield)
 }
 
-// WipeRestart restarts the node on an empty disk.
-func (c *Config) WipeRestart(at *Cell, yield func(Move)) {
-	if fresh := c.FreshDisk(at.Node); fresh <= c.MaxDisks*len(c.Nodes) {
+// wipeRestart restarts the node on an empty disk.
+func (c *Config) wipeRestart(at *Cell, yield func(Move)) {
+	if fresh := c.freshDisk(at.Node); fresh <= c.MaxDisks*len(c.Nodes) {
 		c.Starts(at.Node, FormattedDisk(fresh), Acceptor{}, yield)
 	}
 }
 
-// ReturnRestart restarts the node on another of its disks, as it left it.
-func (c *Config) ReturnRestart(at *Cell, yield func(Move)) {
+// returnRestart restarts the node on another of its disks, as it left it.
+func (c *Config) returnRestart(at *Cell, yield func(Move)) {
 	for _, e := range at.Node.Shelved {
 		c.Starts(at.Node, e.Value.Disk, e.Value.Acceptor, yield)
 	}

@@ -7,48 +7,48 @@ import "slices"
 
 // IsVoter reports whether the checkpoint on disk d gives it the vote of node n. If not, a later
 // decision on the disk still may.
-func IsVoter(n Address, d *Disk) bool { return HadVote(d.State.Votes, n, d.Disk) }
+func IsVoter(n Address, d *Disk) bool { return hadVote(d.State.Votes, n, d.Disk) }
 
-// StartedReplica is a Replica that starts from its disk.
-func (c *Config) StartedReplica(d *Disk, a *Acceptor) Replica {
+// startedReplica is a Replica that starts from its disk.
+func (c *Config) startedReplica(d *Disk, a *Acceptor) Replica {
 	leader := a.BallotNum.Leader
 	if !c.Follow || a.BallotNum == NullBallot {
 		leader = c.firstMembers()[0]
 	}
 	r := Replica{Running: true, NextSlot: 1, Leader: leader}
-	c.ReplicaRestore(&r, d.Slot, d.State)
+	c.replicaRestore(&r, d.Slot, d.State)
 	return r
 }
 
-// StartedLeader returns a starting Leader. Its ballot is above all that its node has scouted with.
-func (c *Config) StartedLeader(n Address, d *Disk) Leader {
-	return Leader{Running: true, BallotNum: c.NextBallot(d.State.Votes, n, d.Disk, d.Scouted.N)}
+// startedLeader returns a starting Leader. Its ballot is above all that its node has scouted with.
+func (c *Config) startedLeader(n Address, d *Disk) Leader {
+	return Leader{Running: true, BallotNum: c.nextBallot(d.State.Votes, n, d.Disk, d.Scouted.N)}
 }
 
-// NodePlay starts the roles of a node that has joined. It begins as a learner, and replays the
+// nodePlay starts the roles of a node that has joined. It begins as a learner, and replays the
 // decisions since its checkpoint, which tell whether its disk has a vote.
-func (c current) NodePlay(x *Node, d *Disk, a *Acceptor) {
+func (c current) nodePlay(x *Node, d *Disk, a *Acceptor) {
 	log := d.Log
 	if a.Running {
 		log = *a
 	}
 	x.Acceptor, x.Leader, x.Disk.Log = Acceptor{}, Leader{}, Acceptor{}
 
-	x.Replica = c.StartedReplica(d, &log)
+	x.Replica = c.startedReplica(d, &log)
 	x.Replica.First = log.First
-	x.Replica.Decisions = c.AcceptorDecisions(&log, d.Slot)
+	x.Replica.Decisions = c.acceptorDecisions(&log, d.Slot)
 	x.Replica.NextSlot = max(x.Replica.NextSlot, log.Decided)
-	c.ReplicaExecuteAll(x)
+	c.replicaExecuteAll(x)
 
 	x.Disk.Log = log
 	c.Config.replicaResign(x, d)
-	c.NodePromote(x)
+	c.nodePromote(x)
 }
 
 // replicaResign makes a former leader or candidate follow a peer, if it has one.
 func (c current) replicaResign(x *Node, d *Disk) {
 	if x.Replica.Leader == x.Self && d.Scouted != NullBallot {
-		c.ReplicaFollow(x, NextPeer(c.Peers(x).With(x.Self), x.Self, x.Self))
+		c.ReplicaFollow(x, nextPeer(c.Peers(x).With(x.Self), x.Self, x.Self))
 	}
 }
 
@@ -58,11 +58,11 @@ var FormattedAcceptor = Acceptor{Running: true, First: 1}
 // FormattedDisk returns an empty disk with ID d.
 func FormattedDisk(d int) Disk { return Disk{Disk: d} }
 
-// NodeWelcomed starts a node in the state of m, its first checkpoint. Members of a new cluster
+// nodeWelcomed starts a node in the state of m, its first checkpoint. Members of a new cluster
 // follow the same leader. A later node follows the sender, which can reach it.
-func (c current) NodeWelcomed(x *Node, m *Message) {
+func (c current) nodeWelcomed(x *Node, m *Message) {
 	c.playFrom(x, m)
-	if !HadVote(x.Replica.Votes, x.Self, x.Disk.Disk) {
+	if !hadVote(x.Replica.Votes, x.Self, x.Disk.Disk) {
 		c.ReplicaFollow(x, m.From)
 	}
 }
@@ -72,32 +72,32 @@ func (c *Config) playFrom(x *Node, m *Message) {
 	x.Disk.Slot, x.Disk.State = m.Slot, m.State
 	a := FormattedAcceptor
 	c.AcceptorForget(&a, m.Slot)
-	c.NodePlay(x, &Disk{Disk: x.Disk.Disk, Slot: m.Slot, State: m.State}, &a)
-	c.ReplicaHandleDecisions(x, m.Decisions)
+	c.nodePlay(x, &Disk{Disk: x.Disk.Disk, Slot: m.Slot, State: m.State}, &a)
+	c.replicaHandleDecisions(x, m.Decisions)
 }
 
-// BootstrapAsk sends a Join to peer.
-func (c *Config) BootstrapAsk(x *Node, peer Address) {
+// bootstrapAsk sends a Join to peer.
+func (c *Config) bootstrapAsk(x *Node, peer Address) {
 	x.Bootstrap.Peer = peer
 	x.Send(Message{Type: Join, To: peer, Disk: x.Disk.Disk})
 }
 
 // BootstrapSendJoin asks the next peer.
 func (c *Config) BootstrapSendJoin(x *Node) {
-	c.BootstrapAsk(x, NextPeer(NodesOf(c.Nodes), x.Self, x.Bootstrap.Peer))
+	c.bootstrapAsk(x, nextPeer(nodesOf(c.Nodes), x.Self, x.Bootstrap.Peer))
 }
 
-// BootstrapHandleDecision keeps a decision that overtook the Welcome.
-func (c *Config) BootstrapHandleDecision(x *Node, m *Message) {
+// bootstrapHandleDecision keeps a decision that overtook the Welcome.
+func (c *Config) bootstrapHandleDecision(x *Node, m *Message) {
 	x.Bootstrap.Decisions = x.Bootstrap.Decisions.Put(m.Slot, m.Proposal)
 }
 
-// BootstrapHandleWelcome makes the node part of the cluster, durably, and starts its roles.
-func (c *Config) BootstrapHandleWelcome(x *Node, m *Message) {
+// bootstrapHandleWelcome makes the node part of the cluster, durably, and starts its roles.
+func (c *Config) bootstrapHandleWelcome(x *Node, m *Message) {
 	heard := x.Bootstrap.Decisions
 	x.Bootstrap = Bootstrap{}
-	c.NodeWelcomed(x, m)
-	c.ReplicaHandleDecisions(x, heard)
+	c.nodeWelcomed(x, m)
+	c.replicaHandleDecisions(x, heard)
 }
 
 // FirstVoters returns the voters of a new cluster. disks has the members that have asked to join.
@@ -109,8 +109,8 @@ func (c *Config) FirstVoters(disks Table[int]) (votes Votes) {
 	return votes
 }
 
-// SeedFound bootstraps the cluster, with the nodes that asked to join as its first voters.
-func (c *Config) SeedFound(x *Node) {
+// seedFound bootstraps the cluster, with the nodes that asked to join as its first voters.
+func (c *Config) seedFound(x *Node) {
 	welcome := Message{Type: Welcome, Slot: 1}
 	welcome.State.Votes = c.FirstVoters(x.Seed.Disks)
 	for _, e := range x.Seed.Disks {
@@ -119,25 +119,25 @@ func (c *Config) SeedFound(x *Node) {
 		}
 	}
 	x.Seed = Seed{}
-	c.NodeWelcomed(x, &welcome)
+	c.nodeWelcomed(x, &welcome)
 }
 
-// SeedFoundWithQuorum bootstraps the cluster once a majority has asked to join.
-func (c *Config) SeedFoundWithQuorum(x *Node) {
+// seedFoundWithQuorum bootstraps the cluster once a majority has asked to join.
+func (c *Config) seedFoundWithQuorum(x *Node) {
 	var asked Nodes
 	for _, e := range x.Seed.Disks {
 		asked = asked.With(e.Slot)
 	}
-	if IsQuorum(asked, NodesOf(c.firstMembers())) {
-		c.SeedFound(x)
+	if IsQuorum(asked, nodesOf(c.firstMembers())) {
+		c.seedFound(x)
 	}
 }
 
-// SeedHandleJoin counts a member that asks to join. A majority bootstraps the cluster.
-func (c *Config) SeedHandleJoin(x *Node, m *Message) {
+// seedHandleJoin counts a member that asks to join. A majority bootstraps the cluster.
+func (c *Config) seedHandleJoin(x *Node, m *Message) {
 	if slices.Contains(c.firstMembers(), m.From) {
 		x.Seed.Disks = x.Seed.Disks.Put(m.From, m.Disk)
-		c.SeedFoundWithQuorum(x)
+		c.seedFoundWithQuorum(x)
 	}
 }
 
@@ -150,10 +150,10 @@ func (c *Config) StartedNode(n Address, d Disk, a Acceptor, founds bool) Node {
 	x := StoppedNode(n, d)
 	switch {
 	case d.Slot != 0:
-		c.NodePlay(&x, &d, &a)
+		c.nodePlay(&x, &d, &a)
 	case founds:
 		x.Seed = Seed{Running: true, Disks: Table[int]{{n, d.Disk}}}
-		c.SeedFoundWithQuorum(&x)
+		c.seedFoundWithQuorum(&x)
 	default:
 		x.Bootstrap = Bootstrap{Running: true, Peer: n}
 		c.BootstrapSendJoin(&x)

@@ -59,7 +59,7 @@ var (
 )
 
 func logCopy() moduleCopy[logState] {
-	first := logResult{Members: NodesOf([]Address{1})}
+	first := logResult{Members: nodesOf([]Address{1})}
 	var initial []logState
 	for _, called := range logCommands.subsets() {
 		initial = append(initial, logState{Called: called, States: []logResult{first},
@@ -206,7 +206,7 @@ func (s logResult) outcomes(e logEntry) (all []logResult) {
 		}
 	}
 	for _, more := range mayExpire.subsets() {
-		all = append(all, logResult{machine, s.Expired | NodesOf(more), s.Members})
+		all = append(all, logResult{machine, s.Expired | nodesOf(more), s.Members})
 	}
 	return all
 }
@@ -238,7 +238,7 @@ func (s logState) judge(after logState) (violated, undefined []string) {
 	for _, a := range after.Copies {
 		check("EffectOnce", somePair(a.State.Machine, func(c, d Command) bool { return c == d }))
 		for _, b := range after.Copies {
-			check("OneMachine", a.Slot <= b.Slot && !IsPrefix(a.State.Machine, b.State.Machine) ||
+			check("OneMachine", a.Slot <= b.Slot && !isPrefix(a.State.Machine, b.State.Machine) ||
 				a.Slot == b.Slot && (a.State.Expired != b.State.Expired || a.State.Members != b.State.Members))
 			if a.Slot < b.Slot && len(a.State.Machine) > len(b.State.Machine) {
 				undefined = append(undefined, "OneMachine")

@@ -100,7 +100,7 @@ func multiPaxosCopy(config Config) moduleCopy[cluster] {
 		definitions: "SomeCommands == " + tla(set[Command](c.Commands)),
 		initial: map[string][]cluster{
 			"Init":                                  {clusterOf(c.Init())},
-			"InitWith({1}, {2}, " + tla(sent) + ")": {clusterOf(c.InitWith([]Address{1}, []Address{2}, sent))},
+			"InitWith({1}, {2}, " + tla(sent) + ")": {clusterOf(c.initWith([]Address{1}, []Address{2}, sent))},
 		},
 		samples: c.samples(), steps: c.steps, judge: (&clusterJudge{config: c}).judge}
 	for _, a := range Actions {
@@ -208,7 +208,7 @@ func (c *Config) samples() []sample[cluster] {
 		})
 		s := clusterOf(c.Init())
 		if last := len(c.Nodes) - 1; len(c.FirstMembers) == 3 && r.IntN(3) == 0 {
-			s = clusterOf(c.InitWith(c.Nodes[:last], c.Nodes[last:], nil))
+			s = clusterOf(c.initWith(c.Nodes[:last], c.Nodes[last:], nil))
 		}
 		var earlier []cluster
 		sent := make([][]Message, len(typeNames))
@@ -321,7 +321,7 @@ func (c *Config) features(s cluster) (features []string) {
 		if x.Leader.Running {
 			features = append(features,
 				fmt.Sprint("leads ", x.Leader.Active, x.Scout.Running, c.LeaderLeads(x), c.LeaderMay(x)),
-				fmt.Sprint("knows ", c.KnowsVoters(x, x.Commanders.Last()), c.Peers(x).Len()))
+				fmt.Sprint("knows ", c.knowsVoters(x, x.Commanders.Last()), c.Peers(x).Len()))
 		}
 	}
 	return features
@@ -370,8 +370,8 @@ func (j *clusterJudge) judge(before, after cluster) (violated, undefined []strin
 			}
 		}
 	}
-	for slot, votes := range VotersTold(s) {
-		for other, others := range VotersTold(s) {
+	for slot, votes := range votersTold(s) {
+		for other, others := range votersTold(s) {
 			if slot == other && !sameVotes(votes, others) {
 				undefined = []string{"DecidedChosen"} // its CHOOSE may take either
 			}

@@ -6,10 +6,10 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// AssumeFormed lets a run begin as the specification does without a founder: each of the voters has
+// assumeFormed lets a run begin as the specification does without a founder: each of the voters has
 // a disk with the state before slot 1, and has promised nothing. Call it before the first Step.
 // Step itself does so for a scenario that begins with "bootstrap clean".
-func (v *Validator) AssumeFormed(first paxos.State) {
+func (v *Validator) assumeFormed(first paxos.State) {
 	v.formed = true
 	for _, voter := range first.Voters {
 		n := v.nodes[voter.Address]

@@ -33,7 +33,7 @@ func newBench(t *testing.T) bench {
 	v, err := New(trace.Header{Nodes: []paxos.Address{1, 2, 3, 4}, Founders: []paxos.Address{1, 2, 3}, Quorum: 2,
 		Machine: "kv", CheckpointEvery: 4, Window: 2})
 	require.NoError(t, err)
-	v.AssumeFormed(formedState)
+	v.assumeFormed(formedState)
 	b := bench{v, t, v.nodes[1], &v.nodes[1].model}
 	b.take(4, startOn(4))
 	return b

@@ -27,7 +27,6 @@ const (
 	Disk       = "disk" // the durable state after the step's writes
 	Messages   = "msgs" // the messages sent
 	Answers    = "answers"
-	Core       = "core" // no verdict has it: that the code refines the core is proved, not validated
 )
 
 // Verdict explains why an event is not a step of the specification.

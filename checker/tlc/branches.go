@@ -7,9 +7,11 @@ import (
 	"multipaxos/checker/tlc/tlamodule"
 )
 
-// A Branch is an arm of an IF or CASE, or the new state of a node in a step.
-type Branch struct {
-	Name  string          // Name is like "LeaderAssign: IF taken ELSE", "ReplicaExecute: CASE p = NoopProposal" or "Invoke: Step".
+// A specBranch is an arm of an IF or CASE, or the new state of a node in a step.
+type specBranch struct {
+	// Name is like "LeaderAssign: IF taken ELSE", "ReplicaExecute: CASE p = NoopProposal" or
+	// "Invoke: Step".
+	Name  string
 	Token tlamodule.Token // Token is the first token of the branch.
 }
 
@@ -18,8 +20,8 @@ func isAction(branch string) bool {
 	return strings.HasSuffix(branch, ": Step") || strings.HasSuffix(branch, ": Restart")
 }
 
-// Branches lists the branches of a module in source order.
-func Branches(text string) []Branch {
+// branchesOf lists the branches of a module in source order.
+func branchesOf(text string) []specBranch {
 	f := branchFinder{text: text}
 	for _, u := range tlamodule.Units(text) {
 		f.tokens, f.operator, f.open = u.Tokens, u.Name, nil
@@ -36,7 +38,7 @@ type branchFinder struct {
 	tokens   []tlamodule.Token
 	operator string
 	open     []opened
-	found    []Branch
+	found    []specBranch
 }
 
 type opened struct {
@@ -112,6 +114,6 @@ func (f *branchFinder) conditionBefore(i int) string {
 
 func (f *branchFinder) add(name string, i int) {
 	if i < len(f.tokens) {
-		f.found = append(f.found, Branch{Name: name, Token: f.tokens[i]})
+		f.found = append(f.found, specBranch{Name: name, Token: f.tokens[i]})
 	}
 }

@@ -147,9 +147,9 @@ func (in *inputs) readNamed(name string) (found bool, err error) {
 	return false, nil
 }
 
-// Stale returns the names of the models whose inputs have changed since they were pinned. It skips
+// staleModels returns the names of the models whose inputs have changed since they were pinned. It skips
 // models that are marked Unverified.
-func Stale(dir string, entries []Entry) (names []string, err error) {
+func staleModels(dir string, entries []Entry) (names []string, err error) {
 	for _, e := range entries {
 		digest, err := e.Inputs(dir)
 		if err != nil {
@@ -170,7 +170,7 @@ func MarkStale(dir string) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	stale, err := Stale(dir, entries)
+	stale, err := staleModels(dir, entries)
 	if err != nil || len(stale) == 0 {
 		return nil, err
 	}

@@ -29,7 +29,7 @@ func TestLongDistributedComparesStateCount(t *testing.T) {
 	e := Entry{Name: "alone", Module: "MCLogAlone.tla", Cfg: "models/MCLogAlone.cfg", Expect: ExpectPass, HeapMB: 256,
 		Distinct: 2292}
 	var told int
-	checks, err := CheckDistributed(t.Context(), testenv.Path("spec"), []Entry{e}, 1, Reporter{Done: func(Check) { told++ }})
+	checks, err := checkModelsDistributed(t.Context(), testenv.Path("spec"), []Entry{e}, 1, Reporter{Done: func(Check) { told++ }})
 	require.NoError(t, err)
 	require.Len(t, checks, 1)
 	require.Equal(t, 1, told)
@@ -108,14 +108,14 @@ func listenAddresses(file string) (at []string) {
 
 func TestDistributedErrors(t *testing.T) {
 	t.Parallel()
-	_, err := RunDistributed(t.Context(), spec("Counter", "Spec"), 0)
+	_, err := runDistributed(t.Context(), spec("Counter", "Spec"), 0)
 	require.EqualError(t, err, "distributed mode needs at least 1 worker, not 0")
 	var input *InputError
-	_, err = RunDistributed(t.Context(), spec("Nope", "Spec"), 1)
+	_, err = runDistributed(t.Context(), spec("Nope", "Spec"), 1)
 	require.ErrorAs(t, err, &input)
 	live, err := Entry{Module: "MCLive.tla", Cfg: "models/MCLiveL7.cfg"}.model(testenv.Path("spec"), 1)
 	require.NoError(t, err)
-	_, err = RunDistributed(t.Context(), live, 1)
+	_, err = runDistributed(t.Context(), live, 1)
 	require.ErrorContains(t, err, "MCLiveL7.cfg: use INIT and NEXT instead of SPECIFICATION")
 }
 

@@ -33,7 +33,7 @@ Next == Grow \/ Never
 
 func TestBranchesOfSpecAreListed(t *testing.T) {
 	var names []string
-	for _, b := range Branches(branchSpec) {
+	for _, b := range branchesOf(branchSpec) {
 		names = append(names, b.Name+" → "+b.Token.Text)
 	}
 	require.Equal(t, []string{
@@ -48,7 +48,7 @@ func TestBranchesOfSpecAreListed(t *testing.T) {
 func reachDir(t *testing.T, unreached string) (string, []Entry) {
 	dir := t.TempDir()
 	for name, text := range map[string]string{
-		"MultiPaxos.tla": branchSpec, "M.cfg": "INIT Init\nNEXT Next\n", UnreachedFile: unreached,
+		"MultiPaxos.tla": branchSpec, "M.cfg": "INIT Init\nNEXT Next\n", unreachedFile: unreached,
 	} {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644))
 	}
@@ -76,7 +76,7 @@ func TestLongReachReportsMissedBranches(t *testing.T) {
 	flaw.Name, flaw.Tier, flaw.Generated = "flaw", Flaws, 1
 	r, err := Reach(t.Context(), dir, Quick, append(entries, flaw))
 	require.NoError(t, err)
-	path := filepath.Join(dir, UnreachedFile)
+	path := filepath.Join(dir, unreachedFile)
 	require.Equal(t, []string{
 		"no model takes Small: IF a < 5 ELSE",
 		"no model takes Never: Step",
@@ -99,7 +99,7 @@ func TestLongReachReportsMissedBranches(t *testing.T) {
 	full, err := Reach(t.Context(), dir, Full, entries)
 	require.NoError(t, err)
 	require.Equal(t, "no model takes Never: Step", full.Failures[0], "the full tier must take the branches below [full]")
-	require.NoError(t, os.Remove(filepath.Join(dir, UnreachedFile)))
+	require.NoError(t, os.Remove(filepath.Join(dir, unreachedFile)))
 	out.Reset()
 	outcome, err = CheckSpec(t.Context(), &out, Options{Dir: dir})
 	require.NoError(t, err)
@@ -119,14 +119,14 @@ func TestBranchCoverageFromModelRuns(t *testing.T) {
 	require.True(t, enough)
 	require.Equal(t, map[string]int{"m": 2}, r.First)
 	for list, want := range map[string]bool{"Never: Step - x\nSmall: IF a < 5 ELSE - x\n": true, allUnreached: false} {
-		require.NoError(t, os.WriteFile(filepath.Join(dir, UnreachedFile), []byte(list), 0o644))
+		require.NoError(t, os.WriteFile(filepath.Join(dir, unreachedFile), []byte(list), 0o644))
 		_, enough, err = reachedInChecks(dir, Smoke, checks)
 		require.NoError(t, err)
 		require.Equal(t, want, enough, "the tier Smoke must take each action, but no other branch")
 	}
 	for _, list := range []string{allUnreached,
 		allUnreached + "Small: IF a < 5 ELSE - x\nNever: Step - x\nGrow: Step - never so\n"} {
-		require.NoError(t, os.WriteFile(filepath.Join(dir, UnreachedFile), []byte(list), 0o644))
+		require.NoError(t, os.WriteFile(filepath.Join(dir, unreachedFile), []byte(list), 0o644))
 		_, enough, err = reachedInChecks(dir, Quick, checks)
 		require.NoError(t, err)
 		require.False(t, enough, list)
@@ -157,7 +157,7 @@ func TestReachEndsWhenAllIsTaken(t *testing.T) {
 }
 
 func TestReadUnreachedIsStrict(t *testing.T) {
-	path := filepath.Join(t.TempDir(), UnreachedFile)
+	path := filepath.Join(t.TempDir(), unreachedFile)
 	for text, want := range map[string]string{
 		"A: IF x\n":           `:1: malformed line "A: IF x": the format is "BRANCH - reason"`,
 		"\n# c\nA - b\nA - c": ":4: duplicate branch \"A\"",
@@ -174,16 +174,16 @@ func TestUnreachedBranchesExist(t *testing.T) {
 	modules, err := reachModules(protocolSpec)
 	require.NoError(t, err)
 	for _, module := range modules {
-		for _, b := range Branches(module.Text) {
+		for _, b := range branchesOf(module.Text) {
 			names[b.Name] = true
 		}
 	}
 	require.Greater(t, len(names), 150)
-	listed, err := readUnreached(testenv.Path("spec/" + UnreachedFile))
+	listed, err := readUnreached(testenv.Path("spec/" + unreachedFile))
 	require.NoError(t, err)
 	require.NotEmpty(t, listed)
 	for _, u := range listed {
-		require.True(t, names[u.name], "%s:%d: there is no branch %s", UnreachedFile, u.line, u.name)
+		require.True(t, names[u.name], "%s:%d: there is no branch %s", unreachedFile, u.line, u.name)
 	}
 }
 
@@ -194,7 +194,7 @@ func TestBranchesOfAddedPropertiesAreNotRequired(t *testing.T) {
 		"MultiPaxos.tla": "EXTENDS Invariants",
 		"Trace.tla":      "EXTENDS Invariants\nBroken == Agreement",
 		"Invariants.tla": "\nAgreement == IF a THEN b ELSE c\nH(n) == IF n THEN b ELSE c\nMine == IF a THEN H(b) ELSE c",
-		UnreachedFile:    "Mine: IF a - a listed branch stays valid",
+		unreachedFile:    "Mine: IF a - a listed branch stays valid",
 	} {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644))
 	}

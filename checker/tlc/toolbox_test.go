@@ -91,14 +91,14 @@ func TestFindFetchesOnce(t *testing.T) {
 	second, err := h.find(t.Context())
 	require.NoError(t, err)
 	require.Equal(t, first, second)
-	require.Equal(t, "tlc: fetching "+Artifact+" with Maven\n", log.String())
+	require.Equal(t, "tlc: fetching "+artifact+" with Maven\n", log.String())
 	left, err := filepath.Glob(filepath.Join(filepath.Dir(first.Jar), "*"))
 	require.NoError(t, err)
 	require.Equal(t, []string{first.Jar}, left)
 
 	require.NoError(t, os.WriteFile(first.Jar, []byte("damaged"), 0o644))
 	_, err = h.find(t.Context())
-	var sum *ChecksumError
+	var sum *checksumError
 	require.ErrorAs(t, err, &sum)
 }
 

@@ -200,7 +200,7 @@ func TestVerdictOfATierNeedsItsBranchesAndTLC(t *testing.T) {
 		require.NoError(t, WriteModels(filepath.Join(dir, ModelsFile), []Entry{{Name: "m", Module: "M.tla", Cfg: "M.cfg",
 			Purpose: "p", Tier: Quick, Expect: ExpectPass, Distinct: 6, Generated: 7, Unverified: true},
 			{Name: "stale", Module: "M.tla", Cfg: "M.cfg", Purpose: "p", Tier: Full, Expect: ExpectPass, Unverified: true}}))
-		require.NoError(t, os.WriteFile(filepath.Join(dir, UnreachedFile), []byte(listed), 0o644))
+		require.NoError(t, os.WriteFile(filepath.Join(dir, unreachedFile), []byte(listed), 0o644))
 		var table strings.Builder
 		outcome, err := CheckSpec(t.Context(), &table, Options{Dir: dir})
 		require.Equal(t, want, outcome, err)
@@ -211,7 +211,7 @@ func TestVerdictOfATierNeedsItsBranchesAndTLC(t *testing.T) {
 	t.Setenv(JarVariable, "none.jar")
 	for workers := range 2 {
 		outcome, err := CheckSpec(t.Context(), io.Discard, Options{Dir: dir, Distributed: workers})
-		require.ErrorAs(t, err, new(*JarError))
+		require.ErrorAs(t, err, new(*jarError))
 		require.Equal(t, BadInput, outcome)
 	}
 }

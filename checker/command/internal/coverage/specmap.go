@@ -140,7 +140,8 @@ func mirrors(name string, mirrored []Function) bool {
 func stepsOf(mirrored []Function) (names []string) {
 	for _, f := range mirrored {
 		name, ok := strings.CutPrefix(f.Name, "Config.")
-		if ok && f.File == "actions.go" && isStep(name) {
+		name = strings.ToUpper(name[:1]) + name[1:] // as in the specification
+		if ok && f.File == "actions.go" && isStep(name) && name != "Receive" {
 			names = append(names, name)
 		}
 	}

@@ -93,7 +93,7 @@ var diskKind = &kind{
 var votesKind = &kind{
 	goType: "Slots[Vote]", modelType: "Table[Vote]",
 	codec:   `c.key("@"); slots(c, &$, (*codec).vote)`,
-	valid:   "IsTable($, c.isVote)",
+	valid:   "isTable($, c.isVote)",
 	encode:  "appendTable(b, $, Vote.encode)",
 	show:    `text += " votes " + formatTable($, p.vote)`,
 	rename:  "mapValues($, to.vote)",
@@ -122,7 +122,7 @@ var stateKind = &kind{
 var decisionsKind = &kind{
 	goType: "Slots[Proposal]", modelType: "Table[Proposal]",
 	codec:   `c.key("@"); slots(c, &$, (*codec).proposal)`,
-	valid:   "IsTable($, c.isProposal)",
+	valid:   "isTable($, c.isProposal)",
 	encode:  "appendTable(b, $, Proposal.encode)",
 	show:    `text += " @ " + formatTable($, p.proposal)`,
 	rename:  "mapValues($, to.proposal)",
