@@ -165,7 +165,7 @@ func writeMapping(p *printer, signature string, fields []field, code func(field)
 }
 
 func writeProjection(p *printer, s schema) {
-	p.header("project", "fmt", "", "multipaxos/checker/model", "multipaxos/impl/paxos")
+	p.header("projection", "fmt", "", "multipaxos/checker/model", "multipaxos/impl/paxos")
 	p.line("// Message converts a message between nodes, without its sender and receiver.")
 	p.line("func (p *Projection) Message(m *model.Message, message paxos.Message) {\nswitch b := message.(type) {")
 	for _, m := range s.modeled() {
