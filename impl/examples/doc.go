@@ -5,4 +5,7 @@
 // To see what damaged pages and truncated files do to each store:
 //
 //	go test ./bank ./documents ./pebblekv -v -run DamagedFiles -trials 100
+//
+// Where possible, go.mod has the same versions of indirect dependencies as impl/peers/go.mod, so
+// that CI compiles each dependency once.
 package examples

@@ -43,7 +43,7 @@ func indexNames(t *testing.T) *nameIndex {
 		x.addWords(read(t, path))
 	}
 	for _, path := range files(t, ".go") {
-		if strings.HasSuffix(path, "docs/names_test.go") {
+		if strings.HasSuffix(path, "manual/names_test.go") {
 			continue
 		}
 		file, err := parser.ParseFile(token.NewFileSet(), path, nil, parser.SkipObjectResolution)

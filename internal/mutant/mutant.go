@@ -15,7 +15,8 @@
 // The test that runs a set of mutants defines the header keys. Paths are relative to the module
 // root. Hunks have no line numbers: the lines that start with a space or a minus sign must occur
 // together exactly once in the file. An edit elsewhere therefore leaves a mutant valid, and an edit
-// nearby is reported by this package's tests.
+// nearby is reported by this package's tests. After a rename, a diff may apply but no longer
+// compile. CI finds that with "go test ./internal/mutant -run Compile".
 package mutant
 
 import (

@@ -10,8 +10,24 @@ import (
 )
 
 // Release is the number of this release. A node states it when it connects, so that a later release
-// can refuse a node that it does not understand. docs/contribute/README.md lists the steps of a
-// release.
+// can refuse a node that it does not understand. To end the support of a release, first make
+// impl/transport refuse nodes with its number. Only then delete the code that those nodes need.
+//
+// After a release, prepare the next one, which must open its data and run beside its nodes:
+//
+//  1. If a stored format has changed, add a sample to
+//     checker/command/internal/realcluster/testdata, and list it in the README there.
+//  2. Add the Go names that the manual has gained to internal/manual/testdata/names.tsv.
+//  3. Set BASE, in the Makefile and in checker/internal/cmd/suite/tools.go, to the commit from
+//     which clusters must upgrade node by node. Raise Release.
+//  4. Rewrite docs/changelog.md for that commit. Of its earlier steps, keep only those that a user
+//     of an older build still needs.
+//  5. Record the verdicts that the last two releases give to the test files of each history format,
+//     so that a test can compare later builds with them.
+//
+// In the command for the last step, OLD and NEW are the absolute paths of their check programs:
+//
+//	go test ./checker/linear/histories -run Variants -args -releases OLD,NEW
 const Release = 17
 
 // Long returns what the programs print for --version: the build, and the number of the release.

@@ -47,7 +47,7 @@
 // # Coverage
 //
 // Coverage shows only what the simulator cannot reach, because a wrong line may run unnoticed.
-// These commands measure it, together with the random tests of packages httpapi and transfer:
+// These commands measure it, together with the random tests of packages httpapi and chunked:
 //
 //	packages=./impl/member,./impl/internal/member/...,./impl/batch,./impl/transport/chunked,./impl/disk
 //	go build -cover -coverpkg ./checker/cmd/check,$packages -o .bin/covered ./checker/cmd/check

@@ -10,6 +10,9 @@
 // The copy is the whole project, with its tests and its manual. Only the module path differs: file
 // formats, metrics and the wire protocol keep their names. make upgrade, a part of make check-deep,
 // needs this repository's history, and does not work in the copy.
+//
+// In a Go string, this command recognizes the module's path only if a slash follows. So write the
+// path with a slash wherever the copy must have the new one.
 package main
 
 import (
