@@ -142,7 +142,7 @@ func TestHungStepIsReported(t *testing.T) {
 		}
 	})
 	require.ErrorContains(t, err, "N2: Termination: a step has not returned after ")
-	require.ErrorContains(t, err, "in play.TestHungStepIsReported")
+	require.ErrorContains(t, err, "in scenario.TestHungStepIsReported")
 }
 
 // TestRandomScenarios runs random lines with words from the examples. None may panic, and a valid

@@ -64,7 +64,7 @@ func (p *Projection) Message(m *model.Message, message paxos.Message) {
 		m.Slot = int(b.Slot)
 		m.Disk = int(b.Disk)
 	default:
-		panic(fmt.Sprintf("project: %v is not a message between nodes", message))
+		panic(fmt.Sprintf("projection: %v is not a message between nodes", message))
 	}
 }
 
@@ -135,5 +135,5 @@ func MessageOf(m *model.Message) paxos.Message {
 			Disk:   paxos.DiskID(m.Disk),
 		}
 	}
-	panic(fmt.Sprintf("project: unknown message type in %+v", *m))
+	panic(fmt.Sprintf("projection: unknown message type in %+v", *m))
 }

@@ -174,7 +174,7 @@ func writeProjection(p *printer, s schema) {
 			p.line("m.%s = %s", f.model, expand(f.toModel, "b."+f.name, "", ""))
 		}
 	}
-	p.line("default:\n%s\n}\n}", `panic(fmt.Sprintf("project: %v is not a message between nodes", message))`)
+	p.line("default:\n%s\n}\n}", `panic(fmt.Sprintf("projection: %v is not a message between nodes", message))`)
 
 	p.line("\n// MessageOf converts a message between nodes. A Welcome gets no State, because the model has only")
 	p.line("// part of it.\nfunc MessageOf(m *model.Message) paxos.Message {\nswitch m.Type {")
@@ -187,7 +187,7 @@ func writeProjection(p *printer, s schema) {
 		}
 		p.line("}")
 	}
-	p.line("}\n%s\n}", `panic(fmt.Sprintf("project: unknown message type in %+v", *m))`)
+	p.line("}\n%s\n}", `panic(fmt.Sprintf("projection: unknown message type in %+v", *m))`)
 }
 
 func writeComparisons(p *printer, s schema) {
