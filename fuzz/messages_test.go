@@ -59,11 +59,12 @@ func fillSlots[T any](t *paxos.Slots[T], c gofuzz.Continue) {
 // arbitraryMessage returns a message of a random type with random fields.
 func arbitraryMessage(c gofuzz.Continue) paxos.Message {
 	makers := []func() paxos.Message{
-		messageMaker[paxos.Propose](c), messageMaker[paxos.Prepare](c), messageMaker[paxos.Promise](c), messageMaker[paxos.Accept](c),
-		messageMaker[paxos.Accepted](c), messageMaker[paxos.Preempted](c), messageMaker[paxos.Decision](c), messageMaker[paxos.Active](c),
-		messageMaker[paxos.Join](c), messageMaker[paxos.Welcome](c), messageMaker[paxos.Invoke](c), messageMaker[paxos.Invoked](c),
-		messageMaker[paxos.Adopted](c), messageMaker[paxos.Decided](c), messageMaker[paxos.Accepting](c), messageMaker[paxos.Stalled](c),
-		messageMaker[paxos.Ask](c), messageMaker[paxos.Told](c),
+		messageMaker[paxos.Propose](c), messageMaker[paxos.Prepare](c), messageMaker[paxos.Promise](c),
+		messageMaker[paxos.Accept](c), messageMaker[paxos.Accepted](c), messageMaker[paxos.Preempted](c),
+		messageMaker[paxos.Decision](c), messageMaker[paxos.Active](c), messageMaker[paxos.Join](c),
+		messageMaker[paxos.Welcome](c), messageMaker[paxos.Invoke](c), messageMaker[paxos.Invoked](c),
+		messageMaker[paxos.Adopted](c), messageMaker[paxos.Decided](c), messageMaker[paxos.Accepting](c),
+		messageMaker[paxos.Stalled](c), messageMaker[paxos.Ask](c), messageMaker[paxos.Told](c),
 	}
 	return makers[c.Intn(len(makers))]()
 }

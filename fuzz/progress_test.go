@@ -18,8 +18,8 @@ var (
 	onlyEndless   = flag.Bool("endless", false, "leave out its walks whose last faults never change")
 )
 
-// TestProgress probes the states of walks, and leaves their other checks to FuzzSchedule. The summary
-// of make check quotes its figures. For a million calls:
+// TestProgress probes the states of walks, and leaves their other checks to FuzzSchedule. The
+// summary of make check quotes its figures. For a million calls:
 //
 //	go test ./fuzz -v -timeout 0 -run '^TestProgress$' -args -calls 1000000
 //
@@ -56,7 +56,8 @@ func TestProgress(t *testing.T) {
 			t.Logf("up to walk %d: %v", seed, total)
 		}
 	}
-	t.Logf("calls by the number of nodes: %v; %d during a membership change; %d disks lost", byNodes, total.Changing, wiped)
+	t.Logf("calls by the number of nodes: %v; %d during a membership change; %d disks lost",
+		byNodes, total.Changing, wiped)
 	t.Logf("on short links, %d calls ended, and %d were outbid", total.Short, total.OutbidShort)
 	fmt.Println("progress:", total)
 	evidence.Report(evidence.Figures{EndedCalls: total.Ended, BoundedCalls: total.Bounded, BlockedCalls: total.Outbid})

@@ -2,7 +2,6 @@ package fuzz
 
 import (
 	"flag"
-	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -19,13 +18,6 @@ import (
 	"multipaxos/internal/testutil/testenv"
 	"multipaxos/internal/text/shell"
 )
-
-// fakeT records the failure message of Report.
-type fakeT struct{ text string }
-
-func (f *fakeT) Helper() {}
-
-func (f *fakeT) Fatalf(format string, args ...any) { f.text = fmt.Sprintf(format, args...) }
 
 // listTree lists everything below a directory, with the modification times of files.
 func listTree(t *testing.T, root string) (list []string) {
@@ -63,27 +55,25 @@ func TestLongReportWritesOnlyBelowHistoriesOut(t *testing.T) {
 		shrink.Options{Property: runs.Refinement})
 	must(t, err)
 	s := *small.Repro.Schedule
-	var first, second fakeT
-	Report(&first, small.Outcome, s)
-	Report(&second, small.Outcome, s)
+	first, second := investigateQuickly(&s, small.Outcome), investigateQuickly(&s, small.Outcome)
 	if first != second {
-		t.Errorf("two reports differ:\n%s\n%s", first.text, second.text)
+		t.Errorf("two reports differ:\n%s\n%s", first, second)
 	}
-	wantMatch(t, first.text, `(?s)^FAILED Refinement: .*\nthen Linearizability: client \d got the response`)
+	wantMatch(t, first, `(?s)^FAILED Refinement: .*\nthen Linearizability: client \d got the response`)
 	files, err := filepath.Glob(filepath.Join(root, "histories", "out", "*"))
 	must(t, err)
 	if len(files) != 5 {
 		t.Fatalf("saved %v, want five files", files)
 	}
-	wantText(t, first.text, "\nPorcupine page: "+files[0]+"\n")
-	wantMatch(t, first.text, `\ncode: +\(\*Acceptor\)\.HandlePrepare \(impl/paxos/acceptor\.go:\d+\)\n`)
-	wantText(t, first.text, "\ntrace page:     "+files[1]+"\n")
-	wantText(t, first.text, " "+shell.Quote(files[2])+"\nreproduce it with\n  "+runs.CommandToReplay(files[3])+"\n")
+	wantText(t, first, "\nPorcupine page: "+files[0]+"\n")
+	wantMatch(t, first, `\ncode: +\(\*Acceptor\)\.HandlePrepare \(impl/paxos/acceptor\.go:\d+\)\n`)
+	wantText(t, first, "\ntrace page:     "+files[1]+"\n")
+	wantText(t, first, " "+shell.Quote(files[2])+"\nreproduce it with\n  "+runs.CommandToReplay(files[3])+"\n")
 	scenario := "\nscenario:       go run ./checker/cmd/check replay --out " +
 		shell.Quote(strings.TrimSuffix(files[3], ".txtar")) + " " + shell.Quote(files[3]) + "\n"
-	wantText(t, first.text, scenario)
-	if strings.Contains(strings.Replace(first.text, scenario, "", 1), "cmd/check") {
-		t.Errorf("the report needs the program check, which takes minutes to compile:\n%s", first.text)
+	wantText(t, first, scenario)
+	if strings.Contains(strings.Replace(first, scenario, "", 1), "cmd/check") {
+		t.Errorf("the report needs the program check, which takes minutes to compile:\n%s", first)
 	}
 	elsewhere := slices.DeleteFunc(listTree(t, root), func(path string) bool {
 		return strings.HasPrefix(path, "/histories")
@@ -93,8 +83,7 @@ func TestLongReportWritesOnlyBelowHistoriesOut(t *testing.T) {
 	}
 
 	s.Roles = paxos.Constructors{}
-	Report(&first, small.Outcome, s)
-	wantText(t, first.text, "not saved: shrink: "+shrink.ErrPasses.Error())
+	wantText(t, investigateQuickly(&s, small.Outcome), "not saved: shrink: "+shrink.ErrPasses.Error())
 }
 
 func TestExplicitFlagsOverrideFuzzDefaults(t *testing.T) {

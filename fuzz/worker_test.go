@@ -18,7 +18,8 @@ import (
 	"multipaxos/internal/system/stall"
 )
 
-// runWorker runs a worker, and leaves its tally in dir. If the worker dies, a file *.running remains.
+// runWorker runs a worker, and leaves its tally in dir. If the worker dies, a file *.running
+// remains.
 func runWorker(dir string, run func() int) (code int, err error) {
 	name := filepath.Join(dir, strconv.Itoa(os.Getpid()))
 	dump, err := os.Create(name + ".running")

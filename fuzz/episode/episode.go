@@ -57,7 +57,7 @@ func (p *player) play(yield func(sim.Act) bool) {
 			p.holdPending()
 		}
 		playEpisode()
-		if !p.plan.Unobserved {
+		if !p.plan.SkipEnds {
 			p.ends = append(p.ends, End{Event: p.view.Events(), Slots: p.slotStates(), Unpromised: p.leadsUnpromised()})
 		}
 	}

@@ -44,7 +44,8 @@ func TestAdversaryShowsLostWritesToClients(t *testing.T) {
 	countAnomalies := func(adversarial bool) (n int) {
 		for seed := range uint64(200) {
 			p := adversarialPlan(seed)
-			p.Cluster.Roles, p.Cluster.SkipLinearizability, p.Cluster.SkipValidation = faultyroles.Plants["forgetful"], true, true
+			p.Cluster.Roles = faultyroles.Plants["forgetful"]
+			p.Cluster.SkipLinearizability, p.Cluster.SkipValidation = true, true
 			if !adversarial {
 				p.Challenge = 0
 			}
@@ -131,7 +132,7 @@ func TestLostWritesAreUnsafe(t *testing.T) {
 }
 
 func TestDecodeAcceptsAnyLength(t *testing.T) {
-	for length, episodes := range map[int]int{0: 0, 3: 0, 5: 1, 12: 2, 10_000: MaxEpisodes} {
+	for length, episodes := range map[int]int{0: 0, 3: 0, 5: 1, 12: 2, 10_000: maxEpisodes} {
 		assert.Len(t, Decode(make([]byte, length)).Episodes, episodes)
 	}
 }

@@ -40,15 +40,15 @@ type Plan struct {
 
 	MaxOperations int // limits the clients' calls, unless it is 0
 
-	// Unobserved saves the time for Run.Ends, which is then empty.
-	Unobserved bool
+	// SkipEnds saves the time for Run.Ends, which is then empty.
+	SkipEnds bool
 
 	// Challenge, unless it is 0, makes the plan adversarial and is the seed of its last episode.
 	Challenge uint32
 }
 
-// MaxEpisodes is the length of the longest plan.
-const MaxEpisodes = 48
+// maxEpisodes is the length of the longest plan.
+const maxEpisodes = 48
 
 // spareCalls is the number of operations that a brief plan has on top, so that its last episodes do
 // not run out. In other plans, clients would make the remaining calls during the recovery.
@@ -95,7 +95,7 @@ func Calls(s runs.Schedule, client int) []runs.Call {
 // fuzzer that overwrites, inserts, removes or swaps a few bytes thus does so with whole episodes.
 func Decode(input []byte) Plan {
 	var seeds []uint32
-	for chunk := range slices.Chunk(input[:min(len(input), 4*(1+MaxEpisodes))], 4) {
+	for chunk := range slices.Chunk(input[:min(len(input), 4*(1+maxEpisodes))], 4) {
 		var padded [4]byte
 		copy(padded[:], chunk)
 		seeds = append(seeds, binary.BigEndian.Uint32(padded[:]))
@@ -111,7 +111,7 @@ func Decode(input []byte) Plan {
 // Extend returns the plan with its first keep episodes, and then n random ones.
 func (p Plan) Extend(r *rand.Rand, keep, n int) Plan {
 	p.Episodes = slices.Clone(p.Episodes[:min(keep, len(p.Episodes))])
-	for range min(n, MaxEpisodes-len(p.Episodes)) {
+	for range min(n, maxEpisodes-len(p.Episodes)) {
 		p.Episodes = append(p.Episodes, r.Uint32())
 	}
 	return p
@@ -123,7 +123,7 @@ func (p Plan) Mutate(r *rand.Rand, i int) Plan {
 	switch how := r.IntN(3); {
 	case i >= len(p.Episodes):
 		return p.Extend(r, i, 1)
-	case how == 0 && len(p.Episodes) < MaxEpisodes:
+	case how == 0 && len(p.Episodes) < maxEpisodes:
 		p.Episodes = slices.Insert(p.Episodes, i, r.Uint32())
 	case how == 1:
 		p.Episodes = slices.Delete(p.Episodes, i, i+1)

@@ -57,8 +57,8 @@ func SampleSoak(random *rand.Rand, watcher predicate.NewWatcher) (*runs.Outcome,
 	return s.Run(nil, nil)
 }
 
-// SampleShort draws a short run of the cluster s. In most runs, leaders compete for a slot, across a
-// partition or under the adversary. Random faults almost never get conflicting votes so early.
+// SampleShort draws a short run of the cluster s. In most runs, leaders compete for a slot, across
+// a partition or under the adversary. Random faults almost never get conflicting votes so early.
 func SampleShort(s runs.Simulation, random *rand.Rand, watcher predicate.NewWatcher) (*runs.Outcome, error) {
 	s.Machine, s.Operations = "bank", 12
 	if s.Nodes > 2 && random.IntN(4) > 0 { // two nodes have only one quorum
@@ -78,7 +78,7 @@ func SampleShort(s runs.Simulation, random *rand.Rand, watcher predicate.NewWatc
 }
 
 func (p Plan) sample(watcher predicate.NewWatcher) (*runs.Outcome, error) {
-	p.Unobserved, p.Cluster.ExtraCheck, p.Cluster.SkipLinearizability = true, watcher, true
+	p.SkipEnds, p.Cluster.ExtraCheck, p.Cluster.SkipLinearizability = true, watcher, true
 	run, err := p.Run()
 	if err != nil {
 		return nil, err

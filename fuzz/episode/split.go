@@ -20,7 +20,7 @@ import (
 func NewSplit(seed uint64, partitions int) Plan {
 	r := rand.New(rand.NewPCG(seed, 3))
 	p := New(r.Uint32()).Extend(r, 0, partitions)
-	p.Split, p.Unobserved = true, true
+	p.Split, p.SkipEnds = true, true
 
 	sizes := []int{2, 3, 3, 4, 4, 5, 5, 5, 5, 5} // mostly enough for a follower on each side
 	p.Cluster = Resize(p.Cluster, sizes[r.IntN(len(sizes))])

@@ -68,12 +68,13 @@ func (w Walk) WithByteLimits() Walk {
 	return w
 }
 
-// probeEvery is the number of acts between two probes of a walk. States that are closer differ little.
+// probeEvery is the number of acts between two probes of a walk. States that are closer differ
+// little.
 const probeEvery = 25
 
 // WithProbes returns a walk that checks progress from its states; see package probe. Like a server,
-// it asks ahead for reads. A quarter of these walks have many slots in flight, where a leader that works
-// on one at a time stands out.
+// it asks ahead for reads. A quarter of these walks have many slots in flight, where a leader that
+// works on one at a time stands out.
 func (w Walk) WithProbes() Walk {
 	w.minMembers = [...]int{0, 0, 3, 3, 5}[w.Seed%5] // a minority needs three, and one of two nodes five
 	adapt := w.Adapt
@@ -260,7 +261,8 @@ func (w *walker) timer(only ...paxos.TimerKind) interruption {
 	}
 }
 
-// clientTurn lets a client of the node call or retry: one that reads or one that does not, see Calls.
+// clientTurn lets a client of the node call or retry: one that reads or one that does not, see
+// Calls.
 func (w *walker) clientTurn(reads bool) interruption {
 	return func(node paxos.Address) {
 		w.triggerAny(sim.ClientTurn, func(rank int) bool {

@@ -36,7 +36,8 @@ type checks struct {
 // validateSteps starts to check each event that the recorder gets: the specification must allow the
 // step, and no message may cross a partition. extra may be nil.
 func (c *checks) validateSteps(steps *trace.Recorder, header trace.Header, extra predicate.NewWatcher) error {
-	// The workload's machines share a cache of verified signatures, which the validator's then use too.
+	// The workload's machines share a cache of verified signatures, which the validator's then use
+	// too.
 	validator, err := refine.NewWith(header, c.workload.NewMachine)
 	if err != nil {
 		return err

@@ -49,7 +49,8 @@ func (t *sessionTable) isEvicted(client uint64) bool {
 	return t.lastCommand[client] == nil && client <= t.highestEvicted
 }
 
-// execute records a decided command, unless its client has already executed that one or a later one.
+// execute records a decided command, unless its client has already executed that one or a later
+// one.
 func (t *sessionTable) execute(e *linear.Event) {
 	if last := t.lastCommand[e.Client]; last == nil || e.Seq > last.Seq {
 		t.lastCommand[e.Client] = e

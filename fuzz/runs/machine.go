@@ -7,10 +7,10 @@ import (
 	"multipaxos/impl/workload"
 )
 
-// Register makes a state machine and its client operations available under a name: to simulations and
-// schedules, and so to soaks and searches, and to the checkers of traces, journals and histories.
-// create must return a new workload for each run. Registering a name again replaces its workload;
-// Register panics if the state machine is then of another type.
+// Register makes a state machine and its client operations available under a name: to simulations
+// and schedules, and so to soaks and searches, and to the checkers of traces, journals and
+// histories. create must return a new workload for each run. Registering a name again replaces its
+// workload; Register panics if the state machine is then of another type.
 func Register(machine string, create func() workload.Workload) {
 	w := create()
 	linear.Define(machine, func() linear.Machine { return modelOf(w) })
@@ -18,8 +18,8 @@ func Register(machine string, create func() workload.Workload) {
 	workload.Register(machine, create)
 }
 
-// withOneInitialState returns a constructor whose machines begin alike. New machines may differ, as by
-// a random ID, but a history must name the state with which its cluster was bootstrapped.
+// withOneInitialState returns a constructor whose machines begin alike. New machines may differ, as
+// by a random ID, but a history must name the state with which its cluster was bootstrapped.
 func withOneInitialState(create func() paxos.Machine) func() paxos.Machine {
 	initial := create().Snapshot()
 	if create().Snapshot() == initial {

@@ -15,8 +15,8 @@ import (
 // runs of its own, which depend only on the class and a seed. Adding a second class therefore
 // changes no run of the first.
 
-// establishedFaults lists the fields of sim.Faults that the seeds of the soak, or tests of their own,
-// already cover. Do not add to it.
+// establishedFaults lists the fields of sim.Faults that the seeds of the soak, or tests of their
+// own, already cover. Do not add to it.
 const establishedFaults = `Loss Duplicate Straggle Partition OneWay Crash Torn Wipe Slow Skew Elsewhere Abandon
 	Founding Members Return Learners Loopback Deaf Mute OneWayLong Flap Far`
 
@@ -32,8 +32,8 @@ func newFields(faults reflect.Type) (names []string) {
 	return names
 }
 
-// NewFaultAloneEvery selects the seeds in which a class is the only fault, and so strikes most often: the
-// multiples of this number.
+// NewFaultAloneEvery selects the seeds in which a class is the only fault, and so strikes most
+// often: the multiples of this number.
 const NewFaultAloneEvery = 3
 
 // WithNewFault returns a simulation of the soak with the class switched on.
@@ -58,8 +58,8 @@ func withBackgroundFaults(s Simulation) Simulation {
 	return s
 }
 
-// VerifyNewFaults returns an error if a class is not connected to the simulator. Its runs would otherwise
-// pass without testing it, or be saved without it.
+// VerifyNewFaults returns an error if a class is not connected to the simulator. Its runs would
+// otherwise pass without testing it, or be saved without it.
 func VerifyNewFaults() error {
 	for _, class := range NewFaultClasses {
 		if alone := WithNewFault(Simulation{}, class).Faults; !isNameOf(alone.String(), alone) {

@@ -38,8 +38,8 @@ var AllActs = Palette{
 	sim.Mend, sim.Restart, sim.Retry, sim.Turn,
 }
 
-// DiskActs has the acts that exercise durability.
-var DiskActs = Palette{
+// diskActs has the acts that exercise durability.
+var diskActs = Palette{
 	sim.Step, sim.Kill, sim.Torn, sim.Cut, sim.Wipe, sim.Restart, sim.Fire, sim.Drop, sim.Retry,
 	sim.Step, sim.Step, sim.Step, sim.Deliver, sim.Deliver, sim.Restart, sim.Return,
 }
@@ -52,7 +52,7 @@ var JoinActs = Palette{
 
 // Palettes are the palettes of the fuzz targets that run schedules, by name.
 var Palettes = map[string]Palette{
-	"FuzzSchedule": AllActs, "FuzzKV": AllActs, "FuzzRestart": DiskActs, "FuzzJoin": JoinActs, "FuzzFive": AllActs,
+	"FuzzSchedule": AllActs, "FuzzKV": AllActs, "FuzzRestart": diskActs, "FuzzJoin": JoinActs, "FuzzFive": AllActs,
 	"FuzzThirty": AllActs}
 
 // Schedule decodes the bytes.

@@ -10,8 +10,8 @@ import (
 	"multipaxos/impl/workload"
 )
 
-// probeWrite returns the command with which a probe writes: the first of a new workload that changes
-// the initial state.
+// probeWrite returns the command with which a probe writes: the first of a new workload that
+// changes the initial state.
 func probeWrite(machine string) (input string, err error) {
 	w, err := workload.New(machine)
 	if err != nil {

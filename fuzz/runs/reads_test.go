@@ -16,8 +16,8 @@ import (
 
 var readSeeds = flag.Int("readseeds", 20, "number of seeds for TestReadsDuringEveryFault")
 
-// Clients use quorum reads in the simulations of a soak. In every second one, members also leave and
-// join.
+// Clients use quorum reads in the simulations of a soak. In every second one, members also leave
+// and join.
 func TestReadsDuringEveryFault(t *testing.T) {
 	total := sim.Stats{}
 	for seed := range uint64(*readSeeds) {

@@ -23,8 +23,8 @@ type Repro struct {
 	Simulation Simulation // used if Schedule is nil; Seed and Swarm are ignored
 	Choices    []int      // trailing zeros are omitted
 
-	// RepeatCommand, if set, is the command that the report of the run names. Its trace and history always have
-	// a placeholder for the file, because they must not depend on the file's name.
+	// RepeatCommand, if set, is the command that the report of the run names. Its trace and history
+	// always have a placeholder for the file, because they must not depend on the file's name.
 	RepeatCommand string
 }
 
@@ -147,7 +147,8 @@ func (p *scheduleParser) parseChoices(r *Repro) {
 	s.Machine = p.parseValue("machine")
 	s.Nodes, s.Clients = p.parseNumber("nodes", p.parseValue("nodes")), p.parseNumber("clients", p.parseValue("clients"))
 	s.Operations = p.parseNumber("operations", p.parseValue("operations"))
-	s.Checkpoint, s.Window = p.parseNumber("checkpoint", p.parseValue("checkpoint")), p.parseNumber("window", p.parseValue("window"))
+	s.Checkpoint = p.parseNumber("checkpoint", p.parseValue("checkpoint"))
+	s.Window = p.parseNumber("window", p.parseValue("window"))
 	s.Sessions = p.parseOptional("sessions")
 	s.Reads = p.accept("reads")
 	faults, err := sim.ParseFaults(p.parseValue("faults"))

@@ -8,12 +8,13 @@ import (
 )
 
 func TestParseRejectsInvalidChoices(t *testing.T) {
+	const header = "choices 2\nmachine kv\nnodes 3\nclients 1\noperations 1\ncheckpoint 0\nwindow 4\n"
 	for text, want := range map[string]string{
-		"choices 2\nmachine kv\nnodes 3\nclients 1\noperations 1\ncheckpoint 0\nwindow 4\nfaults none\n5 1\n5 1\nend\n":   "f:20: expected a position from 6 to",
-		"choices 2\nmachine kv\nnodes 3\nclients 1\noperations 1\ncheckpoint 0\nwindow 4\nfaults none\n5 0\nend\n":        "f:19: expected a position from 0 to 1048575 and a non-zero choice",
-		"choices 2\nmachine kv\nnodes 3\nclients 1\noperations 1\ncheckpoint 0\nwindow 4\nfaults none\n9999999999 1\nend": "expected a position from",
-		"choices 2\nmachine kv\nnodes 3\nclients 1\noperations 1\ncheckpoint 0\nwindow 4\nfaults lots\nend\n":             "f:18: faults: invalid class",
-		"choices 2\nmachine kv\nnodes 3\nclients 1\noperations 1\ncheckpoint 0\nwindow 4\nfaults none\n":                  "f:18: unexpected end of file",
+		header + "faults none\n5 1\n5 1\nend\n":   "f:20: expected a position from 6 to",
+		header + "faults none\n5 0\nend\n":        "f:19: expected a position from 0 to 1048575 and a non-zero choice",
+		header + "faults none\n9999999999 1\nend": "expected a position from",
+		header + "faults lots\nend\n":             "f:18: faults: invalid class",
+		header + "faults none\n":                  "f:18: unexpected end of file",
 	} {
 		_, err := ParseRepro("f", strings.TrimSuffix(text, "\n")+"\n", 11)
 		assert.ErrorContains(t, err, want)

@@ -81,8 +81,9 @@ func (o *Outcome) checkInvariant(w workload.Workload) *sim.Violation {
 	return &sim.Violation{Property: "Invariant", Detail: reason}
 }
 
-// machineSteps returns the commands in the order of their slots, and each query where it was answered.
-// The inputs are those of the clients, so that a bug of the protocol cannot invent or repeat one.
+// machineSteps returns the commands in the order of their slots, and each query where it was
+// answered. The inputs are those of the clients, so that a bug of the protocol cannot invent or
+// repeat one.
 func (o *Outcome) machineSteps() []machinecheck.Step {
 	type placed struct {
 		position uint64 // twice the slot, less one for a query

@@ -46,7 +46,7 @@ func TestSoakPasses(t *testing.T) {
 }
 
 // Users keep seeds in bug reports and corpora. The sum is that of the last release.
-func TestSoakSeedsKeepTheirScenarios(t *testing.T) {
+func TestSoakSeedsKeepTheirSimulations(t *testing.T) {
 	testenv.Compatibility(t)
 	sum := sha256.New()
 	for seed := range uint64(1000) {
@@ -178,8 +178,8 @@ func TestFailureStartsWithWrongStep(t *testing.T) {
 	require.Fail(t, "no seed had both a wrong step and a violated invariant")
 }
 
-// The same simulation writes the same files. The HTML is not compared, because Porcupine orders parts
-// of it at random.
+// The same simulation writes the same files. The HTML is not compared, because Porcupine orders
+// parts of it at random.
 func TestSavedRunsAreDeterministic(t *testing.T) {
 	t.Run("small", func(t *testing.T) { checkSavedTwice(t, 32) })
 	if testenv.AtLeast(testenv.CI) { // the part "determinism" runs this test twice under the race detector
@@ -209,8 +209,8 @@ func checkSavedTwice(t *testing.T, operations int) {
 	assert.Equal(t, sum(), sum())
 }
 
-// A rejected simulation leaves the previous files in place, the directory is locked during a run, and
-// leftovers of a killed run are removed.
+// A rejected simulation leaves the previous files in place, the directory is locked during a run,
+// and leftovers of a killed run are removed.
 func TestRunAndSaveReplacesFilesAtomically(t *testing.T) {
 	dir, s := t.TempDir(), Simulation{Machine: "kv", Nodes: 1, Clients: 1, Operations: 2}
 	_, files, err := RunAndSave(s, dir, nil)
@@ -237,7 +237,7 @@ func TestRunAndSaveReplacesFilesAtomically(t *testing.T) {
 	assert.NoFileExists(t, left)
 }
 
-func TestRunRejectsInvalidScenarios(t *testing.T) {
+func TestRunRejectsInvalidSimulations(t *testing.T) {
 	for want, s := range map[string]Simulation{
 		`unknown state machine "stack": the built-in ones are bank and kv`: {Machine: "stack", Nodes: 3, Clients: 1,
 			Operations: 1},

@@ -30,7 +30,7 @@ func mustPass(t *testing.T, s Schedule) *Outcome {
 
 // Empty input is a run without faults in which every call completes.
 func TestEmptyInputRunsWithoutFaults(t *testing.T) {
-	for _, palette := range []Palette{AllActs, DiskActs, JoinActs} {
+	for _, palette := range []Palette{AllActs, diskActs, JoinActs} {
 		require.Equal(t, sim.Step, palette[0])
 		s := palette.Schedule(nil)
 		o := mustPass(t, s)
@@ -42,7 +42,7 @@ func TestEmptyInputRunsWithoutFaults(t *testing.T) {
 // Any bytes decode to a valid schedule, which survives a round trip through both encodings.
 func TestScheduleRoundTrip(t *testing.T) {
 	for seed := range uint64(300) {
-		for _, palette := range []Palette{AllActs, DiskActs, JoinActs} {
+		for _, palette := range []Palette{AllActs, diskActs, JoinActs} {
 			s := palette.Schedule(faultyroles.RandomBytes(seed, int(seed)))
 			require.NoError(t, s.Validate())
 			require.Equal(t, s, palette.Schedule(palette.Bytes(s)))
@@ -56,7 +56,7 @@ func TestScheduleRoundTrip(t *testing.T) {
 			require.Equal(t, s, again)
 		}
 	}
-	assert.Nil(t, DiskActs.Bytes(Schedule{Machine: "kv", Nodes: 3, Clients: 1, Operations: 1,
+	assert.Nil(t, diskActs.Bytes(Schedule{Machine: "kv", Nodes: 3, Clients: 1, Operations: 1,
 		Acts: []sim.Act{{Kind: sim.Abandon}}}))
 }
 

@@ -138,8 +138,8 @@ type SoakOptions struct {
 // time for about 100 MB.
 const soakGC = 800
 
-// Soak runs the simulations of the seeds until one fails or ctx ends. If a step does not return, the
-// error is a *Stalled.
+// Soak runs the simulations of the seeds until one fails or ctx ends. If a step does not return,
+// the error is a *Stalled.
 func Soak(ctx context.Context, o SoakOptions) (SoakResult, error) {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()

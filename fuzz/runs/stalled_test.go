@@ -83,7 +83,8 @@ func TestPanicWithUnknownFormatOfStackSaysSo(t *testing.T) {
 
 // The directory of a run with a step that does not return has the events so far, and says why they end.
 func TestHangingRunIsSaved(t *testing.T) {
-	s := Simulation{Machine: "kv", Nodes: 3, Clients: 2, Operations: 30, Roles: faultyroles.Endless(t, 9), Watchdog: shortWatch}
+	s := Simulation{Machine: "kv", Nodes: 3, Clients: 2, Operations: 30,
+		Roles: faultyroles.Endless(t, 9), Watchdog: shortWatch}
 	_, f, err := RunAndSave(s, t.TempDir(), nil)
 	require.ErrorAs(t, err, new(*Stalled))
 	require.ErrorContains(t, err, f.Dir)

@@ -27,8 +27,8 @@ func (o *Outcome) Summary() string {
 	if s.Reads > 0 {
 		line("reads", "%s served by quorum reads, bypassing the log", Thousands(s.Reads))
 	}
-	line("log", "%s slots decided, %d of them no-ops; %d checkpoints, %d snapshots transferred", Thousands(s.Slots), s.Noops,
-		s.Checkpoints, s.Welcomes)
+	line("log", "%s slots decided, %d of them no-ops; %d checkpoints, %d snapshots transferred",
+		Thousands(s.Slots), s.Noops, s.Checkpoints, s.Welcomes)
 	line("leaders", "%d elections", s.Elections)
 	line("messages", "%s sent between nodes: %s lost, %s blocked by partitions, %s to a node that was down, %s duplicated",
 		Thousands(s.Sent), Thousands(s.Lost), Thousands(s.Cut), Thousands(s.Missed), Thousands(s.Duplicated))

@@ -93,8 +93,8 @@ func TestLongRunsWithoutFaultsPass(t *testing.T) {
 	t.Logf("elections spanned at most %v, and a call took at most %v", span, call)
 }
 
-// The first Prepare may reach a node that has yet to join. Until it is repeated, reads get responses
-// while commands wait, and other members begin to campaign.
+// The first Prepare may reach a node that has yet to join. Until it is repeated, reads get
+// responses while commands wait, and other members begin to campaign.
 func TestLongSlowFirstElectionIsNoViolation(t *testing.T) {
 	testenv.Need(t, testenv.CI)
 	for seed := range uint64(20_000) {

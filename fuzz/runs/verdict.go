@@ -56,5 +56,6 @@ func withConflict(findings []tracepage.Finding, open func() (*trace.Reader, erro
 	if slices.ContainsFunc(findings, func(f tracepage.Finding) bool { return f.Property == ballots.Agreement }) {
 		return findings, nil // a node has executed a value that was never decided
 	}
-	return append(findings, tracepage.Finding{Property: ballots.Agreement, Event: c.Event, Time: c.Time, Text: c.Text}), nil
+	conflict := tracepage.Finding{Property: ballots.Agreement, Event: c.Event, Time: c.Time, Text: c.Text}
+	return append(findings, conflict), nil
 }

@@ -74,7 +74,8 @@ func testBlame(t *testing.T, run childRunner) {
 	}
 }
 
-// foundByValidator returns the bugs for which the table of measurements, or the gallery, has a wrong step.
+// foundByValidator returns the bugs for which the table of measurements, or the gallery, has a
+// wrong step.
 func foundByValidator(t *testing.T) (bugs []zoo.Bug) {
 	file, err := os.Open(testenv.Path("fuzz/zoo/measured.csv"))
 	require.NoError(t, err)
@@ -102,11 +103,7 @@ var functionStart = regexp.MustCompile(`(?m)^func (?:\(\w* ?\*?(\w+)\S*\) )?(\w+
 // editedFunctions returns the functions whose text a bug changes, and whether that is all.
 func editedFunctions(t *testing.T, bug zoo.Bug) (names []string, isMerged bool) {
 	isMerged = true
-	var m mutant.Mutant
-	for _, h := range bug.Hunks {
-		m.Hunks = append(m.Hunks, mutant.Hunk(h))
-	}
-	files, err := m.Apply(testenv.Root())
+	files, err := mutant.Mutant{Hunks: bug.Hunks}.Apply(testenv.Root())
 	require.NoError(t, err)
 	for path, text := range files {
 		original, err := os.ReadFile(filepath.Join(testenv.Root(), path))
@@ -132,8 +129,8 @@ func editedFunctions(t *testing.T, bug zoo.Bug) (names []string, isMerged bool) 
 // blameSeeds limits the search for a wrong step.
 const blameSeeds = 2000
 
-// printBlame prints the code that a report names for the bug of this program. It takes the bug's run
-// in the gallery, or else the first walk or soak run that has a wrong step.
+// printBlame prints the code that a report names for the bug of this program. It takes the bug's
+// run in the gallery, or else the first walk or soak run that has a wrong step.
 func printBlame(t *testing.T, id string) {
 	var o *runs.Outcome
 	if f, err := Read(filepath.Join(gallery, id+".txtar")); err == nil {

@@ -282,7 +282,7 @@ func requireExactReplay(t *testing.T, paths []string) {
 }
 
 func TestGalleryReadmeIsCurrent(t *testing.T) {
-	want, err := Readme(gallery)
+	want, err := galleryReadme(gallery)
 	require.NoError(t, err)
 	found, err := os.ReadFile(filepath.Join(gallery, "README.md"))
 	require.NoError(t, err)
@@ -296,7 +296,7 @@ func TestGalleryReadmeDoesNotDependOnTheWordingOfVerdicts(t *testing.T) {
 	dir := t.TempDir()
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "D.txtar"), []byte(f.String()), 0o644))
 
-	readme, err := Readme(dir)
+	readme, err := galleryReadme(dir)
 	require.NoError(t, err)
 	assert.Contains(t, readme, "`deposit alice 10` → ok 110<br>`get-balance alice` → ok 100")
 }

@@ -97,7 +97,7 @@ func WriteIndex(dir string) error {
 			ignore += "!/" + page + "\n"
 		}
 	}
-	readme, err := Readme(dir)
+	readme, err := galleryReadme(dir)
 	if err != nil {
 		return err
 	}
@@ -116,8 +116,8 @@ type row struct {
 	Pages                     []string
 }
 
-// Readme returns the page that lists the saved runs of a directory.
-func Readme(dir string) (string, error) {
+// galleryReadme returns the page that lists the saved runs of a directory.
+func galleryReadme(dir string) (string, error) {
 	files, names, err := ReadGallery(dir)
 	if err != nil {
 		return "", err

@@ -32,10 +32,10 @@ func Pages(file string) (trace, history string) {
 	return base + ".html", base + ".history.html"
 }
 
-// Draw writes the trace page to path, and beside it the Porcupine page, the verdict as JSON, and the
-// link that opens the run in the playground. file is the path of the saved run. A File that was read
-// from disk must be replayed first. Draw leaves the link and the Porcupine page as they are if a
-// gallery keeps them under version control.
+// Draw writes the trace page to path, and beside it the Porcupine page, the verdict as JSON, and
+// the link that opens the run in the playground. file is the path of the saved run. A File that was
+// read from disk must be replayed first. Draw leaves the link and the Porcupine page as they are if
+// a gallery keeps them under version control.
 func (f *File) Draw(path, file string) error { return f.draw(path, file, IsKeptByGallery) }
 
 func (f *File) draw(path, file string, isKept func(path string) bool) error {
@@ -100,7 +100,8 @@ func (f *File) openTrace() (*trace.Reader, error) {
 }
 
 // PlaygroundLink returns the fragment of a link that opens the run in the playground, or why that
-// cannot play it. file is the path of the saved run. If f was read from there, its Trace must be whole.
+// cannot play it. file is the path of the saved run. If f was read from there, its Trace must be
+// whole.
 func (f *File) PlaygroundLink(file string) (fragment string, err error) {
 	history, err := linear.Read(strings.NewReader(f.History), "history.ndjson")
 	if err != nil {
@@ -138,7 +139,8 @@ func (f *File) verdict(file string) (tracepage.Verdict, error) {
 	return v, err
 }
 
-// writeTracePage writes the trace page and the verdict. Package tracepage reads its input from files.
+// writeTracePage writes the trace page and the verdict. Package tracepage reads its input from
+// files.
 func (f *File) writeTracePage(path string, run tracepage.Run) (err error) {
 	dir, err := os.MkdirTemp("", "page")
 	if err != nil {

@@ -143,7 +143,8 @@ func (h *harmSearch) newPlan(prefixes []runs.Schedule) episode.Plan {
 // adapt returns the cluster with the origin's roles and, unless that is a built-in one, its
 // machine.
 func (h *harmSearch) adapt(s runs.Schedule) runs.Schedule {
-	s.Roles, s.Watchdog, s.KeepGoing, s.SkipLinearizability, s.SkipValidation = h.origin.Roles, h.origin.Watchdog, true, true, false
+	s.Roles, s.Watchdog = h.origin.Roles, h.origin.Watchdog
+	s.KeepGoing, s.SkipLinearizability, s.SkipValidation = true, true, false
 	s.Watchdog.Hurry = h.ctx.Done()
 	if !slices.Contains(workload.Machines, h.origin.Machine) {
 		s.Machine, s.Calls, s.Seed = h.origin.Machine, nil, uint16(h.r.Uint32())

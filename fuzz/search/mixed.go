@@ -79,8 +79,8 @@ func (m *mixed) walk() (*runs.Outcome, error) {
 	return episode.Walk{Seed: uint64(m.r.Uint32()), Adapt: m.adapt}.Run()
 }
 
-// probesWait holds back the first walk with probes by its own usual number of steps. It takes as long
-// as hundreds of other runs, which find most mistakes.
+// probesWait holds back the first walk with probes by its own usual number of steps. It takes as
+// long as hundreds of other runs, which find most mistakes.
 const probesWait = 200_000
 
 // probedWalk has its own seeds, so that it does not change the other runs of a search. It takes
@@ -102,7 +102,7 @@ func (m *mixed) splitPlan() (*runs.Outcome, error) {
 
 // runToEnd runs a plan with its recovery, which shows a lost write or a call that never ends.
 func (m *mixed) runToEnd(p episode.Plan) (*runs.Outcome, error) {
-	p.Unobserved = true
+	p.SkipEnds = true
 	r, err := p.Run()
 	if err != nil {
 		return nil, err

@@ -56,7 +56,7 @@ func TestSearchFindsNothingInCorrectProtocol(t *testing.T) {
 func TestSearchReturnsEarlierDisks(t *testing.T) {
 	for _, method := range []string{"pct", "pos", "guided"} {
 		ctx, stop := context.WithCancel(t.Context())
-		r, err := Search(ctx, Options{Method: method, Seed: 1, Runs: 500, Refined: true,
+		r, err := Search(ctx, Options{Method: method, Seed: 1, Runs: 500, ValidateSteps: true,
 			Small: runs.Schedule{Machine: "kv", Nodes: 5, Operations: 60}, Progress: func(r Result) {
 				if r.last.Returned > 0 {
 					stop()
@@ -91,7 +91,8 @@ func TestSearchFindsAcceptorThatSkipsWrites(t *testing.T) {
 // A failure of a large cluster is shrunk on a small one, and keeps its property.
 func TestLongShrinkOnSmallerClusters(t *testing.T) {
 	testenv.Need(t, testenv.CI)
-	r := mustSearch(t, Options{Method: "pos", Seed: 2, Runs: 5000, Roles: forgetfulRoles(), Small: runs.Schedule{Nodes: 5}})
+	r := mustSearch(t, Options{Method: "pos", Seed: 2, Runs: 5000, Roles: forgetfulRoles(),
+		Small: runs.Schedule{Nodes: 5}})
 	require.NotNil(t, r.Failure)
 	require.Equal(t, 5, r.Failure.Nodes)
 	o := shrink.Options{Budget: 1_000_000, Property: r.Failure.Property()}
@@ -135,7 +136,7 @@ func pliantRoles() paxos.Constructors {
 
 // A run that violates an invariant still counts as a failure of refinement if it has a wrong step.
 func TestSearchReportsWrongStep(t *testing.T) {
-	r := mustSearch(t, Options{Method: "pos", Seed: 11, Runs: 500, Roles: pliantRoles(), Refined: true,
+	r := mustSearch(t, Options{Method: "pos", Seed: 11, Runs: 500, Roles: pliantRoles(), ValidateSteps: true,
 		Properties: []string{"PromisesNeverFall"}})
 	require.NotNil(t, r.Failure)
 	assert.Equal(t, "PromisesNeverFall", r.Failure.Property())
@@ -150,7 +151,7 @@ func TestSearchReportsWrongStep(t *testing.T) {
 func TestLongShrinkToTheShortest(t *testing.T) {
 	testenv.Need(t, testenv.CI)
 	for seed := uint64(1); seed <= 3; seed++ {
-		r := mustSearch(t, Options{Method: "pos", Seed: seed, Runs: 5000, Roles: pliantRoles(), Refined: true,
+		r := mustSearch(t, Options{Method: "pos", Seed: seed, Runs: 5000, Roles: pliantRoles(), ValidateSteps: true,
 			Small: runs.Schedule{Nodes: 3}})
 		require.NotNil(t, r.Failure)
 		small, err := Shrink(t.Context(), r.Schedule, r.Failure, shrink.Options{Property: runs.Refinement})
@@ -166,7 +167,8 @@ func TestLongShrinkToTheShortest(t *testing.T) {
 // All stages share one budget, in which a validated step costs more.
 func TestLongShrinkRespectsBudget(t *testing.T) {
 	testenv.Need(t, testenv.CI)
-	r := mustSearch(t, Options{Method: "pos", Seed: 2, Runs: 5000, Roles: forgetfulRoles(), Small: runs.Schedule{Nodes: 5}})
+	r := mustSearch(t, Options{Method: "pos", Seed: 2, Runs: 5000, Roles: forgetfulRoles(),
+		Small: runs.Schedule{Nodes: 5}})
 	require.NotNil(t, r.Failure)
 	const budget = 300_000
 	small, err := Shrink(t.Context(), r.Schedule, r.Failure, shrink.Options{Budget: budget})

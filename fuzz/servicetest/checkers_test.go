@@ -76,8 +76,10 @@ func TestSimulatedRunsOfAnyMachine(t *testing.T) {
 	}
 }
 
-// record returns the merged journals of a cluster that has served a few calls, and run on for a time.
-func record(t *testing.T, name string, lasts time.Duration, create func(paxos.NodeID) paxos.Machine) journalmerge.Result {
+// record returns the merged journals of a cluster that has served a few calls, and run on for a
+// time.
+func record(t *testing.T, name string, lasts time.Duration,
+	create func(paxos.NodeID) paxos.Machine) journalmerge.Result {
 	runs.Register(name, func() workload.Workload {
 		return workload.Workload{NewMachine: func() paxos.Machine { return create(1) },
 			ReadOnly: func(input string) bool { return input[0] == '?' }}

@@ -47,10 +47,11 @@ const (
 // StartCluster starts a cluster of the given size, and returns once all members serve. They are
 // closed when the test ends.
 //
-// configure is called before each start of a member, and must set Machine or Store. It may read Self,
-// and change any option but the member's identity, directory and network. By default, the members'
-// errors go to the test's log, and CheckpointBytes and Window are so low that a member which misses
-// a hundred commands needs a snapshot. Set both to zero for the defaults of production.
+// configure is called before each start of a member, and must set Machine or Store. It may read
+// Self, and change any option but the member's identity, directory and network. By default, the
+// members' errors go to the test's log, and CheckpointBytes and Window are so low that a member
+// which misses a hundred commands needs a snapshot. Set both to zero for the defaults of
+// production.
 //
 // Like any new cluster, it runs the machine's lowest version until Member.Upgrade.
 func StartCluster(t testing.TB, size int, configure func(*member.Options)) *Cluster {

@@ -47,8 +47,8 @@ func FuzzCommands[M paxos.StateMachine](f *testing.F, s Service[M]) {
 	})
 }
 
-// around returns the few steps near a position, in the version of that position. The command comes in
-// their middle, and again at their end, where it meets its own effect.
+// around returns the few steps near a position, in the version of that position. The command comes
+// in their middle, and again at their end, where it meets its own effect.
 func around(steps []machinecheck.Step, at int, command string) []machinecheck.Step {
 	const near = 3
 	at %= len(steps)

@@ -11,7 +11,8 @@ import (
 )
 
 // runModel returns the index of the first call that the model rejects, or -1. It passes the model's
-// state after each accepted one to visit. The calls do not overlap, so there is no order to search for.
+// state after each accepted one to visit. The calls do not overlap, so there is no order to search
+// for.
 func (t *tester) runModel(steps []machinecheck.Step, visit func(step int, state any)) (wrong int) {
 	var all []porcupine.Operation
 	for i, s := range steps {

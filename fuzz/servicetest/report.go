@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"regexp"
+	"runtime/debug"
 	"strings"
 
 	"multipaxos/checker/linear"
@@ -33,7 +35,7 @@ func (f *serverFailure) Error() string {
 // report describes the failure of a seed, and draws it if a response was wrong.
 func (t *tester) report(test string, seed uint64, failure error) string {
 	text := fmt.Sprintf("seed %d: %v\n", seed, failure)
-	story := linear.Story{Command: fmt.Sprintf("%s=%d %s", seedsVariable, seed, shell.GoTest(test))}
+	story := linear.Story{Command: fmt.Sprintf("%s=%d %s", seedsVariable, seed, commandToRunTest(test))}
 	if t.previous != "" {
 		story.Command = fmt.Sprintf("%s=%s %s", previousVariable, shell.Quote(t.previous), story.Command)
 	}
@@ -106,4 +108,26 @@ func drawPage(h *linear.History, report *linear.Report, story linear.Story) (pat
 		return "", err
 	}
 	return file.Name(), errors.Join(file.Close(), linear.Draw(h, report, story, file.Name()))
+}
+
+// commandToRunTest returns the command that runs a test of this binary again, from anywhere in its
+// module.
+func commandToRunTest(name string) string {
+	levels := strings.Split(name, "/")
+	for i, level := range levels {
+		levels[i] = "^" + regexp.QuoteMeta(level) + "$"
+	}
+	return "go test -run " + shell.Quote(strings.Join(levels, "/")) + " " + shell.Quote(testedPackage())
+}
+
+func testedPackage() string {
+	if info, ok := debug.ReadBuildInfo(); ok {
+		if path, ok := strings.CutSuffix(info.Path, ".test"); ok && path != "command-line-arguments" {
+			return path
+		}
+	}
+	if dir, err := os.Getwd(); err == nil {
+		return dir
+	}
+	return "."
 }

@@ -30,13 +30,13 @@ const (
 //
 // It first checks the rules of a state machine, the Invariant and the Model, without a cluster. It
 // then runs the commands on simulated servers, through crashes, partitions, snapshot transfers,
-// upgrades, a backup and a restore, and checks the same again in the order that they chose. A failure
-// is shrunk, and a wrong response gets a Porcupine page in the temporary directory. Speed is not
-// judged, but a call that does not return is reported after 30 seconds.
+// upgrades, a backup and a restore, and checks the same again in the order that they chose. A
+// failure is shrunk, and a wrong response gets a Porcupine page in the temporary directory. Speed
+// is not judged, but a call that does not return is reported after 30 seconds.
 //
-// Child processes, which run the same test up to this call, repeat the commands on fake clocks and in
-// another time zone; see [Service.Strict]. One more run of up to 2^17 steps fills a large state, and
-// restores it. For each check that is left out, the test's log has a line that begins with "not
+// Child processes, which run the same test up to this call, repeat the commands on fake clocks and
+// in another time zone; see [Service.Strict]. One more run of up to 2^17 steps fills a large state,
+// and restores it. For each check that is left out, the test's log has a line that begins with "not
 // checked".
 //
 // The filling also ends after a CPU second, after 20 s by the clock, at about 8 MiB, or if Command
@@ -44,8 +44,8 @@ const (
 //
 // The environment variable SERVICETEST_SEEDS selects other seeds: one, as in 17, or a range, as in
 // 0-199. SERVICETEST_PREVIOUS names the test binary of your last release, from go test -c. Both
-// releases must then have the same outputs of Apply and the same snapshots, in each version that they
-// share. The test fails if that binary cannot be used. If you have dropped a version, the
+// releases must then have the same outputs of Apply and the same snapshots, in each version that
+// they share. The test fails if that binary cannot be used. If you have dropped a version, the
 // releases are also compared on records that were written in that version. If your clusters have
 // rewritten all such records, SERVICETEST_OLD_RECORDS=0 leaves that out.
 //
@@ -113,8 +113,8 @@ func (t *tester) runSeeds(test testing.TB, first, last uint64) {
 	}
 }
 
-// The filling of a large state has a budget of processor time, so that it gets as far on a busy host.
-// fillTime is the limit for a machine that waits for a disk.
+// The filling of a large state has a budget of processor time, so that it gets as far on a busy
+// host. fillTime is the limit for a machine that waits for a disk.
 const (
 	fillCPU  = time.Second
 	fillTime = 20 * time.Second
@@ -171,8 +171,8 @@ func parseSeeds(text string) (first, last uint64, err error) {
 	return first, last, nil
 }
 
-// check makes the checks of one sequence that need no servers. mayWait allows it a second on the real
-// clock, if there are no fake ones.
+// check makes the checks of one sequence that need no servers. mayWait allows it a second on the
+// real clock, if there are no fake ones.
 func (t *tester) check(steps []machinecheck.Step, mayWait bool) error {
 	// Clocks come first, since any other check would blame them on something else.
 	checked, err := t.replicas.CheckClocks(steps)

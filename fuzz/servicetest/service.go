@@ -110,7 +110,8 @@ func (s *Source) Pick(values ...string) string { return values[s.IntN(len(values
 // the time in a command with its own clock gives two results.
 var epoch = time.Date(2050, time.January, 1, 0, 0, 0, 0, time.UTC)
 
-// paces are the longest steps of Source.Now. Leases may last for any time, and must sometimes expire.
+// paces are the longest steps of Source.Now. Leases may last for any time, and must sometimes
+// expire.
 var paces = []time.Duration{2 * time.Second, 20 * time.Second, 50 * time.Millisecond, 5 * time.Second,
 	3 * time.Minute, time.Hour, 48 * time.Hour}
 

@@ -12,7 +12,7 @@ func (m *minimizer) minimizeActs() {
 	}
 	m.size, m.stepsFirst = nil, true
 	m.tryActs(m.Repro.Schedule.Acts)
-	List(m.Repro.Schedule.Acts, simplerActs, func(acts []sim.Act) ([]sim.Act, bool) {
+	shrinkList(m.Repro.Schedule.Acts, simplerActs, func(acts []sim.Act) ([]sim.Act, bool) {
 		ok := m.tryActs(acts)
 		return m.Repro.Schedule.Acts, ok
 	}, m.more)
@@ -46,10 +46,10 @@ func simplerActs(a sim.Act) (list []sim.Act) {
 		return nil
 	}
 	list = append(list, sim.Act{})
-	for _, n := range Int(int(a.Which)) {
+	for _, n := range smallerInts(int(a.Which)) {
 		list = append(list, sim.Act{Kind: a.Kind, Which: uint8(n), How: a.How})
 	}
-	for _, n := range Int(int(a.How)) {
+	for _, n := range smallerInts(int(a.How)) {
 		list = append(list, sim.Act{Kind: a.Kind, Which: a.Which, How: uint8(n)})
 	}
 	return list

@@ -121,7 +121,8 @@ func appendLine(script []event, words []string) ([]event, error) {
 		strings.HasPrefix(words[1], "N"):
 		ev.node = parseAddress(words[1][1:])
 	default:
-		return nil, fmt.Errorf("expected deliver, drop, duplicate, fire, turn, kill, wipe, restart, cut or run, with its arguments")
+		return nil, fmt.Errorf("expected deliver, drop, duplicate, fire, turn, kill, wipe, restart, cut or run, " +
+			"with its arguments")
 	}
 	return append(script, ev), nil
 }

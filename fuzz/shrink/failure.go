@@ -23,7 +23,7 @@ func Failure(found *runs.Outcome, o Options, smaller func(Options) (Result, erro
 		}
 	}
 	whole, err := smaller(o)
-	if err != nil || whole.Outcome.Property() != found.Property() || whole.Repro.Size() > Readable {
+	if err != nil || whole.Outcome.Property() != found.Property() || whole.Repro.Size() > maxReadableActs {
 		return small, nil
 	}
 	return whole, nil

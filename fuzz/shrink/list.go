@@ -6,21 +6,21 @@ import (
 	"multipaxos/internal/ddmin"
 )
 
-// Try runs a candidate and reports whether to keep it: it fails in the same way, and is smaller
-// than all that were kept before. The caller defines the order, which must be well founded. Try
+// tryFunc runs a candidate and reports whether to keep it: it fails in the same way, and is smaller
+// than all that were kept before. The caller defines the order, which must be well founded. tryFunc
 // returns the list to continue with: the candidate, or a list that its run produced.
-type Try[T any] func(candidate []T) (kept []T, ok bool)
+type tryFunc[T any] func(candidate []T) (kept []T, ok bool)
 
-// List shrinks a failing list, such as the acts of a schedule.
+// shrinkList shrinks a failing list, such as the acts of a schedule.
 //
 // It combines delta debugging with the passes of property-based testing (MacIver and Donaldson,
 // Test-Case Reduction via Test-Case Generation, 2020): remove chunks, simplify chunks, and simplify
 // single elements, until nothing helps. The result is 1-minimal: try rejects it with any one
 // element removed or simplified.
 //
-// List returns the last list that try kept, or else list. simpler returns the simpler forms of an
-// element, the simplest first. The search ends early when more returns false.
-func List[T any](list []T, simpler func(T) []T, try Try[T], more func() bool) []T {
+// shrinkList returns the last list that try kept, or else list. simpler returns the simpler forms
+// of an element, the simplest first. The search ends early when more returns false.
+func shrinkList[T any](list []T, simpler func(T) []T, try tryFunc[T], more func() bool) []T {
 	for changed := true; changed; {
 		changed = false
 		attempt := func(candidate []T) ([]T, bool) {
@@ -55,7 +55,7 @@ func simplest[T any](list []T, from, to int, simpler func(T) []T) (candidate []T
 }
 
 // simplifyElements simplifies each element for as long as the result is kept.
-func simplifyElements[T any](list []T, simpler func(T) []T, try Try[T], more func() bool) []T {
+func simplifyElements[T any](list []T, simpler func(T) []T, try tryFunc[T], more func() bool) []T {
 	for i := len(list) - 1; i >= 0; i-- {
 		for helped := true; helped && i < len(list) && more(); {
 			helped = slices.ContainsFunc(simpler(list[i]), func(form T) bool {
@@ -72,9 +72,9 @@ func simplifyElements[T any](list []T, simpler func(T) []T, try Try[T], more fun
 	return list
 }
 
-// Int returns values below the non-negative n, approaching it by halves, so that List lowers a
-// number by binary search.
-func Int(n int) (lower []int) {
+// smallerInts returns values below the non-negative n, approaching it by halves, so that shrinkList
+// lowers a number by binary search.
+func smallerInts(n int) (lower []int) {
 	for step := n; step > 0; step /= 2 {
 		lower = append(lower, n-step)
 	}

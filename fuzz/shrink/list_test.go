@@ -21,7 +21,7 @@ func smaller(a, b []int) bool {
 // shrinkInts shrinks a list while it still fails, and counts the candidates.
 func shrinkInts(list []int, fails func([]int) bool) (result []int, tries int) {
 	best := list
-	result = List(list, Int, func(c []int) ([]int, bool) {
+	result = shrinkList(list, smallerInts, func(c []int) ([]int, bool) {
 		tries++
 		if !fails(c) || !smaller(c, best) {
 			return nil, false
@@ -99,7 +99,7 @@ func TestListIsOneMinimal(t *testing.T) {
 	got, _ := shrinkInts(start, fails)
 	for i, n := range got {
 		assert.False(t, fails(slices.Concat(got[:i], got[i+1:])), "without element %d", i)
-		for _, lower := range Int(n) {
+		for _, lower := range smallerInts(n) {
 			candidate := slices.Clone(got)
 			candidate[i] = lower
 			assert.False(t, fails(candidate), "with %d for element %d", lower, i)
@@ -111,7 +111,7 @@ func TestListIsOneMinimal(t *testing.T) {
 // The search ends with its budget, even if each candidate yields a longer list.
 func TestListEndsWithItsBudget(t *testing.T) {
 	budget := 50
-	got := List(shuffledInts(), Int, func(c []int) ([]int, bool) {
+	got := shrinkList(shuffledInts(), smallerInts, func(c []int) ([]int, bool) {
 		budget--
 		return append(c, 1), true
 	}, func() bool { return budget > 0 })

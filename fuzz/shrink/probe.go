@@ -26,7 +26,8 @@ func newCluster(s runs.Schedule) runs.Schedule {
 	joiners := min(toInt(s.Probe.Learner() != 0), s.Nodes-1)
 	return runs.Schedule{
 		Machine: s.Machine, Nodes: s.Nodes, Clients: 1, Operations: 1, Reads: s.Reads, AskAhead: s.AskAhead,
-		Roles: s.Roles, SkipValidation: s.SkipValidation, Watchdog: s.Watchdog, ProbeEndless: s.ProbeEndless, Joiners: joiners,
+		Roles: s.Roles, SkipValidation: s.SkipValidation, Watchdog: s.Watchdog, ProbeEndless: s.ProbeEndless,
+		Joiners: joiners,
 	}
 }
 
@@ -52,7 +53,8 @@ func (m *minimizer) probeNewClusters() bool {
 	for nodes := s.Nodes; m.Spent < m.Budget/3; s.Seed++ {
 		s.Nodes = []int{min(nodes, 3), nodes}[s.Seed%2]
 		probed := s
-		probed.ProbeEvery, probed.SkipLinearizability, probed.SkipValidation = every, true, m.skipsValidation(s.SkipValidation)
+		probed.ProbeEvery = every
+		probed.SkipLinearizability, probed.SkipValidation = true, m.skipsValidation(s.SkipValidation)
 		o, err := probed.Record(runs.Follow(make([]sim.Act, acts)))
 		if err != nil {
 			return false

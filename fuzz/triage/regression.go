@@ -29,9 +29,9 @@ func RegressionAdvice(path string) string {
 // CheckRegression returns nil if a run that once failed now passes, and still tests its bug.
 //
 // The saved events show that, if the replay repeats them up to the wrong step. But a stuck call has
-// no wrong step, a long run lacks its later events, and a fix may itself change earlier events. Only
-// the bug can then tell whether the run still finds it. So the user tries that once, and stores the
-// digest of the passing run as a confirmation, which holds until the run changes.
+// no wrong step, a long run lacks its later events, and a fix may itself change earlier events.
+// Only the bug can then tell whether the run still finds it. So the user tries that once, and
+// stores the digest of the passing run as a confirmation, which holds until the run changes.
 func CheckRegression(path string) error {
 	saved, rerun, err := readAndRerun(path)
 	if err != nil {

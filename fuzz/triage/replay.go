@@ -13,8 +13,8 @@ import (
 )
 
 // Someone who has edited the protocol replays a failing run to learn whether the edit fixes it. If
-// the run still fails, the answer is no. A pass is harder to trust. A schedule selects each event by
-// its position among the pending ones, so an edit that adds or removes one message changes all
+// the run still fails, the answer is no. A pass is harder to trust. A schedule selects each event
+// by its position among the pending ones, so an edit that adds or removes one message changes all
 // later events. The run may then pass only because it no longer reaches the bug.
 //
 // A saved run also has the trace of the failure. Its replay counts as a pass only if it repeats

@@ -96,8 +96,8 @@ func (f *Failure) Limit(cpu time.Duration) {
 
 // Investigate returns the most instructive short run that it finds: one with a non-linearizable
 // history, or else one that violates an invariant or stalls, or else the first wrong step. The
-// result depends only on the failure and the budgets. If the state machine is at fault, the error is
-// a *MachineError.
+// result depends only on the failure and the budgets. If the state machine is at fault, the error
+// is a *MachineError.
 func (f Failure) Investigate(ctx context.Context) (*savedrun.File, error) {
 	if err := CheckMachine(f.Outcome); err != nil {
 		return nil, err
@@ -176,9 +176,9 @@ func (f Failure) Investigate(ctx context.Context) (*savedrun.File, error) {
 	return file, nil
 }
 
-// needsProbe reports whether the failure is a schedule that does not recover, and that a probe would
-// show better. A long one hardly shrinks, because each attempt waits for the whole recovery, and one
-// without an open call does not show what a client suffers.
+// needsProbe reports whether the failure is a schedule that does not recover, and that a probe
+// would show better. A long one hardly shrinks, because each attempt waits for the whole recovery,
+// and one without an open call does not show what a client suffers.
 func (f Failure) needsProbe() bool {
 	if f.Schedule == nil || f.Outcome.Cause() != "Liveness" {
 		return false

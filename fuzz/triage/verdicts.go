@@ -95,7 +95,7 @@ const comparedRuns = 300
 // validation, to tell whether the code differs from the specification. The validator has invariants
 // that the search lacks, so it may still fail.
 func Passed(ctx context.Context, o search.Options, r search.Result) (report string, failed bool, err error) {
-	o.Refined, o.Properties = true, []string{runs.Refinement}
+	o.ValidateSteps, o.Properties = true, []string{runs.Refinement}
 	o.Runs, o.Limit, o.Progress = max(1, min(r.Runs, comparedRuns)), 0, nil
 	compared, err := search.Search(ctx, o)
 	if err != nil {

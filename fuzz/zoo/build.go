@@ -14,9 +14,3 @@ func (b Bug) Build(ctx context.Context, moduleRoot, dir, program string) (string
 	output := filepath.Join(dir, path.Base(program))
 	return output, mutant.Target{Root: moduleRoot, Dir: dir, Package: program}.Build(ctx, b.mutant(), output)
 }
-
-// BuildTest compiles the tests of a package of the module with the bug, into dir.
-func (b Bug) BuildTest(ctx context.Context, moduleRoot, dir, pkg string) (string, error) {
-	output := filepath.Join(dir, path.Base(pkg)+".test")
-	return output, mutant.Target{Root: moduleRoot, Dir: dir, Package: pkg, Test: true}.Build(ctx, b.mutant(), output)
-}

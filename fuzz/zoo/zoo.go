@@ -28,7 +28,6 @@ import (
 	"slices"
 
 	"multipaxos/internal/mutant"
-	"multipaxos/internal/mutant/overlay"
 )
 
 //go:embed bugs/[^.]*.diff
@@ -42,27 +41,20 @@ type Bug struct {
 	Source   string // where the flaw is described
 	Scenario string // the scenario in impl/paxos/testdata that fails with the bug; may be empty
 	Shows    string // text that the scenario's failure contains
-	Hunks    []Hunk
-}
-
-// Hunk is one change of one file.
-type Hunk struct {
-	File     string // slash-separated, relative to the module
-	Line     int    // line of the hunk's @@ in the diff
-	Old, New []string
+	Hunks    []mutant.Hunk
 }
 
 // Bugs returns all bugs, sorted by ID. It panics if a diff is invalid, which tests rule out.
 func Bugs() []Bug {
-	all, err := Load()
+	all, err := load()
 	if err != nil {
 		panic(err)
 	}
 	return all
 }
 
-// Load is like Bugs, but returns an error that names the line of an invalid diff.
-func Load() ([]Bug, error) {
+// load is like Bugs, but returns an error that names the line of an invalid diff.
+func load() ([]Bug, error) {
 	mutants, err := mutant.Load(bugs, "bugs")
 	if err != nil {
 		return nil, err
@@ -80,7 +72,7 @@ func Load() ([]Bug, error) {
 
 // Find returns the bug with the given ID.
 func Find(id string) (Bug, error) {
-	all, err := Load()
+	all, err := load()
 	if err != nil {
 		return Bug{}, err
 	}
@@ -97,7 +89,7 @@ func Find(id string) (Bug, error) {
 // Select returns the bugs with the given IDs, or all if there are none.
 func Select(ids []string) ([]Bug, error) {
 	if len(ids) == 0 {
-		return Load()
+		return load()
 	}
 	var list []Bug
 	for _, id := range ids {
@@ -110,19 +102,9 @@ func Select(ids []string) ([]Bug, error) {
 	return list, nil
 }
 
-// Overlay writes the mutated copies of the files below moduleRoot to dir, with the JSON file for
-// the -overlay flag of the go command. It returns the path of that file.
-func (b Bug) Overlay(moduleRoot, dir string) (string, error) {
-	edited, err := b.mutant().Apply(moduleRoot)
-	if err != nil {
-		return "", err
-	}
-	return overlay.Write(moduleRoot, dir, b.ID, edited)
-}
-
 // fromMutant validates the header of a diff.
 func fromMutant(m mutant.Mutant) (Bug, error) {
-	b := Bug{ID: m.ID}
+	b := Bug{ID: m.ID, Hunks: m.Hunks}
 	fields := map[string]*string{
 		"title": &b.Title, "breaks": &b.Breaks, "source": &b.Source, "scenario": &b.Scenario, "shows": &b.Shows,
 	}
@@ -138,16 +120,9 @@ func fromMutant(m mutant.Mutant) (Bug, error) {
 	if (b.Scenario == "") != (b.Shows == "") {
 		return b, fmt.Errorf("%s: the headers scenario and shows require each other", m.Path)
 	}
-	for _, h := range m.Hunks {
-		b.Hunks = append(b.Hunks, Hunk(h))
-	}
 	return b, nil
 }
 
 func (b Bug) mutant() mutant.Mutant {
-	m := mutant.Mutant{ID: b.ID, Path: "bugs/" + b.ID + ".diff"}
-	for _, h := range b.Hunks {
-		m.Hunks = append(m.Hunks, mutant.Hunk(h))
-	}
-	return m
+	return mutant.Mutant{ID: b.ID, Path: "bugs/" + b.ID + ".diff", Hunks: b.Hunks}
 }

@@ -5,7 +5,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -82,31 +81,12 @@ func playScenario(t *testing.T, test *exec.Cmd, scenario string) (output string,
 	return string(out), err == nil
 }
 
-// Hunks apply in order, and the source file stays unchanged.
-func TestOverlayLeavesSourceUnchanged(t *testing.T) {
-	root, dir := t.TempDir(), t.TempDir()
-	source := filepath.Join(root, "a.go")
-	require.NoError(t, os.WriteFile(source, []byte("x\ny\nx\n"), 0o644))
-	b, err := parse("T", diff("a.go", "@@\n y\n-x\n+z\n@@\n-x\n y\n"))
-	require.NoError(t, err)
-	overlay, err := b.Overlay(root, dir)
-	require.NoError(t, err)
-	text, err := os.ReadFile(overlay)
-	require.NoError(t, err)
-	require.JSONEq(t, fmt.Sprintf(`{"Replace": {%q: %q}}`, source, filepath.Join(dir, "T-a.go")), string(text))
-	changed, err := os.ReadFile(filepath.Join(dir, "T-a.go"))
-	require.NoError(t, err)
-	require.Equal(t, "y\nz\n", string(changed))
-	unchanged, err := os.ReadFile(source)
-	require.NoError(t, err)
-	require.Equal(t, "x\ny\nx\n", string(unchanged))
-}
-
 func TestInvalidHeaders(t *testing.T) {
 	for header, want := range map[string]string{
 		"# color: red\n": `bugs/T.diff: unknown header "color"`,
 		"# title: t\n":   "bugs/T.diff: the headers title, breaks and source are required",
-		"# title: t\n# breaks: b\n# source: s\n# shows: h\n": "bugs/T.diff: the headers scenario and shows require each other",
+		"# title: t\n# breaks: b\n# source: s\n# shows: h\n": "bugs/T.diff: the headers scenario and shows " +
+			"require each other",
 	} {
 		_, err := parse("T", header+"--- a.go\n@@\n-x\n")
 		require.EqualError(t, err, want)
@@ -130,7 +110,3 @@ func TestFindBug(t *testing.T) {
 }
 
 // diff returns a diff of one file with a complete header.
-func diff(file, hunks string) string {
-	header := strings.Join([]string{"# title: t", "# breaks: b", "# source: s", "# scenario: c", "# shows: h"}, "\n")
-	return header + "\n--- " + file + "\n" + hunks
-}

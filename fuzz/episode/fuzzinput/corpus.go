@@ -111,8 +111,8 @@ func randomInput(seed uint64) []byte {
 	return seedInput("SOAK", r.Uint32())
 }
 
-// seedInput returns an input that selects a seed. Its padding cancels out in seedOf, and is there to
-// be mutated in place of the tag. It is random, because moving zeros would not change the seed.
+// seedInput returns an input that selects a seed. Its padding cancels out in seedOf, and is there
+// to be mutated in place of the tag. It is random, because moving zeros would not change the seed.
 func seedInput(tag string, seed uint32) []byte {
 	padding := faultyroles.RandomBytes(uint64(seed), 256)
 	return slices.Concat(binary.LittleEndian.AppendUint32([]byte(tag), seed), padding, padding)

@@ -1,5 +1,5 @@
-// Package fuzzinput says what the bytes of an input of FuzzSchedule mean, and generates the target's
-// starting inputs. The target and check replay both use it.
+// Package fuzzinput says what the bytes of an input of FuzzSchedule mean, and generates the
+// target's starting inputs. The target and check replay both use it.
 //
 // Users keep inputs, so an input must keep its meaning from release to release.
 package fuzzinput
@@ -57,7 +57,8 @@ const (
 )
 
 // faultTag is the tag of a class that was added to sim.Faults, which counts after those of kinds.
-// It has the name of the class, and not a number, so that it keeps its meaning when another is added.
+// It has the name of the class, and not a number, so that it keeps its meaning when another is
+// added.
 func faultTag(class string) string { return "FAULT" + class + ":" }
 
 // Decode returns the meaning of one of the inputs that Expand returns.
@@ -87,7 +88,7 @@ func (c Case) Run(judge func(*runs.Outcome)) (err error) {
 	switch {
 	case c.Plan != nil:
 		plan := *c.Plan
-		plan.Unobserved = true
+		plan.SkipEnds = true
 		var r *episode.Run
 		if r, err = plan.Run(); err == nil {
 			o = r.Outcome

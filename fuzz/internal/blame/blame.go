@@ -27,14 +27,14 @@ import (
 const maxSuspects = 6
 
 func init() {
-	suspect.Find = func(step suspect.Step) []suspect.Suspect { return compiled().Suspects(step) }
-	suspect.FindPanic = func(stack []suspect.Frame) []suspect.Suspect { return compiled().SuspectsOfPanic(stack) }
-	suspect.FindStuck = func(stuck suspect.Stuck) []suspect.Suspect { return compiled().SuspectsOfStuck(stuck) }
+	suspect.Find = func(step suspect.Step) []suspect.Suspect { return compiled().suspectsOfStep(step) }
+	suspect.FindPanic = func(stack []suspect.Frame) []suspect.Suspect { return compiled().suspectsOfPanic(stack) }
+	suspect.FindStuck = func(stuck suspect.Stuck) []suspect.Suspect { return compiled().suspectsOfStuck(stuck) }
 }
 
-// Suspects returns the suspects of a step, the likeliest first. It returns nil if s is nil, or if no
-// code takes the step.
-func (s *Source) Suspects(step suspect.Step) (suspects []suspect.Suspect) {
+// suspectsOfStep returns the suspects of a step, the likeliest first. It returns nil if s is nil,
+// or if no code takes the step.
+func (s *Source) suspectsOfStep(step suspect.Step) (suspects []suspect.Suspect) {
 	if s == nil {
 		return nil
 	}

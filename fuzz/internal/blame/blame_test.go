@@ -30,7 +30,7 @@ func assigning(e suspect.Excerpt) (lines []string) {
 }
 
 func TestMarksAssignmentInBothLanguages(t *testing.T) {
-	suspects := read(t, "").Suspects(suspect.Step{
+	suspects := read(t, "").suspectsOfStep(suspect.Step{
 		Action: "ReceivePrepare", Conjunct: "acceptor", Field: "acceptor.ballot_num", Expected: "(2,N1)", Found: "(1,N1)",
 	})
 	require.Len(t, suspect.Code(suspects), 2)
@@ -47,7 +47,7 @@ func TestMarksAssignmentInBothLanguages(t *testing.T) {
 // No handler of a Decision calls stepDown: the node does, after them. And without the deleted line,
 // only the specification says where the field should be assigned.
 func TestFindsDeletedAssignmentAfterTheHandlers(t *testing.T) {
-	suspects := read(t, "still-active").Suspects(suspect.Step{
+	suspects := read(t, "still-active").suspectsOfStep(suspect.Step{
 		Action: "ReceiveDecision", Conjunct: "leader", Field: "leader.active", Expected: "false", Found: "true",
 	})
 	assert.True(t, suspects[0].LacksAssignment)
@@ -89,7 +89,7 @@ func TestRightCodeLacksNoAssignment(t *testing.T) {
 func TestNoSuspectsWithoutSource(t *testing.T) {
 	s, err := Read(t.TempDir(), "")
 	require.Error(t, err)
-	assert.Nil(t, s.Suspects(suspect.Step{Action: "ReceivePrepare"}))
+	assert.Nil(t, s.suspectsOfStep(suspect.Step{Action: "ReceivePrepare"}))
 }
 
 func TestNamesHelpers(t *testing.T) {
@@ -104,7 +104,7 @@ func TestNamesHelpers(t *testing.T) {
 		"(*Replica).canCampaign":  {Action: "FireReplicaCampaign", Conjunct: "action", Field: "role"},
 		"(*Leader).resumeWaiting": {Action: "Fire", Conjunct: "action", Field: "action"},
 	} {
-		helpers := suspect.Helpers(s.Suspects(step))
+		helpers := suspect.Helpers(s.suspectsOfStep(step))
 		assert.Contains(t, strings.Join(helpers, "\n"), helper+" ")
 		assert.LessOrEqual(t, len(helpers), 8)
 	}
@@ -117,7 +117,7 @@ func TestSuspectsOfStuckCluster(t *testing.T) {
 		"HandleStalled":    {},
 		"watchRoute":       {HasHeartbeats: true},
 	} {
-		assert.Contains(t, strings.Join(suspect.Code(s.SuspectsOfStuck(stuck)), "\n"), want)
+		assert.Contains(t, strings.Join(suspect.Code(s.suspectsOfStuck(stuck)), "\n"), want)
 	}
 	for _, name := range slices.Concat(electionRules, routeRules, ubiquitous) {
 		assert.Len(t, s.named(name), 1, "%s was renamed", name)
@@ -136,7 +136,7 @@ func TestNamesTheCodeThatAnInvariantRestricts(t *testing.T) {
 		{"ReceiveDecision", "ReadsConfirmed", "stateIsCurrent"},
 		{"ReceiveDecision", "SessionsNeverFall", "recordOutput"},
 	} {
-		suspects := s.Suspects(suspect.Step{Action: c.action, Conjunct: c.invariant})
+		suspects := s.suspectsOfStep(suspect.Step{Action: c.action, Conjunct: c.invariant})
 		assert.Contains(t, strings.Join(suspect.Code(suspects), " "), c.want, c.invariant)
 	}
 }

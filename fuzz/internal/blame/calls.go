@@ -73,7 +73,8 @@ func (s *Source) handlers(step suspect.Step) []*function {
 	return s.named("Node." + step.Action)
 }
 
-// fireOf returns the method that decides whether a timer's handler runs, if a timer caused the step.
+// fireOf returns the method that decides whether a timer's handler runs, if a timer caused the
+// step.
 func (s *Source) fireOf(step suspect.Step, handlers []*function) []*function {
 	if !strings.HasPrefix(step.Action, "Fire") || len(handlers) == 0 {
 		return nil

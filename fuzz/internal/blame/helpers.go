@@ -10,8 +10,8 @@ import (
 	"multipaxos/checker/tracepage/suspect"
 )
 
-// This file ranks the helpers: functions that assign nothing wrong themselves, but on whose result a
-// suspect relies, as HandlePrepare does on Ballot.Less. A step can reach a hundred of them. So
+// This file ranks the helpers: functions that assign nothing wrong themselves, but on whose result
+// a suspect relies, as HandlePrepare does on Ballot.Less. A step can reach a hundred of them. So
 // suspicion starts at the leads, and flows along calls, losing some weight at each. A function then
 // ranks by the most that reaches it, and by how much it has that could be wrong.
 //

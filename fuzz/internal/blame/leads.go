@@ -81,7 +81,8 @@ func (f *function) runsOnce() bool {
 	return strings.HasPrefix(f.name, "Seed.") || strings.HasPrefix(f.name, "Bootstrap.") || f.name == "Node.promote"
 }
 
-// chanceToMatter estimates for each function how likely the step has run it on the way to the field.
+// chanceToMatter estimates for each function how likely the step has run it on the way to the
+// field.
 func (a *analysis) chanceToMatter(runs map[*function]float64) map[*function]float64 {
 	callers := map[*function][]*function{}
 	for _, f := range a.reached {

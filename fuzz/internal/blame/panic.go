@@ -7,13 +7,13 @@ import (
 	"multipaxos/checker/tracepage/suspect"
 )
 
-// maxFrames limits the functions of a stack whose source is shown. The fault may be a caller's, such
-// as a nil receiver, but the outer frames only dispatch.
+// maxFrames limits the functions of a stack whose source is shown. The fault may be a caller's,
+// such as a nil receiver, but the outer frames only dispatch.
 const maxFrames = 3
 
-// SuspectsOfPanic returns the innermost functions of the protocol on a stack, each with a mark on
+// suspectsOfPanic returns the innermost functions of the protocol on a stack, each with a mark on
 // the line that was running, and the helpers of the first.
-func (s *Source) SuspectsOfPanic(stack []suspect.Frame) (suspects []suspect.Suspect) {
+func (s *Source) suspectsOfPanic(stack []suspect.Frame) (suspects []suspect.Suspect) {
 	if s == nil {
 		return nil
 	}

@@ -22,8 +22,8 @@ var (
 	}
 )
 
-// SuspectsOfStuck returns the suspects for a cluster that is stuck, although no step was wrong.
-func (s *Source) SuspectsOfStuck(stuck suspect.Stuck) (suspects []suspect.Suspect) {
+// suspectsOfStuck returns the suspects for a cluster that is stuck, although no step was wrong.
+func (s *Source) suspectsOfStuck(stuck suspect.Stuck) (suspects []suspect.Suspect) {
 	if s == nil {
 		return nil
 	}

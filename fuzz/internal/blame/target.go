@@ -32,8 +32,8 @@ var (
 	messageType = regexp.MustCompile(`^N\d+->N\d+ (\w+)`)
 )
 
-// argumentTargets has what each invariant of the argument for safety restricts. Its verdict names no
-// field.
+// argumentTargets has what each invariant of the argument for safety restricts. Its verdict names
+// no field.
 var argumentTargets = map[string]target{
 	"AcceptorsTellTruth": {effects: []string{"Promise", "Accepted", "Told"}},
 	"LeadersPromised":    {role: "leader", field: "active"},

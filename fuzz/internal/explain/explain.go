@@ -1,7 +1,7 @@
-// Package explain writes what surrounds Porcupine's drawing of a simulated run. The banner lists the
-// rules that broke, in their order. Beside the drawing is the table of a slot that was decided
-// twice, the state of a cluster that is stuck, or the stack of a panic. Below it is the code that may
-// be at fault.
+// Package explain writes what surrounds Porcupine's drawing of a simulated run. The banner lists
+// the rules that broke, in their order. Beside the drawing is the table of a slot that was decided
+// twice, the state of a cluster that is stuck, or the stack of a panic. Below it is the code that
+// may be at fault.
 package explain
 
 import (

@@ -61,7 +61,8 @@ func (t *timeline) advance(e *trace.Event, isElection bool) {
 }
 
 // nextMoment returns a moment after those of all bars so far, and before the history's next event.
-// Were two bars to share a moment, Porcupine could draw a decision before the election of its leader.
+// Were two bars to share a moment, Porcupine could draw a decision before the election of its
+// leader.
 func (t *timeline) nextMoment() int64 {
 	next := int64(t.position) * figure.Scale
 	t.moment = min(max(t.moment, next-figure.Scale)+1, next-1)

@@ -17,7 +17,8 @@ import (
 var smallCluster = runs.Schedule{Machine: "bank", Nodes: 3, Clients: 3, Operations: 3, Seed: 25}
 
 // DrawSmall checks a run that a reader can follow from its first event, writes its trace and its
-// trace page to dir, and prints a line that names the page. It returns the failure of the run, or "".
+// trace page to dir, and prints a line that names the page. It returns the failure of the run, or
+// "".
 func DrawSmall(out io.Writer, dir string) (failure string, err error) {
 	o, err := smallCluster.Record(&failover{})
 	if err != nil {

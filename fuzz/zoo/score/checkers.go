@@ -21,21 +21,21 @@ import (
 	"multipaxos/internal/system/ospath"
 )
 
-// The checkers of a soak. Validator does its own runs; the others share theirs.
+// The checkers of a soak. checkerValidator does its own runs; the others share theirs.
 const (
-	Invariants = "invariants"
-	Liveness   = "liveness"
-	Histories  = "histories"
-	Validator  = "trace validator"
+	checkerInvariants = "invariants"
+	checkerLiveness   = "liveness"
+	checkerHistories  = "histories"
+	checkerValidator  = "trace validator"
 )
 
 // checkerOf returns the checker of a property.
 func checkerOf(property string) string {
 	switch property {
 	case "Liveness", "SameState", "Budget", runs.Recovery, runs.OneElection, runs.Fairness, sim.Progress:
-		return Liveness
+		return checkerLiveness
 	}
-	return Invariants
+	return checkerInvariants
 }
 
 // soakSimulation returns a simulation of 'check soak'. In every other block of sixty seeds, it adds
@@ -61,7 +61,7 @@ func soak(ctx context.Context, _ Options, f *findings) error {
 			f.add(checkerOf(o.Violation.Property), o.Violation.Error())
 		}
 		if o.Report != nil && o.Report.Verdict == linear.Violation {
-			f.add(Histories, "Linearizability: "+o.Report.Reason)
+			f.add(checkerHistories, "Linearizability: "+o.Report.Reason)
 		}
 	}
 	return nil
@@ -77,7 +77,7 @@ func validate(ctx context.Context, _ Options, f *findings) error {
 			return err
 		}
 		if o.Refinement != nil {
-			f.add(Validator, o.Refinement.Action+": "+o.Refinement.Error())
+			f.add(checkerValidator, o.Refinement.Action+": "+o.Refinement.Error())
 		}
 	}
 	return nil

@@ -32,7 +32,8 @@ var harmless = map[string]string{
 		"the slot, or the leader has adopted one and decides it.",
 }
 
-// FileBugs runs 'check dev gallery --here BUG', which calls FileBug, in a build with each of the bugs.
+// FileBugs runs 'check dev gallery --here BUG', which calls FileBug, in a build with each of the
+// bugs.
 func FileBugs(ctx context.Context, bugs []zoo.Bug, limit time.Duration) error {
 	return withAllMutants(ctx, checkPackage, zoo.BuildTogether, func(program *zoo.Together) error {
 		return fileEach(ctx, program, bugs, limit)
@@ -135,7 +136,7 @@ func findRun(ctx context.Context, bug zoo.Bug, stale *runs.Schedule, limit time.
 		}
 	}
 	for _, method := range []string{"pos", "guided", "pct"} {
-		r, err := search.Search(ctx, search.Options{Method: method, Seed: 1, Limit: limit, Refined: true})
+		r, err := search.Search(ctx, search.Options{Method: method, Seed: 1, Limit: limit, ValidateSteps: true})
 		if err != nil {
 			return nil, err
 		}

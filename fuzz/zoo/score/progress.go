@@ -11,8 +11,8 @@ import (
 	probing "multipaxos/impl/sim/probe"
 )
 
-// savedProbes has schedules that fail with the mutant of the same name. Random probes take thousands
-// of calls to find some of those.
+// savedProbes has schedules that fail with the mutant of the same name. Random probes take
+// thousands of calls to find some of those.
 //
 //go:embed probes/[^.]*.txt
 var savedProbes embed.FS

@@ -40,8 +40,8 @@ type Hunt struct {
 
 // Hunts lists all hunts. Each is deterministic unless the CPU limit stops it.
 var Hunts = []Hunt{
-	{"soak", []string{Invariants, Liveness, Histories}, soak},
-	{"refine", []string{Validator}, validate},
+	{"soak", []string{checkerInvariants, checkerLiveness, checkerHistories}, soak},
+	{"refine", []string{checkerValidator}, validate},
 	{"search", []string{"search"}, searchGuided},
 	{"explore", []string{"explorer"}, exploreModels},
 	{"replay", []string{"replay"}, replayWalks},
@@ -80,8 +80,8 @@ func (h Hunt) Run(ctx context.Context, o Options) ([]Finding, error) {
 
 // hangChecker returns the checker that gets the credit for a step that does not return.
 func (h Hunt) hangChecker() string {
-	if slices.Contains(h.Checkers, Liveness) {
-		return Liveness
+	if slices.Contains(h.Checkers, checkerLiveness) {
+		return checkerLiveness
 	}
 	return h.Checkers[0]
 }

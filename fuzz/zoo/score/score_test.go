@@ -233,7 +233,7 @@ func TestKillTableRoundTrip(t *testing.T) {
 	table, err := ReadTable(path)
 	require.NoError(t, err, "a missing file is an empty table")
 	table.Enter("A", []string{Tests, "soak"},
-		[]Finding{{Checker: Histories, Found: "Linearizability: a, b", Seconds: 1.234}})
+		[]Finding{{Checker: checkerHistories, Found: "Linearizability: a, b", Seconds: 1.234}})
 	table.Enter("A", []string{"probe"}, nil)
 	text := table.Markdown([]string{"A"})
 	require.Contains(t, text, "| A | – | – | – | 1.23 Linearizability |  |")
@@ -243,9 +243,9 @@ func TestKillTableRoundTrip(t *testing.T) {
 	require.Equal(t, text, again.Markdown([]string{"A"}))
 	require.True(t, again.Measured("A", "probe"))
 	require.False(t, again.Measured("A", "search"))
-	require.Equal(t, []string{Histories}, again.Killed("A"))
+	require.Equal(t, []string{checkerHistories}, again.Killed("A"))
 	again.Enter("A", []string{"probe"}, []Finding{{Checker: "probe", Found: "Refused: it took", Acts: 3}})
-	require.Equal(t, []string{Histories, "probe"}, again.Killed("A"))
+	require.Equal(t, []string{checkerHistories, "probe"}, again.Killed("A"))
 	require.Equal(t, "0.00 Refused (3)", again["A"]["probe"])
 	again.Enter("B", []string{Tests, "probe"},
 		[]Finding{{Checker: "probe", Found: "NoPanic", Seconds: 2}, {Checker: Tests, Found: "1 fail", Seconds: 9}})
@@ -274,7 +274,7 @@ func TestMeasureKeepsAnotherFile(t *testing.T) {
 func TestFindSearchByName(t *testing.T) {
 	h, err := Find("soak")
 	require.NoError(t, err)
-	require.True(t, slices.Contains(h.Checkers, Invariants))
+	require.True(t, slices.Contains(h.Checkers, checkerInvariants))
 	_, err = Find("bogus")
 	require.ErrorContains(t, err, `unknown hunt "bogus"`)
 }

@@ -31,8 +31,8 @@ var protocolTargets = []string{
 	"FuzzSchedule", "FuzzKV", "FuzzFive", "FuzzThirty", "FuzzRestart", "FuzzJoin", "FuzzRoles",
 }
 
-// unguidedTarget discards its coverage. It needs no instrumentation, and so starts from the packages
-// that any other build has compiled.
+// unguidedTarget discards its coverage. It needs no instrumentation, and so starts from the
+// packages that any other build has compiled.
 const unguidedTarget = "FuzzSchedule"
 
 var errFailed = errors.New("failed")

@@ -9,29 +9,16 @@ import (
 
 	"multipaxos/fuzz/runs"
 	"multipaxos/fuzz/triage"
-	"multipaxos/internal/text/shell"
 )
 
-// quickBudget limits each stage of Report. Go 1.26 kills a fuzz target after 10 seconds, and
-// instrumented code is several times slower than usual.
+// quickBudget limits each stage of investigateQuickly. Go 1.26 kills a fuzz target after 10
+// seconds, and instrumented code is several times slower than usual.
 const quickBudget = 400_000
 
-// Report fails a test because the schedule s had the outcome o. It shrinks the schedule, searches
-// briefly for a non-linearizable history, and saves the result in histories/out. The failure
-// message names the trace page, the Porcupine page, and the command that reproduces the run. If the
-// state machine breaks a rule by itself, the message names that rule instead.
-func Report(t interface {
-	Helper()
-	Fatalf(format string, args ...any)
-}, o *runs.Outcome, s runs.Schedule) {
-	t.Helper()
-	report := investigateQuickly(&s, o)
-	if test, ok := t.(interface{ Name() string }); ok {
-		report += "run the test again with\n  " + shell.GoTest(test.Name())
-	}
-	t.Fatalf("%s", report)
-}
-
+// investigateQuickly shrinks a failing schedule, searches briefly for a non-linearizable history,
+// and saves the result in histories/out. The report names the trace page, the Porcupine page, and
+// the command that reproduces the run. If the state machine breaks a rule by itself, the report
+// names that rule instead.
 func investigateQuickly(s *runs.Schedule, o *runs.Outcome) string {
 	return investigate(triage.Failure{Outcome: o, Schedule: s, ShrinkBudget: quickBudget, HarmBudget: quickBudget})
 }
