@@ -358,12 +358,8 @@ func execution(log []slot) []slot {
 	return executed
 }
 
-// Resolve drops pending operations that were never decided. Without a log it returns all
+// resolve drops pending operations that were never decided. Without a log it returns all
 // operations.
-func Resolve(h *History, operations []Operation) []Operation {
-	return resolve(h.decidedLog(), operations)
-}
-
 func resolve(log []slot, operations []Operation) []Operation {
 	pending := slices.ContainsFunc(operations, func(o Operation) bool { return o.Pending() })
 	if len(log) == 0 || !pending {
@@ -384,8 +380,8 @@ func resolve(log []slot, operations []Operation) []Operation {
 	return resolved
 }
 
-// Width returns the largest number of operations that are open at the same time.
-func Width(operations []Operation) int { return width(operations, true) }
+// widthWithPending returns the largest number of operations that are open at the same time.
+func widthWithPending(operations []Operation) int { return width(operations, true) }
 
 func width(operations []Operation, withPending bool) int {
 	var edges []int64 // calls as they are, returns negative

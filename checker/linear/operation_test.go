@@ -84,8 +84,8 @@ call 2 2 get b`)
 		{Client: 1, Seq: 2, Node: "N1", Input: "get a", Call: 4, Return: Infinity},
 		{Client: 2, Seq: 2, Node: "N1", Input: "get b", Call: 6, Return: Infinity},
 	}, operations)
-	require.Equal(t, 3, Width(operations))
-	require.Equal(t, 1, Width(operations[:1]))
+	require.Equal(t, 3, widthWithPending(operations))
+	require.Equal(t, 1, widthWithPending(operations[:1]))
 }
 
 func TestResolveKeepsWhatWasExecuted(t *testing.T) {
@@ -101,13 +101,13 @@ decided 3 3 1 put a 3
 return 3 2 2 ok 4`)
 	require.NoError(t, Validate(h))
 	var inputs []string
-	for _, o := range Resolve(h, h.Operations()) {
+	for _, o := range resolve(h.decidedLog(), h.Operations()) {
 		inputs = append(inputs, o.Input)
 	}
 	require.Equal(t, []string{"put a 1", "put a 4"}, inputs,
 		"put a 2 was not decided; put a 3 came after a later call of its session")
 	h.Events = h.Events[:3]
-	require.Len(t, Resolve(h, h.Operations()), 3, "without a log nothing is settled")
+	require.Len(t, resolve(h.decidedLog(), h.Operations()), 3, "without a log nothing is settled")
 }
 
 func TestRecorderKeepsOneDecisionAndItsContradictions(t *testing.T) {
@@ -135,7 +135,7 @@ func TestRecorderKeepsOrderAcrossChunks(t *testing.T) {
 	require.Equal(t, 3*chunkLength+6, r.Len())
 }
 
-// Width agrees with counting at each event.
+// widthWithPending agrees with counting at each event.
 func TestWidthMatchesNaiveCount(t *testing.T) {
 	random := rand.New(rand.NewPCG(2, 2))
 	for range 200 {
@@ -150,7 +150,7 @@ func TestWidthMatchesNaiveCount(t *testing.T) {
 			}
 			most = max(most, open)
 		}
-		require.Equal(t, most, Width(operations))
+		require.Equal(t, most, widthWithPending(operations))
 	}
 	require.Equal(t, int64(math.MaxInt64), int64(Infinity))
 }

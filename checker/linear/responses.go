@@ -320,7 +320,7 @@ func whyUnknown(outcomes []outcome) string {
 	}
 	return fmt.Sprintf("the searches gave up%s: up to %d operations are open at once, %d are never answered. "+
 		"More time may help (--timeout), or fewer clients for a key, a shorter run, fewer lost responses", where,
-		Width(hardest.operations), pending)
+		widthWithPending(hardest.operations), pending)
 }
 
 // Smallest is a subhistory that is not linearizable, and from which the expected responses follow.

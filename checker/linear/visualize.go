@@ -180,7 +180,7 @@ func (h *History) windowToDraw(report *Report, at time.Duration) window {
 	}
 	// A window of slots lacks reads and open calls, so a short history without a log is drawn whole.
 	// The search for its order is exponential in the number of calls that are open at once.
-	if report.Slots == 0 && len(p.operations) <= drawn && Width(p.operations) <= visibleRows {
+	if report.Slots == 0 && len(p.operations) <= drawn && widthWithPending(p.operations) <= visibleRows {
 		return window{initial: p.initial(), operations: p.operations}
 	}
 	if bad := report.Counterexample; bad != nil {

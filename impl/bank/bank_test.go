@@ -207,7 +207,7 @@ func TestVerifierIsSharedAndBounded(t *testing.T) {
 		require.Equal(t, "refused wrong-signature", two.Apply(bad))
 		require.LessOrEqual(t, len(v.recent)+len(v.previous), 8)
 	}
-	require.Equal(t, uint64(80), v.Misses(), "each deposit is verified once for both banks")
+	require.Equal(t, uint64(80), v.misses, "each deposit is verified once for both banks")
 
 	deposit := Deposit(key, "a", 1)
 	require.Equal(t, "ok 1", newBank(WithVerifier(v)).Apply(deposit))

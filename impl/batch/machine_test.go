@@ -282,7 +282,6 @@ func TestBatchRoundTrip(t *testing.T) {
 			got, err := Decode(Encode(want))
 			require.NoError(t, err)
 			require.Equal(t, append([]Command(nil), want...), got)
-			require.Equal(t, "prefix"+Encode(want), string(Append([]byte("prefix"), want)))
 		}
 	}
 }

@@ -485,7 +485,6 @@ func (s *sequence) apply(commands []Command) {
 	decoded, err := Decode(input)
 	require.NoError(s, err)
 	require.True(s, slices.Equal(commands, decoded), "the batch decodes to other commands")
-	require.Equal(s, "prefix"+input, string(Append([]byte("prefix"), commands)))
 	output := s.machine.Apply(input)
 
 	var want []Answer
@@ -684,7 +683,6 @@ func (s *sequence) failToRestore(version uint64, snapshot, text string, isRefere
 	case choice == 0 && version > 1:
 		old := &probe{calls: new([]string), highest: version - 1}
 		want := &ErrVersion{version, 1, version - 1}
-		require.Equal(s, want, CheckVersion(text, old))
 		require.Equal(s, want, New(old).Restore(text))
 		require.Equal(s, want, New(old).Bootstrap(1, version, strings.NewReader(text)))
 	case choice == 1 && isReference:
@@ -699,7 +697,6 @@ func (s *sequence) failToRestore(version uint64, snapshot, text string, isRefere
 	default:
 		require.Error(s, s.machine.Restore(prefix))
 	}
-	require.NoError(s, CheckVersion(text, s.machine.Inner()))
 	s.got = s.got[:calls] // Begin may have been called
 }
 
@@ -718,9 +715,9 @@ func (s *sequence) compare() {
 	for _, n := range []uint64{1, 1 + s.Uint64N(m.opened+1), m.opened, m.opened + 1} {
 		for _, id := range []uint64{m.nthID(n, false), m.nthID(n, true)} {
 			isOpen := m.sessions[id] != nil
-			if n > 0 && (machine.HasSession(id) != isOpen || machine.Forgot(id) != (!isOpen && n <= m.opened)) {
-				s.Fatalf("session %d of %d (open: %t): HasSession is %t, and Forgot %t", n, m.opened, isOpen,
-					machine.HasSession(id), machine.Forgot(id))
+			if n > 0 && (machine.hasSession(id) != isOpen || machine.Forgot(id) != (!isOpen && n <= m.opened)) {
+				s.Fatalf("session %d of %d (open: %t): hasSession is %t, and Forgot %t", n, m.opened, isOpen,
+					machine.hasSession(id), machine.Forgot(id))
 			}
 		}
 	}

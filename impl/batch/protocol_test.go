@@ -94,7 +94,7 @@ func TestReservedCommands(t *testing.T) {
 	for _, c := range []Command{{}, {Session: 1}, {Session: client, Input: memberOpen}} {
 		require.False(t, c.Reserved(), "%+v", c)
 	}
-	require.True(t, restored(t, m, &journal{}).HasSession(own))
+	require.True(t, restored(t, m, &journal{}).hasSession(own))
 }
 
 // echo returns its input.

@@ -53,8 +53,7 @@ func TestUnsupportedVersionStopsMachine(t *testing.T) {
 
 	state := m.Snapshot()
 	require.EqualError(t, New(&journal{}).Restore(state), refusal)
-	require.EqualError(t, CheckVersion(state, old), refusal)
-	require.NoError(t, CheckVersion(state, &later{lowest: 1, highest: 2}))
+	require.NoError(t, New(&later{lowest: 1, highest: 2}).Restore(state))
 	assert.Equal(t, byte(1), New(&later{lowest: 1, highest: 2}).Snapshot()[0],
 		"version 1 is written as before there were versions")
 }

@@ -49,7 +49,7 @@ func (f *fragile) Open(name string) (io.ReadCloser, error) {
 	if f.files[name] == nil {
 		return nil, fs.ErrNotExist
 	}
-	return OpenBytes(f.files[name].bytes), f.fails()
+	return openBytes(f.files[name].bytes), f.fails()
 }
 func (f *fragile) Create(name string) (File, error) {
 	if err := f.fails(); err != nil {

@@ -20,10 +20,10 @@ func TestVotesOfAnySizeSurviveOverlappingFlushes(t *testing.T) {
 	log := must(Create(files, node))
 	log.Append(vote(1))
 	for i, size := range []int{100, 100, maxRetainedRecord + 1, 1, 1, 1} {
-		run := log.BeginFlush()
+		run := log.beginFlush()
 		log.Append(voteFor(paxos.Slot(2+i), strings.Repeat("x", size)))
 		run()
-		require.NoError(t, log.EndFlush())
+		require.NoError(t, log.endFlush())
 	}
 	require.NoError(t, log.Close())
 	recovered := must(Inspect(files)).Durable
@@ -38,13 +38,13 @@ func TestBrokenLogBeginsNoFlush(t *testing.T) {
 	files.left = 0
 	require.ErrorIs(t, log.Sync(), errDisk)
 	log.Append(vote(2))
-	require.Nil(t, log.BeginFlush())
+	require.Nil(t, log.beginFlush())
 }
 
 func TestSyncDuringAFlushDoesNotClaimDurability(t *testing.T) {
 	log := must(Create(&Memory{}, node))
 	log.Append(vote(1))
-	require.NotNil(t, log.BeginFlush())
+	require.NotNil(t, log.beginFlush())
 	require.Error(t, log.Sync())
 }
 

@@ -52,7 +52,7 @@ func TestGolden(t *testing.T) {
 		{"v5-state", 5, true}, {"v5-head", 5, false}, {"v5-state-head", 5, true}} {
 		t.Run(golden.folder, func(t *testing.T) {
 			folder := filepath.Join("testdata", golden.folder)
-			if golden.version == Version && strings.HasSuffix(folder, "-head") { // the others lack flagHasHead
+			if golden.version == formatVersion && strings.HasSuffix(folder, "-head") { // the others lack flagHasHead
 				compareGolden(t, folder, golden.stored)
 			}
 			log, err := Open(readGolden(t, folder), node)
@@ -73,15 +73,15 @@ func compareGolden(t *testing.T, folder string, stored bool) {
 	require.NoError(t, err)
 	if stored {
 		setLarge(t, 1)
-		checkpoint := goldenSteps(Version)[0][0].(paxos.Checkpointed)
+		checkpoint := goldenSteps(formatVersion)[0][0].(paxos.Checkpointed)
 		require.NoError(t, log.Store(checkpoint.Slot, checkpoint.State.Machine))
 	}
-	for _, writes := range goldenSteps(Version) {
+	for _, writes := range goldenSteps(formatVersion) {
 		log.Append(writes)
 		require.NoError(t, log.Sync())
 	}
 	if stored { // once more: the next segment leaves the votes where they are
-		log.Append(goldenSteps(Version)[0])
+		log.Append(goldenSteps(formatVersion)[0])
 		require.NoError(t, log.Sync())
 	}
 	require.NoError(t, log.clean())

@@ -159,7 +159,7 @@ func TestInspectFollowsARunningNodeButNotForEver(t *testing.T) {
 // An operator who took a newer format for a damaged or an empty log might discard it.
 func TestInspectRefusesANewerFormat(t *testing.T) {
 	files, _ := newParts(t)
-	newer := must(seal(append(make([]byte, headerSize), Version+1, wire.Version), 0, 0))
+	newer := must(seal(append(make([]byte, headerSize), formatVersion+1, wire.Version), 0, 0))
 	_, err := Inspect(files.with("log-4", newer))
 	require.ErrorContains(t, err, "a newer program wrote it")
 }

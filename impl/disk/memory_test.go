@@ -39,10 +39,10 @@ func TestSteadyWritesMakeLittleGarbage(t *testing.T) {
 	for name, write := range map[string]func(*Log) error{
 		"Sync": func(l *Log) error { l.Append(writes); return l.Sync() },
 		"overlapping flushes": func(l *Log) error {
-			run := l.BeginFlush()
+			run := l.beginFlush()
 			l.Append(writes)
 			run()
-			return l.EndFlush()
+			return l.endFlush()
 		},
 		"Store": func(l *Log) error { return l.Store(1, text) },
 		"Keep": func(l *Log) error {
@@ -74,11 +74,11 @@ func TestLogKeepsOneBufferUnlessThatIsHuge(t *testing.T) {
 		before := liveBytes()
 		for range 2 {
 			log.Append(writes)
-			log.BeginFlush()()
+			log.beginFlush()()
 			if test.overlaps {
 				log.Append(vote(2))
 			}
-			require.NoError(t, log.EndFlush())
+			require.NoError(t, log.endFlush())
 		}
 		require.Less(t, liveBytes()-before, test.limit, test)
 		require.NoError(t, log.Close())

@@ -511,7 +511,7 @@ func (s *sequence) checkNothingCopied() {
 
 // flush syncs in the background, while further writes are appended.
 func (s *sequence) flush() {
-	failures, run := s.files.failures, s.log.BeginFlush()
+	failures, run := s.files.failures, s.log.beginFlush()
 	if require.Equal(s, s.dirty && !s.rotates, run != nil); run == nil {
 		return
 	}
@@ -519,10 +519,10 @@ func (s *sequence) flush() {
 	for range later {
 		s.append(s.nextWrite())
 	}
-	require.Nil(s, s.log.BeginFlush())
+	require.Nil(s, s.log.beginFlush())
 	run()
-	require.Equal(s, s.latest, s.log.Latest(), "nothing counts before EndFlush")
-	err, appended, rotates := s.log.EndFlush(), s.current, s.rotates
+	require.Equal(s, s.latest, s.log.Latest(), "nothing counts before endFlush")
+	err, appended, rotates := s.log.endFlush(), s.current, s.rotates
 	s.current, s.rotates = flushed, false // the later writes have not reached the disk
 	if s.files.failures > failures {
 		require.ErrorIs(s, err, errDisk)

@@ -37,8 +37,8 @@ func TestRealFilesAreSynced(t *testing.T) {
 			for _, size := range []int{1, 4 * sector, 2 * minRoom} {
 				command := paxos.Proposal{Input: string(make([]byte, size))}
 				log.Append([]paxos.Write{paxos.Voted{Slot: 200, Vote: paxos.Vote{Proposal: command}}})
-				log.BeginFlush()()
-				durable(log.EndFlush())
+				log.beginFlush()()
+				durable(log.endFlush())
 			}
 			log.Append(vote(201))
 			durable(log.Close())

@@ -306,8 +306,8 @@ func checkFields(e *Event) error {
 // checkChange checks the reason of a Lose, and the Change of a Fault.
 func (h *Header) checkChange(e *Event) error {
 	switch {
-	case !h.Before(2) && e.Action == Lose && !slices.Contains(Reasons, e.Text):
-		return fmt.Errorf("unknown reason %q: must be one of %q", e.Text, Reasons)
+	case !h.Before(2) && e.Action == Lose && !slices.Contains(lossReasons, e.Text):
+		return fmt.Errorf("unknown reason %q: must be one of %q", e.Text, lossReasons)
 	case e.Change == Change{}:
 		return nil
 	case e.Action != Fault:

@@ -82,7 +82,7 @@ var notes = map[string]string{
 	"Event.id":        "the message of a `Lose` or `Duplicate`",
 	"Event.text": "in a `Crash`, how much of the step is durable; in a `Fault`, what happened; " +
 		"in the `End`, `NoPanic: …` or `Termination: …` if a step panicked or did not return, which fails the run",
-	"Event.reason":         "why a `Lose` happened: " + strings.Join(Reasons, ", "),
+	"Event.reason":         "why a `Lose` happened: " + strings.Join(lossReasons, ", "),
 	"Event.cut":            "in a `Fault`, all links (from, to) that are cut from now on",
 	"Event.slow_until":     "in a `Fault`, the time in ns until which messages to the node are delayed",
 	"Event.rate":           "in a `Fault`, the factor for the node's timeouts from now on, in thousandths",

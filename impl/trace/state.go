@@ -250,15 +250,15 @@ func AcceptorOn(d *paxos.Durable) *paxos.Acceptor {
 	return &paxos.Acceptor{BallotNum: d.BallotNum, Accepted: d.Accepted, First: d.First, Decided: d.Decided}
 }
 
-// SameAcceptor reports whether two Acceptors have the same state.
-func SameAcceptor(a, b *paxos.Acceptor) bool {
+// sameAcceptor reports whether two Acceptors have the same state.
+func sameAcceptor(a, b *paxos.Acceptor) bool {
 	return a.BallotNum == b.BallotNum && a.First == b.First && a.Decided == b.Decided &&
 		paxos.SameSlots(&a.Accepted, &b.Accepted)
 }
 
 // diffAcceptor lists the differences between two Acceptors. It formats them only if they differ.
 func diffAcceptor(want, found *paxos.Acceptor) []Difference {
-	if SameAcceptor(want, found) {
+	if sameAcceptor(want, found) {
 		return nil
 	}
 	if list := Diff(State{Acceptor: want}, State{Acceptor: found}); len(list) > 0 {

@@ -114,9 +114,9 @@ func TestBuffersAreReusedUnderLoadAndReleasedAfterIt(t *testing.T) {
 
 		for range frames {
 			require.True(t, m.Send(2, make([]byte, size), true))
-			time.Sleep(DefaultSilence / heartbeatsPerTimeout / 3)
+			time.Sleep(defaultSilence / heartbeatsPerTimeout / 3)
 		}
-		time.Sleep(10 * DefaultSilence)
+		time.Sleep(10 * defaultSilence)
 		require.Less(t, sent.take(), frames*size/10)
 		require.Less(t, received.take(), frames*size/10)
 		settle()

@@ -33,7 +33,7 @@ func sendHeartbeats(t *testing.T, c net.Conn) {
 	for t.Context().Err() == nil && writeMessage(c, reply{claim: claim{Process: 1}}) == nil {
 		select {
 		case <-t.Context().Done():
-		case <-time.After(DefaultSilence / 2):
+		case <-time.After(defaultSilence / 2):
 		}
 	}
 }
@@ -82,7 +82,7 @@ func TestListenerThatNeverRepliesTimesOut(t *testing.T) {
 
 func TestConnectsAcrossLinkSlowerThanTheTimeout(t *testing.T) {
 	withNet(t, func(t *testing.T, n testNet) {
-		n.SetLatency(DefaultSilence * 3 / 2)
+		n.SetLatency(defaultSilence * 3 / 2)
 		nodes := n.startAll(2)
 		time.Sleep(time.Minute)
 		require.True(t, nodes[0].Send(2, []byte("ping"), false))
@@ -135,7 +135,7 @@ func TestPeerThatStopsReadingIsDisconnected(t *testing.T) {
 	for _, test := range []struct {
 		heartbeats bool
 		within     time.Duration
-	}{{true, writeTimeout}, {false, DefaultSilence + DefaultSilence/heartbeatsPerTimeout}} {
+	}{{true, writeTimeout}, {false, defaultSilence + defaultSilence/heartbeatsPerTimeout}} {
 		withNet(t, func(t *testing.T, n testNet) {
 			var stuck atomic.Bool
 			frames := make(chan string, 100)
@@ -177,9 +177,9 @@ func TestDialerThatStopsReadingIsDisconnected(t *testing.T) {
 	withNet(t, func(t *testing.T, n testNet) {
 		m := n.start(1, 2)
 		c := n.handshake(m, helloFromN2)
-		for range time.Hour / (5 * DefaultSilence) {
+		for range time.Hour / (5 * defaultSilence) {
 			c.Write(appendFrame(nil, nil))
-			time.Sleep(5 * DefaultSilence)
+			time.Sleep(5 * defaultSilence)
 		}
 		require.False(t, m.Status()[0].Receiving)
 	})

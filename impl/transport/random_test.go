@@ -277,7 +277,7 @@ func (h *harness) restart(a paxos.NodeID) {
 	o.Members[a] = pick(h, p.advertised, p.advertised, p.advertised[:len(p.advertised)-len("7000")]+"0")
 	o.Dial, o.Listener, o.Log = p.dial, tappedListener{h.listen(p.at), p}, slog.New(logHandler{log: &p.log})
 	o.MaxFrame, o.MaxQueue, o.Frames, o.VotesFile = p.maxFrame, harnessMaxQueue, p.frames, h.votesFile(a)
-	if p.silence != DefaultSilence {
+	if p.silence != defaultSilence {
 		o.Silence = p.silence
 	}
 	o.ClusterID = func() (id string) {

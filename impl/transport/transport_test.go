@@ -220,7 +220,7 @@ func TestSilentPeerTimesOut(t *testing.T) {
 		c := n.handshake(m, helloFromN2)
 		require.NoError(t, replyError(c), "the listener sends heartbeats")
 		require.True(t, m.Status()[0].Receiving)
-		time.Sleep(20 * DefaultSilence)
+		time.Sleep(20 * defaultSilence)
 		assert.False(t, m.Status()[0].Receiving)
 		assert.GreaterOrEqual(t, heartbeats.Load(), int32(4), "both streams reconnect")
 		assert.Contains(t, m.Status()[0].LastError, "i/o timeout")
@@ -347,7 +347,7 @@ func TestReconnectsAfterNetworkForgetsConnections(t *testing.T) {
 	withNet(t, func(t *testing.T, n testNet) {
 		nodes := n.startAll(2)
 		n.Forget(host(1))
-		time.Sleep(2 * DefaultSilence)
+		time.Sleep(2 * defaultSilence)
 		requireDelivery(t, nodes[0], nodes[1], "ping", false)
 		requireDelivery(t, nodes[1], nodes[0], "pong", true)
 	})

@@ -26,8 +26,8 @@ func Section(document, name string) (string, error) {
 	return text, nil
 }
 
-// Replace returns the document with the section replaced by text.
-func Replace(document, name, text string) (string, error) {
+// replaceSection returns the document with the section replaced by text.
+func replaceSection(document, name, text string) (string, error) {
 	old, err := Section(document, name)
 	if err != nil {
 		return "", err
@@ -47,7 +47,7 @@ func Check(path, name, text string, update bool) error {
 	if err != nil {
 		return err
 	}
-	changed, err := Replace(string(document), name, text)
+	changed, err := replaceSection(string(document), name, text)
 	switch {
 	case err != nil:
 		return fmt.Errorf("%s: %w", path, err)

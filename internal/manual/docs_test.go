@@ -11,11 +11,11 @@ import (
 
 func TestReplaceSection(t *testing.T) {
 	document := "x\n<!-- a -->\nold\n<!-- end of a -->\ny\n"
-	changed, err := Replace(document, "a", "new\n")
+	changed, err := replaceSection(document, "a", "new\n")
 	require.NoError(t, err)
 	require.Equal(t, "x\n<!-- a -->\nnew\n<!-- end of a -->\ny\n", changed)
 	for _, bad := range []string{"", "<!-- a -->\n", "<!-- end of a -->\n<!-- a -->\n"} {
-		_, err := Replace(bad, "a", "new\n")
+		_, err := replaceSection(bad, "a", "new\n")
 		require.ErrorContains(t, err, "missing section between <!-- a --> and <!-- end of a -->")
 	}
 }

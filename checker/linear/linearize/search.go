@@ -28,10 +28,10 @@ type Limits struct {
 const AtMemoryLimit = " at its memory limit"
 
 const (
-	// Window is the most operations that Porcupine searches at once. It never revises the order
+	// windowSize is the most operations that Porcupine searches at once. It never revises the order
 	// that it chose for an earlier window. So in a later one, it can find an order, but cannot show
 	// that none exists.
-	Window = 5000
+	windowSize = 5000
 
 	maxBytes    = 256 << 20 // of the states and sets that Porcupine holds
 	entryBytes  = 200       // what Porcupine and this package add to each of those
@@ -42,11 +42,11 @@ const (
 // Search has Porcupine look for an order of the operations. It also returns how many of them are in
 // the order so far, which is all if the result is Ok.
 //
-// In a history longer than Window, Search keeps the first three quarters of each window's order,
+// In a history longer than a window, Search keeps the first three quarters of each window's order,
 // and goes on from there. The parts join into one linearization. But a later window may fail only
 // because of what was kept, so its failure is Unknown.
 func Search(model porcupine.Model, operations []porcupine.Operation, limits Limits) (porcupine.CheckResult, int) {
-	return searchWindows(model, operations, limits, Window)
+	return searchWindows(model, operations, limits, windowSize)
 }
 
 func searchWindows(model porcupine.Model, operations []porcupine.Operation, limits Limits, size int) (

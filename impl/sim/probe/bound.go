@@ -33,7 +33,7 @@ import (
 // Step 4 assumes that the first ballot of a connected node succeeds. Its acceptors stall 3T/4 after
 // their promise at the earliest, and see a decision after 5d: Promise, Active, and the last three
 // messages of a round. BoundedDelay leaves 2d more, for a command that has lost its slot. On slower
-// links, trials must first grow. Calls still end up to MaxDelay, where eight delays fill the longest
+// links, trials must first grow. Calls still end up to maxDelay, where eight delays fill the longest
 // trial, but who wins an election depends on the timers' phases.
 //
 // In a plain failover, nodes of a settled cluster stop, and nothing else happens. That leaves the
@@ -75,12 +75,12 @@ type Situation struct {
 	AtLearner bool // the caller has no vote
 }
 
-// IsBounded reports whether Limit is a bound that follows from the timers.
-func (s Situation) IsBounded() bool { return s.Delay <= BoundedDelay && !s.Flaps && !s.AtLearner }
+// isBounded reports whether Limit is a bound that follows from the timers.
+func (s Situation) isBounded() bool { return s.Delay <= BoundedDelay && !s.Flaps && !s.AtLearner }
 
 // Limit returns the time within which the call must end.
 func (s Situation) Limit() time.Duration {
-	if !s.IsBounded() {
+	if !s.isBounded() {
 		return s.Patience()
 	}
 	routes := 1 + s.Outside

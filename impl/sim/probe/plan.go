@@ -73,7 +73,7 @@ const Writers = 5
 
 // The limits of a plan.
 const (
-	MinDelay, MaxDelay = time.Millisecond, paxos.LeaderTimeout
+	minDelay, maxDelay = time.Millisecond, paxos.LeaderTimeout
 
 	maxStages = 16
 	maxBurst  = 256
@@ -124,8 +124,8 @@ func (s *Stage) validate(nodes int) error {
 	switch {
 	case int(slices.Max(named)) > nodes:
 		return fmt.Errorf("a cluster of %d nodes has no %v", nodes, slices.Max(named))
-	case s.Delay < MinDelay || s.Delay > MaxDelay:
-		return fmt.Errorf("delay must be between %v and %v, not %v", MinDelay, MaxDelay, s.Delay)
+	case s.Delay < minDelay || s.Delay > maxDelay:
+		return fmt.Errorf("delay must be between %v and %v, not %v", minDelay, maxDelay, s.Delay)
 	case s.For < 0 || s.For > maxLength:
 		return fmt.Errorf("for must be between 0s and %v, not %v", maxLength, s.For)
 	case s.Burst < 0 || s.Burst > maxBurst:

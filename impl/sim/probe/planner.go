@@ -99,7 +99,7 @@ func (p *Planner) upTo(d time.Duration) time.Duration {
 }
 
 func (p *Planner) drawDelay() time.Duration {
-	d := oneOf(p, BoundedDelay/10, BoundedDelay, BoundedDelay, BoundedDelay, BoundedDelay, MaxDelay/2, MaxDelay)
+	d := oneOf(p, BoundedDelay/10, BoundedDelay, BoundedDelay, BoundedDelay, BoundedDelay, maxDelay/2, maxDelay)
 	return d - oneOf(p, 0, p.upTo(d*4/5))
 }
 

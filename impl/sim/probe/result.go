@@ -59,7 +59,7 @@ func (t *Tally) Count(r Result) {
 		one = Tally{Outbid: 1, OutbidShort: one.Short, Steps: r.Steps}
 	case r.Majority == 0:
 		one = Tally{Excused: 1, Steps: r.Steps}
-	case r.IsBounded():
+	case r.isBounded():
 		one.Bounded, one.LongestBounded = 1, r.Took
 	}
 	t.Add(one)

@@ -103,7 +103,7 @@ func TestAdviceFitsPlatform(t *testing.T) {
 		"other Linux":         {"linux", "", Maven, general + "z3, mvn"},
 		"Linux with Homebrew": {"linux", "brew", Maven, "brew install z3 maven"},
 		"Mac":                 {"darwin", "", Maven, "brew install z3 maven"},
-		"no formula":          {"darwin", "brew", Lookup("cvc5", "cvc5"), general + "z3, cvc5"},
+		"no formula":          {"darwin", "brew", lookup("cvc5", "cvc5"), general + "z3, cvc5"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			fakeMachine(t, strings.Fields(c.clients)...)

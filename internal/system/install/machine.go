@@ -45,7 +45,7 @@ func ThisMachine(who string, log io.Writer) Machine {
 func (m Machine) Command(ctx context.Context, name, debianPackage, what string) (string, error) {
 	if !m.noInstall && m.Log != nil {
 		installer := Installer{For: m.For, Log: m.Log, IsRoot: m.UID == 0, NoApt: !m.isDebian()}
-		installer.Provide(ctx, Lookup(name, debianPackage))
+		installer.Provide(ctx, lookup(name, debianPackage))
 	}
 	path, err := exec.LookPath(name)
 	switch {

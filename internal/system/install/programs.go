@@ -50,8 +50,8 @@ const z3Wheels = "z3-solver==4.13.3.0" +
 	" --hash=sha256:7900fbd1917164c938a20bea7845f7b95fcb431d0ade474d408f979196bccb8f" + // macOS, x86-64
 	" --hash=sha256:cae621cb47ebcf055f6a27285343d5c932f4c282b15c5d2840327e73e15a86a4" //   macOS, ARM
 
-// Lookup returns the program of this name. An unknown one has only the given Debian package.
-func Lookup(name, debianPackage string) *Program {
+// lookup returns the program of this name. An unknown one has only the given Debian package.
+func lookup(name, debianPackage string) *Program {
 	for _, p := range []*Program{Java, Maven, Z3} {
 		if p.Name == name {
 			return p

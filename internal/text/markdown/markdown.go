@@ -1,5 +1,5 @@
-// Package markdown writes and reads the lines of Markdown tables. Cells are not padded to a common
-// width, so a row can be printed as soon as it is known, and a changed cell changes only its line.
+// Package markdown writes the lines of Markdown tables. Cells are not padded to a common width, so
+// a row can be printed as soon as it is known, and a changed cell changes only its line.
 package markdown
 
 import (
@@ -62,22 +62,4 @@ func Code(text string) string {
 		return ""
 	}
 	return "`" + text + "`"
-}
-
-// Rows returns the cells of each line that [Row] could have written, the titles included. It skips
-// the line below the titles, and any text around the table.
-func Rows(text string) (rows [][]string) {
-	for line := range strings.Lines(text) {
-		rest, isRow := strings.CutPrefix(strings.TrimSpace(line), "|")
-		if !isRow || strings.Contains(rest, "--") && strings.Trim(rest, "-:| ") == "" {
-			continue
-		}
-		// A line has no newline, so that can stand for an escaped bar while the line is split.
-		cells := strings.Split(strings.TrimSuffix(strings.ReplaceAll(rest, `\|`, "\n"), "|"), "|")
-		for i, cell := range cells {
-			cells[i] = strings.TrimSpace(strings.ReplaceAll(cell, "\n", "|"))
-		}
-		rows = append(rows, cells)
-	}
-	return rows
 }

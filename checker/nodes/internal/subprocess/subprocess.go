@@ -20,10 +20,10 @@ import (
 )
 
 const (
-	// MaxLine is the length of the longest line that a child may write.
-	MaxLine = 1 << 20
-	// MaxOutput is the number of bytes that a child may write in one response.
-	MaxOutput = 16 << 20
+	// maxLine is the length of the longest line that a child may write.
+	maxLine = 1 << 20
+	// maxOutput is the number of bytes that a child may write in one response.
+	maxOutput = 16 << 20
 
 	stderrTail = 2 << 10     // stderrTail is how much of the standard error is kept for reports.
 	exitGrace  = time.Second // exitGrace is how long a child that closed its output has to exit.
@@ -71,7 +71,7 @@ func Start(c Command) (*Process, error) {
 	}
 	defer closeAll(childOut)
 	p := &Process{cmd: exec.Command(c.Args[0], c.Args[1:]...), stdin: stdin, stdout: stdout,
-		reader: bufio.NewReaderSize(stdout, MaxLine), stderr: bounded.Tail{Limit: stderrTail},
+		reader: bufio.NewReaderSize(stdout, maxLine), stderr: bounded.Tail{Limit: stderrTail},
 		exited: make(chan struct{})}
 	p.cmd.Dir, p.cmd.Stdin, p.cmd.Stdout, p.cmd.Stderr = c.Dir, childIn, childOut, &p.stderr
 	if p.cmd.Env = append(p.cmd.Environ(), c.Env...); c.Private {
@@ -169,10 +169,10 @@ func (p *Process) Exchange(ctx context.Context, timeout time.Duration, input str
 
 // read reads one response.
 func (p *Process) read(handle func(line []byte) (bool, error)) error {
-	for total := 0; total <= MaxOutput; {
+	for total := 0; total <= maxOutput; {
 		line, err := p.reader.ReadSlice('\n')
 		if errors.Is(err, bufio.ErrBufferFull) {
-			return fmt.Errorf("wrote a line of more than %d bytes", MaxLine)
+			return fmt.Errorf("wrote a line of more than %d bytes", maxLine)
 		} else if err != nil {
 			return p.explainEOF()
 		}
@@ -184,7 +184,7 @@ func (p *Process) read(handle func(line []byte) (bool, error)) error {
 			return err
 		}
 	}
-	return fmt.Errorf("wrote more than %d bytes in one response", MaxOutput)
+	return fmt.Errorf("wrote more than %d bytes in one response", maxOutput)
 }
 
 func (p *Process) explainEOF() error {

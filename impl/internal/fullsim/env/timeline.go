@@ -39,9 +39,9 @@ func (t *Timeline) CalmSince(at time.Duration) bool {
 	return t.ActiveFaults == 0 && (t.DisturbedAt == 0 || t.DisturbedAt < at)
 }
 
-// IdleTime returns the total time in which no frame was in flight, and no disk, event loop or state
+// idleTime returns the total time in which no frame was in flight, and no disk, event loop or state
 // machine worked. Only a timer can end such a time.
-func (w *World) IdleTime() time.Duration { return w.idleTotal + max(0, w.Now-w.busyUntil) }
+func (w *World) idleTime() time.Duration { return w.idleTotal + max(0, w.Now-w.busyUntil) }
 
 // noteWork records that something is in progress until a time.
 func (w *World) noteWork(until time.Duration) {
@@ -53,7 +53,7 @@ func (w *World) noteWork(until time.Duration) {
 
 // noteBusy is like noteWork, for work that excuses no timeout however long it takes.
 func (w *World) noteBusy(until time.Duration) {
-	w.idleTotal = w.IdleTime()
+	w.idleTotal = w.idleTime()
 	w.busyUntil = max(w.busyUntil, until)
 }
 

@@ -14,7 +14,7 @@ func TestSeedsResembleDeployments(t *testing.T) {
 	var defaults int
 	for seed := range uint64(seeds) {
 		o := Random(seed)
-		if o.HasDefaults() {
+		if o.hasDefaults() {
 			defaults++
 		}
 	}

@@ -90,8 +90,8 @@ const (
 // TurnInterruptions lists the kinds of interruption that strike at the end of a turn.
 var TurnInterruptions = []InterruptionKind{ByClose, ByDiskError, ByRemoval, ByTransfer, ByFailover}
 
-// InterruptionKinds lists all kinds of interruption.
-var InterruptionKinds = append(slices.Clone(TurnInterruptions), ByFileError)
+// interruptionKinds lists all kinds of interruption.
+var interruptionKinds = append(slices.Clone(TurnInterruptions), ByFileError)
 
 func (k InterruptionKind) isIOError() bool { return k == ByDiskError || k == ByFileError }
 
@@ -99,8 +99,8 @@ func (i Interruption) validate() error {
 	switch {
 	case i == Interruption{}:
 		return nil
-	case !slices.Contains(InterruptionKinds, i.Kind):
-		return fmt.Errorf("interruption: unknown kind %q; the kinds are %v", i.Kind, InterruptionKinds)
+	case !slices.Contains(interruptionKinds, i.Kind):
+		return fmt.Errorf("interruption: unknown kind %q; the kinds are %v", i.Kind, interruptionKinds)
 	case i.When == "":
 		return fmt.Errorf("interruption: when must name a situation, such as %q or %q", Idle, "flushing, leading")
 	}

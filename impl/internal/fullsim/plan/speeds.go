@@ -32,10 +32,10 @@ func (o *Options) drawSpeeds() {
 	}
 }
 
-// Unequal draws a run in which some followers apply commands more slowly than clients submit them.
+// unequal draws a run in which some followers apply commands more slowly than clients submit them.
 // When they are seconds behind, the leader fails. In runs with an odd seed, one of them has been
 // replaced before. The commands run out in the end, so that all members can catch up.
-func Unequal(c sim.Chooser, seed uint64) Options {
+func unequal(c sim.Chooser, seed uint64) Options {
 	const fast = 100
 	d := dice{c}
 	o := Options{

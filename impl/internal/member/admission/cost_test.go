@@ -19,7 +19,7 @@ func TestBatchSizeFollowsTheRecentCostOfCommands(t *testing.T) {
 		for _, cost := range slices.Concat(costs...) {
 			w.ObserveApplied(1, cost)
 		}
-		return w.BatchCommands()
+		return w.batchCommands()
 	}
 	cheap, dear := slices.Repeat([]time.Duration{ms / 4}, 50_000), slices.Repeat([]time.Duration{4 * ms}, 50_000)
 	require.Less(t, sizeAfter(cheap, dear), sizeAfter(cheap)/4)
@@ -34,7 +34,7 @@ func TestBatchesShrinkSoonerWhileCostsKeepRising(t *testing.T) {
 		w.ObserveApplied(100, ms)
 		w.ObserveApplied(1, first)
 		w.ObserveApplied(1, second)
-		return w.BatchCommands()
+		return w.batchCommands()
 	}
 	require.Less(t, batchAfter(50*ms, 100*ms), batchAfter(100*ms, 50*ms))
 }

@@ -41,7 +41,7 @@ func (s *Scheduler) HasRoom(inFlight [call.NumTracks]int, hasBacklog bool, apply
 			return false
 		}
 	}
-	if (hasBacklog || s.AreCallersGivingUp()) && commands >= s.window.busyCommands(ahead+backlogTime) {
+	if (hasBacklog || s.areCallersGivingUp()) && commands >= s.window.busyCommands(ahead+backlogTime) {
 		return false
 	}
 	return s.burst < s.window.burstCommands()
@@ -49,7 +49,7 @@ func (s *Scheduler) HasRoom(inFlight [call.NumTracks]int, hasBacklog bool, apply
 
 // BatchCommands returns how many commands fill the next batch. It must follow HasRoom.
 func (s *Scheduler) BatchCommands() int {
-	return min(s.window.BatchCommands(), max(s.window.burstCommands()-s.burst, 1))
+	return min(s.window.batchCommands(), max(s.window.burstCommands()-s.burst, 1))
 }
 
 // countBurst takes a proposed command. Commands that pile up slowly behind a costly one are no burst.

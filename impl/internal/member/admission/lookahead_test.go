@@ -100,7 +100,7 @@ func TestBatchesFollowAChangeOfCost(t *testing.T) {
 			l.window.ObserveApplied(1, test.before)
 		}
 		l.work(test.commands, test.after)
-		want, got := newLeaderModel(test.after).window.BatchCommands(), l.window.BatchCommands()
+		want, got := newLeaderModel(test.after).window.batchCommands(), l.window.batchCommands()
 		require.True(t, want/5 <= got && got <= want*5, "%d commands, want about %d", got, want)
 	}
 }
