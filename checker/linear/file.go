@@ -17,7 +17,7 @@ import (
 	"unicode/utf8"
 
 	"multipaxos/checker/internal/rescue"
-	"multipaxos/checker/internal/surrogate"
+	"multipaxos/internal/text/strictjson"
 	"multipaxos/internal/text/textfile"
 )
 
@@ -271,10 +271,7 @@ func ReadFile(path string) (*History, error) {
 // here, and a set has insert in place of add.
 func Read(r io.Reader, name string) (*History, error) {
 	h := &History{Name: name}
-	lines := bufio.NewReaderSize(r, MaxLine+1)
-	if start, _ := lines.Peek(len(byteOrderMark)); string(start) == byteOrderMark {
-		_, _ = lines.Discard(len(byteOrderMark))
-	}
+	lines := bufio.NewReaderSize(textfile.NewReader(r), MaxLine+1)
 	version, blank := 0, 0 // blank is the first line of the current run of blank lines
 	size := int64(0)
 	for number := 1; ; number++ {
@@ -305,9 +302,6 @@ func Read(r io.Reader, name string) (*History, error) {
 	}
 }
 
-// byteOrderMark is what some editors put at the start of a file.
-const byteOrderMark = "\xef\xbb\xbf"
-
 // readLine returns the next line without its newline, valid until the next call, or io.EOF.
 func readLine(r *bufio.Reader) ([]byte, error) {
 	line, err := r.ReadSlice('\n')
@@ -318,16 +312,15 @@ func readLine(r *bufio.Reader) ([]byte, error) {
 	case err == bufio.ErrBufferFull:
 		return nil, fmt.Errorf("line is longer than %d bytes", MaxLine)
 	case err == io.EOF && len(line) > 0:
-		return nil, fmt.Errorf("file is truncated: no newline after %.60q", line)
+		return nil, cmp.Or(textfile.CheckLineEnds(string(line)),
+			fmt.Errorf("file is truncated: no newline after %.60q", line))
 	case err != nil:
 		return nil, err
-	case bytes.HasPrefix(line, []byte("\xff\xfe")) || bytes.HasPrefix(line, []byte("\xfe\xff")):
-		return nil, errors.New("file is encoded as UTF-16: save it as UTF-8")
 	case !utf8.Valid(line):
 		return nil, errors.New("line is not UTF-8")
 	case bytes.Contains(line, []byte(`\u`)):
-		if _, code, _ := surrogate.Cut(string(line)); code != 0 {
-			return nil, fmt.Errorf(`a string has the unpaired surrogate \u%x; encode binary data as base64`, code)
+		if err := strictjson.CheckUnicode(line); err != nil {
+			return nil, err
 		}
 	}
 	return bytes.TrimSuffix(line, []byte("\n")), nil
@@ -359,24 +352,24 @@ func (h *History) readHeader(line []byte) (version int, err error) {
 	var head header
 	members := map[string]any{"format": &head.Format, "version": &head.Version, "machine": &head.Machine,
 		"initial": &head.Initial, "nodes": &head.Nodes, "seed": &head.Seed, "run": &head.Run}
-	o := newObject(line)
-	o.read(func(key string) {
+	d := strictjson.NewDecoder(bytes.NewReader(line))
+	rescue.Check(d.Object(func(key string) error {
 		member := members[key]
 		if delete(members, key); member == nil {
-			fail("unknown or duplicate field %.60q", key)
+			return fmt.Errorf("unknown field %.60q", key)
 		}
 		if key == "run" {
-			head.Run = o.texts()
-		} else {
-			o.value(key, member)
+			head.Run = map[string]string{}
+			return readTexts(d, head.Run)
 		}
-	})
+		return readValue(d, key, member)
+	}))
 	for _, key := range []string{"format", "version", "machine", "initial", "seed"} {
 		if members[key] != nil {
 			fail("missing field %q", key)
 		}
 	}
-	o.end()
+	rescue.Check(d.End())
 	if head.Format != Format || head.Version < Version || head.Version > VersionWithReads {
 		fail("unsupported format %.60q version %d: this program reads %q versions %d to %d", head.Format,
 			head.Version, Format, Version, VersionWithReads)
@@ -389,92 +382,51 @@ func (h *History) readHeader(line []byte) (version int, err error) {
 // fail aborts the parsing of a line.
 func fail(format string, args ...any) { rescue.Fail(fmt.Errorf(format, args...)) }
 
-// object reads a JSON object strictly. encoding/json alone accepts duplicate keys, keys in another
-// case, text after the value, and null.
-type object struct{ *json.Decoder }
-
-func newObject(line []byte) object {
-	o := object{json.NewDecoder(bytes.NewReader(line))}
-	o.UseNumber()
-	return o
-}
-
-func (o object) check(err error) {
-	if err == io.EOF || err == io.ErrUnexpectedEOF {
-		err = errors.New("incomplete JSON object")
-	}
-	rescue.Check(err)
-}
-
-func (o object) next() json.Token {
-	token, err := o.Token()
-	o.check(err)
-	return token
-}
-
-// read parses an object. It calls member after each key, which must consume the value.
-func (o object) read(member func(key string)) {
-	if token := o.next(); token != json.Delim('{') {
-		fail("%.60q is not a JSON object", fmt.Sprint(token))
-	}
-	for o.More() {
-		member(o.next().(string)) // An object key is always a string.
-	}
-	o.next()
-}
-
-// texts reads an object whose values are strings.
-func (o object) texts() map[string]string {
-	texts := map[string]string{}
-	o.read(func(key string) {
-		if _, twice := texts[key]; twice {
-			fail("duplicate field %.60q", key)
-		}
-		token := o.next()
-		text, ok := token.(string)
-		if !ok {
-			fail("field %.60q must be a string, not %v", key, token)
+// readTexts reads an object whose values are strings.
+func readTexts(d strictjson.Decoder, texts map[string]string) error {
+	return d.Object(func(key string) error {
+		token, err := d.Token()
+		text, isText := token.(string)
+		if err == nil && !isText {
+			return fmt.Errorf("field %.60q must be a string, not %v", key, token)
 		}
 		texts[key] = text
+		return err
 	})
-	return texts
 }
 
-func (o object) value(key string, to any) {
+// readValue reads the value of a key. It rejects null, which encoding/json would skip.
+func readValue(d strictjson.Decoder, key string, to any) error {
 	var raw json.RawMessage
-	o.check(o.Decode(&raw))
+	if err := d.Decode(&raw); err != nil {
+		return err
+	}
 	if string(raw) == "null" {
-		fail("field %q must not be null", key)
+		return fmt.Errorf("field %q must not be null", key)
 	}
 	if err := json.Unmarshal(raw, to); err != nil {
-		fail("field %q: %w", key, err)
+		return fmt.Errorf("field %q: %w", key, err)
 	}
-}
-
-func (o object) end() {
-	if token, err := o.Token(); err != io.EOF {
-		fail("unexpected %.60q after the JSON object", fmt.Sprint(token))
-	}
+	return nil
 }
 
 func parseEvent(line []byte) (e Event, err error) {
 	defer rescue.Caught(&err)
 	var seen [fieldCount]bool
-	o := newObject(line)
-	o.read(func(key string) {
+	d := strictjson.NewDecoder(bytes.NewReader(line))
+	rescue.Check(d.Object(func(key string) error {
 		f := slices.Index(fieldNames[:], key)
 		if f < 0 {
-			fail("unknown field %.60q", key)
-		}
-		if seen[f] {
-			fail("duplicate field %q", key)
+			return fmt.Errorf("unknown field %.60q", key)
 		}
 		seen[f] = true
-		if token := o.next(); !e.set(field(f), token) {
-			fail("field %q must be %s, not %.60q", key, field(f).typeName(), fmt.Sprint(token))
+		token, err := d.Token()
+		if err == nil && !e.set(field(f), token) {
+			return fmt.Errorf("field %q must be %s, not %.60q", key, field(f).typeName(), fmt.Sprint(token))
 		}
-	})
-	o.end()
+		return err
+	}))
+	rescue.Check(d.End())
 	if e.Kind == Return {
 		if seen[fieldSlot] && e.Slot == 0 || seen[fieldBefore] && e.Before == 0 {
 			fail("return names slot 0: slots start at 1")

@@ -15,6 +15,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/stretchr/testify/require"
+
+	"multipaxos/internal/testutil/saveas"
 )
 
 const goodHeader = `{"format":"multipaxos-history","version":1,"machine":"kv","initial":"kv 1","nodes":["N1"],"seed":7,"run":{"commit":"abc"}}`
@@ -127,10 +129,10 @@ func TestReadRejectsInvalidInput(t *testing.T) {
 		{"empty file", "", "f:1: empty file"},
 		{"cut header", strings.TrimSuffix(goodHeader, "}"), "f:1: file is truncated"},
 		{"cut last line", goodHeader + "\n" + call + "\n" + call[:20], "f:3: file is truncated"},
-		{"cut in an object", goodHeader + "\n" + call[:20] + "\n", "f:2: incomplete JSON object"},
+		{"cut in an object", goodHeader + "\n" + call[:20] + "\n", "f:2: incomplete JSON"},
 		{"binary", "\x7fELF\x02\x01\x00\xff\n", "f:1: line is not UTF-8"},
 		{"binary later", goodHeader + "\n\xfe\xfd\n", "f:2: line is not UTF-8"},
-		{"no header", call + "\n", `f:1: header: unknown or duplicate field "event"`},
+		{"no header", call + "\n", `f:1: header: unknown field "event"`},
 		{"other format", strings.Replace(goodHeader, "multipaxos-history", "multipaxos-trace", 1) + "\n",
 			`unsupported format "multipaxos-trace" version 1`},
 		{"other version", strings.Replace(goodHeader, `"version":1`, `"version":4`, 1) + "\n",
@@ -139,7 +141,7 @@ func TestReadRejectsInvalidInput(t *testing.T) {
 			`f:3: return has no "slot" field`},
 		{"return of slot 0", goodHeader + "\n" + call + "\n" +
 			strings.Replace(answer, `"seq":1`, `"seq":1,"slot":0`, 1) + "\n", `f:3: return names slot 0`},
-		{"UTF-16", "\xff\xfe{\x00\"\x00\n\x00", "f:1: file is encoded as UTF-16"},
+		{"CR", goodHeader + "\r" + call + "\r", "f:1: lines end in a carriage return alone"},
 		{"duplicate key in header", strings.Replace(goodHeader, `"seed":7`, `"seed":7,"seed":8`, 1) + "\n",
 			`duplicate field "seed"`},
 		{"duplicate key in run", strings.Replace(goodHeader, `"commit":"abc"`, `"commit":"abc","commit":"d"`, 1) +
@@ -153,11 +155,11 @@ func TestReadRejectsInvalidInput(t *testing.T) {
 		{"header null", strings.Replace(goodHeader, `"seed":7`, `"seed":null`, 1) + "\n", "must not be null"},
 		{"header with bad base64", strings.NewReplacer("kv 1", "see run.initial_base64", "commit", "initial_base64").
 			Replace(goodHeader) + "\n", `f:1: header: field "initial_base64": illegal base64`},
-		{"header and more", goodHeader + "{}\n", "after the JSON object"},
-		{"header is a list", "[]\n", "is not a JSON object"},
+		{"header and more", goodHeader + "{}\n", "after the JSON value"},
+		{"header is a list", "[]\n", "not a JSON object"},
 		{"blank line", goodHeader + "\n\r\n\n" + call + "\n", "f:2: blank line: only the last lines may be blank"},
-		{"blank first line", "\n" + goodHeader + "\n", "f:1: header: incomplete JSON object"},
-		{"two objects", goodHeader + "\n" + call + call + "\n", `f:2: unexpected "{" after the JSON object`},
+		{"blank first line", "\n" + goodHeader + "\n", "f:1: header: not a JSON object"},
+		{"two objects", goodHeader + "\n" + call + call + "\n", `f:2: unexpected data after the JSON value`},
 		{"second header", goodHeader + "\n" + goodHeader + "\n", `f:2: unknown field "format"`},
 		{"duplicate key", goodHeader + "\n" + strings.Replace(call, `"seq":1`, `"seq":1,"seq":1`, 1) + "\n",
 			`f:2: duplicate field "seq"`},
@@ -210,11 +212,12 @@ func TestReadAcceptsCRLFAndBOM(t *testing.T) {
 	require.NoError(t, Write(&file, generate(rand.New(rand.NewPCG(1, 1)), "kv", 10, 3, 2, true)))
 	want, err := Read(strings.NewReader(file.String()), "f")
 	require.NoError(t, err)
-	for _, text := range []string{byteOrderMark + file.String(), strings.ReplaceAll(file.String(), "\n", "\r\n"),
-		file.String() + "\n \r\n"} {
+	variants := saveas.Variants(file.String())
+	variants["blank last lines"] = file.String() + "\n \r\n"
+	for name, text := range variants {
 		h, err := Read(strings.NewReader(text), "f")
-		require.NoError(t, err)
-		require.Equal(t, want, h)
+		require.NoError(t, err, name)
+		require.Equal(t, want, h, name)
 	}
 }
 

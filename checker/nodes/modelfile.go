@@ -16,6 +16,7 @@ import (
 	"multipaxos/checker/nodes/internal/subprocess"
 	"multipaxos/internal/system/bounded"
 	"multipaxos/internal/text/shell"
+	"multipaxos/internal/text/strictjson"
 )
 
 // CheckFile implements "check nodes". It checks nodes in any language, which run as subprocesses
@@ -104,34 +105,35 @@ func readModelFile(path string) (specs []*modelSpec, err error) {
 	if len(data) > maxModelFile {
 		return nil, fmt.Errorf("%s: a model file must not exceed %d bytes", path, maxModelFile)
 	}
+	// Package textfile would decode the file, but it needs another module. This package must import
+	// only the standard library, because its users' modules have no go.sum.
 	if bytes.HasPrefix(data, []byte("\xff\xfe")) || bytes.HasPrefix(data, []byte("\xfe\xff")) {
 		return nil, fmt.Errorf("%s:1: the file has the byte-order mark of UTF-16; save it as UTF-8", path)
 	}
 	data = bytes.TrimPrefix(data, []byte("\ufeff"))
-	lineAt := func(offset int64) int { return 1 + bytes.Count(data[:offset], []byte("\n")) }
 	if syntax, ok := errors.AsType[*json.SyntaxError](json.Unmarshal(data, new(any))); ok {
-		return nil, fmt.Errorf("%s:%d: %w", path, lineAt(syntax.Offset), syntax)
+		return nil, fmt.Errorf("%s:%d: %w", path, strictjson.LineAt(data, syntax.Offset), syntax)
 	}
-	if offset, err := checkLossless(data); err != nil {
-		return nil, fmt.Errorf("%s:%d: %w", path, lineAt(int64(offset)), err)
+	if offset, err := strictjson.CheckLossless(data); err != nil {
+		return nil, fmt.Errorf("%s:%d: %w", path, strictjson.LineAt(data, offset), err)
 	}
-	d := json.NewDecoder(bytes.NewReader(data))
-	d.DisallowUnknownFields()
-	if token, _ := d.Token(); token != json.Delim('[') || !d.More() {
-		return nil, fmt.Errorf(`%s:1: the file must hold an array of models: [{"name": …}]`, path)
-	}
-	for d.More() {
-		start := len(data) - len(bytes.TrimLeft(data[d.InputOffset():], ", \t\r\n"))
-		s := &modelSpec{line: lineAt(int64(start))}
-		if err = d.Decode(s); err == nil {
+	d := strictjson.NewDecoder(bytes.NewReader(data))
+	err = d.Array(func() error {
+		start := len(data) - len(bytes.TrimLeft(data[d.Offset():], ", \t\r\n"))
+		s := &modelSpec{line: strictjson.LineAt(data, int64(start))}
+		err := d.Decode(s)
+		if err == nil {
 			err = s.validate(specs)
 		}
-		if err != nil {
-			return nil, fmt.Errorf("%s:%d: %s", path, s.line, describeJSONError(err))
+		if specs = append(specs, s); err != nil {
+			return fmt.Errorf("%s:%d: %s", path, s.line, describeJSONError(err))
 		}
-		specs = append(specs, s)
+		return nil
+	})
+	if len(specs) == 0 {
+		return nil, fmt.Errorf(`%s:1: the file must hold an array of models: [{"name": …}]`, path)
 	}
-	return specs, nil
+	return specs, err
 }
 
 func (s *modelSpec) validate(earlier []*modelSpec) error {

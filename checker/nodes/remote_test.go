@@ -181,7 +181,7 @@ func TestLongBrokenChildIsNoViolation(t *testing.T) {
 		`sends:"number":1`:                                     `the body has no "type"`,
 		`sends:"type":"init"`:                                  `the type "init" is reserved`,
 		`reports:"type":"status_ok","log":[{"data":"\udcff"}]`: `unpaired surrogate \udcff`,
-		`sends:"type":"a","b":{"1":1,"\u0031":2}`:              `has the key "1" twice`,
+		`sends:"type":"a","b":{"1":1,"\u0031":2}`:              `duplicate field "1"`,
 		"sends-at-init":                                        `must respond to "init" with nothing`,
 		"no-reset":                                             `"init" `,
 	} {
@@ -201,17 +201,6 @@ func TestLongBrokenChildIsNoViolation(t *testing.T) {
 				require.FileExists(t, filepath.Join(filepath.Dir(path), "ring.html"))
 			}
 		}
-	}
-}
-
-func TestLosslessTextIsAccepted(t *testing.T) {
-	for _, text := range []string{`"\ud83d\ude00 \ufffd �"`, `"\\udcff"`, `"\""`, `[{"a":{"a":1},"b":"a"},{"a":":"}]`} {
-		_, err := checkLossless([]byte(text))
-		require.NoError(t, err, text)
-	}
-	for _, text := range []string{`"\ud83d"`, `"\ud83d\u0041"`, `"\ude00\ud83d"`, "\"\xff\"", `{"a":{"b":1},"a":2}`} {
-		_, err := checkLossless([]byte(text))
-		require.Error(t, err, text)
 	}
 }
 
@@ -259,7 +248,7 @@ func TestInvalidModelFiles(t *testing.T) {
 		"\ufeff[]":                             "models.json:1: the file must hold an array of models",
 		"\xff\xfe[\x00":                        "models.json:1: the file has the byte-order mark of UTF-16",
 		"[\n{\"name\": \"\xe9\"}]":             "models.json:2: a string is not valid UTF-8",
-		`[{"size": 1, "size": 2}]`:             `models.json:1: an object has the key "size" twice`,
+		`[{"size": 1, "size": 2}]`:             `models.json:1: duplicate field "size"`,
 		`[{"name": "\u001b[2J", "size": 1, "command": ["true"]}]`: `model "\x1b[2J" has a control character`,
 		strings.Repeat(" ", maxModelFile+1):                       "must not exceed",
 		strings.Repeat("[", 100_000):                              "exceeded max depth",

@@ -10,9 +10,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"unicode/utf8"
 
-	"multipaxos/checker/internal/surrogate"
+	"multipaxos/internal/text/strictjson"
 )
 
 // This file parses what a subprocess writes. Package json accepts some different texts as equal
@@ -55,7 +54,7 @@ func (r *response) add(id int, line []byte, describe func(map[string]any) []stri
 	if err := json.Unmarshal(line, &envelope); err != nil {
 		return false, err
 	}
-	if _, err := checkLossless(line); err != nil {
+	if _, err := strictjson.CheckLossless(line); err != nil {
 		return false, err
 	}
 	if self := "n" + strconv.Itoa(id); envelope.Src != self {
@@ -122,60 +121,8 @@ func mainFields(body map[string]any) []string {
 	return append(short, long...)
 }
 
-// checkLossless rejects valid JSON of which package json would lose a part: invalid UTF-8, unpaired
-// surrogates, and repeated keys. It returns the offset of the problem.
-func checkLossless(data []byte) (offset int, err error) {
-	var keys []map[string]bool // keys holds the keys of each open object.
-	var text []byte            // text is the latest string, with its quotes.
-	for at := 0; at < len(data); at++ {
-		switch data[at] {
-		case '{':
-			keys = append(keys, map[string]bool{})
-		case '}':
-			keys = keys[:len(keys)-1]
-		case ':':
-			key := string(text[1 : len(text)-1])
-			if strings.Contains(key, `\`) {
-				_ = json.Unmarshal(text, &key)
-			}
-			if keys[len(keys)-1][key] {
-				return at, fmt.Errorf("an object has the key %q twice", key)
-			}
-			keys[len(keys)-1][key] = true
-		case '"':
-			if text, err = cutString(data[at:]); err != nil {
-				return at, fmt.Errorf("%w; encode binary data, for example as base64", err)
-			}
-			at += len(text) - 1
-		}
-	}
-	return 0, nil
-}
-
-// cutString returns the string at the start of valid JSON, if it is Unicode.
-func cutString(data []byte) ([]byte, error) {
-	at := 1
-	for ; data[at] != '"'; at++ {
-		if data[at] == '\\' {
-			at++
-		}
-	}
-	if _, code, _ := surrogate.Cut(string(data[:at])); code != 0 {
-		return nil, fmt.Errorf(`a string has the unpaired surrogate \u%x`, code)
-	}
-	if !utf8.Valid(data[:at]) {
-		return nil, errors.New("a string is not valid UTF-8")
-	}
-	return data[:at+1], nil
-}
-
 // decode is strict, because a misspelled field would silently turn a rule off.
-func decode(data []byte, v any) error {
-	d := json.NewDecoder(bytes.NewReader(data))
-	d.UseNumber()
-	d.DisallowUnknownFields()
-	return d.Decode(v)
-}
+func decode(data []byte, v any) error { return strictjson.NewDecoder(bytes.NewReader(data)).Decode(v) }
 
 // addReport parses a body that is addressed to the checker.
 func (r *response) addReport(data []byte) (complete bool, err error) {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"flag"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -17,6 +18,7 @@ import (
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/sim"
 	"multipaxos/internal/system/usage"
+	"multipaxos/internal/testutil/saveas"
 	"multipaxos/internal/testutil/testenv"
 )
 
@@ -182,7 +184,6 @@ func TestParseRejectsInvalidSchedules(t *testing.T) {
 		`f:9: unexpected end of file`:                                           {"end\n", ""},
 		`f:11: unexpected "end" after the end`:                                  {"end\n", "end\nend\n"},
 		`f:10: the position of an act must be a non-negative number, not "en"`:  {"end\n", "en"},
-		`f:1: file is encoded as UTF-16: save it as UTF-8`:                      {"schedule 1", "\xff\xfeschedule 1"},
 	} {
 		_, err := ParseSchedule("f", strings.Replace(good, edit[0], edit[1], 1))
 		require.ErrorContains(t, err, want)
@@ -271,17 +272,17 @@ func TestParseScheduleToleratesEditors(t *testing.T) {
 	want := Schedule{Machine: "kv", Nodes: 3, Clients: 2, Operations: 4,
 		Acts: []sim.Act{{}, {Kind: sim.Kill}}}.Canonical()
 	good := want.String()
-	for name, text := range map[string]string{
+	variants := map[string]string{
 		"blank lines":      strings.ReplaceAll(good, "\n", "\n\n"),
 		"comments":         "# mine\n" + strings.ReplaceAll(good, "\n", "\t# why\n  # a line\n"),
 		"indentation":      "\t" + strings.ReplaceAll(good, "\n", " \n\t  "),
-		"CRLF":             strings.ReplaceAll(good, "\n", "\r\n"),
-		"byte-order mark":  "\ufeff" + good,
 		"no last newline":  strings.TrimSuffix(good, "\n"),
 		"columns":          strings.ReplaceAll(good, " ", " \t "),
 		"a leading zero":   strings.Replace(good, "nodes 3", "nodes 003", 1),
 		"a comment at end": good + "# that is all",
-	} {
+	}
+	maps.Copy(variants, saveas.Variants(good))
+	for name, text := range variants {
 		require.NotEqual(t, good, text, name)
 		read, err := ParseSchedule("f", text)
 		require.NoError(t, err, name)

@@ -23,6 +23,7 @@ import (
 	"multipaxos/fuzz/runs"
 	"multipaxos/impl/trace"
 	"multipaxos/internal/text/abbrev"
+	"multipaxos/internal/text/txtar"
 )
 
 // The format of a File.
@@ -291,15 +292,15 @@ func (m *Meta) text() string {
 }
 
 // sections lists the archive's files, in order.
-func (f *File) sections() []section {
+func (f *File) sections() []txtar.File {
 	name := "trace.ndjson"
 	if strings.Count(f.Trace, "\n") < f.TraceLines {
 		name = "trace.head.ndjson"
 	}
-	return []section{
-		{name: "meta.json", text: f.Meta.text() + "\n"}, {name: "schedule.txt", text: f.Schedule},
-		{name: "verdicts.txt", text: f.Verdicts}, {name: "ladder.txt", text: f.Ladder},
-		{name: "history.ndjson", text: f.History}, {name: name, text: f.Trace},
+	return []txtar.File{
+		{Name: "meta.json", Text: f.Meta.text() + "\n"}, {Name: "schedule.txt", Text: f.Schedule},
+		{Name: "verdicts.txt", Text: f.Verdicts}, {Name: "ladder.txt", Text: f.Ladder},
+		{Name: "history.ndjson", Text: f.History}, {Name: name, Text: f.Trace},
 	}
 }
 
@@ -310,5 +311,5 @@ func (f *File) String() string {
 		what += "\n" + f.Note
 	}
 	comment := fmt.Sprintf("%s\n%s\n\n%s\n\n", f.Title, what, runs.ReplayCommand)
-	return formatArchive(comment, f.sections())
+	return txtar.Format(comment, f.sections())
 }

@@ -206,15 +206,6 @@ func TestReplayIgnoresWording(t *testing.T) {
 	assert.Len(t, r.Differences, 1)
 }
 
-// Appending each line to its section would allocate 80 GB here.
-func TestParseArchiveAllocatesLittle(t *testing.T) {
-	lines := strings.Repeat(strings.Repeat("x", 15)+"\n", 100_000)
-	text := lines + "-- a --\n" + lines + "-- b --\n"
-	var sections []section
-	assert.Less(t, testing.AllocsPerRun(1, func() { sections = parseArchive(text) }), 10.0)
-	assert.True(t, slices.Equal([]section{{"a", lines, 100_002}, {"b", "", 200_003}}, sections))
-}
-
 // A child process of TestMutants has one of these variables.
 const (
 	replayEnv = "FUZZ_REPLAY" // the files to replay

@@ -12,42 +12,8 @@ import (
 	"multipaxos/fuzz/runs"
 	"multipaxos/impl/trace"
 	"multipaxos/internal/text/textfile"
+	"multipaxos/internal/text/txtar"
 )
-
-// section is a file of an archive.
-type section struct {
-	name, text string
-	line       int // where the text begins in the archive
-}
-
-// formatArchive writes the format of golang.org/x/tools/txtar. Each text ends with a newline.
-func formatArchive(comment string, sections []section) string {
-	var b strings.Builder
-	b.WriteString(comment)
-	for _, s := range sections {
-		fmt.Fprintf(&b, "-- %s --\n%s", s.name, s.text)
-	}
-	return b.String()
-}
-
-// parseArchive reads the output of formatArchive. Unlike txtar.Parse, it records the line of each
-// section.
-func parseArchive(text string) (sections []section) {
-	number, offset, begin := 0, 0, 0
-	for line := range strings.Lines(text) {
-		number++
-		offset += len(line)
-		name, isMarker := strings.CutPrefix(line, "-- ")
-		name, ends := strings.CutSuffix(strings.TrimRight(name, " \t\n"), " --")
-		switch {
-		case isMarker && ends && name != "":
-			sections, begin = append(sections, section{name: name, line: number + 1}), offset
-		case len(sections) > 0:
-			sections[len(sections)-1].text = text[begin:offset]
-		}
-	}
-	return sections
-}
 
 // Read reads a File. Errors name the file and the line.
 func Read(path string) (*File, error) {
@@ -67,7 +33,7 @@ func Parse(name, text string) (*File, error) {
 	if err := textfile.Check(name, text, "saved run"); err != nil {
 		return nil, err
 	}
-	return (&fileParser{name: name, sections: parseArchive(text)}).parse()
+	return (&fileParser{name: name, sections: txtar.Parse(text)}).parse()
 }
 
 func truncate(text string) string {
@@ -97,28 +63,28 @@ func firstDifference(want, found string) (line int, wanted, other string) {
 
 type fileParser struct {
 	name     string
-	sections []section
+	sections []txtar.File
 	next     int
 }
 
 // section returns the next section, which must have one of the names.
-func (p *fileParser) section(names ...string) (section, error) {
+func (p *fileParser) section(names ...string) (txtar.File, error) {
 	line, found := 0, "the end of the file"
 	if p.next < len(p.sections) {
 		s := p.sections[p.next]
 		p.next++
 		for _, name := range names {
-			if s.name == name {
+			if s.Name == name {
 				return s, nil
 			}
 		}
-		line, found = s.line-1, s.name
+		line, found = s.Line-1, s.Name
 	} else if n := len(p.sections); n > 0 {
-		line = p.sections[n-1].line + strings.Count(p.sections[n-1].text, "\n") - 1
+		line = p.sections[n-1].Line + strings.Count(p.sections[n-1].Text, "\n") - 1
 	} else {
 		line = 1
 	}
-	return section{}, fmt.Errorf("%s:%d: expected section %s, got %s", p.name, line,
+	return txtar.File{}, fmt.Errorf("%s:%d: expected section %s, got %s", p.name, line,
 		strings.Join(names, " or "), found)
 }
 
@@ -133,8 +99,8 @@ func (p *fileParser) parse() (*File, error) {
 	}
 	schedule, err := p.section("schedule.txt")
 	if err == nil {
-		f.Schedule = schedule.text
-		f.Repro, err = runs.ParseRepro(p.name, schedule.text, schedule.line)
+		f.Schedule = schedule.Text
+		f.Repro, err = runs.ParseRepro(p.name, schedule.Text, schedule.Line)
 	}
 	if err != nil {
 		return nil, err
@@ -150,31 +116,31 @@ func (p *fileParser) parse() (*File, error) {
 		if err != nil {
 			return nil, err
 		}
-		*to.text = s.text
+		*to.text = s.Text
 	}
 	if p.next < len(p.sections) {
 		s := p.sections[p.next]
-		return nil, fmt.Errorf("%s:%d: unexpected section %s", p.name, s.line-1, s.name)
+		return nil, fmt.Errorf("%s:%d: unexpected section %s", p.name, s.Line-1, s.Name)
 	}
 	return f, nil
 }
 
 // read reads meta.json.
-func (m *Meta) read(name string, s section) error {
-	d := json.NewDecoder(strings.NewReader(s.text))
+func (m *Meta) read(name string, s txtar.File) error {
+	d := json.NewDecoder(strings.NewReader(s.Text))
 	d.DisallowUnknownFields()
 	if err := d.Decode(m); err != nil {
-		line := s.line + bytes.Count([]byte(s.text[:min(int(d.InputOffset()), len(s.text))]), []byte("\n"))
+		line := s.Line + bytes.Count([]byte(s.Text[:min(int(d.InputOffset()), len(s.Text))]), []byte("\n"))
 		return fmt.Errorf("%s:%d: meta.json: %w", name, line, err)
 	}
 	switch {
 	case m.Format != Format:
-		return fmt.Errorf("%s:%d: unknown format %q; a saved run has %q", name, s.line, m.Format, Format)
+		return fmt.Errorf("%s:%d: unknown format %q; a saved run has %q", name, s.Line, m.Format, Format)
 	case m.Version < 1 || m.Version > Version:
-		return fmt.Errorf("%s:%d: unsupported version %d; this program reads 1 to %d", name, s.line, m.Version, Version)
+		return fmt.Errorf("%s:%d: unsupported version %d; this program reads 1 to %d", name, s.Line, m.Version, Version)
 	case m.TraceVersion < 1 || m.TraceVersion > trace.Version || m.HistoryVersion != linear.Version:
 		return fmt.Errorf("%s:%d: unsupported trace version %d or history version %d; this program reads 1 to %d, and %d",
-			name, s.line, m.TraceVersion, m.HistoryVersion, trace.Version, linear.Version)
+			name, s.Line, m.TraceVersion, m.HistoryVersion, trace.Version, linear.Version)
 	}
 	if err := m.checkCanonical(name, s); err != nil {
 		return err
@@ -191,13 +157,13 @@ var wrongStepInFailure = regexp.MustCompile(`^Refinement: event (\d{1,9}), (\w+)
 
 // checkCanonical rejects keys that are repeated or differ in case, which encoding/json would accept
 // silently.
-func (m *Meta) checkCanonical(name string, s section) error {
+func (m *Meta) checkCanonical(name string, s txtar.File) error {
 	var written bytes.Buffer
-	if err := json.Indent(&written, []byte(strings.TrimSpace(s.text)), "", "  "); err != nil {
-		return fmt.Errorf("%s:%d: meta.json: %w", name, s.line, err)
+	if err := json.Indent(&written, []byte(strings.TrimSpace(s.Text)), "", "  "); err != nil {
+		return fmt.Errorf("%s:%d: meta.json: %w", name, s.Line, err)
 	}
 	if line, want, found := firstDifference(m.text(), written.String()); line > 0 {
-		return fmt.Errorf("%s:%d: got %q, want %q", name, s.line+line-1, truncate(found), truncate(want))
+		return fmt.Errorf("%s:%d: got %q, want %q", name, s.Line+line-1, truncate(found), truncate(want))
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package savedrun_test
 
 import (
+	"maps"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -15,6 +16,7 @@ import (
 	"multipaxos/fuzz/runs/faultyroles"
 	"multipaxos/fuzz/savedrun"
 	"multipaxos/fuzz/shrink"
+	"multipaxos/internal/testutil/saveas"
 	"multipaxos/internal/text/textfile"
 )
 
@@ -107,7 +109,7 @@ func TestParseRejectsInvalidFiles(t *testing.T) {
 		"unknown act": {replace("\nend\n", "\n4000 jump 1\nend\n"), line("end") + " unknown act"},
 		"number of nodes": {replace("\nmachine kv\nnodes ", "\nmachine kv\nnodes x"),
 			line("nodes") + " nodes must be a non-negative number"},
-		"UTF-16": {"\xff\xfe" + good, "f:1: file is encoded as UTF-16"},
+		"CR": {saveas.CR(good), "f:1: lines end in a carriage return alone"},
 	} {
 		_, err := savedrun.Parse("f", c.text)
 		require.Error(t, err, name)
@@ -125,17 +127,16 @@ func TestParseToleratesEditors(t *testing.T) {
 		runs.Repro{Schedule: &runs.Schedule{Machine: "kv", Nodes: 2, Clients: 1, Operations: 2, Acts: nil}})
 	require.NoError(t, err)
 	good := f.String()
-	for name, text := range map[string]string{
+	variants := map[string]string{
 		"blank lines at the end": good + "\n \n",
-		"CRLF":                   strings.ReplaceAll(good, "\n", "\r\n"),
-		"byte-order mark":        "\ufeff" + good,
-		"CR":                     strings.ReplaceAll(good, "\n", "\r"),
 		"spaces at ends":         strings.ReplaceAll(good, "\n", " \n"),
 		"no last newline":        strings.TrimSuffix(good, "\n"),
 		"a note on top":          "seen on Monday\n" + good,
 		"spaces in meta.json":    strings.Replace(good, `  "steps"`, `      "steps"`, 1),
 		"a comment":              strings.Replace(good, "\nend\n", "\n\n\t # nothing is lost here\n  end\n", 1),
-	} {
+	}
+	maps.Copy(variants, saveas.Variants(good))
+	for name, text := range variants {
 		assert.NotEqual(t, good, text, name)
 		read, err := savedrun.Parse("f", text)
 		require.NoError(t, err, name)

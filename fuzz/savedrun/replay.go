@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"multipaxos/internal/text/textfile"
+	"multipaxos/internal/text/txtar"
 )
 
 // Replayed is the result of replaying a saved run.
@@ -60,8 +61,8 @@ func (f *File) Replay() (Replayed, error) {
 func differences(saved, again *File) (list []string) {
 	was, is := saved.comparedSections(), again.comparedSections()
 	for i := range was {
-		if line, want, got := firstDifference(was[i].text, is[i].text); line > 0 {
-			list = append(list, fmt.Sprintf("%s:%d: saved %q, got %q", was[i].name, line, truncate(want), truncate(got)))
+		if line, want, got := firstDifference(was[i].Text, is[i].Text); line > 0 {
+			list = append(list, fmt.Sprintf("%s:%d: saved %q, got %q", was[i].Name, line, truncate(want), truncate(got)))
 		}
 	}
 	return list
@@ -70,7 +71,7 @@ func differences(saved, again *File) (list []string) {
 // comparedSections returns the sections that a replay must reproduce: the trace, the history and
 // the metadata, with failures reduced to the names of their properties. The other sections only
 // describe the run, in words that may change between releases.
-func (f *File) comparedSections() []section {
+func (f *File) comparedSections() []txtar.File {
 	bare := *f
 	for _, failure := range []*string{&bare.Failure, &bare.Then, &bare.Harm} {
 		*failure, _, _ = strings.Cut(*failure, ":")

@@ -2,6 +2,7 @@ package command
 
 import (
 	"fmt"
+	"io"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -10,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/paxos"
+	"multipaxos/internal/testutil/saveas"
 )
 
 func TestExampleIsValid(t *testing.T) {
@@ -64,15 +66,32 @@ func TestInvalidConfigErrors(t *testing.T) {
 }
 
 func TestByteOrderMark(t *testing.T) {
-	_, err := readConfig(writeConfig(t, "\ufeff"+example))
-	assert.NoError(t, err)
-	_, err = readConfig(writeConfig(t, "\xff\xfec\x00"))
-	assert.ErrorContains(t, err, ":1: the file begins with a UTF-16 byte-order mark")
-	table := "\ufeff" + withChecksum(twoAccounts)
-	_, err = readAccounts(strings.NewReader(table), make([]byte, 32))
-	assert.NoError(t, err)
-	_, err = readAccounts(strings.NewReader(strings.TrimSuffix(table, "bob = 100\n")), make([]byte, 32))
-	assert.ErrorContains(t, err, "checksum mismatch")
+	for name, saved := range saveas.Variants(example) {
+		_, err := readConfig(writeConfig(t, saved))
+		assert.NoError(t, err, name)
+	}
+	_, err := readConfig(writeConfig(t, saveas.CR(example)))
+	assert.ErrorContains(t, err, ":1: lines end in a carriage return alone")
+
+	table := withChecksum(twoAccounts)
+	for name, saved := range saveas.Variants(table) {
+		_, err := readAccounts(strings.NewReader(saved), make([]byte, 32))
+		assert.NoError(t, err, name)
+	}
+	for name, saved := range saveas.Variants(strings.TrimSuffix(table, "bob = 100\n")) {
+		_, err := readAccounts(strings.NewReader(saved), make([]byte, 32))
+		assert.ErrorContains(t, err, "checksum mismatch", name)
+	}
+}
+
+func TestSnapshotThatBeginsLikeAMarkIsRestoredUnchanged(t *testing.T) {
+	for name, snapshot := range saveas.Variants("any bytes\n") {
+		from, _, err := (&config{Machine: "kv"}).openBackup(strings.NewReader(snapshot))
+		require.NoError(t, err, name)
+		restored, err := io.ReadAll(from)
+		require.NoError(t, err, name)
+		assert.Equal(t, snapshot, string(restored), name)
+	}
 }
 
 func TestJoiningNodesAreNotInitialMembers(t *testing.T) {

@@ -25,6 +25,7 @@ import (
 	"multipaxos/internal/system/atomicfile"
 	"multipaxos/internal/system/ospath"
 	"multipaxos/internal/system/pki"
+	"multipaxos/internal/text/textfile"
 )
 
 const (
@@ -324,7 +325,7 @@ func archiveCertificate(files *transport.Files) error {
 	if err != nil {
 		return err
 	}
-	return atomicfile.WriteFile(path, append(earlier, current.PEM()...), 0o644)
+	return atomicfile.WriteFile(path, append(textfile.Decode(earlier), current.PEM()...), 0o644)
 }
 
 // replacementReason says why a certificate must be replaced, or returns "" if it is usable.

@@ -17,6 +17,7 @@ import (
 	"github.com/pelletier/go-toml/v2"
 
 	"multipaxos/impl/bank"
+	"multipaxos/internal/text/textfile"
 )
 
 // checksumPrefix starts the comment that protects a printed [accounts] table. It is the first line,
@@ -50,12 +51,12 @@ var serialLine = regexp.MustCompile(`\A(?:\s|#.*\n)*(serial[ \t]*=[ \t]*['"](.*?
 
 // readAccounts reads an [accounts] table, printed or written by hand, into a bank of that teller.
 func readAccounts(r io.Reader, teller ed25519.PublicKey) (*bank.Bank, error) {
-	text, err := io.ReadAll(r)
+	text, err := io.ReadAll(textfile.NewReader(r))
 	if err != nil {
 		return nil, err
 	}
-	text = bytes.TrimPrefix(text, byteOrderMark) // It would hide the checksum.
 	if rest, ok := bytes.CutPrefix(text, []byte(checksumPrefix)); ok {
+		rest = bytes.ReplaceAll(rest, []byte("\r\n"), []byte("\n")) // The table was printed with LF.
 		sum, table, _ := bytes.Cut(rest, []byte("\n"))
 		if string(sum) != fmt.Sprintf("%x", sha256.Sum256(table)) {
 			return nil, errors.New("checksum mismatch: the table is truncated or changed; " +

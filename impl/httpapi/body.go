@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -10,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"multipaxos/impl/member"
+	"multipaxos/internal/text/strictjson"
 )
 
 const (
@@ -129,7 +129,7 @@ func decodeBody(r *http.Request, example string, fields map[string]any) error {
 	if body.declared > smallBodySize {
 		err = decodeLarge(body, body.declared, fields)
 	} else {
-		err = decodeObject(json.NewDecoder(fillingReader{body}), fields)
+		err = decodeObject(body, fields)
 	}
 	if _, ok := errors.AsType[*http.MaxBytesError](body.err); ok {
 		return errBodyTooLarge
@@ -147,33 +147,24 @@ func decodeBody(r *http.Request, example string, fields map[string]any) error {
 
 // decodeObject matches names case-insensitively, like encoding/json. It rejects duplicate names and
 // trailing data, which a proxy that validates requests might interpret differently.
-func decodeObject(d *json.Decoder, fields map[string]any) error {
-	if token, err := d.Token(); err != nil || token != json.Delim('{') {
-		return errors.New("not a JSON object")
-	}
-	for d.More() {
-		token, err := d.Token()
-		if err != nil {
-			return err
-		}
-		name, _ := token.(string)
-		switch target, known := fields[strings.ToLower(name)]; {
+func decodeObject(body io.Reader, fields map[string]any) error {
+	d := strictjson.NewDecoder(fillingReader{body})
+	err := d.Object(func(name string) error {
+		target, known := fields[strings.ToLower(name)]
+		switch {
 		case !known:
 			return fmt.Errorf("unknown field %q", name)
-		case target == nil:
+		case target == nil: // The name has occurred in another case.
 			return fmt.Errorf("duplicate field %q", name)
-		default:
-			if err := d.Decode(target); err != nil {
-				return fmt.Errorf("%s: %w", name, err)
-			}
-			fields[strings.ToLower(name)] = nil
 		}
+		fields[strings.ToLower(name)] = nil
+		if err := d.Decode(target); err != nil {
+			return fmt.Errorf("%s: %w", name, err)
+		}
+		return nil
+	})
+	if err != nil {
+		return err
 	}
-	if _, err := d.Token(); err != nil {
-		return errors.New("the object is not closed")
-	}
-	if _, err := d.Token(); err != io.EOF {
-		return errors.New("data after the object")
-	}
-	return nil
+	return d.End()
 }

@@ -3,7 +3,6 @@ package httpapi
 import (
 	"bytes"
 	"encoding/base64"
-	"encoding/json"
 	"io"
 	"regexp"
 	"unicode/utf8"
@@ -41,7 +40,7 @@ func decodeLarge(body io.Reader, size int64, fields map[string]any) error {
 			return nil
 		}
 	}
-	return decodeObject(json.NewDecoder(fillingReader{io.MultiReader(bytes.NewReader(data), body)}), fields)
+	return decodeObject(io.MultiReader(bytes.NewReader(data), body), fields)
 }
 
 // decodeString reports whether it has decoded a value that starts with a quote.

@@ -14,7 +14,7 @@ func decodeText(body string, asLarge bool) (r textRequest, err error) {
 	if asLarge {
 		err = decodeLarge(strings.NewReader(body), int64(len(body)), fields)
 	} else {
-		err = decodeObject(json.NewDecoder(strings.NewReader(body)), fields)
+		err = decodeObject(strings.NewReader(body), fields)
 	}
 	return r, err
 }

@@ -1,12 +1,13 @@
 package historyformat
 
 import (
-	"io"
 	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
+
+	"multipaxos/internal/text/textfile"
 )
 
 // startLength is the number of bytes by which a file of a directory is judged.
@@ -31,15 +32,10 @@ func isData(start string) bool {
 	return jsonStart.MatchString(start) || ednStart.MatchString(start)
 }
 
-// Start returns the normalized beginning of a file.
+// Start returns the decoded beginning of a file.
 func Start(path string) (string, error) {
-	file, err := os.Open(path)
-	if err != nil {
-		return "", err
-	}
-	defer file.Close()
-	start, err := io.ReadAll(io.LimitReader(file, startLength))
-	return Normalize(string(start)), err
+	start, err := textfile.ReadLimited(path, startLength)
+	return string(start), err
 }
 
 // OperationFiles returns the paths of the files in a directory that hold operations or events with

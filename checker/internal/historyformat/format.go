@@ -9,7 +9,7 @@ import (
 
 // A Format is the syntax of a file.
 //
-// To add a format, give it a constant before UTF16, and a case in [Detect]. The rest is in
+// To add a format, give it a constant before Binary, and a case in [Detect]. The rest is in
 // checker/linear/histories:
 //
 //  1. Write a method of reader that yields a record for each invocation and completion, as
@@ -23,15 +23,14 @@ import (
 // Then describe the format in docs/reference/history-formats.md.
 type Format int
 
-// The formats. No reader accepts the last three, but messages name them.
+// The formats. No reader accepts the last two, but messages name them.
 const (
 	Unknown Format = iota
 	EDN
 	JSON
-	Lines // Jepsen's history.txt
-	Log   // the same lines, each with a prefix, among other messages
-	UTF16
-	Compressed
+	Lines  // Jepsen's history.txt
+	Log    // the same lines, each with a prefix, among other messages
+	Binary // not text, such as a compressed file
 	JepsenBinary
 )
 
@@ -40,16 +39,13 @@ var (
 	jsonStart = regexp.MustCompile(`^[\s,\[({]*"`)
 )
 
-// Detect returns the format of a file's content, which must have passed through Normalize.
+// Detect returns the format of a file's content, which package textfile must have decoded.
 func Detect(text string) Format {
 	switch {
-	case strings.HasPrefix(text, "\xff\xfe"), strings.HasPrefix(text, "\xfe\xff"),
-		len(text) > 1 && min(text[0], text[1]) == 0 && max(text[0], text[1]) >= '\t':
-		return UTF16
-	case strings.HasPrefix(text, "\x1f\x8b"), strings.HasPrefix(text, "PK\x03\x04"):
-		return Compressed
 	case strings.HasPrefix(text, "JEPSEN"):
 		return JepsenBinary
+	case isBinary(text):
+		return Binary
 	}
 
 	text = strings.TrimSpace(text)
@@ -71,12 +67,9 @@ func Detect(text string) Format {
 	return Unknown
 }
 
-// Normalize undoes what editors do to a text: it removes a byte-order mark, and repairs lines that
-// end with a carriage return alone.
-func Normalize(text string) string {
-	text = strings.TrimPrefix(text, "\ufeff")
-	if !strings.Contains(text, "\n") {
-		return strings.ReplaceAll(text, "\r", "\n")
-	}
-	return text
+// isBinary reports whether a text has a zero byte near its start, as the headers of binary formats
+// do. Later messages of a log may quote any bytes, and a rotated log may begin with a run of zeros.
+func isBinary(text string) bool {
+	text = strings.TrimLeft(text, "\x00")
+	return strings.Contains(text[:min(len(text), 64)], "\x00")
 }

@@ -11,6 +11,7 @@ import (
 
 	"multipaxos/checker/internal/optext"
 	"multipaxos/checker/linear"
+	"multipaxos/internal/text/shell"
 )
 
 // This file chooses what a history leaves unsaid, above all the initial state. The report states an
@@ -266,12 +267,7 @@ func (c conversion) isStale(operations []operation, invalid *linear.Operation) b
 	return replaced > restored
 }
 
-func initialFlag(value string) string {
-	if value == "0" || value == optext.Nil {
-		return "--initial " + value
-	}
-	return "--initial '" + strings.ReplaceAll(value, "'", `'\''`) + "'"
-}
+func initialFlag(value string) string { return "--initial " + shell.Quote(value) }
 
 // chooseSpellings decides what append means, and whether an empty string or list stands for a
 // missing key. That is so only if no operation tries to write one, so it cannot hide an anomaly.

@@ -15,6 +15,7 @@ import (
 
 	"multipaxos/checker/internal/rescue"
 	"multipaxos/checker/linear"
+	"multipaxos/internal/testutil/saveas"
 	"multipaxos/internal/testutil/testenv"
 )
 
@@ -232,9 +233,12 @@ func TestInvalidInput(t *testing.T) {
 	for _, test := range []struct{ text, message string }{
 		{"", "f:1: the file is empty"},
 		{" \r\n", "f:1: the file is empty"},
-		{"\xff\xfe{\x00", "f:1: the file is UTF-16: save it as UTF-8"},
-		{"{\x00:\x00", "f:1: the file is UTF-16"},
-		{"\x1f\x8b\b", "f:1: the file is compressed: unpack it first"},
+		{"\ufeff", "f:1: the file is empty"},
+		{"{\x00:\x00", "f:1: this is not a text file: unpack it, or save it as UTF-8"},
+		{"\x1f\x8b\b\x00", "f:1: this is not a text file"},
+		{"PK\x03\x04\x14\x00 INFO jepsen.util - 0\t:invoke\t:read\tnil\n", "f:1: this is not a text file"},
+		{saveas.CR("; mine\n" + invoke + ok), "f:1: lines end in a carriage return alone"},
+		{saveas.Variants(invoke + ok + "}\n")["UTF-16BE"], "f:3: "},
 		{invoke + "{:value \"\xe9\"}", "f:2: the line is not UTF-8"},
 		{"process,type,f,value\n0,invoke,read,\n",
 			"f:1: not a history in a known format: it starts with \"process,type"},
@@ -353,11 +357,10 @@ func TestLineEndingsAndBOM(t *testing.T) {
 			content, err := os.ReadFile(path)
 			require.NoError(t, err)
 			text, want := string(content), checkText(t, string(content), Options{})
-			for name, changed := range map[string]string{
-				"byte-order mark": "\ufeff" + text, "CRLF": strings.ReplaceAll(text, "\n", "\r\n"),
-				"blank last lines": text + "\n\r\n \n",
-				"no last newline":  strings.TrimSuffix(text, "\n"),
-			} {
+			variants := saveas.Variants(text)
+			variants["blank last lines"] = text + "\n\r\n \n"
+			variants["no last newline"] = strings.TrimSuffix(text, "\n")
+			for name, changed := range variants {
 				found := checkText(t, changed, Options{})
 				require.Equal(t, []any{want.Verdict, want.Operations, want.Answered},
 					[]any{found.Verdict, found.Operations, found.Answered}, "%s: %s", path, name)
@@ -488,4 +491,17 @@ func TestRecordOfUnknownShapeGetsAValidExample(t *testing.T) {
 	_, example, _ := strings.Cut(err.Error(), "a valid line is ")
 	_, err = Parse("f", []byte(example), Options{})
 	require.NoError(t, err)
+}
+
+func TestDirectoryIsReadInEverySavedForm(t *testing.T) {
+	const write = `{"f": "write", "value": 1, "call": 1, "return": 2}` + "\n"
+	const staleRead = `{"f": "read", "value": null, "call": 3, "return": 4}` + "\n"
+	dir := t.TempDir()
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "a.json"), []byte(write), 0o644))
+	for name, saved := range saveas.Variants(staleRead) {
+		require.NoError(t, os.WriteFile(filepath.Join(dir, "b.ndjson"), []byte(saved), 0o644))
+		f, err := Read(dir, Options{})
+		require.NoError(t, err, name)
+		require.Len(t, f.History.Events, 4, name)
+	}
 }

@@ -64,7 +64,7 @@ func TestFlagDecidesReading(t *testing.T) {
 			Options{Ops: "2=delete"}, Options{Ops: "2=append"}},
 		{put + get + `"a"; ` + get + `{:Err "ErrNotFound"}`, "notfound=missing",
 			Options{Errors: "notfound=nothing"}, Options{Errors: "notfound=missing"}},
-		{`:Input {:Op true} :Output "start"`, "--initial 'start'", Options{Initial: "start"}, Options{Initial: "0"}},
+		{`:Input {:Op true} :Output "start"`, "--initial start", Options{Initial: "start"}, Options{Initial: "0"}},
 		{":Input {:Op 1 :Arg1 1}; :Input {:Op 2 :Arg1 1 :Arg2 2} :Output {}", "--omitted false",
 			Options{Omitted: "true"}, Options{Omitted: "false"}},
 		{":f acquire :result OK; :f acquire :result nil; :f release", "--omitted false",

@@ -199,8 +199,11 @@ func TestVariantsKeepReleasedVerdicts(t *testing.T) {
 		now := grade(variants[name], func(text string) string { return outcomeOf(text, Options{}) })
 		assert.NotContains(t, now, "w", name)
 		for i, ending := range lineEndings {
+			text := ending(variants[name](2))
+			if ending("\n") == "\r" && now[i] == '-' && strings.Contains(outcomeOf(text, Options{}), "carriage return") {
+				continue // Such a file is refused, and the message names the cause.
+			}
 			if row[1][i] == 'r' || row[2][i] == 'r' {
-				text := ending(variants[name](2))
 				assert.Equal(t, "r", now[i:i+1], "%s: %s\n%q", name, outcomeOf(text, Options{}), text)
 			}
 		}

@@ -11,7 +11,7 @@ import (
 	"multipaxos/checker/internal/historyformat"
 	"multipaxos/checker/internal/optext"
 	"multipaxos/checker/internal/rescue"
-	"multipaxos/checker/internal/surrogate"
+	"multipaxos/internal/text/strictjson"
 )
 
 // This file parses EDN and JSON into one representation of values.
@@ -365,7 +365,7 @@ var escapeLineBreaks = strings.NewReplacer("\n", `\n`, "\r", `\r`, "\t", `\t`)
 func unescape(escaped string) (string, error) {
 	var decoded []byte
 	for rest := escapeLineBreaks.Replace(escaped); rest != ""; {
-		before, code, after := surrogate.Cut(rest)
+		before, code, after := strictjson.CutSurrogate(rest)
 		var part string
 		if err := json.Unmarshal([]byte(`"`+before+`"`), &part); err != nil {
 			return "", err

@@ -4,12 +4,12 @@ package property
 
 import (
 	"encoding/json"
-	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
 
 	"multipaxos/checker/tlc/tlamodule"
+	"multipaxos/internal/text/textfile"
 )
 
 // In a configuration, each keyword begins a section. Only some sections list properties.
@@ -23,8 +23,8 @@ var (
 // checked.
 func usesInModels(dir string) map[string]string {
 	read := func(name string) []byte {
-		text, _ := os.ReadFile(filepath.Join(dir, name))
-		return text
+		text, _ := textfile.Read(filepath.Join(dir, name))
+		return []byte(text)
 	}
 	var models []struct{ Name, Module, Cfg, Property string }
 	_ = json.Unmarshal(read("models.json"), &models)

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"multipaxos/checker/tlc/tlamodule"
+	"multipaxos/internal/text/textfile"
 )
 
 // A Property is an added definition that TLC can evaluate in a state or a step.
@@ -226,7 +227,7 @@ func readOwn(dir, path string) ([]tlamodule.Module, error) {
 	}
 	for _, m := range modules {
 		// TLC would read the module in dir instead.
-		if text, err := os.ReadFile(filepath.Join(dir, m.File)); err == nil && string(text) != m.Text {
+		if text, err := textfile.Read(filepath.Join(dir, m.File)); err == nil && text != m.Text {
 			return nil, fmt.Errorf("%s: the specification also has a module %s; rename yours", path, m.File)
 		}
 	}

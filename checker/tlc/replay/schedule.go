@@ -2,7 +2,6 @@ package replay
 
 import (
 	"bufio"
-	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -11,6 +10,8 @@ import (
 	"strings"
 
 	"multipaxos/checker/tlc"
+	"multipaxos/internal/text/strictjson"
+	"multipaxos/internal/text/textfile"
 )
 
 // A schedule is a behavior stored as NDJSON. The first line is a [Header], the second the initial
@@ -146,7 +147,7 @@ const (
 
 // ReadSchedule reads the output of WriteSchedule. Its errors begin with name and the line number.
 func ReadSchedule(name string, r io.Reader) (Header, *Behaviour, error) {
-	s := scheduleReader{lines: bufio.NewReaderSize(r, maxLine)}
+	s := scheduleReader{lines: bufio.NewReaderSize(textfile.NewReader(r), maxLine)}
 	err := s.read()
 	if err != nil {
 		err = fmt.Errorf("%s:%d: %w", name, max(s.number, 1), err)
@@ -267,52 +268,5 @@ func (s *scheduleReader) readLine(v any) error {
 	case err != nil:
 		return err
 	}
-	if err := noDuplicates(text); err != nil {
-		return err
-	}
-	decoder := json.NewDecoder(bytes.NewReader(text))
-	decoder.DisallowUnknownFields()
-	return decoder.Decode(v)
-}
-
-// noDuplicates checks that text is one JSON object without duplicate keys. Package encoding/json
-// would take the last value.
-func noDuplicates(text []byte) error {
-	d := json.NewDecoder(bytes.NewReader(text))
-	if err := checkKeys(d); err != nil {
-		return err
-	}
-	if _, err := d.Token(); err != io.EOF {
-		return errors.New("unexpected data after the JSON object")
-	}
-	return nil
-}
-
-func checkKeys(d *json.Decoder) error {
-	t, err := d.Token()
-	if err != nil {
-		return err
-	}
-	open, isDelim := t.(json.Delim)
-	if !isDelim {
-		return nil
-	}
-	seen := map[json.Token]bool{}
-	for d.More() {
-		if open == '{' {
-			key, err := d.Token()
-			if err != nil {
-				return err
-			}
-			if seen[key] {
-				return fmt.Errorf("duplicate key %q", key)
-			}
-			seen[key] = true
-		}
-		if err := checkKeys(d); err != nil {
-			return err
-		}
-	}
-	_, err = d.Token()
-	return err
+	return strictjson.Unmarshal(text, v)
 }

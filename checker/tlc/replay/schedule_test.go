@@ -13,6 +13,7 @@ import (
 	"multipaxos/checker/explore"
 	"multipaxos/checker/tlc"
 	"multipaxos/checker/tlc/tlamodule"
+	"multipaxos/internal/testutil/saveas"
 )
 
 func TestScheduleRoundTrip(t *testing.T) {
@@ -44,6 +45,18 @@ func TestReplaysFirstScheduleFormat(t *testing.T) {
 	}
 }
 
+func TestScheduleIsReadInEverySavedForm(t *testing.T) {
+	text, err := os.ReadFile(flawFile("L9"))
+	require.NoError(t, err)
+	_, want, err := ReadSchedule("f", strings.NewReader(string(text)))
+	require.NoError(t, err)
+	for name, saved := range saveas.Variants(string(text)) {
+		_, got, err := ReadSchedule("f", strings.NewReader(saved))
+		require.NoError(t, err, name)
+		require.Equal(t, want, got, name)
+	}
+}
+
 func TestMalformedScheduleErrorNamesLine(t *testing.T) {
 	good, err := os.ReadFile(flawFile("L9"))
 	require.NoError(t, err)
@@ -62,8 +75,8 @@ func TestMalformedScheduleErrorNamesLine(t *testing.T) {
 		"commands": {replace(`"max_seq":1`, `"max_seq":1000000000`),
 			"f:1: model: 2 clients with 1000000000 commands each exceed the limit of 100"},
 		"unknown field": {replace(`"step":1`, `"stride":1`), `f:3: json: unknown field "stride"`},
-		"duplicate":     {replace(`"step":1`, `"step":1,"step":1`), `f:3: duplicate key "step"`},
-		"deep":          {replace(`"becomes":{`, `"becomes":{"x":"1","x":"2",`), `f:2: duplicate key "x"`},
+		"duplicate":     {replace(`"step":1`, `"step":1,"step":1`), `f:3: duplicate field "step"`},
+		"deep":          {replace(`"becomes":{`, `"becomes":{"x":"1","x":"2",`), `f:2: duplicate field "x"`},
 		"action": {replace(`"action":"Invoke"`, `"action":"Sing"`),
 			`f:3: unknown action "Sing"`},
 		"order":    {lines[0] + lines[1] + lines[3], "f:3: step number is 2, want 1"},
@@ -72,7 +85,7 @@ func TestMalformedScheduleErrorNamesLine(t *testing.T) {
 		"cut":      {strings.TrimSuffix(string(good), "\n"), "f:4: last line is truncated"},
 		"endless":  {strings.Repeat("x", maxLine+1), "f:1: line is longer than"},
 		"two on a line": {strings.Replace(string(good), "}\n", "} {}\n", 1),
-			"f:1: unexpected data after the JSON object"},
+			"f:1: unexpected data after the JSON value"},
 		"variable": {replace(`"acceptor[1]"`, `"acceptor[9]"`),
 			`f:2: becomes: invalid key "acceptor[9]"`},
 		"value":         {replace("<<>>", "<<"), "f:2: TLA+ value: unexpected"},

@@ -4,11 +4,12 @@ package tlamodule
 
 import (
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"multipaxos/internal/text/textfile"
 )
 
 // A Module is one file of a specification.
@@ -21,12 +22,7 @@ type Module struct {
 const maxSize = 1 << 20
 
 func readFile(path string) ([]byte, error) {
-	file, err := os.Open(path)
-	if err != nil {
-		return nil, err
-	}
-	defer file.Close()
-	text, err := io.ReadAll(io.LimitReader(file, maxSize+1))
+	text, err := textfile.ReadLimited(path, maxSize)
 	if len(text) > maxSize {
 		return nil, fmt.Errorf("%s: the module is larger than the limit of %d MiB", path, maxSize>>20)
 	}

@@ -1,10 +1,11 @@
 package pki
 
 import (
-	"bytes"
 	"encoding/pem"
 	"fmt"
 	"os"
+
+	"multipaxos/internal/text/textfile"
 )
 
 // ReadKey reads an Ed25519 key of type K from a PEM file. parse is the function of package x509 for
@@ -14,7 +15,7 @@ func ReadKey[K any](path string, parse func([]byte) (any, error)) (key K, err er
 	if err != nil {
 		return key, err
 	}
-	block, _ := pem.Decode(bytes.TrimPrefix(text, []byte("\ufeff"))) // Editors add a byte-order mark.
+	block, _ := pem.Decode(textfile.Decode(text))
 	if block == nil {
 		return key, fmt.Errorf("%s: no PEM key found", path)
 	}

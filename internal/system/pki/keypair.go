@@ -2,18 +2,24 @@ package pki
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
+	"os"
 	"slices"
 	"sync"
 	"time"
+
+	"multipaxos/internal/text/textfile"
 )
 
 // LoadKeyPair reads a certificate chain and its private key.
 func LoadKeyPair(certFile, keyFile string) (*tls.Certificate, error) {
-	cert, err := tls.LoadX509KeyPair(certFile, keyFile)
-	if err != nil {
+	chain, chainErr := os.ReadFile(certFile)
+	key, keyErr := os.ReadFile(keyFile)
+	cert, err := tls.X509KeyPair(textfile.Decode(chain), textfile.Decode(key))
+	if err = cmp.Or(chainErr, keyErr, err); err != nil {
 		return nil, fmt.Errorf("certificate %s with key %s: %w", certFile, keyFile, err)
 	}
 	return &cert, nil

@@ -1,6 +1,7 @@
 package pki_test
 
 import (
+	"crypto/ed25519"
 	"crypto/x509"
 	"io/fs"
 	"os"
@@ -11,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/internal/system/pki"
+	"multipaxos/internal/testutil/saveas"
 )
 
 // running returns the KeyPair of a server that has started with a chain.
@@ -108,5 +110,21 @@ func TestChainEndsWithItsFirstVerifiedCertificateToExpire(t *testing.T) {
 		require.NoError(t, err, name)
 		require.Equal(t, test.first.NotAfter, end, name)
 		require.Equal(t, test.first == root, file == k.CA, name)
+	}
+}
+
+func TestFilesAreReadInEverySavedForm(t *testing.T) {
+	h, dir := issue(nil, memberName), t.TempDir()
+	certPath, keyPath := filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem")
+	keys := saveas.Variants(h.keyPEM())
+	for name, cert := range saveas.Variants(encode(h)) {
+		write(t, certPath, cert)
+		write(t, keyPath, keys[name])
+		_, err := pki.Read(certPath)
+		require.NoError(t, err, name)
+		_, err = pki.ReadKey[ed25519.PrivateKey](keyPath, x509.ParsePKCS8PrivateKey)
+		require.NoError(t, err, name)
+		_, err = pki.LoadKeyPair(certPath, keyPath)
+		require.NoError(t, err, name)
 	}
 }

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"multipaxos/internal/text/textfile"
 )
 
 // ApplicationUnit is the organizational unit (OU) that restricts a client certificate to the
@@ -32,7 +34,7 @@ type Bundle struct {
 // Parse parses a bundle, which must contain at least one certificate.
 func Parse(data []byte) (*Bundle, error) {
 	b := new(Bundle)
-	data = bytes.TrimPrefix(data, []byte("\ufeff")) // A byte-order mark would hide the first block.
+	data = textfile.Decode(data) // A byte-order mark would hide the first block.
 	for block, rest := pem.Decode(data); block != nil; block, rest = pem.Decode(rest) {
 		switch block.Type {
 		case "CERTIFICATE":

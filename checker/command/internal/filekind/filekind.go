@@ -16,6 +16,8 @@ import (
 	"multipaxos/checker/linear/histories"
 	"multipaxos/impl/journal"
 	"multipaxos/impl/trace"
+	"multipaxos/internal/text/textfile"
+	"multipaxos/internal/text/txtar"
 )
 
 // Kind is the kind of a file or a directory.
@@ -35,8 +37,8 @@ const (
 	Verdict      Kind = "a verdict"
 	Page         Kind = "a page for a browser"
 	Empty        Kind = "empty"
-	UTF16        Kind = "UTF-16 text"
-	Compressed   Kind = "compressed"
+	Binary       Kind = "not a text file"
+	OddLineEnds  Kind = "a file whose lines end in a carriage return alone"
 	JepsenTest   Kind = "a Jepsen test in binary format"
 	Unknown      Kind = "a file of an unknown kind"
 )
@@ -78,7 +80,7 @@ func Path(path string) (Kind, error) {
 		return kind, err
 	}
 	more, err := io.ReadAll(io.LimitReader(file, logSniffLen))
-	if historyformat.Detect(string(start)+string(more)) == historyformat.Log {
+	if historyformat.Detect(string(textfile.Decode(append(start, more...)))) == historyformat.Log {
 		return OtherHistory, err
 	}
 	return Unknown, err
@@ -87,7 +89,6 @@ func Path(path string) (Kind, error) {
 var (
 	format   = regexp.MustCompile(`^\{(?:\s*|[^\n]*,\s*)"format"\s*:\s*"([^"]*)"`)
 	schedule = regexp.MustCompile(`^(?:\s*(?:#[^\n]*)?\n)*\s*(?:schedule|choices)[ \t]+[0-9]`)
-	filedRun = regexp.MustCompile(`(?m)^-- meta\.json --[ \t\r]*$`)
 	process  = regexp.MustCompile(`:process|"process"|"ClientId"`)
 )
 
@@ -99,26 +100,27 @@ var scenario = regexp.MustCompile(strings.ReplaceAll(
 
 // Content identifies a file by its first bytes.
 func Content(start []byte) Kind {
-	normalized := historyformat.Normalize(string(start))
-	marked := len(normalized) < len(start)
-	text := bytes.TrimSpace([]byte(normalized))
-	foreign := historyformat.Detect(normalized)
+	decoded := string(textfile.Decode(start))
+	marked := decoded != string(start)
+	text := bytes.TrimSpace([]byte(decoded))
+	foreign := historyformat.Detect(decoded)
+	_, isSavedRun := txtar.Find(decoded, "meta.json")
 	switch {
 	case len(text) == 0:
 		return Empty
-	case foreign == historyformat.UTF16:
-		return UTF16
-	case foreign == historyformat.Compressed:
-		return Compressed
 	case foreign == historyformat.JepsenBinary:
 		return JepsenTest
 	case bytes.HasPrefix(start, []byte("multipaxos journal ")):
 		return Journal
+	case foreign == historyformat.Binary:
+		return Binary
+	case textfile.CheckLineEnds(decoded) != nil:
+		return OddLineEnds
 	case schedule.Match(text):
 		return Schedule
 	case scenario.Match(text):
 		return Scenario
-	case filedRun.Match(text):
+	case isSavedRun:
 		return FiledRun
 	case bytes.HasPrefix(bytes.ToLower(text[:min(len(text), 14)]), []byte("<!doctype html")):
 		return Page
@@ -127,7 +129,7 @@ func Content(start []byte) Kind {
 		return kindOfFormat(string(f[1]), marked || bytes.Contains(start, []byte("\r\n")))
 	}
 	holdsAnyData := foreign == historyformat.EDN || foreign == historyformat.JSON
-	namesOperations := process.Match(text) || historyformat.HasCallTimes(normalized)
+	namesOperations := process.Match(text) || historyformat.HasCallTimes(decoded)
 	if foreign == historyformat.Unknown || holdsAnyData && !namesOperations {
 		return Unknown
 	}

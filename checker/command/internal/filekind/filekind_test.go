@@ -11,6 +11,7 @@ import (
 
 	"multipaxos/checker/tracepage"
 	"multipaxos/impl/journal"
+	"multipaxos/internal/testutil/saveas"
 	"multipaxos/internal/testutil/testenv"
 )
 
@@ -26,7 +27,7 @@ func TestKindIsDetectedFromContent(t *testing.T) {
 		Schedule: {"schedule 1\nmachine kv\n", "\ufeff# mine\r\n\r\n  schedule 1\r\n", "choices 2\nmachine kv\n"},
 		Scenario: {"# Mine.\n\ncluster 3\n----\n", "\ufeff# Mine.\r\n# Two lines.\r\n\r\ncluster 3"},
 		FiledRun: {"a title\n\n-- meta.json --\n{", "a title\r\n\r\n-- meta.json --\r\n{",
-			"a title\r-- meta.json --\r{", "a title\n-- meta.json -- \n{", "{}\n-- meta.json --\n"},
+			"a title\n-- meta.json -- \n{", "{}\n-- meta.json --\n"},
 		OtherHistory: {
 			`{:type :invoke, :f :read, :process 0}`, "; it failed\n[{:process 4, :type :invoke}",
 			"0\t:invoke\t:read\tnil\n", "INFO  jepsen.util - 0\t:invoke\t:read\tnil",
@@ -35,13 +36,28 @@ func TestKindIsDetectedFromContent(t *testing.T) {
 		},
 		Journal: {"multipaxos journal 1\n\x00\x01"}, Page: {"<!doctype html>\n<title>", "<!DOCTYPE html>"},
 		Verdict: {`{"format":"` + tracepage.VerdictFormat + `"}`},
-		Empty:   {"", " \n\n", "\ufeff"}, UTF16: {"\xff\xfe{\x00", "\xfe\xff\x00{", "{\x00\"\x00"},
-		Compressed: {"\x1f\x8b\x08", "PK\x03\x04"}, JepsenTest: {"JEPSEN\x00\x01"},
+		Empty:   {"", " \n\n", "\ufeff"}, OddLineEnds: {"a title\r-- meta.json --\r{"},
+		Binary: {"\x1f\x8b\x08\x00", "PK\x03\x04\x14\x00", "{\x00\"\x00"}, JepsenTest: {"JEPSEN\x00\x01"},
 		Unknown: {"hello\n", "# A page\n", "# A page\n\ncluster computing\n", `{"name": "x"}`,
 			"[nodes.N1]\n", "\x00\x01\x02"},
 	} {
 		for _, text := range texts {
 			assert.Equal(t, want, Content([]byte(text)), "%q", text)
+		}
+	}
+}
+
+func TestKindIsDetectedInEverySavedForm(t *testing.T) {
+	for want, text := range map[Kind]string{
+		ChangedTrace: traceLine,
+		History:      `{"format":"multipaxos-history","version":1}` + "\n",
+		OtherHistory: "0\t:invoke\t:read\tnil\n",
+		Schedule:     "# mine\nschedule 1\n",
+		Scenario:     "# Mine.\n\ncluster 3\n",
+		FiledRun:     "a title\n-- meta.json --\n{\n",
+	} {
+		for name, saved := range saveas.Variants(text) {
+			assert.Equal(t, want, Content([]byte(saved)), name)
 		}
 	}
 }

@@ -1,4 +1,4 @@
-package surrogate
+package strictjson
 
 import (
 	"fmt"
@@ -19,7 +19,7 @@ func TestCut(t *testing.T) {
 		`\ufffd\udc8`:        `\ufffd\udc8 0 `,
 		`\`:                  `\ 0 `,
 	} {
-		before, code, after := Cut(text)
+		before, code, after := CutSurrogate(text)
 		assert.Equal(t, want, fmt.Sprintf("%s %x %s", before, code, after), text)
 	}
 }

@@ -1,7 +1,4 @@
-// Package surrogate finds the unpaired surrogates in JSON, such as \udc80. Python writes them for
-// bytes that are not UTF-8. Package json turns each into U+FFFD, so a checker that relied on that
-// package alone would take different strings for equal.
-package surrogate
+package strictjson
 
 import (
 	"strconv"
@@ -12,9 +9,10 @@ import (
 
 const escapeLength = len(`\udc80`)
 
-// Cut slices JSON text around its first escape of an unpaired surrogate. If there is none, before
-// is the whole text, and code is 0.
-func Cut(text string) (before string, code rune, after string) {
+// CutSurrogate slices JSON text around its first escape of an unpaired surrogate, such as \udc80.
+// Python writes those for bytes that are not UTF-8. If there is none, before is the whole text, and
+// code is 0.
+func CutSurrogate(text string) (before string, code rune, after string) {
 	for at := 0; at < len(text); at++ {
 		if text[at] != '\\' {
 			continue

@@ -1,0 +1,56 @@
+package strictjson
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+)
+
+func TestUnmarshal(t *testing.T) {
+	var v struct{ Name any }
+	assert.NoError(t, Unmarshal([]byte("{\"NAME\": \"a\"}\r\n"), &v))
+	assert.Equal(t, "a", v.Name)
+
+	for text, want := range map[string]string{
+		``:                            "incomplete JSON",
+		`{"name": [`:                  "incomplete JSON",
+		`{"name": 1} }`:               "unexpected data after the JSON value",
+		`{"nam": 1}`:                  `unknown field "nam"`,
+		`{"name": {"a": 1, "a": 2}}`:  `duplicate field "a"`,
+		`{"name": 1, "n\u0061me": 2}`: `duplicate field "name"`,
+		`{"name": "\udc80"}`:          `unpaired surrogate \udc80`,
+		"{\"name\": \"caf\xe9\"}":     "not valid UTF-8",
+	} {
+		assert.ErrorContains(t, Unmarshal([]byte(text), &v), want, text)
+	}
+}
+
+func TestDecoderReadsNestedCollections(t *testing.T) {
+	read := func(text string) error {
+		d := NewDecoder(strings.NewReader(text))
+		member := func(string) error { return d.Decode(new(any)) }
+		return d.Array(func() error { return d.Object(member) })
+	}
+	assert.NoError(t, read(`[{"a": 1, "b": {}}, {"a": 2}]`))
+	for text, want := range map[string]string{
+		`{}`:                 "not a JSON array",
+		`[1]`:                "not a JSON object",
+		`[{"a": 1, "a": 2}]`: `duplicate field "a"`,
+		`[{"a": 1`:           "incomplete JSON",
+		`[{"a": 1}`:          "incomplete JSON",
+	} {
+		assert.EqualError(t, read(text), want, text)
+	}
+}
+
+func TestLosslessTextIsAccepted(t *testing.T) {
+	for _, text := range []string{`"\ud83d\ude00 \ufffd �"`, `"\\udcff"`, `"\""`, `[{"a":{"a":1},"b":"a"},{"a":":"}]`} {
+		_, err := CheckLossless([]byte(text))
+		assert.NoError(t, err, text)
+	}
+	for _, text := range []string{`"\ud83d"`, `"\ud83d\u0041"`, `"\ude00\ud83d"`, "\"\xff\"", `{"a":{"b":1},"a":2}`} {
+		_, err := CheckLossless([]byte(text))
+		assert.Error(t, err, text)
+	}
+}
