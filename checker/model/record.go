@@ -17,8 +17,8 @@ type RecordField struct {
 
 var recordFields sync.Map // caches RecordFields by type
 
-// RecordFields returns the fields of the record that a struct stands for. A field has the name in its
-// tla tag, or else its Go name with the first letter in lower case.
+// RecordFields returns the fields of the record that a struct stands for. A field has the name in
+// its tla tag, or else its Go name with the first letter in lower case.
 func RecordFields(t reflect.Type) (list []RecordField) {
 	if known, ok := recordFields.Load(t); ok {
 		return known.([]RecordField)

@@ -163,7 +163,8 @@ func without[L ~[]T, T comparable](list, others L) L {
 	return slices.DeleteFunc(slices.Clone(list), func(x T) bool { return slices.Contains(others, x) })
 }
 
-// comparisonModule prints each finding as a tuple. No step is taken, so TLC visits only the samples.
+// comparisonModule prints each finding as a tuple. No step is taken, so TLC visits only the
+// samples.
 const comparisonModule = `---- MODULE Comparison ----
 EXTENDS $module, TLC
 VARIABLE sample

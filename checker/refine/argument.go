@@ -169,8 +169,8 @@ func safeProposal(s *step, m *model.Message) error {
 			s.node(), projection.BallotOf(m.BallotNum), promised)
 	}
 
-	// A promise allows the value unless it reports a vote above support, which is the highest ballot
-	// of a reported vote for the value. A missing vote has the lowest ballot.
+	// A promise allows the value unless it reports a vote above support, which is the highest
+	// ballot of a reported vote for the value. A missing vote has the lowest ballot.
 	highest, support := s.highestVotes(m, covers)
 	allowing := s.count(m.Slot, s.promises, func(r *response) bool {
 		vote, _ := r.votes.Get(m.Slot)

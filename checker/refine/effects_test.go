@@ -116,7 +116,8 @@ var harmless = regexp.MustCompile(`` +
 	`|Checkpointed\.Retained` +
 	`|^(Start|BootstrapSendJoin) .*Bootstrap\.Peer|^(ReceiveActive|ReplicaFollowNext) .*Replica\.Leader`)
 
-// For each kind of step in some runs, each change of its state, writes, messages or answers is rejected.
+// For each kind of step in some runs, each change of its state, writes, messages or answers is
+// rejected.
 func TestEveryEffectOfAStepIsCompared(t *testing.T) {
 	tried, kinds := map[string]bool{}, map[string]bool{}
 	for _, seed := range []uint64{1, 3, 5} {

@@ -243,7 +243,8 @@ func TestClausesOfComparisons(t *testing.T) {
 	b := newBench(t)
 	assert.False(t, b.equalSessions(model.Table[model.Session]{{Slot: 1}}, paxos.Sessions{{ClientID: 2}}))
 	assert.False(t, sameMessage(&model.Message{Type: model.Accept}, &paxos.Envelope{Message: paxos.Decision{}}))
-	assert.False(t, sameMessage(&model.Message{Type: model.Promise, AcceptedProposals: model.Table[model.Vote]{{Slot: 1}}},
+	assert.False(t, sameMessage(&model.Message{Type: model.Promise,
+		AcceptedProposals: model.Table[model.Vote]{{Slot: 1}}},
 		&paxos.Envelope{Message: paxos.Promise{}}))
 
 	for range 2 { // A cache must not remember a difference as an equality.
@@ -288,7 +289,8 @@ func TestClausesOfExecution(t *testing.T) {
 	assert.True(t, installs, "nothing remains of a Replica on another disk")
 
 	for i, received := range []model.Message{{Type: model.Decision, Slot: 3},
-		{Decisions: model.Table[model.Proposal]{{Slot: 3}}}, {Type: model.Decision, Slot: 4}, {Type: model.Accept, Slot: 3}} {
+		{Decisions: model.Table[model.Proposal]{{Slot: 3}}}, {Type: model.Decision, Slot: 4},
+		{Type: model.Accept, Slot: 3}} {
 		b.received = received
 		_, ok := b.decision(b.x, b.x, 3, &welcome)
 		assert.Equal(t, i < 2, ok, i)

@@ -52,7 +52,8 @@ func usesBallot(x *model.Node, b model.Ballot) bool {
 	return (x.Scout.Running || x.Leader.Active) && x.Leader.BallotNum == b
 }
 
-// withLowestSlot adds r to list. Of two responses of one disk, the one that covers more slots stays.
+// withLowestSlot adds r to list. Of two responses of one disk, the one that covers more slots
+// stays.
 func withLowestSlot(list []response, r response) []response {
 	i := slices.IndexFunc(list, func(old response) bool { return old.from == r.from && old.disk == r.disk })
 	if i < 0 {
@@ -208,8 +209,8 @@ func (s *step) votersOfOneBallot(slot int) tally {
 	return accepted
 }
 
-// mostVoters returns the members that have cast the votes in a slot, in a ballot in which they are a
-// quorum. If there is no such ballot, it takes the one with the most votes.
+// mostVoters returns the members that have cast the votes in a slot, in a ballot in which they are
+// a quorum. If there is no such ballot, it takes the one with the most votes.
 func (s *step) mostVoters(slot int, votes []response) tally {
 	most := s.count(slot, nil, nil)
 	for _, vote := range votes {
@@ -243,7 +244,8 @@ func (s *step) reportedVotes(slot int) (votes []response) {
 		}
 		votes = append(votes, response{from: promise.from, disk: promise.disk, ballot: vote.BallotNum, slot: slot})
 		if vote == own {
-			votes = append(votes, response{from: s.after.Self, disk: s.after.Disk.Disk, ballot: own.BallotNum, slot: slot})
+			votes = append(votes, response{from: s.after.Self, disk: s.after.Disk.Disk, ballot: own.BallotNum,
+				slot: slot})
 		}
 	}
 	return votes

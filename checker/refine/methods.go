@@ -15,8 +15,9 @@ type method struct {
 	code     any
 }
 
-// methods lists the handlers of each action, in the order of their calls. They are for programs that
-// do not have the protocol's source, such as the playground. Reports use package blame instead.
+// methods lists the handlers of each action, in the order of their calls. They are for programs
+// that do not have the protocol's source, such as the playground. Reports use package blame
+// instead.
 var methods = map[string][]method{
 	"ReceivePropose": {{Replica, (*paxos.Replica).HandlePropose}, {Leader, (*paxos.Leader).HandlePropose}},
 	"ReceivePrepare": {{Acceptor, (*paxos.Acceptor).HandlePrepare}, {Replica, (*paxos.Replica).HandlePrepare}},

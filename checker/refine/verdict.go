@@ -43,13 +43,13 @@ type Verdict struct {
 	Methods  []string // the methods of impl/paxos that can take part in the step
 	Received string   // the message that the step handled, if any
 
-	// IsPredicate says that the specification allows the step, but the state after it violates one of
-	// predicate.All. Conjunct is then the predicate's name, and Found is its error.
+	// IsPredicate says that the specification allows the step, but the state after it violates one
+	// of predicate.All. Conjunct is then the predicate's name, and Found is its error.
 	IsPredicate bool
 
-	// IsInvariant says that the specification's own step violates the invariant Conjunct. The mistake
-	// may then lie in an earlier step. An invariant of argument.go has no Field: Expected is its rule,
-	// and Found says what was wrong.
+	// IsInvariant says that the specification's own step violates the invariant Conjunct. The
+	// mistake may then lie in an earlier step. An invariant of argument.go has no Field: Expected
+	// is its rule, and Found says what was wrong.
 	IsInvariant bool
 
 	// AlsoBroken names the other invariants that the step violates.

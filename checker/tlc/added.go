@@ -130,7 +130,8 @@ func (t *table) reportAdded(added property.Set, checks []Check) (complete bool) 
 			t.printf("%s holds in the models %s\n", p.Name, strings.Join(holds, ", "))
 		}
 		for _, obstacle := range obstacles {
-			t.printf("not evaluated: %s in the models %s, because %s\n", p.Name, strings.Join(models[obstacle], ", "), obstacle)
+			t.printf("not evaluated: %s in the models %s, because %s\n", p.Name, strings.Join(models[obstacle], ", "),
+				obstacle)
 		}
 		complete = complete && len(holds)+len(violates) > 0
 	}

@@ -38,7 +38,8 @@ func TestMutantsOfThePromiseFailAsTheDefaultModelSays(t *testing.T) {
 	const promise = "promise(ReplicaHandleAccepting([x EXCEPT !.acceptor.ballotNum = m.ballotNum],"
 	require.Equal(t, 1, strings.Count(read("MultiPaxos.tla"), promise))
 	write("MultiPaxos.tla", strings.Replace(read("MultiPaxos.tla"), promise, "promise(ReplicaHandleAccepting(x,", 1))
-	claims := regexp.MustCompile(`(?s)(\w+) is violated.*-config (\S+) (\w+)`).FindStringSubmatch(read("MultiPaxos.cfg"))
+	claim := regexp.MustCompile(`(?s)(\w+) is violated.*-config (\S+) (\w+)`)
+	claims := claim.FindStringSubmatch(read("MultiPaxos.cfg"))
 	require.NotNil(t, claims)
 
 	testenv.Need(t, testenv.Release) // CI checks only that the edit applies.

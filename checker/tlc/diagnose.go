@@ -102,7 +102,8 @@ func (p *parser) inputError() error {
 		}
 		return &InputError{File: p.cfg, Line: line, Msg: text}
 	case strings.HasPrefix(text, "Evaluating invariant "+property.Prefix):
-		// TLC finds the location by repeating the step without the invariants, so it is another error's.
+		// TLC finds the location by repeating the step without the invariants, so it is another
+		// error's.
 		p.problem.location = ""
 	case p.problem.code == codeException:
 		if _, exception, ok := strings.Cut(text, "The exception was "); ok {
@@ -165,8 +166,9 @@ func (p *parser) sanyError() error {
 			e.Msg = firstNonEmpty(p.sany.lines[i+1:])
 			if m := undeclared.FindStringSubmatch(e.Msg); m != nil && p.isGenerated(module) {
 				e.Line, e.Column, module = position(e.Msg)
-				e.File, e.Msg = p.path(module), "nothing gives "+m[1]+" a value: a module of properties cannot declare "+
-					"a new constant or variable; define it instead, as in "+m[1]+" == 3"
+				e.File, e.Msg = p.path(module),
+					"nothing gives "+m[1]+" a value: a module of properties cannot declare "+
+						"a new constant or variable; define it instead, as in "+m[1]+" == 3"
 			}
 			return e
 		case l > 0: // A syntax error has the message and the position on one line.

@@ -15,8 +15,9 @@ import (
 // the variable step, if any.
 func ladderResult(extra ...string) Result {
 	prepare := `[type |-> "Prepare", from |-> 1, to |-> 2, ballotNum |-> [n |-> 1, leader |-> 1], slot |-> 1]`
-	promise := `[type |-> "Promise", from |-> 2, to |-> 1, ballotNum |-> [n |-> 1, leader |-> 1], acceptedProposals |-> ` +
-		`<<[ballotNum |-> [n |-> 1, leader |-> 2], proposal |-> [caller |-> 1, clientID |-> c1, seq |-> 2, disk |-> 0]]>>]`
+	promise := `[type |-> "Promise", from |-> 2, to |-> 1, ballotNum |-> [n |-> 1, leader |-> 1], ` +
+		`acceptedProposals |-> <<[ballotNum |-> [n |-> 1, leader |-> 2], ` +
+		`proposal |-> [caller |-> 1, clientID |-> c1, seq |-> 2, disk |-> 0]]>>]`
 	acceptor := func(n string) string {
 		return "<<[ballotNum |-> [n |-> 0, leader |-> 0]], [ballotNum |-> [n |-> " + n + ", leader |-> 1]]>>"
 	}

@@ -147,8 +147,8 @@ func (in *inputs) readNamed(name string) (found bool, err error) {
 	return false, nil
 }
 
-// staleModels returns the names of the models whose inputs have changed since they were pinned. It skips
-// models that are marked Unverified.
+// staleModels returns the names of the models whose inputs have changed since they were pinned. It
+// skips models that are marked Unverified.
 func staleModels(dir string, entries []Entry) (names []string, err error) {
 	for _, e := range entries {
 		digest, err := e.Inputs(dir)

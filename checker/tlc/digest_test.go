@@ -11,8 +11,9 @@ import (
 
 func TestInputsDigest(t *testing.T) {
 	files := map[string]string{
-		"M.cfg":    "\\* a model\nINIT Init\nNEXT Next\nCONSTANT N = 2\n",
-		"M.tla":    "---- MODULE M ----\nEXTENDS Base, TLC\nU == INSTANCE User\nNext == Up /\\ U!Good\nOther == 5\n====\n",
+		"M.cfg": "\\* a model\nINIT Init\nNEXT Next\nCONSTANT N = 2\n",
+		"M.tla": "---- MODULE M ----\nEXTENDS Base, TLC\nU == INSTANCE User\n" +
+			"Next == Up /\\ U!Good\nOther == 5\n====\n",
 		"User.tla": "---- MODULE User ----\nGood == TRUE\n====\n",
 		"Part.tla": "---- MODULE Part ----\nInc == 1\n====\n",
 		"Two.tla":  "---- MODULE Two ----\nInc == 2\n====\n",
@@ -22,7 +23,8 @@ func TestInputsDigest(t *testing.T) {
 	digest := func(old, changed string) string {
 		dir := t.TempDir()
 		for name, text := range files {
-			require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(strings.Replace(text, old, changed, 1)), 0o644))
+			edited := strings.Replace(text, old, changed, 1)
+			require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(edited), 0o644))
 		}
 		d, err := Entry{Module: "M.tla", Cfg: "M.cfg"}.Inputs(dir)
 		require.NoError(t, err)
@@ -33,7 +35,8 @@ func TestInputsDigest(t *testing.T) {
 		"8 = 8": "TRUE", "Inc == 1 (* one *)": "EXTENDS Part", "Base, TLC": "TLC, Base"} {
 		require.Equal(t, pinned, digest(old, changed), old)
 	}
-	for old, changed := range map[string]string{"N = 2": "N = 3", "Inc == 1": "Inc == 2", "TRUE": "FALSE", "1 < 7": "1 > 7",
+	for old, changed := range map[string]string{"N = 2": "N = 3", "Inc == 1": "Inc == 2", "TRUE": "FALSE",
+		"1 < 7":      "1 > 7",
 		"VARIABLE x": "VARIABLE x, y", "\n      \\/": "\n    \\/",
 		"Inc == 1 (* one *)": "EXTENDS Two", "Base, TLC": "Base, Bags"} {
 		require.NotEqual(t, pinned, digest(old, changed), old)
@@ -41,7 +44,8 @@ func TestInputsDigest(t *testing.T) {
 }
 
 func TestRepinRecordsOnlyModelsThatRanAsExpected(t *testing.T) {
-	entries := []Entry{{Name: "ran", Unverified: true}, {Name: "failed", Digest: "old"}, {Name: "idle", Unverified: true}}
+	entries := []Entry{{Name: "ran", Unverified: true}, {Name: "failed", Digest: "old"},
+		{Name: "idle", Unverified: true}}
 	Repin(entries, []Check{{Entry: entries[0], digest: "new"},
 		{Entry: entries[1], digest: "new", Failures: []string{"expected pass"}}}, Reached{})
 	require.Equal(t, []Entry{{Name: "ran", Digest: "new"}, {Name: "failed", Digest: "old"},

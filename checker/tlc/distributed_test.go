@@ -29,7 +29,8 @@ func TestLongDistributedComparesStateCount(t *testing.T) {
 	e := Entry{Name: "alone", Module: "MCLogAlone.tla", Cfg: "models/MCLogAlone.cfg", Expect: ExpectPass, HeapMB: 256,
 		Distinct: 2292}
 	var told int
-	checks, err := checkModelsDistributed(t.Context(), testenv.Path("spec"), []Entry{e}, 1, Reporter{Done: func(Check) { told++ }})
+	checks, err := checkModelsDistributed(t.Context(), testenv.Path("spec"), []Entry{e}, 1,
+		Reporter{Done: func(Check) { told++ }})
 	require.NoError(t, err)
 	require.Len(t, checks, 1)
 	require.Equal(t, 1, told)

@@ -136,7 +136,8 @@ func TestConfigProperties(t *testing.T) {
 // SANY reports a precedence conflict on the same line as its position.
 func TestConflictOfOperators(t *testing.T) {
 	p := parser{module: "M.tla", problem: problem{code: codeParseFailed}}
-	p.sany.lines = []string{`Precedence conflict between ops \land in block line 5, col 16 to line 5, col 17 of module M and \lor.`,
+	p.sany.lines = []string{`Precedence conflict between ops \land in block line 5, col 16 to line 5, col 17 ` +
+		`of module M and \lor.`,
 		"", "Residual stack trace follows:"}
 	require.ErrorContains(t, p.inputError(), "M.tla:5:16: Precedence conflict")
 }

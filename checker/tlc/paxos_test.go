@@ -29,7 +29,8 @@ func TestMutantsOfPaxos(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			require.Equal(t, 1, strings.Count(string(text), change[0]))
 			module := filepath.Join(t.TempDir(), "Paxos.tla")
-			require.NoError(t, os.WriteFile(module, []byte(strings.Replace(string(text), change[0], change[1], 1)), 0o644))
+			edited := strings.Replace(string(text), change[0], change[1], 1)
+			require.NoError(t, os.WriteFile(module, []byte(edited), 0o644))
 			r, err := Run(t.Context(), Model{Module: module, Config: filepath.Join(protocolSpec, "Paxos.cfg"),
 				Workers: 1, Short: true})
 			require.NoError(t, err)

@@ -98,7 +98,8 @@ func TestLongReachReportsMissedBranches(t *testing.T) {
 	require.Contains(t, out.String(), "12 branches, 10 listed in ")
 	full, err := Reach(t.Context(), dir, Full, entries)
 	require.NoError(t, err)
-	require.Equal(t, "no model takes Never: Step", full.Failures[0], "the full tier must take the branches below [full]")
+	require.Equal(t, "no model takes Never: Step", full.Failures[0],
+		"the full tier must take the branches below [full]")
 	require.NoError(t, os.Remove(filepath.Join(dir, unreachedFile)))
 	out.Reset()
 	outcome, err = CheckSpec(t.Context(), &out, Options{Dir: dir})
@@ -139,7 +140,8 @@ func TestReachEndsWhenAllIsTaken(t *testing.T) {
 	testenv.NeedTLC(t)
 	dir := t.TempDir()
 	for name, text := range map[string]string{
-		"MultiPaxos.tla": "---- MODULE MultiPaxos ----\nEXTENDS Integers\nVARIABLE x\nStep(n, node) == x' = node\nMore == Step(1, x + 1)\nInit == x = 0\n" +
+		"MultiPaxos.tla": "---- MODULE MultiPaxos ----\nEXTENDS Integers\nVARIABLE x\n" +
+			"Step(n, node) == x' = node\nMore == Step(1, x + 1)\nInit == x = 0\n" +
 			"Next == More\n====\n",
 		"M.cfg": "INIT Init\nNEXT Next\n",
 	} {
@@ -193,8 +195,9 @@ func TestBranchesOfAddedPropertiesAreNotRequired(t *testing.T) {
 	for name, text := range map[string]string{
 		"MultiPaxos.tla": "EXTENDS Invariants",
 		"Trace.tla":      "EXTENDS Invariants\nBroken == Agreement",
-		"Invariants.tla": "\nAgreement == IF a THEN b ELSE c\nH(n) == IF n THEN b ELSE c\nMine == IF a THEN H(b) ELSE c",
-		unreachedFile:    "Mine: IF a - a listed branch stays valid",
+		"Invariants.tla": "\nAgreement == IF a THEN b ELSE c\nH(n) == IF n THEN b ELSE c\n" +
+			"Mine == IF a THEN H(b) ELSE c",
+		unreachedFile: "Mine: IF a - a listed branch stays valid",
 	} {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644))
 	}

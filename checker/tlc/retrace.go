@@ -3,7 +3,8 @@ package tlc
 // A counterexample does not say which message each step delivered. Under a reduction, its variable
 // msgs also lacks messages that were sent, and has stand-ins that nobody sent. So before a
 // counterexample is drawn, TLC takes its steps again without the reduction, and records each one.
-// That run uses the model's own text, so it follows a user's edit, as the Go specification would not.
+// That run uses the model's own text, so it follows a user's edit, as the Go specification would
+// not.
 
 import (
 	"context"
@@ -19,9 +20,10 @@ import (
 	"unicode"
 )
 
-// retraceModule finds steps of MultiPaxos through the given states. Each variable but msgs takes its
-// values from them. A step's action is the named one, or any if the model has actions of its own.
-// It is no text/template, because that package would make the playground's WebAssembly much larger.
+// retraceModule finds steps of MultiPaxos through the given states. Each variable but msgs takes
+// its values from them. A step's action is the named one, or any if the model has actions of its
+// own. It is no text/template, because that package would make the playground's WebAssembly much
+// larger.
 const retraceModule = `---- MODULE Retrace ----
 EXTENDS ${module}, TLC
 ${constants}VARIABLES retraceAt, retraceStep

@@ -27,7 +27,8 @@ func drawing(t *testing.T, definitions, next string) string {
 	require.Contains(t, config, "Kept <- Useful")
 	e.Module, e.Cfg = "Mine.tla", "Mine.cfg"
 	for name, text := range map[string]string{
-		e.Module: "---- MODULE Mine ----\nEXTENDS MC\n" + definitions + "\n====\n", e.Cfg: config + "\nINVARIANT Mine\n",
+		e.Module: "---- MODULE Mine ----\nEXTENDS MC\n" + definitions + "\n====\n",
+		e.Cfg:    config + "\nINVARIANT Mine\n",
 	} {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644))
 	}

@@ -47,7 +47,8 @@ func assignments(config string) (list []assignment) {
 }
 
 // reviewConfig returns the text to run in place of the model's configuration, or "" if the file can
-// run as it is. The notes list the added settings, and the constants that TLC would silently ignore.
+// run as it is. The notes list the added settings, and the constants that TLC would silently
+// ignore.
 func (e Entry) reviewConfig(dir string) (text string, notes []string, err error) {
 	path := filepath.Join(dir, e.Cfg)
 	original, configErr := readInput(path)
@@ -74,7 +75,8 @@ func (e Entry) reviewConfig(dir string) (text string, notes []string, err error)
 	return text, notes, nil
 }
 
-// A configuration holds the assignments of a configuration file, and the modules that they refer to.
+// A configuration holds the assignments of a configuration file, and the modules that they refer
+// to.
 type configuration struct {
 	path     string
 	in       *inputs

@@ -149,7 +149,8 @@ func TestJavaArguments(t *testing.T) {
 	require.NoError(t, err)
 	args = slices.DeleteFunc(args, func(arg string) bool { return arg == "-XX:+UseTransparentHugePages" })
 	require.Equal(t,
-		"-XX:+UseParallelGC -XX:+ExitOnOutOfMemoryError -XX:+DisplayVMOutputToStderr -Djava.io.tmpdir=scratch -Duser.language=en -Duser.country=US -Xmx64m -Da=b"+
+		"-XX:+UseParallelGC -XX:+ExitOnOutOfMemoryError -XX:+DisplayVMOutputToStderr "+
+			"-Djava.io.tmpdir=scratch -Duser.language=en -Duser.country=US -Xmx64m -Da=b"+
 			" -cp tlc.jar tlc2.TLC -tool -cleanup -fp 0 -workers 2"+
 			" -metadir scratch/meta -config /dir/M.cfg -coverage 1 -dump /dir/states"+
 			" -simulate num=1 -depth 2 -seed 3 M.tla", strings.Join(args, " "))

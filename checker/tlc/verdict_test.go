@@ -197,9 +197,11 @@ func TestVerdictOfATierNeedsItsBranchesAndTLC(t *testing.T) {
 	var dir string
 	for listed, want := range map[string]Outcome{"": OK, "Gone: IF x - a reason": Violation, "malformed": BadInput} {
 		dir = filepath.Dir(fakeJava(t, saysPass+saysFired("Step", 1, 5), "").Module)
-		require.NoError(t, WriteModels(filepath.Join(dir, ModelsFile), []Entry{{Name: "m", Module: "M.tla", Cfg: "M.cfg",
-			Purpose: "p", Tier: Quick, Expect: ExpectPass, Distinct: 6, Generated: 7, Unverified: true},
-			{Name: "stale", Module: "M.tla", Cfg: "M.cfg", Purpose: "p", Tier: Full, Expect: ExpectPass, Unverified: true}}))
+		require.NoError(t, WriteModels(filepath.Join(dir, ModelsFile),
+			[]Entry{{Name: "m", Module: "M.tla", Cfg: "M.cfg",
+				Purpose: "p", Tier: Quick, Expect: ExpectPass, Distinct: 6, Generated: 7, Unverified: true},
+				{Name: "stale", Module: "M.tla", Cfg: "M.cfg", Purpose: "p", Tier: Full, Expect: ExpectPass,
+					Unverified: true}}))
 		require.NoError(t, os.WriteFile(filepath.Join(dir, unreachedFile), []byte(listed), 0o644))
 		var table strings.Builder
 		outcome, err := CheckSpec(t.Context(), &table, Options{Dir: dir})

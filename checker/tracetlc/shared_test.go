@@ -142,7 +142,8 @@ func scenarioOf(t *testing.T, m mutant.Mutant, more ...string) Source {
 	return recordScenario(t, m.ID, append(strings.Split(string(text), "\n"), more...))
 }
 
-// A user's property that has a name of Argument.tla is neither refused nor taken for a built-in one.
+// A user's property that has a name of Argument.tla is neither refused nor taken for a built-in
+// one.
 func TestLongNamesOfArgumentStayFree(t *testing.T) {
 	testenv.Need(t, testenv.CI)
 	needsTLC(t)

@@ -28,8 +28,8 @@ import (
 	"multipaxos/internal/testutil/testenv"
 )
 
-// shown defines what the replay and the evaluator both print. Step shows each change of each element
-// of vars, and the whole state until the first node has joined.
+// shown defines what the replay and the evaluator both print. Step shows each change of each
+// element of vars, and the whole state until the first node has joined.
 const shown = `---- MODULE Shown ----
 EXTENDS MultiPaxos, TLC
 Change(old, new) == IF old = new THEN <<>> ELSE <<old, new>>
@@ -199,7 +199,8 @@ func compressedTrace(t *testing.T, path string) Source {
 	return Events(path, h, events)
 }
 
-// firstEvents cuts a trace. The replay then rejects its missing End, but only after all other events.
+// firstEvents cuts a trace. The replay then rejects its missing End, but only after all other
+// events.
 func firstEvents(t *testing.T, s Source, n int) Source {
 	events := eventsOf(t, s)
 	return Events(s.Name, s.Header, events[:min(n, len(events))])

@@ -57,7 +57,8 @@ func idleTrace() Source {
 	return Events("idle", trace.Header{Nodes: []paxos.Address{1}, Quorum: 1, Machine: "kv"}, events)
 }
 
-// wrongInGo returns an idleTrace whose second event the Go validator rejects. It opens it after TLC.
+// wrongInGo returns an idleTrace whose second event the Go validator rejects. It opens it after
+// TLC.
 func wrongInGo() Source {
 	source, opened := idleTrace(), 0
 	source.Open = func() (func() (trace.Event, error), error) {
@@ -82,8 +83,10 @@ func TestVerdictNeedsAReportOnEachSegment(t *testing.T) {
 	require.Equal(t, []Verdict{{Name: "idle", Events: 4}}, verdicts)
 
 	for output, exitCode := range map[string]int{
-		good: 1, good + "<<" + firstPassed + "\n": 0, reports(4, firstPassed): 0, reports(5, firstPassed, secondPassed): 0,
-		violatedAt(0, 1): 13, violatedAt(3, 1): 13, violatedAt(1, 0): 13, good + framed(2114, "Deadlock"): 11,
+		good: 1, good + "<<" + firstPassed + "\n": 0, reports(4, firstPassed): 0,
+		reports(5, firstPassed, secondPassed): 0,
+		violatedAt(0, 1):                      13, violatedAt(3, 1): 13, violatedAt(1, 0): 13,
+		good + framed(2114, "Deadlock"): 11,
 	} {
 		_, err := judge(output, exitCode)
 		require.Error(t, err, output)

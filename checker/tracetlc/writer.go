@@ -83,7 +83,8 @@ func (w *writer) event(e *trace.Event, before trace.State, changed bool) string 
 	w.cause(&r, e)
 	w.choices(&r, e)
 	if changed {
-		// This value equals no message. The ID of a real cluster's configuration is too wide for TLC.
+		// This value equals no message. The ID of a real cluster's configuration is too wide for
+		// TLC.
 		config := uint64(e.Message.Config) % math.MaxInt32
 		r.add("message", "<<"+w.message(e.Message.Envelope)+", "+w.number(config)+">>")
 	}

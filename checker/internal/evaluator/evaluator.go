@@ -1,7 +1,7 @@
-// Package evaluator has TLC evaluate a user's properties on the states of runs, in one Java process.
-// The states come from the trace validator in Go. TLC neither parses nor replays them, and so is
-// about fifty times faster than in package tracetlc. But a result of the evaluator only nominates an
-// event: the replay must confirm each violation.
+// Package evaluator has TLC evaluate a user's properties on the states of runs, in one Java
+// process. The states come from the trace validator in Go. TLC neither parses nor replays them, and
+// so is about fifty times faster than in package tracetlc. But a result of the evaluator only
+// nominates an event: the replay must confirm each violation.
 //
 // The directory java has the program, which uses TLC's internal classes, and so needs the pinned
 // jar. The tests compile the class files in the directory classes.
@@ -70,7 +70,8 @@ type process struct {
 	stop      func() error // ends the process, and returns its last words, at every call
 }
 
-// Start starts the process, which ends with ctx or Close. A mistake in a module shows only in Evaluate.
+// Start starts the process, which ends with ctx or Close. A mistake in a module shows only in
+// Evaluate.
 func Start(ctx context.Context, o Options) (*Evaluator, error) {
 	start := func() (*process, error) { return startProcess(ctx, o) }
 	first, err := start()
@@ -164,12 +165,12 @@ type Span struct {
 	From, To uint64 // To may lie beyond the end of the run
 	Explain  bool
 
-	// Allowance is the cost that the property may have for each event, on average. The unit is about
-	// one expression. A property that costs more skips events, but never the last one.
+	// Allowance is the cost that the property may have for each event, on average. The unit is
+	// about one expression. A property that costs more skips events, but never the last one.
 	Allowance int
 
-	// MaxCost limits the cost of one evaluation, unless it is 0. A property that exceeds the limit is
-	// abandoned: it skips the rest of the span, even the last event. A property that takes
+	// MaxCost limits the cost of one evaluation, unless it is 0. A property that exceeds the limit
+	// is abandoned: it skips the rest of the span, even the last event. A property that takes
 	// seconds more than its cost explains is abandoned too, in this span and in every later span
 	// that has a limit.
 	MaxCost int
@@ -272,8 +273,8 @@ func (w *Run) legend(text string) (lines []string) {
 	return lines
 }
 
-// First is like Evaluate. But if a property fails after events that were skipped, First bisects those
-// events for an earlier failure.
+// First is like Evaluate. But if a property fails after events that were skipped, First bisects
+// those events for an earlier failure.
 func (x *Evaluator) First(r *Run, spans map[string]Span) (map[string]Result, error) {
 	results, err := x.Evaluate(r, spans)
 	if err != nil {

@@ -47,7 +47,8 @@ func compile(t *testing.T, dir string) {
 	testenv.NeedTLC(t)
 	toolbox, err := tlc.Find(t.Context(), os.Stderr)
 	require.NoError(t, err)
-	if version, _ := exec.Command(toolbox.Java, "-version").CombinedOutput(); !strings.Contains(string(version), `"17`) {
+	version, _ := exec.Command(toolbox.Java, "-version").CombinedOutput()
+	if !strings.Contains(string(version), `"17`) {
 		t.Skip("only Java 17 reproduces the class files")
 	}
 	sources, err := filepath.Glob("java/[^.]*.java")
@@ -62,7 +63,8 @@ func compile(t *testing.T, dir string) {
 	require.NoError(t, err, "%s", out)
 }
 
-// This test needs no Java, and fails if a source or a class file has changed. -update compiles them.
+// This test needs no Java, and fails if a source or a class file has changed. -update compiles
+// them.
 func TestClassesAreCompiled(t *testing.T) {
 	if *update {
 		compile(t, "classes")
@@ -107,7 +109,8 @@ Slowly(now, old) == now \ old
 Total(F(_)) == F(1) + F(2) + crashes
 `
 
-// startWith starts an evaluator. A formula with a prime is about steps. Each formula is its own name.
+// startWith starts an evaluator. A formula with a prime is about steps. Each formula is its own
+// name.
 func startWith(ctx context.Context, t *testing.T, formulas ...string) *Evaluator {
 	testenv.NeedTLC(t)
 	added, text := property.Set{Module: filepath.Join(t.TempDir(), "Mine.tla")}, helpers
@@ -242,8 +245,9 @@ func TestEvaluator(t *testing.T) {
 	t.Run("an explanation has the witnesses and what was read for them", func(t *testing.T) {
 		for formula, want := range map[string]string{
 			nested: `^n = 2, s = \d+\nDOMAIN acceptor\[2\].accepted = {.*}\nDOMAIN acceptor'\[2\].accepted = {.+}$`,
-			never:  `^n = 3\n(Members = .*\n)?replica\[3\].slot = \d +\(before this event: 1\)\nreplica\[3\].first = 1$`,
-			named:  `^Active = {\d} +\(before this event: {}\)$`,
+			never: `^n = 3\n(Members = .*\n)?replica\[3\].slot = \d +\(before this event: 1\)\n` +
+				`replica\[3\].first = 1$`,
+			named: `^Active = {\d} +\(before this event: {}\)$`,
 
 			compares:  `^a = 1, b = 2\nBoth\(1\) = <<1, 0>>\nBoth\(2\) = <<2, 0>>$`,
 			passesOn:  `(?s)^n = 2\n.*Weight\(\(2 \+ 1\)\) = 30[1-9]`,
@@ -304,7 +308,8 @@ func TestLongEveryCallReportsWhyJavaHasStopped(t *testing.T) {
 	}
 }
 
-// Ctrl-C cancels the context. Evaluate returns only after the process has ended and its files are gone.
+// Ctrl-C cancels the context. Evaluate returns only after the process has ended and its files are
+// gone.
 func TestCancelEndsJava(t *testing.T) {
 	temporary := t.TempDir()
 	t.Setenv("TMPDIR", temporary)

@@ -156,7 +156,8 @@ func (r *configReader) readProperties(keyword string, names []string) error {
 		known := slices.ContainsFunc(model.Invariants, func(i model.Invariant) bool { return i.Name == name })
 		into := &r.config.Invariants
 		if strings.HasPrefix(keyword, "PROPERT") {
-			known = slices.ContainsFunc(model.StepInvariants, func(i model.StepInvariant) bool { return i.Name == name })
+			known = slices.ContainsFunc(model.StepInvariants,
+				func(i model.StepInvariant) bool { return i.Name == name })
 			into = &r.config.Properties
 		}
 		if err := checkSupported(known, "property", name); err != nil {

@@ -79,13 +79,18 @@ func TestReadConfigFindsActions(t *testing.T) {
 
 const initialState = `/\ msgs = { [ type |-> "Propose", from |-> 1, to |-> 1, slot |-> 1,
     proposal |-> [clientID |-> c1, seq |-> 1, caller |-> 1, disk |-> 0] ] }
-/\ leader = << [ ballotNum |-> [n |-> 1, leader |-> 1], proposals |-> (2 :> [clientID |-> 0, seq |-> 0, caller |-> 0, disk |-> 0]), active |-> FALSE ] >>
+/\ leader = << [ ballotNum |-> [n |-> 1, leader |-> 1],
+     proposals |-> (2 :> [clientID |-> 0, seq |-> 0, caller |-> 0, disk |-> 0]),
+     active |-> FALSE ] >>
 /\ scout = <<None>>
 /\ commanders = <<<<>>>>
 /\ replica = << [ nextSlot |-> 1, slot |-> 1, leader |-> 1, decisions |-> << >>, proposals |-> <<>>,
-     sessions |-> (c1 :> [seq |-> 1, slot |-> 1]), machine |-> <<>>, voters |-> <<<<[disk |-> 1, from |-> 0]>>>>, first |-> 1, checkpoint |-> 1,
+     sessions |-> (c1 :> [seq |-> 1, slot |-> 1]), machine |-> <<>>,
+     voters |-> <<<<[disk |-> 1, from |-> 0]>>>>, first |-> 1, checkpoint |-> 1,
      reading |-> 0, told |-> <<>> ] >>
-/\ disk = << [ disk |-> 1, log |-> None, scouted |-> [n |-> 0, leader |-> 0], slot |-> 1, state |-> [sessions |-> <<>>, machine |-> <<>>, voters |-> <<<<[disk |-> 1, from |-> 0]>>>>] ] >>
+/\ disk = << [ disk |-> 1, log |-> None, scouted |-> [n |-> 0, leader |-> 0], slot |-> 1,
+     state |-> [sessions |-> <<>>, machine |-> <<>>,
+     voters |-> <<<<[disk |-> 1, from |-> 0]>>>>] ] >>
 /\ bootstrap = <<None>>
 /\ seed = <<None>>
 /\ shelved = <<<<>>>>

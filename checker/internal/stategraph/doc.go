@@ -17,9 +17,9 @@
 //
 // # Why it does not use package space
 //
-// The explorer runs on package space, and "check dev explore --equal" verifies its count of states with
-// [Search]. If both had one search, a state that it loses would be missing from both counts. The
-// two also search different graphs. In space a step changes one node and what that node has sent,
-// whereas here the reduction removes messages from the cells of other nodes, and the symmetry
+// The explorer runs on package space, and "check dev explore --equal" verifies its count of states
+// with [Search]. If both had one search, a state that it loses would be missing from both counts.
+// The two also search different graphs. In space a step changes one node and what that node has
+// sent, whereas here the reduction removes messages from the cells of other nodes, and the symmetry
 // renames clients in all of them. And space keeps only a hash of a state that exceeds 63 bits.
 package stategraph

@@ -17,5 +17,6 @@ func checkGolden(t *testing.T, path, found string) {
 	}
 	want, err := os.ReadFile(path)
 	require.NoError(t, err)
-	require.Equal(t, string(want), found, "if the change is intended, run go test ./checker/internal/stategraph -update")
+	require.Equal(t, string(want), found,
+		"if the change is intended, run go test ./checker/internal/stategraph -update")
 }

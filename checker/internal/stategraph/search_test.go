@@ -201,8 +201,8 @@ func TestCounterexampleFormat(t *testing.T) {
 	checkGolden(t, "testdata/counterexample.golden", formatTrace(c, r.Trace))
 }
 
-// The search verifies the state counts of the explorer, so it must share no code with the explorer's
-// search or with the implementation.
+// The search verifies the state counts of the explorer, so it must share no code with the
+// explorer's search or with the implementation.
 func TestSearchIsIndependentOfExplorer(t *testing.T) {
 	imports, err := exec.CommandContext(t.Context(), "go", "list", "-deps", ".").Output()
 	require.NoError(t, err)

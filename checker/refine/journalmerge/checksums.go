@@ -21,7 +21,8 @@ func (c *clients) compareChecksums() (last paxos.Slot, members paxos.Addresses, 
 		first := reports[slot][0]
 		for _, r := range reports[slot] {
 			if r.sum != first.sum {
-				return 0, 0, fmt.Errorf("%v and %v had different states after slot %d: their checksums are %08x and %08x",
+				return 0, 0, fmt.Errorf("%v and %v had different states after slot %d: "+
+					"their checksums are %08x and %08x",
 					first.node, r.node, slot-1, first.sum, r.sum)
 			}
 			agree = agree.With(r.node)

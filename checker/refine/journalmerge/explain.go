@@ -44,7 +44,8 @@ func (m *merger) explainStall() error {
 		}
 		evidence := m.explainUnsent(e)
 		if m.unsent[e.key] {
-			// This is certain. Other nodes may wait only for this one, and their causes are guesses.
+			// This is certain. Other nodes may wait only for this one, and their causes are
+			// guesses.
 			m.reportViolation(n.self, e, evidence)
 			return nil
 		}

@@ -12,9 +12,9 @@ import (
 	"multipaxos/impl/wire"
 )
 
-// A journal names the application's state machine, but not the wrappers of packages fence and named.
-// Without those wrappers, the replay of a correct run differs from its recording. This file tells
-// that mistake from a violation.
+// A journal names the application's state machine, but not the wrappers of packages fence and
+// named. Without those wrappers, the replay of a correct run differs from its recording. This file
+// tells that mistake from a violation.
 
 // The commands and the snapshots of the wrappers begin with these prefixes, in every release.
 const (
@@ -51,8 +51,8 @@ func checkWrappersFor(data []string, newMachine func() paxos.Machine) error {
 	return nil
 }
 
-// hasWrapper reports whether the new machine m has the wrapper with that prefix, in the right place.
-// It queries the wrapper's state, which also works for a program's own copy of the wrapper.
+// hasWrapper reports whether the new machine m has the wrapper with that prefix, in the right
+// place. It queries the wrapper's state, which also works for a program's own copy of the wrapper.
 func hasWrapper(m paxos.Machine, prefix string) bool {
 	defer func() { _ = recover() }() // The application may have no Read, or panic on the query.
 	state := m.(paxos.Reader).Read(prefix)

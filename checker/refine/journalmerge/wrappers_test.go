@@ -102,7 +102,8 @@ func TestMissingWrapperIsFoundInASnapshot(t *testing.T) {
 	require.Nil(t, result.Wrong)
 }
 
-// onlyOnePut stands for an application that exits, or keeps a lock, on an input that is not its own.
+// onlyOnePut stands for an application that exits, or keeps a lock, on an input that is not its
+// own.
 type onlyOnePut struct {
 	paxos.Machine
 	t *testing.T

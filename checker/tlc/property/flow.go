@@ -121,7 +121,8 @@ func (o operand) end() int {
 	}
 }
 
-// isPart reports whether the operand only continues another, as a field or the arguments of a call do.
+// isPart reports whether the operand only continues another, as a field or the arguments of a call
+// do.
 func (o operand) isPart() bool {
 	before := at(o.in.tokens, o.at-1)
 	isCalled := isName(before) && !slices.Contains(beforeExpression, before)

@@ -199,7 +199,8 @@ func TestOnlyAddedDefinitionsNeedConfirming(t *testing.T) {
 		"A == TRUE": true, "THEOREM DEFINE Missed == TRUE": true,
 	} {
 		dir := specWith(t, "")
-		require.NoError(t, os.WriteFile(filepath.Join(dir, "Invariants.tla"), []byte("Agreement == TRUE\n"+text), 0o644))
+		require.NoError(t, os.WriteFile(filepath.Join(dir, "Invariants.tla"), []byte("Agreement == TRUE\n"+text),
+			0o644))
 		s, err := Find(dir, "")
 		require.NoError(t, err)
 		assert.Equal(t, needs, strings.Contains(s.Root, "Invariants.tla"), text)

@@ -27,7 +27,8 @@ func (r Result) Text(trace string) string {
 	switch {
 	case r.Violated:
 		return strings.Join(append([]string{
-			fmt.Sprintf("%s:%d: event %d, %s: VIOLATES %s", trace, r.Seq+1, r.Seq, r.Action, r.Name)}, r.Values...), "\n  ")
+			fmt.Sprintf("%s:%d: event %d, %s: VIOLATES %s", trace, r.Seq+1, r.Seq, r.Action, r.Name)}, r.Values...),
+			"\n  ")
 	case r.Error != "":
 		return fmt.Sprintf("not evaluated: %s, because of an error at %s", r.Name, r.Error)
 	case r.Gap != "":

@@ -27,7 +27,8 @@ func typos(added []*definition, known map[string]bool) (warnings string) {
 			case slices.Contains([]string{"Print", "PrintT", "Assert", "TLCGet", "TLCSet"}, t):
 				i = skip(d.body, i+1) - 1
 			case t[0] == '"' && !known[t] && (isCompared || !known[strings.Trim(t, `"`)]): // r["slot"] is r.slot
-				warnings += fmt.Sprintf("warning: %s has the string %s, which the specification never uses\n", d.name, t)
+				warnings += fmt.Sprintf("warning: %s has the string %s, which the specification never uses\n",
+					d.name, t)
 			}
 		}
 	}

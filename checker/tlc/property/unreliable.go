@@ -1,8 +1,8 @@
 package property
 
 // This file finds the properties whose verdict would mean nothing: those that compare the type of a
-// message with a string that is no type, and those with a form that TLC evaluates wrongly. Each rule
-// is narrow, because it also takes the verdict from a true property that it matches.
+// message with a string that is no type, and those with a form that TLC evaluates wrongly. Each
+// rule is narrow, because it also takes the verdict from a true property that it matches.
 
 import (
 	"cmp"
@@ -83,7 +83,8 @@ func (c formCheck) comparisons(d *definition) string {
 	return ""
 }
 
-// unknownType returns a string in b that is compared with a type in a, but is no type. It may be "".
+// unknownType returns a string in b that is compared with a type in a, but is no type. It may be
+// "".
 func (c formCheck) unknownType(a, b meaning) string {
 	if !a[messageType] && !a[allMessages] {
 		return ""
@@ -113,14 +114,16 @@ func (c formCheck) operators(d *definition) string {
 	for i, t := range e {
 		switch {
 		case (t == "Print" || t == "PrintT") && c.counts["@@"] > 0 && c.hasMerged(d, i+1):
-			return "calls " + t + ", by which TLC can exchange the values of a function that @@ has built; delete the call"
+			return "calls " + t + ", by which TLC can exchange the values of a function that @@ has built; " +
+				"delete the call"
 		case t == "ENABLED" && c.counts["SelectSeq"] > 0 && d.instance != "":
 			return "has ENABLED, which TLC gets wrong if the action calls SelectSeq; write out the action's condition"
 		case t == "IsFiniteSet" && c.isInfiniteProduct(e[i:skip(e, i+1)]):
 			return "calls IsFiniteSet on a set of functions, records or tuples with an infinite part, " +
 				"which TLC gets wrong if another part is empty"
 		case t == ".." && c.meaningOf(operand{d, i + 1})[largestInteger] && mayBeEnumerated(e, i):
-			return "has an interval that ends at " + largestInteger + ", which TLC enumerates wrongly; use a smaller number"
+			return "has an interval that ends at " + largestInteger +
+				", which TLC enumerates wrongly; use a smaller number"
 		}
 	}
 	return ""
@@ -148,7 +151,8 @@ func (c formCheck) isInfiniteProduct(e []string) bool {
 	for i, t := range e {
 		isTested := at(e, i-1) == `\in` || at(e, i-1) == `\notin`
 		isInfinite = isInfinite || slices.Contains([]string{"Nat", "Int", "STRING", "Seq"}, t) && !isTested
-		isProduct = isProduct || slices.Contains([]string{"->", `\X`, `\times`, "Seq"}, t) || t == "[" && at(e, i+2) == ":"
+		isProduct = isProduct || slices.Contains([]string{"->", `\X`, `\times`, "Seq"}, t) ||
+			t == "[" && at(e, i+2) == ":"
 	}
 	return isInfinite && isProduct
 }

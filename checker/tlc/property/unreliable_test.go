@@ -61,7 +61,8 @@ func TestComparisonWithAnUnknownTypeHasNoVerdict(t *testing.T) {
 	} {
 		assert.Empty(t, refusal(t, placeholder.ReplaceAllString(form, `"Told"`)), form)
 		for _, wrong := range []string{`"Acept"`, `"accept"`, `"slot"`, `"Promised"`} {
-			assert.Contains(t, refusal(t, placeholder.ReplaceAllString(form, wrong)), "has "+wrong+" for the type", form)
+			assert.Contains(t, refusal(t, placeholder.ReplaceAllString(form, wrong)), "has "+wrong+" for the type",
+				form)
 		}
 	}
 }
@@ -69,7 +70,8 @@ func TestComparisonWithAnUnknownTypeHasNoVerdict(t *testing.T) {
 func TestTypesOfTheSpecification(t *testing.T) {
 	s, err := Find(testenv.Path("spec"), writeModule(t, t.TempDir(), "Own", `A == \A m \in msgs : m.type # "Voted"`))
 	require.NoError(t, err)
-	assert.Contains(t, s.Notes(), `the types are "Accept", "Accepted", "Active", "Ask", "Decision", "Join", "Preempted", `+
+	assert.Contains(t, s.Notes(), `the types are "Accept", "Accepted", "Active", "Ask", "Decision", `+
+		`"Join", "Preempted", `+
 		`"Prepare", "Promise", "Propose", "Told", "Welcome"`+"\n")
 }
 
