@@ -262,8 +262,10 @@ func (n *serviceNode) Status() (s Status) {
 func generateService(seed uint64) (*service, Model) {
 	r := rand.New(rand.NewPCG(seed, 2))
 	rarity := func() int { return []int{0, 0, 0, 2, 4}[r.IntN(5)] }
-	s := &service{generated: generated{seed: intern.Mix(seed)}, workload: []Workload{"", "", Register, KeyValue}[seed%4],
-		local: rarity(), early: rarity(), wrongValue: rarity(), wrongIndex: rarity(), forgets: rarity(), silent: rarity()}
+	s := &service{generated: generated{seed: intern.Mix(seed)},
+		workload: []Workload{"", "", Register, KeyValue}[seed%4],
+		local:    rarity(), early: rarity(), wrongValue: rarity(), wrongIndex: rarity(), forgets: rarity(),
+		silent: rarity()}
 	m := Model{Name: fmt.Sprint("seed ", seed), Size: 2, Once: true, Workload: s.workload, Ignore: []string{"service"},
 		New: func(id int) Node { return &serviceNode{service: s, id: id} }}
 	verbs := []string{"read", "write", "write", "read", "cas", "cas", "delete"}

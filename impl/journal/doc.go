@@ -3,8 +3,8 @@
 //
 // The roles are deterministic: a node's inputs determine its effects. So a journal holds the input
 // of each step (the durable state at the start, messages, timers, clients' commands) and a checksum
-// of its effects. Package checker/refine/journalmerge replays the inputs, compares the checksums, and merges the
-// steps of all nodes into one trace.
+// of its effects. Package checker/refine/journalmerge replays the inputs, compares the checksums,
+// and merges the steps of all nodes into one trace.
 //
 // # Recording
 //

@@ -25,8 +25,9 @@
 // with each.
 //
 // The same [Options] give the same run, byte for byte. [Shrink] makes a failing run smaller.
-// With Options.Journal, the nodes record their steps, and package journalmerge turns these into a trace
-// for validation against the specification. After a restore, the trace is that of the new cluster.
+// With Options.Journal, the nodes record their steps, and package journalmerge turns these into a
+// trace for validation against the specification. After a restore, the trace is that of the new
+// cluster.
 //
 // # Speed and memory
 //

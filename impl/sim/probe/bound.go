@@ -33,8 +33,8 @@ import (
 // Step 4 assumes that the first ballot of a connected node succeeds. Its acceptors stall 3T/4 after
 // their promise at the earliest, and see a decision after 5d: Promise, Active, and the last three
 // messages of a round. BoundedDelay leaves 2d more, for a command that has lost its slot. On slower
-// links, trials must first grow. Calls still end up to maxDelay, where eight delays fill the longest
-// trial, but who wins an election depends on the timers' phases.
+// links, trials must first grow. Calls still end up to maxDelay, where eight delays fill the
+// longest trial, but who wins an election depends on the timers' phases.
 //
 // In a plain failover, nodes of a settled cluster stop, and nothing else happens. That leaves the
 // election and one round. One route's timeout is added, which also covers a repeated message.
