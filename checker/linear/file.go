@@ -25,14 +25,14 @@ import (
 const (
 	Format              = "multipaxos-history"
 	Version             = 1 // Each response names its slot.
-	VersionWithoutSlots = 2 // Responses may omit the slot, which real clients do not know.
-	VersionWithReads    = 3 // Like Version, with reads that bypass the log.
+	versionWithoutSlots = 2 // Responses may omit the slot, which real clients do not know.
+	versionWithReads    = 3 // Like Version, with reads that bypass the log.
 )
 
 // Limits of a file, which bound the memory of Read.
 const (
 	MaxLine         = 1 << 20 // MaxLine is in bytes, without the newline.
-	MaxEvents       = 10_000_000
+	maxEvents       = 10_000_000
 	maxBytes  int64 = 2 << 30
 )
 
@@ -119,9 +119,9 @@ func Write(w io.Writer, h *History) error {
 	version := Version
 	switch {
 	case slices.ContainsFunc(h.Events, isRead):
-		version = VersionWithReads
+		version = versionWithReads
 	case slices.ContainsFunc(h.Events, withoutSlot):
-		version = VersionWithoutSlots
+		version = versionWithoutSlots
 	}
 	head := header{Format, version, h.Machine, h.Initial, h.Nodes, h.Seed, h.Run}
 	head.encodeInitial()
@@ -132,8 +132,8 @@ func Write(w io.Writer, h *History) error {
 	if err != nil {
 		return fmt.Errorf("writing the header of a history: %w", err)
 	}
-	if len(h.Events) > MaxEvents {
-		return fmt.Errorf("writing a history: %d events exceed the limit of %d", len(h.Events), MaxEvents)
+	if len(h.Events) > maxEvents {
+		return fmt.Errorf("writing a history: %d events exceed the limit of %d", len(h.Events), maxEvents)
 	}
 	size := int64(len(line)) + 1
 	for i := range h.Events {
@@ -327,8 +327,8 @@ func readLine(r *bufio.Reader) ([]byte, error) {
 }
 
 func (h *History) readEvent(line []byte, version int) error {
-	if len(h.Events) == MaxEvents {
-		return fmt.Errorf("more than %d events", MaxEvents)
+	if len(h.Events) == maxEvents {
+		return fmt.Errorf("more than %d events", maxEvents)
 	}
 	e, written := parseWritten(string(line)) // The event's fields share this one allocation.
 	if !written {
@@ -337,10 +337,10 @@ func (h *History) readEvent(line []byte, version int) error {
 			return err
 		}
 	}
-	if version != VersionWithoutSlots && withoutSlot(e) {
+	if version != versionWithoutSlots && withoutSlot(e) {
 		return errors.New(`return has no "slot" field, which is optional only in version 2`)
 	}
-	if version != VersionWithReads && isRead(e) {
+	if version != versionWithReads && isRead(e) {
 		return errors.New(`return has a "before" field, which requires version 3`)
 	}
 	h.Events = append(h.Events, e)
@@ -370,9 +370,9 @@ func (h *History) readHeader(line []byte) (version int, err error) {
 		}
 	}
 	rescue.Check(d.End())
-	if head.Format != Format || head.Version < Version || head.Version > VersionWithReads {
+	if head.Format != Format || head.Version < Version || head.Version > versionWithReads {
 		fail("unsupported format %.60q version %d: this program reads %q versions %d to %d", head.Format,
-			head.Version, Format, Version, VersionWithReads)
+			head.Version, Format, Version, versionWithReads)
 	}
 	head.decodeInitial()
 	h.Header = Header{head.Machine, head.Initial, head.Nodes, head.Seed, head.Run}

@@ -58,7 +58,7 @@ func (t *Transport) SetAddress(a paxos.NodeID, address string) bool {
 	p := t.addPeer(a, address)
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.learned = Local(address)
+	p.learned = numericLocalhost(address)
 	if p.status.At != p.listed {
 		p.status.At = cmp.Or(p.movedTo(), p.listed)
 	}
@@ -116,8 +116,8 @@ func (t *Transport) addPeer(a paxos.NodeID, address string) *peer {
 		return p
 	}
 
-	p := &peer{t: t, id: a, log: t.log.With("peer", a), record: t.savedVotes[a], listed: Local(address),
-		conns: map[net.Conn]bool{}, status: Peer{Address: a, At: Local(address), Since: time.Now()}}
+	p := &peer{t: t, id: a, log: t.log.With("peer", a), record: t.savedVotes[a], listed: numericLocalhost(address),
+		conns: map[net.Conn]bool{}, status: Peer{Address: a, At: numericLocalhost(address), Since: time.Now()}}
 	for _, bulk := range []bool{false, true} {
 		p.streams[streamIndex(bulk)] = &stream{
 			sendQueue: newSendQueue(t.options.MaxQueue), peer: p, bulk: bulk, dialNow: make(chan struct{}, 1)}
