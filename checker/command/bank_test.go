@@ -7,6 +7,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/checker/command/internal/filekind"
+	"multipaxos/checker/command/internal/mutants"
 	"multipaxos/checker/internal/playback"
 	"multipaxos/fuzz/zoo"
 	"multipaxos/impl/bank"
@@ -15,26 +17,26 @@ import (
 )
 
 func TestBankSamples(t *testing.T) {
-	code, stdout, stderr := check(t, "play", testenv.Path(bankScenario))
+	code, stdout, stderr := check(t, "play", testenv.Path(filekind.BankScenario))
 	assert.Zero(t, code)
 	assert.Empty(t, stderr)
-	assert.Equal(t, projectFile(t, bankScenario), stdout)
+	assert.Equal(t, projectFile(t, filekind.BankScenario), stdout)
 
 	// These are the edits that the manual suggests.
 	edited := strings.NewReplacer(`"N1","output":"ok 0 100"`, `"N1","output":"refused insufficient-balance 0"`,
 		"get-balance carol", bank.Deposit(bank.TellerKey(workload.Teller), "bob", 100),
-	).Replace(projectFile(t, bankHistory))
+	).Replace(projectFile(t, filekind.BankHistory))
 	code, stdout, stderr = check(t, "history", putFile(t, t.TempDir()+"/edited", edited))
 	assert.Zero(t, code, stdout+stderr)
 }
 
 func TestMutantsBankScenarioSpendsTwice(t *testing.T) {
 	testenv.Need(t, testenv.CI)
-	scenario := projectFile(t, bankScenario)
+	scenario := projectFile(t, filekind.BankScenario)
 	t.Chdir(testenv.Root())
 	bug, err := zoo.Find("S1")
 	require.NoError(t, err)
-	play, err := mutantPlayer(t.Context(), bug, t.TempDir())
+	play, err := mutants.BuildPlayer(t.Context(), bug, t.TempDir())
 	require.NoError(t, err)
 
 	played, err := play(playback.Request{Scenario: scenario})
@@ -45,25 +47,26 @@ func TestMutantsBankScenarioSpendsTwice(t *testing.T) {
 
 func TestWrongGuessesLeadToBankSamples(t *testing.T) {
 	const deposit = `{"f": "deposit", "key": "alice", "value": 5, "call": 1, "return": 2}`
-	history := projectFile(t, bankHistory)
+	history := projectFile(t, filekind.BankHistory)
 	scenario := func(commands string) string { return "# A guess.\n\n" + commands + "\n----\n" }
 	t.Chdir(t.TempDir())
 	for _, guess := range []struct {
 		command, text, sample string
 		code                  int
 	}{
-		{"history", deposit, bankHistory, 2},
-		{"history --model bank", deposit, bankHistory, 2},
-		{"history --model bank", history, bankHistory, 2},
-		{"history", strings.Replace(history, "bank 2 ", "", 1), bankHistory, 2},
-		{"history", strings.Replace(history, "get-balance carol", "deposit bob 100", 1), bankHistory, 1},
+		{"history", deposit, filekind.BankHistory, 2},
+		{"history --model bank", deposit, filekind.BankHistory, 2},
+		{"history --model bank", history, filekind.BankHistory, 2},
+		{"history", strings.Replace(history, "bank 2 ", "", 1), filekind.BankHistory, 2},
+		{"history", strings.Replace(history, "get-balance carol", "deposit bob 100", 1), filekind.BankHistory, 1},
 		{"history", strings.NewReplacer("bank 2 ", "bank 1 ", "get-balance carol",
-			bank.Deposit(bank.TellerKey(workload.Teller), "bob", 100)).Replace(history), bankHistory, 1},
-		{"verify", "transfer alice bob 5 -> ok\n", bankHistory, 2},
-		{"play", scenario("cluster 3 machine=bank"), bankScenario, 2},
-		{"play", scenario("cluster 3\nmachine bank"), bankScenario, 2},
-		{"play", scenario("cluster 3\nmachine bank \"alice=100\""), bankScenario, 2},
-		{"play", scenario("cluster 1\nbootstrap\ninvoke N1 c1#1 \"get-balance bob\"\nsettle"), bankScenario, 0},
+			bank.Deposit(bank.TellerKey(workload.Teller), "bob", 100)).Replace(history), filekind.BankHistory, 1},
+		{"verify", "transfer alice bob 5 -> ok\n", filekind.BankHistory, 2},
+		{"play", scenario("cluster 3 machine=bank"), filekind.BankScenario, 2},
+		{"play", scenario("cluster 3\nmachine bank"), filekind.BankScenario, 2},
+		{"play", scenario("cluster 3\nmachine bank \"alice=100\""), filekind.BankScenario, 2},
+		{"play", scenario("cluster 1\nbootstrap\ninvoke N1 c1#1 \"get-balance bob\"\nsettle"),
+			filekind.BankScenario, 0},
 	} {
 		code, _, stderr := check(t, append(strings.Fields(guess.command), putFile(t, "guess", guess.text))...)
 		assert.Equal(t, guess.code, code, guess.text)
@@ -78,7 +81,7 @@ func TestWrongGuessesLeadToBankSamples(t *testing.T) {
 
 // The report on a history without a verdict has the remedy, from which a sample would distract.
 func TestValidHistoryGetsNoBankSample(t *testing.T) {
-	header, _, _ := strings.Cut(projectFile(t, bankHistory), "\n")
+	header, _, _ := strings.Cut(projectFile(t, filekind.BankHistory), "\n")
 	code, stdout, stderr := check(t, "history", putFile(t, t.TempDir()+"/unordered", header+`
 {"event":"call","time":1,"client":1,"seq":1,"node":"N1","input":"transfer alice bob 5"}
 {"event":"return","time":5,"client":1,"seq":1,"node":"N1","output":"ok 95 5"}
@@ -87,5 +90,5 @@ func TestValidHistoryGetsNoBankSample(t *testing.T) {
 `))
 	assert.Equal(t, 2, code)
 	assert.Contains(t, stdout, "--order time")
-	assert.NotContains(t, stderr, bankHistory)
+	assert.NotContains(t, stderr, filekind.BankHistory)
 }

@@ -8,6 +8,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/checker/command/internal/console"
+	"multipaxos/checker/command/internal/history"
 	"multipaxos/checker/linear"
 )
 
@@ -30,7 +32,7 @@ func TestClusterNetworkRefusals(t *testing.T) {
 }
 
 func TestPorcupineRejectsStaleRead(t *testing.T) {
-	for read, want := range map[string]error{"ok 2": nil, "ok 1": errViolated} {
+	for read, want := range map[string]error{"ok 2": nil, "ok 1": console.ErrViolated} {
 		r := linear.NewRecorder(linear.Header{Machine: "kv", Initial: "kv 1"})
 		for i, op := range [][2]string{{"put x 1", "ok 1"}, {"put x 2", "ok 2"}, {"get x", read}} {
 			at, seq := time.Duration(i)*time.Second, uint64(i+1)
@@ -39,6 +41,6 @@ func TestPorcupineRejectsStaleRead(t *testing.T) {
 		}
 		path := filepath.Join(t.TempDir(), "history.ndjson")
 		require.NoError(t, linear.WriteFile(path, r.History()))
-		assert.Equal(t, want, verifyWithPorcupine(path, 0), read)
+		assert.Equal(t, want, history.VerifyWithPorcupine(path, 0), read)
 	}
 }

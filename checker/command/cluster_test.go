@@ -13,7 +13,6 @@ import (
 	"multipaxos/internal/testutil/testenv"
 )
 
-// TestLongClusterKills kills nodes of a real cluster, and runs all checkers on what it recorded.
 func TestJournalsMustReachTheConvergedSlotAndMayPassIt(t *testing.T) {
 	all := journalmerge.Replicas{{Node: 1, Slot: 8}, {Node: 2, Slot: 7}, {Node: 3, Slot: 8}}
 	assert.True(t, allReached(all, 7))
@@ -21,6 +20,7 @@ func TestJournalsMustReachTheConvergedSlotAndMayPassIt(t *testing.T) {
 	assert.False(t, allReached(all, 0), "the nodes never converged")
 }
 
+// TestLongClusterKills kills nodes of a real cluster, and runs all checkers on what it recorded.
 func TestLongClusterKills(t *testing.T) {
 	testenv.Need(t, testenv.CI)
 	dir := t.TempDir()

@@ -17,7 +17,11 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/checker/command/internal/console"
 	"multipaxos/checker/command/internal/coverage"
+	"multipaxos/checker/command/internal/journals"
+	"multipaxos/checker/command/internal/properties"
+	"multipaxos/checker/command/internal/traces"
 	"multipaxos/checker/model"
 	"multipaxos/checker/predicate"
 	"multipaxos/checker/refine/journalmerge"
@@ -33,7 +37,8 @@ type exit struct {
 	says string
 }
 
-// The exits are grouped by what they need. The directory nowhere makes TLC's check end without Java.
+// The exits are grouped by what they need. The directory nowhere makes TLC's check end without
+// Java.
 var (
 	exitsOfFiles = []exit{
 		{"trace step", 1, "promise"},
@@ -260,8 +265,8 @@ exec '%s' "$@"
 
 func TestPropertyWithAGapInARecordedRunHasNoVerdict(t *testing.T) {
 	results := property.Results{{Name: "Mine", Events: 10, Gap: "only the beginning was checked"}}
-	_, _, unevaluated := summarize(results, "run")
-	assert.ErrorIs(t, unevaluated, errUnevaluated)
+	_, _, unevaluated := properties.Summarize(results, "run")
+	assert.ErrorIs(t, unevaluated, traces.ErrUnevaluated)
 }
 
 // A command that was interrupted has no verdict, even if nothing has failed so far.
@@ -298,7 +303,8 @@ func TestHangingRunIsAViolation(t *testing.T) {
 
 func TestDifferentChecksumsAreAViolation(t *testing.T) {
 	capture(t, &os.Stdout, func() {
-		assert.ErrorIs(t, verifyReplicas(journalmerge.Result{Diverged: errors.New("the checksums differ")}), errViolated)
+		assert.ErrorIs(t, journals.VerifyReplicas(journalmerge.Result{Diverged: errors.New("the checksums differ")}),
+			console.ErrViolated)
 	})
 }
 
@@ -306,7 +312,8 @@ func TestGapInCoverageIsAViolation(t *testing.T) {
 	for _, out := range []string{"", filepath.Join(t.TempDir(), "coverage.md")} {
 		capture(t, &os.Stdout, func() {
 			assert.NoError(t, reportCoverage(&coverage.Report{}, true, out))
-			assert.ErrorIs(t, reportCoverage(&coverage.Report{Failures: []string{"a gap"}}, true, out), errViolated)
+			assert.ErrorIs(t, reportCoverage(&coverage.Report{Failures: []string{"a gap"}}, true, out),
+				console.ErrViolated)
 		})
 	}
 }

@@ -9,6 +9,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/checker/command/internal/console"
+	"multipaxos/checker/command/internal/traces"
 	"multipaxos/checker/tracepage"
 	"multipaxos/checker/tracetlc"
 	"multipaxos/fuzz/runs"
@@ -27,7 +29,9 @@ func (a panickingAcceptor) Deliver(out *paxos.Out, from paxos.Address, m paxos.M
 
 func panickingRun() runs.Repro {
 	roles := paxos.DefaultRoles()
-	roles.Acceptor = func(n *paxos.Node, d *paxos.Durable) paxos.Role { return panickingAcceptor{paxos.NewAcceptor(n, d)} }
+	roles.Acceptor = func(n *paxos.Node, d *paxos.Durable) paxos.Role {
+		return panickingAcceptor{paxos.NewAcceptor(n, d)}
+	}
 	return runs.Repro{Schedule: &runs.Schedule{Machine: "kv", Nodes: 3, Clients: 1, Operations: 9, Roles: roles}}
 }
 
@@ -40,7 +44,7 @@ func TestPanicFailsTheFilesOfItsRun(t *testing.T) {
 		assert.Equal(t, 1, code, verb)
 		assert.Contains(t, stdout, "NoPanic: planted", verb)
 	}
-	assert.ErrorIs(t, reportBrokenRules(t.Context(), []tracetlc.Source{{Name: f.Trace}}), errViolated)
+	assert.ErrorIs(t, traces.ReportBrokenRules([]tracetlc.Source{{Name: f.Trace}}), console.ErrViolated)
 	v, err := tracepage.Judge(f.Trace, "") // the page of a trace without verdict.json
 	require.NoError(t, err)
 	assert.Equal(t, "NoPanic is broken", v.Title)

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/checker/command/internal/filekind"
 	"multipaxos/internal/testutil/testenv"
 )
 
@@ -41,9 +42,13 @@ func TestReplayRefusesAnInputOfAnotherTarget(t *testing.T) {
 }
 
 func TestOnlyTheNameOfATargetMakesADirectoryItsCorpus(t *testing.T) {
-	for dir, want := range map[string]string{"Fuzzing": fuzzSchedule, "Fuzz inputs": fuzzSchedule, "FuzzKV": "FuzzKV"} {
+	for dir, want := range map[string]filekind.Kind{
+		"Fuzzing": filekind.FuzzInput, "Fuzz inputs": filekind.FuzzInput, "FuzzKV": filekind.OtherFuzzInput,
+	} {
 		path := filepath.Join(t.TempDir(), dir, "input")
 		require.NoError(t, os.Mkdir(filepath.Dir(path), 0o755))
-		assert.Equal(t, want, fuzzTarget(putFile(t, path, "go test fuzz v1\n[]byte(\"\")\n")))
+		in, err := filekind.Identify(putFile(t, path, "go test fuzz v1\n[]byte(\"\")\n"))
+		require.NoError(t, err)
+		assert.Equal(t, want, in.Kind)
 	}
 }

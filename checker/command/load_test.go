@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/checker/command/internal/runfiles"
 	"multipaxos/internal/testutil/testenv"
 )
 
@@ -50,11 +51,11 @@ func TestLoaderKeepsTheTraceOfEachSchedule(t *testing.T) {
 	t.Chdir(t.TempDir())
 	putFile(t, "calm.txt", scheduleWith(""))
 	putFile(t, "crash.txt", scheduleWith("40 kill 0 0\n"))
-	var l loader
-	defer l.removeFiles()
-	calm, err := l.trace(t.Context(), "calm.txt")
+	var l runfiles.Loader
+	defer l.RemoveFiles()
+	calm, err := l.Trace(t.Context(), "calm.txt")
 	require.NoError(t, err)
-	crash, err := l.trace(t.Context(), "crash.txt")
+	crash, err := l.Trace(t.Context(), "crash.txt")
 	require.NoError(t, err)
 	assert.NotContains(t, textOf(t, calm), `"action":"Crash"`)
 	assert.Contains(t, textOf(t, crash), `"action":"Crash"`)

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/checker/command/internal/console"
 	"multipaxos/fuzz/runs"
 	"multipaxos/fuzz/servicetest"
 	"multipaxos/impl/member"
@@ -38,8 +39,9 @@ func TestRegisteredMachine(t *testing.T) {
 	t.Chdir(t.TempDir())
 	for _, args := range [][]string{
 		{"run", "--machine", "dispenser", "--ops", "30"}, {"soak", "--machine", "dispenser", "--seeds", "5"},
-		{"search", "--machine", "dispenser", "--runs", "5", "--limit", "0"}, {"verify", outDir + "/run/trace.ndjson"},
-		{"verify", outDir + "/run/history.ndjson"},
+		{"search", "--machine", "dispenser", "--runs", "5", "--limit", "0"},
+		{"verify", console.OutDir + "/run/trace.ndjson"},
+		{"verify", console.OutDir + "/run/history.ndjson"},
 	} {
 		code, stdout, stderr := check(t, args...)
 		assert.Zero(t, code, "%v: %s%s", args, stdout, stderr)
@@ -66,7 +68,7 @@ func TestSavedHistoryOfBinaryStatePasses(t *testing.T) {
 	})
 	t.Chdir(t.TempDir())
 	for _, args := range [][]string{
-		{"run", "--machine", "byte-counter", "--ops", "10"}, {"history", outDir + "/run/history.ndjson"},
+		{"run", "--machine", "byte-counter", "--ops", "10"}, {"history", console.OutDir + "/run/history.ndjson"},
 	} {
 		code, stdout, stderr := check(t, args...)
 		assert.Zero(t, code, "%v: %s%s", args, stdout, stderr)

@@ -14,6 +14,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"github.com/urfave/cli/v3"
+
+	"multipaxos/checker/command/internal/console"
 )
 
 // check runs the program and returns its exit code and what it printed.
@@ -155,44 +157,46 @@ func TestInvalidFlagsPrintOneLine(t *testing.T) {
 		"soak --tlc -1":             "must be at least 0",
 		"history --timeout 0s FILE": "must be positive",
 		"proof --timeout -1s":       "must be positive",
-		"soak --seeds 2 --first 18446744073709551615": "--first must be at most 18446744073709551613, not 18446744073709551615",
-		"run --checkpoint 9223372036854775807":        "must be between 0 and 1073741824",
-		"run --clients 100000000":                     "clients must be between 1 and 100000, not 100000000",
-		"trace":                                       "expected one file, got 0 arguments",
-		"trace no-such-file":                          "no-such-file: no such file or directory",
-		"replay --out d a b":                          "--out takes one file, got 2",
-		"replay no-such-file":                         "no-such-file: no such file or directory",
-		"replay main_test.go":                         "main_test.go is a file of an unknown kind: expected a trace, history",
-		"history no-such-file":                        "no-such-file: no such file or directory",
-		"history":                                     "expected one file, got 0 arguments",
-		"play no-such-file":                           "no-such-file: no such file or directory",
-		"play --bug B0":                               `unknown bug "B0"`,
-		"play --bug S99 f":                            `unknown bug "S99"`,
-		"dev zoo bogus":                               `unknown bug "bogus"`,
-		"dev zoo --workers 0":                         "workers must be at least 1",
-		"dev zoo --limit -1s S1":                      "must be positive",
-		"dev gallery --limit 0s S1":                   "must be positive",
-		"dev hunt --limit 0s search":                  "must be positive",
-		"dev zoo --hunt bogus":                        `unknown hunt "bogus"; use one of [soak`,
-		"dev zoo --write main_test.go":                "main_test.go: missing section between",
-		"dev hunt":                                    "expected one hunt, got 0 arguments",
-		"dev hunt replay --walks no-such-dir":         "no schedules match",
-		"run --out main_test.go/run --ops 10":         "main_test.go",
-		"soak --workers 99999999":                     "must be at most 1024",
-		"dev explore --workers 99999999 x":            "must be at most 1024",
-		"dev explore --workers 0 single":              "must be at least 1",
-		"dev explore --limit -1 single":               "must be at least 0",
-		"dev explore --frontier -1 single":            "must be at least 0",
-		"dev explore --dir spec single":               "--dir has no effect without",
-		"dev explore --equal --symmetry found":        "--symmetry has no effect with --equal",
-		"dev explore --equal --checkpoint f x":        "--checkpoint has no effect with --equal",
-		"trace --tlc --workers 0 f":                   "must be at least 1",
-		"dev coverage --walks -1":                     "must be at least 1",
-		"ladder --from 3s --to 1s f":                  "--from 3s --to 1s is not a time range",
-		"ladder --to -1s f":                           "--from 0s --to -1s is not a time range",
-		"history --html main_test.go main_test.go":    "--html main_test.go would overwrite the history",
-		"spec --distributed 65 votes":                 "--distributed must be between 1 and 64, not 65",
-		"dev coverage --out no-such-dir/x":            "cannot write no-such-dir/x: stat no-such-dir: no such file",
+		"soak --seeds 2 --first 18446744073709551615": "--first must be at most 18446744073709551613, " +
+			"not 18446744073709551615",
+		"run --checkpoint 9223372036854775807": "must be between 0 and 1073741824",
+		"run --clients 100000000":              "clients must be between 1 and 100000, not 100000000",
+		"trace":                                "expected one file, got 0 arguments",
+		"trace no-such-file":                   "no-such-file: no such file or directory",
+		"replay --out d a b":                   "--out takes one file, got 2",
+		"replay no-such-file":                  "no-such-file: no such file or directory",
+		"replay main_test.go": "main_test.go is a file of an unknown kind: " +
+			"expected a trace, history",
+		"history no-such-file":                     "no-such-file: no such file or directory",
+		"history":                                  "expected one file, got 0 arguments",
+		"play no-such-file":                        "no-such-file: no such file or directory",
+		"play --bug B0":                            `unknown bug "B0"`,
+		"play --bug S99 f":                         `unknown bug "S99"`,
+		"dev zoo bogus":                            `unknown bug "bogus"`,
+		"dev zoo --workers 0":                      "workers must be at least 1",
+		"dev zoo --limit -1s S1":                   "must be positive",
+		"dev gallery --limit 0s S1":                "must be positive",
+		"dev hunt --limit 0s search":               "must be positive",
+		"dev zoo --hunt bogus":                     `unknown hunt "bogus"; use one of [soak`,
+		"dev zoo --write main_test.go":             "main_test.go: missing section between",
+		"dev hunt":                                 "expected one hunt, got 0 arguments",
+		"dev hunt replay --walks no-such-dir":      "no schedules match",
+		"run --out main_test.go/run --ops 10":      "main_test.go",
+		"soak --workers 99999999":                  "must be at most 1024",
+		"dev explore --workers 99999999 x":         "must be at most 1024",
+		"dev explore --workers 0 single":           "must be at least 1",
+		"dev explore --limit -1 single":            "must be at least 0",
+		"dev explore --frontier -1 single":         "must be at least 0",
+		"dev explore --dir spec single":            "--dir has no effect without",
+		"dev explore --equal --symmetry found":     "--symmetry has no effect with --equal",
+		"dev explore --equal --checkpoint f x":     "--checkpoint has no effect with --equal",
+		"trace --tlc --workers 0 f":                "must be at least 1",
+		"dev coverage --walks -1":                  "must be at least 1",
+		"ladder --from 3s --to 1s f":               "--from 3s --to 1s is not a time range",
+		"ladder --to -1s f":                        "--from 0s --to -1s is not a time range",
+		"history --html main_test.go main_test.go": "--html main_test.go would overwrite the history",
+		"spec --distributed 65 votes":              "--distributed must be between 1 and 64, not 65",
+		"dev coverage --out no-such-dir/x":         "cannot write no-such-dir/x: stat no-such-dir: no such file",
 	} {
 		code, _, stderr := check(t, strings.Fields(line)...)
 		assert.Equal(t, 2, code, line)
@@ -207,8 +211,8 @@ func TestInterruptEndsAction(t *testing.T) {
 	stop()
 	hour := interruptible(func(context.Context, *cli.Command) error { <-t.Context().Done(); return nil })
 	require.EqualError(t, hour(ctx, &cli.Command{Name: "run"}), "run: interrupted")
-	second := interruptible(func(context.Context, *cli.Command) error { return errViolated })
-	require.Equal(t, errViolated, second(t.Context(), &cli.Command{}))
+	second := interruptible(func(context.Context, *cli.Command) error { return console.ErrViolated })
+	require.Equal(t, console.ErrViolated, second(t.Context(), &cli.Command{}))
 }
 
 func TestEveryCommandHasHelp(t *testing.T) {

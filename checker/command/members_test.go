@@ -1,7 +1,6 @@
 package command
 
 import (
-	"os"
 	"path/filepath"
 	"testing"
 	"time"
@@ -84,8 +83,10 @@ func TestMembersViolationIsShrunk(t *testing.T) {
 	assert.Equal(t, 1, code)
 	assert.Contains(t, stdout, "VIOLATION: Progress is broken")
 
-	_, err := fullsim.Run(o)
-	text := capture(t, &os.Stderr, func() { assert.ErrorIs(t, reportMembers(err), errViolated) })
+	t.Cleanup(func() { drawMembers = fullsim.Random })
+	drawMembers = func(uint64) fullsim.Options { return o }
+	code, _, text := check(t, "soak", "--members", "--seeds", "1")
+	assert.Equal(t, 1, code)
 	assert.Contains(t, text, "Progress is broken")
 	assert.Contains(t, text, "run --members --options '{")
 }

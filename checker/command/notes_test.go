@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/checker/command/internal/filekind"
 	"multipaxos/fuzz/runs"
 	"multipaxos/fuzz/savedrun"
 	"multipaxos/impl/sim"
@@ -19,7 +20,8 @@ import (
 )
 
 func scheduleWith(acts string) string {
-	return "schedule 1\nmachine bank\nnodes 3\nclients 2\noperations 4\ncheckpoint 0\nwindow 0\nseed 1\n" + acts + "end\n"
+	return "schedule 1\nmachine bank\nnodes 3\nclients 2\noperations 4\ncheckpoint 0\nwindow 0\nseed 1\n" +
+		acts + "end\n"
 }
 
 func putFile(t *testing.T, path, text string) string {
@@ -239,7 +241,7 @@ func TestHistoryWithoutSeedGetsNoNote(t *testing.T) {
 func TestLayoutThatFindsHistoryGetsNoNote(t *testing.T) {
 	dir := t.TempDir()
 	require.NoError(t, os.Mkdir(dir+"/client", 0o755))
-	putFile(t, dir+"/client/history.ndjson", projectFile(t, bankHistory))
+	putFile(t, dir+"/client/history.ndjson", projectFile(t, filekind.BankHistory))
 	code, _, _ := check(t, "history", dir)
 	assert.Equal(t, 2, code)
 	code, _, stderr := check(t, "history", "--layout", "clients", dir)

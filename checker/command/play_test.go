@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/checker/command/internal/scenarios"
 	"multipaxos/fuzz/zoo"
 	"multipaxos/impl/scenario"
 	"multipaxos/internal/testutil/testenv"
@@ -45,8 +46,9 @@ func TestPlayExitCodes(t *testing.T) {
 		code    int
 		want    string
 	}{
-		"expect": {"expect N1 Replica slot=9", 1, `:5: expect N1 Replica slot=9: no role matches; the node has Replica slot=2 `},
-		"verb":   {"revive N1", 2, ":5: revive N1: unknown command \"revive\": must be one of cluster, machine, "},
+		"expect": {"expect N1 Replica slot=9", 1,
+			`:5: expect N1 Replica slot=9: no role matches; the node has Replica slot=2 `},
+		"verb": {"revive N1", 2, ":5: revive N1: unknown command \"revive\": must be one of cluster, machine, "},
 	} {
 		t.Run(name, func(t *testing.T) {
 			lesson, err := filepath.Abs(lesson)
@@ -54,7 +56,8 @@ func TestPlayExitCodes(t *testing.T) {
 			t.Chdir(t.TempDir())
 			const path = "mine.txt"
 			require.NoError(t,
-				os.WriteFile(path, []byte("# Mine.\r\n\r\ncluster 3\r\nquietly bootstrap\r\n"+c.command+"\r\n----"), 0o644))
+				os.WriteFile(path, []byte("# Mine.\r\n\r\ncluster 3\r\nquietly bootstrap\r\n"+c.command+"\r\n----"),
+					0o644))
 			for _, args := range [][]string{{"play", path}, {"play", lesson, path}} {
 				code, stdout, stderr := check(t, args...)
 				assert.Equal(t, c.code, code)
@@ -75,11 +78,11 @@ func TestIntroductoryScenariosMatchDocs(t *testing.T) {
 	page, err := os.ReadFile(testenv.Path("docs/learn/tour.md"))
 	require.NoError(t, err)
 	rest := string(page)
-	for _, l := range lessons {
-		require.FileExists(t, testenv.Path(scenarioDir+l.file))
-		require.Contains(t, stdout, " play "+scenarioDir+l.file+" ")
-		_, after, found := strings.Cut(rest, "(../../"+scenarioDir+l.file+")")
-		require.True(t, found, "docs/learn/tour.md does not link to %s in this order", l.file)
+	for _, l := range scenarios.Lessons {
+		require.FileExists(t, testenv.Path(scenarios.Dir+l.File))
+		require.Contains(t, stdout, " play "+scenarios.Dir+l.File+" ")
+		_, after, found := strings.Cut(rest, "(../../"+scenarios.Dir+l.File+")")
+		require.True(t, found, "docs/learn/tour.md does not link to %s in this order", l.File)
 		rest = after
 	}
 }
@@ -164,8 +167,8 @@ func TestUnjudgedResponsesDoNotPass(t *testing.T) {
 	assert.Contains(t, stderr, "no verdict on the responses")
 }
 
-// TestEachRuleOfPaxosHasAScenario checks the mutants in the table of rules. The tests of package zoo
-// check that a scenario shows what its mutant claims.
+// TestEachRuleOfPaxosHasAScenario checks the mutants in the table of rules. The tests of package
+// zoo check that a scenario shows what its mutant claims.
 func TestEachRuleOfPaxosHasAScenario(t *testing.T) {
 	page, found := textOf(t, testenv.Path("docs/learn/paxos.md")), 0
 	for _, b := range zoo.Bugs() {
@@ -177,8 +180,8 @@ func TestEachRuleOfPaxosHasAScenario(t *testing.T) {
 	assert.GreaterOrEqual(t, found, 9)
 }
 
-// Both kinds of Porcupine page describe the bug: that of a scenario, and that of a run that a search
-// has found.
+// Both kinds of Porcupine page describe the bug: that of a scenario, and that of a run that a
+// search has found.
 func TestMutantsPagesDescribeTheBug(t *testing.T) {
 	testenv.Need(t, testenv.CI)
 	t.Chdir(testenv.Root())
@@ -195,10 +198,10 @@ func TestMutantsPagesDescribeTheBug(t *testing.T) {
 
 func TestPageWithoutTraceDescribesTheBug(t *testing.T) {
 	inScenario(t, addition+"\ninject N3->N2 Stalled")
-	r, err := playScenario(t.Context(), io.Discard, "mine.txt", "")
+	r, err := scenarios.Play(t.Context(), io.Discard, "mine.txt", "")
 	require.NoError(t, err)
-	r.bug = "lowest-vote"
-	require.NoError(t, r.save("run", r.command()))
+	r.Bug = "lowest-vote"
+	require.NoError(t, r.Save("run", r.Command()))
 	const title = "lowest-vote: a Scout keeps the vote of the lowest ballot"
-	assert.True(t, strings.Contains(textOf(t, r.files.HTML), title))
+	assert.True(t, strings.Contains(textOf(t, r.Files.HTML), title))
 }

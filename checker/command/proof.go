@@ -9,6 +9,7 @@ import (
 
 	"github.com/urfave/cli/v3"
 
+	"multipaxos/checker/command/internal/console"
 	"multipaxos/checker/internal/codeproof"
 	"multipaxos/checker/internal/coreproof"
 	"multipaxos/checker/internal/rules"
@@ -45,13 +46,13 @@ func proofCommand() *cli.Command {
 				if err := proveAllCode(ctx, c); err != nil {
 					return err
 				}
-				fmt.Fprintln(stdout)
+				fmt.Fprintln(console.Stdout)
 			}
 			only := c.Args().Slice()
 			if !c.IsSet("source") {
 				only = obligationNames(only)
 			}
-			outcome := coreproof.Check(ctx, stdout, coreproof.Options{
+			outcome := coreproof.Check(ctx, console.Stdout, coreproof.Options{
 				Source: c.String("source"), Keep: c.String("keep"), Only: only,
 				Timeout: c.Duration("timeout"),
 				Show:    c.Bool("show"),
@@ -82,7 +83,7 @@ func proveAllCode(ctx context.Context, c *cli.Command) error {
 	_, noGo := exec.LookPath("go")
 	_, noSources := os.Stat(codeproof.Protocol)
 	if err := cmp.Or(noGo, noSources); err != nil {
-		fmt.Fprintf(stdout, "The Go code was NOT proved, and the rest is about the core alone: %v\n", err)
+		console.Printf("The Go code was NOT proved, and the rest is about the core alone: %v\n", err)
 		return nil
 	}
 	return proveCode(ctx, c, nil, append([]string{codeproof.Protocol}, codeproof.Server...)...)
@@ -92,11 +93,11 @@ func proveAllCode(ctx context.Context, c *cli.Command) error {
 func proveCode(ctx context.Context, c *cli.Command, theorems []string, packages ...string) error {
 	for i, dir := range packages {
 		if i > 0 {
-			fmt.Fprintln(stdout)
+			fmt.Fprintln(console.Stdout)
 		}
-		outcome := codeproof.Check(ctx, stdout, codeproof.Options{
+		outcome := codeproof.Check(ctx, console.Stdout, codeproof.Options{
 			Root: ".", Package: dir, Only: theorems, Keep: c.String("keep"), Timeout: c.Duration("timeout"),
-			Program: program(),
+			Program: console.Program(),
 		})
 		if outcome != coreproof.OK {
 			return outcomeError("proof", outcome)

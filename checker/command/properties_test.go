@@ -11,6 +11,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/checker/command/internal/properties"
+	"multipaxos/checker/command/internal/traces"
 	"multipaxos/checker/model"
 	"multipaxos/checker/predicate"
 	"multipaxos/checker/tlc"
@@ -144,7 +146,8 @@ func TestLongStrengthenedInvariantsReachTraces(t *testing.T) {
 			continue
 		}
 		t.Run(name, func(t *testing.T) {
-			putSpec(t, "\n"+name+" ==", "\nOriginal ==", "\n====", "\n"+name+" == "+fmt.Sprintf(form, skipsSlot2)+"\n====")
+			putSpec(t, "\n"+name+" ==", "\nOriginal ==", "\n====",
+				"\n"+name+" == "+fmt.Sprintf(form, skipsSlot2)+"\n====")
 			expect(t, 1, "trace --tlc run/trace.ndjson", fmt.Sprintf("TLC: event %d: %s ", first, name))
 		})
 	}
@@ -166,7 +169,8 @@ func TestLongPropertiesSavesARunThatReplays(t *testing.T) {
 	putMine(t, "NoRestart == crashes = 0", "Fine == TRUE", "Past == crashes >= 0")
 	output := expect(t, 1, "properties --limit 1ms Mine.tla", "VIOLATED: NoRestart",
 		`holds in these runs: Fine, at \S+ events\n`, `holds in these runs: Past, at \S+ events\n`)
-	m := regexp.MustCompile(`(?s)(event \d+, Start: VIOLATES NoRestart).*check (verify [^\n]*)`).FindStringSubmatch(output)
+	report := regexp.MustCompile(`(?s)(event \d+, Start: VIOLATES NoRestart).*check (verify [^\n]*)`)
+	m := report.FindStringSubmatch(output)
 	require.NotNil(t, m, output)
 	assert.Regexp(t, `\nVIOLATED: NoRestart, at event \d+\n$`, expect(t, 1, m[2], m[1]))
 }
@@ -192,11 +196,12 @@ func TestPropertyThatSkipsNearlyEveryEventHasNoVerdict(t *testing.T) {
 		line            string
 		unevaluated     error
 	}{
-		{0, 0, "not evaluated: P, because the search ended too early", errUnevaluated},
-		{9, 991, "not evaluated: P, because it is too slow; it holds at only 9 of 1,000 events", errUnevaluated},
+		{0, 0, "not evaluated: P, because the search ended too early", traces.ErrUnevaluated},
+		{9, 991, "not evaluated: P, because it is too slow; it holds at only 9 of 1,000 events", traces.ErrUnevaluated},
 		{10, 990, "holds in these runs: P, at 10 events", nil},
 	} {
-		summary, _, unevaluated := summarize(property.Results{{Name: "P", Events: c.events, Skipped: c.skipped}}, "")
+		summary, _, unevaluated := properties.Summarize(property.Results{{Name: "P", Events: c.events,
+			Skipped: c.skipped}}, "")
 		assert.Contains(t, summary, c.line)
 		assert.Equal(t, c.unevaluated, unevaluated, c.line)
 	}

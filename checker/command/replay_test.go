@@ -9,15 +9,17 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/checker/command/internal/console"
+	"multipaxos/checker/command/internal/schedules"
 	"multipaxos/fuzz/runs"
 	"multipaxos/fuzz/runs/faultyroles"
 	"multipaxos/fuzz/savedrun"
 	"multipaxos/impl/sim"
 	"multipaxos/internal/mutant/overlay"
 	"multipaxos/internal/testutil/testenv"
-
-	"github.com/stretchr/testify/assert"
-	"github.com/stretchr/testify/require"
 )
 
 // savedRun returns a saved run that passes, and its path.
@@ -48,7 +50,8 @@ func TestReplayNamesTheCode(t *testing.T) {
 	s := runs.Schedule{Machine: "kv", Nodes: 1, Clients: 1, Operations: 1, Roles: faultyroles.Plants["forgetful"]}
 	f, err := savedrun.New("a lost write", "", "", runs.Repro{Schedule: &s})
 	require.NoError(t, err)
-	stdout := capture(t, &os.Stdout, func() { assert.NoError(t, replayHere(f, "run.txtar", replayCommand())) })
+	replay := scheduleReplay(replayCommand())
+	stdout := capture(t, &os.Stdout, func() { assert.NoError(t, replay.Saved(f, "run.txtar")) })
 	assert.Regexp(t, `\nreceived: +N1->N1 Prepare bal=`, stdout)
 	assert.Regexp(t, `\ncode: +\(\*Acceptor\)\.HandlePrepare \(impl/paxos/acceptor\.go:\d+\)\n`, stdout)
 }
@@ -127,7 +130,8 @@ func TestSavedRunOfEarlierVersionReplaysIfUnchanged(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, operations > 1, len(f.Trace) < whole.Len())
 
-		older := strings.NewReplacer(fmt.Sprint(`"version":`, f.TraceVersion), fmt.Sprint(`"version":`, f.TraceVersion-1))
+		older := strings.NewReplacer(fmt.Sprint(`"version":`, f.TraceVersion),
+			fmt.Sprint(`"version":`, f.TraceVersion-1))
 		f.TraceVersion--
 		f.Trace = older.Replace(f.Trace)
 		path := filepath.Join(t.TempDir(), "run.txtar")
@@ -146,7 +150,7 @@ func TestReplayHereNamesTheMissingMutant(t *testing.T) {
 	const advice = `the run needs the mutant "S1"`
 	f, path := savedRun(t)
 	f.Bug = "S1"
-	assert.False(t, lacksMutant(f), "the run has its saved result, as after an edit of the source")
+	assert.False(t, schedules.LacksMutant(f), "the run has its saved result, as after an edit of the source")
 
 	f.Failure = "Agreement: two values"
 	putFile(t, path, f.String())
@@ -172,15 +176,19 @@ func TestReplayHereNamesTheMissingMutant(t *testing.T) {
 func TestOutdatedSavedRunThatStillFails(t *testing.T) {
 	f, path := savedRun(t)
 	f.TraceVersion, f.Repro.Schedule.Roles = 1, faultyroles.Plants["forgetful"]
-	stdout := capture(t, &os.Stdout, func() { assert.ErrorIs(t, checkOutdated(f, path, false), errViolated) })
+	stdout := capture(t, &os.Stdout, func() {
+		assert.ErrorIs(t, schedules.CheckOutdated(f, path, false), console.ErrViolated)
+	})
 	assert.Contains(t, stdout, "its schedule now FAILS: Refinement: ")
-	assert.ErrorContains(t, checkOutdated(f, path, true), "cannot replay", "a mutant's violation is not today's")
+	assert.ErrorContains(t, schedules.CheckOutdated(f, path, true), "cannot replay",
+		"a mutant's violation is not today's")
 }
 
 func TestDelegateAdoptsExitCode(t *testing.T) {
 	for code := range 3 {
 		stderr := capture(t, &os.Stderr, func() {
-			assert.Equal(t, code, exitCode(delegate(t.Context(), exec.Command("sh", "-c", fmt.Sprint("exit ", code)))))
+			assert.Equal(t, code, exitCode(console.Delegate(t.Context(),
+				exec.Command("sh", "-c", fmt.Sprint("exit ", code)))))
 		})
 		assert.Empty(t, stderr)
 	}
@@ -211,8 +219,10 @@ func TestSeedReportShowsCauseAndEffect(t *testing.T) {
 	o, err := runs.Simulation{Machine: "kv", Nodes: 3, Clients: 3, Operations: 30, Faults: sim.AllFaults(), Seed: 1,
 		Roles: faultyroles.Plants["forgetful"]}.Run(nil, nil)
 	require.NoError(t, err)
-	stderr := capture(t, &os.Stderr, func() { require.ErrorIs(t, reportSeed(t.Context(), o, ""), errViolated) })
-	found, err := filepath.Glob(filepath.Join(outDir, "*.txtar"))
+	stderr := capture(t, &os.Stderr, func() {
+		require.ErrorIs(t, schedules.ReportSeed(t.Context(), o, ""), console.ErrViolated)
+	})
+	found, err := filepath.Glob(filepath.Join(console.OutDir, "*.txtar"))
 	require.NoError(t, err)
 	require.Len(t, found, 1)
 	f, err := savedrun.Read(found[0])

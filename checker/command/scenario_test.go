@@ -12,6 +12,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/checker/command/internal/filekind"
+	"multipaxos/checker/command/internal/scenarios"
 	"multipaxos/checker/linear"
 	"multipaxos/checker/tracepage"
 	"multipaxos/fuzz/runs"
@@ -19,7 +21,8 @@ import (
 	"multipaxos/internal/testutil/testenv"
 )
 
-// inScenario moves to an empty directory, which is also that of temporary files, and writes mine.txt.
+// inScenario moves to an empty directory, which is also that of temporary files, and writes
+// mine.txt.
 func inScenario(t *testing.T, commands string) {
 	dir := t.TempDir()
 	t.Chdir(dir)
@@ -75,7 +78,7 @@ func TestCommandsReadAScenarioAndLeaveNoFiles(t *testing.T) {
 		assert.Equal(t, 2, code, "%v would overwrite the scenario", args)
 	}
 
-	link, err := scenarioLink("mine.txt", "S1")
+	link, err := scenarios.PlaygroundLink("mine.txt", "S1")
 	require.NoError(t, err)
 	assert.Regexp(t, `^#sandbox&bug=S1&release=\d+&run=`, link)
 }
@@ -242,7 +245,8 @@ func TestMutantsPlayShowsTheUsersOwnRun(t *testing.T) {
 	testenv.Need(t, testenv.CI)
 	t.Chdir(testenv.Root())
 	path := filepath.Join(t.TempDir(), "ann.txt")
-	require.NoError(t, os.WriteFile(path, []byte(strings.ReplaceAll(textOf(t, bankScenario), "alice", "ann")), 0o644))
+	require.NoError(t, os.WriteFile(path, []byte(strings.ReplaceAll(textOf(t, filekind.BankScenario), "alice", "ann")),
+		0o644))
 
 	code, _, stderr := check(t, "play", "--bug", "S1", path)
 	require.Equal(t, 1, code, stderr)

@@ -9,6 +9,9 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/checker/command/internal/console"
+	"multipaxos/checker/command/internal/mutants"
+	"multipaxos/checker/command/internal/scenarios"
 	"multipaxos/checker/internal/playback"
 	"multipaxos/fuzz/runs"
 	"multipaxos/fuzz/zoo"
@@ -17,14 +20,14 @@ import (
 
 // verdictOfAllCommands gives mine.txt to each command that checks a scenario, requires that they
 // agree, and returns their exit code. The players stand for those that a command would compile.
-func verdictOfAllCommands(t *testing.T, players map[string]player) int {
+func verdictOfAllCommands(t *testing.T, players map[string]mutants.Player) int {
 	scenario, want := textOf(t, "mine.txt"), -1
 	isInjected := strings.Contains(scenario, "\ninject ")
 	for _, line := range []string{
 		"play mine.txt", "play --out played mine.txt", "replay mine.txt", "replay --out replayed mine.txt",
 		"verify mine.txt", "verify played", "verify replayed", "trace mine.txt",
 	} {
-		mutantProgram.players = players
+		mutants.Builds.Players = players
 		code, stdout, stderr := check(t, strings.Fields(line)...)
 		if want < 0 {
 			want = code
@@ -62,11 +65,11 @@ func TestCommandsAgreeOnGeneratedScenarios(t *testing.T) {
 func TestMutantsCommandsAgreeOnGeneratedScenarios(t *testing.T) {
 	testenv.Need(t, testenv.CI)
 	t.Chdir(testenv.Root())
-	players := map[string]player{}
+	players := map[string]mutants.Player{}
 	for _, id := range []string{"promise-skips-slot", "promise-unwritten"} {
 		bug, err := zoo.Find(id)
 		require.NoError(t, err)
-		players[id], err = mutantPlayer(t.Context(), bug, t.TempDir())
+		players[id], err = mutants.BuildPlayer(t.Context(), bug, t.TempDir())
 		require.NoError(t, err)
 	}
 
@@ -100,7 +103,7 @@ func TestDivergenceAfterInjectFailsEveryCommand(t *testing.T) {
 	assert.Equal(t, []string{"history.html", "history.ndjson", "summary.txt"}, namesIn(t, "played"))
 	_, stdout, _ := check(t, "verify", "played")
 	assert.Contains(t, stdout, "SameState: replicas diverge after slot 3")
-	assert.Contains(t, stdout, "to repeat the run: "+program()+" play mine.txt\n")
+	assert.Contains(t, stdout, "to repeat the run: "+console.Program()+" play mine.txt\n")
 
 	putFile(t, "played/summary.txt", "something else\n")
 	require.NoError(t, os.Remove("replayed/summary.txt"))
@@ -119,10 +122,11 @@ func TestWrongResponseBeforeUnjudgedOnesFailsEveryCommand(t *testing.T) {
 		const text = "no order of the calls explains the response"
 		r := playback.Play(q)
 		r.Problems = append(r.Problems, playback.Problem{Line: 6, Text: text})
-		r.Recording.Failures = append(r.Recording.Failures, playback.Failure{Property: runs.Linearizability, Text: text})
+		r.Recording.Failures = append(r.Recording.Failures,
+			playback.Failure{Property: runs.Linearizability, Text: text})
 		return r, nil
 	}
-	assert.Equal(t, 1, verdictOfAllCommands(t, map[string]player{"S1": withWrongResponse}))
+	assert.Equal(t, 1, verdictOfAllCommands(t, map[string]mutants.Player{"S1": withWrongResponse}))
 }
 
 // The history has the first text of c2#1, and a client sees the effect of the second.
@@ -163,7 +167,7 @@ func TestScenarioIsNotPlayedWithoutTheBugThatItNames(t *testing.T) {
 		assert.Empty(t, stdout, verb)
 		assert.Contains(t, stderr, " play --bug S1 mine.txt", verb)
 	}
-	link, err := scenarioLink("mine.txt", "")
+	link, err := scenarios.PlaygroundLink("mine.txt", "")
 	require.NoError(t, err)
 	assert.Contains(t, link, "&bug=S1&")
 }
@@ -186,7 +190,8 @@ func TestFirstLineNamesABugInAnyCommandLine(t *testing.T) {
 
 func TestVerifyOfAReplayedRunNamesItsFile(t *testing.T) {
 	t.Chdir(t.TempDir())
-	const stuck = "schedule 1\nmachine kv\nnodes 3\nclients 1\noperations 1\ncheckpoint 0\nwindow 0\nseed 0\nprobe 81\n" +
+	const stuck = "schedule 1\nmachine kv\nnodes 3\nclients 1\noperations 1\ncheckpoint 0\nwindow 0\n" +
+		"seed 0\nprobe 81\n" +
 		"stage delay=10ms write=N1 for=3s\nstage delay=10ms campaign=N3 for=1s\n" +
 		"stage delay=1s flap=N3:down:750ms:3s write=N1\nend\n"
 	require.NoError(t, os.WriteFile("stuck.txt", []byte(stuck), 0o644))
@@ -194,6 +199,6 @@ func TestVerifyOfAReplayedRunNamesItsFile(t *testing.T) {
 	require.Equal(t, 1, code, stderr)
 
 	_, stdout, _ := check(t, "verify", "run")
-	assert.Contains(t, stdout, "to repeat the run: "+program()+" replay stuck.txt\n")
+	assert.Contains(t, stdout, "to repeat the run: "+console.Program()+" replay stuck.txt\n")
 	assert.NotContains(t, textOf(t, "run/summary.txt"), "FILE")
 }

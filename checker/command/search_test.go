@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/checker/command/internal/console"
 	"multipaxos/fuzz/runs"
 	"multipaxos/impl/sim"
 )
@@ -42,7 +43,7 @@ func TestScheduleCommand(t *testing.T) {
 	t.Chdir(filepath.Dir(path))
 	code, _, stderr := check(t, "dev", "schedule", "--shrink", path)
 	assert.Equal(t, 0, code, stderr)
-	assert.NoDirExists(t, outDir, "a run that passes is not saved")
+	assert.NoDirExists(t, console.OutDir, "a run that passes is not saved")
 	require.NoError(t, os.WriteFile(path, []byte(s.String()+"x"), 0o644))
 	code, _, stderr = check(t, "dev", "schedule", path)
 	assert.Equal(t, 2, code)

@@ -1,4 +1,5 @@
-// Package filekind identifies the kind of a file or directory by its content.
+// Package filekind identifies the kind of a file or directory by its content, and tells a user who
+// has given it to the wrong command what to do.
 package filekind
 
 import (
@@ -26,7 +27,8 @@ type Kind string
 // The kinds of files, worded for messages.
 const (
 	Trace        Kind = "a trace"
-	ChangedTrace Kind = "a trace that an editor or Git has changed: it begins with a byte-order mark, or its lines end in CRLF"
+	ChangedTrace Kind = "a trace that an editor or Git has changed: it begins with a byte-order mark, " +
+		"or its lines end in CRLF"
 	History      Kind = "a history"
 	OtherHistory Kind = "a history of another system" // See package linear/histories.
 	Schedule     Kind = "a schedule"                  // See package runs.
@@ -41,6 +43,12 @@ const (
 	OddLineEnds  Kind = "a file whose lines end in a carriage return alone"
 	JepsenTest   Kind = "a Jepsen test in binary format"
 	Unknown      Kind = "a file of an unknown kind"
+)
+
+// The inputs of Go's fuzzer. Only [Identify] tells them, because their directory names the target.
+const (
+	FuzzInput      Kind = "an input of the fuzzer" // for [FuzzSchedule]
+	OtherFuzzInput Kind = "an input of another fuzz target"
 )
 
 // The kinds of directories.
@@ -60,7 +68,8 @@ const (
 	logSniffLen = 64 << 20
 )
 
-// Path identifies a file or a directory. A pipe is Unknown, because reading would consume its start.
+// Path identifies a file or a directory. A pipe is Unknown, because reading would consume its
+// start.
 func Path(path string) (Kind, error) {
 	switch info, err := os.Stat(path); {
 	case err != nil: // Open reports it.

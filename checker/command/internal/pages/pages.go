@@ -1,0 +1,251 @@
+// Package pages writes the trace page of a run, and the link that opens a run in the playground.
+package pages
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+
+	"multipaxos/checker/command/internal/console"
+	"multipaxos/checker/command/internal/filekind"
+	"multipaxos/checker/command/internal/mutants"
+	"multipaxos/checker/command/internal/runfiles"
+	"multipaxos/checker/command/internal/scenarios"
+	"multipaxos/checker/command/internal/schedules"
+	"multipaxos/checker/command/internal/tlcmoves"
+	"multipaxos/checker/playground/limits"
+	"multipaxos/checker/playground/recorded"
+	"multipaxos/checker/tlc/replay"
+	"multipaxos/checker/tracepage"
+	"multipaxos/fuzz/runs"
+	"multipaxos/fuzz/savedrun"
+	"multipaxos/fuzz/zoo"
+	"multipaxos/internal/system/childproc"
+	"multipaxos/internal/system/ospath"
+	"multipaxos/internal/text/shell"
+	"multipaxos/internal/text/textfile"
+)
+
+// RunsAt returns the path, or the runs in it if it is a directory.
+func RunsAt(path string) ([]string, error) {
+	info, err := os.Stat(path)
+	if err != nil {
+		return nil, err
+	}
+	if !info.IsDir() {
+		return []string{path}, nil
+	}
+	if file := filepath.Join(path, "trace.ndjson"); filekind.IsFile(file) {
+		return []string{file}, nil
+	}
+	runs, err := ospath.Glob(path, "*.txtar")
+	if err == nil && len(runs) == 0 {
+		err = fmt.Errorf("%s has neither a trace.ndjson nor saved runs (.txtar)", path)
+	}
+	return runs, err
+}
+
+// Prepare returns the input from which the page of a run is drawn, and the page's file, which is
+// out unless that is "". It plays a scenario, and returns its trace.
+func Prepare(ctx context.Context, run, out string) (in filekind.Input, page string, err error) {
+	if filekind.SameFile(out, run) {
+		return in, "", fmt.Errorf("page: -o %s would overwrite the input", out)
+	}
+	if in, err = filekind.Identify(run); err != nil {
+		return in, "", err
+	}
+	if in.Kind == filekind.Scenario {
+		played, err := scenarios.Play(ctx, io.Discard, run, "")
+		if err != nil {
+			return in, "", err
+		}
+		if err := played.Save(schedules.ScenarioDir(run), played.Command()); err != nil {
+			return in, "", err
+		}
+		if played.Unvalidated != nil {
+			return in, "", fmt.Errorf("%w; its Porcupine page is %s", played.Unvalidated, played.Files.HTML)
+		}
+		in = filekind.Input{Path: played.Files.Trace, Kind: filekind.Trace}
+	}
+
+	dir, name := filepath.Split(in.Path)
+	page = strings.TrimSuffix(name, filepath.Ext(name)) + ".html"
+	if name == "trace.ndjson" {
+		page = "page.html"
+	}
+	if out == "" && savedrun.IsKeptByGallery(filepath.Join(dir, page)) {
+		dir = filepath.Join(dir, "out")
+		if err := os.MkdirAll(dir, 0o755); err != nil {
+			return in, "", err
+		}
+	}
+	page = cmp.Or(out, filepath.Join(dir, page))
+	if filekind.SameFile(page, in.Path) {
+		return in, "", fmt.Errorf("page: -o %s would overwrite the input", page)
+	}
+	return in, page, in.Require(filekind.Trace, filekind.ChangedTrace, filekind.FiledRun, filekind.Schedule)
+}
+
+// IsSavedRun also takes a damaged file for a saved run, unless it begins with a brace like a trace.
+func IsSavedRun(in filekind.Input) bool {
+	if in.Kind != filekind.Unknown {
+		return in.Kind == filekind.FiledRun
+	}
+	return !bytes.HasPrefix(filekind.FirstLine(in.Path), []byte("{"))
+}
+
+// DrawTrace writes the page of a trace. It reuses the verdict beside the trace if that belongs
+// to it, and otherwise verifies the trace.
+func DrawTrace(path, out string, event uint64) error {
+	beside := func(name string) string {
+		if file := filepath.Join(filepath.Dir(path), name); filekind.IsFile(file) {
+			return file
+		}
+		return ""
+	}
+	run := tracepage.Run{Trace: path, Event: event}
+	if filepath.Base(path) == "trace.ndjson" {
+		run.History = beside("history.ndjson")
+		runfiles.NoteOtherRun(path, run.History)
+	}
+	var err error
+	if run.Verdict, err = tracepage.ReadVerdict(filepath.Join(filepath.Dir(path), "verdict.json")); err != nil ||
+		!run.Verdict.IsOf(path) {
+		if run.Verdict, err = tracepage.Judge(path, run.History); err != nil {
+			return err
+		}
+	}
+	linked := filepath.Join(filepath.Dir(out), "history.html") // where a link of the page leads
+	if drawing := beside("history.html"); filekind.SameFile(drawing, linked) && run.History != "" {
+		run.Links = tracepage.Operations(drawing)
+	}
+	return tracepage.Write(out, run)
+}
+
+// DrawSchedule runs the schedule in a file, and writes its pages.
+func DrawSchedule(path, page string) error {
+	r, err := runs.ReadRepro(path)
+	if err != nil {
+		return err
+	}
+	return schedules.Draw(r, path, page)
+}
+
+// DrawSavedRun writes the page of a saved run.
+func DrawSavedRun(ctx context.Context, path, out string) error {
+	const notReproduced = "%s was not reproduced; the page shows the run as it is now\n"
+	f, err := savedrun.Read(path)
+	if err != nil {
+		return err
+	}
+	if schedules.IsOutdated(f, f.Bug == "") {
+		return schedules.OutdatedError(f, path) // the page would show another run
+	}
+	if f.Bug == "" {
+		r, err := f.Replay()
+		if err != nil {
+			return fmt.Errorf("%s: %w", path, err)
+		}
+		if len(r.Differences) > 0 {
+			console.Printf(notReproduced, path)
+		}
+		return r.Rerun.Draw(out, path)
+	}
+	cmd, err := mutants.Builds.Command(ctx, f.Bug, "replay", "--here", "--page", out, path)
+	if err != nil {
+		return fmt.Errorf("%s: %w", path, err)
+	}
+	text, err := cmd.CombinedOutput()
+	if exit := new(exec.ExitError); errors.As(err, &exit) && exit.ExitCode() == 1 {
+		console.Printf(notReproduced, path)
+		return nil
+	} else if err != nil {
+		return fmt.Errorf("%s: %w: %s", path, err, bytes.TrimSpace(text))
+	}
+	return nil
+}
+
+// SavedRunLink returns the fragment that opens a saved run.
+func SavedRunLink(ctx context.Context, path, dir string) (string, error) {
+	f, err := savedrun.Read(path)
+	if err != nil {
+		return "", err
+	}
+	if schedules.IsOutdated(f, f.Bug == "") {
+		return "", schedules.OutdatedError(f, path)
+	}
+	unplayable := func(reason error) error {
+		tracePage, _ := savedrun.Pages(path)
+		return fmt.Errorf("%s: cannot be played: %w; '%s page %s' writes its trace page, %s",
+			path, reason, console.Program(), shell.Quote(path), tracePage)
+	}
+	if f.TraceLines > limits.Moves {
+		return "", unplayable(fmt.Errorf("it has more than %d steps", limits.Moves))
+	}
+	if strings.Count(f.Trace, "\n") < f.TraceLines {
+		if f.Trace, err = recordWholeTrace(ctx, f, path, dir); err != nil {
+			return "", fmt.Errorf("%s: %w", path, err)
+		}
+	}
+
+	fragment, err := f.PlaygroundLink(path)
+	if err != nil {
+		return "", unplayable(err)
+	}
+	return fragment, nil
+}
+
+// recordWholeTrace replays a run of which the file has only the first events.
+func recordWholeTrace(ctx context.Context, f *savedrun.File, path, dir string) (string, error) {
+	if f.Bug == "" {
+		var text strings.Builder
+		_, err := f.Repro.Run(&text)
+		return text.String(), err
+	}
+	cmd, err := mutants.Builds.Command(ctx, f.Bug, "replay", "--here", "--out", dir, path)
+	if err != nil {
+		return "", err
+	}
+	if log, err := cmd.CombinedOutput(); err != nil {
+		return "", fmt.Errorf("replay: %w %s", err, childproc.LastLine(log))
+	}
+	return textfile.Read(filepath.Join(dir, "trace.ndjson"))
+}
+
+// BehaviorLink returns the fragment that opens a counterexample of TLC. By default, it is played
+// with the known bug that has the name of its model's flaw, if there is one.
+func BehaviorLink(path, bug string) (string, error) {
+	file, err := os.Open(path)
+	if err != nil {
+		return "", err
+	}
+	defer file.Close()
+	h, b, err := replay.ReadSchedule(path, file)
+	if err != nil {
+		return "", err
+	}
+
+	run := recorded.Run{Name: filepath.Base(path), Properties: strings.Fields(h.Property)}
+	flaw := strings.TrimPrefix(h.Name, "model flaw-")
+	for _, known := range zoo.Bugs() {
+		isSource := strings.Contains(strings.ToLower(known.Source), "spec/flaws/"+flaw+".cfg")
+		if strings.EqualFold(known.ID, cmp.Or(bug, h.Plant, flaw)) || isSource && bug == "" && run.Bug == "" {
+			run.Bug = known.ID
+		}
+	}
+	if bug != "" && run.Bug == "" {
+		return "", fmt.Errorf("playground: unknown bug %q; fuzz/zoo/README.md lists them", bug)
+	}
+	if run.Moves, err = tlcmoves.Moves(&h.Model, b); err != nil {
+		return "", fmt.Errorf("%s: cannot be played: %w; '%s replay %s' runs it against the code",
+			path, err, console.Program(), shell.Quote(path))
+	}
+	return run.Fragment(), nil
+}

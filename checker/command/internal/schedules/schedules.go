@@ -1,0 +1,281 @@
+// Package schedules replays schedules, inputs of the fuzzer and saved runs, and reports the
+// failure of a simulated run.
+package schedules
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"multipaxos/checker/command/internal/console"
+	"multipaxos/checker/command/internal/filekind"
+	"multipaxos/checker/command/internal/transcribe"
+	"multipaxos/fuzz/episode/fuzzinput"
+	"multipaxos/fuzz/runs"
+	"multipaxos/fuzz/savedrun"
+	"multipaxos/fuzz/triage"
+	"multipaxos/fuzz/zoo"
+	"multipaxos/impl/trace"
+	"multipaxos/internal/mutant/overlay"
+	"multipaxos/internal/text/progress"
+	"multipaxos/internal/text/shell"
+	"multipaxos/internal/text/textfile"
+)
+
+// A Replay says what to do besides running a file again.
+type Replay struct {
+	Out     string // the directory for the files of the run, or ""
+	Page    string // the file for its trace page, or ""
+	Explain bool   // print a schedule with the events that it selects
+	Shrink  bool   // shrink a schedule that fails
+	Update  bool   // rewrite a saved run that has changed
+	Notes   console.Notes
+}
+
+// File runs the schedule in a file.
+func (p Replay) File(ctx context.Context, path string) error {
+	r, err := runs.ReadRepro(path)
+	if err != nil {
+		return err
+	}
+	verdict := p.Run(ctx, r)
+	if out := p.Out; out != "" && errors.As(verdict, new(*runs.Stalled)) {
+		_, err := Save(r, path, out) // which stalls again, and keeps the events so far
+		return cmp.Or(err, omitScenario(out, path, errors.New("a step has not returned")), verdict)
+	}
+	if verdict != nil && !errors.Is(verdict, console.ErrViolated) {
+		return verdict
+	}
+
+	if r.Schedule != nil {
+		err = noteIdleActs(path, *r.Schedule)
+	}
+	if err == nil {
+		err = p.writeFiles(r, path)
+	}
+	return p.Notes.KeepVerdict(verdict, err)
+}
+
+// Run runs a schedule, and prints its outcome.
+func (p Replay) Run(ctx context.Context, r runs.Repro) error {
+	if p.Shrink && r.Schedule == nil {
+		return errors.New("--shrink requires a schedule, but this run is a list of choices")
+	}
+	outcome, err := r.Run(nil)
+	if err != nil {
+		return err
+	}
+	return p.report(ctx, r, outcome)
+}
+
+// report prints the outcome of a run, and follows --explain and --shrink.
+func (p Replay) report(ctx context.Context, r runs.Repro, outcome *runs.Outcome) error {
+	if p.Explain {
+		text, err := r.Text()
+		if err != nil {
+			return err
+		}
+		console.Print(text)
+	}
+	console.Printf("%s\n%s\n", outcome.Summary(), outcome.Verdict())
+	switch {
+	case outcome.Failure() == "":
+		p.Notes.NoEffect("on a schedule that passes", "shrink")
+		return nil
+	case !p.Shrink:
+		return console.ErrViolated
+	case r.Schedule == nil:
+		return ReportSeed(ctx, outcome, "")
+	}
+	return ReportFailure(ctx, triage.Schedule(*r.Schedule, outcome, "found by a search"))
+}
+
+// FuzzInput runs an input of FuzzSchedule, up to the first of its runs that fails.
+func (p Replay) FuzzInput(ctx context.Context, path string) error {
+	input, err := runs.ReadInput(path)
+	if err != nil {
+		return err
+	}
+	var r runs.Repro
+	var verdict error
+	for _, single := range fuzzinput.Expand(input) {
+		decoded := fuzzinput.Decode(single)
+		err := decoded.Run(func(o *runs.Outcome) {
+			if verdict == nil {
+				console.Printf("# %s is, for %s, %s\n", path, filekind.FuzzSchedule, decoded.Kind)
+				r, verdict = p.reportFuzzRun(ctx, o)
+			}
+		})
+		if verdict = cmp.Or(verdict, err); verdict != nil {
+			break
+		}
+	}
+	if verdict != nil && !errors.Is(verdict, console.ErrViolated) {
+		return verdict
+	}
+	return p.Notes.KeepVerdict(verdict, p.writeFiles(r, path))
+}
+
+// reportFuzzRun reports a run of an input as a schedule. Most walks skip the recovery at the end of
+// their schedule, so a run that has passed is repeated: the verdict must be that of the files.
+func (p Replay) reportFuzzRun(ctx context.Context, o *runs.Outcome) (runs.Repro, error) {
+	r, err := triage.ReproOf(o)
+	if err == nil && o.Failure() == "" {
+		o, err = r.Run(nil)
+	}
+	if err == nil && p.Explain {
+		err = printLadder(r) // the acts of a short input end before most of its run
+	}
+	if err != nil {
+		return r, err
+	}
+	return r, p.report(ctx, r, o)
+}
+
+// printLadder draws a whole run as a sequence diagram.
+func printLadder(r runs.Repro) error {
+	var text bytes.Buffer
+	if _, err := r.Run(&text); err != nil {
+		return err
+	}
+	events, err := trace.Read(&text, "trace.ndjson")
+	if err != nil {
+		return err
+	}
+	return trace.Ladder(console.Stdout, events, trace.Options{})
+}
+
+// writeFiles writes what --out and --page ask for. It lists the files on standard error,
+// because scripts take the last line of the output for the verdict.
+func (p Replay) writeFiles(r runs.Repro, path string) error {
+	if out := p.Out; out != "" {
+		files, err := Save(r, path, out)
+		if err != nil {
+			return err
+		}
+		fmt.Fprintln(os.Stderr, files.Table(console.Program()))
+		if err := writeScenario(files, path); err != nil {
+			return err
+		}
+	}
+	if page := p.Page; page != "" {
+		return Draw(r, path, page)
+	}
+	return nil
+}
+
+// Save writes the files of the run at path to dir, with the command that repeats the run.
+func Save(r runs.Repro, path, dir string) (runs.Files, error) {
+	r.RepeatCommand = console.Program() + " replay " + shell.Quote(path)
+	return r.Save(dir)
+}
+
+// Draw runs a schedule, and writes its pages.
+func Draw(r runs.Repro, path, page string) error {
+	if filekind.SameFile(page, path) {
+		return fmt.Errorf("the page %s would overwrite the schedule", page)
+	}
+	f, err := savedrun.New("the schedule "+filepath.Base(path), "", "", r)
+	if err != nil {
+		return fmt.Errorf("%s: %w", path, err)
+	}
+	return f.Draw(page, path)
+}
+
+// ReportSeed investigates the failure of a seed. bug is the mutant that this program was built
+// with, if any.
+func ReportSeed(ctx context.Context, o *runs.Outcome, bug string) error {
+	fmt.Fprintf(os.Stderr, "seed %d FAILED: %s\n%s\n", o.Seed, o.Failure(),
+		strings.Replace(o.Command(), console.FromSource, console.Program(), 1))
+	return ReportFailure(ctx, triage.Failure{
+		Outcome: o, Schedule: o.Schedule, Origin: fmt.Sprintf("found by seed %d", o.Seed), Bug: bug,
+	})
+}
+
+// ReportFailure investigates a failure, saves the result in console.OutDir, and prints the report.
+// It always returns console.ErrViolated.
+func ReportFailure(ctx context.Context, f triage.Failure) error {
+	f.NewBar = func(name string, total int) triage.Bar { return progress.New(name, total) }
+	err := console.UntilCanceled(ctx, "shrinking", func() error {
+		file, err := f.Investigate(ctx)
+		if broken, ok := errors.AsType[*triage.MachineError](err); ok {
+			fmt.Fprintf(os.Stderr, "\n%v\n", broken)
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		if bug, err := zoo.Find(f.Bug); err == nil {
+			file.Title = bug.Title // the pages describe the injected bug by this title, as in the gallery
+		}
+		path, err := file.SaveFound(console.OutDir)
+		if err == nil {
+			fmt.Fprint(os.Stderr, "\n", triage.Report(file, path, console.Program()))
+		}
+		return err
+	})
+	if err != nil {
+		fmt.Fprintf(os.Stderr, "not saved: %v\n", err)
+	}
+	return console.ErrViolated
+}
+
+// ScenarioFile is the name of the scenario among the files of a run.
+const ScenarioFile = "scenario.txt"
+
+// ScenarioDirs has a directory for the files of each scenario.
+const ScenarioDirs = console.OutDir + "/scenarios"
+
+// ScenarioDir returns the directory for the files of a scenario, unless the user names another.
+func ScenarioDir(path string) string {
+	name := strings.Trim(strings.TrimSuffix(filepath.Base(path), filepath.Ext(path)), ".-")
+	return filepath.Join(ScenarioDirs, cmp.Or(name, "scenario"))
+}
+
+// writeScenario adds a scenario to the files of the run that was replayed from source, or says why
+// there is none. It reports on standard error, because scripts parse the output.
+func writeScenario(files runs.Files, source string) error {
+	path := filepath.Join(files.Dir, ScenarioFile)
+	if filekind.SameFile(path, source) {
+		return omitScenario(files.Dir, source, errors.New("it would overwrite the input"))
+	}
+	bug := os.Getenv(overlay.Switch) // set in a build with a mutant
+	s, err := transcribe.Run(files, bug)
+	if err != nil {
+		return omitScenario(files.Dir, source, err)
+	}
+	if err := textfile.Write(path, s.Text); err != nil {
+		return err
+	}
+
+	play := console.Program() + " play"
+	if bug != "" {
+		play += " --bug " + bug
+	}
+	fmt.Fprintf(os.Stderr, "the run as a scenario: %s --out %s %s\n", play, shell.Quote(ScenarioDir(source)),
+		shell.Quote(path))
+	if len(s.Unshown) > 0 {
+		fmt.Fprintf(os.Stderr, "%s: note: the scenario takes the same steps, but does not show the violation of %s\n",
+			path, strings.Join(s.Unshown, ", "))
+	}
+	return nil
+}
+
+// omitScenario says why a run has no scenario, and removes that of an earlier run from dir.
+func omitScenario(dir, source string, reason error) error {
+	fmt.Fprintf(os.Stderr, "%s: note: the run cannot be written as a scenario: %v\n", source, reason)
+	path := filepath.Join(dir, ScenarioFile)
+	if filekind.SameFile(path, source) {
+		return nil
+	}
+	if err := os.Remove(path); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
+}

@@ -1,0 +1,220 @@
+package command
+
+// This file has check verify, which recognizes its input once, and picks the checks for its kind.
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+
+	"github.com/urfave/cli/v3"
+
+	"multipaxos/checker/command/internal/console"
+	"multipaxos/checker/command/internal/filekind"
+	"multipaxos/checker/command/internal/history"
+	"multipaxos/checker/command/internal/journals"
+	"multipaxos/checker/command/internal/runfiles"
+	"multipaxos/checker/command/internal/scenarios"
+	"multipaxos/checker/command/internal/schedules"
+	"multipaxos/checker/command/internal/traces"
+	"multipaxos/checker/command/internal/twoversions"
+	"multipaxos/checker/refine/journalmerge"
+	"multipaxos/fuzz/savedrun"
+	"multipaxos/internal/text/shell"
+)
+
+func verifyCommand() *cli.Command {
+	return &cli.Command{
+		Name: "verify",
+		Usage: "verify a trace, a history, a scenario, a saved run, an input of the fuzzer, " +
+			"or the journals of a real cluster",
+		ArgsUsage: "FILE|DIR",
+		Flags:     append(tlcFlags(), historyFlags()...),
+		Description: "The kind of input is detected from its content. " +
+			"The directory of a real cluster holds the journals of all nodes and,\n" +
+			"optionally, the clients' history.ndjson. The journals are merged into DIR/trace.ndjson. " +
+			"Each event must be a step of\n" +
+			"the specification. The responses in the journals must be linearizable, and so must history.ndjson. " +
+			"Without that\n" +
+			"file, the calls and responses in the journals become DIR/recorded-history.ndjson.\n" +
+			"A saved run is a violation if it fails without a mutant, " +
+			"and so is a directory whose verdict.json says failed.\n" +
+			"Limits of journals: a node records at most 1 GiB per process, " +
+			"and cannot record if its state is in a database.\n" +
+			"A replay cannot show that real states have diverged, " +
+			"so the line \"checksums\" reports the members' own comparisons.\n" +
+			"A short run may have none. Journals are written without fsync, " +
+			"so a power failure can cut off their ends. The run is then\n" +
+			"verified as far as the journals go. If they show no violation, but a sign that the run went on, " +
+			"the exit code is 2.\n" +
+			"If the binary changed during the run, the only check is that each slot was decided once, " +
+			"by a majority in one ballot.\n" +
+			"After a power failure, that check may mistake the missing end of a journal for missing votes.",
+		Action: onFile(identifying(verifyAny)),
+	}
+}
+
+// verifyAny verifies a file or directory of any kind.
+func verifyAny(ctx context.Context, c *cli.Command, in filekind.Input) error {
+	var verify func(context.Context, *cli.Command, filekind.Input) error
+	var flags []string // those that apply to the kind
+	switch in.Kind {
+	case filekind.Trace:
+		verify, flags = verifyTraceFile, tlcFlagNames
+	case filekind.Run:
+		verify, flags = verifyRun, append(tlcFlagNames, "timeout")
+	case filekind.Journals:
+		verify, flags = verifyJournals, append(tlcFlagNames, "timeout")
+	case filekind.History, filekind.OtherHistory, filekind.HistoryFolder, filekind.Histories:
+		verify = verifyHistories
+		for _, flag := range historyFlags() {
+			flags = append(flags, flag.Names()...)
+		}
+	case filekind.Schedule:
+		verify, flags = verifySchedule, tlcFlagNames
+	case filekind.Behaviour, filekind.FuzzInput:
+		verify = verifySchedule
+	case filekind.FiledRun:
+		verify = verifySavedRun
+	case filekind.Scenario:
+		verify, flags = verifyScenario, tlcFlagNames
+	default:
+		return in.WrongKind()
+	}
+	if err := onlyFlags(c, flags, "on "+string(in.Kind)); err != nil {
+		return err
+	}
+	return verify(ctx, c, in)
+}
+
+var tlcFlagNames = []string{"tlc", "dir", "workers", "properties", "segment"}
+
+func verifyTraceFile(ctx context.Context, c *cli.Command, in filekind.Input) error {
+	return console.RunChecks(
+		func() error { return traces.Verify(in.Path) },
+		func() error { return verifyWithTLC(ctx, c, in.Path, 0) },
+	)
+}
+
+func verifyJournals(ctx context.Context, c *cli.Command, in filekind.Input) error {
+	_, err := verifyRealCluster(ctx, c, in.Path, 0)
+	return err
+}
+
+// verifyRun verifies the trace in a directory, and the history beside it.
+func verifyRun(ctx context.Context, c *cli.Command, in filekind.Input) error {
+	dir := in.Path
+	path := filepath.Join(dir, "trace.ndjson")
+	noJournals := history.NotRecorded("there are no journals")
+	runfiles.NoteOtherRun(path, filepath.Join(dir, "history.ndjson"))
+	return console.RunChecks(
+		func() error {
+			if err := console.RunChecks(
+				func() error { return traces.Verify(path) },
+				func() error { return history.VerifyClients(historyTimeout(c), dir, noJournals) },
+			); err != nil {
+				return err
+			}
+			return runfiles.ReportSavedFailure(filepath.Join(dir, "verdict.json"), path)
+		},
+		func() error { return verifyWithTLC(ctx, c, path, 0) },
+	)
+}
+
+// verifyRealCluster runs all checkers on the files of a real cluster. TLC checks the first to
+// events, or all if to is 0.
+func verifyRealCluster(ctx context.Context, c *cli.Command, dir string, to uint64) (journalmerge.Result, error) {
+	check := journals.Check{Command: c.Name, Dir: dir, Timeout: historyTimeout(c)}
+	mixed, err := twoversions.Is(dir)
+	switch {
+	case err != nil:
+	case !mixed:
+		return check.Verify(ctx, func(trace string) error { return verifyWithTLC(ctx, c, trace, to) })
+	case c.IsSet("properties"):
+		err = fmt.Errorf("%s: --properties needs one trace, but the nodes ran different releases", dir)
+	default:
+		err = check.VerifyMixed(ctx)
+	}
+	return journalmerge.Result{}, err
+}
+
+// verifySchedule replays a file. With --tlc or --properties, which only a schedule takes, TLC also
+// checks the new trace.
+func verifySchedule(ctx context.Context, c *cli.Command, in filekind.Input) error {
+	if !wantsTLC(c) {
+		if err := onlyFlags(c, nil, "on a schedule without --tlc"); err != nil {
+			return err
+		}
+		traces.NoteUnevaluated()
+		return replayInput(ctx, c, in)
+	}
+	tracePath, err := new(runfiles.Loader).ScheduleTrace(in.Path)
+	if err != nil {
+		return err
+	}
+	return console.RunChecks(
+		func() error { return replayInput(ctx, c, in) },
+		func() error { return verifyWithTLC(ctx, c, tracePath, 0) },
+	)
+}
+
+// verifySavedRun replays a saved run. For check replay, it is a success that the failure recurs.
+// Here that holds only for a failure that a mutant has planted.
+func verifySavedRun(ctx context.Context, c *cli.Command, in filekind.Input) error {
+	traces.NoteUnevaluated()
+	f, err := savedrun.Read(in.Path)
+	if err == nil {
+		err = replaySaved(ctx, c, f, in.Path)
+	}
+	if err == nil && f.Bug == "" && f.Failure != "" {
+		console.Println("VIOLATION: the run fails without a mutant")
+		return console.ErrViolated
+	}
+	return err
+}
+
+// verifyScenario is check play with a verdict in words, and with TLC if a flag asks for that.
+func verifyScenario(ctx context.Context, c *cli.Command, in filekind.Input) error {
+	out := io.Writer(console.Stdout)
+	if wantsTLC(c) {
+		out = io.Discard
+	} else if err := onlyFlags(c, nil, "on a scenario without --tlc"); err != nil {
+		return err
+	}
+	r, err := scenarios.Play(ctx, out, in.Path, "")
+	switch {
+	case err != nil:
+		return err
+	case r.Verdict != nil:
+		return r.Report(console.Notes{Command: c}, schedules.ScenarioDir(in.Path),
+			console.Program()+" verify "+shell.Quote(in.Path))
+	case wantsTLC(c) && r.Unvalidated != nil:
+		return r.Unvalidated
+	case wantsTLC(c):
+		return runfiles.Check(func(l *runfiles.Loader) error {
+			if err := l.WriteFiles(r); err != nil {
+				return err
+			}
+			return verifyWithTLC(ctx, c, r.Files.Trace, 0)
+		})
+	case r.Unvalidated != nil:
+		fmt.Fprintf(os.Stderr, "%v\n%s: passed: every line holds, and no rule is broken\n", r.Unvalidated, r.Name)
+	default:
+		fmt.Fprintf(os.Stderr, "%s: passed: every line holds, no rule is broken, and each event is a step of the "+
+			"specification\n", r.Name)
+	}
+	return nil
+}
+
+// verifyHistories verifies a history, or a directory that has histories and no trace.
+func verifyHistories(ctx context.Context, c *cli.Command, in filekind.Input) error {
+	if in.Kind != filekind.HistoryFolder || !runfiles.IsOfScenario(in.Path) {
+		return console.UntilCanceled(ctx, c.Name, func() error { return verifyHistory(ctx, c, in) })
+	}
+	if err := onlyFlags(c, []string{"timeout"}, "on the run of a scenario"); err != nil {
+		return err
+	}
+	return runfiles.VerifyScenarioDir(in.Path, historyTimeout(c))
+}
