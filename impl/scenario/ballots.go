@@ -8,24 +8,6 @@ import (
 	"multipaxos/impl/trace/ballots"
 )
 
-// A Round is what one ballot has done in one slot. A faulty leader that proposes two values in its
-// ballot has a Round for each.
-type Round struct {
-	Ballot   paxos.Ballot
-	Proposed bool // Proposed is set once the leader has asked for votes for Value.
-	Value    paxos.Proposal
-
-	// Reports has the nodes that promised the ballot, each with the vote that it reported, if any.
-	Reports map[paxos.Address]paxos.Vote
-
-	Voted   paxos.Addresses
-	Counted paxos.Addresses // Counted are those of Voted whose disks have a vote in the slot.
-	Refused paxos.Addresses // Refused have responded to the Accept with Preempted.
-	Chosen  bool            // Chosen is set once Counted is a majority, whether or not any node knows.
-
-	Announced bool // Announced is set once the leader has sent the Decision.
-}
-
 // Decided returns the values that a majority has chosen for a slot in some ballot, or that a
 // Decision has announced. More than one violate Agreement.
 func (w *World) Decided(slot paxos.Slot) []paxos.Proposal { return w.ballots.Decided(slot) }
@@ -37,12 +19,7 @@ func (w *World) Conflict() paxos.Slot { return w.conflict }
 func (w *World) Majority(slot paxos.Slot) int { return w.ballots.Majority(slot) }
 
 // Rounds returns the ballots that have a promise or a proposal for a slot, in ascending order.
-func (w *World) Rounds(slot paxos.Slot) (rounds []Round) {
-	for _, r := range w.ballots.Rounds(slot) {
-		rounds = append(rounds, Round(r))
-	}
-	return rounds
-}
+func (w *World) Rounds(slot paxos.Slot) []ballots.Round { return w.ballots.Rounds(slot) }
 
 // A chosenLog has the values that a majority has voted for in one ballot.
 type chosenLog struct {

@@ -4,6 +4,7 @@ import (
 	"multipaxos/checker/tracepage/narrate"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/scenario"
+	"multipaxos/impl/trace/ballots"
 )
 
 // A Slot has the table of ballots by acceptors for one place of the log. A vote stays in it after
@@ -17,7 +18,7 @@ type Slot struct {
 	Nodes    []Known  `json:"nodes"`
 }
 
-// A Round is a row of that table; see [scenario.Round].
+// A Round is a row of that table; see [ballots.Round].
 type Round struct {
 	Ballot    string `json:"ballot"`
 	Value     string `json:"value"` // empty before the leader has proposed one
@@ -93,7 +94,7 @@ func (r *run) slot(slot paxos.Slot) Slot {
 	return s
 }
 
-func (r *run) round(slot paxos.Slot, p scenario.Round, rivals narrate.Rivals) Round {
+func (r *run) round(slot paxos.Slot, p ballots.Round, rivals narrate.Rivals) Round {
 	round := Round{Ballot: p.Ballot.String(), Votes: p.Counted.Len(), Chosen: p.Chosen, Announced: p.Announced}
 	if p.Proposed {
 		round.Value = rivals.Label(p.Value)

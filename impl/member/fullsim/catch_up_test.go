@@ -20,7 +20,7 @@ import (
 func onBusyLinks(percent float64, kind plan.Kind, down time.Duration) Options {
 	const size = 16_000
 	return Options{Seed: *seed, SharedLinks: true, Rate: plan.PromisedRate, Delay: 10 * ms, Pause: time.Second,
-		Load: &Load{For: 100 * time.Second, PerSecond: plan.PromisedRate * percent / 100 / size, Size: size,
+		Load: &plan.Load{For: 100 * time.Second, PerSecond: plan.PromisedRate * percent / 100 / size, Size: size,
 			Nodes: []paxos.Address{1}, Deadline: 2 * time.Second},
 		Faults: []Fault{{At: 6 * time.Second, Kind: kind, Node: 3, For: down}}}
 }
@@ -40,7 +40,7 @@ func TestNodeCatchesUpOnABusySharedLink(t *testing.T) {
 			}
 			result, err := Run(o)
 			require.NoError(t, err)
-			require.Positive(t, result.Excuses[Excuse{Clause: "CatchUp/spare-capacity"}], "no lag was judged")
+			require.Positive(t, result.Excuses[plan.Excuse{Clause: "CatchUp/spare-capacity"}], "no lag was judged")
 		})
 	}
 }
@@ -56,7 +56,7 @@ func TestNodesCatchUpAfterRandomFaultsOnBusyLinks(t *testing.T) {
 	judged := 0
 	for seed := range seeds {
 		result := requirePasses(t, plan.BusyLinks(sim.Seeded(seed), seed))
-		judged += result.Excuses[Excuse{Clause: "CatchUp/spare-capacity"}]
+		judged += result.Excuses[plan.Excuse{Clause: "CatchUp/spare-capacity"}]
 	}
 	require.Positive(t, judged, "no lag was judged")
 }

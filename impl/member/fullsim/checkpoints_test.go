@@ -9,13 +9,15 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/internal/fullsim/env"
+	"multipaxos/impl/internal/fullsim/plan"
 	"multipaxos/impl/paxos"
 )
 
 // Some events need a checkpoint at once. Afterwards, checkpoints must wait for their interval again.
 func TestCheckpointsWaitForTheirInterval(t *testing.T) {
 	const size, interval, settled = 1000, 50_000, 10 * time.Second
-	for _, kind := range []Kind{Kill, Lose, Leave, Upgrade, Stall, SnapshotError, MoveToStore} {
+	for _, kind := range []Kind{plan.Kill, plan.Lose, plan.Leave, plan.Upgrade, plan.Stall, plan.SnapshotError,
+		plan.MoveToStore} {
 		o := Options{Commands: 400, Largest: size, Seldom: 1, Pause: 100 * ms, CheckpointBytes: interval, Window: 1,
 			Versions: 2,
 			Faults:   []Fault{{At: time.Second, Kind: kind, Node: 3, For: 2 * time.Second}}}
@@ -56,7 +58,7 @@ func TestFewMegabytesCauseNoCheckpointByDefault(t *testing.T) {
 // A race delays a snapshot, so the log may reach a lowered limit, and the member rightly warns.
 func TestRaceMayFillALoweredLog(t *testing.T) {
 	o := Options{Clients: 6, Commands: 1000, Largest: 5000, Seldom: 1, Pause: 50 * ms, LowLimits: true,
-		CheckpointBytes: 100_000, Window: 10, Faults: []Fault{{At: 5 * time.Second, Kind: Race, Node: 1}}}
+		CheckpointBytes: 100_000, Window: 10, Faults: []Fault{{At: 5 * time.Second, Kind: plan.Race, Node: 1}}}
 	hasWarned := false
 	_, err := run(o, func(w *env.World) {
 		w.On.Warned.Do(func(e env.Warning) { hasWarned = hasWarned || strings.HasPrefix(e.Message, "not applying") })

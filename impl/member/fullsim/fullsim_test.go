@@ -75,7 +75,7 @@ func TestSeeds(t *testing.T) {
 	var workers sync.WaitGroup
 	var next atomic.Uint64
 	var mu sync.Mutex
-	var runs []map[Excuse]int
+	var runs []map[plan.Excuse]int
 	var judged, unjudged int
 	count := *seeds
 	if !testenv.AtLeast(testenv.CI) {
@@ -142,19 +142,19 @@ func slowRestore() Options {
 // worker there for long enough to break Progress/attempts.
 func poolBehindACut() Options {
 	return Options{Commands: 5, Pool: 30, KnownDeadlines: 100, ClientsAt: 2,
-		Faults: []Fault{{At: 2 * time.Second, Kind: Sever, Node: 1, For: 12 * time.Second}}}
+		Faults: []Fault{{At: 2 * time.Second, Kind: plan.Sever, Node: 1, For: 12 * time.Second}}}
 }
 
 // overload meets all conditions of the clauses of Load. Fifty seeds have only three loads.
 func overload() Options {
 	return Options{Pause: time.Second, KnownDeadlines: 100,
-		Load: &Load{For: 4 * time.Second, PerSecond: 200, Tail: 30, Cost: 10 * ms, Deadline: 500 * ms, Patient: 2}}
+		Load: &plan.Load{For: 4 * time.Second, PerSecond: 200, Tail: 30, Cost: 10 * ms, Deadline: 500 * ms, Patient: 2}}
 }
 
 // checkExcuses logs how often each excuse applies, and fails if a clause is nearly always excused.
 // Each run that meets a clause has the same weight, or a single long one could decide the result.
-func checkExcuses(t *testing.T, runs []map[Excuse]int) {
-	shares := map[Excuse]float64{}
+func checkExcuses(t *testing.T, runs []map[plan.Excuse]int) {
+	shares := map[plan.Excuse]float64{}
 	runsWith := map[string]float64{}
 	for _, excuses := range runs {
 		cases := map[string]int{}
@@ -170,8 +170,8 @@ func checkExcuses(t *testing.T, runs []map[Excuse]int) {
 	}
 
 	for _, clause := range slices.Sorted(maps.Keys(runsWith)) {
-		percent := func(e Excuse) float64 { return 100 * shares[e] / runsWith[clause] }
-		checked := percent(Excuse{Clause: clause})
+		percent := func(e plan.Excuse) float64 { return 100 * shares[e] / runsWith[clause] }
+		checked := percent(plan.Excuse{Clause: clause})
 		t.Logf("%s: %.1f %% checked in %.0f runs", clause, checked, runsWith[clause])
 		for excuse := range shares {
 			if excuse.Clause == clause && excuse.Reason != "" {
@@ -223,7 +223,8 @@ func TestCallsAreJudgedIfCallersStay(t *testing.T) {
 
 // These deadlines are too short for a lull, so only the order of service can show a lost call.
 func TestCallsAreJudgedIfLaterOnesAreServed(t *testing.T) {
-	users := &Users{At: 5 * time.Second, For: 5 * time.Second, Groups: []UserGroup{{PerSecond: 200, Deadline: 500 * ms}}}
+	users := &plan.Users{At: 5 * time.Second, For: 5 * time.Second,
+		Groups: []plan.UserGroup{{PerSecond: 200, Deadline: 500 * ms}}}
 	result := requirePasses(t, Options{Pause: time.Second, LeaderTimeout: time.Second, Users: users})
 	assert.Greater(t, result.Judged, 4*result.Unjudged)
 }
@@ -252,7 +253,7 @@ func FuzzCluster(f *testing.F) {
 		f.Add(seed, choices)
 	}
 	f.Fuzz(func(t *testing.T, seed uint64, choices []byte) {
-		requirePasses(t, Draw((*fuzzChooser)(&choices), seed))
+		requirePasses(t, plan.Draw((*fuzzChooser)(&choices), seed))
 	})
 }
 
@@ -270,7 +271,7 @@ func TestLongWorkloadIsComplete(t *testing.T) {
 	for seed, runs := uint64(0), 0; len(kinds)+len(methods) > 0 && runs < 200 && seed < 10_000; seed++ {
 		o := Random(seed)
 		wanted := func(f Fault) bool {
-			return kinds[f.Kind] || len(kinds) == 0 && (f.Kind == Backup || f.Kind == Transfer || o.Watchers)
+			return kinds[f.Kind] || len(kinds) == 0 && (f.Kind == plan.Backup || f.Kind == plan.Transfer || o.Watchers)
 		}
 		if o.State > 1000 || o.Largest > 2000 || o.Sustain > time.Second || !slices.ContainsFunc(o.Faults, wanted) {
 			continue // not cheap, or not promising

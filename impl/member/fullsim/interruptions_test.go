@@ -24,7 +24,7 @@ func interruptedRuns(t *testing.T, surveyed ...Options) []Options {
 
 // smallRun has a fault that an early interruption drops.
 var smallRun = Options{Seed: 1, Clients: 2, Commands: 40, Pause: 50 * ms,
-	Faults: []Fault{{At: 2000 * ms, Kind: Pause, Node: 2, For: ms}}}
+	Faults: []Fault{{At: 2000 * ms, Kind: plan.Pause, Node: 2, For: ms}}}
 
 func TestSurveyDoesNotChangeTheRun(t *testing.T) {
 	o := smallRun
@@ -39,12 +39,14 @@ func TestSurveyDoesNotChangeTheRun(t *testing.T) {
 // TestEachInterruptionHasItsEffect interrupts a leader that has proposals in flight.
 func TestEachInterruptionHasItsEffect(t *testing.T) {
 	runs := interruptedRuns(t, smallRun)
-	faults := map[plan.InterruptionKind]Kind{plan.ByClose: Stop, plan.ByDiskError: IOError, plan.ByRemoval: Leave,
-		plan.ByTransfer: Transfer, plan.ByFailover: Cut}
+	faults := map[plan.InterruptionKind]Kind{plan.ByClose: plan.Stop, plan.ByDiskError: plan.IOError,
+		plan.ByRemoval:  plan.Leave,
+		plan.ByTransfer: plan.Transfer, plan.ByFailover: plan.Cut}
 	for _, kind := range plan.TurnInterruptions {
 		t.Run(string(kind), func(t *testing.T) {
 			i := slices.IndexFunc(runs, func(o Options) bool {
-				return o.Interruption.Kind == kind && slices.Contains(o.Interruption.When.Names(), string(Flushing))
+				return o.Interruption.Kind == kind &&
+					slices.Contains(o.Interruption.When.Names(), string(plan.Flushing))
 			})
 			require.GreaterOrEqual(t, i, 0)
 			o, err := Parse(runs[i].String())
@@ -53,7 +55,7 @@ func TestEachInterruptionHasItsEffect(t *testing.T) {
 			result := requirePasses(t, o)
 			require.True(t, result.Interrupted)
 			require.Equal(t, map[Kind]int{faults[kind]: 1}, result.Did)
-			require.Equal(t, 1, result.Overlaps[Overlap{Kind: faults[kind], Stage: Flushing, SameNode: true}])
+			require.Equal(t, 1, result.Overlaps[plan.Overlap{Kind: faults[kind], Stage: plan.Flushing, SameNode: true}])
 			require.Greater(t, result.Leaders, 1, "the leader has not changed")
 		})
 	}
@@ -71,7 +73,7 @@ func TestFileErrorsStrikeTheirCallPaths(t *testing.T) {
 
 		result := requirePasses(t, o)
 		require.True(t, result.Interrupted, o.Interruption)
-		require.Equal(t, map[Kind]int{IOError: 1}, result.Did)
+		require.Equal(t, map[Kind]int{plan.IOError: 1}, result.Did)
 		operations[path.Ext(string(o.Interruption.When))] = true
 		require.NotRegexp(t, `\b(sched|smallfile)[./]`, o.Interruption.When, "saved call paths lack the server's helpers")
 	}

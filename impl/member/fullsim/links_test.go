@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/internal/fullsim/env"
+	"multipaxos/impl/internal/fullsim/plan"
 	"multipaxos/impl/internal/member/peermsg"
 	"multipaxos/impl/member"
 	"multipaxos/impl/paxos"
@@ -56,7 +57,7 @@ func TestBusyClientsOnSlowLinks(t *testing.T) {
 
 // On a slow link, timers fire before the data has arrived, and each copy would cause the next.
 func TestSlowLinksCarryNoCopies(t *testing.T) {
-	absent := []Fault{{Past: 1, Kind: Kill, Node: 3, For: 30 * time.Second}}
+	absent := []Fault{{Past: 1, Kind: plan.Kill, Node: 3, For: 30 * time.Second}}
 	for _, test := range []struct {
 		kind    string
 		options Options
@@ -106,6 +107,6 @@ func describeCargo(part peermsg.Part) string {
 func TestLongNodeJoinsAfterLongCut(t *testing.T) {
 	testenv.Need(t, testenv.CI)
 	result := requirePasses(t, Options{Seed: 20069, Nodes: 3, Clients: 1, Commands: 1, MixedTimeouts: true,
-		Faults: []Fault{{Kind: Cut, Node: 2, For: 6 * time.Minute}}})
+		Faults: []Fault{{Kind: plan.Cut, Node: 2, For: 6 * time.Minute}}})
 	require.Greater(t, result.Time, 6*time.Minute)
 }

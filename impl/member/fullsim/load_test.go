@@ -71,7 +71,7 @@ func TestCapacityIsTight(t *testing.T) {
 		"link":    func(o *Options) { o.Rate = 500e3 },
 		"disk":    func(o *Options) { o.DiskRate = 500e3 },
 	} {
-		o := Options{Pause: time.Second, Load: &Load{For: 6 * time.Second, PerSecond: 65, Size: 10_000}}
+		o := Options{Pause: time.Second, Load: &plan.Load{For: 6 * time.Second, PerSecond: 65, Size: 10_000}}
 		bottleneck(&o)
 		result, err := Run(o)
 		assert.NoError(t, err, name)

@@ -47,7 +47,7 @@ func run(o Options, subscribe func(*env.World)) (Result, error) {
 }
 
 // runUncontrolled returns what the users get from members that serve all calls in order.
-func runUncontrolled(o Options) (UsersResult, error) {
+func runUncontrolled(o Options) (plan.UsersResult, error) {
 	world := env.New(o)
 	world.Log = nil
 	world.NoLoadControl = true
@@ -60,7 +60,7 @@ func runUncontrolled(o Options) (UsersResult, error) {
 	}
 	if v := oracles.Violation; v != nil {
 		v.Detail = "without the load control, " + v.Detail
-		return UsersResult{}, v
+		return plan.UsersResult{}, v
 	}
 	return world.Stats.Users, nil
 }

@@ -16,13 +16,13 @@ import (
 func TestLongStagesMeetFaults(t *testing.T) {
 	testenv.Need(t, testenv.CI)
 	type pair struct {
-		stage    Stage
+		stage    plan.Stage
 		sameNode bool
 	}
-	endsProcess := []Kind{Kill, Power, Stop}
+	endsProcess := []Kind{plan.Kill, plan.Power, plan.Stop}
 	missing := map[pair]bool{}
 	for _, stage := range plan.Stages {
-		if stage != Streaming { // see TestCrashWhileStreaming
+		if stage != plan.Streaming { // see TestCrashWhileStreaming
 			missing[pair{stage, true}], missing[pair{stage, false}] = true, true
 		}
 	}
@@ -44,7 +44,7 @@ func TestLongStagesMeetFaults(t *testing.T) {
 	for seed := uint64(0); len(missing) > 0 && seed < 200; seed++ {
 		for _, o := range interruptedRuns(t, Random(seed)) {
 			for _, name := range o.Interruption.When.Names() {
-				if wanted := (pair{Stage(name), true}); missing[wanted] && o.Interruption.Kind == plan.ByClose {
+				if wanted := (pair{plan.Stage(name), true}); missing[wanted] && o.Interruption.Kind == plan.ByClose {
 					require.True(t, requirePasses(t, o).Interrupted)
 					delete(missing, wanted)
 				}
@@ -57,12 +57,13 @@ func TestLongStagesMeetFaults(t *testing.T) {
 // TestLongStagesMeetEachOther checks that the default workload has the pairs of stages that matter.
 func TestLongStagesMeetEachOther(t *testing.T) {
 	testenv.Need(t, testenv.CI)
-	missing := map[Pair]bool{}
-	want := func(a, b Stage, sameNode bool) {
-		missing[Pair{First: min(a, b), Second: max(a, b), SameNode: sameNode}] = true
+	missing := map[plan.Pair]bool{}
+	want := func(a, b plan.Stage, sameNode bool) {
+		missing[plan.Pair{First: min(a, b), Second: max(a, b), SameNode: sameNode}] = true
 	}
 	// What members do all the time must meet in every combination.
-	routine := []Stage{Applying, Campaigning, CatchingUp, Checkpointing, Comparing, Pinned, Reading, Reconfiguring}
+	routine := []plan.Stage{plan.Applying, plan.Campaigning, plan.CatchingUp, plan.Checkpointing, plan.Comparing,
+		plan.Pinned, plan.Reading, plan.Reconfiguring}
 	for i, a := range routine {
 		for _, b := range routine[:i] {
 			want(a, b, true)
@@ -71,20 +72,22 @@ func TestLongStagesMeetEachOther(t *testing.T) {
 	}
 	// The rarer stages must meet what competes with them for the state machine or the log at their
 	// own node, and an election at another.
-	for _, rare := range []Stage{Flushing, Quarantined, Removing, Restoring, Transferring, Upgrading} {
-		want(rare, Applying, true)
-		want(rare, Reading, true)
-		want(rare, Campaigning, false)
+	for _, rare := range []plan.Stage{plan.Flushing, plan.Quarantined, plan.Removing, plan.Restoring,
+		plan.Transferring, plan.Upgrading} {
+		want(rare, plan.Applying, true)
+		want(rare, plan.Reading, true)
+		want(rare, plan.Campaigning, false)
 	}
-	for _, rare := range []Stage{Fetching, Flushing, RefusingVotes, Removing, Restoring, Transferring, Upgrading} {
-		want(rare, Checkpointing, true)
+	for _, rare := range []plan.Stage{plan.Fetching, plan.Flushing, plan.RefusingVotes, plan.Removing, plan.Restoring,
+		plan.Transferring, plan.Upgrading} {
+		want(rare, plan.Checkpointing, true)
 	}
-	want(Removing, Transferring, true)
+	want(plan.Removing, plan.Transferring, true)
 	for seed := uint64(0); len(missing) > 0 && seed < 1000; seed++ {
 		o := Random(seed)
-		promising := slices.ContainsFunc(o.Faults, func(f Fault) bool { return f.Kind == Diverge })
+		promising := slices.ContainsFunc(o.Faults, func(f Fault) bool { return f.Kind == plan.Diverge })
 		for pair := range missing {
-			promising = promising || pair.First != Quarantined && pair.Second != Quarantined
+			promising = promising || pair.First != plan.Quarantined && pair.Second != plan.Quarantined
 		}
 		if !promising {
 			continue
@@ -102,7 +105,9 @@ func TestLongStagesMeetEachOther(t *testing.T) {
 func TestCrashWhileStreaming(t *testing.T) {
 	for _, atLeader := range []bool{true, false} {
 		o := Options{Seed: 1, Clients: 60, Commands: 600, Largest: 5000, Seldom: 1, LowLimits: true,
-			Faults: []Fault{{Past: 100, Kind: Kill, Node: 2, For: 100 * ms, When: Streaming, Follow: atLeader}}}
-		require.Positive(t, requirePasses(t, o).Overlaps[Overlap{Kind: Kill, Stage: Streaming, SameNode: atLeader}])
+			Faults: []Fault{{Past: 100, Kind: plan.Kill, Node: 2, For: 100 * ms, When: plan.Streaming,
+				Follow: atLeader}}}
+		overlap := plan.Overlap{Kind: plan.Kill, Stage: plan.Streaming, SameNode: atLeader}
+		require.Positive(t, requirePasses(t, o).Overlaps[overlap])
 	}
 }

@@ -18,7 +18,7 @@ var allStores = []paxos.Address{1, 2, 3}
 // phases of a store's work. A run draws the phase, and only a large state has all four.
 func TestLongStorePhasesMeetFaults(t *testing.T) {
 	testenv.Need(t, testenv.CI)
-	for _, kind := range []Kind{StoreCrash, StoreError, StoreFull} {
+	for _, kind := range []Kind{plan.StoreCrash, plan.StoreError, plan.StoreFull} {
 		missing := map[env.Phase]bool{
 			env.CommitPhase: true, env.ExportPhase: true, env.TransferPhase: true, env.RestorePhase: true,
 		}

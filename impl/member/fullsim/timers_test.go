@@ -61,7 +61,7 @@ func dropsDecisions(o Options) bool { return o.LowLimits && o.Largest > 4000 }
 // Without a transfer, the others would have to wait for their leader timeout.
 func TestLeaderHandsOverBeforeItsRemoval(t *testing.T) {
 	for seed := range uint64(5) {
-		leave := Fault{At: 3 * time.Second, Kind: Leave, Node: 1, When: plan.Leading, Follow: true}
+		leave := Fault{At: 3 * time.Second, Kind: plan.Leave, Node: 1, When: plan.Leading, Follow: true}
 		watch := requireNoTimer(t, Options{Seed: seed, Commands: 10, Faults: []Fault{leave}})
 		assert.Positive(t, watch.judged, "no call has met a quiet cluster")
 	}

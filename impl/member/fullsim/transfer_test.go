@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/internal/fullsim/env"
+	"multipaxos/impl/internal/fullsim/plan"
 	"multipaxos/impl/internal/member/peermsg"
 	"multipaxos/impl/paxos"
 )
@@ -25,8 +26,8 @@ func TestReceiverLeavesASenderThatCannotHearIt(t *testing.T) {
 			t.Run(fmt.Sprint(step, stores), func(t *testing.T) {
 				o := Options{Commands: 20, Sustain: 500 * ms, Patient: true, Pool: 4, State: 1_100_000, Stores: stores,
 					CheckpointBytes: 1, Window: 1, Faults: []Fault{
-						{At: 2 * time.Second, Kind: Kill, Node: 3, For: 2 * time.Second},
-						{At: 9 * time.Second, Kind: Backup, Node: 2}, // keeps the clients calling
+						{At: 2 * time.Second, Kind: plan.Kill, Node: 3, For: 2 * time.Second},
+						{At: 9 * time.Second, Kind: plan.Backup, Node: 2}, // keeps the clients calling
 					}}
 				var seen int
 				isStep := func(p peermsg.Part) bool { return p.Message != nil && p.Message.Kind() == step.kind }

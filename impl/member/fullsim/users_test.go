@@ -29,7 +29,7 @@ func TestNoHarm(t *testing.T) {
 		result, err := Run(o)
 		t.Logf("seed %d: %d nodes, %v\nwith the control: %v\nwithout it:       %v", o.Seed, o.Nodes, o.Faults,
 			result.Users, result.Uncontrolled)
-		checked += result.Excuses[Excuse{Clause: "NoHarm/collapse"}]
+		checked += result.Excuses[plan.Excuse{Clause: "NoHarm/collapse"}]
 		if v, ok := errors.AsType[*Violation](err); ok {
 			broken[v.Clause]++
 			t.Errorf("seed %d: %s: %.300s\n%s", o.Seed, v.Clause, v.Detail, v.Again())
