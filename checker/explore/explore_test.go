@@ -173,11 +173,11 @@ func TestPathTraceCanBeReadAndDrawn(t *testing.T) {
 
 func TestUnreachedRequiredEventFails(t *testing.T) {
 	m := findModel(t, "clients")
-	m.Sometimes = append(m.Sometimes, VoteSurvives)
+	m.Sometimes = append(m.Sometimes, voteSurvives)
 	out := mustRun(t, Options{Model: m})
 	require.True(t, out.Complete)
 	require.False(t, out.OK())
-	require.Equal(t, []string{VoteSurvives}, out.Missing)
+	require.Equal(t, []string{voteSurvives}, out.Missing)
 }
 
 func TestStateLimitAndCancellationStopSearch(t *testing.T) {

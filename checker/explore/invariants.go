@@ -13,21 +13,21 @@ import (
 
 // Events that Model.Sometimes may require.
 const (
-	ValueDecided      = "a value is decided"
-	LeaderPreempted   = "a leader is preempted"
-	AdoptedReproposed = "an adopted value is proposed again"
-	GapFilled         = "a gap is filled with a no-op"
-	DuplicateSkipped  = "a command that was decided twice is executed once"
-	ClientAnswered    = "a client is answered"
-	PromiseSurvives   = "a promise survives a crash"
-	VoteSurvives      = "a vote survives a crash"
-	SlotsForgotten    = "an Acceptor forgets what is in a checkpoint"
-	NodeWelcomed      = "a node is brought up to date with a state"
-	SlotLost          = "a Replica proposes again what lost its slot"
+	valueDecided      = "a value is decided"
+	leaderPreempted   = "a leader is preempted"
+	adoptedReproposed = "an adopted value is proposed again"
+	gapFilled         = "a gap is filled with a no-op"
+	duplicateSkipped  = "a command that was decided twice is executed once"
+	clientAnswered    = "a client is answered"
+	promiseSurvives   = "a promise survives a crash"
+	voteSurvives      = "a vote survives a crash"
+	slotsForgotten    = "an Acceptor forgets what is in a checkpoint"
+	nodeWelcomed      = "a node is brought up to date with a state"
+	slotLost          = "a Replica proposes again what lost its slot"
 )
 
-var events = []string{ValueDecided, LeaderPreempted, AdoptedReproposed, GapFilled, DuplicateSkipped, ClientAnswered,
-	PromiseSurvives, VoteSurvives, SlotsForgotten, NodeWelcomed, SlotLost}
+var events = []string{valueDecided, leaderPreempted, adoptedReproposed, gapFilled, duplicateSkipped, clientAnswered,
+	promiseSurvives, voteSurvives, slotsForgotten, nodeWelcomed, slotLost}
 
 // A view holds what the invariants need of a member's state. Its lists are short, so searching one
 // is faster than a map.
@@ -334,29 +334,29 @@ func executedOnlyGrows(before, after *member, crash bool) error {
 // recordEvents records the events that a member's state shows.
 func (p *protocol) recordEvents(l *member, v *view) {
 	for _, d := range v.decided {
-		p.recordEvent(ValueDecided, d.proposal != paxos.NoopProposal)
-		p.recordEvent(GapFilled, d.proposal == paxos.NoopProposal)
+		p.recordEvent(valueDecided, d.proposal != paxos.NoopProposal)
+		p.recordEvent(gapFilled, d.proposal == paxos.NoopProposal)
 		s := l.node.Replica.Sessions.Of(d.proposal.ClientID)
-		p.recordEvent(DuplicateSkipped, d.slot < v.slot && s.Seq == d.proposal.Seq && s.Seq != 0 && s.Slot != d.slot)
+		p.recordEvent(duplicateSkipped, d.slot < v.slot && s.Seq == d.proposal.Seq && s.Seq != 0 && s.Slot != d.slot)
 	}
-	p.recordEvent(SlotsForgotten, v.acceptor.First > 1)
+	p.recordEvent(slotsForgotten, v.acceptor.First > 1)
 }
 
 // recordStepEvents records the events that a step shows.
 func (p *protocol) recordStepEvents(before, after *member, crash bool) {
 	was, is := before.node.Leader, after.node.Leader
-	p.recordEvent(PromiseSurvives, crash && after.node.Acceptor.BallotNum != paxos.NullBallot)
-	p.recordEvent(VoteSurvives, crash && after.node.Acceptor.Accepted.Len() > 0)
-	p.recordEvent(LeaderPreempted, !crash && was.BallotNum.Less(is.BallotNum) && before.disk.Scouted == was.BallotNum)
+	p.recordEvent(promiseSurvives, crash && after.node.Acceptor.BallotNum != paxos.NullBallot)
+	p.recordEvent(voteSurvives, crash && after.node.Acceptor.Accepted.Len() > 0)
+	p.recordEvent(leaderPreempted, !crash && was.BallotNum.Less(is.BallotNum) && before.disk.Scouted == was.BallotNum)
 	if !was.Active && is.Active {
 		for slot := range is.Commanders.All() {
-			p.recordEvent(AdoptedReproposed, was.Scout != nil && was.Scout.AcceptedProposals.Has(slot))
+			p.recordEvent(adoptedReproposed, was.Scout != nil && was.Scout.AcceptedProposals.Has(slot))
 		}
 	}
 	r, s := before.node.Replica, after.node.Replica
-	p.recordEvent(NodeWelcomed, !crash && s.First > r.Slot)
+	p.recordEvent(nodeWelcomed, !crash && s.First > r.Slot)
 	for slot, mine := range r.Proposals.All() {
-		p.recordEvent(SlotLost, !s.Proposals.Has(slot) && proposes(s, mine))
+		p.recordEvent(slotLost, !s.Proposals.Has(slot) && proposes(s, mine))
 	}
 }
 

@@ -113,7 +113,7 @@ func TestRejectsDamagedCheckpoints(t *testing.T) {
 	config, err := stategraph.ReadConfig(testenv.Path("spec/MC.tla"), "testdata/found.cfg")
 	require.NoError(t, err)
 	compared := Options{Equal: config, Checkpoint: path}
-	compared.Model, err = FromSpec("found", config)
+	compared.Model, err = fromSpec("found", config)
 	require.NoError(t, err)
 	_, err = Run(context.Background(), io.Discard, compared)
 	require.ErrorContains(t, err, "cannot be combined with a comparison")

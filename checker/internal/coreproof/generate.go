@@ -17,12 +17,12 @@ type Kind string
 // The kinds of obligations. The first three make up the proof; the others show that it is not
 // vacuous.
 const (
-	Init    Kind = "init"    // The initial state satisfies a conjunct.
-	Step    Kind = "step"    // An action preserves a conjunct.
-	Goal    Kind = "goal"    // The conjuncts imply a goal.
-	Can     Kind = "can"     // An action is enabled in some state.
-	Drop    Kind = "drop"    // Without a conjunct, an axiom or a guard, an obligation fails.
-	Mistake Kind = "variant" // With a bug in the protocol, an obligation fails.
+	Init        Kind = "init"    // The initial state satisfies a conjunct.
+	Step        Kind = "step"    // An action preserves a conjunct.
+	Goal        Kind = "goal"    // The conjuncts imply a goal.
+	Can         Kind = "can"     // An action is enabled in some state.
+	kindDrop    Kind = "drop"    // Without a conjunct, an axiom or a guard, an obligation fails.
+	kindVariant Kind = "variant" // With a bug in the protocol, an obligation fails.
 )
 
 // Answer is a solver's answer to an obligation.
@@ -30,10 +30,10 @@ type Answer string
 
 // The answers. Any other output of z3 is an error.
 const (
-	Unsat   Answer = "unsat" // There is no counterexample.
-	Sat     Answer = "sat"   // There is a counterexample.
-	Unknown Answer = "unknown"
-	Timeout Answer = "timeout"
+	Unsat    Answer = "unsat" // There is no counterexample.
+	Sat      Answer = "sat"   // There is a counterexample.
+	Unknown  Answer = "unknown"
+	timedOut Answer = "timeout"
 )
 
 // An Obligation is one query to the solver.
@@ -75,11 +75,12 @@ func (s *Source) Obligations() []Obligation {
 		list = append(list, s.enabledQuery(a))
 	}
 	for _, c := range s.Conjuncts {
-		list = append(list, Variant{Conjuncts: []string{c.Name}}.apply(s).counterexampleQuery(Drop, c.Name, c.Needs))
+		without := Variant{Conjuncts: []string{c.Name}}.apply(s)
+		list = append(list, without.counterexampleQuery(kindDrop, c.Name, c.Needs))
 	}
 	list = append(list, s.necessityChecks()...)
 	for _, v := range s.Variants {
-		list = append(list, v.apply(s).counterexampleQuery(Mistake, v.Name, v.Breaks))
+		list = append(list, v.apply(s).counterexampleQuery(kindVariant, v.Name, v.Breaks))
 	}
 	return list
 }
@@ -88,7 +89,7 @@ func (s *Source) Obligations() []Obligation {
 func (s *Source) necessityChecks() (list []Obligation) {
 	drop := func(name string, f Formula, v Variant) {
 		if f.Needs != (Place{}) {
-			list = append(list, v.apply(s).counterexampleQuery(Drop, name, f.Needs))
+			list = append(list, v.apply(s).counterexampleQuery(kindDrop, name, f.Needs))
 		}
 	}
 	for _, f := range s.Axioms {

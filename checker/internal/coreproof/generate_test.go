@@ -51,7 +51,7 @@ func TestObligationsAreComplete(t *testing.T) {
 	for _, o := range obligations {
 		count[o.Kind]++
 		paths[o.Path()] = true
-		wantSat := o.Kind == Can || o.Kind == Drop || o.Kind == Mistake
+		wantSat := o.Kind == Can || o.Kind == kindDrop || o.Kind == kindVariant
 		require.Equal(t, wantSat, o.Want == Sat, o)
 		require.Equal(t, wantSat, strings.Contains(o.Text, "get-value"), o)
 	}
@@ -83,7 +83,7 @@ func TestObligationsAreComplete(t *testing.T) {
 		require.False(t, alone, "%s is not shown to be necessary: add a needs clause, or a variant without it", name)
 	}
 	require.Equal(t, map[Kind]int{Init: conjuncts, Step: actions * conjuncts, Goal: len(s.Goals), Can: actions + 1,
-		Drop: conjuncts + needed, Mistake: len(s.Variants)}, count)
+		kindDrop: conjuncts + needed, kindVariant: len(s.Variants)}, count)
 	require.Len(t, paths, len(obligations))
 }
 

@@ -27,7 +27,7 @@ func TestProof(t *testing.T) {
 // Omitting any conjunct, axiom or guard, or injecting any listed bug, must give a counterexample.
 func TestMutantsOfProof(t *testing.T) {
 	testenv.Need(t, testenv.CI)
-	checkRealProof(t, Drop, Mistake)
+	checkRealProof(t, kindDrop, kindVariant)
 }
 
 func checkRealProof(t *testing.T, kinds ...Kind) {

@@ -56,7 +56,7 @@ func (r *report) done(d result) {
 	}
 	r.answered++
 	r.begin(d)
-	if d.Kind == Drop || d.Kind == Mistake {
+	if d.Kind == kindDrop || d.Kind == kindVariant {
 		r.checks.add(d)
 		r.printf("%-34s %-48s %-8s %6.1f s\n", d.Group, d.Name, d.verdict(), d.took.Seconds())
 	} else {
@@ -87,12 +87,12 @@ func (r *report) begin(d result) {
 var (
 	toProve  = fmt.Sprintf("%-26s %12s %8s %8s", "to prove", "obligations", "unsat", "time")
 	headings = map[Kind]string{
-		Init:    toProve,
-		Step:    toProve,
-		Goal:    toProve,
-		Can:     fmt.Sprintf("%-26s %12s %8s %8s", "each action can happen", "obligations", "sat", "time"),
-		Drop:    fmt.Sprintf("%-34s %-48s %-8s %8s", "without", "fails", "answer", "time"),
-		Mistake: fmt.Sprintf("%-34s %-48s %-8s %8s", "with the mistake", "fails", "answer", "time"),
+		Init:        toProve,
+		Step:        toProve,
+		Goal:        toProve,
+		Can:         fmt.Sprintf("%-26s %12s %8s %8s", "each action can happen", "obligations", "sat", "time"),
+		kindDrop:    fmt.Sprintf("%-34s %-48s %-8s %8s", "without", "fails", "answer", "time"),
+		kindVariant: fmt.Sprintf("%-34s %-48s %-8s %8s", "with the mistake", "fails", "answer", "time"),
 	}
 )
 

@@ -25,7 +25,7 @@ func (s solver) ask(ctx context.Context, file string, timeout time.Duration) (An
 	defer cancel()
 	out, err := s.run(ctx, file, timeout)
 	if ctx.Err() == context.DeadlineExceeded {
-		return Timeout, "", nil
+		return timedOut, "", nil
 	}
 	if ctx.Err() != nil {
 		return "", "", context.Cause(ctx)
@@ -38,7 +38,7 @@ func (s solver) ask(ctx context.Context, file string, timeout time.Duration) (An
 		if err == nil && !strings.HasPrefix(rest, "(error") {
 			return Sat, rest, nil
 		}
-	case Unknown, Timeout:
+	case Unknown, timedOut:
 		return answer, "", nil
 	}
 	return "", "", errors.New("z3: " + unexpected(out, err))

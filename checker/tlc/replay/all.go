@@ -19,19 +19,20 @@ var (
 	// discarded slots.
 	Pair = tlc.Entry{Name: "pair", Module: "MC.tla", Cfg: "../checker/tlc/replay/walks/Pair.cfg",
 		Cover: []string{"CrashRestart", "FireReplicaWriteCheckpoint", "ReceiveDecision", "ReceivePropose"}}
-	// changes has two nodes that leave and join. The other models have no membership changes.
+	// membershipChanges has two nodes that leave and join. The other models have no membership
+	// changes.
 	membershipChanges = tlc.Entry{Name: "changes", Module: "MC.tla", Cfg: "../checker/tlc/replay/walks/Members.cfg",
 		Cover: []string{"Remove"}}
 )
 
-// maxGraph is the number of states up to which All replays a whole graph.
+// maxGraph is the number of states up to which replayAll replays a whole graph.
 const maxGraph = 20_000
 
-// All replays the whole state graph of each small model in the quick tier of specDir/models.json,
-// and random walks through the other models, Everything and Pair. It writes tables of the replayed
-// steps, with one row per action. Every action must be replayed in some model. The errors are those
-// of [Simulate].
-func All(ctx context.Context, w io.Writer, specDir string, walks tlc.Simulation) error {
+// replayAll replays the whole state graph of each small model in the quick tier of
+// specDir/models.json, and random walks through the other models, Everything and Pair. It writes
+// tables of the replayed steps, with one row per action. Every action must be replayed in some
+// model. The errors are those of [Simulate].
+func replayAll(ctx context.Context, w io.Writer, specDir string, walks tlc.Simulation) error {
 	entries, err := tlc.ReadModels(filepath.Join(specDir, "models.json"))
 	if err != nil {
 		return err
@@ -44,7 +45,7 @@ func All(ctx context.Context, w io.Writer, specDir string, walks tlc.Simulation)
 		case !ours:
 			continue // a violation is replayed by its counterexample, and other modules are not MultiPaxos
 		case e.Tier == tlc.Quick && e.Distinct > 0 && e.Distinct <= maxGraph && hasOnlyKnownActions(specDir, e):
-			c, err = Graph(ctx, specDir, e)
+			c, err = replayGraph(ctx, specDir, e)
 			graphs = append(graphs, c)
 		default:
 			e.Cover = requiredActions(e)
@@ -57,9 +58,9 @@ func All(ctx context.Context, w io.Writer, specDir string, walks tlc.Simulation)
 		fmt.Fprintf(w, "%s: %d steps replayed\n", e.Name, c.Total())
 	}
 	fmt.Fprintf(w, "\nEvery edge of a graph: steps, and in brackets those that changed the state\n")
-	PrintCoverage(w, graphs)
+	printCoverage(w, graphs)
 	fmt.Fprintf(w, "\n%d random walks of up to %d states, seed %d\n", walks.Traces, walks.Depth, walks.Seed)
-	PrintCoverage(w, walked)
+	printCoverage(w, walked)
 	return checkEveryActionReplayed(slices.Concat(graphs, walked))
 }
 

@@ -11,10 +11,10 @@ import (
 	"multipaxos/checker/tlc"
 )
 
-// Counterexample has TLC find the error trace of a flaw in Flaws.tla. bug names the mutant of
+// findCounterexample has TLC find the error trace of a flaw in Flaws.tla. bug names the mutant of
 // fuzz/zoo that removes the same rule from the code. The unmodified code must diverge at the step
 // that the rule forbids, or must make progress in the state in which the flawed model is stuck.
-func Counterexample(ctx context.Context, specDir string, e tlc.Entry, bug string) (Header, *Behaviour, error) {
+func findCounterexample(ctx context.Context, specDir string, e tlc.Entry, bug string) (Header, *Behaviour, error) {
 	cfg := filepath.Join(specDir, e.Cfg)
 	_, m, err := readModel(specDir, e)
 	if err != nil {
@@ -54,7 +54,7 @@ func Counterexample(ctx context.Context, specDir string, e tlc.Entry, bug string
 func fromTrace(trace []tlc.State, m *Model) (*Behaviour, error) {
 	b := &Behaviour{}
 	for i, s := range trace {
-		state, err := ParseState(s.Vars, len(m.Nodes))
+		state, err := parseState(s.Vars, len(m.Nodes))
 		if err != nil {
 			return nil, fmt.Errorf("state %d: %w", s.Number, err)
 		}

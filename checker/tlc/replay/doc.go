@@ -1,12 +1,12 @@
 // Package replay replays behaviors of the specification against the role code.
 //
-// TLC generates the behaviors: random walks ([Simulate]), every edge of a state graph ([Graph]), or
-// the error trace of a flawed model that has a matching mutant of the code ([Counterexample]). Real
-// nodes take each step, and then the whole states are compared, including all messages.
+// TLC generates the behaviors: random walks ([Simulate]), every edge of a state graph, or the error
+// trace of a flawed model that has a matching mutant of the code. Real nodes take each step, and
+// then the whole states are compared, including all messages.
 //
 // TLC does not say which message a step delivered. The action and the two states leave few
 // candidates. Each is tried, and one must lead to the specification's next state. Otherwise that is
-// a [Mismatch]. [Abstractions] lists the differences that are allowed.
+// a [Mismatch]. The variable abstractions lists the differences that are allowed.
 //
 // Random walks reach states that no exhaustively checked model does. On small models, "check dev
 // model" compares package model with TLC, and "check dev explore --equal" compares the code with
@@ -15,14 +15,14 @@
 // The command is "check replay".
 package replay
 
-// Abstraction is a permitted difference between the states of the code and the specification.
-type Abstraction struct {
+// An abstraction is a permitted difference between the states of the code and the specification.
+type abstraction struct {
 	Spec string // its description in the head comment of State.tla
 	Here string // how this package handles it
 }
 
-// Abstractions are those that the head comment of State.tla lists, in its order.
-var Abstractions = []Abstraction{
+// abstractions are those that the head comment of State.tla lists, in its order.
+var abstractions = []abstraction{
 	{"Messages within a node (Invoke, Invoked, Adopted, Decided, Accepting) are calls inside the step.",
 		"Node.Receive, Fire and Invoke end when their queue is empty; states are compared after that"},
 	{"Time. A timer may fire whenever its role exists. A message may arrive at any later time, repeatedly, or never.",

@@ -43,7 +43,7 @@ func TestLongCounterexamplesAreCurrent(t *testing.T) {
 		if *onlyFlaws != "" && !slices.Contains(strings.Split(*onlyFlaws, ","), id) {
 			continue
 		}
-		h, b, err := Counterexample(t.Context(), specDir, modelEntry(t, "flaw-"+strings.ToLower(id)), id)
+		h, b, err := findCounterexample(t.Context(), specDir, modelEntry(t, "flaw-"+strings.ToLower(id)), id)
 		require.NoError(t, err)
 		var text bytes.Buffer
 		require.NoError(t, WriteSchedule(&text, h, b))
@@ -94,7 +94,7 @@ func TestReadsEveryFlawConfig(t *testing.T) {
 	read := 0
 	for _, e := range entries {
 		if e.Module == "Flaws.tla" {
-			_, err := ReadModel(filepath.Join(specDir, e.Cfg))
+			_, err := readFlawModel(filepath.Join(specDir, e.Cfg))
 			assert.NoError(t, err, e.Name)
 			read++
 		}
@@ -148,7 +148,7 @@ func TestLongOtherKindOfRestart(t *testing.T) {
 	testenv.Need(t, testenv.Release)
 	testenv.NeedTLC(t)
 	e := modelEntry(t, "restarts")
-	_, err := Graph(t.Context(), specDir, e)
+	_, err := replayGraph(t.Context(), specDir, e)
 	require.NoError(t, err)
 
 	dir := t.TempDir()

@@ -27,7 +27,7 @@ func readGraph(path string, nodes int) (*graph, error) {
 	g, firsts := &graph{states: map[int64]*State{}, edges: map[int64][]edge{}}, 0
 	err := tlc.GraphReader{
 		State: func(id int64, text string, initial bool) error {
-			state, err := ParseState(tlc.ParseState(text), nodes)
+			state, err := parseState(tlc.ParseState(text), nodes)
 			if initial {
 				g.first = id
 				firsts++
@@ -47,9 +47,9 @@ func readGraph(path string, nodes int) (*graph, error) {
 	return g, err
 }
 
-// Graph has TLC dump the state graph of a model, and replays every edge. Parallel edges of one
-// action must be replayed by different events. The errors are those of [Simulate].
-func Graph(ctx context.Context, specDir string, e tlc.Entry) (*Coverage, error) {
+// replayGraph has TLC dump the state graph of a model, and replays every edge. Parallel edges of
+// one action must be replayed by different events. The errors are those of [Simulate].
+func replayGraph(ctx context.Context, specDir string, e tlc.Entry) (*Coverage, error) {
 	p, err := prepare(specDir, e, false)
 	if err != nil {
 		return nil, err

@@ -58,8 +58,8 @@ type Model struct {
 	hasEarlierRoles         bool // the protocol has changed since the schedule was written
 }
 
-// ReadModel reads the constants of a TLC configuration in a subdirectory of the specification.
-func ReadModel(path string) (Model, error) {
+// readFlawModel reads the constants of a TLC configuration in a subdirectory of the specification.
+func readFlawModel(path string) (Model, error) {
 	c, others, err := stategraph.ReadFlaw(filepath.Dir(filepath.Dir(path)), path)
 	if err != nil {
 		return Model{}, err

@@ -36,12 +36,12 @@ func TestLongReplayAllModels(t *testing.T) {
 	if !*full {
 		t.Skip("takes minutes: make check-long runs it")
 	}
-	require.NoError(t, All(t.Context(), os.Stdout, specDir, tlc.Simulation{Traces: *walks, Depth: 200, Seed: 1}))
+	require.NoError(t, replayAll(t.Context(), os.Stdout, specDir, tlc.Simulation{Traces: *walks, Depth: 200, Seed: 1}))
 }
 
 func TestReplayEveryEdge(t *testing.T) {
 	testenv.NeedTLC(t)
-	c, err := Graph(t.Context(), specDir, modelEntry(t, "learnreduced"))
+	c, err := replayGraph(t.Context(), specDir, modelEntry(t, "learnreduced"))
 	require.NoError(t, err)
 	require.Greater(t, c.Total(), 500)
 	require.Greater(t, c.Changes["ReceiveDecision"], 0)
@@ -65,7 +65,7 @@ func TestLongReplayEveryEdgeOfLearner(t *testing.T) {
 	testenv.NeedTLC(t)
 	e := tlc.Entry{Name: "learner", Module: "MC.tla", Cfg: "../checker/internal/stategraph/testdata/learner.cfg",
 		Cover: []string{"ReceiveDecision", "FireReplicaAskMissing", "CrashRestart"}}
-	c, err := Graph(t.Context(), specDir, e)
+	c, err := replayGraph(t.Context(), specDir, e)
 	require.NoError(t, err)
 	require.Positive(t, c.Changes["FireReplicaWriteCheckpoint"])
 }
@@ -74,7 +74,7 @@ func TestLongReplayEveryEdgeOfLearner(t *testing.T) {
 // action.
 func replayJoins(t *testing.T, name, action string) {
 	testenv.NeedTLC(t)
-	c, err := Graph(t.Context(), specDir, modelEntry(t, name))
+	c, err := replayGraph(t.Context(), specDir, modelEntry(t, name))
 	require.NoError(t, err)
 	require.Positive(t, c.Changes[action], name)
 	require.Positive(t, c.Changes["ReceiveWelcome"], name)

@@ -150,11 +150,11 @@ func TestAbstractionsMatchSpecComment(t *testing.T) {
 	_, head, _ := strings.Cut(text, "(* A handler maps")
 	head, _, _ = strings.Cut(head, "\nEXTENDS")
 	words := strings.Join(strings.Fields(strings.NewReplacer("(*", " ", "*)", " ").Replace(head)), " ")
-	for _, a := range Abstractions {
+	for _, a := range abstractions {
 		require.Contains(t, words, a.Spec)
 		require.NotEmpty(t, a.Here)
 	}
-	require.Equal(t, strings.Count(head, "\n(* - "), len(Abstractions)-1, "one abstraction precedes the list")
+	require.Equal(t, strings.Count(head, "\n(* - "), len(abstractions)-1, "one abstraction precedes the list")
 }
 
 func TestEveryActionHasGoMethods(t *testing.T) {
@@ -179,7 +179,7 @@ func TestParseStateErrors(t *testing.T) {
 		"value": {[]tlc.Variable{{Name: "msgs", Value: "{"}}, "variable msgs: TLA+ value"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			_, err := ParseState(c.vars, 2)
+			_, err := parseState(c.vars, 2)
 			require.ErrorContains(t, err, c.want)
 		})
 	}

@@ -66,10 +66,10 @@ func (e *CoverageError) Error() string {
 	return fmt.Sprintf("%s: never replayed: %s", e.Model, strings.Join(e.Actions, ", "))
 }
 
-// PrintCoverage writes a table with a row per action and a column per model. A cell shows the
+// printCoverage writes a table with a row per action and a column per model. A cell shows the
 // steps, and in parentheses those that changed the state. A dot means that the model lacks the
 // action.
-func PrintCoverage(w io.Writer, all []*Coverage) {
+func printCoverage(w io.Writer, all []*Coverage) {
 	var actions []string
 	fmt.Fprintf(w, "%-28s", "action")
 	for _, c := range all {

@@ -34,9 +34,9 @@ type nodeTexts [len(nodeVars)]string
 // historyVariables lists the history variables, which no action reads.
 var historyVariables = []string{"action", "step", "lost", "reached", "began", "everProposed", "everVoted"}
 
-// ParseState reads a state that TLC wrote: exactly the variables of MultiPaxos.tla, and perhaps
+// parseState reads a state that TLC wrote: exactly the variables of MultiPaxos.tla, and perhaps
 // history variables.
-func ParseState(vars []tlc.Variable, nodes int) (State, error) {
+func parseState(vars []tlc.Variable, nodes int) (State, error) {
 	s := State{Nodes: make([]nodeTexts, nodes)}
 	missing := append([]string{"msgs", "answers", "crashes"}, nodeVars[:len(nodeVars)-1]...) // all but shelved
 	for _, v := range vars {
