@@ -13,7 +13,7 @@ import (
 
 	"multipaxos/checker/linear/tallycheck"
 	"multipaxos/impl/machinecheck"
-	_ "multipaxos/impl/member/fullsim" // sets machinecheck.OnServers
+	"multipaxos/impl/member/fullsim"
 	"multipaxos/impl/paxos"
 	"multipaxos/internal/system/ospath"
 	"multipaxos/internal/system/usage"
@@ -208,7 +208,7 @@ func (t *tester) run(seed uint64, mayWait bool) (finished bool, err error) {
 		}
 	}
 
-	run, err := machinecheck.OnServers(t.checker, longest, seed)
+	run, err := fullsim.OnServers(t.checker, longest, seed)
 	if err != nil {
 		return false, err
 	}

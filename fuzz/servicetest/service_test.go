@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/machinecheck"
+	"multipaxos/impl/member/fullsim"
 	"multipaxos/impl/paxos"
 )
 
@@ -184,11 +185,11 @@ func TestOrderOfTheServersIsChecked(t *testing.T) {
 	tester := s.tester()
 	steps := []machinecheck.Step{{Input: "take a 1"}}
 	require.NoError(t, tester.checker.Check(steps))
-	_, err := machinecheck.OnServers(tester.checker, steps, 0)
+	_, err := fullsim.OnServers(tester.checker, steps, 0)
 	require.ErrorContains(t, err, "keep the Invariant")
 
 	tester.checker.New = func() paxos.Machine { return newRegistry("global") }
-	_, err = machinecheck.OnServers(tester.checker, steps, 0)
+	_, err = fullsim.OnServers(tester.checker, steps, 0)
 	require.ErrorContains(t, err, "breaks a rule: Apply must depend only")
 }
 
@@ -243,7 +244,7 @@ func TestServersBlameBegin(t *testing.T) {
 	steps := []machinecheck.Step{{Input: "take a 1"}, {Kind: machinecheck.Read, Input: "?a"}}
 	noticed := 0
 	for seed := range uint64(6) {
-		if _, err := machinecheck.OnServers(checker, steps, seed); err != nil {
+		if _, err := fullsim.OnServers(checker, steps, seed); err != nil {
 			require.ErrorContains(t, err, "Begin must depend only", "seed %d", seed)
 			noticed++
 		}

@@ -8,15 +8,23 @@ import (
 	"multipaxos/impl/internal/fullsim/env"
 	"multipaxos/impl/internal/fullsim/plan"
 	"multipaxos/impl/machinecheck"
+	"multipaxos/impl/member/fullsim/tally"
 	"multipaxos/impl/sim"
 	"multipaxos/impl/workload"
 )
 
 // This file runs the servers for package servicetest.
 
-func init() { machinecheck.OnServers = onServers }
+// A ServerRun is the result of OnServers for a machine that keeps the rules.
+type ServerRun struct {
+	Finished  bool       // the run has reached its end
+	Failure   error      // a wrong result of the servers, shrunk; their speed is not judged
+	Responses *tally.Run // what the clients saw
+}
 
-func onServers(c machinecheck.Checker, steps []machinecheck.Step, seed uint64) (machinecheck.ServerRun, error) {
+// OnServers runs the commands and queries of some steps on simulated servers, under the faults of a
+// seed. The error is that of c.Check, for the order in which they were executed.
+func OnServers(c machinecheck.Checker, steps []machinecheck.Step, seed uint64) (ServerRun, error) {
 	w := replaying(steps)
 	w.NewMachine = c.New
 
@@ -35,20 +43,20 @@ func onServers(c machinecheck.Checker, steps []machinecheck.Step, seed uint64) (
 		}
 	}
 	if err != nil {
-		return machinecheck.ServerRun{}, err
+		return ServerRun{}, err
 	}
 	if s.Violation == nil {
-		return machinecheck.ServerRun{Finished: s.Finished, Responses: s.Stats.Responses}, nil
+		return ServerRun{Finished: s.Finished, Responses: s.Stats.Responses}, nil
 	}
 	if s.Violation.Property == "Machine" { // as by rare randomness
-		return machinecheck.ServerRun{}, fmt.Errorf("two replicas differ, although that did not recur without a "+
+		return ServerRun{}, fmt.Errorf("two replicas differ, although that did not recur without a "+
 			"cluster: %s", s.Violation.Detail)
 	}
 
 	if small := runForResults(Shrink(s.Violation, shrinkRuns).Options, func(*env.World) {}); small.Violation != nil {
 		s = small
 	}
-	return machinecheck.ServerRun{Failure: s.Violation, Responses: s.Stats.Responses}, nil
+	return ServerRun{Failure: s.Violation, Responses: s.Stats.Responses}, nil
 }
 
 // replaying returns a workload whose clients take the commands among some steps in turn, over and
