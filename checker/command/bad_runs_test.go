@@ -35,7 +35,8 @@ import (
 func writeBadRuns(t *testing.T) {
 	stuck := projectFile(t, "fuzz/runs/testdata/outbid.txt")
 	behavior := projectFile(t, "checker/tlc/replay/testdata/flaws/S2.ndjson")
-	lock, planted := projectFile(t, "checker/internal/coreproof/testdata/lock.proof"), projectFile(t, "histories/S2.txtar")
+	lock := projectFile(t, "checker/internal/coreproof/testdata/lock.proof")
+	planted := projectFile(t, "histories/S2.txtar")
 	t.Chdir(t.TempDir())
 	t.Setenv("TMPDIR", t.TempDir())     // The report of a violation keeps its temporary files.
 	t.Setenv(tracetlc.JavaVariable, "") // restores the variable, which the commands set
@@ -90,8 +91,8 @@ func copyRun(t *testing.T, from, to, file, text string) {
 	putFile(t, filepath.Join(to, file), text)
 }
 
-// writeSpecs writes the specification, a copy with a false invariant, one that accepts a wrong state,
-// and one with a disabled action and a wrong pinned result.
+// writeSpecs writes the specification, a copy with a false invariant, one that accepts a wrong
+// state, and one with a disabled action and a wrong pinned result.
 func writeSpecs(t *testing.T) {
 	for _, dir := range []string{"spec", "strict", "lenient", "edited"} {
 		require.NoError(t, os.CopyFS(dir, spec.Files))
@@ -219,7 +220,8 @@ func writeJournals(t *testing.T) {
 	copyRun(t, "good-journals", "mixed-response", "history.ndjson", wrong)
 	copyRun(t, "journals-step", "mixed-step", "history.ndjson", right)
 	for _, dir := range []string{"mixed-response", "mixed-step"} {
-		// One node seems to have run a later release. Only the leader's steps have the wrong response.
+		// One node seems to have run a later release. Only the leader's steps have the wrong
+		// response.
 		journals, err := filepath.Glob(fmt.Sprintf("%s/%v-*.journal", dir, leader))
 		require.NoError(t, err)
 		require.NoError(t, os.Mkdir(dir+"/later", 0o755))

@@ -62,7 +62,8 @@ func TestHistoryGuide(t *testing.T) {
 	require.NoError(t, err)
 	require.Contains(t, string(page), s.ports["7002"]+": read -")
 
-	// The guide links to a harness in Python. Its servers still run, and the replica is still paused.
+	// The guide links to a harness in Python. Its servers still run, and the replica is still
+	// paused.
 	t.Run("python", func(t *testing.T) {
 		testenv.NeedProgram(t, "python3")
 		s.T = t
@@ -171,7 +172,8 @@ func (s *guideShell) startRedis(line string) {
 	s.Cleanup(func() { _ = server.Wait() }) // The end of the test kills it.
 	require.Eventually(s, func() bool {
 		reply, _ := exec.CommandContext(s.Context(), "redis-cli", "-p", port, "info", "replication").Output()
-		return strings.Contains(string(reply), "role:master") || strings.Contains(string(reply), "master_link_status:up")
+		return strings.Contains(string(reply), "role:master") ||
+			strings.Contains(string(reply), "master_link_status:up")
 	}, 5*time.Minute, 100*time.Millisecond)
 }
 

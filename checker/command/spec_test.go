@@ -62,9 +62,10 @@ var withoutVerdict = []struct {
 	{name: "no TLC", cfg: goodCfg, want: "java: not found", prepare: func(t *testing.T) {
 		t.Setenv("PATH", t.TempDir())
 	}},
-	{name: "no jar", cfg: goodCfg, want: "none.jar: TLA2TOOLS_JAR is not the path of a file", prepare: func(t *testing.T) {
-		t.Setenv(tlc.JarVariable, filepath.Join(t.TempDir(), "none.jar"))
-	}},
+	{name: "no jar", cfg: goodCfg, want: "none.jar: TLA2TOOLS_JAR is not the path of a file",
+		prepare: func(t *testing.T) {
+			t.Setenv(tlc.JarVariable, filepath.Join(t.TempDir(), "none.jar"))
+		}},
 	{name: "wrong jar", cfg: goodCfg, want: "Big.tla: TLC was cut off: exit status 1 Error",
 		prepare: func(t *testing.T) {
 			jar := filepath.Join(t.TempDir(), "empty.jar")
@@ -133,8 +134,8 @@ func TestLongSpecWritesSchedules(t *testing.T) {
 	testenv.Need(t, testenv.CI)
 	testenv.NeedTLC(t)
 	out := t.TempDir()
-	code, stdout, stderr := check(t, "spec", "--dir", testenv.Path("spec"), "--out", out, "sometimes-nobodywelcomed", "flaw-l9",
-		"versions-own")
+	code, stdout, stderr := check(t, "spec", "--dir", testenv.Path("spec"), "--out", out, "sometimes-nobodywelcomed",
+		"flaw-l9", "versions-own")
 	require.Equal(t, 0, code, stdout+stderr)
 	require.NotContains(t, stdout, "cannot play", "versions-own has no roles, so there is nothing to replay")
 	for name, want := range map[string]string{"sometimes-nobodywelcomed": "the code takes all",
@@ -153,7 +154,8 @@ func TestBugIDsSelectModelsAndVariants(t *testing.T) {
 		modelNames(testenv.Path("spec"), []string{"L1", "read-again", "left", "forgotten", "bogus"}))
 	require.Equal(t, []string{"L1"}, modelNames(testenv.Path("spec/service"), []string{"L1"}))
 	require.Empty(t, modelNames(testenv.Path("spec"), nil))
-	require.Equal(t, []string{"ReuseReadID", "SkipSlot", "L1"}, obligationNames([]string{"read-again", "SkipSlot", "L1"}))
+	require.Equal(t, []string{"ReuseReadID", "SkipSlot", "L1"},
+		obligationNames([]string{"read-again", "SkipSlot", "L1"}))
 }
 
 func TestSpecFlags(t *testing.T) {

@@ -16,6 +16,7 @@ func TestHangingStepIsViolation(t *testing.T) {
 		Cause: &stall.Error{Step: 7, Stack: []string{"paxos.F (f.go:1)"}}}
 	text := capture(t, &os.Stderr, func() { assert.Equal(t, 1, exitCode(err)) })
 	assert.Equal(t,
-		"seed 3: Termination: step 7 has not returned after 0.0 s of processor time\n  in paxos.F (f.go:1)\nreproduce it with\n  "+
+		"seed 3: Termination: step 7 has not returned after 0.0 s of processor time\n"+
+			"  in paxos.F (f.go:1)\nreproduce it with\n  "+
 			runs.SoakSimulation(3).Command()+"\n", text)
 }

@@ -10,7 +10,8 @@ import (
 	"github.com/yuin/goldmark/extension"
 )
 
-// linkTag matches the tags of a link. The page stands alone, so the files that they name are absent.
+// linkTag matches the tags of a link. The page stands alone, so the files that they name are
+// absent.
 var linkTag = regexp.MustCompile(`<a [^>]*>|</a>`)
 
 // renderArticle returns a Markdown file as HTML. Goldmark omits any raw HTML in it.

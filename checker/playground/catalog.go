@@ -74,7 +74,8 @@ var lessons = []lesson{
 
 var challenges = []challenge{
 	{ID: "quorum-half", Title: "A quorum of one", Group: paxosRules, Level: "easy", Goal: "Agreement"},
-	{ID: "votes-ignored", Title: "The leader that does not listen", Group: paxosRules, Level: "easy", Goal: "Agreement"},
+	{ID: "votes-ignored", Title: "The leader that does not listen", Group: paxosRules, Level: "easy",
+		Goal: "Agreement"},
 	{ID: "S2", Title: "Amnesia", Group: paxosRules, Level: "medium", Goal: "Agreement"},
 	{ID: "accept-below-promise", Title: "The broken promise", Group: paxosRules, Level: "medium", Goal: "Agreement"},
 	{ID: "lowest-vote", Title: "The lowest vote", Group: paxosRules, Level: "medium", Goal: "Agreement"},

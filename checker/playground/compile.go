@@ -52,7 +52,8 @@ func compile(ctx context.Context, root string, log io.Writer) (module []byte, bu
 		return err != nil
 	})
 	if len(stale) > 0 {
-		fmt.Fprintf(log, "bugs left out, because they do not apply to the edited source: %s\n", strings.Join(stale, " "))
+		fmt.Fprintf(log, "bugs left out, because they do not apply to the edited source: %s\n",
+			strings.Join(stale, " "))
 	}
 
 	dir, err := os.MkdirTemp("", "playground")

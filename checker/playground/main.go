@@ -17,8 +17,8 @@
 //	limits      the size of the largest run
 //	browser     tests that click through the page; the script "check" runs them and the linters
 //
-// The rules of safety and progress are those of package scenario, so check play gives a saved run the
-// same verdicts. Only the trace validator is the page's own.
+// The rules of safety and progress are those of package scenario, so check play gives a saved run
+// the same verdicts. Only the trace validator is the page's own.
 //
 // # Adding a lesson or a challenge
 //

@@ -37,7 +37,8 @@ func browse(t *testing.T, path string) string {
 	defer cancel()
 	args := []string{"--headless", "--disable-gpu", "--disable-quic", "--no-first-run",
 		"--disable-background-networking", "--disable-component-update", "--disable-sync", "--user-data-dir=" +
-			t.TempDir(), "--enable-logging=stderr", "--window-size=1440,900", "--virtual-time-budget=60000", "--dump-dom"}
+			t.TempDir(), "--enable-logging=stderr", "--window-size=1440,900", "--virtual-time-budget=60000",
+		"--dump-dom"}
 	if os.Getuid() == 0 {
 		args = append(args, "--no-sandbox")
 	}
@@ -154,7 +155,8 @@ func staleScoutRun(t *testing.T) Run {
 // Each value has a line. The header shows only the first lines, so that the diagram keeps its room.
 func TestValuesOfAPropertyAreLines(t *testing.T) {
 	r := staleScoutRun(t)
-	r.Verdict.Findings = []Finding{{Property: "Mine", Event: 42, Values: strings.Fields(strings.Repeat("<b>x</b> ", 20))}}
+	r.Verdict.Findings = []Finding{{Property: "Mine", Event: 42,
+		Values: strings.Fields(strings.Repeat("<b>x</b> ", 20))}}
 	runInPage(t, r, `
 	const lines = where => [...document.querySelectorAll(where + ' code.value')];
 	want('lines', [lines('#findings').length, lines('#state').length], [6, 20]);

@@ -69,7 +69,8 @@ func explainVerdict(v *refine.Verdict) string {
 	if v.Conjunct == refine.Disk {
 		field += " on disk"
 	}
-	return fmt.Sprintf("The code departs from the action %s. %s", v.Action, narrate.Difference(field, v.Expected, v.Found))
+	return fmt.Sprintf("The code departs from the action %s. %s", v.Action,
+		narrate.Difference(field, v.Expected, v.Found))
 }
 
 // findings lists the broken rules.
@@ -125,7 +126,8 @@ func (r *run) explainConflict(f *Finding) {
 	calls, _ := r.world.Calls()
 	for _, c := range calls {
 		if c.Answered && !c.IsRead() && c.Request == (trace.Request{Client: values[0].ClientID, Seq: values[0].Seq}) {
-			f.Loss = sentence(fmt.Sprintf("%s was told that %s succeeded, with %s. On a node that executes %s instead, "+
+			f.Loss = sentence(fmt.Sprintf("%s was told that %s succeeded, with %s. "+
+				"On a node that executes %s instead, "+
 				"that never happened", c.Caller(), first, narrate.Quote(c.Output), second))
 		}
 	}

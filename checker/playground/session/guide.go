@@ -53,7 +53,8 @@ func (s *Script) guide(r *run) Guide {
 	return Guide{Part: len(s.Parts)}
 }
 
-// maxResumeSearch limits the positions that are tried for Guide.Resume, because each replays the run.
+// maxResumeSearch limits the positions that are tried for Guide.Resume, because each replays the
+// run.
 const maxResumeSearch = 12
 
 func (s *Script) lessonGuide(moves []string) Guide {

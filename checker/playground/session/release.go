@@ -15,8 +15,8 @@ var releaseOption = regexp.MustCompile(`\s+release=\d+`)
 // importRun returns the run of a link or a file without the option release, so that the page treats
 // it like its own. The number is that of the link, or 0.
 //
-// If a run of an earlier release does not fit today's rules, the error says so. The text is then the
-// whole run as a scenario that names its release, for a program that can still play it.
+// If a run of an earlier release does not fit today's rules, the error says so. The text is then
+// the whole run as a scenario that names its release, for a program that can still play it.
 func importRun(run string, release int, bug string) (text string, err error) {
 	lines := strings.Split(run, "\n")
 	commands, err := findCommands(lines)

@@ -16,8 +16,8 @@ import (
 	"multipaxos/internal/testutil/testenv"
 )
 
-// A reader who wins a challenge and saves the run gets the page's verdict from each command, without
-// a flag. A child process, which has the bug, makes the moves.
+// A reader who wins a challenge and saves the run gets the page's verdict from each command,
+// without a flag. A child process, which has the bug, makes the moves.
 func TestMutantsSavedChallengesGetThePagesVerdict(t *testing.T) {
 	testenv.Need(t, testenv.CI)
 	if path := os.Getenv(withBug); path != "" {
@@ -57,14 +57,15 @@ func TestMutantsSavedChallengesGetThePagesVerdict(t *testing.T) {
 			assert.NotContains(t, string(report), " Expectation: ", "a move of %s does not apply", bug)
 			for _, f := range findings {
 				rule := f[1]
-				assert.True(t, regexp.MustCompile(`\n(FAILED|then) `+rule+`: `).Match(report), "%s %s: %s", verb, bug, rule)
+				assert.True(t, regexp.MustCompile(`\n(FAILED|then) `+rule+`: `).Match(report), "%s %s: %s", verb, bug,
+					rule)
 			}
 		}
 	}
 }
 
-// saveWonChallenge follows the solution of the challenge with the name of the file. It prints the rules
-// that the page shows as broken.
+// saveWonChallenge follows the solution of the challenge with the name of the file. It prints the
+// rules that the page shows as broken.
 func saveWonChallenge(t *testing.T, path string) {
 	script, err := os.ReadFile(filepath.Join(testenv.Path("checker/playground/challenges"), filepath.Base(path)))
 	require.NoError(t, err)

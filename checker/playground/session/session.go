@@ -187,7 +187,8 @@ func (s *Session) fire(id uint64) error {
 
 // follow makes the next move of an action, and reports whether it has more.
 func (s *Session) follow(part, index int) (more bool, err error) {
-	if s.script == nil || uint(part) >= uint(len(s.script.Parts)) || uint(index) >= uint(len(s.script.Parts[part].actions)) {
+	if s.script == nil || uint(part) >= uint(len(s.script.Parts)) ||
+		uint(index) >= uint(len(s.script.Parts[part].actions)) {
 		return false, errors.New("the script has no such action")
 	}
 	a := s.script.Parts[part].actions[index]

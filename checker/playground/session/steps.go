@@ -130,7 +130,8 @@ func (s *Step) isMinor(n network) bool {
 	return n.dropsBlocked && s.blocked || n.dropsHeartbeats && isHeartbeat
 }
 
-// latestSteps returns the last step, the last one of the reader, and earlier ones that are not idle.
+// latestSteps returns the last step, the last one of the reader, and earlier ones that are not
+// idle.
 func (r *run) latestSteps(n network) (steps []Step) {
 	hasMajor := false
 	for _, step := range slices.Backward(r.steps[r.base()-1:]) {

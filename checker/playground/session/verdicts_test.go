@@ -57,8 +57,9 @@ func requireRandomRunsPass(t *testing.T, seeds uint64) {
 	}
 }
 
-// firstConflict returns the first move after which a slot has two values, or 0. Unlike package scenario,
-// it follows no steps: it looks at the acceptors and the network of three nodes after each move.
+// firstConflict returns the first move after which a slot has two values, or 0. Unlike package
+// scenario, it follows no steps: it looks at the acceptors and the network of three nodes after
+// each move.
 func firstConflict(moves []string) int {
 	type castVote struct {
 		slot paxos.Slot
@@ -84,7 +85,8 @@ func firstConflict(moves []string) int {
 					continue
 				}
 				cast := castVote{slot, vote}
-				if voters[cast] = voters[cast].With(m.Address); voters[cast].Len() >= 2 && conflicts(slot, vote.Proposal) {
+				voters[cast] = voters[cast].With(m.Address)
+				if voters[cast].Len() >= 2 && conflicts(slot, vote.Proposal) {
 					return i + 1
 				}
 			}
@@ -98,8 +100,9 @@ func firstConflict(moves []string) int {
 	return 0
 }
 
-// With each challenge's bug, the finding and the table agree with an independent count of the votes.
-// The runs begin with a part of the solution, because random moves alone seldom break Agreement.
+// With each challenge's bug, the finding and the table agree with an independent count of the
+// votes. The runs begin with a part of the solution, because random moves alone seldom break
+// Agreement.
 func TestLongVerdictsAgreeWithVotes(t *testing.T) {
 	testenv.Need(t, testenv.CI)
 	if path := os.Getenv(withBug); path != "" {

@@ -195,7 +195,9 @@ func (r *run) describeState(m paxos.Machine) string {
 			continue
 		}
 		first = cmp.Or(first, entry)
-		if slices.ContainsFunc(calls, func(c *scenario.Call) bool { return slices.Contains(strings.Fields(c.Input), key) }) {
+		if slices.ContainsFunc(calls, func(c *scenario.Call) bool {
+			return slices.Contains(strings.Fields(c.Input), key)
+		}) {
 			named = append(named, entry)
 		}
 	}

@@ -50,7 +50,8 @@ func (n *Narrator) Describe(e *trace.Event) string {
 		return fmt.Sprintf("%v loses its disk, with all its promises and votes.", e.Node)
 	case trace.Crash:
 		n.nodes[e.Node] = nodeSummary{}
-		return fmt.Sprintf("%v %s: it loses its memory, but keeps its disk.", e.Node, strings.TrimSpace("crashes "+e.Text))
+		return fmt.Sprintf("%v %s: it loses its memory, but keeps its disk.", e.Node,
+			strings.TrimSpace("crashes "+e.Text))
 	}
 
 	n.last = nodeStep{e: e, was: n.nodes[e.Node], is: summarize(&e.State)}

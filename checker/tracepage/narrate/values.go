@@ -38,8 +38,8 @@ func QuoteBoth(a, b string) (string, string) {
 // printedCommand matches a command as the tools print it, with or without its request.
 var printedCommand = regexp.MustCompile(`(?:(c\d+#\d+@N\d+) )?"([^"]*)"`)
 
-// Plain rewrites a checker's text in the notation of the sentences. Commands that would then read the
-// same keep what tells them apart.
+// Plain rewrites a checker's text in the notation of the sentences. Commands that would then read
+// the same keep what tells them apart.
 func Plain(text string) string {
 	all := printedCommand.FindAllStringSubmatch(text, -1)
 	text = printedCommand.ReplaceAllStringFunc(text, func(command string) string {
@@ -101,8 +101,8 @@ func Value(p paxos.Proposal) string {
 	return Quote(Label(p))
 }
 
-// Rivals are the proposals for one slot. Two requests may have the same command, so their names need
-// more than that.
+// Rivals are the proposals for one slot. Two requests may have the same command, so their names
+// need more than that.
 type Rivals []paxos.Proposal
 
 // Label is like the function Label, but differs from that of every rival.
@@ -130,7 +130,8 @@ func (r Rivals) distinction(p paxos.Proposal) (text string) {
 func votesIn(m paxos.Promise) string {
 	var votes []string
 	for slot, vote := range m.AcceptedProposals.All() {
-		votes = append(votes, fmt.Sprintf("for %s in slot %d from ballot %v", Value(vote.Proposal), slot, vote.BallotNum))
+		votes = append(votes, fmt.Sprintf("for %s in slot %d from ballot %v", Value(vote.Proposal), slot,
+			vote.BallotNum))
 	}
 	switch len(votes) {
 	case 0:

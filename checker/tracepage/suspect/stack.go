@@ -24,8 +24,9 @@ var module = strings.TrimSuffix(reflect.TypeFor[Frame]().PkgPath(), "checker/tra
 // frame matches the package, function, file and line of a call in a stack trace.
 var frame = regexp.MustCompile(`(?m)^((?:\S*/)?[^./\s]+)\.(\S+)\(.*\)\n\t(.*):(\d+)(?: .*)?$`)
 
-// Frames returns the calls of a stack trace from the one that panicked to the one that the simulator
-// made. Unlike the trace, they have no addresses or directories that differ between machines.
+// Frames returns the calls of a stack trace from the one that panicked to the one that the
+// simulator made. Unlike the trace, they have no addresses or directories that differ between
+// machines.
 func Frames(stack string) (frames []Frame) {
 	if i := strings.LastIndex(stack, "\npanic("); i >= 0 {
 		stack = stack[i:]

@@ -16,6 +16,7 @@ func TestFramesLieBetweenPanicAndSimulator(t *testing.T) {
 		call("slices.Insert[...]({0x0, 0x1}, 0x2)", "slices.go:136 +0x1") +
 		call(module+"impl/paxos.(*Slots[...]).Get(...)", "slots.go:9") +
 		call(module+"impl/sim.(*world).deliver(0xc0)", "network.go:97 +0x2")
-	assert.Equal(t, []Frame{{"Insert", "slices/slices.go", 136}, {"(*Slots).Get", "impl/paxos/slots.go", 9}}, Frames(stack))
+	assert.Equal(t, []Frame{{"Insert", "slices/slices.go", 136}, {"(*Slots).Get", "impl/paxos/slots.go", 9}},
+		Frames(stack))
 	assert.Empty(t, Frames(""))
 }

@@ -34,8 +34,9 @@ func (f *Function) contains(b Block) bool {
 	return b.File == f.File && f.Line <= b.Line && b.EndLine <= f.End
 }
 
-// Functions lists the functions declared in the non-test Go files of a directory, in source order.
-func Functions(dir string) ([]Function, error) {
+// readFunctions lists the functions declared in the non-test Go files of a directory, in source
+// order.
+func readFunctions(dir string) ([]Function, error) {
 	paths, err := ospath.Glob(dir, "*.go")
 	if err != nil || len(paths) == 0 {
 		return nil, fmt.Errorf("coverage: no Go files in %s", dir)
@@ -114,8 +115,8 @@ func (s *Spec) Handlers() (names []string) {
 
 var unmodelled = regexp.MustCompile(`(?m)^\\\* Unmodelled: (\w+) - (\S.*)$`)
 
-// ReadSpec reads the definitions of a module and of those that it extends.
-func ReadSpec(path string) (*Spec, error) {
+// readSpec reads the definitions of a module and of those that it extends.
+func readSpec(path string) (*Spec, error) {
 	modules, err := tlamodule.Read(path)
 	if err != nil {
 		return nil, fmt.Errorf("coverage: %w", err)

@@ -16,9 +16,9 @@ import (
 var root = testenv.Root()
 
 func read(t *testing.T) (*Spec, []Function) {
-	spec, err := ReadSpec(filepath.Join(root, "spec/MultiPaxos.tla"))
+	spec, err := readSpec(filepath.Join(root, "spec/MultiPaxos.tla"))
 	require.NoError(t, err)
-	methods, err := Functions(filepath.Join(root, "impl/paxos"))
+	methods, err := readFunctions(filepath.Join(root, "impl/paxos"))
 	require.NoError(t, err)
 	return spec, methods
 }
@@ -29,7 +29,7 @@ func read(t *testing.T) (*Spec, []Function) {
 func TestActionsAndHandlersHaveTheSameNames(t *testing.T) {
 	spec, methods := read(t)
 	assert.Empty(t, unmatchedNames(spec, methods))
-	mirrored, err := Functions(filepath.Join(root, "checker/model"))
+	mirrored, err := readFunctions(filepath.Join(root, "checker/model"))
 	require.NoError(t, err)
 	for _, name := range slices.Concat(spec.Handlers(), stepsOf(mirrored)) {
 		assert.True(t, mirrors(name, mirrored), "checker/model has no function %s", name)

@@ -24,9 +24,9 @@ type Profile map[Block]int64
 
 var profileLine = regexp.MustCompile(`^(\S+\.go):(\d+)\.(\d+),(\d+)\.(\d+) (\d+) (\d+)$`)
 
-// ReadProfile reads one package's blocks from a Go coverage profile in text form. A block occurs
+// readProfile reads one package's blocks from a Go coverage profile in text form. A block occurs
 // once for each program that executed it.
-func ReadProfile(r io.Reader, name, pkg string) (Profile, error) {
+func readProfile(r io.Reader, name, pkg string) (Profile, error) {
 	p := Profile{}
 	lines := bufio.NewScanner(r)
 	for n := 1; lines.Scan(); n++ {
@@ -64,5 +64,5 @@ func readProfileFile(file string) (Profile, error) {
 		return nil, fmt.Errorf("coverage: %w", err)
 	}
 	defer f.Close()
-	return ReadProfile(f, file, PaxosPackage)
+	return readProfile(f, file, paxosPackage)
 }

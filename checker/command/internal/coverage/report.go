@@ -64,7 +64,8 @@ func parseUnreachable(text string) (map[[2]string]string, error) {
 		}
 		fields := strings.Split(line, " | ")
 		if len(fields) != 3 || list[[2]string{fields[0], fields[1]}] != "" || fields[2] == "" {
-			return nil, fmt.Errorf("coverage: unreachable.txt:%d: entry %q is a duplicate, or not \"function | code | reason\"",
+			return nil, fmt.Errorf("coverage: unreachable.txt:%d: entry %q is a duplicate, "+
+				"or not \"function | code | reason\"",
 				i+1, line)
 		}
 		list[[2]string{fields[0], fields[1]}] = fields[2]
@@ -74,7 +75,7 @@ func parseUnreachable(text string) (map[[2]string]string, error) {
 
 // NewReport makes the table from the counts of the sources. root is the directory of go.mod.
 func NewReport(root string, counted map[string]Profile) (*Report, error) {
-	functions, err := Functions(filepath.Join(root, "impl/paxos"))
+	functions, err := readFunctions(filepath.Join(root, "impl/paxos"))
 	if err != nil {
 		return nil, err
 	}

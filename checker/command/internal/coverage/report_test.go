@@ -71,7 +71,7 @@ func TestMalformedUnreachableList(t *testing.T) {
 }
 
 func TestReadProfile(t *testing.T) {
-	p, err := ReadProfile(strings.NewReader(
+	p, err := readProfile(strings.NewReader(
 		"mode: count\na/b.go:1.2,3.4 5 6\na/b.go:1.2,3.4 5 1\nc/d.go:1.2,3.4 5 6\n"), "f", "a")
 	require.NoError(t, err)
 	assert.Equal(t, Profile{Block{"b.go", 1, 2, 3, 4, 5}: 7}, p)
@@ -81,7 +81,7 @@ func TestReadProfile(t *testing.T) {
 		"a/b.go:1.2,3.4 5 6\n":              "f:1: coverage profile has no mode line",
 		"mode: count\nc/d.go:1.2,3.4 5 6\n": "no blocks of a",
 	} {
-		_, err := ReadProfile(strings.NewReader(text), "f", "a")
+		_, err := readProfile(strings.NewReader(text), "f", "a")
 		assert.ErrorContains(t, err, want, text)
 	}
 }

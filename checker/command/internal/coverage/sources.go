@@ -79,7 +79,7 @@ type collector struct {
 
 func (c *collector) logStep(what string) { fmt.Fprintf(c.Progress, "coverage: %s\n", what) }
 
-var coverFlags = []string{"-covermode=count", "-coverpkg=" + PaxosPackage}
+var coverFlags = []string{"-covermode=count", "-coverpkg=" + paxosPackage}
 
 // profileTests returns the coverage of a run of go test with the given arguments.
 func (c *collector) profileTests(ctx context.Context, name string, args []string) (Profile, error) {
@@ -98,7 +98,7 @@ func (c *collector) binary() string { return filepath.Join(c.dir, "check") }
 func (c *collector) build(ctx context.Context) error {
 	c.logStep("building check with counters")
 	return run(ctx, c.Root, nil, "go", "build", "-cover", "-covermode=count",
-		"-coverpkg="+PaxosPackage+",multipaxos/checker/cmd/check", "-o", c.binary(), "./checker/cmd/check")
+		"-coverpkg="+paxosPackage+",multipaxos/checker/cmd/check", "-o", c.binary(), "./checker/cmd/check")
 }
 
 // commands returns the instrumented program's arguments for each source.

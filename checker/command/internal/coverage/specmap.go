@@ -15,8 +15,8 @@ import (
 	"multipaxos/internal/text/markdown"
 )
 
-// PaxosPackage is the package of the role code.
-const PaxosPackage = "multipaxos/impl/paxos"
+// paxosPackage is the package of the role code.
+const paxosPackage = "multipaxos/impl/paxos"
 
 // Scenario is a script of impl/paxos/testdata, and the blocks that it executes.
 type Scenario struct {
@@ -109,11 +109,11 @@ that use the operator. The scenarios, in impl/paxos/testdata, are the three that
 // SpecMap returns a table of the specified methods, with the steps that use each and the scenarios
 // that execute it. root is the directory of go.mod.
 func SpecMap(root string, scenarios []Scenario) (string, error) {
-	spec, err := ReadSpec(filepath.Join(root, "spec/MultiPaxos.tla"))
+	spec, err := readSpec(filepath.Join(root, "spec/MultiPaxos.tla"))
 	if err != nil {
 		return "", err
 	}
-	methods, err := Functions(filepath.Join(root, "impl/paxos"))
+	methods, err := readFunctions(filepath.Join(root, "impl/paxos"))
 	if err != nil {
 		return "", err
 	}

@@ -1,4 +1,5 @@
-// Package pages writes the trace page of a run, and the link that opens a run in the playground.
+// Package pages writes the trace page of a run, and the link that opens a saved run in
+// the playground.
 package pages
 
 import (
@@ -19,14 +20,10 @@ import (
 	"multipaxos/checker/command/internal/runfiles"
 	"multipaxos/checker/command/internal/scenarios"
 	"multipaxos/checker/command/internal/schedules"
-	"multipaxos/checker/command/internal/tlcmoves"
 	"multipaxos/checker/playground/limits"
-	"multipaxos/checker/playground/recorded"
-	"multipaxos/checker/tlc/replay"
 	"multipaxos/checker/tracepage"
 	"multipaxos/fuzz/runs"
 	"multipaxos/fuzz/savedrun"
-	"multipaxos/fuzz/zoo"
 	"multipaxos/internal/system/childproc"
 	"multipaxos/internal/system/ospath"
 	"multipaxos/internal/text/shell"
@@ -217,35 +214,4 @@ func recordWholeTrace(ctx context.Context, f *savedrun.File, path, dir string) (
 		return "", fmt.Errorf("replay: %w %s", err, childproc.LastLine(log))
 	}
 	return textfile.Read(filepath.Join(dir, "trace.ndjson"))
-}
-
-// BehaviorLink returns the fragment that opens a counterexample of TLC. By default, it is played
-// with the known bug that has the name of its model's flaw, if there is one.
-func BehaviorLink(path, bug string) (string, error) {
-	file, err := os.Open(path)
-	if err != nil {
-		return "", err
-	}
-	defer file.Close()
-	h, b, err := replay.ReadSchedule(path, file)
-	if err != nil {
-		return "", err
-	}
-
-	run := recorded.Run{Name: filepath.Base(path), Properties: strings.Fields(h.Property)}
-	flaw := strings.TrimPrefix(h.Name, "model flaw-")
-	for _, known := range zoo.Bugs() {
-		isSource := strings.Contains(strings.ToLower(known.Source), "spec/flaws/"+flaw+".cfg")
-		if strings.EqualFold(known.ID, cmp.Or(bug, h.Plant, flaw)) || isSource && bug == "" && run.Bug == "" {
-			run.Bug = known.ID
-		}
-	}
-	if bug != "" && run.Bug == "" {
-		return "", fmt.Errorf("playground: unknown bug %q; fuzz/zoo/README.md lists them", bug)
-	}
-	if run.Moves, err = tlcmoves.Moves(&h.Model, b); err != nil {
-		return "", fmt.Errorf("%s: cannot be played: %w; '%s replay %s' runs it against the code",
-			path, err, console.Program(), shell.Quote(path))
-	}
-	return run.Fragment(), nil
 }

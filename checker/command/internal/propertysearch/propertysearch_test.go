@@ -39,7 +39,8 @@ func options(t *testing.T, definitions ...string) tracetlc.Options {
 	return tracetlc.Options{Dir: testenv.Path("spec"), Added: &added}
 }
 
-// In smaller clusters the property has no value, and a shrinker must not take that for the violation.
+// In smaller clusters the property has no value, and a shrinker must not take that for the
+// violation.
 func TestLongViolationIsShrunkAndEndsItsRun(t *testing.T) {
 	o := SearchOptions{Limit: time.Hour, Seed: 1, TLC: options(t,
 		`Two == Cardinality({n \in Leaders : leader[n].active}) < 2 /\ (Cardinality(Nodes) > 2 \/ scout[3] = None)`)}
@@ -243,8 +244,8 @@ func conflicts(t *testing.T, source tracetlc.Source, events int) (promisesDisagr
 	return promisesDisagree, voteLoses
 }
 
-// Without the evaluator there is time for only about a hundred runs, so the conflicts of Paxos must be
-// common in the part of a run where the replay evaluates properties of messages.
+// Without the evaluator there is time for only about a hundred runs, so the conflicts of Paxos must
+// be common in the part of a run where the replay evaluates properties of messages.
 func TestShortRunsContestSlotsEarly(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 0))
 	var total, disagreements, lostVotes int
@@ -269,7 +270,8 @@ func TestShortRunsContestSlotsEarly(t *testing.T) {
 	assert.Greater(t, lostVotes, total/20)
 }
 
-// This test runs only before a release, so that it does not fail in the checkout of a user who edits.
+// This test runs only before a release, so that it does not fail in the checkout of a user who
+// edits.
 func TestLongReleasedDigestIsCurrent(t *testing.T) {
 	testenv.Need(t, testenv.Release)
 	digest, err := builtIn.Inputs(testenv.Path("spec"))

@@ -1,6 +1,6 @@
-// Package propertysearch tests a user's TLA+ properties on runs of the code. Package evaluator follows whole
-// runs quickly, and explains a violation. The replay of package tracetlc confirms each violation,
-// describes each error, and does all the work where the evaluator cannot.
+// Package propertysearch tests a user's TLA+ properties on runs of the code. Package evaluator
+// follows whole runs quickly, and explains a violation. The replay of package tracetlc confirms
+// each violation, describes each error, and does all the work where the evaluator cannot.
 package propertysearch
 
 import (
@@ -24,14 +24,15 @@ import (
 // take about as long as the replay.
 const alone, besideReplay = 2_000, 50_000
 
-// leastAllowance is what a property may cost on a whole recorded run, however short. It takes seconds.
+// leastAllowance is what a property may cost on a whole recorded run, however short. It takes
+// seconds.
 const leastAllowance = 30_000_000
 
 // maxCost is the value of [evaluator.Span.MaxCost]. It keeps one evaluation below about a second.
 const maxCost = 10_000_000
 
-// shortReplay is the number of events up to which the replay confirms a whole run. Of a longer run it
-// takes only the last step, because each step of a segment costs more than the step before.
+// shortReplay is the number of events up to which the replay confirms a whole run. Of a longer run
+// it takes only the last step, because each step of a segment costs more than the step before.
 const shortReplay = 250
 
 var errUnavailable = errors.New("only TLC's replay can evaluate the properties")
@@ -90,7 +91,8 @@ func Recorded(ctx context.Context, from tracetlc.Source, o tracetlc.Options) (tr
 		return verdicts[0], nil
 	}
 	if isEdited(o.Dir) {
-		fmt.Fprintln(os.Stderr, "not evaluated: your edits of actions and built-in properties; run 'check verify --tlc'")
+		fmt.Fprintln(os.Stderr, "not evaluated: your edits of actions and built-in properties; "+
+			"run 'check verify --tlc'")
 	}
 	return verdict, err
 }
@@ -116,8 +118,9 @@ func announceConfirmation(names string) {
 	fmt.Fprintf(os.Stderr, "interrupted; TLC still confirms the violation of %s (press Ctrl-C again to quit)\n", names)
 }
 
-// Complete adds to the verdicts of a replay. It explains each violation, and evaluates each property
-// of the past at the events that the replay has left out. Without the evaluator, the verdicts stay.
+// Complete adds to the verdicts of a replay. It explains each violation, and evaluates each
+// property of the past at the events that the replay has left out. Without the evaluator, the
+// verdicts stay.
 func Complete(ctx context.Context, sources []tracetlc.Source, verdicts []tracetlc.Verdict, o tracetlc.Options) error {
 	for i, v := range verdicts {
 		needed := slices.ContainsFunc(v.Added.All(), func(r property.Result) bool { return r.Violated || isOpen(r, v) })

@@ -20,12 +20,13 @@ import (
 // builtIn is a model that uses every action and every built-in property, but no added property.
 var builtIn = tlc.Entry{Module: "MultiPaxos.tla", Cfg: "MultiPaxos.cfg"}
 
-// releasedDigest is the digest of builtIn in this release. If it is out of date, searches are slower.
+// releasedDigest is the digest of builtIn in this release. If it is out of date, searches are
+// slower.
 const releasedDigest = "74eb7416cd0adabb"
 
 // isEdited reports whether the actions or the built-in properties in dir may differ from those of
-// this release. Only the replay evaluates their text. The embedded specification cannot serve for the
-// comparison, because each build in a checkout embeds the edits.
+// this release. Only the replay evaluates their text. The embedded specification cannot serve for
+// the comparison, because each build in a checkout embeds the edits.
 func isEdited(dir string) bool {
 	digest, err := builtIn.Inputs(dir)
 	return err != nil || digest != releasedDigest

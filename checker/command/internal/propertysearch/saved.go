@@ -22,7 +22,8 @@ type SavedRun struct {
 	Trace []byte
 }
 
-// withWatcher returns a copy of r that has the watcher, and ends after the event last unless last is 0.
+// withWatcher returns a copy of r that has the watcher, and ends after the event last unless last
+// is 0.
 func withWatcher(r runs.Repro, watcher predicate.NewWatcher, last uint64) runs.Repro {
 	r.Simulation.ExtraCheck, r.Simulation.StopAfterEvent, r.Simulation.SkipLinearizability = watcher, last, true
 	if r.Schedule != nil {

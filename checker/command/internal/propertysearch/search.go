@@ -65,7 +65,8 @@ type search struct {
 }
 
 // Search looks for simulated runs that violate the properties, until the time is up or every
-// property has a finding. If ctx ends first, Search still confirms the violations that it has found.
+// property has a finding. If ctx ends first, Search still confirms the violations that it has
+// found.
 func Search(ctx context.Context, o SearchOptions) (Report, error) {
 	bar := progress.New("CPU seconds of runs and TLC", int(o.Limit.Seconds()))
 	defer bar.End()

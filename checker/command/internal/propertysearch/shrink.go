@@ -123,7 +123,8 @@ func (j judge) End(events uint64) (string, uint64) {
 	return "", 0
 }
 
-// shrink sets f.shrunk, unless the suspect does not fail again. It takes the given CPU time at most.
+// shrink sets f.shrunk, unless the suspect does not fail again. It takes the given CPU time at
+// most.
 func (s *search) shrink(ctx context.Context, f *Finding, share time.Duration) {
 	start := s.spent()
 	o := shrink.Options{Property: runs.Refinement, Budget: int(share.Microseconds())}

@@ -64,7 +64,8 @@ func (c *Cluster) startLoad(ctx context.Context, clients int) (l *load, err erro
 	if err != nil {
 		return nil, err
 	}
-	l.history = linear.NewRecorder(linear.Header{Machine: "bank", Initial: paddingAccounts.ReplaceAllString(initial, "")})
+	l.history = linear.NewRecorder(linear.Header{Machine: "bank",
+		Initial: paddingAccounts.ReplaceAllString(initial, "")})
 	ctx, l.cancel = context.WithCancel(ctx)
 	for id := range clients {
 		l.clients.Go(func() { l.runClient(ctx, id) })

@@ -210,7 +210,8 @@ func extract(t *testing.T, name string) *sample {
 		require.NoError(t, err)
 		require.NoError(t, os.WriteFile(path, data, 0o600))
 	}
-	return &sample{t: t, Cluster: &Cluster{Dir: filepath.Join(root, filepath.Base(name)), Program: binary(t, "cluster")}}
+	return &sample{t: t, Cluster: &Cluster{Dir: filepath.Join(root, filepath.Base(name)),
+		Program: binary(t, "cluster")}}
 }
 
 // unpack extracts the sample of a cluster, and moves its nodes to free ports.
@@ -347,7 +348,8 @@ func (s *sample) checkRetry() {
 	retry := s.expected.Retry
 	var response struct{ Output string }
 	await.Until(s.t, "a response to the retry", func() bool {
-		err := new(httpapi.Client).Send(s.t.Context(), url, http.MethodPost, "/execute", retry.Key, retry.Body, &response)
+		err := new(httpapi.Client).Send(s.t.Context(), url, http.MethodPost, "/execute", retry.Key, retry.Body,
+			&response)
 		if refusal, ok := err.(*httpapi.Refusal); ok {
 			require.GreaterOrEqual(s.t, refusal.Code, 500, refusal.Text)
 		}

@@ -28,7 +28,8 @@ var releasesWithTools = []string{"efd68b9", "5bd2f91", "325d321", "6034a82", "b8
 func TestLongReleasedStore(t *testing.T) {
 	testenv.Need(t, testenv.CI)
 	bank := filepath.Join(t.TempDir(), "bank")
-	output, err := exec.Command("go", "-C", testenv.Path("impl/examples"), "build", "-o", bank, "./bank").CombinedOutput()
+	build := exec.Command("go", "-C", testenv.Path("impl/examples"), "build", "-o", bank, "./bank")
+	output, err := build.CombinedOutput()
 	require.NoError(t, err, "%s", output)
 	for _, release := range releasesWithTools {
 		t.Run(release, func(t *testing.T) { checkReleasedStore(t, bank, release+"/store") })
@@ -88,7 +89,8 @@ func TestReleasedToolFiles(t *testing.T) {
 
 // checkRefusedRun plays a saved run that does not fit today's rules, with the option that dates it.
 func checkRefusedRun(t *testing.T, s *sample, name string) {
-	s.writeFile("dated.txt", strings.NewReader(strings.Replace(s.readFile(name), "cluster 3", "cluster 3 release=8", 1)))
+	dated := strings.Replace(s.readFile(name), "cluster 3", "cluster 3 release=8", 1)
+	s.writeFile("dated.txt", strings.NewReader(dated))
 	code, output := s.check("play", "dated.txt")
 	assert.Equal(t, 2, code, output)
 	assert.Contains(t, output, "check of commit c3de2df7 can play it")

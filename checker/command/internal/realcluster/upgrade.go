@@ -241,7 +241,8 @@ func (u *upgrade) killLeader() (leader, successor *Node, stall time.Duration, er
 	}
 	stall = u.load.takeLongestStall()
 	if successor, err = u.leader(u.ctx); err == nil {
-		u.printf("%s was killed, and %s took over after %.2f s.", u.describe(leader), u.describe(successor), stall.Seconds())
+		u.printf("%s was killed, and %s took over after %.2f s.", u.describe(leader), u.describe(successor),
+			stall.Seconds())
 	}
 	return leader, successor, stall, err
 }

@@ -72,7 +72,7 @@ func Run(ctx context.Context, w io.Writer, o Options) (tlc.Outcome, error) {
 	var all []Mutant
 	for _, m := range modules {
 		texts[m.File] = m.Text
-		all = append(all, All(m.File, m.Text)...)
+		all = append(all, allMutants(m.File, m.Text)...)
 	}
 	fmt.Fprintf(w, "%d single changes; %d of them, seed %d, on the models of tier %s\n\n", len(all), o.Mutants,
 		o.Seed, o.Tier)
@@ -146,7 +146,8 @@ func (t *tester) try(ctx context.Context, m Mutant) (Outcome, error) {
 	if err := os.CopyFS(dir, os.DirFS(t.Dir)); err != nil {
 		return found, err
 	}
-	// The copy of a symbolic link still leads to the user's file, so it must not be written through.
+	// The copy of a symbolic link still leads to the user's file, so it must not be written
+	// through.
 	module := filepath.Join(dir, m.Module)
 	if err := os.Remove(module); err != nil {
 		return found, err

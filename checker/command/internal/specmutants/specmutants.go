@@ -1,8 +1,8 @@
 // Package specmutants runs mutation tests on the specification: it changes one operator at a time,
 // and some model must detect the change.
 //
-// [All] lists the mutants of the protocol, its invariants and its properties. [Run] samples them at
-// random and, for each, runs the models of a tier until a result differs from its pin.
+// [allMutants] lists the mutants of the protocol, its invariants and its properties. [Run] samples
+// them at random and, for each, runs the models of a tier until a result differs from its pin.
 //
 // The command is "check spec --mutants".
 package specmutants
@@ -72,8 +72,8 @@ func shuffled(all []Mutant, seed uint64) []Mutant {
 	return list
 }
 
-// All lists every change that the rules can make, in the order of the module.
-func All(module, text string) []Mutant {
+// allMutants lists every change that the rules can make, in the order of the module.
+func allMutants(module, text string) []Mutant {
 	f := finder{module: module, text: text, tokens: tlamodule.Tokens(text)}
 	first := strings.Index(text, livenessHeading)
 	for i, t := range f.tokens {

@@ -28,7 +28,7 @@ Inv == a > 1
 
 func TestAllListsEachKindOfMutant(t *testing.T) {
 	var lines []string
-	for _, m := range All("M.tla", sample) {
+	for _, m := range allMutants("M.tla", sample) {
 		require.Contains(t, []string{"Op", "Tell", "Inv"}, m.Operator)
 		require.NotEqual(t, sample, m.Apply(sample))
 		lines = append(lines, m.Rule+" → "+m.After(sample))
@@ -58,7 +58,7 @@ func TestShuffledIsDeterministic(t *testing.T) {
 	require.NoError(t, err)
 	var all []Mutant
 	for _, m := range modules {
-		mutants := All(m.File, m.Text)
+		mutants := allMutants(m.File, m.Text)
 		require.NotEmpty(t, mutants, m.File)
 		all = append(all, mutants...)
 	}
@@ -109,7 +109,7 @@ func TestTryLeavesNoTrace(t *testing.T) {
 	t.Setenv("TMPDIR", temporary)
 
 	runner := tester{Options: Options{Dir: spec}, texts: map[string]string{"MultiPaxos.tla": text}}
-	_, err := runner.try(t.Context(), All("MultiPaxos.tla", text)[0])
+	_, err := runner.try(t.Context(), allMutants("MultiPaxos.tla", text)[0])
 	require.NoError(t, err)
 
 	got, err := os.ReadFile(original)

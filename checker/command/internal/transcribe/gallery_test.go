@@ -32,7 +32,8 @@ func TestMutantsFailTheirScenariosAsTheirSavedRuns(t *testing.T) {
 	}
 
 	root := testenv.Root()
-	paths := []string{root + "/histories/S1.txtar", root + "/histories/read-behind.txtar", root + "/histories/L10.txtar"}
+	paths := []string{root + "/histories/S1.txtar", root + "/histories/read-behind.txtar",
+		root + "/histories/L10.txtar"}
 	if *allRuns {
 		paths, _ = filepath.Glob(root + "/histories/*.txtar")
 	}

@@ -26,16 +26,16 @@ import (
 type Scenario struct {
 	Text string
 
-	// Unshown lists the properties that the run violates, but that package scenario does not report for
-	// the scenario. It omits Refinement, which a check of the scenario's trace shows.
+	// Unshown lists the properties that the run violates, but that package scenario does not report
+	// for the scenario. It omits Refinement, which a check of the scenario's trace shows.
 	Unshown []string
 }
 
 // rules has the name in package scenario for each property that the simulator calls differently.
 var rules = map[string]string{"Liveness": "Progress"}
 
-// Run returns the scenario of the run that has these files, or says why there is none. bug names the
-// mutant that the run was made with, if any.
+// Run returns the scenario of the run that has these files, or says why there is none. bug names
+// the mutant that the run was made with, if any.
 func Run(files runs.Files, bug string) (Scenario, error) {
 	moves, err := readMoves(files)
 	if err != nil {

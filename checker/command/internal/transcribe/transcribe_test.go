@@ -120,7 +120,8 @@ func TestViolationThatTheScenarioLacksIsNamed(t *testing.T) {
 	files := saveShortRun(t)
 	v, err := tracepage.ReadVerdict(files.Verdict)
 	require.NoError(t, err)
-	v.Findings = []tracepage.Finding{{Property: runs.Refinement}, {Property: "BallotsNeverFall"}, {Property: "Liveness"}}
+	v.Findings = []tracepage.Finding{{Property: runs.Refinement}, {Property: "BallotsNeverFall"},
+		{Property: "Liveness"}}
 	require.NoError(t, v.Write(files.Verdict, files.Trace))
 
 	s, err := Run(files, "")

@@ -84,7 +84,8 @@ func (ev *evidence) execute(first paxos.Slot) (voters paxos.Voters, end paxos.Sl
 	for slot := first; ; slot++ {
 		for _, s := range ev.states[slot] {
 			if s.Machine != n.Replica.Machine.Snapshot() {
-				return nil, 0, violated("the state below slot %d differs from the result of executing the decisions (%s)",
+				return nil, 0, violated(
+					"the state below slot %d differs from the result of executing the decisions (%s)",
 					slot, s.where)
 			}
 		}

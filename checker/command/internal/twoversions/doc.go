@@ -1,9 +1,9 @@
 // Package twoversions checks a run in which nodes ran different binaries, as during and after a
 // rolling upgrade.
 //
-// Package journalmerge replays every node's steps with the current roles, which cannot reproduce the steps
-// of an older binary. But every journal holds the messages that its node received, and those
-// suffice to check the properties that all versions must keep:
+// Package journalmerge replays every node's steps with the current roles, which cannot reproduce
+// the steps of an older binary. But every journal holds the messages that its node received, and
+// those suffice to check the properties that all versions must keep:
 //
 //   - OneValuePerBallot: a ballot proposes one value per slot.
 //   - Agreement: a slot decides one proposal.

@@ -88,7 +88,8 @@ func TestIllegalMessagesAreViolations(t *testing.T) {
 			Proposal: command("b")}}},
 		"the promise of N3 has a vote without a ballot in slot 1": {{3, 2, accepted(paxos.NullBallot,
 			"a")}},
-		"the state below slot 1 differs": {{1, 3, paxos.Welcome{Slot: 1, State: paxos.State{Machine: other.Snapshot()}}}},
+		"the state below slot 1 differs": {{1, 3,
+			paxos.Welcome{Slot: 1, State: paxos.State{Machine: other.Snapshot()}}}},
 		"the state below slot 2 differs": {{1, 3, paxos.Welcome{Slot: 2,
 			State: paxos.State{Machine: other.Snapshot()}}}},
 	} {

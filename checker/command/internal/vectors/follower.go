@@ -13,7 +13,8 @@ import (
 	"multipaxos/impl/trace"
 )
 
-// A follower turns the events of one run into steps of the specification. It is a scenario.Observer.
+// A follower turns the events of one run into steps of the specification. It is a
+// scenario.Observer.
 type follower struct {
 	name        string
 	newMachine  func() paxos.Machine

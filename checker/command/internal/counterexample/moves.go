@@ -1,10 +1,10 @@
-// Package tlcmoves turns a counterexample of TLC into moves for the playground. It is apart from
-// package recorded, because the fuzzer imports that one, and should not compile the model checkers.
+package counterexample
+
+// This file turns the steps of a behavior into the moves of a scenario, which the playground plays.
 //
 // The specification allows more than a cluster does: any candidate may lead without being followed,
 // a model may begin with messages in flight, and a message can be received any number of times. The
 // moves make up for that with campaigns, calls and duplicates.
-package tlcmoves
 
 import (
 	"errors"
@@ -20,8 +20,8 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// Moves returns the commands that play a behavior. An error says why the playground cannot.
-func Moves(m *replay.Model, b *replay.Behaviour) ([]string, error) {
+// moves returns the moves that play a behavior. An error says why the playground cannot.
+func moves(m *replay.Model, b *replay.Behaviour) ([]string, error) {
 	c := converter{behavior: b, events: b.Events(m), founder: m.Founder, calls: map[uint64]int{}}
 	c.config.Clients = m.Clients
 	for _, n := range m.Nodes {
@@ -50,11 +50,12 @@ func Moves(m *replay.Model, b *replay.Behaviour) ([]string, error) {
 	return c.moves, nil
 }
 
+// A converter collects the moves for the steps of one behavior, in order.
 type converter struct {
 	behavior *replay.Behaviour
 	events   []replay.Event
 	config   model.Config
-	founder  uint64
+	founder  uint64         // the node that starts as the Seed, or 0
 	calls    map[uint64]int // the number of calls at each node since it started
 	moves    []string
 }
@@ -63,8 +64,8 @@ func (c *converter) add(format string, args ...any) {
 	c.moves = append(c.moves, fmt.Sprintf(format, args...))
 }
 
-// commands has the actions whose only parameter is their node.
-var commands = map[string]string{
+// nodeMoves has the move for each action whose only parameter is its node.
+var nodeMoves = map[string]string{
 	"Read":                       `read N%d "get x"`,
 	"FireReplicaCampaign":        "campaign N%d now",
 	"FireReplicaSendAsk":         "fire N%d Replica Retransmit",
@@ -75,16 +76,18 @@ var commands = map[string]string{
 	"FireBootstrapSendJoin":      "fire N%d Bootstrap",
 }
 
+// restarts has the move that stops a node, for each action that restarts one.
 var restarts = map[string]string{"CrashRestart": "crash", "WipeRestart": "wipe", "ReturnRestart": "swap"}
 
+// convert adds the moves for e, which is step i.
 func (c *converter) convert(i int, e replay.Event) error {
 	switch {
 	case e.Message != "":
 		return c.convertMessage(i, e)
 	case e.Node == 0:
 		return errors.New("TLC has not named its node, and the code does not take such a step")
-	case commands[e.Action] != "" && e.Slot == 0:
-		c.add(commands[e.Action], e.Node)
+	case nodeMoves[e.Action] != "" && e.Slot == 0:
+		c.add(nodeMoves[e.Action], e.Node)
 	case restarts[e.Action] != "":
 		if e.Action == "WipeRestart" && e.Node == c.founder {
 			c.founder = 0
@@ -126,19 +129,18 @@ func inputOf(client, seq uint64) string {
 	return fmt.Sprintf("add x %d%s", seq, strings.Repeat("0", int((client-1)%9)))
 }
 
+// convertMessage adds the moves for a step that receives or loses a message. An initial message is
+// in flight when the model begins. No node has sent it, so it must be injected. Join is the
+// exception, because a node sends that as it starts.
 func (c *converter) convertMessage(i int, e replay.Event) error {
-	value, err := tlc.ParseValue(e.Message)
-	if err != nil {
-		return err
-	}
-	m, err := stategraph.ParseMessage(&c.config, value)
+	m, err := c.parse(e.Message)
 	if err != nil {
 		return err
 	}
 	words := selectMessage(&m)
-	isGiven := m.Type != model.Join && slices.Contains(c.behavior.First.Msgs, e.Message)
+	isInitial := m.Type != model.Join && slices.Contains(c.behavior.First.Msgs, e.Message)
 	if e.Action == "Lose" {
-		if !isGiven {
+		if !isInitial {
 			c.add("drop %s", words)
 		}
 		return nil
@@ -150,19 +152,28 @@ func (c *converter) convertMessage(i int, e replay.Event) error {
 	client, seq := uint64(m.Proposal.ClientID), uint64(m.Proposal.Seq)
 	isOwnCall := m.Type == model.Propose && client != 0 && m.From == m.To && m.Slot == c.calls[e.Node]+1
 	switch {
-	case isGiven && isOwnCall: // unlike an injected message, a call can be validated
+	case isInitial && isOwnCall: // unlike an injected message, a call can be validated
 		c.invoke(e.Node, client, seq)
-	case isGiven && client != 0:
+	case isInitial && client != 0:
 		c.add("inject %s %q", words, inputOf(client, seq))
 		return nil
-	case isGiven:
+	case isInitial:
 		c.add("inject %s", words)
 		return nil
 	case slices.ContainsFunc(c.events[i+1:], func(later replay.Event) bool { return later.Message == e.Message }):
-		c.add("duplicate %s nth=1", words)
+		c.add("duplicate %s nth=1", words) // the delivery uses up one copy
 	}
 	c.add("deliver %s nth=1", words)
 	return nil
+}
+
+// parse reads a message, which a behavior holds as a TLA+ value.
+func (c *converter) parse(text string) (model.Message, error) {
+	value, err := tlc.ParseValue(text)
+	if err != nil {
+		return model.Message{}, err
+	}
+	return stategraph.ParseMessage(&c.config, value)
 }
 
 // sendsPrepare reports whether step i adds a Prepare to the network.
@@ -172,12 +183,13 @@ func (c *converter) sendsPrepare(i int) bool {
 		before = c.behavior.Steps[i-1].State.Msgs
 	}
 	return slices.ContainsFunc(c.behavior.Steps[i].State.Msgs, func(text string) bool {
-		return strings.Contains(text, `"Prepare"`) && !slices.Contains(before, text)
+		m, err := c.parse(text)
+		return err == nil && m.Type == model.Prepare && !slices.Contains(before, text)
 	})
 }
 
-// selectMessage returns the words of a message up to the first that the playground has otherwise:
-// an input, or a disk.
+// selectMessage returns the words by which a move selects a message. They leave out inputs and
+// disks, which have other values in the playground than in the specification.
 func selectMessage(from *model.Message) string {
 	link := fmt.Sprintf("N%d->N%d ", from.From, from.To)
 	switch m := projection.MessageOf(from).(type) {
