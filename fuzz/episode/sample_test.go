@@ -24,7 +24,7 @@ var neverSampled = map[string]string{
 	"option SkipValidation": "the states come from trace validation",
 	"option Watchdog":       "it only limits the time of a step",
 	"option Until":          "it only ends a run",
-	"option StopAfterEvent":           "it only ends a run",
+	"option StopAfterEvent": "it only ends a run",
 	"option KeepGoing":      "it only matters after a built-in invariant is violated",
 	"option Probe":          "it checks progress, which is no property of a state or step",
 	"option ProbeEvery":     "like Probe",

@@ -81,7 +81,8 @@ func TestPanicWithUnknownFormatOfStackSaysSo(t *testing.T) {
 	require.Equal(t, []string{stall.Unreadable}, f.Stack)
 }
 
-// The directory of a run with a step that does not return has the events so far, and says why they end.
+// The directory of a run with a step that does not return has the events so far, and says why they
+// end.
 func TestHangingRunIsSaved(t *testing.T) {
 	s := Simulation{Machine: "kv", Nodes: 3, Clients: 2, Operations: 30,
 		Roles: faultyroles.Endless(t, 9), Watchdog: shortWatch}

@@ -48,7 +48,8 @@ type File struct {
 	// describe this program's source.
 	Code, Helpers, Stack []string
 
-	// Received is the message that the first wrong step handled, if any. It is saved only in the trace.
+	// Received is the message that the first wrong step handled, if any. It is saved only in the
+	// trace.
 	Received string
 
 	// Broken names every property that the run violates, from cause to consequence, whereas Meta has
@@ -58,7 +59,8 @@ type File struct {
 	// BrokenInvariants is what runs.Outcome.BrokenInvariants returns. It is not saved.
 	BrokenInvariants []string
 
-	// Unshrunk is the property that the run violated last before it was shrunk, or "". It is not saved.
+	// Unshrunk is the property that the run violated last before it was shrunk, or "". It is not
+	// saved.
 	Unshrunk string
 
 	recording *recording // nil if the file was read from disk

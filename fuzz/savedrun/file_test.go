@@ -129,8 +129,8 @@ func TestGalleryKeepsTheVersionOfAnUnchangedRun(t *testing.T) {
 	}
 }
 
-// Generating the trace page of a gallery run leaves its Porcupine page and its link, which are under
-// version control, as they are, even if this program would write them differently.
+// Generating the trace page of a gallery run leaves its Porcupine page and its link, which are
+// under version control, as they are, even if this program would write them differently.
 func TestDrawKeepsStandalonePage(t *testing.T) {
 	dir := t.TempDir()
 	f, err := New("a lost deposit", "", "", runs.Repro{Schedule: lostDeposit()})

@@ -65,8 +65,8 @@ type Service[M paxos.StateMachine] struct {
 	//     processes then also run if the package has a TestMain or M has a Close method, and are not
 	//     confined to a directory of their own. The test fails if a child cannot start, or has other
 	//     results for any reason, such as a hash seed of the process.
-	//   - The Invariant reads only what is replicated, and what Restore derives from that. It then also
-	//     sees restored machines.
+	//   - The Invariant reads only what is replicated, and what Restore derives from that. It then
+	//     also sees restored machines.
 	//
 	// A child is the test binary, with your own flags as you typed them. With Strict, it runs
 	// TestMain, and the test up to its call of Test, but no other test. It has its own TMPDIR, and
