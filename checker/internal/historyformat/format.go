@@ -41,11 +41,8 @@ var (
 
 // Detect returns the format of a file's content, which package textfile must have decoded.
 func Detect(text string) Format {
-	switch {
-	case strings.HasPrefix(text, "JEPSEN"):
+	if strings.HasPrefix(text, "JEPSEN") {
 		return JepsenBinary
-	case isBinary(text):
-		return Binary
 	}
 
 	text = strings.TrimSpace(text)
@@ -57,6 +54,8 @@ func Detect(text string) Format {
 		return EDN
 	case jsonStart.MatchString(start):
 		return JSON
+	case isBinary(start):
+		return Binary
 	}
 
 	for line := range strings.Lines(text) {

@@ -29,6 +29,7 @@ func TestKindIsDetectedFromContent(t *testing.T) {
 		FiledRun: {"a title\n\n-- meta.json --\n{", "a title\r\n\r\n-- meta.json --\r\n{",
 			"a title\n-- meta.json -- \n{", "{}\n-- meta.json --\n"},
 		OtherHistory: {
+			"{:value \"\x00\", :process 0}", // A string may hold a zero byte.
 			`{:type :invoke, :f :read, :process 0}`, "; it failed\n[{:process 4, :type :invoke}",
 			"0\t:invoke\t:read\tnil\n", "INFO  jepsen.util - 0\t:invoke\t:read\tnil",
 			"2023-01-30 20:00:01,000{GMT}\tINFO\t[main] jepsen.core: go\n2023-01-30 20:00:01,100{GMT}\tINFO\t[w 0] jepsen.util: 0\t:invoke\t:read\tnil",
