@@ -109,14 +109,14 @@ func listenAddresses(file string) (at []string) {
 
 func TestDistributedErrors(t *testing.T) {
 	t.Parallel()
-	_, err := runDistributed(t.Context(), spec("Counter", "Spec"), 0)
+	_, err := RunDistributed(t.Context(), spec("Counter", "Spec"), 0)
 	require.EqualError(t, err, "distributed mode needs at least 1 worker, not 0")
 	var input *InputError
-	_, err = runDistributed(t.Context(), spec("Nope", "Spec"), 1)
+	_, err = RunDistributed(t.Context(), spec("Nope", "Spec"), 1)
 	require.ErrorAs(t, err, &input)
 	live, err := Entry{Module: "MCLive.tla", Cfg: "models/MCLiveL7.cfg"}.model(testenv.Path("spec"), 1)
 	require.NoError(t, err)
-	_, err = runDistributed(t.Context(), live, 1)
+	_, err = RunDistributed(t.Context(), live, 1)
 	require.ErrorContains(t, err, "MCLiveL7.cfg: use INIT and NEXT instead of SPECIFICATION")
 }
 

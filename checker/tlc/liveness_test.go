@@ -29,7 +29,7 @@ Nested == [](x = 1 => [](x # 0))
 		"Hidden": "Hidden", "Safe Leads": "Leads", "Box": "", "Nested": "Nested"} {
 		require.NoError(t, os.WriteFile(config, []byte("INIT Init\nNEXT Next\nPROPERTY "+property+"\n"), 0o644))
 		require.Equal(t, found, livenessProperty(module, config))
-		_, err := runDistributed(t.Context(), Model{Module: module, Config: config,
+		_, err := RunDistributed(t.Context(), Model{Module: module, Config: config,
 			Toolbox: &Toolbox{Java: "false"}}, 1)
 		require.ErrorContains(t, err, map[bool]string{true: "TLC was cut off",
 			false: "is a liveness property"}[found == ""])

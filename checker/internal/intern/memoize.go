@@ -11,4 +11,3 @@ func Memoize[K comparable, V any](known *map[K]V, key K, compute func() V) V {
 	}
 	return value
 }
-

@@ -64,7 +64,9 @@ func syncDir(path string) error {
 	return errors.Join(dir.Sync(), dir.Close())
 }
 
-func (d OSDirs) Missing(number uint64) bool { return disk.Dir(d).Missing(strconv.FormatUint(number, 10)) }
+func (d OSDirs) Missing(number uint64) bool {
+	return disk.Dir(d).Missing(strconv.FormatUint(number, 10))
+}
 
 // Size returns the bytes of the files in a directory.
 func (d OSDirs) Size(number uint64) (size int64, err error) {
