@@ -67,7 +67,10 @@ func (d Decoder) Object(member func(key string) error) error {
 func (d Decoder) Array(element func() error) error { return d.collection('[', "array", element) }
 
 func (d Decoder) collection(open json.Delim, kind string, item func() error) error {
+	isNested := d.Offset() > 0
 	switch token, err := d.Token(); {
+	case err != nil && isNested: // Versions of encoding/json differ in whether More expects an item here.
+		return err
 	case err != nil:
 		return fmt.Errorf("not a JSON %s: %w", kind, err)
 	case token != open:

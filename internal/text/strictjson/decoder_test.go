@@ -35,7 +35,7 @@ func TestDecoderReadsNestedCollections(t *testing.T) {
 	assert.NoError(t, read(`[{"a": 1, "b": {}}, {"a": 2}]`))
 	for text, want := range map[string]string{
 		`{}`:                 "not a JSON array",
-		`[{},`:               "not a JSON object: incomplete JSON",
+		`[{},`:               "incomplete JSON",
 		`[1]`:                "not a JSON object",
 		`[{"a": 1, "a": 2}]`: `duplicate field "a"`,
 		`[{"a": 1`:           "incomplete JSON",
