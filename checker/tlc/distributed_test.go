@@ -29,8 +29,8 @@ func TestLongDistributedComparesStateCount(t *testing.T) {
 	e := Entry{Name: "alone", Module: "MCLogAlone.tla", Cfg: "models/MCLogAlone.cfg", Expect: ExpectPass, HeapMB: 256,
 		Distinct: 2292}
 	var told int
-	checks, err := checkModelsDistributed(t.Context(), testenv.Path("spec"), []Entry{e}, 1,
-		Reporter{Done: func(Check) { told++ }})
+	o := Options{Dir: testenv.Path("spec"), Distributed: 1, Port: freePort(t)}
+	checks, err := checkModelsDistributed(t.Context(), o, []Entry{e}, Reporter{Done: func(Check) { told++ }})
 	require.NoError(t, err)
 	require.Len(t, checks, 1)
 	require.Equal(t, 1, told)
@@ -140,4 +140,10 @@ func TestDistributedWorkersFail(t *testing.T) {
 		require.ErrorContains(t, err, "all workers failed: exit status ")
 		require.ErrorContains(t, err, ": no memory")
 	}
+}
+
+func freePort(t *testing.T) string {
+	ports, err := freeport.Take(1)
+	require.NoError(t, err)
+	return ports[0]
 }

@@ -185,8 +185,10 @@ func TestToolsShowErrorOfZ3ThatCannotStart(t *testing.T) {
 
 // The first commands of a newcomer must not wait for the server, or for the network's packages.
 func TestFirstProgramsAreSmall(t *testing.T) {
-	for _, program := range []string{".", testenv.Path("fuzz/internal/cmd/demo"), testenv.Path("checker/internal/cmd/prove"), testenv.Path("checker/playground")} {
-		list, err := exec.Command("go", "list", "-deps", program).Output()
+	for _, program := range []string{
+		"checker/internal/cmd/suite", "checker/internal/cmd/prove", "checker/playground", "fuzz/internal/cmd/demo",
+	} {
+		list, err := exec.Command("go", "list", "-deps", testenv.Path(program)).Output()
 		require.NoError(t, err)
 		packages := strings.Fields(string(list))
 		require.Contains(t, packages, "fmt")
