@@ -177,6 +177,10 @@ func TestLongEditsOfGuidesApply(t *testing.T) {
 					built += changed
 				}
 				r.mustRun(command)
+				if strings.HasPrefix(command, "git restore") {
+					// A later example must not have to undo what this one has left.
+					require.Empty(t, r.mustRun("git diff --name-only"), "%s: %s", page, command)
+				}
 			}
 		}
 		assert.Contains(t, built, "./impl/paxos", page)
