@@ -23,21 +23,21 @@ func historyCommand() *cli.Command {
 		Name:      "history",
 		Usage:     "check whether a history of client operations is linearizable",
 		ArgsUsage: "FILE...|DIR",
-		Description: "Reads operations with a call time and a return time, from any number of files; " +
-			"dumps of porcupine.Operation;\n" +
-			"Jepsen and Knossos histories (EDN, JSON, lines or logs); reports of etcd's robustness tests; " +
-			"this project's histories,\n" +
-			"scenarios and saved runs; and the directory of a run or of a whole Jepsen store. " +
-			"See docs/other-systems/histories.md.\n" +
-			"To write a history of this project's bank, copy " + filekind.BankHistory + ". " +
-			"--model bank is Jepsen's.\n" +
-			"Exit codes: 0 linearizable, 1 violation, 2 no verdict: invalid input, an unknown field, " +
-			"an unstated assumption,\n" +
-			"no successful read after a write, or the search gave up.\n" +
-			"By default, one search may do about five seconds' worth of work. Finding the verdict, " +
-			"explaining it and drawing\n" +
-			"the page may each do about a minute's worth, for each way in which the file can be interpreted.\n" +
-			"--timeout limits all work on one history, including parsing the file.",
+		Description: `The command reads operations with a call time and a return time, dumps of porcupine.Operation,
+histories of Jepsen and Knossos, and reports of etcd's robustness tests. It also reads this
+project's histories, scenarios and saved runs. DIR is the directory of a run, or Jepsen's store.
+See docs/other-systems/histories.md.
+
+--model bank means the bank of Jepsen's tests. To write a history of this project's bank instead,
+start from a copy of ` + filekind.BankHistory + `.
+
+The exit code is 0 if the history is linearizable, 1 for a violation, and 2 if there is no
+verdict. There is none if the input is invalid or has an unknown field, if the verdict depends on
+a flag that you have not passed, if no read succeeded after a write, or if the search gave up.
+
+--timeout limits all work on one history, including parsing the file. Without it, one search gives
+up after about five seconds of work. Each phase (finding the verdict, explaining it, drawing the
+page) gives up after about a minute of work, for each possible interpretation of the file.`,
 		Flags: historyFlags(),
 		Action: interruptible(func(ctx context.Context, c *cli.Command) error {
 			if c.Args().Len() > 1 {

@@ -21,12 +21,13 @@ func proofCommand() *cli.Command {
 		Name:      "proof",
 		Usage:     "prove the Go code and the protocol's core for any number of nodes, slots and ballots, with z3",
 		ArgsUsage: "[OBLIGATION… | code [THEOREM…] | server]",
-		Description: "Proves that impl/paxos refines the core in spec/proof/MultiPaxos.proof, " +
-			"that the core is safe, and that its\n" +
-			"weakened variants are not. It also proves the server's rules for sessions and for output.\n" +
-			"With code, proves only impl/paxos; with server, only those rules; " +
-			"with other arguments or --source, only the core.\n" +
-			"A bug's ID, such as S1, selects the variants with that bug. A missing z3 is installed if possible.",
+		Description: `The proof has three parts, and without arguments the command checks them all. "code" proves that
+impl/paxos refines the core, an abstract protocol in spec/proof/MultiPaxos.proof. "server" proves
+that the server's sessions make retries safe, and that its output waits for the disk. The third
+part proves that the core is safe, and that its deliberately weakened variants are not.
+
+Any other argument, or --source, selects only the third part. A bug's ID, such as S1, selects the
+variants with that bug. If z3 is missing, the command tries to install it.`,
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "source", Value: coreproof.DefaultSource, Usage: "proof file"},
 			&cli.StringFlag{Name: "keep", Usage: "keep the SMT-LIB files in this directory"},

@@ -129,11 +129,12 @@ func propertiesCommand() *cli.Command {
 		Name:      "properties",
 		Usage:     "test your own TLA+ properties on many simulated runs with faults, or on a recorded run",
 		ArgsUsage: "[FILE] [RUN]",
-		Description: "TLC evaluates the properties in the module FILE, and those added to Invariants.tla, " +
-			"event by event.\n" +
-			"For each violated property, a run is shrunk and saved. With RUN, only that run is checked. It may be\n" +
-			"a trace, the directory of a run or of a cluster's journals, a schedule, a saved run or a scenario.\n" +
-			"Ctrl-C ends the check early, and reports what it has found.",
+		Description: `FILE is a TLA+ module with your properties. TLC evaluates them at each event of a run, together
+with any properties that you have added to Invariants.tla. For each violated property, the command
+shrinks and saves one run. Ctrl-C ends the check early, and reports what it has found.
+
+With RUN, the command checks only that run. RUN is a trace, a schedule, a saved run, a scenario,
+or the directory of a run or of a cluster's journals.`,
 		Flags: []cli.Flag{
 			&flags.Duration{Name: "limit", Value: 2 * time.Minute,
 				Usage: "CPU time for searching, shrinking and confirming; shrinking may exceed it by half"},

@@ -32,26 +32,30 @@ func verifyCommand() *cli.Command {
 			"or the journals of a real cluster",
 		ArgsUsage: "FILE|DIR",
 		Flags:     append(tlcFlags(), historyFlags()...),
-		Description: "The kind of input is detected from its content. " +
-			"The directory of a real cluster holds the journals of all nodes and,\n" +
-			"optionally, the clients' history.ndjson. The journals are merged into DIR/trace.ndjson. " +
-			"Each event must be a step of\n" +
-			"the specification. The responses in the journals must be linearizable, and so must history.ndjson. " +
-			"Without that\n" +
-			"file, the calls and responses in the journals become DIR/recorded-history.ndjson.\n" +
-			"A saved run is a violation if it fails without a mutant, " +
-			"and so is a directory whose verdict.json says failed.\n" +
-			"Limits of journals: a node records at most 1 GiB per process, " +
-			"and cannot record if its state is in a database.\n" +
-			"A replay cannot show that real states have diverged, " +
-			"so the line \"checksums\" reports the members' own comparisons.\n" +
-			"A short run may have none. Journals are written without fsync, " +
-			"so a power failure can cut off their ends. The run is then\n" +
-			"verified as far as the journals go. If they show no violation, but a sign that the run went on, " +
-			"the exit code is 2.\n" +
-			"If the binary changed during the run, the only check is that each slot was decided once, " +
-			"by a majority in one ballot.\n" +
-			"After a power failure, that check may mistake the missing end of a journal for missing votes.",
+		Description: `The command detects the kind of input from its content. A saved run counts as a violation if it
+fails on the real protocol, without an injected bug. A run's directory counts as a violation if
+its verdict.json records a failure.
+
+To verify a real cluster, collect the journals of all nodes in DIR. Add the clients'
+history.ndjson if you have one; otherwise the command writes the calls in the journals to
+DIR/recorded-history.ndjson. The command merges the journals into DIR/trace.ndjson. Each event
+must be a step of the specification, and the responses in the journals and in history.ndjson must
+be linearizable.
+
+A node's journal is limited to 1 GiB per process. A node whose state is in a database cannot write
+a journal.
+
+The command recomputes each node's state from its journal, so it cannot see whether the real
+states have diverged. The line "checksums" of the report covers that: it shows the result of the
+nodes' own comparisons of their states. A short run may end before the first comparison.
+
+Journals are written without fsync, so a power failure can cut off their ends. The command then
+verifies the recorded part. If that part has no violation, but shows that the run went on, the
+exit code is 2.
+
+If the binary changed during the run, the journals do not form one trace. The only check is then
+that each slot was decided once, by a majority in one ballot. After a power failure, that check may
+report a false violation, because the votes at the end of a journal are missing.`,
 		Action: onFile(identifying(verifyAny)),
 	}
 }

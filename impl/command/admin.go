@@ -17,10 +17,12 @@ func leadCommand() *cli.Command {
 		Name:      "lead",
 		Usage:     "transfer leadership to a node",
 		ArgsUsage: "NODE",
-		Description: `The node must be running and caught up. A leader also transfers leadership by itself when it is
-shut down, when a node of higher priority is eligible, or when it has been much slower than another
-node for some time. This command overrides the priorities for 300 leader timeouts, by default a
-minute.`,
+		Description: `The node must be running and caught up.
+
+A leader also transfers leadership by itself: when it shuts down, when it has been much slower
+than another node for some time, or when a node with a higher priority in the configuration is
+able to lead. After this command, priorities are ignored for 300 leader timeouts (by default a
+minute), so the node that you chose keeps leading even if its priority is low.`,
 		Flags: clientFlags(defaultTimeout),
 		Action: quorumAction(func(ctx context.Context, c *cli.Command, _ *config, client *httpapi.Client) error {
 			a, err := nodeArgument(c)
@@ -63,9 +65,12 @@ func upgradeCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "upgrade",
 		Usage: "activate a new version of the state machine",
-		Description: `First restart the nodes one by one with the new binary, which still behaves like the old one. This
-command then switches all nodes, at the same slot, to the highest version that all of them support.
-Version 2 of the bank pays each signed deposit at most once, as a new or restored bank always does.`,
+		Description: `First restart the nodes one by one with the new binary. They keep running the old version of the
+state machine. This command then switches all nodes, at the same slot of the log, to the highest
+version that all of them support.
+
+For example, version 2 of the bank refuses to pay a signed deposit twice. A bank that was created
+or restored with this binary already does that.`,
 		Flags: clientFlags(defaultTimeout),
 		Action: quorumAction(func(ctx context.Context, c *cli.Command, _ *config, client *httpapi.Client) error {
 			version, err := client.Upgrade(ctx)
@@ -83,10 +88,12 @@ func removeCommand() *cli.Command {
 		Name:      "remove",
 		Usage:     "remove a node from the cluster, whether or not it is running",
 		ArgsUsage: "NODE",
-		Description: `When the command returns, the other nodes no longer need this one, so stop its process. With an
-empty data directory, it would join again. To prevent that, put removed = true in place of its
-addresses in the configuration, and restart the members. Never delete the section of an initial
-member. A learner is not a member, so just stop it.`,
+		Description: `When the command returns, the cluster no longer needs the node, so stop its process. A learner is
+not a member, so just stop it without this command.
+
+A removed node would join again if it were started with an empty data directory. To prevent that,
+replace its addresses in the configuration by removed = true, and restart the members. If the node
+was one of the cluster's initial members, never delete its section from the configuration.`,
 		Flags: clientFlags(30*time.Second, &cli.BoolFlag{Name: "force",
 			Usage: "skip this command's check that a quorum remains; the server still makes its own"}),
 		Action: quorumAction(func(ctx context.Context, c *cli.Command, config *config, client *httpapi.Client) error {

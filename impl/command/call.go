@@ -19,9 +19,11 @@ func callCommand() *cli.Command {
 		Name:      "call",
 		Usage:     "execute operations in order on a simulated cluster, and print the outputs",
 		ArgsUsage: "OPERATION…",
-		Description: `Bank: 'deposit alice 5 SIGNATURE' (see 'cluster sign'), 'transfer alice bob 5', 'get-balance alice'.
-The accounts alice, bob, carol, dave, erin, frank, grace and heidi start with 100 each.
-Key-value store: 'put x 1', 'get x', 'cas x 1 2', 'delete x'.`,
+		Description: `The bank's operations look like 'transfer alice bob 5', 'get-balance alice' and 'deposit alice 5
+SIGNATURE', which 'cluster sign' prints. The accounts alice, bob, carol, dave, erin, frank, grace
+and heidi start with 100 each.
+
+With --machine kv, the operations look like 'put x 1', 'get x', 'cas x 1 2' and 'delete x'.`,
 		Flags: simulatorFlags(),
 		Action: action(func(_ context.Context, c *cli.Command) error {
 			w, err := workload.New(c.String("machine"))

@@ -52,9 +52,11 @@ func signCommand() *cli.Command {
 		Name:      "sign",
 		Usage:     "print a signed deposit",
 		ArgsUsage: "ACCOUNT AMOUNT",
-		Description: `The last word is a new serial and the signature, which POST /deposits takes. A bank pays the deposit at
-most once. A real cluster accepts only the signature of its own teller, so pass --key keys/teller.key.
-Without it, the deposit is for 'cluster call'.`,
+		Description: `The last word of the output is the value for the field "signature" of POST /deposits. It includes
+a new serial number, so the bank pays the deposit at most once.
+
+For a real cluster, pass its teller's key, as in --key keys/teller.key. Without --key, only the
+simulated bank of 'cluster call' accepts the deposit.`,
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "key", Usage: "the teller's private key (default: that of the simulated bank)"},
 		},

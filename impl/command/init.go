@@ -20,11 +20,12 @@ func initCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "init",
 		Usage: "create the cluster, once",
-		Description: `First start every node with 'cluster serve --join'. The command waits for all configured nodes, and
-fails if one of them already belongs to a cluster. Run it by hand, and never at every start: nodes
-that have all lost their data, or whose volumes are not mounted, look like new ones.
-It returns when the nodes have elected a leader and caught up, or ten leader timeouts after it has
-created the cluster.`,
+		Description: `First start every node with 'cluster serve --join'. The command waits for all configured nodes,
+and fails if one of them already belongs to a cluster. It then creates the cluster, and waits up
+to ten leader timeouts for the nodes to elect a leader and catch up.
+
+Run the command by hand, and never from a startup script. Nodes whose volumes are not mounted look
+like new nodes, so the script would create an empty cluster in place of yours.`,
 		Flags: clientFlags(30*time.Second, &cli.StringSliceFlag{Name: "absent",
 			Usage: "do not wait for this node, which has never run; a majority of the initial members must run"}),
 		Action: clientAction(runInit),

@@ -20,8 +20,9 @@ func inspectCommand() *cli.Command {
 		Name:      "inspect",
 		Usage:     "print the contents of a node's data directory, and any corruption",
 		ArgsUsage: "DIR",
-		Description: "DIR is a data directory, like data/N1. The command does not change it, and the node may run.\n" +
-			"The exit code is 1 if data is corrupt or missing, or if the node has found that DIR is an old copy.",
+		Description: `DIR is a data directory, like data/N1. The command only reads it, so the node may keep running.
+The exit code is 1 if data is corrupt or missing, or if the node has marked DIR as an out-of-date
+copy of its data directory.`,
 		Action: action(runInspect),
 	}
 }

@@ -40,12 +40,16 @@ func keysCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "keys",
 		Usage: "create, renew or revoke the teller's key and, with tls = true, the certificates",
-		Description: `Existing files are kept, except certificates that expire within 30 days, lack a configured host, are
-revoked, or come from another authority. The teller's key is never replaced.
-A node needs teller.pub, ca.pem and its own two files. Keep the rest away from the nodes: teller.key
-signs deposits, ca.key issues certificates, and client.pem with client.key is an administrator.
-After --revoke or --renew, copy ca.pem to every node. No restart is needed. Clients can use trust.pem
-instead, which lacks the revocation list, because Java cannot read a file that has one.`,
+		Description: `The command keeps existing files. It replaces a certificate only if that expires within 30 days,
+lacks a configured host, is revoked, or comes from another authority. It never replaces the
+teller's key, which signs the bank's deposits.
+
+A node needs teller.pub, ca.pem, and its own certificate and key. Keep the other keys away from
+the nodes: teller.key signs deposits, ca.key issues certificates, and client.key with client.pem
+gives an administrator's access.
+
+After --revoke or --renew, copy ca.pem to every node. No restart is needed. ca.pem includes the
+revocation list, which Java cannot read, so give such clients trust.pem, which omits the list.`,
 		Flags: []cli.Flag{
 			configFlag(),
 			&cli.StringSliceFlag{Name: "client",
