@@ -117,7 +117,7 @@ func inputFlags(c *cli.Command) string {
 func verifyHistory(ctx context.Context, c *cli.Command, in filekind.Input) error {
 	path, kind := in.Path, in.Kind
 	if err := in.Require(filekind.History, filekind.OtherHistory, filekind.HistoryFolder, filekind.Histories,
-		filekind.Run, filekind.Journals, filekind.FiledRun, filekind.UnknownFolder, filekind.Scenario); err != nil {
+		filekind.Run, filekind.Journals, filekind.SavedRun, filekind.UnknownFolder, filekind.Scenario); err != nil {
 		return err
 	}
 	if kind == filekind.Scenario {

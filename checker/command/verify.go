@@ -80,7 +80,7 @@ func verifyAny(ctx context.Context, c *cli.Command, in filekind.Input) error {
 		verify, flags = verifySchedule, tlcFlagNames
 	case filekind.Behaviour, filekind.FuzzInput:
 		verify = verifySchedule
-	case filekind.FiledRun:
+	case filekind.SavedRun:
 		verify = verifySavedRun
 	case filekind.Scenario:
 		verify, flags = verifyScenario, tlcFlagNames

@@ -33,7 +33,7 @@ const (
 	OtherHistory Kind = "a history of another system" // See package linear/histories.
 	Schedule     Kind = "a schedule"                  // See package runs.
 	Scenario     Kind = "a scenario"                  // See package scenario.
-	FiledRun     Kind = "a saved run"
+	SavedRun     Kind = "a saved run"
 	Behaviour    Kind = "a behaviour of the specification"
 	Journal      Kind = "the journal of one node"
 	Verdict      Kind = "a verdict"
@@ -57,7 +57,7 @@ const (
 	Run           Kind = "the directory of a run"
 	HistoryFolder Kind = "a directory with a history"
 	Histories     Kind = "a directory with the histories of several runs"
-	FiledRuns     Kind = "a directory with saved runs"
+	SavedRuns     Kind = "a directory with saved runs"
 	UnknownFolder Kind = "a directory without traces, histories, journals or saved runs"
 )
 
@@ -130,7 +130,7 @@ func Content(start []byte) Kind {
 	case scenario.Match(text):
 		return Scenario
 	case isSavedRun:
-		return FiledRun
+		return SavedRun
 	case bytes.HasPrefix(bytes.ToLower(text[:min(len(text), 14)]), []byte("<!doctype html")):
 		return Page
 	}
@@ -166,7 +166,7 @@ func kindOfFormat(name string, changed bool) Kind {
 func kindOfDir(dir string) (Kind, error) {
 	// This test comes first, because commands write journals below a directory of saved runs.
 	if files, err := fs.Glob(os.DirFS(dir), "*.txtar"); err != nil || len(files) > 0 {
-		return FiledRuns, err
+		return SavedRuns, err
 	}
 	found := errors.New("found")
 	err := filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {

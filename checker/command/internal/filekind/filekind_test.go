@@ -26,7 +26,7 @@ func TestKindIsDetectedFromContent(t *testing.T) {
 			"\ufeff{\"version\": 1, \"format\": \"multipaxos-history\"}\r\n"},
 		Schedule: {"schedule 1\nmachine kv\n", "\ufeff# mine\r\n\r\n  schedule 1\r\n", "choices 2\nmachine kv\n"},
 		Scenario: {"# Mine.\n\ncluster 3\n----\n", "\ufeff# Mine.\r\n# Two lines.\r\n\r\ncluster 3"},
-		FiledRun: {"a title\n\n-- meta.json --\n{", "a title\r\n\r\n-- meta.json --\r\n{",
+		SavedRun: {"a title\n\n-- meta.json --\n{", "a title\r\n\r\n-- meta.json --\r\n{",
 			"a title\n-- meta.json -- \n{", "{}\n-- meta.json --\n"},
 		OtherHistory: {
 			"{:value \"\x00\", :process 0}", // A string may hold a zero byte.
@@ -55,7 +55,7 @@ func TestKindIsDetectedInEverySavedForm(t *testing.T) {
 		OtherHistory: "0\t:invoke\t:read\tnil\n",
 		Schedule:     "# mine\nschedule 1\n",
 		Scenario:     "# Mine.\n\ncluster 3\n",
-		FiledRun:     "a title\n-- meta.json --\n{\n",
+		SavedRun:     "a title\n-- meta.json --\n{\n",
 	} {
 		for name, saved := range saveas.Variants(text) {
 			assert.Equal(t, want, Content([]byte(saved)), name)
@@ -67,8 +67,8 @@ func TestKindIsDetectedInEverySavedForm(t *testing.T) {
 func TestKindIsDetectedFromPath(t *testing.T) {
 	root := testenv.Root()
 	for path, want := range map[string]Kind{
-		"histories":                         FiledRuns,
-		"histories/S1.txtar":                FiledRun,
+		"histories":                         SavedRuns,
+		"histories/S1.txtar":                SavedRun,
 		"histories/S1.html":                 Page,
 		"checker/tlc/replay/testdata/flaws": UnknownFolder,
 		"checker/linear/histories/testdata/violation/etcd":           HistoryFolder,

@@ -57,7 +57,7 @@ func (in Input) Require(want ...Kind) error {
 var verbs = map[Kind]string{
 	Trace: "trace", Scenario: "play", Run: "verify", Journals: "verify",
 	History: "history", OtherHistory: "history", HistoryFolder: "history", Histories: "history",
-	Schedule: "replay", FiledRun: "replay", Behaviour: "replay", FuzzInput: "replay",
+	Schedule: "replay", SavedRun: "replay", Behaviour: "replay", FuzzInput: "replay",
 }
 
 // HasCommand reports whether some command, and thus check verify, accepts the kind.
@@ -72,7 +72,7 @@ var advice = map[Kind]string{
 	Binary:        "unpack it, or save it as UTF-8",
 	OddLineEnds:   "save it with LF or CRLF",
 	JepsenTest:    "give the history.edn or history.txt beside it",
-	FiledRuns:     "name one of the .txtar files in it",
+	SavedRuns:     "name one of the .txtar files in it",
 	UnknownFolder: "name one that 'check run' or 'cluster serve --trace' wrote",
 	Unknown:       "expected a trace, history, schedule, scenario or saved run",
 	Empty:         "expected a trace, history, schedule, scenario or saved run",

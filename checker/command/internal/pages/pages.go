@@ -87,13 +87,13 @@ func Prepare(ctx context.Context, run, out string) (in filekind.Input, page stri
 	if filekind.SameFile(page, in.Path) {
 		return in, "", fmt.Errorf("page: -o %s would overwrite the input", page)
 	}
-	return in, page, in.Require(filekind.Trace, filekind.ChangedTrace, filekind.FiledRun, filekind.Schedule)
+	return in, page, in.Require(filekind.Trace, filekind.ChangedTrace, filekind.SavedRun, filekind.Schedule)
 }
 
 // IsSavedRun also takes a damaged file for a saved run, unless it begins with a brace like a trace.
 func IsSavedRun(in filekind.Input) bool {
 	if in.Kind != filekind.Unknown {
-		return in.Kind == filekind.FiledRun
+		return in.Kind == filekind.SavedRun
 	}
 	return !bytes.HasPrefix(filekind.FirstLine(in.Path), []byte("{"))
 }

@@ -85,7 +85,7 @@ func (l *Loader) tempDir(path string) (string, error) {
 // Trace returns the file with the trace of a run, and writes that file if the run has none.
 func (l *Loader) Trace(ctx context.Context, path string) (string, error) {
 	in, err := filekind.Require(path, filekind.Trace, filekind.Run, filekind.Journals, filekind.Scenario,
-		filekind.Schedule, filekind.FiledRun)
+		filekind.Schedule, filekind.SavedRun)
 	inside := filepath.Join(path, "trace.ndjson")
 	switch in.Kind {
 	case filekind.Run:
@@ -102,7 +102,7 @@ func (l *Loader) Trace(ctx context.Context, path string) (string, error) {
 		return played.Files.Trace, played.Unvalidated
 	case filekind.Schedule:
 		return l.ScheduleTrace(path)
-	case filekind.FiledRun:
+	case filekind.SavedRun:
 		return l.savedTrace(path)
 	}
 	return path, err
