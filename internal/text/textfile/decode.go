@@ -2,6 +2,7 @@ package textfile
 
 import (
 	"bufio"
+	"bytes"
 	"errors"
 	"io"
 	"os"
@@ -11,19 +12,32 @@ import (
 	"golang.org/x/text/transform"
 )
 
-// decoder removes a byte-order mark, and converts UTF-16 that begins with one to UTF-8. All other
-// bytes pass unchanged: replacing invalid UTF-8 would make different values equal.
-func decoder() transform.Transformer { return unicode.BOMOverride(transform.Nop) }
+// A decoder removes a byte-order mark, and converts UTF-16 that begins with one to UTF-8. All other
+// bytes pass unchanged. Invalid text stays invalid: replacing it would make different values equal.
+type decoder struct{ transform.Transformer }
+
+func newDecoder() decoder { return decoder{unicode.BOMOverride(transform.Nop)} }
+
+// Transform turns U+FFFD into invalid UTF-8 in converted text, because the library writes that
+// character for every unpaired surrogate.
+func (d decoder) Transform(dst, src []byte, atEOF bool) (written, read int, err error) {
+	written, read, err = d.Transformer.Transform(dst, src, atEOF)
+	text := dst[:written]
+	if isConverted := !bytes.HasSuffix(src[:read], text); isConverted {
+		copy(text, bytes.ReplaceAll(text, []byte("\ufffd"), []byte("\xff\xff\xff"))) // The lengths are equal.
+	}
+	return written, read, err
+}
 
 // NewReader returns the text in r as UTF-8, without a byte-order mark. The text may be invalid.
 // Binary data may begin like a mark, so it must not be read this way.
 func NewReader(r io.Reader) io.Reader {
-	return transform.NewReader(bufio.NewReaderSize(r, 64<<10), decoder()) // It reads only 4 KiB at a time.
+	return transform.NewReader(bufio.NewReaderSize(r, 64<<10), newDecoder()) // It reads only 4 KiB at a time.
 }
 
 // Decode is like NewReader for text in memory.
 func Decode(data []byte) []byte {
-	text, _, _ := transform.Bytes(decoder(), data) // The decoder rejects nothing.
+	text, _, _ := transform.Bytes(newDecoder(), data) // The decoder rejects nothing.
 	return text
 }
 
