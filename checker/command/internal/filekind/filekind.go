@@ -85,14 +85,15 @@ func Path(path string) (Kind, error) {
 	}
 	defer file.Close()
 	start, err := io.ReadAll(io.LimitReader(file, sniffLen))
-	if kind := Content(start); kind != Unknown || err != nil {
+	kind := Content(start)
+	if mayBeLog := kind == Unknown || kind == OddLineEnds; !mayBeLog || err != nil {
 		return kind, err
 	}
 	more, err := io.ReadAll(io.LimitReader(file, logSniffLen))
 	if historyformat.Detect(string(textfile.Decode(append(start, more...)))) == historyformat.Log {
 		return OtherHistory, err
 	}
-	return Unknown, err
+	return kind, err
 }
 
 var (

@@ -91,10 +91,13 @@ func TestKindIsDetectedFromPath(t *testing.T) {
 
 	dir := t.TempDir()
 	log := filepath.Join(dir, "long.log")
-	require.NoError(t, os.WriteFile(log, []byte(strings.Repeat("x\n", sniffLen)+"ops: 0 :invoke :read nil"), 0o644))
-	found, err = Path(log)
-	require.NoError(t, err)
-	assert.Equal(t, OtherHistory, found)
+	for _, message := range []string{"x\n", "10%\r"} { // A progress bar redraws its line.
+		text := strings.Repeat(message, sniffLen) + "\nops: 0 :invoke :read nil"
+		require.NoError(t, os.WriteFile(log, []byte(text), 0o644))
+		found, err = Path(log)
+		require.NoError(t, err)
+		assert.Equal(t, OtherHistory, found, "%q", message)
+	}
 
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "trace.ndjson"), []byte(traceLine), 0o644))
 	found, err = Path(dir)
