@@ -47,6 +47,9 @@ func callPathOf(frames *runtime.Frames) plan.Situation {
 			}
 		case strings.Contains(file, "/impl/internal/server/"):
 			// The paths of saved interruptions do not have these helpers.
+		case strings.Contains(file, "/impl/transport/chunked/"):
+			// The paths of saved interruptions call this package "transfer".
+			functions = append(functions, strings.Replace(nameOf(frame), "chunked", "transfer", 1))
 		case strings.Contains(file, "/impl/"):
 			functions = append(functions, nameOf(frame))
 		}

@@ -84,7 +84,13 @@ func New(env *base.Env, c Config) *Detector {
 func (d *Detector) IsQuarantined() bool { return d.quarantine.Quarantined }
 
 // Save makes the member's quarantine state durable, if it has changed.
-func (d *Detector) Save() error { return d.quarantine.save(d.disk) }
+func (d *Detector) Save() error {
+	if !d.quarantine.unsaved {
+		return nil
+	}
+	d.quarantine.unsaved = false
+	return d.quarantine.writeFile(QuarantineStateFile, d.quarantine.encode(d.disk))
+}
 
 // ObserveRestart is called when the node has recovered the state below slot from its own log.
 func (d *Detector) ObserveRestart(slot paxos.Slot) {

@@ -21,7 +21,7 @@ type QuarantineState struct {
 // has found it right since.
 func (s QuarantineState) isUnconfirmedCopy() bool { return s.source != 0 }
 
-// A quarantineFile is a QuarantineState whose changes wait for save.
+// A quarantineFile is a QuarantineState whose changes wait for Detector.Save.
 type quarantineFile struct {
 	QuarantineState
 	unsaved   bool
@@ -46,14 +46,6 @@ func (f *quarantineFile) markWrong(slot paxos.Slot) {
 func (f *quarantineFile) markRight(slot paxos.Slot) {
 	f.QuarantineState = QuarantineState{slot: slot}
 	f.unsaved = true
-}
-
-func (f *quarantineFile) save(disk paxos.DiskID) error {
-	if !f.unsaved {
-		return nil
-	}
-	f.unsaved = false
-	return f.writeFile(QuarantineStateFile, f.encode(disk))
 }
 
 // QuarantineStateFile holds the quarantine state, the disk ID and a checksum, in one line. Its
