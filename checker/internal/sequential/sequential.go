@@ -22,10 +22,11 @@
 //     impl/workload/edgecase. An operation has only one key.
 //
 // The linearizability checker must also know what a key-value operation reads and writes. In
-// checker/linear/builtin.go, add a new read to kvReadOnly, and describe the operation in kvTraces,
-// both with and without a response. Return saw for a value that the operation read, and left for a
-// value that it wrote. If the new value depends on the old value, as for an append, return changed.
-// By default, kvTraces takes an unknown refusal to mean that the key was absent.
+// checker/linear/builtin.go, add a new read to kvReadOnly, and describe the operation in
+// kvValueAccesses, both with and without a response. Return a readAccess for a value that the
+// operation read, and a writeAccess for a value that it wrote. If the new value depends on the old
+// value, return an updateAccess. By default, kvValueAccesses takes an unknown refusal to mean that
+// the key was absent.
 package sequential
 
 import (
