@@ -11,6 +11,7 @@ import (
 	"multipaxos/impl/httpapi"
 	"multipaxos/impl/internal/member/datadir"
 	"multipaxos/impl/internal/member/store"
+	"multipaxos/impl/internal/server/storedirs"
 	"multipaxos/impl/transport"
 	"multipaxos/internal/system/ospath"
 )
@@ -40,7 +41,7 @@ func runInspect(_ context.Context, c *cli.Command) error {
 		found.Damage = append(found.Damage, err)
 	}
 	if number, ok := store.Referred(found.Durable.State.Machine); ok {
-		if err := printStore(out, store.DirsIn(c.Args().First()), number); err != nil {
+		if err := printStore(out, storedirs.In(c.Args().First()), number); err != nil {
 			found.Damage = append(found.Damage, err)
 		}
 	}
@@ -55,7 +56,7 @@ func runInspect(_ context.Context, c *cli.Command) error {
 }
 
 // printStore describes a store from outside, since only the application can open its database.
-func printStore(out io.Writer, dirs store.OSDirs, number uint64) error {
+func printStore(out io.Writer, dirs storedirs.Dirs, number uint64) error {
 	bytes, err := dirs.Size(number)
 	if err != nil {
 		return fmt.Errorf("the store cannot be read: %w", err)

@@ -13,6 +13,7 @@ import (
 	"multipaxos/impl/internal/member/base"
 	"multipaxos/impl/internal/member/divergence"
 	"multipaxos/impl/internal/member/store"
+	"multipaxos/impl/internal/server/storedirs"
 	"multipaxos/impl/paxos"
 )
 
@@ -42,14 +43,14 @@ func SalvageStores(folders []string, o SalvageOptions) (*Salvaged, error) {
 	var sources []store.Source
 	for _, f := range folders {
 		files = append(files, disk.Dir(f))
-		sources = append(sources, storeSource{store.DirsIn(f), &o})
+		sources = append(sources, storeSource{storedirs.In(f), &o})
 	}
 	return salvageStores(files, sources, o, base.DefaultLimits)
 }
 
 // storeSource implements store.Source.
 type storeSource struct {
-	store.OSDirs
+	storedirs.Dirs
 	options *SalvageOptions
 }
 
@@ -60,7 +61,7 @@ func (s storeSource) Copy(number uint64) (open func() (store.Store, error), remo
 	}
 	remove = func() error { return os.RemoveAll(dir) }
 	if number != 0 {
-		if err := s.OSDirs.Copy(number, dir); err != nil {
+		if err := s.Dirs.Copy(number, dir); err != nil {
 			return nil, nil, errors.Join(err, remove())
 		}
 	}
@@ -154,7 +155,7 @@ func inspectWithStores(files disk.Files, source store.Source) (r disk.Report, nu
 func openIntactStore(r *disk.Report, source store.Source, numbers []uint64) (*store.Copy, error) {
 	for _, number := range numbers {
 		opened, err := store.OpenCopy(source, number, fmt.Sprint(number))
-		if err != nil && !errors.Is(err, store.ErrUnreadable) {
+		if err != nil && !errors.Is(err, storedirs.ErrUnreadable) {
 			return nil, err // An older state must not win because the temporary directory is full.
 		}
 		if err == nil {

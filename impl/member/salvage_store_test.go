@@ -19,6 +19,7 @@ import (
 	"multipaxos/impl/internal/member/divergence"
 	"multipaxos/impl/internal/member/membertest"
 	"multipaxos/impl/internal/member/store"
+	"multipaxos/impl/internal/server/storedirs"
 	"multipaxos/impl/paxos"
 )
 
@@ -75,7 +76,7 @@ func (r *remains) haltAt(command string) {
 }
 
 func (r *remains) putStore(number uint64, text string, id paxos.DiskID, slot paxos.Slot, voters paxos.Voters) {
-	dir := store.DirsIn(r.dir).Path(number)
+	dir := storedirs.In(r.dir).Path(number)
 	require.NoError(r.t, os.MkdirAll(dir, 0o700))
 	s, err := membertest.OpenFileStore(dir, newTape())
 	require.NoError(r.t, err)
@@ -140,7 +141,7 @@ func TestSalvageOfDamagedStores(t *testing.T) {
 			}
 		}},
 		{name: "corrupt mark", err: "mark is corrupt", change: func(r *remains) {
-			require.NoError(r.t, os.WriteFile(store.DirsIn(r.dir).Path(1)+"/state", []byte(`"bad"`), 0o600))
+			require.NoError(r.t, os.WriteFile(storedirs.In(r.dir).Path(1)+"/state", []byte(`"bad"`), 0o600))
 		}},
 		{name: "no room for a copy", err: "absent",
 			change: func(r *remains) { r.addOlder(); r.options.TempDir += "/absent" }},
@@ -189,8 +190,8 @@ func TestSalvageDisksRefusesAStore(t *testing.T) {
 func TestSalvageFailsIfOnlySomeStoresCanBeCopied(t *testing.T) {
 	a, b := newRemains(t), newRemains(t)
 	b.options.TempDir += "/absent"
-	sources := []store.Source{storeSource{store.DirsIn(a.dir), &a.options},
-		storeSource{store.DirsIn(b.dir), &b.options}}
+	sources := []store.Source{storeSource{storedirs.In(a.dir), &a.options},
+		storeSource{storedirs.In(b.dir), &b.options}}
 	_, err := salvageStores([]disk.Files{disk.Dir(a.dir), disk.Dir(b.dir)}, sources, a.options, base.DefaultLimits)
 	require.ErrorIs(t, err, fs.ErrNotExist)
 }
@@ -230,7 +231,7 @@ func (d *wearingDir) List() ([]string, error) {
 // A salvage that went on would ignore a log or a quarantine that exists.
 func TestSalvageFailsWheneverADirectoryCannotBeRead(t *testing.T) {
 	r := newRemains(t)
-	sources := []store.Source{storeSource{store.DirsIn(r.dir), &r.options}}
+	sources := []store.Source{storeSource{storedirs.In(r.dir), &r.options}}
 	run := func(dir disk.Files) error {
 		return errorOf(salvageStores([]disk.Files{dir}, sources, r.options, base.DefaultLimits))
 	}

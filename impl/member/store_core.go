@@ -5,6 +5,7 @@ import (
 
 	"multipaxos/impl/internal/member/apply"
 	"multipaxos/impl/internal/member/store"
+	"multipaxos/impl/internal/server/storedirs"
 	"multipaxos/impl/paxos"
 )
 
@@ -18,7 +19,7 @@ func (o *Options) newStores() *store.Set {
 	}
 	dirs := o.storeDirs
 	if dirs == nil {
-		dirs = store.DirsIn(o.Dir)
+		dirs = storedirs.In(o.Dir)
 	}
 	open := o.Store
 	return store.NewSet(dirs, func(dir string) (store.Store, error) { return open(dir) })

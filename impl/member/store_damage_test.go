@@ -20,6 +20,7 @@ import (
 	"multipaxos/impl/internal/member/base"
 	"multipaxos/impl/internal/member/membertest"
 	"multipaxos/impl/internal/member/store"
+	"multipaxos/impl/internal/server/storedirs"
 	"multipaxos/impl/paxos"
 	"multipaxos/internal/testutil/await"
 )
@@ -166,7 +167,7 @@ func TestSalvageReadsStores(t *testing.T) {
 			var sources []store.Source
 			for _, a := range nodes {
 				files = append(files, logs[a])
-				sources = append(sources, storeSource{store.DirsIn(filepath.Join(c.root, a.String())), &o})
+				sources = append(sources, storeSource{storedirs.In(filepath.Join(c.root, a.String())), &o})
 			}
 			s, err = salvageStores(files, sources, o, base.DefaultLimits)
 			require.NoError(t, os.Remove(o.TempDir), "no copy is left")

@@ -10,6 +10,7 @@ import (
 
 	"multipaxos/impl/internal/member/membertest"
 	"multipaxos/impl/internal/member/store"
+	"multipaxos/impl/internal/server/storedirs"
 	"multipaxos/impl/paxos"
 )
 
@@ -19,7 +20,7 @@ func TestJobOfAStoreRunsUntilItsTransactionIsFull(t *testing.T) {
 	const slots, budget = 8, 100_000
 	for size, want := range map[int]string{1: "8", budget / 2: "2"} {
 		ledger := &membertest.Ledger{}
-		stores := store.NewSet(store.DirsIn(t.TempDir()), func(dir string) (store.Store, error) {
+		stores := store.NewSet(storedirs.In(t.TempDir()), func(dir string) (store.Store, error) {
 			return membertest.OpenFileStore(dir, ledger)
 		})
 		require.NoError(t, stores.Open(&paxos.Durable{}))

@@ -13,6 +13,7 @@ import (
 	"multipaxos/impl/batch"
 	"multipaxos/impl/internal/member/membertest"
 	"multipaxos/impl/internal/member/store"
+	"multipaxos/impl/internal/server/storedirs"
 	"multipaxos/impl/paxos"
 )
 
@@ -40,7 +41,7 @@ func (nearMissStore) Read(string) (string, error) { return "", nil }
 func (nearMissStore) Begin(uint64)                {}
 
 func TestNearMissesOfAStoreAreLogged(t *testing.T) {
-	stores := store.NewSet(store.DirsIn(t.TempDir()), func(dir string) (store.Store, error) {
+	stores := store.NewSet(storedirs.In(t.TempDir()), func(dir string) (store.Store, error) {
 		s, err := membertest.OpenFileStore(dir, membertest.NewLedger())
 		return nearMissStore{s}, err
 	})

@@ -15,6 +15,7 @@ import (
 	"multipaxos/impl/internal/member/call"
 	"multipaxos/impl/internal/member/membertest"
 	"multipaxos/impl/internal/member/store"
+	"multipaxos/impl/internal/server/storedirs"
 	"multipaxos/impl/paxos"
 )
 
@@ -133,7 +134,7 @@ func (f *follower) newApp() *app {
 func (f *follower) open(d paxos.Durable) (err error) {
 	if f.kind == "store" {
 		require.NoError(f.t, f.stores.Close())
-		f.stores = store.NewSet(countedDirs{store.DirsIn(f.dir), f.calls}, func(dir string) (store.Store, error) {
+		f.stores = store.NewSet(countedDirs{storedirs.In(f.dir), f.calls}, func(dir string) (store.Store, error) {
 			s := storeApp{viewerApp{f.newApp()}, dir}
 			return s, s.ledger.Restore(f.commits[dir].ledger)
 		})

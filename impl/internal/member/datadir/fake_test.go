@@ -18,6 +18,7 @@ import (
 	"multipaxos/impl/internal/member/membertest"
 	"multipaxos/impl/internal/member/store"
 	"multipaxos/impl/internal/server/backup"
+	"multipaxos/impl/internal/server/storedirs"
 	"multipaxos/impl/paxos"
 )
 
@@ -147,7 +148,7 @@ func (m *viewedText) Close() error                    { return m.closeErr }
 func (m *viewedText) RestoreFrom(r io.Reader) error   { return batch.RestoreFrom(&m.text, r) }
 
 // withStores adds stores of a text to a configuration.
-func withStores(t *testing.T, c datadir.Config, dirs store.OSDirs, initial text) datadir.Config {
+func withStores(t *testing.T, c datadir.Config, dirs storedirs.Dirs, initial text) datadir.Config {
 	c.Stores = store.NewSet(dirs, func(dir string) (store.Store, error) {
 		m := new(initial)
 		s, err := membertest.OpenFileStore(dir, m)

@@ -16,6 +16,7 @@ import (
 	"multipaxos/impl/internal/member/membertest"
 	"multipaxos/impl/internal/member/store"
 	"multipaxos/impl/internal/server/backup"
+	"multipaxos/impl/internal/server/storedirs"
 	"multipaxos/impl/paxos"
 )
 
@@ -175,7 +176,7 @@ func TestUnusableBackupIsRefused(t *testing.T) {
 		c, m := restoring(test.input), text{upgrades: test.upgrades}
 		c.NewMachine, c.BackupVersion = machines(m), test.option
 		if test.hasStore {
-			c = withStores(t, c, store.DirsIn(t.TempDir()), m)
+			c = withStores(t, c, storedirs.In(t.TempDir()), m)
 		}
 		_, err := (&host{t: t}).open(c)
 		require.ErrorContains(t, err, test.want)
@@ -244,7 +245,7 @@ func TestNodeThatHasTriedToJoinBootstrapsTheCurrentSessionProtocol(t *testing.T)
 }
 
 func TestStoreIsKeptUntilTheLogRefersToAnother(t *testing.T) {
-	h, dirs := &host{t: t}, store.DirsIn(t.TempDir())
+	h, dirs := &host{t: t}, storedirs.In(t.TempDir())
 	d := h.mustOpen(withStores(t, restoring("backup"), dirs, text{}))
 	commit := func(slot paxos.Slot) *store.Machine {
 		m := store.Of(d.NewMachine().(*batch.Machine).Inner())

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"multipaxos/impl/internal/member/base"
+	"multipaxos/impl/internal/server/storedirs"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/wire"
 )
@@ -26,7 +27,7 @@ func Referred(snapshot string) (number uint64, ok bool) {
 	if !ok {
 		return 0, false
 	}
-	return parseNumber(text)
+	return storedirs.ParseNumber(text)
 }
 
 // A Mark is what a commit stores besides the application's changes: a checkpoint without the

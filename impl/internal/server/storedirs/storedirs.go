@@ -1,4 +1,7 @@
-package store
+// Package storedirs keeps the directories of a member's stores in the file system. Its methods are
+// documented at the interface Dirs of impl/internal/member/store, which the simulator implements
+// too. The package stands apart from that component, because no component may import package os.
+package storedirs
 
 import (
 	"errors"
@@ -12,41 +15,40 @@ import (
 	"multipaxos/internal/system/ospath"
 )
 
-// OSDirs implements Dirs in the file system. It is the path of the directory that holds the
-// numbered ones.
-type OSDirs string
+// Dirs is the path of the directory that holds the numbered ones.
+type Dirs string
 
-// DirsIn returns the OSDirs of a data directory.
-func DirsIn(dataDir string) OSDirs { return OSDirs(ospath.Join(dataDir, "stores")) }
+// In returns the Dirs of a data directory.
+func In(dataDir string) Dirs { return Dirs(ospath.Join(dataDir, "stores")) }
 
-func (d OSDirs) Lock() (io.Closer, error) {
+func (d Dirs) Lock() (io.Closer, error) {
 	if err := disk.Dir(d).Make(); err != nil {
 		return nil, err
 	}
 	return disk.Dir(d).Lock()
 }
 
-func (d OSDirs) List() (numbers []uint64, err error) {
+func (d Dirs) List() (numbers []uint64, err error) {
 	names, err := disk.Dir(d).List()
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
 	for _, name := range names {
-		if number, ok := parseNumber(name); ok {
+		if number, ok := ParseNumber(name); ok {
 			numbers = append(numbers, number)
 		}
 	}
 	return numbers, err
 }
 
-func (d OSDirs) Path(number uint64) string {
+func (d Dirs) Path(number uint64) string {
 	return ospath.Join(string(d), strconv.FormatUint(number, 10))
 }
 
-func (d OSDirs) Make(number uint64) error   { return os.Mkdir(d.Path(number), 0o700) }
-func (d OSDirs) Remove(number uint64) error { return os.RemoveAll(d.Path(number)) }
+func (d Dirs) Make(number uint64) error   { return os.Mkdir(d.Path(number), 0o700) }
+func (d Dirs) Remove(number uint64) error { return os.RemoveAll(d.Path(number)) }
 
-func (d OSDirs) Sync(number uint64) error {
+func (d Dirs) Sync(number uint64) error {
 	err := filepath.WalkDir(d.Path(number), func(path string, entry fs.DirEntry, err error) error {
 		if err == nil && entry.IsDir() {
 			err = syncDir(path)
@@ -64,12 +66,10 @@ func syncDir(path string) error {
 	return errors.Join(dir.Sync(), dir.Close())
 }
 
-func (d OSDirs) Missing(number uint64) bool {
-	return disk.Dir(d).Missing(strconv.FormatUint(number, 10))
-}
+func (d Dirs) Missing(number uint64) bool { return disk.Dir(d).Missing(strconv.FormatUint(number, 10)) }
 
 // Size returns the bytes of the files in a directory.
-func (d OSDirs) Size(number uint64) (size int64, err error) {
+func (d Dirs) Size(number uint64) (size int64, err error) {
 	err = filepath.WalkDir(d.Path(number), func(_ string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() {
 			return err
@@ -82,8 +82,8 @@ func (d OSDirs) Size(number uint64) (size int64, err error) {
 	return size, err
 }
 
-// parseNumber accepts only the decimal form in which Path writes a number.
-func parseNumber(text string) (number uint64, ok bool) {
+// ParseNumber accepts only the decimal form in which Path writes a number.
+func ParseNumber(text string) (number uint64, ok bool) {
 	number, _ = strconv.ParseUint(text, 10, 64)
 	return number, number != 0 && strconv.FormatUint(number, 10) == text
 }

@@ -1,4 +1,4 @@
-package store
+package storedirs
 
 import (
 	"os"
@@ -8,7 +8,7 @@ import (
 )
 
 func TestCopySharesNothingWithTheStore(t *testing.T) {
-	d, elsewhere, copied := DirsIn(t.TempDir()), t.TempDir(), t.TempDir()
+	d, elsewhere, copied := In(t.TempDir()), t.TempDir(), t.TempDir()
 	lock, err := d.Lock()
 	require.NoError(t, err)
 	require.NoError(t, d.Make(1))

@@ -1,4 +1,4 @@
-package store
+package storedirs
 
 import (
 	"os"
@@ -11,7 +11,7 @@ import (
 
 func TestNamesOfAStoreAreSynced(t *testing.T) {
 	synctrace.Run(t, func(dir string) {
-		d := DirsIn(dir)
+		d := In(dir)
 		lock, err := d.Lock()
 		require.NoError(t, err)
 		defer lock.Close()
@@ -23,7 +23,7 @@ func TestNamesOfAStoreAreSynced(t *testing.T) {
 }
 
 func TestLifeOfAStore(t *testing.T) {
-	d := DirsIn(t.TempDir())
+	d := In(t.TempDir())
 	requireStores := func(want ...uint64) {
 		t.Helper()
 		got, err := d.List()

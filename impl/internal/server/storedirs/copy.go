@@ -1,4 +1,4 @@
-package store
+package storedirs
 
 import (
 	"errors"
@@ -12,12 +12,12 @@ import (
 	"multipaxos/internal/system/ospath"
 )
 
-// ErrUnreadable marks the errors of OSDirs.Copy that are due to the store's own files.
+// ErrUnreadable marks the errors of Copy that are due to the store's own files.
 var ErrUnreadable = errors.New("cannot read the store")
 
 // Copy copies a store's files into an existing directory, and changes nothing in d. It refuses the
 // store of a running node, whose files would be from different commits.
-func (d OSDirs) Copy(number uint64, to string) error {
+func (d Dirs) Copy(number uint64, to string) error {
 	lock, err := os.Open(ospath.Join(string(d), "lock"))
 	if err == nil {
 		defer lock.Close()
