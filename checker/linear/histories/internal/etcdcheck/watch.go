@@ -1,7 +1,6 @@
 package etcdcheck
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"sort"
@@ -59,43 +58,75 @@ type batch struct {
 	events   []Event
 }
 
-// A stream is a watch's account of the revisions from first to last.
+// A stream is a watch's account of the revisions from first to last. A revision in that range that
+// has no batch has changed none of the watch's keys.
 type stream struct {
-	first, last int64
-	batches     []*batch // in order of revision; never empty
+	first   int64    // Watch.Revision; if that is 0, the first response fixes it
+	last    int64    // the revision of the last batch
+	batches []*batch // in order of revision; never empty
 }
+
+// firstEventRevision is the lowest revision of an event: a new store is already at revision 1.
+const firstEventRevision = 2
 
 // newStream splits the responses of a watch by revision. It returns nil if there are none. If they
 // are out of order, no store can have sent them, and it returns the first such response.
 func newStream(w *Watch) (*stream, *linear.Counterexample) {
 	s := &stream{first: w.Revision}
 	for _, r := range w.Responses {
-		for events := r.Events; len(events) > 0; {
-			n := 1
-			for n < len(events) && events[n].Revision == events[0].Revision {
-				n++
+		for _, events := range splitByRevision(r.Events) {
+			if wrong := s.addEvents(&batch{w, r.Line, events[0].Revision, events}); wrong != nil {
+				return nil, wrong
 			}
-			b := &batch{w, r.Line, events[0].Revision, events[:n]}
-			if lowest := max(s.last+1, s.first, 2); b.revision < lowest {
-				return nil, b.counterexample(fmt.Sprintf("events of revision %d or later", lowest))
+		}
+		if r.Progress != 0 {
+			if wrong := s.addProgress(&batch{w, r.Line, r.Progress, nil}); wrong != nil {
+				return nil, wrong
 			}
-			s.first, s.last = cmp.Or(s.first, b.revision), b.revision
-			s.batches, events = append(s.batches, b), events[n:]
 		}
-		if r.Progress == 0 {
-			continue
-		}
-		b := &batch{w, r.Line, r.Progress, nil}
-		if r.Progress < s.last {
-			return nil, b.counterexample(fmt.Sprintf("progress to revision %d or later", s.last))
-		}
-		s.first, s.last = cmp.Or(s.first, r.Progress+1), r.Progress
-		s.batches = append(s.batches, b)
 	}
 	if len(s.batches) == 0 {
 		return nil, nil
 	}
 	return s, nil
+}
+
+// splitByRevision splits events wherever the revision changes.
+func splitByRevision(events []Event) (groups [][]Event) {
+	start := 0
+	for end := 1; end <= len(events); end++ {
+		if end == len(events) || events[end].Revision != events[start].Revision {
+			groups = append(groups, events[start:end])
+			start = end
+		}
+	}
+	return groups
+}
+
+// addEvents adds the events of one revision, which must be new to the watch.
+func (s *stream) addEvents(b *batch) *linear.Counterexample {
+	if lowest := max(s.last+1, s.first, firstEventRevision); b.revision < lowest {
+		return b.counterexample(fmt.Sprintf("events of revision %d or later", lowest))
+	}
+	if s.first == 0 {
+		s.first = b.revision
+	}
+	s.last = b.revision
+	s.batches = append(s.batches, b)
+	return nil
+}
+
+// addProgress adds a notice of progress, which may repeat the last revision.
+func (s *stream) addProgress(b *batch) *linear.Counterexample {
+	if b.revision < s.last {
+		return b.counterexample(fmt.Sprintf("progress to revision %d or later", s.last))
+	}
+	if s.first == 0 {
+		s.first = b.revision + 1 // The watch may have begun after the events of that revision.
+	}
+	s.last = b.revision
+	s.batches = append(s.batches, b)
+	return nil
 }
 
 // check compares the stream with the events of a revision between first and last. If they differ,
