@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math/bits"
 	"os"
 	"slices"
 	"strconv"
@@ -30,6 +31,12 @@ type Reader struct {
 	ended    bool
 	err      error // the first error; Next repeats it
 }
+
+// These are the first versions of the format that have a feature. See [Version].
+const (
+	versionWithLossReasons  = 2 // The text of a Lose is one of lossReasons.
+	versionWithDisksInVotes = 4 // A Promise or Accepted names its sender's disk.
+)
 
 // nodeState is a Life with the fields that only a Reader needs.
 type nodeState struct {
@@ -234,24 +241,18 @@ func (r *Reader) checkEvent(e *Event) error {
 	return r.checkNode(e)
 }
 
-// checkCause checks that e has a known action, with the right cause.
+// checkCause checks that e has a known action. A step must have exactly one of the causes that its
+// action allows, and any other event none.
 func checkCause(e *Event) error {
-	want, known := causes[e.Action]
+	allowed, known := causes[e.Action]
 	if !known {
 		return fmt.Errorf("unknown action %q", e.Action)
 	}
-	var found cause
-	for _, c := range []struct {
-		is  bool
-		bit cause
-	}{{e.Durable != nil, byDurable}, {e.Message != nil, byMessage}, {e.Timer != nil, byTimer},
-		{e.Command != nil, byCommand}, {e.Member != 0, byMember}, {e.Read != 0, byNumber}} {
-		if c.is {
-			found |= c.bit
-		}
-	}
-	if found&^want != 0 || found&(found-1) != 0 || want != 0 && found == 0 {
-		return fmt.Errorf("%s requires %v, but has %v", e.Action, want, found)
+	found := causesOf(e)
+	hasOneAllowed := bits.OnesCount8(uint8(found)) == 1 && found&allowed == found
+	needsAndHasNone := allowed == 0 && found == 0
+	if !hasOneAllowed && !needsAndHasNone {
+		return fmt.Errorf("%s requires %v, but has %v", e.Action, allowed, found)
 	}
 	if e.Message != nil && e.Action != ReceiveAction(e.Message.Message) {
 		return fmt.Errorf("action does not match the message: got %s, want %s",
@@ -261,6 +262,20 @@ func checkCause(e *Event) error {
 		return err
 	}
 	return checkFields(e)
+}
+
+// causesOf returns the causes whose fields are set in e.
+func causesOf(e *Event) (found cause) {
+	for _, c := range []struct {
+		is  bool
+		bit cause
+	}{{e.Durable != nil, byDurable}, {e.Message != nil, byMessage}, {e.Timer != nil, byTimer},
+		{e.Command != nil, byCommand}, {e.Member != 0, byMember}, {e.Read != 0, byNumber}} {
+		if c.is {
+			found |= c.bit
+		}
+	}
+	return found
 }
 
 // checkTimer checks that e's timer can cause its action.
@@ -306,7 +321,7 @@ func checkFields(e *Event) error {
 // checkChange checks the reason of a Lose, and the Change of a Fault.
 func (h *Header) checkChange(e *Event) error {
 	switch {
-	case !h.Before(2) && e.Action == Lose && !slices.Contains(lossReasons, e.Text):
+	case !h.Before(versionWithLossReasons) && e.Action == Lose && !slices.Contains(lossReasons, e.Text):
 		return fmt.Errorf("unknown reason %q: must be one of %q", e.Text, lossReasons)
 	case e.Change == Change{}:
 		return nil
@@ -365,6 +380,8 @@ func (r *Reader) checkNode(e *Event) error {
 	return nil
 }
 
+// checkMessages follows the messages in flight: e may deliver, lose or duplicate only one of those,
+// and adds the messages that it sends.
 func (r *Reader) checkMessages(e *Event) (err error) {
 	if e.Action == End {
 		return r.checkEnd(e)
@@ -372,22 +389,36 @@ func (r *Reader) checkMessages(e *Event) (err error) {
 	if e.original, err = r.messages.Fate(e); err != nil {
 		return err
 	}
-	if e.Message != nil {
-		disk, _ := diskOf(e.original.Message)
-		r.addDisk(&e.Message.Envelope, disk)
-		if r.codec.header.IsCopied(&e.original) {
-			e.original.To = e.Node
-		}
-		if e.Message.To != e.Node {
-			return fmt.Errorf("%v receives a message addressed to %v", e.Node, e.Message.To)
-		}
+	if r.codec.header.Before(versionWithDisksInVotes) {
+		r.addDisksToVotes(e)
 	}
+	if err := r.checkDelivered(e); err != nil {
+		return err
+	}
+	return r.checkSent(e)
+}
+
+// checkDelivered checks that the message that e delivers, if any, is addressed to e's node.
+func (r *Reader) checkDelivered(e *Event) error {
+	if e.Message == nil {
+		return nil
+	}
+	if r.codec.header.IsCopied(&e.original) {
+		e.original.To = e.Node // A learner's copy differs from the original in its recipient.
+	}
+	if e.Message.To != e.Node {
+		return fmt.Errorf("%v receives a message addressed to %v", e.Node, e.Message.To)
+	}
+	return nil
+}
+
+// checkSent checks the messages that e sends, and records them. The first e.Left are in flight.
+func (r *Reader) checkSent(e *Event) error {
 	if e.Left < 0 || e.Left > len(e.Sent) {
 		return fmt.Errorf("left is %d, but the step sent %d messages", e.Left, len(e.Sent))
 	}
 	for i := range e.Sent {
 		m := &e.Sent[i]
-		r.addDisk(&m.Envelope, r.nodes[e.Node].disk)
 		if r.nodes[m.To] == nil {
 			return fmt.Errorf("message to a node that is not one of %v: %v", r.codec.header.Nodes, m.Envelope)
 		}
@@ -398,11 +429,20 @@ func (r *Reader) checkMessages(e *Event) (err error) {
 	return nil
 }
 
-// addDisk adds the sender's disk to a vote of an old trace, which does not have it.
-func (r *Reader) addDisk(e *paxos.Envelope, disk paxos.DiskID) {
-	if !r.codec.header.Before(4) {
-		return
+// addDisksToVotes completes the votes in an event of an old trace, which lack their sender's disk.
+// A vote gets that disk when it is sent, and has the same disk when it is delivered.
+func (r *Reader) addDisksToVotes(e *Event) {
+	if e.Message != nil {
+		disk, _ := diskOf(e.original.Message)
+		setDisk(&e.Message.Envelope, disk)
 	}
+	for i := range e.Sent {
+		setDisk(&e.Sent[i].Envelope, r.nodes[e.Node].disk)
+	}
+}
+
+// setDisk sets the disk in a Promise or Accepted, and leaves any other message alone.
+func setDisk(e *paxos.Envelope, disk paxos.DiskID) {
 	switch m := e.Message.(type) {
 	case paxos.Promise:
 		m.Disk = disk

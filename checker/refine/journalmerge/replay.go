@@ -2,6 +2,7 @@ package journalmerge
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -35,31 +36,24 @@ func (p *replayer) clone() *replayer {
 }
 
 // step passes a recorded input to the roles, and returns it as the cause of a trace event. The
-// action is empty if there was nothing to cancel. An error describes how the step differs from the
-// recorded one.
+// action is empty if the record makes no event: it is a client's call or response, changes a
+// setting, or cancels nothing. An error describes how the step differs from the recorded one.
 func (p *replayer) step(r *journal.Record, out *paxos.Out) (cause trace.Cause, err error) {
 	defer func() {
 		if found := recover(); found != nil {
 			err = fmt.Errorf("the replayed step panicked: %v", found)
 		}
 	}()
-	if out.Reset(); r.IsCall() {
-		return cause, nil
-	}
-	if r.Durable == nil && r.Contacts != nil {
-		config := *p.node.Config
-		config.Contacts, p.node.Config = r.Contacts, &config
-		return cause, nil
-	}
-	if r.DeferVote != nil {
-		p.node.DeferVote = *r.DeferVote
+	out.Reset()
+	if r.IsCall() || p.applySetting(r) {
 		return cause, nil
 	}
 	cause, err = p.applyInput(r, out)
 	if err != nil {
 		return cause, err
 	}
-	if found := p.sumOf(r, out); r.Cancelled == nil && found != r.Sum {
+	hasSum := r.Cancelled == nil
+	if found := p.sumOf(r, out); hasSum && found != r.Sum {
 		return cause, fmt.Errorf("the recorded effects have checksum %08x, the replayed ones %08x: "+
 			"the node runs other code, or is not deterministic", r.Sum, found)
 	}
@@ -83,19 +77,28 @@ func (p *replayer) sumOf(r *journal.Record, out *paxos.Out) uint32 {
 	return p.sum.SumWritten(out, journal.SumText(text))
 }
 
+// applySetting applies a record that only changes a setting of the node, and reports whether r is
+// such a record.
+func (p *replayer) applySetting(r *journal.Record) bool {
+	switch {
+	case r.Contacts != nil && r.Durable == nil: // With Durable, the contacts belong to a start.
+		config := *p.node.Config
+		config.Contacts = r.Contacts
+		p.node.Config = &config
+	case r.DeferVote != nil:
+		p.node.DeferVote = *r.DeferVote
+	default:
+		return false
+	}
+	return true
+}
+
+// applyInput passes an input to the roles. A [journal.Record] does not name its kind: each kind
+// sets a field of its own.
 func (p *replayer) applyInput(r *journal.Record, out *paxos.Out) (cause trace.Cause, err error) {
 	switch {
 	case r.Durable != nil:
-		config := *p.config
-		config.Contacts = r.Contacts
-		if initial, ok := p.initial[startOf(r)]; ok {
-			if config.NewMachine, err = startingFrom(initial, p.config.NewMachine); err != nil {
-				return cause, fmt.Errorf("cannot restore the initial snapshot: %w", err)
-			}
-		}
-		p.disk = *r.Durable
-		p.node = paxos.NewNode(&config, p.self, *r.Durable, r.Founds, out)
-		return trace.Cause{Action: trace.Start, Durable: r.Durable}, nil
+		return p.startNode(r, out)
 	case r.Message != nil:
 		m, _, err := wire.ReadMessage(r.Message)
 		if err != nil {
@@ -128,16 +131,36 @@ func (p *replayer) applyInput(r *journal.Record, out *paxos.Out) (cause trace.Ca
 		return trace.Cause{Action: trace.BeginRead, Read: r.Read}, err
 	case r.Written != 0:
 		return p.writeCheckpoint(r.Written, r.Window, out)
+	case r.Cancelled != nil:
+		return p.cancel(trace.Command(*r.Cancelled)), nil
 	}
-	c := trace.Command(*r.Cancelled)
+	return cause, errors.New("the record has no input")
+}
+
+// startNode starts the node from the disk in the record.
+func (p *replayer) startNode(r *journal.Record, out *paxos.Out) (cause trace.Cause, err error) {
+	config := *p.config
+	config.Contacts = r.Contacts
+	if initial, ok := p.initial[startOf(r)]; ok {
+		if config.NewMachine, err = startingFrom(initial, p.config.NewMachine); err != nil {
+			return cause, fmt.Errorf("cannot restore the initial snapshot: %w", err)
+		}
+	}
+	p.disk = *r.Durable
+	p.node = paxos.NewNode(&config, p.self, *r.Durable, r.Founds, out)
+	return trace.Cause{Action: trace.Start, Durable: r.Durable}, nil
+}
+
+// cancel cancels a command. The cause is empty if no Requester was waiting for that command.
+func (p *replayer) cancel(c trace.Command) (cause trace.Cause) {
 	for _, q := range trace.Of(p.node).Requesters {
 		if q.Client == c.Client && q.Seq == c.Seq {
-			c.Input = q.Input
+			c.Input = q.Input // The journal omits the input, but the trace has it.
 			cause = trace.Cause{Action: trace.Cancel, Command: &c}
 		}
 	}
 	p.node.Cancel(c.Client, c.Seq)
-	return cause, nil
+	return cause
 }
 
 // writeCheckpoint writes the checkpoint of a slot. The real node had kept the state of that slot;
@@ -165,46 +188,61 @@ func (p *replayer) splitAtCrash(steps []journal.Record, next *paxos.Durable) (ha
 	if len(steps) == 0 {
 		return nil, nil, nil
 	}
+	durable, effects := p.countDurable(steps, next)
+	if durable < 0 {
+		return steps, nil, nil
+	}
+	trial := p.clone()
+	var out paxos.Out
+	for i := range durable {
+		_, _ = trial.step(&steps[i], &out) // countDurable has taken this step without an error.
+		happened = append(happened, steps[i])
+	}
+
+	// Ordinarily the crash has undone all other steps, since the first of them writes. But in
+	// journals without a RolesVersion, a leader does not wait for its own votes to be synced. So
+	// the replay skips those lost votes, and goes on up to the first step that writes something
+	// else, or that depends on a lost vote.
+	stopped := false
+	for i := durable; i < len(steps); i++ {
+		r, e := &steps[i], &effects[i]
+		if !stopped && !p.isOwnVote(e) {
+			_, err := trial.step(r, &out)
+			dependsOnLostVote := err != nil || p.receivesOwn(r, unsent)
+			stopped = len(e.Writes) > 0 || dependsOnLostVote
+			if !stopped {
+				happened = append(happened, *r)
+				continue
+			}
+		}
+		undone = append(undone, *r)
+		unsent = append(unsent, e.Messages...)
+	}
+	return happened, undone, unsent
+}
+
+// countDurable replays steps on a copy of the node. It returns the greatest number of steps after
+// which the disk equals next, and the effects of each step. The number is -1 if there is none, or
+// if a step fails; the merge reports that failure when it takes the step.
+func (p *replayer) countDurable(steps []journal.Record, next *paxos.Durable) (durable int, effects []paxos.Out) {
 	before := &p.disk
 	if steps[0].Durable != nil {
 		before = steps[0].Durable
 	}
-	durable := -1 // the number of steps whose writes reached the disk
+	durable = -1
 	if sameDisk(before, next) {
 		durable = 0
 	}
-	q, effects := p.clone(), make([]paxos.Out, len(steps))
+	trial, effects := p.clone(), make([]paxos.Out, len(steps))
 	for i := range steps {
-		if _, err := q.step(&steps[i], &effects[i]); err != nil {
-			return steps, nil, nil // reported when the step is taken
+		if _, err := trial.step(&steps[i], &effects[i]); err != nil {
+			return -1, nil
 		}
-		if durable == i && len(effects[i].Writes) == 0 || sameDisk(&q.disk, next) {
+		if durable == i && len(effects[i].Writes) == 0 || sameDisk(&trial.disk, next) {
 			durable = i + 1
 		}
 	}
-	if durable < 0 {
-		return steps, nil, nil
-	}
-
-	// In journals without a RolesVersion, a leader does not wait for its own votes to be synced.
-	// Its later steps have happened, up to the first that writes something else, or that depends
-	// on a lost vote.
-	q, independent := p.clone(), true
-	var out paxos.Out
-	for i := range steps {
-		r, e := &steps[i], &effects[i]
-		isLostVote := i >= durable && p.isOwnVote(e)
-		if independent && !isLostVote {
-			_, err := q.step(r, &out)
-			independent = i < durable || err == nil && len(e.Writes) == 0 && !p.receivesOwn(r, unsent)
-		}
-		if independent && !isLostVote {
-			happened = append(happened, *r)
-		} else {
-			undone, unsent = append(undone, *r), append(unsent, e.Messages...)
-		}
-	}
-	return happened, undone, unsent
+	return durable, effects
 }
 
 // isOwnVote reports whether the effects of a step are a vote for the node's own proposal.
