@@ -2,6 +2,9 @@ package tlc
 
 // This file adds a user's properties to the models. TLC runs a generated module and a longer
 // configuration, so the files of a model, its digest and its counts do not change.
+//
+// The generated module lies in a temporary directory, so TLC needs a search path to find the
+// modules that it extends: the model's directory, its Entry.Library, and the user's directory.
 
 import (
 	"cmp"
@@ -23,6 +26,7 @@ type addition struct {
 }
 
 // findAdded returns the properties that were added to the specification of the selected models.
+// A model with a Library has its specification there.
 func findAdded(ctx context.Context, o Options, selected []Entry) (property.Set, error) {
 	dir := o.Dir
 	hasLibrary := func(e Entry) bool { return e.Library != "" && e.checksProtocol(o.Dir) }
@@ -43,13 +47,14 @@ func (e Entry) checksProtocol(dir string) bool {
 		slices.Contains(listed, "Agreement") && slices.Contains(listed, "DecidedChosen")
 }
 
-// obstacle says why the model cannot evaluate p, or returns "".
+// obstacle says why the model cannot evaluate p, or returns "". The text ends the sentence "not
+// evaluated: P in the models A, B, because ...".
 func (e Entry) obstacle(dir string, p property.Property) string {
 	switch {
 	case !e.checksProtocol(dir):
-		return "they do not check the invariants of the correct protocol"
+		return "these models do not check the invariants of the correct protocol"
 	case e.reduction(dir) != "" && len(p.Mentions("msgs")) > 0:
-		return "it reads msgs, from which they drop messages"
+		return "the property reads msgs, from which these models drop messages"
 	}
 	return ""
 }
@@ -61,15 +66,11 @@ func (a *addition) extend(m *Model, e Entry, dir string) error {
 	}
 	var definitions, settings string
 	for _, p := range a.Properties {
-		if e.obstacle(dir, p) != "" {
-			continue
+		if e.obstacle(dir, p) == "" {
+			definition, setting := declareAdded(p)
+			definitions += definition + "\n"
+			settings += "\n" + setting
 		}
-		keyword, form := "INVARIANT", `crashes < 0 \/ %s` // TLC refuses an invariant without variables.
-		if p.Step {
-			keyword, form = "PROPERTY", "[][%s]_vars"
-		}
-		definitions += fmt.Sprintf("%s == "+form+"\n", property.Prefix+p.Name, p.Formula)
-		settings += "\n" + keyword + " " + property.Prefix + p.Name
 	}
 	if settings == "" {
 		return nil
@@ -78,29 +79,47 @@ func (a *addition) extend(m *Model, e Entry, dir string) error {
 	if err != nil {
 		return err
 	}
-	library, err := m.libraryPath()
+	searchPath, err := m.searchPath()
 	if err != nil {
 		return err
 	}
-	own, err := os.MkdirTemp(a.temporary, "")
+	moduleDir, err := os.MkdirTemp(a.temporary, "")
 	if err != nil {
 		return err
 	}
 	text := fmt.Sprintf("---- MODULE AddedProperties ----\nEXTENDS %s\n%s%s====\n",
 		strings.TrimSuffix(filepath.Base(m.Module), ".tla"), a.Import(), definitions)
-	m.Module, m.Defines = filepath.Join(own, "AddedProperties.tla"), []string{"TLA-Library=" + a.Library(library)}
+	m.Module = filepath.Join(moduleDir, "AddedProperties.tla")
+	m.Defines = []string{searchPathDefine + a.Library(searchPath)} // Library adds the user's directory.
 	m.configText = cmp.Or(m.configText, string(config)) + settings + "\n"
 	return os.WriteFile(m.Module, []byte(text), 0o644)
 }
 
-// libraryPath returns the directories in which a generated module finds those of m, the run of an
-// Entry.
-func (m Model) libraryPath() (string, error) {
-	library, err := filepath.Abs(filepath.Dir(m.Module))
-	if len(m.Defines) > 0 {
-		library += string(os.PathListSeparator) + strings.TrimPrefix(m.Defines[0], "TLA-Library=")
+// declareAdded returns the lines for p in the generated module and in the configuration.
+func declareAdded(p property.Property) (definition, setting string) {
+	name := property.Prefix + p.Name
+	if p.Step {
+		return fmt.Sprintf("%s == [][%s]_vars", name, p.Formula), "PROPERTY " + name
 	}
-	return library, err
+	// TLC refuses an invariant that mentions no variable, and the user's formula may be constant.
+	// The variable crashes is a count, so this disjunct changes no verdict.
+	const neverTrue = "crashes < 0"
+	return fmt.Sprintf(`%s == %s \/ %s`, name, neverTrue, p.Formula), "INVARIANT " + name
+}
+
+// searchPathDefine begins the element of Model.Defines that lists the directories in which TLC
+// looks for modules.
+const searchPathDefine = "TLA-Library="
+
+// searchPath returns the directories in which a generated module finds the modules of m.
+func (m Model) searchPath() (string, error) {
+	path, err := filepath.Abs(filepath.Dir(m.Module))
+	for _, define := range m.Defines {
+		if more, ok := strings.CutPrefix(define, searchPathDefine); ok {
+			path += string(os.PathListSeparator) + more
+		}
+	}
+	return path, err
 }
 
 // reportAdded says which models have evaluated each property. It returns false if some property
@@ -117,7 +136,8 @@ func (t *table) reportAdded(added property.Set, checks []Check) (complete bool) 
 			case obstacle == "" && c.Result.Property == p.Name:
 				violates = append(violates, c.Entry.Name)
 			default:
-				if obstacle = cmp.Or(obstacle, "TLC stopped at another violation"); models[obstacle] == nil {
+				obstacle = cmp.Or(obstacle, "TLC stopped at another violation")
+				if models[obstacle] == nil {
 					obstacles = append(obstacles, obstacle)
 				}
 				models[obstacle] = append(models[obstacle], c.Entry.Name)

@@ -55,7 +55,7 @@ func (m Model) checkEncoding() error {
 func (m Model) modules() []string {
 	in := &inputs{dirs: []string{filepath.Dir(m.Module)}, read: map[string]bool{}, definitions: map[string][]unit{}}
 	for _, define := range m.Defines {
-		if library, is := strings.CutPrefix(define, "TLA-Library="); is {
+		if library, is := strings.CutPrefix(define, searchPathDefine); is {
 			in.dirs = append(in.dirs, filepath.SplitList(library)...)
 		}
 	}

@@ -125,7 +125,7 @@ func (e Entry) retrace(ctx context.Context, dir string, trace []State) ([]State,
 	if err != nil {
 		return nil, err
 	}
-	library, err := m.libraryPath()
+	searchPath, err := m.searchPath()
 	if err != nil {
 		return nil, err
 	}
@@ -135,7 +135,7 @@ func (e Entry) retrace(ctx context.Context, dir string, trace []State) ([]State,
 	}
 	defer os.RemoveAll(temporary)
 	m = Model{Module: filepath.Join(temporary, "Retrace.tla"), Config: filepath.Join(temporary, "Retrace.cfg"),
-		Workers: 1, Defines: []string{"TLA-Library=" + library}, Short: true, MaxWall: retraceLimit}
+		Workers: 1, Defines: []string{searchPathDefine + searchPath}, Short: true, MaxWall: retraceLimit}
 	err = errors.Join(os.WriteFile(m.Module, []byte(module), 0o644), os.WriteFile(m.Config, []byte(config), 0o644))
 	if err != nil {
 		return nil, err

@@ -5,7 +5,10 @@ import (
 	"strings"
 )
 
-// A Line is an invocation or a completion as Jepsen prints it.
+// A Line is an invocation or a completion as Jepsen prints it, with tabs between the fields. Here,
+// process 1 invokes the function cas with the value [3 4]:
+//
+//	1	:invoke	:cas	[3 4]
 type Line struct {
 	Process string // Process is a number, or a keyword with its colon.
 	Type, F string // These have no colon. F is empty for nil.
@@ -32,22 +35,31 @@ func SplitLine(line string) (Line, bool) {
 // IsType reports whether a word, without its colon, is the type of an event.
 func IsType(word string) bool { return slices.Contains([]string{"invoke", "ok", "fail", "info"}, word) }
 
-// SplitLogLine finds an operation after any prefix.
+// SplitLogLine finds an operation behind the prefix that a logger has added, whatever that is:
+//
+//	INFO  jepsen.util - 1	:invoke	:cas	[3 4]
 func SplitLogLine(line string) (Line, bool) {
-	for prefix, rest := cutWord(line); prefix != ""; prefix, rest = cutWord(rest) {
+	for previous, rest := cutWord(line); previous != ""; previous, rest = cutWord(rest) {
 		l, ok := SplitLine(rest)
-		if !ok || IsType(l.Process[1:]) {
+		if !ok || IsType(l.Process[1:]) { // A type such as :invoke is no process.
 			continue
 		}
-		// Tabs are unmistakable. In a copy from a terminal they have become spaces, which also
-		// separate the entries of printed maps. But there, a keyword precedes each value.
 		_, afterProcess := cutWord(rest)
-		isProcess := isNumber(l.Process) || l.Process == ":nemesis" || strings.HasSuffix(prefix, ":") || prefix == "-"
-		if afterProcess[0] == '\t' || isProcess && IsType(l.Type) && !IsKeyword(prefix) {
+		if afterProcess[0] == '\t' || isOperationWithSpaces(previous, l) {
 			return l, true
 		}
 	}
 	return Line{}, false
+}
+
+// isOperationWithSpaces reports whether l, which follows the word previous, is an operation even
+// though it lacks the tab. A copy from a terminal has spaces instead of tabs. But spaces also
+// separate the entries of a printed map, so "{:process 1 :ok :read}" must not count.
+func isOperationWithSpaces(previous string, l Line) bool {
+	isValueInMap := IsKeyword(previous)
+	isUsualProcess := isNumber(l.Process) || l.Process == ":nemesis"
+	followsLoggerName := strings.HasSuffix(previous, ":") || previous == "-"
+	return !isValueInMap && IsType(l.Type) && (isUsualProcess || followsLoggerName)
 }
 
 // IsKeyword reports whether a word is a keyword of EDN, perhaps the first one in a collection.
