@@ -8,18 +8,29 @@ import (
 	"multipaxos/impl/trace"
 )
 
-// nodeReads follows the variable reads of Trace.tla, so that a segment can start from it.
+// Trace.tla checks the property ReadsSeeAll: a read sees all slots that any node had executed when
+// the read began. For that it keeps two variables. "reached" is the slot up to which the most
+// advanced node has ever executed, and "reads" remembers what reached was when each read began.
+//
+// A read usually begins with the action Read. But while one read is in flight, a node may ask
+// ahead: AskAhead begins a further read, and a later Read with that number only turns to it.
+//
+// TLC checks a trace in segments, and a segment must start with the right value of reads. So this
+// file computes that value in Go.
+
+// nodeReads is one node's part of the variable reads.
 type nodeReads struct {
 	current begunRead
-	ahead   []begunRead
+	ahead   []begunRead // begun by AskAhead, oldest first
 }
 
 type begunRead struct {
 	number  uint64
-	reached paxos.Slot // source.reached at its first Ask
+	reached paxos.Slot // source.reached when the read began
 }
 
-// apply mirrors ReadsAfter.
+// apply mirrors ReadsAfter of Trace.tla. A node gives up the reads ahead that it passes over, and
+// all of them when it restarts.
 func (r *nodeReads) apply(e *trace.Event, reached paxos.Slot) {
 	switch e.Action {
 	case trace.AskAhead:
@@ -35,7 +46,10 @@ func (r *nodeReads) apply(e *trace.Event, reached paxos.Slot) {
 	}
 }
 
-// lastRead writes the reads of a node.
+// lastRead writes a node's part of reads in TLA+. In this example, the node has begun three reads.
+// The current one began when reached was 5, and read 3 was asked ahead when reached was 7:
+//
+//	LastRead(3, 5, (3 :> 7))
 func (s *source) lastRead(a paxos.Address) string {
 	w, reads := s.writer, &s.nodes[a].reads
 	var ahead []string

@@ -1,4 +1,5 @@
-// Package scenario runs scenarios: scripts that show the protocol message by message.
+// Package scenario defines and interprets scenarios: scripts that show the protocol message by
+// message. Tests, the playground and check play all use this interpreter.
 //
 // A scenario has comments (lines that start with #) and blocks. A block is commands, a line of
 // dashes, and their output:

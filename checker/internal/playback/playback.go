@@ -1,5 +1,7 @@
-// Package playback plays a scenario in this process or, by way of JSON, in checker/internal/cmd/playmutant.
-// That program has little but the protocol and package scenario, so it compiles with a mutant in seconds.
+// Package playback wraps the interpreter of package scenario in a request and a result that are
+// plain data, so that another process can play a scenario. That process is
+// checker/internal/cmd/playmutant, which has little but the protocol and the interpreter, and so
+// compiles with a mutant in seconds.
 package playback
 
 import (
