@@ -41,6 +41,6 @@ func TestPorcupineRejectsStaleRead(t *testing.T) {
 		}
 		path := filepath.Join(t.TempDir(), "history.ndjson")
 		require.NoError(t, linear.WriteFile(path, r.History()))
-		assert.Equal(t, want, history.VerifyWithPorcupine(path, 0), read)
+		assert.Equal(t, want, history.RequirePorcupinePass(path, 0), read)
 	}
 }

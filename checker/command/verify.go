@@ -117,7 +117,7 @@ func verifyRun(ctx context.Context, c *cli.Command, in filekind.Input) error {
 		func() error {
 			if err := console.RunChecks(
 				func() error { return traces.Verify(path) },
-				func() error { return history.VerifyClients(historyTimeout(c), dir, noJournals) },
+				func() error { return history.VerifyResponses(historyTimeout(c), dir, noJournals) },
 			); err != nil {
 				return err
 			}

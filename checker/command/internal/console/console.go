@@ -38,6 +38,7 @@ type ExitStatus int
 func (ExitStatus) Error() string { return "the command has failed" }
 
 // RunChecks runs the checks in order. It continues after a violation, and stops at any other error.
+// It returns a violation rather than a later error, so that the violation decides the exit code.
 func RunChecks(checks ...func() error) (failed error) {
 	for _, check := range checks {
 		if err := check(); err != nil && !errors.Is(err, ErrViolated) {
@@ -49,7 +50,8 @@ func RunChecks(checks ...func() error) (failed error) {
 	return failed
 }
 
-// UntilCanceled runs work, and returns early if ctx is canceled.
+// UntilCanceled runs work that cannot be canceled. If ctx ends first, it returns [ErrInterrupted]
+// with the name as a prefix, and leaves work running.
 func UntilCanceled(ctx context.Context, name string, work func() error) error {
 	done := make(chan error, 1)
 	go func() { done <- work() }()
@@ -88,7 +90,9 @@ func Program() string {
 	if strings.HasSuffix(name, ".test") {
 		return FromSource
 	}
-	if !strings.Contains(name, "go-build") && !strings.Contains(name, string(filepath.Separator)+"planted") {
+	isFromGoRun := strings.Contains(name, "go-build")
+	hasMutant := strings.Contains(name, string(filepath.Separator)+"planted") // see package mutants
+	if !isFromGoRun && !hasMutant {
 		return shell.Quote(name)
 	}
 	if info, ok := debug.ReadBuildInfo(); ok && !strings.HasSuffix(info.Path, "checker/cmd/check") {

@@ -60,8 +60,10 @@ func PlaygroundLink(path, bug string) (string, error) {
 	run := recorded.Run{Name: filepath.Base(path), Properties: strings.Fields(h.Property)}
 	flaw := strings.TrimPrefix(h.Name, "model flaw-")
 	for _, known := range zoo.Bugs() {
-		isSource := strings.Contains(strings.ToLower(known.Source), "spec/flaws/"+flaw+".cfg")
-		if strings.EqualFold(known.ID, cmp.Or(bug, h.Plant, flaw)) || isSource && bug == "" && run.Bug == "" {
+		isNamed := strings.EqualFold(known.ID, cmp.Or(bug, h.Plant, flaw))
+		citesFlaw := strings.Contains(strings.ToLower(known.Source), "spec/flaws/"+flaw+".cfg")
+		isFallback := citesFlaw && bug == "" && run.Bug == ""
+		if isNamed || isFallback {
 			run.Bug = known.ID
 		}
 	}

@@ -77,7 +77,7 @@ func (r Request) VerifyFiles(paths ...string) error {
 
 	searching, cancel := r.Timeout.after(searchGrace)
 	defer cancel()
-	file, report, err := r.check(searching, r.Options, paths...)
+	file, report, err := r.readAndJudge(searching, r.Options, paths...)
 	if err != nil {
 		return filekind.WithBankAdvice(err, paths[0], filekind.BankHistory)
 	}
@@ -112,12 +112,12 @@ func (r Request) VerifyFiles(paths ...string) error {
 	return console.ErrViolated
 }
 
-// VerifyRuns verifies each run of a store, and prints a line for each.
+// VerifyRuns verifies each run in a directory of runs, and prints a line for each.
 func (r Request) VerifyRuns(store string) error {
 	judge := func(dir string, o histories.Options) (*histories.File, *linear.Report, error) {
 		searching, cancel := r.Timeout.after(searchGrace)
 		defer cancel()
-		return r.check(searching, o, dir)
+		return r.readAndJudge(searching, o, dir)
 	}
 	runs, verdicts := 0, map[linear.Verdict]int{}
 	err := histories.JudgeRuns(store, r.Options, judge, func(run histories.RunResult) {
@@ -152,11 +152,14 @@ func (r Request) VerifyRuns(store string) error {
 	return nil
 }
 
-// check reads and checks one history within the time limit. Its searches end with the context.
-func (r Request) check(searching context.Context, options histories.Options,
+// readAndJudge checks one history within the time limit. Its searches end with the context.
+func (r Request) readAndJudge(searching context.Context, options histories.Options,
 	paths ...string) (*histories.File, *linear.Report, error) {
 	// The readers' estimate of memory leaves room for garbage only if it is collected in time.
-	defer debug.SetMemoryLimit(debug.SetMemoryLimit(min(debug.SetMemoryLimit(-1), softMemoryLimit)))
+	memoryLimit := debug.SetMemoryLimit(-1) // -1 only reads the limit.
+	debug.SetMemoryLimit(min(memoryLimit, softMemoryLimit))
+	defer debug.SetMemoryLimit(memoryLimit)
+
 	path := paths[0]
 	limit, given := r.Timeout()
 	budget := linear.Options{Limit: limit, Cancel: searching.Done()}

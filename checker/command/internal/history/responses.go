@@ -1,7 +1,14 @@
 package history
 
 // This file checks the responses of a run that is in a directory. There are up to two histories of
-// them: the clients may have written one, and the journals of real nodes hold another.
+// them: the clients may have written history.ndjson, and real nodes record one in their journals.
+//
+//	the run has     VerifyResponses checks   VerifyRecordedToo checks
+//	the clients'    the clients'             nothing
+//	the recorded    the recorded             nothing
+//	both            the clients'             the recorded
+//
+// So a command calls both functions for a run that may have journals.
 
 import (
 	"cmp"
@@ -33,9 +40,9 @@ func NotRecorded(reason string) Recorded {
 	return func() (*linear.History, error) { return nil, errors.New(reason) }
 }
 
-// VerifyClients checks the history that the clients wrote, or else the one that the nodes
+// VerifyResponses checks the history that the clients wrote, or else the one that the nodes
 // recorded.
-func VerifyClients(timeout Timeout, dir string, recorded Recorded) error {
+func VerifyResponses(timeout Timeout, dir string, recorded Recorded) error {
 	path := filepath.Join(dir, "history.ndjson")
 	h, err := linear.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -47,7 +54,7 @@ func VerifyClients(timeout Timeout, dir string, recorded Recorded) error {
 			console.Printf("history: none, so responses are not checked: %v; clients could write %s\n", err, path)
 			return nil
 		}
-		return verifyRecordedHistory(timeout, dir, h)
+		return saveAndJudge(timeout, dir, h)
 	}
 	if err != nil {
 		return err
@@ -57,12 +64,12 @@ func VerifyClients(timeout Timeout, dir string, recorded Recorded) error {
 		console.Println("history: the scenario ends before any response, so there is none to check")
 		return nil
 	}
-	return verifyResponses(timeout, dir, path, h)
+	return judgeAndPrint(timeout, dir, path, h)
 }
 
-// VerifyJournals checks the responses in the journals if VerifyClients does not, because
-// the clients have written a history. That history may lack some responses, or be of another run.
-func VerifyJournals(timeout Timeout, dir string, recorded Recorded) error {
+// VerifyRecordedToo checks the history that the nodes recorded, if the clients have also written
+// one. The clients' history may lack some responses, or be of another run.
+func VerifyRecordedToo(timeout Timeout, dir string, recorded Recorded) error {
 	if _, err := os.Stat(filepath.Join(dir, "history.ndjson")); errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
@@ -79,7 +86,7 @@ func VerifyJournals(timeout Timeout, dir string, recorded Recorded) error {
 	}
 	// The certificate needs no search, so a correct run does not wait for Porcupine twice.
 	if verdict, _ := linear.Certificate(h, linear.Options{}); verdict != linear.Linearizable && responses > 0 {
-		return verifyRecordedHistory(timeout, dir, h)
+		return saveAndJudge(timeout, dir, h)
 	}
 	console.Printf("responses in the journals: the order of the log explains %s\n",
 		optext.Count(responses, "response"))
@@ -95,9 +102,9 @@ func validHistory(recorded Recorded) (*linear.History, error) {
 	return h, linear.Validate(h) // fails for a state machine without a model
 }
 
-// verifyRecordedHistory saves and checks the history that the nodes recorded. The verdict does not
-// need the file, whose format cannot hold all the bytes and lengths that a state machine may use.
-func verifyRecordedHistory(timeout Timeout, dir string, h *linear.History) error {
+// saveAndJudge writes the history that the nodes recorded to dir, and judges it. The verdict does
+// not need the file, whose format cannot hold all the bytes and lengths that a machine may use.
+func saveAndJudge(timeout Timeout, dir string, h *linear.History) error {
 	path := filepath.Join(dir, "recorded-history.ndjson")
 	if unfit := linear.Write(io.Discard, h); unfit != nil {
 		console.Printf("%s is not written: %v\n", path, unfit)
@@ -108,11 +115,12 @@ func verifyRecordedHistory(timeout Timeout, dir string, h *linear.History) error
 			return err
 		}
 	}
-	return verifyResponses(timeout, dir, path, h)
+	return judgeAndPrint(timeout, dir, path, h)
 }
 
-// verifyResponses checks that the history at path is linearizable, and draws a violation in dir.
-func verifyResponses(timeout Timeout, dir, path string, h *linear.History) error {
+// judgeAndPrint checks that h is linearizable, prints the verdict, and draws a violation in dir.
+// Messages call the history by its path.
+func judgeAndPrint(timeout Timeout, dir, path string, h *linear.History) error {
 	searching, cancel := timeout.after(searchGrace)
 	defer cancel()
 	limit, _ := timeout()
@@ -143,9 +151,10 @@ func verifyResponses(timeout Timeout, dir, path string, h *linear.History) error
 	return nil
 }
 
-// VerifyWithPorcupine insists on Porcupine's verdict. 'check verify' goes on without one, but the
-// history of one cut is short enough.
-func VerifyWithPorcupine(path string, timeout time.Duration) error {
+// RequirePorcupinePass checks the history in a file with Porcupine alone, and fails without its
+// verdict. [VerifyResponses] can pass without one, since Porcupine may give up on a long history.
+// This check is for a short history, such as that of a cluster with one cut in its network.
+func RequirePorcupinePass(path string, timeout time.Duration) error {
 	h, err := linear.ReadFile(path)
 	if err == nil {
 		err = linear.Validate(h)

@@ -27,7 +27,8 @@ type Check struct {
 	Timeout history.Timeout
 }
 
-// Verify merges the journals, and runs all checkers. The last of them, tlc, gets the merged trace.
+// Verify merges the journals into a trace, and checks the replicas' states, the trace and the
+// responses. Last, it calls tlc with the trace's file, so that the caller can have TLC check it.
 func (k Check) Verify(ctx context.Context, tlc func(trace string) error) (result journalmerge.Result, err error) {
 	path := filepath.Join(k.Dir, "trace.ndjson")
 	interruptibly := func(check func() error) func() error {
@@ -47,8 +48,8 @@ func (k Check) Verify(ctx context.Context, tlc func(trace string) error) (result
 		},
 		func() error { return VerifyReplicas(result) },
 		interruptibly(func() error { return traces.Verify(path) }),
-		interruptibly(func() error { return history.VerifyJournals(k.Timeout, k.Dir, result.History) }),
-		interruptibly(func() error { return history.VerifyClients(k.Timeout, k.Dir, result.History) }),
+		interruptibly(func() error { return history.VerifyRecordedToo(k.Timeout, k.Dir, result.History) }),
+		interruptibly(func() error { return history.VerifyResponses(k.Timeout, k.Dir, result.History) }),
 		func() error { return tlc(path) },
 	)
 	return result, cmp.Or(err, PartialError(k.Dir, result.Partial))
@@ -73,8 +74,8 @@ func (k Check) VerifyMixed(ctx context.Context) error {
 				}
 				return err
 			},
-			func() error { return history.VerifyJournals(k.Timeout, k.Dir, unmerged) },
-			func() error { return history.VerifyClients(k.Timeout, k.Dir, unmerged) },
+			func() error { return history.VerifyRecordedToo(k.Timeout, k.Dir, unmerged) },
+			func() error { return history.VerifyResponses(k.Timeout, k.Dir, unmerged) },
 			func() error { return PartialError(k.Dir, result.Part) },
 		)
 	})

@@ -1,5 +1,8 @@
 // Package members runs the full-node simulator, checks the traces and the responses of its runs,
-// and reports a failure.
+// and reports a failure. It serves check run and check soak with the flag --members.
+//
+// An interruption is a fault at a chosen moment, such as during a checkpoint. A run with
+// Options.Survey lists the possible interruptions, and is then repeated once for each.
 package members
 
 import (
@@ -32,7 +35,8 @@ import (
 
 func init() { refine.Register(fullsim.Machine, fullsim.NewMachine) }
 
-// Run simulates one cluster with its files in dir, and then up to so many of its interruptions.
+// Run simulates one cluster with its files in dir. It then repeats the run with an interruption, at
+// most the given number of times.
 func Run(ctx context.Context, o fullsim.Options, dir string, interruptions int) error {
 	o.Survey = interruptions > 0
 	result, err := runLogged(o, dir)
@@ -53,7 +57,8 @@ func runLogged(o fullsim.Options, dir string) (result fullsim.Result, err error)
 	if err != nil {
 		return result, err
 	}
-	if o.Log = log; o.Traceable() {
+	o.Log = log
+	if o.Traceable() {
 		o.Journal = dir
 	}
 	result, err = fullsim.Run(o)
@@ -93,7 +98,7 @@ func runLogged(o fullsim.Options, dir string) (result fullsim.Result, err error)
 	return result, traces.Verify(trace)
 }
 
-// runInterruptions makes the first of the interrupted runs, until one fails.
+// runInterruptions simulates at most limit of the interrupted runs, and stops when one fails.
 func runInterruptions(ctx context.Context, runs []fullsim.Options, limit, workers int) error {
 	count := min(limit, len(runs))
 	done, err := forEachRun(ctx, "interruptions", workers, count, func(i int) error {
@@ -191,7 +196,8 @@ func judgeResponses(o fullsim.Options, result fullsim.Result, count *linearize.C
 		At: result.Time, Options: o}
 }
 
-// firstWrongHistory skips an abandoned run, for which no guarantee holds.
+// firstWrongHistory returns the first history of a run that is not linearizable, with its report.
+// It skips an abandoned run, for which no guarantee holds.
 func firstWrongHistory(result fullsim.Result, count *linearize.Count) (*linear.History, *linear.Report, error) {
 	if result.Abandoned {
 		return nil, nil, nil

@@ -1,4 +1,7 @@
-// Package mutants builds and runs programs that have a mutant of the protocol.
+// Package mutants builds and runs programs that have a mutant of the protocol: a known bug from
+// package zoo. There are two kinds of program. A [Player] has one mutant, only plays scenarios, and
+// compiles in seconds. The whole of check is built once with all mutants, which takes much longer,
+// and each of its runs selects one.
 package mutants
 
 import (

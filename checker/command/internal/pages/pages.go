@@ -4,7 +4,6 @@ package pages
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -59,38 +58,54 @@ func Prepare(ctx context.Context, run, out string) (in filekind.Input, page stri
 		return in, "", err
 	}
 	if in.Kind == filekind.Scenario {
-		played, err := scenarios.Play(ctx, io.Discard, run, "")
-		if err != nil {
-			return in, "", err
-		}
-		if err := played.Save(schedules.ScenarioDir(run), played.Command()); err != nil {
-			return in, "", err
-		}
-		if played.Unvalidated != nil {
-			return in, "", fmt.Errorf("%w; its Porcupine page is %s", played.Unvalidated, played.Files.HTML)
-		}
-		in = filekind.Input{Path: played.Files.Trace, Kind: filekind.Trace}
-	}
-
-	dir, name := filepath.Split(in.Path)
-	page = strings.TrimSuffix(name, filepath.Ext(name)) + ".html"
-	if name == "trace.ndjson" {
-		page = "page.html"
-	}
-	if out == "" && savedrun.IsKeptByGallery(filepath.Join(dir, page)) {
-		dir = filepath.Join(dir, "out")
-		if err := os.MkdirAll(dir, 0o755); err != nil {
+		if in, err = playToTrace(ctx, run); err != nil {
 			return in, "", err
 		}
 	}
-	page = cmp.Or(out, filepath.Join(dir, page))
+	page = out
+	if page == "" {
+		if page, err = defaultPage(in.Path); err != nil {
+			return in, "", err
+		}
+	}
 	if filekind.SameFile(page, in.Path) {
 		return in, "", fmt.Errorf("page: -o %s would overwrite the input", page)
 	}
 	return in, page, in.Require(filekind.Trace, filekind.ChangedTrace, filekind.SavedRun, filekind.Schedule)
 }
 
-// IsSavedRun also takes a damaged file for a saved run, unless it begins with a brace like a trace.
+// playToTrace plays a scenario, saves its run, and returns the trace.
+func playToTrace(ctx context.Context, path string) (trace filekind.Input, err error) {
+	played, err := scenarios.Play(ctx, io.Discard, path, "")
+	if err != nil {
+		return trace, err
+	}
+	if err := played.Save(schedules.ScenarioDir(path), played.Command()); err != nil {
+		return trace, err
+	}
+	if played.Unvalidated != nil {
+		return trace, fmt.Errorf("%w; its Porcupine page is %s", played.Unvalidated, played.Files.HTML)
+	}
+	return filekind.Input{Path: played.Files.Trace, Kind: filekind.Trace}, nil
+}
+
+// defaultPage returns the file for the page of an input. It lies beside the input, or in the
+// subdirectory out if it would replace a page that the gallery keeps.
+func defaultPage(input string) (string, error) {
+	dir, name := filepath.Split(input)
+	page := strings.TrimSuffix(name, filepath.Ext(name)) + ".html"
+	if name == "trace.ndjson" {
+		page = "page.html"
+	}
+	if !savedrun.IsKeptByGallery(filepath.Join(dir, page)) {
+		return filepath.Join(dir, page), nil
+	}
+	dir = filepath.Join(dir, "out")
+	return filepath.Join(dir, page), os.MkdirAll(dir, 0o755)
+}
+
+// IsSavedRun reports whether the input is a saved run. A file of an unknown kind counts as a
+// damaged one, unless it begins with a brace like a trace.
 func IsSavedRun(in filekind.Input) bool {
 	if in.Kind != filekind.Unknown {
 		return in.Kind == filekind.SavedRun
@@ -169,7 +184,8 @@ func DrawSavedRun(ctx context.Context, path, out string) error {
 	return nil
 }
 
-// SavedRunLink returns the fragment that opens a saved run.
+// SavedRunLink returns the fragment of the playground's URL that opens a saved run. A replay with a
+// mutant may write its files to dir.
 func SavedRunLink(ctx context.Context, path, dir string) (string, error) {
 	f, err := savedrun.Read(path)
 	if err != nil {

@@ -1,5 +1,6 @@
 // Package properties tests a user's TLA+ properties, on simulated runs or on a recorded one, and
-// prints a verdict on each.
+// prints a verdict on each. Package propertysearch finds the violations; this package saves and
+// reports them.
 package properties
 
 import (

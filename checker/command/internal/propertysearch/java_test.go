@@ -124,7 +124,7 @@ func TestLongRecordedRunNeverHoldsIfJavaFails(t *testing.T) {
 // The replay has left out the events that violate the property.
 func TestLongCompleteReportsAFailedConfirmation(t *testing.T) {
 	o, sources := options(t, "Few == Cardinality(msgs) < 3"), []tracetlc.Source{shortSource(t)}
-	verdict, err := blankVerdict(t.Context(), sources[0], o)
+	verdict, err := headerVerdict(t.Context(), sources[0], o)
 	require.NoError(t, err)
 	verdict.Added.All()[0].Gap = "not evaluated"
 	breakJava(t, replayClass, 1)
@@ -136,13 +136,13 @@ func TestOnlyAWholeValidTraceIsEvaluated(t *testing.T) {
 	source.Open = func() (func() (trace.Event, error), error) {
 		return func() (trace.Event, error) { return trace.Event{}, broken }, nil
 	}
-	_, err := read(source)
+	_, err := readStates(source)
 	assert.ErrorIs(t, err, broken)
 
 	wrong := runs.Schedule{Machine: "kv", Nodes: 3, Clients: 1, Operations: 1, Roles: faultyroles.Plants["forgetful"]}
 	source, err = sourceOf(runs.Repro{Schedule: &wrong}, 0)
 	require.NoError(t, err)
-	_, err = read(source)
+	_, err = readStates(source)
 	assert.ErrorIs(t, err, errUnavailable)
 }
 

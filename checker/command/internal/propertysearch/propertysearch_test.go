@@ -174,7 +174,7 @@ func TestCutKeepsThePrefixOfEveryKindOfRun(t *testing.T) {
 		}
 		require.NoError(t, err)
 		last := min(o.Steps/2, 300)
-		f, err := cut(reproOf(o), uint64(last))
+		f, err := recordUpTo(reproOf(o), uint64(last))
 		require.NoError(t, err)
 		require.Equal(t, events(original.Bytes(), last), events(f.Trace, last))
 		require.Less(t, bytes.Count(f.Trace, []byte("\n")), last+12, "one act may cause several events")

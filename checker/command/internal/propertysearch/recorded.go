@@ -39,23 +39,24 @@ var errUnavailable = errors.New("only TLC's replay can evaluate the properties")
 
 func unavailable(reason any) error { return fmt.Errorf("%w: %v", errUnavailable, reason) }
 
-// start starts the evaluator for traces that have the version of the trace with the verdict v.
-func start(ctx context.Context, o tracetlc.Options, v tracetlc.Verdict) (*evaluator.Evaluator, error) {
+// newEvaluator starts an evaluator. It takes from v the overrides of the specification, which
+// depend on the version of the trace.
+func newEvaluator(ctx context.Context, o tracetlc.Options, v tracetlc.Verdict) (*evaluator.Evaluator, error) {
 	for _, p := range o.Added.Properties {
 		if names := p.Mentions("TLCGet", "TLCSet"); len(names) > 0 {
 			return nil, unavailable(p.Name + " uses " + names[0])
 		}
 	}
-	x, err := evaluator.Start(ctx, evaluator.Options{Dir: o.Dir, Added: *o.Added, Overrides: v.Overrides})
+	eval, err := evaluator.Start(ctx, evaluator.Options{Dir: o.Dir, Added: *o.Added, Overrides: v.Overrides})
 	if errors.Is(err, evaluator.ErrOtherJar) {
 		err = unavailable(err)
 	}
-	return x, err
+	return eval, err
 }
 
-// blankVerdict returns the verdict on the header of a trace. Without a segment to replay, Judge
-// starts no TLC.
-func blankVerdict(ctx context.Context, from tracetlc.Source, o tracetlc.Options) (tracetlc.Verdict, error) {
+// headerVerdict returns the verdict on the header of a trace, which has the overrides for its
+// version. That is quick: without a segment to replay, Judge starts no TLC.
+func headerVerdict(ctx context.Context, from tracetlc.Source, o tracetlc.Options) (tracetlc.Verdict, error) {
 	blank := tracetlc.Events(from.Name, from.Header, nil)
 	blank.From = math.MaxUint64
 	verdicts, err := tracetlc.Judge(ctx, []tracetlc.Source{blank}, o)
@@ -69,7 +70,7 @@ func blankVerdict(ctx context.Context, from tracetlc.Source, o tracetlc.Options)
 // evaluator is unavailable. If ctx ends first, Recorded still confirms the violations that the
 // evaluator has reported, and each property without a result has a Gap.
 func Recorded(ctx context.Context, from tracetlc.Source, o tracetlc.Options) (tracetlc.Verdict, error) {
-	verdict, err := blankVerdict(ctx, from, o)
+	verdict, err := headerVerdict(ctx, from, o)
 	if err != nil || verdict.Conjunct != "" {
 		return verdict, err
 	}
@@ -143,15 +144,15 @@ func isOpen(r property.Result, v tracetlc.Verdict) bool {
 }
 
 func complete(ctx context.Context, from tracetlc.Source, v tracetlc.Verdict, o tracetlc.Options, allowance int) error {
-	run, err := read(from)
+	run, err := readStates(from)
 	if err != nil {
 		return err
 	}
-	x, err := start(ctx, o, v)
+	eval, err := newEvaluator(ctx, o, v)
 	if err != nil {
 		return err
 	}
-	defer x.Close()
+	defer eval.Close()
 	allowance = max(allowance, leastAllowance/max(int(run.Events), 1))
 	all, spans := v.Added.All(), map[string]evaluator.Span{}
 	for i, r := range all {
@@ -159,12 +160,12 @@ func complete(ctx context.Context, from tracetlc.Source, v tracetlc.Verdict, o t
 			next := uint64(r.Events) + 1
 			spans[r.Name] = evaluator.Span{From: next, To: run.Events, Allowance: allowance, MaxCost: maxCost}
 		}
-		all[i] = explain(x, run, r)
+		all[i] = explain(eval, run, r)
 	}
 
 	// A very slow property gets its unlimited turn last, so that Ctrl-C keeps the other results.
 	for {
-		results, err := x.First(run, spans)
+		results, err := eval.First(run, spans)
 		if err != nil {
 			return cmp.Or(ctx.Err(), unavailable(err))
 		}
@@ -189,7 +190,7 @@ func complete(ctx context.Context, from tracetlc.Source, v tracetlc.Verdict, o t
 			if err != nil {
 				return err
 			}
-			all[i] = explain(x, run, confirmed)
+			all[i] = explain(eval, run, confirmed)
 		}
 		if len(postponed) == 0 {
 			return ctx.Err()
@@ -198,8 +199,8 @@ func complete(ctx context.Context, from tracetlc.Source, v tracetlc.Verdict, o t
 	}
 }
 
-// read returns the states of a trace.
-func read(from tracetlc.Source) (*evaluator.Run, error) {
+// readStates returns the states of a trace.
+func readStates(from tracetlc.Source) (*evaluator.Run, error) {
 	validator, err := refine.New(from.Header)
 	if err != nil {
 		return nil, unavailable("the Go validator does not know the state machine")
@@ -252,9 +253,9 @@ func confirm(ctx context.Context, from tracetlc.Source, o tracetlc.Options, name
 }
 
 // explain replaces the values of a violation by the evaluator's explanation, if there is one.
-func explain(x *evaluator.Evaluator, run *evaluator.Run, r property.Result) property.Result {
+func explain(eval *evaluator.Evaluator, run *evaluator.Run, r property.Result) property.Result {
 	if r.Violated {
-		results, _ := x.Evaluate(run, map[string]evaluator.Span{r.Name: {From: r.Seq, To: r.Seq, Explain: true}})
+		results, _ := eval.Evaluate(run, map[string]evaluator.Span{r.Name: {From: r.Seq, To: r.Seq, Explain: true}})
 		if found := results[r.Name]; found.Seq == r.Seq && !found.Failed {
 			r.Values = found.Lines
 		}

@@ -108,7 +108,7 @@ func (s *search) replay(ctx context.Context, b batch) error {
 		if v.Conjunct != "" {
 			result := property.Result{Name: v.Conjunct, Violated: true, Seq: v.Seq, Action: v.Action}
 			s.Failure = &Finding{Result: result}
-			s.Failure.SavedRun, err = cut(reproOf(outcomes[i]), v.Seq)
+			s.Failure.SavedRun, err = recordUpTo(reproOf(outcomes[i]), v.Seq)
 			return err
 		}
 		s.Runs++
@@ -124,7 +124,7 @@ func (s *search) replay(ctx context.Context, b batch) error {
 // withoutSlow leaves to the evaluator those properties that are slow where the replay would
 // evaluate them. The replay cannot abandon an evaluation, and would keep the search past its limit.
 func (s *search) withoutSlow(added *property.Set, states *evaluator.Run, b batch) *property.Set {
-	if s.x == nil {
+	if s.evaluator == nil {
 		return added
 	}
 	spans := map[string]evaluator.Span{}
@@ -136,7 +136,7 @@ func (s *search) withoutSlow(added *property.Set, states *evaluator.Run, b batch
 		spans[p.Name] = span
 	}
 	// After an error, the replay reports a mistake in a module, and evaluateRuns any other cause.
-	results, _ := s.x.Evaluate(states, spans)
+	results, _ := s.evaluator.Evaluate(states, spans)
 	for name, r := range results {
 		if r.Skipped > 0 {
 			added = added.Without(name)

@@ -41,8 +41,8 @@ func reproOf(o *runs.Outcome) runs.Repro {
 	return withWatcher(r, nil, 0)
 }
 
-// cut returns the run r up to the event last, or all of r if last is 0.
-func cut(r runs.Repro, last uint64) (SavedRun, error) {
+// recordUpTo repeats the run r, and records it up to the event last, or wholly if last is 0.
+func recordUpTo(r runs.Repro, last uint64) (SavedRun, error) {
 	r = withWatcher(r, nil, last)
 	if r.Schedule != nil {
 		o, err := r.Schedule.Record(runs.Follow(r.Schedule.Acts))
@@ -62,9 +62,9 @@ func cut(r runs.Repro, last uint64) (SavedRun, error) {
 	return SavedRun{Run: r, Trace: text.Bytes()}, err
 }
 
-// sourceOf returns the trace of cut(r, last) as a source for TLC.
+// sourceOf returns the trace of recordUpTo(r, last) as a source for TLC.
 func sourceOf(r runs.Repro, last uint64) (tracetlc.Source, error) {
-	saved, err := cut(r, last)
+	saved, err := recordUpTo(r, last)
 	if err != nil {
 		return tracetlc.Source{}, err
 	}

@@ -1,6 +1,17 @@
 package propertysearch
 
-// This file looks for suspects: simulated runs in which a property seems not to be TRUE.
+// A search has three stages:
+//
+//  1. findSuspects samples simulated runs, and the evaluator follows them. A run in which a
+//     property seems not to be TRUE is that property's suspect. TLC's much slower replay
+//     (replay.go) takes over if the evaluator is unavailable.
+//  2. shrink (shrink.go) makes each suspect shorter.
+//  3. settle (shrink.go) has TLC replay each suspect, which confirms a violation or shows an error.
+//
+// The stages share SearchOptions.Limit, which counts the CPU time of this process and of TLC. The
+// first stage stops early enough to leave time for each suspect (hasTime), and long suspects may
+// add half the limit (shrinkingTime). Each stage does a minimum of work, so a tiny limit is
+// exceeded.
 
 import (
 	"cmp"
@@ -59,9 +70,9 @@ type search struct {
 	Report
 
 	random     *rand.Rand
-	x          *evaluator.Evaluator // nil while it is not running
-	spent      func() time.Duration
-	replayCost time.Duration // what a confirmation will cost
+	evaluator  *evaluator.Evaluator // nil while it is not running
+	spent      func() time.Duration // the CPU time so far
+	replayCost time.Duration        // what a confirmation will cost
 }
 
 // Search looks for simulated runs that violate the properties, until the time is up or every
@@ -87,6 +98,7 @@ func Search(ctx context.Context, o SearchOptions) (Report, error) {
 	return s.Report, err
 }
 
+// findSuspects is the first stage. It ends early if a run fails a built-in check.
 func (s *search) findSuspects(ctx context.Context) error {
 	err := s.startEvaluator(ctx)
 	if err != nil && !errors.Is(err, errUnavailable) {
@@ -119,18 +131,18 @@ func (s *search) findSuspects(ctx context.Context) error {
 
 func (s *search) startEvaluator(ctx context.Context) error {
 	header := (&sim.Options{Nodes: 1}).Header(0, "", nil) // Only its version matters.
-	verdict, err := blankVerdict(ctx, tracetlc.Events(simulatedRun, header, nil), s.TLC)
+	verdict, err := headerVerdict(ctx, tracetlc.Events(simulatedRun, header, nil), s.TLC)
 	if err != nil {
 		return err
 	}
-	s.x, err = start(ctx, s.TLC, verdict)
+	s.evaluator, err = newEvaluator(ctx, s.TLC, verdict)
 	return err
 }
 
 func (s *search) closeEvaluator() {
-	if s.x != nil {
-		s.x.Close()
-		s.x = nil
+	if s.evaluator != nil {
+		s.evaluator.Close()
+		s.evaluator = nil
 	}
 }
 
@@ -158,13 +170,13 @@ func (s *search) settleAfterInterrupt(ctx context.Context) error {
 
 // cpuTimer returns a function that measures the CPU time of this process and of TLC since the call.
 func (s *search) cpuTimer(bar *progress.Bar) func() time.Duration {
-	start, before := time.Now(), usage.Self().CPU+usage.Children().CPU
+	began, before := time.Now(), usage.Self().CPU+usage.Children().CPU
 	return func() time.Duration {
 		spent := usage.Self().CPU + usage.Children().CPU - before
 		if usage.Children().CPU == 0 { // Windows does not report it.
-			spent = time.Since(start)
-		} else if s.x != nil {
-			spent += s.x.CPU // A child counts only after its end.
+			spent = time.Since(began)
+		} else if s.evaluator != nil {
+			spent += s.evaluator.CPU // A child counts only after its end.
 		}
 		bar.Set(int(min(spent, s.Limit).Seconds()))
 		return spent
@@ -207,13 +219,14 @@ func (s *search) hasTime() bool {
 // evaluateRuns finds suspects with the evaluator.
 func (s *search) evaluateRuns(ctx context.Context) error {
 	work := make([]int, len(episode.Samplers)) // Each sampler gets the same share, in events.
-	for enough := math.MaxInt; s.Events < enough && s.hasTime(); {
+	maxEvents := math.MaxInt                   // until every property has failed
+	for s.Events < maxEvents && s.hasTime() {
 		sampler := slices.Index(work, slices.Min(work))
 		outcome, states, err := s.sample(episode.Samplers[sampler])
 		if outcome == nil {
 			return err
 		}
-		results, err := s.x.Evaluate(states, s.spans(states.Events))
+		results, err := s.evaluator.Evaluate(states, s.spans(states.Events))
 		if err != nil {
 			return cmp.Or(ctx.Err(), unavailable(err))
 		}
@@ -226,7 +239,7 @@ func (s *search) evaluateRuns(ctx context.Context) error {
 			work[sampler] += results[f.Name].Cost / costPerEvent
 		}
 		if !slices.ContainsFunc(s.Findings, (*Finding).isOpen) {
-			enough = min(enough, s.Events+eventsForEarlierViolations)
+			maxEvents = min(maxEvents, s.Events+eventsForEarlierViolations)
 		}
 	}
 	return nil
@@ -283,6 +296,6 @@ func (s *search) sample(sampler episode.Sampler) (*runs.Outcome, *evaluator.Run,
 	} else if o.Violation != nil {
 		s.Failure.Seq = o.Violation.Event
 	}
-	s.Failure.SavedRun, err = cut(reproOf(o), 0)
+	s.Failure.SavedRun, err = recordUpTo(reproOf(o), 0)
 	return nil, nil, err
 }

@@ -17,7 +17,7 @@ import (
 
 func (s *search) settleSuspects(ctx context.Context) error {
 	for left := s.suspects(); len(left) > 0; left = left[1:] {
-		if s.x != nil && !left[0].failed {
+		if s.evaluator != nil && !left[0].failed {
 			s.shrink(ctx, left[0], s.shrinkingTime(left))
 		}
 		if err := s.settle(ctx, left[0]); err != nil {
@@ -58,7 +58,7 @@ func (s *search) shrinkingTime(left []*Finding) time.Duration {
 
 // settle gives f its verdict. It prefers the shrunk run.
 func (s *search) settle(ctx context.Context, f *Finding) error {
-	if s.x == nil {
+	if s.evaluator == nil {
 		return f.settleWithoutEvaluator()
 	}
 	candidates := []runs.Repro{reproOf(f.suspect)}
@@ -71,11 +71,11 @@ func (s *search) settle(ctx context.Context, f *Finding) error {
 		if err != nil {
 			return err
 		}
-		states, err := read(source)
+		states, err := readStates(source)
 		if err != nil {
 			return err
 		}
-		results, err := s.x.First(states, map[string]evaluator.Span{f.Name: span})
+		results, err := s.evaluator.First(states, map[string]evaluator.Span{f.Name: span})
 		if err != nil {
 			return err
 		}
@@ -87,9 +87,9 @@ func (s *search) settle(ctx context.Context, f *Finding) error {
 		if err != nil {
 			return err
 		}
-		f.Result, f.settled = explain(s.x, states, r), true
+		f.Result, f.settled = explain(s.evaluator, states, r), true
 		if r.Violated {
-			f.SavedRun, err = cut(candidate, r.Seq)
+			f.SavedRun, err = recordUpTo(candidate, r.Seq)
 		}
 		return err
 	}
@@ -99,7 +99,7 @@ func (s *search) settle(ctx context.Context, f *Finding) error {
 func (f *Finding) settleWithoutEvaluator() (err error) {
 	f.settled = true
 	if f.Violated {
-		f.SavedRun, err = cut(reproOf(f.suspect), f.Seq)
+		f.SavedRun, err = recordUpTo(reproOf(f.suspect), f.Seq)
 	} else if f.Error == "" {
 		f.Error = fmt.Sprintf("event %d: TLC's evaluator stopped before the replay confirmed a violation", f.Seq)
 	}
@@ -109,14 +109,14 @@ func (f *Finding) settleWithoutEvaluator() (err error) {
 // A judge lets a run fail if a property is false. An error in the property is another finding.
 type judge struct {
 	*evaluator.Run
-	x    *evaluator.Evaluator
-	name string
+	evaluator *evaluator.Evaluator
+	name      string
 }
 
 func (j judge) End(events uint64) (string, uint64) {
 	j.Run.End(events)
 	span := evaluator.Span{From: 1, To: j.Events, Allowance: alone, MaxCost: maxCost}
-	results, _ := j.x.Evaluate(j.Run, map[string]evaluator.Span{j.name: span})
+	results, _ := j.evaluator.Evaluate(j.Run, map[string]evaluator.Span{j.name: span})
 	if r := results[j.name]; !r.Failed {
 		return j.name, r.Seq
 	}
@@ -140,7 +140,7 @@ func (s *search) shrink(ctx context.Context, f *Finding, share time.Duration) {
 	const spareEvents = 20
 	last := f.Seq
 	watcher := func(h trace.Header) predicate.Watcher {
-		j := judge{evaluator.NewRun(h), s.x, f.Name}
+		j := judge{evaluator.NewRun(h), s.evaluator, f.Name}
 		j.Last = last
 		last = 2*f.Seq + spareEvents
 		return j

@@ -30,11 +30,12 @@ import (
 	"multipaxos/internal/text/textfile"
 )
 
-// A Loader writes the files of runs that have none, such as scenarios.
+// A Loader finds the trace of a run. For a scenario, a schedule, a saved run or journals, it first
+// writes the trace to a file. It remembers what must keep a check of those runs from passing.
 type Loader struct {
 	partial   error    // set if journals cover only a part of their run
 	temporary []string // directories
-	replayed  bool     // a schedule's files are in the directory "replay"
+	replayed  bool     // an earlier schedule's files occupy the directory "replay"
 	verdict   error    // console.ErrViolated if a scenario has failed
 }
 
@@ -170,14 +171,14 @@ func (l *Loader) savedTrace(path string) (string, error) {
 
 // ReportSavedFailure reports the failure in the verdict on a trace. Only the simulator sees some
 // failures, such as a stuck call. A verdict that is unreadable, or of another trace, says nothing.
-func ReportSavedFailure(path, trace string) error {
-	v, err := tracepage.ReadVerdict(path)
-	if err != nil || v.Outcome != tracepage.Failed || !v.IsOf(trace) {
+func ReportSavedFailure(verdictPath, tracePath string) error {
+	v, err := tracepage.ReadVerdict(verdictPath)
+	if err != nil || v.Outcome != tracepage.Failed || !v.IsOf(tracePath) {
 		return nil
 	}
 	console.Printf(
 		"VIOLATION: %s says that the run failed, for a reason that its trace and history do not show: %s\n",
-		path, optext.Printable(v.Title))
+		verdictPath, optext.Printable(v.Title))
 	if v.Command != "" {
 		console.Printf("to repeat the run: %s\n", optext.Printable(v.Command))
 	}
@@ -214,8 +215,9 @@ func IsOfScenario(dir string) bool {
 	return err == nil && h.Run[playback.ScenarioKey] != ""
 }
 
-// VerifyScenarioDir verifies the directory that check play writes after an inject. It has no trace,
-// and its history does not show all that can fail.
+// VerifyScenarioDir verifies the directory that check play writes for a scenario that injects a
+// message. Such a run has no trace, and its history does not show all that can fail, so the verdict
+// also rests on the saved summary.
 func VerifyScenarioDir(dir string, timeout history.Timeout) error {
 	summary := filepath.Join(dir, "summary.txt")
 	saved, err := runs.ReadSavedResult(summary)
@@ -230,7 +232,7 @@ func VerifyScenarioDir(dir string, timeout history.Timeout) error {
 				scenarios.NoteUnjudged(dir, optext.Printable(saved.WhyNoVerdict))
 				return nil
 			}
-			return history.VerifyClients(timeout, dir, history.NotRecorded("there are no journals"))
+			return history.VerifyResponses(timeout, dir, history.NotRecorded("there are no journals"))
 		},
 		func() error {
 			if saved.Failure == "" {

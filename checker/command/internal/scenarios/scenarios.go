@@ -1,5 +1,6 @@
-// Package scenarios plays and checks a scenario, and turns it into the directory of a run, which
-// the other commands can read.
+// Package scenarios is the command line's side of a scenario. It reads the file, has package
+// playback play it with or without a mutant, checks the resulting trace and history, and saves them
+// as the directory of a run, which the other commands can read.
 package scenarios
 
 import (
@@ -44,7 +45,7 @@ type Run struct {
 	Unvalidated error // why the run has no trace, or nil
 
 	Files   runs.Files // set by Save
-	failure string
+	failure string     // the report of what has failed; set by Save
 }
 
 // Play plays a scenario, prints it with the results to out, and reports what has failed. All
@@ -57,7 +58,8 @@ func Play(ctx context.Context, out io.Writer, path, bug string) (*Run, error) {
 		return nil, err
 	}
 	r := &Run{Path: path, Name: name, Bug: cmp.Or(bug, playback.BugOf(text))}
-	if r.Bug != bug { // the file's text must not become a part of a recommended command
+	isBugFromFile := r.Bug != bug
+	if isBugFromFile { // the file's text must not become a part of a recommended command
 		if _, err := zoo.Find(r.Bug); err != nil {
 			return nil, fmt.Errorf("%s:1: %w", name, err)
 		}
@@ -68,7 +70,7 @@ func Play(ctx context.Context, out io.Writer, path, bug string) (*Run, error) {
 		return nil, fmt.Errorf("%s:1: the scenario needs '%s': %w", name, r.Command(), err)
 	case err != nil:
 		return nil, err
-	case r.Bug != bug:
+	case isBugFromFile:
 		fmt.Fprintf(os.Stderr, "%s:1: note: it is played with the bug %s, which this line names\n", name, r.Bug)
 	}
 	played, err := play(playback.Request{Scenario: text})
@@ -92,12 +94,14 @@ func read(path string) (name, text string, err error) {
 		if err != nil {
 			return name, "", fmt.Errorf("%s: %w", name, err)
 		}
-	} else if text, err = textfile.Read(path); err != nil {
-		return path, "", err
-	} else if kind := filekind.Content([]byte(text)); kind.HasCommand() && kind != filekind.Scenario {
-		return path, "", filekind.Input{Path: path, Kind: kind}.WrongKind()
 	} else {
 		name = path
+		if text, err = textfile.Read(path); err != nil {
+			return name, "", err
+		}
+		if kind := filekind.Content([]byte(text)); kind.HasCommand() && kind != filekind.Scenario {
+			return name, "", filekind.Input{Path: path, Kind: kind}.WrongKind()
+		}
 	}
 	if text = textfile.Plain(text); text != "" && !strings.HasSuffix(text, "\n") {
 		text += "\n"

@@ -31,8 +31,9 @@ func AdviceOnMutant(f *savedrun.File) string {
 	return fmt.Sprintf("the run needs the mutant %q; omit --here to build the protocol with it", f.Bug)
 }
 
-// IsOutdated reports whether a change of the protocol is known to have altered a saved run. A
-// program that lacks the run's mutant cannot replay it, and leaves that to the build that has it.
+// IsOutdated reports whether a change of the protocol is known to have altered a saved run. To find
+// out, it replays the run. canReplay is false if this program lacks the run's mutant; the question
+// is then mostly left to the build that has the mutant.
 func IsOutdated(f *savedrun.File, canReplay bool) bool {
 	if f.TraceVersion >= trace.Version {
 		return false
@@ -66,7 +67,8 @@ func OutdatedError(f *savedrun.File, path string) error {
 		path, f.TraceVersion, trace.Version)
 }
 
-// Saved replays a run with the protocol that this program was built with.
+// Saved replays a saved run with the protocol that this program was built with. It passes if the
+// run is still what the file says, even if that is a failure.
 func (p Replay) Saved(f *savedrun.File, path string) error {
 	r, err := f.Replay()
 	if err != nil {
@@ -77,13 +79,13 @@ func (p Replay) Saved(f *savedrun.File, path string) error {
 		console.Println(f.Note)
 	}
 	console.Print(triage.Code(r.Rerun))
-	if page := p.Page; page != "" {
-		if err := r.Rerun.Draw(page, path); err != nil {
+	if p.Page != "" {
+		if err := r.Rerun.Draw(p.Page, path); err != nil {
 			return err
 		}
 	}
-	if out := p.Out; out != "" {
-		files, err := Save(f.Repro, path, out)
+	if p.Out != "" {
+		files, err := Save(f.Repro, path, p.Out)
 		if err != nil {
 			return err
 		}

@@ -1,5 +1,9 @@
 // Package schedules replays schedules, inputs of the fuzzer and saved runs, and reports the
 // failure of a simulated run.
+//
+// A schedule lists what the simulator does next, such as delivering a message or crashing a node.
+// An input of the fuzzer is bytes that stand for one or more runs. A saved run (saved.go) also
+// holds the outcome, so its replay checks that the outcome is still the same.
 package schedules
 
 import (
@@ -45,9 +49,9 @@ func (p Replay) File(ctx context.Context, path string) error {
 		return err
 	}
 	verdict := p.Run(ctx, r)
-	if out := p.Out; out != "" && errors.As(verdict, new(*runs.Stalled)) {
-		_, err := Save(r, path, out) // which stalls again, and keeps the events so far
-		return cmp.Or(err, omitScenario(out, path, errors.New("a step has not returned")), verdict)
+	if p.Out != "" && errors.As(verdict, new(*runs.Stalled)) {
+		_, err := Save(r, path, p.Out) // which stalls again, and keeps the events so far
+		return cmp.Or(err, omitScenario(p.Out, path, errors.New("a step has not returned")), verdict)
 	}
 	if verdict != nil && !errors.Is(verdict, console.ErrViolated) {
 		return verdict
@@ -154,8 +158,8 @@ func printLadder(r runs.Repro) error {
 // writeFiles writes what --out and --page ask for. It lists the files on standard error,
 // because scripts take the last line of the output for the verdict.
 func (p Replay) writeFiles(r runs.Repro, path string) error {
-	if out := p.Out; out != "" {
-		files, err := Save(r, path, out)
+	if p.Out != "" {
+		files, err := Save(r, path, p.Out)
 		if err != nil {
 			return err
 		}
@@ -164,8 +168,8 @@ func (p Replay) writeFiles(r runs.Repro, path string) error {
 			return err
 		}
 	}
-	if page := p.Page; page != "" {
-		return Draw(r, path, page)
+	if p.Page != "" {
+		return Draw(r, path, p.Page)
 	}
 	return nil
 }

@@ -1,4 +1,8 @@
 // Package soak runs the protocol simulator on many seeds, and reports the first failure.
+//
+// Each seed gives several runs: its simulation, the same simulation with each of
+// [runs.NewFaultClasses], a walk ([episode.Walk]), which never lets the cluster settle, and a split
+// plan ([episode.NewSplit]), in which both sides of a partition go on working.
 package soak
 
 import (
@@ -45,12 +49,12 @@ func (o Series) Run(ctx context.Context) error {
 	if err := runs.VerifyNewFaults(); err != nil {
 		return err
 	}
-	var walks walkTally
+	var extra extraRuns
 	bar := progress.New("seeds", o.Seeds)
 	start := time.Now()
 	result, err := runs.Soak(ctx, runs.SoakOptions{
 		Simulation: o.simulation, First: o.First, Last: o.First + uint64(o.Seeds) - 1, Workers: o.Workers,
-		KeepGoing: o.Count, Progress: func(r runs.SoakResult) { bar.Set(r.Runs) }, Extra: walks.run,
+		KeepGoing: o.Count, Progress: func(r runs.SoakResult) { bar.Set(r.Runs) }, Extra: extra.run,
 	})
 	bar.End()
 	if err != nil {
@@ -60,9 +64,9 @@ func (o Series) Run(ctx context.Context) error {
 		return printCount(result)
 	}
 	console.Print(result.Summary(time.Since(start)))
-	console.Println("progress:", walks.probes)
-	console.Println(walks.summary())
-	if n := walks.withNewFaults.Load(); n > 0 {
+	console.Println("progress:", extra.probes)
+	console.Println(extra.summary())
+	if n := extra.withNewFaults.Load(); n > 0 {
 		console.Printf("also %s runs with new faults: %s\n",
 			runs.Thousands(int(n)), strings.Join(runs.NewFaultClasses, ", "))
 	}
@@ -131,9 +135,9 @@ func recordTrace(s runs.Simulation, path string) (tracetlc.Source, error) {
 	return tracetlc.File(path)
 }
 
-// walkTally runs and counts the walks and the split plans of a soak.
-type walkTally struct {
-	count, steps, splits, withNewFaults atomic.Int64
+// extraRuns makes and counts the runs that follow the simulation of each seed.
+type extraRuns struct {
+	walks, steps, splits, withNewFaults atomic.Int64
 
 	mu     sync.Mutex
 	probes probe.Tally
@@ -145,11 +149,11 @@ func withProbes(s runs.Schedule) runs.Schedule {
 	return s
 }
 
-// run runs the walk that has the simulation's seed and state machine, and then such a split plan.
-// Before those, it repeats the simulation with each new class of faults.
-func (w *walkTally) run(s runs.Simulation) (*runs.Outcome, error) {
+// run repeats the simulation with each new class of faults. It then runs a walk and a split plan,
+// with the same seed and state machine. It returns the first run that fails, or else the last.
+func (e *extraRuns) run(s runs.Simulation) (*runs.Outcome, error) {
 	for _, class := range runs.NewFaultClasses {
-		w.withNewFaults.Add(1)
+		e.withNewFaults.Add(1)
 		if o, err := runs.WithNewFault(s, class).Run(nil, nil); err != nil || o.Failure() != "" {
 			return o, err
 		}
@@ -158,18 +162,18 @@ func (w *walkTally) run(s runs.Simulation) (*runs.Outcome, error) {
 	if err != nil {
 		return nil, err
 	}
-	w.count.Add(1)
-	w.steps.Add(int64(o.Steps))
-	w.mu.Lock()
-	w.probes.Add(o.Probes)
-	w.mu.Unlock()
+	e.walks.Add(1)
+	e.steps.Add(int64(o.Steps))
+	e.mu.Lock()
+	e.probes.Add(o.Probes)
+	e.mu.Unlock()
 
 	if o.Failure() == "" {
 		r, err := splitPlan(s).Run()
 		if err != nil {
 			return nil, err
 		}
-		w.splits.Add(1)
+		e.splits.Add(1)
 		o = r.Outcome
 	}
 	o.RepeatCommand = fmt.Sprintf("%s soak --machine %s --first %d --seeds 1", console.FromSource, s.Machine, s.Seed)
@@ -186,9 +190,9 @@ func splitPlan(s runs.Simulation) episode.Plan {
 	return p
 }
 
-func (w *walkTally) summary() string {
+func (e *extraRuns) summary() string {
 	return fmt.Sprintf("also %s walks, with %s steps, and %s split plans",
-		runs.Thousands(int(w.count.Load())), runs.Thousands(int(w.steps.Load())), runs.Thousands(int(w.splits.Load())))
+		runs.Thousands(int(e.walks.Load())), runs.Thousands(int(e.steps.Load())), runs.Thousands(int(e.splits.Load())))
 }
 
 // printCount prints the output of 'soak --count'.

@@ -163,6 +163,7 @@ func hasFewEvents(sources []tracetlc.Source) bool {
 	return true
 }
 
+// compare has TLC and the Go validator check the traces, and prints the verdicts.
 func (t TLC) compare(ctx context.Context, sources []tracetlc.Source, o tracetlc.Options) error {
 	var verdicts []tracetlc.Verdict
 	err := progress.During("TLC checks "+optext.Count(len(sources), "trace"), func() (err error) {
@@ -193,21 +194,24 @@ func (t TLC) compare(ctx context.Context, sources []tracetlc.Source, o tracetlc.
 		t.drawViolations(verdicts)
 		return console.ErrViolated
 	}
-
-	// A true property in Invariants.tla must not fail the check of every long trace. So a gap is an
-	// error only if the user has asked about properties.
-	asked := t.Module != ""
-	for _, v := range verdicts {
-		if slices.ContainsFunc(v.Added.All(), func(r property.Result) bool {
-			return r.Error != "" || asked && (r.Gap != "" || r.Skipped > 0)
-		}) {
-			return ErrUnevaluated
-		}
-	}
-	if o.Added.HasUnreliable() || asked && (o.Added.HasUnsupported() || o.Added.Properties == nil) {
+	if t.leavesUnevaluated(verdicts, o.Added) {
 		return ErrUnevaluated
 	}
 	return nil
+}
+
+// leavesUnevaluated reports whether a check without a violation must end without a verdict. A true
+// property in Invariants.tla must not fail the check of every long trace. So a gap counts only if
+// the user has asked about properties, by naming a module.
+func (t TLC) leavesUnevaluated(verdicts []tracetlc.Verdict, added *property.Set) bool {
+	asked := t.Module != ""
+	isUnevaluated := func(r property.Result) bool { return r.Error != "" || asked && (r.Gap != "" || r.Skipped > 0) }
+	for _, v := range verdicts {
+		if slices.ContainsFunc(v.Added.All(), isUnevaluated) {
+			return true
+		}
+	}
+	return added.HasUnreliable() || asked && (added.HasUnsupported() || added.Properties == nil)
 }
 
 // drawViolations draws the first trace that violates each added property. It then lists these
