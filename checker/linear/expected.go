@@ -55,7 +55,8 @@ func (e *explanation) complete(machine string, initial state, candidates []Opera
 	if len(e.outputs) == 0 {
 		return
 	}
-	c := completion{machine: machine, initial: initial, wrong: *e.bad, listed: e.outputs[:min(len(e.outputs), maxListed)]}
+	listed := e.outputs[:min(len(e.outputs), maxListed)]
+	c := completion{machine: machine, initial: initial, wrong: *e.bad, listed: listed}
 	c.sort(candidates, e.smallest.Operations, b)
 
 	// A subhistory lacks constraints, and so may allow more than the history. At best it does not.
@@ -72,7 +73,8 @@ func (e *explanation) complete(machine string, initial state, candidates []Opera
 		if operations == nil {
 			continue
 		}
-		if !noOtherState(expectationAt(machine, initial, operations, c.wrong.Return, b.effort(quickSteps(operations)))) {
+		effort := b.effort(quickSteps(operations))
+		if !noOtherState(expectationAt(machine, initial, operations, c.wrong.Return, effort)) {
 			e.states = nil // They would contradict those of the subhistory.
 		}
 		e.smallest = &Smallest{Initial: formatState(initial), Operations: operations, initial: initial}
@@ -146,7 +148,9 @@ func (c *completion) find(agrees func(expectation) bool) []Operation {
 		}
 		for before := len(added) + 1; len(added) < before; {
 			before = len(added)
-			added = ddmin.Reduce(added, more, func(kept []Operation) ([]Operation, bool) { return kept, suffices(kept) })
+			added = ddmin.Reduce(added, more, func(kept []Operation) ([]Operation, bool) {
+				return kept, suffices(kept)
+			})
 		}
 		if len(added) <= maxAdded {
 			return c.withoutReplaced(added, shows)
@@ -155,8 +159,8 @@ func (c *completion) find(agrees func(expectation) bool) []Operation {
 	return nil
 }
 
-// shows reports whether some operations are not linearizable, but would be with each listed output in
-// place of the invalid response.
+// shows reports whether some operations are not linearizable, but would be with each listed output
+// in place of the invalid response.
 func (c *completion) shows(operations []Operation, agrees func(expectation) bool) bool {
 	steps := min(c.left.left, (2+len(c.listed))*quickSteps(operations))
 	share := c.left.budget.effort(steps)
@@ -207,9 +211,10 @@ func (c *completion) lastWritesOfExpected() (writes []Operation) {
 	return slices.Compact(writes)
 }
 
-// withoutReplaced returns the subhistory with the added operations, and without those that they make
-// unnecessary, such as the write of 2 above. It removes some only if all added operations are plain
-// writes. Any other might lack the write that it depends on, and the rest would prove nothing.
+// withoutReplaced returns the subhistory with the added operations, and without those that they
+// make unnecessary, such as the write of 2 above. It removes some only if all added operations are
+// plain writes. Any other might lack the write that it depends on, and the rest would
+// prove nothing.
 func (c *completion) withoutReplaced(added []Operation, shows func([]Operation) bool) []Operation {
 	operations, t := c.with(added), traitsOf(c.machine)
 	dependsOnOthers := func(o Operation) bool {

@@ -36,7 +36,8 @@ func drawnOperations(t *testing.T, h *History, report *Report) (page string, ope
 	return html.UnescapeString(string(text)), operations
 }
 
-// Brute force decides which responses the drawn operations allow. They must be those of the headline.
+// Brute force decides which responses the drawn operations allow. They must be those of
+// the headline.
 func TestHeadlineFollowsFromTheDrawing(t *testing.T) {
 	for _, of := range []map[string]sample{samples, unique, {"bank": {}, "kv": {}}} {
 		for _, name := range slices.Sorted(maps.Keys(of)) {
@@ -49,7 +50,8 @@ func TestHeadlineFollowsFromTheDrawing(t *testing.T) {
 					if h == nil {
 						continue
 					}
-					// Without Responses, the headline states a rule, such as that the total stays the same.
+					// Without Responses, the headline states a rule, such as that the total stays
+					// the same.
 					report := check(t, h, Options{})
 					if report.Verdict == Violation && report.Counterexample.Responses != nil {
 						requireHeadlineFollows(t, h, report)

@@ -119,7 +119,8 @@ func TestMutationKeepsEarlierEpisodes(t *testing.T) {
 func TestLostWritesAreUnsafe(t *testing.T) {
 	for seed := range uint64(100) {
 		p := randomPlan(seed)
-		p.Cluster.Roles, p.Cluster.KeepGoing, p.Cluster.SkipLinearizability = faultyroles.Plants["forgetful"], true, true
+		p.Cluster.Roles = faultyroles.Plants["forgetful"]
+		p.Cluster.KeepGoing, p.Cluster.SkipLinearizability = true, true
 		r, err := p.Run()
 		require.NoError(t, err)
 		for _, end := range r.Ends {

@@ -60,7 +60,12 @@ func (c *checks) checkStep(e *trace.Event) {
 // detectAnomalies starts to check the history after each response. steps is nil if the run is not
 // traced.
 func (c *checks) detectAnomalies(history *historyRecorder, steps *trace.Recorder, sessions int) {
-	c.anomalies = &anomalyDetector{history: history.recorder, trace: steps, options: c.linearOptions, sessions: sessions}
+	c.anomalies = &anomalyDetector{
+		history:  history.recorder,
+		trace:    steps,
+		options:  c.linearOptions,
+		sessions: sessions,
+	}
 	history.afterResponse = c.anomalies.check
 }
 

@@ -89,7 +89,8 @@ func TestWorkloadReadOnlyReachesChecker(t *testing.T) {
 		w.ReadOnly = func(input string) bool { return input == "taken" }
 		return w
 	})
-	o, err := runs.Simulation{Machine: "readable tickets", Nodes: 3, Clients: 2, Operations: 20, Reads: true}.Run(nil, nil)
+	tickets := runs.Simulation{Machine: "readable tickets", Nodes: 3, Clients: 2, Operations: 20, Reads: true}
+	o, err := tickets.Run(nil, nil)
 	require.NoError(t, err)
 	require.Empty(t, o.Failure())
 	require.Positive(t, o.Stats.Reads)

@@ -41,8 +41,8 @@ type Simulation struct {
 	// The simulator's own invariants are always checked.
 	SkipValidation bool
 
-	// Watchdog limits the CPU time of one step, so that an endless loop ends the run with a *Stalled.
-	// The zero value has the default limit.
+	// Watchdog limits the CPU time of one step, so that an endless loop ends the run with a
+	// *Stalled. The zero value has the default limit.
 	Watchdog stall.Watch
 
 	// ExtraCheck, unless it is nil, adds a check to trace validation, such as a user's property.

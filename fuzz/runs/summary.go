@@ -30,7 +30,8 @@ func (o *Outcome) Summary() string {
 	line("log", "%s slots decided, %d of them no-ops; %d checkpoints, %d snapshots transferred",
 		Thousands(s.Slots), s.Noops, s.Checkpoints, s.Welcomes)
 	line("leaders", "%d elections", s.Elections)
-	line("messages", "%s sent between nodes: %s lost, %s blocked by partitions, %s to a node that was down, %s duplicated",
+	line("messages",
+		"%s sent between nodes: %s lost, %s blocked by partitions, %s to a node that was down, %s duplicated",
 		Thousands(s.Sent), Thousands(s.Lost), Thousands(s.Cut), Thousands(s.Missed), Thousands(s.Duplicated))
 	line("faults", "%d crashes (%d within a step, %d with disk loss); %d partitions; %d long faults", s.Crashes,
 		s.TornSteps, s.Wiped, s.Partitions, s.Lasting)

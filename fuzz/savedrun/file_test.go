@@ -38,8 +38,10 @@ func TestSaveFoundNamesAreUnique(t *testing.T) {
 func TestSaveChoices(t *testing.T) {
 	faults, err := sim.ParseFaults("loss=0.05,crash")
 	require.NoError(t, err)
-	repro := runs.Repro{Simulation: runs.Simulation{Machine: "bank", Nodes: 3, Clients: 2, Operations: 4, Faults: faults},
-		Choices: []int{0, 7, 0, 9999}}
+	repro := runs.Repro{
+		Simulation: runs.Simulation{Machine: "bank", Nodes: 3, Clients: 2, Operations: 4, Faults: faults},
+		Choices:    []int{0, 7, 0, 9999},
+	}
 	f, err := New("a lost message", "", "", repro)
 	require.NoError(t, err)
 	assert.Contains(t, f.Schedule, "faults loss=0.05,crash\n1 7\n3 9999\nend\n")
@@ -101,7 +103,8 @@ func TestGalleryHasNonLinearizableHistories(t *testing.T) {
 				assert.NotRegexp(t, "quorum|majority", f.Title, "%s needs a script with more nodes", names[i])
 			}
 		} else if slices.Equal(f.Properties(), []string{runs.Refinement}) {
-			assert.Regexp(t, `^The (bug|read) `, f.Note, "%s shows only a wrong step; see harmless in fuzz/zoo/score", names[i])
+			assert.Regexp(t, `^The (bug|read) `, f.Note,
+				"%s shows only a wrong step; see harmless in fuzz/zoo/score", names[i])
 		}
 	}
 	assert.GreaterOrEqual(t, len(anomalies), 15)

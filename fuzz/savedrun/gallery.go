@@ -102,7 +102,9 @@ func WriteIndex(dir string) error {
 		return err
 	}
 	return errors.Join(
-		textfile.Write(filepath.Join(dir, ".gitignore"), ignore), textfile.Write(filepath.Join(dir, "README.md"), readme))
+		textfile.Write(filepath.Join(dir, ".gitignore"), ignore),
+		textfile.Write(filepath.Join(dir, "README.md"), readme),
+	)
 }
 
 //go:embed gallery.md.tmpl

@@ -62,7 +62,8 @@ func differences(saved, again *File) (list []string) {
 	was, is := saved.comparedSections(), again.comparedSections()
 	for i := range was {
 		if line, want, got := firstDifference(was[i].Text, is[i].Text); line > 0 {
-			list = append(list, fmt.Sprintf("%s:%d: saved %q, got %q", was[i].Name, line, truncate(want), truncate(got)))
+			difference := fmt.Sprintf("%s:%d: saved %q, got %q", was[i].Name, line, truncate(want), truncate(got))
+			list = append(list, difference)
 		}
 	}
 	return list

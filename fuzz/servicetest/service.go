@@ -62,9 +62,9 @@ type Service[M paxos.StateMachine] struct {
 	// Strict is your promise that the test keeps two conditions, which allows further checks:
 	//
 	//   - Its setup may run in several processes at once, and gives the same machine in each. Child
-	//     processes then also run if the package has a TestMain or M has a Close method, and are not
-	//     confined to a directory of their own. The test fails if a child cannot start, or has other
-	//     results for any reason, such as a hash seed of the process.
+	//     processes then also run if the package has a TestMain or M has a Close method, and are
+	//     not confined to a directory of their own. The test fails if a child cannot start, or has
+	//     other results for any reason, such as a hash seed of the process.
 	//   - The Invariant reads only what is replicated, and what Restore derives from that. It then
 	//     also sees restored machines.
 	//

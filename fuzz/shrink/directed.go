@@ -19,7 +19,8 @@ import (
 //	cluster kv 3 nodes 3 clients 4 operations 0 checkpoint 0 window    the first line; append
 //	                              " reads 5 seed" for quorum reads and the seed of the operations
 //	calls deposit read            the operations of the next client; see [runs.Schedule.Calls]
-//	deliver Accept N1->N2         the earliest message of that type on the link; also drop, duplicate
+//	deliver Accept N1->N2         the earliest message of that type on the link;
+//	                              also drop, duplicate
 //	fire N3 ReplicaFollowNext     the earliest timer of this action; see package trace
 //	turn 0                        client 0, connected to N1, calls or retries
 //	kill N1   wipe N1   restart N1

@@ -32,7 +32,8 @@ func TestDirectedSchedules(t *testing.T) {
 		"cluster kv 9 nodes\n":            "f:1: expected cluster MACHINE",
 		"cluster kv 9 nodes reads x seed": "f:1: expected reads n seed",
 		head +
-			"# fine\njump N1\n": `f:3: expected deliver, drop, duplicate, fire, turn, kill, wipe, restart, cut or run, ` +
+			"# fine\njump N1\n": `f:3: expected deliver, drop, duplicate, fire, turn, kill, wipe, ` +
+			`restart, cut or run, ` +
 			`with its arguments, got "jump N1"`,
 		head + "deliver Acceptor N1->N2":   "f:2: expected deliver",
 		head + "deliver Accept N1->N9":     "f:2: expected deliver",

@@ -10,8 +10,8 @@ const (
 	byContent matching = iota
 
 	// bySender prefers a message from the same event of the script, and then is like byContent. It
-	// repeats a simulation's run, although a schedule has other operations and sessions, so that its
-	// messages differ from the recorded ones.
+	// repeats a simulation's run, although a schedule has other operations and sessions, so that
+	// its messages differ from the recorded ones.
 	bySender
 
 	// bySenderOrLatest otherwise prefers the latest message. Removing a part of a script changes slots

@@ -32,7 +32,9 @@ func TestRegressionPassesOnlyIfItReachesItsBug(t *testing.T) {
 
 	for name, change := range map[string]func(*savedrun.File){
 		"earlier event": func(f *savedrun.File) { f.Trace = strings.Replace(f.Trace, `"seq":1,`, `"seq":1, `, 1) },
-		"other input":   func(f *savedrun.File) { f.Trace = strings.Replace(f.Trace, "ReceivePrepare", "ReceiveAsk", 1) },
+		"other input": func(f *savedrun.File) {
+			f.Trace = strings.Replace(f.Trace, "ReceivePrepare", "ReceiveAsk", 1)
+		},
 		"no wrong step": func(f *savedrun.File) {
 			f.Failure, f.WrongStep = "Liveness: a call has no response", savedrun.Step{}
 		},

@@ -60,7 +60,8 @@ func TestVerdictsKeepTheHarmThatShrinkingLost(t *testing.T) {
 		"Liveness": "found: Liveness, but only in the run before it was shrunk\nnext: +fix",
 		"":         "none in this run", runs.Refinement: "none in this run", "ReadsSeeAll": "none in this run",
 	} {
-		assert.Regexp(t, `harm: +`+want, summarize(&savedrun.File{Broken: []string{runs.Refinement}, Unshrunk: unshrunk}))
+		saved := &savedrun.File{Broken: []string{runs.Refinement}, Unshrunk: unshrunk}
+		assert.Regexp(t, `harm: +`+want, summarize(saved))
 	}
 	both := &savedrun.File{Broken: []string{runs.Refinement, "Agreement"}, Unshrunk: "Liveness"}
 	assert.Regexp(t, `harm: +found: Agreement\n`, summarize(both))

@@ -18,7 +18,10 @@ func depositCommand() *cli.Command {
 		Usage:     "sign a deposit with the teller's key, and pay it into a bank account",
 		ArgsUsage: "ACCOUNT AMOUNT",
 		Flags: clientFlags(defaultTimeout,
-			&cli.StringFlag{Name: "key", Usage: "the teller's private key (default: teller.key in the keys directory)"}),
+			&cli.StringFlag{
+				Name:  "key",
+				Usage: "the teller's private key (default: teller.key in the keys directory)",
+			}),
 		Action: bankAction(sendDeposit),
 	}
 }

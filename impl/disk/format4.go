@@ -11,6 +11,6 @@ package disk
 // oldestVersion is the oldest format that Open reads. No release has written an older one.
 const oldestVersion = 4
 
-// guardName is a file that such a node has for a while after it got its vote. The file is named like
-// the highest possible segment, but holds no data, and is removed like any stale file.
+// guardName is a file that such a node has for a while after it got its vote. The file is named
+// like the highest possible segment, but holds no data, and is removed like any stale file.
 const guardName = "log-18446744073709551615"

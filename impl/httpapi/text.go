@@ -28,9 +28,9 @@ func withText(run operation) jsonFunc {
 		if encoding != "" && encoding != "base64" {
 			return nil, errorf(http.StatusBadRequest, "invalid output=%.80q: the only encoding is base64", encoding)
 		}
-		// A member refuses such a command only for the wrappers that it can see, and a program's own
-		// copy of package fence or named would execute it. Queries are refused too, because a Member
-		// without ReadWithin runs them as commands.
+		// A member refuses such a command only for the wrappers that it can see, and a program's
+		// own copy of package fence or named would execute it. Queries are refused too, because a
+		// Member without ReadWithin runs them as commands.
 		input := string(request.Input) + string(request.Binary)
 		if strings.HasPrefix(input, layer.FencePrefix) || strings.HasPrefix(input, layer.NamesPrefix) {
 			return nil, errorf(http.StatusBadRequest, "the input begins with a prefix that is reserved for the library")

@@ -49,7 +49,12 @@ func Open(o Options, w World) (*Core, error) {
 		return nil, err
 	}
 
-	d := driver{createJournal: w.Record, clock: w.Clock, background: taskRunner(w.Beside), chunkIO: taskRunner(w.Beside)}
+	d := driver{
+		createJournal: w.Record,
+		clock:         w.Clock,
+		background:    taskRunner(w.Beside),
+		chunkIO:       taskRunner(w.Beside),
+	}
 	d.deliver = func() {} // respond holds nothing back
 
 	d.respond = func(c *call.Call, r call.Response) {

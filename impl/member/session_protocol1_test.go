@@ -40,7 +40,8 @@ func protocol1Cluster(t *testing.T, size int) *cluster {
 	return c
 }
 
-// awaitSwitch requires that all running members get session protocol 2 and one ID, and returns that.
+// awaitSwitch requires that all running members get session protocol 2 and one ID, and
+// returns that.
 func (c *cluster) awaitSwitch() (clusterID string) {
 	ids := map[string]bool{}
 	for a, m := range c.nodes {

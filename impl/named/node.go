@@ -76,7 +76,8 @@ func (n *Node) callTable(ctx context.Context, call func(context.Context, string)
 //
 // It responds with status 409 to a node that could never join: the node has another Options.Cluster,
 // has the name of this member while there is no other, or would get an ID in Options.Removed.
-// In the last two cases, give the node another name. A name that is refused for its ID keeps that ID.
+// In the last two cases, give the node another name. A name that is refused for its ID keeps
+// that ID.
 func (n *Node) ServeJoin(w http.ResponseWriter, r *http.Request) {
 	var id joinRequest
 	if json.NewDecoder(io.LimitReader(r.Body, maxRequestBytes)).Decode(&id) != nil || id.Name == "" || id.Ticket == "" {
@@ -84,7 +85,8 @@ func (n *Node) ServeJoin(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if id.Cluster == "" {
-		http.Error(w, "the request names no cluster: build the node with the current package named", http.StatusConflict)
+		http.Error(w, "the request names no cluster: build the node with the current package named",
+			http.StatusConflict)
 		return
 	}
 	if strings.HasSuffix(n.address, ":0") { // The new node would dial that port forever.

@@ -5,8 +5,9 @@ import (
 	"strings"
 )
 
-// An eventLog has the texts of one kind of event so far, such as the messages that were sent. A long
-// scenario may have an expectation for each of its commands, so a search must not read all texts.
+// An eventLog has the texts of one kind of event so far, such as the messages that were sent. A
+// long scenario may have an expectation for each of its commands, so a search must not read
+// all texts.
 type eventLog struct {
 	texts    []string
 	byToken  map[string][]int // the texts that have each token, in ascending order

@@ -156,7 +156,8 @@ func TestListMatchesInAnyOrder(t *testing.T) {
 	assert.Equal(t, "voters=[N2 N3(until 9) N3(from 10) N10]", sortList("voters=[N10 N3(from 10) N3(until 9) N2]"))
 }
 
-// A transcribed run has thousands of moves and of messages in flight. Formatting a message allocates.
+// A transcribed run has thousands of moves and of messages in flight. Formatting a
+// message allocates.
 func TestMoveFormatsOnlyTheMessagesThatItMaySelect(t *testing.T) {
 	w := worldAfter(t, `invoke N1 c1#1 "add x 1"; deliver Propose; 500 times duplicate N1->N2 Accept nth=1;`+
 		"fire N1 Heartbeat")

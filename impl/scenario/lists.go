@@ -1,7 +1,7 @@
 package scenario
 
-// The output has the items of every list in ascending order. A pattern with another order would never
-// match, and after "expect no" it would always hold.
+// The output has the items of every list in ascending order. A pattern with another order would
+// never match, and after "expect no" it would always hold.
 
 import (
 	"cmp"
@@ -25,8 +25,8 @@ var (
 	slotOfItem = regexp.MustCompile(`[{ ]\d+:`)
 )
 
-// sortList puts the items of a list of nodes or slots in the order of the output. It leaves any other
-// term as it is.
+// sortList puts the items of a list of nodes or slots in the order of the output. It leaves any
+// other term as it is.
 func sortList(term string) string {
 	if !strings.HasSuffix(term, "]") {
 		return term

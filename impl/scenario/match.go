@@ -155,8 +155,8 @@ func newSelector(p pattern) selector {
 	return s
 }
 
-// selects reports whether e has all terms. It looks into lists only if the pattern names the message's
-// type, so that drop "add x 5" spares a Promise that reports a vote for that command.
+// selects reports whether e has all terms. It looks into lists only if the pattern names the
+// message's type, so that drop "add x 5" spares a Promise that reports a vote for that command.
 func (s selector) selects(e paxos.Envelope) bool {
 	switch {
 	case s.from != 0 && s.from != e.From, s.to != 0 && s.to != e.To:

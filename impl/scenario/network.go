@@ -109,8 +109,8 @@ func (w *World) settle(among []paxos.Address) error {
 	}
 }
 
-// matchingMessages returns the indices of the messages in flight that have all words. It stops after
-// limit of them, unless that is 0.
+// matchingMessages returns the indices of the messages in flight that have all words. It stops
+// after limit of them, unless that is 0.
 func (w *World) matchingMessages(words []string, limit int) (indices []int) {
 	s := newSelector(newPattern(words))
 	for i, e := range w.Flight {

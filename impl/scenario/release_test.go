@@ -12,8 +12,10 @@ import (
 
 func TestOnlyAScenarioOfAnEarlierReleaseIsAMisfit(t *testing.T) {
 	// After this, N1 proposes for slot 3. With release=7, it proposed for slot 2.
-	const setup = "\nquietly bootstrap\ninvoke N2 c1#1 \"add x 1\"\ndeliver Propose\n----\n\ninvoke N1 c2#1 \"add x 2\"\n"
-	const recorded = "----\nN1 invokes c2#1 \"add x 2\"\n  N1->N1 Propose slot=%d c2#1@N1 \"add x 2\"\n\nleave all\n----\n"
+	const setup = "\nquietly bootstrap\ninvoke N2 c1#1 \"add x 1\"\ndeliver Propose\n----\n\n" +
+		"invoke N1 c2#1 \"add x 2\"\n"
+	const recorded = "----\nN1 invokes c2#1 \"add x 2\"\n  N1->N1 Propose slot=%d c2#1@N1 \"add x 2\"\n\n" +
+		"leave all\n----\n"
 	today := fmt.Sprint(" release=", version.Rules)
 	for name, c := range map[string]struct {
 		option, rest string

@@ -11,7 +11,8 @@ import (
 	"strings"
 )
 
-// submitted is what the lines of a scenario hand to its nodes. The texts are quoted as in the output.
+// submitted is what the lines of a scenario hand to its nodes. The texts are quoted as in
+// the output.
 type submitted struct {
 	requests map[string]bool // such as c1#1
 	commands map[string]bool
@@ -60,7 +61,8 @@ func (s *submitted) add(words []string) {
 }
 
 // checkDenial returns an error if p, which has no match, names a command that the scenario never
-// submits, or gives the input of a call as a response. It needs a World that plays a whole scenario.
+// submits, or gives the input of a call as a response. It needs a World that plays a
+// whole scenario.
 func (w *World) checkDenial(v vocabulary, p pattern) error {
 	if w.submitted == nil || w.Members == nil {
 		return nil
@@ -85,7 +87,8 @@ func (w *World) checkDenial(v vocabulary, p pattern) error {
 	return nil
 }
 
-// mayBeState reports whether a quoted text of p can stand for machine="…", whose key may be omitted.
+// mayBeState reports whether a quoted text of p can stand for machine="…", whose key may
+// be omitted.
 func (w *World) mayBeState(v vocabulary, p pattern, quoted string) bool {
 	forms := slices.DeleteFunc(slices.Clone(v.forms), func(f form) bool { return !slices.Contains(p, f.name) })
 	if len(forms) == 0 {

@@ -10,8 +10,8 @@ import (
 // would leave it free to form a majority with members that remember less.
 //
 // Invariants:
-//   - A member stops only if a peer remembers a slot beyond those that it has stored now. The peer's
-//     word is not enough: it has judged a hello, which later votes may have overtaken.
+//   - A member stops only if a peer remembers a slot beyond those that it has stored now. The
+//     peer's word is not enough: it has judged a hello, which later votes may have overtaken.
 //   - The evidence is that report, under the member's own ID in Options.VotesFile. It keeps the
 //     member from starting while the peer is down, but only for as long as the log is behind it.
 

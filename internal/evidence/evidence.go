@@ -54,8 +54,8 @@ func Total(all []Figures) (total Figures) {
 	return total
 }
 
-// Report passes figures to make check. It does nothing in a program that make check has not started.
-// An error is only printed, because the summary refuses a part without its figures.
+// Report passes figures to make check. It does nothing in a program that make check has not
+// started. An error is only printed, because the summary refuses a part without its figures.
 func Report(f Figures) {
 	path := os.Getenv(FileVariable)
 	if path == "" {

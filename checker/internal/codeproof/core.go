@@ -11,9 +11,9 @@ import (
 )
 
 // This file runs the core beside the code. Guards, updates and invariants come from the text that
-// package coreproof proves, and only its actions change its variables. The proof files interpret its
-// sort S by the type sortS, restricted by the function inS if there is one, and its constant c by
-// the function coreC.
+// package coreproof proves, and only its actions change its variables. The proof files interpret
+// its sort S by the type sortS, restricted by the function inS if there is one, and its constant c
+// by the function coreC.
 
 type coreBindings map[string]value
 
@@ -241,7 +241,9 @@ func (x *executor) coreTerm(t coreproof.Term, env coreBindings) value {
 	return x.useCore(head, args)
 }
 
-func (x *executor) coreQuantifier(quantifier string, bound []coreproof.Term, body coreproof.Term, env coreBindings) *term {
+func (x *executor) coreQuantifier(
+	quantifier string, bound []coreproof.Term, body coreproof.Term, env coreBindings,
+) *term {
 	if len(bound) == 0 {
 		return x.coreTerm(body, env).term
 	}

@@ -72,7 +72,8 @@ func askCVC5(t *testing.T, script string, options ...string) (answers []coreproo
 	out, err := cmd.CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	for _, word := range strings.Fields(string(out)) {
-		require.Contains(t, []coreproof.Answer{coreproof.Sat, coreproof.Unsat, coreproof.Unknown}, coreproof.Answer(word), "%s", out)
+		known := []coreproof.Answer{coreproof.Sat, coreproof.Unsat, coreproof.Unknown}
+		require.Contains(t, known, coreproof.Answer(word), "%s", out)
 		answers = append(answers, coreproof.Answer(word))
 	}
 	return answers

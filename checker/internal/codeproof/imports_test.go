@@ -16,7 +16,8 @@ import (
 )
 
 func TestServerImportsTheProtocolsSource(t *testing.T) {
-	_, err := readProject(testenv.Root(), Server[0], map[string]string{Protocol + "/doc.go": "package paxos\nvar _ = gone"})
+	broken := map[string]string{Protocol + "/doc.go": "package paxos\nvar _ = gone"}
+	_, err := readProject(testenv.Root(), Server[0], broken)
 	require.ErrorContains(t, err, "impl/paxos/doc.go:2:9: undefined: gone")
 }
 

@@ -182,7 +182,10 @@ func check(ctx context.Context, w io.Writer, o Options) (Outcome, error) {
 	if cached := run.cached.Load(); cached > 0 {
 		fmt.Fprintf(w, "answers from earlier runs: %d\n", cached)
 	}
-	evidence.Report(evidence.Figures{AlgorithmObligations: run.report.proof.passed, CachedAnswers: int(run.cached.Load())})
+	evidence.Report(evidence.Figures{
+		AlgorithmObligations: run.report.proof.passed,
+		CachedAnswers:        int(run.cached.Load()),
+	})
 	return outcome, nil
 }
 

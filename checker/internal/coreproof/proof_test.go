@@ -154,7 +154,11 @@ func TestQueriesOfABatchAreIndependent(t *testing.T) {
 // If a query cannot be written, z3 must not answer whatever is in its place.
 func TestUnwrittenQueryProvesNothing(t *testing.T) {
 	fakeZ3(t, "echo unsat")
-	r := &run{solver: solver{Z3: Z3{Path: "z3"}}, options: Options{}.withDefaults(), dir: filepath.Join(t.TempDir(), "none")}
+	r := &run{
+		solver:  solver{Z3: Z3{Path: "z3"}},
+		options: Options{}.withDefaults(),
+		dir:     filepath.Join(t.TempDir(), "none"),
+	}
 	require.False(t, r.prove(t.Context(), "query", []string{""}))
 	require.False(t, r.solve(t.Context(), Obligation{Want: Unsat}).passed())
 }

@@ -56,6 +56,7 @@ sent but never arrives, it was lost or is still in flight.
 1. Copy the handler into Flaws.tla, remove the rule from the copy, and state the rule in a comment above the copy.
 2. Copy the configuration of a similar flaw, such as [Half.cfg](Half.cfg), and change the lines below its comment "the flaw". Add the configuration to
    [models.json](../models.json), and add a control unless an existing one matches.
-3. Run ` + "`check spec --repin NAME`" + ` to record the result, and ` + "`go test ./checker/internal/flawdocs -ladders -only NAME -update`" + ` to draw the counterexample. That test also
+3. Run ` + "`check spec --repin NAME`" + ` to record the result, and ` +
+	"`go test ./checker/internal/flawdocs -ladders -only NAME -update`" + ` to draw the counterexample. That test also
    generates this page, as ` + "`make docs`" + ` does.
 `

@@ -174,9 +174,9 @@ func (r *recorder) writeHistory() error {
 	return err
 }
 
-// fewOpenCalls is the number of commands without a response up to which a history has no log. Its page
-// then draws every call, and not just the decided ones. With more, the search for an order needs the
-// log, because it is exponential in the number of commands whose slots are unknown.
+// fewOpenCalls is the number of commands without a response up to which a history has no log. Its
+// page then draws every call, and not just the decided ones. With more, the search for an order
+// needs the log, because it is exponential in the number of commands whose slots are unknown.
 const fewOpenCalls = 6
 
 // decisions returns the log as events of a history.

@@ -1,4 +1,5 @@
-// Package smallseq renumbers the sequence numbers of commands, so that they fit TLC's 32-bit integers.
+// Package smallseq renumbers the sequence numbers of commands, so that they fit TLC's
+// 32-bit integers.
 //
 // A real node counts its starts in the high half of a sequence number, and each process begins at a
 // random number in the low half. The specification only compares the numbers of one client, so the
@@ -30,7 +31,8 @@ func (t *Table) Small(client, seq uint64) uint64 {
 		p := process{client, seq >> 32}
 		f, ok := t.firsts[p]
 		if !ok {
-			// The number in between is for a command that replaces the last output of the process before.
+			// The number in between is for a command that replaces the last output of the
+			// process before.
 			f = first{wide: seq, small: t.last[client] + 2}
 			t.firsts[p] = f
 		}

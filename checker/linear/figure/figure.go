@@ -14,7 +14,8 @@ type Figure struct {
 }
 
 // Scale is the number of moments from one event of a history to the next: event i is at moment
-// i*Scale. The moments between them order what only the trace has, such as an election and a decision.
+// i*Scale. The moments between them order what only the trace has, such as an election and
+// a decision.
 const Scale = 1000
 
 // A Bar lasts from one moment to another. Its texts are plain.

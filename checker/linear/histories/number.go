@@ -11,7 +11,8 @@ import (
 
 const (
 	// maxPadding is the number of zeros that an exponent may add to a canonical text. Beyond that,
-	// the text keeps an exponent, so that 1e999999999 takes no more memory than it does in the file.
+	// the text keeps an exponent, so that 1e999999999 takes no more memory than it does in
+	// the file.
 	maxPadding = 40
 
 	// maxRatio is the length of the longest ratio. Reducing a ratio takes quadratic time.
@@ -44,7 +45,8 @@ func numeral(text string) (canonical string, ok bool) {
 	return canonical, ok
 }
 
-// canonicalRatio reduces a ratio without a sign, and writes it as a decimal if there is an exact one.
+// canonicalRatio reduces a ratio without a sign, and writes it as a decimal if there is an
+// exact one.
 func canonicalRatio(text string) (canonical string, ok bool) {
 	above, below, _ := strings.Cut(text, "/")
 	if len(text) > maxRatio || !isNatural(above) || !isNatural(below) {

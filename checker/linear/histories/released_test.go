@@ -200,7 +200,8 @@ func TestVariantsKeepReleasedVerdicts(t *testing.T) {
 		assert.NotContains(t, now, "w", name)
 		for i, ending := range lineEndings {
 			text := ending(variants[name](2))
-			if ending("\n") == "\r" && now[i] == '-' && strings.Contains(outcomeOf(text, Options{}), "carriage return") {
+			if ending("\n") == "\r" && now[i] == '-' &&
+				strings.Contains(outcomeOf(text, Options{}), "carriage return") {
 				continue // Such a file is refused, and the message names the cause.
 			}
 			if row[1][i] == 'r' || row[2][i] == 'r' {

@@ -42,8 +42,8 @@ type Result struct {
 	Outcome Outcome
 	Text    string
 
-	// Cause names the action that the code takes differently, or the property that it violates. It is
-	// empty unless one of those makes the Outcome a Violation.
+	// Cause names the action that the code takes differently, or the property that it violates. It
+	// is empty unless one of those makes the Outcome a Violation.
 	Cause string
 }
 

@@ -21,7 +21,14 @@ lag (slow) or have drifting clocks (skew). Clients retry at another node (elsewh
 
 // Simulation returns the run of make demo.
 func Simulation(seed uint64) runs.Simulation {
-	return runs.Simulation{Machine: "bank", Nodes: 5, Clients: 10, Operations: 2000, Faults: sim.AllFaults(), Seed: seed}
+	return runs.Simulation{
+		Machine:    "bank",
+		Nodes:      5,
+		Clients:    10,
+		Operations: 2000,
+		Faults:     sim.AllFaults(),
+		Seed:       seed,
+	}
 }
 
 // Run runs a simulation with a progress bar, saves its files in dir, and prints its summary and

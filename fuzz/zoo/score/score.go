@@ -123,6 +123,7 @@ func (f *findings) has(checker string) bool {
 func (f *findings) add(checker, found string) {
 	if found != "" && !f.has(checker) {
 		found, _, _ = strings.Cut(found, "\n")
-		f.list = append(f.list, Finding{Checker: checker, Found: found, Seconds: (usage.Self().CPU - f.start).Seconds()})
+		seconds := (usage.Self().CPU - f.start).Seconds()
+		f.list = append(f.list, Finding{Checker: checker, Found: found, Seconds: seconds})
 	}
 }

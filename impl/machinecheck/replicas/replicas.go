@@ -35,8 +35,8 @@ type Config struct {
 	// Strict is the user's promise that the test's setup may run in several processes at once, and gives
 	// the same machine in each.
 	Strict bool
-	// RepeatsTestMain says that the caller runs TestMain in child processes anyway, so that a confined
-	// child may do so without Strict.
+	// RepeatsTestMain says that the caller runs TestMain in child processes anyway, so that a
+	// confined child may do so without Strict.
 	RepeatsTestMain bool
 }
 

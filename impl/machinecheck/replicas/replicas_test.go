@@ -152,8 +152,8 @@ type loudRegister struct{ register }
 
 func (r *loudRegister) Apply(input string) string { return r.register.Apply(input) + "!" }
 
-// The first two children that have used gob get another machine, as may happen by chance if the setup
-// draws one. That must not be reported as a dependence on gob.
+// The first two children that have used gob get another machine, as may happen by chance if the
+// setup draws one. That must not be reported as a dependence on gob.
 func TestChanceDoesNotProveACause(t *testing.T) {
 	create := func() paxos.Machine { return new(register) }
 	tickets := func(tempDir string, parent int) string { return fmt.Sprint(tempDir, "/replicas-tickets", parent) }

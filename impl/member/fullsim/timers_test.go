@@ -102,7 +102,8 @@ type timerWatch struct {
 func (w *timerWatch) fail(format string, args ...any) {
 	if !w.t.Failed() {
 		_, first, _ := strings.Cut(w.t.Name(), "/seed=")
-		w.t.Errorf("after %v, %s\nagain: go test ./impl/member/fullsim -short=false -run '%s$' -args -seed %s\nits log: %s",
+		w.t.Errorf("after %v, %s\n"+
+			"again: go test ./impl/member/fullsim -short=false -run '%s$' -args -seed %s\nits log: %s",
 			w.world.Now, fmt.Sprintf(format, args...), w.t.Name(), cmp.Or(first, "0"),
 			(&Violation{Options: w.world.Options}).Again())
 	}

@@ -1,6 +1,7 @@
 // Package ballots records every promise and vote of a run, also those that their nodes have since
 // replaced or lost. It defines when a value is chosen, and the rules Agreement and
-// PromisesNeverFall. It counts for itself, because the protocol's own test of a quorum may have a bug.
+// PromisesNeverFall. It counts for itself, because the protocol's own test of a quorum may have
+// a bug.
 //
 // Scenarios, the playground and the reports of simulated runs all use it, so they agree on the step
 // in which a slot is decided twice.

@@ -20,7 +20,9 @@ func main() {
 	flag.Parse()
 	core := coreproof.Options{Cache: os.Getenv(tlc.ResultsVariable)}
 	if !*mutants {
-		core.Only = []string{string(coreproof.Init), string(coreproof.Step), string(coreproof.Goal), string(coreproof.Can)}
+		core.Only = []string{
+			string(coreproof.Init), string(coreproof.Step), string(coreproof.Goal), string(coreproof.Can),
+		}
 	}
 	os.Exit(int(prove(core)))
 }
@@ -29,7 +31,8 @@ func prove(core coreproof.Options) coreproof.Outcome {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	for _, dir := range append([]string{codeproof.Protocol}, codeproof.Server...) {
-		if outcome := codeproof.Check(ctx, os.Stdout, codeproof.Options{Root: ".", Package: dir}); outcome != coreproof.OK {
+		code := codeproof.Options{Root: ".", Package: dir}
+		if outcome := codeproof.Check(ctx, os.Stdout, code); outcome != coreproof.OK {
 			return outcome
 		}
 		fmt.Println()

@@ -53,7 +53,8 @@ func TestSummarySaysWhatWasEstablished(t *testing.T) {
 			want:   "z3 proved 3,042 obligations about the Go code and 747 about the abstract algorithm. Results",
 			forbid: "odel-checked"},
 		"models": {parts: []part{spec, reporting("service", modelChecked, serviceFigures)},
-			want: "Model-checked: TLC found no violation in 1,000,011 states of 2 finite models of the TLA+ specification, " +
+			want: "Model-checked: TLC found no violation in 1,000,011 states of 2 finite models " +
+				"of the TLA+ specification, " +
 				"and the expected counterexample in 1 model designed to fail.", forbid: "Not "},
 		"property that is not evaluated": {
 			parts: []part{unevaluated},
@@ -67,8 +68,10 @@ func TestSummarySaysWhatWasEstablished(t *testing.T) {
 				"specification allows each step, and the 2,005 client operations are linearizable. Porcupine, an",
 			forbid: "Not "},
 		"Porcupine needs the slots": {
-			parts: []part{reporting("simulation", simulated, simulationFigures, evidence.Figures{PorcupineConfirmed: 2005})},
-			want:  "Porcupine confirmed that the order of the log", forbid: "independent"},
+			parts: []part{
+				reporting("simulation", simulated, simulationFigures, evidence.Figures{PorcupineConfirmed: 2005}),
+			},
+			want: "Porcupine confirmed that the order of the log", forbid: "independent"},
 		"Porcupine gives up": {
 			parts: []part{reporting("simulation", simulated, simulationFigures)},
 			want:  "Porcupine reached no verdict", forbid: "agrees"},
@@ -78,8 +81,10 @@ func TestSummarySaysWhatWasEstablished(t *testing.T) {
 			parts: []part{reporting("progress", probed, progressFigures, evidence.Figures{BlockedCalls: 2})},
 			want:  "blocked 2 other calls", forbid: "none of"},
 		"cluster": {parts: []part{reporting("cluster", runForReal, clusterFigures...)},
-			want: "Run for real: 5 nodes, each a process with its own files, served 2,199 linearizable operations despite " +
-				"4 crashes. The Go specification allows each of the 16,966 recorded events. TLC also checked the first 2,000",
+			want: "Run for real: 5 nodes, each a process with its own files, " +
+				"served 2,199 linearizable operations despite " +
+				"4 crashes. The Go specification allows each of the 16,966 recorded events. " +
+				"TLC also checked the first 2,000",
 			forbid: "Not "},
 		"cluster without TLC": {
 			parts: []part{reporting("cluster", runForReal, clusterFigures[:3]...)},

@@ -43,7 +43,8 @@ const (
 	// more than running most of them.
 	packagesLeftToCI = "./checker/explore ./checker/command/internal/specmutants ./checker/tlc/replay " +
 		"./internal/cmd/module ./checker/nodes/examples/... ./impl/cmd/kvstore ./fuzz/internal/cmd/fuzzall " +
-		"./impl/internal/cmd/mutation/... ./checker/playground/... ./impl/internal/loadtest ./impl/internal/server/simhook"
+		"./impl/internal/cmd/mutation/... ./checker/playground/... " +
+		"./impl/internal/loadtest ./impl/internal/server/simhook"
 
 	// go test's cache does not see what a child process reads, and many tests start one.
 	uncachedTest = "go test -json -vet=off -count=1 -timeout 3h "
@@ -137,7 +138,8 @@ var parts = []part{
 		level: testenv.Release, script: allTests(testenv.Release, "$(go list ./...)")},
 	{name: "flaws", suite: "check-release", needs: []*tool{java}, script: ".bin/check spec --tier flaws"},
 	{name: "race-bulk", suite: "check-release", goTest: true,
-		script: race + "-run '" + bulkTests + "' ./impl/member ./impl/disk; " + race + "./checker/command/internal/realcluster"},
+		script: race + "-run '" + bulkTests + "' ./impl/member ./impl/disk; " +
+			race + "./checker/command/internal/realcluster"},
 	{name: "libraries", suite: "check-release",
 		script: allLevels + "go -C impl/peers test -short . ./cluster ./systems/store; " +
 			"checker/nodes/examples/run go etcdraft hashicorp"},
@@ -168,7 +170,8 @@ var parts = []part{
 	{name: "interruptions", suite: "check-long", script: ".bin/check soak --members --seeds 100 --interruptions 1000"},
 	{name: "maintenance", suite: "check-long", goTest: true,
 		script: goTest + "-run TestPairsOfSteps ./impl/member/fullsim -args -pairs -1"},
-	{name: "planted", suite: "check-long", goTest: true, script: goTest + "-run TestMutants ./impl/member/fullsim -args -full"},
+	{name: "planted", suite: "check-long", goTest: true,
+		script: goTest + "-run TestMutants ./impl/member/fullsim -args -full"},
 	{name: "lives", suite: "check-long", script: "make -s soak-long"},
 	{name: "links", suite: "check-long", goTest: true,
 		script: goTest + "-run LinksCutOneWay ./impl/sim -args -cuts 2000"},

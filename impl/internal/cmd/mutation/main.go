@@ -4,7 +4,7 @@
 //	go run ./impl/internal/cmd/mutation -seed 1 -n 100
 //	go run ./impl/internal/cmd/mutation -since main               # all mutants of the changed lines
 //	go run ./impl/internal/cmd/mutation -only ID,ID               # these, as after adding a test
-//	go run ./impl/internal/cmd/mutation -in impl/httpapi -n 9999  # all mutants of a package or a file
+//	go run ./impl/internal/cmd/mutation -in impl/httpapi -n 9999  # all mutants of a package or file
 //
 // A mutant drops a statement, an error check or one clause of a condition, negates a condition, or
 // moves a boundary. Log statements are left alone. A survivor may be equivalent to the original
@@ -25,7 +25,8 @@
 // With -in, any other package or file can be mutated too, and meets the tests of its own package.
 // A survivor costs as much as all tests that reach it, so begin with cheap ones:
 //
-//	go run ./impl/internal/cmd/mutation -in checker/linear/certificate.go -n 9999 -quick -run Certificate
+//	go run ./impl/internal/cmd/mutation -in checker/linear/certificate.go -n 9999 \
+//		-quick -run Certificate
 //
 // In a checker, the survivors that matter are those that could let a violation pass. Commit your
 // work first: a mutant may overwrite a file that its test only reads.

@@ -16,7 +16,8 @@ func (g *Guard) observeRelease(in *peermsg.Part) {
 	switch {
 	case in.Stamp.State == peermsg.Unstamped, isPong && !pong.Condition.KnowsDeadlines:
 		if !g.outdated.Has(in.From) {
-			g.env.Log.Error("rejecting a node of release 9 or older: stop all nodes, and start them with the new binary",
+			g.env.Log.Error(
+				"rejecting a node of release 9 or older: stop all nodes, and start them with the new binary",
 				"peer", in.From.String())
 		}
 		g.outdated = g.outdated.With(in.From)

@@ -7,7 +7,8 @@ import (
 )
 
 // A node that does not know a tag rejects the whole frame, with the votes in it. A cluster is
-// upgraded node by node, so these messages are encoded as others, with a value that those never have:
+// upgraded node by node, so these messages are encoded as others, with a value that those
+// never have:
 //
 //	LogRequest                                 a ChunkRequest for a snapshot of size 0
 //	FrameOffer, FrameChunkRequest, FrameChunk  the same messages for the snapshot of slot 0

@@ -13,9 +13,9 @@ import (
 // those sessions:
 //
 //   - No two batches have the same client ID and sequence number, on any data directory or after
-//     any restart. Otherwise one would get the other's responses. An old copy of a directory repeats
-//     the disk ID and the log segment of an earlier process. Each process therefore starts at a
-//     random offset, which makes a match with that process's last batch as rare as 1 in 2^29.
+//     any restart. Otherwise one would get the other's responses. An old copy of a directory
+//     repeats the disk ID and the log segment of an earlier process. Each process therefore starts
+//     at a random offset, which makes a match with that process's last batch as rare as 1 in 2^29.
 //   - The Replica expires old sessions, and then refuses every new client ID up to the highest that
 //     it has expired. A lane that is refused takes an ID above that.
 //   - A session keeps its output until the client's next batch, which may never come. An empty
@@ -96,7 +96,8 @@ func (p *Proposer) TakeStranded(sessions paxos.Sessions, retry func(Batch, []*ca
 		if l.busy && last > l.seq {
 			p.abandon(i, retry)
 		}
-		// The original's batches in flight have the numbers just above last, and may still be decided.
+		// The original's batches in flight have the numbers just above last, and may still
+		// be decided.
 		if usedByOriginal := last > l.seq+1; usedByOriginal {
 			l.seq = last&^1 + p.offset
 		}

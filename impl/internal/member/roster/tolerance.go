@@ -38,7 +38,8 @@ func (r *Roster) Tolerance(voters paxos.Voters, slot paxos.Slot) (failures int, 
 func (r *Roster) IsUnheard(a paxos.NodeID) bool { return !r.heard.Has(a) || r.IsDisconnected(a) }
 
 // IsDown reports whether neither this node nor the leader has a working link to a member. A member
-// that the leader hears can vote, whatever its link to this node does. leader is 0 if there is none.
+// that the leader hears can vote, whatever its link to this node does. leader is 0 if there
+// is none.
 func (r *Roster) IsDown(a, leader paxos.NodeID) bool {
 	leaderHears := !r.IsUnheard(leader) && r.peers[leader].Hears.Has(a)
 	return r.IsUnheard(a) && !leaderHears

@@ -8,9 +8,9 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// SessionUpgrader starts session protocol 2 (package batch) in a cluster whose stored state still has
-// protocol 1. All replicas must switch at one slot, so the switch goes through the log. Only the
-// first such entry has an effect, so every member may propose one.
+// SessionUpgrader starts session protocol 2 (package batch) in a cluster whose stored state still
+// has protocol 1. All replicas must switch at one slot, so the switch goes through the log. Only
+// the first such entry has an effect, so every member may propose one.
 //
 // It need not wait for the other members, because a node that lacks protocol 2 is refused.
 type SessionUpgrader struct {

@@ -87,7 +87,8 @@ func TestReasons(t *testing.T) {
 	}
 
 	require.Nil(t, Of(nil))
-	require.Nil(t, Of(with(statusesOf(3), func(s *member.Status) { s.Tolerance = nil })), "a status without a tolerance")
+	require.Nil(t, Of(with(statusesOf(3), func(s *member.Status) { s.Tolerance = nil })),
+		"a status without a tolerance")
 }
 
 // largestConnected returns the size of the largest subset of nodes without a broken link.
