@@ -40,9 +40,10 @@ func TestSourceDoesNotDependOnCheckoutOrHost(t *testing.T) {
 		"ignores a container's CPU quota: use runtime.GOMAXPROCS(0)": regexp.MustCompile(`runtime\.NumCPU\b`),
 
 		"also matches an editor's lock: begin the file's name with [^.]": regexp.MustCompile(
-			`Glob\((.*["/]\*\w*\.(go|tla|cfg|diff|md)"|.*(testdata|"\.\.).*["/]\*[.\w]*"\))|\n//go:embed (.*[ /])?\*`),
+			`(filepath|fs)\.Glob\((.*["/]\*\w*\.(go|tla|cfg|diff|md)"|.*(testdata|testenv\.Path).*["/]\*[.\w]*"\))|` +
+				`\n//go:embed (.*[ /])?\*`),
 
-		"also finds a user's files: use testenv.WalkProject": regexp.MustCompile(`WalkDir\((os\.DirFS\()?"\.\.[./]*"`),
+		"also finds a user's files: use testenv.WalkProject": regexp.MustCompile(`WalkDir\((os\.DirFS\()?testenv\.Root\(`),
 	}
 	count := 0
 	require.NoError(t, WalkProject(root, func(name string, _ fs.DirEntry, err error) error {
