@@ -47,7 +47,8 @@ func (o *Outcome) Summary() string {
 // faultsText names the faults of the run. A schedule has them in its acts, and not in Faults.
 func (o *Outcome) faultsText() string {
 	isFault := func(a sim.Act) bool { return a.Kind >= sim.Torn && a.Kind != sim.Campaign }
-	injected := o.Stats.Crashes + o.Stats.Partitions + o.Stats.Lost + o.Stats.Duplicated // by any Scheduler
+	// The statistics count the injected faults, whichever Scheduler has chosen them.
+	injected := o.Stats.Crashes + o.Stats.Partitions + o.Stats.Lost + o.Stats.Duplicated
 	if s := o.Schedule; s != nil && (injected > 0 || s.Probe != nil || slices.ContainsFunc(s.Acts, isFault)) {
 		return "scheduled"
 	}
