@@ -95,8 +95,12 @@ func newStepper(t *testing.T, options func(*Options)) *stepper {
 	return s
 }
 
+// open starts a member on an empty data directory, which replaces its first one if it has run.
 func (s *stepper) open(o Options) {
-	a := o.Self
+	a, diskID := o.Self, paxos.DiskID(o.Self)
+	if s.cores[a] != nil {
+		diskID += 10
+	}
 	files := membertest.HookFiles(new(disk.Memory), func(operation, _ string) error {
 		if operation == "sync" {
 			s.onOutput()
@@ -108,7 +112,7 @@ func (s *stepper) open(o Options) {
 		return nil
 	})
 	core, err := Open(o, World{
-		Files: files, Disk: paxos.DiskID(a), Network: stepperLink{s: s, self: a},
+		Files: files, Disk: diskID, Network: stepperLink{s: s, self: a},
 		Clock:  func() time.Time { return s.now },
 		Beside: func(task func() Input) { s.inboxes[a] = append(s.inboxes[a], task()) },
 		Answer: func(c *Call, output string, err error) {
