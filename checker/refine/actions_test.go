@@ -49,5 +49,5 @@ func TestRejectsCheckpointWithWrongState(t *testing.T) {
 	verdict := validate(t, h, events)
 	require.NotNil(t, verdict)
 	require.Equal(t, events[i].Seq, verdict.Seq)
-	require.Equal(t, Disk+" state", verdict.Conjunct+" "+verdict.Field)
+	require.Equal(t, "disk.state.machine", verdict.Path())
 }

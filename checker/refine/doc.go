@@ -29,6 +29,9 @@
 //   - An invariant of MultiPaxos.tla: it must hold of the step, and of the state after the step.
 //   - An invariant of argument.go, which says why Paxos is safe: the step must be justified.
 //
+// Within that part, the verdict names the exact field, such as state.sessions[1].seq. The key of an
+// entry is its slot, its client or its node.
+//
 // With "check trace --tlc", TLC validates the trace too. Only TLC evaluates the invariant
 // DecidedIsLogged. TLC rejects slots and ballots above 2³¹−1.
 //

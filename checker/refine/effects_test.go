@@ -8,6 +8,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/paxos"
@@ -116,8 +117,12 @@ var harmless = regexp.MustCompile(`` +
 	`|Checkpointed\.Retained` +
 	`|^(Start|BootstrapSendJoin) .*Bootstrap\.Peer|^(ReceiveActive|ReplicaFollowNext) .*Replica\.Leader`)
 
+// isInputOfFirstStart has the changes that make a node's first Start another one, with a different
+// disk or as no founder. The verdict then names an effect that does not fit.
+var isInputOfFirstStart = map[string]bool{"Durable.Disk": true, "State.Seed removed": true}
+
 // For each kind of step in some runs, each change of its state, writes, messages or answers is
-// rejected.
+// rejected, and the verdict names the field that was changed.
 func TestEveryEffectOfAStepIsCompared(t *testing.T) {
 	tried, kinds := map[string]bool{}, map[string]bool{}
 	for _, seed := range []uint64{1, 3, 5} {
@@ -138,8 +143,10 @@ func TestEveryEffectOfAStepIsCompared(t *testing.T) {
 					wrong := e
 					reflect.ValueOf(&wrong).Elem().FieldByName(field).Set(changed())
 					f, n := v.fork(e.Node)
-					if f.checkNodeEvent(n, &wrong) == nil {
-						t.Errorf("seed %d, event %d, %s: a change is accepted: %s", seed, e.Seq, e.Action, path)
+					where := fmt.Sprintf("seed %d, event %d, %s, %s", seed, e.Seq, e.Action, path)
+					verdict := f.checkNodeEvent(n, &wrong)
+					if assert.NotNil(t, verdict, "accepted: %s", where) && (n.Started || !isInputOfFirstStart[path]) {
+						assertNamesField(t, path, verdict, where)
 					}
 				})
 				f, n := v.fork(e.Node)
@@ -178,7 +185,9 @@ func TestEveryPartOfADeliveredMessageIsCompared(t *testing.T) {
 	promise.AcceptedProposals.Put(1, paxos.Vote{})
 	welcome := paxos.Welcome{State: paxos.State{Sessions: paxos.Sessions{{}}, Voters: paxos.Voters{{}}}}
 	welcome.Decisions.Put(1, paxos.NoopProposal)
-	for _, m := range []paxos.Message{promise, welcome, paxos.Promise{}, paxos.Welcome{}, paxos.Accept{}} {
+	for _, m := range []paxos.Message{promise, welcome, paxos.Propose{}, paxos.Prepare{}, paxos.Promise{},
+		paxos.Accept{}, paxos.Accepted{}, paxos.Preempted{}, paxos.Decision{}, paxos.Active{}, paxos.Join{},
+		paxos.Welcome{}, paxos.Ask{}, paxos.Told{}} {
 		sent := paxos.Envelope{Message: m}
 		deliver := func(found paxos.Envelope) *Verdict {
 			var v Validator
@@ -188,7 +197,9 @@ func TestEveryPartOfADeliveredMessageIsCompared(t *testing.T) {
 		require.Nil(t, deliver(sent))
 		require.NotNil(t, deliver(paxos.Envelope{Message: paxos.Stalled{}}))
 		vary("", reflect.ValueOf(sent), func(path string, changed func() reflect.Value) {
-			require.NotNil(t, deliver(changed().Interface().(paxos.Envelope)), path)
+			verdict := deliver(changed().Interface().(paxos.Envelope))
+			require.NotNil(t, verdict, path)
+			assertNamesField(t, "Delivered"+path, verdict, path)
 		})
 	}
 }

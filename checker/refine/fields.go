@@ -1,77 +1,227 @@
 package refine
 
-// This file finds the first field in which two messages differ, so that a verdict can name it.
+// This file names the field in which two values differ, such as state.sessions[1].seq. It only
+// words a verdict: the comparisons that decide are in compare.go, disk.go and same.go.
+//
+// A String method may omit the very field that differs, as that of Voters omits the disks. So this
+// file compares the values themselves, and prints only the part that differs.
 
 import (
 	"cmp"
 	"fmt"
 	"reflect"
+	"regexp"
+	"slices"
+	"strconv"
 	"strings"
 
 	"multipaxos/impl/paxos"
+	"multipaxos/impl/trace"
 )
 
-// messageVerdict names the first field in which two messages differ. A message's text may omit that
-// field, and then gets it appended.
+// absent is the text of an entry or a role that does not exist, as in trace.Diff.
+const absent = "none"
+
+// narrow returns the exact field within a difference of two structs. For example, it narrows
+// replica.sessions[1] to replica.sessions[1].seq.
+func narrow(d trace.Difference, want, found any) trace.Difference {
+	whole, _, _ := strings.Cut(d.Field, "[")
+	for _, exact := range differences("", want, found) {
+		exact.Field = strings.TrimPrefix(exact.Field, ".")
+		rest, isWithin := strings.CutPrefix(exact.Field, whole)
+		if exact.Field == d.Field && d.Want != d.Found {
+			break
+		}
+		if isWithin && (rest == "" || rest[0] == '.' || rest[0] == '[') {
+			return exact
+		}
+	}
+	return d
+}
+
+// messageVerdict names the first field in which two messages differ, and shows both messages.
 func messageVerdict(conjunct, place string, want, found paxos.Envelope) *Verdict {
-	d := compareEnvelopes(want, found)
-	v := fails(conjunct, place+d.path, want, found)
-	if v.Expected == v.Found && d.path != "" {
-		v.Expected += fmt.Sprintf(" %s=%v", d.path[1:], d.want)
-		v.Found += fmt.Sprintf(" %s=%v", d.path[1:], d.found)
+	if reflect.TypeOf(want.Message) == reflect.TypeOf(found.Message) {
+		place += firstDifference("", want, found).Field
 	}
-	return v
+	return fails(conjunct, place, want, found)
 }
 
-// A fieldDifference has the path of a field, as in ".state.machine", and its two values.
-type fieldDifference struct {
-	path        string
-	want, found any
+// contrast returns the texts of two values. If they omit the first field that differs, both texts
+// get that field appended.
+func contrast(want, found any) (string, string) {
+	a, b := fmt.Sprint(want), fmt.Sprint(found)
+	if reflect.TypeOf(want) != reflect.TypeOf(found) {
+		return a, b
+	}
+	d := firstDifference("", want, found)
+	if name, isField := strings.CutPrefix(d.Field, "."); isField &&
+		(a == b || !strings.Contains(a, d.Want) && !strings.Contains(b, d.Found)) {
+		return a + " " + name + "=" + d.Want, b + " " + name + "=" + d.Found
+	}
+	return a, b
 }
 
-// compareEnvelopes returns the first difference. Its path is empty for messages of different types.
-func compareEnvelopes(want, found paxos.Envelope) fieldDifference {
+// firstDifference returns the first of the differences. For equal values, it has only the path.
+func firstDifference(path string, want, found any) trace.Difference {
+	if list := differences(path, want, found); len(list) > 0 {
+		return list[0]
+	}
+	return trace.Difference{Field: path}
+}
+
+// differences lists the fields below path in which two values differ. Of a table or a list, it has
+// only the first entry that differs. A nil stands for an entry that does not exist.
+func differences(path string, want, found any) []trace.Difference {
+	whole := func() []trace.Difference {
+		return []trace.Difference{{Field: path, Want: textOf(want), Found: textOf(found)}}
+	}
+	a, b := reflect.Indirect(reflect.ValueOf(want)), reflect.Indirect(reflect.ValueOf(found))
+	if !a.IsValid() && !b.IsValid() {
+		return nil
+	}
+	if !a.IsValid() || !b.IsValid() || a.Type() != b.Type() {
+		return whole()
+	}
+
+	switch w := want.(type) {
+	case paxos.Slots[paxos.Vote]:
+		return tableDifferences(path, w, found.(paxos.Slots[paxos.Vote]))
+	case paxos.Slots[paxos.Proposal]:
+		return tableDifferences(path, w, found.(paxos.Slots[paxos.Proposal]))
+	case paxos.Slots[*paxos.Commander]:
+		return tableDifferences(path, w, found.(paxos.Slots[*paxos.Commander]))
+	case paxos.Proposal, paxos.Vote:
+		// If several fields differ, it is another proposal or vote, which no single field explains.
+		list := fieldDifferences(path, a, b)
+		if len(list) > 1 && textOf(want) != textOf(found) {
+			return whole()
+		}
+		return list
+	}
 	switch {
-	case want.Message == nil || reflect.TypeOf(want.Message) != reflect.TypeOf(found.Message):
-		return fieldDifference{}
-	case want.Config != found.Config:
-		return fieldDifference{".config", want.Config, found.Config}
-	case want.From != found.From:
-		return fieldDifference{".from", want.From, found.From}
-	case want.To != found.To:
-		return fieldDifference{".to", want.To, found.To}
+	case a.Kind() == reflect.Slice:
+		return listDifferences(path, a, b)
+	case a.Kind() == reflect.Struct && a.Type() != reflect.TypeFor[paxos.Ballot](): // A ballot is one value.
+		return fieldDifferences(path, a, b)
+	case !reflect.DeepEqual(want, found):
+		return whole()
 	}
-
-	probe := reflect.New(reflect.TypeOf(want.Message)).Elem()
-	probe.Set(reflect.ValueOf(want.Message))
-	return compareFields(probe, reflect.ValueOf(found.Message), func() bool {
-		return sameCodeMessage(want.Message, probe.Interface().(paxos.Message))
-	})
+	return nil
 }
 
-// compareFields copies one field at a time into probe, until isUnchanged notices. Reflection cannot
-// compare the fields itself, because equal tables may differ in memory.
-func compareFields(probe, found reflect.Value, isUnchanged func() bool) fieldDifference {
-	for i := range probe.NumField() {
-		field, value := probe.Type().Field(i), probe.Field(i)
+func fieldDifferences(path string, want, found reflect.Value) (list []trace.Difference) {
+	for field, value := range want.Fields() {
 		if !field.IsExported() {
 			continue
 		}
-		name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
-		d := fieldDifference{"." + cmp.Or(name, field.Name), value.Interface(), found.Field(i).Interface()}
-		value.Set(found.Field(i))
-		if isUnchanged() {
-			continue
+		name := "." + nameOf(field)
+		if field.Type == reflect.TypeFor[paxos.Message]() { // A message's fields count as its envelope's.
+			name = ""
 		}
+		list = append(list, differences(path+name, value.Interface(), found.FieldByIndex(field.Index).Interface())...)
+	}
+	return list
+}
 
-		// The field's own text may omit the difference, too.
-		if value.Kind() == reflect.Struct && fmt.Sprint(d.want) == fmt.Sprint(d.found) {
-			value.Set(reflect.ValueOf(d.want))
-			if inner := compareFields(value, found.Field(i), isUnchanged); inner.path != "" {
-				return fieldDifference{d.path + inner.path, inner.want, inner.found}
+func tableDifferences[T any](path string, want, found paxos.Slots[T]) []trace.Difference {
+	var slots []paxos.Slot
+	for _, table := range []*paxos.Slots[T]{&want, &found} {
+		for slot := range table.All() {
+			slots = append(slots, slot)
+		}
+	}
+	slices.Sort(slots)
+	entry := func(table *paxos.Slots[T], slot paxos.Slot) any {
+		if value, ok := table.Get(slot); ok {
+			return value
+		}
+		return nil
+	}
+	for _, slot := range slices.Compact(slots) {
+		if list := differences(fmt.Sprintf("%s[%d]", path, slot), entry(&want, slot), entry(&found, slot)); list != nil {
+			return list
+		}
+	}
+	return nil
+}
+
+func listDifferences(path string, want, found reflect.Value) []trace.Difference {
+	entry := func(list reflect.Value, i int) any {
+		if i < list.Len() {
+			return list.Index(i).Interface()
+		}
+		return nil
+	}
+	for i := range max(want.Len(), found.Len()) {
+		w, f := entry(want, i), entry(found, i)
+		if keyOf(w, i) != keyOf(f, i) { // The longer list has an entry that the other lacks.
+			if want.Len() > found.Len() {
+				f = nil
+			} else if want.Len() < found.Len() {
+				w = nil
 			}
 		}
-		return d
+		key := keyOf(w, i)
+		if w == nil {
+			key = keyOf(f, i)
+		}
+		if list := differences(path+"["+key+"]", w, f); list != nil {
+			return list
+		}
 	}
-	return fieldDifference{}
+	return nil
+}
+
+// keyOf returns what identifies the entry at index i of a list, as trace.Diff does.
+func keyOf(entry any, i int) string {
+	switch e := entry.(type) {
+	case paxos.Session:
+		return fmt.Sprint(e.ClientID)
+	case paxos.Voter:
+		if e.From != 0 {
+			return fmt.Sprintf("%v from %d", e.Address, e.From)
+		}
+		return e.Address.String()
+	case paxos.Open:
+		return e.From.String()
+	case trace.Requester:
+		return e.Request().String()
+	}
+	return strconv.Itoa(i)
+}
+
+// wordStart matches the place at which the next word of a Go name begins.
+var wordStart = regexp.MustCompile(`([a-z])([A-Z])`)
+
+// nameOf returns a field's name as a trace spells it, such as ballot_num.
+func nameOf(field reflect.StructField) string {
+	name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
+	return cmp.Or(name, strings.ToLower(wordStart.ReplaceAllString(field.Name, "${1}_$2")))
+}
+
+// textOf formats a value. It labels the fields of a struct that has no String method.
+func textOf(value any) string {
+	v := reflect.Indirect(reflect.ValueOf(value))
+	if !v.IsValid() {
+		return absent
+	}
+	switch value := value.(type) {
+	case string:
+		return strconv.Quote(value)
+	case paxos.DiskID:
+		return strconv.FormatUint(uint64(value), 16)
+	case fmt.Stringer:
+		return value.String()
+	}
+	if v.Kind() != reflect.Struct {
+		return fmt.Sprint(value)
+	}
+	var fields []string
+	for field, part := range v.Fields() {
+		if field.IsExported() && part.Kind() != reflect.Pointer {
+			fields = append(fields, nameOf(field)+"="+textOf(part.Interface()))
+		}
+	}
+	return strings.Join(fields, " ")
 }

@@ -3,6 +3,7 @@ package refine
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -37,7 +38,7 @@ type Verdict struct {
 	Event    string        // the event, in one line
 	Action   string        // the specification's action
 	Conjunct string        // the first conjunct that fails
-	Field    string        // the field, or the guard
+	Field    string        // the exact field, as in state.sessions[1].seq, or the guard
 	Expected string
 	Found    string
 	Methods  []string // the methods of impl/paxos that can take part in the step
@@ -72,6 +73,33 @@ func (v *Verdict) and(other *Verdict) *Verdict {
 
 // isSentence reports whether Found alone says what is wrong.
 func (v *Verdict) isSentence() bool { return v.IsPredicate || v.IsInvariant && v.Field == "" }
+
+// diskPrefix begins the path of a field on the disk.
+const diskPrefix = Disk + "."
+
+// Path returns the Field as a path from the node. An Acceptor's fields exist twice, so the path
+// tells them apart: acceptor.ballot_num is in memory, and disk.acceptor.ballot_num is on the disk.
+func (v *Verdict) Path() string {
+	if v.Conjunct == Disk {
+		return diskPrefix + v.Field
+	}
+	return v.Field
+}
+
+// rolePath matches the path of a role, or of a role's field.
+var rolePath = regexp.MustCompile(`^(acceptor|replica|leader|scout|commanders|requesters|bootstrap|seed)\b`)
+
+// DescribePath puts the result of [Verdict.Path] in words, as in "acceptor.ballot_num on the disk".
+// It leaves the path of a message or a guard as it is.
+func DescribePath(path string) string {
+	if field, isOnDisk := strings.CutPrefix(path, diskPrefix); isOnDisk {
+		return field + " on the disk"
+	}
+	if rolePath.MatchString(path) {
+		return path + " in memory"
+	}
+	return path
+}
 
 func (v *Verdict) Error() string {
 	problem := fmt.Sprintf("%s: want %s, found %s", v.Field, v.Expected, v.Found)
@@ -110,7 +138,7 @@ func (v *Verdict) Report(file string) string {
 	if !v.IsPredicate {
 		line("conjunct", v.Conjunct)
 		if !v.isSentence() {
-			line("field", v.Field)
+			line("field", DescribePath(v.Path()))
 		}
 		line("want", v.Expected)
 	}

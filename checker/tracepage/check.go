@@ -54,8 +54,8 @@ func Judge(path, history string) (Verdict, error) {
 // WrongStep returns the finding for a step that the specification forbids. Its Code comes from the
 // protocol's source or, if that is not at hand, lists only the handlers of the action.
 func WrongStep(v *refine.Verdict) Finding {
-	f := Finding{Property: Refinement, Event: v.Seq, Time: v.Time, Text: v.Event, Field: v.Field, Expected: v.Expected,
-		Found: v.Found, Code: v.Methods, Received: v.Received}
+	f := Finding{Property: Refinement, Event: v.Seq, Time: v.Time, Text: v.Event, Field: v.Path(),
+		Expected: v.Expected, Found: v.Found, Code: v.Methods, Received: v.Received}
 	step := suspect.Step{Action: v.Action, Conjunct: v.Conjunct, Field: v.Field, Expected: v.Expected, Found: v.Found}
 	f.Suspects = suspect.Find(step)
 	f.Helpers = suspect.Helpers(f.Suspects)

@@ -48,7 +48,7 @@ type Finding struct {
 	Time     time.Duration `json:"time,omitempty"`  // Time is relative to the start of the run.
 	Node     string        `json:"node,omitempty"`
 	Text     string        `json:"text"`
-	Field    string        `json:"field,omitempty"` // Field names the wrong field; its values follow.
+	Field    string        `json:"field,omitempty"` // Field is the wrong field; see refine.Verdict.Path.
 	Expected string        `json:"expected,omitempty"`
 	Found    string        `json:"found,omitempty"`
 	Code     []string      `json:"code,omitempty"` // Code names the functions that may be at fault.

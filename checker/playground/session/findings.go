@@ -65,12 +65,8 @@ func explainVerdict(v *refine.Verdict) string {
 		return fmt.Sprintf("The step violates the invariant %s. %s", v.Conjunct,
 			narrate.Violation(v.Field, v.Expected, v.Found))
 	}
-	field := v.Field
-	if v.Conjunct == refine.Disk {
-		field += " on disk"
-	}
 	return fmt.Sprintf("The code departs from the action %s. %s", v.Action,
-		narrate.Difference(field, v.Expected, v.Found))
+		narrate.Difference(v.Path(), v.Expected, v.Found))
 }
 
 // findings lists the broken rules.

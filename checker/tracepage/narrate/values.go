@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"strings"
 
+	"multipaxos/checker/refine"
 	"multipaxos/impl/paxos"
 	"multipaxos/internal/text/abbrev"
 )
@@ -59,15 +60,16 @@ func Plain(text string) string {
 	return abbrev.Tokens(strings.ReplaceAll(text, "(-)", "no ballot"))
 }
 
-// Difference says how a field differs from the specification.
+// Difference says how a field differs from the specification. field is a refine.Verdict's Path.
 func Difference(field, expected, found string) string {
-	if role, _, isField := strings.Cut(field, "."); isField && expected == "none" && found == "(-)" {
+	if role, isBallot := strings.CutSuffix(field, ".ballot_num"); isBallot && expected == "none" && found == "(-)" {
 		return fmt.Sprintf("The specification has no %s here, but the code has one, so far without a ballot.", role)
 	}
 	if Plain(expected) != Plain(found) { // otherwise they differ in what Plain omits
 		expected, found = Plain(expected), Plain(found)
 	}
-	return abbrev.Tokens(fmt.Sprintf("For %s, the specification has %s, but the code has %s.", field, expected, found))
+	return abbrev.Tokens(fmt.Sprintf("For %s, the specification has %s, but the code has %s.",
+		refine.DescribePath(field), expected, found))
 }
 
 // Violation says how a step violates an invariant. Without a field, expected is the invariant's

@@ -210,6 +210,9 @@ func describeMarks(field string) string {
 	case "answers":
 		return "respond"
 	default:
+		if name, isOnDisk := strings.CutPrefix(name, "disk."); isOnDisk {
+			return "write " + name + " to the disk"
+		}
 		return "set " + name
 	}
 }
