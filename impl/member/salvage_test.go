@@ -267,10 +267,21 @@ func TestSalvageStopsAtUnsupportedVersion(t *testing.T) {
 	assert.Equal(t, []any{paxos.Slot(3), "a", "a", uint64(1)}, []any{s.Slot, s.State, s.Likely, s.Version})
 }
 
-func TestSalvageRejectsContradictingDecisions(t *testing.T) {
-	all := disks(t, map[paxos.NodeID][]paxos.Write{1: {voted(1, 1, "a", 2)}, 2: {voted(1, 1, "b", 2)}})
-	_, err := salvage(all[:2], newTape, base.DefaultLimits)
-	assert.ErrorContains(t, err, "contradicts another data directory in slot 1")
+// An operator who took one side for another cluster's might delete the only record of some writes.
+func TestSalvageBlamesAnOldCopyForAContradiction(t *testing.T) {
+	replaced := func(disk paxos.DiskID) paxos.Write {
+		voters := append(fiveVoters(), paxos.Voter{Address: 5, Disk: disk, From: 3})
+		return paxos.Checkpointed{Slot: 4, First: 4, State: paxos.State{Voters: voters}}
+	}
+	for where, writes := range map[string]map[paxos.NodeID][]paxos.Write{
+		"in slot 1":                 {1: {voted(1, 1, "a", 2)}, 2: {voted(1, 1, "b", 2)}},
+		"in the history of members": {1: {replaced(77)}, 2: {replaced(88)}},
+	} {
+		_, err := salvage(disks(t, writes)[:2], newTape, base.DefaultLimits)
+		require.ErrorContains(t, err, where)
+		assert.Regexp(t, "old copy.*keep both", err.Error())
+		assert.NotContains(t, err.Error(), "different clusters")
+	}
 }
 
 // broken fails to restore any snapshot.

@@ -197,7 +197,8 @@ func (d *Detector) Evaluate(members paxos.Addresses) {
 	// The lists shrink one report at a time after a repair, which is no reason for another error.
 	divergent, disputed := d.verdicts.divergent, d.verdicts.disputed
 	if divergent&^wasDivergent != 0 || disputed&^wasDiffering != 0 {
-		d.env.Log.Error("members hold different states: check for different binaries, nondeterminism or bad memory",
+		d.env.Log.Error("members hold different states: keep all data directories, and check for different "+
+			"binaries, nondeterminism, bad memory, or a node that was started on an old copy of its directory",
 			"slot", d.window.comparedSlot(), "differ", divergent.String(), "undecided", disputed.String(),
 			"usual_causes", usualCauses)
 	}
@@ -241,8 +242,10 @@ func (d *Detector) applyOwnVerdict(slot paxos.Slot, wrong bool) {
 	switch wasQuarantined := d.quarantine.Quarantined; {
 	case wrong && !wasQuarantined:
 		d.env.Log.Error("quarantined: this member votes, but serves no requests, does not lead and sends no "+
-			"snapshots; rule out a mistake in the state machine, then restart it, and if that does not help, "+
-			"remove it from the cluster, and only then have it join with an empty data directory", "slot", slot-1)
+			"snapshots; first stop it, and keep a copy of its data directory: if another node was started on an "+
+			"old copy, this directory may be the only record of lost writes; then rule out a mistake in the state "+
+			"machine, and restart it; if that does not help, remove it from the cluster, and only then have it "+
+			"join with an empty data directory", "slot", slot-1)
 		d.quarantine.markWrong(slot)
 	case !wrong && wasQuarantined:
 		d.env.Log.Info("quarantine lifted: this member's state matches the other replicas", "slot", slot-1)

@@ -43,6 +43,14 @@ func TestOperatorLearnsOfEachChangeOnce(t *testing.T) {
 	}
 }
 
+// The majority may have run on old copies, and so have lost writes that only this member has.
+func TestLogOfADifferentStateSaysToKeepTheDirectory(t *testing.T) {
+	d := newDetectorTest(0, QuarantineState{})
+	d.compare(10, 1, 1)
+	require.Regexp(t, "different states: keep all data directories.*old copy", d.log.String())
+	require.Regexp(t, "quarantined: .*keep a copy of its data directory.*old copy.*empty", d.log.String())
+}
+
 func TestDisputeDoesNotLiftAQuarantine(t *testing.T) {
 	d := newDetectorTest(0, QuarantineState{Quarantined: true})
 	d.compare(10, 1, 2)

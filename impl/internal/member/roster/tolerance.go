@@ -70,7 +70,8 @@ func (r *Roster) whyUncounted(a paxos.NodeID, voters paxos.Voters, slot paxos.Sl
 		return "its data directory has no vote yet: wait, and keep the other members running; " +
 			"if its lag keeps growing, reduce the load"
 	case g.Has(peermsg.Quarantined):
-		return "it is quarantined: restart it with the others' binary, or remove it"
+		return "it is quarantined: keep a copy of its data directory, then restart it with the others' binary, " +
+			"or remove it"
 	case g.Has(peermsg.Behind):
 		return CatchingUp + ": wait, but if its lag keeps growing, reduce the load or give it a faster machine"
 	}
