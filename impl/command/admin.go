@@ -61,28 +61,6 @@ func promoteCommand() *cli.Command {
 	}
 }
 
-func upgradeCommand() *cli.Command {
-	return &cli.Command{
-		Name:  "upgrade",
-		Usage: "activate a new version of the state machine",
-		Description: `First restart the nodes one by one with the new binary. They keep running the old version of the
-state machine. This command then switches all nodes, at the same slot of the log, to the highest
-version that all of them support.
-
-For example, version 2 of the bank refuses to pay a signed deposit twice. A bank that was created
-or restored with this binary already does that.`,
-		Flags: clientFlags(defaultTimeout),
-		Action: quorumAction(func(ctx context.Context, c *cli.Command, _ *config, client *httpapi.Client) error {
-			version, err := client.Upgrade(ctx)
-			if err != nil {
-				return err
-			}
-			_, err = fmt.Fprintf(c.Root().Writer, "version %d of the state machine has begun\n", version)
-			return err
-		}),
-	}
-}
-
 func removeCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "remove",
