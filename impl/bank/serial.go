@@ -9,6 +9,7 @@ package bank
 import (
 	"crypto/ed25519"
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -81,8 +82,8 @@ func (u Upgradable) Begin(version uint64) {
 	}
 }
 
-// Remedy returns advice if a bank has rejected a deposit for having the other format, and otherwise
-// "". The response itself cannot say more, because all nodes must respond alike.
+// Remedy returns advice if a bank has rejected a deposit as expired or for having the other format,
+// and otherwise "". The response itself cannot say more, because all nodes must respond alike.
 func Remedy(input, output string) string {
 	op, _ := parse(input)
 	switch {
@@ -90,6 +91,11 @@ func Remedy(input, output string) string {
 		return "this bank takes no deposits with a serial yet: once all nodes run this release, run 'cluster upgrade'"
 	case output == "refused no-serial":
 		return "this bank takes only deposits with a serial: sign the deposit again with 'cluster sign'"
+	case output == "refused expired":
+		return "the serial is so low that the bank no longer knows whether it has paid this deposit: if the " +
+			"deposit is new, correct the clocks of the machines that sign; if a fast clock has signed earlier " +
+			"deposits, replace the teller's key, and restore the table of 'cluster backup' without its first " +
+			"line and its line 'serial'"
 	}
 	return ""
 }
@@ -105,8 +111,32 @@ func (b *Bank) HighestSerial() string {
 	return b.paid[len(b.paid)-1]
 }
 
-// ExpireUpTo makes a bank without any serials refuse that serial and all lower ones. Pass the
-// [Bank.HighestSerial] of the bank from which the balances come.
+// Serials returns the expired and the paid serials as a snapshot lists them, or "" if there are
+// none.
+func (b *Bank) Serials() string {
+	var text strings.Builder
+	b.writeSerials(&text)
+	return strings.TrimPrefix(text.String(), " ")
+}
+
+// RestoreSerials gives a bank without any serials the [Bank.Serials] of the bank from which its
+// balances come.
+func (b *Bank) RestoreSerials(serials string) error {
+	for field := range strings.FieldsSeq(serials) {
+		serial, ok := strings.CutPrefix(field, "#")
+		if !ok {
+			return fmt.Errorf("serial %.60q does not begin with #", field)
+		}
+		if err := b.restoreSerial(serial); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// ExpireUpTo makes a bank without any serials refuse that serial and all lower ones. To move the
+// serials of another bank, prefer [Bank.RestoreSerials]: if that bank's [Bank.HighestSerial] comes
+// from a fast clock, all new deposits would expire too.
 func (b *Bank) ExpireUpTo(serial string) error {
 	switch {
 	case !validSerial(serial):
@@ -150,6 +180,17 @@ func (b *Bank) recordSerial(serial string) {
 	}
 	if len(b.paid) > MaxSerials {
 		b.expired, b.paid = b.paid[0], b.paid[1:]
+	}
+}
+
+// writeSerials writes the fields of a snapshot that hold serials, each after a space.
+func (b *Bank) writeSerials(text io.StringWriter) {
+	if b.expired != "" {
+		_, _ = text.WriteString(" #.." + b.expired)
+	}
+	for _, serial := range b.paid {
+		_, _ = text.WriteString(" #")
+		_, _ = text.WriteString(serial)
 	}
 }
 

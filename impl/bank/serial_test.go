@@ -134,6 +134,20 @@ func TestExpireUpTo(t *testing.T) {
 	require.Equal(t, "ok 1", pay(b, 8))
 }
 
+func TestSerialsMoveToAnotherBank(t *testing.T) {
+	expiring := fullBank(t)
+	pay(expiring, 15)
+	for _, from := range []*Bank{newBank(), fullBank(t), expiring} {
+		to := newBank()
+		require.NoError(t, to.RestoreSerials(from.Serials()))
+		require.Equal(t, from.expired, to.expired)
+		require.Equal(t, from.paid, to.paid)
+	}
+	for _, serials := range []string{serial(1), "#" + serial(2) + " #" + serial(1), "#" + serial(1) + " a=1"} {
+		require.Error(t, newBank().RestoreSerials(serials), serials)
+	}
+}
+
 // Until the upgrade, a bank must respond like a node that knows no serials.
 func TestUpgradeEndsRepeatableDeposits(t *testing.T) {
 	b := Upgradable{restored(t, "bank 1 "+strings.Fields(newBank().Snapshot())[2])}

@@ -43,7 +43,7 @@ func TestRestoreFromBackupAndFromPrintedAccounts(t *testing.T) {
 		assert.Equal(t, 2, code)
 		assert.Contains(t, stderr, "already belongs to a cluster")
 		startNode(t, next, "N1", false)
-		assert.Regexp(t, `\nserial = '\w{24}'\n\[accounts]\nalice = 100\n'b.c' = 8\n$`, succeed(t, next, "backup"))
+		assert.Regexp(t, `\nserial = '#\w{24}( #\w{24})*'\n\[accounts]\nalice = 100\n'b.c' = 8\n$`, succeed(t, next, "backup"))
 	}
 
 	packed, err := os.ReadFile(whole)

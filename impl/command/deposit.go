@@ -47,7 +47,12 @@ func sendDeposit(ctx context.Context, r bankRequest) (output string, err error) 
 			return output, err
 		}
 	}
-	return r.execute(ctx, bank.Deposit(key, account, r.amount))
+	deposit := bank.Deposit(key, account, r.amount)
+	output, err = r.execute(ctx, deposit)
+	if remedy := bank.Remedy(deposit, output); remedy != "" {
+		return "", fmt.Errorf("%s; %s", output, remedy)
+	}
+	return output, err
 }
 
 func signCommand() *cli.Command {

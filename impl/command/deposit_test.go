@@ -63,15 +63,52 @@ func TestDepositIsPaidOnceAlsoAfterARestore(t *testing.T) {
 	whole, printed := filepath.Join(t.TempDir(), "whole"), filepath.Join(t.TempDir(), "printed")
 	succeed(t, path, "backup", "--to", whole)
 	writeFile(t, printed, succeed(t, path, "backup"))
-	for backup, want := range map[string]string{whole: "refused already-paid\n", printed: "refused expired\n"} {
+	for _, backup := range []string{whole, printed} {
 		stop()
 		require.NoError(t, os.RemoveAll(dataDir(path, "N1")))
 		stop = startRestored(t, path, backup)
-		assert.Equal(t, want, succeed(t, path, "execute", deposit))
+		assert.Equal(t, "refused already-paid\n", succeed(t, path, "execute", deposit))
 		assert.Contains(t, succeed(t, path, "backup"), strings.Fields(deposit)[3][:24])
 		assert.Equal(t, "alice 21\n", succeed(t, path, "deposit", "alice", "1"))
 		assert.Equal(t, "serial 3\n", succeed(t, path, "balance", "serial"))
 	}
+}
+
+// futureSerial is a serial from a clock that is thousands of years ahead.
+var futureSerial = strings.Repeat("e", 24)
+
+func TestSerialOfAFastClockStopsNoDepositAfterARestore(t *testing.T) {
+	t.Parallel()
+	path, table := loneNode(t, ""), filepath.Join(t.TempDir(), "table")
+	writeFile(t, table, "serial = '#"+futureSerial+"'\n[accounts]\n")
+	for _, want := range []string{"alice 1\n", "alice 2\n"} {
+		stop := startRestored(t, path, table)
+		assert.Equal(t, want, succeed(t, path, "deposit", "alice", "1"))
+		writeFile(t, table, succeed(t, path, "backup"))
+		assert.Contains(t, readFile(t, table), " #"+futureSerial+"'\n")
+		stop()
+		require.NoError(t, os.RemoveAll(dataDir(path, "N1")))
+	}
+}
+
+// The table has the form of 7d773e0b, so all lower serials have expired.
+func TestRemedyForExpiredDepositsWorks(t *testing.T) {
+	t.Parallel()
+	path, table := loneNode(t, ""), filepath.Join(t.TempDir(), "table")
+	writeFile(t, table, withChecksum("serial = '"+futureSerial+"'\n[accounts]\nalice = 5\n"))
+	stop := startRestored(t, path, table)
+	old := signed(t, path, "20")
+	assert.Equal(t, "refused expired\n", succeed(t, path, "execute", old))
+	assert.Regexp(t, "refused expired; .*clock.*replace the teller's key", fail(t, path, "deposit", "alice", "1"))
+
+	lines := strings.SplitAfterN(succeed(t, path, "backup"), "\n", 3)
+	assert.Equal(t, "serial = '#.."+futureSerial+"'\n", lines[1])
+	writeFile(t, table, lines[2])
+	stop()
+	rekeyed := loneNode(t, "")
+	startRestored(t, rekeyed, table)
+	assert.Equal(t, "alice 6\n", succeed(t, rekeyed, "deposit", "alice", "1"))
+	assert.Equal(t, "refused wrong-signature\n", succeed(t, rekeyed, "execute", old))
 }
 
 func TestDepositsBeforeAndAfterTheUpgrade(t *testing.T) {
@@ -112,6 +149,36 @@ func TestDepositsBeforeAndAfterTheUpgrade(t *testing.T) {
 	succeed(t, path, "backup", "--to", backup)
 	startRestored(t, next, backup)
 	assert.Equal(t, "alice 13\n", succeed(t, next, "deposit", "alice", "1"))
+}
+
+func TestUpgradeNamesTheLearnerThatStops(t *testing.T) {
+	t.Parallel()
+	path, _, teller := startBankOfFormat1(t)
+	writeFile(t, path, readFile(t, path)+nodeSection(t, "N2")+"learner = true\n")
+	c, err := readConfig(path)
+	require.NoError(t, err)
+	o, err := c.member("N2")
+	require.NoError(t, err)
+	o.Machine = func() paxos.Machine { return bank.New(teller.Public().(ed25519.PublicKey), bank.WithoutSerials()) }
+	old, err := member.Start(o)
+	require.NoError(t, err)
+	defer old.Close()
+	awaitStatus(t, path, `^learners: N2\n`)
+
+	code, stdout, stderr := cluster(t, withConfig(path, []string{"upgrade"})...)
+	require.Zero(t, code, stderr)
+	assert.Equal(t, "version 2 of the state machine has begun\n", stdout)
+	assert.Contains(t, stderr, "the learner N2 has not reported version 2")
+	await.Receive(t, "the learner to stop", old.Done())
+	_ = old.Close()
+
+	startServer(t, path, "serve", "--node", "N2")
+	client := &httpapi.Client{Endpoints: []string{"http://" + c.Nodes[1].HTTP, "http://" + c.Nodes[2].HTTP}}
+	lacks := func(version uint64) bool {
+		return len(awaitVersion(t.Context(), c, client, []paxos.Address{2}, version)) > 0
+	}
+	poll(t, "the learner's new version", func() bool { return !lacks(2) })
+	assert.True(t, lacks(3))
 }
 
 // A proxy upgrades the cluster after "cluster deposit" has asked for the bank's format.

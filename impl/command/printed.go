@@ -1,7 +1,8 @@
 package command
 
-// A printed backup is a bank's balances as the [accounts] table of a configuration file. Of the
-// bank's serials it has only the highest, up to which the restored bank refuses all deposits.
+// A printed backup is a bank's balances as the [accounts] table of a configuration file. One line
+// before the table lists the bank's serials. The highest serial alone would not do: if it came from a
+// fast clock, the restored bank would have to refuse all deposits until that time.
 
 import (
 	"bytes"
@@ -35,8 +36,8 @@ func printAccounts(out io.Writer, snapshot io.Reader) error {
 		return err
 	}
 	var table strings.Builder
-	if serial := b.HighestSerial(); serial != "" {
-		fmt.Fprintf(&table, "serial = '%s'\n", serial)
+	if serials := b.Serials(); serials != "" {
+		fmt.Fprintf(&table, "serial = '%s'\n", serials)
 	}
 	if err := toml.NewEncoder(&table).Encode(map[string]any{"accounts": b.Balances()}); err != nil {
 		return err
@@ -82,8 +83,11 @@ func readAccounts(r io.Reader, teller ed25519.PublicKey) (*bank.Bank, error) {
 		return nil, err
 	}
 	b := c.initialBank(teller)
-	if serial != nil {
-		return b, b.ExpireUpTo(string(serial))
+	switch {
+	case serial == nil:
+		return b, nil
+	case bytes.HasPrefix(serial, []byte("#")):
+		return b, b.RestoreSerials(string(serial))
 	}
-	return b, nil
+	return b, b.ExpireUpTo(string(serial)) // A table of 7d773e0b has only the highest serial.
 }

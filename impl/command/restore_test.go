@@ -62,6 +62,7 @@ func TestRestoreVerifiesEveryForm(t *testing.T) {
 		"gzipped printed table": gzipped(t, withChecksum(table)),
 		"table by hand":         table,
 		"table with a serial":   withChecksum("serial = '" + strings.Repeat("1", 24) + "'\n" + table),
+		"table with serials":    withChecksum("serial = '#" + strings.Repeat("1", 24) + "'\n" + table),
 		"backup of format 1":    enveloped(t, "bank", strings.Replace(snapshot, "bank 2", "bank 1", 1)),
 	} {
 		got, err := restore(text)
@@ -81,6 +82,7 @@ func TestRestoreVerifiesEveryForm(t *testing.T) {
 		"no [accounts] table":   "# nothing\n",
 		"has no checksum":       snapshot,
 		"24 hexadecimal digits": "serial = ''\n" + table,
+		"out of place":          "serial = '#1'\n" + table,
 		"1: unknown key serial": "serial = 5\n" + table,
 		`got "kv", want "bank"`: enveloped(t, "kv", snapshot),
 		"checksum mismatch":     strings.Replace(withChecksum(table), "100\n", "900\n", 1),
