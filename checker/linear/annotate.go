@@ -30,6 +30,7 @@ const (
 const (
 	leaderColor   = "#d1c4e9"
 	conflictColor = "#ffcdd2"
+	markerColor   = "#ef9a9a"
 )
 
 // violationMarker marks the response that no order explains.
@@ -49,7 +50,7 @@ func (h *History) violationMarker(report *Report, first, last int64) []porcupine
 	if !h.hasFile() {
 		details = bad.describe()
 	}
-	return []porcupine.Annotation{{Tag: rowWrong, Start: bad.Event, BackgroundColor: "#ef9a9a",
+	return []porcupine.Annotation{{Tag: rowWrong, Start: bad.Event, BackgroundColor: markerColor,
 		Description: description, Details: details}}
 }
 

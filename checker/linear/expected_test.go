@@ -24,7 +24,8 @@ func drawnOperations(t *testing.T, h *History, report *Report) (page string, ope
 	boxes := map[string]bool{}
 	for _, part := range drawingData(t, string(text)).Partitions {
 		for _, o := range part.History {
-			boxes[html.UnescapeString(o.Metadata)] = true
+			operation, _, _ := strings.Cut(html.UnescapeString(o.Metadata), "\n")
+			boxes[strings.TrimSuffix(operation, " by then")] = true
 		}
 	}
 	for _, o := range until(h.Operations(), report.Counterexample.Event) {

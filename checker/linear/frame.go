@@ -51,16 +51,16 @@ func (b banner) Wrong() string {
 	if b.Figure != nil || b.Report.Verdict != Violation || bad == nil || bad.Operation == nil || bad.Operation.Pending() {
 		return ""
 	}
-	const length = 120
+	const length = 300 // A longer headline would push the drawing off the screen.
 	o := bad.Operation
-	input := abbrev.Truncate(describeInput(o.Input, nil), length)
-	found, want := bad.Contrast()
+	input, found, want := bad.wording()
+	input = abbrev.Truncate(input, length)
 	found, want = abbrev.Contrast(found, want, length)
 	if bad.Rule == RuleOrder || bad.Rule == RuleOutput {
 		return fmt.Sprintf("Client %d got %s for “%s”; expected %s.", o.Client, found, input, want)
 	}
 	return fmt.Sprintf("Client %d got %s for “%s”, which breaks the rule %s: expected %s, found %s.", o.Client,
-		abbrev.Truncate(o.Output, length), input, bad.Rule, want, found)
+		abbrev.Truncate(describeOutput(o.Output), length), input, bad.Rule, want, found)
 }
 
 // Shown says which part of the history is drawn.
@@ -76,12 +76,17 @@ func (b banner) Shown() string {
 	return fmt.Sprintf("%d operations are drawn", b.Boxes)
 }
 
-// Omission warns if the response that the headline expects does not follow from the drawing.
-func (b banner) Omission() string {
-	if s := b.Report.Smallest; s != nil && s.isIncomplete || b.Report.isNeighborhoodCut {
-		return "The drawing is only a part: " + incompleteNote + "."
+// Omissions says what the drawing leaves out: elements of a set, or operations from which the
+// headline's expected response follows.
+func (b banner) Omissions() (notes []string) {
+	s := b.Report.Smallest
+	if s != nil && s.omitsElements() {
+		notes = append(notes, "In the drawing, "+elementsNote+".")
 	}
-	return ""
+	if s != nil && s.isIncomplete || b.Report.isNeighborhoodCut {
+		notes = append(notes, "The drawing is only a part: "+incompleteNote+".")
+	}
+	return notes
 }
 
 // Initial describes the state before the operations that are drawn, or returns "" if it is unknown.
@@ -133,7 +138,7 @@ var (
 #story h1 { font-size: 16px; margin: 0 } #story p { font-size: 13px; margin: 0 } #story code { user-select: all } #story .cause { white-space: pre-line }
 #story.bad { background: #fdeeec; border-color: #b3201c } #story.good { background: #e7f5ea; border-color: #12692e } #story.unknown { background: #fff9e0; border-color: #7a5c00 }
 #legend { position: static; padding: 10px 14px 0 } #legend svg { overflow: visible } #canvas { margin-top: 0; overflow-x: auto }
-#story h1, #story .wrong { white-space: pre-wrap }
+#story h1, #story .wrong, .tooltip { white-space: pre-wrap } .history-text { white-space: pre }
 #story .wrong { font-size: 15px; font-weight: 700 } #canvas .wrong { stroke: #b3201c; stroke-width: 3 }
 details { position: sticky; left: 0; padding: 8px 14px; font-size: 13px } pre { white-space: pre-wrap; max-width: 90ch }
 </style>
@@ -141,10 +146,12 @@ details { position: sticky; left: 0; padding: 8px 14px; font-size: 13px } pre { 
 	frameTop = template.Must(template.New("top").Parse(`
 <header id="story" class="{{.Class}}">
 <h1>{{if .Failure}}FAILED {{.Failure}}{{else if eq .Class "good"}}passed{{else if eq .Class "bad"}}FAILED Linearizability{{else}}no verdict{{end}}</h1>
-{{with .Wrong}}<p class="wrong">{{.}}</p>{{end}}{{with .Omission}}<p>{{.}}</p>{{end}}{{.Explanation}}{{if .Cause}}<p class="cause">{{.Cause}}</p>{{end}}
+{{with .Wrong}}<p class="wrong">{{.}}</p>{{end}}{{range .Omissions}}<p>{{.}}</p>{{end}}{{.Explanation}}{{if .Cause}}<p class="cause">{{.Cause}}</p>{{end}}
 {{if not .Figure}}{{template "facts" .}}{{end}}</header>{{with .Figure}}<main id="figure">{{.Beside}}<div id="drawing">{{end}}` + factsText))
 	frameEnd = template.Must(template.New("end").Parse(`{{with .Figure}}</div></main>
 {{.Below}}<footer id="facts">{{template "facts" $}}</footer>{{end}}<script>
+// Porcupine's times are only positions in the history. Each tooltip says where its operation is.
+formatCallReturn = () => ''
 // Rows have the clients' names, and no numbers that only order them. A text begins where its box does, so that wide ones are read.
 const names = {{.Names}}
 const rows = [...document.querySelectorAll('#canvas svg > g:first-child > text')]
@@ -185,6 +192,10 @@ if (wrong) {
   const view = canvas.getBoundingClientRect()
   const label = wrong.nextElementSibling.getBoundingClientRect()
   if (label.right > view.right) canvas.scrollLeft = label.left - view.left - Math.max(marginWidth, (view.width - label.width) / 2)
+  // The marker of the violation begins where the response ends. It comes into view too, if both fit.
+  const marker = document.querySelector('#canvas rect[style*="` + markerColor + `"]')
+  const room = wrong.getBoundingClientRect().right - label.width - view.left - marginWidth - 16
+  if (marker) canvas.scrollLeft += Math.max(0, Math.min(marker.getBoundingClientRect().right - view.right + 4, room))
 }
 </script>
 <details><summary>The drawing is Porcupine's: its license</summary><pre>` + webpage.PorcupineLicense + `</pre></details>

@@ -2,60 +2,185 @@ package linear
 
 import (
 	"cmp"
+	"fmt"
 	"html"
 	"slices"
+	"strconv"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/anishathalye/porcupine"
 
+	"multipaxos/checker/internal/optext"
 	"multipaxos/checker/internal/sequential"
+	"multipaxos/internal/text/abbrev"
 )
 
-// This file has the texts for operations and states on the page and in reports.
+// This file has the texts for operations and states. The page and the report share them, so that
+// both write a value in the same way. A text shows only what a client sent or got, and an ellipsis
+// marks what it leaves out.
 
 // withLabels makes a model describe the operations of a window.
-func withLabels(m porcupine.Model, operations []Operation, namesNodes bool) porcupine.Model {
-	m.DescribeOperation = func(input, _ any) string {
-		o := input.(*call)
-		label := describeInput(o.Input, operations) + " -> "
-		if namesNodes && o.Node != "" {
-			label = o.Node + ": " + label
+func (h *History) withLabels(m porcupine.Model, w window, part *Smallest) porcupine.Model {
+	m.DescribeOperation = func(c, _ any) string {
+		o := c.(*call).Operation
+		input, output := describeInput(o.Input, w.operations), describeOutput(o.Output)
+		if part != nil {
+			input, output = part.texts(o)
 		}
 		if o.Pending() {
-			return label + "?"
+			output = "?"
 		}
-		return label + o.Output
+		if len(h.Nodes) == 0 && o.Node != "" { // Runs that list their nodes have rows for them.
+			input = o.Node + ": " + input
+		}
+		return input + " -> " + output
 	}
-	m.DescribeOperationMetadata = func(o any) string { return html.EscapeString(o.(*Operation).String()) }
+	m.DescribeOperationMetadata = func(o any) string { return html.EscapeString(h.tooltip(*o.(*Operation), part)) }
 	return m
 }
 
-// describeInput returns an input as the page shows it beside other operations. A deposit's serial
-// and signature are left out.
+// tooltip describes an operation in full, and says where the history has it.
+func (h *History) tooltip(o Operation, part *Smallest) string {
+	const length = 2000
+	if part != nil {
+		o = part.recorded(o)
+	}
+	text := abbrev.Truncate(o.String(), length)
+	if part != nil && o.Pending() {
+		text += " by then"
+	}
+	at := func(event int64) string {
+		if h.hasFile() {
+			return h.Where(int(event))
+		}
+		return h.Events[event].Time.String()
+	}
+	text += "\ncalled at " + at(o.Call)
+	if !o.Pending() {
+		text += "\nanswered at " + at(o.Return)
+	}
+	return text
+}
+
+// recorded returns an operation of the subhistory with the input and response that its client had.
+func (s *Smallest) recorded(o Operation) Operation {
+	o.Input = s.history.Events[o.Call].Input
+	if !o.Pending() {
+		o.Output = s.history.Events[o.Return].Output
+	}
+	return o
+}
+
+// elementsNote is said of a subhistory in which reads of a set lack the elements that do not matter.
+const elementsNote = "states and reads show only the elements that matter; … stands for the others of a read"
+
+func (s *Smallest) omitsElements() bool {
+	return slices.ContainsFunc(s.Operations, func(o Operation) bool { return s.recorded(o).Output != o.Output })
+}
+
+// texts returns the input and the response of one of the subhistory's operations.
+func (s *Smallest) texts(o *Operation) (input, output string) {
+	recorded := s.recorded(*o)
+	input = describeInput(recorded.Input, s.Operations)
+	if recorded.Output == o.Output {
+		return input, describeOutput(o.Output)
+	}
+	kept, _ := optext.Items(o.Output)
+	all, _ := optext.Items(recorded.Output)
+	return input, optext.Printable(excerptOfList(kept, len(all)))
+}
+
+// wording returns the wrong operation's input, its response, and the expected one.
+func (c *Counterexample) wording() (input, found, want string) {
+	found, want = c.Contrast()
+	if c.Rule == RuleOrder {
+		found, want = abbreviateList(found), difference(want, found)
+	}
+	return describeInput(c.Operation.Input, nil), optext.Printable(found), optext.Printable(want)
+}
+
+// describeInput returns an input as it is shown beside other operations. A deposit's serial and
+// signature are left out. Any other input stays whole if it would look like that of another
+// operation.
 func describeInput(input string, others []Operation) string {
 	if op, _ := sequential.ParseBank(input); op.Verb == "deposit" {
-		return strings.TrimSuffix(input, " "+op.Serial+op.Signature)
+		if start, isSigned := strings.CutSuffix(input, " "+op.Serial+op.Signature); isSigned {
+			return optext.Printable(start) + " …"
+		}
 	}
-	return abbreviateAmong(input, others)
+	short := abbreviateInput(input)
+	looksAlike := func(o Operation) bool { return o.Input != input && abbreviateInput(o.Input) == short }
+	if short != input && slices.ContainsFunc(others, looksAlike) {
+		short = input
+	}
+	return optext.Printable(short)
 }
 
 // abbreviateInput truncates a long last word, such as a signature.
 func abbreviateInput(input string) string {
-	if i := strings.LastIndexByte(input, ' '); i >= 0 && len(input)-i > 40 {
-		return input[:i+9] + "…"
+	const long, shown = 40, 9
+	if i := strings.LastIndexByte(input, ' ') + 1; i > 0 && utf8.RuneCountInString(input[i:]) >= long {
+		return input[:i] + abbrev.Truncate(input[i:], shown)
 	}
 	return input
 }
 
-// abbreviateAmong is like abbreviateInput, but keeps an input whole if it would then look like that
-// of another operation.
-func abbreviateAmong(input string, others []Operation) string {
-	short := abbreviateInput(input)
-	looksAlike := func(o Operation) bool { return o.Input != input && abbreviateInput(o.Input) == short }
-	if short != input && slices.ContainsFunc(others, looksAlike) {
-		return input
+// describeOutput returns a response as it is shown. Quotes reveal white space at its ends.
+func describeOutput(output string) string {
+	if strings.TrimSpace(output) != output {
+		return strconv.Quote(output)
 	}
-	return short
+	return optext.Printable(abbreviateList(output))
+}
+
+// excerptOfList writes some items of a list, and the number of all its items.
+func excerptOfList(items []string, total int) string {
+	return optext.List(append(slices.Clone(items), fmt.Sprintf("… %d in all", total))...)
+}
+
+// abbreviateList truncates the long lists in an output for display.
+func abbreviateList(answer string) string {
+	words := optext.Split(answer)
+	for i, w := range words {
+		if items, isList := optext.Items(w); isList && len(w) > 80 && len(items) > maxListed {
+			words[i] = excerptOfList(items[:maxListed], len(items))
+		}
+	}
+	return strings.Join(words, " ")
+}
+
+// difference describes how a long list differs from another one.
+func difference(want, found string) string {
+	if len(optext.Split(want)) > 1 { // several reads of a transaction, or alternatives
+		return abbreviateList(want)
+	}
+	wanted, isList := optext.Items(want)
+	items, both := optext.Items(found)
+	if !isList || !both || len(want) <= 80 {
+		return want
+	}
+	in := func(items []string) map[string]bool {
+		all := map[string]bool{}
+		for _, item := range items {
+			all[item] = true
+		}
+		return all
+	}
+	has, needs := in(items), in(wanted)
+	more := slices.DeleteFunc(wanted, func(item string) bool { return has[item] })
+	less := slices.DeleteFunc(items, func(item string) bool { return needs[item] })
+	text := "the same"
+	if len(more) > 0 {
+		text += " with " + abbreviateList(optext.List(more...))
+	}
+	if len(less) > 0 {
+		text += " without " + abbreviateList(optext.List(less...))
+	}
+	if len(more)+len(less) == 0 {
+		text += " in another order, or each once"
+	}
+	return text
 }
 
 // describeState returns a state as the page shows it.

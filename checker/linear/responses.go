@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -231,54 +230,13 @@ func (r *Report) explain(p *parsed, initial state, o *outcome, options Options) 
 
 const maxListed = 5
 
-// abbreviateList truncates the long lists in an output for display.
-func abbreviateList(answer string) string {
-	words := optext.Split(answer)
-	for i, w := range words {
-		if items, isList := optext.Items(w); isList && len(w) > 80 {
-			words[i] = fmt.Sprintf("[%s … %d in all]", strings.Join(items[:min(len(items), maxListed)], " "), len(items))
-		}
-	}
-	return strings.Join(words, " ")
-}
-
-// difference describes how a long list differs from another one.
-func difference(want, found string) string {
-	if len(optext.Split(want)) > 1 { // several reads of a transaction, or alternatives
-		return abbreviateList(want)
-	}
-	wanted, isList := optext.Items(want)
-	items, both := optext.Items(found)
-	if !isList || !both || len(want) <= 80 {
-		return want
-	}
-	in := func(items []string) map[string]bool {
-		all := map[string]bool{}
-		for _, item := range items {
-			all[item] = true
-		}
-		return all
-	}
-	has, needs := in(items), in(wanted)
-	more := slices.DeleteFunc(wanted, func(item string) bool { return has[item] })
-	less := slices.DeleteFunc(items, func(item string) bool { return needs[item] })
-	text := "the same"
-	if len(more) > 0 {
-		text += " with " + abbreviateList(optext.List(more...))
-	}
-	if len(less) > 0 {
-		text += " without " + abbreviateList(optext.List(less...))
-	}
-	if len(more)+len(less) == 0 {
-		text += " in another order, or each once"
-	}
-	return text
-}
-
 // oneOf joins alternatives for display, truncating a long series.
 func oneOf(texts []string) string {
-	if len(texts) > maxListed {
+	if len(texts) > maxListed+1 {
 		return fmt.Sprintf("%s or one of %d others", strings.Join(texts[:maxListed], ", "), len(texts)-maxListed)
+	}
+	if len(texts) > maxListed {
+		return strings.Join(texts[:maxListed], ", ") + " or one other"
 	}
 	return strings.Join(texts, " or ")
 }
@@ -326,11 +284,15 @@ func whyUnknown(outcomes []outcome) string {
 // Smallest is a subhistory that is not linearizable, and from which the expected responses follow.
 // The checker could remove no further operation within its budget.
 type Smallest struct {
-	Initial    string // Initial is the state before the subhistory.
+	Initial string // Initial is the state before the subhistory.
+
+	// Operations may be simpler than those of the history: a set keeps only the elements that
+	// matter, and a step of a drain is a plain dequeue. String shows what the clients saw.
 	Operations []Operation
-	initial    state
-	history    *History
-	cycle      []dependency
+
+	initial state
+	history *History
+	cycle   []dependency
 
 	isIncomplete bool // it proves the violation, but the expected responses need too many other operations
 }
@@ -350,6 +312,9 @@ func (s *Smallest) String() string {
 		for i := range s.Operations {
 			lines = append(lines, s.describe(i))
 		}
+		if s.omitsElements() {
+			lines = append(lines, "  "+elementsNote)
+		}
 		if s.isIncomplete {
 			lines = append(lines, "  "+incompleteNote)
 		}
@@ -359,19 +324,18 @@ func (s *Smallest) String() string {
 
 func (s *Smallest) describe(operation int) string {
 	o := &s.Operations[operation]
-	answer, end := "no response by then", ""
-	if !o.Pending() {
-		answer, end = abbreviateList(o.Output), "-"+s.line(o.Return)
-		if strings.TrimSpace(o.Output) != o.Output {
-			answer = strconv.Quote(o.Output)
-		}
+	input, answer := s.texts(o)
+	end := ""
+	if o.Pending() {
+		answer = "no response by then"
+	} else {
+		end = "-" + s.line(o.Return)
 	}
 	where := "line " + s.line(o.Call) + end
 	if lines := s.history.Lines; int(o.Call) < len(lines) && lines[o.Call].File != "" {
 		where = optext.Printable(s.history.Where(int(o.Call)))
 	}
-	return fmt.Sprintf("  %-16s client %-4d %s -> %s", where, o.Client,
-		optext.Printable(abbreviateAmong(o.Input, s.Operations)), optext.Printable(answer))
+	return fmt.Sprintf("  %-16s client %-4d %s -> %s", where, o.Client, input, answer)
 }
 
 func (s *Smallest) line(event int64) string {

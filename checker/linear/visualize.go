@@ -59,7 +59,7 @@ func Draw(h *History, report *Report, story Story, path string) error {
 	if w.initial == nil {
 		m = orderModel(report.placed)
 	}
-	m = withLabels(m, w.operations, len(h.Nodes) == 0) // Runs that list their nodes have rows for them.
+	m = h.withLabels(m, w, report.Smallest)
 	operations, clients := h.rows(w, last, report)
 	annotations := append(h.violationMarker(report, first, last), h.annotations(first, last)...)
 	if story.Figure != nil {

@@ -196,7 +196,7 @@ func TestBlameFirst(t *testing.T) {
 }
 
 func TestVisualizeTruncatesSignatures(t *testing.T) {
-	require.Equal(t, "deposit a 1", describeInput(bank.Deposit(teller, "a", 1), nil))
+	require.Equal(t, "deposit a 1 …", describeInput(bank.Deposit(teller, "a", 1), nil))
 	require.Regexp(t, `^deposit a 1 [\w-]{8}…$`, abbreviateInput(bank.Deposit(teller, "a", 1)))
 	require.Equal(t, "transfer a b 1", abbreviateInput("transfer a b 1"))
 }

@@ -11,6 +11,7 @@ import (
 	"multipaxos/checker/linear"
 	"multipaxos/fuzz/runs"
 	"multipaxos/impl/trace"
+	"multipaxos/internal/text/abbrev"
 	"multipaxos/internal/text/textfile"
 	"multipaxos/internal/text/txtar"
 )
@@ -36,12 +37,8 @@ func Parse(name, text string) (*File, error) {
 	return (&fileParser{name: name, sections: txtar.Parse(text)}).parse()
 }
 
-func truncate(text string) string {
-	if len(text) <= 120 {
-		return text
-	}
-	return strings.ToValidUTF8(text[:120], "") + "…"
-}
+// truncate shortens a line for an error.
+func truncate(line string) string { return abbrev.Truncate(line, 120) }
 
 // firstDifference returns the first line, counted from 1, in which two texts differ, or 0. It
 // ignores trailing spaces.

@@ -52,6 +52,7 @@ import (
 	"strings"
 	"sync"
 
+	"multipaxos/internal/text/abbrev"
 	"multipaxos/internal/text/spelling"
 )
 
@@ -73,12 +74,7 @@ func (p Problem) Text() string {
 }
 
 // truncate shortens a line for an error. In a file that is not a scenario, lines can be very long.
-func truncate(line string) string {
-	if len(line) > 200 {
-		return strings.ToValidUTF8(line[:200], "") + "…"
-	}
-	return line
-}
+func truncate(line string) string { return abbrev.Truncate(line, 200) }
 
 // Misread reports whether the line has a syntax error. Otherwise, the line is valid but its
 // expectation fails.

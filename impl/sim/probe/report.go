@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"multipaxos/impl/paxos"
+	"multipaxos/internal/text/abbrev"
 )
 
 // A Report describes a cluster that is stuck, whether a probe or another check has found that.
@@ -38,14 +39,7 @@ type Repeat struct {
 }
 
 // Text returns the last message, cut to fit a line.
-func (r Repeat) Text() string {
-	const width = 80
-	text := []rune(fmt.Sprint(r.Message))
-	if len(text) > width {
-		return string(text[:width]) + "…"
-	}
-	return string(text)
-}
+func (r Repeat) Text() string { return abbrev.Truncate(fmt.Sprint(r.Message), 81) }
 
 // Receivers names the nodes for which the messages were meant.
 func (r Repeat) Receivers() string {

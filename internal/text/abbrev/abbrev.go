@@ -1,7 +1,10 @@
 // Package abbrev shortens text for display.
 package abbrev
 
-import "regexp"
+import (
+	"regexp"
+	"unicode/utf8"
+)
 
 var token = regexp.MustCompile(`[\w-]{60,}`)
 
@@ -28,20 +31,40 @@ func Tokens(text string) string {
 // Contrast truncates two texts. If that would hide their first difference, it cuts their start too.
 func Contrast(a, b string, length int) (string, string) {
 	if a != b && Truncate(a, length) == Truncate(b, length) {
-		x, y, same := []rune(a), []rune(b), 0
-		for same < min(len(x), len(y)) && x[same] == y[same] {
+		same := 0
+		for same < min(len(a), len(b)) && a[same] == b[same] {
 			same++
 		}
-		start := max(0, same-length/2)
-		a, b = "…"+string(x[start:]), "…"+string(y[start:])
+		if start := len(prefix(a, utf8.RuneCountInString(a[:same])-length/2)); start > 0 {
+			a, b = "…"+a[start:], "…"+b[start:]
+		}
 	}
 	return Truncate(a, length), Truncate(b, length)
 }
 
-// Truncate cuts text to a positive number of runes, and marks a cut with an ellipsis.
+// Truncate cuts text to at most a positive number of runes, and marks a cut with an ellipsis. It
+// cuts between characters, so it never parts a letter from its accent, or splits an escape.
 func Truncate(text string, length int) string {
-	if runes := []rune(text); len(runes) > length {
-		return string(runes[:length-1]) + "…"
+	if utf8.RuneCountInString(text) <= length {
+		return text
 	}
-	return text
+	return prefix(text, length-1) + "…"
+}
+
+// character matches what a reader takes for the first character of a text: an escape of a quoted
+// string, a flag or a rune, with the accents, skin tones and joined emoji that follow it.
+var character = regexp.MustCompile(`(?s)^(?:\\(?:x[[:xdigit:]]{2}|u[[:xdigit:]]{4}|U[[:xdigit:]]{8}|[\\"nrt])|` +
+	`[\x{1F1E6}-\x{1F1FF}]{2}|.)(?:[\pM\x{1F3FB}-\x{1F3FF}]|\x{200D}.?)*`)
+
+// prefix returns the first characters of text, which have at most the given number of runes.
+func prefix(text string, runes int) string {
+	end := 0
+	for end < len(text) {
+		next := character.FindString(text[end:])
+		if runes -= utf8.RuneCountInString(next); runes < 0 {
+			break
+		}
+		end += len(next)
+	}
+	return text[:end]
 }

@@ -10,6 +10,7 @@ import (
 	"multipaxos/impl/journal"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/wire"
+	"multipaxos/internal/text/abbrev"
 )
 
 // This file extracts votes, decisions and states from journals, without replaying their steps.
@@ -217,4 +218,4 @@ func (ev *evidence) state(where string, slot paxos.Slot, s *paxos.State) {
 	}
 }
 
-func abbreviate(p paxos.Proposal) string { return fmt.Sprintf("%.100v", p) }
+func abbreviate(p paxos.Proposal) string { return abbrev.Truncate(p.String(), 100) }
