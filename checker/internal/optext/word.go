@@ -1,8 +1,8 @@
 // Package optext encodes values as the words of an operation's text, such as `write x "two words"`
 // or `append x [1 2]`.
 //
-// A word is a number, nil, true or false; a string, quoted unless it looks like a name; or a list
-// of words in brackets. Equal values have equal words.
+// A word is a number, nil, true or false; a string, quoted unless it looks like a name; a list of
+// words in brackets; or a map of words in braces, as in {a 1 b 2}. Equal values have equal words.
 package optext
 
 import (
@@ -59,6 +59,9 @@ func letter(c byte) bool { return 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' |
 // List returns the word for a list of words.
 func List(words ...string) string { return "[" + strings.Join(words, " ") + "]" }
 
+// Map returns the word for a map. Each entry is a key, a space and a value.
+func Map(entries ...string) string { return "{" + strings.Join(entries, " ") + "}" }
+
 // Items returns the words of a list. It reports false for a word that is not a list.
 func Items(word string) (items []string, ok bool) {
 	if !strings.HasPrefix(word, "[") || !strings.HasSuffix(word, "]") {
@@ -78,7 +81,7 @@ func Split(text string) []string {
 	return words
 }
 
-// length returns where the first word ends: at a space outside quotes and brackets.
+// length returns where the first word ends: at a space outside quotes, brackets and braces.
 func length(text string) int {
 	depth, quoted := 0, false
 	for i := 0; i < len(text); i++ {
@@ -88,9 +91,9 @@ func length(text string) int {
 		case c == '"':
 			quoted = !quoted
 		case quoted:
-		case c == '[':
+		case c == '[' || c == '{':
 			depth++
-		case c == ']':
+		case c == ']' || c == '}':
 			depth--
 		case c == ' ' && depth == 0 && i > 0:
 			return i

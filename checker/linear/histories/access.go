@@ -12,6 +12,8 @@ type access struct {
 	verb  string // "read", "write" or "append"
 	key   string // empty if the history has no keys
 	value value
+
+	keyAsWritten value
 }
 
 // accesses iterates over the accesses of an operation, including those of a failed one. It skips
@@ -33,28 +35,28 @@ func (c conversion) accesses(o *operation) iter.Seq[access] {
 		}
 		if c.name == "transactions" {
 			for _, s := range v.items {
-				if isTriple(s) && !yield(access{verbs(s.items[0].text), s.items[1].key(), s.items[2]}) {
+				if isTriple(s) && !yield(access{verbs(s.items[0].text), s.items[1].key(), s.items[2], s.items[1]}) {
 					return
 				}
 			}
 			return
 		}
-		key := ""
+		key, written := "", value{}
 		switch {
 		case o.hasKey:
-			key = o.key.key()
+			key, written = o.key.key(), o.key
 		case c.keyed && isPair(v):
-			key, v = v.items[0].key(), v.items[1]
+			key, written, v = v.items[0].key(), v.items[0], v.items[1]
 		case c.keyed && isTriple(v):
-			key = v.items[0].key()
+			key, written = v.items[0].key(), v.items[0]
 		}
-		if o.returns == returnsOld && !yield(access{"read", key, o.answer}) {
+		if o.returns == returnsOld && !yield(access{"read", key, o.answer, written}) {
 			return
 		}
 		if n := len(v.items); o.verb == "cas" && n >= 2 {
-			_ = yield(access{"read", key, v.items[n-2]}) && yield(access{"write", key, v.items[n-1]})
+			_ = yield(access{"read", key, v.items[n-2], written}) && yield(access{"write", key, v.items[n-1], written})
 			return
 		}
-		yield(access{verbs(o.verb), key, v})
+		yield(access{verbs(o.verb), key, v, written})
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"multipaxos/checker/internal/optext"
+	"multipaxos/checker/internal/rescue"
 )
 
 // This file orders calls and responses by their timestamps, and detects a file whose order of lines
@@ -83,8 +84,17 @@ func countBefore(moments []moment, at instant) int {
 }
 
 // sortByTime numbers the events of all operations by their intervals.
-func (p *pairing) sortByTime(intervals []interval) {
+func (p *pairing) sortByTime(intervals []interval, options Options) {
 	moments, moved := arrange(intervals)
+	if !options.toleratesScales {
+		isExempt := func(i int) bool {
+			o := &p.operations[i]
+			setsInitial := o.outcome == "ok" && o.overwrites() && intervals[i].end.whole <= 1 // a made-up write at time 0
+			return setsInitial || o.outcome == "fail" && o.failure == nil
+		}
+		where := func(m moment) string { return p.where(p.operations[m.operation].line) }
+		rescue.Check(checkScale(moments, isExempt, where))
+	}
 	for i, m := range moments {
 		if o := &p.operations[m.operation]; m.isEnd {
 			o.end = i
@@ -104,7 +114,7 @@ func (p *pairing) sortByTime(intervals []interval) {
 
 // pairByTime reads events whose order is that of their times. The invocation and the completion of
 // an operation must be in the same file.
-func pairByTime(name string, readers []*reader) *pairing {
+func pairByTime(name string, readers []*reader, options Options) *pairing {
 	type timedRecord struct {
 		record
 		at instant
@@ -146,7 +156,7 @@ func pairByTime(name string, readers []*reader) *pairing {
 		}
 		o.endLine = cmp.Or(o.endLine, o.line)
 	}
-	p.sortByTime(intervals)
+	p.sortByTime(intervals, options)
 	return p
 }
 

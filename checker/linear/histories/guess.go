@@ -83,15 +83,20 @@ func (c conversion) valueInterpretations(operations []operation) []interpretatio
 	}
 	all := []interpretation{{model: c.model, initial: initial}}
 	for _, w := range others {
-		if read[w] && w != initial {
-			all = append(all, interpretation{model: c.model, initial: w, flags: initialFlag(w)})
+		if !read[w] || w == initial {
+			continue
 		}
+		flags := initialFlag(w)
+		if w == "{}" && (c.keyed || c.name == "transactions") { // There, a map in --initial lists the keys.
+			flags = initialFlag("{KEY {}}") + " with every key"
+		}
+		all = append(all, interpretation{model: c.model, initial: w, flags: flags})
 	}
 	return all
 }
 
 // zeroValues are what a program may read from a key that was never written.
-var zeroValues = []string{optext.Nil, "0", `""`, "[]", "false"}
+var zeroValues = []string{optext.Nil, "0", `""`, "[]", "{}", "false"}
 
 // dumpInterpretations returns the initial state of a dump's model. A register of other values than
 // integers is not that model, so it may begin with any value that is read before it is written.

@@ -31,6 +31,8 @@ func (c conversion) parseInitial(asked string) string {
 	case c.isBank():
 		c.reader = r
 		return c.balances(v)
+	case c.machine == "set" && v.word() == "{}": // as mathematics writes the empty set
+		return emptyValues["set"]
 	case (c.name == "set" || c.machine == "bag") && v.kind == list:
 		v.kind = set
 		return v.word()

@@ -15,6 +15,8 @@ import (
 type instant struct {
 	whole    int64  // the time, rounded down
 	fraction string // the decimals of the rest, without trailing zeros
+
+	isCalendar bool // it was written as in RFC 3339, and whole counts seconds since 1970
 }
 
 func (a instant) compare(b instant) int {
@@ -89,18 +91,20 @@ func numericInstant(canonical string) (instant, error) {
 	case err != nil: // a ratio, or a huge exponent
 		return instant{}, errNoTime
 	case digits[0] == '-' && decimals != "":
-		return instant{whole - 1, complement(decimals)}, nil
+		return instant{whole: whole - 1, fraction: complement(decimals)}, nil
 	}
-	return instant{whole, decimals}, nil
+	return instant{whole: whole, fraction: decimals}, nil
 }
 
-// calendarInstant takes a time as in RFC 3339, which allows a space between the date and the time.
+// calendarInstant takes a time as in RFC 3339, which allows lower case, and a space between the
+// date and the time.
 func calendarInstant(text string) (instant, error) {
+	text = strings.ToUpper(text)
 	t, err := time.Parse(time.RFC3339, strings.Replace(text, " ", "T", 1))
 	if err != nil {
 		return instant{}, errNoTime
 	}
-	at := instant{whole: t.Unix()}
+	at := instant{whole: t.Unix(), isCalendar: true}
 	if point := strings.IndexAny(text, ".,"); point >= 0 { // Package time keeps only nine decimals.
 		at.fraction = strings.TrimRight(text[point+1:strings.LastIndexAny(text, "Z+-")], "0")
 	}

@@ -23,11 +23,11 @@ func ownFile(h *linear.History, o Options) *File {
 	case hasSlots:
 		return f
 	case o.Order == "time":
-		f.History = sortedByTime(h)
+		f.History = sortedByTime(h, o)
 	case o.Order == "":
 		if event, plain := checkClock(h).contradiction(); plain {
 			byTime := o
-			byTime.Order = "time"
+			byTime.Order, byTime.toleratesScales = "time", true
 			f.contradiction = h.Where(event) + timesContradict
 			f.byTime = func() (_ *File, err error) {
 				defer rescue.Caught(&err)
@@ -57,7 +57,7 @@ func checkClock(h *linear.History) *clockCheck {
 }
 
 // sortedByTime returns the calls, responses and notes of a history in the order of their times.
-func sortedByTime(h *linear.History) *linear.History {
+func sortedByTime(h *linear.History, options Options) *linear.History {
 	rescue.Check(linear.Validate(h))
 	operations := h.Operations()
 	intervals := make([]interval, len(operations))
@@ -71,6 +71,10 @@ func sortedByTime(h *linear.History) *linear.History {
 		}
 	}
 	moments, moved := arrange(intervals)
+	if !options.toleratesScales {
+		where := func(m moment) string { return h.Where(int(operations[m.operation].Call)) }
+		rescue.Check(checkScale(moments, func(int) bool { return false }, where))
+	}
 
 	sorted := &linear.History{Header: h.Header, Name: h.Name, Notes: slices.Concat(h.Notes, movedNote(moved))}
 	add := func(event int, e linear.Event) {

@@ -16,9 +16,9 @@ import (
 //     [key value]. Or the history mixes the operations of a set and a counter.
 //   - --ops: the values of a Porcupine dump do not fit the usual numbering. A get has an argument,
 //     a put has a result, or no append has a value.
-//   - --initial: the history passes only from another zero value (nil, 0, "", [] or false), or only
-//     from balances that no read shows. For a dump, that applies only to a register whose values
-//     are not all integers, and which needs another initial value to pass.
+//   - --initial: the history passes only from another zero value (nil, 0, "", [], {} or false), or
+//     only from balances that no read shows. For a dump, that applies only to a register whose
+//     values are not all integers, and which needs another initial value to pass.
 //   - --returns: the history passes only if additions return the old value.
 //   - --omitted true or false: a conditional write has no result, and a refusal would change the
 //     verdict. That applies only in a dump, or if other conditional writes state their success.
@@ -33,6 +33,8 @@ import (
 //     by which a value is read before it is written are normally disregarded, because they must
 //     come from different clocks.
 //   - --layout: further files have operations, and including them changes the verdict.
+//
+// No flag decides for a history that writes two values which differ only in type: see merged.go.
 //
 // Where no file could show the difference, the report states an assumption below its verdict:
 //

@@ -41,7 +41,7 @@ func readTimed(name string, readers []*reader, o Options) (*pairing, Options) {
 	if o.dump = t.porcupine; o.dump != nil {
 		t.finishDump(o)
 	}
-	t.sortByTime(t.intervals)
+	t.sortByTime(t.intervals, o)
 
 	if len(readers) > 1 {
 		t.notes = append(t.notes, "operations of "+optext.Count(len(readers), "file")+", ordered by their times")

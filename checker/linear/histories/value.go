@@ -3,6 +3,7 @@ package histories
 import (
 	"encoding/json"
 	"fmt"
+	"hash/crc32"
 	"slices"
 	"strconv"
 	"strings"
@@ -36,9 +37,16 @@ var collectionNames = [...]string{list: "list", table: "map", set: "set"}
 // value is one value of EDN or JSON.
 type value struct {
 	kind  kind
+	marks uint32 // a checksum of the details that word ignores, such as tags; see merged.go
 	text  string
 	items []value
 	line  int
+}
+
+// marked returns v with one more detail that its word ignores.
+func (v value) marked(detail string) value {
+	v.marks = crc32.Update(v.marks, crc32.IEEETable, []byte(detail))
+	return v
 }
 
 func stringValue(s string) value  { return value{kind: text, text: s} }
@@ -90,7 +98,8 @@ func (v value) path(keys ...string) value {
 	return v
 }
 
-// word returns the word for a value: equal values have equal words.
+// word returns the word for a value: equal values have equal words. So have the values of different
+// types that merged.go lists.
 func (v value) word() string {
 	switch v.kind {
 	case nothing:
@@ -110,10 +119,10 @@ func (v value) word() string {
 	case table:
 		pairs := make([]string, 0, len(words)/2)
 		for pair := range slices.Chunk(words, 2) {
-			pairs = append(pairs, optext.List(pair...))
+			pairs = append(pairs, pair[0]+" "+pair[1])
 		}
 		slices.Sort(pairs)
-		words = pairs
+		return optext.Map(pairs...)
 	}
 	return optext.List(words...)
 }
@@ -247,8 +256,9 @@ func (r *reader) parseValue() value {
 		r.value()
 		return r.value()
 	case c == '#': // A tag precedes the value.
-		r.at += len(atom(rest))
-		return r.value()
+		tag := atom(rest)
+		r.at += len(tag)
+		return r.value().marked(tag)
 	}
 	word := atom(rest)
 	r.at += len(word)
@@ -309,7 +319,10 @@ func (r *reader) atom(word string, line int) value {
 	case r.json:
 		r.fail(line, "invalid JSON value %.60q", word)
 	}
-	return value{kind: name, text: strings.TrimPrefix(word, ":"), line: line}
+	if keyword, is := strings.CutPrefix(word, ":"); is {
+		return value{kind: name, text: keyword, line: line}
+	}
+	return value{kind: name, text: word, line: line}.marked("symbol")
 }
 
 func (r *reader) items(k kind, opening int, closing byte) value {
@@ -350,21 +363,31 @@ func (r *reader) quoted() value {
 	if !escaped {
 		return v
 	}
-	if decoded, err := unescape(v.text); err == nil {
-		v.text = decoded
-	} else if r.json {
-		r.fail(v.line, "invalid string %.60q: %v", v.text, err)
+	decoded, err := unescape(v.text)
+	if err != nil {
+		if r.json {
+			r.fail(v.line, "invalid string %.60q: %v", v.text, err)
+		}
+		return v.marked("unknown escape")
 	}
+	v.text = decoded
 	return v
 }
 
-var escapeLineBreaks = strings.NewReplacer("\n", `\n`, "\r", `\r`, "\t", `\t`)
+// escapeControls escapes the characters that EDN allows in a string, and JSON does not.
+var escapeControls = func() *strings.Replacer {
+	var pairs []string
+	for c := range ' ' {
+		pairs = append(pairs, string(c), fmt.Sprintf(`\u%04x`, c))
+	}
+	return strings.NewReplacer(pairs...)
+}()
 
 // unescape decodes the text between two quotes. An unpaired surrogate becomes the three bytes that
 // WTF-8 gives it. They occur in no valid UTF-8, so different strings stay different.
 func unescape(escaped string) (string, error) {
 	var decoded []byte
-	for rest := escapeLineBreaks.Replace(escaped); rest != ""; {
+	for rest := escapeControls.Replace(escaped); rest != ""; {
 		before, code, after := strictjson.CutSurrogate(rest)
 		var part string
 		if err := json.Unmarshal([]byte(`"`+before+`"`), &part); err != nil {
