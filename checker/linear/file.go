@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"encoding/base64"
 	"encoding/json"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"io"
@@ -125,7 +126,7 @@ func Write(w io.Writer, h *History) error {
 	}
 	head := header{Format, version, h.Machine, h.Initial, h.Nodes, h.Seed, h.Run}
 	head.encodeInitial()
-	line, err := json.Marshal(head)
+	line, err := strictjson.Marshal(head)
 	if err == nil {
 		err = writeLine(buffered, line)
 	}
@@ -180,24 +181,23 @@ func appendEvent(line []byte, e *Event) ([]byte, error) {
 			line = strconv.AppendUint(line, *number, 10)
 			continue
 		}
-		text := *e.text(f)
-		if !utf8.ValidString(text) {
-			return nil, fmt.Errorf("%s %.60q is not UTF-8", fieldNames[f], text)
+		var err error
+		if line, err = appendText(line, *e.text(f)); err != nil {
+			return nil, fmt.Errorf("%s %.60q is not UTF-8", fieldNames[f], *e.text(f))
 		}
-		line = appendText(line, text)
 	}
 	return append(line, '}'), nil
 }
 
 // appendText appends a JSON string, with a fast path for printable ASCII.
-func appendText(line []byte, text string) []byte {
+func appendText(line []byte, text string) ([]byte, error) {
 	for i := range len(text) {
 		if c := text[i]; c < ' ' || c > '~' || c == '"' || c == '\\' {
-			quoted, _ := json.Marshal(text) // a string always marshals
-			return append(line, quoted...)
+			quoted, err := strictjson.Marshal(text)
+			return append(line, quoted...), err
 		}
 	}
-	return append(append(append(line, '"'), text...), '"')
+	return append(append(append(line, '"'), text...), '"'), nil
 }
 
 // optional reports whether a line may omit the field. A response names at most one slot.
@@ -318,10 +318,6 @@ func readLine(r *bufio.Reader) ([]byte, error) {
 		return nil, err
 	case !utf8.Valid(line):
 		return nil, errors.New("line is not UTF-8")
-	case bytes.Contains(line, []byte(`\u`)):
-		if err := strictjson.CheckUnicode(line); err != nil {
-			return nil, err
-		}
 	}
 	return bytes.TrimSuffix(line, []byte("\n")), nil
 }
@@ -386,11 +382,10 @@ func fail(format string, args ...any) { rescue.Fail(fmt.Errorf(format, args...))
 func readTexts(d strictjson.Decoder, texts map[string]string) error {
 	return d.Object(func(key string) error {
 		token, err := d.Token()
-		text, isText := token.(string)
-		if err == nil && !isText {
+		if err == nil && token.Kind() != jsontext.KindString {
 			return fmt.Errorf("field %.60q must be a string, not %v", key, token)
 		}
-		texts[key] = text
+		texts[key] = token.String()
 		return err
 	})
 }
@@ -422,7 +417,7 @@ func parseEvent(line []byte) (e Event, err error) {
 		seen[f] = true
 		token, err := d.Token()
 		if err == nil && !e.set(field(f), token) {
-			return fmt.Errorf("field %q must be %s, not %.60q", key, field(f).typeName(), fmt.Sprint(token))
+			return fmt.Errorf("field %q must be %s, not %.60q", key, field(f).typeName(), token.String())
 		}
 		return err
 	}))
@@ -441,9 +436,8 @@ func parseEvent(line []byte) (e Event, err error) {
 }
 
 // set reports false for a value that the field cannot have.
-func (e *Event) set(f field, token json.Token) bool {
-	text, isText := token.(string)
-	literal, isNumber := token.(json.Number)
+func (e *Event) set(f field, token jsontext.Token) bool {
+	text, isText, isNumber := token.String(), token.Kind() == jsontext.KindString, token.Kind() == jsontext.KindNumber
 	var err error
 	switch {
 	case f == fieldEvent && isText:
@@ -451,10 +445,10 @@ func (e *Event) set(f field, token json.Token) bool {
 		return e.Kind != 0
 	case f == fieldTime && isNumber:
 		var nanoseconds int64
-		nanoseconds, err = strconv.ParseInt(string(literal), 10, 64)
+		nanoseconds, err = strconv.ParseInt(text, 10, 64)
 		e.Time = time.Duration(nanoseconds)
 	case e.number(f) != nil && isNumber:
-		*e.number(f), err = strconv.ParseUint(string(literal), 10, 64)
+		*e.number(f), err = strconv.ParseUint(text, 10, 64)
 	case e.text(f) != nil && isText:
 		*e.text(f) = text
 	default:

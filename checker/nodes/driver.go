@@ -26,6 +26,7 @@ import (
 
 	"multipaxos/checker/nodes/internal/subprocess"
 	"multipaxos/internal/text/abbrev"
+	"multipaxos/internal/text/strictjson"
 )
 
 // This file runs Servers. The checker starts its own program once for each node, and there Main or
@@ -133,13 +134,13 @@ const replySuffix = "_ok"
 
 // encode returns the JSON of a value, which must not lose anything.
 func encode(v any) json.RawMessage {
-	data, err := json.Marshal(v)
-	exitOn(err)
-	// Package json escapes the replacement character only where it has replaced a byte.
-	if bytes.Contains(bytes.ReplaceAll(data, []byte(`\\`), nil), []byte(`\ufffd`)) {
-		exitOn(fmt.Errorf("a string is not valid UTF-8; use []byte or an encoding for binary data: %s",
-			abbrev.Truncate(string(data), 2*maxNote)))
+	data, err := strictjson.Marshal(v)
+	if e, ok := errors.AsType[*strictjson.UnicodeError](err); ok {
+		lossy, _ := json.Marshal(v) // The replacement characters show where the bytes are.
+		err = fmt.Errorf("%s; use []byte or an encoding for binary data: %s", e.Problem,
+			abbrev.Truncate(string(lossy), 2*maxNote))
 	}
+	exitOn(err)
 	return data
 }
 

@@ -111,10 +111,7 @@ func readModelFile(path string) (specs []*modelSpec, err error) {
 		return nil, fmt.Errorf("%s:1: the file has the byte-order mark of UTF-16; save it as UTF-8", path)
 	}
 	data = bytes.TrimPrefix(data, []byte("\ufeff"))
-	if syntax, ok := errors.AsType[*json.SyntaxError](json.Unmarshal(data, new(any))); ok {
-		return nil, fmt.Errorf("%s:%d: %w", path, strictjson.LineAt(data, syntax.Offset), syntax)
-	}
-	if offset, err := strictjson.CheckLossless(data); err != nil {
+	if offset, err := strictjson.Check(data); err != nil {
 		return nil, fmt.Errorf("%s:%d: %w", path, strictjson.LineAt(data, offset), err)
 	}
 	d := strictjson.NewDecoder(bytes.NewReader(data))

@@ -236,7 +236,7 @@ func TestNoDescendantOutlivesTheCommand(t *testing.T) {
 func TestInvalidModelFiles(t *testing.T) {
 	const valid = `{"name": "a", "size": 1, "command": ["true"]}`
 	for text, want := range map[string]string{
-		"":                                     "models.json:1: unexpected end of JSON input",
+		"":                                     "models.json:1: incomplete JSON",
 		"[]":                                   "models.json:1: the file must hold an array of models",
 		valid:                                  "models.json:1: the file must hold an array of models",
 		"[\n" + valid + ",\n]":                 "models.json:3: invalid character ']'",

@@ -54,7 +54,7 @@ func (r *response) add(id int, line []byte, describe func(map[string]any) []stri
 	if err := json.Unmarshal(line, &envelope); err != nil {
 		return false, err
 	}
-	if _, err := strictjson.CheckLossless(line); err != nil {
+	if _, err := strictjson.Check(line); err != nil {
 		return false, err
 	}
 	if self := "n" + strconv.Itoa(id); envelope.Src != self {
@@ -71,7 +71,7 @@ func (r *response) add(id int, line []byte, describe func(map[string]any) []stri
 		return false, fmt.Errorf(`"dest" must be a node such as "n1", or %q`, checkerID)
 	}
 	var body map[string]any
-	if err := decode(envelope.Body, &body); err != nil {
+	if err := strictjson.Unmarshal(envelope.Body, &body); err != nil {
 		return false, err
 	}
 	kind, _ := body["type"].(string)
@@ -121,9 +121,6 @@ func mainFields(body map[string]any) []string {
 	return append(short, long...)
 }
 
-// decode is strict, because a misspelled field would silently turn a rule off.
-func decode(data []byte, v any) error { return strictjson.NewDecoder(bytes.NewReader(data)).Decode(v) }
-
 // addReport parses a body that is addressed to the checker.
 func (r *response) addReport(data []byte) (complete bool, err error) {
 	var body struct {
@@ -139,7 +136,7 @@ func (r *response) addReport(data []byte) (complete bool, err error) {
 		State  any     `json:"state"`  // status_ok
 		Status
 	}
-	if err := decode(data, &body); err != nil {
+	if err := strictjson.Unmarshal(data, &body); err != nil {
 		return false, err
 	}
 	switch body.Type {

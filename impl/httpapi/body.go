@@ -49,7 +49,7 @@ type requestBody struct {
 	declared int64         // Content-Length, or -1
 	read     int64
 	reserved int64
-	err      error // the first error other than io.EOF, which json.Decoder may not pass on
+	err      error // the first error other than io.EOF, which the JSON decoder may not pass on
 }
 
 func newRequestBody(w http.ResponseWriter, r *http.Request, inFlight *atomic.Int64) *requestBody {
@@ -109,18 +109,6 @@ func discardBody(r *http.Request) {
 	}
 }
 
-// A fillingReader fills the whole buffer in each Read. A json.Decoder scans pending white space
-// again after each Read, which takes quadratic time if the reads are short.
-type fillingReader struct{ io.Reader }
-
-func (r fillingReader) Read(p []byte) (int, error) {
-	n, err := io.ReadFull(r.Reader, p)
-	if err == io.ErrUnexpectedEOF {
-		err = io.EOF // requestBody.err tells a truncated body from a complete one
-	}
-	return n, err
-}
-
 // decodeBody decodes the request's JSON object into fields, which maps names to pointers. example
 // is a valid body for the error message.
 func decodeBody(r *http.Request, example string, fields map[string]any) error {
@@ -148,7 +136,7 @@ func decodeBody(r *http.Request, example string, fields map[string]any) error {
 // decodeObject matches names case-insensitively, like encoding/json. It rejects duplicate names and
 // trailing data, which a proxy that validates requests might interpret differently.
 func decodeObject(body io.Reader, fields map[string]any) error {
-	d := strictjson.NewDecoder(fillingReader{body})
+	d := strictjson.NewDecoder(body)
 	err := d.Object(func(name string) error {
 		target, known := fields[strings.ToLower(name)]
 		switch {
@@ -158,7 +146,11 @@ func decodeObject(body io.Reader, fields map[string]any) error {
 			return fmt.Errorf("duplicate field %q", name)
 		}
 		fields[strings.ToLower(name)] = nil
-		if err := d.Decode(target); err != nil {
+		err := d.Decode(target)
+		if _, ok := errors.AsType[*strictjson.UnicodeError](err); ok && strings.EqualFold(name, "input") {
+			err = errors.New("not valid Unicode: send binary data as input_base64")
+		}
+		if err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
 		return nil

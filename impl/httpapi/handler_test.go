@@ -346,17 +346,6 @@ func TestHealthChecks(t *testing.T) {
 	}
 }
 
-func TestFillingReaderJoinsShortReads(t *testing.T) {
-	r := fillingReader{iotest.OneByteReader(strings.NewReader("abcde"))}
-	p := make([]byte, 3)
-	n, err := r.Read(p)
-	require.NoError(t, err)
-	assert.Equal(t, "abc", string(p[:n]))
-	n, err = r.Read(p)
-	assert.Equal(t, io.EOF, err)
-	assert.Equal(t, "de", string(p[:n]))
-}
-
 func TestHealthAtTheLimits(t *testing.T) {
 	s := newBank().status
 	s.Stalled, s.Turn = readinessTimeouts*s.LeaderTimeout, readinessTimeouts*s.LeaderTimeout

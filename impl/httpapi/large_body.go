@@ -6,9 +6,11 @@ import (
 	"io"
 	"regexp"
 	"unicode/utf8"
+
+	"multipaxos/internal/text/strictjson"
 )
 
-// A json.Decoder passes over a string several times, a byte at a time, and copies it whenever its
+// A JSON decoder passes over a string several times, a byte at a time, and copies it whenever its
 // buffer grows. For a large command that costs about as much as replicating it. Nearly all large bodies
 // are an object with a single string, so this file decodes that form directly.
 //
@@ -50,11 +52,11 @@ func decodeString(value []byte, target any) (ok bool) {
 		return false
 	}
 	switch target := target.(type) {
-	case *strictString:
+	case *string:
 		if !isVerbatim(text) {
-			return target.UnmarshalJSON(value) == nil
+			return strictjson.Unmarshal(value, target) == nil
 		}
-		*target = strictString(text)
+		*target = string(text)
 		return true
 	case *[]byte:
 		// Package base64 skips line breaks, which JSON does not allow in a string.

@@ -1,8 +1,6 @@
 package httpapi
 
 import (
-	"encoding/json"
-	"errors"
 	"net/http"
 	"strings"
 	"unicode/utf8"
@@ -10,8 +8,8 @@ import (
 	"multipaxos/impl/internal/server/layer"
 )
 
-// Inputs and outputs of a state machine are arbitrary bytes. JSON strings hold only Unicode, and
-// encoding/json silently replaces anything else, so both can also be sent in base64.
+// Inputs and outputs of a state machine are arbitrary bytes. JSON strings hold only Unicode, so both
+// can also be sent in base64.
 
 // withText serves POST /execute and POST /read.
 func withText(run operation) jsonFunc {
@@ -31,7 +29,7 @@ func withText(run operation) jsonFunc {
 		// A member refuses such a command only for the wrappers that it can see, and a program's
 		// own copy of package fence or named would execute it. Queries are refused too, because a
 		// Member without ReadWithin runs them as commands.
-		input := string(request.Input) + string(request.Binary)
+		input := request.Input + string(request.Binary)
 		if strings.HasPrefix(input, layer.FencePrefix) || strings.HasPrefix(input, layer.NamesPrefix) {
 			return nil, errorf(http.StatusBadRequest, "the input begins with a prefix that is reserved for the library")
 		}
@@ -47,13 +45,13 @@ func withText(run operation) jsonFunc {
 }
 
 type textRequest struct {
-	Input  strictString `json:"input,omitempty"`
-	Binary []byte       `json:"input_base64,omitempty"`
+	Input  string `json:"input,omitempty"`
+	Binary []byte `json:"input_base64,omitempty"`
 }
 
 func newTextRequest(input string) textRequest {
 	if utf8.ValidString(input) {
-		return textRequest{Input: strictString(input)}
+		return textRequest{Input: input}
 	}
 	return textRequest{Binary: []byte(input)}
 }
@@ -68,23 +66,4 @@ func (r textResponse) text() string {
 		return string(r.Binary)
 	}
 	return r.Output
-}
-
-// A strictString fails to decode where encoding/json would replace invalid bytes.
-type strictString string
-
-func (s *strictString) UnmarshalJSON(b []byte) error {
-	if err := json.Unmarshal(b, (*string)(s)); err != nil {
-		return err
-	}
-	const replacement = "\ufffd"
-	decoded := strings.Count(string(*s), replacement)
-	if decoded == 0 {
-		return nil
-	}
-	literal := strings.ToLower(strings.ReplaceAll(string(b), `\\`, " ")) // An escaped backslash starts no escape.
-	if decoded > strings.Count(string(b), replacement)+strings.Count(literal, `\ufffd`) {
-		return errors.New("not valid Unicode: send binary data as input_base64")
-	}
-	return nil
 }

@@ -19,6 +19,15 @@ func TestInputMustBeAString(t *testing.T) {
 	}
 }
 
+func TestSendRefusesBinaryDataInAString(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
+		t.Error("the request was sent")
+	}))
+	defer server.Close()
+	err := new(Client).Send(t.Context(), server.URL, http.MethodPost, "/execute", "", textRequest{Input: "\xff"}, nil)
+	require.ErrorContains(t, err, "not valid UTF-8")
+}
+
 func TestInputMustNotBeginWithAReservedPrefix(t *testing.T) {
 	h := Handler(newBank(), slog.New(slog.DiscardHandler))
 	for input, want := range map[string]int{
@@ -28,7 +37,7 @@ func TestInputMustNotBeginWithAReservedPrefix(t *testing.T) {
 		"\x00recipe":                   http.StatusOK,
 	} {
 		for _, url := range []string{"http://localhost/execute", "http://localhost/read"} {
-			for _, body := range []textRequest{{Input: strictString(input)}, {Binary: []byte(input)}} {
+			for _, body := range []textRequest{{Input: input}, {Binary: []byte(input)}} {
 				response := httptest.NewRecorder()
 				h.ServeHTTP(response, httptest.NewRequest(http.MethodPost, url, strings.NewReader(layer.JSON(body))))
 				require.Equal(t, want, response.Code, "%s %q: %s", url, input, response.Body)
