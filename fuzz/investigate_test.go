@@ -11,7 +11,7 @@ import (
 	"multipaxos/fuzz/triage"
 )
 
-// quickBudget limits each stage of investigateQuickly. Go 1.26 kills a fuzz target after 10
+// quickBudget limits each stage of investigateQuickly. Go kills a fuzz target after 60
 // seconds, and instrumented code is several times slower than usual.
 const quickBudget = 400_000
 

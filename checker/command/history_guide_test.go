@@ -65,7 +65,7 @@ func TestHistoryGuide(t *testing.T) {
 	// The guide links to a harness in Python. Its servers still run, and the replica is still
 	// paused.
 	t.Run("python", func(t *testing.T) {
-		testenv.NeedProgram(t, "python3")
+		testenv.NeedPython(t)
 		s.T = t
 		const harness = "python3 checker/linear/examples/python/store.py 127.0.0.1:7001 "
 		code, output := s.run(harness + "127.0.0.1:7001 run\ncheck history run\n")

@@ -41,7 +41,7 @@ const goodCfg = "INIT Init\nNEXT Next\nCONSTANT Bound = 3\n"
 // fakeJava installs a java that prints a version if asked, and otherwise runs the script.
 func fakeJava(t *testing.T, script string) {
 	dir := t.TempDir()
-	text := "#!/bin/sh\nif [ \"$1\" = -version ]; then echo 'version \"17\"' >&2; exit; fi\n" + script
+	text := "#!/bin/sh\nif [ \"$1\" = -version ]; then echo 'version \"25\"' >&2; exit; fi\n" + script
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "java"), []byte(text), 0o755))
 	t.Setenv("PATH", dir)
 	jar := filepath.Join(dir, "tlc.jar")

@@ -104,7 +104,7 @@ func TestManualShowsPythonExample(t *testing.T) {
 
 func TestLongManualInPython(t *testing.T) {
 	testenv.Need(t, testenv.CI)
-	testenv.NeedProgram(t, "python3")
+	testenv.NeedPython(t)
 	var stdout, stderr strings.Builder
 	dir := t.TempDir()
 	code := nodes.CheckFile(t.Context(), &stdout, &stderr, "check nodes",

@@ -30,7 +30,7 @@ func TestLongReleasedPrograms(t *testing.T) {
 	}
 
 	// A module of release 4 has no go.sum, so the package must import only the standard library.
-	module := fmt.Appendf(nil, "module user\ngo 1.26.0\nrequire multipaxos v0.0.0\nreplace multipaxos => %q\n", root)
+	module := fmt.Appendf(nil, "module user\ngo 1.27.0\nrequire multipaxos v0.0.0\nreplace multipaxos => %q\n", root)
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "go.mod"), module, 0o644))
 	output, err := run("go", "build", "-mod=readonly")
 	require.NoError(t, err, output)

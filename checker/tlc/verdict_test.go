@@ -32,7 +32,7 @@ var (
 func fakeJava(t *testing.T, output, then string) Model {
 	dir := t.TempDir()
 	java := filepath.Join(dir, "java")
-	script := "#!/bin/sh\n[ $1 = -version ] && echo 'version \"21\"' && exit\nprintf %s '" + output + "'\n" + then
+	script := "#!/bin/sh\n[ $1 = -version ] && echo 'version \"25\"' && exit\nprintf %s '" + output + "'\n" + then
 	require.NoError(t, os.WriteFile(java, []byte(script), 0o755))
 	t.Setenv("PATH", dir)
 	t.Setenv(JarVariable, java)

@@ -23,7 +23,7 @@ import (
 // fakeTLC installs a Java that prints the output and exits.
 func fakeTLC(t *testing.T, output string, exitCode int) {
 	dir := t.TempDir()
-	script := fmt.Sprintf("#!/bin/sh\n[ $1 = -version ] && echo 'version \"21\"' && exit\nprintf %%s '%s'\nexit %d",
+	script := fmt.Sprintf("#!/bin/sh\n[ $1 = -version ] && echo 'version \"25\"' && exit\nprintf %%s '%s'\nexit %d",
 		output+framed(2186, "Finished"), exitCode)
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "java"), []byte(script), 0o755))
 	t.Setenv("PATH", dir)

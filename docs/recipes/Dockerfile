@@ -1,5 +1,5 @@
 # In the repository's root: docker build -t bank -f docs/recipes/Dockerfile .
-FROM golang:1.26 AS build
+FROM golang:1.27 AS build
 COPY . /src
 RUN cd /src && CGO_ENABLED=0 go build -o /cluster ./impl/cmd/cluster && mkdir /empty
 

@@ -119,7 +119,7 @@ func TestLongEmbedderRunsService(t *testing.T) {
 
 func TestLongPorterGuide(t *testing.T) {
 	testenv.Need(t, testenv.CI)
-	testenv.NeedProgram(t, "python3")
+	testenv.NeedPython(t)
 	newReader(t, root).follow(guide(t, "verify/port.md"))
 }
 

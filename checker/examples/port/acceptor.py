@@ -6,8 +6,8 @@ must sync x["acceptor"] to its disk before it sends them.
 
 from typing import Any, TypedDict
 
-Message = dict[str, Any]
-Proposal = dict[str, int]
+type Message = dict[str, Any]
+type Proposal = dict[str, int]
 
 
 class Ballot(TypedDict):

@@ -38,6 +38,7 @@ func TestImportsOfTheModuleShareOneProtocol(t *testing.T) {
 func TestLaterLanguageIsRefused(t *testing.T) {
 	_, err := loadSmall(t, "type outer struct{ pair }\nvar _ = outer{x: 1}", "", "")
 	require.ErrorContains(t, err, "code.go:")
+	require.ErrorContains(t, err, "the prover reads the code as Go 1.26, because")
 }
 
 // A script stands in for the go command, and returns a package in a later format.

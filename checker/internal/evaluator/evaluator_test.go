@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -41,26 +40,20 @@ func sums(t *testing.T, dir, suffix string) (text string) {
 	return text
 }
 
-// compile lints and compiles the sources. It calls the compiler's module, which Debian's runtime
-// includes, so javac need not be installed.
+// compile lints and compiles the sources.
 func compile(t *testing.T, dir string) {
 	testenv.NeedTLC(t)
 	toolbox, err := tlc.Find(t.Context(), os.Stderr)
 	require.NoError(t, err)
-	version, _ := exec.Command(toolbox.Java, "-version").CombinedOutput()
-	if !strings.Contains(string(version), `"17`) {
-		t.Skip("only Java 17 reproduces the class files")
-	}
 	sources, err := filepath.Glob("java/[^.]*.java")
 	require.NoError(t, err)
 	replaced := t.TempDir()
 	require.NoError(t, os.CopyFS(replaced, fstest.MapFS{fasttool.Path: {Data: fasttool.Class}}))
 	classPath := replaced + string(os.PathListSeparator) + toolbox.Jar
+	compiled := t.TempDir() // A skipped compilation must leave dir as it is.
+	testenv.CompileJava(t, classPath, compiled, sources...)
 	require.NoError(t, os.RemoveAll(dir))
-	out, err := exec.Command(toolbox.Java, append([]string{"-XX:TieredStopAtLevel=1", "-m",
-		"jdk.compiler/com.sun.tools.javac.Main", "-Xlint:all,-options", "-Werror", "-g:none", "-source", "11",
-		"-target", "11", "-cp", classPath, "-d", dir}, sources...)...).CombinedOutput()
-	require.NoError(t, err, "%s", out)
+	require.NoError(t, os.CopyFS(dir, os.DirFS(compiled)))
 }
 
 // This test needs no Java, and fails if a source or a class file has changed. -update compiles

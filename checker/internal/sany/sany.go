@@ -1,13 +1,14 @@
 // Package sany asks SANY, the parser of TLC, which definitions a user has written. The answer
 // guards against a mistake of package property, which would leave a property unchecked.
 //
-// The package uses SANY's export to XML, which every jar of TLC has. That takes a CPU second.
+// The class Definitions asks SANY, which takes up to a CPU second. SANY's own export to XML would not
+// do, because XML forbids characters that a module may have, such as a form feed.
 package sany
 
 import (
 	"bytes"
 	"context"
-	"encoding/xml"
+	_ "embed"
 	"errors"
 	"fmt"
 	"os"
@@ -20,21 +21,10 @@ import (
 	"multipaxos/checker/tlc/tlamodule"
 )
 
-// An export is the part of SANY's XML that lists definitions. The entries include the definitions
-// within a LET or a proof. A module lists only those at its top level, including inherited ones.
-type export struct {
-	Root    string `xml:"RootModule"`
-	Entries []struct {
-		UID        int
-		ModuleName string `xml:"ModuleNode>uniquename"`
-		TopLevel   []int  `xml:"ModuleNode>UserDefinedOpKindRef>UID"`
-		Name       string `xml:"UserDefinedOpKind>uniquename"`
-		Arity      int    `xml:"UserDefinedOpKind>arity"`
-		Level      int    `xml:"UserDefinedOpKind>level"`
-		Module     string `xml:"UserDefinedOpKind>location>filename"`
-		Line       int    `xml:"UserDefinedOpKind>location>line>begin"`
-	} `xml:"context>entry"`
-}
+// class is compiled from Definitions.java, by the tests of package tlc.
+//
+//go:embed Definitions.class
+var class []byte
 
 // rejected matches SANY's report of a mistake in a module.
 var rejected = regexp.MustCompile(`(?m)^(\*\*\* (Errors|Abort)|\*\*\*Parse Error|Fatal errors|Lexical error)`)
@@ -63,16 +53,17 @@ func confirm(ctx context.Context, java, jar string, s *property.Set) error {
 		return err
 	}
 	defer os.RemoveAll(dir)
-	cmd := exec.CommandContext(ctx, java, "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xss64m",
-		"-XX:+DisplayVMOutputToStderr", "-Djava.io.tmpdir="+dir, "-cp", jar, "tla2sany.xml.XMLExporter", "-o")
-	for _, library := range filepath.SplitList(tlamodule.LinkLibrary(s.Library(s.Dir), dir)) {
-		cmd.Args = append(cmd.Args, "-I", library)
+	if err := os.WriteFile(filepath.Join(dir, "Definitions.class"), class, 0o644); err != nil {
+		return err
 	}
-	cmd.Args = append(cmd.Args, filepath.Base(s.Root))
+	cmd := exec.CommandContext(ctx, java, "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xss64m",
+		"-XX:+DisplayVMOutputToStderr", "-Djava.io.tmpdir="+dir, "-cp", "."+string(os.PathListSeparator)+jar,
+		"Definitions", filepath.Base(s.Root))
+	cmd.Args = append(cmd.Args, filepath.SplitList(tlamodule.LinkLibrary(s.Library(s.Dir), dir))...)
 	var messages bytes.Buffer
 	cmd.Dir, cmd.Env, cmd.Stderr = dir, append(os.Environ(), "LC_ALL=C.UTF-8"), &messages
 	text, err := cmd.Output()
-	if s.Rejected = rejected.Match(messages.Bytes()) || rejected.Match(text); s.Rejected || ctx.Err() != nil {
+	if s.Rejected = rejected.Match(messages.Bytes()); s.Rejected || ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
 	if err != nil {
@@ -101,28 +92,17 @@ func reason(output string) string {
 	return strings.Join(parts, "")
 }
 
-// escaped matches a character that SANY writes as a number. XML forbids some, such as the "\f" of TLA+.
-var escaped = regexp.MustCompile(`&#\w+;`)
-
-// definitions returns the definitions without parameters that are visible in the exported module.
+// definitions parses the output of the class Definitions.
 func definitions(text []byte) (list []property.Definition, err error) {
-	var e export
-	if err := xml.Unmarshal(escaped.ReplaceAll(text, nil), &e); err != nil {
-		return nil, err
-	}
-	topLevel := map[int]bool{}
-	for _, entry := range e.Entries {
-		for _, id := range entry.TopLevel {
-			topLevel[id] = topLevel[id] || entry.ModuleName == e.Root
+	for line := range strings.Lines(string(text)) {
+		var d property.Definition
+		if _, err := fmt.Sscanf(line, "%d %d %s %s\n", &d.Line, &d.Level, &d.Name, &d.Module); err != nil {
+			return nil, fmt.Errorf("unexpected output %.60q", line)
 		}
-	}
-	for _, d := range e.Entries {
-		if topLevel[d.UID] && d.Arity == 0 {
-			list = append(list, property.Definition{Module: d.Module, Name: d.Name, Line: d.Line, Level: d.Level})
-		}
+		list = append(list, d)
 	}
 	if list == nil { // Find asks only about modules that have a definition.
-		return nil, errors.New("the export has an unknown format")
+		return nil, errors.New("the list is empty")
 	}
 	return list, nil
 }

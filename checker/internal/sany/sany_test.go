@@ -1,12 +1,14 @@
 package sany
 
 import (
+	"cmp"
 	"os"
 	"path/filepath"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/internal/system/toolcache"
 	"multipaxos/internal/testutil/testenv"
 )
 
@@ -21,7 +23,22 @@ func findWith(t *testing.T, script string) error {
 	return err
 }
 
-func TestEmptyExportIsAnError(t *testing.T) {
+func TestModuleMayHaveCharactersThatXMLForbids(t *testing.T) {
+	testenv.NeedTLC(t)
+	module := filepath.Join(t.TempDir(), "Mine.tla")
+	require.NoError(t, os.WriteFile(module, []byte("---- MODULE Mine ----\nEXTENDS MultiPaxos\n"+
+		"\\* A page ends: \f \x01 ]]>\nFine == \"\\f\" # \"\"\nRises == crashes' >= crashes\n====\n"), 0o644))
+	s, err := Find(t.Context(), testenv.Path("spec"), module, func() (string, string, error) {
+		jar, err := toolcache.Path(toolcache.JarName)
+		return "java", cmp.Or(os.Getenv(toolcache.JarVariable), jar), err
+	})
+	require.NoError(t, err)
+	require.False(t, s.Rejected)
+	require.Len(t, s.Properties, 2)
+	require.True(t, s.Properties[1].Step)
+}
+
+func TestEmptyListIsAnError(t *testing.T) {
 	require.Regexp(t, `Mine.tla: TLC cannot list the definitions.*; no memory$`, findWith(t, "echo no memory >&2"))
 }
 
@@ -31,7 +48,7 @@ func TestErrorHasJavasReasonInOneLine(t *testing.T) {
 	require.Less(t, len(err.Error()), 1000)
 }
 
-func TestExportInAnotherFormatIsAnError(t *testing.T) {
+func TestListInAnotherFormatIsAnError(t *testing.T) {
 	_, err := definitions([]byte("<modules><entry/></modules>"))
 	require.Error(t, err)
 }

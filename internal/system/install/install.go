@@ -3,8 +3,8 @@
 //
 // The clients are tried in this order: apt and Homebrew, then pip for z3, and micromamba, mamba or
 // conda for Java and Maven. The wheel of z3 is pinned by its SHA-256, while the other clients
-// install the versions that they offer. Maven, pip and conda also keep downloads in their own
-// caches, such as ~/.m2.
+// install the versions that they offer, but never a Java before [JavaVersion]. Maven, pip and conda
+// also keep downloads in their own caches, such as ~/.m2.
 package install
 
 import (
@@ -16,7 +16,9 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -115,14 +117,15 @@ func lockCache(ctx context.Context) (unlock func()) {
 
 // Advice tells an administrator how to install the programs on the operating system goos. It is a
 // command if the machine's package manager is known to have them all.
-func Advice(goos string, programs []*Program) string {
-	if _, packages := apt.offers(programs); len(packages) == len(programs) && onPath("apt-get") {
+func Advice(ctx context.Context, goos string, programs []*Program) string {
+	if _, packages := apt.offers(programs); len(packages) == len(programs) && onPath("apt-get") &&
+		!aptLacksJava(ctx, packages) {
 		return "sudo apt-get install " + strings.Join(packages, " ")
 	}
 	if _, packages := brew.offers(programs); len(packages) == len(programs) && (goos == "darwin" || onPath("brew")) {
 		return "brew install " + strings.Join(packages, " ")
 	}
-	return "use your system's package manager to put these on PATH: " + strings.Join(Names(programs), ", ")
+	return "use your system's package manager to put these on PATH: " + List(programs)
 }
 
 func (in *Installer) runApt(ctx context.Context, command string, _ []*Program, packages []string) error {
@@ -144,10 +147,36 @@ func (in *Installer) runApt(ctx context.Context, command string, _ []*Program, p
 	}
 
 	updateErr := in.run(ctx, aptGet, "update")
+	if aptLacksJava(ctx, packages) {
+		fmt.Fprintf(in.Log, "%s: %s does not offer %s\n", in.For, command, Java.release)
+		if packages = slices.DeleteFunc(packages, bringsJava); len(packages) == 0 {
+			return updateErr
+		}
+	}
 	if err := in.run(ctx, append(aptGet, "install", "-y", "--no-install-recommends"), packages...); err != nil {
 		return cmp.Or(updateErr, err) // One unreachable source fails the update, but may not matter.
 	}
 	return nil
+}
+
+// bringsJava reports whether a Debian package installs a Java. Maven depends on the distribution's
+// default Java, unless another is installed.
+func bringsJava(name string) bool { return name == Java.Apt || name == Maven.Apt }
+
+var plannedJava = regexp.MustCompile(`(?m)^Inst openjdk-(\d+)-`)
+
+// aptLacksJava reports whether the packages need a Java, and apt would install none or an old one.
+func aptLacksJava(ctx context.Context, packages []string) bool {
+	packages = slices.DeleteFunc(slices.Clone(packages), func(name string) bool { return !bringsJava(name) })
+	if len(packages) == 0 {
+		return false
+	}
+	args := append([]string{"--simulate", "install", "--no-install-recommends"}, packages...)
+	plan, err := exec.CommandContext(ctx, "apt-get", args...).Output()
+	return err != nil || slices.ContainsFunc(plannedJava.FindAllSubmatch(plan, -1), func(match [][]byte) bool {
+		version, _ := strconv.Atoi(string(match[1]))
+		return version < JavaVersion
+	})
 }
 
 // openTerminal returns the user's terminal, or nil if nobody is there to answer. The output of this
@@ -258,7 +287,7 @@ func useSystemTrustStore(own string) error {
 }
 
 func cacheDirOf(programs []*Program) (string, error) {
-	return toolcache.Path(strings.Join(Names(programs), "-"))
+	return toolcache.Path(strings.Join(names(programs), "-"))
 }
 
 // installInCache runs a command that takes a directory and packages. The programs are linked last,

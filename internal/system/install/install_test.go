@@ -20,9 +20,9 @@ import (
 
 // fakes are scripts that stand for package clients. "put DIR NAME..." creates programs.
 var fakes = map[string]string{
-	"apt-get": `case "$*" in *"install "*" default-jre-headless maven z3") put "$HOME" java mvn z3;; esac`,
+	"apt-get": `case "$*" in *"install "*" openjdk-25-jre-headless maven z3") put "$HOME" java mvn z3;; esac`,
 	"sudo":    `exec "$@"`,
-	"brew":    `if [ "$1" = install ]; then put "$HOME" mvn z3; put "$HOME/openjdk" java; else echo "$HOME/$2"; fi`,
+	"brew":    `if [ "$1" = install ]; then put "$HOME" mvn z3; put "$HOME/openjdk@25" java; else echo "$HOME/$2"; fi`,
 	"pip3": `case "$PIP_REQUIRE_VIRTUALENV $*" in "0 "*" --no-user"*) ;; *) exit 3;; esac # as if configured so
 		read -r line <"$8"; case "$6 $line" in "--require-hashes z3-solver=="*" --hash="*) put "$5" z3;; esac`,
 	"micromamba": `put "$7" java mvn`,
@@ -71,7 +71,7 @@ func TestInstallerUsesAvailableClients(t *testing.T) {
 		"declined":      {clients: "apt-get sudo pip3 micromamba", answer: "\n", want: "[y/N]", forbid: "check: sudo"},
 		"no terminal":   {clients: "apt-get sudo pip3", left: "java mvn", want: "pip3", forbid: "apt-get"},
 		"only a cache":  {clients: "pip3 micromamba", answer: "n\n", want: "micromamba", forbid: "[y/N]"},
-		"Mac":           {clients: "brew java pip3", want: "brew install openjdk maven z3\n", forbid: "pip3"},
+		"Mac":           {clients: "brew java pip3", want: "brew install openjdk@25 maven z3\n", forbid: "pip3"},
 		"Mac declines":  {clients: "brew java pip3", answer: "\n", left: "java mvn", want: "[y/N]", forbid: ": brew"},
 		"offline":       {clients: "conda", left: "java mvn z3", want: "exit status 1: no network", forbid: "z3"},
 	} {
@@ -85,7 +85,7 @@ func TestInstallerUsesAvailableClients(t *testing.T) {
 				return fakeTerminal{strings.NewReader(c.answer), &out}
 			}}
 			left := in.Provide(t.Context(), Java, Maven, Z3)
-			assert.Equal(t, c.left, strings.Join(Names(left), " "))
+			assert.Equal(t, c.left, strings.Join(names(left), " "))
 			assert.Contains(t, out.String(), c.want)
 			assert.NotContains(t, out.String(), c.forbid)
 		})
@@ -107,7 +107,7 @@ func TestAdviceFitsPlatform(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			fakeMachine(t, strings.Fields(c.clients)...)
-			assert.Equal(t, c.want, Advice(c.goos, []*Program{Z3, c.program}))
+			assert.Equal(t, c.want, Advice(t.Context(), c.goos, []*Program{Z3, c.program}))
 		})
 	}
 }
@@ -115,6 +115,26 @@ func TestAdviceFitsPlatform(t *testing.T) {
 // put writes a script to the PATH of a fakeMachine.
 func put(t *testing.T, name, script string) {
 	require.NoError(t, os.WriteFile(filepath.Join(os.Getenv("HOME"), "bin", name), []byte("#!/bin/sh\n"+script), 0o755))
+}
+
+func TestAptInstallsNoOlderJava(t *testing.T) {
+	const debian12 = `case "$*" in
+		*openjdk-25*) exit 100;;
+		--simulate*maven) echo Inst openjdk-17-jre-headless;;
+		*" install "*) echo "$*" >>"$HOME/installed";;
+		esac`
+	for _, programs := range [][]*Program{{Java, Maven, Z3}, {Maven, Z3}} {
+		fakeMachine(t, "micromamba")
+		put(t, "apt-get", debian12)
+		assert.NotContains(t, Advice(t.Context(), "linux", programs), "apt-get")
+
+		left := (&Installer{Log: io.Discard, IsRoot: true, terminal: func() io.ReadWriteCloser { return nil }}).
+			Provide(t.Context(), programs...)
+		assert.Equal(t, []*Program{Z3}, left, "conda provides the others")
+		installed, err := os.ReadFile(filepath.Join(os.Getenv("HOME"), "installed"))
+		require.NoError(t, err)
+		assert.Regexp(t, `^.* --no-install-recommends z3\n$`, string(installed))
+	}
 }
 
 func TestOnlyFailuresThatInstallationCuresCountAsAbsent(t *testing.T) {
@@ -127,7 +147,10 @@ func TestOnlyFailuresThatInstallationCuresCountAsAbsent(t *testing.T) {
 		{Java, "echo There is insufficient memory for the Java Runtime Environment to continue.; exit 1", false},
 		{Java, "echo Unrecognized option: -Xwrong; exit 1", false}, // from JAVA_TOOL_OPTIONS
 		{Java, "kill -KILL $$", false},
-		{Java, "echo Unrecognized option: --version >&2; exit 1", true},
+		{Java, `echo 'java version "1.8.0_392"' >&2`, true},
+		{Java, `echo 'openjdk version "21.0.4"' >&2`, true},
+		{Java, `echo 'openjdk version "25"' >&2`, false},
+		{Java, `echo 'openjdk version "26.0.1"' >&2`, false},
 		{Java, "echo Unable to locate a Java Runtime. >&2; exit 1", true},
 		{Java, "echo No Java runtime present, requesting install. >&2; exit 1", true},
 		{Z3, "echo failed to map segment from shared object >&2; exit 127", false},

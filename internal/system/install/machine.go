@@ -51,7 +51,7 @@ func (m Machine) Command(ctx context.Context, name, debianPackage, what string) 
 	switch {
 	case err == nil:
 		return path, nil
-	case m.isDebian():
+	case m.isDebian() && !aptLacksJava(ctx, []string{debianPackage}):
 		return "", &MissingToolError{Tool: name,
 			Hint: fmt.Sprintf("not found: install %s (as root: apt-get install %s)", what, debianPackage)}
 	}

@@ -3,9 +3,12 @@ package install
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"os/exec"
 	"regexp"
 	"slices"
+	"strconv"
+	"strings"
 
 	"multipaxos/internal/system/toolcache"
 )
@@ -16,15 +19,32 @@ type Program struct {
 	Apt, Brew, Conda string
 	Pip              string // a line of a requirements file, with the hashes of the wheels
 
+	release   string                     // names the program with its oldest usable version, if that matters
 	isPresent func(context.Context) bool // nil means that it suffices to be on PATH
 }
 
+// String says what is needed, such as "z3" or "Java 25 or newer".
+func (p *Program) String() string {
+	if p.release == "" {
+		return p.Name
+	}
+	return p.release + " or newer"
+}
+
+// JavaVersion is the version of Java for which the stored class files are compiled.
+const JavaVersion = 25
+
 var (
 	// Java runs TLC.
-	Java = &Program{Name: "java", Apt: "default-jre-headless", Brew: "openjdk", Conda: "openjdk=17",
+	Java = &Program{Name: "java", release: fmt.Sprint("Java ", JavaVersion),
+		Apt:  fmt.Sprintf("openjdk-%d-jre-headless", JavaVersion),
+		Brew: fmt.Sprint("openjdk@", JavaVersion), Conda: fmt.Sprint("openjdk=", JavaVersion),
 		isPresent: func(ctx context.Context) bool {
-			output, err := exec.CommandContext(ctx, "java", "--version").CombinedOutput()
-			return err == nil || onPath("java") && !noUsableJava.Match(output)
+			output, _ := exec.CommandContext(ctx, "java", "-version").CombinedOutput()
+			if version, _ := ParseJavaVersion(string(output)); version > 0 {
+				return version >= JavaVersion
+			}
+			return onPath("java") && !noJava.Match(output)
 		}}
 
 	// Maven only fetches TLC.
@@ -37,11 +57,37 @@ var (
 			version, err := exec.CommandContext(ctx, "z3", "--version").Output()
 			return err != nil && onPath("z3") || bytes.HasPrefix(version, []byte("Z3 version "))
 		}}
+
+	// Python runs some examples. Debian's package is too old.
+	Python = &Program{Name: "python3", release: "Python 3.15",
+		isPresent: succeeds("python3", "-c", "import sys; sys.exit(sys.version_info < (3, 15))")}
+
+	// Node runs the playground's checks. Debian's package is too old.
+	Node = &Program{Name: "node", release: "Node.js 26", Brew: "node",
+		isPresent: succeeds("node", "-e", "process.exit(parseInt(process.versions.node) < 26 ? 1 : 0)")}
 )
 
-// noUsableJava matches the failures that an installation cures: Java 8, which is too old, lacks the
-// flag --version, and every Mac has a program java that only says that there is no Java.
-var noUsableJava = regexp.MustCompile(`Unrecognized option: --version|(?i:(no|unable to locate a) java runtime)`)
+func succeeds(command string, args ...string) func(context.Context) bool {
+	return func(ctx context.Context) bool { return exec.CommandContext(ctx, command, args...).Run() == nil }
+}
+
+var (
+	javaVersion = regexp.MustCompile(`version "(?:1\.)?(\d+)`)
+
+	// Every Mac has a program java, which may only say that there is no Java.
+	noJava = regexp.MustCompile(`(?i)(no|unable to locate a) java runtime`)
+)
+
+// ParseJavaVersion returns the major version in the output of java -version, or 0. It also returns
+// the output without the notices that precede the version.
+func ParseJavaVersion(output string) (version int, rest string) {
+	match := javaVersion.FindStringSubmatchIndex(output)
+	if match == nil {
+		return 0, ""
+	}
+	version, _ = strconv.Atoi(output[match[2]:match[3]])
+	return version, output[match[0]:]
+}
 
 // These are z3's own wheels. Later ones need a newer C library.
 const z3Wheels = "z3-solver==4.13.3.0" +
@@ -71,12 +117,20 @@ func Absent(ctx context.Context, programs ...*Program) []*Program {
 	})
 }
 
-// Names returns the names of the programs.
-func Names(programs []*Program) (names []string) {
+// List says what is needed, such as "Java 25 or newer, z3".
+func List(programs []*Program) string {
+	var needs []string
 	for _, p := range programs {
-		names = append(names, p.Name)
+		needs = append(needs, p.String())
 	}
-	return names
+	return strings.Join(needs, ", ")
+}
+
+func names(programs []*Program) (list []string) {
+	for _, p := range programs {
+		list = append(list, p.Name)
+	}
+	return list
 }
 
 func onPath(name string) bool {

@@ -121,7 +121,7 @@ func TestGoexitPropagates(t *testing.T) {
 func TestTightenedWatchStopsGrowthEarly(t *testing.T) {
 	defer func(p time.Duration, m int64) { patience, tooMuch, measure = p, m, usage.Self }(patience, tooMuch)
 	Tighten()
-	assert.Less(t, patience, 10*time.Second, "Go 1.26 would kill the worker first")
+	assert.Less(t, patience, 10*time.Second, "on a busy machine, Go would kill the worker first")
 
 	var used usage.Usage
 	measure = func() usage.Usage {

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"testing"
 
+	"multipaxos/internal/system/install"
 	"multipaxos/internal/system/toolcache"
 )
 
@@ -34,11 +35,39 @@ func NeedZ3(t testing.TB) {
 // NeedTLC skips the test unless TLC can run without installing anything.
 func NeedTLC(t testing.TB) {
 	t.Helper()
-	if !toolcache.HasJar() || !hasJava() {
-		t.Skipf("%s TLC, with Java: %s", MissingTool, remedy)
+	if !toolcache.HasJar() || javaVersion() < install.JavaVersion {
+		t.Skipf("%s TLC, with %s: %s", MissingTool, install.Java, remedy)
 	}
 }
 
-// Every Mac has a program of this name, which fails if there is no Java. So does Java 8, which
-// lacks the flag.
-var hasJava = sync.OnceValue(func() bool { return exec.Command("java", "--version").Run() == nil })
+// javaVersion is 0 if there is no Java that works.
+var javaVersion = sync.OnceValue(func() int {
+	output, _ := exec.Command("java", "-version").CombinedOutput()
+	version, _ := install.ParseJavaVersion(string(output))
+	return version
+})
+
+// CompileJava lints the sources, and compiles them into dir as the stored class files are compiled.
+// It skips the test with a later Java, which may write other bytes.
+func CompileJava(t testing.TB, classPath, dir string, sources ...string) {
+	t.Helper()
+	if javaVersion() != install.JavaVersion {
+		t.Skipf("%s Java %d: only that version reproduces the class files", MissingTool, install.JavaVersion)
+	}
+	// The runtime of Debian includes the compiler, so javac need not be installed. The check "serial"
+	// is off because FastTool inherits Serializable from TLC.
+	args := []string{"-XX:TieredStopAtLevel=1", "-m", "jdk.compiler/com.sun.tools.javac.Main",
+		"-Xlint:all,-serial", "-Werror", "-g:none", "-cp", classPath, "-d", dir}
+	if output, err := exec.Command("java", append(args, sources...)...).CombinedOutput(); err != nil {
+		t.Fatalf("compiling %s: %v\n%s", sources, err, output)
+	}
+}
+
+// NeedPython returns the path of a Python that runs the examples, or skips the test.
+func NeedPython(t testing.TB) string {
+	t.Helper()
+	if len(install.Absent(t.Context(), install.Python)) > 0 {
+		t.Skipf("%s %s: install it and put it on PATH", MissingTool, install.Python)
+	}
+	return NeedProgram(t, install.Python.Name)
+}

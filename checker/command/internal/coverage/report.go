@@ -146,8 +146,8 @@ func blocksOf(f *Function, p Profile) (list []Block) {
 	return list
 }
 
-// continues reports whether b is only the rest of the block before it. Since Go 1.27, a blank line
-// or a comment splits a block, whose first part then ends at the start of that line.
+// continues reports whether b is only the rest of the block before it. A blank line or a comment
+// splits a block, whose first part then ends at the start of that line.
 func continues(lines []string, before, b Block) bool {
 	return before.EndColumn == 1 && before.EndLine < b.Line &&
 		!slices.ContainsFunc(lines[before.EndLine-1:b.Line-1], isCode) && !isCode(lines[b.Line-1][:b.Column-1])
@@ -158,14 +158,9 @@ func isCode(line string) bool {
 	return line != "" && !strings.HasPrefix(line, "//")
 }
 
-// firstLine returns the text from a block's first statement to the end of that line. Unlike the
-// block's own bounds, that does not depend on the version of Go.
+// firstLine returns the text from a block's first statement to the end of that line.
 func firstLine(lines []string, b Block) string {
-	text := strings.TrimPrefix(lines[b.Line-1][b.Column-1:], "{")
-	for next := b.Line; !isCode(text) && next < b.EndLine; next++ {
-		text = lines[next]
-	}
-	return strings.TrimSpace(text)
+	return strings.TrimSpace(lines[b.Line-1][b.Column-1:])
 }
 
 // addActions adds the steps of the specification.

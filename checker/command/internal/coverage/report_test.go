@@ -86,21 +86,17 @@ func TestReadProfile(t *testing.T) {
 	}
 }
 
-func TestBranchesDoNotDependOnTheVersionOfGo(t *testing.T) {
+func TestBlankLineBeginsNoBranch(t *testing.T) {
 	lines := []string{"func f() {", "\tif a { // why", "\t\tb()", "", "\t\tc()", "\t}", "\td()", "}"}
 	block := func(line, column, endLine, endColumn int) Block {
 		return Block{Line: line, Column: column, EndLine: endLine, EndColumn: endColumn}
 	}
-	for version, blocks := range map[string][]Block{
-		"1.26": {block(1, 10, 2, 7), block(2, 7, 6, 3), block(7, 2, 7, 5)},
-		"1.27": {block(2, 2, 2, 7), block(3, 3, 4, 1), block(5, 3, 6, 1), block(7, 2, 7, 5)},
-	} {
-		var branches []string
-		for i, b := range blocks {
-			if i == 0 || !continues(lines, blocks[i-1], b) {
-				branches = append(branches, firstLine(lines, b))
-			}
+	blocks := []Block{block(2, 2, 2, 7), block(3, 3, 4, 1), block(5, 3, 6, 1), block(7, 2, 7, 5)}
+	var branches []string
+	for i, b := range blocks {
+		if i == 0 || !continues(lines, blocks[i-1], b) {
+			branches = append(branches, firstLine(lines, b))
 		}
-		assert.Equal(t, []string{"if a { // why", "b()", "d()"}, branches, version)
 	}
+	assert.Equal(t, []string{"if a { // why", "b()", "d()"}, branches)
 }

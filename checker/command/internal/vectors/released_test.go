@@ -80,7 +80,7 @@ func visitFields(path string, v any, visit func(field string)) {
 }
 
 func TestExampleEqualsReleasedVectors(t *testing.T) {
-	output, err := exec.CommandContext(t.Context(), testenv.NeedProgram(t, "python3"), "-B",
+	output, err := exec.CommandContext(t.Context(), testenv.NeedPython(t), "-B",
 		testenv.Path("checker/examples/port/run.py"), filepath.Join(releasedDir, "1-acceptor.ndjson")).CombinedOutput()
 	require.NoError(t, err, "%s", output)
 	assert.Contains(t, string(output), "vectors are equal")

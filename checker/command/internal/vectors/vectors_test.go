@@ -346,7 +346,7 @@ func TestPageStatesTheDutiesThatVectorsCannotTest(t *testing.T) {
 
 // The guide's test runs the example on all vectors of its stage, and with a bug.
 func TestExampleRefusesIncompleteFiles(t *testing.T) {
-	python := testenv.NeedProgram(t, "python3")
+	python := testenv.NeedPython(t)
 	set, err := newSet(scenarios()[:2])
 	require.NoError(t, err)
 	dir := t.TempDir()

@@ -63,7 +63,7 @@ func (r *runner) run(ctx context.Context, selected []part) int {
 	}
 	code := r.summarize(results, time.Since(start))
 	if len(missing) > 0 {
-		r.printf("check: to install what is missing: %s", install.Advice(runtime.GOOS, missing))
+		r.printf("check: to install what is missing: %s", install.Advice(ctx, runtime.GOOS, missing))
 	}
 	return code
 }

@@ -149,7 +149,7 @@ func TestOnlyFailuresLeaveTheLog(t *testing.T) {
 func TestEverythingElseRunsWithoutTools(t *testing.T) {
 	bin := t.TempDir()
 	require.NoError(t, os.Symlink("/bin/sh", filepath.Join(bin, "sh")))
-	require.NoError(t, os.WriteFile(filepath.Join(bin, "apt-get"), nil, 0o755))
+	require.NoError(t, os.WriteFile(filepath.Join(bin, "apt-get"), []byte("#!/bin/sh\n"), 0o755))
 	t.Setenv("PATH", bin)
 	t.Setenv("HOME", t.TempDir())
 	t.Setenv("XDG_CACHE_HOME", "")
@@ -164,10 +164,10 @@ func TestEverythingElseRunsWithoutTools(t *testing.T) {
 	})
 	assert.Equal(t, 2, code)
 	assert.Contains(t, out.String(), "test: hello\n")
-	assert.Regexp(t, `\nspec +SKIPPED: java, mvn not found\ntest +INCOMPLETE: z3 not found.*\ncluster +INCOMPLETE`,
+	assert.Regexp(t, `\nspec +SKIPPED: Java 25 or newer, mvn not found\ntest +INCOMPLETE: z3 not found.*\ncluster +INCOMPLETE`,
 		out.String())
-	assert.Contains(t, out.String(), "\nNot model-checked: the part spec did not run (java, mvn not found).\n")
-	assert.Contains(t, out.String(), ": sudo apt-get install default-jre-headless maven z3\n")
+	assert.Contains(t, out.String(), "\nNot model-checked: the part spec did not run (Java 25 or newer, mvn not found).\n")
+	assert.Contains(t, out.String(), ": sudo apt-get install openjdk-25-jre-headless maven z3\n")
 	assert.Equal(t, 1, strings.Count(out.String(), "apt-get"))
 }
 

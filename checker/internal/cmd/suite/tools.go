@@ -8,7 +8,6 @@ import (
 	"os"
 	"os/exec"
 	"slices"
-	"strings"
 
 	"multipaxos/checker/tlc"
 	"multipaxos/internal/system/childproc"
@@ -41,21 +40,14 @@ var (
 		return nil
 	}}
 
-	python = &tool{optional: true, find: func(ctx context.Context) error {
+	python = &tool{optional: true, programs: []*install.Program{install.Python}, find: func(ctx context.Context) error {
 		if exec.CommandContext(ctx, "python3", "-c", "import ensurepip").Run() != nil {
-			return errors.New("python3 with its venv module not found: install it (on Debian, python3-venv)")
+			return errors.New("python3 lacks its module venv: install it")
 		}
 		return nil
 	}}
 
-	node = &tool{optional: true, programs: []*install.Program{{Name: "npm", Apt: "npm", Brew: "node"}},
-		find: func(ctx context.Context) error {
-			const failIfOld = "process.exit(parseInt(process.versions.node) < 20 ? 1 : 0)"
-			if exec.CommandContext(ctx, "node", "-e", failIfOld).Run() != nil {
-				return errors.New("node is older than version 20: install a newer Node.js and put it on PATH")
-			}
-			return nil
-		}}
+	node = &tool{optional: true, programs: []*install.Program{install.Node, {Name: "npm"}}}
 
 	chromium = optionalProgram("chromium", "chromium")
 	curl     = optionalProgram("curl", "curl")
@@ -71,7 +63,7 @@ var (
 	namespaces = &tool{optional: true, find: netns.Available}
 
 	lastRelease = &tool{find: func(ctx context.Context) error {
-		commit := cmp.Or(os.Getenv("BASE"), "c3de2df7")
+		commit := cmp.Or(os.Getenv("BASE"), "7d773e0b")
 		if exec.CommandContext(ctx, "git", "cat-file", "-e", commit+"^{commit}").Run() != nil {
 			return fmt.Errorf("release %s is not in this clone: run git fetch --unshallow", commit)
 		}
@@ -87,7 +79,7 @@ func optionalProgram(name, formula string) *tool {
 // check returns why the tool cannot be used, or nil.
 func (t *tool) check(ctx context.Context) error {
 	if missing := install.Absent(ctx, t.programs...); len(missing) > 0 {
-		return fmt.Errorf("%s not found", strings.Join(install.Names(missing), ", "))
+		return fmt.Errorf("%s not found", install.List(missing))
 	}
 	if t.find == nil {
 		return nil
@@ -114,7 +106,7 @@ func (r *runner) provideTools(ctx context.Context, results []result) (missing []
 		}
 	}
 	if len(missing) > 0 && r.installer != nil {
-		r.printf("check: missing tools: %s", strings.Join(install.Names(missing), ", "))
+		r.printf("check: missing tools: %s", install.List(missing))
 		missing = r.installer.Provide(ctx, missing...)
 	}
 

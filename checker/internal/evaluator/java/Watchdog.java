@@ -24,7 +24,7 @@ final class Watchdog extends Thread {
         }
     }
 
-    private final long watched = Thread.currentThread().getId();
+    private final long watched = Thread.currentThread().threadId();
     private final Interpreter tlc;
     private final PrintStream out;
     private volatile Account current;

@@ -3,8 +3,6 @@
 usage: store.py PRIMARY READS DIRECTORY
 """
 
-from __future__ import annotations
-
 import json
 import socket
 import sys

@@ -17,7 +17,6 @@ import (
 	"os/exec"
 	"path"
 	"regexp"
-	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -157,9 +156,6 @@ func (t target) fuzz(limit, goCache string) error {
 	switch err := cmd.Run(); {
 	case !errors.As(err, new(*exec.ExitError)):
 		return err
-	case onlyTimedOut(log.String(), runtime.Version()):
-		fmt.Println("fuzzall: the time was over, and no input failed")
-		return nil
 	case workerDied(log.String()):
 		return fmt.Errorf("%s %w, %s", t.name, errFailed, t.adviceOnDeadWorker(log.String()))
 	}
@@ -174,11 +170,7 @@ func (t target) command(limit string) string {
 	return fmt.Sprintf("go test -run '^$' -fuzz '^%s$' ./%s", t.name, t.dir)
 }
 
-var (
-	deadline = regexp.MustCompile(`(?m)^ *context deadline exceeded$`)
-	failure  = regexp.MustCompile(`(?i)failing input|failure while testing|panic`)
-	inputID  = regexp.MustCompile(`(?:-run=|seed corpus entry: )(Fuzz\w+/\S+)`)
-)
+var inputID = regexp.MustCompile(`(?:-run=|seed corpus entry: )(Fuzz\w+/\S+)`)
 
 // workerDied reports whether a worker died for an unknown reason. Package fuzz recognizes one.
 func workerDied(log string) bool {
@@ -194,10 +186,4 @@ func (t target) adviceOnDeadWorker(log string) string {
 	return fmt.Sprintf("perhaps only because the machine stalled: Go limits each input by the clock.\n"+
 		"If this passes in a moment, there is no bug, and a file that Go wrote for the input can be deleted:\n"+
 		"  go test -run '^%s$' ./%s", input, t.dir)
-}
-
-// onlyTimedOut recognizes a false failure: Go before 1.27 may report the end of -fuzztime as an
-// error (golang.org/issue/75804). A later Go may have other words for a real failure.
-func onlyTimedOut(log, goVersion string) bool {
-	return strings.HasPrefix(goVersion, "go1.26") && deadline.MatchString(log) && !failure.MatchString(log)
 }

@@ -53,15 +53,6 @@ func TestFuzzTime(t *testing.T) {
 	}
 }
 
-func TestOnlyTimedOut(t *testing.T) {
-	const timedOut = "--- FAIL: FuzzA (10.0s)\n    context deadline exceeded\nFAIL\n"
-	assert.False(t, onlyTimedOut(timedOut, "go1.27.3"))
-	assert.True(t, onlyTimedOut(timedOut, "go1.26.8"))
-	assert.False(t, onlyTimedOut(timedOut+"Failing input written to testdata/fuzz/FuzzA/1\n", "go1.26.8"))
-	assert.False(t, onlyTimedOut("failure while testing seed corpus entry: FuzzA/seed\n"+timedOut, "go1.26.8"))
-	assert.False(t, onlyTimedOut("FAIL\tmultipaxos/fuzz [build failed]\n", "go1.26.8"))
-}
-
 func TestAdviceOnDeadWorkerNamesTheInput(t *testing.T) {
 	const died = "    fuzzing process hung or terminated unexpectedly: exit status 2\n"
 	for log, want := range map[string]string{

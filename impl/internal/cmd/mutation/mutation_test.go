@@ -58,7 +58,7 @@ func newModule(t *testing.T) string {
 	source, err := os.ReadFile(testenv.Path("internal/mutant/toggle/toggle.go"))
 	require.NoError(t, err)
 	module, dir, _ := strings.Cut(togglePackage, "/internal/")
-	writeFile(t, root, "go.mod", "module "+module+"\n\ngo 1.26\n")
+	writeFile(t, root, "go.mod", "module "+module+"\n\ngo 1.27\n")
 	writeFile(t, root, "internal/"+dir+"/toggle.go", string(source))
 	return root
 }
