@@ -6,8 +6,9 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/yuin/goldmark"
-	"github.com/yuin/goldmark/extension"
+	"github.com/yuin/goldmark/v2/extension"
+	"github.com/yuin/goldmark/v2/parser"
+	"github.com/yuin/goldmark/v2/renderer/html"
 )
 
 // linkTag matches the tags of a link. The page stands alone, so the files that they name are
@@ -20,12 +21,14 @@ func renderArticle(path string) (template.HTML, error) {
 	if err != nil {
 		return "", err
 	}
-	var html strings.Builder
-	if err := goldmark.New(goldmark.WithExtensions(extension.Table)).Convert(source, &html); err != nil {
+	document := parser.New(parser.WithExtensions(extension.NewTableParser())).Parse(source)
+	var rendered strings.Builder
+	renderer := html.New(html.WithExtensions(extension.NewTableHTMLRenderer()))
+	if err := renderer.Render(&rendered, source, document); err != nil {
 		return "", err
 	}
 
 	// A wide table scrolls, so the keyboard must reach it.
-	text := strings.ReplaceAll(html.String(), "<table>", `<table tabindex="0">`)
+	text := strings.ReplaceAll(rendered.String(), "<table>", `<table tabindex="0">`)
 	return template.HTML(linkTag.ReplaceAllString(text, "")), nil
 }
