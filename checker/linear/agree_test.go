@@ -203,7 +203,7 @@ func (c tally) checkResponses(t *testing.T, h *History, kind string) {
 		if require.NotEqual(t, Unknown, o.verdict); o.verdict == Violation {
 			verdict = Violation
 			initial := p.initial().only(o.key)
-			e := explain(h.Machine, initial, o.operations, o.bad, nil)
+			e := explain(h.Machine, initial, o.operations, nil, o.bad, nil)
 			require.NotNil(t, e.smallest, "%s: %s", kind, dump(&answers))
 			require.Equal(t, Violation, search(h.Machine, e.smallest.initial, e.smallest.Operations, time.Minute, nil),
 				"%s: %s", kind, dump(&answers))

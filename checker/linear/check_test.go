@@ -281,5 +281,5 @@ func TestFirstInvalidResponseIsFoundWhereInferenceMissesIt(t *testing.T) {
 		operations = append(operations, Operation{Input: o[0], Output: o[1], Call: int64(2 * i), Return: int64(2*i + 1)})
 	}
 	initial := parse(&History{Header: Header{Machine: "bag", Initial: "[]"}}).initial()
-	require.Equal(t, &operations[2], explain("bag", initial, operations, -1, nil).bad)
+	require.Equal(t, &operations[2], explain("bag", initial, operations, nil, -1, nil).bad)
 }

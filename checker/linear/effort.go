@@ -62,6 +62,19 @@ func (b *budget) spend(steps int) bool {
 	return b.left.Add(-int64(steps)) >= 0
 }
 
+// share takes up to the given number of steps out of the budget, and returns them as a budget of
+// their own.
+func (b *budget) share(steps int) *budget {
+	part := &budget{}
+	if b != nil {
+		steps = min(steps, int(b.left.Load()/2)) // The rest of the phase needs steps too.
+		b.spend(max(steps, 0))
+		part.cancel = b.cancel
+	}
+	part.left.Store(int64(steps))
+	return part
+}
+
 func (b *budget) exhausted() bool { return !b.spend(0) }
 
 // quickSteps is the effort of the linear-time searches. It suffices where few orders are possible.

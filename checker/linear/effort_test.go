@@ -45,7 +45,7 @@ func TestExhaustedBudgetChangesNoVerdict(t *testing.T) {
 					}
 					operations, _ := relevant(machine, p.operations, nil)
 					for _, part := range partsOf(machine, operations) {
-						e := explain(machine, p.initial().only(part.key), part.operations, -1, budgetOf(steps))
+						e := explain(machine, p.initial().only(part.key), part.operations, nil, -1, budgetOf(steps))
 						if s := e.smallest; s != nil {
 							verdict := search(machine, s.initial, s.Operations, time.Minute, nil)
 							require.Equal(t, Violation, verdict, dump(h))

@@ -15,26 +15,6 @@ const (
 	maxCandidates = 10_000 // latest operations among which those are sought
 )
 
-// An expectation is what an invalid response should have been.
-type expectation struct {
-	outputs []string // the outputs that would have been valid, sorted
-	states  []string // the states in which an operation that is no read could have taken effect
-}
-
-// expectationAt returns the expectation for the response at an event. It is empty unless a search
-// shows that this is the first invalid response.
-func expectationAt(machine string, initial state, operations []Operation, end int64, left *effort) (e expectation) {
-	f := newFrontier(machine, initial, operations, left)
-	verdict, wrong := f.run(nil)
-	if verdict != Violation || operations[wrong].Return != end {
-		return e
-	}
-	if e.outputs, e.states = f.alternatives(wrong); readOnly(machine, operations[wrong].Input) {
-		e.states = nil
-	}
-	return e
-}
-
 // A completion searches for the operations that a subhistory lacks.
 type completion struct {
 	machine string
@@ -60,27 +40,31 @@ func (e *explanation) complete(machine string, initial state, candidates []Opera
 	c.sort(candidates, e.smallest.Operations, b)
 
 	// A subhistory lacks constraints, and so may allow more than the history. At best it does not.
-	noOtherOutput := func(got expectation) bool { return missing(e.outputs, got.outputs) == nil }
+	sorted := slices.Sorted(slices.Values(e.outputs))
+	noOtherOutput := func(got expectation) bool { return missing(sorted, got.outputs) == nil }
 	noOtherState := func(got expectation) bool { return e.states == nil || missing(e.states, got.states) == nil }
-	anything := func(expectation) bool { return true }
-	for _, agrees := range []func(expectation) bool{
+	demands := []func(expectation) bool{
 		func(got expectation) bool { return noOtherOutput(got) && noOtherState(got) },
 		noOtherOutput,
-		anything,
-	} {
+		nil,
+	}
+	if e.isPartial { // The other outputs are unknown, and the search for them would give up again.
+		demands = demands[len(demands)-1:]
+	}
+	for _, agrees := range demands {
 		c.left = b.effort(stepsIn(searchTime))
 		operations := c.find(agrees)
 		if operations == nil {
 			continue
 		}
 		effort := b.effort(quickSteps(operations))
-		if !noOtherState(expectationAt(machine, initial, operations, c.wrong.Return, effort)) {
+		if e.states != nil && !noOtherState(expectationAt(machine, initial, operations, c.wrong.Return, effort)) {
 			e.states = nil // They would contradict those of the subhistory.
 		}
 		e.smallest = &Smallest{Initial: formatState(initial), Operations: operations, initial: initial}
 		if len(c.listed) < len(e.outputs) { // A report only counts the others.
 			c.listed, c.left = e.outputs, b.effort(stepsIn(searchTime))
-			e.smallest.isIncomplete = !c.shows(operations, anything)
+			e.smallest.isIncomplete = !c.shows(operations, nil)
 		}
 		return
 	}
@@ -160,7 +144,7 @@ func (c *completion) find(agrees func(expectation) bool) []Operation {
 }
 
 // shows reports whether some operations are not linearizable, but would be with each listed output
-// in place of the invalid response.
+// in place of the invalid response. Unless agrees is nil, it must accept what they allow.
 func (c *completion) shows(operations []Operation, agrees func(expectation) bool) bool {
 	steps := min(c.left.left, (2+len(c.listed))*quickSteps(operations))
 	share := c.left.budget.effort(steps)
@@ -168,6 +152,7 @@ func (c *completion) shows(operations []Operation, agrees func(expectation) bool
 	verdictWith := func(output string) Verdict {
 		changed := slices.Clone(operations)
 		changed[slices.IndexFunc(changed, c.wrong.isSameCall)].Output = output
+		changed, _ = relevant(c.machine, changed, share.budget)
 		verdict, _ := newFrontier(c.machine, c.initial, changed, share).run(nil)
 		return verdict
 	}
@@ -177,7 +162,7 @@ func (c *completion) shows(operations []Operation, agrees func(expectation) bool
 		}
 	}
 	return verdictWith(c.wrong.Output) == Violation &&
-		agrees(expectationAt(c.machine, c.initial, operations, c.wrong.Return, share))
+		(agrees == nil || agrees(expectationAt(c.machine, c.initial, operations, c.wrong.Return, share)))
 }
 
 // hasItsWriters reports whether every write of a value that an added operation read is added too.
@@ -195,9 +180,7 @@ func (c *completion) hasItsWriters(added []Operation) bool {
 }
 
 // with returns the subhistory together with other operations.
-func (c *completion) with(added []Operation) []Operation {
-	return slices.SortedFunc(slices.Values(slices.Concat(c.part, added)), byCall)
-}
+func (c *completion) with(added []Operation) []Operation { return merged(c.part, added) }
 
 // lastWritesOfExpected returns the last write of each value that the expected outputs show.
 func (c *completion) lastWritesOfExpected() (writes []Operation) {

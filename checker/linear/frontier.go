@@ -29,6 +29,7 @@ type frontier struct {
 	liveness   *keyLiveness         // may be nil
 	counter    *risingCounter       // may be nil
 	versions   []int64              // the result of recordedVersions; may be nil
+	wildcard   *wildcard            // may be nil
 
 	// An optimistic frontier applies operations without a response only when it has to, and then as
 	// few as possible. It can find an order quickly, but its Violation proves nothing.
@@ -72,8 +73,14 @@ func (s *set) take() (place uint8, ok bool) {
 }
 
 type configuration struct {
-	state int32 // index in the automaton
-	done  set   // open operations that have taken effect
+	state    int32 // index in the automaton
+	wildcard int32 // the effect of the wildcard, or 0 if it has had none
+	done     set   // open operations that have taken effect
+}
+
+func (c configuration) ignoring(pending set) configuration {
+	c.done = c.done.minus(pending)
+	return c
 }
 
 // configurations is a set without dominated members: of two that differ only in which pending
@@ -91,7 +98,7 @@ func (c *configurations) reset() { c.items, c.index = c.items[:0], nil }
 func (c *configurations) add(x configuration, pending set) {
 	if len(c.items) < few {
 		for _, y := range c.items {
-			if y.state == x.state && y.done.minus(pending) == x.done.minus(pending) && y.done.within(x.done) {
+			if y.state == x.state && y.ignoring(pending) == x.ignoring(pending) && y.done.within(x.done) {
 				return
 			}
 		}
@@ -101,11 +108,11 @@ func (c *configurations) add(x configuration, pending set) {
 	if c.index == nil {
 		c.index = map[configuration][]set{}
 		for _, y := range c.items {
-			key := configuration{y.state, y.done.minus(pending)}
+			key := y.ignoring(pending)
 			c.index[key] = append(c.index[key], y.done)
 		}
 	}
-	key := configuration{x.state, x.done.minus(pending)}
+	key := x.ignoring(pending)
 	known := c.index[key]
 	c.compared += len(known)
 	for _, done := range known {
@@ -301,11 +308,18 @@ func (f *frontier) effect(c configuration, p int32) (configuration, bool) {
 		return c, false
 	}
 	state, output := f.machine.step(c.state, f.inputs[p])
-	if o.Pending() {
+	switch {
+	case o.Pending():
 		if state == c.state || f.firstAlike(c, p) != p || f.counter != nil && !f.readCouldSee(c, state) {
 			return c, false
 		}
-	} else if output != o.Output {
+	case f.wildcard != nil && p == f.wildcard.operation:
+		effect := wildcardEffect{output: output}
+		if !f.machine.reads[f.inputs[p]] {
+			effect.before = f.machine.states[c.state]
+		}
+		c.wildcard = f.wildcard.number(effect)
+	case output != o.Output:
 		return c, false
 	}
 	c.done.put(place)

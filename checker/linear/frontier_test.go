@@ -26,7 +26,7 @@ func TestConfigurationSetDropsDominated(t *testing.T) {
 		var c configurations
 		var added []configuration
 		for range 40 {
-			x := configuration{random.Int32N(4), set{random.Uint64N(16)}}
+			x := configuration{state: random.Int32N(4), done: set{random.Uint64N(16)}}
 			c.add(x, pending)
 			added = append(added, x)
 		}

@@ -62,7 +62,8 @@ func explains(initial state, operations []Operation, order []int, b *budget) boo
 }
 
 // explainInferred finds the first response that contradicts others, if inference shows a violation.
-func explainInferred(machine string, initial state, operations []Operation, left *effort) (e explanation, known bool) {
+func explainInferred(machine string, initial state, operations, ignored []Operation, left *effort) (
+	e explanation, known bool) {
 	b := left.budget
 	if verdict, _ := checkInferred(machine, initial, operations, b); verdict != Violation {
 		return e, false
@@ -93,8 +94,8 @@ func explainInferred(machine string, initial state, operations []Operation, left
 		return e, true
 	}
 	e.smallest = shrink(machine, inferred.conflict, inferred.initial, e.bad.Return, left)
-	candidates := until(operations, e.bad.Return)
-	e.outputs = validOutputs(machine, initial, candidates, *e.bad, b)
+	candidates := until(merged(operations, ignored), e.bad.Return)
+	e.expectation = inferValid(machine, initial, candidates, *e.bad, b)
 	e.complete(machine, initial, candidates, b)
 	return e, true
 }
@@ -109,56 +110,4 @@ func answeredInTime(operations []Operation) []int {
 	}
 	slices.SortFunc(answered, func(i, j int) int { return cmp.Compare(operations[i].Return, operations[j].Return) })
 	return answered
-}
-
-// validOutputs returns outputs that would make the last operation valid. It tries the state after
-// each of the latest writes, and after all operations.
-func validOutputs(machine string, initial state, operations []Operation, last Operation, b *budget) []string {
-	operations = slices.Clone(operations)
-	at := slices.IndexFunc(operations, func(o Operation) bool { return o.Return == last.Return })
-	others := slices.Delete(slices.Clone(operations), at, at+1)
-	newest := -1 // the last to be invoked among those that returned before the call
-	for i := range others {
-		if o := &others[i]; o.Return < last.Call && (newest < 0 || o.Call > others[newest].Call) {
-			newest = i
-		}
-	}
-	possible := map[string]bool{initial.clone().Apply(last.Input): newest < 0}
-	for i := range others {
-		switch o := &others[i]; {
-		case newest >= 0 && i != newest && o.Return < others[newest].Call: // The newest one overwrote it.
-		case !b.spend(copyCost(initial)):
-			return nil
-		case o.Input == last.Input:
-			possible[o.Output] = true
-		default:
-			s := initial.clone()
-			s.Apply(o.Input)
-			possible[s.Apply(last.Input)] = true
-		}
-	}
-	if _, inferred := checkInferred(machine, initial, others, b); inferred.order != nil {
-		s := newReplayer(initial, b)
-		for _, i := range inferred.order {
-			if b.exhausted() {
-				return nil
-			}
-			s.apply(others[i].Input)
-		}
-		possible[s.apply(last.Input)] = true
-	}
-	var outputs []string
-	for output, ok := range possible {
-		operations[at].Output = output
-		if ok {
-			if verdict, _ := checkInferred(machine, initial, operations, b); verdict == Linearizable {
-				outputs = append(outputs, output)
-			}
-		}
-	}
-	if b.exhausted() { // An incomplete list would be misleading.
-		return nil
-	}
-	slices.Sort(outputs)
-	return outputs
 }

@@ -93,11 +93,15 @@ func (s *Smallest) texts(o *Operation) (input, output string) {
 
 // wording returns the wrong operation's input, its response, and the expected one.
 func (c *Counterexample) wording() (input, found, want string) {
-	found, want = c.Contrast()
+	found, alternatives := c.alternatives()
 	if c.Rule == RuleOrder {
-		found, want = abbreviateList(found), difference(want, found)
+		for i := range min(len(alternatives), maxListed) {
+			alternatives[i] = difference(alternatives[i], found)
+		}
+		found = abbreviateList(found)
 	}
-	return describeInput(c.Operation.Input, nil), optext.Printable(found), optext.Printable(want)
+	want = optext.Printable(oneOf(alternatives)) + c.partialNote()
+	return describeInput(c.Operation.Input, nil), optext.Printable(found), want
 }
 
 // describeInput returns an input as it is shown beside other operations. A deposit's serial and
@@ -152,7 +156,7 @@ func abbreviateList(answer string) string {
 
 // difference describes how a long list differs from another one.
 func difference(want, found string) string {
-	if len(optext.Split(want)) > 1 { // several reads of a transaction, or alternatives
+	if len(optext.Split(want)) > 1 { // several reads of a transaction
 		return abbreviateList(want)
 	}
 	wanted, isList := optext.Items(want)

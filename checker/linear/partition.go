@@ -79,6 +79,25 @@ func relevant(machine string, operations []Operation, b *budget) ([]Operation, d
 	return kept, dropped
 }
 
+// ignoredBy returns the operations that would belong to a part if relevant had dropped no write:
+// the unread writes, and any other parts to which an unread transaction ties it.
+func (p *parsed) ignoredBy(checked part) []Operation {
+	t := traitsOf(p.Machine)
+	isChecked := func(o Operation) bool {
+		_, found := slices.BinarySearchFunc(checked.operations, o, byCall)
+		return found
+	}
+	operations := slices.DeleteFunc(slices.Clone(p.operations), func(o Operation) bool {
+		return o.Pending() && t.readOnly(o.Input)
+	})
+	for _, whole := range partsOf(p.Machine, operations) {
+		if slices.ContainsFunc(whole.operations, isChecked) {
+			return slices.DeleteFunc(whole.operations, isChecked)
+		}
+	}
+	return nil
+}
+
 // without returns the operations whose index is not in the sorted list.
 func without(operations []Operation, indices []int) []Operation {
 	kept := make([]Operation, 0, len(operations)-len(indices))
@@ -214,6 +233,23 @@ func partsOf(machine string, operations []Operation) []part {
 		parts = append(parts, part{roots[i], groups[i]})
 	}
 	return parts
+}
+
+// countKeys returns the number of keys that the parts use.
+func countKeys(machine string, parts []part) int {
+	t := traitsOf(machine)
+	if !t.tied {
+		return len(parts)
+	}
+	keys := map[string]bool{}
+	for _, p := range parts {
+		for i := range p.operations {
+			for _, key := range t.keys(p.operations[i].Input) {
+				keys[key] = true
+			}
+		}
+	}
+	return len(keys)
 }
 
 // keySets is a union-find forest. It maps each key that is not a root to its parent.

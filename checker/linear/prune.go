@@ -109,11 +109,6 @@ func newRisingCounter(initial state, operations []Operation) *risingCounter {
 	if c == nil || !c.rising || s.value(c.key).text == optext.Nil { // Adding 0 to nil changes it.
 		return nil
 	}
-	// A prefix that explains a violation has unanswered reads. Its search must try all increments, to
-	// list all valid responses.
-	if slices.ContainsFunc(c.unobserved, func(i int) bool { return s.layout.readOnly(operations[i].Input) }) {
-		return nil
-	}
 	r := &risingCounter{c.key, slices.Repeat([]int64{math.MinInt64}, len(operations))}
 	for _, seen := range c.observations {
 		r.reads[seen.operation] = seen.before

@@ -48,6 +48,14 @@ func (r *replayer) apply(input string) string {
 	return r.state.Apply(input)
 }
 
+// finish returns the state after the operations.
+func (r *replayer) finish() state {
+	if s, ok := r.state.(*store); ok {
+		r.putBack(s)
+	}
+	return r.state
+}
+
 // take copies the list that an access changes. It reports false if the value is not a list, has
 // a version, or if an insertion would find it unsorted.
 func (r *replayer) take(s *store, a access) bool {

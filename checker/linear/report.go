@@ -34,7 +34,8 @@ func (r *Report) String() string {
 		b.WriteString(optext.Printable(note) + "\n")
 	}
 	for _, j := range r.Judgements {
-		fmt.Fprintf(&b, "  %-12s %-20s %8d operations %10v  %-12v  %s\n", j.Judge, j.Scope, j.Operations,
+		number, noun, _ := strings.Cut(optext.Count(j.Operations, "operation"), " ")
+		fmt.Fprintf(&b, "  %-12s %-20s %8s %-10s %10v  %-12v  %s\n", j.Judge, j.Scope, number, noun,
 			j.Took.Round(10*time.Microsecond), j.Verdict, j.Comment)
 	}
 	return strings.TrimSuffix(b.String(), "\n")
@@ -52,8 +53,20 @@ func (r *Report) order() string {
 	switch {
 	case r.Slots > 0:
 		return fmt.Sprintf("; %s", optext.Count(r.Slots, "decided slot"))
-	case r.Keys > 1:
-		return fmt.Sprintf("; %s, each checked separately", optext.Count(r.Keys, "key"))
+	case r.Keys <= 1:
+		return ""
+	case r.groups == 1:
+		return fmt.Sprintf("; %d keys, checked together", r.Keys)
+	case r.groups < r.Keys:
+		return fmt.Sprintf("; %d keys in %d independent groups, each group checked separately", r.Keys, r.groups)
 	}
-	return ""
+	return fmt.Sprintf("; %d keys, each checked separately", r.Keys)
+}
+
+// countParts formats a number of the history's partitions.
+func (r *Report) countParts(n int) string {
+	if r.groups < r.Keys {
+		return optext.Count(n, "group") + " of keys"
+	}
+	return optext.Count(n, "key")
 }

@@ -32,11 +32,12 @@ func (r *Report) checkResponses(p *parsed, options Options) {
 	r.Notes = append(r.Notes, optext.LeftOut(out.Reads, "unanswered read", ": the result is unknown")...)
 	r.Notes = append(r.Notes, optext.LeftOut(out.Writes, "unanswered write", ": nobody saw the value")...)
 	initial := p.initial()
-	outcomes := checkPartitions(p.Machine, initial, partsOf(p.Machine, operations), options)
+	parts := partsOf(p.Machine, operations)
+	outcomes := checkPartitions(p.Machine, initial, parts, options)
 	scope := "whole history"
 	if t := traitsOf(p.Machine); t.keys != nil && p.Machine != "bank" {
-		if r.Keys = len(outcomes); r.Keys > 1 {
-			scope = optext.Count(r.Keys, "key")
+		if r.Keys, r.groups = countKeys(p.Machine, parts), len(parts); r.groups > 1 {
+			scope = r.countParts(r.groups)
 		}
 	}
 	verdicts, judges := map[Verdict]int{}, map[string]bool{}
@@ -64,8 +65,10 @@ func (r *Report) checkResponses(p *parsed, options Options) {
 	case first == nil:
 	case first.impossible != nil:
 		r.explainImpossible(p, initial, first)
+	case out.Writes > 0:
+		r.explain(p, initial, first, p.ignoredBy(first.part), options)
 	default:
-		r.explain(p, initial, first, options)
+		r.explain(p, initial, first, nil, options)
 	}
 	r.conclude(outcomes, brute)
 }
@@ -179,23 +182,12 @@ var rounds = []func(o *outcome, machine string, initial state, options Options){
 	},
 }
 
-// alternatives returns the outputs that the failing operation could have had, and the states in
-// which it could have taken effect.
-func (f *frontier) alternatives(bad int) (outputs, states []string) {
-	for _, c := range f.work.items {
-		_, output := f.machine.step(c.state, f.inputs[bad])
-		outputs = append(outputs, output)
-		states = append(states, formatState(f.machine.states[c.state]))
-	}
-	slices.Sort(outputs)
-	slices.Sort(states)
-	return slices.Compact(outputs), slices.Compact(states)
-}
-
 // formatState describes the state of a partition. For a single key, that is its value.
 func formatState(s state) string {
 	if s, ok := s.(*store); ok && s.layout == byKey && len(s.written) == 1 {
 		return s.written[0].value.String()
+	} else if ok && s.layout.keyed() && s.layout != lock && len(s.written) > 0 {
+		return describeKeys(s)
 	}
 	return cmp.Or(manySerials.ReplaceAllString(s.Snapshot(), "$1 … $2"), "(empty)")
 }
@@ -204,16 +196,20 @@ func formatState(s state) string {
 var manySerials = regexp.MustCompile(`^(bank 2 \S+ #\S+)(?: #\S+)+ (#\S+)`)
 
 // explain identifies the first invalid response, and a minimal subhistory that proves it invalid.
-func (r *Report) explain(p *parsed, initial state, o *outcome, options Options) {
+func (r *Report) explain(p *parsed, initial state, o *outcome, ignored []Operation, options Options) {
 	b := newBudget(r.limit, o.operations)
-	e := explain(p.Machine, initial.only(o.key), o.operations, o.bad, b)
+	e := explain(p.Machine, initial.only(o.key), o.operations, ignored, o.bad, b)
 	if e.bad == nil {
 		r.Notes = append(r.Notes, "the search for the first invalid response gave up")
 		return
 	}
 	r.Counterexample = &Counterexample{Rule: RuleOrder, Operation: e.bad, Found: e.bad.Output,
-		Want: cmp.Or(oneOf(e.outputs), "another response"), Responses: e.outputs, states: e.states,
-		Where: p.Where(int(e.bad.Return)), Event: e.bad.Return}
+		Want: "another response (the search for valid responses gave up)", Where: p.Where(int(e.bad.Return)),
+		Event: e.bad.Return}
+	if c := r.Counterexample; len(e.outputs) > 0 {
+		c.Responses, c.IsPartial, c.states = e.outputs, e.isPartial, e.states
+		c.Want = oneOf(c.Responses) + c.partialNote()
+	}
 	if e.smallest == nil {
 		return
 	}
@@ -250,13 +246,13 @@ func (r *Report) conclude(outcomes []outcome, brute Verdict) {
 		r.Disagreement = "the search finds an order for a response that is impossible by itself"
 	}
 	if r.Reason = searchReasons[r.Verdict]; r.Verdict == Unknown {
-		r.Reason = whyUnknown(outcomes)
+		r.Reason = r.whyUnknown(outcomes)
 	}
 	r.finish()
 }
 
 // whyUnknown describes the largest partition without a verdict, and suggests remedies.
-func whyUnknown(outcomes []outcome) string {
+func (r *Report) whyUnknown(outcomes []outcome) string {
 	var hardest *outcome
 	unknown, pending := 0, 0
 	for i := range outcomes {
@@ -274,7 +270,11 @@ func whyUnknown(outcomes []outcome) string {
 	}
 	where := ""
 	if hardest.key != "" {
-		where = fmt.Sprintf(" on %s, the longest of them %s", optext.Count(unknown, "key"), hardest.key)
+		longest := hardest.key
+		if r.groups < r.Keys {
+			longest = "that of " + longest
+		}
+		where = fmt.Sprintf(" on %s, the longest of them %s", r.countParts(unknown), longest)
 	}
 	return fmt.Sprintf("the searches gave up%s: up to %d operations are open at once, %d are never answered. "+
 		"More time may help (--timeout), or fewer clients for a key, a shorter run, fewer lost responses", where,

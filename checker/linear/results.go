@@ -101,7 +101,9 @@ func putIfVersion(current content, expected, value string) (next content, ok boo
 // reports false if those of the plain write describe it.
 func resultValueAccesses(a access, output string, answered bool) (accesses []valueAccess, differ bool) {
 	switch {
-	case !answered || a.returns == "" || a.returns == writeVersion || a.returns == success && output == "true":
+	case !answered || a.returns == "" || a.returns == success && output == "true":
+		return nil, false
+	case a.returns == writeVersion && output == strconv.FormatInt(a.version, 10):
 		return nil, false
 	case a.returns == newValue && a.verb == "write" && output == a.arguments[0]:
 		return nil, false

@@ -37,10 +37,11 @@ type explanation struct {
 }
 
 // explain finds the first invalid response. The search may have stopped at another one, because it
-// took later responses into account.
-func explain(machine string, initial state, operations []Operation, bad int, b *budget) explanation {
+// took later responses into account. The ignored operations cannot change the verdict, but may
+// allow further responses: see [parsed.ignoredBy].
+func explain(machine string, initial state, operations, ignored []Operation, bad int, b *budget) explanation {
 	left := b.effort(stepsIn(explainTime))
-	if e, known := explainInferred(machine, initial, operations, left); known {
+	if e, known := explainInferred(machine, initial, operations, ignored, left); known {
 		return e
 	}
 	answered := answeredInTime(operations)
@@ -68,12 +69,7 @@ func explain(machine string, initial state, operations []Operation, bad int, b *
 	}
 	e := explanation{bad: &operations[answered[at]]}
 	sought, _ := relevant(machine, before(at), b)
-	for _, all := range [][]Operation{sought, before(at)} { // The second pass includes the unread writes.
-		found := expectationAt(machine, far.state, all, e.bad.Return, b.effort(stepsIn(searchTime)))
-		if found.outputs != nil {
-			e.expectation = found
-		}
-	}
+	e.expectation = searchValid(machine, initial, far, operations, ignored, e.bad.Return, b)
 	begin := far
 	e.smallest = shrink(machine, sought, far.state, e.bad.Return, left)
 	if bad >= 0 && len(e.smallest.Operations) > smallEnough {
@@ -85,7 +81,7 @@ func explain(machine string, initial state, operations []Operation, bad int, b *
 			}
 		}
 	}
-	e.complete(machine, begin.state, until(begin.after(operations), e.bad.Return), b)
+	e.complete(machine, begin.state, until(merged(begin.after(operations), ignored), e.bad.Return), b)
 	return e
 }
 
