@@ -20,8 +20,10 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/impl/paxos"
 	"multipaxos/impl/trace"
 	"multipaxos/internal/testutil/testenv"
+	"multipaxos/internal/text/abbrev"
 	"multipaxos/internal/text/textfile"
 )
 
@@ -240,6 +242,53 @@ func TestStepLeavesAHiddenEventForItsNeighbours(t *testing.T) {
 	}`, nil)
 }
 
+func TestFilterKeepsARowForEachHit(t *testing.T) {
+	runInPage(t, staleScoutRun(t), `
+	$('#changes').click();
+	find('N1');
+	want('some hits change nothing', search.hits.some(at => !run.matters[at]), true);
+	for (const _ of search.hits) {
+		press('n');
+		want('row of ' + selected, $('.event[aria-selected=true]')?.dataset.event, String(selected));
+		want('other rows', rows.filter(at => at !== selected && !run.matters[at]), []);
+	}`, nil)
+}
+
+func TestControlsThatWereUsedDuringTheLoadApply(t *testing.T) {
+	runInPage(t, staleScoutRun(t), `
+	$('#changes').checked = true; $('#query').value = '"transfer alice bob 18"';
+	begin();
+	want('filtered', listed() < run.lines.length, true);
+	want('found with straight quotes', search.hits.length > 0, true);`, nil)
+}
+
+func TestPageSaysWhichEventsItLacks(t *testing.T) {
+	runInPage(t, Run{Trace: everyFaultTrace, Event: 30, limit: 20}, `
+	want('opens on', shown(), 30);
+	find('nothing'); want('search', $('#hits').textContent, '0 found in events 15–34 only');
+	location.hash = '#event=5';
+	await until('the first event', () => shown() === 15);
+	want('note', /^This page has no event 5\. .* check page --event 5 tiny.ndjson/.test($('#beyond').innerText), true);
+	`, nil)
+}
+
+func TestValuesAreWrittenAsInTheTerminal(t *testing.T) {
+	admission, token := paxos.Proposal{Caller: 2, Disk: 0x21}, strings.Repeat("a", 60)
+	runInPage(t, staleScoutRun(t), `
+	want('a disk', proposal({ caller: 'N2', disk: 0x21 }), data.admission);
+	want('signatures', data.tokens.map(brief), data.short);
+
+	const texts = [];
+	canvas.getContext('2d').fillText = text => texts.push(String(text));
+	run.calls = Array.from({ length: 3 }, (_, i) =>
+		({ name: 'c1#' + i, input: '👍🏽'.repeat(200), output: '', from: i, to: 20 + i, left: -1 }));
+	layOut(); showAll();
+	const cut = texts.filter(text => text.includes('👍'));
+	want('cut labels', cut.length > 0 && cut.every(text => text.endsWith('👍🏽…')), true);
+	`, map[string]any{"admission": admission.String(), "tokens": []string{token, token[1:]},
+		"short": []string{abbrev.Tokens(token), abbrev.Tokens(token[1:])}})
+}
+
 // The address names an event and one of its findings, also if the reader edits it.
 func TestAddressChoosesAmongTheFindingsOfAnEvent(t *testing.T) {
 	r := staleScoutRun(t)
@@ -283,7 +332,7 @@ func TestLongPageIntroducesAShortRun(t *testing.T) {
 // After each event, the page must reconstruct the same state as trace.Reader, also if it starts in
 // the middle of the run.
 func TestPageRebuildsNodeStates(t *testing.T) {
-	requireNodeStates(t, map[string]Run{"part": {Trace: everyFaultTrace, Event: 60, limit: 40}})
+	requireNodeStates(t, map[string]Run{"part": {Trace: everyFaultTrace, Event: 32, limit: 32}})
 }
 
 func TestLongPageRebuildsNodeStates(t *testing.T) {

@@ -22,7 +22,7 @@ type Run struct {
 	History string  // History is the path of the history, if any.
 	Verdict Verdict // Verdict holds the checkers' findings.
 	Links   []Link  // Links refer to files in the page's directory.
-	Event   uint64  // Event is shown if the trace is too long for a page; 0 means the first finding.
+	Event   uint64  // Event is where the page opens; 0 means the first finding.
 
 	// IsTraceTemporary is set if the trace's file will be deleted, so that the page cannot cite it.
 	IsTraceTemporary bool
@@ -106,10 +106,11 @@ func (r Run) build(dir string) (*content, error) {
 	c.Verdict = struct {
 		Verdict
 		Events   int        `json:"events"` // Events counts the whole trace.
+		Event    uint64     `json:"event,omitempty"`
 		Links    []Link     `json:"links,omitempty"`
 		Trace    string     `json:"trace,omitempty"`
 		Conflict []decision `json:"conflict,omitempty"`
-	}{r.Verdict, w.events, r.Links, r.traceName(dir), conflict}
+	}{r.Verdict, w.events, r.Event, r.Links, r.traceName(dir), conflict}
 	if r.History != "" {
 		calls, err := w.calls(r.History)
 		if err != nil {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -113,6 +114,14 @@ func ReadVerdict(path string) (v Verdict, err error) {
 func (v Verdict) IsOf(trace string) bool {
 	info, err := os.Stat(trace)
 	return err == nil && info.Size() == v.Bytes
+}
+
+// NameBug adds the injected bug with which the run was made, as in "S1: its title", to the title.
+func (v *Verdict) NameBug(bug string) {
+	if slices.ContainsFunc(v.Findings, func(f Finding) bool { return len(f.Code)+len(f.Stack) > 0 }) {
+		bug += "; line numbers refer to the code with the bug"
+	}
+	v.Title += " (injected bug " + bug + ")"
 }
 
 // Story returns the banner of the Porcupine page, which links to the given trace page. Its headline

@@ -3,7 +3,6 @@ package savedrun
 import (
 	"bytes"
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -134,7 +133,7 @@ func (f *File) verdict(file string) (tracepage.Verdict, error) {
 	}
 	if f.Bug != "" { // only check can inject it
 		v.Command = runs.ReplayPrefix + shell.Quote(filepath.ToSlash(file))
-		v.Title += fmt.Sprintf(" (injected bug %s: %s)", f.Bug, f.Title)
+		v.NameBug(f.Bug + ": " + f.Title)
 	}
 	return v, err
 }

@@ -1,5 +1,5 @@
 // Opens the page in Chromium, and operates it as a reader does. The script "check" has put the page,
-// the check program, the scenarios and the gallery's pages into the working directory.
+// the check program, the scenarios and the other pages into the working directory.
 import assert from 'node:assert/strict';
 import { pathToFileURL } from 'node:url';
 import { deflateSync } from 'node:zlib';
@@ -28,7 +28,7 @@ await probe.goto(pathToFileURL('package.json').href, { timeout: 180_000 }).catch
 await probe.close();
 
 /** Opens a tab for a test, which fails if the page reports an error or makes a request. */
-export async function openTab(t, fragment, options = {}) {
+export async function openEmptyTab(t, options = {}) {
   const context = await browser.newContext({
     viewport: { width: 1360, height: 820 }, reducedMotion: 'reduce', offline: true, ...options,
   });
@@ -42,7 +42,12 @@ export async function openTab(t, fragment, options = {}) {
     await context.close();
     assert.deepEqual(complaints, []);
   });
+  return page;
+}
 
+/** Is like openEmptyTab, and opens the playground. */
+export async function openTab(t, fragment, options = {}) {
+  const page = await openEmptyTab(t, options);
   await page.goto(new URL(fragment, pageURL).href);
   await idle(page);
   return page;

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { readFileSync, readdirSync } from 'node:fs';
+import { globSync, readFileSync } from 'node:fs';
 import { after, test } from 'node:test';
 import { browser, chooseInMenu, click, idle, openTab, pageURL, textOf, visit } from './driver.js';
 
@@ -21,7 +21,7 @@ function stagesOf(page, name) {
 test('Porcupine’s drawing is on the first screen of every page of the gallery', async t => {
   const page = await openTab(t, '');
   await page.setViewportSize({ width: 1280, height: 720 });
-  for (const name of readdirSync('.').filter(name => name.endsWith('.history.html'))) {
+  for (const name of globSync('gallery/*.history.html')) {
     await page.goto(new URL(name, pageURL).href);
     const { y, height } = await page.locator('#canvas > svg').boundingBox();
     assert.ok(y + height <= 720, `${name}: the drawing ends at ${y + height}`);
@@ -30,9 +30,9 @@ test('Porcupine’s drawing is on the first screen of every page of the gallery'
 
 test('a reader gets from Porcupine’s page to the faulty handler, and tries another move', async t => {
   const page = await openTab(t, '');
-  await page.goto(new URL('lowest-vote.history.html', pageURL).href);
+  await page.goto(new URL('gallery/lowest-vote.history.html', pageURL).href);
   assert.match(await textOf(page, '#story .loss'), /^It is as if “.*” had never happened/);
-  const [{ fragment }] = await stagesOf(page, 'lowest-vote.history.html');
+  const [{ fragment }] = await stagesOf(page, 'gallery/lowest-vote.history.html');
   await page.goto(new URL(fragment, pageURL).href);
   await idle(page);
   assert.equal(await textOf(page, '#verdict'), '✗ not allowed by the Go specification');
@@ -51,7 +51,7 @@ test('a reader gets from Porcupine’s page to the faulty handler, and tries ano
 
 test('every history of the gallery has the same wrong step and the same wrong response', async t => {
   const page = await openTab(t, '');
-  const names = readdirSync('.').filter(name => name.endsWith('.history.html'));
+  const names = globSync('gallery/*.history.html');
   assert.ok(names.length >= 21);
   for (const name of names) {
     await t.test(name, async () => {
@@ -77,7 +77,7 @@ test('a counterexample of TLC breaks the same rule', async t => {
 
 test('a recording that the page’s code does not repeat names the trace page', async t => {
   const page = await openTab(t, '');
-  const [{ fragment }] = await stagesOf(page, 'S1.history.html');
+  const [{ fragment }] = await stagesOf(page, 'gallery/S1.history.html');
   await visit(page, fragment.replace('bug=S1', 'bug=none'));
   assert.match(await textOf(page, '.mismatch'), /do not break Refinement.*trace page S1\.html/);
 });

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import axe from 'axe-core';
 import {
-  browser, catalogOf, chooseInMenu, click, clickThrough, idle, openTab, pictureOf, textOf, visit,
+  browser, catalogOf, chooseInMenu, click, clickThrough, idle, makeRandomMoves, openTab, pictureOf, textOf, visit,
 } from './driver.js';
 
 after(() => browser.close());
@@ -69,6 +69,26 @@ test('the lesson without phase 1 ends in another order', async t => {
   await chooseInMenu(page, 'N1', 'Crash');
   assert.equal(await clickThrough(page), 5);
   assert.match(await textOf(page, '#votes'), /Two commands in one slot/);
+});
+
+test('the lesson without phase 1 ends after random detours', async t => {
+  const page = await openTab(t, '');
+  for (let seed = 1; seed <= 8; seed++) {
+    await visit(page, '#lesson=one-phase');
+    for (let i = 0; i < seed % 4 * 2; i++) await click(page, '#guide .primary, #guide .choice');
+    await page.evaluate(makeRandomMoves, { seed, count: 4 });
+    await clickThrough(page);
+  }
+});
+
+test('after a detour, the guide leaves out a question that no longer fits', async t => {
+  const page = await openTab(t, '#lesson=collision');
+  await click(page, '#guide .primary');
+  await click(page, '[aria-label="Deliver Propose from N2 to N1"]');
+  await click(page, '#guide .primary');
+  assert.match(await textOf(page, '#guide'), /Your route differs/);
+  assert.equal(await textOf(page, '.choice, .happened'), '');
+  await clickThrough(page);
 });
 
 for (const [colorScheme, width] of [['light', 1280], ['dark', 390]]) {

@@ -43,6 +43,9 @@ test('every solution breaks the code with its bug, and not the correct code', as
       await click(page, '#guide .primary');
       assert.match(await textOf(page, '#guide'), /The correct code holds/);
       assert.equal(await page.locator('#checks .passed').count(), 3);
+      assert.doesNotMatch(await textOf(page, '#calls'), /no response yet/);
+      assert.match(await textOf(page, '.success'),
+        await page.locator('#calls .waiting').count() > 0 ? /a crash has lost: c\d/ : /every call gets a response/);
     });
   }
 });

@@ -143,3 +143,101 @@ test('a link keeps whether a node’s messages to itself arrive at once', async 
   await click(page, '#own');
   assert.equal(await (await openTab(t, await linkOf(page))).isChecked('#own'), false);
 });
+
+test('a win stays while the reader looks at its steps, and ends with another move', async t => {
+  const page = await openTab(t, '#challenge=votes-ignored');
+  await showSolution(page);
+  const win = await textOf(page, '.success, .finding, .difference');
+  await click(page, '.difference button');
+  assert.equal(await textOf(page, '.success, .finding, .difference'), win);
+  await click(page, '#guide button:text-is("Back to the last step")');
+  assert.match(await textOf(page, '#votes'), /Two commands in one slot/);
+  await click(page, '.difference button');
+  await chooseInMenu(page, 'N3', 'Crash');
+  assert.equal(await textOf(page, '.success'), '');
+
+  await visit(page, '#challenge=read-nobody');
+  await showSolution(page);
+  await click(page, '#guide button:text-is("Start over")');
+  assert.match(await textOf(page, '#guide'), /Your goal/);
+});
+
+test('a challenge names a broken rule that is not its goal', async t => {
+  const page = await openTab(t, '#challenge=read-nobody');
+  await chooseInMenu(page, 'N2', 'Send');
+  for (const message of ['Propose from N2 to N1', 'Accept from N1 to N2', 'Accepted from N2 to N1']) {
+    await click(page, `[aria-label="Deliver ${message}"]`);
+  }
+  await chooseInMenu(page, 'N3', 'Read');
+  assert.match(await textOf(page, '#guide'), /ReadsSeeAll is broken.*not yet your goal/);
+});
+
+/** Runs in the page. It reports whether the middle of an element is on the screen, and not covered. */
+function isSeen(part) {
+  const { x, y, width, height } = part.getBoundingClientRect();
+  return part.contains(document.elementFromPoint(x + width / 2, y + height / 2));
+}
+
+test('on a phone, a win comes onto the screen', async t => {
+  const page = await openTab(t, '#challenge=votes-ignored', { viewport: { width: 390, height: 664 } });
+  await chooseInMenu(page, 'N1', 'Crash');
+  await chooseInMenu(page, 'N2', 'Try to lead');
+  await chooseInMenu(page, 'N2', 'Send “add x 10”');
+  await click(page, '#settle');
+  assert.ok(await page.locator('.success').evaluate(isSeen));
+});
+
+test('at a width of 320, the bars leave the last link free in every step of a lesson', async t => {
+  const page = await openTab(t, '#lesson=gaps', { viewport: { width: 320, height: 640 } });
+  await clickThrough(page, async () => {
+    await page.evaluate(() => scrollTo(0, document.documentElement.scrollHeight));
+    assert.ok(await page.locator('#catalog a').last().evaluate(isSeen));
+  });
+});
+
+for (const viewport of [{ width: 1280, height: 720 }, { width: 390, height: 664 }]) {
+  test(`at a width of ${viewport.width}, the code covers no stop of the Tab key`, async t => {
+    const page = await openTab(t, '#challenge=S2', { viewport });
+    await chooseInMenu(page, 'N2', 'Send');
+    await click(page, '#show-code');
+    await page.focus('#tab-lessons');
+    while (!await page.locator('#hide-code').evaluate(last => last === document.activeElement)) {
+      await page.keyboard.press('Tab');
+      // On a phone, the drawer takes the place of the step's sentence and of its own button.
+      if (await page.locator('#show-code:focus').count() > 0) continue;
+      assert.ok(await page.locator(':focus').evaluate(isSeen), await page.locator(':focus').innerText());
+    }
+  });
+}
+
+test('the table of ballots shows five nodes, and keeps the arrow keys', async t => {
+  const run = 'cluster 5 alpha=4\nbootstrap clean\ncampaign N1 now\nsettle\ninvoke N1 c1#1 "add x 100"\n' +
+    'deliver Propose\ndeliver Accept\ncampaign N2 now\nsettle';
+  const page = await openTab(t, linkTo(run), { viewport: { width: 1280, height: 720 } });
+  assert.ok(await page.locator('#votes').evaluate(table => table.scrollWidth <= table.clientWidth));
+  const sentence = await textOf(page, '#sentence');
+  await page.press('#votes', 'ArrowLeft');
+  await idle(page);
+  assert.equal(await textOf(page, '#sentence'), sentence);
+});
+
+test('a double click on Drop drops one message', async t => {
+  const page = await openTab(t, '#lesson=command');
+  await click(page, '#guide .primary');
+  const drops = page.locator('#messages [data-key=drop]');
+  await drops.first().click();
+  await idle(page);
+  await drops.first().dispatchEvent('click', { detail: 2 }); // the second click, after the list has moved up
+  await idle(page);
+  assert.equal(await drops.count(), 1);
+});
+
+test('a read at a node that crashes is lost, and is offered no retry', async t => {
+  const page = await openTab(t, '#sandbox');
+  await chooseInMenu(page, 'N2', 'Read');
+  assert.match(await textOf(page, '#calls'), /no response yet$/);
+  await chooseInMenu(page, 'N2', 'Crash');
+  assert.match(await textOf(page, '#calls'), /no response N2 has lost this call\.$/);
+  await page.click('[data-node=N1]');
+  assert.doesNotMatch(await textOf(page, '#menu'), /Retry/);
+});

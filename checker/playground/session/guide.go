@@ -20,6 +20,14 @@ type Guide struct {
 	Messages []uint64 `json:"messages"` // the messages in flight to which it applies
 	Node     string   `json:"node"`     // the node to which it applies, if it is not about messages
 
+	// Outcome is what the previous part has shown. It is empty once this part has begun, or if the
+	// reader's moves have made it untrue.
+	Outcome string `json:"outcome"`
+
+	// LacksPremise says that the reader's moves have made the part's prose and question untrue, or
+	// the outro at the end.
+	LacksPremise bool `json:"lacksPremise"`
+
 	Resume  int  `json:"resume"`  // without a Label, an earlier position that has one
 	Foreign bool `json:"foreign"` // the run has another setup than the script
 }
@@ -63,7 +71,7 @@ func (s *Script) lessonGuide(moves []string) Guide {
 		return g
 	}
 
-	g = Guide{Part: g.Part, Resume: commonPrefix(moves, s.moves)}
+	g = Guide{Part: g.Part, LacksPremise: g.LacksPremise, Resume: commonPrefix(moves, s.moves)}
 	for n := len(moves) - 1; n > max(g.Resume, len(moves)-maxResumeSearch); n-- {
 		if _, canFinish := s.plan(moves[:n]); canFinish {
 			g.Resume = n
@@ -73,43 +81,78 @@ func (s *Script) lessonGuide(moves []string) Guide {
 	return g
 }
 
-// plan replays the moves, and then tries to finish the lesson with those of its actions that are
-// still to be done. It suggests the first of them.
-func (s *Script) plan(moves []string) (g Guide, canFinish bool) {
-	r, part := newDraft(), 0
-	passParts := func() {
-		for part < len(s.Parts) && r.holds(s.Parts[part].goals) {
-			part++
-		}
-	}
-	r.redo(s.setup)
-	for _, move := range moves[len(s.setup):] {
-		r.redo([]string{move})
-		passParts()
-	}
-	g.Part = part
-	r.tidy(s.network)
-	passParts()
+// A walk is a draft of a run that keeps track of its place in a lesson. It checks the goals after
+// every move, so the place is the same for a planned move and for one that the reader has made.
+type walk struct {
+	*run
+	script       *Script
+	part         int
+	lacksPremise bool // see Guide
+}
 
-	for part < len(s.Parts) {
-		current := part
-		for i, a := range s.Parts[current].actions {
-			if part > current || r.nextMove(a) == "" {
-				continue
-			}
-			if g.Label == "" {
-				g = s.suggest(r, current, i)
-			}
-			for r.advance(a, s.network) {
-				passParts()
-			}
+func (w *walk) passParts() {
+	parts := w.script.Parts
+	for w.part < len(parts) && w.holds(parts[w.part].goals) {
+		w.part, w.lacksPremise = w.part+1, true
+	}
+
+	// A goal may hold a few moves before the press of the button ends, so a premise may follow later.
+	premises := w.script.outroClaims
+	if w.part < len(parts) {
+		premises = parts[w.part].premises
+	}
+	w.lacksPremise = w.lacksPremise && !w.holds(premises)
+}
+
+// outcome returns what the previous part has shown, if that is still true.
+func (w *walk) outcome() string {
+	if w.part > 0 {
+		if p := w.script.Parts[w.part-1]; w.holds(p.goals) && w.holds(p.outcomeClaims) {
+			return p.outcome
 		}
-		if part == current {
+	}
+	return ""
+}
+
+// press does what the main button does: it plays the first action of the current part that is still
+// possible. It returns the guide from before that, or false if there is no such action.
+func (w *walk) press() (Guide, bool) {
+	for i, a := range w.script.Parts[w.part].actions {
+		if w.nextMove(a) == "" {
+			continue
+		}
+		g := w.script.suggest(w.run, w.part, i)
+		if g.LacksPremise = w.lacksPremise; i == 0 {
+			g.Outcome = w.outcome()
+		}
+		if w.advance(a, w.script.network) {
+			for w.advance(a, w.script.network) {
+			}
+			return g, true
+		}
+	}
+	return Guide{}, false
+}
+
+// plan replays the moves, and then presses the main button until the lesson ends. It suggests the
+// first press. The later ones are the plan of the next position, so the button cannot lead from a
+// position that has a plan to one that has none.
+func (s *Script) plan(moves []string) (g Guide, canFinish bool) {
+	w := &walk{run: newDraft(), script: s}
+	w.redo(s.setup)
+	w.afterMove = w.passParts
+	w.redo(moves[len(s.setup):])
+	w.tidy(s.network)
+
+	g = Guide{Part: w.part, LacksPremise: w.lacksPremise}
+	for w.part < len(s.Parts) {
+		pressed, isPossible := w.press()
+		if !isPossible {
 			return g, false
 		}
-	}
-	if g.Label == "" {
-		g.Part = part
+		if g.Label == "" {
+			g = pressed
+		}
 	}
 	return g, true
 }

@@ -38,7 +38,7 @@ func (r *run) tidy(n network) {
 		if move == "" {
 			return
 		}
-		_ = r.command(move) // the run records a violation
+		r.makeMove(move)
 	}
 }
 

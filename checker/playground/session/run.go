@@ -37,6 +37,8 @@ type run struct {
 	cuts       [][2]string
 	violations []violation // the first of each rule
 
+	afterMove func() // if set, makeMove calls it
+
 	// A draft only tries moves out. It keeps none of the fields below.
 	isDraft bool
 
@@ -119,8 +121,19 @@ func replay(moves []string) *run {
 
 func (r *run) redo(moves []string) {
 	for _, move := range moves {
-		_ = r.command(move) // it can only fail by a violation, which the run records
+		r.makeMove(move)
 	}
+}
+
+// makeMove makes one move, and reports whether that was possible.
+func (r *run) makeMove(move string) bool {
+	before := len(r.moves)
+	_ = r.command(move) // the run records a violation
+	isMade := len(r.moves) > before
+	if isMade && r.afterMove != nil {
+		r.afterMove()
+	}
+	return isMade
 }
 
 // command plays one command. After a limitError, only r.moves is valid.

@@ -19,12 +19,20 @@ import (
 //	#? TEXT               a question, asked before the block's commands
 //	#+ TEXT, #- TEXT      its right answer, and a wrong one; the comment below each explains it
 //	#= TEXT               what the block has shown, once its goal holds
+//	#: WORDS              a claim: what the text above says about the cluster, as in "expect WORDS"
+//	#: in flight WORDS    a claim that a message with these words is in flight
 //	#! drop heartbeats    every Active is lost
 //	#! hold own messages  a node's messages to itself wait like any other
 //
 // In a lesson, the expect commands of a block are its goal. Prefer those that stay true, such as
 // "expect sent" and "expect chosen", so that the reader can reach them in any order. Deliveries
 // after the goal holds are suggested only if earlier ones no longer apply.
+//
+// A reader's own route may make a sentence untrue, so each sentence about the cluster needs a goal
+// or a claim that backs it. The claims before a block's outcome are its premises: until they have
+// held during the block, the guide leaves out its prose and its question. The guide shows an
+// outcome only while the block's goals and the outcome's claims hold. A claim never keeps the reader
+// from going on, so what the answer to a question predicts belongs in the goal.
 //
 // In a challenge, the first comment describes the bug, and ends with a sentence that states the
 // goal. Each later block is a hint and its part of the solution.
@@ -36,12 +44,13 @@ type Script struct {
 	// Own says that a node's messages to itself arrive at once.
 	Own bool `json:"own"`
 
-	// Broken says that the script's own moves do not reach its goals, because the code was edited.
+	// Broken says that the script's own moves do not bear out its text, because the code was edited.
 	Broken bool `json:"broken"`
 
-	setup   []string // the moves of the first block
-	moves   []string // all moves, with those of the setup
-	network network
+	setup       []string // the moves of the first block
+	moves       []string // all moves, with those of the setup
+	outroClaims []string
+	network     network
 }
 
 // A Part is a block of a script. In a lesson, it ends when its goals hold.
@@ -49,10 +58,12 @@ type Part struct {
 	Prose    string   `json:"prose"`
 	Question string   `json:"question"`
 	Choices  []Choice `json:"choices"`
-	Outcome  string   `json:"outcome"` // what the part has shown
 
+	outcome string // what the part has shown
 	actions []action
-	goals   []string // expect commands
+
+	// These are the words after "expect" or "#:".
+	goals, premises, outcomeClaims []string
 }
 
 // A Choice is an answer to a Part's question.
@@ -90,13 +101,19 @@ func readScript(text string) (*Script, error) {
 			b.Choices = append(b.Choices, Choice{Text: rest, Right: mark == "#+"})
 			prose = &b.Choices[len(b.Choices)-1].Reason
 		case "#=":
-			b.Outcome, prose = rest, &b.Outcome
+			b.outcome, prose = rest, &b.outcome
+		case "#:":
+			if b.outcome == "" {
+				b.premises = append(b.premises, rest)
+			} else {
+				b.outcomeClaims = append(b.outcomeClaims, rest)
+			}
 		case "#!":
 			if err := s.network.set(rest); err != nil {
 				return nil, err
 			}
 		case "expect":
-			b.goals = append(b.goals, line)
+			b.goals = append(b.goals, rest)
 		case "----":
 			blocks, b, prose = append(blocks, b), Part{}, &b.Prose
 		default:
@@ -108,23 +125,25 @@ func readScript(text string) (*Script, error) {
 	}
 
 	s.Intro, s.Parts, s.Outro, s.Own = blocks[0].Prose, blocks[1:], b.Prose, s.network.deliversOwn
-	s.network.dropsBlocked = s.isLesson()
-	s.rehearse(blocks[0].actions)
+	s.outroClaims, s.network.dropsBlocked = b.premises, s.isLesson()
+	s.rehearse(blocks[0])
 	return s, nil
 }
 
 func (s *Script) isLesson() bool { return s != nil && len(s.Parts[0].goals) > 0 }
 
 // rehearse plays the script.
-func (s *Script) rehearse(setup []action) {
+func (s *Script) rehearse(setup Part) {
 	r := newDraft()
-	for _, a := range setup {
+	for _, a := range setup.actions {
 		s.Broken = r.command(a.command) != nil || s.Broken
 	}
 	r.tidy(s.network)
 	s.setup = slices.Clone(r.moves)
+	s.Broken = s.Broken || !r.holds(setup.premises)
 
 	for _, p := range s.Parts {
+		s.Broken = s.Broken || !r.holds(p.premises)
 		for i := range p.actions {
 			if len(p.goals) > 0 && r.holds(p.goals) {
 				break // the remaining actions are for a reader who has lost the messages of the first ones
@@ -142,8 +161,9 @@ func (s *Script) rehearse(setup []action) {
 			a.end = len(r.moves)
 			s.Broken = s.Broken || a.end == before
 		}
-		s.Broken = s.Broken || !r.holds(p.goals)
+		s.Broken = s.Broken || !r.holds(p.goals) || !r.holds(p.outcomeClaims)
 	}
+	s.Broken = s.Broken || !r.holds(s.outroClaims)
 	s.moves = r.moves
 }
 
@@ -186,15 +206,23 @@ func (a action) verb() string { return strings.Replace(verbOf(a.command), "settl
 
 // advance makes an action's next move, and reports whether there was one.
 func (r *run) advance(a action, n network) bool {
-	before := len(r.moves)
-	if move := r.nextMove(a); move != "" {
-		_ = r.command(move) // the run records a violation
-	}
-	if len(r.moves) == before {
+	if move := r.nextMove(a); move == "" || !r.makeMove(move) {
 		return false
 	}
 	r.tidy(n)
 	return true
+}
+
+// canAdvance reports whether an action has a next move. One that is still to be done may have
+// become impossible, for example because its timer is no longer set.
+func (r *run) canAdvance(a action) bool {
+	move := r.nextMove(a)
+	if move == "" || a.isAboutMessages() {
+		return move != ""
+	}
+	draft := newDraft()
+	draft.redo(r.moves)
+	return draft.makeMove(move)
 }
 
 func (r *run) count(move string) (n int) {
@@ -206,8 +234,14 @@ func (r *run) count(move string) (n int) {
 	return n
 }
 
-func (r *run) holds(goals []string) bool {
-	return !slices.ContainsFunc(goals, func(goal string) bool { return r.command(goal) != nil })
+// holds reports whether all the goals or claims are true now.
+func (r *run) holds(claims []string) bool {
+	return !slices.ContainsFunc(claims, func(claim string) bool {
+		if words, isOfFlight := strings.CutPrefix(claim, "in flight "); isOfFlight {
+			return r.nextMove(action{command: "deliver " + words}) == ""
+		}
+		return r.command("expect "+claim) != nil
+	})
 }
 
 // labelOf returns the text of the button that plays an action on these messages.

@@ -3,10 +3,12 @@ package session
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/checker/internal/playback"
@@ -33,24 +35,40 @@ func openScript(t *testing.T, path string) (*Session, *View) {
 // followToEnd presses the guide's button while there is one.
 func followToEnd(t *testing.T, s *Session, v *View) *View {
 	for v.Guide.Label != "" {
-		for action, more := v.Guide.Action, true; more; {
-			resp := mustHandle(t, s, Request{Op: "follow", Action: action})
-			v, more = resp.View, resp.More
-		}
+		v = followAction(t, s, v)
 	}
 	require.Equal(t, len(s.script.Parts), v.Guide.Part, v.Run)
 	return v
 }
 
-// Each lesson ends by its own moves, and also if the reader makes two of them in the other order.
-func TestLessonsEndByAnyRoute(t *testing.T) {
+// followAction makes the moves of the suggested action, of which there must be at least one.
+func followAction(t *testing.T, s *Session, v *View) *View {
+	for action, more := v.Guide.Action, true; more; {
+		resp := s.Handle(Request{Op: "follow", Action: action})
+		require.Empty(t, resp.Error, "%q after:\n%s", v.Guide.Label, v.Run)
+		v, more = resp.View, resp.More
+	}
+	return v
+}
+
+func lessonPaths(t *testing.T) []string {
 	paths, err := filepath.Glob(testenv.Path("checker/playground/lessons/[^.]*.txt"))
 	require.NoError(t, err)
 	require.NotEmpty(t, paths)
-	for _, path := range paths {
-		if _, err := os.Stat(strings.TrimSuffix(path, "txt") + "diff"); err == nil {
-			continue // it needs other code, so the browser's tests play it
-		}
+	return paths
+}
+
+// lessonsOnCorrectCode leaves out the lessons that need other code. The browser's tests play those.
+func lessonsOnCorrectCode(t *testing.T) []string {
+	return slices.DeleteFunc(lessonPaths(t), func(path string) bool {
+		_, err := os.Stat(strings.TrimSuffix(path, "txt") + "diff")
+		return err == nil
+	})
+}
+
+// Each lesson ends by its own moves, and also if the reader makes two of them in the other order.
+func TestLessonsEndByAnyRoute(t *testing.T) {
+	for _, path := range lessonsOnCorrectCode(t) {
 		t.Run(filepath.Base(path), func(t *testing.T) {
 			s, v := openScript(t, path)
 			require.Zero(t, v.Guide.Part)
@@ -61,6 +79,66 @@ func TestLessonsEndByAnyRoute(t *testing.T) {
 			require.True(t, endsInOtherOrder(t, s))
 		})
 	}
+}
+
+func TestLessonShowsAllItsTextOnItsOwnRoute(t *testing.T) {
+	for _, path := range lessonsOnCorrectCode(t) {
+		s, v := openScript(t, path)
+		shown := []string{""}
+		for v.Guide.Label != "" {
+			for action, more := v.Guide.Action, true; more; { // The page draws each move of a press.
+				resp := mustHandle(t, s, Request{Op: "follow", Action: action})
+				v, more = resp.View, resp.More
+				assert.False(t, v.Guide.LacksPremise, "%s: part %d", path, v.Guide.Part)
+			}
+			shown = append(shown, v.Guide.Outcome)
+		}
+		for _, p := range s.script.Parts {
+			assert.Contains(t, shown, p.outcome, path)
+		}
+	}
+}
+
+// A goal or a claim must name each node and each command that an outcome names.
+func TestOutcomesAreBacked(t *testing.T) {
+	named := regexp.MustCompile(`"[^"]*"|N\d`)
+	for _, path := range lessonPaths(t) {
+		text, err := os.ReadFile(path)
+		require.NoError(t, err)
+		script, err := readScript(string(text))
+		require.NoError(t, err)
+		for _, p := range script.Parts {
+			backing := strings.Join(slices.Concat(p.goals, p.outcomeClaims), "\n")
+			for _, name := range named.FindAllString(p.outcome, -1) {
+				assert.Contains(t, backing, name, "%s: %s", filepath.Base(path), p.outcome)
+			}
+		}
+	}
+}
+
+func TestGuideLeavesOutWhatADetourMakesUntrue(t *testing.T) {
+	// after presses the main button in the lesson "The highest vote", and then plays commands.
+	after := func(presses int, commands ...string) Guide {
+		s, v := openScript(t, testenv.Path("checker/playground/lessons/highest-vote.txt"))
+		for range presses {
+			v = followAction(t, s, v)
+		}
+		for _, line := range commands {
+			v = mustHandle(t, s, Request{Op: "command", Line: line}).View
+		}
+		return v.Guide
+	}
+
+	otherCommand := after(3, `invoke N3 c1#1 "add x 1"`, "deliver Accept N3->N2")
+	assert.Equal(t, 2, otherCommand.Part, `the goal is that "add x 10" is chosen`)
+
+	assert.Equal(t, `"add x 10" is chosen, and no node knows.`, after(5).Outcome)
+	known := after(5, "deliver Accepted N2->N3", "drop Decision")
+	assert.NotEmpty(t, known.Label)
+	assert.Empty(t, known.Outcome)
+
+	assert.False(t, after(2).LacksPremise)
+	assert.True(t, after(1, "crash N1", "settle N2 N3").LacksPremise, "two nodes no longer believe that they lead")
 }
 
 // requireSavedRunIsValid plays the saved run as check trace does, and validates its trace.

@@ -197,7 +197,7 @@ func (s *Session) follow(part, index int) (more bool, err error) {
 	if !s.run.advance(a, s.network) {
 		return false, errors.New("the script has no next move from here")
 	}
-	return s.run.nextMove(a) != "", nil
+	return s.run.canAdvance(a), nil
 }
 
 // redo makes the next undone move again, and those of the network after it.

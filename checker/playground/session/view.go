@@ -92,7 +92,7 @@ type Call struct {
 	Began       int    `json:"began"`
 	Ended       int    `json:"ended"` // 0 while there is no response
 	Retry       string `json:"retry"` // the arguments with which "invoke NODE" repeats a waiting command
-	Lost        bool   `json:"lost"`  // no node works on the command, as after a crash, so it needs a retry
+	Lost        bool   `json:"lost"`  // no node works on the call, as after a crash, so it gets no response
 	Unexplained bool   `json:"unexplained"`
 }
 
@@ -123,7 +123,7 @@ func (s *Session) view() *View {
 		}
 		if i >= len(calls)-shownCalls {
 			call := r.call(c)
-			call.Lost = call.Retry != "" && r.isLost(c, calls[i+1:])
+			call.Lost = !c.Answered && r.isLost(c, calls[i+1:])
 			v.Calls = append(v.Calls, call)
 		}
 	}
@@ -291,8 +291,13 @@ func (r *run) call(c *scenario.Call) Call {
 	return v
 }
 
-// isLost reports whether no node works on a command, although its client has made no later call.
+// isLost reports whether no node works on a read, or on a command whose client has made no later
+// call.
 func (r *run) isLost(c *scenario.Call, later []*scenario.Call) bool {
+	if c.IsRead() {
+		n := r.world.Members[c.Node-1].Node
+		return n == nil || n.Replica == nil || n.Replica.Reading == 0 || r.lastRead(c.Node) != c
+	}
 	isOfClient := func(other *scenario.Call) bool { return other.Request.Client == c.Request.Client }
 	worksOnIt := func(m *scenario.Member) bool {
 		return m.Node != nil && slices.ContainsFunc(m.Alarms, func(t paxos.Timer) bool {

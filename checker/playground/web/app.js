@@ -11,6 +11,8 @@ export const app = {
   opened: /** @type {View} */ ({}),
   /** @type {Comparison | undefined} What the correct code makes of a run that meets a challenge's goal. */
   comparison: undefined,
+  /** @type {Win | undefined} It lasts while the reader looks at earlier steps, and ends with another move. */
+  win: undefined,
   /** @type {Map<number, Choice>} The reader's predictions, by the lesson's part. */
   answers: new Map(),
   /** @type {Place[]} The runs that others have replaced, the latest last. */
@@ -95,11 +97,16 @@ async function compareWithCorrectCode() {
   const { place: { challenge, bug }, view } = app;
   if (view === comparedView) return;
   [comparedView, app.comparison] = [view, undefined];
-  if (!bug || !view.findings.some(({ rule }) => rule === challenge?.goal)) return;
+  if (app.win && !(view.position < app.win.position && `${view.whole}\n`.startsWith(`${app.win.run}\n`))) {
+    app.win = undefined;
+  }
+  const goal = view.findings.find(({ rule }) => rule === challenge?.goal);
+  if (!bug || !goal || app.win) return;
 
   const { effects } = await ask({ op: 'outline' });
   if (!correctEngine || correctEngine.stopped) correctEngine = new Engine(undefined);
   app.comparison = (await correctEngine.ask({ op: 'compare', effects, position: view.position })).comparison;
+  if (app.comparison?.survives) app.win = { run: view.run, position: view.position, goal, comparison: app.comparison };
 }
 
 /** Returns the place that opens the run as it is now, with the moves that were undone. */
@@ -166,7 +173,7 @@ export function open(destination, failure = 'That cannot be opened') {
     keepRun();
     Object.assign(app, {
       place, view, script, skipped, opened: view,
-      hints: 0, answers: new Map(), guided: Boolean(place.lesson), visit: app.visit + 1,
+      win: undefined, hints: 0, answers: new Map(), guided: Boolean(place.lesson), visit: app.visit + 1,
     });
     if (place.failure) await ask({ op: 'own', own: false }); // a recording has its own order for these
     if (place.own !== undefined) await ask({ op: 'own', own: place.own });
@@ -271,8 +278,8 @@ export async function saveScenario() {
 
 /** Reports whether the lesson waits for a prediction. */
 export function openQuestion() {
-  const { part, label } = app.view.guide;
-  return label !== '' && Boolean(app.script?.parts[part]?.question) && !app.answers.has(part);
+  const { part, label, lacksPremise } = app.view.guide;
+  return label !== '' && !lacksPremise && Boolean(app.script?.parts[part]?.question) && !app.answers.has(part);
 }
 
 /** Returns the action that the page suggests, if it leads the reader. */

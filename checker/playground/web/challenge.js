@@ -16,20 +16,24 @@ import {
  */
 export function challengeGuide(challenge, bug) {
   const script = /** @type {Script} */ (app.script);
-  const { findings, guide } = app.view;
-  const goal = findings.find(finding => finding.rule === challenge.goal);
-  const isWon = goal && app.comparison?.survives;
+  const { win, view: { findings, guide } } = app;
   const [, flaw = '', task = script.intro] = /^(.*\.) ([^.]*\.)$/.exec(script.intro) ?? [];
   const top = [
     heading(`Challenge · ${challenge.level} · bug ${bug.id}`, challenge.title),
     prose('p', flaw),
-    !isWon && element('p.task', {}, element('b', {}, 'Your goal: '), task),
-    !isWon && challenge.goal === 'Agreement' &&
+    !win && element('p.task', {}, element('b', {}, 'Your goal: '), task),
+    !win && challenge.goal === 'Agreement' &&
       element('p.dim', {}, 'A command counts as decided once it is chosen, or a leader announces that it is.'),
-    goal && app.comparison && !isWon &&
-      element('p.finding', {}, 'That does not count: the same moves also fail without the bug.'),
   ];
-  if (isWon) return [...top, ...challengeEnd(challenge, goal), bugDiff(bug)];
+  if (win) return [...top, ...challengeEnd(challenge, win), bugDiff(bug)];
+
+  if (app.comparison) {
+    top.push(element('p.finding', {}, 'That does not count: the same moves also fail without the bug.'));
+  } else if (findings.length > 0 && findings.every(({ rule }) => rule !== challenge.goal)) {
+    top.push(...findings.map(findingCard), element('p', {}, challenge.goal === 'Linearizability'
+      ? 'That is not yet your goal: no client has got a response that a single machine could not have given.'
+      : `That is not yet your goal, which is to break the rule ${challenge.goal}.`));
+  }
 
   if (!app.guided || guide.part === script.parts.length) return [...top, ...hints(script), bugDiff(bug)];
   return [...top, progressBar(script), guide.label !== '' && prose('p.part', script.parts[guide.part].prose),
@@ -69,10 +73,10 @@ function hints({ parts, own }) {
 
 /**
  * @param {Challenge} challenge
- * @param {Finding} goal
+ * @param {Win} win
  * @returns {Section[]}
  */
-function challengeEnd(challenge, goal) {
+function challengeEnd(challenge, { run, position, goal, comparison }) {
   const fragment = `#challenge=${challenge.id}`;
   if (!app.guided) markCompleted(fragment, view => view.findings.some(({ rule }) => rule === challenge.goal));
   const isOwnWin = !app.guided && readCompleted().has(fragment);
@@ -80,9 +84,12 @@ function challengeEnd(challenge, goal) {
     element('div.success', {}, element('h3', {}, isOwnWin ? '✓ You broke it' : '✓ That breaks it')),
     findingCard(goal),
     element('div.advance', {}, primary('Same moves, without the bug', () => open({
-      challenge, run: `${app.view.run}\nrecover`, original: { run: app.view.run, comparison: app.comparison },
+      challenge, run: `${run}\nrecover`, original: { run, comparison },
     }))),
-    app.comparison && differenceCard(app.comparison, app.view.position),
+    differenceCard(comparison, position),
+    element('div.row', {},
+      app.view.position < position && button('Back to the last step', () => seek(() => position)),
+      button('Start over', restart)),
   ];
 }
 
@@ -98,6 +105,17 @@ function differenceCard({ position, with: faulty, without }, moves) {
     element('p', {}, element('b.passed', {}, 'Without it: '), prose('span', without)));
 }
 
+/** Says which calls have a response at the end of the recovery, unless another step is shown. */
+function describeRecovery() {
+  if (app.view.run !== app.opened.run) return '';
+  const unanswered = app.view.calls.filter(call => !call.ended);
+  if (unanswered.length === 0) return ' After them, all faults end, and every call gets a response.';
+  if (unanswered.some(call => !call.lost)) return ' After them, all faults end.';
+  const clients = new Intl.ListFormat('en').format(unanswered.map(call => call.client || 'a reader'));
+  return ` After them, all faults end. The only calls without a response are those that a crash has lost: ${clients} ` +
+    'would have to retry.';
+}
+
 /**
  * The reader's moves on the code without the bug.
  * @param {Challenge} challenge
@@ -110,7 +128,7 @@ export function comparisonGuide(challenge) {
   const { original } = app.place;
   const skipped = app.skipped > 0
     ? ` ${counted(app.skipped, 'step')} needed a message or timer that only the bug brings about.` : '';
-  const recovery = original ? ' After them, all faults end, and every waiting client gets a response.' : '';
+  const recovery = original ? describeRecovery() : '';
   const withBug = () => open({ challenge, bug: findBug(challenge.id), run: app.place.original?.run ?? app.place.run });
   return [
     heading('Challenge · the bug is off', challenge.title),

@@ -55,7 +55,7 @@ async function sendDueCommand() {
   if (serving.length === 0) return;
 
   const { name } = serving[(commands + 1) % serving.length];
-  const lost = calls.find(call => call.lost);
+  const lost = calls.find(call => call.lost && call.retry);
   const waiting = calls.slice(-3).filter(call => call.retry && serving.some(node => node.name === call.node));
   if (lost) await command(`invoke ${name} ${lost.retry}`);
   else if (waiting.length < 2) await sendCommand(name, suggestedInput());

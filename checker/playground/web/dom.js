@@ -132,6 +132,16 @@ export function counted(count, noun) {
   return `${count.toLocaleString('en')} ${noun}${count === 1 ? '' : 's'}`;
 }
 
+/**
+ * Cuts a long text between two characters, and marks the cut.
+ * @param {string} text
+ * @param {number} length
+ */
+export function truncate(text, length) {
+  const firstCut = text.length > length && new Intl.Segmenter().segment(text).containing(length);
+  return firstCut ? `${text.slice(0, firstCut.index)}…` : text;
+}
+
 export function animates() {
   return !matchMedia('(prefers-reduced-motion: reduce)').matches;
 }
@@ -156,7 +166,7 @@ export function notify(text = '', kind = 'info', run = '') {
   byId('save-refused').hidden = !run;
   byId('notice').hidden = !text;
   byId('notice').dataset.kind = kind;
-  byId('notice-text').textContent = text.length > 400 ? `${text.slice(0, 400)}…` : text;
+  byId('notice-text').textContent = truncate(text, 400);
 }
 
 /** @param {unknown} error */

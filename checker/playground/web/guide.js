@@ -17,10 +17,25 @@ export function drawGuide() {
   for (const section of sections) if (section) section.dataset.visit = String(app.visit);
   fill(byId('guide'), ...sections);
   drawCatalog();
+}
 
-  // On a phone, the step's sentence sits on top of the buttons.
-  const bar = /** @type {HTMLElement | null} */ (document.querySelector('.advance'));
-  document.body.style.setProperty('--bar', `${bar?.offsetHeight ?? 0}px`);
+/** The title of the guide's success or finding at the last call of placeGuide. */
+let lastNews = '';
+
+/**
+ * Makes room for the bars that a phone has at its bottom, and scrolls to a new success or finding,
+ * which the reader would miss while working further down. It needs the other panels to be drawn.
+ */
+export function placeGuide() {
+  for (const [name, selector] of [['--bar', '.advance'], ['--step', '#step']]) {
+    const bar = /** @type {HTMLElement | null} */ (document.querySelector(selector));
+    document.documentElement.style.setProperty(name, `${bar?.offsetHeight ?? 0}px`);
+  }
+
+  const card = byId('guide').querySelector('.success, .finding');
+  const news = card?.firstChild?.textContent ?? '';
+  if (news !== lastNews) card?.scrollIntoView({ block: 'nearest' });
+  lastNews = news;
 }
 
 function drawCatalog() {

@@ -35,12 +35,13 @@ export function lessonGuide(lesson) {
 function lessonPart({ intro, parts }) {
   const { guide, position, start } = app.view;
   const part = parts[guide.part];
-  const outcome = guide.label && guide.action[1] === 0 ? parts[guide.part - 1]?.outcome : '';
-  const answer = app.answers.get(guide.part);
+  const answer = guide.lacksPremise ? undefined : app.answers.get(guide.part);
   return [
     guide.part === 0 && !answer && prose('p.intro', intro),
-    Boolean(outcome) && !answer && prose('p.happened', outcome),
-    part.prose !== '' && prose('p.part', part.prose),
+    guide.outcome !== '' && !answer && prose('p.happened', guide.outcome),
+    guide.lacksPremise
+      ? guide.label !== '' && element('p.part', {}, 'Your route differs from the lesson’s here. The button leads on.')
+      : part.prose !== '' && prose('p.part', part.prose),
     answer && prose('p.asked', part.question),
     answer && element(`div.feedback.${answer.right ? 'right' : 'wrong'}`, { role: 'status' },
       prose('b', answer.right ? `✓ Right. ${answer.text}.` : `✗ You said: ${answer.text}.`),
@@ -79,7 +80,8 @@ function lessonEnd(lesson, script) {
   markCompleted(`#lesson=${lesson.id}`, view => view.guide.part === script.parts.length);
   const challenge = playableChallenges.find(({ id }) => id === lesson.challenge);
   return [
-    element('div.success', {}, element('h3', {}, '✓ Lesson complete'), prose('p', script.outro)),
+    element('div.success', {}, element('h3', {}, '✓ Lesson complete'), prose('p', app.view.guide.lacksPremise
+      ? 'You have reached its goal by another route. Start over to see where its own route ends.' : script.outro)),
     element('div.advance', {},
       nextButton('lesson', playableLessons[playableLessons.indexOf(lesson) + 1]), backButton()),
     challenge && element('a.button', { href: `#challenge=${challenge.id}` }, `Challenge: ${challenge.title}`),

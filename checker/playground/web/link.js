@@ -1,6 +1,6 @@
 // A place as the fragment of a URL, such as #challenge=S2&release=15&run=…. The run is its list of
 // moves, deflated and in base64url.
-import { content } from './dom.js';
+import { content, truncate } from './dom.js';
 
 /** The latest release that has changed what moves mean: Rules of package version. */
 const RELEASE = 15;
@@ -74,7 +74,7 @@ export function findBug(id) {
 function findNamed(list, kind, id) {
   if (id === null || id === undefined) return undefined;
   const found = list.find(item => item.id === id);
-  if (!found) throw new Error(`this page has no ${kind} “${id.slice(0, 40)}”`);
+  if (!found) throw new Error(`this page has no ${kind} “${truncate(id, 40)}”`);
   return found;
 }
 

@@ -7,13 +7,13 @@ import { drawSlots } from './ballots.js';
 import { keepTime, setRunning } from './clock.js';
 import { drawCode, showCode } from './code.js';
 import { byId, content, downloadRun, inputById, notify, offered } from './dom.js';
-import { drawGuide } from './guide.js';
+import { drawGuide, placeGuide } from './guide.js';
 import { MAX_SCENARIO_BYTES, findBug, fragmentOf, placeOf } from './link.js';
 import { drawPanels } from './panels.js';
 import { drawStage, moveMessages } from './stage.js';
 import { drawTime } from './time.js';
 
-const CONTROLS_WITH_ARROW_KEYS = 'input, select, pre, .scroller, #menu, dialog';
+const CONTROLS_WITH_ARROW_KEYS = 'input, select, [tabindex="0"], #menu, dialog';
 
 let addressTimer = 0;
 
@@ -32,6 +32,7 @@ app.draw = () => {
   drawSlots();
   drawPanels();
   drawCode();
+  placeGuide();
   if (app.running) void keepTime(moveMessages);
 
   // Browsers limit how often a page may change its address.
@@ -155,6 +156,13 @@ byId('guide').addEventListener('click', event => {
   const isAnswer = event.target instanceof Element && event.target.closest('.choice') !== null;
   if (event.detail > 1 && (isAnswer || lastClickWasAnswer)) event.stopPropagation();
   else lastClickWasAnswer = isAnswer;
+}, { capture: true });
+
+// The next message takes the place of a dropped one, so a double click would drop both.
+byId('messages').addEventListener('click', event => {
+  if (event.detail > 1 && event.target instanceof Element && event.target.matches('[data-key=drop]')) {
+    event.stopPropagation();
+  }
 }, { capture: true });
 
 // Dragging the slider asks for more positions than can be replayed. Each task takes the latest.

@@ -90,7 +90,7 @@ export function openNodeMenu(anchor, node) {
   }
 
   const input = suggestedInput();
-  const retries = app.view.calls.filter(call => call.lost || call.retry && call.node !== name).slice(-3);
+  const retries = app.view.calls.filter(call => call.retry && (call.lost || call.node !== name)).slice(-3);
   const others = app.view.nodes.map(other => other.name).filter(other => other !== name);
   const timers = [...new Map(node.timers.map(timer => [timer.label, timer])).values()]
     .sort((a, b) => a.label.localeCompare(b.label));

@@ -113,8 +113,8 @@ function drawCalls() {
   const rows = elementsFor(byId('calls'), calls, ({ client, node, input, output, ended, lost, unexplained }) =>
     element(`li.${unexplained ? 'failed' : ended ? 'answered' : 'waiting'}`, {},
       element('span', {}, element('small', {}, `${client || 'read'} at ${node} `), chip(input)),
-      element('b', {}, ended ? ` → ${output}${unexplained ? ' ✗' : ''}` : ' no response yet'),
-      lost && element('small', {}, ` ${node} has lost this call.${advice}`)));
+      element('b', {}, ended ? ` → ${output}${unexplained ? ' ✗' : ''}` : ` no response${lost ? '' : ' yet'}`),
+      lost && element('small', {}, ` ${node} has lost this call.${client ? advice : ''}`)));
   fill(byId('calls'), ...rows, rows.length === 0 && element('li.dim', {}, 'No client has called yet.'));
 }
 

@@ -32,6 +32,9 @@ interface EngineResponse {
 
 interface Comparison { survives: boolean; position: number; with: string; without: string }
 
+/** The moves that have won a challenge, the rule that they break, and what the correct code makes of them. */
+interface Win { run: string; position: number; goal: Finding; comparison: Comparison }
+
 interface View {
   run: string;
   start: number;
@@ -125,7 +128,7 @@ interface Call {
 }
 
 interface Script { intro: string; parts: Part[]; outro: string; own: boolean; broken: boolean }
-interface Part { prose: string; question: string; choices: Choice[]; outcome: string }
+interface Part { prose: string; question: string; choices: Choice[] }
 interface Choice { text: string; right: boolean; reason: string }
 
 interface Guide {
@@ -135,6 +138,8 @@ interface Guide {
   verb: string;
   messages: number[];
   node: string;
+  outcome: string;
+  lacksPremise: boolean;
   resume: number;
   foreign: boolean;
 }

@@ -50,8 +50,8 @@ func (n *Narrator) Describe(e *trace.Event) string {
 		return fmt.Sprintf("%v loses its disk, with all its promises and votes.", e.Node)
 	case trace.Crash:
 		n.nodes[e.Node] = nodeSummary{}
-		return fmt.Sprintf("%v %s: it loses its memory, but keeps its disk.", e.Node,
-			strings.TrimSpace("crashes "+e.Text))
+		// The sentence says nothing of the disk, because the next event may be a Wipe.
+		return fmt.Sprintf("%v %s: its memory is erased.", e.Node, strings.TrimSpace("crashes "+e.Text))
 	}
 
 	n.last = nodeStep{e: e, was: n.nodes[e.Node], is: summarize(&e.State)}

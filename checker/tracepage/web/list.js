@@ -2,6 +2,7 @@
 // The event list. Only the visible rows are in the DOM.
 const list = $('#list'), ROW = 24;
 let selected = 0, rows = null; // rows holds the listed events, or null for all
+let changes = null; // the events that change something, while the list is filtered
 let chosenProperty = ''; // of the findings of the selected event, the one that is shown first
 
 const rowOf = at => rows ? firstAt(rows, at) : at;
@@ -75,6 +76,8 @@ function select(at, { keepList = false, property = '' } = {}) {
   selected = Math.max(0, Math.min(last(), at));
   chosenProperty = property;
   if (only && !rows.includes(selected)) endWelcome();
+  // The selected event has a row even if the filter would hide it.
+  if (changes) rows = run.matters[selected] ? changes : changes.toSpliced(firstAt(changes, selected), 0, selected);
   if (!keepList) scrollToSelected();
   const number = selected + run.first;
   $('#where').textContent = `event ${count(number)} of ${count(verdict.events || last() + run.first)}, ${seconds(run.time[selected])} s`;
@@ -94,7 +97,6 @@ function findingsOf(at) {
 // step selects the next listed event in a direction, optionally of the same node.
 function step(way, sameNode) {
   let row = rowOf(selected);
-  if (rows && way > 0 && rows[row] !== selected) row--; // The selected event is hidden, and row is the next one.
   const at = row => rows ? rows[row] : row;
   do row += way; while (sameNode && row >= 0 && row < listed() && run.node[at(row)] !== run.node[selected]);
   if (row >= 0 && row < listed()) select(at(row));
@@ -102,7 +104,7 @@ function step(way, sameNode) {
 
 function listChanges(isFiltered) {
   endWelcome();
-  rows = null;
-  if (isFiltered) rows = run.lines.map((_, at) => at).filter(at => run.matters[at]);
+  rows = changes = null;
+  if (isFiltered) changes = run.lines.map((_, at) => at).filter(at => run.matters[at]);
   select(selected);
 }

@@ -94,6 +94,18 @@ function drawVerdict() {
   $('#about').innerHTML = `<span>${summary()}</span>${stretches().map(s => `<button class="link" data-event="${s.first ?? s.from}" data-from="${s.from}" data-to="${s.to}">${escaped(s.text)}</button>`).join('')}${links.join('')}${again}`;
 }
 
+const isPart = () => run.lines.length < verdict.events;
+const eventRange = () => `${count(run.first)}–${count(run.first + last())}`;
+
+// drawBeyond says what the page lacks: the rest of a long run, or the event that was asked for.
+function drawBeyond(asked) {
+  const isAbsent = asked > 0 && (asked < run.first || asked > run.first + last()), exists = asked <= verdict.events;
+  const command = `<code>check page --event ${isAbsent && exists ? asked : 'NUMBER'} ${escaped(verdict.trace || 'TRACE')}</code>`;
+  $('#beyond').hidden = !isAbsent && !isPart();
+  $('#beyond').innerHTML = (isAbsent ? `<b>${exists ? 'This page' : 'The run'} has no event ${count(asked)}.</b> ` : '') +
+    (isPart() ? `The page has only events ${eventRange()} of ${count(verdict.events)}. For another part, run ${command}.` : '');
+}
+
 function summary() {
   const bands = kind => run.bands.flat().filter(band => band.kind === kind).length, shown = run.lines.length, all = verdict.events || shown;
   const took = (run.time[last()] - run.time[0]) / 1e9, span = took.toFixed(took < 1 ? 3 : 1);
@@ -114,10 +126,11 @@ function stretches() {
   return list;
 }
 
-// askedFor returns the event that the URL names, or 0, and the property of a finding.
+// askedFor returns the event that the URL or the page's writer names, or 0, and the property of a
+// finding.
 function askedFor() {
   const fields = new URLSearchParams(location.hash.slice(1));
-  return { asked: parseInt(fields.get('event')) || 0, property: fields.get('finding') ?? '' };
+  return { asked: parseInt(fields.get('event')) || verdict.event || 0, property: fields.get('finding') ?? '' };
 }
 
 // begin opens the page at the event in the URL, or else at the first finding.
@@ -128,18 +141,21 @@ function begin() {
   for (const f of findings) if (f.property === 'Refinement') f.text = run.words[f.at]; // as in the list
   named = allFindings.flatMap(f => f.field ? [] : f.text.match(/\(\d+,N\d+\)/g) || []);
   markConflict(verdict.conflict || []);
-  readColours(); drawVerdict();
+  const { asked, property } = askedFor();
+  readColours(); drawVerdict(); drawBeyond(asked);
   view.axis = $('#axis').value = findings.length || run.lines.length <= 400 ? 'order' : 'time';
   layOut();
-  const { asked, property } = askedFor();
   selected = Math.max(0, Math.min(last(), asked ? asked - run.first : findings.length ? findings[0].at : 0));
   if (run.lines.length <= 400 && run.first === 1 && !allFindings.length && chapters().length > 0) introduce();
   else if (run.lines.length > 120 && (asked || findings.length)) show(position(Math.max(0, selected - 40)), position(Math.min(last(), selected + 30)));
   else if (run.lines.length > 400 && simplestCommand()) welcome(simplestCommand());
   else showAll();
+  document.body.dataset.ready = 'yes';
+  // The reader may have used the controls while the run was being read.
+  if ($('#changes').checked) listChanges(true);
+  if ($('#query').value) find($('#query').value);
   select(selected, { property });
   canvas.setAttribute('aria-label', `${run.nodes.length} nodes and ${run.lines.length} events. The list of events says the same in words.`);
-  document.body.dataset.ready = 'yes';
 }
 
 const selectFinding = f => select(f.at, { property: f.property });
@@ -185,14 +201,16 @@ document.addEventListener('click', e => {
 
 addEventListener('hashchange', () => {
   const { asked, property } = askedFor();
-  if (asked && document.body.dataset.ready) select(asked - run.first, { property });
+  if (!asked || !document.body.dataset.ready) return;
+  drawBeyond(asked);
+  select(asked - run.first, { property });
 });
 
 for (const [id, act] of Object.entries({
   previous: () => step(-1), next: () => step(1), closer: () => zoom(.5), farther: () => zoom(2), whole: showWholeRun, help: () => $('#keys').showModal(),
 })) $('#' + id).addEventListener('click', act);
 $('#axis').addEventListener('change', e => switchAxis(e.target.value));
-$('#changes').addEventListener('change', e => listChanges(e.target.checked));
+$('#changes').addEventListener('change', e => document.body.dataset.ready && listChanges(e.target.checked));
 list.addEventListener('scroll', () => drawList());
 
 let debounce; // the debounce timer of the search box

@@ -2,8 +2,9 @@
 // The search. It finds an event by its sentence, and by every name that the page has for it.
 const search = { hits: [] };
 
-// normalized writes a text as the search compares it: "Slot 7" and "event 1,234" become one word each.
-const normalized = text => text.toLowerCase().replace(/(\d),(?=\d{3})/g, '$1').replace(/\b(slot|event)[ =](?=\d)/g, '$1=');
+// normalized writes a text as the search compares it: "Slot 7" and "event 1,234" become one word each,
+// and typed quotes match those of the sentences.
+const normalized = text => text.toLowerCase().replace(/[“”]/g, '"').replace(/(\d),(?=\d{3})/g, '$1').replace(/\b(slot|event)[ =](?=\d)/g, '$1=');
 
 // matcherOf returns a test of whether an event has a word. Numbers match only as a whole, so that c1
 // does not find c10.
@@ -13,8 +14,12 @@ function matcherOf(word) {
   return (text, at) => at + run.first === number || pattern.test(text);
 }
 
+// searchedPart names the events that a search covers, if the page has only a part of the run.
+const searchedPart = () => isPart() ? ` in events ${eventRange()} only` : '';
+
 // find searches for events that have all the words.
 function find(query) {
+  if (!document.body.dataset.ready) return; // begin repeats the search
   const matchers = normalized(query).split(/\s+/).filter(word => word).map(matcherOf), labels = {};
   for (const f of findings) labels[f.at] = `${labels[f.at] ?? ''} ${f.label}`;
   search.hits = [];
@@ -24,7 +29,7 @@ function find(query) {
       if (matchers.every(matches => matches(text, at))) search.hits.push(at);
     });
   }
-  $('#hits').textContent = matchers.length ? `${count(search.hits.length)} found` : '';
+  $('#hits').textContent = matchers.length ? `${count(search.hits.length)} found${searchedPart()}` : '';
   draw();
 }
 
@@ -34,5 +39,5 @@ function nextHit(way) {
   let i = firstAt(hits, way > 0 ? selected + 1 : selected) + (way > 0 ? 0 : -1);
   i = (i + hits.length) % hits.length;
   select(hits[i]);
-  $('#hits').textContent = `${count(i + 1)} of ${count(hits.length)}`;
+  $('#hits').textContent = `${count(i + 1)} of ${count(hits.length)}${searchedPart()}`;
 }

@@ -16,7 +16,7 @@ const ROWS = [
   ['proposes next', 'replica.next_slot', s => s.replica ? `slot ${s.replica.next_slot}` : ''],
   ['pending', 'replica.proposals', s => each(s.replica && s.replica.proposals, p => proposal(p, true))],
   ['decided', 'replica.decisions', s => each(s.replica && s.replica.decisions, p => proposal(p, true))],
-  ['last response', 'replica.sessions', s => each(s.replica && s.replica.sessions, a => `#${a.seq} "${a.output}"`)],
+  ['last response', 'replica.sessions', s => each(s.replica && s.replica.sessions, a => `#${a.seq} ${JSON.stringify(a.output)}`)],
   ['voters', 'replica.voters', s => s.replica ? Object.keys(s.replica.voters || {}).join(' ') : ''],
   ['decided (joining)', 'bootstrap', s => each(s.bootstrap && s.bootstrap.decisions, p => proposal(p, true))],
   ['bootstraps with', 'seed', s => s.seed ? Object.keys(s.seed.disks || {}).join(' ') : ''],

@@ -5,10 +5,11 @@ const seconds = time => (time / 1e9).toFixed(3);
 const count = number => number.toLocaleString('en');
 const some = (number, one, more = one + 's') => `${count(number)} ${number === 1 ? one : more}`;
 
+// proposal writes a proposal as the terminal does, with its disk in hexadecimal.
 function proposal(p, brief) {
   if (!p) return '';
-  if (p.client_id) return brief ? request(p) : `${request(p)}@${p.caller} "${p.input}"`;
-  return p.disk ? `admits disk ${p.disk} of ${p.caller}` : p.caller ? `removes ${p.caller}` : 'no-op';
+  if (p.client_id) return brief ? request(p) : `${request(p)}@${p.caller} ${JSON.stringify(p.input)}`;
+  return p.disk ? `admit ${p.caller} disk ${BigInt(p.disk).toString(16)}` : p.caller ? `remove ${p.caller}` : 'no-op';
 }
 
 // ranges writes 1–4,7 for the slots 1, 2, 3, 4 and 7.
@@ -33,7 +34,7 @@ function fieldsOf(f) {
 // ---- HTML: everything that comes from the run is escaped
 
 const escaped = text => String(text).replace(/[&<>"']/g, c => `&#${c.charCodeAt(0)};`);
-const brief = text => String(text).replace(/[\w-]{50,}/g, long => long.slice(0, 6) + '…'); // signatures
+const brief = text => String(text).replace(/[\w-]{60,}/g, long => long.slice(0, 8) + '…'); // signatures, as abbrev.Tokens cuts them
 const colourOf = n => `n${n === undefined || n < 0 ? 0 : 1 + n % 7}`;
 
 // rich escapes a text, and colours the ballots in it by their owners.

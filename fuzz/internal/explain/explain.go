@@ -141,7 +141,8 @@ func (r Run) stuckCall() *figure.Bar {
 		if e.Kind == linear.Call && e.Client == uint64(r.Stuck.Client) {
 			return &figure.Bar{
 				Row: "open call", Start: int64(i) * figure.Scale, Details: fmt.Sprintf("called at %v", e.Time),
-				Text: fmt.Sprintf("c%d at %s: %.40s -> no response", e.Client, e.Node, abbrev.Tokens(e.Input)),
+				Text: fmt.Sprintf("c%d at %s: %s -> no response", e.Client, e.Node,
+					abbrev.Truncate(abbrev.Tokens(e.Input), 40)),
 			}
 		}
 	}

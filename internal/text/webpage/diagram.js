@@ -3,6 +3,7 @@
 // Both pages have the same content as text. checker/playground/web/types.d.ts describes its input.
 
 const BANDS = ['silent', 'promised', 'asks', 'leads', 'down'];
+const SEGMENTER = new Intl.Segmenter(); // finds the characters, between which a text may be cut
 const FATES = { loss: 'lost', partition: 'dropped by a partition', crashed: 'the receiver was down', refused: 'rejected' };
 
 // followLane ends and begins the bands of a node whose lane changes. A lane has a ballot or a label
@@ -114,9 +115,10 @@ function newDiagram(canvas, run, marks, isSmall = false) {
   function clipped(text, left, middle, room) {
     if (room < 20) return;
     if (pen.measureText(text).width <= room) return pen.fillText(text, left, middle);
-    let shown = text.slice(0, Math.ceil(room / 3));
-    while (shown.length > 2 && pen.measureText(shown + '…').width > room) shown = shown.slice(0, -1);
-    pen.fillText(shown === text ? text : shown + '…', left, middle);
+    const characters = SEGMENTER.segment(text), startOf = at => characters.containing(at).index;
+    let end = startOf(Math.min(text.length - 1, Math.ceil(room / 3)));
+    while (end > 2 && pen.measureText(text.slice(0, end) + '…').width > room) end = startOf(end - 1);
+    pen.fillText(text.slice(0, end) + '…', left, middle);
   }
 
   // ---- the parts of the timeline
@@ -310,7 +312,7 @@ function newDiagram(canvas, run, marks, isSmall = false) {
       pen.fillStyle = call.to >= 0 ? colour.chosen : colour.back; pen.fillRect(left, top, width, CALL - 2);
       if (width > 3) { ink(call.to >= 0 ? colour.link : isSmall ? colour.message : colour.bad); pen.strokeRect(left + .5, top + .5, width - 1, CALL - 3); }
       pen.fillStyle = colour.text; pen.font = `${isSmall ? 11 : 10}px system-ui`;
-      clipped(`${call.name} ${call.input.replace(/ [\w-]{50,}$/, '')}${outcome}`, Math.max(LEFT, left) + 3, top + CALL / 2 - .5, x(end) - Math.max(LEFT, left) - 6);
+      clipped(`${call.name} ${call.input.replace(/ [\w-]{60,}$/, ' …')}${outcome}`, Math.max(LEFT, left) + 3, top + CALL / 2 - .5, x(end) - Math.max(LEFT, left) - 6);
     }
     const omitted = inView.filter(call => call.row >= size.rows).map(call => call.name);
     if (omitted.length) {
