@@ -58,7 +58,8 @@ func TestVerdicts(t *testing.T) {
 		pattern        string
 	}{
 		{"", "", "", coreproof.OK, `obligations\nFirst +1 +1\nSecond +2 +2\n\n3 obligations .*\nfunctions: 2 proved`},
-		{"max(n, 0)", "n", "", coreproof.Violation, `(?s)second rule.*Second \(no\).*again: make proof\n$`},
+		{"max(n, 0)", "n", "", coreproof.Violation,
+			`(?s)second rule.*Second \(no\).*requires m >= 0\n  and fails with:\n    m = -\d+\n.*again: make proof\n$`},
 		{"max(n, 0)", "n", "Second", coreproof.Violation, "second rule"},
 		{"max(n, 0)", "n", "First", coreproof.OK, `\n1 obligations .*\n$`},
 		{"", "", "Third", coreproof.BadInput, `no theorem "Third"`},

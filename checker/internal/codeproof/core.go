@@ -94,6 +94,10 @@ func (x *executor) checkFormula(rule string, t coreproof.Term, env coreBindings)
 	x.aside(func() {
 		inner := coreBindings{}
 		maps.Copy(inner, env)
+		defer set(&x.evaluation, &evaluation{formula: t})()
+		for _, name := range slices.Sorted(maps.Keys(env)) {
+			x.evaluation.add(shown{name: name, value: env[name]})
+		}
 		if len(t.List) == 3 && t.List[0].Symbol == "=>" {
 			x.assume(x.coreTerm(t.List[1], inner).term)
 			t = t.List[2]
@@ -102,12 +106,13 @@ func (x *executor) checkFormula(rule string, t coreproof.Term, env coreBindings)
 			for _, bound := range t.List[1].List {
 				name, sort := bound.List[0].Symbol, bound.List[1].Symbol
 				inner[name] = x.noteInput(name+" (in the rule)", x.arbitrary(name, x.coreType(sort)))
+				x.evaluation.add(shown{name: name, value: inner[name]})
 				x.assume(x.inSort(inner[name], sort))
 			}
 			t = t.List[2]
 		}
 		if o := x.record(strings.TrimSpace(rule), x.coreTerm(t, inner).term); o != nil {
-			o.shared = shared
+			o.shared, o.evaluation = shared, x.evaluation
 		}
 	})
 }
@@ -233,12 +238,14 @@ func (x *executor) coreTerm(t coreproof.Term, env coreBindings) value {
 		for j, p := range x.core.Defines[i].Params {
 			inner[p.Name] = args[j]
 		}
-		return x.coreTerm(x.core.Defines[i].Term, inner)
+		return x.noteCoreOperand(t, "", args, x.coreTerm(x.core.Defines[i].Term, inner))
 	}
 	if slices.ContainsFunc(x.core.Constants, func(s coreproof.Symbol) bool { return s.Name == head }) {
-		return x.interpret(interpretation(head), args...)
+		return x.noteCoreOperand(t, "", args, x.interpret(interpretation(head), args...))
 	}
-	return x.useCore(head, args)
+	v := x.useCore(head, args)
+	i := slices.IndexFunc(x.core.States, func(s coreproof.Symbol) bool { return s.Name == head })
+	return x.noteCoreOperand(t, x.core.States[i].Text, args, v)
 }
 
 func (x *executor) coreQuantifier(

@@ -34,6 +34,8 @@ type shown struct {
 	name  string
 	node  ast.Node
 	value value
+
+	meaning string // the description of a variable of the core
 }
 
 // tracing reports whether the running statement is one of the code. A lemma may call the code too.
@@ -56,6 +58,7 @@ func (x *executor) noteInput(name string, v value) value {
 }
 
 func (x *executor) noteOperand(e ast.Expr, v value) value {
+	x.noteRuleOperand(e, v)
 	if x.tracing() && v.term != nil {
 		x.frame.operands = append(x.frame.operands, shown{node: e, value: v})
 	}
@@ -164,8 +167,13 @@ func (e *explanation) formatAll(list []shown) (lines []string) {
 		if s.value.term == nil {
 			continue
 		}
-		if text := e.format(s.value.term, s.value.typ); text != "" && !slices.Contains(lines, s.name+" = "+text) {
-			lines = append(lines, s.name+" = "+text)
+		text := e.format(s.value.term, s.value.typ)
+		line := s.name + " = " + text
+		if s.meaning != "" {
+			line += " (" + s.meaning + ")"
+		}
+		if text != "" && !slices.Contains(lines, line) {
+			lines = append(lines, line)
 		}
 	}
 	return lines
@@ -271,7 +279,7 @@ func (e *explanation) describe(verdict string) string {
 	if len(steps) > 0 {
 		fmt.Fprintf(&b, "  the path to it ends with:\n%s\n", strings.Join(steps[max(0, len(steps)-shownSteps):], "\n"))
 	}
-	return b.String()
+	return b.String() + e.describeOperands()
 }
 
 // explain describes an obligation that was not proved, and reports whether z3 has refuted it.

@@ -6,6 +6,7 @@ import (
 	"flag"
 	"os"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -237,6 +238,24 @@ func requireRejected(t *testing.T, m mutant.Mutant) {
 		require.NotNil(t, v.failed)
 		t.Logf("%s: %s", v.run.name(), v.failed.rule)
 	}
+}
+
+// The core's variable first rises with decisions too, so no field of the code has its value.
+func TestFailedGuardShowsItsOperands(t *testing.T) {
+	testenv.Need(t, testenv.CI)
+	testenv.NeedZ3(t)
+	const file, right = Protocol + "/read.go", "max(a.First, a.Accepted.Last()+1)"
+	data, err := os.ReadFile(root + "/" + file)
+	require.NoError(t, err)
+	require.Contains(t, string(data), right)
+	edited := map[string]string{file: strings.Replace(string(data), right, "a.First", 1)}
+
+	var out bytes.Buffer
+	Check(t.Context(), &out, Options{Root: root, Only: []string{"Receive"}, edited: edited})
+	operands := regexp.MustCompile(`requires \(not \(before s \(first n\)\)\)\n(?s:.*)    s = (\d)\n` +
+		`    \(first n\) = (\d) \(the Acceptor has discarded`).FindStringSubmatch(out.String())
+	require.NotNil(t, operands, "%s", &out)
+	require.Less(t, operands[1], operands[2])
 }
 
 // The README and the manual invite their readers to delete these lines.
