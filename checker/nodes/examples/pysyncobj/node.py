@@ -47,7 +47,7 @@ def label(command: bytes) -> str:
 
 
 class Wire(Transport):  # type: ignore[misc]
-    def __init__(self, host: "Host") -> None:
+    def __init__(self, host: Host) -> None:
         super().__init__(None, None, None)
         self.host = host
 
