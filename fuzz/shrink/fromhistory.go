@@ -62,7 +62,8 @@ func (r *historyReader) upTo(e *trace.Event) (script []event) {
 	for end < len(r.rest) && r.rest[end].Time < e.Time {
 		end++
 	}
-	if e.Action != trace.Crash { // A call that a crash has undone must follow the crash.
+	// A call that a crash has undone must follow the crash. A crash and its Wipe are one event.
+	if e.Action != trace.Crash && e.Action != trace.Wipe {
 		end = max(end, r.due)
 	}
 
@@ -71,7 +72,7 @@ func (r *historyReader) upTo(e *trace.Event) (script []event) {
 		if r.rest[i].Time < e.Time || !r.belongsTo(r.rest[i], e) {
 			continue
 		}
-		if e.Action == trace.Cancel { // The retry that cancels may cause the next event too.
+		if r.rest[i].Kind == linear.Retry && e.Action == trace.Cancel { // The retry that cancels may cause the next event too.
 			end, r.due = max(end, i), i+1
 		} else {
 			end = max(end, i+1)

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/checker/linear"
+	"multipaxos/fuzz/episode"
 	"multipaxos/fuzz/runs"
 	"multipaxos/impl/sim"
 	"multipaxos/impl/trace"
@@ -56,7 +57,7 @@ func endOfFaults(o *runs.Outcome) time.Duration {
 // faults end. After that the run adds clients, whose sessions a script cannot number alike.
 func requireScriptRepeats(t *testing.T, s runs.Simulation) *scripted {
 	s.SkipLinearizability, s.SkipValidation = true, true
-	var original, repeated bytes.Buffer
+	var original bytes.Buffer
 	o, err := s.Run(&original, nil)
 	require.NoError(t, err)
 	end := endOfFaults(o)
@@ -73,16 +74,22 @@ func requireScriptRepeats(t *testing.T, s runs.Simulation) *scripted {
 	if s.Reads {
 		cluster = clusters[len(clusters)-1]
 	}
+	return requireCourse(t, want, cluster, script)
+}
+
+// requireCourse checks that a script takes the given steps on the cluster.
+func requireCourse(t *testing.T, want []string, cluster runs.Schedule, script []event) *scripted {
+	var repeated bytes.Buffer
 	cluster.SkipLinearizability = true
 	exact := replay{matching: bySender, mayPromote: true}
 	again := &scripted{script: script, look: sim.View.Stop, messages: matcher{replay: exact}}
-	_, err = cluster.RunWithin(runs.Budget, again, &repeated)
+	_, err := cluster.RunWithin(runs.Budget, again, &repeated)
 	require.NoError(t, err)
 	got, _ := courseOf(t, repeated.Bytes(), func(*trace.Event) bool { return false })
 	for i := range min(len(want), len(got)) {
-		require.Equal(t, want[i], got[i], "step %d of %d: %s", i+1, len(want), s.Command())
+		require.Equal(t, want[i], got[i], "step %d of %d", i+1, len(want))
 	}
-	require.Equal(t, len(want), len(got), "the number of steps: %s", s.Command())
+	require.Equal(t, len(want), len(got), "the number of steps")
 	return again
 }
 
@@ -109,4 +116,40 @@ func TestLongScriptRepeatsSoakRun(t *testing.T) {
 		})
 	}
 	assert.Positive(t, promoted, "no run had more messages in flight than an act reaches")
+}
+
+// A walk has coincidences that a simulation lacks, such as a client that gives up just before a disk
+// is lost. Most of the fuzzer's rare failures are walks.
+func TestLongScriptRepeatsWalk(t *testing.T) {
+	testenv.Need(t, testenv.CI)
+	unchecked := func(s runs.Schedule) runs.Schedule {
+		s.SkipLinearizability, s.SkipValidation = true, true
+		s.Reads = false // Nothing records at which step a client gives up a read that has not begun.
+		return s
+	}
+	for seed := range uint64(12) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			o, err := episode.Walk{Seed: seed, Adapt: unchecked}.Run()
+			require.NoError(t, err)
+			var recorded bytes.Buffer
+			walk := withoutRecovery{Scheduler: runs.Follow(o.Schedule.Acts)}
+			o, err = o.Schedule.RunBy(walk, &recorded)
+			require.NoError(t, err)
+			want, last := courseOf(t, recorded.Bytes(), func(e *trace.Event) bool { return e.Action == trace.End })
+			script, err := scriptOf(&recorded, o.History, o.Clients, last, o.Schedule.Reads)
+			require.NoError(t, err)
+			requireCourse(t, want, *o.Schedule, script)
+		})
+	}
+}
+
+// withoutRecovery ends a run with its last act.
+type withoutRecovery struct{ sim.Scheduler }
+
+func (s withoutRecovery) Next(v sim.View) (sim.Act, bool) {
+	a, ok := s.Scheduler.Next(v)
+	if !ok {
+		v.Stop()
+	}
+	return a, ok
 }

@@ -1,6 +1,10 @@
 package shrink
 
-import "multipaxos/impl/sim"
+import (
+	"slices"
+
+	"multipaxos/impl/sim"
+)
 
 // A matching says how a script tells apart the pending messages of one type on one link.
 type matching int
@@ -14,9 +18,13 @@ const (
 	// its messages differ from the recorded ones.
 	bySender
 
-	// bySenderOrLatest otherwise prefers the latest message. Removing a part of a script changes slots
-	// and ballots, so that an equal message is often a leftover.
+	// bySenderOrLatest otherwise delivers the latest message. Removing a part of a script changes slots
+	// and ballots, so that an equal message is often a leftover. A drop takes no other message,
+	// because a later event may need that message.
 	bySenderOrLatest
+
+	// onlyBySender takes no other message, so the effects of a removed event vanish with the event.
+	onlyBySender
 )
 
 // A replay says how a run follows its script.
@@ -36,31 +44,75 @@ type matcher struct {
 	replay
 	senders []int // by the ID of a message, the id of the event that has sent it
 	lastID  int   // the id of the last event that was used
+
+	// pending is a copy of the pending events, by rank. An act changes few of them, so updating the
+	// copy costs far less than reading them all for each event of the script.
+	pending []*sim.Pending
 }
 
 // score rates a pending message whose content has a positive similarity to that of ev.
-func (m *matcher) score(ev event, p sim.Pending, similarity int) int {
+func (m *matcher) score(ev *event, p *sim.Pending, similarity int) int {
 	switch {
 	case m.matching == byContent:
 		return similarity
 	case m.senders[p.Message] == ev.sender:
 		return senderBonus + similarity
-	case m.matching == bySenderOrLatest:
+	case m.matching == bySender:
+		return similarity
+	case m.matching == bySenderOrLatest && ev.kind == sim.Deliver:
 		return int(p.Message)
 	}
-	return similarity
+	return 0
 }
 
-// noteSent attributes the new messages to the last event. Their IDs are the highest.
-func (m *matcher) noteSent(v sim.View) {
-	if !m.tracksSenders() {
-		return
+// update brings the pending events up to date, and attributes the new messages to the last event.
+// Their IDs are the highest.
+func (m *matcher) update(v sim.View) {
+	changes := v.Changes()
+	if m.pending == nil {
+		m.pending, changes = make([]*sim.Pending, v.Len()), nil
 	}
-	for i := range v.Len() {
-		for id := int(v.Pending(i).Message); len(m.senders) <= id; {
+	for _, c := range changes {
+		if c.IsNew {
+			m.pending = slices.Insert(m.pending, c.Rank, nil)
+		} else {
+			m.pending = slices.Delete(m.pending, c.Rank, c.Rank+1)
+		}
+	}
+	for rank, p := range m.pending {
+		if p != nil {
+			continue
+		}
+		m.pending[rank] = new(v.Pending(rank))
+		for id := int(m.pending[rank].Message); len(m.senders) <= id; {
 			m.senders = append(m.senders, m.lastID)
 		}
 	}
+}
+
+// find returns the pending event that matches ev best: its rank among all events, and among those
+// that the act can select.
+func (m *matcher) find(v sim.View, ev *event) (overall, rank int, ok bool) {
+	best, isMessage := 0, ev.isMessage()
+	for i, p := range m.pending {
+		if isMessage && p.Node != ev.envelope.To || !v.Counts(ev.kind, i) {
+			continue
+		}
+		if p.Kind == sim.ClientTurn { // a client may have moved to another node
+			*p = v.Pending(i)
+		}
+		like := ev.similarity(v, p)
+		if like > 0 && isMessage {
+			like = m.score(ev, p, like)
+		}
+		if like > best {
+			best, overall = like, i
+		}
+	}
+	for i := range overall {
+		rank += toInt(v.Counts(ev.kind, i))
+	}
+	return overall, rank, best > 0
 }
 
 // noteUsed makes ev describe the message that its act selects, so that later runs find it again.

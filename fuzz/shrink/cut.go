@@ -1,0 +1,163 @@
+package shrink
+
+// This file shortens a long script until delta debugging can afford it.
+//
+// Delta debugging fails on a script of thousands of events. Removing any part shifts slots and
+// ballots, so only one candidate in ten or twenty still fails, almost whatever the part's size. Delta
+// debugging tries few large parts, and then spends its budget on small ones. So this file keeps
+// drawing large parts at random, and removes from each part events that belong together.
+
+import (
+	"math/rand/v2"
+	"reflect"
+	"slices"
+
+	"multipaxos/fuzz/runs"
+	"multipaxos/impl/sim"
+	"multipaxos/internal/ddmin"
+)
+
+const (
+	longScript = 80 // events; delta debugging alone is quick on a shorter script
+	maxMisses  = 16 // candidates in a row, after which cutHalves gives up
+	partSizes  = 6  // a part is about the whole script, or a half, a quarter and so on
+
+	// Cutting ends once cutRound draws have removed less than 1/minCutGain of the script.
+	cutRound, minCutGain = 400, 20
+)
+
+// needsCutting reports whether the script is long, and whether its failure shows by its last event.
+func (m *minimizer) needsCutting(script []event) bool {
+	hasProbe := m.Repro.Schedule != nil && m.Repro.Schedule.Probe != nil
+	return len(script) > longScript && m.failsAtStep() && !hasProbe
+}
+
+// cut removes large parts of the script. Its candidates end with their script, because a recovery
+// would cost as much again. The result depends only on the script and the budget.
+func (m *scriptMinimizer) cut() {
+	m.look = sim.View.Stop
+	defer func() { m.look, m.replay.matching = nil, bySenderOrLatest }()
+	random := rand.New(rand.NewPCG(1, 1))
+	for helped := true; helped; {
+		before := len(m.script)
+		m.cutHalves()
+		if m.cluster.ExtraCheck != nil { // A property often needs fewer nodes or clients than its run has.
+			m.simplify()
+		}
+		for i := 0; i < cutRound && m.mayCut(); i++ {
+			// What has helped once is likely to help in another part, too.
+			kind, halvings := random.IntN(cutKinds), random.IntN(partSizes)
+			for m.mayCut() && m.tryCut(random, kind, halvings) {
+			}
+		}
+		helped = before-len(m.script) > before/minCutGain
+	}
+}
+
+func (m *scriptMinimizer) mayCut() bool { return len(m.script) > longScript && m.more() }
+
+// cutHalves uses delta debugging for as long as that keeps helping. It is the quickest method for a
+// failure that depends on little of its run.
+func (m *scriptMinimizer) cutHalves() {
+	m.replay.matching = bySenderOrLatest
+	misses := 0
+	ddmin.ReduceBackward(m.script, func() bool { return misses < maxMisses && m.more() },
+		func(script []event) ([]event, bool) {
+			ok := m.tryShorter(script)
+			if misses++; ok {
+				misses = 0
+			}
+			return m.script, ok
+		})
+}
+
+// cutKinds is the number of kinds that tryCut knows. Those that help most often count twice.
+const cutKinds = 8
+
+// tryCut tries the script without some events of a random part.
+func (m *scriptMinimizer) tryCut(random *rand.Rand, kind, halvings int) bool {
+	from, to := drawPart(random, len(m.script), halvings)
+	like := m.script[from+random.IntN(to-from)]
+	var isRemoved func(event) bool
+	m.replay.matching = bySenderOrLatest
+	switch kind {
+	case 0: // an episode
+		isRemoved = func(event) bool { return true }
+	case 1: // the operations
+		isRemoved = event.isOfClient
+	case 2: // the timeouts
+		isRemoved = func(ev event) bool { return ev.kind == sim.Fire }
+	case 3: // the steps of one node
+		isRemoved = func(ev event) bool { return ev.node == like.node }
+	case 4, 5: // one kind of message, timer or fault
+		isRemoved = like.isOfSameKind
+	default: // the steps without consequences
+		isRemoved, m.replay.matching = withoutEffectIn(m.script), onlyBySender
+	}
+	left := slices.DeleteFunc(slices.Clone(m.script[from:to]), isRemoved)
+	return len(left) < to-from && m.tryShorter(slices.Concat(m.script[:from], left, m.script[to:]))
+}
+
+// tryShorter is like try. It also removes the operations that the script no longer calls, and the
+// events after the wrong step, which may have moved forward.
+func (m *scriptMinimizer) tryShorter(script []event) bool {
+	if !m.try(withoutSpareCalls(m.cluster, script), script) {
+		return false
+	}
+	isLater := func(ev event) bool { return m.property == runs.Refinement && ev.after >= m.Outcome.Refinement.Seq }
+	if end := slices.IndexFunc(m.script, isLater); end > 0 {
+		m.try(m.cluster, m.script[:end])
+	}
+	return true
+}
+
+// drawPart returns the bounds of a part of a script. The part never has the last event, which fails.
+func drawPart(random *rand.Rand, events, halvings int) (from, to int) {
+	size := max(1, (events/2+random.IntN(events/2))>>halvings)
+	// A fair share of the parts begins with the script, and leaves only a recent past.
+	from = max(0, random.IntN(events-size+size/4)-size/4)
+	return from, from + size
+}
+
+func (ev event) isOfClient() bool {
+	return ev.kind == sim.Turn || ev.kind == sim.Retry || ev.kind == sim.Abandon
+}
+
+func (ev event) isOfSameKind(other event) bool {
+	return ev.kind == other.kind && ev.action == other.action &&
+		reflect.TypeOf(ev.envelope.Message) == reflect.TypeOf(other.envelope.Message)
+}
+
+// withoutEffectIn returns a test for the events of a script that change no state, and whose messages
+// cause only such events. About half of a random run are heartbeats, repetitions and stale messages.
+// The test is only a guess, because a trace omits the state that decides when a timer acts.
+func withoutEffectIn(script []event) func(event) bool {
+	hasEffect := map[int]bool{script[len(script)-1].id: true}
+	for _, ev := range slices.Backward(script) {
+		if !ev.isIdle || ev.cut || hasEffect[ev.id] {
+			hasEffect[ev.id] = true
+			if ev.kind == sim.Deliver {
+				hasEffect[ev.sender] = true
+			}
+		}
+	}
+	return func(ev event) bool { return !hasEffect[ev.id] }
+}
+
+// withoutSpareCalls returns the cluster without the operations that the script never calls. A walk
+// has hundreds, which would otherwise be removed one by one.
+func withoutSpareCalls(cluster runs.Schedule, script []event) runs.Schedule {
+	turns, total := map[int]int{}, 0
+	for _, ev := range script {
+		if ev.kind == sim.Turn {
+			turns[ev.client]++
+			total++
+		}
+	}
+	cluster.Operations = max(1, min(cluster.Operations, total))
+	cluster.Calls = slices.Clone(cluster.Calls)
+	for client, calls := range cluster.Calls {
+		cluster.Calls[client] = calls[:min(len(calls), turns[client])]
+	}
+	return cluster
+}
