@@ -29,6 +29,9 @@ type Timer struct{ Role, Kind, Flag string }
 type Step struct {
 	Action, Conjunct, Field string
 	Expected, Found         string
+
+	IsBackground bool     // the driver has called Node.Compact with a state that it took earlier
+	Absent       []string // the roles that the node did not have before the step, such as "Seed"
 }
 
 // A Suspect is a function of the step, beside the operator that it implements.
@@ -52,6 +55,7 @@ type Excerpt struct {
 	Name, File string
 	Line       int // the line of its name
 	Lines      []Line
+	IsEdited   bool // the function differs from the last commit
 }
 
 func (e Excerpt) String() string { return fmt.Sprintf("%s (%s:%d)", e.Name, e.File, e.Line) }

@@ -7,7 +7,8 @@
 // function names its operator in a line "Spec: Name" of its comment.
 //
 // The helpers on which those functions rely come last; see helpers.go. A panic and a stuck cluster
-// have suspects too; see panic.go and stuck.go.
+// have suspects too; see panic.go and stuck.go. Of all these, the functions that differ from the last
+// commit come first; see edits.go.
 //
 // The analysis is static. It does not know which branch the step took, and it can only guess at an
 // earlier step that has damaged state that no trace records.
@@ -45,6 +46,10 @@ func (s *Source) suspectsOfStep(step suspect.Step) (suspects []suspect.Suspect) 
 		a.visit(s.named(finishStep))
 	}
 
+	leads := a.leads(step, handlers)
+	for _, f := range s.sourcesOf(step, a.target) {
+		suspects, leads = append(suspects, a.describe(f, nil)), append(leads, lead{function: f, weight: 1})
+	}
 	chosen := a.choose()
 	for _, f := range chosen {
 		if !a.isHelper(f, chosen) {
@@ -63,7 +68,7 @@ func (s *Source) suspectsOfStep(step suspect.Step) (suspects []suspect.Suspect) 
 			suspects = append(suspects, a.describe(f, handlers))
 		}
 	}
-	return s.withHelpers(suspects, a.leads(step, handlers))
+	return editedFirst(s.withHelpers(suspects, leads))
 }
 
 // An analysis is the search for the suspects of one step.

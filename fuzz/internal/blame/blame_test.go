@@ -96,7 +96,6 @@ func TestNamesHelpers(t *testing.T) {
 	s := read(t, "")
 	for helper, step := range map[string]suspect.Step{
 		"Ballot.Less":             {Action: "ReceivePrepare", Field: "acceptor.ballot_num"},
-		"(*Slots).From":           {Action: "ReceivePrepare", Conjunct: "msgs", Expected: "N1->N2 Promise"},
 		"Voters.IsQuorum":         {Action: "ReceivePromise", Field: "leader.active"},
 		"Voted.apply":             {Action: "CrashRestart", Field: "acceptor.ballot_num"},
 		"(*Node).trackWrites":     {Action: "ReceiveJoin", Conjunct: "msgs", Expected: "N1->N2 Welcome"},
@@ -107,7 +106,38 @@ func TestNamesHelpers(t *testing.T) {
 		helpers := suspect.Helpers(s.suspectsOfStep(step))
 		assert.Contains(t, strings.Join(helpers, "\n"), helper+" ")
 		assert.LessOrEqual(t, len(helpers), 8)
+		assert.NotRegexp(t, `slots\.go|chunk\.go|byclient\.go`, helpers)
 	}
+}
+
+// Two entry points take the step FireReplicaWriteCheckpoint, and neither calls the other.
+func TestStartsFromTheEntryPointThatRan(t *testing.T) {
+	s := read(t, "")
+	step := suspect.Step{Action: "FireReplicaWriteCheckpoint", Conjunct: "disk", Field: "state.sessions[1].seq"}
+	assert.Equal(t, []string{"Replica.WriteCheckpoint", "Replica.WriteState", "Replica.compact", "Replica.Fire"},
+		codeOf(s, step))
+
+	step.IsBackground = true
+	assert.Equal(t, []string{"Node.Snapshot", "Node.Compact", "Replica.compact"}, codeOf(s, step))
+	step.Field = "first"
+	assert.Equal(t, []string{"Node.Compact", "Replica.compact"}, codeOf(s, step))
+}
+
+func TestLeavesOutTheHandlersOfAbsentRoles(t *testing.T) {
+	s := read(t, "")
+	step := suspect.Step{Action: "ReceiveJoin", Conjunct: "msgs", Expected: "N1->N2 Welcome"}
+	assert.Contains(t, codeOf(s, step), "Seed.HandleJoin")
+	step.Absent = []string{"Seed", "Bootstrap"}
+	assert.NotContains(t, codeOf(s, step), "Seed.HandleJoin")
+	assert.Contains(t, codeOf(s, step), "Replica.HandleJoin")
+}
+
+// codeOf returns the names in the line "code" of a report, as in "Leader.stepDown".
+func codeOf(s *Source, step suspect.Step) (names []string) {
+	for _, line := range suspect.Code(s.suspectsOfStep(step)) {
+		names = append(names, strings.NewReplacer("(*", "", ")", "").Replace(strings.Fields(line)[0]))
+	}
+	return names
 }
 
 func TestSuspectsOfStuckCluster(t *testing.T) {

@@ -55,11 +55,20 @@ func (s *Source) handlersOf(message string) []*function {
 	return s.filter(func(f *function) bool { return strings.HasSuffix(f.name, ".Handle"+message) })
 }
 
-// handlers returns the functions with which a step begins. The specification names its actions
-// after them.
+// A driver that writes a checkpoint in the background takes the state from the first of these
+// functions. It later passes that state to the second, instead of firing the timer.
+const takeSnapshot, writeSnapshot = "Node.Snapshot", "Node.Compact"
+
+// handlers returns the functions with which a step begins. The specification names most of its
+// actions after them.
 func (s *Source) handlers(step suspect.Step) []*function {
+	if step.IsBackground {
+		return s.named(writeSnapshot)
+	}
 	if message, ok := strings.CutPrefix(step.Action, "Receive"); ok {
-		return s.handlersOf(message)
+		return slices.DeleteFunc(s.handlersOf(message), func(f *function) bool {
+			return slices.Contains(step.Absent, f.receiver())
+		})
 	}
 	if timer, ok := strings.CutPrefix(step.Action, "Fire"); ok {
 		return s.filter(func(f *function) bool { return strings.Replace(f.name, ".", "", 1) == timer })
@@ -73,14 +82,27 @@ func (s *Source) handlers(step suspect.Step) []*function {
 	return s.named("Node." + step.Action)
 }
 
+// sourcesOf returns the function that has computed the wrong value before the step, if one has.
+func (s *Source) sourcesOf(step suspect.Step, t target) []*function {
+	if !step.IsBackground || !t.isOnDisk || t.field != "state" {
+		return nil
+	}
+	return s.named(takeSnapshot)
+}
+
+// receiver returns the name of the type to which a method belongs.
+func (f *function) receiver() string {
+	name, _, _ := strings.Cut(f.name, ".")
+	return name
+}
+
 // fireOf returns the method that decides whether a timer's handler runs, if a timer caused the
 // step.
 func (s *Source) fireOf(step suspect.Step, handlers []*function) []*function {
-	if !strings.HasPrefix(step.Action, "Fire") || len(handlers) == 0 {
+	if !strings.HasPrefix(step.Action, "Fire") || step.IsBackground || len(handlers) == 0 {
 		return nil
 	}
-	role, _, _ := strings.Cut(handlers[0].name, ".")
-	return s.named(role + ".Fire")
+	return s.named(handlers[0].receiver() + ".Fire")
 }
 
 func (s *Source) executesSlots(f *function) bool {

@@ -17,7 +17,13 @@ import (
 //
 // The weights lie between 0 and 1. They are estimates, adjusted on small mechanical mutants.
 
-const maxHelpers = 8
+const (
+	maxHelpers = 8
+
+	// minEdited is the weight from which an edited function is always named. Below it are those that
+	// run only after the assignment, or far from it, where an edit is likely to be unrelated.
+	minEdited = 0.4
+)
 
 // A lead is a function from which the search for helpers starts.
 type lead struct {
@@ -43,13 +49,21 @@ func (s *Source) withHelpers(suspects []suspect.Suspect, leads []lead) []suspect
 	}
 
 	named := suspect.Code(suspects)
-	ranked := s.filter(func(f *function) bool { return weights[f] > 0 && !slices.Contains(named, f.String()) })
-	for _, f := range ranked {
-		weights[f] *= f.fallibility()
+	isLikelyEdit := func(f *function) bool { return f.IsEdited && weights[f] >= minEdited }
+	ranked := s.filter(func(f *function) bool {
+		return (isLikelyEdit(f) || weights[f] > 0 && !f.isOfTable()) && !slices.Contains(named, f.String())
+	})
+	rank := func(f *function) float64 {
+		if isLikelyEdit(f) {
+			return 1 + weights[f]
+		}
+		return weights[f] * f.fallibility()
 	}
-	slices.SortStableFunc(ranked, func(f, g *function) int { return cmp.Compare(weights[g], weights[f]) })
+	slices.SortStableFunc(ranked, func(f, g *function) int { return cmp.Compare(rank(g), rank(f)) })
 	for _, f := range ranked[:min(len(ranked), maxHelpers)] {
-		suspects = append(suspects, s.describeHelper(f))
+		helper := s.describeHelper(f)
+		helper.Go[0].IsEdited = isLikelyEdit(f)
+		suspects = append(suspects, helper)
 	}
 	return suspects
 }
@@ -66,24 +80,23 @@ func (l lead) reliesOn(c call) float64 {
 		return 0.99 // it modifies the field
 	case f.syntax.Type.Results == nil && !f.isOfTable(), strings.HasPrefix(f.name, "New"):
 		return 0.5 // it computes no value for the caller
-	case l.isOfTable():
-		return 0.6
 	case isMarked, len(l.calls) == 1:
 		return 0.99
 	}
 	return 0.92
 }
 
-// isOfTable reports whether f belongs to a generic container, such as Slots.
+// isOfTable reports whether f belongs to a generic container, such as Slots. Every step uses
+// the containers, and they have tests of their own, so a report names them only after an edit.
 func (f *function) isOfTable() bool {
 	return slices.Contains([]string{"slots.go", "chunk.go", "byclient.go"}, path.Base(f.File))
 }
 
-// ubiquitous functions run in almost every step, like those for the chunks of Slots. They would
-// fill every list, although a bug in them mostly shows in one of the first steps of a run.
+// ubiquitous functions run in almost every step. They would fill every list, although a bug in them
+// mostly shows in one of the first steps of a run.
 var ubiquitous = []string{
-	"Slots.Get", "Slots.Has", "Slots.Put", "Slots.All", "Slots.Clone", "Slots.find", "Addresses.Has", "Addresses.With",
-	"Addresses.List", "Node.constructors", "Node.start", "newRole", "orDefault", "Voters.of", "Voters.split",
+	"Addresses.Has", "Addresses.With", "Addresses.List", "Node.constructors", "Node.start", "newRole", "orDefault",
+	"Voters.of", "Voters.split",
 }
 
 // fallibility grows with the operators and statements of f. A mere wrapper has little to get wrong.
@@ -96,11 +109,8 @@ func (f *function) fallibility() float64 {
 		}
 	}
 	share := places / (places + 0.5)
-	switch {
-	case slices.Contains(ubiquitous, f.name), strings.Contains(strings.ToLower(f.name), "chunk"):
+	if slices.Contains(ubiquitous, f.name) {
 		return share * 0.5
-	case f.isOfTable():
-		return share * 0.85
 	}
 	return share
 }

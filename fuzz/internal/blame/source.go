@@ -32,6 +32,7 @@ const (
 type Source struct {
 	positions *token.FileSet
 	info      types.Info
+	files     []string    // the paths below the module's root
 	functions []*function // in the order of the files
 	byObject  map[types.Object]*function
 	operators map[string]*operator
@@ -53,6 +54,9 @@ func compiled() *Source {
 	read, _ := sources.LoadOrStore(bug, sync.OnceValue(func() (s *Source) {
 		if root := findRoot(); root != "" {
 			s, _ = Read(root, bug)
+			if s != nil && bug == "" { // the pages of a known bug must be the same in every clone
+				s.markEdits(root)
+			}
 		}
 		return s
 	}))
@@ -106,7 +110,7 @@ func Read(root, bug string) (*Source, error) {
 		if err != nil {
 			return nil, err
 		}
-		files = append(files, file)
+		files, s.files = append(files, file), append(s.files, name)
 	}
 	s.resolve(files)
 	return s, nil

@@ -28,7 +28,7 @@ func (s *Source) suspectsOfStuck(stuck suspect.Stuck) (suspects []suspect.Suspec
 		return nil
 	}
 	if len(stuck.LostTimers) > 0 {
-		return s.settersOf(stuck.LostTimers)
+		return editedFirst(s.settersOf(stuck.LostTimers))
 	}
 	rules := electionRules
 	if stuck.HasHeartbeats {
@@ -41,7 +41,7 @@ func (s *Source) suspectsOfStuck(stuck suspect.Stuck) (suspects []suspect.Suspec
 			suspects = append(suspects, suspect.Suspect{Go: []suspect.Excerpt{f.Excerpt}})
 		}
 	}
-	return s.withHelpers(suspects, leads)
+	return editedFirst(s.withHelpers(suspects, leads))
 }
 
 // settersOf returns the functions that set the timers or their flags. A role's method Fire always

@@ -76,6 +76,7 @@ type content struct {
 // A listing is the code that may be at fault for a finding.
 type listing struct {
 	Heading           string
+	IsGuess           bool   // only a panic says which code has run
 	Marked            string // what the marked lines do, unless the heading says it
 	IsWrongStep       bool
 	Suspects, Helpers []suspect.Suspect
@@ -179,12 +180,13 @@ func (c *content) addStage(f tracepage.Finding) {
 }
 
 func (c *content) listingOf(f tracepage.Finding) (l listing) {
+	l.IsGuess = len(f.Stack) == 0
 	switch {
 	case f.Invariant != "":
 		l.Heading = "The step that breaks " + f.Invariant +
 			", in Go and in TLA+; the mistake may lie in an earlier step"
 	case f.Property == tracepage.Refinement:
-		l.Heading, l.Marked = "The first wrong step in Go, and what TLA+ specifies", describeMarks(f.Field)
+		l.Heading, l.Marked = "A guess at the Go code of the first wrong step, and what TLA+ specifies", describeMarks(f.Field)
 		l.IsWrongStep = true
 	case len(f.Stack) > 0:
 		l.Heading = "The line that panicked, and its callers"

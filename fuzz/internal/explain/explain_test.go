@@ -123,7 +123,7 @@ func TestStoryNamesTheBrokenInvariant(t *testing.T) {
 	} {
 		v.Seq, v.Action, v.IsInvariant = 9, "ReceivePrepare", true
 		wrong := tracepage.WrongStep(&v)
-		wrong.Suspects = []suspect.Suspect{{}}
+		wrong.Suspects = []suspect.Suspect{{Go: []suspect.Excerpt{{IsEdited: true}}}}
 		verdict, err := tracepage.Verdict{Findings: []tracepage.Finding{wrong}}.With(nil, nil)
 		require.NoError(t, err)
 		story, err := explain.Run{
@@ -138,6 +138,7 @@ func TestStoryNamesTheBrokenInvariant(t *testing.T) {
 		assert.Contains(t, story.Explanation, want)
 		assert.Contains(t, story.Explanation, "may lie in an earlier step")
 		assert.Contains(t, story.Figure.Below, "The step that breaks "+v.Conjunct)
+		assert.Regexp(t, "(?s)These functions are a guess.*edited since the last commit", story.Figure.Below)
 		assert.NotRegexp(t, "(?i)first wrong step|but the code has", story.Explanation+story.Figure.Below)
 	}
 }
