@@ -74,6 +74,16 @@ func TestVerdicts(t *testing.T) {
 	}
 }
 
+func TestQuietProofShowsFailuresAndNoTable(t *testing.T) {
+	o := smallProject(t, rightCode)
+	o.Quiet = true
+	requireOutcome(t, o, coreproof.OK, `\nz3 \S+\n\n3 obligations`)
+
+	o = smallProject(t, strings.Replace(rightCode, "max(n, 0)", "n", 1))
+	o.Quiet = true
+	requireOutcome(t, o, coreproof.Violation, "second rule")
+}
+
 func TestFailureOfTheEnvironmentIsNoVerdict(t *testing.T) {
 	o := smallProject(t, rightCode)
 	o.Keep = t.TempDir()

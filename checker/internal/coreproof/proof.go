@@ -105,6 +105,7 @@ type Options struct {
 	Timeout time.Duration // timedOut limits each obligation. The default is DefaultTimeout.
 	Workers int           // Workers is the number of z3 processes. The default is one per CPU.
 	Show    bool          // Show also prints the expected counterexamples.
+	Quiet   bool          // Quiet shows progress and failures in place of the tables.
 
 	machine *install.Machine // machine is set by tests.
 }
@@ -175,7 +176,9 @@ func check(ctx context.Context, w io.Writer, o Options) (Outcome, error) {
 	}
 	run := &run{solver: solver{z3, attempts[0].Limit}, options: o, dir: dir,
 		report: newReport(w, s, z3.Version, o, len(list))}
-	if err := run.solveAll(ctx, list); err != nil {
+	err = run.solveAll(ctx, list)
+	run.report.bar.End()
+	if err != nil {
 		return BadInput, err
 	}
 	outcome := run.report.finish()

@@ -53,6 +53,13 @@ func TestReportMatchesGolden(t *testing.T) {
 	golden(t, filepath.Join("testdata", "lock.golden"), regexp.MustCompile(`z3 [0-9.]+`).ReplaceAllString(text, "z3 X"))
 }
 
+func TestQuietReportHasNoTable(t *testing.T) {
+	testenv.NeedZ3(t)
+	var out bytes.Buffer
+	require.Equal(t, OK, Check(t.Context(), &out, Options{Source: lockProof, Quiet: true}), "%s", &out)
+	require.Regexp(t, `^.*\nz3 .*\n\n7 of 7 obligations proved, 8 of 8 counterexamples found.*\n$`, out.String())
+}
+
 // A false claim is refuted with a counterexample.
 func TestMutantsOfAClaimAreRefuted(t *testing.T) {
 	testenv.Need(t, testenv.CI)

@@ -15,6 +15,7 @@ type report struct {
 	source   *Source
 	options  Options
 	terminal bool
+	bar      *progress.Bar // bar advances only with Options.Quiet.
 	started  time.Time
 	total    int // total is the number of obligations.
 	answered int
@@ -43,27 +44,37 @@ func (t *tally) add(r result) {
 
 func newReport(w io.Writer, s *Source, version string, o Options, total int) *report {
 	r := &report{w: w, source: s, options: o, total: total, started: time.Now(), terminal: progress.IsTerminal(w)}
+	r.bar = progress.New("obligations of the core", total)
 	r.printf("%v\nz3 %s, %d at a time, at most %v each\n", s, version, o.Workers, o.Timeout)
 	return r
 }
 
 func (r *report) printf(format string, args ...any) { fmt.Fprintf(r.w, format, args...) }
 
+// printTable is printf for a heading or a row of a table.
+func (r *report) printTable(format string, args ...any) {
+	if !r.options.Quiet {
+		r.printf(format, args...)
+	}
+}
+
 // done prints a result.
 func (r *report) done(d result) {
-	if r.terminal {
+	if r.terminal && !(r.options.Quiet && d.passed()) {
 		r.printf(progress.EraseLine)
 	}
 	r.answered++
 	r.begin(d)
 	if d.Kind == kindDrop || d.Kind == kindVariant {
 		r.checks.add(d)
-		r.printf("%-34s %-48s %-8s %6.1f s\n", d.Group, d.Name, d.verdict(), d.took.Seconds())
+		r.printTable("%-34s %-48s %-8s %6.1f s\n", d.Group, d.Name, d.verdict(), d.took.Seconds())
 	} else {
 		r.row.add(d)
 	}
 	r.printFailure(d)
-	if r.terminal {
+	if r.options.Quiet {
+		r.bar.Set(r.answered)
+	} else if r.terminal {
 		r.printf("%d of %d", r.answered, r.total)
 	}
 }
@@ -79,7 +90,7 @@ func (r *report) begin(d result) {
 		r.rowName = name
 	}
 	if heading := headings[d.Kind]; r.kind != d.Kind && heading != "" && heading != headings[r.kind] {
-		r.printf("\n%s\n", heading)
+		r.printTable("\n%s\n", heading)
 	}
 	r.kind = d.Kind
 }
@@ -100,7 +111,7 @@ func (r *report) endRow() {
 	if r.row.all == 0 {
 		return
 	}
-	r.printf("%-26s %12d %8d %6.1f s\n", r.rowName, r.row.all, r.row.passed, r.row.took.Seconds())
+	r.printTable("%-26s %12d %8d %6.1f s\n", r.rowName, r.row.all, r.row.passed, r.row.took.Seconds())
 	sum := &r.proof
 	if r.kind == Can {
 		sum = &r.checks

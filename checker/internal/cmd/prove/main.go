@@ -17,21 +17,31 @@ import (
 
 func main() {
 	mutants := flag.Bool("mutants", true, "also show that the proof of the core fails with each of its mutants")
+	verbose := flag.Bool("v", false, "print a line for each theorem and each mutant")
 	flag.Parse()
-	core := coreproof.Options{Cache: os.Getenv(tlc.ResultsVariable)}
+	core := coreproof.Options{Cache: os.Getenv(tlc.ResultsVariable), Quiet: !*verbose}
 	if !*mutants {
 		core.Only = []string{
 			string(coreproof.Init), string(coreproof.Step), string(coreproof.Goal), string(coreproof.Can),
 		}
 	}
-	os.Exit(int(prove(core)))
+	outcome := prove(core)
+	fmt.Printf("\n%s\n", verdicts[outcome])
+	os.Exit(int(outcome))
+}
+
+// verdicts has the last line of the output for each outcome.
+var verdicts = map[coreproof.Outcome]string{
+	coreproof.OK:        "Proved: the protocol's code is safe for any number of nodes, slots and ballots.",
+	coreproof.Violation: "Not proved: z3 has refuted the claim marked FAIL, so fix the code or update the proof.",
+	coreproof.BadInput:  "No verdict: the proof has neither succeeded nor found a definite violation.",
 }
 
 func prove(core coreproof.Options) coreproof.Outcome {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	for _, dir := range append([]string{codeproof.Protocol}, codeproof.Server...) {
-		code := codeproof.Options{Root: ".", Package: dir}
+		code := codeproof.Options{Root: ".", Package: dir, Quiet: core.Quiet}
 		if outcome := codeproof.Check(ctx, os.Stdout, code); outcome != coreproof.OK {
 			return outcome
 		}
