@@ -22,10 +22,10 @@ import (
 )
 
 // argument lists the invariants. If your design is safe for another reason than one of these rules,
-// remove the rule from this list, from FirstBroken in spec/Argument.tla, and from
-// spec/models/MCArgument*.cfg and spec/models/MCDetours*.cfg. Those models also check
-// LeadersAreBacked, and one checks DecisionsAreBacked: that a quorum has sent its Promise or its
-// Accepted.
+// make try DROP=Name gives the rule up. To merge that design, remove the rule from this list, from
+// FirstBroken in spec/Argument.tla, and from spec/models/MCArgument*.cfg and
+// spec/models/MCDetours*.cfg. Those models also check LeadersAreBacked, and one checks
+// DecisionsAreBacked: that a quorum has sent its Promise or its Accepted.
 var argument = []struct {
 	name  string
 	check func(*step) error

@@ -398,6 +398,16 @@ func TestVerdictListsEveryInvariantThatTheStepBreaks(t *testing.T) {
 	assert.Contains(t, failed.Report("run"), "violates ChosenInOneBallot, QuorumsIntersect\n")
 }
 
+func TestDroppedInvariantsLeaveTheOthers(t *testing.T) {
+	b := &argumentBench{bench: newBench(t)}
+	b.Dropped = []string{"DecidedChosen", "ChosenInOneBallot"}
+	b.begin()
+	b.announce(1) // nobody has voted
+	failed := b.checkInvariants(b.n, &b.before, &b.event).and(b.checkArgument(b.n, &b.before, &b.event))
+	require.Equal(t, "QuorumsIntersect", failed.Conjunct)
+	assert.Empty(t, failed.AlsoBroken)
+}
+
 // The validator's memory must not grow with repeated responses, or with those of no use.
 func TestHeardResponsesAreKeptOnce(t *testing.T) {
 	b := &argumentBench{bench: newBench(t)}

@@ -140,7 +140,7 @@ func (v *Validator) checkArgument(n *node, before *model.Node, e *trace.Event) (
 	s.config, s.history = v.config, &v.history
 	for i := range argument {
 		if err := argument[i].check(s); err != nil {
-			failed = failed.and(fails(argument[i].name, "", argument[i].rule, err))
+			failed = failed.and(v.unlessDropped(fails(argument[i].name, "", argument[i].rule, err)))
 		}
 	}
 	n.heard.endStep(before, &n.model)

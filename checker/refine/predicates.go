@@ -4,6 +4,7 @@ package refine
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"multipaxos/checker/model"
@@ -18,6 +19,9 @@ func (v *Validator) checkPredicates() (failed *Verdict) {
 	}
 	nodes := make([]*model.Node, len(v.header.Nodes))
 	for name, check := range predicate.All {
+		if slices.Contains(v.Dropped, name) {
+			continue
+		}
 		for i, a := range v.header.Nodes { // again, because a predicate may have filtered the slice
 			nodes[i] = &v.nodes[a].model
 		}

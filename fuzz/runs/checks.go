@@ -96,21 +96,10 @@ func (c *checks) finish(o *Outcome, options sim.Options) (err error) {
 	}
 
 	// A node's wrong report of its durable state does not affect the run, so it comes last.
-	if o.violation() == nil {
-		o.Violation = o.Misreported
-	}
-	return err
-}
-
-// checkHistory checks linearizability, even if the run ended in a violation.
-func (o *Outcome) checkHistory(options linear.Options) error {
-	if o.Anomaly != nil {
-		return o.explainAnomaly(options)
-	}
-	report, err := linear.Check(o.History, options)
-	o.Report = report
-	if o.Violation != nil {
-		return nil
+	if v := o.Misreported; v != nil && o.drops(v.Property) {
+		o.Rules = append(o.Rules, *v)
+	} else if o.violation() == nil {
+		o.Violation = v
 	}
 	return err
 }

@@ -3,6 +3,7 @@ package runs
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/sim"
@@ -42,6 +43,9 @@ type prober struct {
 	digest Digest // of the acts so far; it seeds the probes
 	tally  probe.Tally
 
+	cluster  Schedule
+	breaches []Breach // the first of each dropped rule
+
 	failed *probe.Result
 	prefix []sim.Act // leads to the state in which that probe began
 }
@@ -50,6 +54,7 @@ func (p *prober) Next(v sim.View) (sim.Act, bool) {
 	if p.failed == nil && len(p.acts)%p.every == p.every-1 {
 		if r := v.Probe(uint64(p.digest)); r.Failure == "" || r.Outbid {
 			p.tally.Count(r)
+			p.noteBreaches(r)
 		} else {
 			p.failed, p.prefix = &r, slices.Clone(p.Acts())
 		}
@@ -59,10 +64,21 @@ func (p *prober) Next(v sim.View) (sim.Act, bool) {
 	return a, ok
 }
 
+// noteBreaches keeps a schedule for each rule that a probe is the first to break.
+func (p *prober) noteBreaches(r probe.Result) {
+	for _, text := range r.Rules {
+		if rule, detail, _ := strings.Cut(text, ": "); !HasBreach(p.breaches, rule) {
+			s := p.cluster
+			s.Acts, s.Probe, s.ProbeEvery = slices.Clone(p.Acts()), &r.Plan, 0
+			p.breaches = append(p.breaches, Breach{sim.Violation{Property: rule, Detail: detail}, &s})
+		}
+	}
+}
+
 // recordWithProbes is Record for a schedule with ProbeEvery. If only a probe fails, the outcome is
 // that of a schedule that ends with it.
 func (s Schedule) recordWithProbes(r *recorder) (*Outcome, error) {
-	p := &prober{recorder: r, every: s.ProbeEvery, digest: Digest(s.Seed)}
+	p := &prober{recorder: r, every: s.ProbeEvery, digest: Digest(s.Seed), cluster: s}
 	o, err := s.RunBy(p, nil)
 	if err != nil {
 		return nil, err
@@ -78,6 +94,6 @@ func (s Schedule) recordWithProbes(r *recorder) (*Outcome, error) {
 			return nil, fmt.Errorf("%w\nafter %d acts: %s", probe.ErrDiverged, len(s.Acts), p.failed.Failure)
 		}
 	}
-	o.Probes = p.tally
+	o.Probes, o.probeBreaches = p.tally, p.breaches
 	return o, nil
 }

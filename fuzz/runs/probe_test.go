@@ -142,13 +142,20 @@ func TestStuckCallIsDescribed(t *testing.T) {
 	s.Roles.Leader = func(n *paxos.Node, d *paxos.Durable) paxos.Role { return noRelay{paxos.NewLeader(n, d)} }
 	o, err := s.Run(nil)
 	require.NoError(t, err)
-	require.Equal(t, sim.Progress, o.Property())
+	require.Equal(t, sim.CallsKeepBound, o.Property())
 	assert.Equal(t, o.Probed.Limit(), o.Probed.Took)
 	for _, want := range []string{
 		"at N2 has no response", "the majority [N2 N3]", "lost on N1->N2, N2->N1", "N1 leads", "N2 to N1 (lost), N3: Propose",
 	} {
 		assert.Contains(t, o.Verdict(), want)
 	}
+
+	s.HarmOnly = true
+	o, err = s.Run(nil)
+	require.NoError(t, err)
+	assert.Equal(t, sim.Progress, o.Property(), "the call never ends")
+	assert.Equal(t, o.Probed.Patience(), o.Probed.Took)
+	assert.True(t, HasBreach(o.Breaches(), sim.CallsKeepBound))
 }
 
 func TestSecondReadAsksAhead(t *testing.T) {

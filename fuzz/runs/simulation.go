@@ -60,6 +60,8 @@ type Simulation struct {
 	alpha, joiners      int
 	checkpointBytes     int
 	catchupWindow       int
+	harmOnly            bool
+	dropped             []string
 }
 
 // Command returns the command line that runs the simulation again.

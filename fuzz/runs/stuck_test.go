@@ -32,7 +32,7 @@ func TestEveryCheckDescribesAStuckCall(t *testing.T) {
 		name, property string
 		run            func() (*Outcome, error)
 	}{
-		{"probe", sim.Progress, func() (*Outcome, error) { return probed.Run(nil) }},
+		{"probe", sim.CallsKeepBound, func() (*Outcome, error) { return probed.Run(nil) }},
 		{"silence", sim.Progress, func() (*Outcome, error) { return timed.Run(nil, nil) }},
 		{"recovery", "Liveness", func() (*Outcome, error) { return plain.Run(nil) }},
 		{"budget", "Budget", func() (*Outcome, error) { return plain.RunWithin(2000, Follow(nil), nil) }},

@@ -19,7 +19,7 @@ func (o *Outcome) findingOf(x *sim.Violation) tracepage.Finding {
 	}
 
 	frames := suspect.Frames(x.Stack)
-	switch isStuck := slices.Contains([]string{sim.Progress, "Liveness", "Budget"}, x.Property); {
+	switch isStuck := slices.Contains([]string{sim.Progress, "Liveness", "Budget"}, CheckOf(x.Property)); {
 	case len(frames) > 0:
 		for _, frame := range frames {
 			f.Stack = append(f.Stack, frame.String())

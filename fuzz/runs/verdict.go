@@ -1,7 +1,9 @@
 package runs
 
 import (
+	"cmp"
 	"slices"
+	"strings"
 
 	"multipaxos/checker/tracepage"
 	"multipaxos/impl/trace"
@@ -15,26 +17,59 @@ func (o *Outcome) Judged(open func() (*trace.Reader, error)) (tracepage.Verdict,
 	if o.Refinement != nil {
 		v.Findings = append(v.Findings, tracepage.WrongStep(o.Refinement))
 	}
+	showsHarm := o.ShowsHarm()
+	if showsHarm { // the dropped rules are then steps on the way to it
+		for _, x := range o.Rules {
+			if x.Event != 0 {
+				v.Findings = append(v.Findings, tracepage.Finding{Property: x.Property, Event: x.Event, Text: x.Detail})
+			}
+		}
+	}
 	for x := o.Violation; x != nil; x = x.Next {
 		v.Findings = append(v.Findings, o.findingOf(x))
 	}
+	var err error
 	if o.Failure() != "" {
-		var err error
-		if v.Findings, err = withConflict(v.Findings, open); err != nil {
+		if v.Findings, err = o.withConflict(v.Findings, open); err != nil {
 			return v, err
 		}
 	}
+
+	report := o.Report
 	if x := o.Anomaly; x != nil {
 		v.Findings = append(v.Findings, tracepage.Finding{Property: x.Property, Event: x.Event, Time: o.Virtual,
 			Text: x.Detail})
-		return v.With(nil, open)
+		report = nil
 	}
-	return v.With(o.Report, open)
+	if v, err = v.With(report, open); err != nil {
+		return v, err
+	}
+	for i, f := range v.Findings {
+		if f.Property == Linearizability && o.onlySlotsFail {
+			v.Findings[i].Property, v.Title = SlotOrder, strings.Replace(v.Title, Linearizability, SlotOrder, 1)
+		}
+	}
+	if BreaksOnlyRules(v) {
+		v.Title += " (a rule of today's design; this run shows no harm)"
+	}
+	return v, nil
+}
+
+// BreaksOnlyRules reports whether a verdict has a broken rule, and no harm.
+func BreaksOnlyRules(v tracepage.Verdict) bool {
+	has := func(class func(string) bool) bool {
+		return slices.ContainsFunc(v.Findings, func(f tracepage.Finding) bool {
+			return class(cmp.Or(f.Invariant, f.Property))
+		})
+	}
+	return has(IsRule) && !has(IsHarm)
 }
 
 // withConflict adds the step in which a slot is first decided twice, if there is one. The simulator
 // notices that only when a node executes the second value, which may be much later, or never.
-func withConflict(findings []tracepage.Finding, open func() (*trace.Reader, error)) ([]tracepage.Finding, error) {
+// Until a client or a node is misled, only the rule OneValueChosen is broken.
+func (o *Outcome) withConflict(findings []tracepage.Finding,
+	open func() (*trace.Reader, error)) ([]tracepage.Finding, error) {
 	r, err := open()
 	if err != nil {
 		return nil, err
@@ -57,5 +92,9 @@ func withConflict(findings []tracepage.Finding, open func() (*trace.Reader, erro
 		return findings, nil // a node has executed a value that was never decided
 	}
 	conflict := tracepage.Finding{Property: ballots.Agreement, Event: c.Event, Time: c.Time, Text: c.Text}
+	isMisled := o.ShowsHarm() && o.Stuck == nil || slices.Contains(o.BrokenInvariants(), ballots.Agreement)
+	if !isMisled {
+		conflict.Property = OneValueChosen
+	}
 	return append(findings, conflict), nil
 }

@@ -63,6 +63,14 @@ type File struct {
 	// saved.
 	Unshrunk string
 
+	// Eventual is the harm that the run comes to if it goes on past its broken rule, or "". It is
+	// not saved.
+	Eventual string
+
+	// SearchVerdicts, if set, are the verdicts of a search that has found only broken rules. They are
+	// not saved.
+	SearchVerdicts string
+
 	recording *recording // nil if the file was read from disk
 }
 
@@ -211,7 +219,7 @@ func (f *File) allFailures(findings []tracepage.Finding) (list []string) {
 		text := finding.Property + ": " + oneLine(abbrev.Tokens(finding.Text))
 		// The saved texts of these two say more.
 		if i := slices.Index(propertiesOf(saved), finding.Property); i >= 0 {
-			if finding.Property == runs.Refinement || finding.Property == runs.Linearizability {
+			if finding.Property == runs.Refinement || runs.CheckOf(finding.Property) == runs.Linearizability {
 				text = saved[i]
 			}
 			saved = slices.Delete(saved, i, i+1)

@@ -73,6 +73,9 @@ func (f *File) drawHistory(v tracepage.Verdict, file, tracePage, path string) er
 	if f.Bug != "" {
 		run.Bug = f.Bug + ": " + f.Title
 	}
+	if runs.BreaksOnlyRules(v) {
+		run.Notes = append(run.Notes, "This run breaks a rule of today's design, but shows no harm.")
+	}
 	if f.Note != "" {
 		run.Notes = append(run.Notes, f.Note)
 	}

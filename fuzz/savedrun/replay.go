@@ -22,7 +22,7 @@ type Replayed struct {
 // Reproduced reports whether the replay violates the same properties as the saved run. A version 1
 // file names only one.
 func (r Replayed) Reproduced() bool {
-	was, is := r.Saved.Properties(), r.Rerun.Properties()
+	was, is := r.Saved.Properties(), r.Rerun.withNamesOf(r.Saved).Properties()
 	return slices.Equal(was, is) || r.Saved.Version == 1 && len(was) == 1 && slices.Contains(is, was[0])
 }
 
@@ -59,7 +59,7 @@ func (f *File) Replay() (Replayed, error) {
 
 // differences describes the first difference in each of the compared sections.
 func differences(saved, again *File) (list []string) {
-	was, is := saved.comparedSections(), again.comparedSections()
+	was, is := saved.comparedSections(), again.withNamesOf(saved).comparedSections()
 	for i := range was {
 		if line, want, got := firstDifference(was[i].Text, is[i].Text); line > 0 {
 			difference := fmt.Sprintf("%s:%d: saved %q, got %q", was[i].Name, line, truncate(want), truncate(got))

@@ -146,6 +146,9 @@ func (h *harmSearch) adapt(s runs.Schedule) runs.Schedule {
 	s.Roles, s.Watchdog = h.origin.Roles, h.origin.Watchdog
 	s.KeepGoing, s.SkipLinearizability, s.SkipValidation = true, true, false
 	s.Watchdog.Hurry = h.ctx.Done()
+	if origin := h.origin.Schedule; origin != nil {
+		s.Dropped = origin.Dropped
+	}
 	if !slices.Contains(workload.Machines, h.origin.Machine) {
 		s.Machine, s.Calls, s.Seed = h.origin.Machine, nil, uint16(h.r.Uint32())
 	}
@@ -274,7 +277,8 @@ func (h *harmSearch) populate(p episode.Plan, r *episode.Run) {
 }
 
 func breaksInvariant(o *runs.Outcome) bool {
-	return o.Violation != nil && o.Violation.Property != "Liveness" && o.Violation.Property != "Budget"
+	v := o.Violation
+	return v != nil && runs.CheckOf(v.Property) != "Liveness" && v.Property != "Budget"
 }
 
 // offer charges for a run, and keeps it if it is the best so far.

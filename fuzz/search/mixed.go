@@ -122,7 +122,6 @@ func (m *mixed) adaptPlan(p episode.Plan) episode.Plan {
 func (m *mixed) newAdversary() (*runs.Outcome, error) {
 	p := m.newPlan(2 + m.r.IntN(7))
 	p.Challenge, p.Brief = 1|m.r.Uint32(), true
-	p.Cluster.SkipLinearizability = true // a brief run may have no response, and its history no verdict
 	return m.runAdversary(p)
 }
 
@@ -139,7 +138,7 @@ func (m *mixed) variedAdversary() (*runs.Outcome, error) {
 }
 
 func (m *mixed) runAdversary(p episode.Plan) (*runs.Outcome, error) {
-	r, err := p.Run()
+	r, err := m.runBrief(p)
 	if err != nil {
 		return nil, err
 	}
@@ -153,6 +152,16 @@ func (m *mixed) runAdversary(p episode.Plan) (*runs.Outcome, error) {
 		}
 	}
 	return r.Outcome, nil
+}
+
+// runBrief runs a plan that ends without a recovery.
+func (m *mixed) runBrief(p episode.Plan) (*episode.Run, error) {
+	p.Cluster.SkipLinearizability = true // the run may have no response, and its history no verdict
+	r, err := p.Run()
+	if err == nil && !m.options.skipsHistory() {
+		err = r.CheckSkippedHistory()
+	}
+	return r, err
 }
 
 // adapt applies the options to a cluster with scripted clients.

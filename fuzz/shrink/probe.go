@@ -27,7 +27,7 @@ func newCluster(s runs.Schedule) runs.Schedule {
 	return runs.Schedule{
 		Machine: s.Machine, Nodes: s.Nodes, Clients: 1, Operations: 1, Reads: s.Reads, AskAhead: s.AskAhead,
 		Roles: s.Roles, SkipValidation: s.SkipValidation, Watchdog: s.Watchdog, ProbeEndless: s.ProbeEndless,
-		Joiners: joiners,
+		Joiners: joiners, HarmOnly: s.HarmOnly, Dropped: s.Dropped,
 	}
 }
 

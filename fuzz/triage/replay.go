@@ -50,6 +50,12 @@ func readAndRerun(path string) (saved, rerun *savedrun.File, err error) {
 		return nil, nil, err
 	}
 	rerun, err = savedrun.New(saved.Title, "", saved.Found, saved.Repro)
+	if s := saved.Repro.Schedule; err == nil && rerun.Failure == "" && s != nil && s.HarmOnly {
+		// The harm is gone. The run went past broken rules only to show it, so they count again.
+		strict := *s
+		strict.HarmOnly = false
+		rerun, err = savedrun.New(saved.Title, "", saved.Found, runs.Repro{Schedule: &strict})
+	}
 	return saved, rerun, err
 }
 

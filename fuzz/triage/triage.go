@@ -58,6 +58,8 @@ type Failure struct {
 	// NewBar, unless it is nil, starts to show the progress of a stage. The caller supplies it
 	// because the progress bar's library imports net/http, which the fuzzer would have to compile.
 	NewBar func(name string, total int) Bar
+
+	searchVerdicts string // see savedrun.File.SearchVerdicts
 }
 
 // A Bar shows how much of a stage is done.
@@ -99,15 +101,22 @@ func (f *Failure) Limit(cpu time.Duration) {
 // result depends only on the failure and the budgets. If the state machine is at fault, the error
 // is a *MachineError.
 func (f Failure) Investigate(ctx context.Context) (*savedrun.File, error) {
+	file, err := f.investigate(ctx)
+	if err == nil {
+		file.SearchVerdicts = f.searchVerdicts
+	}
+	return file, err
+}
+
+func (f Failure) investigate(ctx context.Context) (*savedrun.File, error) {
 	if err := CheckMachine(f.Outcome); err != nil {
 		return nil, err
 	}
-	if f.Schedule != nil && f.Schedule.Probe != nil && f.Outcome.Property() == sim.Progress {
-		return f.investigateProbe()
+	if f.Schedule != nil && f.Schedule.Probe != nil && runs.CheckOf(f.Outcome.Property()) == sim.Progress {
+		return f.investigateProbe(*f.Schedule, f.Outcome.Property())
 	}
-	if s := f.findStuckProbe(); s != nil {
-		f.Schedule = s
-		return f.investigateProbe()
+	if stuck := f.findStuckProbe(); stuck != nil {
+		return f.investigateProbe(*stuck.Schedule, stuck.Property())
 	}
 	reduce := sync.OnceValues(func() (shrink.Result, error) {
 		return withProgress(f, "shrinking", cmp.Or(f.ShrinkBudget, shrink.Budget),
@@ -180,7 +189,7 @@ func (f Failure) Investigate(ctx context.Context) (*savedrun.File, error) {
 // would show better. A long one hardly shrinks, because each attempt waits for the whole recovery,
 // and one without an open call does not show what a client suffers.
 func (f Failure) needsProbe() bool {
-	if f.Schedule == nil || f.Outcome.Cause() != "Liveness" {
+	if f.Schedule == nil || runs.CheckOf(f.Outcome.Cause()) != "Liveness" {
 		return false
 	}
 	hasOpenCall := f.Outcome.Stuck != nil && f.Outcome.Stuck.Client != 0
@@ -189,7 +198,7 @@ func (f Failure) needsProbe() bool {
 
 // findStuckProbe looks for a failing probe, to report in place of the failure. The result is nil if
 // none is needed, or if a few walks find none.
-func (f Failure) findStuckProbe() *runs.Schedule {
+func (f Failure) findStuckProbe() *runs.Outcome {
 	const walks = 8
 	if !f.needsProbe() {
 		return nil
@@ -197,13 +206,14 @@ func (f Failure) findStuckProbe() *runs.Schedule {
 	s := f.Schedule
 	unchecked := func(s runs.Schedule) runs.Schedule {
 		s.SkipValidation, s.SkipLinearizability = true, true
+		s.HarmOnly, s.Dropped = f.Schedule.HarmOnly, f.Schedule.Dropped
 		return s
 	}
 	for seed := range uint64(walks) {
 		walk := episode.Walk{Seed: seed, Machine: s.Machine, Roles: s.Roles, Watchdog: s.Watchdog, Adapt: unchecked}
-		if o, err := walk.WithProbes().Run(); err == nil && o.Property() == sim.Progress {
+		if o, err := walk.WithProbes().Run(); err == nil && runs.CheckOf(o.Property()) == sim.Progress {
 			o.Schedule.SkipValidation, o.Schedule.SkipLinearizability = s.SkipValidation, false
-			return o.Schedule
+			return o
 		}
 	}
 	return nil
@@ -211,17 +221,31 @@ func (f Failure) findStuckProbe() *runs.Schedule {
 
 // investigateProbe shrinks a probe without progress. That is harm enough, so the budget of the
 // search for it goes to shrinking too.
-func (f Failure) investigateProbe() (*savedrun.File, error) {
+func (f Failure) investigateProbe(s runs.Schedule, property string) (*savedrun.File, error) {
 	budget := min(shrink.Budget, cmp.Or(f.ShrinkBudget, shrink.Budget)+cmp.Or(f.HarmBudget, search.HarmBudget))
 	small, err := withProgress(f, "shrinking", budget, func(o shrink.Options) (shrink.Result, error) {
-		o.Property = sim.Progress
-		return shrink.Schedule(*f.Schedule, o)
+		o.Property = property
+		return shrink.Schedule(s, o)
 	})
 	if err != nil {
 		return nil, err
 	}
 	small.First = f.Outcome
-	return small.File(f.Bug, small.Title(f.Outcome, f.Origin))
+	file, err := small.File(f.Bug, small.Title(f.Outcome, f.Origin))
+	if err != nil {
+		return nil, err
+	}
+	file.Unshrunk = f.Outcome.Property()
+	if property == sim.CallsKeepBound { // only waiting tells a slow call from one that never ends
+		patient := *small.Repro.Schedule
+		patient.HarmOnly, patient.SkipValidation = true, true
+		o, err := patient.Run(nil)
+		if err != nil {
+			return nil, err
+		}
+		file.Eventual = o.Property()
+	}
+	return file, nil
 }
 
 // Rank orders failures by how much their reports say, the best first. A probe says how a call got
@@ -251,7 +275,7 @@ func (f Failure) reduce(ctx context.Context, o shrink.Options) (shrink.Result, e
 
 func isAboutTime(property string) bool {
 	return slices.Contains([]string{"Liveness", "Budget", sim.Progress, runs.Recovery, runs.Fairness, runs.OneElection},
-		property)
+		runs.CheckOf(property))
 }
 
 func withProgress[T any](f Failure, stage string, budget int, do func(shrink.Options) (T, error)) (T, error) {

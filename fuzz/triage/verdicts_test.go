@@ -1,20 +1,16 @@
 package triage
 
 import (
-	"errors"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/checker/model"
-	"multipaxos/checker/predicate"
 	"multipaxos/checker/refine"
 	"multipaxos/fuzz/runs"
 	"multipaxos/fuzz/runs/faultyroles"
 	"multipaxos/fuzz/savedrun"
-	"multipaxos/fuzz/search"
 	"multipaxos/impl/sim"
 )
 
@@ -24,6 +20,7 @@ func TestVerdictsSeparateDifferenceFromHarm(t *testing.T) {
 		{refine.Messages, "Refinement Agreement", `the code differs.*\nharm: +found: Agreement\nnext: +fix`},
 		{refine.Messages, "Refinement ReadsSeeAll", `\ninvariants: +broken: ReadsSeeAll\nharm: +none.*\nnext: +today's`},
 		{refine.Messages, "Refinement ReadsSeeAll Linearizability", `broken: ReadsSeeAll\nharm: +found: Linearizability\n`},
+		{refine.Messages, "Refinement SlotOrder FallsQuiet", `broken: SlotOrder, FallsQuiet\nharm: +none`},
 		{"DecidedChosen", "Refinement", `no step .*\ninvariants: +broken: DecidedChosen\nharm: +none`},
 		{"Agreement", "Refinement", `no step .*\nharm: +found: Agreement\nnext: .*same mistake`},
 		{"Agreement", "Refinement Agreement", `no step .*\nharm: +found: Agreement\nnext: .*same mistake`},
@@ -40,19 +37,6 @@ func TestVerdictsListEveryBrokenInvariant(t *testing.T) {
 	f := &savedrun.File{Broken: []string{runs.Refinement}}
 	f.BrokenInvariants = (&runs.Outcome{Refinement: &wrong}).BrokenInvariants()
 	assert.Regexp(t, `broken: DecidedChosen, ChosenInOneBallot\nharm: +found: Agreement\n`, summarize(f))
-}
-
-func TestPassedSaysWhetherCodeDiffers(t *testing.T) {
-	o := search.Options{Method: search.Mixed}
-	report, _, err := Passed(t.Context(), o, search.Result{Runs: 3})
-	require.NoError(t, err)
-	assert.Regexp(t, `(?s)agrees with it in the first 3 runs.*only the proof`, report)
-
-	o.Roles = faultyroles.Plants["forgetful"]
-	report, _, err = Passed(t.Context(), o, search.Result{Runs: 3})
-	require.NoError(t, err)
-	assert.Contains(t, report, "the code differs from it: event")
-	assert.Regexp(t, `(?s)\ncode: .*\nhelpers: `, report)
 }
 
 func TestVerdictsKeepTheHarmThatShrinkingLost(t *testing.T) {
@@ -79,16 +63,4 @@ func TestInvestigateRemembersTheOriginalHarm(t *testing.T) {
 	file, err := f.Investigate(t.Context())
 	require.NoError(t, err)
 	assert.Regexp(t, `harm: +found: Liveness, but only`, Report(file, "run.txtar", "check"))
-}
-
-// A safe design may break an invariant on purpose, so the report must offer a remedy. A predicate
-// stands in for the invariant, which only a changed specification could break.
-func TestPassedOffersRemedyForBrokenInvariant(t *testing.T) {
-	predicate.All["TestNever"] = func([]*model.Node) error { return errors.New("never") }
-	defer delete(predicate.All, "TestNever")
-	report, failed, err := Passed(t.Context(), search.Options{Method: search.Mixed}, search.Result{Runs: 1})
-	require.NoError(t, err)
-	assert.True(t, failed)
-	assert.Regexp(t, `the code agrees with it\ninvariants: +broken by both: .*TestNever`, report)
-	assert.Contains(t, report, "if your design does not rely on it, see "+rulesGuide)
 }

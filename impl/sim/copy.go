@@ -24,6 +24,9 @@ func (v View) Probe(seed uint64) probe.Result {
 
 	r := *c.probed
 	r.Plan, r.Steps = planner.Complete(), c.stats.Steps
+	for _, v := range c.rules {
+		r.Rules = append(r.Rules, v.Error())
+	}
 	if c.violation != nil {
 		r.Failure = c.violation.Error()
 		c = nil // a step may be incomplete
@@ -38,7 +41,7 @@ func (w *world) copy() *world {
 	c := &world{
 		Options: w.Options, isCopy: true, chooser: w.chooser, config: w.config, now: w.now,
 		cut: slices.Clone(w.cut), partitioned: slices.Clone(w.partitioned), log: slices.Clip(w.log),
-		lastRead: w.lastRead, session: w.session, nodes: make([]*node, 1, len(w.nodes)),
+		mayDiscard: w.mayDiscard, lastRead: w.lastRead, session: w.session, nodes: make([]*node, 1, len(w.nodes)),
 	}
 	c.Trace, c.Observer, c.Until = nil, nil, nil
 	if last := w.lastCopy; last != nil {
@@ -50,6 +53,7 @@ func (w *world) copy() *world {
 			address: n.address, up: n.up, boots: n.boots, wiped: n.wiped, executed: n.executed,
 			store: n.store, timers: slices.Clone(n.timers), readQueue: readQueue{ahead: readRound{number: n.ahead.number}},
 		}
+		copied.announced = announcements{n.announced.decisions.Clone(), n.announced.installed}
 		if n.up {
 			copied.paxos = n.paxos.Clone()
 		} else {

@@ -7,8 +7,9 @@ import (
 	"multipaxos/impl/sim/probe"
 )
 
-// This file has the three rules of a probe: its call ends, the cluster then falls quiet, and a
-// leader that serves sends heartbeats. Each is a part of the property Progress.
+// This file has the checks of a probe. A call that does not end is harm, and fails Progress. The
+// other checks are rules: the call ends within its bound, the cluster then falls quiet, and a leader
+// that serves sends heartbeats.
 
 // isSettled reports whether the cluster is settled, after a leader timeout without faults or work.
 func (w *world) isSettled() bool {
@@ -27,9 +28,16 @@ func (w *world) awaitCall(wasSettled bool) {
 	r.Call = probe.NewCall(w.cluster(), &p.stage, wasSettled)
 	start := max(w.now, p.arrival-p.stage.Delay) // earlier messages may be slower
 	for r.Majority != 0 && p.caller.open && !w.halted {
-		deadline := max(start, p.flaps.campaignedAt) + r.Limit()
-		if r.Outbid = p.flaps.campaignedAt > start+r.Limit(); r.Outbid || w.now >= deadline {
-			w.failCall()
+		limit := r.Limit()
+		if limit < r.Patience() && w.now >= start+limit {
+			if w.failCall(CallsKeepBound); w.halted {
+				return
+			}
+			limit = r.Patience()
+		}
+		deadline := max(start, p.flaps.campaignedAt) + limit
+		if r.Outbid = p.flaps.campaignedAt > start+limit; r.Outbid || w.now >= deadline {
+			w.failCall(Progress)
 			return
 		}
 		w.runUntil(min(deadline, w.now+paxos.LeaderTimeout), p.caller)
@@ -38,8 +46,8 @@ func (w *world) awaitCall(wasSettled bool) {
 	}
 }
 
-// failCall ends a run whose last call is overdue.
-func (w *world) failCall() {
+// failCall reports that the last call is overdue.
+func (w *world) failCall(property string) {
 	c, r := w.prober.caller, w.probed
 	call, cause := "write", ""
 	if c.isRead {
@@ -48,7 +56,7 @@ func (w *world) failCall() {
 	if r.Outbid {
 		cause = "; a failing node keeps campaigning, which is a known defect"
 	}
-	w.failProbe(c, "the %s of client %d at %v has no response after %.1f leader timeouts, "+
+	w.failProbe(property, c, "the %s of client %d at %v has no response after %.1f leader timeouts, "+
 		"although the majority %v is connected%s",
 		call, c.id, c.node.address, probe.Timeouts(r.Took), w.cluster().Voters(r.Majority), cause)
 }
@@ -68,7 +76,8 @@ func (w *world) awaitQuiet() {
 			return
 		}
 		if p.lastWork-start > call.Patience() {
-			w.failProbe(nil, "the cluster still votes or campaigns %.1f leader timeouts after the last call has ended",
+			w.failProbe("FallsQuiet", nil,
+				"the cluster still votes or campaigns %.1f leader timeouts after the last call has ended",
 				probe.Timeouts(p.lastWork-start))
 			return
 		}
@@ -118,15 +127,17 @@ func (w *world) watchStep(n *node) {
 	}
 	l.slot, l.executed = n.paxos.Replica.Slot, w.now
 	if w.now-l.since > maxUnannounced {
-		w.setAlarms(n) // early, or the report would take the timers of this step for lost
-		w.out.Alarms = nil
-		w.failProbe(nil, "%v has led and executed slots for %.1f leader timeouts without a heartbeat",
+		if !w.drops("SendsHeartbeats") {
+			w.setAlarms(n) // early, or the report would take the timers of this step for lost
+			w.out.Alarms = nil
+		}
+		w.failProbe("SendsHeartbeats", nil, "%v has led and executed slots for %.1f leader timeouts without a heartbeat",
 			n.address, probe.Timeouts(w.now-l.since))
 	}
 }
 
-// failProbe ends the run. c has the open call, or is nil.
-func (w *world) failProbe(c *client, format string, args ...any) {
-	w.failStuck(Progress, c, format, args...)
-	w.halted = true
+// failProbe ends the run, unless that drops the property. c has the open call, or is nil.
+func (w *world) failProbe(property string, c *client, format string, args ...any) {
+	w.failStuck(property, c, format, args...)
+	w.halted = w.halted || !w.drops(property)
 }

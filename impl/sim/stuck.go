@@ -51,8 +51,7 @@ func (w *world) mayBeStuck() bool {
 
 // failStuck violates a property, and describes the cluster. c has the open call, or is nil.
 func (w *world) failStuck(property string, c *client, format string, args ...any) {
-	w.violate(property, format, args...)
-	if w.isCopy || w.stuck != nil {
+	if w.violate(property, format, args...) == nil || w.isCopy || w.stuck != nil {
 		return
 	}
 
@@ -84,7 +83,14 @@ func (w *world) failUnfinished(property, when string) {
 	} else if i := slices.IndexFunc(w.nodes[1:], w.isBehind); i >= 0 {
 		what = fmt.Sprintf("%v has not caught up", w.nodes[1+i].address)
 	}
+	if c == nil && property == "Liveness" {
+		property = "AllCatchUp"
+	}
 	w.failStuck(property, c, "%s %s", what, when)
+	if w.drops(property) { // every call has its response, so only the last check remains
+		w.compareStates()
+		w.halted = true
+	}
 }
 
 // longestWaiting returns the client that has waited longest, or nil if no call is open. While there

@@ -31,7 +31,7 @@ const (
 
 // checkerOf returns the checker of a property.
 func checkerOf(property string) string {
-	switch property {
+	switch runs.CheckOf(property) {
 	case "Liveness", "SameState", "Budget", runs.Recovery, runs.OneElection, runs.Fairness, sim.Progress:
 		return checkerLiveness
 	}

@@ -18,7 +18,8 @@ type Result struct {
 	Event   uint64        // the last event of the trace before the probe
 	Took    time.Duration // until the call ended, or the probe did
 	Steps   int
-	Failure string // the violation, or ""
+	Failure string   // the violation, or ""
+	Rules   []string // the first breach of each rule that the run drops, in the form of Failure
 
 	// Outbid marks the failure as a known defect: a flapping node still campaigns after the call's
 	// limit, each time because a quorum is stalled. A search counts that, and goes on.

@@ -52,7 +52,7 @@ func Run(files runs.Files, bug string) (Scenario, error) {
 		}
 	}
 
-	isStuck := slices.Contains(violated, "Liveness")
+	isStuck := slices.ContainsFunc(violated, func(property string) bool { return runs.CheckOf(property) == "Liveness" })
 	played := playback.Play(playback.Request{Scenario: layOut(moves, bug, isStuck)})
 	if err := checkCourse(files.Trace, played, isStuck); err != nil {
 		return Scenario{}, err
@@ -62,7 +62,8 @@ func Run(files runs.Files, bug string) (Scenario, error) {
 	}
 	s := Scenario{Text: played.Output}
 	for _, property := range violated {
-		isRule := func(f playback.Failure) bool { return f.Property == cmp.Or(rules[property], property) }
+		check := runs.CheckOf(property)
+		isRule := func(f playback.Failure) bool { return f.Property == cmp.Or(rules[check], check) }
 		if !slices.ContainsFunc(played.Recording.Failures, isRule) {
 			s.Unshown = append(s.Unshown, property)
 		}

@@ -43,6 +43,8 @@ func TestMakePassesItsVariablesOn(t *testing.T) {
 		`lint`:                                 "suite format lint\n",
 		`module MODULE=example.org/m DIR=../m`: "run ./internal/cmd/module example.org/m ../m\n",
 		`try LIMIT=5s SEED=3 RUNS=9`:           "./fuzz/internal/cmd/try -limit 5s -seed 3 -runs 9\n",
+		`try DROP=A,B`:                         "cmd/try -drop A,B\n",
+		`proof VERBOSE=1`:                      "cmd/prove -v\n",
 		`try REPLAY=a.txtar`:                   "-replay a.txtar\n",
 		`check PARTS='simulation proof'`:       " simulation proof\n",
 		`check PARTS=experiment`:               "suite experiment\n",

@@ -2,7 +2,7 @@
 // long to compile after an edit of the protocol. make try runs it. With -replay, it instead repeats
 // a saved run or a schedule.
 //
-// It exits with code 1 if a run fails, and 2 after an error.
+// It exits with code 1 if it finds harm or a broken rule, and 2 after an error.
 package main
 
 import (
@@ -11,6 +11,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"strings"
 	"time"
 
 	"multipaxos/checker/predicate"
@@ -24,17 +25,21 @@ import (
 const investigationLimit = 20 * time.Second
 
 func main() {
-	o := search.Options{Method: search.Mixed}
+	o := search.Options{Method: search.Mixed, HarmOnly: true}
 	flag.DurationVar(&o.Limit, "limit", 10*time.Second, "CPU time after which to give up; 0: never")
 	flag.IntVar(&o.Runs, "runs", 0, "runs after which to give up; 0: never")
 	flag.Uint64Var(&o.Seed, "seed", 1, "seed of all random choices")
 	path := flag.String("replay", "", "`file` of a saved run or a schedule to repeat, instead of a search")
+	drop := flag.String("drop", "", "`rules` that the design gives up on purpose, separated by commas")
 	flag.Parse()
+	o.Dropped = strings.Fields(strings.ReplaceAll(*drop, ",", " "))
 	fmt.Fprint(os.Stderr, predicate.Unevaluated("spec"))
 
 	var failed bool
 	var err error
-	if *path != "" {
+	if *path != "" && *drop != "" {
+		err = errors.New("DROP cannot be combined with REPLAY: a saved run names the rules that it drops")
+	} else if *path != "" {
 		var report string
 		report, failed, err = triage.Replay(*path)
 		fmt.Print(report)
@@ -69,15 +74,28 @@ func try(ctx context.Context, o search.Options) (failed bool, err error) {
 		return false, err
 	}
 	if r.Failure == nil {
-		report, failed, err := triage.Passed(ctx, o, r)
+		report, failure, err := triage.WithoutHarm(ctx, o, r)
 		fmt.Print(report)
-		return failed, err
+		if failure == nil {
+			return false, err
+		}
+		failure.Outcome.RepeatCommand = repeatCommand(o, r)
+		return true, investigate(ctx, *failure)
 	}
 
-	r.Failure.RepeatCommand = fmt.Sprintf("make try SEED=%d LIMIT=0 RUNS=%d", o.Seed, r.Runs)
+	r.Failure.RepeatCommand = repeatCommand(o, r)
 	fmt.Printf("FAILED %s\nfound in %.1f s of CPU; to find it again: %s\n",
 		abbrev.Tokens(r.Failure.Failure()), r.CPU.Seconds(), r.Failure.RepeatCommand)
 	return true, investigate(ctx, triage.Searched(o, r))
+}
+
+// repeatCommand returns the command that makes the same runs as a search.
+func repeatCommand(o search.Options, r search.Result) string {
+	command := fmt.Sprintf("make try SEED=%d LIMIT=0 RUNS=%d", o.Seed, r.Runs)
+	if len(o.Dropped) > 0 {
+		command += " DROP=" + strings.Join(o.Dropped, ",")
+	}
+	return command
 }
 
 func investigate(ctx context.Context, failure triage.Failure) error {

@@ -1,0 +1,94 @@
+package runs
+
+import (
+	"fmt"
+	"slices"
+
+	"multipaxos/checker/linear"
+	"multipaxos/impl/sim"
+)
+
+// This file checks the history at the end of a run. The check is fast because it follows the order
+// of the decided slots. But another design may answer correctly in another order, so a failure is
+// harm only once a second check, of the calls and responses alone, has confirmed it.
+
+// checkHistory checks linearizability, even if the run ended in a violation.
+func (o *Outcome) checkHistory(options linear.Options) (err error) {
+	if o.Anomaly != nil {
+		return o.explainAnomaly(options)
+	}
+	o.Report, err = linear.Check(o.History, options)
+	switch r := o.Report; {
+	case err != nil && o.Violation != nil:
+		return nil
+	case err != nil && len(o.Rules) > 0: // a broken rule can leave slots that contradict each other
+		o.Report, err = CheckResponses(o.History, options)
+	case err == nil && r.Verdict == linear.Violation && r.Disagreement == "":
+		err = o.confirmViolation(options)
+	}
+	if err == nil && o.Report.Verdict == linear.Unknown {
+		o.Unjudged = true
+		if !o.onlySlotsFail && o.drops(HistoryJudged) {
+			o.Rules = append(o.Rules, sim.Violation{Property: HistoryJudged, Detail: o.Report.Reason})
+		}
+	}
+	return err
+}
+
+// confirmViolation decides whether the violation in o.Report is one of Linearizability, or only one
+// of SlotOrder.
+func (o *Outcome) confirmViolation(options linear.Options) error {
+	bySlots := o.Report
+	hasOrder := slices.ContainsFunc(bySlots.Judgements, func(j linear.Judgement) bool {
+		return j.Operations == bySlots.Operations && j.Scope == "whole history" && j.Verdict == linear.Linearizable
+	})
+	if hasOrder && !o.drops(SlotOrder) {
+		o.onlySlotsFail = true
+		return nil
+	}
+
+	alone, err := CheckResponses(o.History, options)
+	if err != nil {
+		return err
+	}
+	o.onlySlotsFail, o.Unjudged = alone.Verdict != linear.Violation, alone.Verdict == linear.Unknown
+	if !o.drops(SlotOrder) {
+		return nil // the report by slots says more
+	}
+	o.Report = alone
+	if o.onlySlotsFail {
+		detail := bySlots.Reason
+		if bad := bySlots.Counterexample; bad != nil {
+			detail += fmt.Sprintf(" (slot %d)", bad.Slot)
+		}
+		o.Rules = append(o.Rules, sim.Violation{Property: SlotOrder, Detail: detail})
+	}
+	return nil
+}
+
+// historyViolation returns the property by which the run's report fails it, or "".
+func (o *Outcome) historyViolation(r *linear.Report) string {
+	switch {
+	case r.Passed(), o.onlySlotsFail && o.drops(SlotOrder), r.Verdict == linear.Unknown && o.drops(HistoryJudged):
+		return ""
+	case r.Verdict == linear.Unknown:
+		return HistoryJudged
+	case o.onlySlotsFail:
+		return SlotOrder
+	}
+	return Linearizability
+}
+
+// CheckSkippedHistory checks the history of a schedule's run that had SkipLinearizability. Unlike
+// the usual check, it accepts a run without responses, and costs little unless the slots fail to
+// explain them.
+func (o *Outcome) CheckSkippedHistory() error {
+	if o.Answered == 0 || o.Failure() != "" {
+		return nil
+	}
+	options := linear.Options{Timeout: o.SearchTimeout}
+	if verdict, _ := linear.Certificate(o.History, options); verdict == linear.Linearizable {
+		return nil
+	}
+	return o.checkHistory(options)
+}

@@ -1,0 +1,81 @@
+package triage
+
+import (
+	"fmt"
+	"time"
+
+	"multipaxos/checker/linear"
+	"multipaxos/fuzz/runs"
+	"multipaxos/fuzz/search"
+	"multipaxos/impl/sim"
+)
+
+// A cost is what an average command takes in a calm cluster. That cluster has no faults, a client at
+// each node, and links with a delay of 10 ms. Its disks take no time.
+type cost struct {
+	messages float64 // between nodes
+	syncs    float64 // steps that write to a disk, at all nodes together
+	latency  time.Duration
+}
+
+// unchangedCost is the cost with the protocol as it is committed. A test keeps it current.
+var unchangedCost = cost{messages: 21.9, syncs: 5.1, latency: 33500 * time.Microsecond}
+
+// The calm cluster runs twice, and the cost is that of the further commands in the longer run. The
+// bootstrap and the end of a run thus cancel out.
+const (
+	calmNodes        = 5
+	warmUpCommands   = 50
+	measuredCommands = 200
+)
+
+// measureCost returns the cost of a command, and the last run that it has made. The cost is valid
+// only if that run has passed.
+func measureCost(o search.Options) (c cost, last *runs.Outcome, err error) {
+	for _, run := range []struct{ commands, sign int }{{warmUpCommands, -1}, {warmUpCommands + measuredCommands, 1}} {
+		s := runs.Schedule{Machine: "kv", Nodes: calmNodes, Clients: calmNodes, Operations: run.commands,
+			Roles: o.Roles, SkipValidation: true, HarmOnly: true, Dropped: o.Dropped}
+		if last, err = s.Record(warmUp{}); err != nil || last.Failure() != "" {
+			return cost{}, last, err
+		}
+		c.messages += float64(run.sign * last.Sent)
+		c.syncs += float64(run.sign * last.Syncs)
+		c.latency += time.Duration(run.sign) * totalLatency(last.History)
+	}
+	return cost{c.messages / measuredCommands, c.syncs / measuredCommands, c.latency / measuredCommands}, last, nil
+}
+
+// warmUp is a Scheduler that holds the clients back until all nodes have long joined.
+type warmUp struct{}
+
+func (warmUp) Next(v sim.View) (sim.Act, bool) {
+	for rank := range min(v.Len(), 256) {
+		if p := v.Pending(rank); p.Kind != sim.ClientTurn && p.Due < 3*time.Second {
+			return sim.Act{Kind: sim.Step, Which: uint8(rank)}, true
+		}
+	}
+	return sim.Act{}, false
+}
+
+// totalLatency adds up the times from each call to its response.
+func totalLatency(h *linear.History) (total time.Duration) {
+	calledAt := map[uint64]time.Duration{} // by client, which has one call at a time
+	for _, e := range h.Events {
+		switch e.Kind {
+		case linear.Call:
+			calledAt[e.Client] = e.Time
+		case linear.Return:
+			total += e.Time - calledAt[e.Client]
+		}
+	}
+	return total
+}
+
+func (c cost) String() string {
+	return fmt.Sprintf("%.1f messages, %.1f synced writes, %.1f ms", c.messages, c.syncs, c.latency.Seconds()*1000)
+}
+
+// beside describes the cost and that of another protocol in one line.
+func (c cost) beside(unchanged cost) string {
+	return fmt.Sprintf("%v among %d calm nodes; unchanged: %v", c, calmNodes, unchanged)
+}

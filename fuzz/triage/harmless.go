@@ -1,0 +1,117 @@
+package triage
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"multipaxos/checker/tracepage"
+	"multipaxos/fuzz/runs"
+	"multipaxos/fuzz/savedrun"
+	"multipaxos/fuzz/search"
+	"multipaxos/internal/text/abbrev"
+)
+
+// comparedRuns is the number of runs that WithoutHarm validates. A changed rule shows in a few.
+const comparedRuns = 300
+
+// WithoutHarm reports on a search that has found no harm. If no rule is broken, the report is
+// complete, and the Failure is nil. Otherwise the Failure is the run that broke the first rule, and
+// the report on that run ends with the verdicts of the search.
+//
+// WithoutHarm repeats the first runs with trace validation, to tell whether the code differs from
+// the specification. The validator has checks that the search lacks, so it may find more.
+func WithoutHarm(ctx context.Context, o search.Options, r search.Result) (report string, f *Failure, err error) {
+	compared, err := compare(ctx, o, r)
+	if err != nil {
+		return "", nil, err
+	}
+	cost, calm, err := measureCost(o)
+	if err != nil {
+		return "", nil, err
+	}
+	if calm.Failure() != "" {
+		return "", new(Schedule(*calm.Schedule, calm, "found in a calm cluster")), nil
+	}
+
+	v := summary{
+		specification: fmt.Sprintf("the code agrees with it in the first %d runs", compared.Runs),
+		harm:          fmt.Sprintf("none found in %s steps", runs.Thousands(r.Steps)),
+		next:          "make proof; a search can miss harm, and only the proof can say that the code is safe",
+	}
+	report = describeSearch(r) + labeled("a command:", []string{cost.beside(unchangedCost)})
+	rules := r.RuleNames()
+	if wrong := compared.Failure; wrong != nil {
+		reason := abbrev.Tokens(wrong.Refinement.Error())
+		if broken := wrong.BrokenInvariants(); len(broken) == 0 {
+			v.specification = "the code differs from it: " + reason
+			step := tracepage.WrongStep(wrong.Refinement)
+			report += Code(&savedrun.File{Code: step.Code, Helpers: step.Helpers})
+		} else {
+			v.specification = "the code agrees with it"
+			report += labeled("broken by both:", []string{reason})
+			f, rules = new(Searched(o, compared)), append(rules, broken...)
+			if slices.ContainsFunc(broken, runs.IsHarm) {
+				return report, f, nil
+			}
+		}
+	}
+	if len(rules) == 0 {
+		if len(o.Dropped) > 0 {
+			v.invariants = "dropped: " + strings.Join(o.Dropped, ", ")
+			v.next = "search longer, with another SEED, because the dropped rules no longer warn you; then " + v.next
+		}
+		return report + v.String(), nil, nil
+	}
+
+	v.invariants = "broken: " + strings.Join(rules, ", ")
+	v.next = "if that is a mistake, read the trace page; if your design gives that up on purpose: make try DROP=" +
+		strings.Join(slices.Concat(o.Dropped, rules), ",")
+	if len(r.Rules) > 0 {
+		if f, err = failureOf(o, r.Rules[0]); err != nil {
+			return report + v.String(), nil, err
+		}
+	}
+	f.searchVerdicts = v.String()
+	return report, f, nil
+}
+
+// compare repeats the first runs of a search with trace validation, up to the first wrong step.
+func compare(ctx context.Context, o search.Options, r search.Result) (search.Result, error) {
+	o.ValidateSteps, o.Properties = true, []string{runs.Refinement}
+	o.Dropped = slices.Concat(o.Dropped, r.RuleNames()) // the validator has some of the simulator's rules too
+	o.Runs, o.Limit, o.Progress = max(1, min(r.Runs, comparedRuns)), 0, nil
+	return search.Search(ctx, o)
+}
+
+// describeSearch says what a search has covered, and lists each broken rule once.
+func describeSearch(r search.Result) string {
+	text := "searched for:   two values in a slot, a wrong response, a lost write, a panic, a call that never ends\n"
+	if r.Kinds != "" {
+		text += labeled("in:", []string{r.Kinds})
+	}
+	if r.Probes.Ended > 0 {
+		text += labeled("progress:", []string{r.Probes.String()})
+	}
+	text += labeled("no verdict:", []string{fmt.Sprintf("on %s of %s histories", runs.Thousands(r.Unjudged),
+		runs.Thousands(r.Runs))})
+	var rules []string
+	for _, rule := range r.Rules {
+		rules = append(rules, abbrev.Tokens(rule.Error()))
+	}
+	return text + labeled("broken:", rules)
+}
+
+// failureOf repeats the run that broke a rule, this time as a failure.
+func failureOf(o search.Options, rule search.BrokenRule) (*Failure, error) {
+	s := rule.Strict()
+	outcome, err := s.Run(nil)
+	if err != nil {
+		return nil, err
+	}
+	if outcome.Failure() == "" {
+		return nil, fmt.Errorf("run %d broke %s, but not when it was run again", rule.Run, rule.Property)
+	}
+	return new(Searched(o, search.Result{Schedule: s, Failure: outcome})), nil
+}
