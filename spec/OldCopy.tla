@@ -1,0 +1,190 @@
+------------------------------- MODULE OldCopy ------------------------------
+(***************************************************************************)
+(* A node that starts on an old copy of its data directory loses no write, *)
+(* because it first asks its peers for their votes. The server's package   *)
+(* recovery implements that rule.                                          *)
+(*                                                                         *)
+(* The module is single-decree Paxos. One node is copied at any time, and  *)
+(* is started on the copy after a value was acknowledged. Its wait may end *)
+(* as soon as one witness has answered: another node of the majority that  *)
+(* chose the value. Only the witness's report causes drops, and only until *)
+(* the node has caught up. Further drops are lost messages.                *)
+(*                                                                         *)
+(* The rule has five parts, and each is needed:                            *)
+(*   "votes"    The node handles the reported vote as a late Accept.       *)
+(*   "silence"  It sends no Accepted for that vote.                        *)
+(*   "Accept"   It drops an Accept below a reporter's promise.             *)
+(*   "Prepare"  It drops a Prepare if a reporter has executed the slot.    *)
+(*   "Ask"      It drops a read's Ask likewise.                            *)
+(*                                                                         *)
+(* A request and its response are one step, and the members do not change. *)
+(* One slot cannot show in which order the node must cast several votes.   *)
+(***************************************************************************)
+EXTENDS Integers, FiniteSets
+
+CONSTANTS
+    Nodes,
+    Ballots,  \* a subset of Nodes: node b owns ballot b
+    Copied,   \* the nodes of which one starts on a copy
+    None,
+    Without   \* the part of the rule that is left out, or "nothing"
+
+VARIABLES
+    disk,          \* per node: its promise, its vote, and the value that it has executed
+    leader,        \* per ballot: what its owner has collected, which a restart erases
+    accepts,       \* the Accepts that were sent; each may arrive at any time
+    acknowledged,  \* the values that were acknowledged
+    majority,      \* the nodes whose votes led to the first acknowledgment
+    old,           \* the node that starts on the copy
+    stage,         \* of that node: "intact", "copied", "waits" or "runs"
+    copy,          \* its disk at the time of the copy, until it starts on that
+    report         \* what the witness has reported, or None
+
+vars == <<disk, leader, accepts, acknowledged, majority, old, stage, copy, report>>
+
+Has(part) == part # Without
+IsMajority(set) == 2 * Cardinality(set) > Cardinality(Nodes)
+
+NoVote == [ballot |-> 0, value |-> None]
+Higher(v, w) == IF v.ballot < w.ballot THEN w ELSE v
+
+\* A leader collects promises in phase 1, and votes in phase 2. In phase 2, highest is its Accept.
+Candidate == [phase |-> 1, quorum |-> {}, highest |-> NoVote]
+Done == [Candidate EXCEPT !.phase = 3]
+
+OldCopyInit ==
+    /\ disk = [n \in Nodes |-> [promised |-> 0, vote |-> NoVote, executed |-> None]]
+    /\ leader = [b \in Ballots |-> Candidate]
+    /\ accepts = {}
+    /\ acknowledged = {}
+    /\ majority = {}
+    /\ old \in Copied
+    /\ stage = "intact"
+    /\ copy = None
+    /\ report = None
+
+-----------------------------------------------------------------------------
+\* What the node drops: all requests while it waits, and later what the witness would refuse.
+
+Waits(n) == n = old /\ stage = "waits"
+Guards(n, part) == n = old /\ report # None /\ Has(part)
+
+DropsAccept(n, b) == Waits(n) \/ (Guards(n, "Accept") /\ b < report.promised)
+DropsPrepare(n) == Waits(n) \/ (Guards(n, "Prepare") /\ report.executed)
+DropsAsk(n) == Waits(n) \/ (Guards(n, "Ask") /\ report.executed)
+
+-----------------------------------------------------------------------------
+\* Paxos.
+
+Promise(n, b) ==
+    /\ leader[b].phase = 1 /\ ~IsMajority(leader[b].quorum) /\ ~DropsPrepare(n)
+    /\ disk[n].promised <= b /\ disk[n].executed = None
+    /\ disk' = [disk EXCEPT ![n].promised = b]
+    /\ leader' = [leader EXCEPT ![b].quorum = @ \cup {n}, ![b].highest = Higher(@, disk[n].vote)]
+    /\ UNCHANGED <<accepts, acknowledged, majority, old, stage, copy, report>>
+
+\* A leader that is free to choose proposes a new value, even if the copy repeats a ballot.
+Propose(b) ==
+    /\ leader[b].phase = 1 /\ IsMajority(leader[b].quorum)
+    /\ LET new == IF b = old /\ stage \in {"waits", "runs"} THEN -b ELSE b
+           accept == [ballot |-> b, value |-> IF leader[b].highest = NoVote THEN new ELSE leader[b].highest.value]
+       IN  /\ accepts' = accepts \cup {accept}
+           /\ leader' = [leader EXCEPT ![b] = [phase |-> 2, quorum |-> {}, highest |-> accept]]
+    /\ UNCHANGED <<disk, acknowledged, majority, old, stage, copy, report>>
+
+\* The Acceptor on disk d votes for an Accept.
+Takes(d, accept) ==
+    /\ d.promised <= accept.ballot
+    /\ d.vote.ballot = accept.ballot => d.vote = accept
+    /\ d.executed \in {None, accept.value}
+Voted(d, accept) == [d EXCEPT !.promised = accept.ballot, !.vote = accept]
+
+\* The leaders after node n has sent Accepted for ballot b. That message names no value.
+Counted(n, b) ==
+    IF leader[b].phase = 2 /\ ~IsMajority(leader[b].quorum) THEN [leader EXCEPT ![b].quorum = @ \cup {n}] ELSE leader
+
+Vote(n) ==
+    /\ \E accept \in accepts :
+        /\ ~DropsAccept(n, accept.ballot) /\ Takes(disk[n], accept)
+        /\ disk' = [disk EXCEPT ![n] = Voted(@, accept)]
+        /\ leader' = Counted(n, accept.ballot)
+    /\ UNCHANGED <<accepts, acknowledged, majority, old, stage, copy, report>>
+
+Acknowledge(b) ==
+    /\ leader[b].phase = 2 /\ IsMajority(leader[b].quorum)
+    /\ acknowledged' = acknowledged \cup {leader[b].highest.value}
+    /\ majority' = IF acknowledged = {} THEN leader[b].quorum ELSE majority
+    /\ leader' = [leader EXCEPT ![b] = Done]
+    /\ UNCHANGED <<disk, accepts, old, stage, copy, report>>
+
+\* Executing is a step of its own, because a leader may crash before it stores the decision. An
+\* intact node that has executed only refuses more, so only the witness does that, in Report.
+Execute ==
+    /\ disk[old].executed = None
+    /\ \E v \in acknowledged : disk' = [disk EXCEPT ![old].executed = v]
+    /\ UNCHANGED <<leader, accepts, acknowledged, majority, old, stage, copy, report>>
+
+-----------------------------------------------------------------------------
+\* The copy, and the recovery.
+
+TakeCopy ==
+    /\ stage = "intact"
+    /\ stage' = "copied" /\ copy' = disk[old]
+    /\ UNCHANGED <<disk, leader, accepts, acknowledged, majority, old, report>>
+
+\* The copy may have forgotten its campaign, and so may use its ballot again.
+StartOnCopy ==
+    /\ stage = "copied" /\ acknowledged # {}
+    /\ stage' = "waits" /\ copy' = None
+    /\ disk' = [disk EXCEPT ![old] = copy]
+    /\ leader' = [b \in Ballots |-> IF b = old THEN Candidate ELSE leader[b]]
+    /\ UNCHANGED <<accepts, acknowledged, majority, old, report>>
+
+\* The witness may have executed the slot by now, and then reports no vote.
+Report(witness) ==
+    /\ stage = "waits" /\ report = None /\ witness \in majority \ {old}
+    /\ \E v \in acknowledged \cup {None} :
+        /\ disk' = [disk EXCEPT ![witness].executed = v]
+        /\ report' = [promised |-> disk[witness].promised, executed |-> v # None,
+                      vote |-> IF v = None THEN disk[witness].vote ELSE NoVote]
+    /\ UNCHANGED <<leader, accepts, acknowledged, majority, old, stage, copy>>
+
+\* The other peers may have reported any vote. The node casts the highest vote of all reports.
+EndWait ==
+    /\ stage = "waits" /\ report # None
+    /\ stage' = "runs" /\ report' = [report EXCEPT !.vote = NoVote]
+    /\ \E other \in accepts \cup {NoVote} :
+        LET d == disk[old]
+            v == Higher(report.vote, other)
+            casts == Has("votes") /\ d.executed = None /\ d.vote.ballot < v.ballot /\ Takes(d, v)
+        IN  /\ disk' = IF casts THEN [disk EXCEPT ![old] = Voted(d, v)] ELSE disk
+            /\ leader' = IF casts /\ ~Has("silence") THEN Counted(old, v.ballot) ELSE leader
+    /\ UNCHANGED <<accepts, acknowledged, majority, old, copy>>
+
+\* The witness restarts or falls silent, after the node has caught up with its report.
+LoseWitness ==
+    /\ stage = "runs" /\ report # None
+    /\ report.executed => disk[old].executed # None
+    /\ report' = None
+    /\ UNCHANGED <<disk, leader, accepts, acknowledged, majority, old, stage, copy>>
+
+OldCopyNext ==
+    \/ \E n \in Nodes, b \in Ballots : Promise(n, b)
+    \/ \E b \in Ballots : Propose(b)
+    \/ \E n \in Nodes : Vote(n)
+    \/ \E b \in Ballots : Acknowledge(b)
+    \/ Execute
+    \/ TakeCopy
+    \/ StartOnCopy
+    \/ \E n \in Nodes : Report(n)
+    \/ EndWait
+    \/ LoseWitness
+
+-----------------------------------------------------------------------------
+
+NoLostWrite == Cardinality(acknowledged) <= 1
+
+\* A reader that lacks the value misses it if a majority says that the slot is open. Every majority
+\* has one of the nodes that chose the value, so none of those nodes may say so.
+NoStaleRead == \A n \in majority : DropsAsk(n) \/ disk[n].vote # NoVote \/ disk[n].executed # None
+=============================================================================
