@@ -24,7 +24,7 @@ import (
 	"time"
 
 	"multipaxos/internal/system/childproc"
-	"multipaxos/internal/system/dirlock"
+	"multipaxos/internal/system/filelock"
 	"multipaxos/internal/system/toolcache"
 	"multipaxos/internal/text/progress"
 )
@@ -107,7 +107,7 @@ func lockCache(ctx context.Context) (unlock func()) {
 	}
 	dir, _ := os.Open(path) // A nil file is never locked.
 	_ = progress.During("waiting for another command to finish installing", func() error {
-		for dirlock.Try(dir) && ctx.Err() == nil {
+		for filelock.Try(dir) && ctx.Err() == nil {
 			time.Sleep(100 * time.Millisecond)
 		}
 		return nil

@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/internal/system/dirlock"
+	"multipaxos/internal/system/filelock"
 	"multipaxos/internal/system/toolcache"
 )
 
@@ -174,7 +174,7 @@ func lockAsOtherCommand(t *testing.T) *os.File {
 	dir, err := os.Open(path)
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = dir.Close() })
-	require.False(t, dirlock.Try(dir))
+	require.False(t, filelock.Try(dir))
 	return dir
 }
 

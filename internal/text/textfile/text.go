@@ -3,6 +3,7 @@ package textfile
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 	"unicode/utf8"
 )
@@ -42,11 +43,19 @@ func Check(name, text, what string) error {
 	if err := CheckLineEnds(text); err != nil {
 		return fmt.Errorf("%s:1: %w", name, err)
 	}
+	if at := hiddenLine.FindStringIndex(text); at != nil {
+		return fmt.Errorf("%s:%d: line ends in a carriage return alone: save the file with LF or CRLF", name,
+			1+strings.Count(text[:at[0]], "\n"))
+	}
 	if !strings.HasSuffix(text, "\n") {
 		return fmt.Errorf("%s:%d: file is truncated: the last line has no newline", name, 1+strings.Count(text, "\n"))
 	}
 	return nil
 }
+
+// hiddenLine matches text that an editor may show on a line of its own, while a parser takes it for
+// the rest of a comment.
+var hiddenLine = regexp.MustCompile(`\r[ \t]*\S`)
 
 func firstInvalid(text string) (line int) {
 	for i, l := range strings.Split(text, "\n") {
