@@ -17,6 +17,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/checker/command/internal/twoversions"
 	"multipaxos/checker/tlc"
 	"multipaxos/checker/tlc/replay"
 	"multipaxos/checker/tracetlc"
@@ -224,7 +225,7 @@ func writeJournals(t *testing.T) {
 		// response.
 		journals, err := filepath.Glob(fmt.Sprintf("%s/%v-*.journal", dir, leader))
 		require.NoError(t, err)
-		require.NoError(t, os.Mkdir(dir+"/later", 0o755))
-		require.NoError(t, os.Rename(journals[0], dir+"/later/node.journal"))
+		require.NoError(t, os.Mkdir(filepath.Join(dir, twoversions.Later), 0o755))
+		require.NoError(t, os.Rename(journals[0], filepath.Join(dir, twoversions.Later, "node.journal")))
 	}
 }

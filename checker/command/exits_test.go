@@ -75,7 +75,7 @@ var (
 		{"verify journals-stale", 1, `recorded-history.ndjson:\d+: rule "output"`},
 		{"verify journals-stale-and-history", 1, `recorded-history.ndjson:\d+: rule "output"`},
 		{"verify journals-stale-and-unanswered", 1, `recorded-history.ndjson:\d+: rule "output"`},
-		{"verify mixed-step", 1, "VIOLATION: mixed-step/later"},
+		{"verify mixed-step", 1, "VIOLATION: mixed-step/recorded-by-the-newer-binary"},
 		{"verify mixed-response", 1, "(?s)responses in the journals: not checked.*VIOLATION"},
 
 		{"verify --tlc --dir nowhere step", 1, "promise"},
@@ -318,13 +318,26 @@ func TestGapInCoverageIsAViolation(t *testing.T) {
 	}
 }
 
-func TestStaleVerdictIsIgnored(t *testing.T) {
-	dir := recordRun(t)
-	path := filepath.Join(dir, "verdict.json")
-	failed := replaceOnce(t, textOf(t, path), `"passed"`, `"failed"`)
-	for text, want := range map[string]int{failed: 1, replaceOnce(t, failed, `"trace_bytes": `, "${0}1"): 0, "{": 0} {
-		putFile(t, path, text)
-		code, _, _ := check(t, "verify", dir)
-		assert.Equal(t, want, code, text)
+// A changed trace looks like one of another run, so a recorded failure is never ignored.
+func TestVerdictThatCannotBeUsed(t *testing.T) {
+	t.Chdir(recordRun(t))
+	passed := textOf(t, "verdict.json")
+	failed := replaceOnce(t, passed, `"passed"`, `"failed"`)
+	ofAnotherTrace := func(verdict string) string { return replaceOnce(t, verdict, `"trace_bytes": `, "${0}1") }
+	for verdict, want := range map[string]exit{
+		failed:                 {code: 1, says: "says that the run failed"},
+		"\ufeff" + failed:      {code: 1, says: "says that the run failed"},
+		ofAnotherTrace(passed): {code: 0, says: "note: this verdict is of another trace"},
+		ofAnotherTrace(failed): {code: 2, says: "records a failure, but of another trace"},
+		"{":                    {code: 2, says: "invalid verdict"},
+
+		replaceOnce(t, passed, `"passed"`, `"fine"`): {code: 2, says: `unknown outcome "fine"`},
+	} {
+		putFile(t, "verdict.json", verdict)
+		expect(t, want.code, "verify .", want.says)
 	}
+
+	putFile(t, "verdict.json", failed)
+	require.NoError(t, os.Remove("trace.ndjson"))
+	expect(t, 2, "verify .", "records a failure, but of another trace")
 }

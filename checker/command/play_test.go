@@ -141,7 +141,11 @@ func TestUnjudgedResponsesAreReported(t *testing.T) {
 		inScenario(t, addition+"\ninject N3->N1 Propose slot=3 "+injected+"@N3 \"add zebra 7\"\nsettle")
 		for _, verb := range []string{"play", "verify"} {
 			code, _, stderr := check(t, verb, "mine.txt")
-			assert.Zero(t, code, stderr)
+			if isJudged || verb == "play" {
+				assert.Zero(t, code, stderr)
+			} else {
+				assert.Equal(t, 2, code, stderr)
+			}
 			assert.Equal(t, isJudged, !strings.Contains(stderr, "no verdict on the responses"), stderr)
 		}
 	}
@@ -162,7 +166,7 @@ func TestUnjudgedResponsesDoNotPass(t *testing.T) {
 	assert.Empty(t, stdout)
 
 	code, stdout, stderr = check(t, "verify", "run")
-	assert.Zero(t, code, stderr)
+	assert.Equal(t, 2, code, stderr)
 	assert.Empty(t, stdout)
 	assert.Contains(t, stderr, "no verdict on the responses")
 }

@@ -19,7 +19,8 @@ import (
 )
 
 // verdictOfAllCommands gives mine.txt to each command that checks a scenario, requires that they
-// agree, and returns their exit code. The players stand for those that a command would compile.
+// agree, and returns their exit code. Only check verify needs a verdict on the responses to pass.
+// The players stand for those that a command would compile.
 func verdictOfAllCommands(t *testing.T, players map[string]mutants.Player) int {
 	scenario, want := textOf(t, "mine.txt"), -1
 	isInjected := strings.Contains(scenario, "\ninject ")
@@ -35,7 +36,8 @@ func verdictOfAllCommands(t *testing.T, players map[string]mutants.Player) int {
 		if isInjected {
 			assert.Contains(t, stderr, "the run cannot be validated", line)
 		}
-		if isInjected && line == "trace mine.txt" {
+		isUnjudged := want == 0 && strings.Contains(stderr, "no verdict on the responses")
+		if isInjected && line == "trace mine.txt" || isUnjudged && strings.HasPrefix(line, "verify") {
 			assert.Equal(t, 2, code, scenario)
 		} else {
 			require.Equal(t, want, code, "%s\n%s\n%.2000s\n%s", line, scenario, stdout, stderr)
@@ -130,7 +132,7 @@ func TestWrongResponseBeforeUnjudgedOnesFailsEveryCommand(t *testing.T) {
 }
 
 // The history has the first text of c2#1, and a client sees the effect of the second.
-func TestUnjudgedResponsesFailNoCommand(t *testing.T) {
+func TestUnjudgedResponsesAreNoViolation(t *testing.T) {
 	inScenario(t, reusedRequest+"\ndrop Propose\nsettle\nread N1 \"get zebra\"\nsettle")
 	assert.Zero(t, verdictOfAllCommands(t, nil))
 	_, _, stderr := check(t, "verify", "played")

@@ -22,6 +22,7 @@ import (
 	"multipaxos/checker/command/internal/twoversions"
 	"multipaxos/checker/refine/journalmerge"
 	"multipaxos/fuzz/savedrun"
+	"multipaxos/internal/system/listing"
 	"multipaxos/internal/text/shell"
 )
 
@@ -42,6 +43,12 @@ DIR/recorded-history.ndjson. The command merges the journals into DIR/trace.ndjs
 must be a step of the specification, and the responses in the journals and in history.ndjson must
 be linearizable.
 
+Stop the nodes first. A node locks its journal, and the exit code is 2 while it holds that lock. A
+copy of the journal, or a file system without locks, cannot show that the node still runs.
+
+The command passes without checking responses only if the state machine has no model, if the run
+has no calls, or if there is only a trace. It then prints "responses are not checked".
+
 A node's journal is limited to 1 GiB per process. A node whose state is in a database cannot write
 a journal.
 
@@ -51,11 +58,12 @@ nodes' own comparisons of their states. A short run may end before the first com
 
 Journals are written without fsync, so a power failure can cut off their ends. The command then
 verifies the recorded part. If that part has no violation, but shows that the run went on, the
-exit code is 2.
+exit code is 2. The report says how many bytes of an incomplete last block it has ignored.
 
-If the binary changed during the run, the journals do not form one trace. The only check is then
-that each slot was decided once, by a majority in one ballot. After a power failure, that check may
-report a false violation, because the votes at the end of a journal are missing.`,
+If the format of the nodes' messages changed during the run, the journals do not form one trace. The
+command then checks that each slot was decided once, by a majority in one ballot, and needs
+history.ndjson for the responses. After a power failure, it may report a false violation, because
+the votes at the end of a journal are missing.`,
 		Action: onFile(identifying(verifyAny)),
 	}
 }
@@ -98,7 +106,10 @@ var tlcFlagNames = []string{"tlc", "dir", "workers", "properties", "segment"}
 func verifyTraceFile(ctx context.Context, c *cli.Command, in filekind.Input) error {
 	return console.RunChecks(
 		func() error { return traces.Verify(in.Path) },
-		func() error { return verifyWithTLC(ctx, c, in.Path, 0) },
+		func() error {
+			console.Println("history: none, so responses are not checked: the input is a trace alone")
+			return verifyWithTLC(ctx, c, in.Path, 0)
+		},
 	)
 }
 
@@ -110,18 +121,20 @@ func verifyJournals(ctx context.Context, c *cli.Command, in filekind.Input) erro
 // verifyRun verifies the trace in a directory, and the history beside it.
 func verifyRun(ctx context.Context, c *cli.Command, in filekind.Input) error {
 	dir := in.Path
-	path := filepath.Join(dir, "trace.ndjson")
-	noJournals := history.NotRecorded("there are no journals")
+	path, err := listing.File(dir, "trace.ndjson")
+	if err != nil {
+		return err
+	}
 	runfiles.NoteOtherRun(path, filepath.Join(dir, "history.ndjson"))
 	return console.RunChecks(
 		func() error {
 			if err := console.RunChecks(
 				func() error { return traces.Verify(path) },
-				func() error { return history.VerifyResponses(historyTimeout(c), dir, noJournals) },
+				func() error { return history.VerifyWithoutJournals(historyTimeout(c), dir) },
 			); err != nil {
 				return err
 			}
-			return runfiles.ReportSavedFailure(filepath.Join(dir, "verdict.json"), path)
+			return runfiles.ReportSavedFailure(dir)
 		},
 		func() error { return verifyWithTLC(ctx, c, path, 0) },
 	)
@@ -203,6 +216,9 @@ func verifyScenario(ctx context.Context, c *cli.Command, in filekind.Input) erro
 			}
 			return verifyWithTLC(ctx, c, r.Files.Trace, 0)
 		})
+	case r.Unjudged != "":
+		fmt.Fprintln(os.Stderr, r.Unvalidated)
+		return runfiles.UnjudgedError(r.Name)
 	case r.Unvalidated != nil:
 		fmt.Fprintf(os.Stderr, "%v\n%s: passed: every line holds, and no rule is broken\n", r.Unvalidated, r.Name)
 	default:
@@ -215,7 +231,13 @@ func verifyScenario(ctx context.Context, c *cli.Command, in filekind.Input) erro
 // verifyHistories verifies a history, or a directory that has histories and no trace.
 func verifyHistories(ctx context.Context, c *cli.Command, in filekind.Input) error {
 	if in.Kind != filekind.HistoryFolder || !runfiles.IsOfScenario(in.Path) {
-		return console.UntilCanceled(ctx, c.Name, func() error { return verifyHistory(ctx, c, in) })
+		return console.UntilCanceled(ctx, c.Name, func() error {
+			err := verifyHistory(ctx, c, in)
+			if err == nil && in.Kind.IsDir() {
+				return runfiles.RequireNoRuns(in.Path)
+			}
+			return err
+		})
 	}
 	if err := onlyFlags(c, []string{"timeout"}, "on the run of a scenario"); err != nil {
 		return err

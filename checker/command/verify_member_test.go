@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/checker/linear"
 	"multipaxos/impl/bank"
 	"multipaxos/impl/journal"
 	"multipaxos/impl/member"
@@ -48,6 +49,21 @@ func TestUpgradeThatHidesResponsesHasNoVerdict(t *testing.T) {
 	assert.Equal(t, 2, code, stdout)
 	assert.Contains(t, stdout, "is a step of the specification")
 	assert.Contains(t, stderr, "no verdict: the responses are not checked")
+}
+
+// The first response is right only before the upgrade, and the second only after it.
+func TestClientsHistoryAcrossUpgradeIsNoViolation(t *testing.T) {
+	dir, teller := recordUpgrade(t, bank.WithoutSerials()), bank.TellerKey(1)
+	h := &linear.History{Header: linear.Header{Machine: "bank",
+		Initial: bank.New(teller.Public().(ed25519.PublicKey), bank.WithoutSerials()).Snapshot()}}
+	for i, want := range []exit{{code: 0, says: "explains every response"}, {code: 2, says: "changed its version"}} {
+		seq := uint64(i + 1)
+		h.Events = append(h.Events,
+			linear.Event{Kind: linear.Call, Client: 1, Seq: seq, Input: bank.DepositWithSerial(teller, "alice", 5, seq)},
+			linear.Event{Kind: linear.Return, Client: 1, Seq: seq, Output: []string{"error bad-signature", "ok 5"}[i]})
+		require.NoError(t, linear.WriteFile(filepath.Join(dir, "history.ndjson"), h))
+		expect(t, want.code, "verify "+dir, want.says)
+	}
 }
 
 func TestResponsesOfBankWithSerialsAreCheckedAcrossUpgrade(t *testing.T) {

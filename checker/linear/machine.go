@@ -1,6 +1,7 @@
 package linear
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"reflect"
@@ -119,6 +120,9 @@ func traitsOf(machine string) traits {
 	return machines[machine]
 }
 
+// ErrUnknownMachine means that the state machine of a history has no sequential model.
+var ErrUnknownMachine = errors.New("unknown machine")
+
 // newState restores a machine of the named kind.
 func newState(machine, snapshot string) (state, error) {
 	if t := traitsOf(machine); t.restore != nil {
@@ -126,7 +130,7 @@ func newState(machine, snapshot string) (state, error) {
 	}
 	defined.RLock()
 	defer defined.RUnlock()
-	return nil, fmt.Errorf("unknown machine %.60q: must be one of %s", machine,
+	return nil, fmt.Errorf("%w %.60q: must be one of %s", ErrUnknownMachine, machine,
 		strings.Join(slices.Sorted(maps.Keys(machines)), ", "))
 }
 

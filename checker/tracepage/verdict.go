@@ -99,12 +99,15 @@ func ReadVerdict(path string) (v Verdict, err error) {
 	if err != nil {
 		return v, err
 	}
-	if err := json.Unmarshal(text, &v); err != nil {
+	if err := json.Unmarshal(textfile.Decode(text), &v); err != nil {
 		return v, fmt.Errorf("%s: invalid verdict: %w", path, err)
 	}
 	if v.Format != VerdictFormat || v.Version != VerdictVersion {
 		return v, fmt.Errorf("%s: got format %q, version %d, want format %q, version %d", path, v.Format, v.Version,
 			VerdictFormat, VerdictVersion)
+	}
+	if v.Outcome != Passed && v.Outcome != Failed && v.Outcome != Unknown {
+		return v, fmt.Errorf("%s: invalid verdict: unknown outcome %.40q", path, v.Outcome)
 	}
 	return v, nil
 }

@@ -28,13 +28,15 @@
 // Recording never harms the node: when the file reaches its limit or cannot be written, recording
 // stops, and the last record says why if possible. A nil Recorder records nothing.
 //
+// A Recorder holds a lock (flock) on its file, so that a check can tell that the run is not over.
+//
 // # Format
 //
 // A file begins with the line "multipaxos journal 1". Blocks follow, one for each Flush: the length
 // of the content and its CRC32C, as little-endian 32-bit integers, then the content. The first
 // block is the [Header]; the others hold consecutive records. A record is its kind, the time since
 // the previous record, the length of its body, and its fields in the encoding of package wire. An
-// incomplete block at the end of the file was never flushed, and is ignored.
+// incomplete block at the end of the file was never flushed, and is ignored. No block is empty.
 //
 // The header begins with the version of package wire. It also has the node's boot count, because
 // its clock may be set back between two runs.

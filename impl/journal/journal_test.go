@@ -1,10 +1,14 @@
 package journal
 
 import (
+	"bytes"
+	"encoding/binary"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -177,27 +181,54 @@ func TestTruncatedJournalYieldsCompleteBlocks(t *testing.T) {
 	assert.Equal(t, map[int]bool{0: true, 1: true}, seen, "the last block has all but the first record")
 }
 
-func TestFlippedBitIsDetected(t *testing.T) {
+// readToEnd returns the error that ends the reading of a journal, and what the Reader has ignored.
+func readToEnd(t *testing.T, path string, content []byte) (ignored string, err error) {
+	require.NoError(t, os.WriteFile(path, content, 0o644))
+	r, err := Open(path)
+	if err != nil {
+		return "", err
+	}
+	defer r.Close()
+	for err == nil {
+		_, err = r.Next()
+	}
+	return r.Ignored(), err
+}
+
+func TestDamageIsNotTakenForTheEnd(t *testing.T) {
 	path := record(t, 0)
 	whole, err := os.ReadFile(path)
 	require.NoError(t, err)
-	want, err := readAll(t, path)
-	require.NoError(t, err)
+	lastBlock := 0
+	for at := len(magic); at < len(whole); at += blockHead + int(binary.LittleEndian.Uint32(whole[at:])) {
+		lastBlock = at
+	}
+
 	for i := range whole {
-		whole[i] ^= 0x10
-		require.NoError(t, os.WriteFile(path, whole, 0o644))
-		r, err := Open(path)
-		found := 0
-		for err == nil {
-			_, err = r.Next()
-			found++
+		damaged := map[string][]byte{
+			"flipped bit":      slices.Concat(whole[:i], []byte{whole[i] ^ 0x10}, whole[i+1:]),
+			"zeros to the end": slices.Concat(whole[:i], make([]byte, len(whole)-i)),
 		}
-		// A length that is too large looks like a file that a crash truncated.
-		assert.True(t, err != io.EOF || found <= len(want), "byte %d", i)
-		if err != io.EOF {
-			assert.Contains(t, err.Error(), path, "byte %d", i)
+		if i < lastBlock { // The last block would look torn.
+			damaged["dropped byte"] = slices.Concat(whole[:i], whole[i+1:])
+			damaged["flipped bit and a kill"] = damaged["flipped bit"][:len(whole)-1]
 		}
-		whole[i] ^= 0x10
+		for damage, content := range damaged {
+			if _, err := readToEnd(t, path, content); !bytes.Equal(content, whole) {
+				assert.ErrorContains(t, err, path, "%s at byte %d", damage, i)
+				assert.NotErrorIs(t, err, errNoHeader, "%s at byte %d", damage, i)
+			}
+		}
+	}
+
+	for size := lastBlock; size <= len(whole); size++ {
+		ignored, err := readToEnd(t, path, whole[:size])
+		require.Equal(t, io.EOF, err)
+		if size == lastBlock || size == len(whole) {
+			assert.Empty(t, ignored)
+		} else {
+			assert.Contains(t, ignored, fmt.Sprintf("ignored the last %d bytes", size-lastBlock))
+		}
 	}
 }
 

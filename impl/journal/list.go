@@ -1,35 +1,140 @@
 package journal
 
 import (
+	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
-	"io/fs"
+	"io"
+	"os"
 	"path/filepath"
+	"slices"
 	"strings"
+
+	"multipaxos/internal/system/filelock"
+	"multipaxos/internal/system/listing"
 )
 
-// List returns the paths of the journals in a directory and its subdirectories, and fails if there
-// are none. It leaves out files that end before their header does: a node that is killed as it
-// starts leaves such a file, and has not taken a step yet.
-func List(dir string) (paths []string, err error) {
+// A Listing has the journals of a run.
+type Listing struct {
+	Paths   []string // Paths is not empty.
+	LeftOut []string // LeftOut has a sentence for each file that adds nothing to those.
+
+	// Unfinished is a journal whose Recorder is still open, or "". Only the file itself shows that,
+	// and not a copy.
+	Unfinished string
+}
+
+// HasName reports whether a file is named like a journal.
+func HasName(name string) bool { return strings.HasSuffix(name, Suffix) }
+
+// List finds the journals in a directory and its subdirectories, and fails if there are none.
+//
+// It leaves out files that end before their header does: a node that is killed as it starts leaves
+// such a file, and has not taken a step yet. It also leaves out copies, which would look like a
+// second start of their node.
+func List(dir string) (Listing, error) {
+	var l Listing
+	files, err := findFiles(dir)
+	if err != nil {
+		return l, err
+	}
+
 	none := fmt.Errorf("%s: directory contains no journals (*%s)", dir, Suffix)
-	err = filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
-		if err != nil || entry.IsDir() || !strings.HasSuffix(path, Suffix) {
-			return err
+	kept := map[string][]string{} // by their headers, which differ between nearly all journals
+	for _, f := range files {
+		if f.isLocked() {
+			l.Unfinished = f.path
 		}
-		r, err := Open(path)
+		r, err := Open(f.path)
 		if errors.Is(err, errNoHeader) {
 			none = err
-			return nil
+			l.LeftOut = append(l.LeftOut, fmt.Sprintf("%s: ignored all %d bytes: the file ends within its header",
+				f.path, f.size))
+			continue
 		}
 		if err != nil {
-			return err
+			return l, err
 		}
-		paths = append(paths, path)
-		return r.Close()
-	})
-	if err == nil && len(paths) == 0 {
-		err = none
+		_ = r.Close() // It was only read.
+
+		header := string(r.block)
+		if i := slices.IndexFunc(kept[header], f.begins); i >= 0 {
+			l.LeftOut = append(l.LeftOut, fmt.Sprintf("%s: ignored as a copy of %s", f.path, kept[header][i]))
+		} else {
+			kept[header], l.Paths = append(kept[header], f.path), append(l.Paths, f.path)
+		}
 	}
-	return paths, err
+	if len(l.Paths) == 0 {
+		return l, none
+	}
+	slices.Sort(l.Paths)
+	return l, nil
+}
+
+// A listedFile is named like a journal.
+type listedFile struct {
+	path string
+	size int64
+}
+
+// findFiles returns the files that are named like journals. The largest come first, so that a copy
+// that was taken during the run follows its original.
+func findFiles(dir string) (files []listedFile, err error) {
+	var dirs []string
+	err = listing.Walk(dir, func(d *listing.Dir) error {
+		for _, path := range d.Find(HasName) {
+			info, err := os.Stat(path)
+			if err != nil || !info.Mode().IsRegular() || !HasName(path) {
+				return listing.UnreadError(path)
+			}
+			files, dirs = append(files, listedFile{path, info.Size()}), append(dirs, filepath.Dir(path))
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	lost, err := listing.LostBeside(dir, dirs)
+	if len(lost) > 0 {
+		return nil, listing.UnreadError(lost[0])
+	}
+	slices.SortStableFunc(files, func(a, b listedFile) int { return cmp.Compare(b.size, a.size) })
+	return files, err
+}
+
+// isLocked reports whether a Recorder has the file open. An empty file is not probed, because the
+// probe could keep Create from taking its lock.
+func (f listedFile) isLocked() bool {
+	file, err := os.Open(f.path)
+	if err != nil {
+		return false // Open reports the error.
+	}
+	defer file.Close()
+	return f.size > 0 && filelock.IsTaken(file)
+}
+
+// begins reports whether the file is equal to the beginning of another. If either cannot be read,
+// both are kept, and their Readers report the error.
+func (f listedFile) begins(other string) bool {
+	var readers [2]io.Reader
+	for i, path := range []string{f.path, other} {
+		file, err := os.Open(path)
+		if err != nil {
+			return false
+		}
+		defer file.Close()
+		readers[i] = file
+	}
+	const chunk = 1 << 16
+	a, b := make([]byte, chunk), make([]byte, chunk)
+	for rest := f.size; rest > 0; rest -= chunk {
+		n := min(rest, chunk)
+		_, errA := io.ReadFull(readers[0], a[:n])
+		_, errB := io.ReadFull(readers[1], b[:n])
+		if errA != nil || errB != nil || !bytes.Equal(a[:n], b[:n]) {
+			return false
+		}
+	}
+	return true
 }

@@ -2,6 +2,7 @@ package journal
 
 import (
 	"bufio"
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -152,6 +153,15 @@ func (r *Reader) Header() Header { return r.header }
 // Size returns the size of the file when it was opened. The Reader ignores later records.
 func (r *Reader) Size() int64 { return r.size }
 
+// Ignored describes the incomplete block at the end of the file, once Next has returned io.EOF. It
+// returns "" if there is none.
+func (r *Reader) Ignored() string {
+	if r.err != io.EOF || r.at == r.size {
+		return ""
+	}
+	return fmt.Sprintf("%s: ignored the last %d bytes: the block is incomplete, as after a kill", r.name, r.size-r.at)
+}
+
 // Close closes the file.
 func (r *Reader) Close() error { return r.file.Close() }
 
@@ -183,8 +193,12 @@ func (r *Reader) readBlock() error {
 		return r.blockError(err)
 	}
 	n := int64(binary.LittleEndian.Uint32(head[:]))
+	want := binary.LittleEndian.Uint32(head[4:])
+	if n == 0 { // No Recorder writes one, but eight zeros would pass the checksum.
+		return r.blockError(errors.New("block is empty: the file is damaged"))
+	}
 	if r.end = r.at + blockHead + n; r.end > r.size {
-		return io.EOF
+		return cmp.Or(r.blockError(r.checkTornBlock(want)), io.EOF)
 	}
 	if int64(cap(r.block)) < n {
 		r.block = make([]byte, n)
@@ -193,9 +207,37 @@ func (r *Reader) readBlock() error {
 	if _, err := io.ReadFull(r.r, r.rest); err != nil {
 		return r.blockError(err)
 	}
-	want, found := binary.LittleEndian.Uint32(head[4:]), crc32.Checksum(r.rest, castagnoli)
-	if found != want {
+	if found := crc32.Checksum(r.rest, castagnoli); found != want {
 		return r.blockError(fmt.Errorf("checksum mismatch in %d bytes: got %08x, want %08x", n, found, want))
+	}
+	return nil
+}
+
+// checkTornBlock reads the rest of a file whose current block seems to end beyond it. No checksum
+// covers a block's length, so a damaged length looks the same, and would hide all later blocks. Two
+// signs give it away: the block's checksum fits a shorter content, or a whole block ends the file.
+func (r *Reader) checkTornBlock(want uint32) error {
+	damaged := errors.New("block has a damaged length: it ends beyond the file, but whole blocks remain")
+	var sum uint32
+	var head uint64 // the last eight bytes, as the length and the checksum of a block
+	next := make([]byte, 1)
+	for rest := r.size - r.at - blockHead; rest > 0; {
+		if _, err := io.ReadFull(r.r, next); err != nil {
+			return err
+		}
+		rest--
+		if sum = crc32.Update(sum, castagnoli, next); sum == want {
+			return damaged
+		}
+		if head = head>>8 | uint64(next[0])<<56; rest > 0 && int64(uint32(head)) == rest {
+			last := crc32.New(castagnoli)
+			if _, err := io.Copy(last, io.NewSectionReader(r.file, r.size-rest, rest)); err != nil {
+				return err
+			}
+			if last.Sum32() == uint32(head>>32) {
+				return damaged
+			}
+		}
 	}
 	return nil
 }

@@ -37,8 +37,8 @@
 // The responses are still checked: a command in the injected message counts as a call that may take
 // effect, or never. They cannot be judged if an injection gives a request a second text, or if a
 // node takes its state from an injected Welcome. A command then prints "no verdict on the
-// responses" with the reason, and the other checks decide the exit code. Since check history has no
-// other check, it exits with 2.
+// responses" with the reason, and the other checks decide the exit code of check play and replay.
+// The commands check history and verify exit with 2, unless they find a violation.
 //
 // To check the files that --out has written for such a run, give check verify the directory,
 // because check history ignores that reason. The history does not show every failure, so check
@@ -166,9 +166,20 @@ func SkipOutput(lines []string, i int) (int, error) {
 		if words := strings.Fields(lines[i]); words[0] == "----" || isCommand(words) {
 			return i, errors.New("missing empty line between the previous block's output and this block")
 		}
+		if hasDashes(lines[i]) && !slices.ContainsFunc(lines[:i], quotesDashes) {
+			return i, errors.New("the previous block's output contains the end of a damaged block")
+		}
 	}
 	return i, nil
 }
+
+// hasDashes finds the end of a block even in lines that another program has wrapped or encoded.
+func hasDashes(line string) bool {
+	return strings.Contains(strings.ReplaceAll(line, "\x00", ""), "----")
+}
+
+// quotesDashes reports whether a command has dashes in its text, which the output may repeat.
+func quotesDashes(line string) bool { return hasDashes(line) && isCommand(strings.Fields(line)) }
 
 var verbNames = sync.OnceValue(func() (names []string) {
 	for _, v := range Verbs() {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"multipaxos/internal/system/listing"
 	"multipaxos/internal/text/textfile"
 )
 
@@ -32,8 +33,11 @@ func isData(start string) bool {
 	return jsonStart.MatchString(start) || ednStart.MatchString(start)
 }
 
-// Start returns the decoded beginning of a file.
+// Start returns the decoded beginning of a regular file.
 func Start(path string) (string, error) {
+	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() { // Opening a pipe would block.
+		return "", listing.UnreadError(path)
+	}
 	start, err := textfile.ReadLimited(path, startLength)
 	return string(start), err
 }
@@ -42,34 +46,27 @@ func Start(path string) (string, error) {
 // times, and the names of its other files. If it finds any, it also returns every file with the
 // same extension, so that a damaged or compressed file is rejected instead of left out.
 func OperationFiles(dir string) (paths, others []string, err error) {
-	entries, err := os.ReadDir(dir)
+	d, err := listing.List(dir)
 	if err != nil {
 		return nil, nil, err
 	}
-
-	var names, extensions []string
-	for _, entry := range entries {
-		path := filepath.Join(dir, entry.Name())
-		if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() || entry.Name()[0] == '.' {
-			continue
-		}
-		start, err := Start(path)
+	extensions := map[string]bool{}
+	for _, name := range d.Files {
+		start, err := Start(d.Join(name))
 		if err != nil {
 			return nil, nil, err
 		}
-		names = append(names, entry.Name())
 		if HasOperations(start) {
-			extensions = append(extensions, filepath.Ext(path))
+			extensions[filepath.Ext(name)] = true
 		}
 	}
 
-	for _, name := range names {
-		unpacked, isPacked := strings.CutSuffix(name, ".gz")
-		isCopy := isPacked && slices.Contains(names, unpacked)
-		if slices.Contains(extensions, filepath.Ext(unpacked)) && !isCopy {
-			paths = append(paths, filepath.Join(dir, name))
-		} else {
+	paths = d.Find(func(name string) bool { return extensions[filepath.Ext(name)] })
+	for _, name := range slices.Concat(d.Files, d.Unreadable) {
+		if _, isInput := slices.BinarySearch(paths, d.Join(name)); !isInput {
 			others = append(others, name)
+		} else if slices.Contains(d.Unreadable, name) {
+			return nil, nil, listing.UnreadError(d.Join(name))
 		}
 	}
 	return paths, others, nil

@@ -24,7 +24,7 @@ func (p *pairing) doubtCutValue(o Options) {
 		}
 		reason := fmt.Sprintf("%s: the last line has no newline, and its value may be the beginning of %v; "+
 			"delete the line if the file is truncated, and otherwise add the newline", p.where(p.unendedLine), written)
-		wholeLines := []source{{p.file, p.text[:strings.LastIndexByte(p.text, '\n')+1]}}
+		wholeLines := []source{{name: p.file, content: p.text[:strings.LastIndexByte(p.text, '\n')+1]}}
 		withoutLine := func() (*File, error) { return parse(p.file, wholeLines, o) }
 		p.alternatives = append(p.alternatives, alternativeReading{overturns: onlyPass, reason: reason},
 			alternativeReading{read: withoutLine, overturns: onlyViolation, reason: reason})

@@ -4,13 +4,13 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
 	"multipaxos/checker/internal/historyformat"
 	"multipaxos/checker/internal/optext"
 	"multipaxos/checker/internal/rescue"
+	"multipaxos/internal/system/listing"
 	"multipaxos/internal/text/abbrev"
 )
 
@@ -47,6 +47,9 @@ func readDir(dir string, o Options) (*File, error) {
 		}
 		return nil, errNoHistory(dir)
 	case files[0] == completeHistoryIn(dir):
+		if !slices.Contains(historyNames, filepath.Base(files[0])) { // It may be a part, or an old version.
+			return nil, listing.UnreadError(files[0])
+		}
 		f = rescue.Must(Read(files[0], o))
 	default:
 		f = rescue.Must(readFiles(dir, files, o))
@@ -56,7 +59,7 @@ func readDir(dir string, o Options) (*File, error) {
 		return f, nil
 	}
 
-	further := without(filesBelow(dir), files)
+	further := without(withLostDirs(dir, filesBelow(dir)), files)
 	f.noteLeftOut(further, " with further operations: ")
 	if len(further) > 0 && o.Layout == "" {
 		f.alternatives = append(f.alternatives, alternativeReading{read: together(dir, o), overturns: anyVerdict,
@@ -82,7 +85,17 @@ func readTree(dir string, o Options) (f *File, err error) {
 	if len(files) == 0 {
 		return nil, errNoHistory(dir)
 	}
-	return readFiles(dir, files, o)
+	return readFiles(dir, withLostDirs(dir, files), o)
+}
+
+// withLostDirs adds to the files below root what stands for a further directory of such files, but
+// cannot be read. A reader rejects those entries.
+func withLostDirs(root string, files []string) []string {
+	var dirs []string
+	for _, path := range files {
+		dirs = append(dirs, filepath.Dir(path))
+	}
+	return append(files, without(rescue.Must(listing.LostBeside(root, dirs)), files)...)
 }
 
 // readClients is like readTree, but accounts for the files without operations. One that is named
@@ -96,7 +109,7 @@ func readClients(dir string, o Options) (*File, error) {
 	}
 	clientNames := map[string]bool{}
 	for _, path := range files {
-		clientNames[commonName(path)] = true
+		clientNames[listing.CommonName(path)] = true
 	}
 
 	var skipped []string
@@ -106,7 +119,8 @@ func readClients(dir string, o Options) (*File, error) {
 		hasNoOperations := len(filesIn(below)) == 0
 		for _, name := range others {
 			path := filepath.Join(below, name)
-			if hasNoOperations && clientNames[commonName(path)] && rescue.Must(historyformat.Start(path)) != "" {
+			isClient := hasNoOperations && clientNames[listing.CommonName(path)]
+			if isClient && rescue.Must(historyformat.Start(path)) != "" {
 				files = append(files, path)
 			} else {
 				skipped = append(skipped, path)
@@ -114,15 +128,11 @@ func readClients(dir string, o Options) (*File, error) {
 		}
 	}
 
+	files = withLostDirs(dir, files)
 	f := rescue.Must(readFiles(dir, files, o))
 	f.noteLeftOut(without(skipped, files), " without operations: ")
 	return f, nil
 }
-
-var numberOrGzip = regexp.MustCompile(`\d+|\.gz$`)
-
-// commonName returns what the names of several clients' files have in common.
-func commonName(path string) string { return numberOrGzip.ReplaceAllString(filepath.Base(path), "") }
 
 // together is the reading in which all files below a directory are of one run.
 func together(dir string, o Options) reading {
@@ -160,39 +170,21 @@ func filesBelow(root string) (files []string) {
 	return files
 }
 
-// dirsBelow returns a directory and those below it, except hidden ones and the parts of a run. It
-// follows links last, so that a link such as Jepsen's "latest" does not rename a directory.
+// dirsBelow returns a directory and those below it, except hidden ones and the parts of a run.
 func dirsBelow(root string) (dirs []string) {
-	visited, links := map[string]bool{}, []string{root}
-	var visit func(dir string)
-	visit = func(dir string) {
-		real := rescue.Must(filepath.EvalSymlinks(rescue.Must(filepath.Abs(dir))))
-		if visited[real] {
-			return
-		}
-		visited[real] = true
-		dirs = append(dirs, dir)
-		if definesLayout(dir) {
-			return
-		}
-
-		for _, entry := range rescue.Must(os.ReadDir(dir)) {
-			path := filepath.Join(dir, entry.Name())
-			repeatsKeys := entry.Name() == "independent" && completeHistoryIn(dir) != ""
-			switch info, err := os.Stat(path); {
-			case err != nil || !info.IsDir() || entry.Name()[0] == '.' || repeatsKeys:
-			case entry.IsDir():
-				visit(path)
-			default:
-				links = append(links, path)
-			}
-		}
-	}
-	for i := 0; i < len(links); i++ {
-		visit(links[i])
-	}
+	rescue.Check(listing.Walk(root, func(d *listing.Dir) error {
+		dirs = append(dirs, d.Path)
+		isRun := definesLayout(d.Path)
+		d.Dirs = slices.DeleteFunc(d.Dirs, func(name string) bool {
+			repeatsKeys := name == "independent" && completeHistoryIn(d.Path) != ""
+			return isRun || repeatsKeys || listing.IsHidden(name)
+		})
+		return nil
+	}))
 	return dirs
 }
+
+func listDir(dir string) *listing.Dir { return rescue.Must(listing.List(dir)) }
 
 // filesIn returns the files with operations in one directory, without copies in other formats.
 func filesIn(dir string) []string {
@@ -228,12 +220,17 @@ func definesLayout(dir string) bool {
 	if path == "" {
 		return isEtcdReport(dir)
 	}
-	exists := func(name string) bool {
-		_, err := os.Stat(filepath.Join(dir, name))
-		return err == nil
-	}
-	return slices.ContainsFunc([]string{"jepsen.log", "results.edn", "test.jepsen", "test.fressian"}, exists) ||
-		isOwn([]byte(rescue.Must(historyformat.Start(path))))
+	return listDir(dir).Has(jepsenFiles...) || isOwn([]byte(startOf(path)))
+}
+
+// jepsenFiles are the files by which the directory of a Jepsen test is known.
+var jepsenFiles = []string{"jepsen.log", "results.edn", "test.jepsen", "test.fressian"}
+
+// startOf returns the beginning of a file, by which its format is told. The error of a file that
+// cannot be read is left to its reader, so that the other runs of a store still get their verdicts.
+func startOf(path string) string {
+	start, _ := historyformat.Start(path)
+	return start
 }
 
 func isEtcdReport(dir string) bool {
@@ -246,19 +243,27 @@ func holdsTimedOperations(path string) bool { return shapeOfFile(path) == timedO
 func holdsEtcdRequests(path string) bool    { return shapeOfFile(path) == etcdRequests }
 
 func shapeOfFile(path string) shape {
-	start := rescue.Must(historyformat.Start(path))
+	start := startOf(path)
 	return (&reader{text: start, format: historyformat.Detect(start)}).shape()
 }
 
 var historyNames = []string{"history.ndjson", "history.edn", "history.txt", "history.json", "jepsen.log"}
 
-// historyIn returns the history file in a directory, or "". Jepsen writes each history in several
-// formats.
+// HistoryIn returns the file in a directory that has one of the usual names of a history, or "" if
+// there is none. Jepsen writes each history in several formats, of which HistoryIn returns the
+// best. That file may be compressed, or a broken link.
+func HistoryIn(dir string) (path string, err error) {
+	defer rescue.Caught(&err)
+	return historyIn(dir), nil
+}
+
 func historyIn(dir string) string {
+	d := listDir(dir)
 	for _, name := range historyNames {
-		path := filepath.Join(dir, name)
-		if info, err := os.Stat(path); err == nil && info.Size() > 0 {
-			return path
+		for _, path := range d.Named(name) {
+			if info, err := os.Stat(path); err != nil || info.Size() > 0 {
+				return path
+			}
 		}
 	}
 	return ""

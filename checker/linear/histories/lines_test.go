@@ -93,3 +93,24 @@ func TestLastValueThatBeginsAWrittenOneGetsNoVerdict(t *testing.T) {
 		}
 	}
 }
+
+// The damage test in package command checks that a rewritten operation is never skipped. These
+// messages must not be taken for one.
+func TestMessagesOfRealLogsKeepTheVerdict(t *testing.T) {
+	const prefix = "INFO  jepsen.util - "
+	for _, message := range []string{
+		"java.net.SocketException: reset\n\tat a.client$put.invoke(client.clj:12)\n\t... 3 more",
+		prefix + "driver says l\x00o\x00s\x00t\x00 \xfc",
+		"download  10%\rdownload 100%",
+		"\x1b[31mERROR\x1b[0m 200 ok GET /health",
+		"\x1b[31mProcess 7 crashed\x1b[0m on {:type :invoke, :f :write, :value 3, :process 7}",
+		prefix + "{:stats {:count 4, :ok-count 4, :fail-count 0},\n :op {:process 3,\n  :type :ok,\n  :f :read}}",
+		prefix + `sent {"body":{"type":"read_ok","value":1,"text":"a\tb"}} {:ok true}`,
+	} {
+		for read, want := range map[string]linear.Verdict{"1": linear.Linearizable, "7": linear.Violation} {
+			text := jepsenText(prefix, "0 :invoke :write 1, 0 :ok :write 1") + message + "\n" +
+				jepsenText(prefix, "1 :invoke :read nil, 1 :ok :read "+read)
+			assert.Equal(t, want, checkText(t, text, Options{}).Verdict, "%q", message)
+		}
+	}
+}

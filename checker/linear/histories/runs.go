@@ -2,8 +2,6 @@ package histories
 
 import (
 	"fmt"
-	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -11,6 +9,8 @@ import (
 	"multipaxos/checker/internal/historyformat"
 	"multipaxos/checker/internal/rescue"
 	"multipaxos/checker/linear"
+	"multipaxos/internal/system/listing"
+	"multipaxos/internal/system/ospath"
 )
 
 // This file checks a tree of directories that each hold a history, and detects when they may
@@ -19,18 +19,18 @@ import (
 // Runs lists the directories under dir that hold a history of another system, as in a Jepsen store.
 // They may also be the clients of one run: [JudgeRuns] tells whether that matters. A hidden
 // directory is listed if it has a history such as history.edn, but is never read as a client of a
-// run.
+// run. A run is listed even if its history is empty, missing or unreadable, so that it keeps the
+// others from passing.
 func Runs(dir string) (runs []string, err error) {
-	err = fs.WalkDir(os.DirFS(dir), ".", func(path string, entry fs.DirEntry, err error) error {
-		if err != nil || !entry.IsDir() {
-			return err
+	defer rescue.Caught(&err)
+	err = listing.Walk(dir, func(d *listing.Dir) error {
+		file := historyIn(d.Path)
+		lostHistory := file == "" && d.Path != ospath.Join(dir) && (d.Has(historyNames...) || d.Has(jepsenFiles...))
+		if lostHistory || file != "" && !strings.HasSuffix(file, ".ndjson") || len(etcdFiles(d.Path)) > 0 {
+			runs = append(runs, d.Path)
+			d.Dirs = nil // Jepsen's subdirectories repeat the history key by key.
 		}
-		below := filepath.Join(dir, filepath.FromSlash(path))
-		if file := historyIn(below); (file == "" || strings.HasSuffix(file, ".ndjson")) && len(etcdFiles(below)) == 0 {
-			return nil
-		}
-		runs = append(runs, below)
-		return fs.SkipDir // Jepsen's subdirectories repeat the history key by key.
+		return nil
 	})
 	return runs, err
 }
@@ -42,8 +42,9 @@ type RunResult struct {
 	Err    error
 }
 
-// JudgeRuns checks each of the [Runs] under dir, and passes the results to report. It reports none,
-// and returns an error, if they may be the clients of one run and the verdict depends on that.
+// JudgeRuns checks each of the [Runs] under dir, and passes the results to report. It reports no
+// verdict, and returns an error, if they may be the clients of one run and the verdict depends on
+// that.
 //
 // The function judge must call [Read] and [File.Judge]. It can limit their time, or show progress.
 func JudgeRuns(dir string, o Options, judge func(dir string, o Options) (*File, *linear.Report, error),
@@ -51,15 +52,21 @@ func JudgeRuns(dir string, o Options, judge func(dir string, o Options) (*File, 
 	defer rescue.Caught(&err)
 	o.validate()
 	runs := rescue.Must(Runs(dir))
-	mayBeClients := o.Layout == "" && slices.ContainsFunc(runs, func(run string) bool { return !definesLayout(run) })
+	mayBeClients := o.Layout == "" && slices.ContainsFunc(runs, func(run string) bool {
+		return !definesLayout(run) && len(filesIn(run)) > 0
+	})
 	runs = append(runs, otherRuns(dir, runs)...)
 	mayBeClients = mayBeClients && len(runs) > 1
+
+	for _, path := range rescue.Must(listing.LostBeside(dir, runs)) {
+		report(RunResult{Dir: path, Err: listing.UnreadError(path)})
+	}
 
 	var results []RunResult
 	survey := runSurvey{verdict: linear.Linearizable, clients: map[string]bool{}}
 	for _, run := range runs {
 		options := o
-		if run == filepath.Clean(dir) { // The directories below it are checked here.
+		if run == ospath.Join(dir) { // The directories below it are checked here.
 			options.Layout = layoutRuns
 		}
 		f, r, err := judge(run, options)
@@ -98,7 +105,7 @@ func otherRuns(dir string, runs []string) (others []string) {
 		for !isRun[within] && within != filepath.Dir(within) {
 			within = filepath.Dir(within)
 		}
-		if !isRun[within] && !definesLayout(parent) {
+		if !isRun[within] {
 			others = append(others, parent)
 		}
 	}

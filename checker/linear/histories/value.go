@@ -181,8 +181,12 @@ func (r *reader) skipSpace() {
 		case c == ' ' || c == '\t' || c == '\r' || c == ',' || c == '\f':
 		case c == ':' && r.json:
 		case c == ';' && !r.json:
-			comment, _, _ := strings.Cut(r.text[r.at:], "\n")
-			r.at += len(comment)
+			// A carriage return ends a comment too, or it would hide the lines that end in one.
+			if length := strings.IndexAny(r.text[r.at:], "\r\n"); length >= 0 {
+				r.at += length
+			} else {
+				r.at = len(r.text)
+			}
 			continue
 		case strings.HasPrefix(r.text[r.at:], "#_") && !r.json: // EDN's discard
 			r.at += 2

@@ -52,7 +52,7 @@ func (g *generator) inFiles(records []string) (files []source) {
 		if g.IntN(2) == 0 {
 			content = "[" + strings.Join(part, ",") + "]"
 		}
-		files = append(files, source{fmt.Sprint("f", len(files)), content})
+		files = append(files, source{name: fmt.Sprint("f", len(files)), content: content})
 	}
 	return files
 }

@@ -138,15 +138,22 @@ type commandKey struct {
 
 func isExecuted(status batch.Status) bool { return status == batch.Executed || status == batch.Literal }
 
-// ErrUpgraded means that the state machine has a sequential model, but that an upgrade during the
-// run keeps the model from checking the recorded responses.
-var ErrUpgraded = errors.New("the state machine changed its version, which a history cannot express")
+// These are reasons why [Result.History] has no history.
+var (
+	// ErrUpgraded means that the state machine has a sequential model, but that an upgrade during
+	// the run keeps the model from checking the recorded responses.
+	ErrUpgraded = errors.New("the state machine changed its version, which a history cannot express")
+	// ErrNoCalls means that there are no responses to check.
+	ErrNoCalls = errors.New("the journals contain no calls")
+	// ErrPartial means that the Result is Partial or Wrong.
+	ErrPartial = errors.New("the journals cover only a part of the run")
+)
 
 // history returns what the clients saw, with the order of the log as its certificate.
 func (c *clients) history(machine string, newMachine func() paxos.Machine) (*linear.History, error) {
 	m, ok := newMachine().(*batch.Machine)
 	if !ok || len(c.calls) == 0 || c.end == 0 {
-		return nil, errors.New("the journals contain no calls")
+		return nil, ErrNoCalls
 	}
 	header, version := linear.Header{Machine: strings.TrimPrefix(machine, "batch ")}, uint64(0)
 	reads := newReadMatcher(c.calls)
@@ -163,10 +170,16 @@ func (c *clients) history(machine string, newMachine func() paxos.Machine) (*lin
 		header.Run = map[string]string{"machine_version": fmt.Sprint(version)}
 	}
 	h := &linear.History{Header: header, Events: historyEvents(c.operations(log, reads))}
+	if !slices.ContainsFunc(h.Events, func(e linear.Event) bool { return e.Kind == linear.Call }) {
+		return nil, ErrNoCalls // No call was executed, so none has an effect or a response.
+	}
 
 	isBankWithSerials := header.Machine == "bank" && strings.HasPrefix(header.Initial, "bank 2 ")
 	if m.Version() != version && !isBankWithSerials { // That bank is the same under all versions.
-		return nil, cmp.Or(linear.Validate(h), ErrUpgraded) // Validate fails if there is no model.
+		if err := linear.Validate(h); errors.Is(err, linear.ErrUnknownMachine) {
+			return nil, err
+		}
+		return nil, ErrUpgraded
 	}
 	return h, nil
 }

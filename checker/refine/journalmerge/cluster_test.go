@@ -410,7 +410,8 @@ func (c *cluster) answer(n *testNode, a paxos.Answer) {
 
 func (c *cluster) kill(n *testNode) {
 	c.kills--
-	require.NoError(c.t, n.journal.Flush())
+	require.NoError(c.t, n.journal.Close())
+	n.journal = nil
 	n.node, n.up = nil, c.now+time.Duration(c.random.IntN(3000))*time.Millisecond
 	for _, k := range c.clients {
 		if c.nodes[k.at] == n && k.open {

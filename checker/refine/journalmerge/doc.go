@@ -29,7 +29,8 @@
 //
 // Trace validation finds all other violations. If the network duplicates a message, the trace ends
 // there, since the journals cannot tell that from a message that was sent twice. The trace also
-// ends where a journal may have lost its last steps in a power failure. [Result.Partial] says so.
+// ends where a journal may have lost its last steps in a power failure, or if a node still
+// records. [Result.Partial] says so.
 //
 // # Cost
 //

@@ -96,7 +96,8 @@ func messageSubject(m paxos.Message) string {
 	return strings.Join(words[:min(2, len(words))], " ")
 }
 
-// journalIsGrowing reports whether the last journal is still being written.
+// journalIsGrowing reports whether the last journal is still being written. That is the only sign
+// of a running node on a file system without locks.
 func (n *node) journalIsGrowing() bool {
 	info, err := os.Stat(n.path)
 	return err == nil && info.Size() > n.size

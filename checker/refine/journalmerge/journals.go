@@ -30,6 +30,10 @@ type lifetime struct {
 	contacts []paxos.Address // see paxos.Config
 }
 
+func (l lifetime) hasSameStart(other lifetime) bool {
+	return l.disk == other.disk && l.number == other.number && l.started.Equal(other.started)
+}
+
 // sortLifetimes sorts the lifetimes of a node. Their numbers order the lifetimes on one disk. Only
 // the clock can order those on different disks, which interleave if an earlier disk returns.
 func sortLifetimes(lifetimes []lifetime) {
@@ -78,6 +82,9 @@ type journals struct {
 	files     int
 	bytes     int64
 
+	ignored    []string // see Result.Ignored
+	unfinished string   // a journal that is still being recorded, or ""
+
 	initial map[startID]string // Header.Initial of each start that was to bootstrap the cluster
 }
 
@@ -105,12 +112,12 @@ func (all *journals) nodes() []paxos.Address {
 
 // findJournals collects the journals in a directory and its subdirectories.
 func findJournals(dir string) (*journals, error) {
-	paths, err := journal.List(dir)
+	list, err := journal.List(dir)
 	if err != nil {
 		return nil, err
 	}
-	all := &journals{initial: map[startID]string{}}
-	for _, path := range paths {
+	all := &journals{initial: map[startID]string{}, ignored: list.LeftOut, unfinished: list.Unfinished}
+	for _, path := range list.Paths {
 		info, err := os.Stat(path)
 		if err != nil {
 			return nil, err
@@ -126,15 +133,22 @@ func findJournals(dir string) (*journals, error) {
 		if start.Founds { // only the node that bootstraps knows the initial state
 			all.initial[startOf(&start)] = initial
 		}
-		if err := checkSameCluster(all.header, h, paths[0], path); err != nil {
+		if err := checkSameCluster(all.header, h, list.Paths[0], path); err != nil {
 			return nil, err
 		}
 		all.files++
 		all.bytes += info.Size()
-		if start.Durable != nil {
-			all.lifetimes[node] = append(all.lifetimes[node],
-				lifetime{path, start.At, start.Durable.Disk, number, start.Durable.Slot, start.Founds, contacts})
+		if start.Durable == nil {
+			all.ignored = append(all.ignored,
+				fmt.Sprintf("%s: ignored all %d bytes: the file ends before the node's start", path, info.Size()))
+			continue
 		}
+		l := lifetime{path, start.At, start.Durable.Disk, number, start.Durable.Slot, start.Founds, contacts}
+		if i := slices.IndexFunc(all.lifetimes[node], l.hasSameStart); i >= 0 {
+			return nil, fmt.Errorf("%s: journal begins like %s, but then differs: remove the damaged copy", path,
+				all.lifetimes[node][i].path)
+		}
+		all.lifetimes[node] = append(all.lifetimes[node], l)
 	}
 	for a, lifetimes := range all.lifetimes {
 		sortLifetimes(lifetimes)

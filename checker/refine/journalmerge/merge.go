@@ -37,6 +37,7 @@ type Result struct {
 
 	Partial string     // why the trace ends before the run did, or empty
 	Wrong   *Violation // the first violation, or nil
+	Ignored []string   // a sentence for each file, or end of a file, that is no part of the trace
 
 	// The Replicas are replayed with the checker's own state machine. The only evidence of the real
 	// states is the checksums that the members have put in the log.
@@ -62,10 +63,14 @@ type recorded struct {
 // if the journals cover only a part of the run, or if the state machine's version changed during
 // the run. A bank that began with serials is the exception, because the upgrade does not change it.
 func (r Result) History() (*linear.History, error) {
-	if r.recorded == nil || r.Partial != "" || r.Wrong != nil {
-		return nil, errors.New("the journals cover only a part of the run")
+	if r.recorded == nil || r.Wrong != nil {
+		return nil, ErrPartial
 	}
-	return r.recorded.history(r.Header.Machine, r.recorded.newMachine)
+	h, err := r.recorded.history(r.Header.Machine, r.recorded.newMachine)
+	if r.Partial != "" && !errors.Is(err, ErrUpgraded) { // An upgrade matters to the clients' history too.
+		return nil, ErrPartial
+	}
+	return h, err
 }
 
 func (r Result) String() string {
@@ -73,6 +78,9 @@ func (r Result) String() string {
 		r.Time.Round(time.Millisecond), r.Crashes)
 	if r.Undone > 0 {
 		text += fmt.Sprintf(", which undid %d steps", r.Undone)
+	}
+	for _, sentence := range r.Ignored {
+		text += "\n" + sentence
 	}
 	if r.Partial != "" {
 		text += "\nThis is only a part of the run: " + r.Partial
@@ -107,8 +115,17 @@ func Dir(dir string, w io.Writer, o Options) (result Result, err error) {
 	if err := m.run(); err != nil {
 		return Result{}, err
 	}
+	m.result.Partial = cmp.Or(StillRunning(all.unfinished), m.result.Partial)
 	m.result.recorded = &recorded{m.clients, m.config.NewMachine}
 	return m.result, m.trace.Close()
+}
+
+// StillRunning returns the value of [Result.Partial] for [journal.Listing.Unfinished].
+func StillRunning(unfinished string) string {
+	if unfinished == "" {
+		return ""
+	}
+	return "a node is still running, and records " + unfinished
 }
 
 // merger orders the events of all nodes.
@@ -147,9 +164,10 @@ func newMerger(all *journals, w io.Writer, o Options) (*merger, error) {
 	if err := m.config.Validate(); err != nil {
 		return nil, err
 	}
-	m.result = Result{Files: all.files, Header: trace.Header{Nodes: all.nodes(), Quorum: m.config.Quorum(),
-		Machine: h.Machine, Config: h.Config, CheckpointEvery: cmp.Or(h.CheckpointEvery, paxos.DefaultWindow),
-		Window: cmp.Or(h.Window, paxos.DefaultWindow), Alpha: h.Alpha, CatchupWindow: h.CatchupWindow,
+	m.result = Result{Files: all.files, Ignored: all.ignored, Header: trace.Header{Nodes: all.nodes(),
+		Quorum: m.config.Quorum(), Machine: h.Machine, Config: h.Config,
+		CheckpointEvery: cmp.Or(h.CheckpointEvery, paxos.DefaultWindow),
+		Window:          cmp.Or(h.Window, paxos.DefaultWindow), Alpha: h.Alpha, CatchupWindow: h.CatchupWindow,
 		Run: map[string]string{"cluster": h.Cluster}}}
 	if len(m.result.Header.Nodes) > len(h.Members) {
 		m.result.Header.Founders = h.Members
@@ -397,6 +415,7 @@ func (m *merger) finish() {
 	m.trace.End(m.now, ids)
 	m.result.Time = m.now
 	for _, a := range m.result.Header.Nodes {
+		m.result.Ignored = append(m.result.Ignored, m.nodes[a].ignored...)
 		if n := m.nodes[a].node; n != nil && n.Replica != nil {
 			r := n.Replica
 			state := paxos.State{Machine: r.Machine.Snapshot(), Sessions: r.Sessions, Voters: r.Voters}

@@ -221,7 +221,7 @@ func TestDamagedJournalIsError(t *testing.T) {
 	require.Len(t, files, 1)
 	data, err := os.ReadFile(files[0])
 	require.NoError(t, err)
-	// Damage the contents of a block in the middle. A damaged length may look like a torn end.
+	// Damage the contents of a block in the middle.
 	const blockHead = 8
 	block := bytes.IndexByte(data, '\n') + 1
 	for block < len(data)/2 {

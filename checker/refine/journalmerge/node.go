@@ -18,6 +18,7 @@ type node struct {
 	reader          *journal.Reader // nil between journals
 	start           *journal.Record // the first record of the open journal, until it is consumed
 	ended           string          // why the recording ended before the process did, or empty
+	ignored         []string        // see Result.Ignored
 	next            []event         // the next events, which are known to have happened
 	clockCorrection time.Duration   // the correction for its clock skew
 
@@ -68,6 +69,9 @@ func (n *node) fill() (more bool, err error) {
 	if durable {
 		n.enqueue(steps, otherRoles)
 		return true, nil
+	}
+	if torn := n.reader.Ignored(); torn != "" {
+		n.ignored = append(n.ignored, torn)
 	}
 	if err, n.reader = n.reader.Close(), nil; err != nil {
 		return false, err

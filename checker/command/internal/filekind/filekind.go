@@ -4,12 +4,12 @@ package filekind
 
 import (
 	"bytes"
-	"errors"
 	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 
 	"multipaxos/checker/internal/historyformat"
@@ -17,6 +17,8 @@ import (
 	"multipaxos/checker/linear/histories"
 	"multipaxos/impl/journal"
 	"multipaxos/impl/trace"
+	"multipaxos/internal/system/listing"
+	"multipaxos/internal/system/ospath"
 	"multipaxos/internal/text/textfile"
 	"multipaxos/internal/text/txtar"
 )
@@ -163,40 +165,58 @@ func kindOfFormat(name string, changed bool) Kind {
 	return Unknown
 }
 
-// kindOfDir identifies a directory. One with journals may also contain their trace.
+// kindOfDir identifies a directory. One with journals may also contain their trace. An input counts
+// even if it cannot be read: otherwise a check would pass on the files that remain.
 func kindOfDir(dir string) (Kind, error) {
-	// This test comes first, because commands write journals below a directory of saved runs.
-	if files, err := fs.Glob(os.DirFS(dir), "*.txtar"); err != nil || len(files) > 0 {
-		return SavedRuns, err
-	}
-	found := errors.New("found")
-	err := filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
-		if err == nil && !entry.IsDir() && strings.HasSuffix(path, journal.Suffix) {
-			return found
-		}
-		return err
-	})
-	if errors.Is(err, found) {
-		return Journals, nil
-	} else if err != nil {
+	top, err := listing.List(dir)
+	if err != nil {
 		return "", err
 	}
-	for _, of := range []struct {
-		names string
-		kind  Kind
-	}{
-		{"trace.ndjson", Run}, {"client-*/operations.json", HistoryFolder}, {"history.*", HistoryFolder},
-		{"jepsen.log", HistoryFolder},
-	} {
-		if files, err := fs.Glob(os.DirFS(dir), of.names); err != nil || len(files) > 0 {
-			return of.kind, err
-		}
+	// This test comes first, because commands write journals below a directory of saved runs.
+	if len(SavedRunsIn(top)) > 0 {
+		return SavedRuns, nil
 	}
-	if runs, err := histories.Runs(dir); err != nil || len(runs) > 0 {
+	if found, err := hasJournals(dir); found || err != nil {
+		return Journals, err
+	}
+	switch {
+	case top.Has("trace.ndjson") && len(top.LostDirs("N")) > 0:
+		return Journals, nil // The trace was merged from the nodes' directories, and may be out of date.
+	case top.Has("trace.ndjson"):
+		return Run, nil
+	case len(top.Find(func(name string) bool { return strings.HasPrefix(name, "history.") })) > 0:
+		return HistoryFolder, nil
+	}
+	switch runs, err := histories.Runs(dir); {
+	case len(runs) > 0 && runs[0] == ospath.Join(dir):
+		return HistoryFolder, err
+	case len(runs) > 0 || err != nil:
 		return Histories, err
 	}
 	if files, _, err := historyformat.OperationFiles(dir); err != nil || len(files) > 0 {
 		return HistoryFolder, err
 	}
 	return UnknownFolder, nil
+}
+
+// SavedRunsIn returns the paths of the saved runs in a directory.
+func SavedRunsIn(d *listing.Dir) []string {
+	return d.Find(func(name string) bool { return filepath.Ext(name) == ".txtar" })
+}
+
+// recordedName matches the names that nodes give their journals.
+var recordedName = regexp.MustCompile(`^N\d+-.*` + regexp.QuoteMeta(journal.Suffix) + `$`)
+
+// hasJournals reports whether there are journals in or below a directory. A longer name counts only
+// if it begins like a node's, because another system's run may have a log such as db.journal.gz.
+func hasJournals(dir string) (found bool, err error) {
+	err = listing.Walk(dir, func(d *listing.Dir) error {
+		found = slices.ContainsFunc(d.Find(journal.HasName), journal.HasName) ||
+			len(d.Find(recordedName.MatchString)) > 0
+		if found {
+			return fs.SkipAll
+		}
+		return nil
+	})
+	return found, err
 }

@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -12,7 +13,9 @@ import (
 	"strings"
 
 	"multipaxos/checker/command/internal/console"
+	"multipaxos/checker/internal/optext"
 	"multipaxos/checker/linear"
+	"multipaxos/internal/system/listing"
 	"multipaxos/internal/text/shell"
 )
 
@@ -28,11 +31,26 @@ func Identify(path string) (Input, error) {
 	switch fuzzTarget(path) {
 	case "":
 		kind, err := Path(path)
+		if err == nil && kind.IsDir() {
+			err = noteBrokenLinks(path)
+		}
 		return Input{path, kind}, err
 	case FuzzSchedule:
 		return Input{path, FuzzInput}, nil
 	}
 	return Input{path, OtherFuzzInput}, nil
+}
+
+// noteBrokenLinks names the broken links below a directory, each of which may have led to a part of
+// the input. They are no error, because Jepsen's link "latest" breaks when its run is deleted.
+func noteBrokenLinks(dir string) error {
+	return listing.Walk(dir, func(d *listing.Dir) error {
+		for _, path := range d.BrokenLinks() {
+			fmt.Fprintf(os.Stderr, "%s: note: this link is broken, so its target is not checked\n",
+				optext.Printable(path))
+		}
+		return nil
+	})
 }
 
 // Require is [Identify] followed by [Input.Require].
@@ -62,6 +80,12 @@ var verbs = map[Kind]string{
 
 // HasCommand reports whether some command, and thus check verify, accepts the kind.
 func (k Kind) HasCommand() bool { return verbs[k] != "" }
+
+// IsDir reports whether the kind is one of the directories that a command accepts.
+func (k Kind) IsDir() bool { return k == Journals || k == Run || k == HistoryFolder || k == Histories }
+
+// KindsWithCommand returns the kinds that check verify accepts.
+func KindsWithCommand() []Kind { return slices.Sorted(maps.Keys(verbs)) }
 
 // advice says what to do with each kind of file that no command accepts.
 var advice = map[Kind]string{

@@ -2,20 +2,16 @@ package history
 
 // This file checks the responses of a run that is in a directory. There are up to two histories of
 // them: the clients may have written history.ndjson, and real nodes record one in their journals.
+// Both are checked, because the clients' history may lack some responses, or be of another run.
 //
-//	the run has     VerifyResponses checks   VerifyRecordedToo checks
-//	the clients'    the clients'             nothing
-//	the recorded    the recorded             nothing
-//	both            the clients'             the recorded
-//
-// So a command calls both functions for a run that may have journals.
+// A run passes without any such check only if there is nothing to check: the state machine has no
+// model, nobody has called it, or the directory has only a trace.
 
 import (
 	"cmp"
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -26,58 +22,126 @@ import (
 	"multipaxos/checker/internal/optext"
 	"multipaxos/checker/internal/playback"
 	"multipaxos/checker/linear"
+	"multipaxos/checker/linear/histories"
 	"multipaxos/checker/linear/linearize"
 	"multipaxos/checker/refine/journalmerge"
 	"multipaxos/internal/evidence"
+	"multipaxos/internal/system/listing"
 	"multipaxos/internal/text/shell"
 )
 
 // Recorded returns the history in the nodes' journals, or the reason why there is none.
 type Recorded func() (*linear.History, error)
 
-// NotRecorded is the [Recorded] of a run whose journals hold no history.
-func NotRecorded(reason string) Recorded {
-	return func() (*linear.History, error) { return nil, errors.New(reason) }
+// ErrMixed is the error of a [Recorded] whose journals cannot be merged.
+var ErrMixed = errors.New("the nodes ran different releases")
+
+// The names of the histories in a run's directory.
+const (
+	clientsFile  = "history.ndjson"
+	recordedFile = "recorded-history.ndjson"
+)
+
+// VerifyResponses checks the histories of a run that has journals. If those cover only a part of
+// the run, the caller must not let the run pass.
+func VerifyResponses(timeout Timeout, dir string, recorded Recorded) error {
+	path, unread := listing.File(dir, clientsFile)
+	h, why := validHistory(recorded)
+	if path == "" {
+		return console.RunChecks(
+			func() error { return verifyRecordedAlone(timeout, dir, h, why) },
+			func() error { return cmp.Or(unread, rejectOtherHistory(dir)) },
+		)
+	}
+
+	if why != nil {
+		console.Printf("responses in the journals: not checked: %v\n", why)
+	}
+	return console.RunChecks(
+		func() error {
+			if why != nil {
+				return nil
+			}
+			return verifyRecordedToo(timeout, dir, h)
+		},
+		func() error {
+			if errors.Is(why, journalmerge.ErrUpgraded) {
+				return verifyAcrossUpgrade(timeout, dir, path)
+			}
+			return verifyFile(timeout, dir, path)
+		},
+		func() error {
+			if why == nil || isExcused(why) || errors.Is(why, ErrMixed) || errors.Is(why, journalmerge.ErrUpgraded) {
+				return nil
+			}
+			return uncheckedError(dir, why)
+		},
+	)
 }
 
-// VerifyResponses checks the history that the clients wrote, or else the one that the nodes
-// recorded.
-func VerifyResponses(timeout Timeout, dir string, recorded Recorded) error {
-	path := filepath.Join(dir, "history.ndjson")
-	h, err := linear.ReadFile(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		h, err = validHistory(recorded)
-		if errors.Is(err, journalmerge.ErrUpgraded) {
-			return fmt.Errorf("%s: no verdict: the responses are not checked, because %w", dir, err)
-		}
+// VerifyWithoutJournals checks the history beside a trace: that of the clients, or else the one
+// that an earlier check has taken from the journals.
+func VerifyWithoutJournals(timeout Timeout, dir string) error {
+	for _, name := range []string{clientsFile, recordedFile} {
+		path, err := listing.File(dir, name)
 		if err != nil {
-			console.Printf("history: none, so responses are not checked: %v; clients could write %s\n", err, path)
-			return nil
+			return err
 		}
-		return saveAndJudge(timeout, dir, h)
+		if path != "" {
+			return console.RunChecks(
+				func() error { return verifyFile(timeout, dir, path) },
+				func() error { return rejectOtherHistory(dir) },
+			)
+		}
 	}
-	if err != nil {
+	if err := rejectOtherHistory(dir); err != nil {
 		return err
 	}
-	isReturn := func(e linear.Event) bool { return e.Kind == linear.Return }
-	if h.Run[playback.ScenarioKey] != "" && !slices.ContainsFunc(h.Events, isReturn) {
-		console.Println("history: the scenario ends before any response, so there is none to check")
-		return nil
-	}
-	return judgeAndPrint(timeout, dir, path, h)
+	noteUnchecked(dir, errors.New("there are no journals"))
+	return nil
 }
 
-// VerifyRecordedToo checks the history that the nodes recorded, if the clients have also written
-// one. The clients' history may lack some responses, or be of another run.
-func VerifyRecordedToo(timeout Timeout, dir string, recorded Recorded) error {
-	if _, err := os.Stat(filepath.Join(dir, "history.ndjson")); errors.Is(err, fs.ErrNotExist) {
+// rejectOtherHistory fails if the history of a run's directory is in another system's format. Such
+// a history may need flags that check verify does not take for a run.
+func rejectOtherHistory(dir string) error {
+	path, err := histories.HistoryIn(dir)
+	if path == "" || filepath.Base(path) == clientsFile {
+		return err
+	}
+	return fmt.Errorf("%s: no verdict: only %s is read beside a trace or journals: move this file away, and "+
+		"check it with '%s history'", path, clientsFile, console.Program())
+}
+
+// isExcused reports whether the reason why the nodes recorded no history is no fault. After
+// ErrPartial, the caller has a violation to report, or the reason why the run is partial.
+func isExcused(why error) bool {
+	return errors.Is(why, linear.ErrUnknownMachine) || errors.Is(why, journalmerge.ErrNoCalls) ||
+		errors.Is(why, journalmerge.ErrPartial)
+}
+
+func noteUnchecked(dir string, why error) {
+	console.Printf("history: none, so responses are not checked: %v; clients could write %s\n", why,
+		filepath.Join(dir, clientsFile))
+}
+
+func uncheckedError(dir string, why error) error {
+	return fmt.Errorf("%s: no verdict: the responses are not checked, because %w", dir, why)
+}
+
+// verifyRecordedAlone checks the result of [validHistory] for a run whose clients wrote no history.
+func verifyRecordedAlone(timeout Timeout, dir string, h *linear.History, why error) error {
+	switch {
+	case why == nil:
+		return saveAndJudge(timeout, dir, h)
+	case isExcused(why):
+		noteUnchecked(dir, why)
 		return nil
 	}
-	h, err := validHistory(recorded)
-	if err != nil {
-		console.Printf("responses in the journals: not checked: %v\n", err)
-		return nil
-	}
+	return uncheckedError(dir, why)
+}
+
+// verifyRecordedToo checks the history that the nodes recorded, beside that of the clients.
+func verifyRecordedToo(timeout Timeout, dir string, h *linear.History) error {
 	responses := 0
 	for _, e := range h.Events {
 		if e.Kind == linear.Return {
@@ -93,6 +157,38 @@ func VerifyRecordedToo(timeout Timeout, dir string, recorded Recorded) error {
 	return nil
 }
 
+func verifyFile(timeout Timeout, dir, path string) error {
+	h, err := linear.ReadFile(path)
+	if err != nil {
+		return err
+	}
+	isReturn := func(e linear.Event) bool { return e.Kind == linear.Return }
+	if h.Run[playback.ScenarioKey] != "" && !slices.ContainsFunc(h.Events, isReturn) {
+		console.Println("history: the scenario ends before any response, so there is none to check")
+		return nil
+	}
+	return judgeAndPrint(timeout, dir, path, h)
+}
+
+// verifyAcrossUpgrade checks the clients' history of a run in which the state machine changed its
+// version. The model keeps the version of the header, so a response that it cannot explain may be
+// right under the other version.
+func verifyAcrossUpgrade(timeout Timeout, dir, path string) error {
+	h, err := linear.ReadFile(path)
+	if err != nil {
+		return err
+	}
+	report, err := judge(timeout, h)
+	if err != nil {
+		return err
+	}
+	if report.Verdict == linear.Violation {
+		return fmt.Errorf("%s: no verdict: one version of the model does not explain all responses, but %w", path,
+			journalmerge.ErrUpgraded)
+	}
+	return printVerdict(dir, path, h, report)
+}
+
 // validHistory returns the history that the nodes recorded, or why it cannot be checked.
 func validHistory(recorded Recorded) (*linear.History, error) {
 	h, err := recorded()
@@ -105,7 +201,7 @@ func validHistory(recorded Recorded) (*linear.History, error) {
 // saveAndJudge writes the history that the nodes recorded to dir, and judges it. The verdict does
 // not need the file, whose format cannot hold all the bytes and lengths that a machine may use.
 func saveAndJudge(timeout Timeout, dir string, h *linear.History) error {
-	path := filepath.Join(dir, "recorded-history.ndjson")
+	path := filepath.Join(dir, recordedFile)
 	if unfit := linear.Write(io.Discard, h); unfit != nil {
 		console.Printf("%s is not written: %v\n", path, unfit)
 	} else {
@@ -121,13 +217,21 @@ func saveAndJudge(timeout Timeout, dir string, h *linear.History) error {
 // judgeAndPrint checks that h is linearizable, prints the verdict, and draws a violation in dir.
 // Messages call the history by its path.
 func judgeAndPrint(timeout Timeout, dir, path string, h *linear.History) error {
-	searching, cancel := timeout.after(searchGrace)
-	defer cancel()
-	limit, _ := timeout()
-	report, err := linear.Check(h, linear.Options{Timeout: limit, Cancel: searching.Done(), CrossCheck: true})
+	report, err := judge(timeout, h)
 	if err != nil {
 		return err
 	}
+	return printVerdict(dir, path, h, report)
+}
+
+func judge(timeout Timeout, h *linear.History) (*linear.Report, error) {
+	searching, cancel := timeout.after(searchGrace)
+	defer cancel()
+	limit, _ := timeout()
+	return linear.Check(h, linear.Options{Timeout: limit, Cancel: searching.Done(), CrossCheck: true})
+}
+
+func printVerdict(dir, path string, h *linear.History, report *linear.Report) error {
 	if !report.Passed() {
 		console.Println(report)
 		if report.Verdict == linear.Unknown {

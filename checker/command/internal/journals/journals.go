@@ -14,6 +14,7 @@ import (
 	"multipaxos/checker/command/internal/history"
 	"multipaxos/checker/command/internal/traces"
 	"multipaxos/checker/command/internal/twoversions"
+	"multipaxos/checker/linear"
 	"multipaxos/checker/refine/journalmerge"
 	"multipaxos/internal/evidence"
 	"multipaxos/internal/text/progress"
@@ -48,7 +49,6 @@ func (k Check) Verify(ctx context.Context, tlc func(trace string) error) (result
 		},
 		func() error { return VerifyReplicas(result) },
 		interruptibly(func() error { return traces.Verify(path) }),
-		interruptibly(func() error { return history.VerifyRecordedToo(k.Timeout, k.Dir, result.History) }),
 		interruptibly(func() error { return history.VerifyResponses(k.Timeout, k.Dir, result.History) }),
 		func() error { return tlc(path) },
 	)
@@ -59,7 +59,7 @@ func (k Check) Verify(ctx context.Context, tlc func(trace string) error) (result
 // cannot be merged into one trace.
 func (k Check) VerifyMixed(ctx context.Context) error {
 	traces.NoteUnevaluated()
-	unmerged := history.NotRecorded("the nodes ran different releases")
+	unmerged := func() (*linear.History, error) { return nil, history.ErrMixed }
 	return console.UntilCanceled(ctx, k.Command, func() error {
 		var result twoversions.Result
 		return console.RunChecks(
@@ -74,7 +74,6 @@ func (k Check) VerifyMixed(ctx context.Context) error {
 				}
 				return err
 			},
-			func() error { return history.VerifyRecordedToo(k.Timeout, k.Dir, unmerged) },
 			func() error { return history.VerifyResponses(k.Timeout, k.Dir, unmerged) },
 			func() error { return PartialError(k.Dir, result.Part) },
 		)

@@ -24,7 +24,7 @@ import (
 	"multipaxos/fuzz/runs"
 	"multipaxos/fuzz/savedrun"
 	"multipaxos/internal/system/childproc"
-	"multipaxos/internal/system/ospath"
+	"multipaxos/internal/system/listing"
 	"multipaxos/internal/text/shell"
 	"multipaxos/internal/text/textfile"
 )
@@ -41,11 +41,15 @@ func RunsAt(path string) ([]string, error) {
 	if file := filepath.Join(path, "trace.ndjson"); filekind.IsFile(file) {
 		return []string{file}, nil
 	}
-	runs, err := ospath.Glob(path, "*.txtar")
-	if err == nil && len(runs) == 0 {
-		err = fmt.Errorf("%s has neither a trace.ndjson nor saved runs (.txtar)", path)
+	d, err := listing.List(path)
+	if err != nil {
+		return nil, err
 	}
-	return runs, err
+	runs := filekind.SavedRunsIn(d)
+	if len(runs) == 0 {
+		return nil, fmt.Errorf("%s has neither a trace.ndjson nor saved runs (.txtar)", path)
+	}
+	return runs, nil
 }
 
 // Prepare returns the input from which the page of a run is drawn, and the page's file, which is

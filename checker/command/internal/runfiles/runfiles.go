@@ -26,6 +26,7 @@ import (
 	"multipaxos/fuzz/runs"
 	"multipaxos/fuzz/savedrun"
 	"multipaxos/impl/trace"
+	"multipaxos/internal/system/listing"
 	"multipaxos/internal/text/shell"
 	"multipaxos/internal/text/textfile"
 )
@@ -87,11 +88,11 @@ func (l *Loader) tempDir(path string) (string, error) {
 func (l *Loader) Trace(ctx context.Context, path string) (string, error) {
 	in, err := filekind.Require(path, filekind.Trace, filekind.Run, filekind.Journals, filekind.Scenario,
 		filekind.Schedule, filekind.SavedRun)
-	inside := filepath.Join(path, "trace.ndjson")
 	switch in.Kind {
 	case filekind.Run:
-		return inside, nil
+		return listing.File(path, "trace.ndjson")
 	case filekind.Journals:
+		inside := filepath.Join(path, "trace.ndjson")
 		merged, err := journals.Merge(path, inside)
 		l.partial = cmp.Or(l.partial, journals.PartialError(path, merged.Partial))
 		return inside, err
@@ -169,11 +170,25 @@ func (l *Loader) savedTrace(path string) (string, error) {
 	return file, textfile.Write(file, f.Trace)
 }
 
-// ReportSavedFailure reports the failure in the verdict on a trace. Only the simulator sees some
-// failures, such as a stuck call. A verdict that is unreadable, or of another trace, says nothing.
-func ReportSavedFailure(verdictPath, tracePath string) error {
+// ReportSavedFailure reports the failure in the verdict of a run's directory, if it has one. Only
+// the simulator sees some failures, such as a stuck call.
+func ReportSavedFailure(dir string) error {
+	verdictPath, err := listing.File(dir, "verdict.json")
+	if verdictPath == "" {
+		return err
+	}
 	v, err := tracepage.ReadVerdict(verdictPath)
-	if err != nil || v.Outcome != tracepage.Failed || !v.IsOf(tracePath) {
+	if err != nil {
+		return err
+	}
+	switch isOfTrace := v.IsOf(filepath.Join(dir, "trace.ndjson")); {
+	case v.Outcome == tracepage.Failed && !isOfTrace: // The trace may have been damaged or lost.
+		return fmt.Errorf("%s: no verdict: the file records a failure, but of another trace: "+
+			"restore that trace, or delete the file if it is left from an earlier run", verdictPath)
+	case !isOfTrace:
+		fmt.Fprintf(os.Stderr, "%s: note: this verdict is of another trace\n", verdictPath)
+		return nil
+	case v.Outcome != tracepage.Failed:
 		return nil
 	}
 	console.Printf(
@@ -208,11 +223,39 @@ func NoteOtherRun(tracePath, historyPath string) {
 	fmt.Fprintf(os.Stderr, "%s: note: this history seems to be of another run: %s\n", historyPath, difference)
 }
 
-// IsOfScenario reports whether check play has written the history in dir.
+// IsOfScenario reports whether check play has written a run without a trace to dir. Either of its
+// two files shows that, so that damage to the other cannot turn the run into a mere history.
 func IsOfScenario(dir string) bool {
+	if summary := filepath.Join(dir, "summary.txt"); filekind.IsFile(summary) {
+		if _, err := runs.ReadSavedResult(summary); err == nil {
+			return true
+		}
+	}
 	path := filepath.Join(dir, "history.ndjson")
 	h, err := linear.Read(bytes.NewReader(filekind.FirstLine(path)), path)
 	return err == nil && h.Run[playback.ScenarioKey] != ""
+}
+
+// RequireNoRuns fails if a directory of histories has the files of a run, which a check of the
+// histories would ignore: a failed verdict without its trace, or a whole run in a subdirectory.
+func RequireNoRuns(dir string) error {
+	if _, err := tracepage.ReadVerdict(filepath.Join(dir, "verdict.json")); err == nil {
+		if err := ReportSavedFailure(dir); err != nil {
+			return err
+		}
+	}
+	return listing.Walk(dir, func(d *listing.Dir) error {
+		if d.Has("trace.ndjson") || IsOfScenario(d.Path) {
+			return fmt.Errorf("%s: no verdict: %s has more than a history: verify that directory on its own, "+
+				"and check the histories with '%s history'", dir, d.Path, console.Program())
+		}
+		return nil
+	})
+}
+
+// UnjudgedError keeps check verify from passing a scenario whose responses could not be checked.
+func UnjudgedError(name string) error {
+	return fmt.Errorf("%s: no verdict: no other check has failed, but the responses are not checked", name)
 }
 
 // VerifyScenarioDir verifies the directory that check play writes for a scenario that injects a
@@ -232,10 +275,12 @@ func VerifyScenarioDir(dir string, timeout history.Timeout) error {
 				scenarios.NoteUnjudged(dir, optext.Printable(saved.WhyNoVerdict))
 				return nil
 			}
-			return history.VerifyResponses(timeout, dir, history.NotRecorded("there are no journals"))
+			return history.VerifyWithoutJournals(timeout, dir)
 		},
 		func() error {
-			if saved.Failure == "" {
+			if saved.Failure == "" && saved.WhyNoVerdict != "" {
+				return UnjudgedError(dir)
+			} else if saved.Failure == "" {
 				return nil
 			}
 			console.Printf("VIOLATION: %s says that the run failed: %s\nto repeat the run: %s\n",

@@ -88,20 +88,25 @@ func Play(ctx context.Context, out io.Writer, path, bug string) (*Run, error) {
 
 // read reads a file or standard input, whose last line may lack its newline.
 func read(path string) (name, text string, err error) {
-	if path == "-" {
-		input, err := io.ReadAll(io.LimitReader(os.Stdin, textfile.MaxSize+1))
-		name, text = "standard input", string(input)
-		if err != nil {
-			return name, "", fmt.Errorf("%s: %w", name, err)
-		}
-	} else {
+	name, file := "standard input", os.Stdin
+	if path != "-" {
 		name = path
-		if text, err = textfile.Read(path); err != nil {
+		if file, err = os.Open(path); err != nil {
 			return name, "", err
 		}
-		if kind := filekind.Content([]byte(text)); kind.HasCommand() && kind != filekind.Scenario {
-			return name, "", filekind.Input{Path: path, Kind: kind}.WrongKind()
-		}
+		defer file.Close()
+	}
+	blocks := textfile.NewTally("----") // A block in another encoding would count as old output.
+	input, err := io.ReadAll(io.LimitReader(textfile.NewReader(io.TeeReader(file, blocks)), textfile.MaxSize+1))
+	if err != nil {
+		return name, "", err
+	}
+	if kind := filekind.Content(input); path != "-" && kind.HasCommand() && kind != filekind.Scenario {
+		return name, "", filekind.Input{Path: path, Kind: kind}.WrongKind()
+	}
+	text = string(input)
+	if err := blocks.Check(text); err != nil && len(text) <= textfile.MaxSize {
+		return name, "", fmt.Errorf("%s: %w", name, err)
 	}
 	if text = textfile.Plain(text); text != "" && !strings.HasSuffix(text, "\n") {
 		text += "\n"

@@ -22,6 +22,7 @@ type evidence struct {
 	ballots map[paxos.Slot][]ballot
 	states  map[paxos.Slot][]state // states holds the distinct states that were seen below each slot.
 	ended   string                 // ended says why a journal ended early, if one did.
+	ignored []string               // ignored describes the incomplete blocks at the ends of journals.
 	own     []vote                 // own holds the current journal's own votes since its last fsync.
 }
 
@@ -69,6 +70,9 @@ func (ev *evidence) read(path string) error {
 		record, err := r.Next()
 		if errors.Is(err, io.EOF) {
 			ev.endJournal()
+			if torn := r.Ignored(); torn != "" {
+				ev.ignored = append(ev.ignored, torn)
+			}
 			return nil
 		}
 		if err != nil {

@@ -1,6 +1,7 @@
 package twoversions
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -20,12 +21,17 @@ type Result struct {
 	Slots paxos.Slot // Slots is the number of consecutive decided slots.
 	First paxos.Slot // First is the first of those slots.
 	Part  string     // Part, if set, says why only a part of the run was checked.
+
+	Ignored []string // Ignored is as in [journalmerge.Result].
 }
 
 func (r Result) String() string {
 	text := fmt.Sprintf("%d slots, each decided once, by a majority in one ballot; %d journals, "+
 		"%d of them from this binary, whose %d steps replay exactly",
 		r.Slots, r.Lives, r.Again, r.Steps)
+	for _, sentence := range r.Ignored {
+		text += "\n" + sentence
+	}
 	if r.Part != "" {
 		text += "\nThis is only a part of the run: " + r.Part
 	}
@@ -43,8 +49,9 @@ func (v *Violation) Unwrap() error { return v.Err }
 func violated(format string, args ...any) error { return &Violation{fmt.Errorf(format, args...)} }
 
 // Later is the name of the directory for the journals of the newer binary. It distinguishes two
-// binaries that have the same wire version but different roles.
-const Later = "later"
+// binaries that have the same wire version but different roles. Such a run gets a weaker check, so
+// the name must be one that no user would choose by chance.
+const Later = "recorded-by-the-newer-binary"
 
 func isLater(path string) bool { return filepath.Base(filepath.Dir(path)) == Later }
 
@@ -54,12 +61,12 @@ func Is(dir string) (several bool, err error) {
 		version uint64
 		later   bool
 	}
-	paths, err := journal.List(dir)
+	list, err := journal.List(dir)
 	if err != nil {
 		return false, err
 	}
 	found := map[program]bool{}
-	for _, path := range paths {
+	for _, path := range list.Paths {
 		r, err := journal.Open(path)
 		if err != nil {
 			return false, err
@@ -74,12 +81,12 @@ func Is(dir string) (several bool, err error) {
 
 // Dir checks the journals under dir. Any error other than a *Violation concerns the files.
 func Dir(dir string) (r Result, err error) {
-	paths, err := journal.List(dir)
+	list, err := journal.List(dir)
 	if err != nil {
 		return r, err
 	}
-	ev, named := newEvidence(), slices.ContainsFunc(paths, isLater)
-	for _, path := range paths {
+	ev, named := newEvidence(), slices.ContainsFunc(list.Paths, isLater)
+	for _, path := range list.Paths {
 		if err := ev.read(path); err != nil {
 			return r, err
 		}
@@ -96,6 +103,8 @@ func Dir(dir string) (r Result, err error) {
 			return r, err
 		}
 	}
-	r.Part = ev.ended
+	r.Part = cmp.Or(journalmerge.StillRunning(list.Unfinished), ev.ended)
+	r.Ignored = slices.Concat(list.LeftOut, ev.ignored)
+	ev.ended = r.Part // A vote may be missing then.
 	return r, ev.check(&r)
 }

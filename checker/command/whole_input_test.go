@@ -1,0 +1,136 @@
+package command
+
+// This file has the cases of a whole input that damage_test.go cannot generate, and the right
+// inputs that a careless search of directories would refuse.
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/checker/command/internal/history"
+	"multipaxos/checker/command/internal/twoversions"
+	"multipaxos/checker/linear"
+	"multipaxos/checker/refine/journalmerge"
+	"multipaxos/fuzz/servicetest"
+	"multipaxos/impl/kv"
+	"multipaxos/impl/member"
+	"multipaxos/impl/paxos"
+)
+
+func TestEveryRunOfAStoreIsCountedOnce(t *testing.T) {
+	t.Chdir(t.TempDir())
+	right := events(ednEvent, rightValues)
+	for _, run := range []string{"store/test/1/", "store/test/2/"} {
+		putBelow(t, run+"history.edn", right)
+		putFile(t, run+"history.edn.gz", compressed(right))
+		putFile(t, run+"jepsen.log.gz", compressed("a log"))
+		putBelow(t, run+"n1/db.journal.gz", compressed("a log"))
+	}
+	for link, target := range map[string]string{"latest": "test/2", "test/up": "..", "current": "test/deleted"} {
+		require.NoError(t, os.Symlink(target, "store/"+link))
+	}
+	expect(t, 0, "verify store", "2 runs: 2 linearizable", "store/current: note: this link is broken")
+
+	for name, text := range map[string]string{"history.edn": "", "results.edn": "{}", "history.edn.xz": "\xfd7zXZ\x00"} {
+		putBelow(t, "store/test/3/"+name, text)
+		expect(t, 2, "verify store", "NO VERDICT +store/test/3", "3 runs: 2 linearizable")
+		require.NoError(t, os.RemoveAll("store/test/3"))
+	}
+
+	writeWrongResponse(t)
+	require.NoError(t, os.Rename("in", "store/ours"))
+	expect(t, 1, "verify store", "VIOLATION +store/ours")
+	playInto(t, 1, addition+"\nexpect no chosen slot=2")
+	require.NoError(t, os.Rename("in/history.ndjson", "store/ours/history.ndjson"))
+	expect(t, 2, "verify store", "store/ours has more than a history")
+
+	require.NoError(t, errors.Join(os.RemoveAll("in"), os.RemoveAll("store/ours")))
+	playInto(t, 1, addition+"\ninject N3->N2 Stalled\nleave all\nexpect no chosen slot=2")
+	require.NoError(t, os.Rename("in", "store/ours"))
+	expect(t, 2, "verify store", "store/ours has more than a history")
+}
+
+func TestTraceAloneSaysThatResponsesAreNotChecked(t *testing.T) {
+	t.Chdir(t.TempDir())
+	writeWrongResponse(t)
+	require.NoError(t, os.Rename("in/history.ndjson", "in/recorded-history.ndjson"))
+	expect(t, 1, "verify in", "VIOLATION")
+	require.NoError(t, os.Remove("in/recorded-history.ndjson"))
+	for _, path := range []string{"in", "in/trace.ndjson"} {
+		expect(t, 0, "verify "+path, "responses are not checked")
+	}
+
+	putFile(t, "in/history.edn", events(ednEvent, wrongValues))
+	expect(t, 2, "verify in", "in/history.edn: no verdict")
+}
+
+func TestWhyJournalsHaveNoHistoryDecidesTheVerdict(t *testing.T) {
+	timeout := func() (time.Duration, bool) { return time.Minute, false }
+	t.Chdir(t.TempDir())
+	playInto(t, 0, addition)
+	for why, want := range map[error]struct{ passesAlone, passesWithClients bool }{
+		fmt.Errorf("%w %q", linear.ErrUnknownMachine, "mine"): {true, true},
+		journalmerge.ErrNoCalls:                               {true, true},
+		journalmerge.ErrUpgraded:                              {false, true},
+		history.ErrMixed:                                      {false, true},
+		errors.New("slot 3: invalid batch"):                   {false, false},
+	} {
+		for dir, passes := range map[string]bool{".": want.passesAlone, "in": want.passesWithClients} {
+			var err error
+			stdout := capture(t, &os.Stdout, func() {
+				err = history.VerifyResponses(timeout, dir, func() (*linear.History, error) { return nil, why })
+			})
+			assert.Equal(t, passes, err == nil, "%v in %s: %v", why, dir, err)
+			assert.Contains(t, fmt.Sprint(stdout, err), "not checked")
+		}
+	}
+}
+
+// runStore runs a cluster that records in dir, and calls during while its nodes still run.
+func runStore(t *testing.T, dir string, during func()) {
+	synctest.Test(t, func(t *testing.T) {
+		cluster := servicetest.StartCluster(t, 3, func(o *member.Options) {
+			o.Machine, o.MachineName, o.Journal = func() paxos.Machine { return kv.New() }, "kv", dir
+		})
+		_, err := cluster.Member(1).Invoke(t.Context(), kv.Put("x", "1"))
+		require.NoError(t, err)
+		time.Sleep(time.Second) // of virtual time, in which all nodes execute the command
+		synctest.Wait()
+		during()
+	})
+}
+
+func TestRunDoesNotPassWhileANodeRecords(t *testing.T) {
+	t.Chdir(t.TempDir())
+	runStore(t, "run", func() {
+		result, err := journalmerge.Dir("run", new(strings.Builder), journalmerge.Options{})
+		require.NoError(t, err)
+		assert.Contains(t, result.Partial, "a node is still running")
+		mixed, err := twoversions.Dir("run")
+		require.NoError(t, err)
+		assert.Contains(t, mixed.Part, "a node is still running")
+	})
+	expect(t, 0, "verify run", "explains every response")
+}
+
+func TestCopiesAndTornEndsOfJournalsAreReported(t *testing.T) {
+	t.Chdir(t.TempDir())
+	runStore(t, "run", func() {})
+	path := filepath.Join("run", namesIn(t, "run")[0])
+	whole := textOf(t, path)
+	putBelow(t, "run/backup/N1.journal", whole[:len(whole)/2])
+	putFile(t, path, whole+"\x01\x02\x03")
+	expect(t, 0, "verify run", "ignored the last 3 bytes", "backup/N1.journal: ignored as a copy of run/N1-")
+
+	putFile(t, "run/backup/N1.journal", whole+"\x04")
+	expect(t, 2, "verify run", "remove the damaged copy")
+}
