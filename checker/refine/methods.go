@@ -4,9 +4,12 @@ import (
 	"fmt"
 	"reflect"
 	"runtime"
+	"slices"
 	"strings"
 
+	"multipaxos/checker/model"
 	"multipaxos/impl/paxos"
+	"multipaxos/impl/trace"
 )
 
 // A method is a method of impl/paxos, and the conjunct that a bug in it would violate.
@@ -48,6 +51,7 @@ var methods = map[string][]method{
 	"ReplicaAskMissing":      {{Replica, (*paxos.Replica).AskMissing}},
 	"ReplicaFillGap":         {{Replica, (*paxos.Replica).FillGap}},
 	"ReplicaWriteCheckpoint": {{Replica, (*paxos.Replica).WriteCheckpoint}, {"", (*paxos.Replica).WriteState}},
+	compact:                  {{Replica, (*paxos.Node).Compact}, {"", (*paxos.Node).Snapshot}},
 	"LeaderSendActive":       {{Leader, (*paxos.Leader).SendActive}},
 	"LeaderRepeatDecisions":  {{Leader, (*paxos.Leader).RepeatDecisions}},
 	"ScoutSendPrepare":       {{Scout, (*paxos.Scout).SendPrepare}},
@@ -56,6 +60,35 @@ var methods = map[string][]method{
 	"Start": {{Acceptor, paxos.NewAcceptor}, {Replica, paxos.NewReplica}, {Leader, paxos.NewLeader},
 		{Bootstrap, paxos.NewBootstrap}, {Seed, paxos.NewSeed}, {"", paxos.NewNode}},
 }
+
+// compact is the key of methods for a checkpoint that was written in the background. Its action is
+// ReplicaWriteCheckpoint, but it runs other code.
+const compact = "Compact"
+
+// entryOf returns the key of methods for a step.
+func entryOf(e *trace.Event) string {
+	if e.Action == "ReplicaWriteCheckpoint" && e.Timer != nil && e.Timer.Slot != 0 {
+		return compact
+	}
+	return e.Action
+}
+
+// absentRoles names the roles that a node does not have, of those that get all messages.
+func absentRoles(x *model.Node) (names []string) {
+	for name, isRunning := range map[string]bool{
+		"Acceptor": x.Acceptor.Running, "Replica": x.Replica.Running, "Leader": x.Leader.Running,
+		"Bootstrap": x.Bootstrap.Running, "Seed": x.Seed.Running,
+	} {
+		if !isRunning {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+// MethodsOf lists the methods of a step, with file and line.
+func MethodsOf(e *trace.Event) []string { return codeOf(entryOf(e), "") }
 
 // Methods lists the methods of an action, with file and line.
 func Methods(action string) []string { return codeOf(action, "") }

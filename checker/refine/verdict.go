@@ -44,6 +44,13 @@ type Verdict struct {
 	Methods  []string // the methods of impl/paxos that can take part in the step
 	Received string   // the message that the step handled, if any
 
+	// IsBackground says that the step stored a checkpoint whose state the driver took earlier. The
+	// driver then calls Node.Compact, and fires no timer.
+	IsBackground bool
+
+	// Absent names the roles that the node did not have before the step, so their handlers have not run.
+	Absent []string
+
 	// IsPredicate says that the specification allows the step, but the state after it violates one
 	// of predicate.All. Conjunct is then the predicate's name, and Found is its error.
 	IsPredicate bool

@@ -56,7 +56,8 @@ func Judge(path, history string) (Verdict, error) {
 func WrongStep(v *refine.Verdict) Finding {
 	f := Finding{Property: Refinement, Event: v.Seq, Time: v.Time, Text: v.Event, Field: v.Path(),
 		Expected: v.Expected, Found: v.Found, Code: v.Methods, Received: v.Received}
-	step := suspect.Step{Action: v.Action, Conjunct: v.Conjunct, Field: v.Field, Expected: v.Expected, Found: v.Found}
+	step := suspect.Step{Action: v.Action, Conjunct: v.Conjunct, Field: v.Field, Expected: v.Expected, Found: v.Found,
+		IsBackground: v.IsBackground, Absent: v.Absent}
 	f.Suspects = suspect.Find(step)
 	f.Helpers = suspect.Helpers(f.Suspects)
 	if code := suspect.Code(f.Suspects); code != nil {

@@ -356,7 +356,7 @@ func (n nodeStep) handlers() (names []string) {
 	if n.e.Action == trace.Start {
 		return []string{"NewNode"}
 	}
-	for _, method := range refine.Methods(n.e.Action) {
+	for _, method := range refine.MethodsOf(n.e) {
 		name := withoutPointer.Replace(strings.Fields(method)[0])
 		if n.hasRun(name) {
 			names = append(names, name)
