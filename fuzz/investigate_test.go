@@ -11,6 +11,9 @@ import (
 	"multipaxos/fuzz/triage"
 )
 
+// origin completes the title of a saved run.
+const origin = "found by a fuzzer"
+
 // quickBudget limits each stage of investigateQuickly. Go kills a fuzz target after 60
 // seconds, and instrumented code is several times slower than usual.
 const quickBudget = 400_000
@@ -20,12 +23,6 @@ const quickBudget = 400_000
 // the command that reproduces the run. If the state machine breaks a rule by itself, the report
 // names that rule instead.
 func investigateQuickly(s *runs.Schedule, o *runs.Outcome) string {
-	return investigate(triage.Failure{Outcome: o, Schedule: s, ShrinkBudget: quickBudget, HarmBudget: quickBudget})
-}
-
-// investigate saves the result of the investigation, and returns the report.
-func investigate(failure triage.Failure) string {
-	o, s := failure.Outcome, failure.Schedule
 	unsaved := func(err error) string {
 		if s == nil {
 			return fmt.Sprintf("%s\nnot saved: %v\n%s", o.Failure(), err, o.Command())
@@ -36,7 +33,7 @@ func investigate(failure triage.Failure) string {
 	if err != nil {
 		return unsaved(err)
 	}
-	failure.Origin = "found by a fuzzer"
+	failure := triage.Failure{Outcome: o, Schedule: s, Origin: origin, ShrinkBudget: quickBudget, HarmBudget: quickBudget}
 	file, err := failure.Investigate(context.Background())
 	if broken, ok := errors.AsType[*triage.MachineError](err); ok {
 		return broken.Error() + "\n"

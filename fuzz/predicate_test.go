@@ -67,7 +67,7 @@ func TestLongFuzzerShrinksAndDrawsViolatedPredicate(t *testing.T) {
 	find(`next: .*your predicate`)
 	const failure = `\nFAILED Refinement: event (\d+), \w+: AtMostTwoSlots: N\d is at slot \d+\n`
 	found, _ := strconv.Atoi(find(failure))
-	shrunk, _ := strconv.Atoi(find(`in a short run.*` + failure))
+	shrunk, _ := strconv.Atoi(find(`the same bug, in a run.*` + failure))
 	if shrunk >= found {
 		t.Errorf("the run fails at event %d after shrinking, and at event %d before", shrunk, found)
 	}

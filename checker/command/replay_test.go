@@ -222,7 +222,7 @@ func TestSeedReportShowsCauseAndEffect(t *testing.T) {
 	stderr := capture(t, &os.Stderr, func() {
 		require.ErrorIs(t, schedules.ReportSeed(t.Context(), o, ""), console.ErrViolated)
 	})
-	found, err := filepath.Glob(filepath.Join(console.OutDir, "*.txtar"))
+	found, err := filepath.Glob(filepath.Join(console.OutDir, "*linearizability*.txtar"))
 	require.NoError(t, err)
 	require.Len(t, found, 1)
 	f, err := savedrun.Read(found[0])

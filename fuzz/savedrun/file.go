@@ -63,6 +63,12 @@ type File struct {
 	// saved.
 	Unshrunk string
 
+	// IsShrunk says that the run is shorter than the one that was found. It is not saved.
+	IsShrunk bool
+
+	// Repetition is zero unless the run is stuck. It is not saved.
+	Repetition Repetition
+
 	// Eventual is the harm that the run comes to if it goes on past its broken rule, or "". It is
 	// not saved.
 	Eventual string
@@ -132,6 +138,7 @@ func New(title, bug, found string, r runs.Repro) (*File, error) {
 		}
 		failures = f.allFailures(v.Findings)
 		f.setCode(v.Findings)
+		f.Repetition = f.findRepetition(o)
 	}
 	if o.Refinement != nil {
 		f.Received, f.BrokenInvariants = o.Refinement.Received, o.BrokenInvariants()

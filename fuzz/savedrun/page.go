@@ -54,7 +54,11 @@ func (f *File) draw(path, file string, isKept func(path string) bool) error {
 			return err
 		}
 	}
-	return f.writeTracePage(path, tracepage.Run{Verdict: v, Links: tracepage.Operations(drawing)})
+	run := tracepage.Run{Verdict: v, Links: tracepage.Operations(drawing)}
+	if f.recording.outcome.Refinement == nil { // otherwise the page opens at the wrong step
+		run.Event = f.Repetition.Event
+	}
+	return f.writeTracePage(path, run)
 }
 
 // drawHistory writes the Porcupine page of the run that is saved as file. tracePage may be empty.
@@ -66,7 +70,7 @@ func (f *File) drawHistory(v tracepage.Verdict, file, tracePage, path string) er
 	}
 
 	run := explain.Run{Verdict: v, History: o.History, Report: report, Trace: f.openTrace, TracePage: tracePage}
-	run.Stuck = o.Stuck
+	run.Stuck, run.RepeatsAfter = o.Stuck, f.Repetition.Event
 	if tracePage == "" {
 		run.PageCommand = runs.CommandToWritePage(file)
 	}

@@ -21,13 +21,18 @@ type faultyRequester struct {
 
 func (q faultyRequester) Fire(out *paxos.Out, _ paxos.TimerKind) { q.fire(q.Requester, out) }
 
-// reportOn returns the report and the Porcupine page of a run with faulty Requesters. Its client
-// calls before the node has joined a cluster, so the first attempt is in vain.
-func reportOn(t *testing.T, bug string, fire func(*paxos.Requester, *paxos.Out)) (report, page string) {
+func withRequester(fire func(*paxos.Requester, *paxos.Out)) paxos.Constructors {
 	roles := paxos.DefaultRoles()
 	roles.Requester = func(n *paxos.Node, client paxos.ClientID, seq uint64, input string) paxos.Role {
 		return faultyRequester{paxos.NewRequester(n, client, seq, input), fire}
 	}
+	return roles
+}
+
+// reportOn returns the report and the Porcupine page of a run with faulty Requesters. Its client
+// calls before the node has joined a cluster, so the first attempt is in vain.
+func reportOn(t *testing.T, bug string, fire func(*paxos.Requester, *paxos.Out)) (report, page string) {
+	roles := withRequester(fire)
 	s := runs.Schedule{Machine: "bank", Nodes: 2, Clients: 1, Operations: 1, Roles: roles, SkipValidation: true,
 		Calls: [][]runs.Call{{runs.CallRead}}, Acts: []sim.Act{{Kind: sim.Turn}}}
 	f, err := savedrun.New("a title", bug, "", runs.Repro{Schedule: &s})

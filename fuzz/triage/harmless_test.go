@@ -79,7 +79,7 @@ func TestBrokenRuleFailsWithoutHarm(t *testing.T) {
 	require.NotNil(t, f)
 
 	report, path := investigateBriefly(t, *f)
-	assert.Regexp(t, `(?s)shrunk to \d+ steps.*\ninvariants: +broken: PromisesNeverFall\n`+
+	assert.Regexp(t, `(?s)\d+ steps\ntrace page: .*\ninvariants: +broken: PromisesNeverFall\n`+
 		`harm: +none found in .* steps\nnext: .*make try DROP=SlotOrder,PromisesNeverFall\n$`, report)
 	trace, history := savedrun.Pages(path)
 	for _, page := range []string{trace, history} {

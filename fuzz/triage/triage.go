@@ -6,12 +6,11 @@
 // short run in which the same bug does:
 //
 //  1. reduce it to a short run with the same first wrong step (packages search and shrink);
-//  2. search from there for a run in which clients see the consequence (search);
-//  3. shrink that run, with few operations as the first goal (shrink);
-//  4. record it, with a trace page and a Porcupine page (savedrun).
+//  2. unless that run shows harm, search for a run in which clients see the consequence (search);
+//  3. shrink that run, with few operations as the first goal (shrink).
 //
-// A short schedule is a good enough start for stage 2. Stage 1 then waits, and is skipped if stage
-// 2 finds a non-linearizable history.
+// Stage 2 may take minutes and find nothing. So [Failure.Print] saves and reports the run of stage 1
+// at once, with a trace page and a Porcupine page (savedrun).
 //
 // The budgets count runs and steps, not seconds, so a failure gives the same report on every
 // machine, unless [Failure.Limit] lowers them. The fuzzer's instrumentation makes the same budget
@@ -24,7 +23,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"multipaxos/fuzz/episode"
@@ -33,8 +31,6 @@ import (
 	"multipaxos/fuzz/search"
 	"multipaxos/fuzz/shrink"
 	"multipaxos/impl/sim"
-	"multipaxos/internal/text/abbrev"
-	"multipaxos/internal/text/shell"
 )
 
 // A Failure is a failing run and how to investigate it.
@@ -49,6 +45,10 @@ type Failure struct {
 	// Scripted says that the schedule was written for this failure. No other run then replaces it,
 	// and the search for harm starts from all of it: a script may lead far beyond the wrong step.
 	Scripted bool
+
+	// WantsWrongResponse makes the search go on if the shrunk run shows other harm, such as two
+	// values in a slot. A wrong response is the best picture of a bug, and a gallery can wait for it.
+	WantsWrongResponse bool
 
 	// ShrinkBudget and HarmBudget limit the first two stages, in the units of shrink.Cost. They
 	// default to shrink.Budget and search.HarmBudget. The third stage gets at most a quarter of
@@ -96,93 +96,133 @@ func (f *Failure) Limit(cpu time.Duration) {
 	}
 }
 
-// Investigate returns the most instructive short run that it finds: one with a non-linearizable
-// history, or else one that violates an invariant or stalls, or else the first wrong step. The
-// result depends only on the failure and the budgets. If the state machine is at fault, the error
-// is a *MachineError.
+// Investigate returns the most instructive short run that it finds: one that shows harm, or else one
+// that breaks a rule, or else the first wrong step. The result depends only on the failure and the
+// budgets. If the state machine is at fault, the error is a *MachineError.
 func (f Failure) Investigate(ctx context.Context) (*savedrun.File, error) {
-	file, err := f.investigate(ctx)
-	if err == nil {
-		file.SearchVerdicts = f.searchVerdicts
+	shrunk, isFinal, err := f.shrink(ctx)
+	if err != nil || isFinal {
+		return shrunk, err
 	}
-	return file, err
+	return f.searchForHarm(ctx, shrunk)
 }
 
-func (f Failure) investigate(ctx context.Context) (*savedrun.File, error) {
+// shrink is the first stage. It also reports whether the other stages have nothing to add.
+func (f Failure) shrink(ctx context.Context) (file *savedrun.File, isFinal bool, err error) {
 	if err := CheckMachine(f.Outcome); err != nil {
-		return nil, err
+		return nil, false, err
 	}
 	if f.Schedule != nil && f.Schedule.Probe != nil && runs.CheckOf(f.Outcome.Property()) == sim.Progress {
-		return f.investigateProbe(*f.Schedule, f.Outcome.Property())
+		file, err = f.investigateProbe(*f.Schedule, f.Outcome.Property())
+		return file, true, err
 	}
 	if stuck := f.findStuckProbe(); stuck != nil {
-		return f.investigateProbe(*stuck.Schedule, stuck.Property())
+		file, err = f.investigateProbe(*stuck.Schedule, stuck.Property())
+		return file, true, err
 	}
-	reduce := sync.OnceValues(func() (shrink.Result, error) {
-		return withProgress(f, "shrinking", cmp.Or(f.ShrinkBudget, shrink.Budget),
-			func(o shrink.Options) (shrink.Result, error) { return f.reduce(ctx, o) })
-	})
-	// A user's predicate says itself what is wrong, so no search for harm is needed.
-	if f.Outcome.Property() == runs.Refinement && f.Outcome.Refinement.IsPredicate {
-		small, err := reduce()
-		if err != nil {
-			return nil, err
-		}
-		return small.File(f.Bug, small.Title(f.Outcome, f.Origin))
+
+	small, err := withProgress(f, "shrinking", cmp.Or(f.ShrinkBudget, shrink.Budget),
+		func(o shrink.Options) (shrink.Result, error) { return f.reduce(ctx, o) })
+	if err != nil {
+		return nil, false, err
 	}
-	start := runs.Repro{Schedule: f.Schedule}
-	if f.Schedule == nil || !f.Scripted && len(f.Schedule.Acts) > shortSchedule {
-		small, err := reduce()
-		if err != nil {
-			return nil, err
-		}
-		start = small.Repro
+	if file, err = f.record(small); err != nil {
+		return nil, false, err
+	}
+	// A user's predicate says itself what is wrong.
+	isPredicate := f.Outcome.Property() == runs.Refinement && f.Outcome.Refinement.IsPredicate
+	return file, isPredicate || showsHarm(file) && !f.WantsWrongResponse, nil
+}
+
+// searchForHarm is the second and the third stage. If it finds no better run, it returns shrunk with a
+// note on the search.
+func (f Failure) searchForHarm(ctx context.Context, shrunk *savedrun.File) (*savedrun.File, error) {
+	start := shrunk.Repro
+	if f.Schedule != nil && (f.Scripted || len(f.Schedule.Acts) <= shortSchedule) {
+		start = runs.Repro{Schedule: f.Schedule}
 	}
 	budget := cmp.Or(f.HarmBudget, search.HarmBudget)
 	if f.HarmBudget == 0 && isAboutTime(f.Outcome.Property()) {
 		budget /= 8 // a bug that stalls the cluster rarely misleads a client, too
 	}
-	harm, searchErr := withProgress(f, "searching for harm", budget, func(o shrink.Options) (search.Result, error) {
+	found, searchErr := withProgress(f, "searching for harm", budget, func(o shrink.Options) (search.Result, error) {
 		return search.Harm(ctx, start, o)
 	})
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
-	var small shrink.Result
-	var err error
-	worse := harm.Failure
-	if worse == nil || worse.Anomaly == nil {
-		if small, err = reduce(); err != nil {
-			return nil, err
-		}
-	}
-	// An invariant violation or a stall is more informative than a wrong step alone. If the shrunk
-	// run already has one, only a non-linearizable history replaces it.
-	if worse != nil && (worse.Anomaly != nil || small.Outcome.Property() == runs.Refinement) {
+	found = f.keepingHarm(found)
+
+	file := shrunk
+	isWorse := severity(found.Failure) > severity(shrunk.Outcome())
+	if isWorse || found.Failure != nil && found.Failure.Anomaly != nil {
 		budget := max(1, min(budget/4, maxThirdStage))
-		small, err = withProgress(f, "shrinking", budget, func(o shrink.Options) (shrink.Result, error) {
-			o.Property = worse.Property()
-			return shrink.Schedule(harm.Schedule, o)
+		small, err := withProgress(f, "shrinking", budget, func(o shrink.Options) (shrink.Result, error) {
+			o.Property = found.Failure.Property()
+			return shrink.Schedule(found.Schedule, o)
 		})
 		if err != nil {
 			return nil, err
 		}
-		small.First = f.Outcome
+		if file, err = f.record(small); err != nil {
+			return nil, err
+		}
 	}
-	file, err := small.File(f.Bug, small.Title(f.Outcome, f.Origin))
-	if err != nil {
-		return nil, err
-	}
-	file.Unshrunk = f.Outcome.Property()
 	switch {
 	case file.Harm != "":
 	case searchErr != nil:
 		cause, _, _ := strings.Cut(searchErr.Error(), "\n")
 		file.Note = "The search for a non-linearizable history failed: " + cause
 	case !slices.Contains(file.Properties(), runs.Linearizability):
-		file.Note = fmt.Sprintf("No non-linearizable history was found in %s more runs.", runs.Thousands(harm.Runs))
+		file.Note = fmt.Sprintf("No non-linearizable history was found in %s more runs.", runs.Thousands(found.Runs))
 	}
 	return file, nil
+}
+
+// keepingHarm returns the result of the search, or the original run if that shows worse harm. The first
+// stage often loses the harm, and the search may not find it again.
+func (f Failure) keepingHarm(found search.Result) search.Result {
+	if f.Schedule != nil && runs.IsHarm(f.Outcome.Property()) && severity(f.Outcome) > severity(found.Failure) {
+		found.Failure, found.Schedule = f.Outcome, *f.Schedule
+	}
+	return found
+}
+
+// severity orders runs by what they show: at most a wrong step, a broken rule, harm, and a wrong
+// response. o may be nil.
+func severity(o *runs.Outcome) int {
+	switch {
+	case o == nil:
+		return 0
+	case o.Property() == runs.Linearizability:
+		return 3
+	case runs.IsHarm(o.Property()):
+		return 2
+	case runs.IsRule(o.Property()):
+		return 1
+	}
+	return 0
+}
+
+// record records a shrunk run, with what the report says about the original one.
+func (f Failure) record(small shrink.Result) (*savedrun.File, error) {
+	small.First = f.Outcome
+	file, err := small.File(f.Bug, small.Title(f.Outcome, f.Origin))
+	if err != nil {
+		return nil, err
+	}
+	file.Unshrunk, file.SearchVerdicts = f.Outcome.Property(), f.searchVerdicts
+	file.IsShrunk = isShorter(file.Outcome(), f.Outcome)
+	return file, nil
+}
+
+// isShorter reports whether a run is shorter than the original. If it has only a wrong step, that step
+// must come earlier too, because nobody reads the steps after it.
+func isShorter(o, original *runs.Outcome) bool {
+	if o.Property() == runs.Refinement && original.Refinement != nil {
+		return o.Refinement.Seq < original.Refinement.Seq && o.Steps < original.Steps
+	}
+	return o.Steps < original.Steps
 }
 
 // needsProbe reports whether the failure is a schedule that does not recover, and that a probe
@@ -230,12 +270,10 @@ func (f Failure) investigateProbe(s runs.Schedule, property string) (*savedrun.F
 	if err != nil {
 		return nil, err
 	}
-	small.First = f.Outcome
-	file, err := small.File(f.Bug, small.Title(f.Outcome, f.Origin))
+	file, err := f.record(small)
 	if err != nil {
 		return nil, err
 	}
-	file.Unshrunk = f.Outcome.Property()
 	if property == sim.CallsKeepBound { // only waiting tells a slow call from one that never ends
 		patient := *small.Repro.Schedule
 		patient.HarmOnly, patient.SkipValidation = true, true
@@ -260,7 +298,7 @@ func Rank(o *runs.Outcome) int {
 	return 0
 }
 
-// reduce is the first stage.
+// reduce shrinks the failure, or a smaller one that is like it.
 func (f Failure) reduce(ctx context.Context, o shrink.Options) (shrink.Result, error) {
 	return shrink.Failure(f.Outcome, o, func(o shrink.Options) (shrink.Result, error) {
 		switch {
@@ -285,60 +323,4 @@ func withProgress[T any](f Failure, stage string, budget int, do func(shrink.Opt
 	bar := f.NewBar(stage+", % of the budget", 100)
 	defer bar.End()
 	return do(shrink.Options{Budget: budget, Progress: func(r shrink.Result) { bar.Set(min(100, 100*r.Spent/budget)) }})
-}
-
-// WithoutCheck makes Report print commands that do not need the program check.
-const WithoutCheck = ""
-
-// Report describes a saved run, and names the code at fault, the pages, and the command that
-// reproduces it. path is where the run was saved, and program is how to call the check command.
-func Report(f *savedrun.File, path, program string) string {
-	var b strings.Builder
-	b.WriteString(f.Verdicts)
-	if f.Note != "" {
-		fmt.Fprintln(&b, f.Note)
-	}
-	trace, history := savedrun.Pages(path)
-	fmt.Fprintf(&b, "\nshrunk to %s steps\n", runs.Thousands(f.Steps))
-	b.WriteString(Code(f))
-	fmt.Fprintf(&b, "trace page:     %s\n", trace)
-	fmt.Fprintf(&b, "Porcupine page: %s\n", history)
-
-	if !isBuiltIn(f.Repro) { // this project's commands cannot run an application's state machine
-		if program != WithoutCheck {
-			fmt.Fprintf(&b, "reproduce it with\n  %s replay %s\n", program, shell.Quote(path))
-		}
-		return b.String() + summarize(f)
-	}
-	play, replay, check := runs.CommandToWritePlayground(path), runs.CommandToReplay(path), "go run ./checker/cmd/check"
-	if program != WithoutCheck {
-		check = program
-		play, replay = program+" playground "+shell.Quote(path), program+" replay "+shell.Quote(path)
-	}
-	fmt.Fprintf(&b, "scenario:       %s\n", runs.CommandToWriteScenario(check, path))
-	if _, err := f.PlaygroundLink(path); err == nil {
-		fmt.Fprintf(&b, "playground:     %s\n", play)
-	}
-	fmt.Fprintf(&b, "reproduce it with\n  %s\n", replay)
-	if f.Bug == "" { // an injected bug needs no advice
-		b.WriteString(RegressionAdvice(path) + summarize(f))
-	}
-	return b.String()
-}
-
-// Code returns the lines of a report that name the code at fault and its input, as far as known.
-func Code(f *savedrun.File) (text string) {
-	if f.Received != "" {
-		text = labeled("received:", []string{abbrev.Tokens(f.Received)})
-	}
-	return text + labeled("code:", f.Code) + labeled("helpers:", f.Helpers) + labeled("stack:", f.Stack)
-}
-
-// labeled returns a line for each name, with a label on the first.
-func labeled(label string, names []string) (text string) {
-	for _, name := range names {
-		text += fmt.Sprintf("%-15s %s\n", label, name)
-		label = ""
-	}
-	return text
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"multipaxos/fuzz/runs"
+	"multipaxos/fuzz/search"
 	"multipaxos/fuzz/shrink"
 	"multipaxos/impl/sim"
 	"multipaxos/impl/sim/probe"
@@ -33,4 +34,20 @@ func TestStallWithoutAnOpenCallNeedsAProbe(t *testing.T) {
 
 	o.Stuck.Client = 1
 	assert.False(t, f.needsProbe())
+}
+
+func TestOriginalRunReplacesASearchThatFindsLessHarm(t *testing.T) {
+	breaking := func(property string) *runs.Outcome {
+		return &runs.Outcome{Result: sim.Result{Violation: &sim.Violation{Property: property}}}
+	}
+	for _, c := range []struct{ original, found, want string }{
+		{"Agreement", "", "Agreement"},
+		{"Agreement", "PromisesNeverFall", "Agreement"},
+		{"Agreement", "Liveness", "Liveness"},
+		{"Agreement", runs.Linearizability, runs.Linearizability},
+		{"PromisesNeverFall", "", ""},
+	} {
+		f := Schedule(runs.Schedule{}, breaking(c.original), "found by a test")
+		assert.Equal(t, c.want, f.keepingHarm(search.Result{Failure: breaking(c.found)}).Failure.Property(), "%v", c)
+	}
 }

@@ -15,10 +15,10 @@ import (
 
 const guide = "docs/verify/changing-the-protocol.md"
 
-// summarize returns the end of the report on a run.
-func summarize(f *savedrun.File) string {
-	var broken, harm, rules []string
-	differs := false
+// classify sorts the properties that a run violates, and reports whether its code differs from the
+// specification.
+func classify(f *savedrun.File) (harm, rules []string, differs bool) {
+	var broken []string
 	for _, property := range f.Broken {
 		if property != runs.Refinement {
 			broken = append(broken, property)
@@ -33,6 +33,17 @@ func summarize(f *savedrun.File) string {
 			harm = append(harm, property)
 		}
 	}
+	return harm, rules, differs
+}
+
+func showsHarm(f *savedrun.File) bool {
+	harm, _, _ := classify(f)
+	return len(harm) > 0
+}
+
+// summarize returns the end of the report on a run.
+func summarize(f *savedrun.File) string {
+	harm, rules, differs := classify(f)
 	switch {
 	case len(harm) > 0:
 	case f.Eventual != "":

@@ -52,14 +52,13 @@ func TestVerdictsKeepTheHarmThatShrinkingLost(t *testing.T) {
 }
 
 func TestInvestigateRemembersTheOriginalHarm(t *testing.T) {
-	s := runs.Schedule{Machine: "kv", Nodes: 3, Clients: 1, Operations: 1, Roles: faultyroles.Plants["forgetful"]}
-	o, err := s.Run(nil)
+	s := runs.Simulation{Machine: "kv", Nodes: 3, Clients: 1, Operations: 1, Roles: faultyroles.Plants["forgetful"]}
+	o, err := s.Run(nil, nil)
 	require.NoError(t, err)
 	require.Equal(t, runs.Refinement, o.Property())
 	o.Violation = &sim.Violation{Property: "Liveness"} // which no shrunk run will have
 
-	f := Schedule(s, o, "found by a test")
-	f.ShrinkBudget, f.HarmBudget = 1000, 1
+	f := Failure{Outcome: o, Origin: "found by a test", ShrinkBudget: 1000, HarmBudget: 1}
 	file, err := f.Investigate(t.Context())
 	require.NoError(t, err)
 	assert.Regexp(t, `harm: +found: Liveness, but only`, Report(file, "run.txtar", "check"))

@@ -119,7 +119,7 @@ func TestLongReadmeExerciseGivesItsReport(t *testing.T) {
 	output, err = run.CombinedOutput()
 	require.EqualError(t, err, "exit status 1", "%s", output)
 
-	_, report, isShrunk := strings.Cut(string(output), "\nthe same bug in a short run")
+	_, report, isShrunk := strings.Cut(string(output), "\nthe same bug, in a run that shows more")
 	require.True(t, isShrunk, "%s", output)
 	require.Regexp(t, `(?s)\nthen PromisesNeverFall: .*\nthen Agreement: .*\nthen Linearizability: `, report)
 	// The program check takes minutes to compile, so only the optional scenario may need it.

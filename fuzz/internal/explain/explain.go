@@ -33,6 +33,10 @@ type Run struct {
 	Bug     string        // the ID and title of the injected bug, if any
 	Stuck   *probe.Report // nil unless the cluster is stuck
 
+	// RepeatsAfter is the event after which a stuck run only repeats itself, or 0. The list of events
+	// ends there.
+	RepeatsAfter uint64
+
 	TracePage   string // TracePage is the name of the trace page, if there is one.
 	PageCommand string // PageCommand otherwise writes that page.
 
@@ -256,6 +260,9 @@ func (c *content) follow(t *timeline) error {
 				s.Sentence, listed.IsMarked = listed.Text, true
 				s.Time = e.Time // A finding has no time if the run went on after it.
 			}
+		}
+		if c.RepeatsAfter != 0 && e.Seq > c.RepeatsAfter {
+			continue
 		}
 		if c.Events = append(c.Events, listed); e.Seq > maxListed {
 			c.Events = nil

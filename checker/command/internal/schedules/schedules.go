@@ -206,24 +206,11 @@ func ReportSeed(ctx context.Context, o *runs.Outcome, bug string) error {
 // It always returns console.ErrViolated.
 func ReportFailure(ctx context.Context, f triage.Failure) error {
 	f.NewBar = func(name string, total int) triage.Bar { return progress.New(name, total) }
-	err := console.UntilCanceled(ctx, "shrinking", func() error {
-		file, err := f.Investigate(ctx)
-		if broken, ok := errors.AsType[*triage.MachineError](err); ok {
-			fmt.Fprintf(os.Stderr, "\n%v\n", broken)
-			return nil
-		}
-		if err != nil {
-			return err
-		}
-		if bug, err := zoo.Find(f.Bug); err == nil {
-			file.Title = bug.Title // the pages describe the injected bug by this title, as in the gallery
-		}
-		path, err := file.SaveFound(console.OutDir)
-		if err == nil {
-			fmt.Fprint(os.Stderr, "\n", triage.Report(file, path, console.Program()))
-		}
-		return err
-	})
+	out := triage.Output{Writer: os.Stderr, Dir: console.OutDir, Program: console.Program()}
+	if bug, err := zoo.Find(f.Bug); err == nil {
+		out.Title = bug.Title // the pages describe the injected bug by this title, as in the gallery
+	}
+	err := console.UntilCanceled(ctx, "shrinking", func() error { return f.Print(ctx, out) })
 	if err != nil {
 		fmt.Fprintf(os.Stderr, "not saved: %v\n", err)
 	}

@@ -99,21 +99,7 @@ func repeatCommand(o search.Options, r search.Result) string {
 }
 
 func investigate(ctx context.Context, failure triage.Failure) error {
-	fmt.Fprintln(os.Stderr, "shrinking the failure and searching for its effect on clients; Ctrl-C skips this")
+	fmt.Fprintln(os.Stderr, "shrinking the failure; Ctrl-C skips this")
 	failure.Limit(investigationLimit)
-	file, err := failure.Investigate(ctx)
-	if broken, ok := errors.AsType[*triage.MachineError](err); ok {
-		fmt.Printf("\n%v\n", broken)
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-
-	path, err := file.SaveFound("histories/out")
-	if err != nil {
-		return err
-	}
-	fmt.Print("\n", triage.Report(file, path, triage.WithoutCheck))
-	return nil
+	return failure.Print(ctx, triage.Output{Writer: os.Stdout, Dir: "histories/out", Program: triage.WithoutCheck})
 }

@@ -1,0 +1,78 @@
+package savedrun
+
+// A run is only known to be stuck after a minute of virtual time, which the nodes fill with
+// heartbeats and retries. A saved run keeps those steps, because its replay needs them for the
+// verdict. But a reader needs only their first round, so the report and the pages end there.
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"multipaxos/checker/linear"
+	"multipaxos/fuzz/runs"
+	"multipaxos/impl/trace"
+)
+
+// A Repetition says from where a stuck run only repeats itself.
+type Repetition struct {
+	Event uint64 // the last event of a kind that is new since the cluster got stuck
+	Steps int    // the steps up to that event
+}
+
+// findRepetition returns the zero value unless the run is stuck, and ends by repeating itself. It
+// does the same if a bug has made the trace contradict itself, which must not cost the report.
+func (f *File) findRepetition(o *runs.Outcome) (first Repetition) {
+	since, ok := stuckSince(o)
+	if !ok {
+		return first
+	}
+	r, err := f.openTrace()
+	if err != nil {
+		return first
+	}
+	defer r.Close()
+
+	seen, steps := map[string]bool{}, 0
+	e, err := r.Next()
+	for ; err == nil && e.Action != trace.End; e, err = r.Next() {
+		if e.Action != trace.Crash && (!e.IsStep() || e.Action == trace.Cancel) {
+			continue // sim.Stats does not count it either
+		}
+		steps++
+		if kind := kindOf(&e); !seen[kind] {
+			seen[kind], first = e.Time > since, Repetition{e.Seq, steps}
+		}
+	}
+	if err != nil || first.Steps == steps {
+		return Repetition{}
+	}
+	return first
+}
+
+// stuckSince returns the time of the stuck call, or of the end of the faults if that is later.
+func stuckSince(o *runs.Outcome) (since time.Duration, ok bool) {
+	if o.Stuck == nil {
+		return 0, false
+	}
+	for _, e := range slices.Backward(o.History.Events) {
+		isStuckCall := e.Kind == linear.Call && e.Client == uint64(o.Stuck.Client)
+		if isStuckCall || e.Kind == linear.Note && e.Note == linear.NoteHeal {
+			return e.Time, true
+		}
+	}
+	return 0, false
+}
+
+// kindOf describes a step without its slots, ballots and values, which may grow while nothing else
+// happens.
+func kindOf(e *trace.Event) string {
+	kind := fmt.Sprint(e.Node, e.Action, len(e.Writes) > 0, len(e.Answers) > 0)
+	if e.Message != nil {
+		kind += e.Message.From.String()
+	}
+	for _, m := range e.Sent {
+		kind += fmt.Sprintf(" %T %v", m.Message, m.To)
+	}
+	return kind
+}

@@ -1,0 +1,130 @@
+package triage
+
+import (
+	"context"
+	"os"
+	"regexp"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/checker/refine"
+	"multipaxos/fuzz/runs"
+	"multipaxos/fuzz/runs/faultyroles"
+	"multipaxos/impl/paxos"
+	"multipaxos/impl/sim"
+)
+
+// failing returns the Failure of a schedule, with small budgets.
+func failing(t *testing.T, s runs.Schedule) Failure {
+	o, err := s.Run(nil)
+	require.NoError(t, err)
+	require.NotEmpty(t, o.Failure())
+	f := Schedule(s, o, "found by a test")
+	f.Scripted, f.ShrinkBudget, f.HarmBudget = true, 100_000, 1
+	return f
+}
+
+// wrongStep returns a failure whose shrunk run has only a wrong step.
+func wrongStep(t *testing.T) Failure {
+	return failing(t, runs.Schedule{Machine: "kv", Nodes: 3, Clients: 1, Operations: 1,
+		Roles: faultyroles.Plants["forgetful"]})
+}
+
+// searchHook returns a NewBar that calls a function when the search for harm begins.
+func searchHook(begins func()) func(string, int) Bar {
+	return func(name string, _ int) Bar {
+		if strings.HasPrefix(name, "searching") {
+			begins()
+		}
+		return noBar{}
+	}
+}
+
+type noBar struct{}
+
+func (noBar) Set(int) {}
+func (noBar) End()    {}
+
+// pageOf returns the text of the first Porcupine page that a report names.
+func pageOf(t *testing.T, report string) string {
+	path := regexp.MustCompile(`\nPorcupine page: (.*)`).FindStringSubmatch(report)
+	require.NotNil(t, path, report)
+	page, err := os.ReadFile(path[1])
+	require.NoError(t, err)
+	return string(page)
+}
+
+func TestInterruptedSearchKeepsTheShrunkRun(t *testing.T) {
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
+	var output strings.Builder
+	f, before := wrongStep(t), ""
+	f.NewBar = searchHook(func() {
+		before = output.String()
+		interrupt()
+	})
+	require.ErrorIs(t, f.Print(ctx, Output{Writer: &output, Dir: t.TempDir()}), context.Canceled)
+	assert.Regexp(t, `(?s)\nFAILED Refinement: .*\nshrunk to \d+ steps\n.*\ncode: .*make try REPLAY=`, before)
+	assert.Contains(t, pageOf(t, before), "</html>")
+	assert.NotContains(t, output.String(), "\nharm:", "an interrupted search has no verdict")
+}
+
+func TestSearchWithoutResultAddsOnlyANoteAndTheVerdicts(t *testing.T) {
+	var output strings.Builder
+	f := failing(t, runs.Schedule{Machine: "kv", Nodes: 1, Clients: 1, Operations: 1, Roles: withRequester(
+		func(q *paxos.Requester, out *paxos.Out) {
+			q.Fire(out, paxos.Retransmit)
+			q.SendInvoke(out) // a second Propose does no harm
+		})})
+	require.NoError(t, f.Print(t.Context(), Output{Writer: &output, Dir: t.TempDir()}))
+	report := output.String()
+	assert.Equal(t, 1, strings.Count(report, "FAILED"), report)
+	assert.Regexp(t, `Ctrl-C.*\nNo non-linearizable history .*\n\nspecification: .*\nharm: +none`, report)
+	assert.Contains(t, pageOf(t, report), "No non-linearizable history")
+}
+
+func TestStuckRunIsReportedAtOnceAndUpToItsRepetition(t *testing.T) {
+	var output strings.Builder
+	f, searches := failing(t, runs.Schedule{Machine: "bank", Nodes: 2, Clients: 1, Operations: 1, SkipValidation: true,
+		Roles: withRequester((*paxos.Requester).SendInvoke), Acts: []sim.Act{{Kind: sim.Turn}}}), 0
+	f.NewBar = searchHook(func() { searches++ })
+	require.NoError(t, f.Print(t.Context(), Output{Writer: &output, Dir: t.TempDir()}))
+	report := output.String()
+	assert.Zero(t, searches, "the run already shows harm")
+	assert.Regexp(t, `\nharm: +found: Liveness\n`, report)
+
+	length := regexp.MustCompile(` (\d+) steps; after event (\d+), `).FindStringSubmatch(report)
+	require.NotNil(t, length, report)
+	steps, _ := strconv.Atoi(length[1])
+	assert.Less(t, steps, 100)
+	assert.Contains(t, pageOf(t, report), "The "+length[2]+" events before the run repeats itself")
+
+	f.WantsWrongResponse = true
+	_, err := f.Investigate(t.Context())
+	require.NoError(t, err)
+	assert.Equal(t, 1, searches)
+}
+
+func TestReportSaysShrunkOnlyOfAShorterRun(t *testing.T) {
+	f := wrongStep(t)
+	f.ShrinkBudget = 1
+	f.Outcome.Refinement.Seq = 1 // no run fails earlier
+	var output strings.Builder
+	require.NoError(t, f.Print(t.Context(), Output{Writer: &output, Dir: t.TempDir()}))
+	first, _, _ := strings.Cut(output.String(), "Ctrl-C")
+	assert.Regexp(t, `\nthe run has \d+ steps\n`, first)
+	assert.NotContains(t, first, "shrunk")
+
+	run := func(wrongStep uint64, steps int) *runs.Outcome {
+		o := &runs.Outcome{Refinement: &refine.Verdict{Seq: wrongStep}}
+		o.Steps = steps
+		return o
+	}
+	assert.True(t, isShorter(run(70, 90), run(2437, 2500)))
+	assert.False(t, isShorter(run(2437, 2271), run(2437, 2500)), "only the end of the run is gone")
+	assert.False(t, isShorter(run(2700, 4186), run(2734, 2800)))
+}
