@@ -124,7 +124,7 @@ var (
 		{"search --runs 1 --nodes 1 --clients 1 --ops 1 --refine=false", 1, "TestFails"},
 		{"dev hunt refine", 1, "TestFails"},
 		{"replay input", 1, "TestFails"},
-		{"replay --shrink good.txt", 1, "shrunk to"},
+		{"replay --shrink good.txt", 1, "trace page:"},
 		{"replay --shrink soak-input", 1, "shrunk to"},
 		{"verify input", 1, "TestFails"},
 		{"verify good-journals", 1, "TestFails"},

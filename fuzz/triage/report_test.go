@@ -112,7 +112,7 @@ func TestStuckRunIsReportedAtOnceAndUpToItsRepetition(t *testing.T) {
 func TestReportSaysShrunkOnlyOfAShorterRun(t *testing.T) {
 	f := wrongStep(t)
 	f.ShrinkBudget = 1
-	f.Outcome.Refinement.Seq = 1 // no run fails earlier
+	f.Outcome.Steps = 1 // no run is shorter
 	var output strings.Builder
 	require.NoError(t, f.Print(t.Context(), Output{Writer: &output, Dir: t.TempDir()}))
 	first, _, _ := strings.Cut(output.String(), "Ctrl-C")
@@ -125,6 +125,7 @@ func TestReportSaysShrunkOnlyOfAShorterRun(t *testing.T) {
 		return o
 	}
 	assert.True(t, isShorter(run(70, 90), run(2437, 2500)))
+	assert.True(t, isShorter(run(1, 14), run(1, 3240)))
 	assert.False(t, isShorter(run(2437, 2271), run(2437, 2500)), "only the end of the run is gone")
 	assert.False(t, isShorter(run(2700, 4186), run(2734, 2800)))
 }

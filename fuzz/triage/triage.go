@@ -216,13 +216,13 @@ func (f Failure) record(small shrink.Result) (*savedrun.File, error) {
 	return file, nil
 }
 
-// isShorter reports whether a run is shorter than the original. If it has only a wrong step, that step
-// must come earlier too, because nobody reads the steps after it.
+// isShorter reports whether a run is shorter than the original. A late wrong step must have moved too,
+// because nobody reads the steps after it.
 func isShorter(o, original *runs.Outcome) bool {
-	if o.Property() == runs.Refinement && original.Refinement != nil {
-		return o.Refinement.Seq < original.Refinement.Seq && o.Steps < original.Steps
-	}
-	return o.Steps < original.Steps
+	const late = 100 // events
+	isUnmoved := o.Property() == runs.Refinement && original.Refinement != nil &&
+		o.Refinement.Seq >= max(late, original.Refinement.Seq)
+	return o.Steps < original.Steps && !isUnmoved
 }
 
 // needsProbe reports whether the failure is a schedule that does not recover, and that a probe
