@@ -35,6 +35,7 @@ func splitWords(line string) []string {
 
 // A pattern is a list of terms, which a text must all have, in any order. A term is a word, or
 // several words that only make sense together: voters=[N1 N3] must not match voters=[N1 N2 N3].
+// The order matters only among terms that describe several items of a list: see items.go.
 type pattern []string
 
 // wordPair matches two words of which the second is the argument of the first.
@@ -92,11 +93,12 @@ var (
 func (p pattern) matches(text string) bool { return p.matchesWithin(itemBoundary, text) }
 
 func (p pattern) matchesWithin(b boundary, text string) bool {
-	return !slices.ContainsFunc(p, func(term string) bool {
+	lacksTerm := slices.ContainsFunc(p, func(term string) bool {
 		// A list of votes may omit its requests, as in accepted={2:(1,N1) "add x 5"}.
 		isList := strings.Contains(term, "={")
 		return !b.find(text, term) && !(isList && b.find(requestOfVote.ReplaceAllString(text, ""), term))
 	})
+	return !lacksTerm && p.describesItems(text)
 }
 
 var requestOfVote = regexp.MustCompile(` c\d+#\d+@N\d+`)

@@ -68,7 +68,7 @@ func TestErrorMessages(t *testing.T) {
 		{false, "cluster 3\ncut N1 N2\ncut N2 N1", "the link is already cut"},
 		{false, "cluster 3\nheal N1 N2", "the link is not cut"},
 		{false, "cluster 3\nstart N2\ncampaign N2 now", "N2 cannot lead: it has no vote"},
-		{false, "cluster 3\nstart N2\n99 times duplicate all", "exceeds the limit of 5000 steps"},
+		{true, "cluster 3\nstart N2\n99 times duplicate all", "exceeds the limit of 5000 steps"},
 		{false, "cluster 3\ncrash N1", "N1 is down"},
 		{false, "cluster 3\nstart N1\nstart N1", "N1 is already running"},
 		{false, "cluster 3\ndeliver all", "no message matches; none is in flight"},
@@ -81,7 +81,9 @@ func TestErrorMessages(t *testing.T) {
 		{false, "cluster 1\nquietly bootstrap\nexpect N1 no Leader", "unexpected role: N1 Leader active=false "},
 		{false, "cluster 1\nquietly bootstrap\nexpect answer c1#1", "no such response; the responses are []"},
 		{false, "cluster 3\nstart N2", "still in flight; deliver, drop or leave them:\n  N2->"},
-		{false, "cluster 1\n9999 times 9999 times settle", "exceeds the limit of 5000 steps"},
+		{true, "cluster 1\n9999 times 9999 times settle", "exceeds the limit of 5000 steps"},
+		{true, "cluster 3\nstart N2\n2000 times duplicate Join nth=1\nduplicate all\nduplicate all\nduplicate all",
+			"line 8: duplicate all: the line exceeds the limit of 5000 steps"},
 	} {
 		_, problems := Play("# Wrong.\n\n" + c.commands + "\n----\n")
 		require.NotEmpty(t, problems, c.commands)
@@ -89,6 +91,13 @@ func TestErrorMessages(t *testing.T) {
 		assert.Contains(t, first.Error(), c.want, c.commands)
 		assert.Equal(t, c.misread, first.Misread(), c.commands)
 	}
+}
+
+// Only a line with little work blames the protocol for reaching the limit.
+func TestMessagesThatNeverSettleAreAFailure(t *testing.T) {
+	w := worldAfter(t, "settle")
+	w.steps = maxSteps
+	assert.False(t, Problem{Err: w.countStep()}.Misread())
 }
 
 // A cut link loses messages in both directions until it is healed, and nth selects one message.

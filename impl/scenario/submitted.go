@@ -14,54 +14,71 @@ import (
 // submitted is what the lines of a scenario hand to its nodes. The texts are quoted as in
 // the output.
 type submitted struct {
-	requests map[string]bool // such as c1#1
+	requests map[string]bool // each in two forms, such as c1#1 and c1#1@N2
 	commands map[string]bool
+	calls    map[[2]string]bool // a request without its node, and its command
 	queries  map[string]bool
+	reads    int
 }
 
-var requestPattern = regexp.MustCompile(`\bc\d+#\d+`)
+var (
+	requestPattern = regexp.MustCompile(`\b(c\d+#\d+)(?:@N\d+)?`)
+	readPattern    = regexp.MustCompile(`\bread (\d+)\b`)
+)
 
 // findSubmitted reads the lines and does not play them, because a bug may keep one from applying.
 func findSubmitted(scenario string) *submitted {
-	s := &submitted{requests: map[string]bool{}, commands: map[string]bool{}, queries: map[string]bool{}}
+	s := &submitted{requests: map[string]bool{}, commands: map[string]bool{}, calls: map[[2]string]bool{},
+		queries: map[string]bool{}}
 	for _, b := range splitBlocks(scenario + "\n\n----") {
 		for _, c := range b.commands {
-			s.add(splitWords(c.text))
+			s.add(splitWords(c.text), 1)
 		}
 	}
 	return s
 }
 
-func (s *submitted) add(words []string) {
+// add notes a command that is played the given number of times.
+func (s *submitted) add(words []string, times int) {
 	texts := s.commands
 	switch {
 	case len(words) < 3:
 		return
 	case words[0] == "quietly":
-		s.add(words[1:])
+		s.add(words[1:], times)
 		return
 	case words[1] == "times":
-		s.add(words[2:])
+		n, _ := strconv.Atoi(words[0]) // Playing the line reports an invalid count.
+		s.add(words[2:], min(times*min(n, maxSteps), maxSteps))
 		return
 	case words[0] == "read":
 		texts = s.queries
+		s.reads += times
 	case words[0] != "invoke" && words[0] != "inject":
 		return
 	}
 
 	line := strings.Join(words, " ")
-	for _, request := range requestPattern.FindAllString(withoutTexts(line), -1) {
-		s.requests[request] = true
+	requests := requestPattern.FindAllStringSubmatch(withoutTexts(line), -1)
+	for _, request := range requests {
+		withNode := request[0]
+		if words[0] == "invoke" {
+			withNode = request[1] + "@" + words[1]
+		}
+		s.requests[request[1]], s.requests[withNode] = true, true
 	}
 	for _, quoted := range quotedText.FindAllString(line, -1) {
 		if text, err := strconv.Unquote(quoted); err == nil {
 			texts[strconv.Quote(text)] = true
+			for _, request := range requests {
+				s.calls[[2]string{request[1], strconv.Quote(text)}] = true
+			}
 		}
 	}
 }
 
-// checkDenial returns an error if p, which has no match, names a command that the scenario never
-// submits, or gives the input of a call as a response. It needs a World that plays a
+// checkDenial returns an error if p, which has no match, names a command or a read that the
+// scenario never submits, or gives the input of a call as a response. It needs a World that plays a
 // whole scenario.
 func (w *World) checkDenial(v vocabulary, p pattern) error {
 	if w.submitted == nil || w.Members == nil {
@@ -74,6 +91,12 @@ func (w *World) checkDenial(v vocabulary, p pattern) error {
 		}
 	}
 
+	if read := readPattern.FindStringSubmatch(withoutTexts(line)); read != nil {
+		if n, err := strconv.Atoi(read[1]); err != nil || n > w.submitted.reads {
+			return fmt.Errorf("the scenario has no %s, so this line cannot fail", truncate(read[0]))
+		}
+	}
+
 	for _, at := range quotedText.FindAllStringIndex(line, -1) {
 		text := line[at[0]:at[1]]
 		isCommand, hasKey := w.submitted.commands[text], strings.HasSuffix(line[:at[0]], "=")
@@ -82,6 +105,23 @@ func (w *World) checkDenial(v vocabulary, p pattern) error {
 			return fmt.Errorf(`%s is the input of a call, but a response has the output, such as "x=5"`, truncate(text))
 		case !v.hasOutputs && !isCommand && !hasKey && !w.mayBeState(v, p, text):
 			return fmt.Errorf("the scenario never submits the command %s, so this line cannot fail", truncate(text))
+		}
+	}
+	return w.submitted.checkCalls(splitWords(line))
+}
+
+// checkCalls returns an error if the words give a request the command of another one.
+func (s *submitted) checkCalls(words []string) error {
+	words = slices.DeleteFunc(words, func(word string) bool { // a state, or an output
+		text := quotedText.FindString(word)
+		return text != "" && (!s.commands[text] || !strings.HasPrefix(word, text))
+	})
+	for _, item := range groupByItem(words) {
+		line := strings.Join(item, " ")
+		request, text := requestPattern.FindStringSubmatch(withoutTexts(line)), quotedText.FindString(line)
+		if request != nil && text != "" && !s.calls[[2]string{request[1], text}] {
+			return fmt.Errorf("the scenario never submits %s with the command %s, so this line cannot fail",
+				request[1], truncate(text))
 		}
 	}
 	return nil

@@ -36,6 +36,11 @@ func TestDenialThatCannotFailIsInvalid(t *testing.T) {
 		`expect no answer c11#1`:                                       `never submits c11#1`,
 		`expect no chosen c1#2@N1`:                                     `never submits c1#2`,
 		`expect N1 no Requester c9#1`:                                  `never submits c9#1`,
+		`expect no answer read 2`:                                      `has no read 2`,
+		`expect no chosen c1#1 "add y 1"`:                              `never submits c1#1 with the command "add y 1"`,
+		`expect no sent Accept "add x 5" c3#1@N3`:                      `never submits c3#1 with the command "add x 5"`,
+		`expect N1 no Acceptor accepted={2:(1,N1) c1#1@N1 "add y 1"}`:  `never submits c1#1 with the command`,
+		`expect no chosen c1#1@N2`:                                     `never submits c1#1@N2`,
 		`expect no answer c1#1 "add x 5"`:                              `is the input of a call`,
 		`expect no answer read 1 "get x"`:                              `is the input of a call`,
 		`expect N1 no Replica voters=[N1 N1]`:                          `name each item once`,
@@ -74,10 +79,17 @@ func TestRequestOutOfRangeIsInvalid(t *testing.T) {
 	assert.Empty(t, problemsOf(`invoke N1 c9223372036854775807#9223372036854775807 "add x 1"`))
 }
 
+func TestRepeatedReadsAreCounted(t *testing.T) {
+	s := findSubmitted("read N1 `get x`\nquietly 2 times 3 times read N2 `get x`\n999999999999 times read N1 `get x`")
+	assert.Equal(t, 1+6+maxSteps, s.reads)
+}
+
 func TestTrueDenialKeepsItsVerdict(t *testing.T) {
 	for _, line := range []string{
 		`expect no chosen "add y 1"`, `expect no sent c2#1`, `expect no answer c2#1`, `expect no sent c3#1 "add z 1"`,
-		`expect no chosen slot=3 "add x 5"`, `expect no answer c1#1 "x=6"`, `expect no answer read 2`,
+		`expect no chosen slot=3 "add x 5"`, `expect no answer c1#1 "x=6"`,
+		`expect no answer read 1 "x=6"`, `expect no chosen c2#1@N2`, `expect no chosen c3#1@N3`,
+		`expect N1 no Acceptor c1#1 "add x 5" c2#1 "add y 1"`, `expect N1 no Replica "x=6" c1#1`,
 		`expect N1 no Replica "x=6"`, `expect N1 no Replica machine="x=6"`, `expect N1 no "x=6"`,
 	} {
 		assert.Empty(t, problemsOf(line), line)

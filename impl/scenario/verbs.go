@@ -97,7 +97,7 @@ func Verbs() []Verb {
 
 // Command runs one line of a scenario.
 func (w *World) Command(line string) error {
-	w.steps = 0
+	w.steps, w.isLight = 0, w.hasLittleWork()
 	return w.command(line)
 }
 
@@ -139,6 +139,7 @@ func (w *World) repeat(times, line string) error {
 	if err != nil || n < 1 {
 		return fmt.Errorf("invalid count %q: must be a positive integer", times)
 	}
+	w.isLight = w.isLight && n == 1
 	for ; err == nil && n > 0; n-- {
 		if err = w.countStep(); err == nil {
 			err = w.command(line)

@@ -33,6 +33,7 @@ type World struct {
 	quiet     bool
 	started   bool // some node has run
 	steps     int
+	isLight   bool         // the current line has too little work to reach maxSteps
 	reads     uint64       // the number of the last read
 	reached   paxos.Slot   // some node has executed all slots below this one
 	watch     stall.Watch  // how long a step may take
@@ -123,12 +124,23 @@ func (w *World) runningMember(name string) (*Member, error) {
 	return m, err
 }
 
-// countStep enforces maxSteps.
+// countStep enforces maxSteps. A light line that reaches it shows messages that never settle, which
+// is a failure of the protocol. Any other line may just be too large, and gets no verdict.
 func (w *World) countStep() error {
-	if w.steps++; w.steps > maxSteps {
+	switch w.steps++; {
+	case w.steps <= maxSteps:
+		return nil
+	case w.isLight:
 		return failf("the line exceeds the limit of %d steps", maxSteps)
 	}
-	return nil
+	return fmt.Errorf("the line exceeds the limit of %d steps: spread its work over several lines", maxSteps)
+}
+
+// hasLittleWork reports whether the messages in flight and the calls so far need fewer than
+// maxSteps, even if each call is proposed again.
+func (w *World) hasLittleWork() bool {
+	const stepsPerNode = 10 // for one message or call; an Accept, an Accepted and a Decision are 3
+	return (1+len(w.Flight)+len(w.calls))*len(w.Members)*stepsPerNode < maxSteps
 }
 
 // Step runs one step of m and carries out its effects: writes, timers, responses and messages.
