@@ -21,7 +21,7 @@ var SmallClusters = []runs.Simulation{
 }
 
 // A Sampler draws a run, and runs it with a watcher, which may be nil. It leaves out the check of
-// linearizability.
+// linearizability, and allows calls the time of the worst case.
 type Sampler func(*rand.Rand, predicate.NewWatcher) (*runs.Outcome, error)
 
 // Samplers reach different states: a short run, a walk, a plan, and a run of a soak.
@@ -53,7 +53,7 @@ func sampleWalk(random *rand.Rand, watcher predicate.NewWatcher) (*runs.Outcome,
 // SampleSoak is the Sampler of long runs with random faults.
 func SampleSoak(random *rand.Rand, watcher predicate.NewWatcher) (*runs.Outcome, error) {
 	s := runs.SoakSimulation(uint64(random.Uint32()))
-	s.ExtraCheck, s.SkipLinearizability = watcher, true
+	s.ExtraCheck, s.SkipLinearizability, s.WorstCase = watcher, true, true
 	return s.Run(nil, nil)
 }
 
@@ -73,7 +73,8 @@ func SampleShort(s runs.Simulation, random *rand.Rand, watcher predicate.NewWatc
 	faults := sim.AllFaults()
 	faults.Members, faults.Learners, faults.Return = s.Faults.Members, s.Faults.Learners, random.IntN(2) == 0
 	s.Clients, s.Operations, s.Reads = 2+random.IntN(4), 2+random.IntN(24), random.IntN(2) == 0
-	s.Faults, s.Seed, s.ExtraCheck, s.SkipLinearizability = faults, random.Uint64(), watcher, true
+	s.Faults, s.Seed = faults, random.Uint64()
+	s.ExtraCheck, s.SkipLinearizability, s.WorstCase = watcher, true, true
 	return s.Run(nil, nil)
 }
 

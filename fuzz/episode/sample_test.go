@@ -118,3 +118,13 @@ func TestLongSamplersUseEveryOptionActionAndMessage(t *testing.T) {
 		}
 	}
 }
+
+// Otherwise a rare slow election would end a search for violations of the user's properties.
+func TestSamplersAllowTheWorstCase(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 1))
+	short, err := SampleShort(runs.Simulation{Nodes: 2}, random, nil)
+	require.NoError(t, err)
+	long, err := SampleSoak(random, nil)
+	require.NoError(t, err)
+	assert.True(t, short.WorstCase && long.WorstCase)
+}

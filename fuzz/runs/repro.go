@@ -77,6 +77,7 @@ const choicesVersion = "choices 2"
 //	window 0
 //	sessions 2   # optional
 //	reads        # optional
+//	tight        # optional: the time limits are those of a random run; see Simulation.WorstCase
 //	faults crash
 //	17 9999
 //	end
@@ -95,6 +96,9 @@ func (r Repro) Text() (string, error) {
 	}
 	if s.Reads {
 		b.WriteString("reads\n")
+	}
+	if !s.WorstCase {
+		b.WriteString("tight\n")
 	}
 	fmt.Fprintf(&b, "faults %v\n", s.Faults)
 	for i, c := range r.Choices {
@@ -151,6 +155,7 @@ func (p *scheduleParser) parseChoices(r *Repro) {
 	s.Window = p.parseNumber("window", p.parseValue("window"))
 	s.Sessions = p.parseOptional("sessions")
 	s.Reads = p.accept("reads")
+	s.WorstCase = !p.accept("tight")
 	faults, err := sim.ParseFaults(p.parseValue("faults"))
 	if err != nil {
 		p.fail("%v", err)

@@ -41,6 +41,11 @@ type Simulation struct {
 	// The simulator's own invariants are always checked.
 	SkipValidation bool
 
+	// WorstCase lets calls take as long as the protocol's timers allow. By default the limits are
+	// tighter: twice what random runs have shown. Those find more bugs of progress, but a rare run of
+	// the correct protocol exceeds them. So set WorstCase in a search for anything else.
+	WorstCase bool
+
 	// Watchdog limits the CPU time of one step, so that an endless loop ends the run with a
 	// *Stalled. The zero value has the default limit.
 	Watchdog stall.Watch

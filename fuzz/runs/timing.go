@@ -2,6 +2,7 @@ package runs
 
 import (
 	"fmt"
+	"math"
 	"time"
 
 	"multipaxos/impl/paxos"
@@ -17,9 +18,10 @@ const (
 	Fairness    = "Fairness"    // without faults, no client starves
 )
 
-const (
-	smallNodes, smallClients = 7, 10
+const smallNodes, smallClients = 7, 10
 
+// These tight limits apply unless Simulation.WorstCase is set.
+const (
 	// fairnessBound covers a call that reaches a node before it has joined: the node proposes it at
 	// the next retransmission, up to half a second after joining. The longest wait in 2,000 runs
 	// without faults was 0.66 s.
@@ -43,11 +45,35 @@ func (s Simulation) maxSilence(f sim.Faults) time.Duration {
 	if s.Nodes > smallNodes || s.Clients > smallClients || f.Loss > 0.05 || f.Straggle > 0.2 {
 		return 0
 	}
+	if s.WorstCase {
+		return s.worstSilence(f)
+	}
 	switch f {
 	case sim.Faults{Deaf: true}, sim.Faults{Mute: true}, sim.Faults{Flap: true}, sim.Faults{Far: true}:
 		return lastingBound
 	}
 	return progressBound
+}
+
+// worstSilence returns the manual's worst case for a call after several failed elections, while the
+// links outside the majority stay broken.
+func (s Simulation) worstSilence(f sim.Faults) time.Duration {
+	minority := (s.Nodes - 1) / 2
+	worst := probe.Situation{Delay: probe.BoundedDelay, Nodes: s.Nodes, Cut: true, Outside: minority, Rivals: minority,
+		Trial: math.MaxInt64} // Limit takes the longest trial instead.
+	if f.Members {
+		worst.Changes = 1
+	}
+	return worst.Limit()
+}
+
+// maxCall returns the bound on a call in a run without faults.
+func (s Simulation) maxCall() time.Duration {
+	if !s.WorstCase {
+		return fairnessBound
+	}
+	worst := probe.Situation{Delay: probe.BoundedDelay, Nodes: s.Nodes, Trial: paxos.LeaderTimeout, Rounds: s.Clients}
+	return worst.Limit()
 }
 
 // maxRecovery returns how long recovery may take: as long as the call of a probe without faults.
@@ -71,11 +97,11 @@ func (o *Outcome) checkTiming() *sim.Violation {
 		return broken(Recovery, "recovery took %.1f s after the faults ended, want at most %v",
 			o.Healing.Seconds(), o.maxRecovery())
 	case o.Faults != sim.Faults{}:
-	case o.ElectionSpan > electionBound:
+	case o.ElectionSpan > electionBound && !o.WorstCase:
 		return broken(OneElection, "%d elections in a run without faults", o.Elections)
-	case o.LongestCall > fairnessBound:
+	case o.LongestCall > o.maxCall():
 		return broken(Fairness, "a client waited for %.1f s in a run without faults, want at most %v",
-			o.LongestCall.Seconds(), fairnessBound)
+			o.LongestCall.Seconds(), o.maxCall())
 	}
 	return nil
 }

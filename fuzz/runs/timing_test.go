@@ -168,3 +168,37 @@ func TestTimingIsCheckedInSmallClustersOnly(t *testing.T) {
 		assert.Equal(t, want, o.checkTiming() != nil)
 	}
 }
+
+// The figures are those of docs/library/guarantees.md#progress, in leader timeouts.
+func TestWorstCaseAllowsWhatTheManualDoes(t *testing.T) {
+	for nodes, timeouts := range map[int]float64{3: 8.8 / 0.2, 5: 12.5 / 0.2} {
+		s := Simulation{Nodes: nodes, Clients: 1, WorstCase: true}
+		for _, f := range []sim.Faults{{OneWayLong: true}, {Deaf: true}, sim.AllFaults()} {
+			assert.InDelta(t, timeouts, float64(s.maxSilence(f))/float64(paxos.LeaderTimeout), 0.5, "%d nodes", nodes)
+		}
+
+		o := Outcome{Simulation: s, Result: sim.Result{ElectionSpan: time.Minute, LongestCall: 21 * paxos.LeaderTimeout / 2}}
+		assert.Nil(t, o.checkTiming())
+		o.LongestCall *= 2
+		assert.Equal(t, Fairness, o.checkTiming().Property)
+	}
+}
+
+// A saved run must fail again, so its text keeps the limits.
+func TestChoicesKeepTheirLimits(t *testing.T) {
+	for worstCase, want := range map[bool]string{false: Fairness, true: ""} {
+		s := Simulation{Machine: "kv", Nodes: 3, Clients: 1, Operations: 40, WorstCase: worstCase}
+		text, err := Repro{Simulation: s}.Text()
+		require.NoError(t, err)
+		r, err := ParseRepro("f", text, 1)
+		require.NoError(t, err)
+
+		r.Simulation.SkipValidation, r.Simulation.Roles = true, paxos.DefaultRoles()
+		r.Simulation.Roles.Leader = func(n *paxos.Node, d *paxos.Durable) paxos.Role {
+			return &unfairLeader{Leader: paxos.NewLeader(n, d), ignores: 6}
+		}
+		o, err := r.Simulation.RunWith(sim.Seeded(1), nil, nil)
+		require.NoError(t, err)
+		assert.Equal(t, want, o.Property(), o.Failure())
+	}
+}
