@@ -72,7 +72,7 @@ func runInit(ctx context.Context, c *cli.Command, config *config, client *httpap
 // cluster. The others then have yet to join and to elect a leader, so 'cluster status' would show a
 // cluster without a quorum. The cluster exists in any case, so giving up is no error.
 func awaitMembers(ctx context.Context, config *config, client *httpapi.Client, absent []paxos.Address) {
-	timeout := cmp.Or(time.Duration(config.LeaderTimeout), member.DefaultLeaderTimeout)
+	timeout := cmp.Or(config.LeaderTimeout.value, member.DefaultLeaderTimeout)
 	ctx, cancel := context.WithTimeout(ctx, 10*timeout)
 	defer cancel()
 

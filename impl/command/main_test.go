@@ -1,6 +1,7 @@
 package command
 
 import (
+	"io"
 	"os"
 	"regexp"
 	"strconv"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"github.com/urfave/cli/v3"
 
 	"multipaxos/internal/version"
 )
@@ -101,7 +103,27 @@ func TestArgumentNamedLikeHelp(t *testing.T) {
 	require.Equal(t, 0, code, stderr)
 	require.Contains(t, stdout, "deposit h 5 ")
 
-	_, help, _ := cluster(t, "balance", "--help")
-	_, stdout, _ = cluster(t, "balance", "help")
+	_, help, _ := cluster(t, "transfer", "--help")
+	_, stdout, _ = cluster(t, "transfer", "help")
 	require.Equal(t, help, stdout)
+
+	code, _, stderr = cluster(t, "balance", "help")
+	require.Equal(t, 2, code)
+	require.Contains(t, stderr, defaultConfig, "the command must look for the cluster")
+}
+
+// An unset variable, as in --bootstrap=$FIRST, must not turn a switch on.
+func TestSwitchWithEmptyValueIsRefused(t *testing.T) {
+	switches := 0
+	for _, c := range program(io.Discard).Commands {
+		for _, flag := range c.Flags {
+			if _, isSwitch := flag.(*cli.BoolFlag); isSwitch {
+				switches++
+				code, _, stderr := cluster(t, c.Name, "--"+flag.Names()[0]+"=")
+				assert.Equal(t, 2, code)
+				assert.Contains(t, stderr, `invalid value "" for flag -`+flag.Names()[0])
+			}
+		}
+	}
+	assert.Positive(t, switches)
 }
