@@ -7,6 +7,7 @@ import (
 	"encoding/pem"
 	"fmt"
 	"os"
+	"regexp"
 	"slices"
 	"sync"
 	"time"
@@ -31,13 +32,18 @@ type Bundle struct {
 	CRLs  []*x509.RevocationList
 }
 
+var comment = regexp.MustCompile(`(?m)^#.*`)
+
 // Parse parses a bundle, which must contain at least one certificate.
 func Parse(data []byte) (*Bundle, error) {
 	b := new(Bundle)
-	data = textfile.Decode(data) // A byte-order mark would hide the first block.
-	for block, rest := pem.Decode(data); block != nil; block, rest = pem.Decode(rest) {
+	certificates := 0
+	// A byte-order mark would hide the next block. Each file that was appended may have one.
+	text := bytes.ReplaceAll(textfile.Decode(data), []byte("\ufeff"), nil)
+	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
 		switch block.Type {
 		case "CERTIFICATE":
+			certificates++
 			// Like x509.CertPool, skip what Go cannot parse: system bundles contain such
 			// certificates.
 			if c, err := x509.ParseCertificate(block.Bytes); err == nil {
@@ -51,9 +57,14 @@ func Parse(data []byte) (*Bundle, error) {
 			b.CRLs = append(b.CRLs, crl)
 		}
 	}
-	// pem.Decode skips a damaged block, which must not silently lift a revocation.
-	if bytes.Count(data, []byte("-----BEGIN X509 CRL")) != len(b.CRLs) {
+	// pem.Decode skips a damaged block, which must not silently lift a revocation, or lock out the
+	// clients of an authority. Without its zero bytes, a part in UTF-16 counts too.
+	ascii := bytes.ReplaceAll(data, []byte{0}, nil)
+	if bytes.Count(ascii, []byte("-----BEGIN X509 CRL")) != len(b.CRLs) {
 		return nil, fmt.Errorf("invalid revocation list: damaged PEM block")
+	}
+	if bytes.Count(comment.ReplaceAll(ascii, nil), []byte("-----BEGIN CERTIFICATE-----")) > certificates {
+		return nil, fmt.Errorf("invalid certificate: damaged PEM block, or parts in different encodings")
 	}
 	if len(b.Certs) == 0 {
 		return nil, fmt.Errorf("no PEM certificate found")

@@ -11,6 +11,7 @@ import (
 	"math/big"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -112,6 +113,18 @@ func TestDamagedFileLiftsNoRevocation(t *testing.T) {
 
 	write(t, path, "\ufeff"+intact+block("CERTIFICATE", []byte("x")))
 	require.Equal(t, intact, string(must(pki.Read(path)).PEM()))
+}
+
+func TestAppendedAuthorityCountsOrIsReported(t *testing.T) {
+	first, second := encode(issue(nil, "old", authority)), encode(issue(nil, "new", authority))
+	require.Len(t, must(pki.Parse([]byte(first+"\ufeff"+second))).Certs, 2)
+	require.Len(t, must(pki.Parse([]byte(first+"# "+second))).Certs, 1)
+
+	inUTF16 := "\xff\xfe" + strings.Join(strings.Split(second, ""), "\x00") + "\x00"
+	for _, appended := range []string{inUTF16, " " + second, second[:len(second)-10]} {
+		_, err := pki.Parse([]byte(first + appended))
+		require.ErrorContains(t, err, "invalid certificate")
+	}
 }
 
 func TestRevocationNamesOneCertificateOfOneIssuer(t *testing.T) {
