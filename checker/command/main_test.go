@@ -16,6 +16,7 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"multipaxos/checker/command/internal/console"
+	"multipaxos/internal/testutil/testenv"
 )
 
 // check runs the program and returns its exit code and what it printed.
@@ -250,6 +251,19 @@ func TestSoakCountPrintsJSON(t *testing.T) {
 	code, stdout, stderr := check(t, "soak", "--seeds", "4", "--count")
 	assert.Equal(t, 0, code, stderr)
 	assert.JSONEq(t, `{"runs":4,"failures":{},"first":0,"detail":""}`, stdout)
+}
+
+func TestModelNamedLikeHelpIsLookedUp(t *testing.T) {
+	code, _, stderr := check(t, "spec", "--dir", testenv.Path("spec"), "--list", "h")
+	assert.Equal(t, 2, code)
+	assert.Contains(t, stderr, `no model "h"`)
+}
+
+// An unset variable, as in --partial=$PARTIAL, must not turn a switch on.
+func TestSwitchWithEmptyValueIsRefused(t *testing.T) {
+	code, _, stderr := check(t, "history", "--partial=", "h.json")
+	assert.Equal(t, 2, code)
+	assert.Contains(t, stderr, `invalid value "" for flag -partial`)
 }
 
 func TestFileNamedLikeHelpIsChecked(t *testing.T) {

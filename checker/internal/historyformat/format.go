@@ -66,9 +66,15 @@ func Detect(text string) Format {
 	return Unknown
 }
 
-// isBinary reports whether a text has a zero byte near its start, as the headers of binary formats
-// do. Later messages of a log may quote any bytes, and a rotated log may begin with a run of zeros.
+// isBinary reports whether a text begins like a binary format: with a zero byte, and with other
+// control characters or many more zeros. A message of a log may quote a stray zero, later messages
+// may quote any bytes, and a rotated log may begin with a run of zeros.
 func isBinary(text string) bool {
 	text = strings.TrimLeft(text, "\x00")
-	return strings.Contains(text[:min(len(text), 64)], "\x00")
+	header, block := text[:min(len(text), 64)], text[:min(len(text), 512)]
+	return strings.Contains(header, "\x00") &&
+		(otherControl.MatchString(header) || strings.Count(block, "\x00") > len(block)/8)
 }
+
+// otherControl matches the control characters other than zero, white space, and the escape of colors.
+var otherControl = regexp.MustCompile(`[\x01-\x08\x0e-\x1a\x1c-\x1f]`)
