@@ -1,8 +1,8 @@
 package command
 
 // A printed backup is a bank's balances as the [accounts] table of a configuration file. One line
-// before the table lists the bank's serials. The highest serial alone would not do: if it came from a
-// fast clock, the restored bank would have to refuse all deposits until that time.
+// before the table lists the bank's serials. The highest serial alone would not do: if it came from
+// a fast clock, the restored bank would have to refuse all deposits until that time.
 
 import (
 	"bytes"
