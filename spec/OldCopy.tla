@@ -10,15 +10,17 @@
 (* chose the value. Only the witness's report causes drops, and only until *)
 (* the node has caught up. Further drops are lost messages.                *)
 (*                                                                         *)
-(* The rule has five parts, and each is needed:                            *)
+(* The rule has six parts, and each is needed:                             *)
 (*   "votes"    The node handles the reported vote as a late Accept.       *)
 (*   "silence"  It sends no Accepted for that vote.                        *)
 (*   "Accept"   It drops an Accept below a reporter's promise.             *)
 (*   "Prepare"  It drops a Prepare if a reporter has executed the slot.    *)
 (*   "Ask"      It drops a read's Ask likewise.                            *)
+(*   "Promise"  It drops a Promise for a ballot that it may have used.     *)
 (*                                                                         *)
-(* A request and its response are one step, and the members do not change. *)
-(* One slot cannot show in which order the node must cast several votes.   *)
+(* A request and its response are one step, but an Accept or a Promise     *)
+(* from before the restart may arrive again. Members do not change. One    *)
+(* slot cannot show in which order the node must cast several votes.       *)
 (***************************************************************************)
 EXTENDS Integers, FiniteSets
 
@@ -33,6 +35,7 @@ VARIABLES
     disk,          \* per node: its promise, its vote, and the value that it has executed
     leader,        \* per ballot: what its owner has collected, which a restart erases
     accepts,       \* the Accepts that were sent; each may arrive at any time
+    promises,      \* the Promises that node old got before its restart; each may arrive again
     acknowledged,  \* the values that were acknowledged
     majority,      \* the nodes whose votes led to the first acknowledgment
     old,           \* the node that starts on the copy
@@ -40,9 +43,10 @@ VARIABLES
     copy,          \* its disk at the time of the copy, until it starts on that
     report         \* what the witness has reported, or None
 
-vars == <<disk, leader, accepts, acknowledged, majority, old, stage, copy, report>>
+vars == <<disk, leader, accepts, promises, acknowledged, majority, old, stage, copy, report>>
 
 Has(part) == part # Without
+HasRestarted == stage \in {"waits", "runs"}
 IsMajority(set) == 2 * Cardinality(set) > Cardinality(Nodes)
 
 NoVote == [ballot |-> 0, value |-> None]
@@ -56,6 +60,7 @@ OldCopyInit ==
     /\ disk = [n \in Nodes |-> [promised |-> 0, vote |-> NoVote, executed |-> None]]
     /\ leader = [b \in Ballots |-> Candidate]
     /\ accepts = {}
+    /\ promises = {}
     /\ acknowledged = {}
     /\ majority = {}
     /\ old \in Copied
@@ -64,33 +69,44 @@ OldCopyInit ==
     /\ report = None
 
 -----------------------------------------------------------------------------
-\* What the node drops: all requests while it waits, and later what the witness would refuse.
+\* What the node drops: all these messages while it waits, and later what the witness would refuse.
 
 Waits(n) == n = old /\ stage = "waits"
 Guards(n, part) == n = old /\ report # None /\ Has(part)
 
 DropsAccept(n, b) == Waits(n) \/ (Guards(n, "Accept") /\ b < report.promised)
 DropsPrepare(n) == Waits(n) \/ (Guards(n, "Prepare") /\ report.executed)
+DropsPromise(b) == Waits(b) \/ (Guards(b, "Promise") /\ b <= report.promised)
 DropsAsk(n) == Waits(n) \/ (Guards(n, "Ask") /\ report.executed)
 
 -----------------------------------------------------------------------------
 \* Paxos.
 
+Collects(b) == leader[b].phase = 1 /\ ~IsMajority(leader[b].quorum) /\ ~DropsPromise(b)
+Collected(b, p) == [leader EXCEPT ![b].quorum = @ \cup {p.from}, ![b].highest = Higher(@, p.vote)]
+
 Promise(n, b) ==
-    /\ leader[b].phase = 1 /\ ~IsMajority(leader[b].quorum) /\ ~DropsPrepare(n)
+    /\ Collects(b) /\ ~DropsPrepare(n)
     /\ disk[n].promised <= b /\ disk[n].executed = None
     /\ disk' = [disk EXCEPT ![n].promised = b]
-    /\ leader' = [leader EXCEPT ![b].quorum = @ \cup {n}, ![b].highest = Higher(@, disk[n].vote)]
+    /\ LET p == [from |-> n, vote |-> disk[n].vote]
+       IN  /\ leader' = Collected(b, p)
+           /\ promises' = IF b = old /\ n # old /\ ~HasRestarted THEN promises \cup {p} ELSE promises
     /\ UNCHANGED <<accepts, acknowledged, majority, old, stage, copy, report>>
+
+LatePromise ==
+    /\ HasRestarted
+    /\ \E p \in promises : Collects(old) /\ leader' = Collected(old, p)
+    /\ UNCHANGED <<disk, accepts, promises, acknowledged, majority, old, stage, copy, report>>
 
 \* A leader that is free to choose proposes a new value, even if the copy repeats a ballot.
 Propose(b) ==
     /\ leader[b].phase = 1 /\ IsMajority(leader[b].quorum)
-    /\ LET new == IF b = old /\ stage \in {"waits", "runs"} THEN -b ELSE b
+    /\ LET new == IF b = old /\ HasRestarted THEN -b ELSE b
            accept == [ballot |-> b, value |-> IF leader[b].highest = NoVote THEN new ELSE leader[b].highest.value]
        IN  /\ accepts' = accepts \cup {accept}
            /\ leader' = [leader EXCEPT ![b] = [phase |-> 2, quorum |-> {}, highest |-> accept]]
-    /\ UNCHANGED <<disk, acknowledged, majority, old, stage, copy, report>>
+    /\ UNCHANGED <<disk, promises, acknowledged, majority, old, stage, copy, report>>
 
 \* The Acceptor on disk d votes for an Accept.
 Takes(d, accept) ==
@@ -108,21 +124,21 @@ Vote(n) ==
         /\ ~DropsAccept(n, accept.ballot) /\ Takes(disk[n], accept)
         /\ disk' = [disk EXCEPT ![n] = Voted(@, accept)]
         /\ leader' = Counted(n, accept.ballot)
-    /\ UNCHANGED <<accepts, acknowledged, majority, old, stage, copy, report>>
+    /\ UNCHANGED <<accepts, promises, acknowledged, majority, old, stage, copy, report>>
 
 Acknowledge(b) ==
     /\ leader[b].phase = 2 /\ IsMajority(leader[b].quorum)
     /\ acknowledged' = acknowledged \cup {leader[b].highest.value}
     /\ majority' = IF acknowledged = {} THEN leader[b].quorum ELSE majority
     /\ leader' = [leader EXCEPT ![b] = Done]
-    /\ UNCHANGED <<disk, accepts, old, stage, copy, report>>
+    /\ UNCHANGED <<disk, accepts, promises, old, stage, copy, report>>
 
 \* Executing is a step of its own, because a leader may crash before it stores the decision. An
 \* intact node that has executed only refuses more, so only the witness does that, in Report.
 Execute ==
     /\ disk[old].executed = None
     /\ \E v \in acknowledged : disk' = [disk EXCEPT ![old].executed = v]
-    /\ UNCHANGED <<leader, accepts, acknowledged, majority, old, stage, copy, report>>
+    /\ UNCHANGED <<leader, accepts, promises, acknowledged, majority, old, stage, copy, report>>
 
 -----------------------------------------------------------------------------
 \* The copy, and the recovery.
@@ -130,15 +146,15 @@ Execute ==
 TakeCopy ==
     /\ stage = "intact"
     /\ stage' = "copied" /\ copy' = disk[old]
-    /\ UNCHANGED <<disk, leader, accepts, acknowledged, majority, old, report>>
+    /\ UNCHANGED <<disk, leader, accepts, promises, acknowledged, majority, old, report>>
 
-\* The copy may have forgotten its campaign, and so may use its ballot again.
+\* A copy from before the node's campaign may use its ballot again.
 StartOnCopy ==
     /\ stage = "copied" /\ acknowledged # {}
     /\ stage' = "waits" /\ copy' = None
     /\ disk' = [disk EXCEPT ![old] = copy]
-    /\ leader' = [b \in Ballots |-> IF b = old THEN Candidate ELSE leader[b]]
-    /\ UNCHANGED <<accepts, acknowledged, majority, old, report>>
+    /\ leader' = [b \in Ballots |-> IF b # old THEN leader[b] ELSE IF copy.promised < b THEN Candidate ELSE Done]
+    /\ UNCHANGED <<accepts, promises, acknowledged, majority, old, report>>
 
 \* The witness may have executed the slot by now, and then reports no vote.
 Report(witness) ==
@@ -147,7 +163,7 @@ Report(witness) ==
         /\ disk' = [disk EXCEPT ![witness].executed = v]
         /\ report' = [promised |-> disk[witness].promised, executed |-> v # None,
                       vote |-> IF v = None THEN disk[witness].vote ELSE NoVote]
-    /\ UNCHANGED <<leader, accepts, acknowledged, majority, old, stage, copy>>
+    /\ UNCHANGED <<leader, accepts, promises, acknowledged, majority, old, stage, copy>>
 
 \* The other peers may have reported any vote. The node casts the highest vote of all reports.
 EndWait ==
@@ -159,17 +175,20 @@ EndWait ==
             casts == Has("votes") /\ d.executed = None /\ d.vote.ballot < v.ballot /\ Takes(d, v)
         IN  /\ disk' = IF casts THEN [disk EXCEPT ![old] = Voted(d, v)] ELSE disk
             /\ leader' = IF casts /\ ~Has("silence") THEN Counted(old, v.ballot) ELSE leader
-    /\ UNCHANGED <<accepts, acknowledged, majority, old, copy>>
+    /\ UNCHANGED <<accepts, promises, acknowledged, majority, old, copy>>
 
-\* The witness restarts or falls silent, after the node has caught up with its report.
+\* The witness restarts or falls silent, after the node has caught up with its report: the node has
+\* executed what the witness had, and has given up a ballot that the witness had promised.
 LoseWitness ==
     /\ stage = "runs" /\ report # None
     /\ report.executed => disk[old].executed # None
     /\ report' = None
-    /\ UNCHANGED <<disk, leader, accepts, acknowledged, majority, old, stage, copy>>
+    /\ leader' = [b \in Ballots |-> IF b = old /\ b <= report.promised THEN Done ELSE leader[b]]
+    /\ UNCHANGED <<disk, accepts, promises, acknowledged, majority, old, stage, copy>>
 
 OldCopyNext ==
     \/ \E n \in Nodes, b \in Ballots : Promise(n, b)
+    \/ LatePromise
     \/ \E b \in Ballots : Propose(b)
     \/ \E n \in Nodes : Vote(n)
     \/ \E b \in Ballots : Acknowledge(b)
