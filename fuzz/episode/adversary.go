@@ -25,6 +25,11 @@ type adversary struct {
 	ignorant paxos.Addresses // the nodes that receive no Decision and no Welcome
 	victim   paxos.Addresses // at most one node, which stays ignorant for several episodes
 
+	// Only a sequel sets these three.
+	hoards   bool          // a late Accept arrives even if a higher ballot has overtaken it
+	laggard  paxos.Address // this node is ignorant once it has reached lagsFrom
+	lagsFrom paxos.Slot
+
 	decided   map[paxos.Slot]paxos.Proposal // the first Decision that was sent for each slot
 	disputed  bool                          // a later Decision has contradicted one of these
 	changed   int                           // the number of changes so far

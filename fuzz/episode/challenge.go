@@ -124,7 +124,7 @@ func (p *player) startBallot() {
 // probe lets a client call at each node, and at the first one again. A deposit returns the balance,
 // so the responses contradict each other if the nodes have executed different commands.
 func (p *player) probe() {
-	p.adversary.ignorant, p.untilFault = 0, 0
+	p.adversary.ignorant, p.adversary.laggard, p.untilFault = 0, 0, 0
 	// In the order of sending, each leader learns its own Decision before that of a rival.
 	p.links = links{group: everyone, steps: 100, late: 1<<decision | 1<<propose, release: 1}
 	p.work()

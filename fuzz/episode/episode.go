@@ -23,7 +23,8 @@ type player struct {
 	network
 	adversary *adversary // nil unless the plan is adversarial
 
-	ends []End
+	ends   []End
+	played int // the number of acts so far
 }
 
 // play yields the acts of the run.
@@ -46,6 +47,9 @@ func (p *player) play(yield func(sim.Act) bool) {
 	if p.plan.Challenge != 0 {
 		p.chooseAdversary()
 		playEpisode = p.playAdversary
+		if p.plan.Sequel {
+			playEpisode = p.chooseSequel()
+		}
 	}
 	for i, seed := range p.plan.Episodes {
 		if p.adversary != nil && p.adversary.disputed {
@@ -58,7 +62,9 @@ func (p *player) play(yield func(sim.Act) bool) {
 		}
 		playEpisode()
 		if !p.plan.SkipEnds {
-			p.ends = append(p.ends, End{Event: p.view.Events(), Slots: p.slotStates(), Unpromised: p.leadsUnpromised()})
+			p.ends = append(p.ends, End{
+				Event: p.view.Events(), Acts: p.played, Slots: p.slotStates(), Unpromised: p.leadsUnpromised(),
+			})
 		}
 	}
 	if p.adversary != nil {
@@ -83,6 +89,7 @@ func ignoreRunEnded() {
 
 // do returns when the simulator has carried out the act.
 func (p *player) do(a sim.Act) {
+	p.played++
 	if !p.yield(a) {
 		panic(runEnded{})
 	}

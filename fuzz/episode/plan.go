@@ -45,6 +45,9 @@ type Plan struct {
 
 	// Challenge, unless it is 0, makes the plan adversarial and is the seed of its last episode.
 	Challenge uint32
+
+	// Sequel gives an adversarial plan the episodes of sequel.go, which assume less about the design.
+	Sequel bool
 }
 
 // maxEpisodes is the length of the longest plan.
@@ -142,6 +145,7 @@ type Run struct {
 // An End is the state of a run after an episode.
 type End struct {
 	Event uint64 // the last event of the trace
+	Acts  int    // the number of acts so far
 	Slots []SlotState
 
 	// Unpromised says that a node leads although a majority could still vote in a lower ballot.

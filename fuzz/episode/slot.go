@@ -34,6 +34,9 @@ type SlotState struct {
 // Unsafe reports whether Agreement seems at risk.
 func (s SlotState) Unsafe() bool { return s.exposed || s.overridable || s.twoQuorums }
 
+// Disputed reports whether there are votes for different values.
+func (s SlotState) Disputed() bool { return s.twoValues }
+
 // slotStates returns the states of each node's next two slots, as far as it knows their voters.
 func (p *player) slotStates() (states []SlotState) {
 	for _, a := range p.nodes {

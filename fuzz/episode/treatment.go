@@ -38,7 +38,7 @@ func (p *player) treat(e sim.Pending, isLate bool) treatment {
 	if n == nil || n.Replica == nil {
 		return pass
 	}
-	ignorant := a.ignorant.Has(e.Node)
+	ignorant := a.ignorant.Has(e.Node) || e.Node == a.laggard && n.Replica.Slot >= a.lagsFrom
 	wouldDepose := ignorant && n.Leader != nil && n.Leader.Active
 	switch m := e.Envelope.Message.(type) {
 	case paxos.Prepare:
@@ -98,6 +98,9 @@ func (p *player) treat(e sim.Pending, isLate bool) treatment {
 
 func (p *player) treatAccept(from paxos.Address, to *paxos.Node, m paxos.Accept, isLate bool) treatment {
 	isDecided := p.isDecided(m.Slot, m.Proposal)
+	if isLate && p.adversary.hoards && isOvertaken(m, to) {
+		return pass
+	}
 	if isLate {
 		if isDecided || m.Slot < to.Replica.Slot {
 			return discard
@@ -111,6 +114,16 @@ func (p *player) treatAccept(from paxos.Address, to *paxos.Node, m paxos.Accept,
 		return withhold
 	}
 	return postpone // the votes so far may be enough
+}
+
+// isOvertaken reports whether a node has promised or voted in a higher ballot than an Accept's, and
+// has yet to execute its slot.
+func isOvertaken(m paxos.Accept, n *paxos.Node) bool {
+	if n.Acceptor == nil || m.Slot < n.Replica.Slot {
+		return false
+	}
+	vote, _ := n.Acceptor.Accepted.Get(m.Slot)
+	return m.BallotNum.Less(n.Acceptor.BallotNum) || m.BallotNum.Less(vote.BallotNum)
 }
 
 func (a *adversary) keeps(k kind) bool { return a.kept&(1<<k) != 0 }

@@ -1,6 +1,7 @@
 package runs
 
 import (
+	"slices"
 	"sync/atomic"
 
 	"multipaxos/impl/sim"
@@ -20,6 +21,9 @@ func (s Schedule) Record(scheduler sim.Scheduler) (*Outcome, error) {
 		return nil, err
 	}
 	o.Schedule.Acts = r.Acts()
+	if o.Refinement != nil {
+		o.ActsToWrongStep, _ = slices.BinarySearch(r.events, o.Refinement.Seq)
+	}
 	return o, nil
 }
 
@@ -27,6 +31,7 @@ func (s Schedule) Record(scheduler sim.Scheduler) (*Outcome, error) {
 type recorder struct {
 	sim.Scheduler
 	acts    []sim.Act
+	events  []uint64     // the length of the trace before each act, if there is a trace
 	decided atomic.Int64 // synchronizes acts with the method Acts
 }
 
@@ -35,6 +40,9 @@ func (r *recorder) Next(v sim.View) (sim.Act, bool) {
 	if ok = ok && len(r.acts) < MaxActs-1; ok {
 		r.acts = append(r.acts, a.Canonical())
 		r.decided.Add(1)
+		if events := v.Events(); events > 0 {
+			r.events = append(r.events, events)
+		}
 	}
 	return a, ok
 }

@@ -14,8 +14,9 @@ import (
 // Mixed is the method for a search without trace validation. A wrong step then goes unnoticed, so a
 // run must take it all the way to harm. No one kind of run does that for all mistakes, so this
 // method takes turns among plans, split plans, walks, schedules of pos, and adversarial plans. It
-// also varies the adversarial plans that have reached a rare state of a slot. It is not one of
-// Methods, which schedule single events.
+// also varies the adversarial plans that have reached a rare state of a slot, and continues runs
+// from the steps at which a changed protocol acts in a new way. It is not one of Methods, which
+// schedule single events.
 const Mixed = "mixed"
 
 // A strategy is one kind of run of a mixed search.
@@ -33,6 +34,7 @@ type mixed struct {
 	r          *rand.Rand
 	strategies []*strategy
 	probed     uint64 // walks with probes so far
+	sequels    *sequels
 
 	// The adversarial plans that have reached each state of a slot, and each that seems unsafe.
 	// That guess assumes majorities, but only guides the search, and fails no run.
@@ -41,15 +43,17 @@ type mixed struct {
 
 func newMixed(o Options, r *rand.Rand) *mixed {
 	m := &mixed{options: o, r: r}
+	m.sequels = &sequels{mixed: m, r: rand.New(rand.NewPCG(o.Seed, 1))}
 	sampler := newMethod("pos", r)
 	m.strategies = []*strategy{
 		{name: "adversarial plans", share: 5, run: m.newAdversary},
-		{name: "variations of them", share: 16, run: m.variedAdversary},
+		{name: "variations of them", share: 10, run: m.variedAdversary},
 		{name: "plans", share: 1, run: m.plan},
-		{name: "split plans", share: 4, run: m.splitPlan},
-		{name: "walks", share: 3, run: m.walk},
+		{name: "split plans", share: 5, run: m.splitPlan},
+		{name: "walks", share: 4, run: m.walk},
 		{name: "random schedules", share: 1, run: func() (*runs.Outcome, error) { return o.runNext(sampler) }},
-		{name: "walks with probes", share: 16, run: m.probedWalk, steps: probesWait},
+		{name: "sequels", share: 18, run: m.sequels.run},
+		{name: "walks with probes", share: 20, run: m.probedWalk, steps: probesWait},
 	}
 	return m
 }
@@ -62,7 +66,9 @@ func (m *mixed) runNext() (*runs.Outcome, error) {
 		return nil, err
 	}
 	s.runs++
-	s.steps += o.Steps + o.Probes.Steps
+	s.steps += o.Steps + o.Probes.Steps + m.sequels.scouted
+	m.sequels.scouted = 0
+	m.sequels.noteBreaches(o)
 	return o, nil
 }
 
@@ -158,10 +164,25 @@ func (m *mixed) runAdversary(p episode.Plan) (*runs.Outcome, error) {
 func (m *mixed) runBrief(p episode.Plan) (*episode.Run, error) {
 	p.Cluster.SkipLinearizability = true // the run may have no response, and its history no verdict
 	r, err := p.Run()
-	if err == nil && !m.options.skipsHistory() {
-		err = r.CheckSkippedHistory()
+	if err != nil || r.Failure() != "" || m.options.skipsHistory() {
+		return r, err
 	}
-	return r, err
+	if err := r.CheckSkippedHistory(); err != nil || r.Failure() == "" {
+		return r, err
+	}
+
+	// A replay adds the recovery, and may then fail in another way. It may also make the history
+	// too long for a verdict, unless it stops at the wrong response.
+	s := *r.Schedule
+	s.SkipLinearizability = false
+	for _, s.KeepGoing = range []bool{false, true} {
+		replayed, err := s.Run(nil)
+		if err != nil || replayed.Failure() != "" {
+			r.Outcome = replayed
+			return r, err
+		}
+	}
+	return r, nil
 }
 
 // adapt applies the options to a cluster with scripted clients.

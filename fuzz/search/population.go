@@ -18,6 +18,7 @@ type population struct {
 // quorum reads.
 type nicheKey struct {
 	state        episode.SlotState
+	hint         string
 	large, reads bool
 }
 
@@ -26,13 +27,14 @@ type niche struct {
 	plan   episode.Plan
 	at     int    // the episode after which it does
 	events uint64 // the length of the run until then
+	hint   string // what is remarkable about the run's last step, if the state says nothing
 	visits int
 }
 
 // add records that a plan reached a state. A shorter run replaces a longer one, and now and then
 // any run does, because the state does not tell everything.
 func (p *population) add(r *rand.Rand, state episode.SlotState, reached niche) {
-	key := nicheKey{state, reached.plan.Cluster.Nodes > 3, reached.plan.Cluster.Reads}
+	key := nicheKey{state, reached.hint, reached.plan.Cluster.Nodes > 3, reached.plan.Cluster.Reads}
 	n := p.byKey[key]
 	if n == nil {
 		if p.byKey == nil {

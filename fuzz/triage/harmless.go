@@ -46,8 +46,10 @@ func WithoutHarm(ctx context.Context, o search.Options, r search.Result) (report
 		reason := abbrev.Tokens(wrong.Refinement.Error())
 		if broken := wrong.BrokenInvariants(); len(broken) == 0 {
 			v.specification = "the code differs from it: " + reason
-			step := tracepage.WrongStep(wrong.Refinement)
-			report += Code(&savedrun.File{Code: step.Code, Helpers: step.Helpers})
+			if len(rules) == 0 { // otherwise the report on the first rule names the code
+				step := tracepage.WrongStep(wrong.Refinement)
+				report += Code(&savedrun.File{Code: step.Code, Helpers: step.Helpers})
+			}
 		} else {
 			v.specification = "the code agrees with it"
 			report += labeled("broken by both:", []string{reason})

@@ -77,12 +77,18 @@ func (w *world) drops(property string) bool {
 	return (w.HarmOnly || slices.Contains(w.Dropped, property)) && Properties[property].Class == Rule
 }
 
+// BrokenAt says after how many acts a run has broken a rule.
+type BrokenAt struct {
+	Rule string
+	Acts int
+}
+
 // noteBreach records that the run has broken a rule that it drops.
 func (w *world) noteBreach(rule, format string, args ...any) {
 	if !slices.ContainsFunc(w.rules, func(v Violation) bool { return v.Property == rule }) {
 		w.rules = append(w.rules, Violation{Property: rule, Detail: fmt.Sprintf(format, args...)})
 	}
 	if !w.scheduleEnded && w.prober == nil {
-		w.breaches = append(w.breaches, w.acts)
+		w.breaches = append(w.breaches, BrokenAt{rule, w.acts})
 	}
 }

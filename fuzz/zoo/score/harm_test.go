@@ -18,14 +18,14 @@ var harm = flag.Duration("harm", 0, "run TestSearchForHarm, with this much CPU f
 var harmful = regexp.MustCompile(`^(safety|fresh|exactly|durab|resp)`)
 
 // TestSearchForHarm counts the harmful bugs that the search of make try finds, for
-// fuzz/zoo/measured.md.
+// fuzz/zoo/measured.md. It tells real harm from rules that are only broken.
 func TestSearchForHarm(t *testing.T) {
 	testenv.InGroup(t, "optional")
 	if *harm == 0 {
 		t.Skip("a measurement; set -harm")
 	}
 	program := buildMutants(t)
-	var found, missed []string
+	var harmed, onlyRules, missed []string
 	for _, bug := range zoo.Bugs() {
 		if !harmful.MatchString(bug.Breaks) {
 			continue
@@ -35,11 +35,15 @@ func TestSearchForHarm(t *testing.T) {
 		require.NoError(t, err, bug.ID)
 		require.Len(t, reports, 1, bug.ID)
 		t.Logf("%-24s %5.2f s %s", bug.ID, reports[0].Seconds, reports[0].Found)
-		if reports[0].Found == "" {
+		switch {
+		case reports[0].Harm:
+			harmed = append(harmed, bug.ID)
+		case reports[0].Found != "":
+			onlyRules = append(onlyRules, bug.ID)
+		default:
 			missed = append(missed, bug.ID)
-		} else {
-			found = append(found, bug.ID)
 		}
 	}
-	t.Logf("the search finds %d of the %d bugs, and misses %v", len(found), len(found)+len(missed), missed)
+	t.Logf("of %d bugs, the search finds harm for %d, only broken rules for %v, and nothing for %v",
+		len(harmed)+len(onlyRules)+len(missed), len(harmed), onlyRules, missed)
 }

@@ -1,0 +1,204 @@
+package episode
+
+import (
+	"slices"
+
+	"multipaxos/impl/paxos"
+	"multipaxos/impl/sim"
+)
+
+// This file has the episodes of a sequel: an adversarial plan that goes on from the acts of another
+// run, usually from a step at which a changed protocol has acted in a new way.
+//
+// The usual adversary knows what today's protocol ignores, and wastes no steps on that. A sequel
+// assumes less. Each of its episodes sets up one of the hazards that any design must survive:
+// quorums that barely overlap, messages that outlive a ballot or a restart, and a node that misses
+// part of a membership change.
+
+// chooseSequel returns the function that plays each episode. A run has only a few kinds of
+// episodes, because most harm needs one kind several times in a row.
+func (p *player) chooseSequel() func() {
+	a := p.adversary
+	a.hoards, p.style.late, p.leader = true, 0, p.chooseLeader()
+	hides := !p.oneIn(4)
+	contest := func() { p.contest(hides) }
+	episodes := []func(){contest, contest}
+	for range p.random.IntN(4) {
+		episodes = append(episodes, oneOf(p, p.interrupt, p.interrupt, p.changeMembers, p.changeMembers,
+			p.deliverLate, p.restartFollowers, p.checkpoint, p.playAdversary))
+	}
+	return func() {
+		p.restartAll()
+		oneOf(p, episodes...)()
+		if !a.disputed && len(p.uninformed()) > 0 && !p.oneIn(4) {
+			p.deliverLate() // a decision is at stake
+		}
+	}
+}
+
+// contest lets a node run both phases, each with nodes of its own.
+//
+// If it hides votes, the election overlooks the latest vote, and leaves out a node that has missed
+// the earlier elections too. Leaders then mostly get a single vote, until the slot has votes for two
+// values. The votes that finally decide it overlap the promises as little as possible.
+func (p *player) contest(hides bool) {
+	latest, isDisputed := p.latestVoters()
+	order := p.shuffled(p.nodes)
+	if hides {
+		order = withLast(withLast(order, p.lowestPromiser()), latest|p.furthestAhead())
+	}
+	p.leader = order[0]
+	if l := p.leaderRole(p.leader); l != nil && l.Leads() && !p.oneIn(4) {
+		p.restart(p.leader) // so that it takes a new ballot
+	}
+	members := p.membersAt(p.leader)
+	majority := members.Len()/2 + 1
+	promisers := paxos.AddressesOf(withLast(order, ^members)[:majority]...).With(p.leader)
+
+	a, others := p.adversary, allBut(p.leader)
+	a.ignorant = a.victim | oneOf(p, everyone, everyone, others, others&paxos.Addresses(p.random.Uint32()))
+	p.link(promisers)
+	p.blocked[accept] = everyone
+	p.campaign()
+
+	order, votes := p.shuffled(p.nodes), oneOf(p, 1, majority-1, majority, majority)
+	switch {
+	case !hides:
+	case isDisputed != p.oneIn(4):
+		order, votes = withLast(withLast(order, promisers), latest), majority
+	default:
+		order, votes = withLast(order, ^promisers), 1
+	}
+	voters := paxos.AddressesOf(withLast(order, ^members)[:votes]...)
+	p.group, p.blocked[prepare], p.blocked[accept] = everyone, everyone, ^voters
+	p.work()
+	if l := p.leaderRole(p.leader); l != nil && l.Active && !p.lagging().Has(p.leader) {
+		p.propose()
+	}
+}
+
+// withLast moves some nodes to the end of a list.
+func withLast(nodes []paxos.Address, last paxos.Addresses) []paxos.Address {
+	without := func(set paxos.Addresses) []paxos.Address { return slices.DeleteFunc(slices.Clone(nodes), set.Has) }
+	return append(without(last), without(^last)...)
+}
+
+// latestVoters looks at the first slot that no node has executed. It returns the nodes that hold the
+// highest vote there, and whether there are votes for different values.
+func (p *player) latestVoters() (voters paxos.Addresses, isDisputed bool) {
+	var highest paxos.Vote
+	for _, a := range p.nodes {
+		n := p.view.Node(a)
+		if n == nil || n.Acceptor == nil {
+			continue
+		}
+		vote, voted := n.Acceptor.Accepted.Get(paxos.Slot(p.view.Slots() + 1))
+		if !voted {
+			continue
+		}
+		isDisputed = isDisputed || voters != 0 && vote.Proposal != highest.Proposal
+		if highest.BallotNum.Less(vote.BallotNum) {
+			highest, voters = vote, 0
+		}
+		if vote.BallotNum == highest.BallotNum {
+			voters = voters.With(a)
+		}
+	}
+	return voters, isDisputed
+}
+
+// lowestPromiser returns one of the nodes with the lowest promise, and always the same one.
+func (p *player) lowestPromiser() (node paxos.Addresses) {
+	var lowest paxos.Ballot
+	for _, a := range p.nodes {
+		if n := p.view.Node(a); n != nil && n.Acceptor != nil && (node == 0 || !lowest.Less(n.Acceptor.BallotNum)) {
+			node, lowest = paxos.AddressesOf(a), n.Acceptor.BallotNum
+		}
+	}
+	return node
+}
+
+// furthestAhead returns the nodes that have executed every slot that any node has.
+func (p *player) furthestAhead() paxos.Addresses {
+	ahead := paxos.AddressesOf(p.nodes...) &^ p.lagging()
+	if ahead.Len() == len(p.nodes) {
+		return 0 // none is ahead of another
+	}
+	return ahead
+}
+
+// interrupt restarts a node that waits for responses. The node then asks again, and first gets the
+// responses that were meant for its earlier life.
+func (p *player) interrupt() {
+	response := oneOf(p, promise, promise, accepted)
+	if p.plan.Cluster.Reads && p.oneIn(3) {
+		response = told
+	}
+	ask := func() {
+		if response == told {
+			p.call(p.leader, true)
+			p.work()
+			return
+		}
+		p.campaign()
+		if l := p.leaderRole(p.leader); l != nil && l.Active {
+			p.propose()
+		}
+	}
+	// A node that is ahead has the most to forget.
+	p.leader = withLast(p.shuffled(p.nodes), oneOf(p, 0, p.lagging()))[0]
+	p.adversary.ignorant = everyone
+	p.link(everyone)
+	p.blocked[response] = everyone
+	ask()
+
+	p.restart(p.leader)
+	p.link(everyone)
+	p.late, p.release = 1<<response, 1
+	ask()
+}
+
+// deliverLate delivers the late messages of one kind, to one node or to all.
+func (p *player) deliverLate() {
+	p.adversary.ignorant = everyone
+	p.link(oneOf(p, everyone, everyone, paxos.AddressesOf(oneOf(p, p.nodes...))))
+	p.late, p.release = 1<<oneOf(p, accept, accept, accept, accept, prepare, propose, accepted), 1
+	p.work()
+}
+
+// changeMembers makes up to three changes of the members at once. One node stops learning decisions
+// before they have all taken effect, and so keeps counting the quorums of earlier members.
+func (p *player) changeMembers() {
+	a := p.adversary
+	p.leader = p.chooseInformed()
+	a.ignorant, a.laggard = 0, oneOf(p, p.nodes...)
+	a.lagsFrom = paxos.Slot(p.view.Slots() + 1 + p.random.IntN(3+p.plan.Cluster.Alpha))
+	p.link(everyone)
+	p.steps = 400
+	p.campaign()
+
+	p.blocked[accept] = everyone
+	joiners := slices.DeleteFunc(p.shuffled(p.nodes), func(a paxos.Address) bool { return p.leaderRole(a) != nil })
+	for i := range oneOf(p, 1, 2, 2, 3) {
+		if i < len(joiners) {
+			p.fire(joiners[i], paxos.Retransmit)
+			p.fire(joiners[i], paxos.CatchupTimeout)
+		} else if len(joiners) == 0 || p.oneIn(4) {
+			p.do(sim.Act{Kind: sim.Remove, Which: uint8(oneOf(p, p.nodes...) - 1), How: uint8(p.leader - 1)})
+			p.work()
+		}
+	}
+	p.blocked[accept] = 0
+	p.work()
+	for _, node := range joiners {
+		p.fire(node, paxos.CatchupTimeout)
+	}
+
+	// The new members get a command decided, if possible without the node that lags.
+	a.victim = paxos.AddressesOf(a.laggard)
+	p.leader = p.chooseInformed()
+	a.ignorant = a.victim
+	p.link(p.chooseQuorum())
+	p.campaign()
+	p.propose()
+}

@@ -1,0 +1,123 @@
+package search
+
+import (
+	"math/rand/v2"
+
+	"multipaxos/fuzz/episode"
+	"multipaxos/fuzz/runs"
+)
+
+// A changed protocol can do new harm only after a step at which it acts in a new way: one that
+// breaks a rule, or that the specification forbids. The harm may come much later, after elections,
+// restarts and joins. So a mixed search collects such steps from its runs, and goes on from each
+// with many sequels; see episode.Plan.Sequel. A sequel that reaches a rare state of a slot gets
+// sequels of its own.
+
+// sequels is the strategy that continues runs. It has its own random numbers, so that it does not
+// change the other runs of a search.
+type sequels struct {
+	*mixed
+	r *rand.Rand
+
+	// Each niche has a plan without episodes, whose acts lead to its step or its state.
+	hints, reached, disputed, unsafe population
+
+	scouted int // the steps of runs that only looked for a hint, and are not yet charged for
+}
+
+// noteBreaches keeps one of the steps at which a run has broken a rule.
+func (s *sequels) noteBreaches(o *runs.Outcome) {
+	if len(o.BrokenAt) > 0 {
+		b := o.BrokenAt[s.r.IntN(len(o.BrokenAt))]
+		s.noteHint(b.Rule, o, b.Acts)
+	}
+}
+
+// noteHint keeps the first acts of a run. They replace those of an earlier hint of that name, so
+// the sequels begin in many different states.
+func (s *sequels) noteHint(name string, o *runs.Outcome, acts int) {
+	if p, ok := s.planAfter(o, acts); ok {
+		s.hints.add(s.r, episode.SlotState{}, niche{plan: p, hint: name, events: 1})
+	}
+}
+
+// planAfter returns a sequel without episodes to the first acts of a run, unless those are too many.
+func (s *sequels) planAfter(o *runs.Outcome, acts int) (episode.Plan, bool) {
+	cluster := *o.Schedule
+	if acts > min(len(cluster.Acts), maxPrefix) {
+		return episode.Plan{}, false
+	}
+	cluster.Acts, cluster.Probe, cluster.Operations = cluster.Acts[:acts], nil, min(cluster.Operations, o.Calls)
+	return episode.Plan{Cluster: s.options.apply(cluster), MaxOperations: s.options.Small.Operations}, true
+}
+
+// run runs the next sequel.
+func (s *sequels) run() (*runs.Outcome, error) {
+	if !s.options.ValidateSteps && s.r.IntN(32) == 0 {
+		if err := s.scout(); err != nil {
+			return nil, err
+		}
+	}
+	var p episode.Plan
+	from := [...]*population{nil, nil, &s.hints, &s.reached, &s.disputed, &s.unsafe}[s.r.IntN(6)]
+	if from != nil && len(from.niches) > 0 {
+		p = s.withEpisodes(from.pick(s.r).plan, s.r.IntN(4))
+	} else {
+		p = s.withEpisodes(s.newCluster(), 2+s.r.IntN(4))
+	}
+	r, err := s.runBrief(p)
+	if err != nil {
+		return nil, err
+	}
+	for _, end := range r.Ends {
+		after, ok := s.planAfter(r.Outcome, end.Acts)
+		if !ok {
+			break
+		}
+		for _, state := range end.Slots {
+			into := &s.reached
+			if state.Unsafe() {
+				into = &s.unsafe
+			} else if state.Disputed() {
+				into = &s.disputed
+			}
+			// Runs of about the same length replace each other, since the state does not tell everything.
+			into.add(s.r, state, niche{plan: after, events: uint64(1 + end.Acts/100)})
+		}
+	}
+	return r.Outcome, nil
+}
+
+// newCluster returns a plan without acts. Most of its clusters are large enough for quorums that
+// barely overlap, and for two nodes to join.
+func (s *sequels) newCluster() episode.Plan {
+	p := episode.New(s.r.Uint32())
+	p.Cluster.Reads = s.r.IntN(2) == 0
+	p.Cluster.Joiners = [...]int{0, 0, 0, 1, 2, 2}[s.r.IntN(6)]
+	p.Cluster = episode.Resize(p.Cluster, [...]int{3, 3, 4, 5, 5, 5}[s.r.IntN(6)])
+	return s.adaptPlan(p)
+}
+
+func (s *sequels) withEpisodes(p episode.Plan, count int) episode.Plan {
+	p.Sequel, p.Brief, p.Style, p.Challenge = true, true, s.r.Uint32(), 1|s.r.Uint32()
+	return p.Extend(s.r, 0, count)
+}
+
+// scout compares a run with the specification, and keeps its first wrong step as a hint. It ignores
+// the run's other verdicts, because the validator takes part in it.
+func (s *sequels) scout() error {
+	p := s.withEpisodes(s.newCluster(), 2+s.r.IntN(8))
+	if s.r.IntN(2) == 0 {
+		p.Sequel, p.Challenge = false, 0 // ordinary episodes reach more of the code
+	}
+	p.SkipEnds, p.Cluster.SkipValidation, p.Cluster.SkipLinearizability = true, false, true
+	r, err := p.Run()
+	if err != nil {
+		return err
+	}
+	s.scouted += 2 * r.Steps // validation takes as long as the run
+	if wrong := r.Refinement; wrong != nil {
+		s.noteHint(wrong.Action+" "+wrong.Conjunct, r.Outcome, r.ActsToWrongStep)
+	}
+	return nil
+}
