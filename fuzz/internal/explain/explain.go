@@ -108,7 +108,11 @@ func (r Run) Story() (linear.Story, error) {
 	}
 
 	c := content{Run: r}
-	if bad := r.Report.Counterexample; r.Report.Verdict == linear.Violation && bad != nil && bad.Operation != nil {
+	// A history that only contradicts the order of its slots has a finding of another name.
+	hasNoOrder := slices.ContainsFunc(r.Verdict.Findings, func(f tracepage.Finding) bool {
+		return f.Property == "Linearizability"
+	})
+	if bad := r.Report.Counterexample; hasNoOrder && bad != nil && bad.Operation != nil {
 		story.Failure = "Linearizability: " + describeResponse(bad)
 		c.Loss = describeLoss(r.History, bad.Operation)
 	}

@@ -158,3 +158,18 @@ func TestStoryQuotesOnlyRealResponses(t *testing.T) {
 	require.NoError(t, err)
 	assert.Contains(t, story.Failure, "which no order of the operations explains")
 }
+
+func TestStoryDoesNotCallSlotOrderLinearizability(t *testing.T) {
+	f, err := savedrun.Read(testenv.Path("histories/lowest-vote.txtar"))
+	require.NoError(t, err)
+	history, err := linear.Read(strings.NewReader(f.History), "history")
+	require.NoError(t, err)
+	bad := &linear.Counterexample{Operation: &linear.Operation{Client: 1, Input: "get-balance alice", Output: "ok 7"}}
+	story, err := explain.Run{
+		Verdict: tracepage.Verdict{Findings: []tracepage.Finding{{Property: "SlotOrder", Text: "another order"}}},
+		History: history, Report: &linear.Report{Verdict: linear.Violation, Counterexample: bad},
+		Trace: func() (*trace.Reader, error) { return trace.Read(strings.NewReader(f.Trace), "trace") },
+	}.Story()
+	require.NoError(t, err)
+	assert.Equal(t, "SlotOrder: another order", story.Failure)
+}
