@@ -99,7 +99,7 @@ func TestLongShrinkOnSmallerClusters(t *testing.T) {
 	small, err := Shrink(t.Context(), r.Schedule, r.Failure, o)
 	require.NoError(t, err)
 	assert.Equal(t, r.Schedule.Size(), small.Before)
-	random, err := fromSmaller(t.Context(), r.Schedule, o)
+	random, err := fromSmaller(t.Context(), r.Schedule, o, o.Budget/2)
 	require.NoError(t, err)
 	for _, small := range []shrink.Result{small, random} {
 		t.Log(small, small.Outcome.Failure())
