@@ -14,6 +14,10 @@ var Actions = []string{
 	"Remove", "CrashRestart", "WipeRestart", "ReturnRestart",
 }
 
+// OverlappingReads are further actions that only a [Driver] takes. An exhaustive search would have
+// to know which reads have begun.
+var OverlappingReads = []string{"AskAhead", "ResumeRead"}
+
 // Supports reports whether an action is one of Actions.
 func Supports(action string) bool { return slices.Contains(Actions, action) }
 

@@ -56,7 +56,8 @@ func TestSequenceDiagramRequiresNodes(t *testing.T) {
 	r := Result{Trace: []State{{Number: 1, Action: "Init", Vars: []Variable{{"x", "1"}}}}}
 	_, ok := Ladder(r)
 	require.False(t, ok)
-	require.Equal(t, FormatTrace(r), Check{Result: r}.drawCounterexample(t.Context(), ""))
+	text, _ := Check{Result: r}.drawCounterexample(t.Context(), "")
+	require.Equal(t, FormatTrace(r), text)
 	_, ok = Ladder(Result{})
 	require.False(t, ok)
 	r = ladderResult()

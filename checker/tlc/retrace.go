@@ -69,26 +69,42 @@ const (
 const retraceLimit = 3 * time.Minute
 
 // drawCounterexample formats the counterexample of a check, as a sequence diagram if it has nodes
-// and messages.
-func (c Check) drawCounterexample(ctx context.Context, dir string) string {
+// and messages. It also returns the steps that it has retraced, if any.
+func (c Check) drawCounterexample(ctx context.Context, dir string) (text string, retraced []State) {
 	text, ok := Ladder(c.Result)
 	if !ok {
-		return FormatTrace(c.Result)
+		return FormatTrace(c.Result), nil
 	}
 	hasStandIns := c.Entry.reduction(dir) == "Useful"
 	if !hasStandIns && slices.ContainsFunc(c.Result.Trace[0].Vars, func(v Variable) bool { return v.Name == "step" }) {
-		return text // The model records its steps.
+		return text, nil // The model records its steps.
 	}
 	r := c.Result
-	var err error
-	if r.Trace, err = c.Entry.retrace(ctx, dir, r.Trace); err == nil {
+	retraced, err := c.Entry.retrace(ctx, dir, r.Trace)
+	if err == nil {
+		if r.BackTo == 0 { // Otherwise the steps must keep their numbers.
+			retraced = withoutIdleSteps(retraced)
+		}
+		r.Trace = retraced
 		text, _ = Ladder(r)
 	} else if hasStandIns {
 		r.Trace = withoutMessages(c.Result.Trace)
 		text, _ = Ladder(r)
 		text += fmt.Sprintf("no messages are shown, because the run fails without the reduction: %v\n", err)
 	}
-	return text
+	return text, retraced
+}
+
+// withoutIdleSteps removes the retraced steps that belong to no node, and so change only the
+// model's own variables. It keeps the last step, which violates the property.
+func withoutIdleSteps(trace []State) (kept []State) {
+	namesNode := func(v Variable) bool { return v.Name == "step" && strings.Contains(v.Value, "node |->") }
+	for i, s := range trace {
+		if i == 0 || i == len(trace)-1 || slices.ContainsFunc(s.Vars, namesNode) {
+			kept = append(kept, s)
+		}
+	}
+	return kept
 }
 
 // reduction returns the operator that overrides Kept in the model's configuration, or "".

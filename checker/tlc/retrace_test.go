@@ -35,7 +35,8 @@ func drawing(t *testing.T, definitions, next string) string {
 	checks, err := CheckModels(t.Context(), dir, []Entry{e}, 1, Reporter{})
 	require.NoError(t, err)
 	require.Equal(t, "Mine", checks[0].Result.Property)
-	return checks[0].drawCounterexample(t.Context(), dir)
+	drawn, _ := checks[0].drawCounterexample(t.Context(), dir)
+	return drawn
 }
 
 // After a vote, the reduction replaces the Accept by a Prepare that nobody has sent.

@@ -3,7 +3,9 @@
 // so is about fifty times faster than in package tracetlc. But a result of the evaluator only
 // nominates an event: the replay must confirm each violation.
 //
-// The directory java has the program, which uses TLC's internal classes, and so needs the pinned
+// [Witnesses] explains a counterexample of a model in the same way as a violation in a run.
+//
+// The directory java has the programs, which use TLC's internal classes, and so need the pinned
 // jar. The tests compile the class files in the directory classes.
 package evaluator
 
@@ -81,13 +83,35 @@ func Start(ctx context.Context, o Options) (*Evaluator, error) {
 	return &Evaluator{process: first, properties: o.Added.Properties, restart: start, stuck: map[string]bool{}}, nil
 }
 
-func startProcess(ctx context.Context, o Options) (*process, error) {
+func findPinned(ctx context.Context) (tlc.Toolbox, error) {
 	toolbox, err := tlc.Find(ctx, os.Stderr)
+	if err == nil && filepath.Base(toolbox.Jar) != toolcache.JarName {
+		err = ErrOtherJar
+	}
+	return toolbox, err
+}
+
+// writeClasses writes the Java programs to dir.
+func writeClasses(dir string) error {
+	return errors.Join(os.CopyFS(dir, files),
+		os.WriteFile(filepath.Join(dir, "classes", fasttool.Path), fasttool.Class, 0o644))
+}
+
+// javaCommand returns the command for a program in dir. args are further options of Java, the
+// program's class, and its arguments.
+func javaCommand(ctx context.Context, toolbox tlc.Toolbox, dir, library string, args ...string) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, toolbox.Java, append([]string{"-Xss64m", "-Xms96m", "-XX:+UseSerialGC",
+		"-XX:+ExitOnOutOfMemoryError", "-XX:+DisplayVMOutputToStderr", "-Xlog:disable",
+		"-Djava.io.tmpdir=" + dir, "-DTLA-Library=" + tlamodule.LinkLibrary(library, dir),
+		"-cp", "classes" + string(os.PathListSeparator) + toolbox.Jar}, args...)...)
+	cmd.Dir, cmd.Env = dir, append(os.Environ(), "LC_ALL=C.UTF-8")
+	return cmd
+}
+
+func startProcess(ctx context.Context, o Options) (*process, error) {
+	toolbox, err := findPinned(ctx)
 	if err != nil {
 		return nil, err
-	}
-	if filepath.Base(toolbox.Jar) != toolcache.JarName {
-		return nil, ErrOtherJar
 	}
 	dir, err := os.MkdirTemp("", "evaluator-")
 	if err != nil {
@@ -95,13 +119,10 @@ func startProcess(ctx context.Context, o Options) (*process, error) {
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	library, errLibrary := filepath.Abs(o.Dir)
-	cmd := exec.CommandContext(ctx, toolbox.Java, append([]string{"-Xss64m", "-Xms96m", "-XX:+UseSerialGC",
-		"-XX:TieredStopAtLevel=4", "-XX:+ExitOnOutOfMemoryError", "-XX:+DisplayVMOutputToStderr", "-Xlog:disable",
-		"-Djava.io.tmpdir=" + dir, "-DTLA-Library=" + tlamodule.LinkLibrary(o.Added.Library(library), dir),
-		"-cp", "classes" + string(os.PathListSeparator) + toolbox.Jar,
+	cmd := javaCommand(ctx, toolbox, dir, o.Added.Library(library), append([]string{"-XX:TieredStopAtLevel=4",
 		"tlc2.tool.impl.Evaluator", rootModule, strings.Join(variables, " ")}, kinds...)...)
 	stderr := &bounded.Tail{Limit: 4 << 10}
-	cmd.Dir, cmd.Env, cmd.Stderr = dir, append(os.Environ(), "LC_ALL=C.UTF-8"), stderr
+	cmd.Stderr = stderr
 	if o.Prints != nil {
 		cmd.Stderr = io.MultiWriter(stderr, o.Prints)
 	}
@@ -153,8 +174,7 @@ func (o Options) writeModel(dir string) error {
 		module += fmt.Sprintf("StreamFormula%d == %s\n", i, p.Formula)
 		config = fmt.Appendf(config, "ACTION_CONSTRAINT StreamFormula%d\n", i)
 	}
-	return errors.Join(errConfig, os.CopyFS(dir, files),
-		os.WriteFile(filepath.Join(dir, "classes", fasttool.Path), fasttool.Class, 0o644),
+	return errors.Join(errConfig, writeClasses(dir),
 		os.Rename(filepath.Join(dir, "java", streamModule+".tla"), filepath.Join(dir, streamModule+".tla")),
 		os.WriteFile(filepath.Join(dir, rootModule+".tla"), []byte(module+"====\n"), 0o644),
 		os.WriteFile(filepath.Join(dir, rootModule+".cfg"), config, 0o644))

@@ -125,6 +125,10 @@ func (r *configReader) readSetting(keyword, text string) error {
 		c.Next = r.findActions(text)
 		return checkSupported(lenient || len(c.Next) > 0, "next-state action", text)
 	case "SPECIFICATION":
+		if lenient {
+			r.seen["INIT"], r.seen["NEXT"] = true, true
+			return nil
+		}
 		return fmt.Errorf("unsupported setting %q: the model must have INIT and NEXT", keyword+" "+text)
 	case "SYMMETRY":
 		c.Symmetry = true
@@ -241,12 +245,15 @@ var constantNames = []string{"Nodes", "Commands", "Clients", "MaxSeq", "Callers"
 	"Heartbeats", "CheckpointEvery", "Window", "MaxCrashes", "MaxDisks", "Founder", "MaxSlot", "ProposedSlots",
 	"MaxBallot", "None"}
 
+// constantsOfMC lists those that MC.tla adds to the constants of MultiPaxos.tla.
+var constantsOfMC = []string{"Clients", "MaxSeq", "MaxSlot", "ProposedSlots", "MaxBallot"}
+
 // optionalConstants lists the constants and definitions that have a default in a Config.
 var optionalConstants = []string{"Alpha", "FirstMembers", "Removable", "Reads", "MaxSessions", "DisksReturn", "AnyPeer",
 	"BatchSizes", "Learners", "Windows"}
 
 func (r *configReader) assign(name, value string) (err error) {
-	c := &r.config
+	c, isLenient := &r.config, r.others != nil
 	sets := map[string]*[]int{"Nodes": &c.Nodes, "Callers": &c.Callers,
 		"Candidates": &c.Candidates, "FirstMembers": &c.FirstMembers, "Removable": &c.Removable, "Reads": &c.Reads,
 		"ProposedSlots": &c.ProposedSlots, "Learners": &c.Learners, "Windows": &c.Windows}
@@ -257,12 +264,20 @@ func (r *configReader) assign(name, value string) (err error) {
 		"MaxDisks": &c.MaxDisks, "Founder": &c.Founder, "MaxSlot": &c.MaxSlot}
 	switch {
 	case name == "Commands":
+		if isLenient && value == "OneCommand" {
+			c.Clients, c.MaxSeq = []string{"1"}, 1
+			return nil
+		}
 		return checkSupported(value == "MCCommands", "commands", value)
 	case name == "None":
 		return checkSupported(value == "None", "value", value)
 	case name == "BatchSizes":
 		sizes, _ := parseNumbers(value, "{", "}")
-		return checkSupported(slices.Equal(sizes, []int{model.CatchupBatch}), "batch sizes", value)
+		isDefault := slices.Equal(sizes, []int{model.CatchupBatch})
+		if isLenient && !isDefault {
+			r.others[name] = value
+		}
+		return checkSupported(isDefault || isLenient, "batch sizes", value)
 	case name == "Clients":
 		c.Clients = word.FindAllString(value, -1)
 		slices.Sort(c.Clients)
@@ -307,7 +322,7 @@ func parseNumbers(text, open, end string) ([]int, error) {
 // finish checks that nothing is missing and derives the commands.
 func (r *configReader) finish() error {
 	for _, name := range append([]string{"INIT", "NEXT"}, constantNames...) {
-		if !r.seen[name] {
+		if !r.seen[name] && (r.others == nil || !slices.Contains(constantsOfMC, name)) {
 			return fmt.Errorf("%s is missing", name)
 		}
 	}

@@ -49,8 +49,7 @@ func findCounterexample(ctx context.Context, specDir string, e tlc.Entry, bug st
 	return h, b, nil
 }
 
-// fromTrace converts an error trace. If the model has a variable named step, it describes the event
-// in more detail than TLC's action name.
+// fromTrace converts an error trace.
 func fromTrace(trace []tlc.State, m *Model) (*Behaviour, error) {
 	b := &Behaviour{}
 	for i, s := range trace {
@@ -62,17 +61,24 @@ func fromTrace(trace []tlc.State, m *Model) (*Behaviour, error) {
 			b.First = state
 			continue
 		}
-		e := Event{Action: s.Action}
-		for _, v := range s.Vars {
-			if v.Name == "step" {
-				if e, err = parseStep(v.Value); err != nil {
-					return nil, fmt.Errorf("state %d: %w", s.Number, err)
-				}
-			}
+		e, err := eventAt(s)
+		if err != nil {
+			return nil, fmt.Errorf("state %d: %w", s.Number, err)
 		}
 		b.Steps = append(b.Steps, Step{e, state})
 	}
 	return b, nil
+}
+
+// eventAt returns the event that leads to a state. If the model has a variable named step, that
+// describes the event in more detail than TLC's action name.
+func eventAt(s tlc.State) (Event, error) {
+	for _, v := range s.Vars {
+		if v.Name == "step" {
+			return parseStep(v.Value)
+		}
+	}
+	return Event{Action: s.Action}, nil
 }
 
 // parseStep parses the variable step: "[action |-> "Receive", node |-> 1, message |-> ...]".

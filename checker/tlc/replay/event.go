@@ -3,6 +3,7 @@ package replay
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 
 	"multipaxos/checker/explore"
@@ -67,7 +68,7 @@ func formatMessageText(text string) string {
 
 // isReplayable reports whether an action can be replayed.
 func isReplayable(action string) bool {
-	return action == lose || explore.Supports(action)
+	return action == lose || explore.Supports(action) || slices.Contains(explore.OverlappingReads, action)
 }
 
 // matches reports whether e matches want, whose zero fields match anything.
@@ -83,6 +84,8 @@ func methodsOf(action string) []string {
 	switch action {
 	case "Init", "CrashRestart", "WipeRestart", "ReturnRestart":
 		return refine.Methods("Start")
+	case "ResumeRead":
+		return refine.Methods("Read")
 	case "Invoke":
 		return refine.Methods("RequesterSendInvoke")
 	}

@@ -114,19 +114,29 @@ func TestReadsConfigOfEveryCounterexample(t *testing.T) {
 		modules, err := tlamodule.Read(filepath.Join(specDir, e.Module))
 		require.NoError(t, err)
 		if slices.ContainsFunc(modules, func(m tlamodule.Module) bool { return m.File == "MultiPaxos.tla" }) {
-			_, _, err := FromTrace(specDir, e, tlc.Result{})
-			switch {
-			case e.Module == "MCLive.tla": // a schedule cannot express a temporal formula
-				assert.ErrorContains(t, err, `unsupported setting "SPECIFICATION `, e.Name)
-			case e.Name == "sometimes-readcheckpoints" || e.Name == "reads-forgotten": // nor a window of 0
-				assert.ErrorContains(t, err, "Window (0) must be positive", e.Name)
-			default:
+			if _, _, err := readModel(specDir, e); e.Module != "MCLive.tla" { // It has reductions of its own.
 				assert.NoError(t, err, e.Name)
 			}
 			read[e.Module] = true
 		}
 	}
 	require.Contains(t, read, "MCReads.tla")
+}
+
+// A replay of such a counterexample would blame the code.
+func TestRefusesCounterexampleWithoutCounterpart(t *testing.T) {
+	_, _, err := FromTrace(specDir, tlc.Check{Result: tlc.Result{BackTo: 2}})
+	assert.ErrorContains(t, err, "endless run")
+	_, _, err = FromTrace(specDir, tlc.Check{Result: tlc.Result{Trace: []tlc.State{{}, {Action: "Mine"}}}})
+	assert.ErrorContains(t, err, "step 1, Mine, has no counterpart in the code")
+
+	file, err := os.Open(flawFile("B"))
+	require.NoError(t, err)
+	defer file.Close()
+	h, b, err := ReadSchedule(file.Name(), file)
+	require.NoError(t, err)
+	require.NoError(t, h.Model.startAs(&b.First))
+	assert.ErrorContains(t, h.Model.startAs(&State{Nodes: b.Steps[0].State.Nodes}), "begins in a state")
 }
 
 // The models that refine Paxos.tla have history variables, which the code lacks.
@@ -136,7 +146,7 @@ func TestLongCounterexampleOfRefinementReplays(t *testing.T) {
 	e := modelEntry(t, "paxos-ignored")
 	checks, err := tlc.CheckModels(t.Context(), specDir, []tlc.Entry{e}, 1, tlc.Reporter{})
 	require.NoError(t, err)
-	h, b, err := FromTrace(specDir, e, checks[0].Result)
+	h, b, err := FromTrace(specDir, checks[0])
 	require.NoError(t, err)
 	report := replaySchedule(h, b).Text
 	require.Contains(t, report, "ReceivePromise: code and spec differ")
@@ -161,7 +171,7 @@ func TestLongOtherKindOfRestart(t *testing.T) {
 	require.NoError(t, os.WriteFile(filepath.Join(dir, e.Cfg), append(config, "INVARIANT OneBallot\n"...), 0o644))
 	checks, err := tlc.CheckModels(t.Context(), dir, []tlc.Entry{e}, 1, tlc.Reporter{})
 	require.NoError(t, err)
-	h, b, err := FromTrace(dir, e, checks[0].Result)
+	h, b, err := FromTrace(dir, checks[0])
 	require.NoError(t, err)
 	report := replaySchedule(h, b).Text
 	require.Contains(t, report, "add "+alwaysResigns)

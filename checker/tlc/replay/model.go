@@ -53,6 +53,8 @@ type Model struct {
 	Kept     string   `json:"kept,omitempty"`     // the operator that selects the messages to keep
 	Volatile bool     `json:"volatile,omitempty"` // the flaw is that promises and votes are not persisted
 
+	hasFreeChoices bool // the model lets a node choose its peer or its batch, which the code does by a rule
+
 	predatesStoredDecisions bool // the schedule predates decisions on disk
 	predatesLearnerLogs     bool // the schedule predates disk.log
 	hasEarlierRoles         bool // the protocol has changed since the schedule was written
@@ -91,6 +93,7 @@ func newModel(path string, c *model.Config, others map[string]string) (Model, er
 		Removable:   convertAll[uint64](c.Removable),
 		MaxSessions: uint64(c.MaxSessions), Reads: convertAll[uint64](c.Reads),
 		Learners: convertAll[uint64](c.Learners), Windows: convertAll[uint64](c.Windows),
+		hasFreeChoices: c.AnyPeer || others["BatchSizes"] != "",
 	}
 	switch c.Start {
 	case "AdmitInit":
@@ -204,9 +207,8 @@ func (m Model) validate() error {
 			len(m.Clients), m.MaxSeq, maxCommands)
 	case len(m.Nodes) == 0:
 		return errors.New("model: at least one node is required")
-	case m.CheckpointEvery == 0 || m.Window == 0:
-		return fmt.Errorf("model: CheckpointEvery (%d) and Window (%d) must be positive",
-			m.CheckpointEvery, m.Window)
+	case m.CheckpointEvery == 0:
+		return errors.New("model: CheckpointEvery must be at least 1")
 	}
 	return nil
 }

@@ -1,4 +1,4 @@
-// Package counterexample saves a counterexample of TLC, and opens it in the playground.
+// Package counterexample explains and saves a counterexample of TLC, and opens it in the playground.
 package counterexample
 
 import (
@@ -19,14 +19,18 @@ import (
 	"multipaxos/internal/text/textfile"
 )
 
-// Save writes a counterexample as a schedule, and returns a line that says how to
-// replay it. It returns "" if the model has no roles that the code could play.
-func Save(specDir, outDir string, c tlc.Check) string {
-	if !slices.ContainsFunc(c.Result.Trace[0].Vars, func(v tlc.Variable) bool { return v.Name == "acceptor" }) {
-		return ""
+// hasRoles reports whether a model has the variables of MultiPaxos.tla.
+func hasRoles(c tlc.Check) bool {
+	return slices.ContainsFunc(c.Result.Trace[0].Vars, func(v tlc.Variable) bool { return v.Name == "acceptor" })
+}
+
+// save writes a counterexample as a schedule, and says how to replay it, or why that is impossible.
+func save(specDir, outDir string, c tlc.Check) string {
+	if !hasRoles(c) {
+		return "there is nothing to replay: the steps of this model have no counterpart in the code"
 	}
 	path := filepath.Join(outDir, c.Entry.Name+".ndjson")
-	header, behaviour, err := replay.FromTrace(specDir, c.Entry, c.Result)
+	header, behaviour, err := replay.FromTrace(specDir, c)
 	if err == nil {
 		err = os.MkdirAll(outDir, 0o755)
 	}

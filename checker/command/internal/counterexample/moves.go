@@ -22,6 +22,9 @@ import (
 
 // moves returns the moves that play a behavior. An error says why the playground cannot.
 func moves(m *replay.Model, b *replay.Behaviour) ([]string, error) {
+	if m.Founder != 0 && m.Voters != nil {
+		return nil, errors.New("its model begins after a bootstrap, which the playground would repeat")
+	}
 	c := converter{behavior: b, events: b.Events(m), founder: m.Founder, calls: map[uint64]int{}}
 	c.config.Clients = m.Clients
 	for _, n := range m.Nodes {
