@@ -86,9 +86,28 @@ func (s *Smallest) texts(o *Operation) (input, output string) {
 	if recorded.Output == o.Output {
 		return input, describeOutput(o.Output)
 	}
+
+	// Only the reads of a set differ from the history; see onlyElements.
 	kept, _ := optext.Items(o.Output)
 	all, _ := optext.Items(recorded.Output)
-	return input, optext.Printable(excerptOfList(kept, len(all)))
+	output = excerptOfList(kept, len(all))
+	absent := slices.DeleteFunc(s.elements(), func(e string) bool { return slices.Contains(kept, e) })
+	if len(absent) > 0 {
+		output += " without " + optext.List(absent...)
+	}
+	return input, optext.Printable(output)
+}
+
+// elements returns the elements that the subhistory of a set begins with, or inserts.
+func (s *Smallest) elements() []string {
+	set := s.initial.(*store)
+	elements := slices.Clone(set.first.items)
+	for _, o := range s.Operations {
+		if a := set.layout.accesses(o.Input)[0]; a.verb == "insert" {
+			elements = append(elements, a.arguments[0])
+		}
+	}
+	return elements
 }
 
 // wording returns the wrong operation's input, its response, and the expected one.

@@ -44,7 +44,7 @@ func TestReadOfASetIsDrawnAsAPartOfItsResponse(t *testing.T) {
 		}
 		read := "read -> [" + strings.Join(slices.Delete(elements, 7, 8), " ") + "]"
 		labels, page := requireSameWords(t, inSequence("set", "[]", append(operations, read)...))
-		assert.Equal(t, []string{"insert 107 -> ok", fmt.Sprintf("read -> [… %d in all]", size-1)}, labels)
+		assert.Equal(t, []string{"insert 107 -> ok", fmt.Sprintf("read -> [… %d in all] without [107]", size-1)}, labels)
 		assert.True(t, strings.Contains(page, elementsNote))
 		assert.True(t, strings.Contains(page, " 106 108 "), "the tooltip lacks the whole response")
 	}

@@ -15,7 +15,8 @@
 //	challenges  the challenges, as scripts
 //	recorded    saved runs, as moves for the page
 //	limits      the size of the largest run
-//	browser     tests that click through the page; the script "check" runs them and the linters
+//	browser     tests that click through the page, and open all other pages of the project; the
+//	            script "check" runs them and the linters
 //
 // The rules of safety and progress are those of package scenario, so check play gives a saved run
 // the same verdicts. Only the trace validator is the page's own.

@@ -116,15 +116,16 @@ export async function makeRandomMoves({ seed, count }) {
   };
   const pickControl = () => {
     const deliverable = all('#messages [data-key=deliver]:enabled');
-    const pills = all('.pill:not([hidden])');
+    const pills = all('.pill:not([hidden], .suggested)'); // A click on what a lesson suggests opens no menu.
+    const nodes = all('.node:not(.suggested)');
     const dice = random(100);
     if (all('#messages li').length > 25) return pick(deliverable) ?? pick(all('#messages [data-key=drop]'));
     if (dice < 62 && deliverable.length > 0) return pick(deliverable);
     if (dice < 68 && pills.length > 0) return pickItem(pick(pills), /./);
     if (dice < 74) return pick(all('.switch.cut'));
-    if (dice < 82) return pickItem(pick(all('.node')), /Restart|Send “|Read|Retry/);
-    if (dice < 92) return pickItem(pick(all('.node')), /Restart|Repeat|Ask|Check on|heartbeat/);
-    return pickItem(pick(all('.node')), dice < 99 ? /^(?!.*lose the disk)/ : /./);
+    if (dice < 82) return pickItem(pick(nodes), /Restart|Send “|Read|Retry/);
+    if (dice < 92) return pickItem(pick(nodes), /Restart|Repeat|Ask|Check on|heartbeat/);
+    return pickItem(pick(nodes), dice < 99 ? /^(?!.*lose the disk)/ : /./);
   };
 
   const times = [];

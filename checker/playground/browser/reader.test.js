@@ -203,9 +203,12 @@ for (const viewport of [{ width: 1280, height: 720 }, { width: 390, height: 664 
     await page.focus('#tab-lessons');
     while (!await page.locator('#hide-code').evaluate(last => last === document.activeElement)) {
       await page.keyboard.press('Tab');
-      // On a phone, the drawer takes the place of the step's sentence and of its own button.
-      if (await page.locator('#show-code:focus').count() > 0) continue;
-      assert.ok(await page.locator(':focus').evaluate(isSeen), await page.locator(':focus').innerText());
+      assert.equal(await page.evaluate(() => {
+        const [stop, drawer] = [document.activeElement, document.getElementById('code')];
+        const isOnBar = stop.id === 'show-code' && innerWidth < 760; // A phone's drawer takes the place of that bar.
+        const isCovered = stop.getBoundingClientRect().top >= drawer.getBoundingClientRect().top;
+        return isCovered && !isOnBar && !drawer.contains(stop) ? stop.outerHTML : '';
+      }), '');
     }
   });
 }
