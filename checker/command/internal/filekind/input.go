@@ -93,7 +93,7 @@ var advice = map[Kind]string{
 	Journal:       "give 'check verify' the directory with the journals of all nodes",
 	Verdict:       "read it, or verify the trace beside it",
 	Page:          "open it in a browser",
-	Binary:        "unpack it, or save it as UTF-8",
+	Binary:        "unpack it, or save it as UTF-8 (UTF-16 needs a byte-order mark)",
 	OddLineEnds:   "save it with LF or CRLF",
 	JepsenTest:    "give the history.edn or history.txt beside it",
 	SavedRuns:     "name one of the .txtar files in it",
