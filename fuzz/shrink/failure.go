@@ -7,12 +7,13 @@ import (
 )
 
 // Failure shrinks a failure with the function smaller. It first shrinks the run to its first wrong
-// step, which often loses the violation that followed. It then tries to keep that violation too,
-// and prefers that result if it is short enough to read.
+// step, which often loses the violation that followed. If that violation is harm, it then tries
+// to keep the harm too, and prefers that result if it is short enough to read.
 func Failure(found *runs.Outcome, o Options, smaller func(Options) (Result, error)) (Result, error) {
 	o.Budget, o.Property = cmp.Or(o.Budget, Budget), found.Cause()
 	small, err := smaller(o)
-	if err != nil || small.Outcome.Property() == found.Property() || small.Spent >= o.Budget {
+	if err != nil || !runs.IsHarm(found.Property()) || small.Outcome.Property() == found.Property() ||
+		small.Spent >= o.Budget {
 		return small, err
 	}
 	o.Budget, o.Property = o.Budget-small.Spent, found.Property()

@@ -7,6 +7,7 @@ import (
 
 	"multipaxos/checker/refine"
 	"multipaxos/fuzz/runs"
+	"multipaxos/impl/sim"
 )
 
 // If the specification breaks an invariant too, then the step is not the first wrong one.
@@ -18,5 +19,22 @@ func TestTitleNamesTheBrokenInvariant(t *testing.T) {
 		v.Action = "ReceivePromise"
 		o := &runs.Outcome{Refinement: &v}
 		assert.Equal(t, want, Result{Outcome: o}.Title(o, "by chance"))
+	}
+}
+
+// A broken rule is not worth a second pass before the first report.
+func TestFailureShrinksAgainOnlyToKeepHarm(t *testing.T) {
+	for later, want := range map[string][]string{
+		"Agreement": {runs.Refinement, "Agreement"}, "PromisesNeverFall": {runs.Refinement},
+	} {
+		found := &runs.Outcome{Refinement: new(refine.Verdict)}
+		found.Violation = &sim.Violation{Property: later}
+		var passes []string
+		_, err := Failure(found, Options{}, func(o Options) (Result, error) {
+			passes = append(passes, o.Property)
+			return Result{Outcome: &runs.Outcome{Refinement: found.Refinement}}, nil
+		})
+		assert.NoError(t, err)
+		assert.Equal(t, want, passes)
 	}
 }

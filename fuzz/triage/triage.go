@@ -151,7 +151,7 @@ func (f Failure) searchForHarm(ctx context.Context, shrunk *savedrun.File) (*sav
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
-	found = f.keepingHarm(found)
+	found = f.orOriginal(found)
 
 	file := shrunk
 	isWorse := severity(found.Failure) > severity(shrunk.Outcome())
@@ -179,10 +179,10 @@ func (f Failure) searchForHarm(ctx context.Context, shrunk *savedrun.File) (*sav
 	return file, nil
 }
 
-// keepingHarm returns the result of the search, or the original run if that shows worse harm. The first
-// stage often loses the harm, and the search may not find it again.
-func (f Failure) keepingHarm(found search.Result) search.Result {
-	if f.Schedule != nil && runs.IsHarm(f.Outcome.Property()) && severity(f.Outcome) > severity(found.Failure) {
+// orOriginal returns the result of the search, or the original run if that shows more. The first stage
+// often loses what followed the wrong step, and the search may not find it again.
+func (f Failure) orOriginal(found search.Result) search.Result {
+	if f.Schedule != nil && severity(f.Outcome) > severity(found.Failure) {
 		found.Failure, found.Schedule = f.Outcome, *f.Schedule
 	}
 	return found

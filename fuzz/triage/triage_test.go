@@ -36,7 +36,7 @@ func TestStallWithoutAnOpenCallNeedsAProbe(t *testing.T) {
 	assert.False(t, f.needsProbe())
 }
 
-func TestOriginalRunReplacesASearchThatFindsLessHarm(t *testing.T) {
+func TestOriginalRunReplacesASearchThatFindsLess(t *testing.T) {
 	breaking := func(property string) *runs.Outcome {
 		return &runs.Outcome{Result: sim.Result{Violation: &sim.Violation{Property: property}}}
 	}
@@ -45,9 +45,9 @@ func TestOriginalRunReplacesASearchThatFindsLessHarm(t *testing.T) {
 		{"Agreement", "PromisesNeverFall", "Agreement"},
 		{"Agreement", "Liveness", "Liveness"},
 		{"Agreement", runs.Linearizability, runs.Linearizability},
-		{"PromisesNeverFall", "", ""},
+		{"PromisesNeverFall", "", "PromisesNeverFall"},
 	} {
 		f := Schedule(runs.Schedule{}, breaking(c.original), "found by a test")
-		assert.Equal(t, c.want, f.keepingHarm(search.Result{Failure: breaking(c.found)}).Failure.Property(), "%v", c)
+		assert.Equal(t, c.want, f.orOriginal(search.Result{Failure: breaking(c.found)}).Failure.Property(), "%v", c)
 	}
 }
