@@ -329,6 +329,8 @@ func role(s *httpapi.Status) string {
 		return "quarantined"
 	case !s.Joined:
 		return "joining"
+	case s.Recovering:
+		return "recovering"
 	case s.Leads:
 		return "leader"
 	case s.Leader == 0 && (s.Votes || s.Learner):

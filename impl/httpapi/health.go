@@ -133,6 +133,8 @@ func Unready(s member.Status) string {
 	case len(s.Peers) > 0 && reachable < quorum:
 		return fmt.Sprintf("no quorum: the node reaches %d of %d members, and needs %d%s",
 			reachable, len(s.Members), quorum, firstRejection(s))
+	case s.Recovering:
+		return "the node has restarted, and waits for the votes of its peers"
 	case s.Leader == 0:
 		return "the node knows no leader"
 	case EventLoopBlocked(s):

@@ -1,12 +1,14 @@
 package member
 
 import (
+	"fmt"
 	"slices"
 	"strconv"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/internal/member/peermsg"
@@ -96,4 +98,88 @@ func TestOldCopyDoesNotGetTheResponsesToTheOriginal(t *testing.T) {
 		}
 		require.Error(t, <-result, "no peer has received the command")
 	})
+}
+
+func TestRestartedNodeCastsReportedVotesWithoutAResponse(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newScript(t, nil)
+		s.kill(2)
+		s.member = s.start(2)
+		accept := s.accept(1, 10)
+		s.send(1, accept, paxos.Ask{Number: 1}, paxos.Active{BallotNum: s.ballot, Slot: s.slot})
+		requests, to := sentOf[peermsg.VotesRequest](s)
+		require.Subset(t, to, []paxos.NodeID{1, 3})
+		assert.True(t, s.member.Status().Recovering)
+
+		report := peermsg.VotesReport{Number: requests[0].Number, Promised: s.ballot}
+		s.send(3, report)
+		report.Votes.Put(accept.Slot, paxos.Vote{BallotNum: s.ballot, Proposal: accept.Proposal})
+		s.send(1, report)
+		time.Sleep(10 * time.Millisecond) // for the fsync
+		assert.False(t, s.member.Status().Recovering)
+		assert.Equal(t, accept.Slot, s.member.Status().Voted)
+		assert.Zero(t, countOf[paxos.Accepted](s)+countOf[paxos.Told](s))
+
+		s.send(1, accept)
+		assert.Equal(t, 1, countOf[paxos.Accepted](s))
+	})
+}
+
+// The tolerance is what cluster status and a rolling restart go by.
+func TestWaitingNodeDoesNotCountAndCannotLead(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := ledBy(t, 1, nil)
+		c.kill(2)
+		c.setFilter(func(_, _ paxos.NodeID, frame []byte) bool {
+			_, isReport := messageIn[peermsg.VotesReport](frame)
+			return isReport
+		})
+		m := c.start(2)
+		time.Sleep(3 * DefaultLeaderTimeout / 2)
+		assert.True(t, m.Status().Recovering)
+		assert.Zero(t, c.nodes[1].Status().Tolerance.Failures)
+
+		time.Sleep(3 * DefaultLeaderTimeout)
+		assert.False(t, m.Status().Recovering)
+		assert.Equal(t, 1, c.nodes[1].Status().Tolerance.Failures)
+	})
+}
+
+// N3 lacks a write, and reaches only the copy. N1 has the write.
+func TestOldCopyLosesNoWriteThatAPeerHas(t *testing.T) {
+	for _, hadVote := range []bool{true, false} {
+		t.Run(fmt.Sprint("the copy has its vote: ", hadVote), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := ledBy(t, 1, nil)
+				if !hadVote {
+					c.kill(2)
+					c.disks[2] = nil
+					c.set(c.cut, 2, true)
+					c.start(2)
+				}
+				copied := c.copyDisk(2)
+				c.set(c.cut, 2, false)
+				c.start(2)
+				time.Sleep(5 * time.Second)
+				require.True(t, c.nodes[2].Status().Votes)
+
+				c.kill(3)
+				require.Equal(t, "1", c.invoke(1, "anne"))
+				c.kill(1)
+				c.kill(2)
+				c.disks[2] = copied
+				c.setFilter(func(from, to paxos.NodeID, _ []byte) bool { return from != 2 && to != 2 })
+				c.transit = func(from, _ paxos.NodeID, _ int, _ bool) time.Duration {
+					if from == 1 {
+						return 15 * time.Millisecond
+					}
+					return 0
+				}
+				c.startAll()
+				output, err := c.nodes[3].Read(withinTimeouts(t, 50), "anne")
+				require.NoError(t, err)
+				assert.Equal(t, "1", output)
+			})
+		})
+	}
 }

@@ -11,7 +11,8 @@
 // no IDs, so a received message is matched with the oldest one in flight that has the same sender,
 // receiver and content. Of the steps that can come next, the earliest is taken. If clock skew has a
 // node receive a message before it was sent, that node's clock is advanced. A learner's copy is
-// matched with the message that the leader sent to itself.
+// matched with the message that the leader sent to itself. An Accept may be received any number of
+// times, because a restarted node also takes it from the votes that its peers report.
 //
 // The last steps before a crash may not have reached the disk. The disk contents at the next start
 // show how many did. The others are dropped, and none of their messages may have been sent.
@@ -27,10 +28,11 @@
 //   - A node restarted with disk contents that its steps did not write.
 //   - Two nodes have executed the same slots, and have different states: see [Replicas].
 //
-// Trace validation finds all other violations. If the network duplicates a message, the trace ends
-// there, since the journals cannot tell that from a message that was sent twice. The trace also
-// ends where a journal may have lost its last steps in a power failure, or if a node still
-// records. [Result.Partial] says so.
+// Trace validation finds all other violations. If the network duplicates any other message, the
+// trace ends there, since the journals cannot tell that from a message that was sent twice. The
+// trace also ends where a journal may have lost its last steps in a power failure, where a removed
+// node recovers a vote for which no leader has asked it, or if a node still records.
+// [Result.Partial] says so.
 //
 // # Cost
 //

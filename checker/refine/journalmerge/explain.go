@@ -41,6 +41,10 @@ func (m *merger) explainStall() error {
 			repeats := fmt.Sprintf("the network duplicates messages: %v received one from %v twice", a, e.From)
 			m.result.Partial = cmp.Or(m.result.Partial, repeats) // a journal that ended early explains it, too
 			continue
+		case m.isVoteOfOthers(a, e):
+			m.result.Partial = cmp.Or(m.result.Partial,
+				fmt.Sprintf("%v has missed its removal, and recovered a vote for which only its peers were asked", a))
+			continue
 		}
 		evidence := m.explainUnsent(e)
 		if m.unsent[e.key] {
@@ -70,6 +74,22 @@ func (m *merger) explainStall() error {
 	}
 	m.reportViolation(first.self, e, why)
 	return nil
+}
+
+// isVoteOfOthers reports whether a node receives an Accept that another node has received, for a slot
+// in which it is no member. Only a peer that has missed the removal too reports such a vote.
+func (m *merger) isVoteOfOthers(receiver paxos.Address, e *event) bool {
+	message, _, _ := wire.ReadMessage(e.Message) // explainUnsent reports an error
+	accept, isAccept := message.(paxos.Accept)
+	var hasLeft, wasReceived bool
+	for _, a := range m.result.Header.Nodes {
+		if n := m.nodes[a].node; n != nil && n.Replica != nil {
+			voters := n.Replica.Voters
+			hasLeft = hasLeft || voters.DiskOf(receiver) != 0 && !voters.MembersFrom(accept.Slot).Has(receiver)
+		}
+		wasReceived = wasReceived || slices.Contains(m.arrived[:], keyOf(e.From, a, e.Message))
+	}
+	return isAccept && hasLeft && wasReceived
 }
 
 // explainUnsent returns the likely origin of a received message that was never sent, or nil.

@@ -341,6 +341,12 @@ func (m *merger) sendMessages() error {
 		}
 		if k := m.keyOf(e); a.claim(k) {
 			m.flights.send(k, flight{m.lastID, m.now, m.nodes[e.From].life})
+			// A restarted node repeats an Accept from the report of a peer, perhaps long after the
+			// leader has last sent it.
+			for _, isAccept := e.Message.(paxos.Accept); isAccept && a.claim(k); {
+				m.trace.Duplicate(m.now, m.lastID)
+				m.flights.send(k, flight{m.lastID, m.now, m.nodes[e.From].life})
+			}
 		} else {
 			m.trace.Lose(m.now, m.lastID, "never arrived")
 			m.lost[m.lastID%uint64(len(m.lost))] = *e

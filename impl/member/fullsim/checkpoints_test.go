@@ -38,7 +38,13 @@ func TestCheckpointsWaitForTheirInterval(t *testing.T) {
 		require.NoError(t, err, kind)
 		require.Len(t, checkpoints, 3, kind)
 		for id, count := range checkpoints {
-			assert.InDelta(t, float64(commands*size)/interval, count, 1.5, "%v after %s", id, kind)
+			want, extra := float64(commands*size)/interval, 0.0
+			if kind == plan.MoveToStore && id == 3 {
+				// A store commits twice in each interval. The other commit gets a checkpoint too if it is
+				// ahead of the log, which depends on when the next vote arrives.
+				extra = want
+			}
+			assert.InDelta(t, want+extra/2, count, 1.5+extra/2, "%v after %s", id, kind)
 		}
 	}
 }

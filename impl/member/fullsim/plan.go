@@ -33,6 +33,9 @@ const Machine = env.MachineName
 // NewMachine returns the state machine of simulated members.
 func NewMachine() paxos.Machine { return env.DetachedMachine() }
 
+// OldCopy is the kind of fault that check soak counts.
+const OldCopy = plan.OldCopy
+
 // The tests of package journalmerge inject these kinds of fault, and wait for the stage Learning.
 const (
 	Kill     = plan.Kill

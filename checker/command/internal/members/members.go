@@ -84,7 +84,9 @@ func runLogged(o fullsim.Options, dir string) (result fullsim.Result, err error)
 	if o.Interruption.Kind != "" && !result.Interrupted {
 		return result, fmt.Errorf("run: no property is violated, but the run offers no %v", o.Interruption)
 	}
-	if result.Abandoned {
+	if result.CopyExcused {
+		console.Println("the run ended early: an old copy did harm that its guarantee does not rule out")
+	} else if result.Abandoned {
 		console.Println("the run ended early: a diverged state could not be attributed to one node")
 	}
 	if o.Journal == "" {

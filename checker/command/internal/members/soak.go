@@ -90,6 +90,7 @@ func brokenClause(err error) string {
 type soakTally struct {
 	mu                        sync.Mutex
 	traced, abandoned, failed int
+	copied, excused           int                         // the runs with an old copy, and those that ended early because of it
 	judged, unjudged, exempt  int                         // see fullsim.Result
 	failures                  map[string]map[uint64]error // by clause and seed
 	porcupine                 linearize.Count
@@ -101,7 +102,12 @@ func (t *soakTally) addPass(seed uint64, result fullsim.Result) {
 	if seed%tracedEvery == 0 {
 		t.traced++
 	}
-	if result.Abandoned {
+	if result.Did[fullsim.OldCopy] > 0 {
+		t.copied++
+	}
+	if result.CopyExcused {
+		t.excused++
+	} else if result.Abandoned {
 		t.abandoned++
 	}
 	t.judged += result.Judged
@@ -125,6 +131,10 @@ func (t *soakTally) printCoverage() {
 	console.Println(&t.porcupine)
 	if t.abandoned > 0 {
 		console.Printf("%d ended early, because a diverged state could not be attributed to one node\n", t.abandoned)
+	}
+	if t.copied > 0 {
+		console.Printf("%d started a node on an old copy; %d of them ended early, after harm that the guarantee allows\n",
+			t.copied, t.excused)
 	}
 	if owed := t.judged + t.unjudged; owed > 0 {
 		console.Printf("%d %% of %d sampled calls were held to a bound; the other callers would have given up first\n",

@@ -100,6 +100,8 @@ func (o *operator) maintain(n *env.Node, f plan.Fault) {
 		o.restore(n, f.For)
 	case plan.Rebuild:
 		o.rebuild()
+	case plan.OldCopy:
+		o.startOldCopy(n, f.For)
 	case plan.SetBack, plan.EmptyStore, plan.SwapStore:
 		o.damageStore(n, f)
 	default:

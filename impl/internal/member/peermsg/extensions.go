@@ -27,6 +27,8 @@ const (
 	extensionSnapshotWithdrawn batch.Status = 5
 	extensionDeadline          batch.Status = 6
 	extensionCancel            batch.Status = 7
+	extensionVotesRequest      batch.Status = 8
+	extensionVotesReport       batch.Status = 9
 )
 
 func appendExtension(frame []byte, kind batch.Status, body []byte) []byte {
@@ -46,6 +48,10 @@ func (d *decoder) decodeExtension(kind batch.Status, body string) (m Message, er
 		m, err = decodeDeadline(body)
 	case extensionCancel:
 		m, err = decodeCancel(body)
+	case extensionVotesRequest:
+		m, err = decodeVotesRequest(body)
+	case extensionVotesReport:
+		m, err = decodeVotesReport(body)
 	case extensionChunkInFlight:
 		slot, err := decodeSlot(body)
 		return ChunkInFlight{slot}, err

@@ -25,6 +25,11 @@ var (
 	ballot        = paxos.Ballot{N: 4, Leader: 3}
 )
 
+func oneVote() (votes paxos.Slots[paxos.Vote]) {
+	votes.Put(6, paxos.Vote{BallotNum: ballot})
+	return votes
+}
+
 // samples has every type of Message. Members of different releases run in one cluster, so add
 // samples, but never change these bytes.
 var samples = []sample{
@@ -32,6 +37,9 @@ var samples = []sample{
 	{&Response{9, batch.Answer{Status: batch.Literal, Output: "1"}}, "8109040131"},
 	{Deadline{9, 5}, "810006020905"},
 	{Cancel{9}, "8100070109"},
+	{VotesRequest{9, 7, 5}, "81000803090705"},
+	{VotesReport{Number: 9, Nonce: 8, Slot: 5, Waits: true, Promised: ballot, Votes: oneVote()},
+		"81000911090805010d040301060403000000000000"},
 	{VoteDecided{5, ballot}, "88050403"},
 	{LeadRequest{3}, "8503"},
 

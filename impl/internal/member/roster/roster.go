@@ -66,6 +66,9 @@ func New(env *base.Env, c Config) *Roster {
 		own: peermsg.Greeting{Disk: c.Disk, Nonce: c.Nonce, LeaderTimeout: c.LeaderTimeout}}
 }
 
+// Nonce returns the nonce of this node's greetings.
+func (r *Roster) Nonce() uint64 { return r.own.Nonce }
+
 // Heard returns the nodes that have recently greeted this one.
 func (r *Roster) Heard() paxos.Addresses { return r.heard }
 

@@ -1,0 +1,81 @@
+package driver
+
+import (
+	"slices"
+	"time"
+
+	"multipaxos/impl/internal/fullsim/env"
+	"multipaxos/impl/internal/fullsim/plan"
+)
+
+// startOldCopy copies the data directory of a node, lets the node vote for about d, and restarts it on
+// the copy. The simulated network does not recognize old copies, so the member always runs.
+//
+// Forgotten votes matter only in a quorum whose other members never had them. So a minority, the
+// laggards, is cut off while the node votes, and afterwards often reaches only the copy. If the
+// laggards include the leader, the copy also forgets the election of the next one.
+func (o *operator) startOldCopy(n *env.Node, d time.Duration) {
+	if !o.canLoseNode() {
+		return
+	}
+	n.InMaintenance = true
+	var copied *env.Disk
+	if o.world.OneIn(4) {
+		copied = o.copyBeforeVote(n)
+	}
+
+	others := o.world.Voters(n)
+	o.world.Random.Shuffle(len(others), func(i, j int) { others[i], others[j] = others[j], others[i] })
+	laggards, witnesses := others[:len(others)/2], others[len(others)/2:]
+	for _, laggard := range laggards {
+		laggard.Cut++
+	}
+	o.world.ActiveFaults++
+	if copied == nil {
+		copied = n.Disk.Copy()
+	}
+	o.world.Wait(d)
+	for range 1 + o.world.Random.IntN(3) {
+		o.load.invoke(pick(o.world, slices.Concat(witnesses, []*env.Node{n})...), "c", 10, o.world.Patience)
+	}
+
+	o.world.Logf("%v starts on an old copy", n)
+	o.world.Stats.Did[plan.OldCopy]++
+	n.SetBack(copied)
+	crashesAll, separates := o.world.OneIn(2), !o.world.OneIn(4)
+	downtime := pick(o.world, 0, o.world.Timeout()/2)
+	if o.world.OneIn(8) { // the witnesses may miss the wait
+		downtime = 8 * o.world.Timeout()
+	}
+	for _, witness := range witnesses {
+		if crashesAll { // the last votes are then not known to be decided
+			witness.Crash(true)
+			witness.HoldDown(o.world.UpTo(downtime))
+		}
+		for _, laggard := range laggards {
+			if separates {
+				o.beside(func() { o.sever(laggard, witness, 10*o.world.Timeout()) })
+			}
+		}
+	}
+	for _, laggard := range laggards {
+		laggard.Cut--
+		o.beside(func() { _ = o.load.read(laggard, 0, o.world.Patience) })
+		o.beside(func() { o.load.invoke(laggard, "c", 10, o.world.Patience) })
+	}
+	o.world.ActiveFaults--
+	n.Start()
+	o.world.Disturb(10 * o.world.Timeout())
+}
+
+// copyBeforeVote gives a node an empty data directory, and returns a copy of that from before the node
+// has its vote. By then the node votes. The result is nil if the node was too slow to start.
+func (o *operator) copyBeforeVote(n *env.Node) (copied *env.Disk) {
+	joinEmpty(n)
+	wantsState := o.world.OneIn(2)
+	if o.awaitTurn(func(s *env.Server) bool { return s.Node == n && (n.Initialized() || !wantsState) }) != nil {
+		copied = n.Disk.Copy()
+	}
+	o.world.WaitFor(o.world.Stable)
+	return copied
+}

@@ -1,0 +1,343 @@
+package recovery
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/impl/internal/member/base"
+	"multipaxos/impl/internal/member/membertest"
+	"multipaxos/impl/internal/member/outbox"
+	"multipaxos/impl/internal/member/peermsg"
+	"multipaxos/impl/internal/member/peers"
+	"multipaxos/impl/internal/member/reads"
+	"multipaxos/impl/paxos"
+)
+
+const number, peerNonce = 77, 5
+
+var low, high = paxos.Ballot{N: 1, Leader: 3}, paxos.Ballot{N: 2, Leader: 2}
+
+// A fixture is N1 of three members, just after a restart.
+type fixture struct {
+	*Recoverer
+	t       *testing.T
+	node    *paxos.Node
+	network network
+
+	responding paxos.Addresses // the peers that answer pings
+	isFull     bool            // the backlog has no room
+	installs   bool
+	hasRead    bool // it has begun a read barrier
+}
+
+type network struct {
+	membertest.Network
+	disconnected paxos.Addresses
+}
+
+func (n *network) Connected(to paxos.NodeID) bool { return !n.disconnected.Has(to) }
+func (n *network) Received(paxos.NodeID) uint64   { return 0 }
+
+func newFixture(t *testing.T) *fixture {
+	f := &fixture{t: t, node: membertest.Node(), responding: paxos.AddressesOf(2, 3)}
+	env := membertest.Env()
+	env.Scale = 0.1
+	out := outbox.New(env, outbox.Config{Network: &f.network, MaxFrame: 1 << 20, PingNumber: membertest.PingNumber})
+	f.Recoverer = New(env, Config{
+		Outbox: out, Peers: peers.NewMonitor(env, out, 0), Number: number, Nonce: func() uint64 { return 9 },
+		CatchUp: func(*reads.Barrier) bool {
+			f.hasRead = true
+			return false
+		},
+		Admit: func(*paxos.Node, paxos.Accept) bool { return !f.isFull },
+		Cast:  func(m paxos.Accept) { membertest.Deliver(t, f.node, m.BallotNum.Leader, m) },
+	})
+	f.node.DeferVote = true
+	f.ObserveVote(f.node)
+	return f
+}
+
+// pass lets some leader timeouts pass. Each of the messages arrives from N3 at each tick.
+func (f *fixture) pass(timeouts float64, messages ...paxos.Message) {
+	for range int(4 * timeouts) {
+		f.env.Now = f.env.Now.Add(f.env.Scaled(paxos.FollowInterval))
+		for _, a := range f.responding.List() {
+			f.config.Peers.HandleLatency(a, peermsg.PongLatency{Number: peermsg.UrgentPing | f.config.Peers.PingNumber()})
+		}
+		for _, m := range messages {
+			f.ignores(m)
+		}
+		f.Tick(f.node, f.installs)
+	}
+}
+
+func (f *fixture) report(from paxos.NodeID, m peermsg.VotesReport) {
+	m.Number, m.Nonce = number, peerNonce
+	f.ObservePeer()
+	f.HandleReport(from, m)
+	f.Tick(f.node, false)
+}
+
+// recovered returns a fixture whose wait has ended with a report of N2, and an empty one of N3.
+func recovered(t *testing.T, m peermsg.VotesReport) *fixture {
+	f := newFixture(t)
+	f.report(2, m)
+	f.report(3, peermsg.VotesReport{})
+	require.False(t, f.IsRecovering())
+	return f
+}
+
+func (f *fixture) ignores(m paxos.Message) bool { return f.Ignores(f.node, 3, m) }
+
+func (f *fixture) executeBelow(slot paxos.Slot) {
+	for f.node.Replica.Slot < slot {
+		membertest.Deliver(f.t, f.node, 2, paxos.Decision{Slot: f.node.Replica.Slot})
+	}
+}
+
+func (f *fixture) ballotIn(slot paxos.Slot) paxos.Ballot {
+	vote, _ := f.node.Acceptor.Accepted.Get(slot)
+	return vote.BallotNum
+}
+
+func (f *fixture) sent() []peermsg.Part { return f.network.Drain(f.t, f.config.Outbox) }
+
+func votes(ballot paxos.Ballot, slots ...paxos.Slot) (table paxos.Slots[paxos.Vote]) {
+	for _, slot := range slots {
+		table.Put(slot, paxos.Vote{BallotNum: ballot})
+	}
+	return table
+}
+
+func TestWaitEndsWhenAllMembersHaveReported(t *testing.T) {
+	f := newFixture(t)
+	f.Tick(f.node, false)
+	require.Len(t, f.sent(), 2)
+	f.executeBelow(2)
+	for _, m := range []paxos.Message{
+		paxos.Prepare{Slot: 2}, paxos.Accept{}, paxos.Ask{}, paxos.Stalled{}, paxos.Propose{Slot: 2},
+	} {
+		assert.True(t, f.ignores(m), "%T", m)
+	}
+	for _, m := range []paxos.Message{paxos.Decision{}, paxos.Prepare{Slot: 1}, paxos.Propose{Slot: 1}} {
+		assert.False(t, f.ignores(m), "%T lets a node catch up", m)
+	}
+
+	f.report(2, peermsg.VotesReport{})
+	f.HandleReport(3, peermsg.VotesReport{Number: number - 1})
+	f.pass(0.25)
+	assert.True(t, f.IsRecovering(), "the report of N3 was for an earlier process")
+	assert.Len(t, f.sent(), 1, "only N3 is asked again")
+
+	f.report(3, peermsg.VotesReport{})
+	assert.False(t, f.IsRecovering())
+	assert.False(t, f.ignores(paxos.Prepare{BallotNum: low, Slot: 2}))
+}
+
+func TestWaitForASilentMemberIsBounded(t *testing.T) {
+	for name, test := range map[string]struct {
+		timeout, want time.Duration
+		hasLeader     bool
+	}{
+		"with a leader":         {100 * time.Millisecond, 200 * time.Millisecond, true},
+		"without a leader":      {100 * time.Millisecond, 400 * time.Millisecond, false},
+		"a long leader timeout": {2 * time.Second, time.Second, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t)
+			f.env.Scale = test.timeout.Seconds()
+			f.pass(20)
+			require.True(t, f.IsRecovering(), "the wait counts from the first contact")
+
+			end := f.env.Now.Add(test.want)
+			f.report(2, peermsg.VotesReport{})
+			if test.hasLeader {
+				require.False(t, f.ignores(paxos.Active{}))
+			}
+			assert.Equal(t, end, f.NextDeadline(end.Add(time.Hour)))
+			for _, early := range []time.Duration{time.Millisecond, 0} {
+				f.env.Now = end.Add(-early)
+				f.ObservePeer()
+				f.Tick(f.node, false)
+				assert.Equal(t, early > 0, f.IsRecovering())
+			}
+		})
+	}
+}
+
+func TestNodeWithoutAVoteWaitsWhenItGetsOneUnasked(t *testing.T) {
+	for _, hasAsked := range []bool{false, true} {
+		r, node := New(membertest.Env(), Config{}), membertest.Node()
+		r.ObserveVote(&paxos.Node{DeferVote: true})
+		assert.False(t, r.IsRecovering())
+		node.DeferVote = !hasAsked
+		r.ObserveVote(node)
+		assert.Equal(t, !hasAsked, r.IsRecovering())
+	}
+
+	r, node := New(membertest.Env(), Config{IsNewDirectory: true}), membertest.Node()
+	node.DeferVote = true
+	r.ObserveVote(node)
+	assert.False(t, r.IsRecovering(), "a new directory is no copy")
+}
+
+func TestVotesAreCastLowestBallotFirst(t *testing.T) {
+	f := newFixture(t)
+	f.report(2, peermsg.VotesReport{Votes: votes(high, 1, 2)})
+	assert.Zero(t, f.ballotIn(1), "N3 may report a lower ballot")
+	f.report(3, peermsg.VotesReport{Votes: votes(low, 2, 3)})
+	assert.Equal(t, []paxos.Ballot{high, high, low}, []paxos.Ballot{f.ballotIn(1), f.ballotIn(2), f.ballotIn(3)})
+}
+
+func TestNoVoteIsCastInASlotWithoutASeat(t *testing.T) {
+	f := newFixture(t)
+	voters := &f.node.Replica.Voters
+	*voters = append(paxos.Voters{(*voters)[0], {Address: 1, From: 2}}, (*voters)[1:]...)
+	f.report(2, peermsg.VotesReport{Votes: votes(low, 1, 2)})
+	f.report(3, peermsg.VotesReport{})
+	assert.Equal(t, low, f.ballotIn(1))
+	assert.Zero(t, f.ballotIn(2))
+}
+
+func TestVotesBeyondTheBacklogWaitUntilTheNodeHasCaughtUp(t *testing.T) {
+	for name, test := range map[string]struct {
+		then func(*fixture)
+		want paxos.Ballot
+	}{
+		"there is room":             {func(f *fixture) { f.isFull = false }, low},
+		"it has caught up":          {func(f *fixture) { f.executeBelow(5) }, low},
+		"the reporter falls silent": {func(f *fixture) { f.responding = 0 }, paxos.NullBallot},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t)
+			f.isFull, f.installs = true, true
+			f.report(2, peermsg.VotesReport{Slot: 5, Votes: votes(low, 6)})
+			f.report(3, peermsg.VotesReport{Slot: 5})
+			f.pass(20)
+			require.Zero(t, f.ballotIn(6))
+			assert.True(t, f.IsRecovering())
+			for _, m := range []paxos.Message{paxos.Prepare{Slot: 5}, paxos.Accept{BallotNum: high}, paxos.Ask{}} {
+				assert.True(t, f.ignores(m), "%T", m)
+			}
+
+			test.then(f)
+			f.pass(3)
+			assert.Equal(t, test.want, f.ballotIn(6))
+			assert.False(t, f.IsRecovering())
+		})
+	}
+}
+
+func TestDropsWhatAReporterWouldRefuse(t *testing.T) {
+	f := recovered(t, peermsg.VotesReport{Slot: 5, Promised: high})
+	f.executeBelow(2)
+	assert.True(t, f.ignores(paxos.Accept{Slot: 9, BallotNum: low}))
+	assert.False(t, f.ignores(paxos.Accept{Slot: 9, BallotNum: high}))
+	assert.True(t, f.ignores(paxos.Prepare{BallotNum: high, Slot: 4}))
+	assert.False(t, f.ignores(paxos.Prepare{BallotNum: high, Slot: 5}))
+	assert.False(t, f.ignores(paxos.Prepare{BallotNum: high, Slot: 1}), "the node responds with decisions")
+	assert.True(t, f.ignores(paxos.Ask{}))
+	assert.False(t, f.Ignores(f.node, 2, paxos.Ask{}), "the reporter has executed those slots")
+
+	f.executeBelow(5)
+	assert.False(t, f.ignores(paxos.Ask{}))
+	membertest.Deliver(t, f.node, 2, paxos.Accept{Slot: 9, BallotNum: high})
+	assert.False(t, f.ignores(paxos.Accept{Slot: 9, BallotNum: low}), "the node responds with Preempted")
+}
+
+func TestNodeDoesNotLeadTwiceInABallot(t *testing.T) {
+	used := paxos.Ballot{N: 1, Leader: 1}
+	f := recovered(t, peermsg.VotesReport{Promised: used, Votes: votes(used, 1)})
+	f.node.Campaign(&paxos.Out{})
+	require.Equal(t, used, f.node.Leader.BallotNum, "the node has forgotten this ballot")
+	assert.True(t, f.ignores(paxos.Promise{BallotNum: used}))
+	assert.False(t, f.ignores(paxos.Promise{BallotNum: paxos.Ballot{N: 2, Leader: 1}}))
+
+	f.pass(7, paxos.Promise{BallotNum: used})
+	assert.False(t, f.ignores(paxos.Promise{BallotNum: used}), "no other member has campaigned")
+}
+
+func TestReportEndsWhenItsSenderCannotHelp(t *testing.T) {
+	ask, accept := paxos.Ask{}, paxos.Accept{Slot: 9, BallotNum: low}
+	greet := func(nonce uint64, fresh bool) func(*fixture) {
+		return func(f *fixture) { f.ObserveGreeting(2, &peermsg.Greeting{Nonce: nonce}, fresh) }
+	}
+	for name, test := range map[string]struct {
+		then  func(*fixture)
+		stays bool
+	}{
+		"it greets":              {greet(peerNonce, true), true},
+		"an old greeting":        {greet(peerNonce-1, false), true},
+		"it restarts":            {greet(peerNonce+1, true), false},
+		"it is disconnected":     {func(f *fixture) { f.network.disconnected = paxos.AddressesOf(2) }, false},
+		"it responds":            {func(f *fixture) { f.pass(5, ask) }, true},
+		"it falls silent":        {func(f *fixture) { f.responding = 0; f.pass(3, ask) }, false},
+		"nobody has pinged it":   {func(f *fixture) { f.responding = 0; f.pass(20); f.pass(2, ask) }, true},
+		"it sends no decisions":  {func(f *fixture) { f.pass(7, ask) }, false},
+		"it sends them slowly":   {func(f *fixture) { f.pass(5, ask); f.executeBelow(2); f.pass(5, ask) }, true},
+		"it sends a snapshot":    {func(f *fixture) { f.installs = true; f.pass(20, ask) }, true},
+		"only heartbeats arrive": {func(f *fixture) { f.pass(7, ask, paxos.Active{BallotNum: high}) }, false},
+		"its ballot leads": {func(f *fixture) {
+			f.executeBelow(5)
+			f.pass(20, accept, paxos.Active{BallotNum: high})
+		}, true},
+		"only a lower ballot leads": {func(f *fixture) {
+			f.executeBelow(5)
+			f.pass(7, accept, paxos.Active{BallotNum: low})
+		}, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := recovered(t, peermsg.VotesReport{Slot: 5, Promised: high})
+			test.then(f)
+			assert.Equal(t, test.stays, f.ignores(accept))
+		})
+	}
+}
+
+func TestReporterGetsTimeForItsOwnWait(t *testing.T) {
+	f := recovered(t, peermsg.VotesReport{Slot: 5, Waits: true})
+	f.pass(15, paxos.Ask{}) // a second has ten leader timeouts
+	assert.True(t, f.ignores(paxos.Ask{}))
+	f.pass(2, paxos.Ask{})
+	assert.False(t, f.ignores(paxos.Ask{}))
+}
+
+func TestNodeProbesAndReadsOnlyWhileItDrops(t *testing.T) {
+	f := recovered(t, peermsg.VotesReport{Slot: 5})
+	pings := func() int {
+		f.sent()
+		f.config.Peers.Tick(base.CurrentMembers(f.node), false)
+		return len(f.sent())
+	}
+	f.pass(1)
+	assert.Zero(t, pings())
+	assert.False(t, f.hasRead)
+	f.pass(1, paxos.Ask{})
+	assert.Positive(t, pings())
+	assert.True(t, f.hasRead)
+}
+
+func TestReportHasTheUnexecutedVotesAndTravelsOnce(t *testing.T) {
+	f := newFixture(t)
+	for slot := range paxos.Slot(5) {
+		membertest.Deliver(t, f.node, 3, paxos.Accept{Slot: slot + 1, BallotNum: low})
+	}
+	f.executeBelow(2)
+	f.node.Replica.Voters = append(f.node.Replica.Voters, paxos.Voter{Address: 3, From: 5})
+
+	for range 3 {
+		f.HandleRequest(f.node, 3, peermsg.VotesRequest{Number: 4, Disk: 3, Slot: 3})
+	}
+	parts := f.sent()
+	require.Len(t, parts, 1)
+	report := parts[0].Message.(peermsg.VotesReport)
+	assert.Equal(t, votes(low, 3, 4).String(), report.Votes.String(), "N3 has no seat in slot 5")
+	report.Votes = votes(low)
+	assert.Equal(t, peermsg.VotesReport{Number: 4, Nonce: 9, Slot: 2, Waits: true, Promised: low}, report)
+
+	f.HandleRequest(&paxos.Node{}, 2, peermsg.VotesRequest{Number: 4})
+	assert.Len(t, f.sent(), 1, "an empty node responds too")
+}

@@ -1,0 +1,174 @@
+package recovery
+
+import (
+	"time"
+
+	"multipaxos/impl/internal/member/base"
+	"multipaxos/impl/internal/member/peermsg"
+	"multipaxos/impl/paxos"
+)
+
+// This file sends and receives reports, and drops the messages that a reporter would refuse.
+//
+// Nearly all restarted nodes are intact, and their drops can keep an intact majority from serving.
+// So a report stays in force only while its sender can help the node to get past that report.
+
+// A report is what remains of a peermsg.VotesReport, apart from its votes.
+type report struct {
+	nonce    uint64
+	slot     paxos.Slot
+	promised paxos.Ballot
+
+	helpsFrom time.Time // when the sender's own wait has ended at the latest, or zero
+	// helpedAt is when the node last came closer to the report, or heard a leader that satisfies it.
+	helpedAt time.Time
+}
+
+// isPassedBy reports whether the report causes no drop at a node.
+func (p *report) isPassedBy(node *paxos.Node) bool {
+	repeatsBallot := node.Leader.Scout != nil && !p.promised.Less(node.Leader.BallotNum)
+	return p.slot <= node.Replica.Slot && !node.Acceptor.BallotNum.Less(p.promised) && !repeatsBallot
+}
+
+// A dropSeries is a time in which messages keep being dropped. Reports expire only during one.
+type dropSeries struct{ first, last time.Time }
+
+// patience is for how long a report may cause drops without helping. That is enough for the
+// node to find a route to the reporter, or to begin an election.
+const patience = 6 * paxos.LeaderTimeout
+
+// HandleRequest reports the node's promise, and its votes in the slots that neither node has
+// executed. A node without a vote responds too, so that the peer need not wait.
+func (r *Recoverer) HandleRequest(node *paxos.Node, from paxos.NodeID, m peermsg.VotesRequest) {
+	if r.config.Outbox.IsSendingReport(from, m.Number) {
+		return
+	}
+
+	response := peermsg.VotesReport{Number: m.Number, Nonce: r.config.Nonce(), Waits: r.phase == waiting}
+	if a, replica := node.Acceptor, node.Replica; a != nil {
+		response.Slot, response.Promised = replica.Slot, a.BallotNum
+		// The peer may have missed its removal. No leader has sent it an Accept for the later slots.
+		isKnown := replica.Voters.Stage(from, m.Disk, replica.Slot) != paxos.StageLearner
+		votes := a.Accepted.From(max(m.Slot, replica.Slot))
+		for slot, vote := range votes.All() {
+			if !isKnown || replica.Voters.Votes(from, m.Disk, slot) {
+				response.Votes.Put(slot, vote)
+			}
+		}
+	}
+	r.config.Outbox.SendReport(from, response)
+}
+
+// HandleReport records a report that arrives during the wait.
+func (r *Recoverer) HandleReport(from paxos.NodeID, m peermsg.VotesReport) {
+	if r.phase != waiting || m.Number != r.config.Number {
+		return
+	}
+	r.reporters = r.reporters.With(from)
+	r.reports[from] = report{nonce: m.Nonce, slot: m.Slot, promised: m.Promised}
+	if m.Waits {
+		r.reports[from].helpsFrom = r.env.Now.Add(maxWait)
+	}
+	r.mergeVotes(from, m.Votes)
+}
+
+// ObserveGreeting ends the report of a peer that has restarted. That peer may have an empty disk
+// now, and then nobody may be able to send the slots that it has reported as executed. fresh says
+// whether the greeting was meant for this process.
+func (r *Recoverer) ObserveGreeting(from paxos.NodeID, g *peermsg.Greeting, fresh bool) {
+	if fresh && g.Nonce != r.reports[from].nonce {
+		r.forget(from)
+	}
+	if !fresh && !r.reporters.Has(from) {
+		r.askedAt = time.Time{} // the connection is new, and may have missed the request
+	}
+}
+
+func (r *Recoverer) forget(a paxos.NodeID) {
+	r.reporters &^= paxos.AddressesOf(a)
+	r.reports[a] = report{}
+}
+
+// isRuledOut reports whether a message must be dropped because of the reports in force.
+func (r *Recoverer) isRuledOut(node *paxos.Node, from paxos.NodeID, message paxos.Message) bool {
+	switch m := message.(type) {
+	case paxos.Active:
+		for a := range r.reports {
+			if p := &r.reports[a]; p.slot <= node.Replica.Slot && !m.BallotNum.Less(p.promised) {
+				p.helpedAt = r.env.Now
+			}
+		}
+		return false
+	case paxos.Accept, paxos.Prepare, paxos.Ask, paxos.Promise:
+	default:
+		return false
+	}
+
+	// A response would omit the uncast votes, and a higher ballot would make the Acceptor refuse them.
+	drops := len(r.uncast) > 0
+	for a := paxos.NodeID(1); !drops && r.reporters>>a != 0; a++ {
+		drops = r.reporters.Has(a) && r.wouldRefuse(&r.reports[a], node, from, message) &&
+			!r.config.Outbox.IsDisconnected(a)
+	}
+	if drops {
+		r.recordDrop()
+	}
+	return drops
+}
+
+// wouldRefuse reports whether a reporter would refuse a message that the node would grant. The node
+// handles a message that it refuses itself, because its response helps the sender.
+func (r *Recoverer) wouldRefuse(p *report, node *paxos.Node, from paxos.NodeID, message paxos.Message) bool {
+	a := node.Acceptor
+	switch m := message.(type) {
+	case paxos.Accept: // the node may have forgotten the same promise
+		return m.BallotNum.Less(p.promised) && !m.BallotNum.Less(a.BallotNum)
+	case paxos.Promise: // the node may have led in this ballot already, and the Promise may be from then
+		return !p.promised.Less(m.BallotNum)
+	case paxos.Prepare: // its Promise would make slots look free that the reporter has executed
+		return node.Replica.Slot <= m.Slot && m.Slot < p.slot
+	default: // so would its response to an Ask, unless the reader has executed them too
+		return max(a.First, a.Accepted.Last()+1, r.reports[from].slot) < p.slot
+	}
+}
+
+func (r *Recoverer) isDropping() bool { return r.env.Since(r.drops.last) < r.env.Scaled(patience) }
+
+func (r *Recoverer) recordDrop() {
+	if !r.isDropping() {
+		r.drops.first = r.env.Now
+	}
+	r.drops.last = r.env.Now
+}
+
+// expireReports ends the reports that cause drops, but do not help. The roster would take far longer
+// to notice a silent reporter. And one that responds to pings may still be unable to send its log.
+func (r *Recoverer) expireReports(node *paxos.Node, isInstalling bool) {
+	advances := isInstalling || r.slot != node.Replica.Slot
+	r.slot = node.Replica.Slot
+	if !r.isDropping() {
+		return
+	}
+
+	for _, a := range r.reporters.List() {
+		p := &r.reports[a]
+		if advances {
+			p.helpedAt = r.env.Now
+		}
+		if p.isPassedBy(node) && len(r.uncast) == 0 {
+			continue
+		}
+
+		if p.slot > r.slot { // without a leader, only a read tells the Replica that it lags
+			r.config.CatchUp(&r.barrier)
+		}
+		r.config.Peers.KeepProbing()
+		isSilent := base.Latest(r.drops.first, r.config.Peers.Health(a).AliveAt).Before(r.config.Peers.Recent())
+		awaitedSince := base.Latest(r.drops.first, base.Latest(p.helpsFrom, p.helpedAt))
+		isUseless := r.env.Since(awaitedSince) > r.env.Scaled(patience)
+		if isSilent || isUseless {
+			r.env.Log.Info("voting without having caught up with a member", "peer", a.String(), "silent", isSilent)
+			r.forget(a)
+		}
+	}
+}

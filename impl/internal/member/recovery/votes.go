@@ -1,0 +1,78 @@
+package recovery
+
+import (
+	"slices"
+
+	"multipaxos/impl/internal/member/base"
+	"multipaxos/impl/paxos"
+)
+
+// This file casts the reported votes.
+//
+// A node that lags may have no room for them in its backlog. It then stays out of all quorums, and
+// casts them as it catches up. If it has caught up with their reporters, and still has no room, it
+// exceeds its limit: only a leader could get the backlog decided, and the election may need this
+// node. The excess is at most the reporters' own backlogs.
+
+// A reportedVote is the Accept that caused a vote, and the members that have voted in its slot.
+type reportedVote struct {
+	accept paxos.Accept
+	voters paxos.Addresses
+}
+
+// mergeVotes keeps the highest vote in each slot, as the Acceptor would.
+func (r *Recoverer) mergeVotes(from paxos.NodeID, votes paxos.Slots[paxos.Vote]) {
+	for slot, vote := range votes.All() {
+		v, _ := r.reported.Get(slot)
+		if v.accept.BallotNum.Less(vote.BallotNum) {
+			v.accept = paxos.Accept{Slot: slot, BallotNum: vote.BallotNum, Proposal: vote.Proposal}
+		}
+		v.voters = v.voters.With(from)
+		r.reported.Put(slot, v)
+	}
+}
+
+// orderVotes puts the lowest ballot first: a higher one would make the Acceptor refuse the others.
+func (r *Recoverer) orderVotes() {
+	for _, v := range r.reported.All() {
+		r.uncast = append(r.uncast, v)
+	}
+	r.reported = paxos.Slots[reportedVote]{}
+	slices.SortStableFunc(r.uncast, func(v, w reportedVote) int {
+		switch a, b := v.accept.BallotNum, w.accept.BallotNum; {
+		case a.Less(b):
+			return -1
+		case b.Less(a):
+			return 1
+		}
+		return 0
+	})
+}
+
+// castVotes casts the votes in order, up to the first that must wait for room.
+func (r *Recoverer) castVotes(node *paxos.Node) {
+	isAhead := func(a paxos.NodeID) bool { return r.reports[a].slot > node.Replica.Slot }
+	for ; len(r.uncast) > 0; r.uncast = r.uncast[1:] {
+		v := r.uncast[0]
+		switch reporters := v.voters & r.reporters; {
+		case !mayHaveForgotten(node, v.accept):
+		case r.config.Admit(node, v.accept):
+			r.config.Cast(v.accept)
+		case base.Filter(reporters, isAhead) != 0:
+			r.recordDrop()
+			return
+		case reporters != 0:
+			r.config.Cast(v.accept)
+		}
+		r.uncast[0] = reportedVote{}
+	}
+	r.uncast = nil
+}
+
+// mayHaveForgotten reports whether the node lacks a vote that it may have cast, and that may matter.
+func mayHaveForgotten(node *paxos.Node, m paxos.Accept) bool {
+	a, replica := node.Acceptor, node.Replica
+	own, _ := a.Accepted.Get(m.Slot)
+	return m.Slot >= replica.Slot && replica.Voters.Votes(node.Self, node.Disk, m.Slot) &&
+		own.BallotNum.Less(m.BallotNum) && !m.BallotNum.Less(a.BallotNum)
+}

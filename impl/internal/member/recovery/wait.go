@@ -1,0 +1,176 @@
+package recovery
+
+import (
+	"time"
+
+	"multipaxos/impl/internal/member/base"
+	"multipaxos/impl/internal/member/outbox"
+	"multipaxos/impl/internal/member/peermsg"
+	"multipaxos/impl/internal/member/peers"
+	"multipaxos/impl/internal/member/reads"
+	"multipaxos/impl/paxos"
+)
+
+// A silent member is awaited for this long after the first contact with any peer. A refused
+// connection does not end the wait, because that member may start a moment later. The wait and
+// an election must fit in the five leader timeouts for which maintenance may pause writes.
+const (
+	shortWait = 2 * paxos.LeaderTimeout // enough for a member that runs
+	longWait  = 4 * paxos.LeaderTimeout // without a leader, all members may be starting
+	maxWait   = time.Second             // not scaled: the cluster may lack a majority meanwhile
+)
+
+// A Recoverer is one node's part in the recovery: it fetches votes after its own start, and reports
+// votes after that of a peer.
+type Recoverer struct {
+	env    *base.Env
+	config Config
+	phase  phase
+
+	contactAt time.Time // when a peer was first heard during the wait, or zero
+	askedAt   time.Time
+	hasLeader bool // a heartbeat has arrived during the wait
+
+	reporters paxos.Addresses // the members whose report is in force
+	reports   [paxos.MaxAddress + 1]report
+	drops     dropSeries
+	barrier   reads.Barrier
+	slot      paxos.Slot // the Replica's at the last tick
+
+	reported paxos.Slots[reportedVote] // during the wait, the highest vote in each slot
+	uncast   []reportedVote            // after the wait, in the order in which they must be cast
+}
+
+type phase uint8
+
+const (
+	withoutVote phase = iota // a copy from before the node had its vote begins to wait when it gets that
+	waiting
+	voting
+)
+
+// Config is what a Recoverer needs.
+type Config struct {
+	Outbox *outbox.Outbox
+	Peers  *peers.Monitor
+
+	IsNewDirectory bool          // this process has created the data directory, so that is no copy
+	Number         uint64        // differs from those of earlier processes
+	Nonce          func() uint64 // returns the nonce of this node's greetings
+
+	// CatchUp is reads.Queue.CatchUp.
+	CatchUp func(*reads.Barrier) bool
+	// Admit reports whether the node's backlog has room for a vote.
+	Admit func(*paxos.Node, paxos.Accept) bool
+	// Cast steps the node with an Accept, and drops the response.
+	Cast func(paxos.Accept)
+}
+
+// New returns a Recoverer for a node that has taken no step yet.
+func New(env *base.Env, c Config) *Recoverer {
+	r := &Recoverer{env: env, config: c}
+	if c.IsNewDirectory {
+		r.phase = voting
+	}
+	return r
+}
+
+// IsRecovering reports whether the node stays out of all quorums.
+func (r *Recoverer) IsRecovering() bool { return r.phase == waiting || len(r.uncast) > 0 }
+
+// ObserveVote begins the wait as soon as the node has an Acceptor. It is called after each step.
+func (r *Recoverer) ObserveVote(node *paxos.Node) {
+	switch {
+	case r.phase != withoutVote || node.Acceptor == nil:
+	case node.DeferVote:
+		r.phase = waiting
+	default:
+		// This process has asked for the vote after a read barrier, so no earlier one has had it.
+		r.phase = voting
+	}
+}
+
+// ObservePeer is called with each part from a peer.
+func (r *Recoverer) ObservePeer() {
+	if r.phase == waiting && r.contactAt.IsZero() {
+		r.contactAt = r.env.Now
+	}
+}
+
+// Tick asks for reports, ends the wait, and casts the reported votes. isInstalling says whether the
+// node has decisions or a snapshot that it has yet to apply, or is fetching a snapshot.
+func (r *Recoverer) Tick(node *paxos.Node, isInstalling bool) {
+	if r.phase == waiting {
+		r.tickWait(node)
+	}
+	if r.phase == voting && (r.reporters != 0 || len(r.uncast) > 0) {
+		r.expireReports(node, isInstalling)
+		r.castVotes(node)
+	}
+}
+
+func (r *Recoverer) tickWait(node *paxos.Node) {
+	replica := node.Replica
+	silent := replica.Voters.MembersFrom(replica.Slot) &^ r.reporters.With(r.env.Self)
+	if silent != 0 && (r.contactAt.IsZero() || r.env.Now.Before(r.waitEnd())) {
+		r.ask(node, silent)
+		return
+	}
+
+	if silent != 0 {
+		r.env.Log.Info("voting without the reports of all members", "silent", silent.String())
+	}
+	r.phase = voting
+	r.orderVotes()
+}
+
+func (r *Recoverer) waitEnd() time.Time {
+	wait := longWait
+	if r.hasLeader {
+		wait = shortWait
+	}
+	return r.contactAt.Add(min(r.env.Scaled(wait), maxWait))
+}
+
+// NextDeadline returns the end of the wait, if that is before next.
+func (r *Recoverer) NextDeadline(next time.Time) time.Time {
+	if r.phase != waiting || r.contactAt.IsZero() {
+		return next
+	}
+	return base.Earliest(next, r.waitEnd())
+}
+
+func (r *Recoverer) ask(node *paxos.Node, members paxos.Addresses) {
+	if r.env.Since(r.askedAt) < r.env.Scaled(paxos.FollowInterval)/2 {
+		return
+	}
+	r.askedAt = r.env.Now
+	request := peermsg.VotesRequest{Number: r.config.Number, Disk: node.Disk, Slot: node.Replica.Slot}
+	for _, a := range members.List() {
+		if !r.config.Outbox.IsDisconnected(a) {
+			r.config.Outbox.SendUrgent(a, request)
+		}
+	}
+}
+
+// Ignores reports whether the node drops a message of the protocol.
+func (r *Recoverer) Ignores(node *paxos.Node, from paxos.NodeID, message paxos.Message) bool {
+	if r.phase != waiting {
+		return r.reporters != 0 && r.isRuledOut(node, from, message)
+	}
+
+	// A waiting node may catch up, and help others to do so. All other messages would make it join a
+	// quorum, or begin an election that it cannot join.
+	switch m := message.(type) {
+	case paxos.Active:
+		r.hasLeader = true
+		return false
+	case paxos.Decision, paxos.Welcome, paxos.Told:
+		return false
+	case paxos.Propose:
+		return m.Slot >= node.Replica.Slot
+	case paxos.Prepare:
+		return m.Slot >= node.Replica.Slot
+	}
+	return true
+}

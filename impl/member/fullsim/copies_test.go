@@ -1,0 +1,32 @@
+package fullsim
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+
+	"multipaxos/impl/internal/fullsim/plan"
+	"multipaxos/impl/paxos"
+	"multipaxos/internal/testutil/testenv"
+)
+
+// Few seeds of the default workload have an old copy. These runs have one, and no other fault.
+func TestOldCopiesLoseNoWriteThatAPeerHas(t *testing.T) {
+	count := 8
+	if testenv.AtLeast(testenv.CI) {
+		count = 60
+	}
+	excused := 0
+	for seed := range uint64(count) {
+		o := Options{Seed: seed, Nodes: []int{3, 3, 5}[seed%3], Commands: 20, Pause: 100 * ms, LowLimits: seed%4 == 3,
+			Faults: []Fault{{At: time.Second, Kind: plan.OldCopy, Node: 1 + paxos.NodeID(seed%2), For: 600 * ms}}}
+		result := requirePasses(t, o)
+		assert.Equal(t, 1, result.Did[plan.OldCopy], "seed %d", seed)
+		if result.CopyExcused {
+			excused++
+		}
+	}
+	t.Logf("%d of %d runs were excused", excused, count)
+	assert.Less(t, excused, count/2, "the oracle excuses too much")
+}
