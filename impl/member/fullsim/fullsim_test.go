@@ -320,7 +320,7 @@ func TestOptionsRoundTrip(t *testing.T) {
 	for text, want := range map[string]string{
 		`{`:                            "invalid options",
 		`{"seeds":1}`:                  `unknown field "seeds"`,
-		`{} {}`:                        "text follows",
+		`{} {}`:                        "unexpected data",
 		`{"nodes":99}`:                 "nodes must be from 1 to 9, not 99",
 		`{"largest":9999999}`:          "bytes, not 9999999",
 		`{"clients_at":"N4"}`:          "no node N4 in a cluster of 3",
