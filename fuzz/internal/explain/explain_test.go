@@ -110,6 +110,30 @@ func TestStoryHasTheStuckCallBesideTheDrawing(t *testing.T) {
 }
 
 // If the specification breaks an invariant too, then the code does not differ from it.
+// An Acceptor's promise exists in memory and on the disk. If only the write is missing, the page
+// must not say that the assignment is.
+func TestStorySaysWhereTheWrongFieldIs(t *testing.T) {
+	f, err := savedrun.Read(testenv.Path("histories/lowest-vote.txtar"))
+	require.NoError(t, err)
+	history, err := linear.Read(strings.NewReader(f.History), "history")
+	require.NoError(t, err)
+	for conjunct, want := range map[string]struct{ field, line string }{
+		refine.Acceptor: {"For acceptor.ballot_num in memory,", "a line to set acceptor.ballot_num,"},
+		refine.Disk:     {"For acceptor.ballot_num on the disk,", "a line to write acceptor.ballot_num to the disk,"},
+	} {
+		wrong := tracepage.WrongStep(&refine.Verdict{Seq: 9, Action: "ReceivePrepare", Conjunct: conjunct,
+			Field: "acceptor.ballot_num", Expected: "(2,N1)", Found: "(1,N1)"})
+		wrong.Suspects = []suspect.Suspect{{Go: []suspect.Excerpt{{}}, LacksAssignment: true}}
+		story, err := explain.Run{
+			Verdict: tracepage.Verdict{Findings: []tracepage.Finding{wrong}}, History: history, Report: &linear.Report{},
+			Trace: func() (*trace.Reader, error) { return trace.Read(strings.NewReader(f.Trace), "trace") },
+		}.Story()
+		require.NoError(t, err)
+		assert.Contains(t, story.Explanation, want.field)
+		assert.Contains(t, story.Figure.Below, want.line)
+	}
+}
+
 func TestStoryNamesTheBrokenInvariant(t *testing.T) {
 	f, err := savedrun.Read(testenv.Path("histories/lowest-vote.txtar"))
 	require.NoError(t, err)
