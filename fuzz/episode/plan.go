@@ -46,7 +46,8 @@ type Plan struct {
 	// Challenge, unless it is 0, makes the plan adversarial and is the seed of its last episode.
 	Challenge uint32
 
-	// Sequel gives an adversarial plan the episodes of sequel.go, which assume less about the design.
+	// Sequel gives an adversarial plan the episodes of sequel.go, which assume less about the
+	// design.
 	Sequel bool
 }
 

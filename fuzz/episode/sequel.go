@@ -39,8 +39,8 @@ func (p *player) chooseSequel() func() {
 // contest lets a node run both phases, each with nodes of its own.
 //
 // If it hides votes, the election overlooks the latest vote, and leaves out a node that has missed
-// the earlier elections too. Leaders then mostly get a single vote, until the slot has votes for two
-// values. The votes that finally decide it overlap the promises as little as possible.
+// the earlier elections too. Leaders then mostly get a single vote, until the slot has votes for
+// two values. The votes that finally decide it overlap the promises as little as possible.
 func (p *player) contest(hides bool) {
 	latest, isDisputed := p.latestVoters()
 	order := p.shuffled(p.nodes)
@@ -83,8 +83,8 @@ func withLast(nodes []paxos.Address, last paxos.Addresses) []paxos.Address {
 	return append(without(last), without(^last)...)
 }
 
-// latestVoters looks at the first slot that no node has executed. It returns the nodes that hold the
-// highest vote there, and whether there are votes for different values.
+// latestVoters looks at the first slot that no node has executed. It returns the nodes that hold
+// the highest vote there, and whether there are votes for different values.
 func (p *player) latestVoters() (voters paxos.Addresses, isDisputed bool) {
 	var highest paxos.Vote
 	for _, a := range p.nodes {

@@ -7,7 +7,8 @@ import (
 )
 
 // This file compares a replay with a run that was saved before harm and rules had separate names.
-// A rule then had the name of its check: FallsQuiet was Progress, and SlotOrder was Linearizability.
+// A rule then had the name of its check: FallsQuiet was Progress, and SlotOrder was
+// Linearizability.
 
 // withNamesOf returns a copy of a new recording, in which a rule has the name that saved gives it.
 func (f *File) withNamesOf(saved *File) *File {

@@ -41,7 +41,8 @@ func (s *sequels) noteHint(name string, o *runs.Outcome, acts int) {
 	}
 }
 
-// planAfter returns a sequel without episodes to the first acts of a run, unless those are too many.
+// planAfter returns a sequel without episodes to the first acts of a run, unless those are too
+// many.
 func (s *sequels) planAfter(o *runs.Outcome, acts int) (episode.Plan, bool) {
 	cluster := *o.Schedule
 	if acts > min(len(cluster.Acts), maxPrefix) {
@@ -81,7 +82,8 @@ func (s *sequels) run() (*runs.Outcome, error) {
 			} else if state.Disputed() {
 				into = &s.disputed
 			}
-			// Runs of about the same length replace each other, since the state does not tell everything.
+			// Runs of about the same length replace each other, since the state does not tell
+			// everything.
 			into.add(s.r, state, niche{plan: after, events: uint64(1 + end.Acts/100)})
 		}
 	}

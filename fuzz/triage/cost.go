@@ -10,8 +10,8 @@ import (
 	"multipaxos/impl/sim"
 )
 
-// A cost is what an average command takes in a calm cluster. That cluster has no faults, a client at
-// each node, and links with a delay of 10 ms. Its disks take no time.
+// A cost is what an average command takes in a calm cluster. That cluster has no faults, a client
+// at each node, and links with a delay of 10 ms. Its disks take no time.
 type cost struct {
 	messages float64 // between nodes
 	syncs    float64 // steps that write to a disk, at all nodes together

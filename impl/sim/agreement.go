@@ -40,7 +40,8 @@ func (w *world) compareExecuted(n *node, r *paxos.Replica) bool {
 	for ; n.executed < r.Slot; n.executed++ {
 		p, known := r.Decisions.Get(n.executed)
 		if !known && int(n.executed) > len(w.log) {
-			w.violate("DecisionsOutliveStep", "%v executed slot %d, but no node has its decision", n.address, n.executed)
+			w.violate("DecisionsOutliveStep", "%v executed slot %d, but no node has its decision",
+				n.address, n.executed)
 			if !w.mayDiscard {
 				return false
 			}

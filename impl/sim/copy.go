@@ -41,7 +41,8 @@ func (w *world) copy() *world {
 	c := &world{
 		Options: w.Options, isCopy: true, chooser: w.chooser, config: w.config, now: w.now,
 		cut: slices.Clone(w.cut), partitioned: slices.Clone(w.partitioned), log: slices.Clip(w.log),
-		mayDiscard: w.mayDiscard, lastRead: w.lastRead, session: w.session, nodes: make([]*node, 1, len(w.nodes)),
+		mayDiscard: w.mayDiscard, lastRead: w.lastRead, session: w.session,
+		nodes: make([]*node, 1, len(w.nodes)),
 	}
 	c.Trace, c.Observer, c.Until = nil, nil, nil
 	if last := w.lastCopy; last != nil {

@@ -8,8 +8,8 @@ import (
 )
 
 // This file has the checks of a probe. A call that does not end is harm, and fails Progress. The
-// other checks are rules: the call ends within its bound, the cluster then falls quiet, and a leader
-// that serves sends heartbeats.
+// other checks are rules: the call ends within its bound, the cluster then falls quiet, and a
+// leader that serves sends heartbeats.
 
 // isSettled reports whether the cluster is settled, after a leader timeout without faults or work.
 func (w *world) isSettled() bool {
@@ -131,7 +131,8 @@ func (w *world) watchStep(n *node) {
 			w.setAlarms(n) // early, or the report would take the timers of this step for lost
 			w.out.Alarms = nil
 		}
-		w.failProbe("SendsHeartbeats", nil, "%v has led and executed slots for %.1f leader timeouts without a heartbeat",
+		w.failProbe("SendsHeartbeats", nil,
+			"%v has led and executed slots for %.1f leader timeouts without a heartbeat",
 			n.address, probe.Timeouts(w.now-l.since))
 	}
 }

@@ -33,7 +33,8 @@ const (
 	// so does Options.MaxSilence.
 	Progress = "Progress"
 
-	// CallsKeepBound is the rule that a probe's call ends within the time that today's timers allow.
+	// CallsKeepBound is the rule that a probe's call ends within the time that today's timers
+	// allow.
 	CallsKeepBound = "CallsKeepBound"
 
 	// ReadsSeeAll is the rule that a read sees the effects of all slots that any node executed

@@ -112,7 +112,7 @@ func TestMutantsFailTheirSavedProbes(t *testing.T) {
 	for _, file := range files {
 		found := runHunt(t, program, strings.TrimSuffix(file.Name(), ".txt"), "progress", time.Millisecond)
 		if assert.Len(t, found, 1, file.Name()) {
-			assert.Regexp(t, "^Progress: .*/probes/", found[0].Found)
+			assert.Regexp(t, "^(Progress|CallsKeepBound|FallsQuiet|SendsHeartbeats): .*/probes/", found[0].Found)
 		}
 	}
 }
