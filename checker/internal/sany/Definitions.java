@@ -6,7 +6,7 @@ import util.SimpleFilenameToStream;
 
 /**
  * Prints the definitions without parameters that a module sees at its top level, including inherited
- * ones. Each line has a definition's line number, level, name and module.
+ * ones. Each line has the word "definition", and then its line number, level, name and module.
  *
  * <p>The arguments are the module's file, and the directories in which SANY looks for modules.
  */
@@ -22,7 +22,7 @@ final class Definitions {
         for (var d : spec.getExternalModuleTable().getRootModule().getOpDefs()) {
             if (d.getArity() == 0) {
                 var place = d.getLocation();
-                list.printf("%s %s %s %s\n", place.beginLine(), d.getLevel(), d.getName(), place.source());
+                list.printf("definition %s %s %s %s\n", place.beginLine(), d.getLevel(), d.getName(), place.source());
             }
         }
     }

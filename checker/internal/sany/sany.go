@@ -95,6 +95,10 @@ func reason(output string) string {
 // definitions parses the output of the class Definitions.
 func definitions(text []byte) (list []property.Definition, err error) {
 	for line := range strings.Lines(string(text)) {
+		line, isDefinition := strings.CutPrefix(line, "definition ")
+		if !isDefinition {
+			continue // The user's options can make Java log to the standard output.
+		}
 		var d property.Definition
 		if _, err := fmt.Sscanf(line, "%d %d %s %s\n", &d.Line, &d.Level, &d.Name, &d.Module); err != nil {
 			return nil, fmt.Errorf("unexpected output %.60q", line)

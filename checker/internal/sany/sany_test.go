@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/checker/tlc/property"
 	"multipaxos/internal/system/toolcache"
 	"multipaxos/internal/testutil/testenv"
 )
@@ -48,7 +49,13 @@ func TestErrorHasJavasReasonInOneLine(t *testing.T) {
 	require.Less(t, len(err.Error()), 1000)
 }
 
+func TestJavasOwnOutputIsSkipped(t *testing.T) {
+	list, err := definitions([]byte("[0.002s][warning][pagesize] UseLargePages disabled\ndefinition 3 1 Fine Mine\n"))
+	require.NoError(t, err)
+	require.Equal(t, []property.Definition{{Module: "Mine", Name: "Fine", Line: 3, Level: 1}}, list)
+}
+
 func TestListInAnotherFormatIsAnError(t *testing.T) {
-	_, err := definitions([]byte("<modules><entry/></modules>"))
+	_, err := definitions([]byte("definition 3 1 Fine Mine\ndefinition Lost\n"))
 	require.Error(t, err)
 }
