@@ -9,12 +9,14 @@ package strictjson
 
 import (
 	"bytes"
+	"cmp"
 	jsonv1 "encoding/json"
 	"encoding/json/jsontext"
 	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
 	"strings"
 )
 
@@ -67,7 +69,8 @@ func Unmarshal(data []byte, v any) error {
 func Check(data []byte) (offset int64, err error) {
 	d := NewDecoder(bytes.NewBuffer(data))
 	if _, err = d.text.ReadValue(); err == nil {
-		return d.Offset(), d.End()
+		rest := bytes.TrimLeft(data[d.Offset():], " \t\r\n")
+		return int64(len(data) - len(rest)), d.End()
 	}
 	if syntax, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
 		offset = syntax.ByteOffset
@@ -96,6 +99,10 @@ func (d Decoder) Decode(v any) error {
 	value, err := d.text.ReadValue()
 	if err == nil {
 		err = json.Unmarshal(value, v, reading)
+	}
+	// The syntax is valid, so two keys match one field. Only the errors of version 2 name the key.
+	if _, ok := errors.AsType[*jsonv1.SyntaxError](err); ok {
+		err = cmp.Or(json.Unmarshal(value, v, reading, jsonv1.ReportErrorsWithLegacySemantics(false)), err)
 	}
 	return reword(err)
 }
@@ -141,6 +148,8 @@ func (d Decoder) End() error {
 	return nil
 }
 
+var firstEscape = regexp.MustCompile(`\\u\w{4}`)
+
 // reword removes from an error the names of Go's packages, and an offset that users cannot find.
 func reword(err error) error {
 	syntax, isSyntax := errors.AsType[*jsontext.SyntacticError](err)
@@ -158,8 +167,8 @@ func reword(err error) error {
 	if strings.HasPrefix(err.Error(), "invalid UTF-8") {
 		return &UnicodeError{"a string is not valid UTF-8"}
 	}
-	if rest, ok := strings.CutPrefix(err.Error(), "invalid surrogate pair `"); ok {
-		return &UnicodeError{fmt.Sprintf("a string has the unpaired surrogate %.*s", escapeLength, rest)}
+	if strings.HasPrefix(err.Error(), "invalid surrogate pair") {
+		return &UnicodeError{"a string has the unpaired surrogate " + firstEscape.FindString(err.Error())}
 	}
 	return err
 }

@@ -21,7 +21,8 @@ func TestUnmarshal(t *testing.T) {
 		`{"nam": 1}`:                  `unknown field "nam"`,
 		`{"name": {"a": 1, "a": 2}}`:  `duplicate field "a"`,
 		`{"name": 1, "n\u0061me": 2}`: `duplicate field "name"`,
-		`{"name": 1, "NAME": 2}`:      "duplicate",
+		`{"name": 1, "NAME": 2}`:      `duplicate field "NAME"`,
+		`{"name": "\ud800 a b c d"}`:  `unpaired surrogate \ud800; encode`,
 		`{"name": "\udc80"}`:          `unpaired surrogate \udc80`,
 		"{\"name\": \"caf\xe9\"}":     "not valid UTF-8",
 	} {
@@ -75,6 +76,14 @@ func TestDecoderReadsNestedCollections(t *testing.T) {
 		`[{"a": 1}`:          "incomplete JSON",
 	} {
 		assert.EqualError(t, read(text), want, text)
+	}
+}
+
+func TestCheckFindsTheLineOfTheProblem(t *testing.T) {
+	for _, text := range []string{"{}\n\n]", "{\"a\": 1,\n\n\"a\": 2}", "[\n\n\"\xff\"\n]", "[1,\n\nx\n]"} {
+		offset, err := Check([]byte(text))
+		assert.Error(t, err, text)
+		assert.Equal(t, 3, LineAt([]byte(text), offset), text)
 	}
 }
 
