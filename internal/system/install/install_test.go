@@ -117,19 +117,42 @@ func put(t *testing.T, name, script string) {
 	require.NoError(t, os.WriteFile(filepath.Join(os.Getenv("HOME"), "bin", name), []byte("#!/bin/sh\n"+script), 0o755))
 }
 
+// debian12 is an apt-get that has only Java 17.
+const debian12 = `case "$*" in
+	*openjdk-25*) exit 100;;
+	--simulate*maven) echo Inst openjdk-17-jre-headless;;
+	*" install "*) echo "$*" >>"$HOME/installed";;
+	esac`
+
+func unattendedRoot() *Installer {
+	return &Installer{Log: io.Discard, IsRoot: true, terminal: func() io.ReadWriteCloser { return nil }}
+}
+
+func TestAptInstallsMavenBesideTheUsersJava(t *testing.T) {
+	fakeMachine(t)
+	put(t, "apt-get", debian12)
+	put(t, "java", `echo 'version "25"'`)
+	unattendedRoot().Provide(t.Context(), Java, Maven)
+	installed, err := os.ReadFile(filepath.Join(os.Getenv("HOME"), "installed"))
+	require.NoError(t, err)
+	assert.Regexp(t, ` --no-install-recommends maven\n$`, string(installed))
+}
+
+func TestJavaOfAptPrecedesAnOlderJava(t *testing.T) {
+	fakeMachine(t)
+	put(t, "java", `echo 'version "17"'`)
+	put(t, "apt-get", `mkdir -p "$HOME/jvm/bin"; echo '#!/bin/sh' >"$HOME/jvm/bin/java"; chmod +x "$HOME/jvm/bin/java"`)
+	put(t, "dpkg", `echo "$HOME/jvm/bin"; echo "$HOME/jvm/bin/java"`)
+	assert.Empty(t, unattendedRoot().Provide(t.Context(), Java))
+}
+
 func TestAptInstallsNoOlderJava(t *testing.T) {
-	const debian12 = `case "$*" in
-		*openjdk-25*) exit 100;;
-		--simulate*maven) echo Inst openjdk-17-jre-headless;;
-		*" install "*) echo "$*" >>"$HOME/installed";;
-		esac`
 	for _, programs := range [][]*Program{{Java, Maven, Z3}, {Maven, Z3}} {
 		fakeMachine(t, "micromamba")
 		put(t, "apt-get", debian12)
 		assert.NotContains(t, Advice(t.Context(), "linux", programs), "apt-get")
 
-		left := (&Installer{Log: io.Discard, IsRoot: true, terminal: func() io.ReadWriteCloser { return nil }}).
-			Provide(t.Context(), programs...)
+		left := unattendedRoot().Provide(t.Context(), programs...)
 		assert.Equal(t, []*Program{Z3}, left, "conda provides the others")
 		installed, err := os.ReadFile(filepath.Join(os.Getenv("HOME"), "installed"))
 		require.NoError(t, err)
