@@ -3,7 +3,7 @@ package shrink
 // This file shortens a long script until delta debugging can afford it.
 //
 // Delta debugging fails on a script of thousands of events. Removing any part shifts slots and
-// ballots, so only one candidate in ten or twenty still fails, almost whatever the part's size. Delta
+// ballots, so few candidates still fail, even if the part is small. Delta
 // debugging tries few large parts, and then spends its budget on small ones. So this file keeps
 // drawing large parts at random, and removes from each part events that belong together.
 
@@ -111,7 +111,8 @@ func (m *scriptMinimizer) tryShorter(script []event) bool {
 	return true
 }
 
-// drawPart returns the bounds of a part of a script. The part never has the last event, which fails.
+// drawPart returns the bounds of a part of a script. The part never has the last event, which
+// fails.
 func drawPart(random *rand.Rand, events, halvings int) (from, to int) {
 	size := max(1, (events/2+random.IntN(events/2))>>halvings)
 	// A fair share of the parts begins with the script, and leaves only a recent past.
@@ -128,9 +129,9 @@ func (ev event) isOfSameKind(other event) bool {
 		reflect.TypeOf(ev.envelope.Message) == reflect.TypeOf(other.envelope.Message)
 }
 
-// withoutEffectIn returns a test for the events of a script that change no state, and whose messages
-// cause only such events. About half of a random run are heartbeats, repetitions and stale messages.
-// The test is only a guess, because a trace omits the state that decides when a timer acts.
+// withoutEffectIn returns a test for the events of a script that change no state, and whose
+// messages cause only such events. Such are most heartbeats, repetitions and stale messages. The
+// test is only a guess, because a trace omits the state that decides when a timer acts.
 func withoutEffectIn(script []event) func(event) bool {
 	hasEffect := map[int]bool{script[len(script)-1].id: true}
 	for _, ev := range slices.Backward(script) {

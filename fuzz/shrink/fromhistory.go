@@ -72,7 +72,8 @@ func (r *historyReader) upTo(e *trace.Event) (script []event) {
 		if r.rest[i].Time < e.Time || !r.belongsTo(r.rest[i], e) {
 			continue
 		}
-		if r.rest[i].Kind == linear.Retry && e.Action == trace.Cancel { // The retry that cancels may cause the next event too.
+		// The retry that cancels may cause the next event too.
+		if r.rest[i].Kind == linear.Retry && e.Action == trace.Cancel {
 			end, r.due = max(end, i), i+1
 		} else {
 			end = max(end, i+1)

@@ -118,8 +118,8 @@ func TestLongScriptRepeatsSoakRun(t *testing.T) {
 	assert.Positive(t, promoted, "no run had more messages in flight than an act reaches")
 }
 
-// A walk has coincidences that a simulation lacks, such as a client that gives up just before a disk
-// is lost. Most of the fuzzer's rare failures are walks.
+// A walk has coincidences that a simulation lacks, such as a client that gives up just before a
+// disk is lost. Most of the fuzzer's rare failures are walks.
 func TestLongScriptRepeatsWalk(t *testing.T) {
 	testenv.Need(t, testenv.CI)
 	unchecked := func(s runs.Schedule) runs.Schedule {

@@ -22,8 +22,8 @@ type Output struct {
 	Title   string // replaces the title of the saved runs, unless it is ""
 }
 
-// Print is like Investigate, but saves and reports each run as soon as it exists, so that an interrupt
-// loses nothing. The verdicts come once, at the end.
+// Print is like Investigate, but saves and reports each run as soon as it exists, so that an
+// interrupt loses nothing. The verdicts come once, at the end.
 func (f Failure) Print(ctx context.Context, out Output) error {
 	shrunk, isFinal, err := f.shrink(ctx)
 	if broken, ok := errors.AsType[*MachineError](err); ok {

@@ -9,8 +9,8 @@
 //  2. unless that run shows harm, search for a run in which clients see the consequence (search);
 //  3. shrink that run, with few operations as the first goal (shrink).
 //
-// Stage 2 may take minutes and find nothing. So [Failure.Print] saves and reports the run of stage 1
-// at once, with a trace page and a Porcupine page (savedrun).
+// Stage 2 may take minutes and find nothing. So [Failure.Print] saves and reports the run of stage
+// 1 at once, with a trace page and a Porcupine page (savedrun).
 //
 // The budgets count runs and steps, not seconds, so a failure gives the same report on every
 // machine, unless [Failure.Limit] lowers them. The fuzzer's instrumentation makes the same budget
@@ -96,9 +96,9 @@ func (f *Failure) Limit(cpu time.Duration) {
 	}
 }
 
-// Investigate returns the most instructive short run that it finds: one that shows harm, or else one
-// that breaks a rule, or else the first wrong step. The result depends only on the failure and the
-// budgets. If the state machine is at fault, the error is a *MachineError.
+// Investigate returns the most instructive short run that it finds: one that shows harm, or else
+// one that breaks a rule, or else the first wrong step. The result depends only on the failure and
+// the budgets. If the state machine is at fault, the error is a *MachineError.
 func (f Failure) Investigate(ctx context.Context) (*savedrun.File, error) {
 	shrunk, isFinal, err := f.shrink(ctx)
 	if err != nil || isFinal {
@@ -134,8 +134,8 @@ func (f Failure) shrink(ctx context.Context) (file *savedrun.File, isFinal bool,
 	return file, isPredicate || showsHarm(file) && !f.WantsWrongResponse, nil
 }
 
-// searchForHarm is the second and the third stage. If it finds no better run, it returns shrunk with a
-// note on the search.
+// searchForHarm is the second and the third stage. If it finds no better run, it returns shrunk
+// with a note on the search.
 func (f Failure) searchForHarm(ctx context.Context, shrunk *savedrun.File) (*savedrun.File, error) {
 	start := shrunk.Repro
 	if f.Schedule != nil && (f.Scripted || len(f.Schedule.Acts) <= shortSchedule) {
@@ -179,8 +179,8 @@ func (f Failure) searchForHarm(ctx context.Context, shrunk *savedrun.File) (*sav
 	return file, nil
 }
 
-// orOriginal returns the result of the search, or the original run if that shows more. The first stage
-// often loses what followed the wrong step, and the search may not find it again.
+// orOriginal returns the result of the search, or the original run if that shows more. The first
+// stage often loses what followed the wrong step, and the search may not find it again.
 func (f Failure) orOriginal(found search.Result) search.Result {
 	if f.Schedule != nil && severity(f.Outcome) > severity(found.Failure) {
 		found.Failure, found.Schedule = f.Outcome, *f.Schedule
@@ -216,8 +216,8 @@ func (f Failure) record(small shrink.Result) (*savedrun.File, error) {
 	return file, nil
 }
 
-// isShorter reports whether a run is shorter than the original. A late wrong step must have moved too,
-// because nobody reads the steps after it.
+// isShorter reports whether a run is shorter than the original. A late wrong step must have moved
+// too, because nobody reads the steps after it.
 func isShorter(o, original *runs.Outcome) bool {
 	const late = 100 // events
 	isUnmoved := o.Property() == runs.Refinement && original.Refinement != nil &&

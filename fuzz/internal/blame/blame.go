@@ -7,8 +7,8 @@
 // function names its operator in a line "Spec: Name" of its comment.
 //
 // The helpers on which those functions rely come last; see helpers.go. A panic and a stuck cluster
-// have suspects too; see panic.go and stuck.go. Of all these, the functions that differ from the last
-// commit come first; see edits.go.
+// have suspects too; see panic.go and stuck.go. Of all these, the functions that differ from the
+// last commit come first; see edits.go.
 //
 // The analysis is static. It does not know which branch the step took, and it can only guess at an
 // earlier step that has damaged state that no trace records.

@@ -19,8 +19,8 @@ import (
 	"multipaxos/checker/tracepage/suspect"
 )
 
-// markEdits marks the functions that the last commit lacks, or has with other code. It marks none if
-// git has no commit of the protocol.
+// markEdits marks the functions that the last commit lacks, or has with other code. It marks none
+// if git has no commit of the protocol.
 func (s *Source) markEdits(root string) {
 	committed := map[string]bool{} // the code of each function, which may have moved to another file
 	for _, text := range committedFiles(root, s.files) {
@@ -73,8 +73,8 @@ func committedFiles(root string, paths []string) (texts [][]byte) {
 	}
 }
 
-// editedFirst moves the edited functions to the front, each as a suspect of its own. A bystander stays
-// where it is, because it does not lead to what differs.
+// editedFirst moves the edited functions to the front, each as a suspect of its own. A bystander
+// stays where it is, because it does not lead to what differs.
 func editedFirst(suspects []suspect.Suspect) []suspect.Suspect {
 	var edited, others []suspect.Suspect
 	for _, s := range suspects {

@@ -95,7 +95,8 @@ func TestNothingIsEditedWithoutACommit(t *testing.T) {
 
 	c.commit()
 	c.edit("types.go", "Ballot) Less(", "_ = 2")
-	require.NoError(t, os.WriteFile(filepath.Join(c.root, protocolDir, "a.go"), []byte("package paxos\nfunc f() {}"), 0o644))
+	added := filepath.Join(c.root, protocolDir, "a.go")
+	require.NoError(t, os.WriteFile(added, []byte("package paxos\nfunc f() {}"), 0o644))
 	assert.Len(t, c.source().filter(isEdited), 2, "an edit and a new file")
 
 	t.Setenv("PATH", "")
