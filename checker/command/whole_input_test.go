@@ -134,3 +134,17 @@ func TestCopiesAndTornEndsOfJournalsAreReported(t *testing.T) {
 	putFile(t, "run/backup/N1.journal", whole+"\x04")
 	expect(t, 2, "verify run", "remove the damaged copy")
 }
+
+// The old output of a block is not read, so it must not swallow a damaged block.
+func TestDamagedBlockOfAScenarioIsNoOldOutput(t *testing.T) {
+	t.Chdir(t.TempDir())
+	const first, second = "# Two blocks.\n\n" + addition + "\n----\n", "\nexpect N1 no Replica\n----\n"
+	for _, damage := range []string{"lines in UTF-16", "lines in UTF-8", "lines in JSON"} {
+		putFile(t, "mine.txt", lineDamage[damage](first, second, ""))
+		expect(t, 2, "verify mine.txt", "damaged block|another encoding")
+	}
+
+	putFile(t, "mine.txt", "# Dashes.\n\ncluster 3\nbootstrap\ninvoke N1 c1#1 \"get ----\"\nsettle\n----\n")
+	putFile(t, "mine.txt", expect(t, 0, "play mine.txt", `invokes c1#1 "get ----"`))
+	expect(t, 0, "verify mine.txt")
+}

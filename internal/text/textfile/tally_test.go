@@ -11,7 +11,9 @@ func TestTallyFindsWordsThatDecodingHasLost(t *testing.T) {
 	const mark, wide, narrow = "\xff\xfe", "a\x00:\x00o\x00k\x00\n\x00", "ab:ok\n"
 	for file, isWhole := range map[string]bool{
 		narrow + narrow: true, mark + wide + wide: true, narrow + "\x00\x00\xff" + narrow: true,
-		narrow + wide: false, mark + wide + narrow: false,
+		narrow + wide: false, narrow + wide[2:]: false,
+		mark + wide + narrow: false, mark + narrow + wide: false,
+		"\ufeff" + narrow + "\x00" + narrow: true, "\ufeff" + narrow + wide + narrow: false,
 	} {
 		for size := 1; size <= len(file); size++ { // A word may span several writes.
 			tally := NewTally(":ok")
