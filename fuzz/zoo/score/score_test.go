@@ -153,7 +153,7 @@ func TestMutantsGetAReportOfTheStuckCall(t *testing.T) {
 var canaries = []string{"C", "D", "L5", "L10", "S2", "S3", "S5", "accept-strict", "promise-falls", "local-read"}
 
 // canaryRuns is several times the number of schedules that the search needs to find all canaries.
-const canaryRuns = 2000
+const canaryRuns = 400
 
 // TestMutantsAreFoundQuickly detects a search that has become much less effective. It counts
 // schedules, because seconds depend on the machine.
