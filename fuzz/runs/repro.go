@@ -77,7 +77,7 @@ const choicesVersion = "choices 2"
 //	window 0
 //	sessions 2   # optional
 //	reads        # optional
-//	tight        # optional: the time limits are those of a random run; see Simulation.WorstCase
+//	tight        # or worst-case; optional: the time limits, see Simulation.WorstCase
 //	faults crash
 //	17 9999
 //	end
@@ -97,7 +97,9 @@ func (r Repro) Text() (string, error) {
 	if s.Reads {
 		b.WriteString("reads\n")
 	}
-	if !s.WorstCase {
+	if s.WorstCase {
+		b.WriteString("worst-case\n")
+	} else {
 		b.WriteString("tight\n")
 	}
 	fmt.Fprintf(&b, "faults %v\n", s.Faults)
@@ -110,7 +112,8 @@ func (r Repro) Text() (string, error) {
 	return b.String(), nil
 }
 
-// ReadRepro reads a file with the output of Text. Errors name the file and the line.
+// ReadRepro reads a file with the output of Text. Errors name the file and the line. Choices that
+// name no time limits get those of the worst case.
 func ReadRepro(path string) (Repro, error) {
 	text, err := textfile.Read(path)
 	if err != nil {
@@ -120,20 +123,23 @@ func ReadRepro(path string) (Repro, error) {
 	if err != nil {
 		return Repro{}, err
 	}
-	return p.parseRepro()
+	return p.parseRepro(true)
 }
 
-// ParseRepro reads the output of Text, from a part of a file that begins at the given line.
+// ParseRepro reads the output of Text, from the part of a saved run that begins at the given line.
+// Choices that name no time limits get the tight ones: such a run was saved when there were no
+// others, and must fail again in the same way.
 func ParseRepro(name, text string, line int) (Repro, error) {
 	above := make([]string, line-1) // so that lines have their numbers in the file
-	return (&scheduleParser{name: name, lines: append(above, linesOf(text)...), line: line - 1}).parseRepro()
+	return (&scheduleParser{name: name, lines: append(above, linesOf(text)...), line: line - 1}).parseRepro(false)
 }
 
-func (p *scheduleParser) parseRepro() (r Repro, err error) {
+// parseRepro reads a schedule or choices. worstCase is the default of Simulation.WorstCase.
+func (p *scheduleParser) parseRepro(worstCase bool) (r Repro, err error) {
 	start := p.line
 	version := p.scanLine()
 	if p.line = start; version == choicesVersion {
-		p.parseChoices(&r)
+		p.parseChoices(&r, worstCase)
 	} else {
 		p.parse()
 		r.Schedule = &p.s
@@ -145,7 +151,7 @@ func (p *scheduleParser) parseRepro() (r Repro, err error) {
 const maxChoices = 1 << 20
 
 // parseChoices reads the choices of a simulation.
-func (p *scheduleParser) parseChoices(r *Repro) {
+func (p *scheduleParser) parseChoices(r *Repro, worstCase bool) {
 	p.nextLine()
 	s := &r.Simulation
 	s.Machine = p.parseValue("machine")
@@ -155,7 +161,7 @@ func (p *scheduleParser) parseChoices(r *Repro) {
 	s.Window = p.parseNumber("window", p.parseValue("window"))
 	s.Sessions = p.parseOptional("sessions")
 	s.Reads = p.accept("reads")
-	s.WorstCase = !p.accept("tight")
+	s.WorstCase = !p.accept("tight") && (p.accept("worst-case") || worstCase)
 	faults, err := sim.ParseFaults(p.parseValue("faults"))
 	if err != nil {
 		p.fail("%v", err)

@@ -1,10 +1,13 @@
 package runs
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 func TestParseRejectsInvalidChoices(t *testing.T) {
@@ -18,5 +21,24 @@ func TestParseRejectsInvalidChoices(t *testing.T) {
 	} {
 		_, err := ParseRepro("f", strings.TrimSuffix(text, "\n")+"\n", 11)
 		assert.ErrorContains(t, err, want)
+	}
+}
+
+// A saved run that names no limits has failed under the tight ones, and would pass under the others.
+func TestDefaultLimitsOfChoices(t *testing.T) {
+	const header = "choices 2\nmachine kv\nnodes 3\nclients 1\noperations 1\ncheckpoint 0\nwindow 4\n"
+	for line, worstCase := range map[string]struct{ inSavedRun, inFile bool }{
+		"": {false, true}, "tight\n": {false, false}, "worst-case\n": {true, true},
+	} {
+		text := header + line + "faults none\nend\n"
+		saved, err := ParseRepro("run.txtar", text, 1)
+		require.NoError(t, err)
+		assert.Equal(t, worstCase.inSavedRun, saved.Simulation.WorstCase, line)
+
+		path := filepath.Join(t.TempDir(), "run.txt")
+		require.NoError(t, os.WriteFile(path, []byte(text), 0o600))
+		file, err := ReadRepro(path)
+		require.NoError(t, err)
+		assert.Equal(t, worstCase.inFile, file.Simulation.WorstCase, line)
 	}
 }
