@@ -79,4 +79,5 @@ func TestTooltipCitesTheFile(t *testing.T) {
 func TestOneOf(t *testing.T) {
 	assert.Equal(t, "1, 2, 3, 4, 5 or one other", oneOf(strings.Fields("1 2 3 4 5 6")))
 	assert.Equal(t, "1, 2, 3, 4, 5 or one of 2 others", oneOf(strings.Fields("1 2 3 4 5 6 7")))
+	assert.Equal(t, "[1…], [2…] or one of 2 others", oneOf(strings.Fields("[1…] [2…] [2…] [2…]")))
 }

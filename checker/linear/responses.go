@@ -226,15 +226,23 @@ func (r *Report) explain(p *parsed, initial state, o *outcome, ignored []Operati
 
 const maxListed = 5
 
-// oneOf joins alternatives for display, truncating a long series.
+// oneOf joins alternatives for display, truncating a long series. Abbreviated alternatives may look
+// alike. Only the first of those is listed, and the rest count among the others.
 func oneOf(texts []string) string {
-	if len(texts) > maxListed+1 {
-		return fmt.Sprintf("%s or one of %d others", strings.Join(texts[:maxListed], ", "), len(texts)-maxListed)
+	var listed []string
+	for _, text := range texts[:min(len(texts), maxListed)] {
+		if !slices.Contains(listed, text) {
+			listed = append(listed, text)
+		}
 	}
-	if len(texts) > maxListed {
-		return strings.Join(texts[:maxListed], ", ") + " or one other"
+	switch others := len(texts) - len(listed); others {
+	case 0:
+		return strings.Join(listed, " or ")
+	case 1:
+		return strings.Join(listed, ", ") + " or one other"
+	default:
+		return fmt.Sprintf("%s or one of %d others", strings.Join(listed, ", "), others)
 	}
-	return strings.Join(texts, " or ")
 }
 
 // conclude sets the reason for the verdict.
