@@ -272,10 +272,20 @@ func TestPageSaysWhichEventsItLacks(t *testing.T) {
 	`, nil)
 }
 
+func TestCommandForAnotherPartQuotesTheTrace(t *testing.T) {
+	text, err := os.ReadFile(everyFaultTrace)
+	require.NoError(t, err)
+	path := filepath.Join(t.TempDir(), "Ann's <b>run; 2.ndjson")
+	require.NoError(t, os.WriteFile(path, text, 0o644))
+	runInPage(t, Run{Trace: path, limit: 20}, `want('command', $('#beyond code').textContent, data);`,
+		`check page --event NUMBER 'Ann'\''s <b>run; 2.ndjson'`)
+}
+
 func TestValuesAreWrittenAsInTheTerminal(t *testing.T) {
 	admission, token := paxos.Proposal{Caller: 2, Disk: 0x21}, strings.Repeat("a", 60)
 	runInPage(t, staleScoutRun(t), `
 	want('a disk', proposal({ caller: 'N2', disk: 0x21 }), data.admission);
+	want('an empty input', proposal({ caller: 'N2', client_id: 1, seq: 1 }), 'c1#1@N2 ""');
 	want('signatures', data.tokens.map(brief), data.short);
 
 	const texts = [];

@@ -12,6 +12,7 @@ import (
 	"io"
 	"path/filepath"
 
+	"multipaxos/internal/text/shell"
 	"multipaxos/internal/text/textfile"
 	"multipaxos/internal/text/webpage"
 )
@@ -56,15 +57,16 @@ func Write(path string, r Run) error {
 	return textfile.WriteWith(path, c.write)
 }
 
-// traceName returns the name by which a page in dir cites the trace, or "" if there is none.
+// traceName returns the name by which a page in dir cites the trace, or "" if there is none. The
+// name is quoted for a shell, because the page uses it in a command.
 func (r Run) traceName(dir string) string {
 	switch {
 	case r.IsTraceTemporary:
 		return ""
 	case filepath.Dir(r.Trace) == dir:
-		return filepath.Base(r.Trace)
+		return shell.Quote(filepath.Base(r.Trace))
 	}
-	return r.Trace
+	return shell.Quote(r.Trace)
 }
 
 // content has the fields of the template.

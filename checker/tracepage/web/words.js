@@ -8,7 +8,7 @@ const some = (number, one, more = one + 's') => `${count(number)} ${number === 1
 // proposal writes a proposal as the terminal does, with its disk in hexadecimal.
 function proposal(p, brief) {
   if (!p) return '';
-  if (p.client_id) return brief ? request(p) : `${request(p)}@${p.caller} ${JSON.stringify(p.input)}`;
+  if (p.client_id) return brief ? request(p) : `${request(p)}@${p.caller} ${JSON.stringify(p.input ?? '')}`;
   return p.disk ? `admit ${p.caller} disk ${BigInt(p.disk).toString(16)}` : p.caller ? `remove ${p.caller}` : 'no-op';
 }
 
