@@ -45,6 +45,16 @@ func TestStatusListsPendingMembershipChanges(t *testing.T) {
 		member.Status{Joined: true, Slot: 20, Members: threeMembers[:2]})))
 }
 
+func TestClusterIsNotSettledWhileANodeWaitsForVotes(t *testing.T) {
+	waiting := member.Status{Self: 1, Joined: true, Votes: true, Recovering: true, Slot: 30, Known: 30, Leader: 2,
+		Members: threeMembers}
+	var out strings.Builder
+	require.NoError(t, printStatus(&out, reportsOf(waiting)))
+	assert.Contains(t, normalizeSpace(out.String()), "N1 recovering")
+	_, problems, _ := strings.Cut(out.String(), "members:")
+	assert.Contains(t, problems, "N1 is not ready: the node has restarted, and waits for the votes of its peers")
+}
+
 func TestStatusTable(t *testing.T) {
 	leader := member.Status{Self: 1, Joined: true, Votes: true, Leads: true, Slot: 30, Known: 30, Leader: 1, Disk: 0xab,
 		Ballot: paxos.Ballot{N: 2, Leader: 1}, Members: threeMembers, LeaderTimeout: time.Second}
