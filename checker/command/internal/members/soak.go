@@ -90,7 +90,7 @@ func brokenClause(err error) string {
 type soakTally struct {
 	mu                        sync.Mutex
 	traced, abandoned, failed int
-	copied, excused           int                         // the runs with an old copy, and those that ended early because of it
+	copied, excused           int                         // see Result.CopyExcused
 	judged, unjudged, exempt  int                         // see fullsim.Result
 	failures                  map[string]map[uint64]error // by clause and seed
 	porcupine                 linearize.Count
@@ -133,7 +133,7 @@ func (t *soakTally) printCoverage() {
 		console.Printf("%d ended early, because a diverged state could not be attributed to one node\n", t.abandoned)
 	}
 	if t.copied > 0 {
-		console.Printf("%d started a node on an old copy; %d of them ended early, after harm that the guarantee allows\n",
+		console.Printf("%d started a node on an old copy; %d ended early, after harm that the guarantee allows\n",
 			t.copied, t.excused)
 	}
 	if owed := t.judged + t.unjudged; owed > 0 {

@@ -116,7 +116,8 @@ func (o *copies) observeReport(f env.Frame) {
 	}
 	for _, c := range o.recovering {
 		from := f.From.Node.ID
-		if c.server == nil || f.To != c.disk.Node.ID || c.answered.Has(from) || !slices.ContainsFunc(f.Parts, isReport) {
+		isAwaited := c.server != nil && f.To == c.disk.Node.ID && !c.answered.Has(from)
+		if !isAwaited || !slices.ContainsFunc(f.Parts, isReport) {
 			continue
 		}
 		c.answered = c.answered.With(from)

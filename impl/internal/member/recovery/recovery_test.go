@@ -52,8 +52,9 @@ func newFixture(t *testing.T) *fixture {
 			f.hasRead = true
 			return false
 		},
-		Admit: func(*paxos.Node, paxos.Accept) bool { return !f.isFull },
-		Cast:  func(m paxos.Accept) { membertest.Deliver(t, f.node, m.BallotNum.Leader, m) },
+		Handle: func(from paxos.NodeID, m paxos.Message) { membertest.Deliver(t, f.node, from, m) },
+		Admit:  func(*paxos.Node, paxos.Accept) bool { return !f.isFull },
+		Cast:   func(m paxos.Accept) { membertest.Deliver(t, f.node, m.BallotNum.Leader, m) },
 	})
 	f.node.DeferVote = true
 	f.ObserveVote(f.node)
@@ -65,7 +66,8 @@ func (f *fixture) pass(timeouts float64, messages ...paxos.Message) {
 	for range int(4 * timeouts) {
 		f.env.Now = f.env.Now.Add(f.env.Scaled(paxos.FollowInterval))
 		for _, a := range f.responding.List() {
-			f.config.Peers.HandleLatency(a, peermsg.PongLatency{Number: peermsg.UrgentPing | f.config.Peers.PingNumber()})
+			ping := peermsg.UrgentPing | f.config.Peers.PingNumber()
+			f.config.Peers.HandleLatency(a, peermsg.PongLatency{Number: ping})
 		}
 		for _, m := range messages {
 			f.ignores(m)
@@ -137,14 +139,30 @@ func TestWaitEndsWhenAllMembersHaveReported(t *testing.T) {
 	assert.False(t, f.ignores(paxos.Prepare{BallotNum: low, Slot: 2}))
 }
 
+func TestCandidateGetsItsPromiseWhenTheWaitEnds(t *testing.T) {
+	f := newFixture(t)
+	require.True(t, f.Ignores(f.node, 2, paxos.Prepare{BallotNum: high, Slot: 1}))
+	require.True(t, f.Ignores(f.node, 3, paxos.Prepare{BallotNum: low, Slot: 1}))
+	f.report(2, peermsg.VotesReport{Votes: votes(low, 1)})
+	assert.Zero(t, f.node.Acceptor.BallotNum)
+	f.report(3, peermsg.VotesReport{})
+	assert.Equal(t, high, f.node.Acceptor.BallotNum)
+	assert.Equal(t, low, f.ballotIn(1), "the votes come first")
+}
+
 func TestWaitForASilentMemberIsBounded(t *testing.T) {
+	const ms = time.Millisecond
 	for name, test := range map[string]struct {
 		timeout, want time.Duration
 		hasLeader     bool
+		report        peermsg.VotesReport
 	}{
-		"with a leader":         {100 * time.Millisecond, 200 * time.Millisecond, true},
-		"without a leader":      {100 * time.Millisecond, 400 * time.Millisecond, false},
-		"a long leader timeout": {2 * time.Second, time.Second, true},
+		"with a leader":          {timeout: 100 * ms, want: 200 * ms, hasLeader: true},
+		"beside a running voter": {timeout: 100 * ms, want: 200 * ms, report: peermsg.VotesReport{Slot: 1}},
+		"beside a waiting voter": {timeout: 100 * ms, want: 400 * ms,
+			report: peermsg.VotesReport{Slot: 1, Waits: true}},
+		"beside an empty node":  {timeout: 100 * ms, want: 400 * ms},
+		"a long leader timeout": {timeout: 2 * time.Second, want: time.Second, hasLeader: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newFixture(t)
@@ -153,7 +171,7 @@ func TestWaitForASilentMemberIsBounded(t *testing.T) {
 			require.True(t, f.IsRecovering(), "the wait counts from the first contact")
 
 			end := f.env.Now.Add(test.want)
-			f.report(2, peermsg.VotesReport{})
+			f.report(2, test.report)
 			if test.hasLeader {
 				require.False(t, f.ignores(paxos.Active{}))
 			}

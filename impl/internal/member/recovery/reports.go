@@ -68,6 +68,8 @@ func (r *Recoverer) HandleReport(from paxos.NodeID, m peermsg.VotesReport) {
 	r.reports[from] = report{nonce: m.Nonce, slot: m.Slot, promised: m.Promised}
 	if m.Waits {
 		r.reports[from].helpsFrom = r.env.Now.Add(maxWait)
+	} else if m.Slot != 0 {
+		r.clusterRuns = true
 	}
 	r.mergeVotes(from, m.Votes)
 }

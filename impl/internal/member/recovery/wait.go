@@ -16,7 +16,7 @@ import (
 // an election must fit in the five leader timeouts for which maintenance may pause writes.
 const (
 	shortWait = 2 * paxos.LeaderTimeout // enough for a member that runs
-	longWait  = 4 * paxos.LeaderTimeout // without a leader, all members may be starting
+	longWait  = 4 * paxos.LeaderTimeout // all members may be starting
 	maxWait   = time.Second             // not scaled: the cluster may lack a majority meanwhile
 )
 
@@ -27,9 +27,12 @@ type Recoverer struct {
 	config Config
 	phase  phase
 
-	contactAt time.Time // when a peer was first heard during the wait, or zero
-	askedAt   time.Time
-	hasLeader bool // a heartbeat has arrived during the wait
+	contactAt   time.Time // when a peer was first heard during the wait, or zero
+	askedAt     time.Time
+	clusterRuns bool // a heartbeat has arrived during the wait, or the report of a voter that does not wait
+	// prepare is the highest that has arrived during the wait. Its sender would repeat it only after a
+	// leader timeout.
+	prepare paxos.Prepare
 
 	reporters paxos.Addresses // the members whose report is in force
 	reports   [paxos.MaxAddress + 1]report
@@ -64,6 +67,8 @@ type Config struct {
 	Admit func(*paxos.Node, paxos.Accept) bool
 	// Cast steps the node with an Accept, and drops the response.
 	Cast func(paxos.Accept)
+	// Handle passes on a message that has waited, as if it had just arrived.
+	Handle func(from paxos.NodeID, m paxos.Message)
 }
 
 // New returns a Recoverer for a node that has taken no step yet.
@@ -107,6 +112,10 @@ func (r *Recoverer) Tick(node *paxos.Node, isInstalling bool) {
 		r.expireReports(node, isInstalling)
 		r.castVotes(node)
 	}
+	if held := r.prepare; held != (paxos.Prepare{}) && !r.IsRecovering() {
+		r.prepare = paxos.Prepare{}
+		r.config.Handle(held.BallotNum.Leader, held)
+	}
 }
 
 func (r *Recoverer) tickWait(node *paxos.Node) {
@@ -126,7 +135,7 @@ func (r *Recoverer) tickWait(node *paxos.Node) {
 
 func (r *Recoverer) waitEnd() time.Time {
 	wait := longWait
-	if r.hasLeader {
+	if r.clusterRuns {
 		wait = shortWait
 	}
 	return r.contactAt.Add(min(r.env.Scaled(wait), maxWait))
@@ -153,7 +162,7 @@ func (r *Recoverer) ask(node *paxos.Node, members paxos.Addresses) {
 	}
 }
 
-// Ignores reports whether the node drops a message of the protocol.
+// Ignores reports whether the node drops a message of the protocol, or handles it only later.
 func (r *Recoverer) Ignores(node *paxos.Node, from paxos.NodeID, message paxos.Message) bool {
 	if r.phase != waiting {
 		return r.reporters != 0 && r.isRuledOut(node, from, message)
@@ -163,14 +172,18 @@ func (r *Recoverer) Ignores(node *paxos.Node, from paxos.NodeID, message paxos.M
 	// quorum, or begin an election that it cannot join.
 	switch m := message.(type) {
 	case paxos.Active:
-		r.hasLeader = true
+		r.clusterRuns = true
 		return false
 	case paxos.Decision, paxos.Welcome, paxos.Told:
 		return false
 	case paxos.Propose:
 		return m.Slot >= node.Replica.Slot
 	case paxos.Prepare:
-		return m.Slot >= node.Replica.Slot
+		needsPromise := m.Slot >= node.Replica.Slot
+		if needsPromise && m.BallotNum.Leader == from && !m.BallotNum.Less(r.prepare.BallotNum) {
+			r.prepare = m
+		}
+		return needsPromise
 	}
 	return true
 }
