@@ -198,9 +198,9 @@ func isWholeEDN(damage string, before, after []byte) bool {
 	return len(after) > 0 && isCutAtLineEnd(damage, before, after) || byteDamage[damage] != nil && hasLongerComments
 }
 
-// isWholeLog excuses a log that ends early, and compressed lines, which a message may quote.
+// isWholeLog excuses a log that ends early.
 func isWholeLog(damage string, _, _ []byte) bool {
-	return damage == "cut" || damage == "zeros to the end" || damage == "compressed lines"
+	return damage == "cut" || damage == "zeros to the end"
 }
 
 // isWholeScenario excuses a scenario that ends early, or in which commands have become a comment.

@@ -54,6 +54,7 @@ var lineDamage = map[string]func(head, lines, tail string) string{
 		}
 		return wrapped
 	}),
+	"wrapped lines":          inLines(strings.NewReplacer("\t:invoke", "\n:invoke", "\t:ok", "\t:o\nk").Replace),
 	"lines in color":         inLines(colored("\t")),
 	"lines from a color tty": inLines(colored(" ")),
 }
@@ -95,11 +96,27 @@ var treeDamage = map[string]func(t *testing.T, path string){
 	"broken link": func(t *testing.T, path string) { moveAndLink(t, path, "away", "unmounted") },
 	"compressed": func(t *testing.T, path string) {
 		if filekind.IsFile(path) {
-			putFile(t, path+".gz", compressed(textOf(t, path)))
+			compressAs(t, path, path+".gz")
 		} else {
-			putFile(t, path+".tar.gz", compressed(path))
+			compressAs(t, path, path+".tar.gz")
 		}
-		require.NoError(t, os.RemoveAll(path))
+	},
+	"zipped on Windows": func(t *testing.T, path string) { compressAs(t, path, withoutExtension(path)+".zip") },
+	"no extension": func(t *testing.T, path string) {
+		if extension := filepath.Ext(path); extension == ".journal" || extension == ".ndjson" {
+			require.NoError(t, os.Rename(path, withoutExtension(path))) // Their content names their format.
+		}
+	},
+	"name of a download": func(t *testing.T, path string) {
+		if name := filepath.Base(path); name == "verdict.json" || filepath.Ext(name) == ".ndjson" {
+			require.NoError(t, os.Rename(path, withoutExtension(path)+" (1)"+filepath.Ext(path)))
+		}
+	},
+	"rotated": func(t *testing.T, path string) {
+		if strings.HasPrefix(filepath.Base(path), "client-") && filekind.IsFile(path) {
+			compressAs(t, path, path+".1.gz")
+			putFile(t, path, "")
+		}
 	},
 	"longer name": func(t *testing.T, path string) { require.NoError(t, os.Rename(path, path+".old")) },
 	"below a directory named later": func(t *testing.T, path string) {
@@ -108,6 +125,14 @@ var treeDamage = map[string]func(t *testing.T, path string){
 			require.NoError(t, os.Remove(path))
 		}
 	},
+}
+
+func withoutExtension(path string) string { return strings.TrimSuffix(path, filepath.Ext(path)) }
+
+// compressAs replaces a file or a directory with an archive, whose content no check reads.
+func compressAs(t *testing.T, path, archive string) {
+	putFile(t, archive, compressed(path))
+	require.NoError(t, os.RemoveAll(path))
 }
 
 // moveAndLink moves a file or a directory, and leaves a link to the target in its place.

@@ -98,7 +98,10 @@ func verifyAny(ctx context.Context, c *cli.Command, in filekind.Input) error {
 	if err := onlyFlags(c, flags, "on "+string(in.Kind)); err != nil {
 		return err
 	}
-	return verify(ctx, c, in)
+	if err := verify(ctx, c, in); err != nil || !in.Kind.IsDir() {
+		return err
+	}
+	return in.RequireUsualNames()
 }
 
 var tlcFlagNames = []string{"tlc", "dir", "workers", "properties", "segment"}

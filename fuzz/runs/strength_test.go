@@ -86,16 +86,19 @@ func TestLongFaultStrength(t *testing.T) {
 		"if the protocol or the faults have changed, review the difference and run with -update")
 }
 
-// If no node votes from some slot on, the Progress check fails under every class of faults.
+// If no node votes from some slot on, the Progress check fails under every class of faults, even
+// with the limits of the worst case.
 func TestProgressCheckDetectsStalls(t *testing.T) {
 	roles := paxos.DefaultRoles()
 	roles.Acceptor = func(n *paxos.Node, d *paxos.Durable) paxos.Role { return stallingAcceptor{paxos.NewAcceptor(n, d)} }
 	for _, f := range faultClasses {
-		s := strengthSimulation(f.faults, 1)
-		s.Roles = roles
-		o, err := s.Run(nil, nil)
-		require.NoError(t, err)
-		assert.Equal(t, sim.Progress, o.Property(), f.name)
+		for _, worstCase := range []bool{false, true} {
+			s := strengthSimulation(f.faults, 1)
+			s.Roles, s.WorstCase = roles, worstCase
+			o, err := s.Run(nil, nil)
+			require.NoError(t, err)
+			assert.Equal(t, sim.Progress, o.Property(), "%s, WorstCase %v", f.name, worstCase)
+		}
 	}
 }
 

@@ -28,6 +28,34 @@ type Listing struct {
 // HasName reports whether a file is named like a journal.
 func HasName(name string) bool { return strings.HasSuffix(name, Suffix) }
 
+// Renamed returns the paths of the journals in a directory that have lost their suffix: the files
+// that begin like a journal, and the archives that are named like one. A file that cannot be read
+// is not among them, because it may be a node's key.
+func Renamed(d *listing.Dir) []string {
+	paths := d.PackedLike("N1-20060102T150405.000000000Z" + Suffix)
+	for _, name := range d.Files {
+		if isRenamed(d.Join(name)) {
+			paths = append(paths, d.Join(name))
+		}
+	}
+	return paths
+}
+
+// isRenamed reports whether a file begins like a journal, although its name lacks the suffix.
+func isRenamed(path string) bool {
+	if strings.Contains(filepath.Base(path), Suffix) {
+		return false
+	}
+	file, err := os.Open(path)
+	if err != nil {
+		return false
+	}
+	defer file.Close()
+	start := make([]byte, len(magic))
+	_, err = io.ReadFull(file, start)
+	return err == nil && string(start) == magic
+}
+
 // List finds the journals in a directory and its subdirectories, and fails if there are none.
 //
 // It leaves out files that end before their header does: a node that is killed as it starts leaves
@@ -72,20 +100,20 @@ func List(dir string) (Listing, error) {
 	return l, nil
 }
 
-// A listedFile is named like a journal.
+// A listedFile is named like a journal, or begins like one.
 type listedFile struct {
 	path string
 	size int64
 }
 
-// findFiles returns the files that are named like journals. The largest come first, so that a copy
-// that was taken during the run follows its original.
+// findFiles returns the files that may be journals. The largest come first, so that a copy that was
+// taken during the run follows its original.
 func findFiles(dir string) (files []listedFile, err error) {
 	var dirs []string
 	err = listing.Walk(dir, func(d *listing.Dir) error {
-		for _, path := range d.Find(HasName) {
+		for _, path := range append(d.Find(HasName), Renamed(d)...) {
 			info, err := os.Stat(path)
-			if err != nil || !info.Mode().IsRegular() || !HasName(path) {
+			if err != nil || !info.Mode().IsRegular() || !HasName(path) && !isRenamed(path) {
 				return listing.UnreadError(path)
 			}
 			files, dirs = append(files, listedFile{path, info.Size()}), append(dirs, filepath.Dir(path))
@@ -94,6 +122,9 @@ func findFiles(dir string) (files []listedFile, err error) {
 	})
 	if err != nil {
 		return nil, err
+	}
+	if len(dirs) == 0 { // The directories of all nodes may be packed.
+		dirs = []string{filepath.Join(dir, "N1")}
 	}
 	lost, err := listing.LostBeside(dir, dirs)
 	if len(lost) > 0 {

@@ -62,6 +62,9 @@ func OperationFiles(dir string) (paths, others []string, err error) {
 	}
 
 	paths = d.Find(func(name string) bool { return extensions[filepath.Ext(name)] })
+	paths = append(paths, d.PackedLike(paths...)...)
+	slices.Sort(paths)
+	paths = slices.Compact(paths)
 	for _, name := range slices.Concat(d.Files, d.Unreadable) {
 		if _, isInput := slices.BinarySearch(paths, d.Join(name)); !isInput {
 			others = append(others, name)

@@ -89,11 +89,11 @@ func (p *pairing) sortByTime(intervals []interval, options Options) {
 	if !options.toleratesScales {
 		isExempt := func(i int) bool {
 			o := &p.operations[i]
-			setsInitial := o.outcome == "ok" && o.overwrites() && intervals[i].end.whole <= 1 // a made-up write at time 0
+			setsInitial := o.outcome == "ok" && intervals[i].end.whole <= 1 && o.onlyWrites() // a made-up write at time 0
 			return setsInitial || o.outcome == "fail" && o.failure == nil
 		}
 		where := func(m moment) string { return p.where(p.operations[m.operation].line) }
-		rescue.Check(checkScale(moments, isExempt, where))
+		rescue.Check(cmp.Or(checkScale(moments, isExempt, where), checkTimesAreSet(moments, where)))
 	}
 	for i, m := range moments {
 		if o := &p.operations[m.operation]; m.isEnd {

@@ -120,6 +120,9 @@ func (t *timedReader) readOperation(v value) {
 	t.add(o, call, end, errorText(v.path("error")))
 }
 
+// noErrorTexts are what a harness records if it prints the error of a call that has none.
+var noErrorTexts = []string{"<nil>", "None", "null", "OK", "ok"}
+
 // outcome returns the type of an operation. An error leaves it unknown whether a write happened.
 func (t *timedReader) outcome(v value, returned bool) string {
 	stated, failure := v.path("type"), v.path("error")
@@ -133,6 +136,9 @@ func (t *timedReader) outcome(v value, returned bool) string {
 		t.fail(v.line, "the operation has a response, but no return time")
 	case stated.text == "ok" && hasError:
 		t.ignore(v.line, "the error of an operation that is ok")
+	case returned && slices.Contains(noErrorTexts, failure.text):
+		t.ignore(v.line, "an error that may mean success (%v)", failure)
+		return "info"
 	case hasError || !returned:
 		return "info"
 	}

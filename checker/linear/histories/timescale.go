@@ -2,6 +2,7 @@ package histories
 
 import (
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -52,6 +53,27 @@ func checkScale(moments []moment, isExempt func(operation int) bool, where func(
 		previous = m
 	}
 	return nil
+}
+
+// checkTimesAreSet returns an error if a harness has left all times at zero. All operations would
+// count as concurrent, so no read could be stale. That takes two writes and a read.
+func checkTimesAreSet(moments []moment, where func(moment) string) error {
+	isSet := func(m moment) bool { return m.at != never && m.at.compare(instant{}) != 0 }
+	if len(moments) < 2*3 || slices.ContainsFunc(moments, isSet) {
+		return nil
+	}
+	return fmt.Errorf("%s: all calls and returns have the time zero: record when each operation began and ended",
+		where(moments[0]))
+}
+
+// onlyWrites reports whether an operation changes the state without reading it.
+func (o *operation) onlyWrites() bool {
+	if o.verb != "txn" {
+		return !o.observes() && !o.isConditional()
+	}
+	return !slices.ContainsFunc(o.value.items, func(step value) bool {
+		return len(step.items) == 0 || !slices.Contains([]string{"w", "write", "append"}, step.items[0].text)
+	})
 }
 
 // asWritten shows a time in its kind. A calendar time loses its zone and its decimals.

@@ -175,7 +175,7 @@ func File(dir, name string) (string, error) {
 	if slices.Contains(d.Dirs, name) {
 		return "", UnreadError(d.Join(name))
 	}
-	if paths := d.Named(name); len(paths) > 0 {
+	if paths := append(d.Named(name), d.PackedLike(name)...); len(paths) > 0 {
 		return "", UnreadError(paths[0])
 	}
 	return "", nil
@@ -207,6 +207,25 @@ func unpacked(name string) string { return packedSuffix.ReplaceAllString(name, "
 // element of the path, without numbers and without a suffix such as .gz.
 func CommonName(path string) string {
 	return number.ReplaceAllString(unpacked(filepath.Base(path)), "")
+}
+
+// PackedLike returns the paths of the archives that stand for a missing file which is named like
+// one of the inputs, apart from its numbers. [Dir.Find] overlooks two kinds of these: Windows packs
+// client-2.json as client-2.zip, and logrotate packs its older part as client-2.json.1.gz.
+func (d *Dir) PackedLike(inputs ...string) (paths []string) {
+	extensions := map[string]string{} // by the names that an archive may have in common with an input
+	for _, input := range inputs {
+		name, extension := CommonName(input), filepath.Ext(input)
+		extensions[strings.TrimSuffix(name, extension)], extensions[name+"."] = extension, ""
+	}
+	for _, name := range d.Files {
+		extension, isLike := extensions[CommonName(name)]
+		_, exists := slices.BinarySearch(d.Files, unpacked(name)+extension)
+		if isLike && !exists && unpacked(name) != name {
+			paths = append(paths, d.Join(name))
+		}
+	}
+	return paths
 }
 
 // LostDirs returns the paths of the archives and broken links that stand for a missing directory

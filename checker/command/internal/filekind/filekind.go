@@ -212,7 +212,7 @@ var recordedName = regexp.MustCompile(`^N\d+-.*` + regexp.QuoteMeta(journal.Suff
 func hasJournals(dir string) (found bool, err error) {
 	err = listing.Walk(dir, func(d *listing.Dir) error {
 		found = slices.ContainsFunc(d.Find(journal.HasName), journal.HasName) ||
-			len(d.Find(recordedName.MatchString)) > 0
+			len(d.Find(recordedName.MatchString)) > 0 || len(journal.Renamed(d)) > 0
 		if found {
 			return fs.SkipAll
 		}
