@@ -86,19 +86,21 @@ func TestLongFaultStrength(t *testing.T) {
 		"if the protocol or the faults have changed, review the difference and run with -update")
 }
 
-// If no node votes from some slot on, the Progress check fails under every class of faults, even
-// with the limits of the worst case.
+// If no node votes from some slot on, the Progress check fails under every class of faults.
 func TestProgressCheckDetectsStalls(t *testing.T) {
 	roles := paxos.DefaultRoles()
 	roles.Acceptor = func(n *paxos.Node, d *paxos.Durable) paxos.Role { return stallingAcceptor{paxos.NewAcceptor(n, d)} }
 	for _, f := range faultClasses {
-		for _, worstCase := range []bool{false, true} {
-			s := strengthSimulation(f.faults, 1)
-			s.Roles, s.WorstCase = roles, worstCase
-			o, err := s.Run(nil, nil)
-			require.NoError(t, err)
-			assert.Equal(t, sim.Progress, o.Property(), "%s, WorstCase %v", f.name, worstCase)
-		}
+		s := strengthSimulation(f.faults, 1)
+		s.Roles = roles
+		o, err := s.Run(nil, nil)
+		require.NoError(t, err)
+		assert.Equal(t, sim.Progress, o.Property(), f.name)
+
+		s.WorstCase = true // The faults may end within this limit, and the stall then fails Liveness.
+		o, err = s.Run(nil, nil)
+		require.NoError(t, err)
+		assert.Contains(t, []string{sim.Progress, "Liveness"}, o.Property(), f.name)
 	}
 }
 
