@@ -192,6 +192,23 @@ func TestToleranceCountsOnlyMembersThatCanVoteNow(t *testing.T) {
 	requireUncounted(4, Unheard(1))
 }
 
+func TestNodeThatHearsNobodyIsNotSaidToCatchUp(t *testing.T) {
+	voters := paxos.Voters{{Address: 1, Disk: 1}, {Address: 2, Disk: 2}, {Address: 3, Disk: 3}}
+	r := newRosterTest(t)
+	r.flags = peermsg.Behind
+	r.after(base.GreetingInterval)
+	failures, uncounted := r.Tolerance(voters, 10)
+	require.Equal(t, -1, failures, "one more node is enough")
+	require.Equal(t, []Uncounted{{2, Unheard(1)}, {3, Unheard(1)}}, uncounted)
+
+	_, uncounted = r.Tolerance(voters[:1], 10)
+	require.Len(t, uncounted, 1, "the only member can lag behind its own log")
+
+	r.HandleGreeting(2, &peermsg.Greeting{Disk: 2})
+	_, uncounted = r.Tolerance(voters, 10)
+	require.Contains(t, uncounted[0].Reason, CatchingUp)
+}
+
 func TestMemberThatTheLeaderHearsIsNotDown(t *testing.T) {
 	const leader, other, member = 2, 4, 3
 	r, hearsMember := newRosterTest(t), &peermsg.Greeting{Hears: paxos.AddressesOf(member)}

@@ -63,6 +63,9 @@ func (r *Roster) whyUncounted(a paxos.NodeID, voters paxos.Voters, slot paxos.Sl
 		return Unheard(r.env.Self)
 	}
 
+	// A restarted node is behind until it hears a peer. The remedy for that is to start the peer.
+	isIsolated := r.heard == 0 && voters.MembersFrom(slot).Len() > 1
+
 	switch {
 	case voters.Stage(a, g.Disk, slot) == paxos.StageSuperseded:
 		return "its vote was given to a later data directory: start it on that one, or on an empty one"
@@ -72,7 +75,7 @@ func (r *Roster) whyUncounted(a paxos.NodeID, voters paxos.Voters, slot paxos.Sl
 	case g.Has(peermsg.Quarantined):
 		return "it is quarantined: keep a copy of its data directory, then restart it with the others' binary, " +
 			"or remove it"
-	case g.Has(peermsg.Behind):
+	case g.Has(peermsg.Behind) && !isIsolated:
 		return CatchingUp + ": wait, but if its lag keeps growing, reduce the load or give it a faster machine"
 	}
 	return ""
