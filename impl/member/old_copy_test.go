@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -182,4 +183,33 @@ func TestOldCopyLosesNoWriteThatAPeerHas(t *testing.T) {
 			})
 		})
 	}
+}
+
+// N2 and N3 could elect a leader long before the write has crossed the link of N1.
+func TestOldCopyWaitsForALargeWriteOnASlowLink(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const rate = 200_000
+		c := ledBy(t, 1, nil)
+		copied := c.copyDisk(2)
+		c.start(2)
+		c.kill(3)
+		require.Equal(t, "1", c.invoke(1, "anne "+strings.Repeat("x", 900_000)))
+		require.Equal(t, "2", c.invoke(1, "anne")) // With this vote, N1 stores that the first is decided.
+		c.kill(1)
+		c.kill(2)
+
+		c.disks[2] = copied
+		c.slowDown(1, time.Millisecond, rate)
+		c.options = func(o *Options) {
+			connect := o.Connect
+			o.Connect = func(receive func(paxos.NodeID, []byte)) (Network, error) {
+				n, err := connect(receive)
+				return busyLinks{n.(*link), time.Now(), rate}, err
+			}
+		}
+		c.startAll()
+		output, err := c.nodes[3].Read(withinTimeouts(t, 200), "anne")
+		require.NoError(t, err)
+		assert.Equal(t, "2", output)
+	})
 }

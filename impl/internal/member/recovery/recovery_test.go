@@ -36,10 +36,11 @@ type fixture struct {
 type network struct {
 	membertest.Network
 	disconnected paxos.Addresses
+	received     uint64 // from each peer
 }
 
 func (n *network) Connected(to paxos.NodeID) bool { return !n.disconnected.Has(to) }
-func (n *network) Received(paxos.NodeID) uint64   { return 0 }
+func (n *network) Received(paxos.NodeID) uint64   { return n.received }
 
 func newFixture(t *testing.T) *fixture {
 	f := &fixture{t: t, node: membertest.Node(), responding: paxos.AddressesOf(2, 3)}
@@ -283,6 +284,12 @@ func TestReportEndsWhenItsSenderCannotHelp(t *testing.T) {
 	greet := func(nonce uint64, fresh bool) func(*fixture) {
 		return func(f *fixture) { f.ObserveGreeting(2, &peermsg.Greeting{Nonce: nonce}, fresh) }
 	}
+	transfer := func(f *fixture, steps int, bytes uint64) {
+		for range steps {
+			f.network.received += bytes
+			f.pass(4, ask)
+		}
+	}
 	for name, test := range map[string]struct {
 		then  func(*fixture)
 		stays bool
@@ -298,6 +305,21 @@ func TestReportEndsWhenItsSenderCannotHelp(t *testing.T) {
 		"it sends them slowly":   {func(f *fixture) { f.pass(5, ask); f.executeBelow(2); f.pass(5, ask) }, true},
 		"it sends a snapshot":    {func(f *fixture) { f.installs = true; f.pass(20, ask) }, true},
 		"only heartbeats arrive": {func(f *fixture) { f.pass(7, ask, paxos.Active{BallotNum: high}) }, false},
+		"it sends a large one":   {func(f *fixture) { transfer(f, maxExtensions, transferStep) }, true},
+		"it sends few bytes":     {func(f *fixture) { transfer(f, 2, transferStep/4) }, false},
+		"it sends other data":    {func(f *fixture) { transfer(f, maxExtensions+1, transferStep) }, false},
+		"it sends two large ones": {func(f *fixture) {
+			transfer(f, maxExtensions, transferStep)
+			f.executeBelow(2)
+			transfer(f, maxExtensions, transferStep)
+		}, true},
+		"it sends data, but no heartbeat": {func(f *fixture) {
+			f.executeBelow(5)
+			for range 2 {
+				f.network.received += transferStep
+				f.pass(4, accept)
+			}
+		}, false},
 		"its ballot leads": {func(f *fixture) {
 			f.executeBelow(5)
 			f.pass(20, accept, paxos.Active{BallotNum: high})

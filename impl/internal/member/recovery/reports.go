@@ -22,6 +22,9 @@ type report struct {
 	helpsFrom time.Time // when the sender's own wait has ended at the latest, or zero
 	// helpedAt is when the node last came closer to the report, or heard a leader that satisfies it.
 	helpedAt time.Time
+
+	received   uint64 // the sender's Outbox.BulkReceived at the last extension
+	extensions int    // since the node has last executed a slot; see extendForTransfer
 }
 
 // isPassedBy reports whether the report causes no drop at a node.
@@ -36,6 +39,13 @@ type dropSeries struct{ first, last time.Time }
 // patience is for how long a report may cause drops without helping. That is enough for the
 // node to find a route to the reporter, or to begin an election.
 const patience = 6 * paxos.LeaderTimeout
+
+// On a slow link, one large decision takes longer than the patience. So each transferStep bytes from
+// the reporter renew the patience. The limit ends a report whose sender transfers only other data.
+const (
+	transferStep  = 64 << 10
+	maxExtensions = 64 // for each slot; that covers several times member.MaxCommand
+)
 
 // HandleRequest reports the node's promise, and its votes in the slots that neither node has
 // executed. A node without a vote responds too, so that the peer need not wait.
@@ -66,6 +76,7 @@ func (r *Recoverer) HandleReport(from paxos.NodeID, m peermsg.VotesReport) {
 	}
 	r.reporters = r.reporters.With(from)
 	r.reports[from] = report{nonce: m.Nonce, slot: m.Slot, promised: m.Promised}
+	r.reports[from].received, _ = r.config.Outbox.BulkReceived(from)
 	if m.Waits {
 		r.reports[from].helpsFrom = r.env.Now.Add(maxWait)
 	} else if m.Slot != 0 {
@@ -155,14 +166,15 @@ func (r *Recoverer) expireReports(node *paxos.Node, isInstalling bool) {
 	for _, a := range r.reporters.List() {
 		p := &r.reports[a]
 		if advances {
-			p.helpedAt = r.env.Now
+			p.helpedAt, p.extensions = r.env.Now, 0
 		}
 		if p.isPassedBy(node) && len(r.uncast) == 0 {
 			continue
 		}
 
-		if p.slot > r.slot { // without a leader, only a read tells the Replica that it lags
-			r.config.CatchUp(&r.barrier)
+		if p.slot > r.slot {
+			r.config.CatchUp(&r.barrier) // without a leader, only a read tells the Replica that it lags
+			r.extendForTransfer(a)
 		}
 		r.config.Peers.KeepProbing()
 		isSilent := base.Latest(r.drops.first, r.config.Peers.Health(a).AliveAt).Before(r.config.Peers.Recent())
@@ -172,5 +184,15 @@ func (r *Recoverer) expireReports(node *paxos.Node, isInstalling bool) {
 			r.env.Log.Info("voting without having caught up with a member", "peer", a.String(), "silent", isSilent)
 			r.forget(a)
 		}
+	}
+}
+
+// extendForTransfer counts a reporter's data as help, because the next decision may be part of it.
+func (r *Recoverer) extendForTransfer(a paxos.NodeID) {
+	p := &r.reports[a]
+	received, _ := r.config.Outbox.BulkReceived(a)
+	if received-p.received >= transferStep && p.extensions < maxExtensions {
+		p.helpedAt, p.received = r.env.Now, received
+		p.extensions++
 	}
 }
