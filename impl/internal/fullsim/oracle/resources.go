@@ -63,7 +63,9 @@ func newResources(c checker, load *load) {
 	c.world.On.Sampled.Do(o.checkQueues, o.checkDecisions, o.checkRetained, o.checkFiles, o.checkLog)
 }
 
-// checkVotes checks that a member at its limit of unapplied votes casts none in a later slot.
+// checkVotes checks that a member at its limit of unapplied votes casts none in a later slot. A
+// member that recovers may exceed the limit: it casts only the votes that its peers have reported,
+// and an old copy would lose a write without them.
 func (o *resources) checkVotes(s *env.Server) {
 	node, u := s.Probe.Node(), o.servers.of(s)
 	if node.Acceptor == nil {
@@ -76,7 +78,8 @@ func (o *resources) checkVotes(s *env.Server) {
 	}
 
 	unapplied := node.Acceptor.Accepted.From(node.Replica.Slot + 1)
-	if size := voteBytes(unapplied.Below(before + 1)); size > o.world.Limits().Backlog {
+	size := voteBytes(unapplied.Below(before + 1))
+	if size > o.world.Limits().Backlog && !(s.Member != nil && s.Member.Status().Recovering) {
 		o.violate(propertyMemory, "%v goes on voting with %d bytes of votes that it has not applied", s.Node, size)
 	}
 }
