@@ -10,7 +10,8 @@
 //	            slots, and a promise cannot be handled in that way.
 //
 // To the protocol, a recovered vote is a late duplicate, and a dropped message is lost. So the
-// recovery cannot harm the safety of a cluster without copies.
+// recovery cannot harm the safety of a cluster without copies. spec/OldCopy.tla models the rule for
+// one slot, but not the expiry of a report.
 //
 // Guarantees: docs/operate/repairs.md says which writes survive an old copy. The wait lasts at most
 // a second from the first contact with a peer. A report stops causing drops when its sender
