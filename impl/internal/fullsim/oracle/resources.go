@@ -32,6 +32,8 @@ type usage struct {
 	wasCheckpointing bool // likewise
 	burst            int  // the most that the log has grown between two samples, before a checkpoint began
 
+	joinsQuorums bool // the process has sent an Accept or an Accepted
+
 	lastVote  paxos.Slot
 	slot      paxos.Slot // at the last sample
 	overdrawn int        // samples at which it had applied more, although its log was at the limit
@@ -48,6 +50,12 @@ func newResources(c checker, load *load) {
 	c.world.On.Sent.Do(func(f env.Frame) {
 		u := o.servers.of(f.From)
 		u.largestFrame = max(u.largestFrame, len(f.Bytes))
+		for _, part := range f.Parts {
+			switch part.Paxos.(type) {
+			case paxos.Accept, paxos.Accepted:
+				u.joinsQuorums = true
+			}
+		}
 	})
 	c.world.On.CallBlocked.Do(func(call *env.Call) {
 		if !call.IsCommand() {
@@ -63,9 +71,9 @@ func newResources(c checker, load *load) {
 	c.world.On.Sampled.Do(o.checkQueues, o.checkDecisions, o.checkRetained, o.checkFiles, o.checkLog)
 }
 
-// checkVotes checks that a member at its limit of unapplied votes casts none in a later slot. A
-// member that recovers may exceed the limit: it casts only the votes that its peers have reported,
-// and an old copy would lose a write without them.
+// checkVotes checks that a member at its limit of unapplied votes casts none in a later slot. Until
+// a restarted member joins a quorum, it may exceed the limit by the votes that its peers have
+// reported, because an old copy would lose a write without them.
 func (o *resources) checkVotes(s *env.Server) {
 	node, u := s.Probe.Node(), o.servers.of(s)
 	if node.Acceptor == nil {
@@ -78,8 +86,7 @@ func (o *resources) checkVotes(s *env.Server) {
 	}
 
 	unapplied := node.Acceptor.Accepted.From(node.Replica.Slot + 1)
-	size := voteBytes(unapplied.Below(before + 1))
-	if size > o.world.Limits().Backlog && !(s.Member != nil && s.Member.Status().Recovering) {
+	if size := voteBytes(unapplied.Below(before + 1)); size > o.world.Limits().Backlog && u.joinsQuorums {
 		o.violate(propertyMemory, "%v goes on voting with %d bytes of votes that it has not applied", s.Node, size)
 	}
 }
