@@ -62,7 +62,7 @@ func (r *Report) checkResponses(p *parsed, options Options) {
 	r.add(checkerName(judges), scope, len(operations), start, r.Verdict, searchComments[r.Verdict])
 	brute := r.bruteForce(p, options)
 	switch {
-	case first == nil:
+	case first == nil, options.VerdictOnly:
 	case first.impossible != nil:
 		r.explainImpossible(p, initial, first)
 	case out.Writes > 0:

@@ -73,6 +73,16 @@ func TestHistoryIsHarmOnlyIfNoOrderExplainsIt(t *testing.T) {
 	}
 }
 
+func TestVerdictOnlyKeepsTheHarm(t *testing.T) {
+	for _, verdictOnly := range []bool{false, true} {
+		o := putAndGet("ok 2")
+		o.harmOnly = true
+		require.NoError(t, o.checkHistory(linear.Options{VerdictOnly: verdictOnly}))
+		assert.Equal(t, Linearizability, o.Property())
+		assert.Equal(t, verdictOnly, o.Report.Counterexample == nil)
+	}
+}
+
 func TestHistoryWithoutVerdictIsNoHarmAndNoPass(t *testing.T) {
 	o := putAndGet("ok 1")
 	o.History.Events = o.History.Events[:1]

@@ -47,6 +47,7 @@ func (o *Outcome) confirmViolation(options linear.Options) error {
 		return nil
 	}
 
+	options.VerdictOnly = options.VerdictOnly || !o.drops(SlotOrder)
 	alone, err := CheckResponses(o.History, options)
 	if err != nil {
 		return err

@@ -37,6 +37,10 @@ type Simulation struct {
 	// the workload's invariant. Outcome.Report is then nil.
 	SkipLinearizability bool
 
+	// SkipExplanation is for runs that nobody reads. The history gets its verdict, but may lack a
+	// counterexample, for which the search can take a thousand times as long as the run.
+	SkipExplanation bool
+
 	// SkipValidation turns off trace validation, which compares each step with the specification.
 	// The simulator's own invariants are always checked.
 	SkipValidation bool
