@@ -41,12 +41,16 @@ func (f Failure) Print(ctx context.Context, out Output) error {
 		return nil
 	}
 
-	fmt.Fprint(out.Writer, "\nsearching for the effect on clients; Ctrl-C skips this, and keeps the files above\n")
+	goal, heading := "the effect on clients", "the same bug, in a run that shows more of its effect"
+	if isLongWrongResponse(shrunk) {
+		goal, heading = "a shorter run", "the same bug, in a shorter run"
+	}
+	fmt.Fprintf(out.Writer, "\nsearching for %s; Ctrl-C skips this, and keeps the files above\n", goal)
 	file, err := f.searchForHarm(ctx, shrunk)
 	switch {
 	case err != nil:
 	case file != shrunk:
-		err = out.describe("the same bug, in a run that shows more of its effect", file)
+		err = out.describe(heading, file)
 	case file.Note != "":
 		fmt.Fprintln(out.Writer, file.Note)
 		_, err = file.SaveFound(out.Dir) // the same files, with the note

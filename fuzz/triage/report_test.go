@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/checker/refine"
+	"multipaxos/fuzz/episode"
 	"multipaxos/fuzz/runs"
 	"multipaxos/fuzz/runs/faultyroles"
 	"multipaxos/impl/paxos"
@@ -107,6 +108,47 @@ func TestStuckRunIsReportedAtOnceAndUpToItsRepetition(t *testing.T) {
 	_, err := f.Investigate(t.Context())
 	require.NoError(t, err)
 	assert.Equal(t, 1, searches)
+}
+
+// secretive is an Acceptor that hides its votes from readers, so a node that lags serves stale reads.
+type secretive struct{ *paxos.Acceptor }
+
+func (s secretive) Deliver(out *paxos.Out, from paxos.Address, m paxos.Message) {
+	s.Acceptor.Deliver(out, from, m)
+	for i, e := range out.Messages {
+		if told, ok := e.Message.(paxos.Told); ok {
+			told.Slot = 1
+			out.Messages[i].Message = told
+		}
+	}
+}
+
+func TestLongRunWithAWrongResponseIsFollowedByAShortOne(t *testing.T) {
+	walk := episode.Walk{Machine: "bank", Roles: paxos.DefaultRoles(), Adapt: func(s runs.Schedule) runs.Schedule {
+		s.Reads, s.HarmOnly, s.SkipValidation, s.SkipLinearizability = true, true, true, false
+		s.SkipExplanation = true
+		return s
+	}}
+	walk.Roles.Acceptor = func(n *paxos.Node, d *paxos.Durable) paxos.Role { return secretive{paxos.NewAcceptor(n, d)} }
+	var f Failure
+	for isLong := false; !isLong; walk.Seed++ {
+		require.Less(t, walk.Seed, uint64(100), "no walk has a late wrong response")
+		o, err := walk.Run()
+		require.NoError(t, err)
+		if o.Failure() == "" {
+			continue
+		}
+		f = Schedule(*o.Schedule, o, "found by a test")
+		f.Scripted, f.ShrinkBudget, f.HarmBudget = true, 1, 400_000
+		shrunk, _, err := f.shrink(t.Context())
+		require.NoError(t, err)
+		isLong = isLongWrongResponse(shrunk)
+	}
+
+	var output strings.Builder
+	require.NoError(t, f.Print(t.Context(), Output{Writer: &output, Dir: t.TempDir()}))
+	_, second, _ := strings.Cut(output.String(), "\nsearching for a shorter run;")
+	assert.Regexp(t, `(?s)\nshrunk to 1?\d\d steps\n.*\nharm: +found: Linearizability\n`, second)
 }
 
 func TestReportSaysShrunkOnlyOfAShorterRun(t *testing.T) {

@@ -7,6 +7,7 @@
 //
 //  1. reduce it to a short run with the same first wrong step (packages search and shrink);
 //  2. unless that run shows harm, search for a run in which clients see the consequence (search);
+//     also search if the run shows a wrong response, but has stayed too long to read;
 //  3. shrink that run, with few operations as the first goal (shrink).
 //
 // Stage 2 may take minutes and find nothing. So [Failure.Print] saves and reports the run of stage
@@ -70,6 +71,7 @@ type Bar interface {
 
 const (
 	shortSchedule = 1000              // acts up to which the search for harm starts from a run as it is
+	readableRun   = 300               // steps up to which a run with a wrong response is short enough
 	maxThirdStage = shrink.Budget / 5 // more rarely shortens a run of that search
 )
 
@@ -131,7 +133,14 @@ func (f Failure) shrink(ctx context.Context) (file *savedrun.File, isFinal bool,
 	}
 	// A user's predicate says itself what is wrong.
 	isPredicate := f.Outcome.Property() == runs.Refinement && f.Outcome.Refinement.IsPredicate
-	return file, isPredicate || showsHarm(file) && !f.WantsWrongResponse, nil
+	return file, isPredicate || showsHarm(file) && !f.WantsWrongResponse && !isLongWrongResponse(file), nil
+}
+
+// isLongWrongResponse reports whether a run has a wrong response, but is too long to read. Such a
+// run hardly shrinks if only the check at its end notices the response. The search for harm usually
+// finds a short one.
+func isLongWrongResponse(f *savedrun.File) bool {
+	return f.Outcome().Property() == runs.Linearizability && f.Steps > readableRun
 }
 
 // searchForHarm is the second and the third stage. If it finds no better run, it returns shrunk
@@ -166,6 +175,9 @@ func (f Failure) searchForHarm(ctx context.Context, shrunk *savedrun.File) (*sav
 		}
 		if file, err = f.record(small); err != nil {
 			return nil, err
+		}
+		if isLongWrongResponse(shrunk) && file.Steps >= shrunk.Steps && !f.WantsWrongResponse {
+			return shrunk, nil
 		}
 	}
 	switch {
