@@ -26,6 +26,8 @@ var neverSampled = map[string]string{
 	"option Until":          "it only ends a run",
 	"option StopAfterEvent": "it only ends a run",
 	"option KeepGoing":      "it only matters after a built-in invariant is violated",
+	"option HarmOnly":       "like KeepGoing",
+	"option Dropped":        "like KeepGoing",
 	"option Probe":          "it checks progress, which is no property of a state or step",
 	"option ProbeEvery":     "like Probe",
 	"option ProbeEndless":   "like Probe",
