@@ -33,7 +33,8 @@ func investigateQuickly(s *runs.Schedule, o *runs.Outcome) string {
 	if err != nil {
 		return unsaved(err)
 	}
-	failure := triage.Failure{Outcome: o, Schedule: s, Origin: origin, ShrinkBudget: quickBudget, HarmBudget: quickBudget}
+	failure := triage.Failure{Outcome: o, Schedule: s, Origin: origin, WantsWrongResponse: true,
+		ShrinkBudget: quickBudget, HarmBudget: quickBudget}
 	file, err := failure.Investigate(context.Background())
 	if broken, ok := errors.AsType[*triage.MachineError](err); ok {
 		return broken.Error() + "\n"

@@ -48,7 +48,8 @@ type Failure struct {
 	Scripted bool
 
 	// WantsWrongResponse makes the search go on if the shrunk run shows other harm, such as two
-	// values in a slot. A wrong response is the best picture of a bug, and a gallery can wait for it.
+	// values in a slot. A wrong response is the best picture of a bug, so that is worth it if nobody
+	// waits for the search, or if its budget is small.
 	WantsWrongResponse bool
 
 	// ShrinkBudget and HarmBudget limit the first two stages, in the units of shrink.Cost. They
