@@ -19,18 +19,19 @@ import (
 
 // neverSampled gives the reason for each thing that the samplers leave out.
 var neverSampled = map[string]string{
-	"option Seed":           "it draws the clients' operations, which Calls gives instead",
-	"option Roles":          "a property is about the real roles",
-	"option SkipValidation": "the states come from trace validation",
-	"option Watchdog":       "it only limits the time of a step",
-	"option Until":          "it only ends a run",
-	"option StopAfterEvent": "it only ends a run",
-	"option KeepGoing":      "it only matters after a built-in invariant is violated",
-	"option HarmOnly":       "like KeepGoing",
-	"option Dropped":        "like KeepGoing",
-	"option Probe":          "it checks progress, which is no property of a state or step",
-	"option ProbeEvery":     "like Probe",
-	"option ProbeEndless":   "like Probe",
+	"option Seed":            "it draws the clients' operations, which Calls gives instead",
+	"option Roles":           "a property is about the real roles",
+	"option SkipValidation":  "the states come from trace validation",
+	"option SkipExplanation": "it only shortens a report",
+	"option Watchdog":        "it only limits the time of a step",
+	"option Until":           "it only ends a run",
+	"option StopAfterEvent":  "it only ends a run",
+	"option KeepGoing":       "it only matters after a built-in invariant is violated",
+	"option HarmOnly":        "like KeepGoing",
+	"option Dropped":         "like KeepGoing",
+	"option Probe":           "it checks progress, which is no property of a state or step",
+	"option ProbeEvery":      "like Probe",
+	"option ProbeEndless":    "like Probe",
 }
 
 // A census is a Watcher that notes the actions and the types of messages of one run.
