@@ -33,7 +33,7 @@ func investigateQuickly(s *runs.Schedule, o *runs.Outcome) string {
 	if err != nil {
 		return unsaved(err)
 	}
-	failure := triage.Failure{Outcome: o, Schedule: s, Origin: origin, WantsWrongResponse: true,
+	failure := triage.Failure{Outcome: o, Schedule: s, Origin: origin, Goal: triage.WrongOrStuckResponse,
 		ShrinkBudget: quickBudget, HarmBudget: quickBudget}
 	file, err := failure.Investigate(context.Background())
 	if broken, ok := errors.AsType[*triage.MachineError](err); ok {

@@ -104,8 +104,13 @@ func TestStuckRunIsReportedAtOnceAndUpToItsRepetition(t *testing.T) {
 	assert.Less(t, steps, 100)
 	assert.Contains(t, pageOf(t, report), "The "+length[2]+" events before the run repeats itself")
 
-	f.WantsWrongResponse = true
+	f.Goal = WrongOrStuckResponse
 	_, err := f.Investigate(t.Context())
+	require.NoError(t, err)
+	assert.Zero(t, searches, "the run already shows a stuck call")
+
+	f.Goal = WrongResponse
+	_, err = f.Investigate(t.Context())
 	require.NoError(t, err)
 	assert.Equal(t, 1, searches)
 }

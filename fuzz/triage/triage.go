@@ -47,10 +47,8 @@ type Failure struct {
 	// and the search for harm starts from all of it: a script may lead far beyond the wrong step.
 	Scripted bool
 
-	// WantsWrongResponse makes the search go on if the shrunk run shows other harm, such as two
-	// values in a slot. A wrong response is the best picture of a bug, so that is worth it if nobody
-	// waits for the search, or if its budget is small.
-	WantsWrongResponse bool
+	// Goal says what the shrunk run must show, so that no search for harm follows.
+	Goal Goal
 
 	// ShrinkBudget and HarmBudget limit the first two stages, in the units of shrink.Cost. They
 	// default to shrink.Budget and search.HarmBudget. The third stage gets at most a quarter of
@@ -62,6 +60,27 @@ type Failure struct {
 	NewBar func(name string, total int) Bar
 
 	searchVerdicts string // see savedrun.File.SearchVerdicts
+}
+
+// A Goal is the harm at which an investigation ends. A wrong response is the best picture of a bug,
+// and the only harm that Porcupine's page can draw. But the search for one can take a minute.
+type Goal int
+
+const (
+	AnyHarm              Goal = iota // also two values in a slot, which no client need have noticed
+	WrongOrStuckResponse             // a bug that stalls the cluster rarely misleads a client, too
+	WrongResponse
+)
+
+func (g Goal) isMetBy(f *savedrun.File) bool {
+	switch properties := f.Properties(); {
+	case !showsHarm(f):
+		return false
+	case g == AnyHarm, slices.Contains(properties, runs.Linearizability):
+		return true
+	default:
+		return g == WrongOrStuckResponse && slices.ContainsFunc(properties, isAboutTime)
+	}
 }
 
 // A Bar shows how much of a stage is done.
@@ -134,7 +153,7 @@ func (f Failure) shrink(ctx context.Context) (file *savedrun.File, isFinal bool,
 	}
 	// A user's predicate says itself what is wrong.
 	isPredicate := f.Outcome.Property() == runs.Refinement && f.Outcome.Refinement.IsPredicate
-	return file, isPredicate || showsHarm(file) && !f.WantsWrongResponse && !isLongWrongResponse(file), nil
+	return file, isPredicate || f.Goal.isMetBy(file) && !isLongWrongResponse(file), nil
 }
 
 // isLongWrongResponse reports whether a run has a wrong response, but is too long to read. Such a
@@ -177,7 +196,7 @@ func (f Failure) searchForHarm(ctx context.Context, shrunk *savedrun.File) (*sav
 		if file, err = f.record(small); err != nil {
 			return nil, err
 		}
-		if isLongWrongResponse(shrunk) && file.Steps >= shrunk.Steps && !f.WantsWrongResponse {
+		if isLongWrongResponse(shrunk) && file.Steps >= shrunk.Steps && f.Goal != WrongResponse {
 			return shrunk, nil
 		}
 	}

@@ -3,6 +3,7 @@ package zoo
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -14,8 +15,9 @@ import (
 	"multipaxos/internal/testutil/testenv"
 )
 
-// With a bug in the protocol, many seeds of the fuzz targets fail. The test binary prints one
-// report and saves one run, whose short history is not linearizable.
+// With a bug in the protocol, many seeds of the fuzz targets fail. The test binary reports one
+// failure: first the shrunk run with two values in a slot, and then a short history that is not
+// linearizable.
 func TestMutantsGiveOneReport(t *testing.T) {
 	testenv.Need(t, testenv.CI)
 	binary, err := BuildTestTogether(t.Context(), testenv.Root(), t.TempDir(), "./fuzz")
@@ -29,14 +31,17 @@ func TestMutantsGiveOneReport(t *testing.T) {
 	output, err := cmd.CombinedOutput()
 	require.Error(t, err)
 	assert.Greater(t, strings.Count(string(output), "    --- FAIL: "), 1, "%s", output)
-	assert.Equal(t, 1, strings.Count(string(output), "Porcupine page: "), "%s", output)
+	assert.Equal(t, 1, strings.Count(string(output), "fuzz: shrinking the failure"), "%s", output)
+	assert.Equal(t, 2, strings.Count(string(output), "Porcupine page: "), "%s", output)
 	assert.Regexp(t, `(?s)\nFAILED Refinement: .*REPLAY=\S+unshrunk-\w+\.txt\nfuzz: shrinking`, string(output),
 		"the failure is reported before it is shrunk")
 
 	saved, _, err := savedrun.ReadGallery(filepath.Join(root, "histories", "out"))
 	require.NoError(t, err)
-	require.Len(t, saved, 1)
-	history, err := linear.Read(strings.NewReader(saved[0].History), "history")
+	require.Len(t, saved, 2)
+	i := slices.IndexFunc(saved, func(f *savedrun.File) bool { return slices.Contains(f.Properties(), "Linearizability") })
+	require.NotEqual(t, -1, i, "%s", output)
+	history, err := linear.Read(strings.NewReader(saved[i].History), "history")
 	require.NoError(t, err)
 	assert.LessOrEqual(t, len(history.Operations()), 8)
 	assert.Equal(t, linear.Violation, linear.Porcupine(history, linear.Options{KeepPending: true}))

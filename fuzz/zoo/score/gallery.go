@@ -152,7 +152,7 @@ const galleryCommand = "go run ./checker/cmd/check dev gallery "
 func investigate(ctx context.Context, bug zoo.Bug, s runs.Schedule, o *runs.Outcome) (*savedrun.File, error) {
 	o.RepeatCommand = galleryCommand + bug.ID
 	failure := triage.Failure{Outcome: o, Bug: bug.ID, Schedule: &s, Scripted: true, ShrinkBudget: shrink.Budget / 16}
-	failure.WantsWrongResponse = true
+	failure.Goal = triage.WrongResponse
 	failure.NewBar = func(name string, total int) triage.Bar { return progress.New(name, total) }
 	if strings.HasPrefix(bug.Breaks, "liveness") || harmless[bug.ID] != "" {
 		failure.HarmBudget = search.HarmBudget / 16
