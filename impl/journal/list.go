@@ -13,6 +13,7 @@ import (
 
 	"multipaxos/internal/system/filelock"
 	"multipaxos/internal/system/listing"
+	"multipaxos/internal/system/ospath"
 )
 
 // A Listing has the journals of a run.
@@ -116,7 +117,7 @@ func findFiles(dir string) (files []listedFile, err error) {
 			if err != nil || !info.Mode().IsRegular() || !HasName(path) && !isRenamed(path) {
 				return listing.UnreadError(path)
 			}
-			files, dirs = append(files, listedFile{path, info.Size()}), append(dirs, filepath.Dir(path))
+			files, dirs = append(files, listedFile{path, info.Size()}), append(dirs, ospath.Dir(path))
 		}
 		return nil
 	})
@@ -124,7 +125,7 @@ func findFiles(dir string) (files []listedFile, err error) {
 		return nil, err
 	}
 	if len(dirs) == 0 { // The directories of all nodes may be packed.
-		dirs = []string{filepath.Join(dir, "N1")}
+		dirs = []string{ospath.Join(dir, "N1")}
 	}
 	lost, err := listing.LostBeside(dir, dirs)
 	if len(lost) > 0 {
