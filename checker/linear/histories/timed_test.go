@@ -39,6 +39,7 @@ func TestGeneratedDumpsAgreeWithPorcupine(t *testing.T) {
 				operations[i].Input, operations[i].Output = registerInput{Value: random.IntN(2)}, nil
 			}
 		}
+		operations[0].Return = max(1, operations[0].Return) // A history whose times are all 0 is refused.
 		dump, err := json.Marshal(operations)
 		require.NoError(t, err)
 
