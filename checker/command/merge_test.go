@@ -40,7 +40,7 @@ func TestOutdatedJournalsKeepTheirTrace(t *testing.T) {
 
 // After one large value, Porcupine expects all its states to be that large.
 func TestVerifyAdvisesNoTimeoutIfMemoryWasTheLimit(t *testing.T) {
-	h := &linear.History{Header: linear.Header{Machine: "register", Initial: "0"}}
+	h := &linear.History{Machine: "register", Initial: "0"}
 	for seq, value := uint64(1), strings.Repeat("x", 50_000); seq <= 3000; seq, value = seq+1, "1" {
 		h.Events = append(h.Events, linear.Event{Kind: linear.Call, Client: 1, Seq: seq, Input: "write " + value},
 			linear.Event{Kind: linear.Return, Client: 1, Seq: seq, Output: "ok"})

@@ -54,8 +54,8 @@ func TestUpgradeThatHidesResponsesHasNoVerdict(t *testing.T) {
 // The first response is right only before the upgrade, and the second only after it.
 func TestClientsHistoryAcrossUpgradeIsNoViolation(t *testing.T) {
 	dir, teller := recordUpgrade(t, bank.WithoutSerials()), bank.TellerKey(1)
-	h := &linear.History{Header: linear.Header{Machine: "bank",
-		Initial: bank.New(teller.Public().(ed25519.PublicKey), bank.WithoutSerials()).Snapshot()}}
+	h := &linear.History{Machine: "bank",
+		Initial: bank.New(teller.Public().(ed25519.PublicKey), bank.WithoutSerials()).Snapshot()}
 	for i, want := range []exit{{code: 0, says: "explains every response"}, {code: 2, says: "changed its version"}} {
 		seq := uint64(i + 1)
 		h.Events = append(h.Events,

@@ -87,7 +87,7 @@ func parseCalls(history string) (calls []call) {
 	if history == "" {
 		return nil
 	}
-	for _, line := range strings.Split(history, "\n") {
+	for line := range strings.SplitSeq(history, "\n") {
 		part := strings.SplitN(line, "|", 3)
 		c := call{name: part[0], answer: part[2]}
 		if part[1] != "" {

@@ -139,7 +139,7 @@ func (x *replay) takeChoice(l *member, action string, out *paxos.Out) {
 	}
 	slot, window := paxos.Slot(0), x.protocol.window()
 	if n, _ := fmt.Sscanf(action, otherWindow, &slot, &window); n > 0 { // also matches lateCheckpoint
-		timer := trace.Timer{Timer: paxos.Timer{Role: l.node.Replica.ID(), Kind: paxos.CheckpointTimeout}, Slot: slot}
+		timer := trace.Timer{Role: l.node.Replica.ID(), Kind: paxos.CheckpointTimeout, Slot: slot}
 		l.node.Compact(slot, window, l.node.StateBelow(slot), out)
 		x.finish(l, trace.Cause{Action: "ReplicaWriteCheckpoint", Timer: &timer}, out)
 		return

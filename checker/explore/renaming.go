@@ -141,8 +141,8 @@ func (n *permutation) text(s string) string {
 		for from, to := range n.client {
 			old, renamed := Command{from, 0}.String(), Command{to, 0}.String()
 			old, renamed = strings.TrimSuffix(old, "0"), strings.TrimSuffix(renamed, "0")
-			if strings.HasPrefix(w, old) {
-				words[i] = renamed + strings.TrimPrefix(w, old)
+			if after, ok := strings.CutPrefix(w, old); ok {
+				words[i] = renamed + after
 				break
 			}
 		}

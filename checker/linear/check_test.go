@@ -280,6 +280,6 @@ func TestFirstInvalidResponseIsFoundWhereInferenceMissesIt(t *testing.T) {
 	for i, o := range [][2]string{{"enqueue 1", "ok"}, {"enqueue 2", "ok"}, {"dequeue", "2"}, {"dequeue", "2"}} {
 		operations = append(operations, Operation{Input: o[0], Output: o[1], Call: int64(2 * i), Return: int64(2*i + 1)})
 	}
-	initial := parse(&History{Header: Header{Machine: "bag", Initial: "[]"}}).initial()
+	initial := parse(&History{Machine: "bag", Initial: "[]"}).initial()
 	require.Equal(t, &operations[2], explain("bag", initial, operations, nil, -1, nil).bad)
 }

@@ -82,7 +82,7 @@ func TestFastParserAgreesWithTheStrictOne(t *testing.T) {
 func TestBinaryInitialStateSurvives(t *testing.T) {
 	for _, initial := range []string{"\xff", "\x08\x96\x01é\x00", "\ufffd", "see run.initial_base64"} {
 		for _, run := range []map[string]string{nil, {"commit": "abc"}} {
-			h := &History{Header: Header{Machine: "mine", Initial: initial, Run: run}}
+			h := &History{Machine: "mine", Initial: initial, Run: run}
 			var file bytes.Buffer
 			require.NoError(t, Write(&file, h))
 			read, err := Read(&file, "f")
@@ -323,7 +323,7 @@ func FuzzRead(f *testing.F) {
 	f.Add(file.Bytes())
 	f.Add([]byte(goodHeader + "\n"))
 	f.Fuzz(func(t *testing.T, file []byte) {
-		for _, line := range bytes.Split(file, []byte("\n")) {
+		for line := range bytes.SplitSeq(file, []byte("\n")) {
 			fast, ok := parseWritten(string(line))
 			if strict, err := parseEvent(line); ok && utf8.Valid(line) && (err != nil || strict != fast) {
 				t.Fatalf("%q: %v, %v and %v", line, err, strict, fast)

@@ -28,7 +28,7 @@ func TestMachineResponses(t *testing.T) {
 	} {
 		s, err := newState(machine, test.initial)
 		require.NoError(t, err)
-		for _, step := range strings.Split(test.run, ", ") {
+		for step := range strings.SplitSeq(test.run, ", ") {
 			found := false
 			for i := range step { // Split the step into a valid operation and its response.
 				if input, want := step[:i], strings.TrimPrefix(step[i:], " "); !found && step[i] == ' ' &&

@@ -13,7 +13,7 @@ import (
 func TestHotKeyAmongManyKeepsItsVerdict(t *testing.T) {
 	const writers, coldKeys = 9, 3000
 	for value, want := range map[string]Verdict{"1": Linearizable, "99": Violation} {
-		h := &History{Header: Header{Machine: "store", Initial: "nil"}}
+		h := &History{Machine: "store", Initial: "nil"}
 		var slot uint64
 		call := func(client uint64, input string) {
 			h.Events = append(h.Events, Event{Kind: Call, Client: client, Seq: 1, Input: input})

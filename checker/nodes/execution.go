@@ -100,7 +100,7 @@ type turn struct {
 const noAction = -1
 
 func (m *message) turn() turn {
-	return turn{node: m.to, input: input{from: m.from, message: m.body}, action: noAction, text: m.text}
+	return turn{node: m.to, from: m.from, message: m.body, action: noAction, text: m.text}
 }
 
 // A packet is a message in flight.
@@ -195,7 +195,7 @@ func (x *execution) setUp() error {
 		if x.err != nil {
 			return nil
 		}
-		if !x.apply(turn{node: a.node, input: input{order: a.order}}) {
+		if !x.apply(turn{node: a.node, order: a.order}) {
 			return fmt.Errorf("node N%d refuses the order %q", a.node, a.order)
 		}
 		if err := x.settle(); err != nil {
@@ -229,7 +229,7 @@ func (x *execution) settle() error {
 func (x *execution) doDeferredWork() bool {
 	for id := 1; id <= x.Size; id++ {
 		for _, order := range x.Always {
-			if x.apply(turn{node: id, input: input{order: order}}) {
+			if x.apply(turn{node: id, order: order}) {
 				return true
 			}
 		}

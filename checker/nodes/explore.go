@@ -267,7 +267,7 @@ func (e *exploration) path(err error) *execution {
 	x := &execution{plan: p.plan, first: e.setup.first, err: err}
 	states := slices.Clone(p.initial)
 	for _, s := range e.Taken {
-		t := turn{node: s.Node + 1, input: input{order: s.Action}, action: noAction, hangs: s.Hangs()}
+		t := turn{node: s.Node + 1, order: s.Action, action: noAction, hangs: s.Hangs()}
 		if t.hangs {
 			x.err = s.Err
 		}

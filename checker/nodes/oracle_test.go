@@ -262,7 +262,7 @@ func (n *serviceNode) Status() (s Status) {
 func generateService(seed uint64) (*service, Model) {
 	r := rand.New(rand.NewPCG(seed, 2))
 	rarity := func() int { return []int{0, 0, 0, 2, 4}[r.IntN(5)] }
-	s := &service{generated: generated{seed: intern.Mix(seed)},
+	s := &service{seed: intern.Mix(seed),
 		workload: []Workload{"", "", Register, KeyValue}[seed%4],
 		local:    rarity(), early: rarity(), wrongValue: rarity(), wrongIndex: rarity(), forgets: rarity(),
 		silent: rarity()}
@@ -309,7 +309,7 @@ func (r serviceRun) after(i int) (serviceRun, bool) {
 	}
 	var did served
 	if r.nodes[in.node-1], did = r.nodes[in.node-1].step(in.order + in.message); did.to != 0 {
-		r.inputs = append(r.inputs, turn{node: did.to, input: input{from: in.node, message: did.message}})
+		r.inputs = append(r.inputs, turn{node: did.to, from: in.node, message: did.message})
 	}
 	if did.response != nil {
 		at := slices.IndexFunc(r.calls, func(c clientCall) bool { return strings.Fields(c.order)[1] == did.name })
@@ -321,7 +321,7 @@ func (r serviceRun) after(i int) (serviceRun, bool) {
 func (s *service) firstRun(m *Model) serviceRun {
 	r := serviceRun{nodes: [2]serviceNode{{service: s, id: 1}, {service: s, id: 2}}}
 	for _, text := range m.May {
-		r.inputs = append(r.inputs, turn{node: int(text[1] - '0'), input: input{order: text[3:]}})
+		r.inputs = append(r.inputs, turn{node: int(text[1] - '0'), order: text[3:]})
 	}
 	return r
 }

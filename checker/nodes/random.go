@@ -168,7 +168,7 @@ func (s *scheduler) give(id, action int) bool {
 			order = strings.TrimSpace(strings.TrimSuffix(order, anyValue) + s.history.registers.recent(r.key, s.rand))
 		}
 	}
-	return s.step(turn{node: id, input: input{order: order}, action: action})
+	return s.step(turn{node: id, order: order, action: action})
 }
 
 // chooseMessage returns the index of the message that arrives next, or -1.

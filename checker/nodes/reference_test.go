@@ -42,20 +42,20 @@ func (t trace) moves() (list []move) {
 	for i, m := range t.flying {
 		sameLink := func(o message) bool { return o.from == m.from && o.to == m.to }
 		if !slices.Contains(t.flying[:i], m) && !(t.model.FIFO && slices.ContainsFunc(t.flying[:i], sameLink)) {
-			list = append(list, move{node: m.to, input: input{from: m.from, message: m.body}, flying: i})
+			list = append(list, move{node: m.to, from: m.from, message: m.body, flying: i})
 		}
 	}
 	for i, text := range t.may {
 		if !slices.Contains(t.may[:i], text) {
-			list = append(list, move{node: int(text[1] - '0'), input: input{order: text[3:]}, may: true})
+			list = append(list, move{node: int(text[1] - '0'), order: text[3:], may: true})
 		}
 	}
 	for id := 1; id <= t.model.Size; id++ {
 		for _, order := range t.model.Always {
-			list = append(list, move{node: id, input: input{order: order}})
+			list = append(list, move{node: id, order: order})
 		}
 		if t.crashes < t.model.Crashes {
-			list = append(list, move{node: id, input: input{order: Crash}, crash: true})
+			list = append(list, move{node: id, order: Crash, crash: true})
 		}
 	}
 	return slices.DeleteFunc(list, func(m move) bool { return t.g.step(m.node, t.values[m.node-1], m.input).refused })
@@ -128,7 +128,7 @@ func newTrace(g *generated, m *Model) (t trace, ok bool) {
 			t.goal = t.holds(m.Eventually)
 			return t, true
 		default:
-			next, before = move{node: int(before[0][1] - '0'), input: input{order: before[0][3:]}}, before[1:]
+			next, before = move{node: int(before[0][1] - '0'), order: before[0][3:]}, before[1:]
 		}
 		if e := g.step(next.node, t.values[next.node-1], next.input); e.refused || e.panics {
 			return t, false

@@ -27,7 +27,7 @@ func TestRejectsCampaignOfIneligibleNode(t *testing.T) {
 			require.NotEqual(t, -1, i, "the run has no such node")
 			e := events[i]
 			campaign := trace.Event{Seq: e.Seq + 1, Time: e.Time, Node: e.Node, Action: "ReplicaCampaign",
-				State: e.State, Timer: &trace.Timer{Timer: paxos.Timer{Kind: paxos.ElectionTimeout}},
+				State: e.State, Timer: &trace.Timer{Kind: paxos.ElectionTimeout},
 				Writes: []paxos.Write{paxos.Scouted{BallotNum: paxos.Ballot{N: 1, Leader: e.Node}}}}
 			verdict := validate(t, h, append(events[:i+1:i+1], campaign))
 			require.NotNil(t, verdict)

@@ -91,7 +91,7 @@ func TestWrongMessageIsContrastedWithItsCounterpart(t *testing.T) {
 	var v Validator
 	var n node
 	envelope := func(to paxos.Address, m paxos.Message) trace.Message {
-		return trace.Message{Envelope: paxos.Envelope{From: 1, To: to, Message: m}}
+		return trace.Message{From: 1, To: to, Message: m}
 	}
 	right := []trace.Message{envelope(2, paxos.Ask{Number: 1}), envelope(2, paxos.Active{Slot: 4}),
 		envelope(3, paxos.Active{Slot: 4})}

@@ -16,7 +16,7 @@ func (v *Validator) assumeFormed(first paxos.State) {
 		n.Started, n.firstDisk = true, voter.Disk
 		v.disks[voter.Disk] = voter.Address
 
-		n.disk = disk{Durable: paxos.Durable{Disk: voter.Disk}, saved: first.Machine}
+		n.disk = disk{Disk: voter.Disk, saved: first.Machine}
 		n.disk.Apply(paxos.Checkpointed{Slot: 1, First: 1, State: first, Retained: true})
 
 		d := model.Disk{Disk: int(voter.Disk), Slot: 1}

@@ -163,7 +163,7 @@ func TestClausesOfChoices(t *testing.T) {
 	}
 	join := timerOf("BootstrapSendJoin")
 	join.State.Bootstrap = &paxos.Bootstrap{Peer: 3}
-	join.Sent = []trace.Message{{ID: 1, Envelope: paxos.Envelope{From: 4, To: 3, Message: paxos.Join{Disk: 4}}}}
+	join.Sent = []trace.Message{{ID: 1, From: 4, To: 3, Message: paxos.Join{Disk: 4}}}
 	b := newBench(t)
 	assert.Nil(t, b.checkNodeEvent(b.nodes[4], &join))
 
@@ -282,7 +282,7 @@ func TestClausesOfExecution(t *testing.T) {
 	b.x.Disk.Slot = 2
 	assert.NotNil(t, b.execute(b.n, &before, &trace.Event{}), "so does a checkpoint of an earlier slot")
 
-	welcome := trace.Event{Message: &trace.Message{Envelope: paxos.Envelope{Message: paxos.Welcome{Slot: 3}}}}
+	welcome := trace.Event{Message: &trace.Message{Message: paxos.Welcome{Slot: 3}}}
 	_, _, installs := b.installedState(b.n, b.x, &welcome)
 	assert.False(t, installs, "the Replica has reached that slot")
 	_, _, installs = b.installedState(b.nodes[4], b.x, new(startOn(4)))

@@ -236,8 +236,8 @@ func TestAcceptsTwoNodeClusters(t *testing.T) {
 
 // sentBy is a message that the event's node might have sent.
 func sentBy(e *trace.Event) trace.Message {
-	return trace.Message{ID: 1 << 40, Envelope: paxos.Envelope{From: e.Node, To: e.Node,
-		Message: paxos.Active{Slot: 1}}}
+	return trace.Message{ID: 1 << 40, From: e.Node, To: e.Node,
+		Message: paxos.Active{Slot: 1}}
 }
 
 // idleSteps returns the indexes of the deliveries without any effect, at nodes that have executed

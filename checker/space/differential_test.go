@@ -400,7 +400,7 @@ func compareWithReference(t *testing.T, seed uint64, dir string) string {
 	states, stepErr := r.replay(t, first, got.Taken)
 	last := states[len(states)-1]
 
-	switch kind := strings.Split(got.Violation, ":")[0]; {
+	switch kind, _, _ := strings.Cut(got.Violation, ":"); {
 	case got.Violation == errDeadlock.Error():
 		edges, blocked := r.edges(last)
 		_, waiting := r.check(last)

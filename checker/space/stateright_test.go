@@ -2,6 +2,7 @@ package space
 
 import (
 	"fmt"
+	"maps"
 	"strings"
 	"testing"
 
@@ -88,9 +89,7 @@ func (r *register) Receive(local Local, m *Message) (Step, bool) {
 
 func cloneMap[V any](m map[int]V) map[int]V {
 	c := map[int]V{}
-	for k, v := range m {
-		c[k] = v
-	}
+	maps.Copy(c, m)
 	return c
 }
 

@@ -10,8 +10,6 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-
-	"multipaxos/internal/system/install"
 )
 
 // fakeMachine is a machine whose PATH holds only the given programs, shell scripts by name.
@@ -32,7 +30,7 @@ func fakeMachine(t *testing.T, osRelease string, uid int, programs map[string]st
 	var log bytes.Buffer
 	cache := t.TempDir()
 	sum := sha256.Sum256([]byte("jar\n"))
-	return finder{Machine: install.Machine{For: "tlc", Log: &log, OSRelease: release, UID: uid},
+	return finder{For: "tlc", Log: &log, OSRelease: release, UID: uid,
 		cacheDir: func() (string, error) {
 			return cache, nil
 		},

@@ -86,7 +86,7 @@ func (f *flooder) Next(v sim.View) (sim.Act, bool) {
 func TestQueueOfWalkerKeepsTheFirstOfManyEvents(t *testing.T) {
 	w := &walker{}
 	w.random = rand.New(&w.source)
-	f := &flooder{queueAuditor: queueAuditor{walker: w}}
+	f := &flooder{walker: w}
 	_, err := w.chooseCluster().Record(f)
 	require.NoError(t, err)
 	assert.Greater(t, f.longest, 300)

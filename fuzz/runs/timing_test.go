@@ -164,7 +164,7 @@ func (u *unfairLeader) Deliver(out *paxos.Out, from paxos.Address, m paxos.Messa
 // A large cluster, or one with many clients, may take longer.
 func TestTimingIsCheckedInSmallClustersOnly(t *testing.T) {
 	for nodes, want := range map[int]bool{smallNodes: true, smallNodes + 1: false} {
-		o := Outcome{Simulation: Simulation{Nodes: nodes}, Result: sim.Result{Stats: sim.Stats{Healing: sim.HealBound}}}
+		o := Outcome{Nodes: nodes, Healing: sim.HealBound}
 		assert.Equal(t, want, o.checkTiming() != nil)
 	}
 }
@@ -177,7 +177,7 @@ func TestWorstCaseAllowsWhatTheManualDoes(t *testing.T) {
 			assert.InDelta(t, timeouts, float64(s.maxSilence(f))/float64(paxos.LeaderTimeout), 0.5, "%d nodes", nodes)
 		}
 
-		o := Outcome{Simulation: s, Result: sim.Result{ElectionSpan: time.Minute, LongestCall: 21 * paxos.LeaderTimeout / 2}}
+		o := Outcome{Simulation: s, ElectionSpan: time.Minute, LongestCall: 21 * paxos.LeaderTimeout / 2}
 		assert.Nil(t, o.checkTiming())
 		o.LongestCall *= 2
 		assert.Equal(t, Fairness, o.checkTiming().Property)

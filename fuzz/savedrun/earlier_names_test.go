@@ -18,7 +18,7 @@ func TestRuleReplaysUnderItsEarlierName(t *testing.T) {
 		{"Liveness: lags", "FallsQuiet: still votes", false},
 	} {
 		for _, wrongStep := range []string{"", "Refinement: event 7"} {
-			saved, rerun := &File{Meta: Meta{Failure: c.saved}}, &File{Meta: Meta{Failure: c.rerun}}
+			saved, rerun := &File{Failure: c.saved}, &File{Failure: c.rerun}
 			if wrongStep != "" {
 				saved.Meta, rerun.Meta = Meta{Failure: wrongStep, Then: c.saved}, Meta{Failure: wrongStep, Then: c.rerun}
 			}

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -70,10 +71,8 @@ func (p *fileParser) section(names ...string) (txtar.File, error) {
 	if p.next < len(p.sections) {
 		s := p.sections[p.next]
 		p.next++
-		for _, name := range names {
-			if s.Name == name {
-				return s, nil
-			}
+		if slices.Contains(names, s.Name) {
+			return s, nil
 		}
 		line, found = s.Line-1, s.Name
 	} else if n := len(p.sections); n > 0 {

@@ -38,7 +38,7 @@ func TestStallWithoutAnOpenCallNeedsAProbe(t *testing.T) {
 
 func TestOriginalRunReplacesASearchThatFindsLess(t *testing.T) {
 	breaking := func(property string) *runs.Outcome {
-		return &runs.Outcome{Result: sim.Result{Violation: &sim.Violation{Property: property}}}
+		return &runs.Outcome{Violation: &sim.Violation{Property: property}}
 	}
 	for _, c := range []struct{ original, found, want string }{
 		{"Agreement", "", "Agreement"},

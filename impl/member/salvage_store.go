@@ -77,7 +77,7 @@ type storeSalvager struct {
 func salvageStores(files []disk.Files, sources []store.Source, o SalvageOptions,
 	limits base.Limits) (*Salvaged, error) {
 	log := cmp.Or(o.Log, slog.New(slog.DiscardHandler))
-	s := &storeSalvager{salvager: salvager{decided: map[paxos.Slot]recordedDecision{}}}
+	s := &storeSalvager{decided: map[paxos.Slot]recordedDecision{}}
 	defer func() { _ = s.latest.Close() }() // The result does not depend on that.
 	for i, f := range files {
 		log.Info("reading data directory", "dir", fmt.Sprint(f))

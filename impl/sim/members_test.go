@@ -143,7 +143,7 @@ func (r *reconfigured) failInTurn(failing ...*node) {
 	r.compareStates()
 	require.Nil(r.t, r.violation)
 	executed := map[string]int{}
-	for _, command := range strings.Fields(r.nodes[1].paxos.Replica.Machine.Snapshot()) {
+	for command := range strings.FieldsSeq(r.nodes[1].paxos.Replica.Machine.Snapshot()) {
 		executed[command]++
 	}
 	for _, command := range r.answered {

@@ -93,7 +93,7 @@ func TestGoldenSequenceDiagram(t *testing.T) {
 // TestSequenceDiagramFilters draws parts of a run, and checks the width.
 func TestSequenceDiagramFilters(t *testing.T) {
 	text := recordedRun(t, 7, 1, 1500, true)
-	for _, line := range strings.Split(ladderOf(t, text, Options{}), "\n") {
+	for line := range strings.SplitSeq(ladderOf(t, text, Options{}), "\n") {
 		require.LessOrEqual(t, utf8.RuneCountInString(line), 120, line)
 	}
 	require.Equal(t, 2+3, strings.Count(ladderOf(t, text, Options{FromSeq: 10, ToSeq: 12, Brief: true}), "\n"))

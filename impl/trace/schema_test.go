@@ -167,13 +167,13 @@ func (s *schema) table(t reflect.Type) string {
 // fields writes a table of a struct's fields, and of all types that it uses.
 func (s *schema) fields(title string, t reflect.Type) {
 	fmt.Fprintf(&s.out, "\n### %s\n\n%s", title, markdown.Header("field", "type", "optional", ""))
-	for i := range t.NumField() {
-		name, options, _ := strings.Cut(t.Field(i).Tag.Get("json"), ",")
+	for field := range t.Fields() {
+		name, options, _ := strings.Cut(field.Tag.Get("json"), ",")
 		optional := ""
 		if options != "" {
 			optional = "yes"
 		}
-		s.out.WriteString(markdown.Row(name, s.name(t.Field(i).Type), optional, s.note(title, name)))
+		s.out.WriteString(markdown.Row(name, s.name(field.Type), optional, s.note(title, name)))
 	}
 	for len(s.todo) > 0 {
 		next := s.todo[0]

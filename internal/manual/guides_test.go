@@ -250,7 +250,7 @@ func newReader(t *testing.T, clone string) *reader {
 	r := &reader{t: t, clone: clone, home: t.TempDir()}
 	var toFree, toGuide []string
 	rewritePorts := " | sed"
-	for _, port := range strings.Fields("7001 7002 7003 7004 8001 8002 8003 8004") {
+	for port := range strings.FieldsSeq("7001 7002 7003 7004 8001 8002 8003 8004") {
 		free, err := freeport.Take(1)
 		require.NoError(t, err)
 		toFree = append(toFree, ":"+port, ":"+free[0], "localhost:"+port, "127.0.0.1:"+free[0])

@@ -71,7 +71,7 @@ func askCVC5(t *testing.T, script string, options ...string) (answers []coreproo
 	cmd.Stdin = strings.NewReader("(set-logic ALL)\n" + z3Options.ReplaceAllString(script, ""))
 	out, err := cmd.CombinedOutput()
 	require.NoError(t, err, "%s", out)
-	for _, word := range strings.Fields(string(out)) {
+	for word := range strings.FieldsSeq(string(out)) {
 		known := []coreproof.Answer{coreproof.Sat, coreproof.Unsat, coreproof.Unknown}
 		require.Contains(t, known, coreproof.Answer(word), "%s", out)
 		answers = append(answers, coreproof.Answer(word))

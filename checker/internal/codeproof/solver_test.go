@@ -14,7 +14,7 @@ import (
 
 // fakeSolver returns a solver that runs a shell script, and has no cache.
 func fakeSolver(t *testing.T, script string) *solver {
-	s := &solver{Z3: coreproof.Z3{Path: filepath.Join(t.TempDir(), "z3")}, timeout: time.Hour}
+	s := &solver{Path: filepath.Join(t.TempDir(), "z3"), timeout: time.Hour}
 	require.NoError(t, os.WriteFile(s.Path, []byte("#!/bin/sh\n"+script+"\n"), 0o755))
 	return s
 }

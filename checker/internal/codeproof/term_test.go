@@ -17,7 +17,7 @@ type termPool struct {
 }
 
 func newTermPool(seed uint64) *termPool {
-	p := &termPool{terms: newTerms(), evaluator: evaluator{values: map[*term]any{}},
+	p := &termPool{terms: newTerms(), values: map[*term]any{},
 		Rand: rand.New(rand.NewPCG(seed, 0)), pair: &sort{name: "pair", isStruct: true}, option: &sort{name: "option"}}
 	p.pair.addConstructor("new", intSort, intSort)
 	p.option.addConstructor("none")

@@ -204,7 +204,7 @@ func (p *parser) params() []Symbol {
 }
 
 func (p *parser) define(line int) {
-	d := Define{Symbol: Symbol{Name: p.declare()}, Params: p.params()}
+	d := Define{Name: p.declare(), Params: p.params()}
 	for _, v := range d.Params {
 		if v.Args != nil {
 			p.fail(line, "parameter %s of a definition must not be a function", v.Name)

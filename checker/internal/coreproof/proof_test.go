@@ -273,7 +273,7 @@ func TestCounterexampleFormat(t *testing.T) {
 // A solver that prints too much is cut off, instead of filling the memory until its timeout.
 func TestSolverOutputIsLimited(t *testing.T) {
 	fakeZ3(t, fmt.Sprintf("printf '%%%ds' x", 2*outputLimit))
-	out, err := solver{Z3: Z3{Path: "z3"}}.run(t.Context(), "query.smt2", time.Hour)
+	out, err := solver{Path: "z3"}.run(t.Context(), "query.smt2", time.Hour)
 	require.Error(t, err)
 	require.LessOrEqual(t, len(out), outputLimit)
 }

@@ -100,12 +100,12 @@ func TestParseErrors(t *testing.T) {
 // A truncated source is an error, unless only variants are missing.
 func TestParseTruncatedSource(t *testing.T) {
 	text := lock(t)
-	required := strings.Index(text, "variant Barge")
+	before, _, _ := strings.Cut(text, "variant Barge")
 	for i := range strings.Index(text, "goal Exclusion \"") {
 		_, err := Parse("lock.proof", text[:i])
 		require.ErrorContains(t, err, "lock.proof:", "cut at %d", i)
 	}
-	_, err := Parse("lock.proof", text[:required])
+	_, err := Parse("lock.proof", before)
 	require.NoError(t, err)
 }
 

@@ -218,7 +218,7 @@ func (t *Trace) causeWithoutRole() *Case {
 			continue
 		}
 		e := trace.Event{Time: t.Events[i].Time, Node: a, Action: cause.action, State: s,
-			Timer: &trace.Timer{Timer: paxos.Timer{Role: 1 << 20, Kind: cause.kind}}}
+			Timer: &trace.Timer{Role: 1 << 20, Kind: cause.kind}}
 		switch cause.action {
 		case "CommanderSendAccept":
 			e.Timer.Slot = 1 << 40

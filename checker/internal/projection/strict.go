@@ -61,7 +61,7 @@ func (p *Strict) commander(c *paxos.Commander) model.Commander {
 // it.
 func (p *Strict) machine(text string, sessions paxos.Sessions) (s model.MachineState) {
 	outputs, end := map[string]string{}, 0
-	for _, word := range strings.Fields(text) {
+	for word := range strings.FieldsSeq(text) {
 		var c model.Command
 		_, err := fmt.Sscanf(word, "c%d#%d", &c.ClientID, &c.Seq)
 		p.Want(err == nil, "unexpected input %q in the state machine", word)

@@ -303,7 +303,7 @@ func parseNumbers(text, open, end string) ([]int, error) {
 		return nil, fmt.Errorf("%q is not of the form %s...%s", text, open, end)
 	}
 	var numbers []int
-	for _, field := range strings.Split(inner, ",") {
+	for field := range strings.SplitSeq(inner, ",") {
 		if strings.TrimSpace(inner) == "" {
 			break
 		}

@@ -92,7 +92,7 @@ func key(numbers []uint32) []byte {
 func (in *interner) cell(node uint32, inbox []uint32) uint32 {
 	parts := binary.LittleEndian.AppendUint32(key(inbox), node)
 	return internKey(in.cells, &in.cellAt, parts, func() *cell {
-		at := &cell{Cell: model.Cell{Node: in.nodeAt[node]}, node: node, inbox: inbox}
+		at := &cell{Node: in.nodeAt[node], node: node, inbox: inbox}
 		for _, m := range inbox {
 			at.Inbox = append(at.Inbox, in.messageAt[m])
 		}

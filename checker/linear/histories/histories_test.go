@@ -148,7 +148,7 @@ func TestOperationSpellings(t *testing.T) {
 		`put [k ^{:a 1} [\\a]]; get [k [\\b]]`: false,
 	} {
 		text := ""
-		for _, o := range strings.Split(run, "; ") {
+		for o := range strings.SplitSeq(run, "; ") {
 			f, value, _ := strings.Cut(o, " ")
 			invoked := value
 			if reads := map[string]string{"read": "nil", "get": "nil", "dequeue": "nil",

@@ -69,7 +69,7 @@ func TestOneTimeOfAnotherScaleIsRefused(t *testing.T) {
 }
 
 func TestOwnFormatOrderedByTimeRefusesTwoUnits(t *testing.T) {
-	h := &linear.History{Header: linear.Header{Machine: "register", Initial: "nil"}, Name: "f"}
+	h := &linear.History{Machine: "register", Initial: "nil", Name: "f"}
 	for i, at := range []time.Duration{time.Duration(runStart.UnixNano()), time.Duration(runStart.UnixMilli())} {
 		client := uint64(i + 1)
 		h.Events = append(h.Events, linear.Event{Kind: linear.Call, Client: client, Seq: 1, Input: "read", Time: at},

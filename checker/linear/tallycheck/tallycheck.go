@@ -91,7 +91,7 @@ func convert(from *tally.History) *linear.History {
 		return nil
 	}
 	h := &linear.History{
-		Header: linear.Header{Machine: machine, Initial: strconv.FormatUint(from.Initial, 10)},
+		Machine: machine, Initial: strconv.FormatUint(from.Initial, 10),
 		Events: make([]linear.Event, 0, len(events)),
 	}
 	var idle []session

@@ -67,7 +67,7 @@ func TestOnlyADiskThatLostNothingIsAheadOfItsJournal(t *testing.T) {
 		}
 		return d
 	}
-	n := node{replayer: replayer{disk: *diskWith(vote(1, low))}}
+	n := node{disk: *diskWith(vote(1, low))}
 	for _, lost := range []paxos.Write{vote(2, low), vote(1, high), vote(1, paxos.Ballot{}),
 		paxos.Promised{BallotNum: high}, paxos.Scouted{BallotNum: high}, paxos.Checkpointed{Slot: 3, First: 2}} {
 		assert.True(t, n.isBehind(nil, diskWith(vote(1, low), lost)), lost)

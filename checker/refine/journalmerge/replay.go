@@ -170,7 +170,7 @@ func (p *replayer) writeCheckpoint(slot paxos.Slot, window *paxos.Slot, out *pax
 	if r == nil || slot > r.Slot {
 		return cause, fmt.Errorf("checkpoint is at slot %d, which the node has not reached", slot)
 	}
-	timer := trace.Timer{Timer: paxos.Timer{Role: r.ID(), Kind: paxos.CheckpointTimeout}, Slot: slot}
+	timer := trace.Timer{Role: r.ID(), Kind: paxos.CheckpointTimeout, Slot: slot}
 	if state := p.node.StateBelow(slot); window != nil {
 		p.node.Compact(slot, *window, state, out)
 	} else {

@@ -58,7 +58,7 @@ func TestFindsDeletedAssignmentAfterTheHandlers(t *testing.T) {
 func TestRightCodeLacksNoAssignment(t *testing.T) {
 	s := read(t, "")
 	var steps []suspect.Step
-	for _, field := range strings.Fields(`acceptor.ballot_num acceptor.accepted[1] acceptor.first acceptor.decided
+	for field := range strings.FieldsSeq(`acceptor.ballot_num acceptor.accepted[1] acceptor.first acceptor.decided
 		replica.slot replica.next_slot replica.proposals[1] replica.decisions[1] replica.leader replica.first
 		replica.sessions[1] replica.voters[1] replica.reading replica.told leader.ballot_num leader.active
 		leader.proposals[1] scout.ballot_num scout.promised scout.accepted_proposals[1] commanders[1] requesters[1]
@@ -71,7 +71,7 @@ func TestRightCodeLacksNoAssignment(t *testing.T) {
 	for _, field := range []string{"scouted", "slot", "state", "first"} {
 		steps = append(steps, suspect.Step{Conjunct: "disk", Field: field})
 	}
-	for _, message := range strings.Fields(`Propose Prepare Promise Accept Accepted Preempted Decision Active Join
+	for message := range strings.FieldsSeq(`Propose Prepare Promise Accept Accepted Preempted Decision Active Join
 		Welcome Ask Told`) {
 		steps = append(steps, suspect.Step{Conjunct: "msgs", Expected: "N1->N2 " + message})
 	}

@@ -58,7 +58,7 @@ func (s *Set) CheckClocks(steps []machinecheck.Step) (checked bool, err error) {
 }
 
 func (s *Set) compareClocks(steps []machinecheck.Step) (v *machinecheck.Violation, err error) {
-	f, fake := &s.clocks, launch{job: job{FakeClock: true}}
+	f, fake := &s.clocks, launch{FakeClock: true}
 	if f.steps += len(steps); f.early == nil || f.steps > stepsPerChild {
 		f.close()
 		if f.early, err = s.start(fake); err != nil {

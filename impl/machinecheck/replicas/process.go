@@ -67,7 +67,7 @@ func (s *Set) CheckProcesses(steps []machinecheck.Step) error {
 
 func (s *Set) compareProcesses(steps []machinecheck.Step) (v *machinecheck.Violation, err error) {
 	if s.other == nil {
-		s.other, err = s.start(launch{job: job{OtherPast: true}, env: []string{otherZone(), otherProcessors()}})
+		s.other, err = s.start(launch{OtherPast: true, env: []string{otherZone(), otherProcessors()}})
 		if err != nil {
 			return nil, err
 		}
@@ -129,7 +129,7 @@ func (s *Set) nameDifference(steps []machinecheck.Step) *machinecheck.Violation 
 		launch launch
 	}{
 		{timeZone, launch{env: []string{otherZone()}}},
-		{gobNumbers, launch{job: job{OtherPast: true}}},
+		{gobNumbers, launch{OtherPast: true}},
 		{processors, launch{env: []string{otherProcessors()}}},
 	} {
 		// Each child may draw one of a few machines, as when a test ranges over a map of them. The

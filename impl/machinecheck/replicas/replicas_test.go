@@ -126,7 +126,7 @@ func TestOtherZoneHasDaylightSavingTime(t *testing.T) {
 func TestChildThatHangsInItsCrashIsKilled(t *testing.T) {
 	c := new(child)
 	defer c.close()
-	require.NoError(t, open(t, true).spawn(c, launch{job: job{FakeClock: true}}))
+	require.NoError(t, open(t, true).spawn(c, launch{FakeClock: true}))
 	await.Receive(t, "the child's end", c.exited)
 }
 

@@ -20,7 +20,7 @@ type Call struct {
 // NewCall describes the call that the stage s has just made in c. wasSettled says whether the
 // cluster was settled until that stage, and had been quiet for a leader timeout.
 func NewCall(c Cluster, s *Stage, wasSettled bool) Call {
-	call := Call{Situation: Situation{Delay: s.Delay, Nodes: len(c) - 1}, Majority: c.Majority(s), caller: s.Caller()}
+	call := Call{Delay: s.Delay, Nodes: len(c) - 1, Majority: c.Majority(s), caller: s.Caller()}
 	if call.Majority == 0 {
 		return call
 	}

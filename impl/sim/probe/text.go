@@ -53,7 +53,7 @@ func join[T fmt.Stringer](list []T, separator string) string {
 // ParseStage reads the output of Stage.String, for a cluster of this many nodes.
 func ParseStage(text string, nodes int) (s Stage, err error) {
 	given := map[string]bool{}
-	for _, word := range strings.Fields(text) {
+	for word := range strings.FieldsSeq(text) {
 		name, value, _ := strings.Cut(word, "=")
 		if given[name] {
 			return s, fmt.Errorf("%s is given twice", name)

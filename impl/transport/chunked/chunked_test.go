@@ -273,6 +273,6 @@ func TestStatePiece(t *testing.T) {
 
 	_, ok = s.Piece(Want{Name: s.Offer.Name(), Offset: PieceSize + 3})
 	require.False(t, ok, "offset past the end")
-	_, ok = s.Piece(Want{Name: Name{Slot: 8, Size: s.Offer.Size, Sum: s.Offer.Sum}})
+	_, ok = s.Piece(Want{Slot: 8, Size: s.Offer.Size, Sum: s.Offer.Sum})
 	require.False(t, ok, "another snapshot")
 }

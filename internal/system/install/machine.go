@@ -69,7 +69,7 @@ func (m Machine) isDebian() bool {
 		if key != "ID" && key != "ID_LIKE" {
 			continue
 		}
-		for _, id := range strings.Fields(strings.Trim(value, `"'`)) {
+		for id := range strings.FieldsSeq(strings.Trim(value, `"'`)) {
 			if id == "debian" || id == "ubuntu" {
 				return true
 			}

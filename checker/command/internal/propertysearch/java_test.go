@@ -151,7 +151,7 @@ func TestPropertyWithAnErrorOrAnUnconfirmedSuspectDoesNotHold(t *testing.T) {
 	replayed.addReplayed(property.Result{Error: "no value"}, nil)
 	assert.Equal(t, "no value", replayed.Error)
 
-	suspected := Finding{Result: property.Result{Seq: 7}}
+	suspected := Finding{Seq: 7}
 	require.NoError(t, suspected.settleWithoutEvaluator())
 	assert.Contains(t, suspected.Error, "event 7")
 }

@@ -115,7 +115,7 @@ func TestLongReplayLeavesOutAPropertyThatBecomesSlow(t *testing.T) {
 	const endless = `\A a, b, c \in 1 .. 100000 : a + b + c > 0`
 	o := options(t, `State == \A n \in Members : replica[n].slot < 9 \/ `+endless,
 		`Past == Cardinality(msgs) < 100 \/ `+endless)
-	s := &search{SearchOptions: SearchOptions{TLC: o}}
+	s := &search{TLC: o}
 	require.NoError(t, s.startEvaluator(t.Context()))
 	defer s.closeEvaluator()
 	_, states, err := s.sample(func(_ *rand.Rand, watcher predicate.NewWatcher) (*runs.Outcome, error) {
@@ -132,11 +132,11 @@ func TestShrinkingExceedsTheLimitByHalfAtMost(t *testing.T) {
 	// overtime returns how far shrinking runs of these lengths exceeds a limit that is used up.
 	overtime := func(lengths ...uint64) time.Duration {
 		spent := limit
-		s := &search{SearchOptions: SearchOptions{Limit: limit}, replayCost: time.Second,
+		s := &search{Limit: limit, replayCost: time.Second,
 			spent: func() time.Duration { return spent }}
 		var left []*Finding
 		for _, events := range lengths {
-			left = append(left, &Finding{Result: property.Result{Seq: events}})
+			left = append(left, &Finding{Seq: events})
 		}
 		for ; len(left) > 0; left = left[1:] {
 			spent += s.shrinkingTime(left) + s.replayCost

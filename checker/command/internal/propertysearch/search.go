@@ -85,7 +85,7 @@ func Search(ctx context.Context, o SearchOptions) (Report, error) {
 	s.spent = s.cpuTimer(bar)
 	defer s.closeEvaluator()
 	for _, p := range o.TLC.Added.Properties {
-		s.Findings = append(s.Findings, &Finding{Result: property.Result{Name: p.Name}})
+		s.Findings = append(s.Findings, &Finding{Name: p.Name})
 	}
 
 	err := s.findSuspects(ctx)
@@ -290,7 +290,7 @@ func (s *search) sample(sampler episode.Sampler) (*runs.Outcome, *evaluator.Run,
 	if o.Failure() == "" {
 		return o, states, nil
 	}
-	s.Failure = &Finding{Result: property.Result{Name: o.Cause(), Violated: true, Values: []string{o.Failure()}}}
+	s.Failure = &Finding{Name: o.Cause(), Violated: true, Values: []string{o.Failure()}}
 	if o.Refinement != nil {
 		s.Failure.Seq, s.Failure.Action = o.Refinement.Seq, o.Refinement.Action
 	} else if o.Violation != nil {

@@ -108,7 +108,7 @@ func TestTryLeavesNoTrace(t *testing.T) {
 	require.NoError(t, os.Symlink(original, filepath.Join(spec, "MultiPaxos.tla")))
 	t.Setenv("TMPDIR", temporary)
 
-	runner := tester{Options: Options{Dir: spec}, texts: map[string]string{"MultiPaxos.tla": text}}
+	runner := tester{Dir: spec, texts: map[string]string{"MultiPaxos.tla": text}}
 	_, err := runner.try(t.Context(), allMutants("MultiPaxos.tla", text)[0])
 	require.NoError(t, err)
 

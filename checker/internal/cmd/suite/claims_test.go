@@ -100,7 +100,7 @@ func TestSummarySaysWhatWasEstablished(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			var out strings.Builder
-			assert.Equal(t, c.code, (&runner{display: display{out: &out, log: io.Discard}}).run(t.Context(), c.parts))
+			assert.Equal(t, c.code, (&runner{out: &out, log: io.Discard}).run(t.Context(), c.parts))
 			unwrapped := strings.ReplaceAll(out.String(), "\n  ", " ")
 			assert.Contains(t, unwrapped, c.want)
 			assert.NotContains(t, unwrapped, c.forbid)

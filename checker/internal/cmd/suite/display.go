@@ -138,7 +138,7 @@ func (d *display) drawProgress(elapsed time.Duration) {
 // wrap breaks a sentence into lines, and indents all but the first.
 func wrap(sentence string) string {
 	var lines []string
-	for _, word := range strings.Fields(sentence) {
+	for word := range strings.FieldsSeq(sentence) {
 		switch last := len(lines) - 1; {
 		case last < 0:
 			lines = append(lines, word)

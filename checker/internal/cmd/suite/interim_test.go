@@ -13,7 +13,7 @@ var proofPart = part{name: "proof", claim: proved, hurried: true, script: report
 
 func TestClaimsComeBeforeTheTestsAndAreNoVerdict(t *testing.T) {
 	var out strings.Builder
-	code := (&runner{display: display{out: &out}}).run(t.Context(), []part{proofPart, {name: "test", script: "false"}})
+	code := (&runner{out: &out}).run(t.Context(), []part{proofPart, {name: "test", script: "false"}})
 	assert.Equal(t, 1, code)
 	assert.Regexp(t, `(?s)== so far\n- Proved: .*not the verdict.*may fail: test\n.*check: FAILED`, out.String())
 	assert.Equal(t, 1, strings.Count(out.String(), "\nProved: "))
@@ -42,6 +42,6 @@ func TestInterruptedPartIsNoFailure(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	var out strings.Builder
-	(&runner{display: display{out: &out}}).runPart(ctx, &result{part: proofPart}, nil)
+	(&runner{out: &out}).runPart(ctx, &result{part: proofPart}, nil)
 	assert.Equal(t, "== proof\n", out.String())
 }

@@ -20,7 +20,7 @@ func TestLevelOmitsOnlyTestsOfCoveredGroups(t *testing.T) {
 	tests := part{name: "t", goTest: true, level: testenv.CI, script: allTests(testenv.CI, sample)}
 	run := func(parts ...part) string {
 		var out strings.Builder
-		(&runner{display: display{out: &out, log: io.Discard}}).run(t.Context(), parts)
+		(&runner{out: &out, log: io.Discard}).run(t.Context(), parts)
 		return out.String()
 	}
 	assert.Contains(t, run(tests), "tests: 3 passed, 0 failed, 0 skipped\n")

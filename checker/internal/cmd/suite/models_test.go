@@ -47,7 +47,7 @@ func TestCISeesItsPropertiesViolated(t *testing.T) {
 			}
 		}
 	}
-	for _, name := range strings.Fields(shippedProperties) {
+	for name := range strings.FieldsSeq(shippedProperties) {
 		assert.True(t, slices.Contains(violated, name), "no model of CI violates %s: add one to the part models", name)
 	}
 }

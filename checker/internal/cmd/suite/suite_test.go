@@ -99,7 +99,7 @@ func TestRunnerExitCodes(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			var out strings.Builder
-			code := (&runner{display: display{out: &out}, requireAll: c.requireAll}).run(t.Context(), c.parts)
+			code := (&runner{out: &out, requireAll: c.requireAll}).run(t.Context(), c.parts)
 			assert.Equal(t, c.code, code)
 			assert.Contains(t, out.String(), c.want)
 			assert.NotContains(t, out.String(), c.forbid)
@@ -118,7 +118,7 @@ func TestFailureIsPrintedAtOnceAndSilenceIsBroken(t *testing.T) {
 			time.Sleep(heartbeat + 5*redraw/2)
 			close(lines)
 		}()
-		r := &runner{display: display{out: &out, log: io.Discard}}
+		r := &runner{out: &out, log: io.Discard}
 		stop := r.showProgress(4)
 		r.finished("other")
 		r.relay(&result{part: part{name: "t", goTest: true, level: testenv.Commit}}, lines)
@@ -130,7 +130,7 @@ func TestFailureIsPrintedAtOnceAndSilenceIsBroken(t *testing.T) {
 
 func TestOnlyFailuresLeaveTheLog(t *testing.T) {
 	var out, log strings.Builder
-	code := (&runner{display: display{out: &out, log: &log}}).run(t.Context(), []part{
+	code := (&runner{out: &out, log: &log}).run(t.Context(), []part{
 		{name: "a", script: "echo chatter"},
 		{name: "b", script: "echo first; seq 300; echo the cause; false"},
 	})
@@ -156,7 +156,7 @@ func TestEverythingElseRunsWithoutTools(t *testing.T) {
 	t.Setenv(toolcache.JarVariable, "")
 
 	var out strings.Builder
-	r := &runner{display: display{out: &out}, installer: &install.Installer{Log: &out}}
+	r := &runner{out: &out, installer: &install.Installer{Log: &out}}
 	code := r.run(t.Context(), []part{
 		{name: "spec", needs: []*tool{java}, script: "false", claim: modelChecked},
 		{name: "test", uses: []*tool{z3}, script: "echo hello"},
@@ -178,7 +178,7 @@ func TestToolsShowErrorOfZ3ThatCannotStart(t *testing.T) {
 	t.Setenv("PATH", bin+":/bin")
 
 	var out strings.Builder
-	r := &runner{display: display{out: &out}}
+	r := &runner{out: &out}
 	assert.Equal(t, 2, r.run(t.Context(), []part{{name: "tools", needs: []*tool{z3}, script: "true"}}))
 	assert.Contains(t, out.String(), filepath.Join(bin, "z3")+": cannot start: cannot map; repair this z3")
 }
@@ -222,7 +222,7 @@ func TestFail(t *testing.T) { t.Fatal("the level is", os.Getenv("MULTIPAXOS_LEVE
 `), 0o644))
 	run := func(pattern string) (int, string) {
 		var out strings.Builder
-		r := &runner{display: display{out: &out, log: io.Discard}}
+		r := &runner{out: &out, log: io.Discard}
 		script := allTests(testenv.CI, ".") + " -run " + pattern
 		code := r.run(t.Context(), []part{{name: "t", goTest: true, level: testenv.CI, script: script}})
 		return code, out.String()

@@ -13,7 +13,7 @@ import (
 func TestChunkIsSentAgainUnlessItIsKnownToBeInFlight(t *testing.T) {
 	frame := frameOf(commandOfSize(100_000))
 	for slot, isOfFrame := range map[paxos.Slot]bool{0: true, 5: false} {
-		l, want := newLink(t), chunked.Want{Name: chunked.Name{Slot: slot, Size: 1 << 20}}
+		l, want := newLink(t), chunked.Want{Slot: slot, Size: 1 << 20}
 		l.refusals = 1
 		l.SendChunk(2, want, frame)
 		require.False(t, l.InterceptChunkRequest(2, want), "the network has refused it")

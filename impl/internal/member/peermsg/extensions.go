@@ -76,7 +76,7 @@ func readSum(r *wire.Reader) (sum, added uint32) {
 }
 
 func (m LogRequest) Append(frame []byte) []byte {
-	return ChunkRequest{chunked.Want{Name: chunked.Name{Slot: m.Slot}}}.Append(frame)
+	return ChunkRequest{chunked.Want{Slot: m.Slot}}.Append(frame)
 }
 
 func (m FrameOffer) Append(frame []byte) []byte        { return SnapshotOffer(m).Append(frame) }

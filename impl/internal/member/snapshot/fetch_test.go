@@ -190,7 +190,7 @@ func TestInvalidSnapshotIsRejectedWithAReason(t *testing.T) {
 		offer := chunked.Offer{Welcome: paxos.Welcome{Slot: 12}, Size: size}
 		f.receiver.HandleOffer(2, offer)
 		f.pass(1)
-		f.receiver.HandleChunk(chunked.Piece{Want: chunked.Want{Name: offer.Name()}, Text: "xx"})
+		f.receiver.HandleChunk(chunked.Piece{Name: offer.Name(), Text: "xx"})
 		f.pass(1)
 		require.Contains(t, f.log.String(), reason)
 		require.Empty(t, f.installed)

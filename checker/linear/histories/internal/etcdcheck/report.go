@@ -239,7 +239,7 @@ func (r *Report) History(name string) *linear.History {
 		return cmp.Or(cmp.Compare(a.time, b.time), cmp.Compare(a.rank, b.rank))
 	})
 
-	h := &linear.History{Header: linear.Header{Machine: "etcd"}, Name: name, Search: r.search,
+	h := &linear.History{Machine: "etcd", Name: name, Search: r.search,
 		Events: make([]linear.Event, len(moments)), Lines: make([]linear.Line, len(moments))}
 	r.Operations = r.Operations[:0] // The search needs them in order of invocation.
 	for i, m := range moments {
