@@ -28,7 +28,7 @@ func BallotOwner(number int) int {
 }
 
 // nextBallot returns the lowest ballot of disk d of member n with a number above after.
-func (c current) nextBallot(votes Votes, n Address, d, after int) Ballot {
+func (today) nextBallot(c *Config, votes Votes, n Address, d, after int) Ballot {
 	k := incarnation(votes, n, d)
 	own := max(after/BallotStride, 1)*BallotStride + k
 	switch {
@@ -47,13 +47,13 @@ func (c *Config) leaderNextBallot(x *Node, after int) Ballot {
 
 // leaderFenced reports whether the node's disk never leads again: the log has given its member's
 // vote to a later disk, or no ballot numbers are left for it.
-func (c current) leaderFenced(x *Node) bool {
+func (today) leaderFenced(c *Config, x *Node) bool {
 	votes, d := x.Replica.Votes, x.Disk.Disk
 	return LatestDisk(votes, x.Self) != d || incarnation(votes, x.Self, d) >= BallotStride
 }
 
 // OwnsBallot reports whether the Leader's ballot number belongs to the node's disk.
-func (c current) OwnsBallot(x *Node) bool {
+func (today) OwnsBallot(c *Config, x *Node) bool {
 	return BallotOwner(x.Leader.BallotNum.N) == incarnation(x.Replica.Votes, x.Self, x.Disk.Disk)
 }
 

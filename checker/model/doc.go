@@ -16,6 +16,7 @@
 // sent to it. A [State] has a cell for each node, the answers to clients, and the number of
 // crashes.
 //
-// Handlers know only today's protocol. Those that were different in an earlier trace version have
-// the receiver current, and earlier.go overrides them.
+// The roles' files have only today's rules. A rule that was different in an earlier version of the
+// trace format has the receiver today. Callers reach it through a method of Config with the same
+// name, in earlier.go, which applies the old rule to an old trace.
 package model

@@ -4,9 +4,7 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
-	"go/types"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
@@ -14,14 +12,14 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Only earlier.go reads the flags for earlier versions, and no rule bypasses its overrides.
+// Only earlier.go asks for the version of a trace, so the other files have today's rules alone.
+// Only earlier.go calls a method of today, so no caller applies today's rule to an old trace.
 func TestHandlersKnowNoEarlierVersion(t *testing.T) {
-	flags := []string{"Earlier", "FixedVoters", "Version4", "Version5", "Version6", "Version7", "Version9",
-		"Version10", "Version11", "Version12"}
+	forbidden := []string{"today", "TraceVersion", "isUpTo", "HasFixedVoters", "LearnersHaveNoLog",
+		"WelcomesWithLatestState"}
 	names, err := filepath.Glob("[^.]*.go")
 	require.NoError(t, err)
-	var functions []*ast.FuncDecl
-	var overridden []string
+	require.Contains(t, names, "acceptor.go")
 	for _, name := range names {
 		if name == "earlier.go" || strings.HasSuffix(name, "_test.go") {
 			continue
@@ -29,26 +27,15 @@ func TestHandlersKnowNoEarlierVersion(t *testing.T) {
 		file, err := parser.ParseFile(token.NewFileSet(), name, nil, 0)
 		require.NoError(t, err)
 		for _, decl := range file.Decls {
-			if f, ok := decl.(*ast.FuncDecl); ok {
-				functions = append(functions, f)
-				if isCurrentRule(f) {
-					overridden = append(overridden, f.Name.Name)
+			f, ok := decl.(*ast.FuncDecl)
+			if !ok {
+				continue
+			}
+			for node := range ast.Preorder(f.Body) {
+				if id, ok := node.(*ast.Ident); ok {
+					assert.NotContains(t, forbidden, id.Name, "in %s of %s", f.Name, name)
 				}
 			}
 		}
 	}
-	require.NotEmpty(t, overridden)
-	for _, f := range functions {
-		for node := range ast.Preorder(f) {
-			if s, ok := node.(*ast.SelectorExpr); ok {
-				assert.NotContains(t, flags, s.Sel.Name, "%s reads a flag", f.Name)
-				bypasses := isCurrentRule(f) && types.ExprString(s.X) == "c" && slices.Contains(overridden, s.Sel.Name)
-				assert.False(t, bypasses, "%s must call %s through c.Config", f.Name, s.Sel)
-			}
-		}
-	}
-}
-
-func isCurrentRule(f *ast.FuncDecl) bool {
-	return f.Recv != nil && types.ExprString(f.Recv.List[0].Type) == "current"
 }

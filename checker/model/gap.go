@@ -6,7 +6,7 @@ package model
 const gapBatch = 64
 
 // replicaAwaitBelow makes a relay wait for the slots below a proposal, which its sender needs.
-func (c current) replicaAwaitBelow(x *Node, slot int) {
+func (today) replicaAwaitBelow(c *Config, x *Node, slot int) {
 	x.Replica.NextSlot = max(x.Replica.NextSlot, slot)
 }
 

@@ -27,7 +27,7 @@ func (c *Config) startedLeader(n Address, d *Disk) Leader {
 
 // nodePlay starts the roles of a node that has joined. It begins as a learner, and replays the
 // decisions since its checkpoint, which tell whether its disk has a vote.
-func (c current) nodePlay(x *Node, d *Disk, a *Acceptor) {
+func (today) nodePlay(c *Config, x *Node, d *Disk, a *Acceptor) {
 	log := d.Log
 	if a.Running {
 		log = *a
@@ -41,12 +41,12 @@ func (c current) nodePlay(x *Node, d *Disk, a *Acceptor) {
 	c.replicaExecuteAll(x)
 
 	x.Disk.Log = log
-	c.Config.replicaResign(x, d)
+	c.replicaResign(x, d)
 	c.nodePromote(x)
 }
 
 // replicaResign makes a former leader or candidate follow a peer, if it has one.
-func (c current) replicaResign(x *Node, d *Disk) {
+func (today) replicaResign(c *Config, x *Node, d *Disk) {
 	if x.Replica.Leader == x.Self && d.Scouted != NullBallot {
 		c.ReplicaFollow(x, nextPeer(c.Peers(x).With(x.Self), x.Self, x.Self))
 	}
@@ -60,7 +60,7 @@ func FormattedDisk(d int) Disk { return Disk{Disk: d} }
 
 // nodeWelcomed starts a node in the state of m, its first checkpoint. Members of a new cluster
 // follow the same leader. A later node follows the sender, which can reach it.
-func (c current) nodeWelcomed(x *Node, m *Message) {
+func (today) nodeWelcomed(c *Config, x *Node, m *Message) {
 	c.playFrom(x, m)
 	if !hadVote(x.Replica.Votes, x.Self, x.Disk.Disk) {
 		c.ReplicaFollow(x, m.From)

@@ -159,7 +159,7 @@ func proposalsSafe(s *step) error {
 // Lamport, Paxos Made Simple, §2.2, P2c.
 func safeProposal(s *step, m *model.Message) error {
 	known := s.after.Replica.Slot + cmp.Or(s.config.Alpha, model.Alpha)
-	if m.Slot >= known && !s.config.FixedVoters {
+	if m.Slot >= known && !s.config.HasFixedVoters() {
 		return fmt.Errorf("%v proposes in slot %d, but knows the members only below slot %d", s.node(), m.Slot, known)
 	}
 	covers := func(r *response) bool { return r.ballot == m.BallotNum && r.slot <= m.Slot }

@@ -221,7 +221,7 @@ var argumentSteps = []struct {
 		b.propose(1, someCommand)
 	}},
 	{"", func(b *argumentBench) { // the earliest traces have fixed members, and name no disks
-		b.config.FixedVoters = true
+		b.config.TraceVersion = 3
 		b.promise(nil)
 		b.arrive(model.Message{Type: model.Promise, BallotNum: ownBallot, Disk: 999}, 2, 3)
 		b.propose(1+model.Alpha, someCommand)

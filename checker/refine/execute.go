@@ -81,7 +81,7 @@ func (v *Validator) saveEarlier(n *node, before *model.Node) *Verdict {
 
 // welcomeSnapshot returns the snapshot that a Welcome from n must contain.
 func (v *Validator) welcomeSnapshot(n *node) string {
-	if v.config.Version4 {
+	if v.config.WelcomesWithLatestState() {
 		return n.machine.Snapshot()
 	}
 	return n.disk.saved

@@ -150,7 +150,7 @@ func TestClausesOfActions(t *testing.T) {
 	checkpoint := timerOf("ReplicaWriteCheckpoint")
 	checkpoint.Timer.Slot, checkpoint.State.Replica = 9, &paxos.Replica{First: 1}
 	assert.Equal(t, 1, b.take(1, checkpoint).Disk.Slot, "slot 9 is not executed")
-	b.config.Version7 = true
+	b.config.TraceVersion = 7
 	assert.Equal(t, 2, b.chooseWindow(&checkpoint))
 }
 

@@ -185,7 +185,7 @@ func (s *step) count(slot int, responses []response, counts func(*response) bool
 			continue
 		}
 		disks := model.VotesOf(s.history.votes, r.from)
-		if s.config.FixedVoters || disks[model.InForce(disks, slot)-1].Disk == r.disk {
+		if s.config.HasFixedVoters() || disks[model.InForce(disks, slot)-1].Disk == r.disk {
 			t.nodes = t.nodes.With(r.from)
 		}
 	}

@@ -1,0 +1,59 @@
+package tracetlc
+
+// This file keeps old traces valid. A trace is judged by the rules that nodes followed when it was
+// recorded, and some rules have changed since. For each such operator X, spec/Earlier.tla has the
+// old rule as EarlierX. A line "X <- EarlierX" in TLC's configuration file then replaces today's
+// rule by the old one.
+
+import (
+	"fmt"
+	"strings"
+
+	"multipaxos/impl/trace"
+)
+
+// changedOperators lists the operators that were different before each trace version.
+var changedOperators = []struct {
+	version int
+	names   []string
+}{
+	{13, []string{"ReplicaResign"}},
+	{12, []string{"ReplicaAwaitBelow", "ReplicaHandleDecided"}},
+	{11, []string{"ToldBefore", "ReplicaAwaitsExecution", "LeaderIsSilent"}},
+	{10, []string{"ReplicaSlotFor"}},
+	{8, []string{"NodeStoreDecision", "ExecutedIsStored", "NodePlay", "NodePromote"}},
+	{7, []string{"NextBallot", "BallotOwner", "Incarnation", "LeaderFenced"}},
+	{6, []string{"AcceptorHandlePrepare", "ReplicaHandlePrepare", "ReplicaDecidedOther", "AcceptorWrite",
+		"AcceptorLearn"}},
+	{5, []string{"ReplicaSendWelcome", "ReplicaAskMissing"}},
+	{4, []string{"ReplicaAskVote", "VoteCounts", "NodeWelcomed", "VotedOrLost"}},
+	{3, []string{"LeaderHandlePropose", "LeaderHandlePreempted", "LeaderSendActive", "LeaderHandleActive",
+		"ReplicaHandleActive", "ReplicaFollowNext"}},
+}
+
+// overrides returns the lines of TLC's configuration that select the rules of the trace's version.
+func overrides(h trace.Header) string {
+	var b strings.Builder
+	if !h.Before(8) {
+		// Since version 8, any learner may defer its vote, and a checkpoint may keep any window.
+		b.WriteString("    Learners <- TraceNodes\n    Windows <- TraceWindows\n")
+	}
+	for _, changed := range changedOperators {
+		if h.Before(changed.version) {
+			for _, name := range changed.names {
+				fmt.Fprintf(&b, "    %s <- Earlier%s\n", name, name)
+			}
+		}
+	}
+	return b.String()
+}
+
+// withRulesOfVersion returns s with the rules and the constants that the trace's version had.
+func (s shape) withRulesOfVersion(h trace.Header) shape {
+	s.rules = overrides(h)
+	s.disksReturn = !h.Before(7)
+	if h.Before(4) {
+		s.alpha = 1 << 30 // the members never changed, so Alpha imposes no limit
+	}
+	return s
+}
