@@ -11,11 +11,16 @@ import (
 //
 // A bug that could overturn a decision rarely does, because the nodes soon learn the decision. The
 // adversary keeps a slot contested instead: leaders take turns, most of them are interrupted, and
-// the others do not hear what they decide (see treatment.go). The plan ends with a challenge.
+// the others do not hear what they decide (see treatment.go). The plan ends with a challenge, in
+// which those nodes try to overturn the decision (see challenge.go).
+//
+// A node is ignorant while the adversary keeps all decisions from it. A message is late if an
+// earlier exchange has left it in flight. p.leader is the node that the episode is about, and need
+// not lead.
 
 // adversary is the state of an adversarial plan.
 type adversary struct {
-	// These are drawn for each run, like the style. The first three are in percent.
+	// These are drawn once for each run. The first three are probabilities, in percent.
 	hidden    int      // not even the leader learns the result of its attempt
 	pipelined int      // a proposal does not wait for the previous one
 	removals  int      // a proposal removes a member
@@ -25,15 +30,15 @@ type adversary struct {
 	ignorant paxos.Addresses // the nodes that receive no Decision and no Welcome
 	victim   paxos.Addresses // at most one node, which stays ignorant for several episodes
 
-	// Only a sequel sets these three.
-	hoards   bool          // a late Accept arrives even if a higher ballot has overtaken it
-	laggard  paxos.Address // this node is ignorant once it has reached lagsFrom
-	lagsFrom paxos.Slot
+	// Only the episodes of sequel.go set these three.
+	deliversOvertaken bool          // a late Accept arrives even if a higher ballot has overtaken it
+	laggard           paxos.Address // this node is ignorant once it has reached lagsFrom
+	lagsFrom          paxos.Slot
 
-	decided   map[paxos.Slot]paxos.Proposal // the first Decision that was sent for each slot
-	disputed  bool                          // a later Decision has contradicted one of these
-	changed   int                           // the number of changes so far
-	abandoned int                           // the number of calls that clients have given up
+	decided      map[paxos.Slot]paxos.Proposal // the first Decision that was sent for each slot
+	decidedTwice bool                          // a later Decision has contradicted one of these
+	changed      int                           // how many episodes were taken from changes
+	abandoned    int                           // the number of calls that clients have given up
 }
 
 // maxAbandoned keeps a history easy to check: each abandoned call stays open forever.
@@ -82,7 +87,7 @@ func (p *player) playAdversary() {
 		oneOf(p, a.changes...)()
 	case p.plan.Cluster.Reads && p.oneIn(4):
 		p.leader = p.chooseReader()
-		p.link(p.chooseQuorum())
+		p.beginExchange(p.chooseQuorum())
 		p.read()
 	case p.nonvoter() != 0 && p.oneIn(3):
 		p.requestVote(p.nonvoter())
@@ -97,18 +102,20 @@ func (p *player) playAdversary() {
 	p.maybeFault()
 }
 
+// maybeFault may inject a fault, unless the adversary has already reached its aim.
 func (p *player) maybeFault() {
-	if !p.adversary.disputed && p.chance(p.style.fault) {
+	if !p.adversary.decidedTwice && p.chance(p.style.fault) {
 		p.injectFault()
 	}
 }
 
-// link begins a new exchange of messages within a group, and draws which late ones arrive.
-func (p *player) link(group paxos.Addresses) {
-	p.holdPending()
-	p.links = links{group: group, reorder: p.oneIn(2), steps: 100}
+// beginExchange makes the messages in flight late, and lets only the nodes of the group receive
+// messages. It draws which kinds of late messages arrive.
+func (p *player) beginExchange(group paxos.Addresses) {
+	p.markPendingLate()
+	p.links = links{group: group, reorder: p.oneIn(2), stepsLeft: 100}
 	if p.chance(p.style.late) {
-		p.late, p.release = uint16(p.random.Uint32()|p.random.Uint32()), oneOf(p, 0.3, 1, 1)
+		p.lateKinds, p.lateFirst = uint16(p.random.Uint32()|p.random.Uint32()), oneOf(p, 0.3, 1, 1)
 	}
 }
 
@@ -121,14 +128,14 @@ func (p *player) attempt() {
 	if p.oneIn(12) {
 		p.untilFault = 1 + p.random.IntN(12)
 	}
-	p.link(p.chooseQuorum())
+	p.beginExchange(p.chooseQuorum())
 	if !p.oneIn(4) {
-		// It learns no decision but its own.
+		// The leader learns no decision but its own.
 		p.blocked[decision], p.blocked[welcome] = everyone, everyone
-		p.late &^= 1<<decision | 1<<welcome
+		p.lateKinds &^= 1<<decision | 1<<welcome
 	}
 	if p.oneIn(8) {
-		// Its own Acceptor takes no part.
+		// The leader's own Acceptor takes no part.
 		p.group, p.blocked[prepare], p.blocked[accept] = everyone, self, self
 	}
 	if p.oneIn(8) {
@@ -143,15 +150,15 @@ func (p *player) attempt() {
 		p.group = p.chooseQuorum()
 	}
 	switch p.random.IntN(10) {
-	case 0, 1:
+	case 0, 1: // phase 2 does not begin
 		return
-	case 2, 3:
+	case 2, 3: // only the leader votes
 		p.blocked[accept] = ^self
-	case 4:
+	case 4: // only the others vote, and the leader does not hear of it
 		p.blocked[accept], p.blocked[accepted] = self, everyone
-	case 5:
+	case 5: // nobody votes
 		p.blocked[accept] = everyone
-	case 6:
+	case 6: // the group votes, and the leader does not hear of it
 		p.blocked[accepted] = everyone
 	}
 	p.propose()
@@ -168,13 +175,14 @@ func (p *player) propose() {
 	if n.Leader != nil && n.Leader.Commanders.Len() > 0 {
 		p.retransmit()
 	}
-	if !isTaken() && !n.Replica.Proposals.Has(slot) || p.chance(p.adversary.pipelined) {
+	isFree := !isTaken() && !n.Replica.Proposals.Has(slot)
+	if isFree || p.chance(p.adversary.pipelined) {
 		if p.chance(p.adversary.removals) {
 			p.do(sim.Act{Kind: sim.Remove, Which: uint8(oneOf(p, p.nodes...) - 1), How: uint8(p.leader - 1)})
 		} else {
 			p.call(p.leader, false)
 		}
-		p.work()
+		p.deliverAll()
 	}
 	if !isTaken() && n.Replica.Slot == slot {
 		p.fire(p.leader, paxos.CatchupTimeout) // the Replica proposes for the slot that blocks it
@@ -184,12 +192,12 @@ func (p *player) propose() {
 // fire fires a timer of a node, and delivers the messages that follow.
 func (p *player) fire(node paxos.Address, timer paxos.TimerKind) {
 	p.fireTimer(func(t sim.Pending) bool { return t.Node == node && t.Timer.Kind == timer })
-	p.work()
+	p.deliverAll()
 }
 
 // inform lets a node ask p.leader for what it has missed.
 func (p *player) inform(node paxos.Address) {
-	p.links = links{group: paxos.AddressesOf(p.leader, node), steps: 40}
+	p.links = links{group: paxos.AddressesOf(p.leader, node), stepsLeft: 40}
 	p.adversary.ignorant &= allBut(node)
 	p.fire(p.leader, paxos.Heartbeat)
 	p.fire(node, paxos.CatchupTimeout)
@@ -198,7 +206,7 @@ func (p *player) inform(node paxos.Address) {
 // requestVote lets a node join and ask for a vote. The request may be left to compete with
 // commands.
 func (p *player) requestVote(node paxos.Address) {
-	p.links = links{group: everyone, steps: 60}
+	p.links = links{group: everyone, stepsLeft: 60}
 	p.blocked[accept] = oneOf(p, 0, everyone)
 	p.adversary.ignorant = (p.adversary.victim | oneOf(p, 0, allBut(p.leader))) & allBut(node)
 	p.fire(node, paxos.Retransmit)
@@ -211,7 +219,7 @@ func (p *player) catchUpOthers() { p.settle(everyone) }
 // sendSnapshot lets p.leader get so far ahead that it trims its log. It then informs one of the
 // nodes that have voted.
 func (p *player) sendSnapshot() {
-	p.links, p.adversary.ignorant = links{group: p.chooseQuorum(), steps: 100}, allBut(p.leader)
+	p.links, p.adversary.ignorant = links{group: p.chooseQuorum(), stepsLeft: 100}, allBut(p.leader)
 	p.campaign()
 	for range 1 + min(2, p.plan.Cluster.Window) {
 		p.propose()
@@ -226,7 +234,10 @@ func (p *player) sendSnapshot() {
 // replaceDisk gives a node a new disk, and most often a vote for it. The old disk may return later.
 func (p *player) replaceDisk() {
 	node := oneOf(p, p.chooseRival(), p.chooseRival(), p.leader)
-	if p.hasLostDisk() && p.oneIn(2) || !p.eraseDisk(node) {
+	if p.hasLostDisk() && p.oneIn(2) {
+		return
+	}
+	if !p.eraseDisk(node) {
 		return
 	}
 	a := p.adversary

@@ -7,23 +7,30 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// challenge ends an adversarial plan. The nodes that have missed a decision try to read, or to get
-// another value decided. Each asks all nodes, and hears first from those that cannot correct it, so
-// no quorum has to be guessed. With the correct protocol, none of them succeeds.
+// This file has the last episode of an adversarial plan, the challenge. The earlier episodes have
+// decided a slot, and have hidden the decision from some nodes, which are called uninformed. The
+// challenge gives those nodes every chance to show a bug: to return a stale read, or to get a
+// second value decided in the slot.
+//
+// Each uninformed node asks all nodes, and hears first from those that cannot correct it, so no
+// quorum has to be guessed. With the correct protocol, none of them succeeds.
+
+// challenge plays the last episode. If a slot has then been decided twice, clients call at each
+// node, so that the history shows the damage.
 func (p *player) challenge() {
 	a := p.adversary
 	p.restartAll()
 	p.untilFault, a.removals = 0, 0
-	probeOnly := a.disputed || p.oneIn(8) // states can also differ without a dispute
+	onlyCalls := a.decidedTwice || p.oneIn(8) // states can differ even if no slot is decided twice
 	switch {
-	case probeOnly:
+	case onlyCalls:
 	case p.plan.Cluster.Reads && !p.oneIn(4):
 		p.challengeReads()
 	default:
 		p.challengeDecisions()
 	}
-	if probeOnly || a.disputed {
-		p.probe()
+	if onlyCalls || a.decidedTwice {
+		p.callAtEachNode()
 	}
 }
 
@@ -33,19 +40,19 @@ func (p *player) challengeReads() {
 	if p.view.Responses() == 0 || len(p.uninformed()) == 0 || p.oneIn(2) {
 		p.leader = oneOf(p, p.chooseLeader(), p.chooseInformed(), oneOf(p, p.nodes...))
 		a.ignorant = allBut(p.leader)
-		p.link(p.chooseQuorum())
+		p.beginExchange(p.chooseQuorum())
 		p.campaign()
 		p.propose()
 		p.maybeFault()
 	}
 	a.ignorant = everyone
 	for _, p.leader = range p.uninformed() {
-		p.link(everyone)
+		p.beginExchange(everyone)
 		if n := p.view.Node(p.leader); n != nil && n.Replica != nil && n.Replica.Reading != 0 {
 			p.restart(p.leader) // the read in flight began too early to be wrong
 		}
 		p.call(p.leader, true)
-		p.work()
+		p.deliverAll()
 	}
 }
 
@@ -67,7 +74,7 @@ func (p *player) challengeDecisions() {
 		})
 	}
 	for _, p.leader = range byBallot {
-		if l := p.leaderRole(p.leader); l != nil && (l.Active || l.Scout != nil) && !a.disputed {
+		if l := p.leaderRole(p.leader); l != nil && (l.Active || l.Scout != nil) && !a.decidedTwice {
 			p.continueBallot(l.Scout != nil)
 			if p.oneIn(3) {
 				p.maybeFault()
@@ -75,7 +82,7 @@ func (p *player) challengeDecisions() {
 		}
 	}
 	for _, p.leader = range nodes[:min(3, len(nodes))] {
-		if slices.Contains(p.uninformed(), p.leader) && !a.disputed {
+		if slices.Contains(p.uninformed(), p.leader) && !a.decidedTwice {
 			p.startBallot()
 		}
 	}
@@ -95,20 +102,20 @@ func (p *player) uninformed() (nodes []paxos.Address) {
 
 // continueBallot lets p.leader propose in the ballot that it has.
 func (p *player) continueBallot(isScouting bool) {
-	p.link(everyone)
+	p.beginExchange(everyone)
 	if isScouting {
 		// Its Promises may arrive before or after the rejections.
 		p.blocked[promise] = oneOf(p, 0, everyone)
 		p.retransmit()
-		p.blocked[promise], p.late, p.release = 0, p.late|1<<promise, 1
-		p.work()
+		p.blocked[promise], p.lateKinds, p.lateFirst = 0, p.lateKinds|1<<promise, 1
+		p.deliverAll()
 	}
 	p.propose()
 }
 
 // startBallot lets p.leader run both phases.
 func (p *player) startBallot() {
-	p.link(everyone)
+	p.beginExchange(everyone)
 	if l := p.leaderRole(p.leader); l != nil && l.Leads() {
 		if p.oneIn(2) {
 			return
@@ -121,17 +128,17 @@ func (p *player) startBallot() {
 	}
 }
 
-// probe lets a client call at each node, and at the first one again. A deposit returns the balance,
-// so the responses contradict each other if the nodes have executed different commands.
-func (p *player) probe() {
+// callAtEachNode lets a client call at each node, and at the first one again. A deposit returns the
+// balance, so the responses contradict each other if the nodes have executed different commands.
+func (p *player) callAtEachNode() {
 	p.adversary.ignorant, p.adversary.laggard, p.untilFault = 0, 0, 0
 	// In the order of sending, each leader learns its own Decision before that of a rival.
-	p.links = links{group: everyone, steps: 100, late: 1<<decision | 1<<propose, release: 1}
-	p.work()
+	p.links = links{group: everyone, stepsLeft: 100, lateKinds: 1<<decision | 1<<propose, lateFirst: 1}
+	p.deliverAll()
 	nodes := p.shuffled(p.nodes)
 	for _, p.leader = range append(nodes, nodes[0]) {
 		responses := p.view.Responses()
-		p.steps = 100
+		p.stepsLeft = 100
 		p.propose()
 		if p.view.Responses() == responses {
 			p.campaign()

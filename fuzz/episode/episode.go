@@ -8,23 +8,32 @@ import (
 	"multipaxos/impl/sim"
 )
 
-// A player is the Scheduler that plays a plan.
+// This file plays a plan: it turns the seed of each episode into acts for the simulator. An act is
+// one choice, such as "deliver this message" or "crash that node".
+//
+// An ordinary episode picks a node, p.leader, and a group of nodes that can receive messages. It
+// may inject a fault, and then lets p.leader campaign, serve clients or read. The messages that
+// cannot arrive stay in flight, and may arrive late, in another episode. Start reading at play and
+// playEpisode.
+
+// A player is the sim.Scheduler that plays a plan. Its methods run as a coroutine, so an episode is
+// written as a sequence of calls, and each call sees the effects of those before it.
 type player struct {
 	plan  Plan
-	next  func() (sim.Act, bool)
-	yield func(sim.Act) bool
-	view  sim.View
-	nodes []paxos.Address
+	next  func() (sim.Act, bool) // resumes the coroutine until its next act
+	yield func(sim.Act) bool     // passes an act from the coroutine to the simulator
+	view  sim.View               // the current state of the simulator
+	nodes []paxos.Address        // all nodes, whether or not they are members
 
 	source rand.PCG
 	random *rand.Rand // reseeded for each episode
 	style  style
-	leader paxos.Address // the node around which the episode is built
+	leader paxos.Address // the node that the episode is about; it need not lead
 	network
 	adversary *adversary // nil unless the plan is adversarial
 
-	ends   []End
-	played int // the number of acts so far
+	ends   []End // one for each episode so far
+	played int   // the number of acts so far
 }
 
 // play yields the acts of the run.
@@ -52,13 +61,13 @@ func (p *player) play(yield func(sim.Act) bool) {
 		}
 	}
 	for i, seed := range p.plan.Episodes {
-		if p.adversary != nil && p.adversary.disputed {
+		if p.adversary != nil && p.adversary.decidedTwice {
 			break
 		}
 		p.source.Seed(uint64(seed), 1)
 		// The first episode may go on with the messages that the cluster's acts left in flight.
 		if i > 0 || p.oneIn(2) {
-			p.holdPending()
+			p.markPendingLate()
 		}
 		playEpisode()
 		if !p.plan.SkipEnds {
@@ -69,7 +78,7 @@ func (p *player) play(yield func(sim.Act) bool) {
 	}
 	if p.adversary != nil {
 		p.source.Seed(uint64(p.plan.Challenge), 2)
-		p.holdPending()
+		p.markPendingLate()
 		p.challenge()
 	}
 	if p.plan.Brief {
@@ -87,7 +96,7 @@ func ignoreRunEnded() {
 	}
 }
 
-// do returns when the simulator has carried out the act.
+// do passes an act to the simulator, and returns when the simulator has carried it out.
 func (p *player) do(a sim.Act) {
 	p.played++
 	if !p.yield(a) {
@@ -117,7 +126,8 @@ type style struct {
 	late      int // messages of earlier episodes arrive
 	informed  int // followers learn what is decided
 	noCatchUp int // a node that lags is not brought up to date
-	faults    []func()
+
+	faults []func() // the faults that the run may inject
 }
 
 func (p *player) chooseStyle() {
@@ -128,6 +138,7 @@ func (p *player) chooseStyle() {
 	}
 }
 
+// playEpisode plays one episode of an ordinary plan.
 func (p *player) playEpisode() {
 	p.restartAll()
 	read := p.plan.Cluster.Reads && p.oneIn(3)
@@ -169,7 +180,7 @@ func (p *player) playEpisode() {
 	if !p.oneIn(8) && !(election && p.oneIn(4)) {
 		p.serve()
 	}
-	p.work()
+	p.deliverAll()
 	if p.oneIn(8) {
 		p.idle()
 	}
@@ -198,11 +209,11 @@ func (p *player) campaign() {
 		p.retransmit()
 	}
 	for range 3 {
-		if l := p.leaderRole(p.leader); l == nil || l.Leads() || l.Scout != nil || p.steps <= 0 {
+		if l := p.leaderRole(p.leader); l == nil || l.Leads() || l.Scout != nil || p.stepsLeft <= 0 {
 			return
 		}
 		p.do(sim.Act{Kind: sim.Campaign, Which: uint8(p.leader - 1)})
-		p.work()
+		p.deliverAll()
 	}
 }
 
@@ -222,7 +233,7 @@ func (p *player) retransmit() {
 	for _, role := range roles {
 		p.fireTimer(func(t sim.Pending) bool { return t.Node == p.leader && t.Timer.Role == role })
 	}
-	p.work()
+	p.deliverAll()
 }
 
 // serve lets clients call, most of them at p.leader.
@@ -235,7 +246,7 @@ func (p *player) serve() {
 		}
 		p.call(at, p.oneIn(8))
 		if p.oneIn(2) {
-			p.work()
+			p.deliverAll()
 		}
 	}
 }
@@ -246,25 +257,17 @@ func (p *player) read() {
 		p.blocked[told] = everyone
 	}
 	p.call(p.leader, true)
-	p.work()
+	p.deliverAll()
 	if p.oneIn(4) {
 		p.idle()
 	}
-}
-
-// chooseReader returns a node, most often one that lags.
-func (p *player) chooseReader() paxos.Address {
-	if lagging := p.lagging().List(); len(lagging) > 0 && !p.oneIn(3) {
-		return oneOf(p, lagging...)
-	}
-	return oneOf(p, p.nodes...)
 }
 
 // idle lets a few timers of the group fire: retransmissions, heartbeats and failure detection.
 func (p *player) idle() {
 	for range oneOf(p, 1, 2, 4, 12) {
 		p.fireTimer(func(t sim.Pending) bool { return p.group.Has(t.Node) && !p.oneIn(4) })
-		p.work()
+		p.deliverAll()
 	}
 }
 
@@ -279,15 +282,15 @@ func (p *player) catchUp() {
 
 // settle runs a group without faults of its own until none of its nodes lags, or it seems stuck.
 func (p *player) settle(group paxos.Addresses) {
-	p.links = links{group: group, steps: oneOf(p, 250, 250, 250, 40)}
+	p.links = links{group: group, stepsLeft: oneOf(p, 250, 250, 250, 40)}
 	if p.view.Slots() == 0 {
-		p.steps, p.late, p.release = 250, allKinds, 1
+		p.stepsLeft, p.lateKinds, p.lateFirst = 250, allKinds, 1
 	}
-	for timers := 0; timers < 24 && p.steps > 0; timers++ {
+	for timers := 0; timers < 24 && p.stepsLeft > 0; timers++ {
 		if l := p.leaderRole(p.leader); l != nil && !l.Leads() && l.Scout == nil && timers%4 == 0 {
 			p.do(sim.Act{Kind: sim.Campaign, Which: uint8(p.leader - 1)})
 		}
-		p.work()
+		p.deliverAll()
 		lagging := p.lagging() & group
 		if p.adversary != nil {
 			lagging &^= p.adversary.ignorant
@@ -304,22 +307,9 @@ func (p *player) settle(group paxos.Addresses) {
 	}
 }
 
-// lagging returns the nodes that have no vote yet, and the members that lack a decision.
-func (p *player) lagging() (set paxos.Addresses) {
-	for _, a := range p.nodes {
-		n := p.view.Node(a)
-		if n == nil {
-			continue
-		}
-		if n.Acceptor == nil || int(n.Replica.Slot) <= p.view.Slots() && p.membersAt(p.leader).Has(a) {
-			set = set.With(a)
-		}
-	}
-	return set
-}
-
-// call makes a client of the node call, if possible one that reads or one that does not: see Calls.
-// If all such clients wait, one retries or gives up.
+// call makes a client of the node call. If the node has both a client that reads and one that
+// writes (see Calls), read selects between them. If all suitable clients are waiting for a
+// response, one of them retries, or gives up and calls again.
 func (p *player) call(node paxos.Address, read bool) {
 	s, waiting := &p.plan.Cluster, p.view.Waiting()
 	hasReader := s.Reads && s.Clients >= s.Nodes+int(node)
@@ -350,82 +340,4 @@ func (p *player) call(node paxos.Address, read bool) {
 	p.do(sim.Act{Kind: sim.Abandon, Which: which})
 	waiting = p.view.Waiting()
 	p.trigger(isIdle)
-}
-
-// leaderRole returns the Leader of a node, or nil if the node is down or has no vote.
-func (p *player) leaderRole(a paxos.Address) *paxos.Leader {
-	if n := p.view.Node(a); n != nil {
-		return n.Leader
-	}
-	return nil
-}
-
-// chooseLeader returns a node that is active or scouting, or else a candidate. One that has been
-// superseded is as likely as the current one.
-func (p *player) chooseLeader() paxos.Address {
-	var leaders []paxos.Address
-	for _, a := range p.nodes {
-		if l := p.leaderRole(a); l != nil && (l.Active || l.Scout != nil) {
-			leaders = append(leaders, a)
-		}
-	}
-	if len(leaders) == 0 {
-		return p.chooseCandidate()
-	}
-	return oneOf(p, leaders...)
-}
-
-// chooseCandidate returns a node that could lead but does not, or else any node.
-func (p *player) chooseCandidate() paxos.Address {
-	first := p.random.IntN(len(p.nodes))
-	for i := range p.nodes {
-		a := p.nodes[(first+i)%len(p.nodes)]
-		if l := p.leaderRole(a); l != nil && !l.Leads() {
-			return a
-		}
-	}
-	return p.nodes[first]
-}
-
-// membersAt returns the members as far as a node knows, or all nodes if it knows none.
-func (p *player) membersAt(a paxos.Address) paxos.Addresses {
-	if n := p.view.Node(a); n != nil && n.Replica != nil {
-		return n.Replica.Voters.Members(n.Replica.Slot)
-	}
-	return paxos.AddressesOf(p.nodes...)
-}
-
-// chooseGroup returns a set of nodes that includes p.leader: most often a bare majority of the
-// members that it knows, and otherwise one member less, the leader alone, or all.
-func (p *player) chooseGroup() paxos.Addresses {
-	members := p.membersAt(p.leader)
-	majority := members.Len()/2 + 1
-	size := oneOf(p, majority, majority, majority, majority, majority, majority-1, 1, len(p.nodes))
-	group := paxos.AddressesOf(p.leader)
-	order := p.shuffled(p.nodes)
-	if p.oneIn(2) {
-		// An adversary prefers the nodes that cannot correct the leader.
-		slices.SortStableFunc(order, func(a, b paxos.Address) int { return p.knowsBetter(a) - p.knowsBetter(b) })
-	}
-	for _, a := range order {
-		if members.Has(a) && (group&members).Len() < size || !members.Has(a) && p.oneIn(2) {
-			group = group.With(a)
-		}
-	}
-	return group
-}
-
-// knowsBetter counts what a node could tell p.leader: a later decision, and a higher ballot.
-func (p *player) knowsBetter(a paxos.Address) (reasons int) {
-	n, leader := p.view.Node(a), p.view.Node(p.leader)
-	if n == nil || leader == nil || n.Leader == nil || leader.Leader == nil {
-		return 2
-	}
-	if leader.Replica.Slot < n.Replica.Slot {
-		reasons++
-	}
-	if leader.Leader.Active && leader.Leader.BallotNum.Less(n.Acceptor.BallotNum) {
-		reasons++
-	}
-	return reasons
 }

@@ -5,6 +5,14 @@ import (
 	"multipaxos/impl/sim"
 )
 
+// This file has the faults that a plan injects into its episodes: restarts, crashes within a step,
+// checkpoints, retries, lost and returning disks, and removals of members. Each run draws its own
+// subset of them, so that some runs have much of one fault and none of another.
+//
+// A fault is a few acts for the simulator. An act selects its target by a number, Which, that
+// counts from 0 among the suitable nodes or events. A crashed node restarts at once: an episode
+// keeps a node silent by leaving it out of p.group, the nodes that receive messages.
+
 // chooseFaults returns a random subset of the faults.
 func (p *player) chooseFaults() (faults []func()) {
 	for _, f := range []struct {
@@ -36,7 +44,8 @@ func (p *player) chooseVictim() paxos.Address {
 	return victim
 }
 
-// restartAll starts the nodes that are down. A node that stays down is one outside the group.
+// restartAll starts the nodes that are down. Afterwards all nodes run, so the Which of sim.Kill is
+// a node's address minus 1.
 func (p *player) restartAll() {
 	for p.trigger(func(e sim.Pending) bool { return e.Kind == sim.Restarting }) {
 	}
@@ -101,7 +110,8 @@ func (p *player) retry() {
 	}
 }
 
-// wipe replaces a node's disk. Without a state the node would do little, so it often gets one.
+// wipe replaces a node's disk. A node with an empty disk does little, so half of the time the
+// cluster gets to bring it up to date.
 func (p *player) wipe() {
 	if p.eraseDisk(p.chooseVictim()) && p.oneIn(2) {
 		interrupted := p.links
@@ -135,6 +145,7 @@ func (p *player) swapDisk() {
 	p.returnDisk()
 }
 
+// returnDisk restarts a random node on a disk that it has had before.
 func (p *player) returnDisk() {
 	p.do(sim.Act{Kind: sim.Return, Which: uint8(p.random.Uint32()), How: uint8(p.random.Uint32())})
 	p.restartAll()
@@ -150,7 +161,8 @@ func (p *player) hasLostDisk() bool {
 	return false
 }
 
-// remove proposes the removal of a member. A former member joins again with a new disk.
+// remove proposes the removal of a member. If a node has already been removed, remove sometimes
+// wipes a disk instead, because a former member can join again only with a new disk.
 func (p *player) remove() {
 	if p.membersAt(p.leader).Len() < len(p.nodes) && p.oneIn(3) {
 		p.wipe()

@@ -2,11 +2,12 @@ package episode
 
 import "multipaxos/impl/paxos"
 
-// A kind is the type of a message.
+// A kind is the type of a Paxos message, as a small number. Episodes block, delay and duplicate
+// messages by kind, so a kind is an index in arrays, and a bit in sets of kinds.
 type kind uint8
 
 const (
-	other kind = iota
+	other kind = iota // any message that is not listed here
 	propose
 	prepare
 	promise
@@ -19,9 +20,9 @@ const (
 	welcome
 	ask
 	told
-	kinds
+	numKinds
 
-	allKinds = 1<<kinds - 1
+	allKinds = 1<<numKinds - 1 // the set of all kinds
 )
 
 func kindOf(m paxos.Message) kind {

@@ -5,6 +5,15 @@ import (
 	"multipaxos/impl/sim"
 )
 
+// This file delivers the messages of a plan. An episode does not pick single messages. It sets the
+// links, which say who receives which kinds of messages, and then calls deliverAll.
+//
+// A message that cannot arrive usually stays in flight. In the next episode it is late: it arrives
+// only if the links admit late messages of its kind. That is how a Promise or an Accept outlives
+// its ballot. The other messages are fresh, and a message between two different nodes is remote.
+//
+// An act names a pending event by its rank, which is its position by due time, from 0.
+
 const everyone = ^paxos.Addresses(0)
 
 func allBut(a paxos.Address) paxos.Addresses { return ^paxos.AddressesOf(a) }
@@ -25,28 +34,28 @@ func (p *player) isCrowded() bool {
 // network is the state of the network between the acts of a run.
 type network struct {
 	links
-	lastHeld   uint64          // pending events up to this ID are late: earlier episodes left them
+	lastLateID uint64          // pending events up to this ID are late
 	copies     map[uint64]bool // the messages that were duplicated; their copies are late, too
-	untilFault int             // a fault strikes when this reaches 0; 0 means never
+	untilFault int             // the number of deliveries until a fault strikes; 0 or less: never
 }
 
 // links says which messages arrive. The others stay in flight, or are lost.
 type links struct {
-	group     paxos.Addresses        // only these nodes receive messages
-	blocked   [kinds]paxos.Addresses // the nodes that do not receive new messages of a kind
-	lossy     bool                   // new messages that cannot arrive are lost
-	late      uint16                 // the set of kinds of which late messages arrive
-	release   float64                // probability that a late message is the next to arrive
-	reorder   bool                   // new messages arrive in random order
-	duplicate bool                   // some messages arrive again later
-	steps     int                    // deliveries and timers until the episode is cut short
+	group     paxos.Addresses           // only these nodes receive messages
+	blocked   [numKinds]paxos.Addresses // the nodes that do not receive fresh messages of a kind
+	lossy     bool                      // fresh messages that cannot arrive are lost
+	lateKinds uint16                    // the set of kinds of which late messages arrive
+	lateFirst float64                   // the probability that a late message goes before a fresh one
+	reorder   bool                      // fresh messages arrive in random order
+	duplicate bool                      // some messages arrive again later
+	stepsLeft int                       // deliveries and timers until the episode is cut short
 }
 
 // connect draws new links for a group.
 func (p *player) connect(group paxos.Addresses) {
-	p.links = links{group: group, lossy: p.oneIn(4), reorder: p.oneIn(3), duplicate: p.oneIn(8), steps: 100}
+	p.links = links{group: group, lossy: p.oneIn(4), reorder: p.oneIn(3), duplicate: p.oneIn(8), stepsLeft: 100}
 	if p.oneIn(10) {
-		p.steps = 1 + p.random.IntN(12)
+		p.stepsLeft = 1 + p.random.IntN(12)
 	}
 	// Unless followers are informed, the next leader has only the votes to tell what was decided.
 	if !p.chance(p.style.informed) {
@@ -67,30 +76,30 @@ func (p *player) connect(group paxos.Addresses) {
 		p.blocked[k] = oneOf(p, everyone, paxos.Addresses(p.random.Uint32()))
 	}
 	if p.chance(p.style.late) {
-		p.late, p.release = uint16(p.random.Uint32()), oneOf(p, 0, 0.1, 0.3, 1)
+		p.lateKinds, p.lateFirst = uint16(p.random.Uint32()), oneOf(p, 0, 0.1, 0.3, 1)
 		if !p.oneIn(4) {
-			p.late &^= 1 << decision // a late Decision tends to repair what earlier episodes built up
+			p.lateKinds &^= 1 << decision // a late Decision tends to repair what earlier episodes built up
 		}
 	}
 }
 
-// holdPending makes all messages in flight late.
-func (p *player) holdPending() {
+// markPendingLate makes all messages in flight late.
+func (p *player) markPendingLate() {
 	for i := range p.view.Len() {
-		p.lastHeld = max(p.lastHeld, p.view.Pending(i).ID)
+		p.lastLateID = max(p.lastLateID, p.view.Pending(i).ID)
 	}
 }
 
-// work delivers messages until none can arrive.
-func (p *player) work() {
-	for p.steps > 0 {
+// deliverAll delivers messages until none can arrive.
+func (p *player) deliverAll() {
+	for p.stepsLeft > 0 {
 		rank, found := p.nextMessage()
-		if p.steps <= 0 {
-			return // the adversary has seen a dispute
+		if p.stepsLeft <= 0 {
+			return // the adversary has seen a slot decided twice
 		}
 		if !found {
 			// A Scout that has caught up prepares again at once, in a step of its own.
-			if l := p.leaderRole(p.leader); l == nil || l.Scout == nil || !p.fireTimer(p.isScoutAsk) {
+			if l := p.leaderRole(p.leader); l == nil || l.Scout == nil || !p.fireTimer(p.isScoutTimer) {
 				return
 			}
 			continue
@@ -102,11 +111,14 @@ func (p *player) work() {
 	}
 }
 
-func (p *player) isScoutAsk(t sim.Pending) bool {
-	return t.Node == p.leader && t.Timer.Kind == paxos.EarlyRetransmit && t.Timer.Role == p.leaderRole(t.Node).Scout.ID()
+// isScoutTimer reports whether t makes the Scout of p.leader send its Prepare again early.
+func (p *player) isScoutTimer(t sim.Pending) bool {
+	return t.Node == p.leader && t.Timer.Kind == paxos.EarlyRetransmit &&
+		t.Timer.Role == p.leaderRole(t.Node).Scout.ID()
 }
 
-// ranks returns the number of pending events that an act can select.
+// ranks returns the number of pending events that an act can select. An act has one byte for a
+// rank.
 func (p *player) ranks() int { return min(p.view.Len(), 256) }
 
 // nextMessage returns the rank of the message that arrives next. It first drops those that are
@@ -120,27 +132,26 @@ func (p *player) nextMessage() (rank int, found bool) {
 		}
 		e := p.view.Pending(i)
 		k, remote := kindOf(e.Envelope.Message), e.Envelope.From != e.Node
-		isLate := e.ID <= p.lastHeld || p.copies[e.Message]
+		isLate := e.ID <= p.lastLateID || p.copies[e.Message]
 		arrives := p.group.Has(e.Node)
 		switch {
-		case !remote && k != accept && (k != prepare || p.adversary == nil):
-			// Only a leader's own Acceptor may wait, as if for a slow disk.
+		case !remote && !p.mayDelayToSelf(k):
 		case isLate:
-			arrives = arrives && p.late&(1<<k) != 0
+			arrives = arrives && p.lateKinds&(1<<k) != 0
 		default:
 			arrives = arrives && !p.blocked[k].Has(e.Node)
 		}
 		treated := p.treat(e, isLate)
 		arrives = arrives && (treated == pass || treated == postpone)
 		switch {
-		case arrives && isLate && !p.awaits(e.Node, k):
+		case arrives && isLate && !p.awaits(e.Node, k): // the message stays in flight
 		case arrives && treated == postpone:
 			postponed.offer(p, i)
 		case arrives && isLate && remote:
 			late.offer(p, i)
 		case arrives:
 			fresh.offer(p, i)
-		case remote && (treated == discard || p.lossy && !isLate || p.isCrowded() && p.oneIn(4)):
+		case remote && (treated == discard || p.loses(isLate)):
 			p.do(sim.Act{Kind: sim.Drop, Which: uint8(droppable)})
 			i, end = i-1, p.ranks()
 			continue
@@ -149,13 +160,30 @@ func (p *player) nextMessage() (rank int, found bool) {
 			droppable++
 		}
 	}
-	if late.seen > 0 && (fresh.seen == 0 || p.random.Float64() < p.release) {
+	if late.seen > 0 && (fresh.seen == 0 || p.random.Float64() < p.lateFirst) {
 		return late.rank, true
 	}
 	if fresh.seen == 0 {
 		return postponed.rank, postponed.seen > 0
 	}
 	return fresh.rank, true
+}
+
+// mayDelayToSelf reports whether the links apply to a message that a node sends to itself. Only a
+// leader's own Acceptor may have to wait, as if for a slow disk.
+func (p *player) mayDelayToSelf(k kind) bool {
+	if k == prepare {
+		return p.adversary != nil
+	}
+	return k == accept
+}
+
+// loses draws whether a message that cannot arrive is lost, instead of staying in flight.
+func (p *player) loses(isLate bool) bool {
+	if p.lossy && !isLate {
+		return true
+	}
+	return p.isCrowded() && p.oneIn(4)
 }
 
 // awaits reports whether a node has a use for a kind of message. A late response is kept until it
@@ -178,9 +206,8 @@ func (p *player) awaits(node paxos.Address, k kind) bool {
 // deliver delivers the message of this rank.
 func (p *player) deliver(rank int) {
 	e := p.view.Pending(rank)
-	p.steps--
-	copied := p.adversary != nil && p.adversary.duplicates(kindOf(e.Envelope.Message), e.ID <= p.lastHeld)
-	if e.Envelope.From != e.Node && (copied || p.duplicate && !p.copies[e.Message] && p.oneIn(2)) {
+	p.stepsLeft--
+	if e.Envelope.From != e.Node && p.leavesCopy(&e) {
 		if p.copies == nil {
 			p.copies = map[uint64]bool{}
 		}
@@ -197,12 +224,20 @@ func (p *player) deliver(rank int) {
 	p.do(sim.Act{Kind: sim.Step, Which: uint8(rank)})
 }
 
+// leavesCopy draws whether a remote message is duplicated when it arrives.
+func (p *player) leavesCopy(e *sim.Pending) bool {
+	if p.adversary != nil && p.adversary.duplicates(kindOf(e.Envelope.Message), e.ID <= p.lastLateID) {
+		return true
+	}
+	return p.duplicate && !p.copies[e.Message] && p.oneIn(2)
+}
+
 // fireTimer fires the earliest timer that is wanted, and reports whether there is one.
 func (p *player) fireTimer(wanted func(sim.Pending) bool) bool {
-	if p.steps <= 0 || !p.trigger(func(e sim.Pending) bool { return e.Kind == sim.Alarm && wanted(e) }) {
+	if p.stepsLeft <= 0 || !p.trigger(func(e sim.Pending) bool { return e.Kind == sim.Alarm && wanted(e) }) {
 		return false
 	}
-	p.steps--
+	p.stepsLeft--
 	return true
 }
 
@@ -228,12 +263,14 @@ func (p *player) find(wanted func(sim.Pending) bool) (rank int, found bool) {
 // A choice picks the first of the ranks that it is offered, or a random one.
 type choice struct {
 	random bool
-	seen   int
-	rank   int
+	seen   int // the number of offers so far
+	rank   int // the pick, if seen > 0
 }
 
 func (c *choice) offer(p *player, rank int) {
-	if c.seen++; c.seen == 1 || c.random && p.oneIn(c.seen) {
+	c.seen++
+	replaces := c.seen > 1 && c.random && p.oneIn(c.seen) // reservoir sampling
+	if c.seen == 1 || replaces {
 		c.rank = rank
 	}
 }

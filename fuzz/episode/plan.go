@@ -30,13 +30,14 @@ import (
 	"multipaxos/impl/sim"
 )
 
-// A Plan determines a run.
+// A Plan determines a run: a cluster, and the episodes that it goes through. Playing a plan yields
+// acts, which are the simulator's single choices, such as the delivery of one message.
 type Plan struct {
 	Cluster  runs.Schedule // its acts, if any, come before the episodes
 	Style    uint32        // selects the kinds of faults, and how the cluster bootstraps
-	Episodes []uint32
-	Brief    bool // the run ends with the last episode, so its recovery is not checked
-	Split    bool // each episode is a partition: see NewSplit
+	Episodes []uint32      // the seed of each episode
+	Brief    bool          // the run ends with the last episode, so its recovery is not checked
+	Split    bool          // each episode is a partition: see NewSplit
 
 	MaxOperations int // limits the clients' calls, unless it is 0
 
@@ -54,8 +55,9 @@ type Plan struct {
 // maxEpisodes is the length of the longest plan.
 const maxEpisodes = 48
 
-// spareCalls is the number of operations that a brief plan has on top, so that its last episodes do
-// not run out. In other plans, clients would make the remaining calls during the recovery.
+// spareCalls is the number of extra operations of a brief plan, so that its last episodes do not
+// run out of calls. Other plans get none, because clients would make the remaining calls during the
+// recovery.
 const spareCalls = 64
 
 // New returns a plan without episodes, for a bank cluster that the seed determines. Its windows are
@@ -86,8 +88,9 @@ func Resize(s runs.Schedule, nodes int) runs.Schedule {
 	return s
 }
 
-// Calls returns the script of a client. A deposit returns the new balance, so it also probes the
-// state. Reads matter only where they bypass the log: there, the second client of each node reads.
+// Calls returns the script of a client. A deposit returns the new balance, so it also reveals the
+// state. A read is worth testing only if it bypasses the log. In such a cluster, the second client
+// of each node gets an empty script, and therefore only reads.
 func Calls(s runs.Schedule, client int) []runs.Call {
 	if s.Reads && client >= s.Nodes {
 		return nil
@@ -145,9 +148,9 @@ type Run struct {
 
 // An End is the state of a run after an episode.
 type End struct {
-	Event uint64 // the last event of the trace
-	Acts  int    // the number of acts so far
-	Slots []SlotState
+	Event uint64      // the last event of the trace
+	Acts  int         // the number of acts so far
+	Slots []SlotState // the different states of the slots that the nodes execute next
 
 	// Unpromised says that a node leads although a majority could still vote in a lower ballot.
 	Unpromised bool

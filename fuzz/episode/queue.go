@@ -9,20 +9,26 @@ import (
 	"multipaxos/impl/sim"
 )
 
-// A queue is a walker's copy of the pending events that an act can select. An act changes few of
-// them, so updating the copy costs far less than reading them all.
+// This file keeps a walker's copy of the simulator's pending events: messages, timers, clients'
+// turns and restarts. A walker (see walk.go) looks at them before each of its thousands of acts. An
+// act changes few events, so updating a copy costs far less than reading them all.
 //
-// Under go test -fuzz, each comparison in Go is a call into the fuzzer. The classes have a list of
-// their own, so that the runtime's assembly can search them.
+// The rank of an event is its position by due time, from 0. Acts name events by rank. A message is
+// withheld if it is late, or if the walk's current links block it.
+
+// A queue holds the pending events that an act can select.
+//
+// Under go test -fuzz, each comparison in Go is a call into the fuzzer. So each event's class is a
+// byte in a slice of its own, which bytes.IndexByte searches in assembly.
 type queue struct {
 	// These parallel slices are indexed by the rank of an event.
 	events  []event
 	classes []class
 
-	messages int                           // how many events are messages
-	remote   int                           // how many messages are between two nodes
-	alike    [runs.MaxNodes + 1][kinds]int // the number of messages by receiver and kind
-	lastID   uint64                        // the highest ID of a pending message so far
+	messages   int                              // how many events are messages
+	remote     int                              // how many messages are between two nodes
+	byReceiver [runs.MaxNodes + 1][numKinds]int // the number of messages by receiver and kind
+	lastID     uint64                           // the highest ID of a pending message so far
 }
 
 // An event is what a walker needs to know of a pending event.
@@ -35,7 +41,8 @@ type event struct {
 	isRemote  bool // it is a message between two nodes
 }
 
-// A class is an event's sim.PendingKind, withheld or unread.
+// A class is what a walker searches events by. It is an event's sim.PendingKind, or one of the two
+// constants below.
 type class = byte
 
 // withheld is the class of a message between two nodes that is late or blocked, and of the
@@ -72,6 +79,7 @@ func (q *queue) insertUnread(rank int) {
 	q.events, q.classes = insert(q.events, rank, event{}), insert(q.classes, rank, unread)
 }
 
+// read copies the event of this rank from the simulator.
 func (w *walker) read(rank int) {
 	p := w.view.Pending(rank)
 	e, c := event{id: p.ID, traceID: p.Message, to: p.Node}, class(p.Kind)
@@ -94,11 +102,12 @@ func insert[T any](list []T, i int, value T) []T {
 	return list
 }
 
-// classify must be called for each event that a change of lastHeld, blocked or copies affects.
+// classify notes whether a message between two nodes is withheld. It must be called for each event
+// that a change of lastLateID, blocked or copies affects.
 func (w *walker) classify(rank int) {
 	switch e := &w.events[rank]; {
 	case !e.isRemote:
-	case e.id <= w.lastHeld || w.blocked[e.kind].Has(e.to) || w.copies[e.traceID]:
+	case e.id <= w.lastLateID || w.blocked[e.kind].Has(e.to) || w.copies[e.traceID]:
 		w.classes[rank] = withheld
 	default:
 		w.classes[rank] = class(sim.Message)
@@ -123,10 +132,11 @@ func (q *queue) delete(rank int) {
 	q.classes = append(q.classes[:rank], q.classes[rank+1:]...)
 }
 
+// count adds n, which is 1 or -1, to the counters that include the event.
 func (q *queue) count(e *event, n int) {
 	if e.isMessage {
 		q.messages += n
-		q.alike[e.to][e.kind] += n
+		q.byReceiver[e.to][e.kind] += n
 	}
 	if e.isRemote {
 		q.remote += n

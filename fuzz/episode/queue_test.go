@@ -34,7 +34,7 @@ func (a *queueAuditor) matches(v sim.View) bool {
 		p := v.Pending(rank)
 		want := class(p.Kind)
 		if v.Counts(sim.Drop, rank) &&
-			(p.ID <= a.lastHeld || a.copies[p.Message] || a.blocked[kindOf(p.Envelope.Message)].Has(p.Node)) {
+			(p.ID <= a.lastLateID || a.copies[p.Message] || a.blocked[kindOf(p.Envelope.Message)].Has(p.Node)) {
 			want = withheld
 		}
 		if a.events[rank].id != p.ID || a.classes[rank] != want || a.events[rank].traceID != p.Message {

@@ -1,7 +1,5 @@
 package episode
 
-// This file draws the runs on which a user's properties are tested.
-
 import (
 	"math/rand/v2"
 
@@ -9,6 +7,11 @@ import (
 	"multipaxos/fuzz/runs"
 	"multipaxos/impl/sim"
 )
+
+// This file draws the runs on which a user's properties are tested (see package predicate). A false
+// property may hold in all but a few rare states, and each generator of runs reaches other states.
+// So there is a Sampler for each generator. The caller's watcher sees the steps of each run, and
+// evaluates the properties.
 
 // SmallClusters have small limits, so that compaction, expiry and membership changes happen soon.
 var SmallClusters = []runs.Simulation{

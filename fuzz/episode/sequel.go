@@ -7,21 +7,25 @@ import (
 	"multipaxos/impl/sim"
 )
 
-// This file has the episodes of a sequel: an adversarial plan that goes on from the acts of another
-// run, usually from a step at which a changed protocol has acted in a new way.
+// This file has the episodes of a sequel. A sequel is an adversarial plan that continues another
+// run, usually from a step at which a changed protocol has acted in a new way. Its aim is to turn
+// that step into harm that a client can see.
 //
-// The usual adversary knows what today's protocol ignores, and wastes no steps on that. A sequel
-// assumes less. Each of its episodes sets up one of the hazards that any design must survive:
-// quorums that barely overlap, messages that outlive a ballot or a restart, and a node that misses
-// part of a membership change.
+// The usual adversary (see adversary.go) knows what today's protocol ignores, and wastes no steps
+// on that. A sequel assumes less. Each of its episodes sets up one of the hazards that any design
+// must survive: quorums that barely overlap, messages that outlive a ballot or a restart, and a
+// node that misses part of a membership change.
+//
+// An episode sets which nodes are ignorant, that is, learn no decisions, and which nodes each kind
+// of message cannot reach. It then lets the node p.leader act.
 
 // chooseSequel returns the function that plays each episode. A run has only a few kinds of
 // episodes, because most harm needs one kind several times in a row.
 func (p *player) chooseSequel() func() {
 	a := p.adversary
-	a.hoards, p.style.late, p.leader = true, 0, p.chooseLeader()
-	hides := !p.oneIn(4)
-	contest := func() { p.contest(hides) }
+	a.deliversOvertaken, p.style.late, p.leader = true, 0, p.chooseLeader()
+	hidesVotes := !p.oneIn(4)
+	contest := func() { p.contest(hidesVotes) }
 	episodes := []func(){contest, contest}
 	for range p.random.IntN(4) {
 		episodes = append(episodes, oneOf(p, p.interrupt, p.interrupt, p.changeMembers, p.changeMembers,
@@ -30,21 +34,21 @@ func (p *player) chooseSequel() func() {
 	return func() {
 		p.restartAll()
 		oneOf(p, episodes...)()
-		if !a.disputed && len(p.uninformed()) > 0 && !p.oneIn(4) {
+		if !a.decidedTwice && len(p.uninformed()) > 0 && !p.oneIn(4) {
 			p.deliverLate() // a decision is at stake
 		}
 	}
 }
 
-// contest lets a node run both phases, each with nodes of its own.
+// contest lets a node run both phases: phase 1 with one set of nodes, and phase 2 with another.
 //
-// If it hides votes, the election overlooks the latest vote, and leaves out a node that has missed
-// the earlier elections too. Leaders then mostly get a single vote, until the slot has votes for
-// two values. The votes that finally decide it overlap the promises as little as possible.
-func (p *player) contest(hides bool) {
-	latest, isDisputed := p.latestVoters()
+// If hidesVotes is set, phase 1 avoids the nodes that hold the latest vote, and the node that has
+// missed most elections. A leader then mostly gets a single vote, until the slot has votes for two
+// values. The votes that finally decide the slot overlap the promises as little as possible.
+func (p *player) contest(hidesVotes bool) {
+	latest, hasTwoValues := p.latestVoters()
 	order := p.shuffled(p.nodes)
-	if hides {
+	if hidesVotes {
 		order = withLast(withLast(order, p.lowestPromiser()), latest|p.furthestAhead())
 	}
 	p.leader = order[0]
@@ -57,21 +61,21 @@ func (p *player) contest(hides bool) {
 
 	a, others := p.adversary, allBut(p.leader)
 	a.ignorant = a.victim | oneOf(p, everyone, everyone, others, others&paxos.Addresses(p.random.Uint32()))
-	p.link(promisers)
+	p.beginExchange(promisers)
 	p.blocked[accept] = everyone
 	p.campaign()
 
 	order, votes := p.shuffled(p.nodes), oneOf(p, 1, majority-1, majority, majority)
 	switch {
-	case !hides:
-	case isDisputed != p.oneIn(4):
+	case !hidesVotes:
+	case hasTwoValues != p.oneIn(4): // mostly if there are two values, and sometimes if there are not
 		order, votes = withLast(withLast(order, promisers), latest), majority
 	default:
 		order, votes = withLast(order, ^promisers), 1
 	}
 	voters := paxos.AddressesOf(withLast(order, ^members)[:votes]...)
 	p.group, p.blocked[prepare], p.blocked[accept] = everyone, everyone, ^voters
-	p.work()
+	p.deliverAll()
 	if l := p.leaderRole(p.leader); l != nil && l.Active && !p.lagging().Has(p.leader) {
 		p.propose()
 	}
@@ -85,7 +89,7 @@ func withLast(nodes []paxos.Address, last paxos.Addresses) []paxos.Address {
 
 // latestVoters looks at the first slot that no node has executed. It returns the nodes that hold
 // the highest vote there, and whether there are votes for different values.
-func (p *player) latestVoters() (voters paxos.Addresses, isDisputed bool) {
+func (p *player) latestVoters() (voters paxos.Addresses, hasTwoValues bool) {
 	var highest paxos.Vote
 	for _, a := range p.nodes {
 		n := p.view.Node(a)
@@ -96,7 +100,9 @@ func (p *player) latestVoters() (voters paxos.Addresses, isDisputed bool) {
 		if !voted {
 			continue
 		}
-		isDisputed = isDisputed || voters != 0 && vote.Proposal != highest.Proposal
+		if voters != 0 && vote.Proposal != highest.Proposal {
+			hasTwoValues = true
+		}
 		if highest.BallotNum.Less(vote.BallotNum) {
 			highest, voters = vote, 0
 		}
@@ -104,7 +110,7 @@ func (p *player) latestVoters() (voters paxos.Addresses, isDisputed bool) {
 			voters = voters.With(a)
 		}
 	}
-	return voters, isDisputed
+	return voters, hasTwoValues
 }
 
 // lowestPromiser returns one of the nodes with the lowest promise, and always the same one.
@@ -128,7 +134,7 @@ func (p *player) furthestAhead() paxos.Addresses {
 }
 
 // interrupt restarts a node that waits for responses. The node then asks again, and first gets the
-// responses that were meant for its earlier life.
+// responses to the requests that it sent before the restart.
 func (p *player) interrupt() {
 	response := oneOf(p, promise, promise, accepted)
 	if p.plan.Cluster.Reads && p.oneIn(3) {
@@ -137,7 +143,7 @@ func (p *player) interrupt() {
 	ask := func() {
 		if response == told {
 			p.call(p.leader, true)
-			p.work()
+			p.deliverAll()
 			return
 		}
 		p.campaign()
@@ -148,22 +154,22 @@ func (p *player) interrupt() {
 	// A node that is ahead has the most to forget.
 	p.leader = withLast(p.shuffled(p.nodes), oneOf(p, 0, p.lagging()))[0]
 	p.adversary.ignorant = everyone
-	p.link(everyone)
+	p.beginExchange(everyone)
 	p.blocked[response] = everyone
 	ask()
 
 	p.restart(p.leader)
-	p.link(everyone)
-	p.late, p.release = 1<<response, 1
+	p.beginExchange(everyone)
+	p.lateKinds, p.lateFirst = 1<<response, 1
 	ask()
 }
 
 // deliverLate delivers the late messages of one kind, to one node or to all.
 func (p *player) deliverLate() {
 	p.adversary.ignorant = everyone
-	p.link(oneOf(p, everyone, everyone, paxos.AddressesOf(oneOf(p, p.nodes...))))
-	p.late, p.release = 1<<oneOf(p, accept, accept, accept, accept, prepare, propose, accepted), 1
-	p.work()
+	p.beginExchange(oneOf(p, everyone, everyone, paxos.AddressesOf(oneOf(p, p.nodes...))))
+	p.lateKinds, p.lateFirst = 1<<oneOf(p, accept, accept, accept, accept, prepare, propose, accepted), 1
+	p.deliverAll()
 }
 
 // changeMembers makes up to three changes of the members at once. One node stops learning decisions
@@ -173,8 +179,8 @@ func (p *player) changeMembers() {
 	p.leader = p.chooseInformed()
 	a.ignorant, a.laggard = 0, oneOf(p, p.nodes...)
 	a.lagsFrom = paxos.Slot(p.view.Slots() + 1 + p.random.IntN(3+p.plan.Cluster.Alpha))
-	p.link(everyone)
-	p.steps = 400
+	p.beginExchange(everyone)
+	p.stepsLeft = 400
 	p.campaign()
 
 	p.blocked[accept] = everyone
@@ -185,11 +191,11 @@ func (p *player) changeMembers() {
 			p.fire(joiners[i], paxos.CatchupTimeout)
 		} else if len(joiners) == 0 || p.oneIn(4) {
 			p.do(sim.Act{Kind: sim.Remove, Which: uint8(oneOf(p, p.nodes...) - 1), How: uint8(p.leader - 1)})
-			p.work()
+			p.deliverAll()
 		}
 	}
 	p.blocked[accept] = 0
-	p.work()
+	p.deliverAll()
 	for _, node := range joiners {
 		p.fire(node, paxos.CatchupTimeout)
 	}
@@ -198,7 +204,7 @@ func (p *player) changeMembers() {
 	a.victim = paxos.AddressesOf(a.laggard)
 	p.leader = p.chooseInformed()
 	a.ignorant = a.victim
-	p.link(p.chooseQuorum())
+	p.beginExchange(p.chooseQuorum())
 	p.campaign()
 	p.propose()
 }

@@ -7,11 +7,19 @@ import (
 	"multipaxos/impl/paxos"
 )
 
+// This file measures how close a run has come to deciding a slot twice. After each episode, it
+// reduces what the nodes hold for their next slots to a few booleans. The guided search of package
+// search continues the runs that reach a new or a dangerous combination.
+//
+// Nothing here fails a run. The voters of a slot depend on the membership, on which nodes may
+// disagree, so each state is computed from the view of one node, the observer.
+
 // A SlotState summarizes what the nodes hold for a slot that one of them has yet to execute. It
 // names no node, ballot or value, so the same hazard has the same state in every run.
 type SlotState struct {
-	// These three are an episode or two away from harm. They guide a search and are no invariants:
-	// the correct protocol shows the last one, very rarely, while nodes disagree on the members.
+	// If one of these three holds, harm may be only an episode or two away. They are not
+	// invariants: the correct protocol shows twoQuorums, very rarely, while nodes disagree on the
+	// members.
 	exposed     bool // the slot was executed, and yet a quorum would not report its value
 	overridable bool // it was executed, and yet a leader could get another value decided
 	twoQuorums  bool // two leaders could each get a value of their own decided
@@ -24,10 +32,10 @@ type SlotState struct {
 	twoValues   bool // there are votes for different values
 	overtaken   bool // the highest vote is not for the value that was executed
 	proposing   bool // a Commander works on it
-	contested   bool // it proposes a value against a vote
+	contested   bool // a Commander proposes another value than some vote has
 	twoLeaders  bool // two nodes are active
 	scouting    bool // a node runs phase 1
-	newDisk     bool // a node has another disk than this one knows
+	newDisk     bool // a node has another disk than the observer knows
 	otherVoters bool // the nodes disagree on the members
 }
 
@@ -62,7 +70,7 @@ func (p *player) leadsUnpromised() bool {
 			return false
 		}
 
-		var below paxos.Addresses
+		var below paxos.Addresses // the nodes that have not promised the leader's ballot
 		for _, a := range p.nodes {
 			other := p.view.Node(a)
 			isKnown := other != nil && other.Disk == n.Replica.Voters.DiskOf(a)
@@ -97,7 +105,9 @@ func (p *player) slotState(observer *paxos.Node, slot paxos.Slot) (s SlotState) 
 			continue
 		}
 		disk := known.DiskOf(a)
-		s.newDisk = s.newDisk || disk != 0 && disk != n.Disk
+		if disk != 0 && disk != n.Disk {
+			s.newDisk = true
+		}
 		if n.Leader == nil {
 			continue
 		}
@@ -151,6 +161,7 @@ func (p *player) slotState(observer *paxos.Node, slot paxos.Slot) (s SlotState) 
 		}
 	}
 
+	// The last two hazards need an observer that leads, and for which a quorum would still vote.
 	l := observer.Leader
 	if !l.Active || observer.Replica.Decided(slot) {
 		return s

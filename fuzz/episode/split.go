@@ -10,11 +10,12 @@ import (
 
 // This file has the episodes of a split plan.
 //
-// Elsewhere, nodes that are cut off do nothing. Here both sides of a partition go on working, each
-// under a leader of its own, and single kinds of messages leak across. A node thus learns one fact
-// of the other side without the rest: a deposed leader may learn a decision, but not the ballot
-// that made it. That is when a rule that infers too much does harm, even if the specification has
-// the same rule. The sides have any size, so no quorum is assumed.
+// In other plans, the nodes that are cut off do nothing. In a split plan, both sides of a partition
+// go on working, each under a leader of its own, and single kinds of messages leak across. A node
+// thus learns one fact about the other side without the rest: a deposed leader may learn a
+// decision, but not the ballot that made it. A rule that infers too much from such a fact then does
+// harm, even if the specification has the same rule. The sides may have any size, so the plan
+// assumes nothing about quorums.
 
 // NewSplit returns a split plan with this many partitions, one after another.
 func NewSplit(seed uint64, partitions int) Plan {
@@ -40,17 +41,17 @@ func (p *player) playSplit() {
 	p.leader = p.chooseLeader()
 	p.settle(everyone)
 
-	p.holdPending()
-	sides, began := p.chooseSides(), p.lastHeld
+	p.markPendingLate()
+	sides, began := p.chooseSides(), p.lastLateID
 	for _, s := range sides {
 		if !p.oneIn(6) {
-			p.holdPending()
+			p.markPendingLate()
 			p.workOn(s)
 		}
 	}
 	for range 1 + p.random.IntN(3) {
-		p.holdPending()
-		s := oneOf(p, sides[0], sides[0], sides[1]) // the old side has more to learn
+		p.markPendingLate()
+		s := oneOf(p, sides[0], sides[0], sides[1]) // the old leader's side has more to learn
 		p.leakTo(s, began)
 		p.workOn(s)
 	}
@@ -58,14 +59,14 @@ func (p *player) playSplit() {
 	if p.oneIn(3) {
 		p.restartFollowers() // a wrong record does harm only once it is read back
 	}
-	p.links = links{group: everyone, steps: 200, late: allKinds, release: 0.3}
-	p.work()
+	p.links = links{group: everyone, stepsLeft: 200, lateKinds: allKinds, lateFirst: 0.3}
+	p.deliverAll()
 	for _, a := range p.nodes {
 		p.fire(a, paxos.CatchupTimeout) // a gap in the log would block the next partition
 	}
 }
 
-// chooseSides separates p.leader and some followers from the other nodes.
+// chooseSides separates p.leader and some followers, the first side, from the other nodes.
 func (p *player) chooseSides() [2]side {
 	others := p.shuffled((paxos.AddressesOf(p.nodes...) & allBut(p.leader)).List())
 	if len(others) == 0 {
@@ -78,12 +79,12 @@ func (p *player) chooseSides() [2]side {
 
 // workOn lets one side elect its leader and serve its clients. Late messages do not arrive.
 func (p *player) workOn(s side) {
-	p.leader, p.links = s.leader, links{group: s.nodes, steps: 100}
+	p.leader, p.links = s.leader, links{group: s.nodes, stepsLeft: 100}
 	if p.oneIn(4) {
 		p.connect(s.nodes)
-		p.late = 0
+		p.lateKinds = 0
 	}
-	p.work()
+	p.deliverAll()
 	if p.chance(p.style.fault / 4) {
 		p.injectFault()
 	}
@@ -94,11 +95,11 @@ func (p *player) workOn(s side) {
 	}
 	for range oneOf(p, 1, 1, 2) {
 		p.call(oneOf(p, p.leader, p.leader, p.nodeOf(s)), false)
-		p.work()
+		p.deliverAll()
 	}
 	if p.plan.Cluster.Reads {
 		p.call(p.nodeOf(s), true)
-		p.work()
+		p.deliverAll()
 	}
 	if p.oneIn(3) {
 		p.idle()
@@ -109,8 +110,9 @@ func (p *player) nodeOf(s side) paxos.Address {
 	return oneOf(p, (s.nodes & paxos.AddressesOf(p.nodes...)).List()...)
 }
 
-// leakTo delivers to one node of a side one kind of the messages that the other side has sent since
-// the partition began. All kinds are equally likely, however many messages each has.
+// leakTo picks one node of a side and one kind of message. It delivers the messages of that kind
+// that the other side has sent to the node since the partition began, that is, after the event ID
+// began. All kinds are equally likely, however many messages each has.
 func (p *player) leakTo(s side, began uint64) {
 	to := oneOf(p, s.leader, p.nodeOf(s))
 	var waiting []kind
@@ -122,7 +124,7 @@ func (p *player) leakTo(s side, began uint64) {
 		}
 	}
 	if len(waiting) > 0 {
-		p.links = links{group: paxos.AddressesOf(to), late: 1 << oneOf(p, waiting...), steps: 20}
-		p.work()
+		p.links = links{group: paxos.AddressesOf(to), lateKinds: 1 << oneOf(p, waiting...), stepsLeft: 20}
+		p.deliverAll()
 	}
 }

@@ -5,14 +5,19 @@ import (
 	"multipaxos/impl/sim"
 )
 
-// This file says what the adversary does with each message. It reads their contents, and follows
+// This file says what the adversary (see adversary.go) does with each message. Its aim is to get a
+// slot decided twice, or to get a stale read. It reads the contents of the messages, and follows
 // three rules:
 //
 //   - What would tell a node the decision of a slot arrives last, or never.
 //   - No more Acceptors vote for a value than it takes to decide it.
 //   - A late message waits until it could be mistaken for a current one.
+//
+// A message is late if an earlier exchange has left it in flight. A node is ignorant while the
+// adversary keeps all decisions from it. p.leader is the node that the episode is about.
 
-// A treatment overrides the links for one message.
+// A treatment is the adversary's choice for one message. It applies on top of the episode's links,
+// which say who receives which kinds of messages.
 type treatment int
 
 const (
@@ -31,14 +36,15 @@ func (p *player) treat(e sim.Pending, isLate bool) treatment {
 	if m, ok := e.Envelope.Message.(paxos.Decision); ok {
 		p.noteDecision(m)
 	}
-	if p.copies[e.Message] && e.ID > p.lastHeld {
+	if p.copies[e.Message] && e.ID > p.lastLateID {
 		return withhold // a copy is for a later episode
 	}
 	n := p.view.Node(e.Node)
 	if n == nil || n.Replica == nil {
 		return pass
 	}
-	ignorant := a.ignorant.Has(e.Node) || e.Node == a.laggard && n.Replica.Slot >= a.lagsFrom
+	lags := e.Node == a.laggard && n.Replica.Slot >= a.lagsFrom
+	ignorant := lags || a.ignorant.Has(e.Node)
 	wouldDepose := ignorant && n.Leader != nil && n.Leader.Active
 	switch m := e.Envelope.Message.(type) {
 	case paxos.Prepare:
@@ -57,7 +63,11 @@ func (p *player) treat(e sim.Pending, isLate bool) treatment {
 	case paxos.Accept:
 		return p.treatAccept(e.Envelope.From, n, m, isLate)
 	case paxos.Accepted:
-		if isLate && (e.Node != p.leader || n.Leader != nil && !n.Leader.Commanders.Has(m.Slot)) {
+		if !isLate {
+			break
+		}
+		lacksCommander := n.Leader != nil && !n.Leader.Commanders.Has(m.Slot)
+		if e.Node != p.leader || lacksCommander {
 			return withhold
 		}
 	case paxos.Preempted:
@@ -79,13 +89,13 @@ func (p *player) treat(e sim.Pending, isLate bool) treatment {
 		switch {
 		case ok && known != m.Proposal:
 			return discard // the node would panic, which ends the run
-		case ignorant && a.disputed:
-			return withhold // the probe delivers it
+		case ignorant && a.decidedTwice:
+			return withhold // callAtEachNode delivers it
 		case ignorant:
 			return discard
 		}
 	case paxos.Welcome:
-		if ignorant || a.disputed { // it would replace a state that is wrong
+		if ignorant || a.decidedTwice { // it would replace a state that is wrong
 			return discard
 		}
 	case paxos.Told:
@@ -98,7 +108,7 @@ func (p *player) treat(e sim.Pending, isLate bool) treatment {
 
 func (p *player) treatAccept(from paxos.Address, to *paxos.Node, m paxos.Accept, isLate bool) treatment {
 	isDecided := p.isDecided(m.Slot, m.Proposal)
-	if isLate && p.adversary.hoards && isOvertaken(m, to) {
+	if isLate && p.adversary.deliversOvertaken && isOvertaken(m, to) {
 		return pass
 	}
 	if isLate {
@@ -110,8 +120,11 @@ func (p *player) treatAccept(from paxos.Address, to *paxos.Node, m paxos.Accept,
 		}
 		return pass
 	}
-	if l := p.leaderRole(from); l == nil || !l.Commanders.Has(m.Slot) || isDecided && p.adversary.ignorant.Has(from) {
-		return withhold
+	if l := p.leaderRole(from); l == nil || !l.Commanders.Has(m.Slot) {
+		return withhold // the sender no longer counts votes
+	}
+	if isDecided && p.adversary.ignorant.Has(from) {
+		return withhold // more votes would tell the sender the decision
 	}
 	return postpone // the votes so far may be enough
 }
@@ -126,10 +139,12 @@ func isOvertaken(m paxos.Accept, n *paxos.Node) bool {
 	return m.BallotNum.Less(n.Acceptor.BallotNum) || m.BallotNum.Less(vote.BallotNum)
 }
 
+// keeps reports whether messages of this kind are kept for later episodes.
 func (a *adversary) keeps(k kind) bool { return a.kept&(1<<k) != 0 }
 
-// duplicates reports whether a message leaves a copy when it arrives. A late response does so
-// again, because only one of many later requests may be the one that it can be mistaken for.
+// duplicates reports whether a message leaves a copy in flight when it arrives. The copy of a
+// response leaves a copy too, because it is not known which later request the response could be
+// mistaken for.
 func (a *adversary) duplicates(k kind, isLate bool) bool {
 	switch k {
 	case promise, accepted, told:
@@ -140,13 +155,14 @@ func (a *adversary) duplicates(k kind, isLate bool) bool {
 	return false
 }
 
-// noteDecision records a Decision that is in flight. The first dispute cuts the episode short.
+// noteDecision records a Decision that is in flight. The first one that contradicts another cuts
+// the episode short.
 func (p *player) noteDecision(m paxos.Decision) {
 	a := p.adversary
 	if first, ok := p.decision(m.Slot); !ok {
 		a.decided[m.Slot] = m.Proposal
-	} else if first != m.Proposal && !a.disputed {
-		a.disputed, p.steps = true, 0
+	} else if first != m.Proposal && !a.decidedTwice {
+		a.decidedTwice, p.stepsLeft = true, 0
 	}
 }
 

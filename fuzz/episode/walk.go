@@ -10,12 +10,21 @@ import (
 	"multipaxos/internal/system/stall"
 )
 
+// This file generates walks, which take most of the fuzzer's time. A walk is a long random run. At
+// each step it either delivers a message, or interrupts the nodes with a timer, a call, an election
+// or a fault. Start reading at walker.Next and walker.step.
+//
+// A walker answers the simulator with acts. An act is one choice, such as the delivery of a
+// message, and names a pending event by its rank: its position by due time, from 0. A message is
+// late if an earlier phase of the walk has sent it, and blocked if the current phase keeps its kind
+// from its receiver. Such messages stay in flight, and arrive only now and then.
+
 // WalkPhases is the number of phases of a walk.
 const WalkPhases = 32
 
 const (
-	phaseSteps  = 112
-	maxInFlight = 40 // beyond this many messages between nodes, those of the most frequent kinds are lost
+	phaseSteps  = 112 // the length of a phase
+	maxInFlight = 40  // beyond this many messages between nodes, those of the most frequent kinds are lost
 )
 
 // A Walk determines a run that is never left to settle. Calls, reads, elections, timers, crashes
@@ -38,8 +47,9 @@ type Walk struct {
 	minMembers int // the cluster has at least this many nodes, and removals stop there
 }
 
-// Run runs and checks the walk. The outcome's Schedule repeats it without the Walk. The recovery
-// takes long and has few rare states, so seven walks in eight end without it.
+// Run runs and checks the walk. The outcome's Schedule repeats it without the Walk. A run usually
+// ends with a recovery, in which the faults stop and the cluster must catch up. That takes long and
+// has few rare states, so seven walks in eight skip it.
 func (w Walk) Run() (*runs.Outcome, error) {
 	walker := &walker{walk: w}
 	walker.copies = map[uint64]bool{}
@@ -53,8 +63,9 @@ func (w Walk) Run() (*runs.Outcome, error) {
 	return cluster.Record(walker)
 }
 
-// WithByteLimits returns a walk whose cluster, like a server, limits its checkpoints and its
-// responses to a node that is behind in bytes. The limits are a few commands, so that they matter.
+// WithByteLimits returns a walk whose cluster has a server's two limits in bytes: the one that
+// triggers a checkpoint, and the one on what a node that is behind is sent at once. Each limit is
+// only a few commands, so that it matters.
 func (w Walk) WithByteLimits() Walk {
 	adapt := w.Adapt
 	w.Adapt = func(s runs.Schedule) runs.Schedule {
@@ -76,7 +87,8 @@ const probeEvery = 25
 // it asks ahead for reads. A quarter of these walks have many slots in flight, where a leader that
 // works on one at a time stands out.
 func (w Walk) WithProbes() Walk {
-	w.minMembers = [...]int{0, 0, 3, 3, 5}[w.Seed%5] // a minority needs three, and one of two nodes five
+	// A faulty minority of one node needs three members, and one of two nodes needs five.
+	w.minMembers = [...]int{0, 0, 3, 3, 5}[w.Seed%5]
 	adapt := w.Adapt
 	w.Adapt = func(s runs.Schedule) runs.Schedule {
 		s.ProbeEvery, s.AskAhead = probeEvery, true
@@ -107,17 +119,18 @@ func (w Walk) WithEndlessFaults() Walk {
 	return w
 }
 
-// A walker is the Scheduler of a walk. It uses a player's links, but no plan.
+// A walker is the sim.Scheduler of a walk. It embeds a player for its random numbers, its view of
+// the simulator and its links, but plays no plan.
 type walker struct {
 	player
-	walk   Walk
-	phase  phase
-	active paxos.Address // the node that took the last step
+	walk     Walk
+	phase    phase
+	lastNode paxos.Address // the node that took the last step
 
 	minMembers int // removals stop at this many members
 
 	steps       int       // how many steps have begun
-	acts        []sim.Act // chosen, in order
+	acts        []sim.Act // the acts of the current step, in order
 	taken       int       // how many of acts Next has returned
 	mustRestart bool      // the current step may have stopped a node
 	mustDrop    bool      // the current step may have left too many messages
@@ -127,10 +140,10 @@ type walker struct {
 
 // A phase says what happens in a part of a walk, and how often.
 type phase struct {
-	interruptEvery int // one step in this many is an interruption, although a message could arrive
-	straggleEvery  int // one step in this many delivers any message, even a late or a blocked one
-	duplicateEvery int // one delivery in this many leaves a late copy; 0 means none
-	interruptions  []interruption
+	interruptEvery  int // one step in this many is an interruption, although a message could arrive
+	anyMessageEvery int // one step in this many delivers any message, even a late or a blocked one
+	duplicateEvery  int // one delivery in this many leaves a late copy; 0 means none
+	interruptions   []interruption
 }
 
 // An interruption is an event other than a delivery, at or near the given node.
@@ -197,7 +210,7 @@ func (w *walker) Next(v sim.View) (sim.Act, bool) {
 func (w *walker) do(a sim.Act) { w.acts = append(w.acts, a) }
 
 func (w *walker) begin() {
-	w.nodes, w.active = w.view.Members(), 1
+	w.nodes, w.lastNode = w.view.Members(), 1
 
 	// A single member has no competitor, and its cluster seldom grows again.
 	w.minMembers = 2
@@ -210,15 +223,15 @@ func (w *walker) begin() {
 func (w *walker) choosePhase(i int) {
 	w.source.Seed(w.walk.Seed, uint64(1+i)<<8|uint64(w.walk.Phases[i]))
 	w.phase = phase{
-		interruptEvery: oneOf(&w.player, 2, 4, 8, 16),
-		straggleEvery:  oneOf(&w.player, 2, 4, 8, 16, 32),
-		duplicateEvery: oneOf(&w.player, 0, 0, 4, 16),
-		interruptions:  w.chooseInterruptions(),
+		interruptEvery:  oneOf(&w.player, 2, 4, 8, 16),
+		anyMessageEvery: oneOf(&w.player, 2, 4, 8, 16, 32),
+		duplicateEvery:  oneOf(&w.player, 0, 0, 4, 16),
+		interruptions:   w.chooseInterruptions(),
 	}
 	w.reorder = w.oneIn(2)
 
 	// The messages of earlier phases are late, except for the last few.
-	w.lastHeld = w.lastID - min(w.lastID, oneOf[uint64](&w.player, 0, 0, 0, 4, 4, 8, 8, 16, 16))
+	w.lastLateID = w.lastID - min(w.lastID, oneOf[uint64](&w.player, 0, 0, 0, 4, 4, 8, 8, 16, 16))
 	w.chooseLinks()
 }
 
@@ -261,8 +274,8 @@ func (w *walker) timer(only ...paxos.TimerKind) interruption {
 	}
 }
 
-// clientTurn lets a client of the node call or retry: one that reads or one that does not, see
-// Calls.
+// clientTurn lets a client of the node call or retry. If reads is set, it is the node's second
+// client, which only reads if reads bypass the log (see Calls).
 func (w *walker) clientTurn(reads bool) interruption {
 	return func(node paxos.Address) {
 		w.triggerAny(sim.ClientTurn, func(rank int) bool {
@@ -320,7 +333,7 @@ func (w *walker) triggerAny(k sim.PendingKind, wanted func(rank int) bool) {
 		}
 	}
 	if event.seen > 0 {
-		w.active = w.view.Pending(event.rank).Node
+		w.lastNode = w.view.Pending(event.rank).Node
 		w.do(sim.Act{Kind: sim.Step, Which: uint8(event.rank)})
 	}
 }
@@ -352,15 +365,15 @@ func (w *walker) step() {
 		return
 	}
 	if w.oneIn(2) {
-		w.active = oneOf(&w.player, w.nodes...)
+		w.lastNode = oneOf(&w.player, w.nodes...)
 	}
 	interrupt := oneOf(&w.player, w.phase.interruptions...)
-	interrupt(w.active)
+	interrupt(w.lastNode)
 }
 
 // chooseMessage returns the rank of a message that may arrive, or now and then of any other.
 func (w *walker) chooseMessage() (rank int, ok bool) {
-	if w.messages > 0 && w.oneIn(w.phase.straggleEvery) {
+	if w.messages > 0 && w.oneIn(w.phase.anyMessageEvery) {
 		return w.rankOfMessage(w.random.IntN(w.messages)), true
 	}
 	next := choice{random: true}
@@ -376,8 +389,11 @@ func (w *walker) chooseMessage() (rank int, ok bool) {
 }
 
 func (w *walker) mayArrive(m *event) bool {
+	if !w.blocked[m.kind].Has(m.to) {
+		return true
+	}
 	// A node's messages to itself cannot be dropped, so only a few of them may wait.
-	return !w.blocked[m.kind].Has(m.to) || !m.isRemote && w.alike[m.to][m.kind] >= 3
+	return !m.isRemote && w.byReceiver[m.to][m.kind] >= 3
 }
 
 func (w *walker) deliverMessage(rank int) {
@@ -392,7 +408,7 @@ func (w *walker) deliverMessage(rank int) {
 		}
 		w.do(sim.Act{Kind: sim.Duplicate, Which: w.remoteRank(rank)})
 	}
-	w.active = m.to
+	w.lastNode = m.to
 	w.do(sim.Act{Kind: sim.Step, Which: uint8(rank)})
 }
 
@@ -402,7 +418,7 @@ func (w *walker) dropExcess() {
 	if w.remote <= maxInFlight {
 		return
 	}
-	fairShare := 2 * maxInFlight / (len(w.nodes) * int(kinds))
+	fairShare := 2 * maxInFlight / (len(w.nodes) * int(numKinds))
 	remoteRank := w.remote
 	for rank, m := range slices.Backward(w.events) { // backwards, so that the others keep their ranks
 		if !m.isRemote {
@@ -410,7 +426,7 @@ func (w *walker) dropExcess() {
 		}
 		remoteRank--
 		isRecent := m.id+8 >= w.lastID
-		if !isRecent && (m.kind == other || w.random.IntN(w.alike[m.to][m.kind]+1) > fairShare || w.oneIn(16)) {
+		if !isRecent && (m.kind == other || w.random.IntN(w.byReceiver[m.to][m.kind]+1) > fairShare || w.oneIn(16)) {
 			w.count(&m, -1)
 			w.events[rank] = event{} // so that scan does not subtract it again
 			w.do(sim.Act{Kind: sim.Drop, Which: uint8(remoteRank)})

@@ -14,10 +14,26 @@ import (
 	"multipaxos/fuzz/runs/faultyroles"
 )
 
-const corpusBatches, corpusWalks, corpusSplits, corpusLimits, corpusProbes, corpusEndless = 86, 12, 12, 8, 16, 7
+// This file generates the starting inputs of FuzzSchedule, its corpus. An input is a tag, such as
+// WALK, and bytes that select one run of that kind (see decode.go).
+//
+// Most starting inputs are batches. A batch stands for five fixed seeds, so that a plain go test
+// checks hundreds of runs with few inputs. Once the fuzzer has mutated a batch, its bytes are only
+// hashed, and select one new random run. That is where most of the fuzzer's runs come from.
 
-// Corpus returns the starting inputs: the batches, and then a few walks and split plans. Go takes
-// them in order, and a failing plan is shorter than a failing walk, and so quicker to shrink.
+// The number of starting inputs of each kind.
+const (
+	corpusBatches = 86
+	corpusWalks   = 12
+	corpusSplits  = 12
+	corpusLimits  = 8
+	corpusProbes  = 16
+	corpusEndless = 7
+)
+
+// Corpus returns the starting inputs: the batches, and then a few inputs of each other kind. Go
+// takes them in order. The batches come first because they hold the plans, and a failing plan is
+// shorter than a failing walk, and so quicker to shrink.
 func Corpus() (inputs [][]byte) {
 	for n := range uint32(corpusBatches) {
 		inputs = append(inputs, seedInput(batchTag, n))
@@ -40,8 +56,8 @@ func Corpus() (inputs [][]byte) {
 	return append(inputs, newFaultInputs()...)
 }
 
-// newFaultInputs returns the inputs of the classes that were added to sim.Faults. The classes share
-// a tenth of the corpus, so that the walks keep most of the time.
+// newFaultInputs returns the inputs for the classes of faults that a user has added to sim.Faults.
+// The classes share a tenth of the corpus, so that the walks keep most of the time.
 func newFaultInputs() (inputs [][]byte) {
 	const shared = 15
 	for n := range max(1, shared/max(1, len(runs.NewFaultClasses))) {
@@ -76,9 +92,9 @@ var batchedSeeds = sync.OnceValue(func() (seeds []taggedSeed) {
 
 // Expand returns the inputs that a batch stands for, and any other input as it is.
 //
-// Go's engine has a high cost for each input of the corpus, so the corpus shares out batchedSeeds
-// among its batches. They stay small, because Go limits the time of an input. A mutated input costs
-// the engine little, so any other batch stands for a single new run.
+// Go's fuzzer has a high cost for each input of the corpus, so the corpus divides batchedSeeds
+// among a few batches. Each batch stays small, because Go limits the time of an input. A mutated
+// input costs the fuzzer little, so a batch that is not in the corpus stands for a single new run.
 func Expand(input []byte) (inputs [][]byte) {
 	first := slices.IndexFunc(kinds, func(k kind) bool { return bytes.Contains(input, []byte(k.tag)) })
 	if first < 0 || kinds[first].tag != batchTag {
@@ -111,8 +127,9 @@ func randomInput(seed uint64) []byte {
 	return seedInput("SOAK", r.Uint32())
 }
 
-// seedInput returns an input that selects a seed. Its padding cancels out in seedOf, and is there
-// to be mutated in place of the tag. It is random, because moving zeros would not change the seed.
+// seedInput returns an input that selects a seed. A long padding follows the seed, so that most
+// mutations change the seed and leave the tag intact. The padding appears twice, and so cancels out
+// in seedOf. It is random, because moving zeros would not change the seed.
 func seedInput(tag string, seed uint32) []byte {
 	padding := faultyroles.RandomBytes(uint64(seed), 256)
 	return slices.Concat(binary.LittleEndian.AppendUint32([]byte(tag), seed), padding, padding)

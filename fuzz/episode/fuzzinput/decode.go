@@ -1,6 +1,10 @@
 // Package fuzzinput says what the bytes of an input of FuzzSchedule mean, and generates the
 // target's starting inputs. The target and check replay both use it.
 //
+// An input that contains a tag, such as WALK, selects a generated run: a plan or a walk of package
+// episode, or a run of check soak. Any other input is a list of acts, which spells out each choice
+// of the simulator.
+//
 // Users keep inputs, so an input must keep its meaning from release to release.
 package fuzzinput
 
@@ -38,7 +42,9 @@ var kinds = []kind{
 	{"PLAN", "a plan", func(b []byte) Case { return Case{Plan: new(episode.Decode(b))} }},
 	{"SOAK", "a seed of check soak", func(b []byte) Case { return Case{Soak: new(runs.SoakSimulation(seedOf(b)))} }},
 	{"RANDOM", "a random plan", func(b []byte) Case { return Case{Plan: new(randomPlan(seedOf(b)))} }},
-	{"LEARNERS", "a random plan with learners", func(b []byte) Case { return Case{Plan: new(learnersPlan(seedOf(b)))} }},
+	{"LEARNERS", "a random plan with learners", func(b []byte) Case {
+		return Case{Plan: new(learnersPlan(seedOf(b)))}
+	}},
 	{"WALK", "a walk", func(b []byte) Case { return Case{Walk: new(decodeWalk(b))} }},
 	{batchTag, "a batch", nil}, // it stands for other inputs: see Expand
 	{"SPLIT", "a split plan", func(b []byte) Case { return Case{Plan: new(episode.NewSplit(seedOf(b), partitions))} }},
@@ -53,12 +59,12 @@ var kinds = []kind{
 
 const (
 	batchTag   = "BATCH"
-	partitions = 6 // of a split plan
+	partitions = 6 // the number of partitions in a split plan
 )
 
-// faultTag is the tag of a class that was added to sim.Faults, which counts after those of kinds.
-// It has the name of the class, and not a number, so that it keeps its meaning when another is
-// added.
+// faultTag returns the tag for a class of faults that a user has added to sim.Faults. Such a tag
+// counts only if the input has no tag of kinds. It has the name of the class, and not a number, so
+// that it keeps its meaning when another class is added.
 func faultTag(class string) string { return "FAULT" + class + ":" }
 
 // Decode returns the meaning of one of the inputs that Expand returns.
@@ -134,7 +140,7 @@ func randomPlan(seed uint64) episode.Plan {
 	return episode.Decode(faultyroles.RandomBytes(seed, 4*(1+episodes)))
 }
 
-// learnersPlan returns a random plan that takes nodes through their life cycle.
+// learnersPlan returns a random plan in which nodes join as learners before they get a vote.
 func learnersPlan(seed uint64) episode.Plan {
 	p := randomPlan(seed)
 	s := &p.Cluster
@@ -144,7 +150,8 @@ func learnersPlan(seed uint64) episode.Plan {
 }
 
 // decodeWalk takes a byte for each phase, and the seed from the rest. A mutation of a phase keeps
-// the run up to there. Repeated steps find nothing, so in the corpus most bytes belong to the seed.
+// the run up to that phase. Repeating those steps finds nothing new, so in the corpus most bytes
+// belong to the seed.
 func decodeWalk(input []byte) (w episode.Walk) {
 	phases := copy(w.Phases[:], input)
 	w.Seed = seedOf(input[phases:])
@@ -154,7 +161,8 @@ func decodeWalk(input []byte) (w episode.Walk) {
 // walkWithLimits is decodeWalk for a cluster with a server's limits in bytes.
 func walkWithLimits(input []byte) episode.Walk { return decodeWalk(input).WithByteLimits() }
 
-// walkForProbes gets half of the usual probes, to stay well within the time that Go gives an input.
+// walkForProbes returns a walk with half of the usual probes, to stay well within the time that Go
+// gives an input.
 func walkForProbes(seed uint64) episode.Walk {
 	return episode.Walk{Seed: seed, Adapt: func(s runs.Schedule) runs.Schedule {
 		s.ProbeEvery *= 2

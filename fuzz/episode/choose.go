@@ -1,0 +1,121 @@
+package episode
+
+import (
+	"slices"
+
+	"multipaxos/impl/paxos"
+)
+
+// This file chooses the nodes that take part in an episode: p.leader, the node that the episode is
+// about, and the group of nodes that can receive messages.
+//
+// A uniform choice would seldom be dangerous. So the choices look at the nodes' states, and often
+// prefer a deposed leader, a reader that is behind, or a bare majority that cannot correct its
+// leader.
+
+// leaderRole returns the Leader of a node, or nil if the node is down or has no vote.
+func (p *player) leaderRole(a paxos.Address) *paxos.Leader {
+	if n := p.view.Node(a); n != nil {
+		return n.Leader
+	}
+	return nil
+}
+
+// lagging returns the nodes that have no vote yet, and the members that lack a decision.
+func (p *player) lagging() (set paxos.Addresses) {
+	for _, a := range p.nodes {
+		n := p.view.Node(a)
+		if n == nil {
+			continue
+		}
+		if n.Acceptor == nil {
+			set = set.With(a)
+		} else if isBehind := int(n.Replica.Slot) <= p.view.Slots(); isBehind && p.membersAt(p.leader).Has(a) {
+			set = set.With(a)
+		}
+	}
+	return set
+}
+
+// chooseReader returns a node, most often one that lags.
+func (p *player) chooseReader() paxos.Address {
+	if lagging := p.lagging().List(); len(lagging) > 0 && !p.oneIn(3) {
+		return oneOf(p, lagging...)
+	}
+	return oneOf(p, p.nodes...)
+}
+
+// chooseLeader returns a node that is active or scouting, or else a candidate. A deposed leader
+// is as likely as the current one.
+func (p *player) chooseLeader() paxos.Address {
+	var leaders []paxos.Address
+	for _, a := range p.nodes {
+		if l := p.leaderRole(a); l != nil && (l.Active || l.Scout != nil) {
+			leaders = append(leaders, a)
+		}
+	}
+	if len(leaders) == 0 {
+		return p.chooseCandidate()
+	}
+	return oneOf(p, leaders...)
+}
+
+// chooseCandidate returns a node that could lead but does not, or else any node.
+func (p *player) chooseCandidate() paxos.Address {
+	first := p.random.IntN(len(p.nodes))
+	for i := range p.nodes {
+		a := p.nodes[(first+i)%len(p.nodes)]
+		if l := p.leaderRole(a); l != nil && !l.Leads() {
+			return a
+		}
+	}
+	return p.nodes[first]
+}
+
+// membersAt returns the members as far as a node knows, or all nodes if it knows none.
+func (p *player) membersAt(a paxos.Address) paxos.Addresses {
+	if n := p.view.Node(a); n != nil && n.Replica != nil {
+		return n.Replica.Voters.Members(n.Replica.Slot)
+	}
+	return paxos.AddressesOf(p.nodes...)
+}
+
+// chooseGroup returns a set of nodes that includes p.leader: most often a bare majority of the
+// members that it knows, and otherwise one member less, the leader alone, or all.
+func (p *player) chooseGroup() paxos.Addresses {
+	members := p.membersAt(p.leader)
+	majority := members.Len()/2 + 1
+	size := oneOf(p, majority, majority, majority, majority, majority, majority-1, 1, len(p.nodes))
+	group := paxos.AddressesOf(p.leader)
+	order := p.shuffled(p.nodes)
+	if p.oneIn(2) {
+		// An adversary prefers the nodes that cannot correct the leader.
+		slices.SortStableFunc(order, func(a, b paxos.Address) int { return p.knowsBetter(a) - p.knowsBetter(b) })
+	}
+	for _, a := range order {
+		joins := (group & members).Len() < size
+		if !members.Has(a) {
+			joins = p.oneIn(2)
+		}
+		if joins {
+			group = group.With(a)
+		}
+	}
+	return group
+}
+
+// knowsBetter counts what a node could tell p.leader: a later decision, and a higher ballot. If one
+// of the two nodes is down or has no vote, the count is the highest, 2.
+func (p *player) knowsBetter(a paxos.Address) (reasons int) {
+	n, leader := p.view.Node(a), p.view.Node(p.leader)
+	if n == nil || leader == nil || n.Leader == nil || leader.Leader == nil {
+		return 2
+	}
+	if leader.Replica.Slot < n.Replica.Slot {
+		reasons++
+	}
+	if leader.Leader.Active && leader.Leader.BallotNum.Less(n.Acceptor.BallotNum) {
+		reasons++
+	}
+	return reasons
+}
