@@ -24,7 +24,7 @@ var lowLimits = base.Limits{
 func (o *Options) limits() base.Limits {
 	if o.simulation != nil && o.simulation.LowLimits {
 		low := lowLimits
-		if o.simulation.ManyCalls {
+		if o.simulation.AllIDs {
 			low.IDsPerSegment = base.DefaultLimits.IDsPerSegment
 		}
 		return low

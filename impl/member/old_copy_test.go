@@ -101,6 +101,32 @@ func TestOldCopyDoesNotGetTheResponsesToTheOriginal(t *testing.T) {
 	})
 }
 
+// A late response to a read of the original would complete a read of the copy with a stale state.
+func TestOldCopyDoesNotRepeatTheReadIDsOfTheOriginal(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := ledBy(t, 1, nil)
+		copied := c.copyDisk(2)
+		readIDs := func() (ids []uint64) {
+			c.setFilter(func(from, _ paxos.NodeID, frame []byte) bool {
+				if ask, ok := messageIn[paxos.Ask](frame); ok && from == 2 {
+					ids = append(ids, ask.Number)
+				}
+				return false
+			})
+			require.NoError(t, c.start(2).Barrier(await.Context(t)))
+			c.kill(2)
+			c.setFilter(nil)
+			require.NotEmpty(t, ids)
+			return ids
+		}
+		original := readIDs()
+		c.disks[2] = copied
+		for _, id := range readIDs() {
+			require.NotContains(t, original, id)
+		}
+	})
+}
+
 func TestRestartedNodeCastsReportedVotesWithoutAResponse(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newScript(t, nil)

@@ -30,3 +30,14 @@ func TestOldCopiesLoseNoWriteThatAPeerHas(t *testing.T) {
 	t.Logf("%d of %d runs were excused", excused, count)
 	assert.Less(t, excused, count/2, "the oracle excuses too much")
 }
+
+// Only a random offset separates the request IDs of a copy from those of a later process of its
+// original. The lowered limit of IDs would leave 16 offsets, so a run with a copy must not lower it.
+func TestOldCopiesRepeatNoReadID(t *testing.T) {
+	for seed := range uint64(4) {
+		requirePasses(t, Options{Seed: seed, Nodes: 3, Commands: 200, Pause: 10 * ms, LowLimits: true, Faults: []Fault{
+			{At: time.Second, Kind: plan.OldCopy, Node: 1, For: 1500 * ms},
+			{At: 1100 * ms, Kind: plan.Kill, Node: 1, For: 10 * ms},
+		}})
+	}
+}
