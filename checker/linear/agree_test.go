@@ -197,7 +197,7 @@ func (c tally) checkResponses(t *testing.T, h *History, kind string) {
 	verdict := Linearizable
 	for _, o := range checkPartitions(h.Machine, p.initial(), partsOf(h.Machine, operations),
 		Options{Timeout: time.Minute}) {
-		if o.judge == "by value" {
+		if o.judge == byInference {
 			c["told"]++
 		}
 		if require.NotEqual(t, Unknown, o.verdict); o.verdict == Violation {

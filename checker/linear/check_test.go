@@ -11,8 +11,6 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
-
-	"multipaxos/checker/linear/linearize"
 )
 
 func check(t *testing.T, h *History, options Options) *Report {
@@ -45,6 +43,7 @@ func corruptRead(h *History) *History {
 }
 
 func TestPorcupineSeesWholeHistory(t *testing.T) {
+	const confirmed = "confirmed the slots' order, after its own search gave up"
 	random := rand.New(rand.NewPCG(9, 9))
 	options := Options{Timeout: 300 * time.Millisecond}
 	for _, test := range []struct {
@@ -55,9 +54,9 @@ func TestPorcupineSeesWholeHistory(t *testing.T) {
 		{"kv", 6, 3, 2, "found an order"},
 		{"bank", 300, 4, 5, "found an order"},
 		{"bank", 6000, 4, 5, "found an order"},
-		{"bank", 500, 60, 30, linearize.Confirmed},
+		{"bank", 500, 60, 30, confirmed},
 		{"kv", 20_000, 20, 100, "found an order"},
-		{"kv", 6000, 50, 1, linearize.Confirmed},
+		{"kv", 6000, 50, 1, confirmed},
 	} {
 		t.Run(fmt.Sprint(test.machine, test.calls, test.clients), func(t *testing.T) {
 			h := generate(random, test.machine, test.calls, test.clients, test.keys, true)
@@ -65,6 +64,13 @@ func TestPorcupineSeesWholeHistory(t *testing.T) {
 			require.True(t, report.Passed(), "%v", report)
 			require.Contains(t, checkerVerdicts(report), "porcupine/whole history: linearizable")
 			require.Equal(t, test.comment, report.Porcupine().Comment)
+			for i := range report.Judgements { // Only the display may depend on these texts.
+				j := &report.Judgements[i]
+				j.Judge, j.Scope, j.Comment = "", "", ""
+			}
+			found, onlyConfirmed := report.OrderedByPorcupine()
+			require.Equal(t, report.Operations, found+onlyConfirmed)
+			require.Equal(t, test.comment == confirmed, found == 0)
 
 			options := Options{Timeout: 30 * time.Millisecond} // A search for no order uses up its budget.
 			report = check(t, corruptRead(h), options)
@@ -166,14 +172,14 @@ func TestDisagreementIsViolation(t *testing.T) {
 		{Violation, Linearizable, Violation},
 		{Violation, Violation, Linearizable},
 	} {
-		r := &Report{Answered: 1, Judgements: []Judgement{{Judge: "porcupine", Verdict: test.whole}}}
+		r := &Report{Answered: 1, Judgements: []Judgement{{checker: byPorcupine, Verdict: test.whole}}}
 		r.decide(test.certificate, test.whole, test.brute)
 		require.NotEmpty(t, r.Disagreement, test)
 		require.False(t, r.Passed())
 		require.Contains(t, r.Reason, "checkers disagree")
 		require.Contains(t, r.String(), "DISAGREEMENT")
 	}
-	r := &Report{Answered: 1, Judgements: []Judgement{{Judge: "porcupine", Verdict: Linearizable}}}
+	r := &Report{Answered: 1, Judgements: []Judgement{{checker: byPorcupine, Verdict: Linearizable}}}
 	r.decide(Linearizable, Linearizable, Linearizable)
 	require.True(t, r.Passed())
 }

@@ -45,7 +45,7 @@ func (r *Report) runSearch(search Search, options Options) {
 	}
 
 	r.Verdict, r.Counterexample, r.placed = result.Verdict, result.Counterexample, result.Order
-	r.add("own search", "whole history", r.Operations, start, r.Verdict, searchComments[r.Verdict])
+	r.add(byOwnSearch, start, r.ofWhole(r.Verdict, searchComments[r.Verdict]))
 	r.Reason = cmp.Or(result.Reason, searchReasons[r.Verdict])
 	r.finish()
 }

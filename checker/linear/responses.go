@@ -18,7 +18,7 @@ import (
 type outcome struct {
 	part
 	verdict Verdict
-	judge   string
+	judge   checker
 	bad     int // the operation at which the search found no linearization, or -1
 
 	impossible *impossibility // set if a rule explains the violation, instead of a search
@@ -34,13 +34,10 @@ func (r *Report) checkResponses(p *parsed, options Options) {
 	initial := p.initial()
 	parts := partsOf(p.Machine, operations)
 	outcomes := checkPartitions(p.Machine, initial, parts, options)
-	scope := "whole history"
 	if t := traitsOf(p.Machine); t.keys != nil && p.Machine != "bank" {
-		if r.Keys, r.groups = countKeys(p.Machine, parts), len(parts); r.groups > 1 {
-			scope = r.countParts(r.groups)
-		}
+		r.Keys, r.groups = countKeys(p.Machine, parts), len(parts)
 	}
-	verdicts, judges := map[Verdict]int{}, map[string]bool{}
+	verdicts, judges := map[Verdict]int{}, map[checker]bool{}
 	var first *outcome // the partition with the earliest violation
 	for i := range outcomes {
 		o := &outcomes[i]
@@ -59,7 +56,12 @@ func (r *Report) checkResponses(p *parsed, options Options) {
 	if first != nil && first.impossible != nil {
 		judges = nil // No search contributed to the verdict.
 	}
-	r.add(checkerName(judges), scope, len(operations), start, r.Verdict, searchComments[r.Verdict])
+	j := r.ofWhole(r.Verdict, searchComments[r.Verdict])
+	j.Operations = len(operations)
+	if r.groups > 1 {
+		j.Scope, j.IsWhole = r.countParts(r.groups), false
+	}
+	r.add(costliest(judges), start, j)
 	brute := r.bruteForce(p, options)
 	switch {
 	case first == nil, options.VerdictOnly:
@@ -73,13 +75,13 @@ func (r *Report) checkResponses(p *parsed, options Options) {
 	r.conclude(outcomes, brute)
 }
 
-func checkerName(judges map[string]bool) string {
-	for _, name := range []string{"porcupine", "just in time"} {
+func costliest(judges map[checker]bool) checker {
+	for _, name := range []checker{byPorcupine, byJustInTime} {
 		if judges[name] {
 			return name
 		}
 	}
-	return "by value"
+	return byInference
 }
 
 // end returns the event at which the violation becomes visible, or Infinity if that is unknown.
@@ -98,7 +100,7 @@ func (o *outcome) end() int64 {
 func checkPartitions(machine string, initial state, parts []part, options Options) []outcome {
 	outcomes, undecided := make([]outcome, len(parts)), make([]int, len(parts))
 	for i := range parts {
-		outcomes[i], undecided[i] = outcome{part: parts[i], judge: "just in time", bad: -1}, i
+		outcomes[i], undecided[i] = outcome{part: parts[i], judge: byJustInTime, bad: -1}, i
 	}
 	inParallel(len(parts), func(i int) { outcomes[i].impossible = findImpossible(initial, parts[i].operations) })
 
@@ -136,7 +138,7 @@ var rounds = []func(o *outcome, machine string, initial state, options Options){
 	// The responses determine the order, or few orders are possible.
 	func(o *outcome, machine string, initial state, options Options) {
 		if o.verdict, _ = checkInferred(machine, initial, o.operations, options.budget); o.verdict != Unknown {
-			o.judge = "by value"
+			o.judge = byInference
 			return
 		}
 		f := newFrontier(machine, initial, o.operations, options.budget.effort(quickSteps(o.operations)))
@@ -173,7 +175,7 @@ var rounds = []func(o *outcome, machine string, initial state, options Options){
 			return
 		}
 		if o.verdict = search(machine, initial, o.operations, options.Timeout/2, options.budget); o.verdict != Unknown {
-			o.judge = "porcupine"
+			o.judge = byPorcupine
 		}
 	},
 	func(o *outcome, machine string, initial state, options Options) {
@@ -218,7 +220,8 @@ func (r *Report) explain(p *parsed, initial state, o *outcome, ignored []Operati
 	r.Smallest.cycle = r.Smallest.shortestCycle(b)
 	start := time.Now()
 	v := search(p.Machine, r.Smallest.initial, r.Smallest.Operations, options.Timeout, b)
-	r.add("porcupine", "smallest part", len(r.Smallest.Operations), start, v, searchComments[v])
+	r.add(byPorcupine, start, Judgement{Scope: "smallest part", Operations: len(r.Smallest.Operations), Verdict: v,
+		Comment: searchComments[v]})
 	if v == Linearizable {
 		r.Disagreement = "the just-in-time search finds no order where porcupine finds one"
 	}

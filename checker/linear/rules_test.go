@@ -144,7 +144,7 @@ func TestCertificatePassesExactlyWhatKeepsItsRules(t *testing.T) {
 func TestOnlyAnUndisputedOrderPasses(t *testing.T) {
 	for i := range 2 * 3 * 3 * 3 {
 		verdicts := []Verdict{Verdict(i % 3), Verdict(i / 3 % 3), Verdict(i / 9 % 3)}
-		r := &Report{Answered: i / 27, Judgements: []Judgement{{Judge: "porcupine", Verdict: verdicts[1]}}}
+		r := &Report{Answered: i / 27, Judgements: []Judgement{{checker: byPorcupine, Verdict: verdicts[1]}}}
 		r.decide(verdicts[0], verdicts[1], verdicts[2])
 		refuted := slices.Contains(verdicts, Violation)
 		require.Equal(t, r.Answered > 0 && !refuted && slices.Contains(verdicts, Linearizable), r.Passed(), verdicts)

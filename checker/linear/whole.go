@@ -15,16 +15,16 @@ import (
 // Porcupine is the only checker here that others have written, so it sees all of a cluster's
 // history. It searches by itself first. If that takes too many steps, it checks the slots' order.
 
-// Porcupine returns Porcupine's judgement of the whole history. Its Comment says whether Porcupine
-// found an order by itself. The verdict is Unknown if Porcupine gave up, or did not run.
+// Porcupine returns Porcupine's judgement of the whole history. The verdict is Unknown if Porcupine
+// gave up, or did not run.
 func (r *Report) Porcupine() Judgement {
-	for _, j := range r.Judgements {
-		if j.Judge == "porcupine" && j.Scope == "whole history" {
-			return j
-		}
+	if i := slices.IndexFunc(r.Judgements, isPorcupineOnWhole); i >= 0 {
+		return r.Judgements[i]
 	}
-	return Judgement{Judge: "porcupine", Comment: "did not see the whole history"}
+	return Judgement{checker: byPorcupine, Judge: checkerNames[byPorcupine], Comment: "did not see the whole history"}
 }
+
+func isPorcupineOnWhole(j Judgement) bool { return j.checker == byPorcupine && j.IsWhole }
 
 // OrderedByPorcupine returns the number of operations for which Porcupine has found an order by
 // itself, and the number for which it has only confirmed that of the slots. At least one is 0.
@@ -32,7 +32,7 @@ func (r *Report) OrderedByPorcupine() (found, confirmed int) {
 	switch j := r.Porcupine(); {
 	case j.Verdict != Linearizable:
 		return 0, 0
-	case j.Comment == linearize.Confirmed:
+	case j.IsConfirmation:
 		return 0, j.Operations
 	default:
 		return j.Operations, 0
@@ -48,18 +48,19 @@ const stepsPerOperation = 100
 func (r *Report) checkWhole(p *parsed, options Options, certificate Verdict) Verdict {
 	start := time.Now()
 	if v := r.searchWhole(p, options, certificate); v != Unknown {
-		r.add("porcupine", "whole history", r.Operations, start, v, searchComments[v])
+		r.add(byPorcupine, start, r.ofWhole(v, searchComments[v]))
 		return v
 	}
 	switch {
 	case p.confirm():
-		r.add("porcupine", "whole history", r.Operations, start, Linearizable, linearize.Confirmed)
+		j := r.ofWhole(Linearizable, "confirmed the slots' order, after its own search gave up")
+		j.IsConfirmation = true
+		r.add(byPorcupine, start, j)
 		return Linearizable
 	case certificate == Unknown:
-		r.add("porcupine", "whole history", r.Operations, start, Unknown, searchComments[Unknown])
+		r.add(byPorcupine, start, r.ofWhole(Unknown, searchComments[Unknown]))
 	default:
-		r.add("porcupine", "whole history", r.Operations, start, Violation,
-			"rejected the slots' order, after its own search gave up")
+		r.add(byPorcupine, start, r.ofWhole(Violation, "rejected the slots' order, after its own search gave up"))
 	}
 	return Unknown
 }
@@ -167,21 +168,20 @@ func (r *Report) crossCheck(p *parsed, options Options) {
 	operations, _ := relevant(p.Machine, p.operations, options.budget)
 	steps := max(stepsIn(options.Timeout)/stepCost, stepsPerOperation*len(operations))
 	v, unordered, outOfMemory := p.searchAll(operations, steps, 0, options)
-	comment := searchComments[v]
+	j := r.ofWhole(v, searchComments[v])
 	switch {
 	case v == Unknown:
-		comment += fmt.Sprintf(", and left out %d of the operations", unordered)
+		j.Comment += fmt.Sprintf(", and left out %d of the operations", unordered)
 		if outOfMemory {
-			comment += linearize.AtMemoryLimit
+			j.IsOutOfMemory = true
+			j.Comment += " at its memory limit"
 		}
 	case r.Verdict == Unknown:
 		r.Verdict, r.Reason = v, searchReasons[v]
 	case r.Verdict != v:
 		r.Disagreement = fmt.Sprintf("the search says %v, porcupine says %v", r.Verdict, v)
 	}
-	r.Judgements = slices.DeleteFunc(r.Judgements, func(j Judgement) bool {
-		return j.Judge == "porcupine" && j.Scope == "whole history"
-	})
-	r.add("porcupine", "whole history", r.Operations, start, v, comment)
+	r.Judgements = slices.DeleteFunc(r.Judgements, isPorcupineOnWhole)
+	r.add(byPorcupine, start, j)
 	r.finish()
 }

@@ -74,9 +74,9 @@ func TestPorcupineAloneInACrossCheck(t *testing.T) {
 	for value, want := range map[string]Verdict{"1": Linearizable, "2": Violation} {
 		for _, others := range []Verdict{Unknown, Linearizable, Violation} {
 			r := &Report{Answered: 1, Verdict: others, Judgements: []Judgement{
-				{Judge: "by value", Scope: "whole history", Verdict: others},
-				{Judge: "porcupine", Scope: "smallest part", Verdict: others},
-				{Judge: "porcupine", Scope: "whole history"},
+				{checker: byInference, IsWhole: true, Verdict: others},
+				{checker: byPorcupine, Verdict: others},
+				{checker: byPorcupine, IsWhole: true},
 			}}
 			r.crossCheck(readAfterWrite(t, "kv", value), Options{})
 			require.Equal(t, want, r.Porcupine().Verdict)

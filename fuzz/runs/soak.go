@@ -229,7 +229,7 @@ func (r *SoakResult) add(o *Outcome) {
 	}
 	r.waits.add(o.History)
 	if o.Report != nil && o.Report.Passed() {
-		r.judged.Add(o.Report.Operations, o.Report.Porcupine().Comment)
+		r.judged.Add(o.Report.Operations, o.Report.Porcupine().IsConfirmation)
 	}
 }
 

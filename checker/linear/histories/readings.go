@@ -2,7 +2,6 @@ package histories
 
 import (
 	"slices"
-	"strings"
 
 	"multipaxos/checker/linear"
 )
@@ -125,7 +124,7 @@ func (f *File) judgeReadings(options linear.Options) (*linear.Report, error) {
 	if gaveUp := report.Verdict == linear.Unknown && report.Counterexample == nil; gaveUp && f.withoutResults != nil {
 		if plain, other, err := f.withoutResults.judge(options); err == nil && other.Verdict == linear.Violation {
 			*f.History = *plain.History
-			if reason := f.doubt(other, options); reason != "" {
+			if reason, _ := f.doubt(other, options); reason != "" {
 				other.Verdict, other.Reason = linear.Unknown, reason
 			}
 			return other, nil
@@ -140,43 +139,45 @@ func (f *File) judgeReadings(options linear.Options) (*linear.Report, error) {
 		report.Assumptions = append(report.Assumptions,
 			"the unchecked errors say nothing about the state (--errors gives them a meaning)")
 	}
-	if reason := f.doubt(report, options); reason != "" {
+	reason, isAboutOrder := f.doubt(report, options)
+	if reason != "" {
 		report.Verdict, report.Reason = linear.Unknown, reason
 	}
-	if f.contradiction != "" && !strings.HasPrefix(report.Reason, f.contradiction) {
+	if f.contradiction != "" && !isAboutOrder {
 		report.Notes = append(report.Notes, f.contradiction+" (--order time follows the times)")
 	}
 	return report, nil
 }
 
 // doubt returns the reason to withhold the verdict of a report, or "".
-func (f *File) doubt(report *linear.Report, options linear.Options) string {
+// isAboutOrder says that the reason already describes f.contradiction.
+func (f *File) doubt(report *linear.Report, options linear.Options) (reason string, isAboutOrder bool) {
 	switch {
 	case report.Disagreement != "":
-		return ""
+		return "", false
 	case f.incomplete.problem != "":
-		return f.incomplete.reason(report.Verdict)
+		return f.incomplete.reason(report.Verdict), false
 	case report.Verdict == linear.Unknown:
-		return ""
+		return "", false
 	}
 
 	if f.byTime != nil && f.dependsOnOrder(report.Verdict, options) {
 		return f.contradiction + ", and the verdict depends on it; pass --order time if they come from " +
-			"one clock, and otherwise --order file"
+			"one clock, and otherwise --order file", true
 	}
 	for _, a := range f.alternatives {
 		if !slices.Contains(a.overturns, report.Verdict) {
 			continue
 		}
 		if a.read == nil {
-			return a.reason
+			return a.reason, false
 		}
 		_, other, err := a.read.judge(options)
 		if err != nil && !a.mayNotFit || err == nil && other.Verdict != report.Verdict {
-			return a.reason
+			return a.reason, false
 		}
 	}
-	return ""
+	return "", false
 }
 
 // dependsOnOrder reports whether the times may give another verdict than the order of the file. No

@@ -5,19 +5,18 @@ import (
 	"sync/atomic"
 )
 
-// Confirmed is the comment on a history that has passed Confirm, and not Search.
-const Confirmed = "confirmed the slots' order, after its own search gave up"
 
 // A Count adds up the histories that Porcupine has passed. It is safe for concurrent use.
 type Count struct{ operations, searched, confirmed atomic.Int64 }
 
-// Add counts a history, given the comment on it. A nil Count does nothing.
-func (c *Count) Add(operations int, comment string) {
+// Add counts a history, which has passed Confirm if isConfirmation is set, and otherwise Search. A
+// nil Count does nothing.
+func (c *Count) Add(operations int, isConfirmation bool) {
 	if c == nil {
 		return
 	}
 	c.operations.Add(int64(operations))
-	if comment == Confirmed {
+	if isConfirmation {
 		c.confirmed.Add(1)
 	} else {
 		c.searched.Add(1)

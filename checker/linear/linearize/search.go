@@ -24,8 +24,6 @@ type Limits struct {
 	OutOfMemory func()
 }
 
-// AtMemoryLimit ends the description of a search that gave up for lack of memory.
-const AtMemoryLimit = " at its memory limit"
 
 const (
 	// windowSize is the most operations that Porcupine searches at once. It never revises the order

@@ -77,7 +77,7 @@ func FirstWrong(run *tally.Run, count *linearize.Count) (*linear.History, *linea
 		if err != nil || !report.Passed() {
 			return h, report, err
 		}
-		count.Add(report.Operations, report.Porcupine().Comment)
+		count.Add(report.Operations, report.Porcupine().IsConfirmation)
 	}
 	return nil, nil, nil
 }

@@ -15,7 +15,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	"multipaxos/checker/command/internal/console"
@@ -23,7 +22,6 @@ import (
 	"multipaxos/checker/internal/playback"
 	"multipaxos/checker/linear"
 	"multipaxos/checker/linear/histories"
-	"multipaxos/checker/linear/linearize"
 	"multipaxos/checker/refine/journalmerge"
 	"multipaxos/internal/evidence"
 	"multipaxos/internal/system/listing"
@@ -246,7 +244,7 @@ func printVerdict(dir, path string, h *linear.History, report *linear.Report) er
 	evidence.Report(figures)
 	if j := report.Porcupine(); j.Verdict == linear.Linearizable {
 		console.Printf("Porcupine: all %d operations are linearizable: it %s\n", report.Operations, j.Comment)
-	} else if strings.HasSuffix(j.Comment, linearize.AtMemoryLimit) {
+	} else if j.IsOutOfMemory {
 		console.Printf("Porcupine: no verdict: it %s; use fewer clients for each key, or a smaller state\n",
 			j.Comment)
 	} else {
