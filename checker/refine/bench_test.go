@@ -15,7 +15,7 @@ import (
 // BenchmarkStep measures the Validator alone, on events that were read before, with
 // tables of default size.
 func BenchmarkStep(b *testing.B) {
-	h, events := recordTraceWith(b, 2, 400, func(o *sim.Options) { o.CheckpointEvery, o.Window = 0, 0 })
+	h, events := recordTraceWith(b, 2, 400, func(o *sim.Options) { o.Checkpoint, o.Window = 0, 0 })
 	b.ReportAllocs()
 	start := usage.Self().CPU
 	for b.Loop() {
@@ -43,7 +43,7 @@ func BenchmarkLength(b *testing.B) {
 			events, sessions, start := 0, 0, usage.Self().CPU
 			for b.Loop() {
 				o, h := simOptions(b, 2, l.operations)
-				o.CheckpointEvery, o.Window, o.Limit, o.Faults.Abandon = 0, 0, 1000*time.Hour, l.abandon
+				o.Checkpoint, o.Window, o.Limit, o.Faults.Abandon = 0, 0, 1000*time.Hour, l.abandon
 				h = o.Header(2, h.Machine, nil)
 				o.Trace = trace.NewRecorder(nil, h)
 				v, err := New(h)
@@ -70,7 +70,7 @@ func BenchmarkLength(b *testing.B) {
 // BenchmarkFile measures what `check trace` does: reading a trace from a file, and validating each
 // event; and reading alone. Both with tables of default size.
 func BenchmarkFile(b *testing.B) {
-	text, events := recordedText(b, 2, 4000, func(o *sim.Options) { o.CheckpointEvery, o.Window = 0, 0 })
+	text, events := recordedText(b, 2, 4000, func(o *sim.Options) { o.Checkpoint, o.Window = 0, 0 })
 	path := writeFile(b, text)
 	measure := func(name string, f func() error) {
 		b.Run(name, func(b *testing.B) {

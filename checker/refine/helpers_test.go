@@ -20,7 +20,7 @@ func simOptions(t testing.TB, seed uint64, operations int) (sim.Options, trace.H
 	w, err := workload.New(workload.Machines[seed%2])
 	require.NoError(t, err)
 	o := sim.Options{Nodes: 3 + 2*int(seed%5/4), Clients: 3, Operations: operations, Faults: sim.AllFaults(),
-		NewMachine: w.NewMachine, Next: w.Next, CheckpointEvery: 4, Window: 2}
+		NewMachine: w.NewMachine, Next: w.Next, Checkpoint: 4, Window: 2}
 	if seed%2 == 1 {
 		o.Reads = w.ReadOnly
 	}

@@ -91,7 +91,8 @@ func TestLongSamplersUseEveryOptionActionAndMessage(t *testing.T) {
 	watcher := func(trace.Header) predicate.Watcher {
 		return &census{seen: seen, disks: map[paxos.Address][]paxos.DiskID{}, askedAhead: map[[2]uint64]bool{}}
 	}
-	options := reflect.VisibleFields(reflect.TypeFor[runs.Schedule]())
+	isGroup := func(f reflect.StructField) bool { return f.Anonymous } // its fields are listed too
+	options := slices.DeleteFunc(reflect.VisibleFields(reflect.TypeFor[runs.Schedule]()), isGroup)
 	random := rand.New(rand.NewPCG(1, 0))
 	for i := range 20 * len(Samplers) {
 		o, err := Samplers[i%len(Samplers)](random, watcher)

@@ -20,7 +20,7 @@ type anomalyDetector struct {
 	history   *linear.Recorder
 	trace     *trace.Recorder // nil if the run is not traced
 	options   linear.Options
-	sessions  int // see Simulation.Sessions
+	sessions  int // see sim.Shape.Sessions
 	responses int
 	found     *sim.Violation
 }

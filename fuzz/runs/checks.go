@@ -9,6 +9,7 @@ import (
 	"multipaxos/impl/sim"
 	"multipaxos/impl/trace"
 	"multipaxos/impl/workload"
+	"multipaxos/internal/system/stall"
 )
 
 // The simulator checks its own invariants, such as agreement, and ends a run at the first
@@ -18,11 +19,46 @@ import (
 // One bug usually fails several checks, and the check that is nearest to the cause says the most.
 // So a later check never replaces the violation of an earlier one.
 
-// checks has the state of the checks of one run.
+// Checks selects the checks of a run. The zero value applies all of them, and ends the run at the
+// first violation of one of the simulator's invariants.
+type Checks struct {
+	// A dropped rule does not fail the run; see [IsRule]. Outcome.Breaches lists the dropped rules
+	// that the run broke.
+	sim.DroppedRules
+
+	// SkipLinearizability leaves the clients' history unchecked, both for linearizability and for
+	// the workload's invariant. Outcome.Report is then nil.
+	SkipLinearizability bool
+
+	// SkipExplanation is for runs that nobody reads. The history gets its verdict, but may lack a
+	// counterexample, for which the search can take a thousand times as long as the run.
+	SkipExplanation bool
+
+	// SkipValidation turns off trace validation, which compares each step with the specification.
+	// The simulator's own invariants are always checked.
+	SkipValidation bool
+
+	// ExtraCheck, unless it is nil, adds a check to trace validation, such as a user's property.
+	ExtraCheck predicate.NewWatcher
+
+	// KeepGoing continues the run after an invariant is violated, and ends it at the first response
+	// that is not linearizable.
+	KeepGoing bool
+
+	// StopAfterEvent, unless it is 0, ends the run after this event of its trace. A run that is
+	// neither traced nor validated does not number its events, and ignores it.
+	StopAfterEvent uint64
+
+	// Watchdog limits the CPU time of one step, so that an endless loop ends the run with a
+	// *Stalled. The zero value has the default limit.
+	Watchdog stall.Watch
+}
+
+// checkers has the state of the checks of one run.
 //
 // No method of an exported type may take or return it. Go would then compile the validator's
 // generic types again in every package that imports this one.
-type checks struct {
+type checkers struct {
 	workload      workload.Workload
 	linearOptions linear.Options
 
@@ -35,7 +71,7 @@ type checks struct {
 
 // validateSteps starts to check each event that the recorder gets: the specification must allow the
 // step, and no message may cross a partition. extra may be nil.
-func (c *checks) validateSteps(steps *trace.Recorder, header trace.Header, extra predicate.NewWatcher) error {
+func (c *checkers) validateSteps(steps *trace.Recorder, header trace.Header, extra predicate.NewWatcher) error {
 	// The workload's machines share a cache of verified signatures, which the validator's then use
 	// too.
 	validator, err := refine.NewWith(header, c.workload.NewMachine)
@@ -50,7 +86,7 @@ func (c *checks) validateSteps(steps *trace.Recorder, header trace.Header, extra
 	return nil
 }
 
-func (c *checks) checkStep(e *trace.Event) {
+func (c *checkers) checkStep(e *trace.Event) {
 	c.validator.Step(e)
 	if err := c.cuts.Step(e); err != nil && c.crossedCut == nil {
 		c.crossedCut = &sim.Violation{Property: "Partition", Detail: err.Error(), Event: e.Seq}
@@ -59,7 +95,7 @@ func (c *checks) checkStep(e *trace.Event) {
 
 // detectAnomalies starts to check the history after each response. steps is nil if the run is not
 // traced.
-func (c *checks) detectAnomalies(history *historyRecorder, steps *trace.Recorder, sessions int) {
+func (c *checkers) detectAnomalies(history *historyRecorder, steps *trace.Recorder, sessions int) {
 	c.anomalies = &anomalyDetector{
 		history:  history.recorder,
 		trace:    steps,
@@ -71,7 +107,7 @@ func (c *checks) detectAnomalies(history *historyRecorder, steps *trace.Recorder
 
 // finish adds the verdicts to the outcome of a run that had these options. An error means that the
 // history is malformed.
-func (c *checks) finish(o *Outcome, options sim.Options) (err error) {
+func (c *checkers) finish(o *Outcome, options sim.Options) (err error) {
 	if c.anomalies != nil {
 		o.Anomaly = c.anomalies.found
 	}
@@ -96,7 +132,7 @@ func (c *checks) finish(o *Outcome, options sim.Options) (err error) {
 	}
 
 	// A node's wrong report of its durable state does not affect the run, so it comes last.
-	if v := o.Misreported; v != nil && o.drops(v.Property) {
+	if v := o.Misreported; v != nil && o.Drops(v.Property) {
 		o.Rules = append(o.Rules, *v)
 	} else if o.violation() == nil {
 		o.Violation = v

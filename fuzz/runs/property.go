@@ -77,9 +77,6 @@ func ValidateDropped(names []string) error {
 	return nil
 }
 
-// drops reports whether the run goes on when the rule fails.
-func (s *Simulation) drops(rule string) bool { return s.harmOnly || slices.Contains(s.dropped, rule) }
-
 // ShowsHarm reports whether the run has failed by harm, and not only by rules or a wrong step.
 func (o *Outcome) ShowsHarm() bool {
 	for v := o.violation(); v != nil; v = v.Next {

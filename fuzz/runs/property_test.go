@@ -66,7 +66,7 @@ func TestHistoryIsHarmOnlyIfNoOrderExplainsIt(t *testing.T) {
 		assert.Equal(t, c.strict == Linearizability, o.ShowsHarm())
 
 		o = putAndGet(c.response)
-		o.dropped = []string{SlotOrder}
+		o.Dropped = []string{SlotOrder}
 		require.NoError(t, o.CheckSkippedHistory())
 		assert.Equal(t, c.dropped, o.Property())
 		assert.Len(t, o.Rules, c.rules)
@@ -76,7 +76,7 @@ func TestHistoryIsHarmOnlyIfNoOrderExplainsIt(t *testing.T) {
 func TestVerdictOnlyKeepsTheHarm(t *testing.T) {
 	for _, verdictOnly := range []bool{false, true} {
 		o := putAndGet("ok 2")
-		o.harmOnly = true
+		o.HarmOnly = true
 		require.NoError(t, o.checkHistory(linear.Options{VerdictOnly: verdictOnly}))
 		assert.Equal(t, Linearizability, o.Property())
 		assert.Equal(t, verdictOnly, o.Report.Counterexample == nil)
@@ -90,7 +90,7 @@ func TestHistoryWithoutVerdictIsNoHarmAndNoPass(t *testing.T) {
 	assert.Equal(t, HistoryJudged, o.Property())
 	assert.False(t, o.ShowsHarm())
 
-	o.harmOnly = true
+	o.HarmOnly = true
 	require.NoError(t, o.checkHistory(linear.Options{}))
 	assert.Empty(t, o.Failure())
 	assert.True(t, o.Unjudged)

@@ -77,7 +77,7 @@ func TestLongPageDrawsTheReadThatMissedASlot(t *testing.T) {
 		}
 		requireOnPage()
 
-		o.keepGoing = true // as in a scenario, whose findings have events, but no times
+		o.KeepGoing = true // as in a scenario, whose findings have events, but no times
 		_, err = o.save(files)
 		require.NoError(t, err)
 		requireOnPage()

@@ -47,7 +47,7 @@ func (r Recording) Save(dir string) (failure string, f Files, err error) {
 	saved.Name, saved.Lines = f.History, nil
 	r.History = &saved
 
-	o := &Outcome{Simulation: Simulation{RepeatCommand: r.Command, keepGoing: true}, History: r.History, bug: r.Bug}
+	o := &Outcome{Simulation: Simulation{RepeatCommand: r.Command, KeepGoing: true}, History: r.History, bug: r.Bug}
 	o.Violation, o.Report = r.Violation, &linear.Report{Verdict: linear.Unknown, Reason: "no client has made a call"}
 	if len(r.History.Events) > 0 {
 		if o.Report, err = linear.Check(r.History, linear.Options{}); err != nil {

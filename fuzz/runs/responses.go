@@ -28,7 +28,7 @@ func (o *Outcome) checkHistory(options linear.Options) (err error) {
 	}
 	if err == nil && o.Report.Verdict == linear.Unknown {
 		o.Unjudged = true
-		if !o.onlySlotsFail && o.drops(HistoryJudged) {
+		if !o.onlySlotsFail && o.Drops(HistoryJudged) {
 			o.Rules = append(o.Rules, sim.Violation{Property: HistoryJudged, Detail: o.Report.Reason})
 		}
 	}
@@ -42,18 +42,18 @@ func (o *Outcome) confirmViolation(options linear.Options) error {
 	hasOrder := slices.ContainsFunc(bySlots.Judgements, func(j linear.Judgement) bool {
 		return j.Operations == bySlots.Operations && j.Scope == "whole history" && j.Verdict == linear.Linearizable
 	})
-	if hasOrder && !o.drops(SlotOrder) {
+	if hasOrder && !o.Drops(SlotOrder) {
 		o.onlySlotsFail = true
 		return nil
 	}
 
-	options.VerdictOnly = options.VerdictOnly || !o.drops(SlotOrder)
+	options.VerdictOnly = options.VerdictOnly || !o.Drops(SlotOrder)
 	alone, err := CheckResponses(o.History, options)
 	if err != nil {
 		return err
 	}
 	o.onlySlotsFail, o.Unjudged = alone.Verdict != linear.Violation, alone.Verdict == linear.Unknown
-	if !o.drops(SlotOrder) {
+	if !o.Drops(SlotOrder) {
 		return nil // the report by slots says more
 	}
 	o.Report = alone
@@ -70,7 +70,7 @@ func (o *Outcome) confirmViolation(options linear.Options) error {
 // historyViolation returns the property by which the run's report fails it, or "".
 func (o *Outcome) historyViolation(r *linear.Report) string {
 	switch {
-	case r.Passed(), o.onlySlotsFail && o.drops(SlotOrder), r.Verdict == linear.Unknown && o.drops(HistoryJudged):
+	case r.Passed(), o.onlySlotsFail && o.Drops(SlotOrder), r.Verdict == linear.Unknown && o.Drops(HistoryJudged):
 		return ""
 	case r.Verdict == linear.Unknown:
 		return HistoryJudged

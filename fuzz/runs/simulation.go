@@ -4,73 +4,33 @@ import (
 	"fmt"
 	"time"
 
-	"multipaxos/checker/predicate"
-	"multipaxos/impl/paxos"
 	"multipaxos/impl/sim"
-	"multipaxos/internal/system/stall"
 )
 
-// A Simulation has the options of a run: a cluster, its clients, its faults, and the checks to
-// apply. The same options always give the same run. Machine, Nodes, Clients and Operations are
-// required.
+// A Simulation describes a run whose operations, delays and faults are drawn from a seed. The same
+// simulation always gives the same run. Machine, Nodes, Clients and Operations are required.
 type Simulation struct {
-	Machine    string     // the state machine: "bank", "kv", or a name given to Register
-	Nodes      int        // the size of the cluster
-	Clients    int        // the number of concurrent clients
-	Operations int        // the number of calls that the clients make in all
-	Faults     sim.Faults // the classes of faults to inject; the zero value means none
-	Swarm      bool       // derive the faults from the seed, ignoring Faults
-	Checkpoint int        // paxos.Config.CheckpointEvery; 0: the default
-	Window     int        // paxos.Config.Window; 0: the default
-	Sessions   int        // paxos.Config.Sessions; 0: the default
-	Reads      bool       // serve read-only operations by quorum reads, bypassing the log
-	Seed       uint64     // determines the operations, the delays and the faults
+	sim.Shape
+	Checks
 
-	// Roles replaces roles of the protocol, for example by one with a bug. The zero value means the
-	// real roles.
-	Roles paxos.Constructors
+	Machine string     // the state machine: "bank", "kv", or a name given to Register
+	Reads   bool       // serve read-only operations by quorum reads, bypassing the log
+	Faults  sim.Faults // the classes of faults to inject; the zero value means none
+	Swarm   bool       // derive the faults from the seed, ignoring Faults
+	Seed    uint64     // determines the operations, the delays and the faults
 
 	// RepeatCommand, if set, is what Command returns. Set it if 'check run' cannot repeat the run.
+	// That command has no flags for Checks, nor for Joiners, Learners, Alpha, CheckpointBytes,
+	// CatchupWindow and Roles.
 	RepeatCommand string
-
-	// SkipLinearizability leaves the clients' history unchecked, both for linearizability and for
-	// the workload's invariant. Outcome.Report is then nil.
-	SkipLinearizability bool
-
-	// SkipExplanation is for runs that nobody reads. The history gets its verdict, but may lack a
-	// counterexample, for which the search can take a thousand times as long as the run.
-	SkipExplanation bool
-
-	// SkipValidation turns off trace validation, which compares each step with the specification.
-	// The simulator's own invariants are always checked.
-	SkipValidation bool
 
 	// WorstCase lets calls take as long as the protocol's timers allow. By default the limits are
 	// tighter: twice what random runs have shown. Those find more bugs of progress, but a rare run of
 	// the correct protocol exceeds them. So set WorstCase in a search for anything else.
 	WorstCase bool
 
-	// Watchdog limits the CPU time of one step, so that an endless loop ends the run with a
-	// *Stalled. The zero value has the default limit.
-	Watchdog stall.Watch
-
-	// ExtraCheck, unless it is nil, adds a check to trace validation, such as a user's property.
-	ExtraCheck predicate.NewWatcher
-
-	// StopAfterEvent, unless it is 0, ends the run after this event of its trace. A run that is
-	// neither traced nor validated does not number its events, and ignores it.
-	StopAfterEvent uint64
-
 	// SearchTimeout limits Porcupine's search: see linear.Options.Timeout.
 	SearchTimeout time.Duration
-
-	// A Schedule passes on its options of the same names in these fields.
-	keepGoing, learners bool
-	alpha, joiners      int
-	checkpointBytes     int
-	catchupWindow       int
-	harmOnly            bool
-	dropped             []string
 }
 
 // Command returns the command line that runs the simulation again.
@@ -112,16 +72,11 @@ func (s Simulation) recordedCommand() string {
 // Cluster returns a schedule without acts that has the simulation's nodes, clients and
 // configuration.
 func (s Simulation) Cluster() Schedule {
-	options := sim.Options{
-		Nodes: s.Nodes, Joiners: s.joiners, Faults: s.Faults,
-		Window: paxos.Slot(s.Window), Alpha: paxos.Slot(s.alpha),
-	}
-	alpha, joiners := options.Membership()
+	alpha, joiners := (&sim.Options{Shape: s.Shape, Faults: s.Faults}).Membership()
+	shape := s.Shape
+	shape.Alpha, shape.Joiners, shape.Learners = int(alpha), joiners, s.Learners || s.Faults.Learners
 	return Schedule{
-		Machine: s.Machine, Clients: s.Clients, Operations: s.Operations, Reads: s.Reads,
-		Nodes: s.Nodes, Joiners: joiners, Learners: s.learners || s.Faults.Learners, Roles: s.Roles,
-		Checkpoint: s.Checkpoint, Window: s.Window, Alpha: int(alpha), Sessions: s.Sessions,
-		CheckpointBytes: s.checkpointBytes, CatchupWindow: s.catchupWindow,
+		Shape: shape, Machine: s.Machine, Reads: s.Reads,
 		SkipValidation: s.SkipValidation, ExtraCheck: s.ExtraCheck,
 	}
 }

@@ -14,7 +14,7 @@ import (
 // findingOf describes a violation. For a panic or a stuck cluster, it names the code at fault.
 func (o *Outcome) findingOf(x *sim.Violation) tracepage.Finding {
 	f := tracepage.Finding{Property: x.Property, Event: x.Event, Text: x.Detail}
-	if !o.keepGoing {
+	if !o.KeepGoing {
 		f.Time = o.Virtual // the violation ended the run
 	}
 

@@ -44,7 +44,7 @@ func (w *world) deferVote(n *node, timer paxos.TimerKind) {
 
 // window returns how many slots a node retains below its checkpoint of slot.
 func (w *world) window(n *node, slot paxos.Slot) paxos.Slot {
-	window := cmp.Or(w.Window, paxos.DefaultWindow)
+	window := cmp.Or(w.config.Window, paxos.DefaultWindow)
 	if !w.Learners {
 		return window
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"multipaxos/impl/paxos"
@@ -12,14 +13,59 @@ import (
 	"multipaxos/internal/system/stall"
 )
 
-// maxClients is the maximum of Options.Clients. That many clients take about 50 MB.
-const maxClients = 100_000
+// This file has the options of a run. Two groups of them are structs of their own, because package
+// runs embeds them in its descriptions of a run too: the Shape of the cluster, and the
+// DroppedRules.
+
+// A Shape describes the cluster of a run: its nodes, their settings, and their clients. Nodes,
+// Clients and Operations are required. A setting of zero selects the default of paxos.Config.
+type Shape struct {
+	Nodes   int // the size of the cluster
+	Joiners int // this many nodes, the last ones, are not initial members and join the running cluster
+
+	// Learners uses the choices that a node's life cycle leaves to its driver: learners defer their
+	// votes for a while and get copies of the leader's messages, and the retained log varies between
+	// checkpoints, from nothing to twice Window.
+	Learners bool
+
+	Clients    int // the number of concurrent clients; client i starts at node i mod Nodes
+	Operations int // the number of calls that the clients make in all
+
+	Checkpoint      int // paxos.Config.CheckpointEvery, in slots
+	CheckpointBytes int // paxos.Config.CheckpointBytes
+	Window          int // paxos.Config.Window, in slots
+	CatchupWindow   int // paxos.Config.CatchupWindow, in bytes
+	Alpha           int // paxos.Config.Alpha, in slots
+	Sessions        int // paxos.Config.Sessions
+
+	// Roles replaces roles of the protocol, for example by one with a bug. The zero value means the
+	// real roles.
+	Roles paxos.Constructors
+}
+
+// DroppedRules selects the rules that do not fail a run; see [Properties] for what a rule is. The
+// run goes on past such a rule, and Result.Rules lists those that it broke.
+type DroppedRules struct {
+	Dropped  []string // the names of single rules
+	HarmOnly bool     // drops every rule, apart from those of trace validation
+}
+
+// Drops reports whether a run goes on when it breaks the rule.
+func (d *DroppedRules) Drops(rule string) bool { return d.HarmOnly || slices.Contains(d.Dropped, rule) }
+
+const (
+	// maxClients is the maximum of Shape.Clients. That many clients take about 50 MB.
+	maxClients = 100_000
+
+	// maxWindow exceeds the slots of any run, and is small enough to add to a slot without overflow.
+	maxWindow = 1 << 30
+)
 
 // Options configures a run.
 type Options struct {
-	Nodes      int
-	Clients    int // client i starts at node i mod Nodes
-	Operations int // total number of calls by all clients
+	Shape // the fault Members overrides its Alpha and Joiners: see [Options.Membership]
+	DroppedRules
+
 	Faults     Faults
 	Lasting    []Lasting     // long faults at fixed times
 	Busy       bool          // clients have no think time between calls
@@ -49,30 +95,9 @@ type Options struct {
 	// Result has the first violation of each property.
 	Until func() bool
 
-	// The run goes on past the rules in Dropped, or with HarmOnly past all rules; see [Properties].
-	// Result.Rules lists those that it broke.
-	HarmOnly bool
-	Dropped  []string
-
 	NewMachine func() paxos.Machine
 	Next       func(c Chooser, client int) (input string) // draws a client's next operation
 	Reads      func(input string) bool                    // selects operations for quorum reads; may be nil
-
-	CheckpointEvery, Window paxos.Slot         // see paxos.Config
-	CheckpointBytes         int                // see paxos.Config
-	CatchupWindow           int                // see paxos.Config
-	Sessions                int                // see paxos.Config
-	Roles                   paxos.Constructors // see paxos.Config
-
-	// Alpha is paxos.Config.Alpha. The last Joiners nodes are not initial members, and join the
-	// running cluster. The fault Members overrides both: see [Options.Membership].
-	Alpha   paxos.Slot
-	Joiners int
-
-	// Learners uses the choices that the life cycle leaves to a driver: learners defer their votes
-	// for a while and get copies of the leader's messages, and the retained log varies between
-	// checkpoints, from nothing to twice Window.
-	Learners bool
 
 	Observer Observer        // may be nil
 	Trace    *trace.Recorder // may be nil
@@ -82,6 +107,11 @@ type Options struct {
 // Validate returns an error for invalid options.
 func (o *Options) Validate() error {
 	switch {
+	case min(o.Checkpoint, o.Window) < 0 || max(o.Checkpoint, o.Window) > maxWindow:
+		return fmt.Errorf("checkpoint and window must be between 0 and %d, not %d and %d",
+			maxWindow, o.Checkpoint, o.Window)
+	case o.Alpha < 0 || o.Alpha > maxWindow:
+		return fmt.Errorf("alpha must be between 0 and %d, not %d", maxWindow, o.Alpha)
 	case o.Nodes < 1 || o.Nodes > int(paxos.MaxAddress):
 		return fmt.Errorf("nodes must be between 1 and %d, not %d", paxos.MaxAddress, o.Nodes)
 	case o.Clients < 1 || o.Clients > maxClients:
@@ -118,8 +148,9 @@ func (o *Options) Header(seed uint64, machine string, run map[string]string) tra
 	config := paxos.Config{Members: o.members()[:o.Nodes-joiners]}
 	h := trace.Header{
 		Nodes: o.members(), Quorum: config.Quorum(), Seed: seed, Machine: machine, Config: configID,
-		CheckpointEvery: cmp.Or(o.CheckpointEvery, paxos.DefaultWindow), Window: cmp.Or(o.Window, paxos.DefaultWindow),
-		Sessions: o.Sessions, Alpha: alpha, CatchupWindow: o.CatchupWindow, Run: run,
+		CheckpointEvery: cmp.Or(paxos.Slot(o.Checkpoint), paxos.DefaultWindow),
+		Window:          cmp.Or(paxos.Slot(o.Window), paxos.DefaultWindow),
+		Sessions:        o.Sessions, Alpha: alpha, CatchupWindow: o.CatchupWindow, Run: run,
 	}
 	if o.Faults.Members || joiners > 0 {
 		h.Founders = config.Members
@@ -131,9 +162,9 @@ func (o *Options) Header(seed uint64, machine string, run map[string]string) tra
 // and Alpha equals Window, so that it differs between runs.
 func (o *Options) Membership() (alpha paxos.Slot, joiners int) {
 	if o.Faults.Members {
-		return o.Window, min(2, o.Nodes-1)
+		return paxos.Slot(o.Window), min(2, o.Nodes-1)
 	}
-	return o.Alpha, o.Joiners
+	return paxos.Slot(o.Alpha), o.Joiners
 }
 
 func (o *Options) members() (list []paxos.NodeID) {

@@ -11,7 +11,7 @@ func TestEarlierDisksReturn(t *testing.T) {
 	returned := 0
 	for seed := range uint64(24) {
 		o := options(3+2*int(seed%2), 600, AllFaults())
-		o.CheckpointEvery, o.Window = 4, 4
+		o.Checkpoint, o.Window = 4, 4
 		o.Faults.Return, o.Faults.Members = true, seed%3 == 0
 		r, err := Run(o, Seeded(seed))
 		require.NoError(t, err)

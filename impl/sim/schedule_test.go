@@ -34,7 +34,7 @@ func (s *script) Next(v View) (Act, bool) {
 func scheduledOptions(nodes, operations int, acts []Act) (Options, *script) {
 	o := options(nodes, operations, Faults{})
 	s := &script{acts: acts}
-	o.Clients, o.Scheduler, o.CheckpointEvery, o.Window = 3, s, 4, 2
+	o.Clients, o.Scheduler, o.Checkpoint, o.Window = 3, s, 4, 2
 	return o, s
 }
 
