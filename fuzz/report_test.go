@@ -51,7 +51,7 @@ func TestLongReportWritesOnlyBelowHistoriesOut(t *testing.T) {
 		t.Fatalf("a passing run changed %v to %v", before, after)
 	}
 
-	small, err := shrink.FromFounding(runs.Schedule{Roles: faultyroles.Plants["forgetful"]},
+	small, err := shrink.FromBootstrap(runs.Schedule{Roles: faultyroles.Plants["forgetful"]},
 		shrink.Options{Property: runs.Refinement})
 	must(t, err)
 	s := *small.Repro.Schedule

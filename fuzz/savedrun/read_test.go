@@ -21,7 +21,7 @@ import (
 )
 
 var smallFailure = sync.OnceValues(func() (shrink.Result, error) {
-	return shrink.FromFounding(runs.Schedule{Roles: faultyroles.Plants["pliant"]},
+	return shrink.FromBootstrap(runs.Schedule{Roles: faultyroles.Plants["pliant"]},
 		shrink.Options{Property: "PromisesNeverFall"})
 })
 

@@ -5,7 +5,12 @@ import (
 	"multipaxos/impl/sim"
 )
 
-// minimizeActs simplifies the acts of a schedule. Zero acts are omitted from its text.
+// This file is the last stage of shrinking. It works directly on the acts of a schedule: the
+// numbered choices of the simulator, such as "deliver the third pending message". The zero act lets
+// the earliest pending event happen, and is left out of a schedule's text. So each act that is
+// removed, or becomes zero, is one line less to read.
+
+// minimizeActs removes and simplifies the acts of the smallest run, while it still fails.
 func (m *minimizer) minimizeActs() {
 	if m.Repro.Schedule == nil {
 		return
@@ -15,11 +20,13 @@ func (m *minimizer) minimizeActs() {
 	shrinkList(m.Repro.Schedule.Acts, simplerActs, func(acts []sim.Act) ([]sim.Act, bool) {
 		ok := m.tryActs(acts)
 		return m.Repro.Schedule.Acts, ok
-	}, m.more)
+	}, m.hasBudget)
 }
 
+// tryActs runs the current cluster with these acts, and reports whether that is the new smallest
+// run.
 func (m *minimizer) tryActs(acts []sim.Act) bool {
-	if !m.more() {
+	if !m.hasBudget() {
 		return false
 	}
 	s := *m.Repro.Schedule
@@ -32,7 +39,7 @@ func (m *minimizer) tryActs(acts []sim.Act) bool {
 	if err != nil {
 		return false
 	}
-	sum := 0
+	sum := 0 // breaks ties in favor of simpler acts
 	for _, a := range s.Acts {
 		sum += int(a.Kind)<<16 + int(a.Which)<<8 + int(a.How)
 	}

@@ -1,12 +1,5 @@
 package shrink
 
-// This file shortens a long script until delta debugging can afford it.
-//
-// Delta debugging fails on a script of thousands of events. Removing any part shifts slots and
-// ballots, so few candidates still fail, even if the part is small. Delta
-// debugging tries few large parts, and then spends its budget on small ones. So this file keeps
-// drawing large parts at random, and removes from each part events that belong together.
-
 import (
 	"math/rand/v2"
 	"reflect"
@@ -17,16 +10,25 @@ import (
 	"multipaxos/internal/ddmin"
 )
 
+// This file shortens a long script, which lists the events of a run, until delta debugging can
+// afford it. A cut is the removal of events from one large part of the script.
+//
+// Delta debugging does badly on thousands of events. Removing any part shifts slots and ballots, so
+// few candidates still fail, even if the part is small. Delta debugging tries only a few large
+// parts, and then spends its budget on small ones. So this file keeps drawing large parts at
+// random, and removes from each part some events that belong together.
+
 const (
-	longScript = 80 // events; delta debugging alone is quick on a shorter script
-	maxMisses  = 16 // candidates in a row, after which cutHalves gives up
+	longScript = 80 // the number of events up to which delta debugging alone is quick
+	maxMisses  = 16 // cutHalves gives up after this many rejected candidates in a row
 	partSizes  = 6  // a part is about the whole script, or a half, a quarter and so on
 
 	// Cutting ends once cutRound draws have removed less than 1/minCutGain of the script.
 	cutRound, minCutGain = 400, 20
 )
 
-// needsCutting reports whether the script is long, and whether its failure shows by its last event.
+// needsCutting reports whether the script is long, and can be cut. That requires a failure that
+// shows by the last event of the script, and not in a recovery or a probe after it.
 func (m *minimizer) needsCutting(script []event) bool {
 	hasProbe := m.Repro.Schedule != nil && m.Repro.Schedule.Probe != nil
 	return len(script) > longScript && m.failsAtStep() && !hasProbe
@@ -35,8 +37,8 @@ func (m *minimizer) needsCutting(script []event) bool {
 // cut removes large parts of the script. Its candidates end with their script, because a recovery
 // would cost as much again. The result depends only on the script and the budget.
 func (m *scriptMinimizer) cut() {
-	m.look = sim.View.Stop
-	defer func() { m.look, m.replay.matching = nil, bySenderOrLatest }()
+	m.atEnd = sim.View.Stop
+	defer func() { m.atEnd, m.replay.matching = nil, bySenderOrLatest }()
 	random := rand.New(rand.NewPCG(1, 1))
 	for helped := true; helped; {
 		before := len(m.script)
@@ -54,14 +56,14 @@ func (m *scriptMinimizer) cut() {
 	}
 }
 
-func (m *scriptMinimizer) mayCut() bool { return len(m.script) > longScript && m.more() }
+func (m *scriptMinimizer) mayCut() bool { return len(m.script) > longScript && m.hasBudget() }
 
 // cutHalves uses delta debugging for as long as that keeps helping. It is the quickest method for a
 // failure that depends on little of its run.
 func (m *scriptMinimizer) cutHalves() {
 	m.replay.matching = bySenderOrLatest
 	misses := 0
-	ddmin.ReduceBackward(m.script, func() bool { return misses < maxMisses && m.more() },
+	ddmin.ReduceBackward(m.script, func() bool { return misses < maxMisses && m.hasBudget() },
 		func(script []event) ([]event, bool) {
 			ok := m.tryShorter(script)
 			if misses++; ok {
@@ -71,26 +73,27 @@ func (m *scriptMinimizer) cutHalves() {
 		})
 }
 
-// cutKinds is the number of kinds that tryCut knows. Those that help most often count twice.
+// cutKinds is the number of ways in which tryCut selects events. The two ways that help most often
+// have two numbers each.
 const cutKinds = 8
 
 // tryCut tries the script without some events of a random part.
 func (m *scriptMinimizer) tryCut(random *rand.Rand, kind, halvings int) bool {
 	from, to := drawPart(random, len(m.script), halvings)
-	like := m.script[from+random.IntN(to-from)]
+	example := m.script[from+random.IntN(to-from)]
 	var isRemoved func(event) bool
 	m.replay.matching = bySenderOrLatest
 	switch kind {
-	case 0: // an episode
+	case 0: // the whole part
 		isRemoved = func(event) bool { return true }
 	case 1: // the operations
 		isRemoved = event.isOfClient
 	case 2: // the timeouts
 		isRemoved = func(ev event) bool { return ev.kind == sim.Fire }
 	case 3: // the steps of one node
-		isRemoved = func(ev event) bool { return ev.node == like.node }
+		isRemoved = func(ev event) bool { return ev.node == example.node }
 	case 4, 5: // one kind of message, timer or fault
-		isRemoved = like.isOfSameKind
+		isRemoved = example.isOfSameKind
 	default: // the steps without consequences
 		isRemoved, m.replay.matching = withoutEffectIn(m.script), onlyBySender
 	}
@@ -130,12 +133,12 @@ func (ev event) isOfSameKind(other event) bool {
 }
 
 // withoutEffectIn returns a test for the events of a script that change no state, and whose
-// messages cause only such events. Such are most heartbeats, repetitions and stale messages. The
-// test is only a guess, because a trace omits the state that decides when a timer acts.
+// messages cause only such events. Most heartbeats, repetitions and stale messages are of this
+// sort. The test is only a guess, because a trace omits the state that decides when a timer acts.
 func withoutEffectIn(script []event) func(event) bool {
 	hasEffect := map[int]bool{script[len(script)-1].id: true}
 	for _, ev := range slices.Backward(script) {
-		if !ev.isIdle || ev.cut || hasEffect[ev.id] {
+		if !ev.isIdle || ev.crashes || hasEffect[ev.id] {
 			hasEffect[ev.id] = true
 			if ev.kind == sim.Deliver {
 				hasEffect[ev.sender] = true

@@ -12,9 +12,12 @@ import (
 	"multipaxos/impl/trace"
 )
 
+// This file reads scripts that a person has written, for failures that a search rarely finds. It
+// shrinks nothing. It is in this package because it uses the shrinker's scripts (see script.go),
+// which name an event by its content, as in "deliver Accept N1->N2".
+
 // DirectedSchedule parses a handwritten script, runs it on the protocol of this program, and
-// returns the resulting schedule. It is for failures that a search rarely finds. Errors name the
-// line. Each line is one of
+// returns the resulting schedule. Errors name the line. Each line is one of
 //
 //	cluster kv 3 nodes 3 clients 4 operations 0 checkpoint 0 window    the first line; append
 //	                              " reads 5 seed" for quorum reads and the seed of the operations
@@ -87,13 +90,13 @@ var linkPattern = regexp.MustCompile(`^N([1-7])->N([1-7])$`)
 
 // appendLine appends the events of one line of a handwritten script.
 func appendLine(script []event, words []string) ([]event, error) {
-	ev := event{cut: words[0] == "cut"}
-	if ev.cut && len(words) > 2 {
+	ev := event{crashes: words[0] == "cut"}
+	if ev.crashes && len(words) > 2 {
 		left, err := strconv.ParseUint(words[1], 10, 8)
 		if err != nil {
 			return nil, fmt.Errorf("expected cut and a number of messages")
 		}
-		ev.left, words = int(left), words[2:]
+		ev.sentBeforeCrash, words = int(left), words[2:]
 	}
 	kinds := map[string]sim.ActKind{
 		"deliver": sim.Deliver, "drop": sim.Drop, "duplicate": sim.Duplicate, "fire": sim.Fire, "turn": sim.Turn,
@@ -104,7 +107,8 @@ func appendLine(script []event, words []string) ([]event, error) {
 	switch {
 	case ok && ev.isMessage() && len(words) == 3 && messageTypes[words[1]] != nil && linkPattern.MatchString(words[2]):
 		ends := linkPattern.FindStringSubmatch(words[2])
-		ev.envelope = paxos.Envelope{From: parseAddress(ends[1]), To: parseAddress(ends[2]), Message: messageTypes[words[1]]}
+		from, to := parseAddress(ends[1]), parseAddress(ends[2])
+		ev.envelope = paxos.Envelope{From: from, To: to, Message: messageTypes[words[1]]}
 	case ok && kind == sim.Fire && len(words) == 3 && strings.HasPrefix(words[1], "N"):
 		ev.node, ev.action = parseAddress(words[1][1:]), words[2]
 	case ok && (kind == sim.Turn || kind == sim.Step) && len(words) == 2:

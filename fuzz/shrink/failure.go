@@ -6,9 +6,14 @@ import (
 	"multipaxos/fuzz/runs"
 )
 
-// Failure shrinks a failure with the function smaller. It first shrinks the run to its first wrong
-// step, which often loses the violation that followed. If that violation is harm, it then tries
-// to keep the harm too, and prefers that result if it is short enough to read.
+// This file decides which failure a shrunk run must keep. A run often has two: a wrong step, which
+// the Go specification forbids, and later the harm that clients suffer from it, such as a wrong
+// response. The wrong step gives the shorter run, but the harm shows why the bug matters.
+
+// Failure shrinks the run found by calling smaller, at most twice. It first shrinks the run to its
+// first wrong step, which often loses the violation that followed. If that violation is harm, it
+// then shrinks the run again while keeping the harm, and prefers that result if it is short enough
+// to read.
 func Failure(found *runs.Outcome, o Options, smaller func(Options) (Result, error)) (Result, error) {
 	o.Budget, o.Property = cmp.Or(o.Budget, Budget), found.Cause()
 	small, err := smaller(o)
@@ -23,16 +28,16 @@ func Failure(found *runs.Outcome, o Options, smaller func(Options) (Result, erro
 			progress(r)
 		}
 	}
-	whole, err := smaller(o)
-	if err != nil || whole.Outcome.Property() != found.Property() || whole.Repro.Size() > maxReadableActs {
+	withHarm, err := smaller(o)
+	if err != nil || withHarm.Outcome.Property() != found.Property() || withHarm.Repro.Size() > maxReadableActs {
 		return small, nil
 	}
-	return whole, nil
+	return withHarm, nil
 }
 
-// Title describes in one line the shrunk failure, starting with the first wrong step, and how it
-// was found.
-func (s Result) Title(of *runs.Outcome, found string) string {
+// Title describes the shrunk failure in one line, starting with its first wrong step. original is
+// the run before shrinking, and found says how that was found.
+func (s Result) Title(original *runs.Outcome, found string) string {
 	o := s.Outcome
 	if o.Refinement == nil {
 		return o.Property() + " broken, " + found
@@ -45,8 +50,8 @@ func (s Result) Title(of *runs.Outcome, found string) string {
 		title += ", then " + o.Property() + " broken"
 	}
 	title += ", " + found
-	if of.Property() != o.Property() {
-		title += ", where " + of.Property() + " broke, too"
+	if original.Property() != o.Property() {
+		title += ", where " + original.Property() + " broke, too"
 	}
 	return title
 }

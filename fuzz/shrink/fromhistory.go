@@ -1,15 +1,19 @@
 package shrink
 
-// This file reads what the clients of a run did. The trace has no event for a client that gives up
-// or asks a node that is down, and only one for a batch of reads. So a script takes all actions of
-// clients from the history, and the trace only says where they belong.
-
 import (
 	"multipaxos/checker/linear"
 	"multipaxos/impl/sim"
 	"multipaxos/impl/trace"
 	"multipaxos/impl/workload"
 )
+
+// This file reads what the clients of a run did, for the run's script: the list of events that the
+// shrinker edits (see script.go).
+//
+// A run leaves two records. The trace has the steps of the nodes, and the history has the calls of
+// the clients. The trace has no event for a client that gives up or asks a node that is down, and
+// only one for a batch of reads. So a script takes all actions of clients from the history, and the
+// trace only says where they belong.
 
 // sessionOwners returns the client of each session, starting with session 1. A client that abandons
 // a call continues in a new session. The clients that a run adds at its end, one per node, map to
@@ -72,7 +76,7 @@ func (r *historyReader) upTo(e *trace.Event) (script []event) {
 		if r.rest[i].Time < e.Time || !r.belongsTo(r.rest[i], e) {
 			continue
 		}
-		// The retry that cancels may cause the next event too.
+		// A retry at another node cancels the call here, and may cause the next event too.
 		if r.rest[i].Kind == linear.Retry && e.Action == trace.Cancel {
 			end, r.due = max(end, i), i+1
 		} else {

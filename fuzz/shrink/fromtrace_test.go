@@ -82,7 +82,7 @@ func requireCourse(t *testing.T, want []string, cluster runs.Schedule, script []
 	var repeated bytes.Buffer
 	cluster.SkipLinearizability = true
 	exact := replay{matching: bySender, mayPromote: true}
-	again := &scripted{script: script, look: sim.View.Stop, messages: matcher{replay: exact}}
+	again := &scripted{script: script, atEnd: sim.View.Stop, messages: matcher{replay: exact}}
 	_, err := cluster.RunWithin(runs.Budget, again, &repeated)
 	require.NoError(t, err)
 	got, _ := courseOf(t, repeated.Bytes(), func(*trace.Event) bool { return false })

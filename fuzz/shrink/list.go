@@ -6,6 +6,9 @@ import (
 	"multipaxos/internal/ddmin"
 )
 
+// This file shrinks a list of any kind. It knows nothing of runs: its caller runs each candidate,
+// and says whether to keep it.
+
 // tryFunc runs a candidate and reports whether to keep it: it fails in the same way, and is smaller
 // than all that were kept before. The caller defines the order, which must be well founded. tryFunc
 // returns the list to continue with: the candidate, or a list that its run produced.

@@ -6,6 +6,13 @@ import (
 	"multipaxos/impl/sim"
 )
 
+// This file finds the pending event of the simulator that an event of a script stands for (see
+// script.go). A script may say "deliver an Accept from N1 to N2" while several are in flight. Once
+// the shrinker has removed earlier events, none of them need be equal to the recorded one.
+//
+// So each pending message gets a score, from its content and from its sender. The sender of a
+// message is here the event of the script whose step has sent it, and not a node.
+
 // A matching says how a script tells apart the pending messages of one type on one link.
 type matching int
 
@@ -18,12 +25,14 @@ const (
 	// its messages differ from the recorded ones.
 	bySender
 
-	// bySenderOrLatest otherwise delivers the latest message. Removing a part of a script changes slots
-	// and ballots, so that an equal message is often a leftover. A drop takes no other message,
-	// because a later event may need that message.
+	// bySenderOrLatest prefers a message from the same event, and otherwise delivers the latest
+	// one. Removing a part of a script changes slots and ballots, so that an equal message is often
+	// a leftover. A drop takes only a message from the same event, because a later event may need
+	// any other.
 	bySenderOrLatest
 
-	// onlyBySender takes no other message, so the effects of a removed event vanish with the event.
+	// onlyBySender takes only a message from the same event, so the effects of a removed event
+	// vanish with the event.
 	onlyBySender
 )
 
@@ -31,7 +40,7 @@ const (
 type replay struct {
 	matching     matching
 	keepsSenders bool // the used events get their senders, even if the matching needs none
-	mayPromote   bool // an event that no act reaches is promoted, and not skipped
+	mayPromote   bool // an event beyond maxRank is moved to the front, and not skipped
 }
 
 func (r replay) tracksSenders() bool { return r.keepsSenders || r.matching != byContent }
@@ -90,23 +99,24 @@ func (m *matcher) update(v sim.View) {
 	}
 }
 
-// find returns the pending event that matches ev best: its rank among all events, and among those
-// that the act can select.
+// find returns the pending event that matches ev best, as two ranks. A rank is a position by due
+// time. overall counts all pending events, and rank only those that an act of this kind can select.
 func (m *matcher) find(v sim.View, ev *event) (overall, rank int, ok bool) {
 	best, isMessage := 0, ev.isMessage()
 	for i, p := range m.pending {
-		if isMessage && p.Node != ev.envelope.To || !v.Counts(ev.kind, i) {
+		isForOtherNode := isMessage && p.Node != ev.envelope.To
+		if isForOtherNode || !v.Counts(ev.kind, i) {
 			continue
 		}
 		if p.Kind == sim.ClientTurn { // a client may have moved to another node
 			*p = v.Pending(i)
 		}
-		like := ev.similarity(v, p)
-		if like > 0 && isMessage {
-			like = m.score(ev, p, like)
+		score := ev.similarity(v, p)
+		if score > 0 && isMessage {
+			score = m.score(ev, p, score)
 		}
-		if like > best {
-			best, overall = like, i
+		if score > best {
+			best, overall = score, i
 		}
 	}
 	for i := range overall {

@@ -8,8 +8,15 @@ import (
 	"multipaxos/impl/sim"
 )
 
-// minimizeProbe shrinks a schedule that ends with a probe. Most probes need little of the state
-// that thousands of acts have led to, so it first tries to do without these.
+// This file shrinks a run that fails in a probe. A probe tests progress: after the acts of a
+// schedule, one call must complete in time although some faults remain. The probe's plan says which
+// faults those are.
+//
+// Such a run has two things to shrink, the acts and the plan. Most probes need little of the state
+// that thousands of acts have led to, so the shrinker first tries the plan on a new cluster,
+// without any acts.
+
+// minimizeProbe shrinks a schedule that ends with a probe.
 func (m *minimizer) minimizeProbe() {
 	m.offerProbe(m.Outcome, *m.Repro.Schedule)
 	if !m.dropActs() && m.probeNewClusters() {
@@ -31,11 +38,12 @@ func newCluster(s runs.Schedule) runs.Schedule {
 	}
 }
 
-// dropActs tries the plan on a new cluster, under each leader and with a few phases of the timers.
+// dropActs tries the plan on a new cluster, under each leader and with a few seeds, which shift the
+// timers. It reports whether one of these runs is the new smallest.
 func (m *minimizer) dropActs() bool {
-	const phases = 8
+	const seeds = 8
 	s, plan := newCluster(*m.Repro.Schedule), m.Repro.Schedule.Probe
-	for i := range phases * s.Nodes {
+	for i := range seeds * s.Nodes {
 		s.Probe = plan.AfterBootstrap(paxos.NodeID(1 + i%s.Nodes))
 		s.Probe.Seed += uint16(i / s.Nodes)
 		if m.tryProbe(s) {
@@ -91,7 +99,7 @@ func (m *minimizer) dropNode() bool {
 }
 
 func (m *minimizer) tryProbe(s runs.Schedule) bool {
-	if !m.more() || s.Validate() != nil {
+	if !m.hasBudget() || s.Validate() != nil {
 		return false
 	}
 	o, err := m.attempt(s, runs.Follow(s.Acts))

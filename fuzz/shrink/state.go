@@ -7,10 +7,13 @@ import (
 	"multipaxos/impl/wire"
 )
 
-// stateOf returns the digest of everything that determines the future, except the time: the nodes,
-// their disks, and all pending events. More than two equal events count as two. Otherwise repeated
-// messages would make ever more states.
-func stateOf(v sim.View) (d runs.Digest) {
+// This file computes a digest of the simulator's state. The breadth-first search in breadth.go uses
+// it to recognize a state that it has reached before, by another order of events.
+
+// stateDigest returns the digest of everything that determines the future, except the time: the
+// nodes, their disks, and all pending events. More than two equal events count as two. Otherwise
+// repeated messages would make ever more states.
+func stateDigest(v sim.View) (d runs.Digest) {
 	for _, a := range v.Members() {
 		d.AddBytes(wire.AppendDurable(nil, v.Disk(a)))
 		if n := v.Node(a); n != nil {
@@ -26,17 +29,17 @@ func stateOf(v sim.View) (d runs.Digest) {
 	}
 	pending, times := runs.Digest(0), map[runs.Digest]int{}
 	for i := range v.Len() {
-		one := pendingOf(v, v.Pending(i))
+		one := pendingDigest(v, v.Pending(i))
 		if times[one]++; times[one] <= 2 {
-			pending += one
+			pending += one // a sum does not depend on the order of the events
 		}
 	}
 	d.Add(uint64(pending))
 	return d
 }
 
-// pendingOf returns the digest of a pending event.
-func pendingOf(v sim.View, p sim.Pending) (d runs.Digest) {
+// pendingDigest returns the digest of a pending event.
+func pendingDigest(v sim.View, p sim.Pending) (d runs.Digest) {
 	if p.Kind == sim.Message {
 		return runs.DigestOf(p.Envelope)
 	}

@@ -10,17 +10,24 @@ import (
 	"multipaxos/impl/workload"
 )
 
-// scriptMinimizer shortens a script, which lists the events of a run in order.
+// This file is the main stage of shrinking. It converts the smallest failing run to a script, the
+// list of its events (see script.go), and removes events while the run still fails in the same way.
+// Whenever no more events can go, it tries a simpler cluster, such as one with fewer nodes.
+//
+// No single measure of size leads to a readable run, so the stage runs once for each of three
+// orders. Start reading at minimizeScript.
+
+// A scriptMinimizer shortens one script, by one order.
 type scriptMinimizer struct {
 	*minimizer
 	cluster runs.Schedule // without acts
-	script  []event
+	script  []event       // the smallest that has failed
 	by      order
-	look    func(sim.View) // called at the end of a candidate's script; may be nil
+	atEnd   func(sim.View) // called at the end of a candidate's script; may be nil
 	replay  replay
 }
 
-// order defines which of two scripts is smaller.
+// An order defines which of two scripts is smaller.
 type order int
 
 const (
@@ -34,7 +41,7 @@ const (
 func (m *minimizer) minimizeScript() bool {
 	before, size, outcome := m.Repro, m.size, m.Outcome
 	for by := byUse; by <= byActs; by++ {
-		if by == byUse && m.keepGoing {
+		if by == byUse && m.endsAtWrongResponse {
 			continue // the script already ends with the failure
 		}
 		if by == byActs && m.best.Schedule != nil {
@@ -52,6 +59,7 @@ func (m *minimizer) minimizeScript() bool {
 	return false
 }
 
+// minimizeBy converts the smallest run to a script, and shrinks that by one order.
 func (m *minimizer) minimizeBy(by order) {
 	m.stepsFirst = by != byUse
 	script, err := m.currentScript()
@@ -73,8 +81,9 @@ func (m *minimizer) minimizeBy(by order) {
 }
 
 // firstFailing returns a minimizer whose script has failed like the smallest run, or nil if the
-// script fails on no cluster. The exact repetition of the run comes last. A rough one that still
-// fails is often much shorter, and has no promotions, with which a schedule cannot be saved.
+// script fails on no cluster. It tries the rough ways of following the script first, and the exact
+// one last. A rough repetition that still fails is often much shorter. The exact one may also need
+// acts of the kind promote, with which a schedule cannot be saved.
 func (m *minimizer) firstFailing(script []event, by order) *scriptMinimizer {
 	for _, how := range []replay{{matching: byContent}, {matching: bySender}, {matching: bySender, mayPromote: true}} {
 		for _, cluster := range m.candidateClusters(script) {
@@ -125,8 +134,12 @@ func (m *minimizer) candidateClusters(script []event) (list []runs.Schedule) {
 	if m.Repro.Schedule != nil {
 		return []runs.Schedule{s}
 	}
+	seeds := uint16(1)
+	if m.check() == runs.Linearizability {
+		seeds = 16
+	}
 	for _, s.Machine = range []string{workload.Machines[1], workload.Machines[0]} {
-		for s.Seed = range uint16(1 + 15*toInt(m.check() == runs.Linearizability)) {
+		for s.Seed = range seeds {
 			list = append(list, s)
 		}
 	}
@@ -159,14 +172,14 @@ func (m *scriptMinimizer) minimize() {
 	for again := true; again; again = m.simplify() {
 		m.removeGroups()
 		simpler := event.simpler
-		if m.keepGoing && m.by == bySteps {
+		if m.endsAtWrongResponse && m.by == bySteps {
 			m.simplify()
 			simpler = func(event) []event { return nil } // replacing events makes no run shorter
 		}
 		shrinkList(m.script, simpler, func(script []event) ([]event, bool) {
 			ok := m.try(m.cluster, script)
 			return m.script, ok
-		}, m.more)
+		}, m.hasBudget)
 	}
 }
 
@@ -178,8 +191,8 @@ func (m *scriptMinimizer) removeGroups() {
 		before := len(m.script)
 		all, byEvent := groupEvents(m.script)
 		for _, group := range all {
-			for half := 0; half < 3 && m.more(); half++ {
-				if left := withoutGroup(m.script, byEvent, group, half); left != nil && m.try(m.cluster, left) {
+			for part := wholeGroup; part <= firstHalf && m.hasBudget(); part++ {
+				if left := withoutGroup(m.script, byEvent, group, part); left != nil && m.try(m.cluster, left) {
 					_, byEvent = groupEvents(m.script)
 					break
 				}
@@ -206,9 +219,17 @@ func groupEvents(script []event) (list []string, byEvent [][]string) {
 	return list, byEvent
 }
 
-// withoutGroup returns the script without events of a group: without all of them for half 0, the
-// second half for 1, and the first half for 2. It returns nil if that removes nothing.
-func withoutGroup(script []event, byEvent [][]string, group string, half int) []event {
+// A groupPart says which events of a group to remove.
+type groupPart int
+
+const (
+	wholeGroup groupPart = iota
+	secondHalf
+	firstHalf
+)
+
+// withoutGroup returns the script without a part of a group, or nil if that is not worth a run.
+func withoutGroup(script []event, byEvent [][]string, group string, part groupPart) []event {
 	var members []int
 	for i, names := range byEvent {
 		if slices.Contains(names, group) {
@@ -216,8 +237,9 @@ func withoutGroup(script []event, byEvent [][]string, group string, half int) []
 		}
 	}
 	middle := len(members) / 2
-	removed := [...][]int{members, members[middle:], members[:middle]}[half]
-	if len(removed) == 0 || half > 0 && len(members) == 1 {
+	removed := [...][]int{wholeGroup: members, secondHalf: members[middle:], firstHalf: members[:middle]}[part]
+	isHalfOfOne := part != wholeGroup && len(members) == 1
+	if len(removed) == 0 || isHalfOfOne {
 		return nil
 	}
 	left := make([]event, 0, len(script))
@@ -233,15 +255,15 @@ func withoutGroup(script []event, byEvent [][]string, group string, half int) []
 
 // try runs a candidate, and adopts it if it violates the same property and is smaller.
 func (m *scriptMinimizer) try(cluster runs.Schedule, script []event) bool {
-	if !m.more() {
+	if !m.hasBudget() {
 		return false
 	}
 	scheduler := &scripted{
-		script: script, used: make([]event, 0, len(script)), acts: make([]sim.Act, 0, len(script)), look: m.look,
+		script: script, used: make([]event, 0, len(script)), acts: make([]sim.Act, 0, len(script)), atEnd: m.atEnd,
 		messages: matcher{replay: m.replay},
 	}
 	o, err := m.attempt(cluster, scheduler)
-	m.Spent += scheduler.long / typicalPending
+	m.Spent += scheduler.extraScans / typicalPending
 	if err != nil {
 		return false // the cluster is invalid
 	}
@@ -260,96 +282,10 @@ func (m *scriptMinimizer) try(cluster runs.Schedule, script []event) bool {
 	return true
 }
 
-// schedule returns the acts that were taken. The last one is made non-zero, so that Canonical keeps
-// it.
-func (s *scripted) schedule(cluster runs.Schedule) runs.Schedule {
-	cluster.Acts = slices.Clone(s.acts)
-	if n := len(cluster.Acts); n > 0 {
-		cluster.Acts[n-1] = s.last
-	}
-	return cluster.Canonical()
-}
-
 // simplify tries simpler clusters with the same script, and reports whether one helped.
 func (m *scriptMinimizer) simplify() (helped bool) {
 	for slices.ContainsFunc(simplerClusters(m.cluster), func(s runs.Schedule) bool { return m.try(s, m.script) }) {
 		helped = true
 	}
 	return helped
-}
-
-// simplerClusters returns copies of s that are simpler in one respect.
-func simplerClusters(s runs.Schedule) []runs.Schedule {
-	list := withLowerValues(s,
-		func(s *runs.Schedule) *int { return &s.Nodes },
-		func(s *runs.Schedule) *int { return &s.Clients },
-		func(s *runs.Schedule) *int { return &s.Operations },
-		func(s *runs.Schedule) *int { return &s.Checkpoint },
-		func(s *runs.Schedule) *int { return &s.Window },
-		func(s *runs.Schedule) *int { return &s.Joiners },
-		func(s *runs.Schedule) *int { return &s.Sessions },
-		func(s *runs.Schedule) *int { return &s.Alpha },
-		func(s *runs.Schedule) *int { return &s.CheckpointBytes },
-		func(s *runs.Schedule) *int { return &s.CatchupWindow })
-	for _, plan := range slices.Backward(s.Probe.Simpler()) {
-		t := s
-		t.Probe = plan
-		list = slices.Insert(list, 0, t)
-	}
-	if s.Seed != 0 {
-		t := s
-		t.Seed = 0
-		list = append(list, t)
-	}
-	if s.Learners {
-		t := s
-		t.Learners = false
-		list = append(list, t)
-	}
-	for client, calls := range s.Calls {
-		for _, fewer := range simplerCalls(calls) {
-			t := s
-			t.Calls = slices.Clone(s.Calls)
-			t.Calls[client] = fewer
-			list = append(list, t)
-		}
-	}
-	if len(s.Calls) > s.Clients {
-		t := s
-		t.Calls = s.Calls[:s.Clients]
-		list = append(list, t)
-	}
-	return list
-}
-
-// simplerCalls returns copies of calls that lack one call, or have a read in place of a deposit.
-func simplerCalls(calls []runs.Call) (list [][]runs.Call) {
-	for i, call := range slices.Backward(calls) {
-		list = append(list, slices.Delete(slices.Clone(calls), i, i+1))
-		if call == runs.CallDeposit {
-			list = append(list, slices.Replace(slices.Clone(calls), i, i+1, runs.CallRead))
-		}
-	}
-	return list
-}
-
-// callsSize orders the results of simplerCalls below their origin.
-func callsSize(calls [][]runs.Call) int {
-	size := len(calls)
-	for _, call := range slices.Concat(calls...) {
-		size += 1 + toInt(call != runs.CallRead)
-	}
-	return size
-}
-
-// withLowerValues returns copies of s, in each of which one of the given numbers is lower.
-func withLowerValues[T any](s T, numbers ...func(*T) *int) (list []T) {
-	for _, number := range numbers {
-		for _, n := range smallerInts(*number(&s)) {
-			t := s
-			*number(&t) = n
-			list = append(list, t)
-		}
-	}
-	return list
 }

@@ -1,0 +1,88 @@
+package shrink
+
+import (
+	"slices"
+
+	"multipaxos/fuzz/runs"
+)
+
+// This file lists the ways to simplify the cluster of a failing run: fewer nodes, clients or
+// operations, lower settings, and simpler calls. The shrinker tries the same events on each of
+// these clusters, and keeps a cluster on which the run still fails.
+
+// simplerClusters returns copies of s that are simpler in one respect.
+func simplerClusters(s runs.Schedule) []runs.Schedule {
+	list := withLowerValues(s,
+		func(s *runs.Schedule) *int { return &s.Nodes },
+		func(s *runs.Schedule) *int { return &s.Clients },
+		func(s *runs.Schedule) *int { return &s.Operations },
+		func(s *runs.Schedule) *int { return &s.Checkpoint },
+		func(s *runs.Schedule) *int { return &s.Window },
+		func(s *runs.Schedule) *int { return &s.Joiners },
+		func(s *runs.Schedule) *int { return &s.Sessions },
+		func(s *runs.Schedule) *int { return &s.Alpha },
+		func(s *runs.Schedule) *int { return &s.CheckpointBytes },
+		func(s *runs.Schedule) *int { return &s.CatchupWindow })
+	for _, plan := range slices.Backward(s.Probe.Simpler()) {
+		t := s
+		t.Probe = plan
+		list = slices.Insert(list, 0, t)
+	}
+	if s.Seed != 0 {
+		t := s
+		t.Seed = 0
+		list = append(list, t)
+	}
+	if s.Learners {
+		t := s
+		t.Learners = false
+		list = append(list, t)
+	}
+	for client, calls := range s.Calls {
+		for _, fewer := range simplerCalls(calls) {
+			t := s
+			t.Calls = slices.Clone(s.Calls)
+			t.Calls[client] = fewer
+			list = append(list, t)
+		}
+	}
+	if len(s.Calls) > s.Clients {
+		t := s
+		t.Calls = s.Calls[:s.Clients]
+		list = append(list, t)
+	}
+	return list
+}
+
+// simplerCalls returns copies of calls that lack one call, or have a read in place of a deposit.
+func simplerCalls(calls []runs.Call) (list [][]runs.Call) {
+	for i, call := range slices.Backward(calls) {
+		list = append(list, slices.Delete(slices.Clone(calls), i, i+1))
+		if call == runs.CallDeposit {
+			list = append(list, slices.Replace(slices.Clone(calls), i, i+1, runs.CallRead))
+		}
+	}
+	return list
+}
+
+// callsSize measures the calls of all clients, such that each result of simplerCalls is smaller
+// than its argument.
+func callsSize(calls [][]runs.Call) int {
+	size := len(calls)
+	for _, call := range slices.Concat(calls...) {
+		size += 1 + toInt(call != runs.CallRead)
+	}
+	return size
+}
+
+// withLowerValues returns copies of s, in each of which one of the given numbers is lower.
+func withLowerValues[T any](s T, numbers ...func(*T) *int) (list []T) {
+	for _, number := range numbers {
+		for _, n := range smallerInts(*number(&s)) {
+			t := s
+			*number(&t) = n
+			list = append(list, t)
+		}
+	}
+	return list
+}
