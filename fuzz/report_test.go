@@ -125,7 +125,7 @@ func TestFirstReportSavesTheRun(t *testing.T) {
 	s.Roles = o.Roles
 	again, err := s.Run(nil)
 	must(t, err)
-	wantText(t, again.Failure(), o.Refinement.Error())
+	wantText(t, again.Failure(), o.WrongStep().Error())
 }
 
 func wantMatch(t *testing.T, text, pattern string) {

@@ -21,7 +21,7 @@ type tally struct {
 var ran tally
 
 func (c *tally) add(o *runs.Outcome) {
-	if o.Violation != nil {
+	if o.Violation() != nil {
 		return
 	}
 	c.sum(tally{Schedules: 1, Operations: o.Operations, Steps: o.Steps, Probes: o.Probes})

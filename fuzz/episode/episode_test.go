@@ -51,7 +51,7 @@ func TestAdversaryShowsLostWritesToClients(t *testing.T) {
 			}
 			r, err := p.Run()
 			require.NoError(t, err)
-			if r.Anomaly != nil {
+			if r.WrongResponse() != nil {
 				n++
 			}
 		}

@@ -47,14 +47,14 @@ func TestWalksPassAndUseEachFault(t *testing.T) {
 func TestScheduleRepeatsFailingWalk(t *testing.T) {
 	for name, roles := range faultyroles.Plants {
 		o := runWalk(t, Walk{Seed: 1, Roles: roles})
-		require.NotNil(t, o.Refinement, name)
+		require.NotNil(t, o.WrongStep(), name)
 
 		s, err := runs.ParseSchedule(name, o.Schedule.String())
 		require.NoError(t, err)
 		s.Roles = roles
 		again, err := s.Run(nil)
 		require.NoError(t, err)
-		assert.Equal(t, o.Refinement.Error(), again.Refinement.Error(), name)
+		assert.Equal(t, o.WrongStep().Error(), again.WrongStep().Error(), name)
 	}
 }
 

@@ -17,7 +17,7 @@ import (
 // need not be stored. The others need the whole history, and wait for the end.
 //
 // One bug usually fails several checks, and the check that is nearest to the cause says the most.
-// So a later check never replaces the violation of an earlier one.
+// So the checks at the end of a run add a failure only if the earlier ones leave it unexplained.
 
 // Checks selects the checks of a run. The zero value applies all of them, and ends the run at the
 // first violation of one of the simulator's invariants.
@@ -66,7 +66,7 @@ type checkers struct {
 	cuts       trace.Cuts        // the links that are cut at present
 	crossedCut *sim.Violation    // the first message that crossed a cut link
 
-	anomalies *anomalyDetector // nil unless the run keeps going after violations
+	responses *responseChecker // nil without KeepGoing
 }
 
 // validateSteps starts to check each event that the recorder gets: the specification must allow the
@@ -93,49 +93,52 @@ func (c *checkers) checkStep(e *trace.Event) {
 	}
 }
 
-// detectAnomalies starts to check the history after each response. steps is nil if the run is not
+// checkEachResponse starts to check the history after each response. steps is nil if the run is not
 // traced.
-func (c *checkers) detectAnomalies(history *historyRecorder, steps *trace.Recorder, sessions int) {
-	c.anomalies = &anomalyDetector{
+func (c *checkers) checkEachResponse(history *historyRecorder, steps *trace.Recorder, sessions int) {
+	c.responses = &responseChecker{
 		history:  history.recorder,
 		trace:    steps,
 		options:  c.linearOptions,
 		sessions: sessions,
 	}
-	history.afterResponse = c.anomalies.check
+	history.afterResponse = c.responses.check
 }
 
-// finish adds the verdicts to the outcome of a run that had these options. An error means that the
-// history is malformed.
+// finish lists the failures of a run that had these options, from cause to effect. An error means
+// that the history is malformed.
 func (c *checkers) finish(o *Outcome, options sim.Options) (err error) {
-	if c.anomalies != nil {
-		o.Anomaly = c.anomalies.found
-	}
 	if c.validator != nil {
-		o.Refinement = c.validator.End()
-		o.Violation = cmp.Or(o.Violation, c.crossedCut)
+		if step := c.validator.End(); step != nil {
+			o.Failures = append(o.Failures, StepFailure(step))
+		}
+	}
+	o.addFailure(KindViolation, cmp.Or(o.Result.Violation, c.crossedCut))
+	if c.responses != nil {
+		o.addFailure(KindWrongResponse, c.responses.wrong)
 	}
 
 	if !o.SkipLinearizability {
 		err = o.checkHistory(c.linearOptions)
-		if o.Failure() == "" {
-			o.Violation = o.checkInvariant(c.workload)
+		if o.passed() {
+			o.addFailure(KindViolation, o.checkInvariant(c.workload))
 		}
 	}
 
 	// A scheduler may delay messages arbitrarily, so its runs have no time limits.
-	if o.Failure() == "" && options.Scheduler == nil {
-		o.Violation = o.checkTiming()
-		if o.Violation != nil && options.Trace != nil {
-			o.Violation.Event = options.Trace.Seq() // No step is at fault, so pages show the last one.
+	if o.passed() && options.Scheduler == nil {
+		late := o.checkTiming()
+		if late != nil && options.Trace != nil {
+			late.Event = options.Trace.Seq() // No step is at fault, so pages show the last one.
 		}
+		o.addFailure(KindViolation, late)
 	}
 
 	// A node's wrong report of its durable state does not affect the run, so it comes last.
 	if v := o.Misreported; v != nil && o.Drops(v.Property) {
 		o.Rules = append(o.Rules, *v)
-	} else if o.violation() == nil {
-		o.Violation = v
+	} else if o.passed() || o.Property() == Refinement {
+		o.addFailure(KindViolation, v)
 	}
 	return err
 }

@@ -17,7 +17,7 @@ func (r Repro) Moves() (moves int, err error) {
 	if err != nil {
 		return 0, err
 	}
-	if o.Refinement != nil && o.Refinement.Seq == 0 {
+	if o.WrongStep() != nil && o.WrongStep().Seq == 0 {
 		return 0, nil
 	}
 	reader, err := trace.Read(&recorded, "trace")
@@ -35,7 +35,7 @@ func (r Repro) Moves() (moves int, err error) {
 		if m.changes(&e) {
 			moves++
 		}
-		if o.Refinement != nil && e.Seq == o.Refinement.Seq {
+		if o.WrongStep() != nil && e.Seq == o.WrongStep().Seq {
 			return moves, nil
 		}
 	}

@@ -85,12 +85,12 @@ func (s Schedule) recordWithProbes(r *recorder) (*Outcome, error) {
 	}
 	o.Schedule.Acts, o.Schedule.ProbeEvery = r.Acts(), 0
 
-	if p.failed != nil && o.Failure() == "" {
+	if p.failed != nil && o.passed() {
 		s.Acts, s.Probe, s.ProbeEvery = p.prefix, &p.failed.Plan, 0
 		if o, err = s.Run(nil); err != nil {
 			return nil, err
 		}
-		if o.Failure() == "" {
+		if o.passed() {
 			return nil, fmt.Errorf("%w\nafter %d acts: %s", probe.ErrDiverged, len(s.Acts), p.failed.Failure)
 		}
 	}

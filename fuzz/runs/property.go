@@ -79,13 +79,14 @@ func ValidateDropped(names []string) error {
 
 // ShowsHarm reports whether the run has failed by harm, and not only by rules or a wrong step.
 func (o *Outcome) ShowsHarm() bool {
-	for v := o.violation(); v != nil; v = v.Next {
-		if IsHarm(v.Property) {
-			return true
+	for i := range o.Failures {
+		for v := &o.Failures[i].Violation; v != nil; v = v.Next {
+			if IsHarm(v.Property) {
+				return true
+			}
 		}
 	}
-	r := o.Report
-	return o.Anomaly != nil || r != nil && IsHarm(o.historyViolation(r))
+	return IsHarm(o.historyProperty()) // after a violation, Failures omits the history
 }
 
 // A Breach is a broken rule that a run has dropped.

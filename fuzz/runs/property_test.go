@@ -90,7 +90,7 @@ func TestHistoryWithoutVerdictIsNoHarmAndNoPass(t *testing.T) {
 	assert.Equal(t, HistoryJudged, o.Property())
 	assert.False(t, o.ShowsHarm())
 
-	o.HarmOnly = true
+	o.HarmOnly, o.Failures = true, nil
 	require.NoError(t, o.checkHistory(linear.Options{}))
 	assert.Empty(t, o.Failure())
 	assert.True(t, o.Unjudged)

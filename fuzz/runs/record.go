@@ -21,8 +21,8 @@ func (s Schedule) Record(scheduler sim.Scheduler) (*Outcome, error) {
 		return nil, err
 	}
 	o.Schedule.Acts = r.Acts()
-	if o.Refinement != nil {
-		o.ActsToWrongStep, _ = slices.BinarySearch(r.events, o.Refinement.Seq)
+	if o.WrongStep() != nil {
+		o.ActsToWrongStep, _ = slices.BinarySearch(r.events, o.WrongStep().Seq)
 	}
 	return o, nil
 }

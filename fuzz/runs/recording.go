@@ -48,7 +48,7 @@ func (r Recording) Save(dir string) (failure string, f Files, err error) {
 	r.History = &saved
 
 	o := &Outcome{Simulation: Simulation{RepeatCommand: r.Command, KeepGoing: true}, History: r.History, bug: r.Bug}
-	o.Violation, o.Report = r.Violation, &linear.Report{Verdict: linear.Unknown, Reason: "no client has made a call"}
+	o.Report = &linear.Report{Verdict: linear.Unknown, Reason: "no client has made a call"}
 	if len(r.History.Events) > 0 {
 		if o.Report, err = linear.Check(r.History, linear.Options{}); err != nil {
 			return "", f, err
@@ -63,11 +63,13 @@ func (r Recording) Save(dir string) (failure string, f Files, err error) {
 			o.Report = seen
 		}
 	}
-	save := o.saveHistory
-	if r.Trace != "" {
-		save = func(f Files) (tracepage.Verdict, error) { return o.saveWithTrace(f, r.Trace) }
+	var v tracepage.Verdict
+	if r.Trace == "" {
+		o.addFailure(KindViolation, r.Violation)
+		v, err = o.saveHistory(f)
+	} else {
+		v, err = o.saveWithTrace(f, r)
 	}
-	v, err := save(f)
 	if err != nil {
 		return "", f, err
 	}
@@ -101,24 +103,33 @@ func ReadSavedResult(path string) (SavedResult, error) {
 	return SavedResult{Failure: m[1], WhyNoVerdict: m[2], Command: m[3]}, nil
 }
 
-func (o *Outcome) saveWithTrace(f Files, text string) (tracepage.Verdict, error) {
-	if err := textfile.Write(f.Trace, text); err != nil {
+// saveWithTrace validates the recording's trace, lists the failures, and writes all files but the
+// summary.
+func (o *Outcome) saveWithTrace(f Files, r Recording) (tracepage.Verdict, error) {
+	if err := textfile.Write(f.Trace, r.Trace); err != nil {
 		return tracepage.Verdict{}, err
 	}
 	result, err := refine.File(f.Trace)
 	if err != nil {
 		return tracepage.Verdict{}, err
 	}
-	o.Refinement, o.Virtual = result.Verdict, result.Summary.Time
-	if x := result.Violation; x != nil && o.Refinement == nil && o.Violation == nil {
-		o.Violation = &sim.Violation{Property: "Trace", Detail: x.Error(), Event: x.Event}
+	o.Virtual = result.Summary.Time
+
+	if result.Verdict != nil {
+		o.Failures = append(o.Failures, StepFailure(result.Verdict))
 	}
+	o.addFailure(KindViolation, r.Violation)
+	if x := result.Violation; x != nil && o.passed() {
+		o.addFailure(KindViolation, &sim.Violation{Property: "Trace", Detail: x.Error(), Event: x.Event})
+	}
+	o.addFailure(KindWrongHistory, o.historyFailure())
 	return o.save(f)
 }
 
+// saveHistory writes the history and its page, for a recording without a trace.
 func (o *Outcome) saveHistory(f Files) (tracepage.Verdict, error) {
 	v := tracepage.Verdict{Command: o.Command()}
-	for x := o.Violation; x != nil; x = x.Next {
+	for x := o.Violation(); x != nil; x = x.Next {
 		v.Findings = append(v.Findings, tracepage.Finding{Property: x.Property, Text: x.Detail})
 	}
 	if o.Report.Verdict == linear.Violation {
@@ -129,7 +140,7 @@ func (o *Outcome) saveHistory(f Files) (tracepage.Verdict, error) {
 	if o.bug != "" {
 		story.Cause = strings.TrimSpace("Injected bug " + o.bug + ".\n" + story.Cause)
 	}
-	if events := o.History.Events; o.Violation != nil && len(events) > 0 {
+	if events := o.History.Events; o.Violation() != nil && len(events) > 0 {
 		story.At = events[len(events)-1].Time // nothing locates the violation, and the end is nearest
 	}
 	return v, errors.Join(linear.WriteFile(f.History, o.History), linear.Draw(o.History, o.Report, story, f.HTML))

@@ -167,12 +167,12 @@ func TestFailureStartsWithWrongStep(t *testing.T) {
 			Roles: faultyroles.Plants["pliant"]}
 		o, err := s.Run(nil, nil)
 		require.NoError(t, err)
-		if o.Violation == nil || o.Refinement == nil {
+		if o.Violation() == nil || o.WrongStep() == nil {
 			continue
 		}
-		assert.Equal(t, "Refinement: "+o.Refinement.Error()+"; then "+o.Violation.Error(), o.Failure())
-		assert.Equal(t, []string{Refinement, o.Violation.Property}, []string{o.Cause(), o.Property()})
-		assert.Regexp(t, "(?s)^verdicts\n  FAILED  refinement .*\n  FAILED  "+o.Violation.Property, o.Verdict())
+		assert.Equal(t, "Refinement: "+o.WrongStep().Error()+"; then "+o.Violation().Error(), o.Failure())
+		assert.Equal(t, []string{Refinement, o.Violation().Property}, []string{o.Cause(), o.Property()})
+		assert.Regexp(t, "(?s)^verdicts\n  FAILED  refinement .*\n  FAILED  "+o.Violation().Property, o.Verdict())
 		return
 	}
 	require.Fail(t, "no seed had both a wrong step and a violated invariant")

@@ -164,7 +164,7 @@ func Soak(ctx context.Context, o SoakOptions) (SoakResult, error) {
 				simulation.Watchdog.Hurry = ctx.Done()
 				outcome, err := simulation.Run(nil, nil)
 				last := outcome
-				if err == nil && outcome.Failure() == "" && o.Extra != nil {
+				if err == nil && outcome.passed() && o.Extra != nil {
 					last, err = o.Extra(simulation)
 				}
 
@@ -235,7 +235,7 @@ func (r *SoakResult) add(o *Outcome) {
 
 // addFailure counts a run of the seed if it failed, and reports whether it did.
 func (r *SoakResult) addFailure(seed uint64, o *Outcome) bool {
-	if o.Failure() == "" {
+	if o.passed() {
 		return false
 	}
 

@@ -75,31 +75,31 @@ func (o *Outcome) Verdict() string {
 		fmt.Fprintf(&b, "  %s  %-14s %s\n", mark, name, text)
 	}
 	b.WriteString("verdicts\n")
-	if o.Failure() != "" {
+	if !o.passed() {
 		if broken := o.CheckMachine(); broken != nil { // the other verdicts rely on the machine
 			check(false, "state machine", broken.Error())
 			return b.String()
 		}
 	}
-	if o.Refinement != nil || o.Violation == nil {
-		check(o.Refinement == nil, "refinement", o.refinementText())
+	if o.WrongStep() != nil || o.Violation() == nil {
+		check(o.WrongStep() == nil, "refinement", o.refinementText())
 	}
-	if o.Refinement != nil {
-		wrong := *o.Refinement
+	if o.WrongStep() != nil {
+		wrong := *o.WrongStep()
 		wrong.Methods = tracepage.WrongStep(&wrong).Code
 		b.WriteString(wrong.Report("trace.ndjson"))
 	}
-	for x := o.Violation; x != nil; x = x.Next {
+	for x := o.Violation(); x != nil; x = x.Next {
 		check(false, x.Property, x.Detail)
 		b.WriteString(x.Stack)
 	}
 	if o.Stuck != nil {
 		b.WriteString(o.Stuck.String())
 	}
-	if o.Anomaly != nil {
-		check(false, "linearizable", o.Anomaly.Detail)
+	if o.WrongResponse() != nil {
+		check(false, "linearizable", o.WrongResponse().Detail)
 	}
-	if o.Violation != nil || o.Anomaly != nil {
+	if o.Violation() != nil || o.WrongResponse() != nil {
 		return b.String()
 	}
 	check(true, "agreement",
@@ -122,8 +122,8 @@ func (o *Outcome) Verdict() string {
 
 // refinementText describes the result of trace validation.
 func (o *Outcome) refinementText() string {
-	if o.Refinement != nil {
-		return o.Refinement.Error()
+	if o.WrongStep() != nil {
+		return o.WrongStep().Error()
 	}
 	return fmt.Sprintf("the specification allows each of %s steps, and the state after it",
 		Thousands(o.Steps))

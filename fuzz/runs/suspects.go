@@ -27,7 +27,7 @@ func (o *Outcome) findingOf(x *sim.Violation) tracepage.Finding {
 		f.Suspects, f.Code = suspect.FindPanic(frames), f.Stack[:1:1]
 	case x.Stack != "":
 		f.Stack = []string{stall.Unreadable}
-	case isStuck && o.Stuck != nil && o.Refinement == nil: // otherwise the wrong step is the cause
+	case isStuck && o.Stuck != nil && o.WrongStep() == nil: // otherwise the wrong step is the cause
 		f.Suspects = suspect.FindStuck(symptomsOf(o.Stuck))
 		f.Code = suspect.Code(f.Suspects)
 	}

@@ -14,8 +14,8 @@ import (
 // trace of the run.
 func (o *Outcome) Judged(open func() (*trace.Reader, error)) (tracepage.Verdict, error) {
 	v := tracepage.Verdict{Title: tracepage.AllWell, Command: o.Command()}
-	if o.Refinement != nil {
-		v.Findings = append(v.Findings, tracepage.WrongStep(o.Refinement))
+	if o.WrongStep() != nil {
+		v.Findings = append(v.Findings, tracepage.WrongStep(o.WrongStep()))
 	}
 	showsHarm := o.ShowsHarm()
 	if showsHarm { // the dropped rules are then steps on the way to it
@@ -25,18 +25,18 @@ func (o *Outcome) Judged(open func() (*trace.Reader, error)) (tracepage.Verdict,
 			}
 		}
 	}
-	for x := o.Violation; x != nil; x = x.Next {
+	for x := o.Violation(); x != nil; x = x.Next {
 		v.Findings = append(v.Findings, o.findingOf(x))
 	}
 	var err error
-	if o.Failure() != "" {
+	if !o.passed() {
 		if v.Findings, err = o.withConflict(v.Findings, open); err != nil {
 			return v, err
 		}
 	}
 
 	report := o.Report
-	if x := o.Anomaly; x != nil {
+	if x := o.WrongResponse(); x != nil {
 		v.Findings = append(v.Findings, tracepage.Finding{Property: x.Property, Event: x.Event, Time: o.Virtual,
 			Text: x.Detail})
 		report = nil

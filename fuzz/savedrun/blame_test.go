@@ -137,7 +137,7 @@ func printBlame(t *testing.T, id string) {
 		o, err = f.Repro.Run(nil)
 		require.NoError(t, err)
 	}
-	for seed := uint64(0); o == nil || o.Refinement == nil; seed++ {
+	for seed := uint64(0); o == nil || o.WrongStep() == nil; seed++ {
 		require.Less(t, seed, uint64(blameSeeds), "no run has a wrong step")
 		var err error
 		if seed%2 == 0 {
@@ -147,8 +147,8 @@ func printBlame(t *testing.T, id string) {
 		}
 		require.NoError(t, err)
 	}
-	fmt.Println(o.Refinement)
-	for _, name := range tracepage.WrongStep(o.Refinement).Code {
+	fmt.Println(o.WrongStep())
+	for _, name := range tracepage.WrongStep(o.WrongStep()).Code {
 		fmt.Println("code:", name)
 	}
 }

@@ -88,7 +88,7 @@ type Meta struct {
 	Bug     string `json:"bug,omitempty"`   // ID of the mutant from package zoo, if any
 	Failure string `json:"failure"`         // the first violation; empty if the run passes
 	Then    string `json:"then,omitempty"`  // the violation after a wrong step; in version 1 it is the Failure
-	Harm    string `json:"harm,omitempty"`  // the response that is not linearizable; see runs.Outcome.Anomaly
+	Harm    string `json:"harm,omitempty"`  // the response that is not linearizable; see runs.Outcome.WrongResponse
 	Note    string `json:"note,omitempty"`  // why the run shows no such response
 	Found   string `json:"found,omitempty"` // the command that found it, before shrinking
 
@@ -125,10 +125,14 @@ func New(title, bug, found string, r runs.Repro) (*File, error) {
 		Format: Format, Version: Version, Title: oneLine(title), Bug: bug, Found: found,
 		Steps: o.Steps, TraceVersion: trace.Version, HistoryVersion: linear.Version,
 	}}
-	first, then := o.Failures()
-	f.Failure, f.Then = oneLine(abbrev.Tokens(first)), oneLine(abbrev.Tokens(then))
-	if o.Anomaly != nil {
-		f.Harm = oneLine(o.Anomaly.Error())
+	if len(o.Failures) > 0 {
+		f.Failure = oneLine(abbrev.Tokens(o.Failures[0].Error()))
+	}
+	if o.WrongStep() != nil && len(o.Failures) > 1 {
+		f.Then = oneLine(abbrev.Tokens(o.Failures[1].Error()))
+	}
+	if o.WrongResponse() != nil {
+		f.Harm = oneLine(o.WrongResponse().Error())
 	}
 	var failures []string
 	if f.Failure != "" {
@@ -140,9 +144,9 @@ func New(title, bug, found string, r runs.Repro) (*File, error) {
 		f.setCode(v.Findings)
 		f.Repetition = f.findRepetition(o)
 	}
-	if o.Refinement != nil {
-		f.Received, f.BrokenInvariants = o.Refinement.Received, o.BrokenInvariants()
-		f.WrongStep = Step{Event: int(o.Refinement.Seq), Action: o.Refinement.Action}
+	if o.WrongStep() != nil {
+		f.Received, f.BrokenInvariants = o.WrongStep().Received, o.BrokenInvariants()
+		f.WrongStep = Step{Event: int(o.WrongStep().Seq), Action: o.WrongStep().Action}
 	}
 	f.Verdicts, f.Broken = verdictsOf(o, failures), propertiesOf(failures)
 	if f.Schedule, err = r.Text(); err != nil {
@@ -254,7 +258,7 @@ func verdictsOf(o *runs.Outcome, failures []string) string {
 	}
 	// Beside a stuck call or a panic, a history without a violation says nothing.
 	isCutShort := o.Stuck != nil || slices.Contains(propertiesOf(failures), "NoPanic")
-	if o.Anomaly != nil {
+	if o.WrongResponse() != nil {
 		b.WriteString(describeContradiction(o.Report))
 	} else if o.Report != nil && (!isCutShort || o.Report.Verdict == linear.Violation) {
 		fmt.Fprintf(&b, "history: %v: %s\n", o.Report.Verdict, o.Report.Reason)

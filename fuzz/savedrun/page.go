@@ -55,7 +55,7 @@ func (f *File) draw(path, file string, isKept func(path string) bool) error {
 		}
 	}
 	run := tracepage.Run{Verdict: v, Links: tracepage.Operations(drawing)}
-	if f.recording.outcome.Refinement == nil { // otherwise the page opens at the wrong step
+	if f.recording.outcome.WrongStep() == nil { // otherwise the page opens at the wrong step
 		run.Event = f.Repetition.Event
 	}
 	return f.writeTracePage(path, run)

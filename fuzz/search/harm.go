@@ -54,7 +54,7 @@ func Harm(ctx context.Context, from runs.Repro, o shrink.Options) (Result, error
 		if err != nil {
 			return Result{}, err
 		}
-		if h.offer(o); o.Anomaly != nil && s.Calls != nil && o.Steps <= shortRun {
+		if h.offer(o); o.WrongResponse() != nil && s.Calls != nil && o.Steps <= shortRun {
 			return h.result, nil // it already shows the harm, with operations that are easy to read
 		}
 	}
@@ -160,15 +160,15 @@ func (h *harmSearch) adapt(s runs.Schedule) runs.Schedule {
 func (h *harmSearch) prefixes(from runs.Repro) (list []runs.Schedule, err error) {
 	o := h.origin
 	var events []uint64
-	if o.Refinement != nil {
-		events = append(events, o.Refinement.Seq, o.Refinement.Seq)
+	if o.WrongStep() != nil {
+		events = append(events, o.WrongStep().Seq, o.WrongStep().Seq)
 	}
 	if breaksInvariant(o) {
 		for _, back := range []uint64{1, 4, 12} {
-			events = append(events, o.Violation.Event-min(o.Violation.Event, back))
+			events = append(events, o.Violation().Event-min(o.Violation().Event, back))
 		}
 	}
-	if from.Schedule != nil && o.Refinement != nil {
+	if from.Schedule != nil && o.WrongStep() != nil {
 		// Nearly every act is one event of the trace, and each node begins with one.
 		events = append(events, uint64(o.Nodes+len(from.Schedule.Acts)))
 	}
@@ -243,18 +243,18 @@ func (h *harmSearch) runBatch(prefixes []runs.Schedule) error {
 
 // populate adds a plan to the populations of the stages that its run has reached.
 func (h *harmSearch) populate(p episode.Plan, r *episode.Run) {
-	if p.Challenge == 0 && r.Violation == nil && r.Anomaly == nil {
+	if p.Challenge == 0 && r.Violation() == nil && r.WrongResponse() == nil {
 		return // adversarial plans are far more likely to get beyond a wrong step
 	}
 	var events [stages]uint64 // the event with which the run reached each stage, or 0
-	if r.Refinement != nil {
-		events[wrongStep] = max(1, r.Refinement.Seq)
+	if r.WrongStep() != nil {
+		events[wrongStep] = max(1, r.WrongStep().Seq)
 	}
 	if breaksInvariant(r.Outcome) {
-		events[brokenInvariant] = r.Violation.Event
+		events[brokenInvariant] = r.Violation().Event
 	}
-	if r.Anomaly != nil {
-		events[wrongResponse] = r.Anomaly.Event
+	if r.WrongResponse() != nil {
+		events[wrongResponse] = r.WrongResponse().Event
 	}
 	for stage, event := range events {
 		if event == 0 {
@@ -277,28 +277,28 @@ func (h *harmSearch) populate(p episode.Plan, r *episode.Run) {
 }
 
 func breaksInvariant(o *runs.Outcome) bool {
-	v := o.Violation
+	v := o.Violation()
 	return v != nil && runs.CheckOf(v.Property) != "Liveness" && v.Property != "Budget"
 }
 
 // offer charges for a run, and keeps it if it is the best so far.
 func (h *harmSearch) offer(o *runs.Outcome) {
 	h.spent += shrink.Cost(1, o.Steps+len(o.Schedule.Acts), !o.SkipValidation)
-	if o.Anomaly != nil {
+	if o.WrongResponse() != nil {
 		h.spent += 20 * o.Calls << (o.Calls - o.Answered) // Porcupine tries each set of open calls
 	}
 	h.result.Runs++
 	h.result.Steps += o.Steps
-	if best := h.result.Failure; (o.Anomaly != nil || o.Violation != nil) &&
+	if best := h.result.Failure; (o.WrongResponse() != nil || o.Violation() != nil) &&
 		(best == nil || slices.Compare(harmRank(o), harmRank(best)) < 0) {
 		h.result.Failure, h.result.Schedule = o, *o.Schedule
-		h.result.Schedule.KeepGoing = o.Anomaly != nil
+		h.result.Schedule.KeepGoing = o.WrongResponse() != nil
 		h.result.Schedule.SkipLinearizability, h.result.Schedule.SkipValidation = false, h.origin.SkipValidation
 	}
 	// Look for a shorter run, but not for long. Mutations shorten a long one faster than shrinking.
-	if o.Anomaly != nil && o.Steps <= shortRun {
+	if o.WrongResponse() != nil && o.Steps <= shortRun {
 		h.options.Budget = min(h.options.Budget, h.spent+HarmBudget/64)
-	} else if o.Anomaly != nil && o.Schedule.Calls != nil {
+	} else if o.WrongResponse() != nil && o.Schedule.Calls != nil {
 		h.options.Budget = min(h.options.Budget, h.spent+HarmBudget/16)
 	}
 	if h.options.Progress != nil {
@@ -309,9 +309,9 @@ func (h *harmSearch) offer(o *runs.Outcome) {
 // harmRank orders failures, the most instructive first.
 func harmRank(o *runs.Outcome) []int {
 	switch {
-	case o.Anomaly != nil && o.Schedule.Calls != nil:
+	case o.WrongResponse() != nil && o.Schedule.Calls != nil:
 		return []int{0, o.Calls, o.Steps}
-	case o.Anomaly != nil:
+	case o.WrongResponse() != nil:
 		return []int{1, o.Calls, o.Steps}
 	case breaksInvariant(o):
 		return []int{2, o.Steps}

@@ -35,8 +35,8 @@ func TestHarmFindsLostWrite(t *testing.T) {
 	o := small.Outcome
 	assert.Equal(t, "bank", o.Machine)
 	assert.Equal(t, 2, o.Calls)
-	assert.NotNil(t, o.Refinement)
-	require.NotNil(t, o.Anomaly)
+	assert.NotNil(t, o.WrongStep())
+	require.NotNil(t, o.WrongResponse())
 	assert.Equal(t, linear.Violation, linear.BruteForce(o.History, linear.Options{KeepPending: true}))
 
 	correct := *small.Repro.Schedule

@@ -15,7 +15,7 @@ func TestMixedFindsHarmThatItsScheduleRepeats(t *testing.T) {
 	r, err := Search(t.Context(), Options{Method: Mixed, Runs: 2000, Roles: faultyroles.Plants["forgetful"]})
 	require.NoError(t, err)
 	require.NotNil(t, r.Failure)
-	require.Nil(t, r.Failure.Refinement)
+	require.Nil(t, r.Failure.WrongStep())
 
 	again, err := r.Schedule.Run(nil)
 	require.NoError(t, err)

@@ -118,7 +118,7 @@ func (s *sequels) scout() error {
 		return err
 	}
 	s.scouted += 2 * r.Steps // validation takes as long as the run
-	if wrong := r.Refinement; wrong != nil {
+	if wrong := r.WrongStep(); wrong != nil {
 		s.noteHint(wrong.Action+" "+wrong.Conjunct, r.Outcome, r.ActsToWrongStep)
 	}
 	return nil

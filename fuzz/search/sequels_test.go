@@ -30,8 +30,8 @@ func TestHintEndsWithTheWrongStep(t *testing.T) {
 	require.NotEmpty(t, s.hints.niches)
 	for _, hint := range s.hints.niches {
 		acts := len(hint.plan.Cluster.Acts)
-		assert.NotNil(t, runUpTo(t, hint, acts).Refinement, hint.hint)
-		assert.Nil(t, runUpTo(t, hint, acts-1).Refinement, hint.hint)
+		assert.NotNil(t, runUpTo(t, hint, acts).WrongStep(), hint.hint)
+		assert.Nil(t, runUpTo(t, hint, acts-1).WrongStep(), hint.hint)
 	}
 }
 

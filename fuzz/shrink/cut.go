@@ -107,7 +107,7 @@ func (m *scriptMinimizer) tryShorter(script []event) bool {
 	if !m.try(withoutSpareCalls(m.cluster, script), script) {
 		return false
 	}
-	isLater := func(ev event) bool { return m.property == runs.Refinement && ev.after >= m.Outcome.Refinement.Seq }
+	isLater := func(ev event) bool { return m.property == runs.Refinement && ev.after >= m.Outcome.WrongStep().Seq }
 	if end := slices.IndexFunc(m.script, isLater); end > 0 {
 		m.try(m.cluster, m.script[:end])
 	}

@@ -37,15 +37,15 @@ func TestLongShrinkLateWrongStep(t *testing.T) {
 	for seed := range uint64(500) {
 		o, err := episode.Walk{Seed: seed, Roles: roles}.Run()
 		require.NoError(t, err)
-		if o.Refinement == nil || o.Refinement.Seq < 2*rareAfter {
+		if o.WrongStep() == nil || o.WrongStep().Seq < 2*rareAfter {
 			continue
 		}
 		assert.True(t, IsLate(o, runs.Refinement))
 		small, err := Schedule(*o.Schedule, Options{Budget: 1_500_000})
 		require.NoError(t, err)
-		t.Log(o.Refinement.Seq, small.Outcome.Refinement.Seq)
-		assert.Less(t, small.Outcome.Refinement.Seq, o.Refinement.Seq/4)
-		assert.Equal(t, "ReceiveAccept", small.Outcome.Refinement.Action)
+		t.Log(o.WrongStep().Seq, small.Outcome.WrongStep().Seq)
+		assert.Less(t, small.Outcome.WrongStep().Seq, o.WrongStep().Seq/4)
+		assert.Equal(t, "ReceiveAccept", small.Outcome.WrongStep().Action)
 		return
 	}
 	require.Fail(t, "no walk has a late wrong step")

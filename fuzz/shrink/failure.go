@@ -39,12 +39,12 @@ func Failure(found *runs.Outcome, o Options, smaller func(Options) (Result, erro
 // the run before shrinking, and found says how that was found.
 func (s Result) Title(original *runs.Outcome, found string) string {
 	o := s.Outcome
-	if o.Refinement == nil {
+	if o.WrongStep() == nil {
 		return o.Property() + " broken, " + found
 	}
-	title := "first wrong step: " + o.Refinement.Action
-	if o.Refinement.IsPredicate || o.Refinement.IsInvariant {
-		title = o.Refinement.Conjunct + " broken by " + o.Refinement.Action
+	title := "first wrong step: " + o.WrongStep().Action
+	if o.WrongStep().IsPredicate || o.WrongStep().IsInvariant {
+		title = o.WrongStep().Conjunct + " broken by " + o.WrongStep().Action
 	}
 	if o.Property() != runs.Refinement {
 		title += ", then " + o.Property() + " broken"

@@ -7,7 +7,6 @@ import (
 
 	"multipaxos/checker/refine"
 	"multipaxos/fuzz/runs"
-	"multipaxos/impl/sim"
 )
 
 // If the specification breaks an invariant too, then the step is not the first wrong one.
@@ -17,7 +16,7 @@ func TestTitleNamesTheBrokenInvariant(t *testing.T) {
 		"ProposalsSafe broken by ReceivePromise, by chance": {Conjunct: "ProposalsSafe", IsInvariant: true},
 	} {
 		v.Action = "ReceivePromise"
-		o := &runs.Outcome{Refinement: &v}
+		o := &runs.Outcome{Failures: []runs.Failure{runs.StepFailure(&v)}}
 		assert.Equal(t, want, Result{Outcome: o}.Title(o, "by chance"))
 	}
 }
@@ -27,12 +26,11 @@ func TestFailureShrinksAgainOnlyToKeepHarm(t *testing.T) {
 	for later, want := range map[string][]string{
 		"Agreement": {runs.Refinement, "Agreement"}, "PromisesNeverFall": {runs.Refinement},
 	} {
-		found := &runs.Outcome{Refinement: new(refine.Verdict)}
-		found.Violation = &sim.Violation{Property: later}
+		found := &runs.Outcome{Failures: []runs.Failure{runs.StepFailure(new(refine.Verdict)), {Property: later}}}
 		var passes []string
 		_, err := Failure(found, Options{}, func(o Options) (Result, error) {
 			passes = append(passes, o.Property)
-			return Result{Outcome: &runs.Outcome{Refinement: found.Refinement}}, nil
+			return Result{Outcome: &runs.Outcome{Failures: found.Failures[:1]}}, nil
 		})
 		assert.NoError(t, err)
 		assert.Equal(t, want, passes)

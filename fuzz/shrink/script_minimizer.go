@@ -105,8 +105,8 @@ func (m *minimizer) currentScript() ([]event, error) {
 		return nil, err
 	}
 	last := uint64(math.MaxUint64)
-	if m.property == runs.Refinement && o.Refinement != nil {
-		last = o.Refinement.Seq // what comes after it does not matter
+	if m.property == runs.Refinement && o.WrongStep() != nil {
+		last = o.WrongStep().Seq // what comes after it does not matter
 	}
 	if o.Probed != nil {
 		last = min(last, o.Probed.Event) // its plan stands for the rest

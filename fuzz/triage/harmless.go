@@ -43,11 +43,11 @@ func WithoutHarm(ctx context.Context, o search.Options, r search.Result) (report
 	report = describeSearch(r) + labeled("a command:", []string{cost.beside(unchangedCost)})
 	rules := r.RuleNames()
 	if wrong := compared.Failure; wrong != nil {
-		reason := abbrev.Tokens(wrong.Refinement.Error())
+		reason := abbrev.Tokens(wrong.WrongStep().Error())
 		if broken := wrong.BrokenInvariants(); len(broken) == 0 {
 			v.specification = "the code differs from it: " + reason
 			if len(rules) == 0 { // otherwise the report on the first rule names the code
-				step := tracepage.WrongStep(wrong.Refinement)
+				step := tracepage.WrongStep(wrong.WrongStep())
 				report += Code(&savedrun.File{Code: step.Code, Helpers: step.Helpers})
 			}
 		} else {

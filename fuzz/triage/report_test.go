@@ -167,7 +167,7 @@ func TestReportSaysShrunkOnlyOfAShorterRun(t *testing.T) {
 	assert.NotContains(t, first, "shrunk")
 
 	run := func(wrongStep uint64, steps int) *runs.Outcome {
-		o := &runs.Outcome{Refinement: &refine.Verdict{Seq: wrongStep}}
+		o := &runs.Outcome{Failures: []runs.Failure{runs.StepFailure(&refine.Verdict{Seq: wrongStep})}}
 		o.Steps = steps
 		return o
 	}

@@ -152,7 +152,7 @@ func (f Failure) shrink(ctx context.Context) (file *savedrun.File, isFinal bool,
 		return nil, false, err
 	}
 	// A user's predicate says itself what is wrong.
-	isPredicate := f.Outcome.Property() == runs.Refinement && f.Outcome.Refinement.IsPredicate
+	isPredicate := f.Outcome.Property() == runs.Refinement && f.Outcome.WrongStep().IsPredicate
 	return file, isPredicate || f.Goal.isMetBy(file) && !isLongWrongResponse(file), nil
 }
 
@@ -184,7 +184,7 @@ func (f Failure) searchForHarm(ctx context.Context, shrunk *savedrun.File) (*sav
 
 	file := shrunk
 	isWorse := severity(found.Failure) > severity(shrunk.Outcome())
-	if isWorse || found.Failure != nil && found.Failure.Anomaly != nil {
+	if isWorse || found.Failure != nil && found.Failure.WrongResponse() != nil {
 		budget := max(1, min(budget/4, maxThirdStage))
 		small, err := withProgress(f, "shrinking", budget, func(o shrink.Options) (shrink.Result, error) {
 			o.Property = found.Failure.Property()
@@ -252,8 +252,8 @@ func (f Failure) record(small shrink.Result) (*savedrun.File, error) {
 // too, because nobody reads the steps after it.
 func isShorter(o, original *runs.Outcome) bool {
 	const late = 100 // events
-	isUnmoved := o.Property() == runs.Refinement && original.Refinement != nil &&
-		o.Refinement.Seq >= max(late, original.Refinement.Seq)
+	isUnmoved := o.Property() == runs.Refinement && original.WrongStep() != nil &&
+		o.WrongStep().Seq >= max(late, original.WrongStep().Seq)
 	return o.Steps < original.Steps && !isUnmoved
 }
 

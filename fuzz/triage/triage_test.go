@@ -9,7 +9,6 @@ import (
 	"multipaxos/fuzz/runs"
 	"multipaxos/fuzz/search"
 	"multipaxos/fuzz/shrink"
-	"multipaxos/impl/sim"
 	"multipaxos/impl/sim/probe"
 )
 
@@ -28,7 +27,7 @@ func TestLimitOnlyLowersBudgets(t *testing.T) {
 // If only a membership change is stuck, the page of that run would show no client that suffers.
 func TestStallWithoutAnOpenCallNeedsAProbe(t *testing.T) {
 	var o runs.Outcome
-	o.Violation, o.Stuck = &sim.Violation{Property: "Liveness"}, new(probe.Report)
+	o.Failures, o.Stuck = []runs.Failure{{Property: "Liveness"}}, new(probe.Report)
 	f := Schedule(runs.Schedule{}, &o, "found by a test")
 	assert.True(t, f.needsProbe())
 
@@ -38,7 +37,7 @@ func TestStallWithoutAnOpenCallNeedsAProbe(t *testing.T) {
 
 func TestOriginalRunReplacesASearchThatFindsLess(t *testing.T) {
 	breaking := func(property string) *runs.Outcome {
-		return &runs.Outcome{Violation: &sim.Violation{Property: property}}
+		return &runs.Outcome{Failures: []runs.Failure{{Property: property}}}
 	}
 	for _, c := range []struct{ original, found, want string }{
 		{"Agreement", "", "Agreement"},

@@ -11,7 +11,6 @@ import (
 	"multipaxos/fuzz/runs"
 	"multipaxos/fuzz/runs/faultyroles"
 	"multipaxos/fuzz/savedrun"
-	"multipaxos/impl/sim"
 )
 
 func TestVerdictsSeparateDifferenceFromHarm(t *testing.T) {
@@ -25,7 +24,8 @@ func TestVerdictsSeparateDifferenceFromHarm(t *testing.T) {
 		{"Agreement", "Refinement", `no step .*\nharm: +found: Agreement\nnext: .*same mistake`},
 		{"Agreement", "Refinement Agreement", `no step .*\nharm: +found: Agreement\nnext: .*same mistake`},
 	} {
-		o := runs.Outcome{Refinement: &refine.Verdict{Conjunct: c.conjunct, IsInvariant: c.conjunct != refine.Messages}}
+		step := &refine.Verdict{Conjunct: c.conjunct, IsInvariant: c.conjunct != refine.Messages}
+		o := runs.Outcome{Failures: []runs.Failure{runs.StepFailure(step)}}
 		f := &savedrun.File{Broken: strings.Fields(c.broken), BrokenInvariants: o.BrokenInvariants()}
 		assert.Regexp(t, c.want, summarize(f))
 	}
@@ -35,7 +35,7 @@ func TestVerdictsListEveryBrokenInvariant(t *testing.T) {
 	wrong := refine.Verdict{Action: "ReceiveAccepted", Conjunct: "DecidedChosen", IsInvariant: true,
 		AlsoBroken: []string{"Agreement", "ChosenInOneBallot"}}
 	f := &savedrun.File{Broken: []string{runs.Refinement}}
-	f.BrokenInvariants = (&runs.Outcome{Refinement: &wrong}).BrokenInvariants()
+	f.BrokenInvariants = (&runs.Outcome{Failures: []runs.Failure{runs.StepFailure(&wrong)}}).BrokenInvariants()
 	assert.Regexp(t, `broken: DecidedChosen, ChosenInOneBallot\nharm: +found: Agreement\n`, summarize(f))
 }
 
@@ -56,7 +56,7 @@ func TestInvestigateRemembersTheOriginalHarm(t *testing.T) {
 	o, err := s.Run(nil, nil)
 	require.NoError(t, err)
 	require.Equal(t, runs.Refinement, o.Property())
-	o.Violation = &sim.Violation{Property: "Liveness"} // which no shrunk run will have
+	o.Failures = append(o.Failures, runs.Failure{Property: "Liveness"}) // which no shrunk run will have
 
 	f := Failure{Outcome: o, Origin: "found by a test", ShrinkBudget: 1000, HarmBudget: 1}
 	file, err := f.Investigate(t.Context())

@@ -57,8 +57,8 @@ func soak(ctx context.Context, _ Options, f *findings) error {
 		if err != nil {
 			return err
 		}
-		if o.Violation != nil {
-			f.add(checkerOf(o.Violation.Property), o.Violation.Error())
+		if o.Violation() != nil {
+			f.add(checkerOf(o.Violation().Property), o.Violation().Error())
 		}
 		if o.Report != nil && o.Report.Verdict == linear.Violation {
 			f.add(checkerHistories, "Linearizability: "+o.Report.Reason)
@@ -76,8 +76,8 @@ func validate(ctx context.Context, _ Options, f *findings) error {
 		if err != nil {
 			return err
 		}
-		if o.Refinement != nil {
-			f.add(checkerValidator, o.Refinement.Action+": "+o.Refinement.Error())
+		if o.WrongStep() != nil {
+			f.add(checkerValidator, o.WrongStep().Action+": "+o.WrongStep().Error())
 		}
 	}
 	return nil

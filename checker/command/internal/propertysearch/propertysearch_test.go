@@ -205,7 +205,7 @@ func TestRunThatFailsABuiltInCheckIsKept(t *testing.T) {
 	require.NotNil(t, s.Failure)
 	o, err := s.Failure.Run.Run(nil)
 	require.NoError(t, err)
-	assert.Equal(t, s.Failure.Seq, o.Refinement.Seq)
+	assert.Equal(t, s.Failure.Seq, o.WrongStep().Seq)
 	_, err = trace.Read(bytes.NewReader(s.Failure.Trace), "trace")
 	assert.NoError(t, err)
 }

@@ -291,10 +291,10 @@ func (s *search) sample(sampler episode.Sampler) (*runs.Outcome, *evaluator.Run,
 		return o, states, nil
 	}
 	s.Failure = &Finding{Name: o.Cause(), Violated: true, Values: []string{o.Failure()}}
-	if o.Refinement != nil {
-		s.Failure.Seq, s.Failure.Action = o.Refinement.Seq, o.Refinement.Action
-	} else if o.Violation != nil {
-		s.Failure.Seq = o.Violation.Event
+	if o.WrongStep() != nil {
+		s.Failure.Seq, s.Failure.Action = o.WrongStep().Seq, o.WrongStep().Action
+	} else if o.Violation() != nil {
+		s.Failure.Seq = o.Violation().Event
 	}
 	s.Failure.SavedRun, err = recordUpTo(reproOf(o), 0)
 	return nil, nil, err

@@ -13,13 +13,36 @@ import (
 // harm only once a second check, of the calls and responses alone, has confirmed it.
 
 // checkHistory checks linearizability, even if the run ended in a violation.
-func (o *Outcome) checkHistory(options linear.Options) (err error) {
-	if o.Anomaly != nil {
-		return o.explainAnomaly(options)
+func (o *Outcome) checkHistory(options linear.Options) error {
+	if o.WrongResponse() != nil {
+		return o.explainWrongResponse(options)
 	}
+	err := o.makeReport(options)
+	o.addFailure(KindWrongHistory, o.historyFailure())
+	return err
+}
+
+// historyFailure returns the failure that o.Report adds to the earlier ones, or nil.
+func (o *Outcome) historyFailure() *sim.Violation {
+	switch r := o.Report; {
+	case o.Violation() != nil: // a wrong history is then only a consequence
+		return nil
+	case o.historyProperty() == "":
+		return nil
+	case o.WrongStep() != nil && r.Verdict == linear.Unknown: // the wrong step already fails the run
+		return nil
+	case r.Disagreement != "":
+		return &sim.Violation{Property: Linearizability, Detail: "the checkers disagree: " + r.Disagreement}
+	default:
+		return &sim.Violation{Property: o.historyProperty(), Detail: fmt.Sprintf("%v: %s", r.Verdict, r.Reason)}
+	}
+}
+
+// makeReport sets o.Report, and notes the dropped rules that the history breaks.
+func (o *Outcome) makeReport(options linear.Options) (err error) {
 	o.Report, err = linear.Check(o.History, options)
 	switch r := o.Report; {
-	case err != nil && o.Violation != nil:
+	case err != nil && o.Violation() != nil:
 		return nil
 	case err != nil && len(o.Rules) > 0: // a broken rule can leave slots that contradict each other
 		o.Report, err = CheckResponses(o.History, options)
@@ -67,10 +90,15 @@ func (o *Outcome) confirmViolation(options linear.Options) error {
 	return nil
 }
 
-// historyViolation returns the property by which the run's report fails it, or "".
-func (o *Outcome) historyViolation(r *linear.Report) string {
-	switch {
-	case r.Passed(), o.onlySlotsFail && o.Drops(SlotOrder), r.Verdict == linear.Unknown && o.Drops(HistoryJudged):
+// historyProperty returns the property that o.Report shows to be violated. It returns "" if there
+// is none, or only a dropped rule.
+func (o *Outcome) historyProperty() string {
+	switch r := o.Report; {
+	case r == nil || r.Passed():
+		return ""
+	case o.onlySlotsFail && o.Drops(SlotOrder):
+		return ""
+	case r.Verdict == linear.Unknown && o.Drops(HistoryJudged):
 		return ""
 	case r.Verdict == linear.Unknown:
 		return HistoryJudged
@@ -84,7 +112,7 @@ func (o *Outcome) historyViolation(r *linear.Report) string {
 // the usual check, it accepts a run without responses, and costs little unless the slots fail to
 // explain them.
 func (o *Outcome) CheckSkippedHistory() error {
-	if o.Answered == 0 || o.Failure() != "" {
+	if o.Answered == 0 || !o.passed() {
 		return nil
 	}
 	options := linear.Options{Timeout: o.SearchTimeout}

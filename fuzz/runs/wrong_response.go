@@ -12,17 +12,18 @@ import (
 // Linearizability is the property that a sequential order of the operations explains all responses.
 const Linearizability = "Linearizability"
 
-// anomalyDetector ends a run at the first response that makes its history non-linearizable.
+// A responseChecker ends a run at the first response that makes its history non-linearizable.
 //
 // It checks as a client would, by calls and responses alone. The checks of ordinary runs are
 // stricter: they also fail a linearizable history that contradicts the decided slots.
-type anomalyDetector struct {
-	history   *linear.Recorder
-	trace     *trace.Recorder // nil if the run is not traced
-	options   linear.Options
-	sessions  int // see sim.Shape.Sessions
-	responses int
-	found     *sim.Violation
+type responseChecker struct {
+	history  *linear.Recorder
+	trace    *trace.Recorder // nil if the run is not traced
+	options  linear.Options
+	sessions int // see sim.Shape.Sessions
+
+	responses int            // the number of responses so far
+	wrong     *sim.Violation // the first wrong response, or nil
 }
 
 // maxUnanswered is the number of calls without a response beyond which a history is not examined.
@@ -30,33 +31,33 @@ type anomalyDetector struct {
 const maxUnanswered = 7
 
 // check examines the history after a response, when clients have made this many calls.
-func (d *anomalyDetector) check(calls int) {
-	if d.found != nil {
+func (c *responseChecker) check(calls int) {
+	if c.wrong != nil {
 		return
 	}
-	if d.responses++; calls-d.responses > maxUnanswered {
+	if c.responses++; calls-c.responses > maxUnanswered {
 		return
 	}
-	h := d.history.History()
-	if d.sessions > 0 {
+	h := c.history.History()
+	if c.sessions > 0 {
 		masked := *h
 		masked.Events = slices.Clone(h.Events)
-		maskEvicted(masked.Events, d.sessions)
+		maskEvicted(masked.Events, c.sessions)
 		h = &masked
 	}
 	// The certificate takes linear time, and clears almost all histories.
-	if verdict, _ := linear.Certificate(h, d.options); verdict == linear.Linearizable {
+	if verdict, _ := linear.Certificate(h, c.options); verdict == linear.Linearizable {
 		return
 	}
-	options := d.options
+	options := c.options
 	options.KeepPending = true
 	if linear.Porcupine(h, options) != linear.Violation {
 		return
 	}
 	last := h.Events[len(h.Events)-1]
-	d.found = &sim.Violation{Property: Linearizability, Detail: describeResponse(last.Client, last.Output)}
-	if d.trace != nil {
-		d.found.Event = d.trace.Seq()
+	c.wrong = &sim.Violation{Property: Linearizability, Detail: describeResponse(last.Client, last.Output)}
+	if c.trace != nil {
+		c.wrong.Event = c.trace.Seq()
 	}
 }
 
@@ -64,17 +65,18 @@ func describeResponse(client uint64, output string) string {
 	return fmt.Sprintf("client %d got the response %s", client, output)
 }
 
-func (d *anomalyDetector) done() bool { return d.found != nil }
+func (c *responseChecker) hasFailed() bool { return c.wrong != nil }
 
-// explainAnomaly checks the history as clients saw it, and completes the description of o.Anomaly.
-func (o *Outcome) explainAnomaly(options linear.Options) (err error) {
+// explainWrongResponse checks the history as clients saw it, and adds the expected response to the
+// description of the wrong one.
+func (o *Outcome) explainWrongResponse(options linear.Options) (err error) {
 	if o.Report, err = CheckResponses(o.History, options); err != nil {
 		return err
 	}
 	if bad := o.Report.Counterexample; bad != nil && bad.Operation != nil {
 		found, want := bad.Contrast()
-		// The page marks this operation. It is an earlier one if the detector has skipped responses.
-		o.Anomaly.Detail = describeResponse(bad.Operation.Client, found) + ", want " + want
+		// The page marks this operation. It is an earlier one if the checker has skipped responses.
+		o.WrongResponse().Detail = describeResponse(bad.Operation.Client, found) + ", want " + want
 	}
 	return nil
 }
