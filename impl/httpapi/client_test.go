@@ -276,11 +276,10 @@ type guardedMember struct{ *fakeMember }
 
 func (guardedMember) HandOver(context.Context, paxos.NodeID) error { return member.ErrNoMember }
 
-func TestServerDoesNotBypassTheHandOverOfAWrapper(t *testing.T) {
+func TestServerRefusesTransfersOfAWrapperWithHandOver(t *testing.T) {
 	withEnv(t, func(t *testing.T, e *env) {
 		m := newFake(&echo{})
 		require.NoError(t, e.client(e.serve(m)).TransferLeadership(t.Context(), 1))
-		err := e.client(e.serve(guardedMember{m})).TransferLeadership(t.Context(), 1)
-		require.ErrorContains(t, err, member.ErrNoMember.Error())
+		e.do(e.serve(guardedMember{m}), "PUT /leader/N1").expect(t, 501, "rename it to TransferLeadership")
 	})
 }
