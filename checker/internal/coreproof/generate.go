@@ -196,6 +196,15 @@ func (g *generator) define(d Define, names map[string]string) {
 		g.term(d.Term, names), d.Text)
 }
 
+// mapped returns the text of each item of a list.
+func mapped[T any](list []T, text func(T) string) []string {
+	texts := make([]string, len(list))
+	for i, item := range list {
+		texts[i] = text(item)
+	}
+	return texts
+}
+
 func variables(list []Symbol) string {
 	return strings.Join(mapped(list, func(v Symbol) string { return fmt.Sprintf("(%s %s)", v.Name, v.Result) }), " ")
 }

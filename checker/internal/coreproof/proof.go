@@ -102,7 +102,7 @@ type Options struct {
 	Keep    string        // Keep, if set, is a directory in which the SMT-LIB files are left.
 	Cache   string        // Cache, if set, is a directory in which successes are remembered.
 	Only    []string      // Only selects obligations by kind, group or a word of the name.
-	Timeout time.Duration // timedOut limits each obligation. The default is DefaultTimeout.
+	Timeout time.Duration // Timeout limits each obligation. The default is DefaultTimeout.
 	Workers int           // Workers is the number of z3 processes. The default is one per CPU.
 	Show    bool          // Show also prints the expected counterexamples.
 	Quiet   bool          // Quiet shows progress and failures in place of the tables.
