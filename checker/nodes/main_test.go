@@ -2,6 +2,7 @@ package nodes
 
 import (
 	"io"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -118,4 +119,12 @@ func TestRecheckFindsHiddenState(t *testing.T) {
 	require.NoError(t, err)
 	_, err = search.system().Explore(t.Context(), io.Discard, space.Options{})
 	require.ErrorContains(t, err, "the ignored field orders differs")
+}
+
+// The module that the manual tells users to create has no go.sum.
+func TestPackageNeedsNoOtherModule(t *testing.T) {
+	const otherModule = "{{with .Module}}{{if not .Main}}{{.Path}}{{end}}{{end}}"
+	output, err := exec.CommandContext(t.Context(), "go", "list", "-deps", "-f", otherModule).CombinedOutput()
+	require.NoError(t, err, "%s", output)
+	require.Empty(t, strings.Fields(string(output)))
 }

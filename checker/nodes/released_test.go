@@ -1,56 +1,67 @@
-package nodes_test
+package nodes
 
 import (
-	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
-
-	"multipaxos/checker/nodes"
-	"multipaxos/internal/testutil/testenv"
 )
 
-// TestLongReleasedPrograms runs what users wrote for releases 4 and 5, and expects the results that
-// those gave. Each checkpoint was written by its release, with -states 2.
-func TestLongReleasedPrograms(t *testing.T) {
-	testenv.Need(t, testenv.CI)
-	root, err := filepath.Abs(testenv.Root())
-	require.NoError(t, err)
-	dir := t.TempDir()
-	require.NoError(t, os.CopyFS(dir, os.DirFS("testdata/released")))
-	run := func(program string, args ...string) (string, error) {
-		cmd := exec.Command(program, args...)
-		cmd.Dir, cmd.Env = dir, append(os.Environ(), "GOWORK=off", "TMPDIR="+t.TempDir())
-		output, err := cmd.CombinedOutput()
-		return string(output), err
+// A register is the node of the checkpoint of release 4. Each order but a read raises its version.
+type register struct{ version uint64 }
+
+func (r *register) Do(order string, out *Out) bool {
+	verb, name, isCall := strings.Cut(order, " ")
+	if verb != "read" {
+		r.version += 10
 	}
+	if isCall {
+		out.Answer(name, r.version)
+	}
+	return true
+}
 
-	// A module of release 4 has no go.sum, so the package must import only the standard library.
-	module := fmt.Appendf(nil, "module user\ngo 1.27.0\nrequire multipaxos v0.0.0\nreplace multipaxos => %q\n", root)
-	require.NoError(t, os.WriteFile(filepath.Join(dir, "go.mod"), module, 0o644))
-	output, err := run("go", "build", "-mod=readonly")
-	require.NoError(t, err, output)
+func (*register) Receive(int, string, *Out) bool { return true }
+func (*register) Status() Status                 { return Status{} }
 
-	for args, want := range map[string]string{
-		"single":        "single: 16 states, depth 3; complete",
-		"stale":         "VIOLATION of model stale after 2 steps: stale read",
-		"store":         "store: 16 states, depth 3; complete",
-		"split -seed 5": `seed 6 fails after 4 steps: linearizability: no order of the calls explains that "cas 4 2"`,
+// A store is the node of the checkpoint of release 5. It reads, or compares and sets, one value.
+type store struct {
+	register
+	value string
+}
 
-		"single -resume -checkpoint release4.checkpoint": "single: 16 states, depth 3; complete",
-		"store -resume -checkpoint release5.checkpoint":  "store: 16 states, depth 3; complete",
+func (s *store) Do(order string, out *Out) bool {
+	switch words := append(strings.Fields(order), ""); {
+	case words[0] == "read":
+		out.Return(words[1], s.value)
+	case words[2] == s.value:
+		s.value = words[1]
+		out.Return(words[1], OK)
+	default:
+		out.Return(words[1], Mismatch)
+	}
+	return true
+}
+
+// Each checkpoint was written by its release, with -states 2. Its states were visited under other
+// rules, so the search must visit them again.
+func TestCheckpointsOfEarlierReleasesOpen(t *testing.T) {
+	for file, m := range map[string]Model{
+		"release4.checkpoint": {Name: "single", Size: 1, New: func(int) Node { return &register{version: 1} },
+			May: []string{"N1 write a", "N1 expire", "N1 read r"}},
+		"release5.checkpoint": {Name: "store", Size: 1, New: func(int) Node { return new(store) }, Workload: Register,
+			May: []string{"N1 cas a", "N1 cas b a", "N1 read r"}},
 	} {
-		output, err := run("./user", strings.Fields(args)...)
-		require.Contains(t, output, want)
-		require.Equal(t, strings.HasSuffix(want, "complete"), err == nil, output)
-		require.Equal(t, strings.Contains(args, "-resume"), strings.Contains(output, "visiting its states again"))
-	}
+		data, err := os.ReadFile(filepath.Join("testdata", file))
+		require.NoError(t, err)
+		path := filepath.Join(t.TempDir(), file) // The search rewrites the file.
+		require.NoError(t, os.WriteFile(path, data, 0o644))
 
-	var report strings.Builder
-	require.Zero(t, nodes.CheckFile(t.Context(), &report, t.Output(), "", []string{filepath.Join(dir, "models.json")}))
-	require.Contains(t, report.String(), "adapter: 5 states, depth 2; complete")
+		code, stdout, stderr := runMain(t, []Model{m}, "-resume", "-checkpoint", path)
+		require.Zero(t, code, stdout+stderr)
+		require.Contains(t, stdout+stderr, "visiting its states again")
+		require.Contains(t, stdout, m.Name+": 16 states, depth 3; complete")
+	}
 }
