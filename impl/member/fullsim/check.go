@@ -33,7 +33,7 @@ import (
 // If a run has failed, the error wraps a [Violation]. To repeat the run, pass its Options to [Run].
 func Check(w workload.Workload, seeds int) error {
 	if w.NewMachine == nil || w.Next == nil || seeds < 1 {
-		return errors.New("whole: Check needs a workload with NewMachine and Next, and at least one seed")
+		return errors.New("fullsim: Check needs a workload with NewMachine and Next, and at least one seed")
 	}
 
 	rules := machinecheck.Checker{New: w.NewMachine, Invariant: w.Invariant, Reused: w.SharedState}

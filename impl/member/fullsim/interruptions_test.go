@@ -6,7 +6,6 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/internal/fullsim/plan"
@@ -76,25 +75,9 @@ func TestFileErrorsStrikeTheirCallPaths(t *testing.T) {
 		require.True(t, result.Interrupted, o.Interruption)
 		require.Equal(t, map[Kind]int{plan.IOError: 1}, result.Did)
 		operations[path.Ext(string(o.Interruption.When))] = true
-		require.NotRegexp(t, `\b(sched|smallfile)[./]`, o.Interruption.When, "saved call paths lack the server's helpers")
+		require.NotRegexp(t, `\b(sched|smallfile)[./]`, o.Interruption.When, "call paths omit the server's helpers")
 	}
 	require.Subset(t, slices.Collect(maps.Keys(operations)), []string{".Lock", ".Create", ".Write", ".Sync", ".Close"})
-}
-
-// Users have saved these call paths, in the command that repeats a failure. A helper that has come
-// between two of the functions, or a renamed package, would keep the interruption from striking.
-func TestSavedCallPathsStillStrike(t *testing.T) {
-	for _, saved := range []plan.Situation{
-		"member/driver.go > snapshot/sender.go > peermsg.ChunkFrame > transfer.State.AppendPiece > env.file.ReadAt",
-		"member.Member.startLoop > member.Member.runLoop > member.Member.runJob > member.core.finishJob > " +
-			"member.core.saveQuarantineState > divergence.Detector.Save > datadir.Dir.ReplaceFile > env.file.Sync",
-	} {
-		o := smallRun
-		o.State = 3_000_000 // The snapshot is sent from a file.
-		o.Faults = []Fault{{At: 1000 * ms, Kind: plan.Lose, Node: 3, For: 100 * ms}}
-		o.Interruption = Interruption{Kind: plan.ByFileError, When: saved}
-		assert.True(t, requirePasses(t, o).Interrupted, saved)
-	}
 }
 
 func TestShrinkDropsAnIrrelevantInterruption(t *testing.T) {

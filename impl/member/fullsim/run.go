@@ -19,7 +19,7 @@ func Run(o Options) (Result, error) { return run(o, func(*env.World) {}) }
 func run(o Options, subscribe func(*env.World)) (Result, error) {
 	o = plan.WithDefaults(o)
 	if err := plan.Validate(o); err != nil {
-		return Result{}, fmt.Errorf("whole: %w", err)
+		return Result{}, fmt.Errorf("fullsim: %w", err)
 	}
 	if o.Journal != "" {
 		o = plan.MakeTraceable(o)

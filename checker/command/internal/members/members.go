@@ -82,7 +82,7 @@ func runLogged(o fullsim.Options, dir string) (result fullsim.Result, err error)
 	}
 	console.Println(&judged)
 	if o.Interruption.Kind != "" && !result.Interrupted {
-		return result, fmt.Errorf("run: no property is violated, but the run offers no %v", o.Interruption)
+		return result, notOfferedError(o.Interruption)
 	}
 	if result.CopyExcused {
 		console.Println("the run ended early: an old copy did harm that its guarantee does not rule out")
@@ -242,4 +242,14 @@ func drawWrongResponse(w io.Writer, v *fullsim.Violation, result fullsim.Result,
 		story := linear.Story{Failure: failure, Cause: legend, Command: repeatCommand(v.Options)}
 		history.Draw(w, h, report, story, dir)
 	}
+}
+
+// notOfferedError is the error for a run that has passed, but that the interruption never struck.
+func notOfferedError(i fullsim.Interruption) error {
+	err := fmt.Errorf("run: no property is violated, but the run offers no %v", i)
+	if i.Kind == "file-error" {
+		return fmt.Errorf("%w: like a seed, a call path belongs to one build; "+
+			"use the build that printed it, or search again with --interruptions", err)
+	}
+	return err
 }

@@ -33,7 +33,7 @@ func (known CallPaths) Current() plan.Situation {
 }
 
 // callPathOf lists the server's functions in a stack, and the simulator's method that the innermost
-// has called. It has no line numbers, so that an interruption still strikes after a fix.
+// has called. It has no line numbers, so that an interruption still strikes after a small fix.
 func callPathOf(frames *runtime.Frames) plan.Situation {
 	var functions []string
 	var operation string
@@ -46,10 +46,7 @@ func callPathOf(frames *runtime.Frames) plan.Situation {
 				operation = nameOf(frame)
 			}
 		case strings.Contains(file, "/impl/internal/server/"):
-			// The paths of saved interruptions do not have these helpers.
-		case strings.Contains(file, "/impl/transport/chunked/"):
-			// The paths of saved interruptions call this package "transfer".
-			functions = append(functions, strings.Replace(nameOf(frame), "chunked", "transfer", 1))
+			// These helpers, such as the scheduler, would only make a path longer.
 		case strings.Contains(file, "/impl/"):
 			functions = append(functions, nameOf(frame))
 		}

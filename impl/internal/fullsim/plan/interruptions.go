@@ -12,7 +12,8 @@ import (
 // It also says whether the member is "joining" or "removed", and whether it has a "store".
 //
 // For ByFileError it is a call path instead: the functions that lead to a file operation, such as
-// "disk.Log.Sync > env.file.Write".
+// "disk.Log.Sync > env.file.Write". Like a seed, a call path belongs to one build, because it names
+// private functions.
 type Situation string
 
 // Idle is the situation of a member that has no stage, and only empty queues.

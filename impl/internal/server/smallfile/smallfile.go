@@ -1,9 +1,6 @@
 // Package smallfile writes the files of a data directory that are replaced as a whole. All of them
 // must go through it: the log's next fsync can make any rename in the directory durable, and would
 // then put an unsynced, empty file in the place of a good one.
-//
-// The package is apart from package disk, because the call paths of saved interruptions list the
-// functions of that package, but no helper of impl/internal/server.
 package smallfile
 
 import (
