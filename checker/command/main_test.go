@@ -230,9 +230,7 @@ func TestEveryCommandHasHelp(t *testing.T) {
 }
 
 func TestUnknownCommandNamesTheRightOne(t *testing.T) {
-	for line, want := range map[string]string{
-		"judge run": "verify", "judge --tlc run": "verify", "zoo --strict S1": "dev zoo", "sook --seeds 1": "soak",
-	} {
+	for line, want := range map[string]string{"zoo --strict S1": "dev zoo", "sook --seeds 1": "soak"} {
 		code, _, stderr := check(t, strings.Fields(line)...)
 		assert.Equal(t, 2, code, line)
 		assert.Contains(t, stderr, "did you mean 'check "+want+"'?", line)

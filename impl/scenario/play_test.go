@@ -37,7 +37,6 @@ func TestErrorMessages(t *testing.T) {
 	}{
 		{true, "deliverr all", "line 3: deliverr all: unknown command \"deliverr\": must be one of cluster, machine, "},
 		{true, "bootstrap", `line 3: bootstrap: no cluster is defined: start with "cluster 3"`},
-		{true, "cluster 3\nfound", `write "bootstrap" instead`},
 		{true, "cluster 3 release=1000", `invalid release "1000"`},
 		{true, "cluster 64", `invalid cluster size "64": must be 1 to 63`},
 		{true, "cluster 3\ncluster 3", "line 4: cluster 3: the cluster is already defined"},

@@ -112,9 +112,6 @@ func (w *World) command(line string) error {
 	if len(words) > 2 && words[1] == "times" {
 		return w.repeat(words[0], strings.Join(words[2:], " "))
 	}
-	if words[0] == "found" {
-		return errors.New(`unknown command "found": write "bootstrap" instead`)
-	}
 	var known []string
 	for _, v := range Verbs() {
 		switch n := len(words) - 1; {
