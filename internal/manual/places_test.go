@@ -42,21 +42,12 @@ var absentPlaces = []string{
 	"internal/version.override", // a variable, for the linker
 }
 
-// movedPlaces are the old paths for which the changelog has the new ones.
-var movedPlaces = []string{
-	"internal/verify/predicate", "internal/testutil/edgecase", "internal/playground", "fuzz/filed", "impl/fullsim",
-}
-
 // Every path of this repository in a page, comment, message or script must exist, and so must what
 // a go doc command is to show.
 func TestMentionedPlacesExist(t *testing.T) {
 	for _, path := range files(t, ".go", ".md", ".tmpl", ".tla", ".cfg", ".proof", ".diff", ".txt", ".yaml", ".yml",
 		".toml", ".sh", ".py", ".js", ".html", ".mk", ".awk", "Makefile", "Dockerfile") {
-		missing := missingPlaces(t, filepath.Dir(path), proseOf(t, path))
-		if strings.HasSuffix(path, "/docs/changelog.md") {
-			missing = slices.DeleteFunc(missing, func(place string) bool { return slices.Contains(movedPlaces, place) })
-		}
-		assert.Empty(t, missing, "%s names what does not exist", path)
+		assert.Empty(t, missingPlaces(t, filepath.Dir(path), proseOf(t, path)), "%s names what does not exist", path)
 	}
 }
 
