@@ -112,7 +112,7 @@ func TestDeploymentWithKubernetes(t *testing.T) {
 	// This kubectl copies the files of a config map or a secret into a directory of that name.
 	const kubectl = `kubectl() { for arg; do case $arg in --from-file=*) mkdir -p $2; cp ${arg#*=} $2;; esac; done; }
 `
-	d.shell(kubectl + recipe(t, "Create the keys, once") + recipe(t, "Start three pods"))
+	d.shell(kubectl + recipe(t, "mkdir -p config") + recipe(t, "kubectl create configmap"))
 	d.config = filepath.Join(d.dir, "config", "cluster.toml")
 
 	container := objects["StatefulSet/bank"].Spec.Template.Spec.Containers[0]
@@ -125,7 +125,7 @@ func TestDeploymentWithKubernetes(t *testing.T) {
 	for node := range 3 {
 		d.install(node, map[string]string{paths["config"]: "configmap/.", paths["keys"]: "secret/."}, d.volume)
 	}
-	script := recipe(t, "Once the pods run")
+	script := recipe(t, "for i in 0 1 2")
 	d.run(kubectl + script) // the nodes are on loopback already, so nothing is forwarded
 
 	// With the real addresses, the script's configuration names the forwarded ports.

@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -29,16 +30,20 @@ func readFile(t *testing.T, path string) string {
 	return string(text)
 }
 
-// codeBlocks returns the blocks of a language in one section of docs/library/store.md, or in all of
-// it.
-func codeBlocks(t *testing.T, section, language string) (blocks []string) {
+var codeBlock = regexp.MustCompile("(?s)```(\\w+)\n(.*?)```")
+
+// A block is a fenced block of the manual.
+type block struct{ language, code string }
+
+// codeBlocks returns the blocks in one section of docs/library/store.md, or in all of it.
+func codeBlocks(t *testing.T, section string) (blocks []block) {
 	page := readFile(t, testenv.Path("docs/library/store.md"))
 	if section != "" {
 		_, page, _ = strings.Cut(page, "\n## "+section+"\n")
 		page, _, _ = strings.Cut(page, "\n## ")
 	}
-	for _, m := range regexp.MustCompile("(?s)```"+language+"\n(.*?)```").FindAllStringSubmatch(page, -1) {
-		blocks = append(blocks, m[1])
+	for _, m := range codeBlock.FindAllStringSubmatch(page, -1) {
+		blocks = append(blocks, block{language: m[1], code: m[2]})
 	}
 	require.NotEmpty(t, blocks)
 	return blocks
@@ -51,8 +56,10 @@ func TestManualQuotesTheExamples(t *testing.T) {
 	for _, path := range paths {
 		source.WriteString(readFile(t, path))
 	}
-	for _, block := range codeBlocks(t, "", "go") {
-		assert.True(t, strings.Contains(source.String(), block), "no example has this code:\n%s", block)
+	quotes := slices.DeleteFunc(codeBlocks(t, ""), func(b block) bool { return b.language != "go" })
+	require.NotEmpty(t, quotes)
+	for _, quote := range quotes {
+		assert.True(t, strings.Contains(source.String(), quote.code), "no example has this code:\n%s", quote.code)
 	}
 }
 
@@ -77,15 +84,10 @@ func newTerminal(t *testing.T, example string) *terminal {
 	return term
 }
 
-// runScript runs each command, and compares its output with the comment below it, if there is one.
-func (t *terminal) runScript(script string, run func(words []string) (output string)) {
-	var output string
+// runScript runs each line of a script, and returns all that they print.
+func (t *terminal) runScript(script string, run func(words []string) (output string)) (output string) {
 	for line := range strings.Lines(script) {
 		t.Log(strings.TrimSpace(line))
-		if want, isOutput := strings.CutPrefix(line, "# "); isOutput {
-			require.Equal(t, want, output)
-			continue
-		}
 		words := regexp.MustCompile(`'[^']*'|\S+`).FindAllString(line, -1)
 		for i := range words {
 			words[i] = strings.Trim(words[i], "'")
@@ -94,8 +96,9 @@ func (t *terminal) runScript(script string, run func(words []string) (output str
 			require.DirExists(t, testenv.Path(words[1]))
 			continue
 		}
-		output = run(words)
+		output += run(words)
 	}
+	return output
 }
 
 func (t *terminal) command(args ...string) *exec.Cmd {
@@ -211,7 +214,7 @@ func (t *terminal) kill(node int) {
 
 func TestManualRunsTheBank(t *testing.T) {
 	term := newTerminal(t, "bank")
-	term.runScript(strings.Join(codeBlocks(t, "Run the bank", "sh"), ""), func(words []string) (output string) {
+	run := func(words []string) (output string) {
 		switch line := strings.Join(words, " "); {
 		case strings.HasPrefix(line, "go run ./bank"):
 			term.startBank(words[3:]...)
@@ -227,7 +230,16 @@ func TestManualRunsTheBank(t *testing.T) {
 			t.Fatal("this test does not know the command")
 		}
 		return ""
-	})
+	}
+
+	var output string
+	for _, b := range codeBlocks(t, "Run the bank") {
+		if b.language == "sh" {
+			output = term.runScript(b.code, run)
+		} else {
+			require.Equal(t, b.code, output)
+		}
+	}
 }
 
 func TestManualRunsTheDocumentStore(t *testing.T) {
@@ -246,13 +258,14 @@ func runClusterCommand(t *testing.T, example string) (dir string) {
 	require.NoError(t, os.WriteFile(filepath.Join(term.dir, "cluster.toml"), []byte(config), 0o600))
 
 	var script strings.Builder
-	for line := range strings.Lines(readFile(t, example+"/main.go")) {
+	source := readFile(t, example+"/main.go")
+	for line := range strings.Lines(source) {
 		if code, isCode := strings.CutPrefix(line, "//\t"); isCode {
 			script.WriteString(code)
 		}
 	}
 	require.NotZero(t, script.Len())
-	term.runScript(script.String(), func(words []string) string {
+	output := term.runScript(script.String(), func(words []string) string {
 		require.Equal(t, []string{"go", "run", "."}, words[:3])
 		if words[3] == "serve" {
 			term.serve(words[3:]...)
@@ -262,6 +275,10 @@ func runClusterCommand(t *testing.T, example string) (dir string) {
 		require.NoError(t, err)
 		return string(output)
 	})
+
+	response := regexp.MustCompile(`The read prints "(.*?)"`).FindStringSubmatch(source)
+	require.NotNil(t, response, "the comment does not say what the read prints")
+	require.Contains(t, "\n"+output, "\nok\n"+response[1]+"\n")
 	return term.dir
 }
 

@@ -11,9 +11,11 @@ different commands in the same slot.
 The flaws are defined in [Flaws.tla](../Flaws.tla), and this directory has a TLC configuration for each. Every flaw also has a *control*, which is the same
 configuration with the rule in place. The control must pass, which shows that the missing rule causes the violation.
 
+The first of these commands runs one flaw, and draws its counterexample. The second runs all flaws and controls.
+
 ` + "```" + `
-check spec flaw-half      # run one flaw, and draw its counterexample
-check spec --tier flaws   # run all flaws and controls
+check spec flaw-half
+check spec --tier flaws
 ` + "```" + `
 
 ## The flaws

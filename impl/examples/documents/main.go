@@ -8,10 +8,10 @@
 //
 //	go run . init
 //	go run . execute 'put greeting hello, world'
-//	# ok
 //	go run . execute --read 'get greeting'
-//	# ok hello, world
 //	go run . backup --to documents.backup
+//
+// The read prints "ok hello, world".
 package main
 
 import "multipaxos/impl/command"

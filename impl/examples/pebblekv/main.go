@@ -20,9 +20,9 @@
 //
 //	go run . init
 //	go run . execute 'put color blue'
-//	# ok
 //	go run . execute --read 'get color'
-//	# ok blue
+//
+// The read prints "ok blue".
 package main
 
 import "multipaxos/impl/command"

@@ -48,8 +48,8 @@ func TestOverlapYieldsToFlagsOfUser(t *testing.T) {
 
 func TestPrintedCommandKeepsFlagsOfPart(t *testing.T) {
 	for name, want := range map[string]string{
-		"links":         "make check PARTS=links # p TestA",
-		"determinism":   "make check PARTS=determinism # p TestA",
+		"links":         "p TestA, in: make check PARTS=links",
+		"determinism":   "p TestA, in: make check PARTS=determinism",
 		"race-real":     "MULTIPAXOS_LEVEL=commit go test -race -run '^TestA$' p",
 		"release-tests": "MULTIPAXOS_LEVEL=release go test -run '^TestA$' p",
 	} {

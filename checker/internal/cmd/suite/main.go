@@ -1,7 +1,8 @@
 // Suite runs the parts of make check, check-deep, check-release and check-long from the module root.
+// Its arguments name a suite, or single parts:
 //
-//	go run ./checker/internal/cmd/suite check         # a suite
-//	go run ./checker/internal/cmd/suite vet race      # some parts
+//	go run ./checker/internal/cmd/suite check
+//	go run ./checker/internal/cmd/suite vet race
 //	go run ./checker/internal/cmd/suite -list
 //
 // It installs all required tools first, runs two parts at a time, and ends with a summary of what

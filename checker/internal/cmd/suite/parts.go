@@ -218,12 +218,13 @@ func allTests(level testenv.Level, packages string) string {
 		packages, announce, testenv.LevelVariable, level, testenv.OmitVariable, uncachedTest)
 }
 
-// testCommand returns a command that repeats a test of the part, at the same level.
+// testCommand returns a command that repeats a test of the part, at the same level. If only
+// the whole part can repeat the test, the name of the test stands before the command.
 func (p part) testCommand(id testID) string {
 	test := fmt.Sprintf("-run '^%s$' %s", id.Test, id.Package)
 	switch {
 	case strings.Contains(p.script, " -args ") || strings.Contains(p.script, " -cpu "): // it may pass without those
-		return fmt.Sprintf("make check PARTS=%s # %s %s", p.name, id.Package, id.Test)
+		return fmt.Sprintf("%s %s, in: make check PARTS=%s", id.Package, id.Test, p.name)
 	case strings.Contains(p.script, race):
 		return testenv.LevelVariable + "=commit go test -race " + test
 	case p.level != 0:

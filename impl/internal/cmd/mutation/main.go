@@ -2,9 +2,13 @@
 // mechanical one-line bugs, runs the tests against each, and prints the survivors as diffs.
 //
 //	go run ./impl/internal/cmd/mutation -seed 1 -n 100
-//	go run ./impl/internal/cmd/mutation -since main               # all mutants of the changed lines
-//	go run ./impl/internal/cmd/mutation -only ID,ID               # these, as after adding a test
-//	go run ./impl/internal/cmd/mutation -in impl/httpapi -n 9999  # all mutants of a package or file
+//
+// The following commands try all mutants of the changed lines, the named mutants (as after adding
+// a test), and all mutants of a package or file:
+//
+//	go run ./impl/internal/cmd/mutation -since main
+//	go run ./impl/internal/cmd/mutation -only ID,ID
+//	go run ./impl/internal/cmd/mutation -in impl/httpapi -n 9999
 //
 // A mutant drops a statement, an error check or one clause of a condition, negates a condition, or
 // moves a boundary. Log statements are left alone. A survivor may be equivalent to the original
