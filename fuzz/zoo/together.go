@@ -7,11 +7,13 @@ import (
 	"multipaxos/internal/mutant"
 )
 
-// Together is a program that is compiled once with all bugs that change only function bodies. An
-// environment variable selects one of them, so trying a bug costs a fraction of a build.
+// A Together is one executable that has all the bugs of the zoo, of which an environment variable
+// enables one. Trying a bug thus costs a fraction of a build. Only bugs that change nothing but
+// function bodies can share the executable; Command builds each of the others on its own.
 type Together struct{ binary *mutant.Binary }
 
-// BuildTogether compiles a program of the module, "./checker/cmd/check", with all bugs, into dir.
+// BuildTogether compiles a program of the module, such as "./checker/cmd/check", with all bugs,
+// into dir.
 func BuildTogether(ctx context.Context, moduleRoot, dir, program string) (*Together, error) {
 	return buildTogether(ctx, mutant.Target{Root: moduleRoot, Dir: dir, Package: program})
 }
@@ -33,8 +35,7 @@ func buildTogether(ctx context.Context, target mutant.Target) (*Together, error)
 	return &Together{binary}, nil
 }
 
-// Command returns a command that runs the program with one bug, or without any if id is "none". A
-// bug that changes more than function bodies is compiled on first use, on its own.
+// Command returns a command that runs the program with one bug, or without any if id is "none".
 func (t *Together) Command(ctx context.Context, id string, args ...string) (*exec.Cmd, error) {
 	if _, err := Find(id); err != nil && id != mutant.None {
 		return nil, err

@@ -36,7 +36,7 @@ var bugs embed.FS
 // A Bug is a mutant of the protocol.
 type Bug struct {
 	ID       string // the name in the docs, such as "S1"; a variant adds a word, as in "S2-wiped"
-	Title    string
+	Title    string // says in one line what is wrong
 	Breaks   string // "safety", "liveness", ...
 	Source   string // where the flaw is described
 	Scenario string // the scenario in impl/paxos/testdata that fails with the bug; may be empty

@@ -1,10 +1,11 @@
 // Package blame finds the code that may be at fault for a wrong step, by reading the source of
 // impl/paxos and of the specification.
 //
-// The validator reports an action, and a field that differs after it. The suspects are the
-// functions that the action can reach and that assign the field, with the calls that lead there.
-// A bug may have deleted an assignment or a call, so those of the specification count too: a
-// function names its operator in a line "Spec: Name" of its comment.
+// A wrong step is one that the Go specification forbids. The trace validator reports its action,
+// and a field that differs after it. The suspects are the functions that the action can reach and
+// that assign the field, with the calls that lead there. A bug may have deleted an assignment or a
+// call, so those of the TLA+ specification count too: a function names its TLA+ operator in a line
+// "Spec: Name" of its comment.
 //
 // The helpers on which those functions rely come last; see helpers.go. A panic and a stuck cluster
 // have suspects too; see panic.go and stuck.go. Of all these, the functions that differ from the
@@ -13,8 +14,8 @@
 // The analysis is static. It does not know which branch the step took, and it can only guess at an
 // earlier step that has damaged state that no trace records.
 //
-// The package does not import the protocol, so an edit of that does not compile it again.
-// Importing it sets suspect.Find and its siblings.
+// The package does not import the protocol, so it is not compiled again after an edit of the
+// protocol. Importing the package sets suspect.Find and its siblings.
 package blame
 
 import (
@@ -52,7 +53,7 @@ func (s *Source) suspectsOfStep(step suspect.Step) (suspects []suspect.Suspect) 
 	}
 	chosen := a.choose()
 	for _, f := range chosen {
-		if !a.isHelper(f, chosen) {
+		if !a.isShownWithCaller(f, chosen) {
 			suspects = append(suspects, a.describe(f, chosen))
 		}
 	}
@@ -63,7 +64,7 @@ func (s *Source) suspectsOfStep(step suspect.Step) (suspects []suspect.Suspect) 
 			suspects = append(suspects, bystander)
 		}
 	}
-	for _, f := range s.fireOf(step, handlers) {
+	for _, f := range s.fireMethodOf(step, handlers) {
 		if !slices.Contains(chosen, f) {
 			suspects = append(suspects, a.describe(f, handlers))
 		}
@@ -74,7 +75,7 @@ func (s *Source) suspectsOfStep(step suspect.Step) (suspects []suspect.Suspect) 
 // An analysis is the search for the suspects of one step.
 type analysis struct {
 	*Source
-	target  target
+	target  target                  // what differs after the step
 	reached []*function             // in breadth-first order
 	caller  map[*function]*function // on a shortest path from a handler, which has none
 }
@@ -140,6 +141,7 @@ func (a *analysis) assignsInSpec(f *function) bool {
 	return slices.ContainsFunc(a.operatorsOf(f), func(o *operator) bool { return len(a.target.linesOf(o)) > 0 })
 }
 
+// lacksAssignment reports whether f's operator assigns the field, but neither f nor its callees do.
 func (a *analysis) lacksAssignment(f *function) bool {
 	t := a.target
 	t.isUnset = true // a literal that omits the field assigns it, too
@@ -157,8 +159,9 @@ func (a *analysis) helpersOfRole(f *function) []*function {
 	})
 }
 
-// isHelper reports whether f is shown with its caller, because it has no operator of its own.
-func (a *analysis) isHelper(f *function, chosen []*function) bool {
+// isShownWithCaller reports whether f has no operator of its own, and so belongs to the suspect of
+// one of its callers.
+func (a *analysis) isShownWithCaller(f *function, chosen []*function) bool {
 	return f.operator == "" && slices.ContainsFunc(a.path(a.caller[f]), func(g *function) bool {
 		return g.operator != "" && slices.Contains(chosen, g)
 	})
@@ -172,10 +175,12 @@ func (a *analysis) owner(f *function) *function {
 	return f
 }
 
+// describe returns f as a suspect, with its Go code and its operators. It marks the lines that
+// assign the field, and those that call one of the chosen functions.
 func (a *analysis) describe(f *function, chosen []*function) suspect.Suspect {
 	s := suspect.Suspect{Go: []suspect.Excerpt{a.goExcerpt(f, chosen)}, LacksAssignment: a.lacksAssignment(f)}
 	for _, g := range chosen {
-		if a.isHelper(g, chosen) && a.owner(g) == f {
+		if a.isShownWithCaller(g, chosen) && a.owner(g) == f {
 			s.Go = append(s.Go, a.goExcerpt(g, chosen))
 		}
 	}

@@ -9,9 +9,12 @@ import (
 	"multipaxos/checker/tracepage/suspect"
 )
 
-// This file says which functions a step runs. The node calls its roles through an interface, which
-// would lead from each step to all handlers. So the graph leaves out those calls, and has an edge
-// from a message within the node to its handlers, and from the start of a role to its constructor
+// This file builds the call graph of impl/paxos, and finds the functions with which a step begins.
+// Only the functions that a wrong step can reach from there are suspects.
+//
+// The node calls its roles through an interface, which would lead from each step to all handlers.
+// So the graph leaves out those calls. It has two other kinds of edges instead: from a message
+// within the node to the handlers of that message, and from the start of a role to its constructor
 // and its method Fire.
 
 // finishStep runs after the handlers of each step, and acts only if they have executed a slot.
@@ -55,8 +58,8 @@ func (s *Source) handlersOf(message string) []*function {
 	return s.filter(func(f *function) bool { return strings.HasSuffix(f.name, ".Handle"+message) })
 }
 
-// A driver that writes a checkpoint in the background takes the state from the first of these
-// functions. It later passes that state to the second, instead of firing the timer.
+// A driver that writes a checkpoint in the background gets the state from takeSnapshot. It later
+// passes that state to writeSnapshot, instead of firing the checkpoint's timer.
 const takeSnapshot, writeSnapshot = "Node.Snapshot", "Node.Compact"
 
 // handlers returns the functions with which a step begins. The specification names most of its
@@ -96,9 +99,9 @@ func (f *function) receiver() string {
 	return name
 }
 
-// fireOf returns the method that decides whether a timer's handler runs, if a timer caused the
-// step.
-func (s *Source) fireOf(step suspect.Step, handlers []*function) []*function {
+// fireMethodOf returns the method that decides whether a timer's handler runs, if a timer caused
+// the step.
+func (s *Source) fireMethodOf(step suspect.Step, handlers []*function) []*function {
 	if !strings.HasPrefix(step.Action, "Fire") || step.IsBackground || len(handlers) == 0 {
 		return nil
 	}

@@ -1,9 +1,5 @@
 package blame
 
-// This file finds the functions that differ from the last commit. Someone who has just edited the
-// protocol has probably broken it there. An edit only changes the order of the candidates, so an
-// unrelated edit gets no blame, and a report is complete without git.
-
 import (
 	"bufio"
 	"bytes"
@@ -18,6 +14,11 @@ import (
 
 	"multipaxos/checker/tracepage/suspect"
 )
+
+// This file finds the functions of the protocol that differ from the last commit. Someone who has
+// just edited the protocol has probably broken it there, so those functions go to the top of the
+// suspects for a failure. An edit only changes the order of the suspects. An unrelated edit
+// therefore gets no blame, and a report is complete without git.
 
 // markEdits marks the functions that the last commit lacks, or has with other code. It marks none
 // if git has no commit of the protocol.
@@ -73,8 +74,8 @@ func committedFiles(root string, paths []string) (texts [][]byte) {
 	}
 }
 
-// editedFirst moves the edited functions to the front, each as a suspect of its own. A bystander
-// stays where it is, because it does not lead to what differs.
+// editedFirst moves the edited functions to the front, each as a suspect of its own. A bystander,
+// which is a handler of the step that does not lead to the wrong field, stays where it is.
 func editedFirst(suspects []suspect.Suspect) []suspect.Suspect {
 	var edited, others []suspect.Suspect
 	for _, s := range suspects {

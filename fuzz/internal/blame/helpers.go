@@ -10,26 +10,29 @@ import (
 	"multipaxos/checker/tracepage/suspect"
 )
 
-// This file ranks the helpers: functions that assign nothing wrong themselves, but on whose result
-// a suspect relies, as HandlePrepare does on Ballot.Less. A step can reach a hundred of them. So
-// suspicion starts at the leads, and flows along calls, losing some weight at each. A function then
-// ranks by the most that reaches it, and by how much it has that could be wrong.
+// This file ranks the helpers of a failure. The suspects are the functions that assign a wrong
+// value. A helper assigns nothing wrong itself, but a suspect relies on its result, as
+// HandlePrepare does on that of Ballot.Less.
+//
+// A step can reach a hundred such functions. So suspicion starts at a few of them, the leads (see
+// leads.go), and flows along calls, losing some weight at each. A function then ranks by the
+// highest weight that reaches it, and by how much code it has that could be wrong.
 //
 // The weights lie between 0 and 1. They are estimates, adjusted on small mechanical mutants.
 
 const (
 	maxHelpers = 8
 
-	// minEdited is the weight from which an edited function is always named. Below it are those that
-	// run only after the assignment, or far from it, where an edit is likely to be unrelated.
-	minEdited = 0.4
+	// minEditedWeight is the weight from which an edited function is always named. Functions with
+	// less run only after the assignment, or far from it, where an edit is likely to be unrelated.
+	minEditedWeight = 0.4
 )
 
 // A lead is a function from which the search for helpers starts.
 type lead struct {
 	*function
-	lines  []int // the lines that matter; all of them if it is empty
-	weight float64
+	lines  []int   // the lines that matter; all of them if it is empty
+	weight float64 // how much suspicion starts here
 }
 
 // withHelpers adds the likeliest other functions to the suspects.
@@ -49,9 +52,10 @@ func (s *Source) withHelpers(suspects []suspect.Suspect, leads []lead) []suspect
 	}
 
 	named := suspect.Code(suspects)
-	isLikelyEdit := func(f *function) bool { return f.IsEdited && weights[f] >= minEdited }
+	isLikelyEdit := func(f *function) bool { return f.IsEdited && weights[f] >= minEditedWeight }
 	ranked := s.filter(func(f *function) bool {
-		return (isLikelyEdit(f) || weights[f] > 0 && !f.isOfTable()) && !slices.Contains(named, f.String())
+		isSuspicious := weights[f] > 0 && !f.isOfContainer()
+		return (isLikelyEdit(f) || isSuspicious) && !slices.Contains(named, f.String())
 	})
 	rank := func(f *function) float64 {
 		if isLikelyEdit(f) {
@@ -78,7 +82,7 @@ func (l lead) reliesOn(c call) float64 {
 		return 0.3 // it runs afterwards, except in a loop
 	case isMarked && strings.HasPrefix(f.name, "Sessions."):
 		return 0.99 // it modifies the field
-	case f.syntax.Type.Results == nil && !f.isOfTable(), strings.HasPrefix(f.name, "New"):
+	case f.syntax.Type.Results == nil && !f.isOfContainer(), strings.HasPrefix(f.name, "New"):
 		return 0.5 // it computes no value for the caller
 	case isMarked, len(l.calls) == 1:
 		return 0.99
@@ -86,9 +90,9 @@ func (l lead) reliesOn(c call) float64 {
 	return 0.92
 }
 
-// isOfTable reports whether f belongs to a generic container, such as Slots. Every step uses
+// isOfContainer reports whether f belongs to a generic container, such as Slots. Every step uses
 // the containers, and they have tests of their own, so a report names them only after an edit.
-func (f *function) isOfTable() bool {
+func (f *function) isOfContainer() bool {
 	return slices.Contains([]string{"slots.go", "chunk.go", "byclient.go"}, path.Base(f.File))
 }
 

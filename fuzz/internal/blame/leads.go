@@ -7,13 +7,19 @@ import (
 	"multipaxos/checker/tracepage/suspect"
 )
 
-// This file finds the leads of a wrong step; see helpers.go.
+// This file finds the leads of a wrong step, which is a step after which some field differs from
+// the specification. A lead is a function of the protocol with a weight between 0 and 1, which
+// estimates how likely the bug is in that function or in its callees. helpers.go spreads these
+// weights along the calls, and ranks the functions.
+//
+// A function is a lead if it lies between the step's handler and an assignment of the field, if it
+// decides whether a timer acts, or if it may have done the damage in an earlier step. The numbers
+// here are estimates, and affect only the ranking.
 
-// leads returns every function between a handler and an assignment of the field, of which the
-// suspects have only a few, and the functions that may have done the damage in an earlier step.
+// leads returns the leads of a step that begins with these handlers.
 func (a *analysis) leads(step suspect.Step, handlers []*function) (leads []lead) {
-	runs := a.chanceToRun(handlers)
-	matters := a.chanceToMatter(runs)
+	toRun := a.chanceToRun(handlers)
+	matters := a.chanceToMatter(toRun)
 	best := 0.0
 	for _, chance := range matters {
 		best = max(best, chance)
@@ -31,9 +37,9 @@ func (a *analysis) leads(step suspect.Step, handlers []*function) (leads []lead)
 			leads = append(leads, lead{f, lines, matters[f] / best})
 		case len(a.assignmentsIn(f, target{role: a.target.role, field: anyField})) > 0:
 			// It may lack the assignment. None of its calls is to blame for that.
-			leads = append(leads, lead{f, []int{f.Line}, 0.78 * runs[f]})
+			leads = append(leads, lead{f, []int{f.Line}, 0.78 * toRun[f]})
 		case best == 0:
-			leads = append(leads, lead{function: f, weight: 0.7 * runs[f]})
+			leads = append(leads, lead{function: f, weight: 0.7 * toRun[f]})
 		}
 	}
 	for _, f := range a.functions {
@@ -44,7 +50,7 @@ func (a *analysis) leads(step suspect.Step, handlers []*function) (leads []lead)
 
 // guardsOfTimer returns the functions that decide whether a timer runs its handler.
 func (a *analysis) guardsOfTimer(step suspect.Step, handlers []*function) (leads []lead) {
-	for _, fire := range a.fireOf(step, handlers) {
+	for _, fire := range a.fireMethodOf(step, handlers) {
 		for _, f := range closure(fire, (*function).callees) {
 			for _, c := range f.calls {
 				if slices.Contains(handlers, c.callee) {
@@ -63,7 +69,7 @@ func (a *analysis) chanceToRun(handlers []*function) map[*function]float64 {
 	visit = func(list []*function, chance float64) {
 		for _, f := range list {
 			c := chance
-			if f.runsOnce() && !a.target.mayBeAbsent {
+			if f.runsOnlyAtJoin() && !a.target.mayBeAbsent {
 				c = min(c, 0.6)
 			}
 			if c > chances[f] {
@@ -76,14 +82,14 @@ func (a *analysis) chanceToRun(handlers []*function) map[*function]float64 {
 	return chances
 }
 
-// runsOnce reports whether f runs only while a disk joins the cluster.
-func (f *function) runsOnce() bool {
+// runsOnlyAtJoin reports whether f runs only while a disk joins the cluster.
+func (f *function) runsOnlyAtJoin() bool {
 	return strings.HasPrefix(f.name, "Seed.") || strings.HasPrefix(f.name, "Bootstrap.") || f.name == "Node.promote"
 }
 
 // chanceToMatter estimates for each function how likely the step has run it on the way to the
 // field.
-func (a *analysis) chanceToMatter(runs map[*function]float64) map[*function]float64 {
+func (a *analysis) chanceToMatter(toRun map[*function]float64) map[*function]float64 {
 	callers := map[*function][]*function{}
 	for _, f := range a.reached {
 		for _, g := range append(f.callees(), a.calleesInSpec(f)...) {
@@ -93,7 +99,7 @@ func (a *analysis) chanceToMatter(runs map[*function]float64) map[*function]floa
 	chances := map[*function]float64{}
 	var visit func(f *function, chance float64)
 	visit = func(f *function, chance float64) {
-		if chance = min(chance, runs[f]); chance > chances[f] {
+		if chance = min(chance, toRun[f]); chance > chances[f] {
 			chances[f] = chance
 			for _, g := range callers[f] {
 				visit(g, 0.97*chance)
@@ -112,7 +118,7 @@ func (a *analysis) chanceToMatter(runs map[*function]float64) map[*function]floa
 // trace records: the result of a write, the roles that run, or the owner of a timer.
 func (a *analysis) chanceOfEarlierDamage(step suspect.Step, f *function) float64 {
 	stores := func(field string) bool { return len(a.assignmentsIn(f, target{role: "durable", field: field})) > 0 }
-	isApply := strings.HasSuffix(f.name, ".apply")
+	isApply := strings.HasSuffix(f.name, ".apply") // such a method applies a write to the disk's state
 	stops := func(g *function) bool { return strings.Contains(g.name, ".stop") }
 	switch {
 	case step.Action == "CrashRestart" || a.target.isOnDisk:
@@ -121,18 +127,20 @@ func (a *analysis) chanceOfEarlierDamage(step suspect.Step, f *function) float64
 		} else if isApply {
 			return 0.9
 		}
-	case slices.Contains(a.target.effects, "Welcome"): // it has the node's copy of its checkpoint
-		if isApply && stores("state") || f.name == "Node.trackWrites" {
+	case slices.Contains(a.target.effects, "Welcome"): // a Welcome has the node's copy of its checkpoint
+		storesCheckpoint := isApply && stores("state")
+		if storesCheckpoint || f.name == "Node.trackWrites" {
 			return 0.9
 		}
 	case step.Found == "no such role": // the timer of a role that should have stopped
-		if stops(f) || !strings.Contains(f.name, ".Handle") && slices.ContainsFunc(f.callees(), stops) {
+		callsStop := !strings.Contains(f.name, ".Handle") && slices.ContainsFunc(f.callees(), stops)
+		if stops(f) || callsStop {
 			return 1
 		}
 	case step.Action == "Fire" && a.assignsTimers(f): // a timer that its role does not have
 		return 1
 	case a.target.role == "acceptor" && isApply && stores(a.target.field):
-		if slices.ContainsFunc(a.reached, (*function).runsOnce) { // a new Acceptor starts from the writes
+		if slices.ContainsFunc(a.reached, (*function).runsOnlyAtJoin) { // a new Acceptor starts from the writes
 			return 0.95
 		}
 	}

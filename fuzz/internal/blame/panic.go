@@ -7,6 +7,9 @@ import (
 	"multipaxos/checker/tracepage/suspect"
 )
 
+// This file finds the suspects of a panic in the protocol: the functions whose source a report
+// shows. Unlike a wrong step, a panic comes with a stack, so little has to be guessed.
+
 // maxFrames limits the functions of a stack whose source is shown. The fault may be a caller's,
 // such as a nil receiver, but the outer frames only dispatch.
 const maxFrames = 3
@@ -23,7 +26,7 @@ func (s *Source) suspectsOfPanic(stack []suspect.Frame) (suspects []suspect.Susp
 			if len(leads) == maxFrames || slices.ContainsFunc(leads, func(l lead) bool { return l.function == f }) {
 				continue
 			}
-			l := lead{function: f, lines: []int{frame.Line}}
+			l := lead{function: f, lines: []int{frame.Line}} // without a weight, it gets no helpers
 			e := marked(f.Excerpt, nil, l.lines)
 			if len(leads) == 0 {
 				e, l.weight = marked(f.Excerpt, l.lines, nil), 1

@@ -21,6 +21,13 @@ import (
 	"multipaxos/internal/system/ospath"
 )
 
+// This file reads the source of impl/paxos and of the TLA+ specification, at the time of a failure.
+// The result lists the protocol's functions, each with its text, its calls and its TLA+ operator.
+// The rest of the package searches that list for the code at fault.
+//
+// If the program runs with a known bug of package zoo, the bug's diff is applied first, so that a
+// report shows the code that has really run.
+
 // Paths below the module's root.
 const (
 	protocolDir = "impl/paxos"
@@ -176,7 +183,9 @@ func namesOf(f *ast.FuncDecl) (plain, traced string) {
 // resolve finds the calls of all functions.
 func (s *Source) resolve(files []*ast.File) {
 	s.info = types.Info{
-		Types: map[ast.Expr]types.TypeAndValue{}, Defs: map[*ast.Ident]types.Object{}, Uses: map[*ast.Ident]types.Object{},
+		Types: map[ast.Expr]types.TypeAndValue{},
+		Defs:  map[*ast.Ident]types.Object{},
+		Uses:  map[*ast.Ident]types.Object{},
 	}
 	// Without an importer, all uses of the standard library are errors. They do not matter here.
 	config := types.Config{Error: func(error) {}}

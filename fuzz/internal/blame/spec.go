@@ -10,10 +10,17 @@ import (
 	"multipaxos/checker/tracepage/suspect"
 )
 
+// This file reads the operators of the TLA+ specification, and links them to the Go functions of
+// the protocol. A function claims an operator by a line "Spec: Name" in its comment.
+//
+// A bug may have deleted a call, which the Go code then no longer shows. But the function's
+// operator still uses the operator of the callee, so the search for suspects follows those uses
+// too.
+
 // An operator is a definition of the specification.
 type operator struct {
 	suspect.Excerpt
-	implementations []*function
+	implementations []*function // the functions that claim it
 }
 
 var identifier = regexp.MustCompile(`\w+`)

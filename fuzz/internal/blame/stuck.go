@@ -9,16 +9,24 @@ import (
 	"multipaxos/checker/tracepage/suspect"
 )
 
-// The specification leaves open when a timer acts, so a cluster can be stuck without a wrong step.
-// Unless a timer is lost, these functions and their helpers decide that.
+// This file finds the suspects for a cluster that is stuck: the functions of the protocol whose
+// source a report shows. The specification leaves open when a timer acts, so a cluster can be stuck
+// without any wrong step to start from.
+//
+// If a role has lost a timer, the suspects are the functions that should have set it. Otherwise
+// they are a fixed list: the rules for elections if no leader sends heartbeats, and else the rules
+// for routes.
+
+// electionRules and routeRules decide when a node campaigns, and to which node it sends its
+// commands.
 var (
 	electionRules = []string{
 		"Replica.watchLeader", "Replica.watchSilence", "Replica.HandleStalled", "Replica.campaignIfWanted",
 		"Replica.trustLeader", "Replica.nextTrial",
 	}
 	routeRules = []string{
-		"Replica.watchRoute", "Replica.FollowNext", "Replica.followHeartbeat", "Replica.noteProgress", "Replica.watchGap",
-		"Replica.watchLeader",
+		"Replica.watchRoute", "Replica.FollowNext", "Replica.followHeartbeat", "Replica.noteProgress",
+		"Replica.watchGap", "Replica.watchLeader",
 	}
 )
 

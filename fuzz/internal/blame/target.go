@@ -11,16 +11,19 @@ import (
 	"multipaxos/checker/tracepage/suspect"
 )
 
-// This file finds the lines that assign what differs. A trace spells a field acceptor.ballot_num,
-// the code Acceptor.BallotNum, and the specification acceptor.ballotNum, so names are compared in
-// lower case and without underscores.
+// After a wrong step, the trace validator reports what differs from the specification: a field, a
+// message or a response. That is the target. This file finds the lines of Go and of TLA+ that
+// assign the target, or that send it.
+//
+// A trace spells a field acceptor.ballot_num, the code Acceptor.BallotNum, and the specification
+// acceptor.ballotNum, so names are compared in lower case and without underscores.
 
 // A target is what differs after a wrong step: a field of a role, or an effect.
 type target struct {
-	role, field string // field is empty for a table of roles, such as the Commanders
-	mayBeAbsent bool   // the role itself may be missing, or too much
-	isUnset     bool   // the code has left the zero value
-	isOnDisk    bool
+	role, field string   // field is empty for a table of roles, such as the Commanders
+	mayBeAbsent bool     // the role itself may be missing, or exist although it should not
+	isUnset     bool     // the code has left the zero value
+	isOnDisk    bool     // the field is on the disk, and not in memory
 	effects     []string // the types of the messages or responses
 }
 
@@ -32,9 +35,9 @@ var (
 	messageType = regexp.MustCompile(`^N\d+->N\d+ (\w+)`)
 )
 
-// argumentTargets has what each invariant of the argument for safety restricts. Its verdict names
-// no field.
-var argumentTargets = map[string]target{
+// invariantTargets has the target for each invariant of the argument for safety, because the report
+// of a broken invariant names no field.
+var invariantTargets = map[string]target{
 	"AcceptorsTellTruth": {effects: []string{"Promise", "Accepted", "Told"}},
 	"LeadersPromised":    {role: "leader", field: "active"},
 	"ChosenInOneBallot":  {effects: []string{"Decision"}},
@@ -45,7 +48,7 @@ var argumentTargets = map[string]target{
 }
 
 func targetOf(step suspect.Step) (t target) {
-	if t, ok := argumentTargets[step.Conjunct]; ok {
+	if t, ok := invariantTargets[step.Conjunct]; ok {
 		return t
 	}
 	switch step.Conjunct {
@@ -81,9 +84,12 @@ func (t target) isField(structure, field string) bool {
 	case t.isOnDisk:
 		return false
 	case t.field == "":
-		return holdsRole || fold(structure)+"s" == t.role && ast.IsExported(field)
+		isOfElement := fold(structure)+"s" == t.role && ast.IsExported(field) // as in Commander.Slot
+		return holdsRole || isOfElement
+	case holdsRole && t.mayBeAbsent:
+		return true
 	}
-	return holdsRole && t.mayBeAbsent || fold(structure) == t.role && (fold(field) == t.field || t.field == anyField)
+	return fold(structure) == t.role && (fold(field) == t.field || t.field == anyField)
 }
 
 // assignmentsIn returns the lines of f that assign t.
@@ -162,12 +168,13 @@ func (s *Source) initializations(literal *ast.CompositeLit, t target) []int {
 
 // linesOf returns the lines of an operator that assign t.
 func (t target) linesOf(o *operator) (lines []int) {
-	replacesRole := false
+	replacesRole := false // a line so far has begun a new record for the role
 	for _, l := range o.Lines {
 		code := strings.ToLower(withoutComment(l))
 		has := func(text string) bool { return strings.Contains(code, text) }
 		sends := func(effect string) bool {
-			return has(`type |-> "`+fold(effect)+`"`) || effect == "Answer" && has("!.answers =")
+			responds := effect == "Answer" && has("!.answers =")
+			return responds || has(`type |-> "`+fold(effect)+`"`)
 		}
 
 		role := "!." + t.role
@@ -179,7 +186,9 @@ func (t target) linesOf(o *operator) (lines []int) {
 		case t.field == "":
 			assigns = has(role+" =") || has(role+"[")
 		default:
-			assigns = has(role+"."+t.field+" =") || replacesRole && has(t.field+" |->") || t.mayBeAbsent && has(role+" =")
+			setsInNewRecord := replacesRole && has(t.field+" |->")
+			setsWholeRole := t.mayBeAbsent && has(role+" =")
+			assigns = has(role+"."+t.field+" =") || setsInNewRecord || setsWholeRole
 		}
 		if assigns {
 			lines = append(lines, l.Number)

@@ -28,13 +28,13 @@ type Run struct {
 	Verdict tracepage.Verdict
 	History *linear.History
 	Report  *linear.Report
-	Trace   func() (*trace.Reader, error)
-	Notes   []string
-	Bug     string        // the ID and title of the injected bug, if any
-	Stuck   *probe.Report // nil unless the cluster is stuck
+	Trace   func() (*trace.Reader, error) // opens the run's trace
+	Notes   []string                      // sentences for the reader of the page
+	Bug     string                        // the ID and title of the injected bug, if any
+	Stuck   *probe.Report                 // nil unless the cluster is stuck
 
-	// RepeatsAfter is the event after which a stuck run only repeats itself, or 0. The list of events
-	// ends there.
+	// RepeatsAfter is the event after which a stuck run only repeats itself, or 0. The list of
+	// events ends there.
 	RepeatsAfter uint64
 
 	TracePage   string // TracePage is the name of the trace page, if there is one.
@@ -52,26 +52,29 @@ const maxListed = 400
 // maxReceived keeps a message with many votes from pushing the drawing off the first screen.
 const maxReceived = 160
 
-// A stage is a finding, as a link of the chain from the cause to the response.
+// A stage is one entry of the banner. The stages are the run's findings, that is, its violations,
+// in their order from the first wrong step to the wrong response.
 type stage struct {
 	tracepage.Finding
-	Title, Sentence string
-	Place           string // its name in a link to the playground
-	SharesEvent     bool   // another finding has the same event, so that a link must name this one
+	Title       string
+	Sentence    string // describes the event of the finding
+	Place       string // its name in a link to the playground
+	SharesEvent bool   // another finding has the same event, so that a link must name this one
 }
 
+// An event is one line in the list of the run's events.
 type event struct {
 	Text     string
-	IsMarked bool
+	IsMarked bool // a finding has this event
 }
 
 // content has the fields of the templates.
 type content struct {
 	Run
-	Loss   string
+	Loss   string // see describeLoss
 	Stages []stage
 	Events []event
-	Slot   *slotTable
+	Slot   *slotTable // nil unless a slot was decided twice
 
 	Listings []listing
 	Stack    []string // the calls of a panic
@@ -95,7 +98,7 @@ var templates = template.Must(template.New("page").
 // isComment reports whether a line is part of the comment above an operator.
 func isComment(line string) bool { return strings.HasPrefix(line, `\*`) }
 
-// Story returns the parts of the page.
+// Story returns the texts and figures that package linear puts around Porcupine's drawing.
 func (r Run) Story() (linear.Story, error) {
 	story := r.Verdict.Story(r.TracePage)
 	story.Page = r.TracePage
@@ -194,8 +197,8 @@ func (c *content) listingOf(f tracepage.Finding) (l listing) {
 		l.Heading = "The step that breaks " + f.Invariant +
 			", in Go and in TLA+; the mistake may lie in an earlier step"
 	case f.Property == tracepage.Refinement:
-		l.Heading, l.Marked = "A guess at the Go code of the first wrong step, and what TLA+ specifies", describeMarks(f.Field)
-		l.IsWrongStep = true
+		l.Heading = "A guess at the Go code of the first wrong step, and what TLA+ specifies"
+		l.Marked, l.IsWrongStep = describeMarks(f.Field), true
 	case len(f.Stack) > 0:
 		l.Heading = "The line that panicked, and its callers"
 	case c.Stuck != nil && len(c.Stuck.LostTimers) > 0:

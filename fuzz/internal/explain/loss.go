@@ -10,6 +10,10 @@ import (
 	"multipaxos/impl/paxos"
 )
 
+// This file puts a wrong response into words, for the banner of a failing run's page: what the
+// client got, what it should have got, and which lost or repeated operation would explain the
+// difference.
+
 // maxOperations limits the histories in which describeLoss looks for the lost operations. Its cost
 // is quadratic.
 const maxOperations = 100
@@ -45,8 +49,10 @@ func describeLoss(h *linear.History, wrong *linear.Operation) string {
 		for _, op := range slices.Concat(before...) {
 			m.Apply(op.Input)
 		}
-		answer, isReader := paxos.Query(m, wrong.Input)
-		return isReader && answer == wrong.Output || m.Apply(wrong.Input) == wrong.Output
+		if answer, isRead := paxos.Query(m, wrong.Input); isRead && answer == wrong.Output {
+			return true
+		}
+		return m.Apply(wrong.Input) == wrong.Output
 	}
 	if explains(acknowledged) {
 		return ""
@@ -65,7 +71,8 @@ func describeLoss(h *linear.History, wrong *linear.Operation) string {
 	}
 	for _, op := range append([]linear.Operation{*wrong}, acknowledged...) {
 		if explains(acknowledged, []linear.Operation{op}) {
-			return fmt.Sprintf("It is as if client %d’s %s had been executed twice.", op.Client, narrate.Quote(op.Input))
+			return fmt.Sprintf("It is as if client %d’s %s had been executed twice.",
+				op.Client, narrate.Quote(op.Input))
 		}
 	}
 	return ""

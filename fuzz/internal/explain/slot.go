@@ -9,6 +9,10 @@ import (
 	"multipaxos/impl/trace/ballots"
 )
 
+// This file builds the table that a failing run's page shows when a slot was decided twice. The
+// table has a row for each ballot and a column for each node, so a reader sees which promise or
+// vote let the second value in. page.html draws it.
+
 // A slotTable shows what each acceptor did in each ballot of a slot, as the playground does.
 type slotTable struct {
 	Number   paxos.Slot
@@ -18,12 +22,14 @@ type slotTable struct {
 	Omitted  int // the number of ballots that decided nothing, and have no row
 }
 
+// A round is the row of one ballot.
 type round struct {
 	ballots.Round
-	Value string
+	Value string // a label for the value that was proposed
 	Cells []cell // one for each node
 }
 
+// A cell says what one node did in one ballot.
 type cell struct {
 	Promised, Voted, Refused bool
 	Reported                 string // the vote that came with the promise, if any

@@ -11,16 +11,23 @@ import (
 	"multipaxos/impl/trace/ballots"
 )
 
-// A timeline places the leaders and decisions of a trace among the events of its history, whose
-// order is the time of Porcupine's drawing.
+// This file adds bars to Porcupine's drawing of a run: one for each period in which a node leads,
+// and one for each decision of a slot that was decided twice.
+//
+// Those facts come from the trace, which has the nodes' steps. But the drawing shows the history,
+// which has the clients' calls, and its axis is not a time: event i of the history is at
+// i*figure.Scale. So this file reads both records in step, and gives each bar a moment on that
+// axis, between two events of the history.
+
+// A timeline places the leaders and decisions of a trace among the events of its history.
 type timeline struct {
 	history  []linear.Event
-	position int   // that of the first event of the history that has not happened yet
-	moment   int64 // the latest that a bar has got
-	run      ballots.Run
+	position int         // the index of the first event of the history that has not happened yet
+	moment   int64       // the latest moment that was given to a bar
+	run      ballots.Run // the promises, votes and decisions so far
 
 	leaders []figure.Bar
-	leading [paxos.MaxAddress + 1]term
+	leading [paxos.MaxAddress + 1]term // the current term of each node
 	decided map[paxos.Slot][]figure.Bar
 }
 
@@ -30,6 +37,7 @@ type term struct {
 	bar    int          // its index in leaders
 }
 
+// follow adds the next event of the trace.
 func (t *timeline) follow(e *trace.Event) {
 	var ballot paxos.Ballot
 	if l := e.State.Leader; l != nil && l.Active {
@@ -53,7 +61,9 @@ func (t *timeline) advance(e *trace.Event, isElection bool) {
 		t.position++
 	}
 	for i := t.position; i < len(t.history) && t.history[i].Time == e.Time; i++ {
-		if h := &t.history[i]; h.Node == e.Node.String() && (causes(e, h) || isElection && h.Note == linear.NoteLeader) {
+		h := &t.history[i]
+		recordsElection := isElection && h.Note == linear.NoteLeader
+		if h.Node == e.Node.String() && (recordsElection || isRecordedBy(e, h)) {
 			t.position = i + 1
 			return
 		}
@@ -69,8 +79,8 @@ func (t *timeline) nextMoment() int64 {
 	return t.moment
 }
 
-// causes reports whether h records an event of its node.
-func causes(e *trace.Event, h *linear.Event) bool {
+// isRecordedBy reports whether h is the history's record of e. Both must be of the same node.
+func isRecordedBy(e *trace.Event, h *linear.Event) bool {
 	switch h.Kind {
 	case linear.Call:
 		return e.Command != nil && uint64(e.Command.Client) == h.Client && e.Command.Seq == h.Seq

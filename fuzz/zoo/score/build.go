@@ -16,6 +16,11 @@ import (
 	"multipaxos/internal/text/progress"
 )
 
+// This file builds and runs programs that contain mutants, the known bugs of package zoo. A checker
+// can only examine the protocol that its own program was compiled with, so each measurement runs in
+// a child process. All mutants are compiled into one executable, and each child enables one of
+// them.
+
 // checkPackage is the program that the measurements build with mutants.
 const checkPackage = "./checker/cmd/check"
 
@@ -94,11 +99,14 @@ func runForJSON[T any](ctx context.Context, program mutatedProgram, args ...stri
 	}
 	cmd.Env = append(cmd.Env, "GOMAXPROCS=1") // otherwise idle work of the garbage collector counts as CPU time
 	output, err := cmd.Output()
-	if exit := new(exec.ExitError); err != nil && !(errors.As(err, &exit) && exit.ExitCode() == 1) {
-		if exit != nil {
-			output = exit.Stderr
+	exit, hasExited := errors.AsType[*exec.ExitError](err)
+	foundBug := hasExited && exit.ExitCode() == 1
+	if err != nil && !foundBug {
+		var stderr []byte
+		if hasExited {
+			stderr = exit.Stderr
 		}
-		return nil, fmt.Errorf("the mutated program: %w: %s", err, bytes.TrimSpace(output))
+		return nil, fmt.Errorf("the mutated program: %w: %s", err, bytes.TrimSpace(stderr))
 	}
 	for decoder := json.NewDecoder(bytes.NewReader(output)); decoder.More(); {
 		var x T

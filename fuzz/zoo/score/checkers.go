@@ -21,7 +21,13 @@ import (
 	"multipaxos/internal/system/ospath"
 )
 
-// The checkers of a soak. checkerValidator does its own runs; the others share theirs.
+// This file has most of the hunts. A hunt is one search for a mutant, by one or a few of the
+// project's checkers; Hunts in score.go lists them. Each hunt runs the protocol that this program
+// was built with, and records the first failure that each of its checkers reports. It ends when all
+// of them have reported one, or when its CPU time is used up.
+
+// The checkers that judge the seeds of check soak. checkerValidator does its own runs; the others
+// share theirs.
 const (
 	checkerInvariants = "invariants"
 	checkerLiveness   = "liveness"
@@ -106,8 +112,9 @@ func searchGuided(ctx context.Context, o Options, f *findings) error {
 func exploreModels(ctx context.Context, _ Options, f *findings) error {
 	for states := 30_000; !f.done(ctx) && states < 1<<30; states *= 10 {
 		for _, m := range explore.Models {
-			if f.done(ctx) || m.States > 0 && m.States < states/10 {
-				continue // the hunt is over, or the model is already exhausted
+			isExhausted := m.States > 0 && m.States < states/10 // an earlier limit has covered it
+			if f.done(ctx) || isExhausted {
+				continue
 			}
 			out, err := explore.Run(ctx, io.Discard,
 				explore.Options{Model: m, MaxStates: states, Symmetry: true, Reduction: true})
@@ -130,7 +137,8 @@ func explorerFinding(model string, out explore.Outcome) string {
 	return ""
 }
 
-// replayWalks replays walks that TLC recorded with the correct protocol.
+// replayWalks replays, on the protocol, random behaviors of the TLA+ specification that TLC has
+// recorded.
 func replayWalks(ctx context.Context, o Options, f *findings) error {
 	files, err := ospath.Glob(o.Walks, "*.ndjson")
 	if err == nil && len(files) == 0 {

@@ -20,6 +20,11 @@ import (
 	"multipaxos/internal/text/progress"
 )
 
+// This file fills the gallery in histories/, which has one short saved run for each mutant of
+// package zoo. Finding such a run can take minutes, so a saved run is kept for as long as it still
+// shows its bug. Otherwise a new one comes from a handwritten script, from the old schedule, or
+// from a random search, and is shrunk by package triage.
+
 // harmless says why a mutant cannot violate an invariant or stall a simulated cluster. Its saved
 // run shows only the wrong step.
 var harmless = map[string]string{
@@ -32,8 +37,8 @@ var harmless = map[string]string{
 		"the slot, or the leader has adopted one and decides it.",
 }
 
-// FileBugs runs 'check dev gallery --here BUG', which calls FileBug, in a build with each of the
-// bugs.
+// FileBugs saves a run of each bug in the gallery. It runs 'check dev gallery --here BUG', which
+// calls FileBug, in a build with that bug.
 func FileBugs(ctx context.Context, bugs []zoo.Bug, limit time.Duration) error {
 	return withAllMutants(ctx, checkPackage, zoo.BuildTogether, func(program *zoo.Together) error {
 		return fileEach(ctx, program, bugs, limit)
@@ -65,7 +70,7 @@ func FileBug(ctx context.Context, w io.Writer, dir string, bug zoo.Bug, limit ti
 	if err != nil {
 		return err
 	}
-	if file == nil || isAboutQuorums(bug) && file.Repro.Schedule != nil && file.Repro.Schedule.Nodes == 1 {
+	if file == nil || hidesPoint(file, bug) {
 		if file, err = findRun(ctx, bug, stale, limit); err != nil {
 			return err
 		}
@@ -83,7 +88,11 @@ func FileBug(ctx context.Context, w io.Writer, dir string, bug zoo.Bug, limit ti
 	return err
 }
 
-// isAboutQuorums reports whether a run of a single node would hide the point of a bug.
+// hidesPoint reports whether a run has a single node, although the bug is about quorums.
+func hidesPoint(file *savedrun.File, bug zoo.Bug) bool {
+	return isAboutQuorums(bug) && file.Repro.Schedule != nil && file.Repro.Schedule.Nodes == 1
+}
+
 func isAboutQuorums(bug zoo.Bug) bool {
 	return strings.Contains(bug.Title, "quorum") || strings.Contains(bug.Title, "majority")
 }

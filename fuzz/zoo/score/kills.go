@@ -18,17 +18,24 @@ import (
 	"multipaxos/internal/mutant"
 )
 
+// This file measures the kill table: for each mutant of package zoo, which checkers find it, and
+// after how much CPU time. In mutation testing, a checker that finds a mutant kills it, and a
+// mutant that nothing finds survives.
+//
+// Each mutant gets a program of its own (see build.go), in which the hunts run one after another. A
+// hunt is one search for the mutant, by one or a few checkers.
+
 // Kills measures which checkers find which bugs, in what time.
 type Kills struct {
-	Hunts    []string
+	Hunts    []string      // the names of the hunts to run; Tests counts as one
 	Limit    time.Duration // CPU time of each hunt
 	Workers  int           // number of mutants measured concurrently
 	Document string        // if set, its section Part and its DataFile are updated after each mutant
 	Walks    string        // directory of schedules for the hunt "replay"; if empty, TLC generates them
-	Missed   bool          // only bugs that, according to the data file, no checker found
+	Missed   bool          // measure only the bugs that no checker has found, by the data file
 	Empty    bool          // run only the hunts whose cell in the data file is empty
 
-	mutex sync.Mutex
+	mutex sync.Mutex // guards table
 	table Table
 }
 
@@ -60,13 +67,13 @@ func (k *Kills) Measure(ctx context.Context, bugs []zoo.Bug) (text string, survi
 			return "", nil, err
 		}
 	}
-	open := slices.DeleteFunc(slices.Clone(bugs), func(b zoo.Bug) bool { return len(k.pendingHunts(b.ID)) == 0 })
+	pending := slices.DeleteFunc(slices.Clone(bugs), func(b zoo.Bug) bool { return len(k.pendingHunts(b.ID)) == 0 })
 	measureAll := func(tests *zoo.Together) error {
-		return eachMutant(ctx, open, k.Workers, func(program mutatedProgram) error {
+		return eachMutant(ctx, pending, k.Workers, func(program mutatedProgram) error {
 			return k.measure(ctx, program, mutatedProgram{tests, program.bug})
 		})
 	}
-	if slices.Contains(k.Hunts, Tests) && len(open) > 0 {
+	if slices.Contains(k.Hunts, Tests) && len(pending) > 0 {
 		err = withProtocolTests(ctx, measureAll)
 	} else {
 		err = measureAll(nil)
@@ -123,11 +130,11 @@ func (k *Kills) measure(ctx context.Context, program, tests mutatedProgram) erro
 	k.mutex.Unlock()
 	var found []Finding
 	for _, name := range hunts {
-		of, err := k.hunt(ctx, program, tests, name)
+		findings, err := k.hunt(ctx, program, tests, name)
 		if err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
-		found = append(found, of...)
+		found = append(found, findings...)
 	}
 	k.mutex.Lock()
 	defer k.mutex.Unlock()
@@ -158,7 +165,7 @@ func withProtocolTests(ctx context.Context, do func(*zoo.Together) error) error 
 	})
 }
 
-var failed = regexp.MustCompile(`(?m)^ *--- FAIL: (\S+)`)
+var failedTest = regexp.MustCompile(`(?m)^ *--- FAIL: (\S+)`)
 
 // runTests runs the tests of impl/paxos, built with a mutant, and returns a finding if any fails.
 func runTests(ctx context.Context, tests mutatedProgram) ([]Finding, error) {
@@ -170,7 +177,7 @@ func runTests(ctx context.Context, tests mutatedProgram) ([]Finding, error) {
 	if err != nil || o.Passed {
 		return nil, err
 	}
-	text := fmt.Sprintf("%d fail", len(failed.FindAll(o.Output, -1)))
+	text := fmt.Sprintf("%d fail", len(failedTest.FindAll(o.Output, -1)))
 	if bytes.Contains(o.Output, []byte("panic: test timed out")) {
 		text = "hangs"
 	}

@@ -8,8 +8,12 @@ import (
 
 	"multipaxos/fuzz/episode"
 	"multipaxos/fuzz/runs"
-	probing "multipaxos/impl/sim/probe"
+	"multipaxos/impl/sim/probe"
 )
+
+// This file has the hunt "progress", a search for the mutants that stall a cluster without breaking
+// safety. It uses probes. A probe takes a state of a run, and demands that one call completes in
+// time although some faults remain.
 
 // savedProbes has schedules that fail with the mutant of the same name. Random probes take
 // thousands of calls to find some of those.
@@ -45,7 +49,7 @@ func checkProgress(ctx context.Context, _ Options, f *findings) error {
 
 	for seed := uint64(1); !f.done(ctx); seed++ {
 		o, err := episode.Walk{Seed: seed, Machine: "kv", Adapt: unchecked}.WithProbes().Run()
-		if errors.Is(err, probing.ErrDiverged) {
+		if errors.Is(err, probe.ErrDiverged) {
 			continue // the mutant makes runs non-deterministic, or its disk differs from its memory
 		} else if err != nil {
 			return err

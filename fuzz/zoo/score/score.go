@@ -31,7 +31,7 @@ type Options struct {
 	Walks string        // a directory with schedules for the hunt "replay"
 }
 
-// Hunt runs some checkers on the same runs of the protocol.
+// A Hunt is one search for a bug: it runs the protocol, and lets some checkers judge the same runs.
 type Hunt struct {
 	Name     string
 	Checkers []string
@@ -45,7 +45,7 @@ var Hunts = []Hunt{
 	{"search", []string{"search"}, searchGuided},
 	{"explore", []string{"explorer"}, exploreModels},
 	{"replay", []string{"replay"}, replayWalks},
-	{"probe", []string{"probe"}, probe},
+	{"probe", []string{"probe"}, feedBadInput},
 	{"repeat", []string{"repeat"}, checkDeterminism},
 	{"life", []string{"long life"}, longLife},
 	{"progress", []string{"progress"}, checkProgress},
@@ -88,9 +88,9 @@ func (h Hunt) hangChecker() string {
 
 // findings collects the first finding of each checker.
 type findings struct {
-	start  time.Duration
-	limit  time.Duration
-	wanted []string
+	start  time.Duration // the CPU time of the process when the hunt began
+	limit  time.Duration // see Options
+	wanted []string      // the hunt's checkers
 	list   []Finding
 }
 

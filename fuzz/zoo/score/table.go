@@ -17,7 +17,9 @@ import (
 	"multipaxos/internal/text/textfile"
 )
 
-// Table is a kill table: the time that each checker needed for each bug.
+// A Table says which checkers find which mutants. It has a row for each mutant, and a column for
+// each checker. A cell is the CPU time in seconds and the property that failed, as in "0.35
+// Agreement". It is Nothing if the checker has found nothing, and empty if that was not measured.
 type Table map[string]map[string]string // cells by bug and column
 
 // columns returns the names of the columns that follow the mutant's ID.

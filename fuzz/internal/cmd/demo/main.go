@@ -1,5 +1,6 @@
-// Demo is 'check demo' without the rest of that program, which has the server, the prover and every
-// checker. make demo runs it, and then builds check.
+// Demo runs a simulated cluster through crashes and partitions, checks the run, and draws it and a
+// second, small run. It is 'check demo' without the rest of that program, which has the server, the
+// prover and every checker, and takes long to compile. make demo runs it, and then builds check.
 //
 // It exits with code 1 if a run fails, and 2 after an error.
 package main

@@ -99,6 +99,7 @@ func fuzzTime(text string) (string, error) {
 	return limit, nil
 }
 
+// A target is a fuzz function, and the directory of its package.
 type target struct{ dir, name string }
 
 func (t target) runsProtocol() bool {
@@ -136,7 +137,8 @@ func findTargets(module fs.FS, selected *regexp.Regexp) (targets []target, err e
 func (t target) args(limit, goCache string) []string {
 	name := "^" + t.name + "$"
 	if !t.runsProtocol() {
-		return []string{"test", "-run", "^$", "-fuzz", name, "-fuzztime", limit, "-fuzzminimizetime", "10x", "./" + t.dir}
+		return []string{"test", "-run", "^$", "-fuzz", name, "-fuzztime", limit,
+			"-fuzzminimizetime", "10x", "./" + t.dir}
 	}
 	// The flags follow -args, so that the go command does not instrument all packages. Without -v
 	// it would print nothing until the end.
@@ -172,7 +174,8 @@ func (t target) command(limit string) string {
 
 var inputID = regexp.MustCompile(`(?:-run=|seed corpus entry: )(Fuzz\w+/\S+)`)
 
-// workerDied reports whether a worker died for an unknown reason. Package fuzz recognizes one.
+// workerDied reports whether a worker process died for an unknown reason. If package fuzz knows the
+// reason, it prints "a worker died of".
 func workerDied(log string) bool {
 	return strings.Contains(log, "hung or terminated unexpectedly") && !strings.Contains(log, "a worker died of")
 }

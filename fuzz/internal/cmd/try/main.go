@@ -1,6 +1,9 @@
-// Try is the search of 'check search --refine=false', without the rest of that program, which takes
-// long to compile after an edit of the protocol. make try runs it. With -replay, it instead repeats
-// a saved run or a schedule.
+// Try searches an edited protocol for harm: a failure that clients can suffer, such as a wrong
+// response. It allows the code to differ from the specification. make try runs it. With -replay, it
+// instead repeats a saved run or a schedule.
+//
+// It is the search of 'check search --refine=false', without the rest of that program, which takes
+// long to compile after an edit of the protocol.
 //
 // It exits with code 1 if it finds harm or a broken rule, and 2 after an error.
 package main

@@ -13,14 +13,19 @@ import (
 	"multipaxos/internal/system/stall"
 )
 
-// probes is the number of clusters that probe runs.
-const probes = 200
+// This file has the hunt "probe", a search for the mutants that only bad input reveals: a command
+// that makes the state machine panic, or a message that a node must reject. Ordinary simulated runs
+// have neither. Despite its name, the hunt has nothing to do with the probes of progress in
+// progress.go.
 
-// probe runs clusters with commands that make the state machine panic, and with messages that nodes
-// must reject. Ordinary simulated runs have neither.
-func probe(ctx context.Context, _ Options, f *findings) error {
-	for seed := uint64(1); seed <= probes && !f.done(ctx); seed++ {
-		p := &prober{r: rand.New(rand.NewPCG(seed, 0)), left: 200}
+// badInputRuns is the number of clusters that feedBadInput runs.
+const badInputRuns = 200
+
+// feedBadInput runs clusters whose clients sometimes make the state machine panic, and whose nodes
+// are offered invalid messages.
+func feedBadInput(ctx context.Context, _ Options, f *findings) error {
+	for seed := uint64(1); seed <= badInputRuns && !f.done(ctx); seed++ {
+		p := &invalidSender{r: rand.New(rand.NewPCG(seed, 0)), left: 200}
 		result, err := sim.Run(sim.Options{
 			Nodes: 3, Clients: 2, Operations: 10, Scheduler: p, MaxSteps: 100_000,
 			Watch:      stall.Watch{Hurry: ctx.Done()},
@@ -56,15 +61,15 @@ func (m *panickyCounter) Restore(snapshot string) (err error) {
 	return err
 }
 
-// prober is a Scheduler that draws random acts. Before each, it gives a copy of a node a message
-// that the node must reject.
-type prober struct {
+// An invalidSender is a sim.Scheduler that draws random acts. Before each, it gives a copy of a
+// node a message that the node must reject.
+type invalidSender struct {
 	r     *rand.Rand
-	left  int
-	found string
+	left  int    // the number of acts that remain
+	found string // describes an invalid message that a node has accepted, or is ""
 }
 
-func (p *prober) Next(v sim.View) (sim.Act, bool) {
+func (p *invalidSender) Next(v sim.View) (sim.Act, bool) {
 	if p.left == 0 || p.found != "" {
 		return sim.Act{}, false
 	}
@@ -78,35 +83,35 @@ func (p *prober) Next(v sim.View) (sim.Act, bool) {
 		How: uint8(p.r.Uint32())}, true
 }
 
-func (p *prober) expectRejected(n *paxos.Node, e paxos.Envelope) {
+func (p *invalidSender) expectRejected(n *paxos.Node, e paxos.Envelope) {
 	if err := n.Receive(e, &paxos.Out{}); err == nil {
 		p.found = fmt.Sprintf("Refused: %v accepted the invalid message %v of configuration %d", n.Self, e, e.Config)
 	}
 }
 
 // invalidMessage returns a message with one defect.
-func (p *prober) invalidMessage(from, to paxos.Address) paxos.Envelope {
+func (p *invalidSender) invalidMessage(from, to paxos.Address) paxos.Envelope {
 	const stranger = paxos.Address(paxos.MaxAddress + 1) // no node has this address
 	b := func(n uint64, leader paxos.Address) paxos.Ballot { return paxos.Ballot{N: n, Leader: leader} }
-	checkPackage := paxos.Proposal{Caller: from, ClientID: 1, Seq: 1, Input: "count"}
-	theirs := checkPackage
-	theirs.Caller = stranger
+	command := paxos.Proposal{Caller: from, ClientID: 1, Seq: 1, Input: "count"}
+	foreignCommand := command
+	foreignCommand.Caller = stranger
 	e := paxos.Envelope{Config: 1, From: from, To: to,
-		Message: paxos.Accept{Slot: 1, BallotNum: b(9, from), Proposal: checkPackage}}
+		Message: paxos.Accept{Slot: 1, BallotNum: b(9, from), Proposal: command}}
 	switch bad := []paxos.Message{
-		paxos.Accept{BallotNum: b(9, from), Proposal: checkPackage},
-		paxos.Accept{Slot: 1, BallotNum: b(math.MaxUint64, from), Proposal: checkPackage},
-		paxos.Accept{Slot: 1, BallotNum: b(9, stranger), Proposal: checkPackage},
-		paxos.Accept{Slot: 1, BallotNum: b(9, from), Proposal: theirs},
+		paxos.Accept{BallotNum: b(9, from), Proposal: command},
+		paxos.Accept{Slot: 1, BallotNum: b(math.MaxUint64, from), Proposal: command},
+		paxos.Accept{Slot: 1, BallotNum: b(9, stranger), Proposal: command},
+		paxos.Accept{Slot: 1, BallotNum: b(9, from), Proposal: foreignCommand},
 		paxos.Prepare{BallotNum: b(9, from)},
 		paxos.Prepare{BallotNum: b(0, from), Slot: 1},
 		paxos.Promise{BallotNum: b(1, stranger)},
 		paxos.Accepted{BallotNum: b(1, to)},
 		paxos.Preempted{PreemptedBy: b(math.MaxUint64, from)},
 		paxos.Preempted{PreemptedBy: b(1, stranger)},
-		paxos.Propose{Proposal: checkPackage},
-		paxos.Propose{Slot: math.MaxUint64, Proposal: checkPackage},
-		paxos.Decision{Slot: 1, Proposal: theirs},
+		paxos.Propose{Proposal: command},
+		paxos.Propose{Slot: math.MaxUint64, Proposal: command},
+		paxos.Decision{Slot: 1, Proposal: foreignCommand},
 		paxos.Active{BallotNum: b(1, from)},
 		paxos.Active{BallotNum: b(1, stranger), Slot: 1},
 		paxos.Join{},
