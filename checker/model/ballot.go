@@ -1,7 +1,13 @@
 package model
 
-// This file numbers the ballots. A member that loses its disk forgets which ballots it has used, so
-// each of its disks gets different ballot numbers.
+// This file numbers the ballots. No ballot may be used twice, but a member that loses its disk
+// forgets which ballots it has used. So each of its disks gets different ballot numbers.
+//
+// The disks of a member are counted from 0, in the order in which the log gave them its vote. That
+// count is the disk's incarnation. Incarnation k owns the numbers 10000+k, 20000+k and so on.
+// Incarnation 0 also owns all numbers below 10000.
+//
+// A method with the receiver today is a rule that was different in old traces; see earlier.go.
 
 // BallotStride separates the ballot numbers of a member's disks: see BallotOwner.
 const BallotStride = 10_000
@@ -28,7 +34,7 @@ func BallotOwner(number int) int {
 }
 
 // nextBallot returns the lowest ballot of disk d of member n with a number above after.
-func (today) nextBallot(c *Config, votes Votes, n Address, d, after int) Ballot {
+func (t today) nextBallot(c *Config, votes Votes, n Address, d, after int) Ballot {
 	k := incarnation(votes, n, d)
 	own := max(after/BallotStride, 1)*BallotStride + k
 	switch {
@@ -47,17 +53,18 @@ func (c *Config) leaderNextBallot(x *Node, after int) Ballot {
 
 // leaderFenced reports whether the node's disk never leads again: the log has given its member's
 // vote to a later disk, or no ballot numbers are left for it.
-func (today) leaderFenced(c *Config, x *Node) bool {
+func (t today) leaderFenced(c *Config, x *Node) bool {
 	votes, d := x.Replica.Votes, x.Disk.Disk
 	return LatestDisk(votes, x.Self) != d || incarnation(votes, x.Self, d) >= BallotStride
 }
 
 // OwnsBallot reports whether the Leader's ballot number belongs to the node's disk.
-func (today) OwnsBallot(c *Config, x *Node) bool {
+func (t today) OwnsBallot(c *Config, x *Node) bool {
 	return BallotOwner(x.Leader.BallotNum.N) == incarnation(x.Replica.Votes, x.Self, x.Disk.Disk)
 }
 
-// Round is what Config.MaxBallot bounds. Each incarnation has one ballot number per round.
+// Round returns the round of a ballot, which Config.MaxBallot limits. For example, the numbers 1
+// and 10001 are in round 1, and 2, 20000 and 20001 are in round 2.
 func Round(b Ballot) int {
 	if b.N < BallotStride {
 		return b.N

@@ -1,5 +1,5 @@
-// Package model holds the specification, spec/MultiPaxos.tla, as a state machine in Go. It defines
-// the steps that a node may take. Checkers compare code and traces with it.
+// Package model is the Go specification: a copy of spec/MultiPaxos.tla as a state machine in Go. It
+// defines the steps that a node may take. Checkers compare code and traces with it.
 //
 // It is written from the specification alone, and has the same roles, actions and invariants under
 // the same names. A name that no other package needs begins in lower case.

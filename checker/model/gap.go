@@ -1,16 +1,23 @@
 package model
 
-// This file fills gaps, like gap.go of package paxos.
+// This file fills gaps, like gap.go of package paxos. A gap is a range of slots whose decisions a
+// Replica lacks, although it knows that later slots are in use. ReplicaAskMissing asks for one slot
+// at a time, which is slow if many slots were never proposed. So a second timer proposes for more
+// slots: the Replica's own earlier proposal, or else a no-op.
+//
+// A relay is a node that forwards proposals to the leader. Each rule changes the node x. A method
+// with the receiver today is a rule that was different in old traces; see earlier.go.
 
 // gapBatch is the most slots that one step fills.
 const gapBatch = 64
 
 // replicaAwaitBelow makes a relay wait for the slots below a proposal, which its sender needs.
-func (today) replicaAwaitBelow(c *Config, x *Node, slot int) {
+func (t today) replicaAwaitBelow(c *Config, x *Node, slot int) {
 	x.Replica.NextSlot = max(x.Replica.NextSlot, slot)
 }
 
-// replicaMayHaveGap reports whether ReplicaAskMissing may not be enough.
+// replicaMayHaveGap reports whether the Replica may lack more decisions than ReplicaAskMissing will
+// bring.
 func (c *Config) replicaMayHaveGap(x *Node) bool {
 	r := &x.Replica
 	if !x.Leader.Active && c.replicaDecided(x, r.NextSlot-1) {
@@ -24,7 +31,9 @@ func (c *Config) replicaMayHaveGap(x *Node) bool {
 	return r.Slot+1 < c.replicaFreeSlot(x)
 }
 
-// replicaFillGap proposes for the vacant slots at a leader, and elsewhere for the end of the gap.
+// replicaFillGap proposes for the slots of a gap. A node that leads proposes for each slot that has
+// neither a decision nor a proposal. Any other node proposes only for the last slot, which tells
+// the leader where the gap ends.
 func (c *Config) replicaFillGap(x *Node) {
 	r := &x.Replica
 	if !x.Leader.Active {

@@ -1,19 +1,26 @@
 package model
 
-// This file follows a disk from empty to learner, voter and removed, and has the rules of learners.
+// This file follows a disk through its life. A member's vote belongs to one disk at a time, so a
+// node on a new disk may not vote at once. It first joins as a learner, which executes and stores
+// the decisions. It then proposes that its disk get the vote, and is promoted to a voter when it
+// executes that decision.
+//
+// A leader addresses its Decisions and heartbeats only to members. So that a learner can keep up,
+// it may receive copies of those that a leader sends to itself.
 
 import "slices"
 
 // The stages of a disk, in the order in which it reaches them. It may skip some.
 const (
-	StageEmpty = iota
-	StageLearner
-	StageVoter
-	StageRemoved
-	StageSuperseded
+	StageEmpty      = iota // the node has not joined the cluster on this disk
+	StageLearner           // the log has not given the vote to the disk
+	StageVoter             // the log has given the vote to the disk
+	StageRemoved           // the log has removed the member
+	StageSuperseded        // the log has given the member's vote to a later disk
 )
 
-// diskStage returns the stage of disk d of member n. votes result from the slots below slot.
+// diskStage returns the stage of disk d of member n. votes is the membership after the slots below
+// slot.
 func diskStage(votes Votes, n Address, d, slot int) int {
 	switch {
 	case !hadVote(votes, n, d):
@@ -43,7 +50,7 @@ func (x *Node) Log() *Acceptor {
 }
 
 // nodeStoreDecision makes a slot's decision durable. A learner writes the record that an Acceptor
-// would. A node without a log stores nothing: it only repeats what was executed before.
+// would. A node has no log while it executes stored decisions again, and then stores nothing.
 func (c *Config) nodeStoreDecision(x *Node, slot int, p Proposal) {
 	switch log := &x.Disk.Log; {
 	case x.Acceptor.Running:

@@ -1,6 +1,13 @@
 package model
 
-// This file defines the quorums, like Voters.tla.
+// This file defines the quorums, like spec/Voters.tla. Paxos is safe because a quorum that elects a
+// leader (phase 1) or answers a read always shares a node with a quorum that decides a slot (phase
+// 2). Here all three kinds are majorities, but each has its own function, so that a variant of the
+// protocol can change one.
+//
+// The Is functions compare two sets of nodes. The others first look up the members of a slot in
+// votes, the history of the membership. A member has a seat in a slot if it counts toward the size
+// of that slot's quorums.
 
 // IsQuorum reports whether the set is a majority of the members.
 func IsQuorum(set, members Nodes) bool { return 2*set.Len() > members.Len() }
@@ -14,7 +21,8 @@ func IsPhase2Quorum(set, members Nodes) bool { return IsQuorum(set, members) }
 // IsReadQuorum reports whether the responses of the set complete a read.
 func IsReadQuorum(set, members Nodes) bool { return IsQuorum(set, members) }
 
-// Decide reports whether a set of members, each with its latest disk, is a majority in slot.
+// Decide reports whether set is a majority of the members in slot. A node of set counts only if its
+// latest disk has the vote in that slot.
 func Decide(votes Votes, set Nodes, slot int) bool { return IsQuorum(tally(votes, set, slot)) }
 
 // HasPhase1Quorum is like Decide, for IsPhase1Quorum.

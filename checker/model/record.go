@@ -7,7 +7,9 @@ import (
 	"unicode"
 )
 
-// This file maps the fields of the Go structs to those of the records in the specification.
+// This file maps the fields of the Go structs to those of the records in the TLA+ specification.
+// Code that reads TLC's states, or writes states for TLC, uses this mapping, so that it need not
+// list the fields again.
 
 // A RecordField is the name of a record's field, and its index in the struct.
 type RecordField struct {
@@ -18,7 +20,8 @@ type RecordField struct {
 var recordFields sync.Map // caches RecordFields by type
 
 // RecordFields returns the fields of the record that a struct stands for. A field has the name in
-// its tla tag, or else its Go name with the first letter in lower case.
+// its tla tag, or else its Go name with the first letter in lower case. A field with the tag "-" is
+// left out. So is Running, because in TLA+ a role that does not run is the value None.
 func RecordFields(t reflect.Type) (list []RecordField) {
 	if known, ok := recordFields.Load(t); ok {
 		return known.([]RecordField)

@@ -1,16 +1,23 @@
 package model
 
-import (
-	"slices"
-)
+// This file makes a model's state space smaller, like spec/Reduction.tla. It is no part of the
+// protocol. The specification keeps every message forever, so many states differ only in messages
+// that no longer matter. A model with Config.Reduced drops those. Start reading at Useful.
+//
+// A message counts if it can still have an effect. That depends on its receiver x, as the step
+// leaves it, and on mayCrash, which says that the model allows another crash. For a Prepare it also
+// depends on the sender: the Prepare is open while its sender still waits for the Promise.
 
-// A Reduced model keeps only messages that can still have an effect. That depends on the receiver
-// as the step leaves it. For a Prepare it also depends on the sender: open reports whether the
-// sender still waits for the Promise.
+import "slices"
 
 // ballotPrecedes states the order of ballots again. If the reduction used Less, a mistake there
 // would make it drop the very messages that show the mistake.
-func ballotPrecedes(b, c Ballot) bool { return b.N < c.N || b.N == c.N && b.Leader < c.Leader }
+func ballotPrecedes(b, c Ballot) bool {
+	if b.N == c.N {
+		return b.Leader < c.Leader
+	}
+	return b.N < c.N
+}
 
 // mayWelcome reports whether nodes can start on empty disks. Any Prepare or Accept may then get a
 // Welcome in response.
@@ -19,7 +26,8 @@ func (c *Config) mayWelcome() bool { return c.Founder != Nobody || c.MaxDisks > 
 // lowestBallot is a lower bound for the ballots of node x on its present disk.
 func (c *Config) lowestBallot(x *Node, mayCrash bool) Ballot {
 	restarted := Ballot{x.Disk.Scouted.N + 1, x.Self}
-	if !x.Leader.Running || mayCrash && ballotPrecedes(restarted, x.Leader.BallotNum) {
+	fallsInCrash := mayCrash && ballotPrecedes(restarted, x.Leader.BallotNum)
+	if !x.Leader.Running || fallsInCrash {
 		return restarted
 	}
 	return x.Leader.BallotNum
@@ -40,8 +48,10 @@ func (c *Config) acceptedCounts(x *Node, m *Message) bool {
 // prepareCounts reports whether the Acceptor can still promise, or send another Promise that
 // counts.
 func (c *Config) prepareCounts(x *Node, m *Message, open func(prepare *Message) bool) bool {
-	return !x.Acceptor.Running || ballotPrecedes(x.Acceptor.BallotNum, m.BallotNum) ||
-		x.Acceptor.BallotNum == m.BallotNum && open(m)
+	if !x.Acceptor.Running || ballotPrecedes(x.Acceptor.BallotNum, m.BallotNum) {
+		return true
+	}
+	return x.Acceptor.BallotNum == m.BallotNum && open(m)
 }
 
 // Open reports whether a Prepare would get a Promise that counts, and that was not sent yet.
@@ -53,9 +63,11 @@ func (c *Config) Open(s *State, prepare *Message) bool {
 
 // acceptCounts reports whether the Acceptor can still accept. Once it has, its Accepted was sent.
 func (c *Config) acceptCounts(x *Node, m *Message) bool {
+	if !x.Acceptor.Running {
+		return true
+	}
 	vote, voted := x.Acceptor.Accepted.Get(m.Slot)
-	return !x.Acceptor.Running ||
-		!ballotPrecedes(m.BallotNum, x.Acceptor.BallotNum) && !(voted && vote.BallotNum == m.BallotNum)
+	return !ballotPrecedes(m.BallotNum, x.Acceptor.BallotNum) && !(voted && vote.BallotNum == m.BallotNum)
 }
 
 // decisionCounts reports whether the node does not know the decision, or may forget it.
@@ -77,7 +89,8 @@ func (c *Config) Counts(x *Node, m *Message, mayCrash bool, open func(prepare *M
 	case Accepted:
 		return c.acceptedCounts(x, m)
 	case Preempted:
-		return c.DisksReturn && mayCrash || ballotPrecedes(c.lowestBallot(x, mayCrash), m.BallotNum)
+		mayReturnToOldDisk := c.DisksReturn && mayCrash
+		return mayReturnToOldDisk || ballotPrecedes(c.lowestBallot(x, mayCrash), m.BallotNum)
 	case Decision:
 		return c.decisionCounts(x, m, mayCrash)
 	case Told:
@@ -97,28 +110,29 @@ func (c *Config) Same(m Message) Message {
 	return m
 }
 
-// refusable stands for all messages from node n that node a can still reject.
+// refusable returns one Prepare that stands for all Prepares and Accepts from node n to node a that
+// no longer count. Node a can still reject them, and any of them gets the same Preempted.
 func (c *Config) refusable(n, a Address) Message {
 	return Message{Type: Prepare, From: n, To: a, BallotNum: Ballot{1, n}, Slot: 1}
 }
 
 // Useful returns the messages to x that the reduction keeps. The list may have duplicates.
 func (c *Config) Useful(x *Node, inbox []*Message, mayCrash bool, open func(prepare *Message) bool) (kept []Message) {
-	var asked, answered []Address
+	var senders, keptSenders []Address
 	for _, m := range inbox {
-		asks := m.Type == Prepare || m.Type == Accept
-		if asks {
-			asked = append(asked, m.From)
+		isRequest := m.Type == Prepare || m.Type == Accept
+		if isRequest {
+			senders = append(senders, m.From)
 		}
 		if c.Counts(x, m, mayCrash, open) {
 			kept = append(kept, c.Same(*m))
-			if asks {
-				answered = append(answered, m.From)
+			if isRequest {
+				keptSenders = append(keptSenders, m.From)
 			}
 		}
 	}
-	for _, from := range asked {
-		if !slices.Contains(answered, from) {
+	for _, from := range senders {
+		if !slices.Contains(keptSenders, from) {
 			kept = append(kept, c.refusable(from, x.Self))
 		}
 	}

@@ -1,12 +1,21 @@
 package model
 
-// ShelvedDisk is a disk that its node is not currently using.
+// This file has the three actions in which a node crashes and starts again. The node may start on
+// the same disk, on an empty disk, or on a disk that it used earlier. Each action gets the node in
+// a Cell, and calls yield for each state in which the node can come back.
+//
+// A node's durable state has two parts: its Acceptor, and a Disk with all the rest. Disk.Disk is
+// the disk's ID. With N nodes, node n has the IDs n, n+N, n+2N and so on, so no two nodes share an
+// ID.
+
+// ShelvedDisk is a disk that its node has used earlier, and on which the node may start again.
 type ShelvedDisk struct {
 	Disk     Disk
 	Acceptor Acceptor
 }
 
-// Shelve returns the other disks of x, once it runs on disk d.
+// Shelve returns the shelved disks of x after x has moved to the disk with ID d: its present disk
+// is added, and d is removed.
 func Shelve(x *Node, d int) Table[ShelvedDisk] {
 	return x.Shelved.Put(x.Disk.Disk, ShelvedDisk{x.Disk, x.Acceptor}).Take(d)
 }
@@ -17,7 +26,8 @@ func (c *Config) freshDisk(x *Node) int { return max(x.Disk.Disk, x.Shelved.Last
 // Starts yields the ways to restart x on disk d, with Acceptor a. The Founder bootstraps a cluster
 // only on its first disk.
 func (c *Config) Starts(x *Node, d Disk, a Acceptor, yield func(Move)) {
-	started := c.StartedNode(x.Self, d, a, x.Self == c.Founder && d.Disk == x.Self)
+	isFirstDisk := d.Disk == x.Self
+	started := c.StartedNode(x.Self, d, a, x.Self == c.Founder && isFirstDisk)
 	if c.DisksReturn {
 		started.Shelved = Shelve(x, d.Disk)
 	}
@@ -26,23 +36,26 @@ func (c *Config) Starts(x *Node, d Disk, a Acceptor, yield func(Move)) {
 	}
 }
 
-// resignChoices yields x, which has just started. With EitherRestart, a former leader may also
-// follow itself again.
+// resignChoices yields x, which has just started. A former leader has then resigned: it follows a
+// peer. With EitherRestart, it may also follow itself again.
 func (c *Config) resignChoices(x Node, yield func(Move)) {
 	yield(Move{After: x})
-	if c.EitherRestart && x.Acceptor.Running && x.Replica.Leader != x.Self &&
-		c.startedReplica(&x.Disk, &x.Acceptor).Leader == x.Self {
+	if !c.EitherRestart || !x.Acceptor.Running {
+		return
+	}
+	hasResigned := x.Replica.Leader != x.Self && c.startedReplica(&x.Disk, &x.Acceptor).Leader == x.Self
+	if hasResigned {
 		c.ReplicaFollow(&x, x.Self)
 		yield(Move{After: x})
 	}
 }
 
-// CrashRestart loses the node's volatile state.
+// CrashRestart restarts the node on the same disk, so that it loses only what it had in memory.
 func (c *Config) CrashRestart(at *Cell, yield func(Move)) {
 	c.Starts(at.Node, at.Node.Disk, at.Node.Acceptor, yield)
 }
 
-// wipeRestart restarts the node on an empty disk.
+// wipeRestart restarts the node on an empty disk, unless it has used MaxDisks disks.
 func (c *Config) wipeRestart(at *Cell, yield func(Move)) {
 	if fresh := c.freshDisk(at.Node); fresh <= c.MaxDisks*len(c.Nodes) {
 		c.Starts(at.Node, FormattedDisk(fresh), Acceptor{}, yield)

@@ -1,7 +1,13 @@
 package model
 
-// This file starts a node from its disk. It also has the two roles of a node that is not yet a
-// member: the Bootstrap joins a cluster, and the Seed creates a new cluster.
+// This file starts a node from its disk: start reading at StartedNode. A node whose disk has a
+// checkpoint starts its roles from that checkpoint. A node on an empty disk plays one of two other
+// roles. The Bootstrap, despite its name, joins an existing cluster: it sends Joins until a Welcome
+// brings it a checkpoint. The Seed creates a new cluster, once a majority of the initial members
+// has asked to join.
+//
+// Each rule changes x, the node that takes the step, and m is the message that x receives. A method
+// with the receiver today is a rule that was different in old traces; see earlier.go.
 
 import "slices"
 
@@ -27,7 +33,7 @@ func (c *Config) startedLeader(n Address, d *Disk) Leader {
 
 // nodePlay starts the roles of a node that has joined. It begins as a learner, and replays the
 // decisions since its checkpoint, which tell whether its disk has a vote.
-func (today) nodePlay(c *Config, x *Node, d *Disk, a *Acceptor) {
+func (t today) nodePlay(c *Config, x *Node, d *Disk, a *Acceptor) {
 	log := d.Log
 	if a.Running {
 		log = *a
@@ -46,7 +52,7 @@ func (today) nodePlay(c *Config, x *Node, d *Disk, a *Acceptor) {
 }
 
 // replicaResign makes a former leader or candidate follow a peer, if it has one.
-func (today) replicaResign(c *Config, x *Node, d *Disk) {
+func (t today) replicaResign(c *Config, x *Node, d *Disk) {
 	if x.Replica.Leader == x.Self && d.Scouted != NullBallot {
 		c.ReplicaFollow(x, nextPeer(c.Peers(x).With(x.Self), x.Self, x.Self))
 	}
@@ -60,7 +66,7 @@ func FormattedDisk(d int) Disk { return Disk{Disk: d} }
 
 // nodeWelcomed starts a node in the state of m, its first checkpoint. Members of a new cluster
 // follow the same leader. A later node follows the sender, which can reach it.
-func (today) nodeWelcomed(c *Config, x *Node, m *Message) {
+func (t today) nodeWelcomed(c *Config, x *Node, m *Message) {
 	c.playFrom(x, m)
 	if !hadVote(x.Replica.Votes, x.Self, x.Disk.Disk) {
 		c.ReplicaFollow(x, m.From)
@@ -161,8 +167,9 @@ func (c *Config) StartedNode(n Address, d Disk, a Acceptor, founds bool) Node {
 	return x
 }
 
-// FirstStart starts node n in a cluster that was bootstrapped with these voters. A joining node
-// asks to be welcomed.
+// FirstStart returns node n as it first starts, on the disk with ID n. If n is among the joining
+// nodes, that disk is empty. Otherwise it has the first checkpoint of a cluster with the given
+// voters.
 func (c *Config) FirstStart(n Address, voters, joining []Address) Node {
 	disk := FormattedDisk(n)
 	if slices.Contains(joining, n) {

@@ -1,7 +1,8 @@
 package model
 
-// This file is the specification's Symmetry. With it, a search visits only one of the states that
-// differ in nothing but the clients' names.
+// This file renames clients, like the operator Symmetry of spec/MC.tla. The protocol treats clients
+// alike, so a search needs to visit only one of the states that differ in nothing but the clients'
+// names. To find that state, the search applies every Renaming to every part of a state.
 
 import "slices"
 

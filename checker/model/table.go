@@ -1,13 +1,20 @@
 package model
 
+// This file has Table, which stands for a function of TLA+, such as the one from slots to votes.
+// Every step copies its node, so a table must be cheap to copy. It is therefore a sorted slice
+// whose entries never change, and Put and Take return a new table.
+//
+// To save allocations, a new table is placed in the spare capacity behind the old one, if no other
+// table has taken that memory. The key 0 marks unused memory, so keys begin at 1.
+
 import "slices"
 
-// Table maps slots to values, or clients to sessions, or nodes to voters. Its entries are in
-// ascending order and never change, so copies of a Node share them. Several goroutines may extend a
-// table that slices.Clip returned.
+// Table maps slots to values, or clients to sessions, or nodes to voters. Copies of a Node share
+// its tables. Several goroutines may extend a table that slices.Clip returned, because it has no
+// spare capacity.
 type Table[V any] []Entry[V]
 
-// Entry is a slot and its value.
+// Entry is a key and its value. The key is named Slot, even if it is a client or a node.
 type Entry[V any] struct {
 	Slot  int
 	Value V

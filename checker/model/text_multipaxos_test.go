@@ -316,7 +316,8 @@ func (c *Config) features(s cluster) (features []string) {
 			fmt.Sprint("disks ", (x.Disk.Disk-1)/len(c.Nodes), len(x.Shelved), s.Crashes == c.MaxCrashes),
 			fmt.Sprint("starts ", n, x.Disk.Disk == n, r.Running, s.Crashes == c.MaxCrashes),
 			fmt.Sprint("executed ", len(r.Machine)), fmt.Sprint("stored ", len(x.Disk.State.Machine)),
-			fmt.Sprint("vacant ", isFirst(VotesOf(x.Disk.State.Votes, 3)), isFirst(VotesOf(r.Votes, 3)), r.Slot > 1),
+			fmt.Sprint("vacant ", hasNotJoined(VotesOf(x.Disk.State.Votes, 3)), hasNotJoined(VotesOf(r.Votes, 3)),
+				r.Slot > 1),
 			fmt.Sprint("stage ", NodeStage(x), r.First > 1, len(x.Bootstrap.Decisions) > 0))
 		if x.Leader.Running {
 			features = append(features,
@@ -344,7 +345,7 @@ func (j *clusterJudge) judge(before, after cluster) (violated, undefined []strin
 		at := &j.cells[i]
 		j.nodes[i] = after.node(n)
 		*at = Cell{Node: &j.nodes[i], Inbox: at.Inbox[:0], decided: at.decided[:0], proposed: at.proposed[:0],
-			told: at.told[:0]}
+			memberships: at.memberships[:0]}
 		s.Cells = append(s.Cells, at)
 	}
 	for i := range after.Msgs { // A corrupt message may have no receiver, and any cell will do.
