@@ -1,8 +1,12 @@
 package tracetlc
 
-// This file has TLC evaluate the properties that a user has added, at every event. TLC would stop
-// at the shallowest violation in any segment. So each property is wrapped in a formula that prints
-// a report and is always true, and one run finds the first violation of every property.
+// This file has TLC evaluate the properties that a user has added, at every event of a trace. One
+// run of TLC checks many segments, which are parts of traces, and TLC would stop at the first
+// violation in any of them. So each property is wrapped in a formula that prints a report and is
+// always true. One run then finds the first violation of every property in every segment.
+//
+// A property that reads the history, such as all messages ever sent, is checked only in a segment
+// that starts with that history.
 
 import (
 	"context"
@@ -21,7 +25,8 @@ import (
 // addedField is the Field of a report about an added property.
 const addedField = "added"
 
-// firstRegister leaves the lower registers of TLCSet to the user.
+// firstRegister is the first of TLC's registers, as set by TLCSet, that this file uses. The lower
+// ones are left to the user.
 const firstRegister = 9000
 
 // onlyFields defines the operator that selects the fields of a role for a report.
@@ -29,8 +34,9 @@ const onlyFields = `TraceOnlyFields(role, fields) ==
     IF role = None \/ DOMAIN role \cap fields = {} THEN role ELSE [f \in DOMAIN role \cap fields |-> role[f]]
 `
 
-// addedText returns the definitions and the settings that check the properties. A register of TLC
-// for each property holds the segments in which the property needs no more evaluation.
+// addedText returns the definitions and the settings that check the properties. Each property has a
+// register of TLC, with the segments to skip: those that lack the history which it reads, and those
+// in which it was already violated.
 func addedText(added *property.Set, segments []*segment) (module, config string) {
 	var later []string
 	for i, g := range segments {
@@ -48,9 +54,10 @@ func addedText(added *property.Set, segments []*segment) (module, config string)
 		if p.Step {
 			keyword, form, event = "PROPERTY", "[][%s]_vars", "Events[at]"
 		}
+		values := readValues(p, event, segments[0].splitter.shape().nodes)
 		check := fmt.Sprintf(`IF segment \in TLCGet(%[1]d) \/ %[2]s THEN TRUE
     ELSE TLCSet(%[1]d, TLCGet(%[1]d) \cup {segment}) /\ ~Report(%[3]s.seq, %[4]q, %[5]q, "", %[6]s)`,
-			firstRegister+i, p.Formula, event, p.Name, addedField, involved(p, event, segments[0].source.shape().nodes))
+			firstRegister+i, p.Formula, event, p.Name, addedField, values)
 		module += fmt.Sprintf("ASSUME TLCSet(%d, %s)\n%s == "+form+"\n",
 			firstRegister+i, skipped, property.Prefix+p.Name, check)
 		config += keyword + " " + property.Prefix + p.Name + "\n"
@@ -58,9 +65,9 @@ func addedText(added *property.Set, segments []*segment) (module, config string)
 	return module, config
 }
 
-// involved returns a TLA+ sequence of what p reads. Each element has a label, a value, and for a
-// step perhaps the value after the step.
-func involved(p property.Property, event string, nodes int) string {
+// readValues returns a TLA+ sequence of the values that p reads, for the report of a violation.
+// Each element has a label, a value, and for a step perhaps the value after the step.
+func readValues(p property.Property, event string, nodes int) string {
 	var rows []string
 	add := func(label string, values ...string) {
 		rows = append(rows, list("<<", append([]string{strconv.Quote(label)}, values...), ">>"))
@@ -95,8 +102,8 @@ func involved(p property.Property, event string, nodes int) string {
 	return list("<<", rows, ">>")
 }
 
-// involvedLines formats the value that TLC has printed for [involved].
-func involvedLines(text string) (lines []string) {
+// formatReadValues formats the value that TLC has printed for [readValues].
+func formatReadValues(text string) (lines []string) {
 	rows, err := tlc.ParseValue(text)
 	if err != nil {
 		return []string{text}
@@ -147,17 +154,17 @@ func (o Options) addedResults(segments []*segment, number int, v Verdict, droppe
 	for _, p := range o.Added.Properties {
 		r := property.Result{Name: p.Name, Definition: p.Text, Error: dropped[p.Name]}
 		for _, g := range segments {
-			if g.source.number != number || r.Violated || r.Error != "" {
+			if g.splitter.number != number || r.Violated || r.Error != "" {
 				continue
 			}
 			if history := p.History(); len(history) > 0 && !g.isFirst() {
 				r.Gap = fmt.Sprintf("it reads %s, which TLC forgets after the first segment; use --segment %d",
-					strings.Join(history, " and "), g.source.seq)
+					strings.Join(history, " and "), g.splitter.seq)
 				break
 			}
 			r.Events += len(g.events)
 			if found, ok := g.violated[p.Name]; ok && (v.Conjunct == "" || found.Seq <= v.Seq) {
-				r.Violated, r.Seq, r.Values = true, found.Seq, involvedLines(found.Found)
+				r.Violated, r.Seq, r.Values = true, found.Seq, formatReadValues(found.Found)
 				r.Action = g.actions[found.Seq]
 			}
 		}

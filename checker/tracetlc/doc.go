@@ -1,8 +1,8 @@
 // Package tracetlc validates traces with TLC: each event must be one step of spec/MultiPaxos.tla.
 //
-// It is slow, but independent of package refine, which compares traces with a model in Go. Here TLC
-// evaluates the specification itself. The packages share only the trace reader and the names in
-// a verdict. [Compare] applies both, and fails if they disagree.
+// It is slow, but independent of package refine, which compares traces with the Go specification.
+// Here TLC evaluates the TLA+ specification itself. The packages share only the trace reader and
+// the names in a verdict. [Compare] applies both, and fails if they disagree.
 //
 // # Method
 //
@@ -10,7 +10,7 @@
 // messages at its start, and the events with their changes. spec/Trace.tla has TLC take the events
 // as steps of MultiPaxos.tla, and compare the results. A segment must end in the state in which the
 // next one starts. One run of TLC checks many segments of many traces. There is no verdict unless
-// it visited exactly one state for each place in each segment.
+// it visited exactly one state for each position in each segment.
 //
 // TLC does not read the trace file itself, because that would need a Java compiler on every
 // machine.

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"strings"
 
+	"multipaxos/impl/paxos"
 	"multipaxos/impl/trace"
 )
 
@@ -56,4 +57,26 @@ func (s shape) withRulesOfVersion(h trace.Header) shape {
 		s.alpha = 1 << 30 // the members never changed, so Alpha imposes no limit
 	}
 	return s
+}
+
+// returnableDisks returns the other disks on which a node may start. Before version 7, a node never
+// returned to an earlier disk.
+func (s *splitter) returnableDisks(p *nodeState) []shelvedDisk {
+	if s.header.Before(7) {
+		return nil
+	}
+	return p.shelved
+}
+
+// learnersHaveLog reports whether a learner stores its decisions, as it does since version 8.
+func (s *splitter) learnersHaveLog() bool { return !s.header.Before(8) }
+
+// withHeartbeatBallot gives a ballot to a heartbeat without one, as in versions 1 and 2. The old
+// rules of Earlier.tla send the same ballot.
+func withHeartbeatBallot(e paxos.Envelope) paxos.Envelope {
+	if m, ok := e.Message.(paxos.Active); ok && m.BallotNum == paxos.NullBallot {
+		m.BallotNum = paxos.Ballot{N: 1, Leader: e.From}
+		e.Message = m
+	}
+	return e
 }

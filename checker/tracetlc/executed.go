@@ -16,18 +16,18 @@ import (
 // of Agreement. An unknown state machine cannot be executed. For it, the first snapshot and output
 // that the trace shows for a slot count as correct.
 type execution struct {
-	machine     paxos.Machine // nil if the state machine is unknown
-	log         map[paxos.Slot]paxos.Proposal
-	slot        paxos.Slot // the first slot not yet executed
-	commands    []trace.Request
-	count       []int // count[s] is the number of commands executed below slot s
+	machine     paxos.Machine                 // nil if the state machine is unknown
+	log         map[paxos.Slot]paxos.Proposal // the decisions seen so far
+	slot        paxos.Slot                    // the first slot not yet executed
+	commands    []trace.Request               // the executed commands, in order
+	count       []int                         // count[s] is the number of commands executed below slot s
 	sessions    paxos.Sessions
 	maxSessions int                   // see paxos.Config.Sessions
 	snapshots   map[paxos.Slot]string // the snapshot after all lower slots
-	outputs     map[paxos.Slot]string
+	outputs     map[paxos.Slot]string // the output of each slot's command
 }
 
-func newExecuted(machine string, sessions int) *execution {
+func newExecution(machine string, sessions int) *execution {
 	x := &execution{
 		log: map[paxos.Slot]paxos.Proposal{}, slot: 1, count: []int{0, 0},
 		maxSessions: cmp.Or(sessions, paxos.DefaultSessions),
@@ -55,6 +55,7 @@ func (x *execution) decide(slot paxos.Slot, p paxos.Proposal) {
 	}
 }
 
+// execute executes p in the next slot, unless p is no command, or its session shows it executed.
 func (x *execution) execute(p paxos.Proposal) {
 	if p.ClientID == 0 || x.sessions.Executed(p.ClientID, p.Seq) {
 		return
@@ -85,7 +86,8 @@ func (x *execution) commandsBelow(slot paxos.Slot) (int, bool) {
 	return x.count[slot], true
 }
 
-// isSnapshot reports whether text is the machine's snapshot below a slot.
+// isSnapshot reports whether text is the machine's snapshot below a slot. The first snapshot seen
+// for slot 1 is the initial state, so the machine starts from it.
 func (x *execution) isSnapshot(slot paxos.Slot, text string) bool {
 	right, ok := x.snapshots[slot]
 	if !ok && (x.machine == nil || slot == 1) {

@@ -1,5 +1,11 @@
 package tracetlc
 
+// This file renumbers the clients, nodes, disks and reads of a trace, because their IDs may not fit
+// TLC's 32-bit integers. Most methods return the new number as TLA+ text.
+//
+// An ID that a valid trace cannot have gets a number that no state of the specification has, so
+// that TLC rejects its event.
+
 import (
 	"fmt"
 	"maps"
@@ -12,33 +18,34 @@ import (
 	"multipaxos/impl/trace"
 )
 
-// This file renumbers the clients, nodes and disks of a trace, because their IDs may not fit TLC's
-// 32-bit integers.
-
-// names maps the wide numbers of a trace to small ones for TLC: clients by appearance, addresses by
-// rank, and the k-th disk of node n to n plus k-1 times the number of nodes, as in the
-// specification.
+// names maps the IDs of one trace to small numbers. Nodes are numbered in ascending order, and
+// clients and reads in the order in which they appear. With N nodes, the disks of node n get n,
+// n+N, n+2N and so on, as in the specification.
 type names struct {
-	nodes        []paxos.Address
-	clients      map[paxos.ClientID]uint64
+	nodes []paxos.Address // ascending
+
+	clients        map[paxos.ClientID]uint64
+	keepsClientIDs bool                     // clients keep their IDs, because session expiry depends on their order
+	seqs           smallseq.Table           // the clients' sequence numbers
+	inputs         map[trace.Request]string // the first input seen for each command
+	conflicts      uint64                   // how often a command was seen with another input
+
 	disks        map[paxos.DiskID]uint64
-	formatted    map[paxos.Address]uint64 // how many disks each node has started on
-	inputs       map[trace.Request]string // the first input seen for each command
+	diskCounts   map[paxos.Address]uint64 // how many disks each node has started on
 	unknownDisks uint64                   // the number of disks that no node started on
-	forged       uint64                   // the number of commands seen with a second input
-	seqs         smallseq.Table
-	err          error                    // reports the first number that is too large for TLC
-	reads        map[reading]uint64       // the position of each read among its node's
-	begun        map[paxos.Address]uint64 // how many reads each node began
-	ordered      bool                     // keep client IDs, because session expiry depends on their order
+
+	reads      map[reading]uint64       // the position of each read among its node's
+	readCounts map[paxos.Address]uint64 // how many reads each node has begun
+
+	err error // reports the first number that is too large for TLC
 }
 
 func newNames(nodes []paxos.Address) *names {
 	return &names{
 		nodes: nodes, clients: map[paxos.ClientID]uint64{}, disks: map[paxos.DiskID]uint64{},
-		formatted: map[paxos.Address]uint64{},
-		inputs:    map[trace.Request]string{{}: ""},
-		reads:     map[reading]uint64{}, begun: map[paxos.Address]uint64{},
+		diskCounts: map[paxos.Address]uint64{},
+		inputs:     map[trace.Request]string{{}: ""},
+		reads:      map[reading]uint64{}, readCounts: map[paxos.Address]uint64{},
 	}
 }
 
@@ -65,8 +72,8 @@ type reading struct {
 // beginRead records that node a begins a read. A reused number keeps its name.
 func (t *names) beginRead(a paxos.Address, number uint64) {
 	if of := (reading{a, number}); t.reads[of] == 0 {
-		t.begun[a]++
-		t.reads[of] = t.begun[a]
+		t.readCounts[a]++
+		t.reads[of] = t.readCounts[a]
 	}
 }
 
@@ -96,7 +103,7 @@ func (t *names) client(c paxos.ClientID) string {
 	}
 	if t.clients[c] == 0 {
 		t.clients[c] = uint64(len(t.clients) + 1)
-		if t.ordered {
+		if t.keepsClientIDs {
 			t.clients[c] = uint64(c)
 		}
 	}
@@ -107,8 +114,8 @@ func (t *names) client(c paxos.ClientID) string {
 func (t *names) assignDisk(a paxos.Address, d paxos.DiskID) {
 	if t.disks[d] == 0 {
 		i, _ := slices.BinarySearch(t.nodes, a)
-		t.disks[d] = uint64(i+1) + t.formatted[a]*uint64(len(t.nodes))
-		t.formatted[a]++
+		t.disks[d] = uint64(i+1) + t.diskCounts[a]*uint64(len(t.nodes))
+		t.diskCounts[a]++
 	}
 }
 
@@ -143,8 +150,8 @@ func (t *names) commandParts(c paxos.ClientID, seq uint64, input string) string 
 	case !ok:
 		t.inputs[q] = input
 	case first != input:
-		t.forged++
-		return strconv.FormatUint(firstUnknown+t.forged, 10) + ", " + t.number(seq)
+		t.conflicts++
+		return strconv.FormatUint(firstUnknown+t.conflicts, 10) + ", " + t.number(seq)
 	}
 	return t.client(c) + ", " + t.number(seq)
 }

@@ -1,5 +1,10 @@
 package tracetlc
 
+// This file lets a segment start with the whole past of its run. A segment is a part of a trace
+// that TLC checks separately, and it usually starts with only the messages in flight. But a
+// property that a user has added may read all messages ever sent, all answers, or the number of
+// crashes. For Source.Whole, this file collects those from the earlier events.
+
 import (
 	"maps"
 	"math"
@@ -10,15 +15,15 @@ import (
 	"multipaxos/impl/trace"
 )
 
-// A past holds what the start of a segment usually omits: all messages, responses and restarts
-// before an event. With it, one step of a long trace can be replayed for any property.
+// A past holds the messages, answers and restarts before an event.
 type past struct {
-	before            uint64
-	messages, answers map[string]bool // as TLA+
+	before            uint64          // the sequence number of that event
+	messages, answers map[string]bool // sets of TLA+ texts
 	crashes           int
 }
 
-// wholeSize returns the length of the segment that begins with an event; see [Source.Whole].
+// wholeSize returns the length of the segment that begins with the event seq. There are at most
+// three: the events before From, those from From to To, and the rest.
 func (from Source) wholeSize(seq uint64) int {
 	switch {
 	case seq < from.From:
@@ -30,7 +35,7 @@ func (from Source) wholeSize(seq uint64) int {
 }
 
 // recordPast adds an event to the past. p is the event's node before the event.
-func (s *source) recordPast(e *trace.Event, p *nodeState) {
+func (s *splitter) recordPast(e *trace.Event, p *nodeState) {
 	if s.past == nil || e.Seq >= s.past.before {
 		return
 	}

@@ -1,5 +1,16 @@
 package tracetlc
 
+// This file computes a part of the state in which a segment of a trace starts: the variable "reads"
+// of spec/Trace.tla.
+//
+// That module checks ReadsSeeAll: a read sees all slots that any node had executed when the read
+// began. For that it keeps two variables. "reached" is the slot up to which the most advanced node
+// has ever executed, and "reads" remembers what reached was when each read began.
+//
+// A read usually begins with the action Read. But while one read is in flight, a node may ask
+// ahead: AskAhead begins a further read, and a later Read with that number only makes it the
+// current one.
+
 import (
 	"fmt"
 	"slices"
@@ -8,29 +19,19 @@ import (
 	"multipaxos/impl/trace"
 )
 
-// Trace.tla checks the property ReadsSeeAll: a read sees all slots that any node had executed when
-// the read began. For that it keeps two variables. "reached" is the slot up to which the most
-// advanced node has ever executed, and "reads" remembers what reached was when each read began.
-//
-// A read usually begins with the action Read. But while one read is in flight, a node may ask
-// ahead: AskAhead begins a further read, and a later Read with that number only turns to it.
-//
-// TLC checks a trace in segments, and a segment must start with the right value of reads. So this
-// file computes that value in Go.
-
 // nodeReads is one node's part of the variable reads.
 type nodeReads struct {
-	current begunRead
+	current begunRead   // the read whose responses the node counts
 	ahead   []begunRead // begun by AskAhead, oldest first
 }
 
 type begunRead struct {
 	number  uint64
-	reached paxos.Slot // source.reached when the read began
+	reached paxos.Slot // splitter.reached when the read began
 }
 
-// apply mirrors ReadsAfter of Trace.tla. A node gives up the reads ahead that it passes over, and
-// all of them when it restarts.
+// apply mirrors ReadsAfter of Trace.tla. When a read becomes the current one, the node gives up all
+// that it asked ahead before that read. A restart gives up all of them.
 func (r *nodeReads) apply(e *trace.Event, reached paxos.Slot) {
 	switch e.Action {
 	case trace.AskAhead:
@@ -50,11 +51,11 @@ func (r *nodeReads) apply(e *trace.Event, reached paxos.Slot) {
 // The current one began when reached was 5, and read 3 was asked ahead when reached was 7:
 //
 //	LastRead(3, 5, (3 :> 7))
-func (s *source) lastRead(a paxos.Address) string {
+func (s *splitter) lastRead(a paxos.Address) string {
 	w, reads := s.writer, &s.nodes[a].reads
 	var ahead []string
 	for _, b := range reads.ahead {
 		ahead = append(ahead, w.read(a, b.number)+" :> "+w.slot(b.reached))
 	}
-	return fmt.Sprintf("LastRead(%s, %s, %s)", w.number(w.begun[a]), w.slot(reads.current.reached), table(ahead))
+	return fmt.Sprintf("LastRead(%s, %s, %s)", w.number(w.readCounts[a]), w.slot(reads.current.reached), table(ahead))
 }

@@ -124,7 +124,7 @@ func requireSameStates(t *testing.T, sources []Source, step bool, formula string
 		_, err = tlc.Run(t.Context(), model)
 		require.NoError(t, err)
 		for id, values := range printed(t, lines) {
-			want[group[id-1].source.name] = values
+			want[group[id-1].splitter.name] = values
 		}
 	}
 

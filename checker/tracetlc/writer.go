@@ -1,5 +1,13 @@
 package tracetlc
 
+// This file writes each event of a trace as a TLA+ record for spec/Trace.tla: start reading at
+// writer.event. The record has the event's cause, such as a message or a timer, what the node's
+// driver has chosen, and the results: disk writes, messages, answers, and the changes of the roles.
+// TLC computes the results from the cause, and compares them.
+//
+// A role is written in full when it is new, or at the start of a segment. Otherwise only its
+// changed fields are written.
+
 import (
 	"fmt"
 	"math"
@@ -13,16 +21,18 @@ import (
 // writer writes the events of one trace, and the states in which segments start.
 type writer struct {
 	*names
-	executed *execution
-	trace    int           // the trace's number in the module
-	node     paxos.Address // the node whose state is being written
-	base     int           // the segment's number of commands that all nodes have executed; these are omitted
-	low      paxos.Slot    // the first slot of the log that the segment refers to
+	executed      *execution
+	trace         int           // the trace's number, as in the names Log1 and Done1 of the module
+	catchupWindow int           // as in the trace's header
+	node          paxos.Address // the node whose state is being written
 
-	maxWindow paxos.Slot // the longest retained log that a driver has chosen
+	// These keep the text of the current segment short.
+	omitted int        // the number of commands that all state machines have executed, and leave out
+	logFrom paxos.Slot // the first slot for which a table may refer to the trace's log
 
-	catchupWindow int    // as in the header
-	maxBatch      uint64 // the most slots that a catch-up response may have covered
+	// The module's constants must allow the largest choices of the trace.
+	maxWindow paxos.Slot // the most slots that a driver has kept before a checkpoint
+	maxBatch  uint64     // the most slots that a catch-up response may have covered
 }
 
 // decisions and votes write tables by slot. They refer to the log where they can: a segment starts
@@ -39,13 +49,15 @@ func (w *writer) votes(entries paxos.Slots[paxos.Vote]) string {
 	})
 }
 
+// isLogged reports whether the module's log has p in the slot.
 func (w *writer) isLogged(slot paxos.Slot, p paxos.Proposal) bool {
 	decided, ok := w.executed.log[slot]
-	return ok && w.low <= slot && slot < w.executed.slot && decided == p
+	return ok && w.logFrom <= slot && slot < w.executed.slot && decided == p
 }
 
-// compressRuns writes each run of adjacent slots with the same short text as that text and both
-// ends.
+// compressRuns writes a table. If short returns true for an entry, it also returns the beginning of
+// a call that takes a range of slots from the log. Adjacent entries with the same beginning become
+// one call, such as Slots(Log1, 5, 90). Other entries are written by value.
 func compressRuns[T any](w *writer, entries paxos.Slots[T], value func(T) string,
 	short func(paxos.Slot, T) (string, bool)) string {
 	var parts []string
@@ -74,15 +86,15 @@ func compressRuns[T any](w *writer, entries paxos.Slots[T], value func(T) string
 	return table(parts)
 }
 
-// event writes an event. before is the node's last state; changed says that its message arrived
-// with another content.
-func (w *writer) event(e *trace.Event, before trace.State, changed bool) string {
+// event writes an event. before is the node's state before the event. isAltered says that the
+// event's message arrived with another content than it was sent with.
+func (w *writer) event(e *trace.Event, before trace.State, isAltered bool) string {
 	w.node = e.Node
 	r := record{fmt.Sprintf("seq |-> %s, action |-> %s, node |-> %s", w.number(e.Seq),
 		quote(e.Action), w.address(e.Node))}
 	w.cause(&r, e)
 	w.choices(&r, e)
-	if changed {
+	if isAltered {
 		// This value equals no message. The ID of a real cluster's configuration is too wide for
 		// TLC.
 		config := uint64(e.Message.Config) % math.MaxInt32
@@ -307,6 +319,8 @@ func addTableChange[T comparable](w *writer, r *record, isNew bool, name string,
 	}
 }
 
+// acceptor, and the like-named methods for the other roles, write the fields that have changed, or
+// all fields if before is nil.
 func (w *writer) acceptor(before, after *paxos.Acceptor) (r record) {
 	was, isNew := roleBefore(before)
 	r.addIfChanged(isNew, "ballotNum", w.ballot(was.BallotNum), w.ballot(after.BallotNum))
