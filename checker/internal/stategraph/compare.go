@@ -1,7 +1,12 @@
 package stategraph
 
-// This file compares TLC's state graph with the graph of the Go specification, edge by edge, and
-// describes the first difference.
+// This file compares TLC's state graph with the graph of the Go specification, and describes the
+// first difference: start reading at graphComparison.run. It walks both graphs breadth first from
+// the initial state. In each state, both must have the same edges: the same actions, leading to the
+// same states.
+//
+// A state is encoded as a code, which is a short list of numbers. A worker computes the successors
+// of a code in the Go specification.
 
 import (
 	"cmp"
@@ -17,7 +22,7 @@ import (
 type difference struct {
 	Action  string
 	Path    []TraceStep   // the path to the common state
-	TLC, Go []model.State // the successors that only TLC has, and that only the Go model has
+	TLC, Go []model.State // the successors that only TLC has, and that only Go has
 }
 
 // edge is an action and the number of the state that it leads to.
@@ -28,16 +33,16 @@ type edge struct {
 
 func compareEdges(a, b edge) int { return cmp.Or(int(a.action)-int(b.action), cmp.Compare(a.to, b.to)) }
 
-// A graphComparison traverses TLC's graph and the model's together, breadth first. States have
-// TLC's numbers; those that only the model has get higher ones.
+// A graphComparison is a comparison in progress. States are numbered as in TLC's graph, and those
+// that only the Go specification has get higher numbers.
 type graphComparison struct {
 	w        *worker
 	g        *dotGraph
 	numbers  map[string]uint32 // keyed by a state's code
 	tlcEdges [][]edge          // TLC's edges, by source state
 	parents  []uint32          // each visited state's parent plus 1, or 0 if not visited
-	queue    []uint32
-	edges    int
+	queue    []uint32          // the visited states, in order
+	edges    int               // the number of equal edges so far
 }
 
 func newGraphComparison(w *worker, g *dotGraph) (*graphComparison, error) {
@@ -65,7 +70,7 @@ func newGraphComparison(w *worker, g *dotGraph) (*graphComparison, error) {
 	return k, nil
 }
 
-// number returns the number of s.
+// number returns the number of s, and assigns a new one if TLC does not have s.
 func (k *graphComparison) number(s code) uint32 {
 	n, ok := k.numbers[string(key(s))]
 	if !ok {
@@ -76,8 +81,8 @@ func (k *graphComparison) number(s code) uint32 {
 	return n
 }
 
-// modelEdges returns the model's edges from s.
-func (k *graphComparison) modelEdges(s code) []edge {
+// goEdges returns the Go specification's edges from s.
+func (k *graphComparison) goEdges(s code) []edge {
 	var edges []edge
 	k.w.successors(s, func(_ int, m *move, to code) {
 		if k.w.bounded(to) {
@@ -99,12 +104,12 @@ func (k *graphComparison) run() *difference {
 	k.queue = []uint32{root}
 	for at := 0; at < len(k.queue); at++ {
 		from := k.queue[at]
-		mine, theirs := k.modelEdges(k.g.codes[from]), k.tlcEdges[from]
-		if !slices.Equal(mine, theirs) {
-			return k.describeDifference(from, mine, theirs)
+		inGo, inTLC := k.goEdges(k.g.codes[from]), k.tlcEdges[from]
+		if !slices.Equal(inGo, inTLC) {
+			return k.describeDifference(from, inGo, inTLC)
 		}
-		k.edges += len(mine)
-		for _, e := range mine {
+		k.edges += len(inGo)
+		for _, e := range inGo {
 			if k.parents[e.to] == 0 {
 				k.parents[e.to] = from + 1
 				k.queue = append(k.queue, e.to)
@@ -121,9 +126,9 @@ func subtractEdges(edges, others []edge) []edge {
 	return slices.DeleteFunc(slices.Clone(edges), func(e edge) bool { return slices.Contains(others, e) })
 }
 
-func (k *graphComparison) describeDifference(from uint32, mine, theirs []edge) *difference {
-	onlyMine, onlyTheirs := subtractEdges(mine, theirs), subtractEdges(theirs, mine)
-	action := slices.MinFunc(slices.Concat(onlyMine, onlyTheirs), compareEdges).action
+func (k *graphComparison) describeDifference(from uint32, inGo, inTLC []edge) *difference {
+	onlyInGo, onlyInTLC := subtractEdges(inGo, inTLC), subtractEdges(inTLC, inGo)
+	action := slices.MinFunc(slices.Concat(onlyInGo, onlyInTLC), compareEdges).action
 	d := &difference{Action: k.w.actions[action].Name, Path: k.pathTo(from)}
 	targets := func(edges []edge) (to []uint32) {
 		for _, e := range edges {
@@ -134,7 +139,7 @@ func (k *graphComparison) describeDifference(from uint32, mine, theirs []edge) *
 		return to
 	}
 	at := &d.Path[len(d.Path)-1].State
-	d.TLC, d.Go = k.decodeStates(at, targets(onlyTheirs)), k.decodeStates(at, targets(onlyMine))
+	d.TLC, d.Go = k.decodeStates(at, targets(onlyInTLC)), k.decodeStates(at, targets(onlyInGo))
 	return d
 }
 
@@ -162,9 +167,9 @@ func (k *graphComparison) decodeStates(before *model.State, numbers []uint32) []
 	var states []model.State
 	for _, n := range numbers {
 		nearest := k.w.traceStep("", k.g.codes[n]).State
-		for r := range k.w.renames {
+		for r := range k.w.renamings {
 			k.w.rename(k.g.codes[n], r)
-			other := k.w.traceStep("", slices.Clone(k.w.other)).State
+			other := k.w.traceStep("", slices.Clone(k.w.renamed)).State
 			if before != nil && len(k.w.c.Changes(before, &other)) < len(k.w.c.Changes(before, &nearest)) {
 				nearest = other
 			}

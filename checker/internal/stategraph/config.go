@@ -1,5 +1,13 @@
 package stategraph
 
+// This file reads a configuration file of TLC into a model.Config, so that the Go specification and
+// TLC check the same model: start reading at ReadConfig. It does not evaluate TLA+. It knows each
+// constant by name, and reads only plain values, such as numbers and sets of numbers.
+//
+// ReadConfig rejects all that it does not know, because the Go specification would otherwise check
+// another model. ReadFlaw and ReadExtension are lenient: they serve the replay of TLC's behaviors,
+// which needs little more than the constants.
+
 import (
 	"errors"
 	"fmt"
@@ -16,7 +24,7 @@ import (
 // configReader reads one configuration file.
 type configReader struct {
 	definitions map[string]string // the modules' definitions, by name
-	seen        map[string]bool
+	seen        map[string]bool   // the constants that were read, and INIT and NEXT
 	config      model.Config
 	others      map[string]string     // collects unknown constants; if nil, they are an error
 	overrides   []func(*model.Config) // applied last, because they may depend on constants
@@ -45,6 +53,9 @@ func ReadExtension(module, cfg string) (c *model.Config, others map[string]strin
 	return c, r.others, err
 }
 
+// isLenient reports whether the reader accepts what it does not know.
+func (r *configReader) isLenient() bool { return r.others != nil }
+
 func (r *configReader) read(cfg string, modules ...string) (*model.Config, error) {
 	r.definitions, r.seen = map[string]string{}, map[string]bool{}
 	for _, path := range modules {
@@ -67,11 +78,12 @@ func (r *configReader) read(cfg string, modules ...string) (*model.Config, error
 	return &r.config, nil
 }
 
-// assignmentStart matches the name and the operator of an assignment, or a string, which has none.
+// assignmentStart matches the name and the operator of an assignment. It also matches a whole
+// string, so that an equals sign inside a string is skipped.
 var assignmentStart = regexp.MustCompile(`"[^"]*"|\w+\s*(=|<-)`)
 
-// splitAssignments returns the settings with exactly one assignment in each of those for constants.
-// Like TLC, it ignores where their lines break.
+// splitAssignments rearranges the lines of CONSTANTS so that each setting has exactly one
+// assignment. Like TLC, it ignores where those lines break.
 func splitAssignments(settings []tlc.Setting) (split []tlc.Setting) {
 	isConstant := func(s tlc.Setting) bool { return strings.HasPrefix(s.Keyword, "CONSTANT") }
 	for len(settings) > 0 {
@@ -109,7 +121,7 @@ func continues(text, next string) bool {
 var word = regexp.MustCompile(`\w+`)
 
 func (r *configReader) readSetting(keyword, text string) error {
-	c, lenient := &r.config, r.others != nil
+	c, isLenient := &r.config, r.isLenient()
 	switch keyword {
 	case "CONSTANT", "CONSTANTS":
 		return r.readConstant(text)
@@ -120,12 +132,12 @@ func (r *configReader) readSetting(keyword, text string) error {
 		r.seen[keyword] = true
 		if keyword == "INIT" {
 			c.Start = text
-			return checkSupported(lenient || model.Inits[text] != nil, "initial predicate", text)
+			return checkSupported(isLenient || model.Inits[text] != nil, "initial predicate", text)
 		}
 		c.Next = r.findActions(text)
-		return checkSupported(lenient || len(c.Next) > 0, "next-state action", text)
+		return checkSupported(isLenient || len(c.Next) > 0, "next-state action", text)
 	case "SPECIFICATION":
-		if lenient {
+		if isLenient {
 			r.seen["INIT"], r.seen["NEXT"] = true, true
 			return nil
 		}
@@ -137,12 +149,12 @@ func (r *configReader) readSetting(keyword, text string) error {
 		c.IsBounded = true
 		return checkSupported(text == "Bounded", "constraint", text)
 	case "INVARIANT", "INVARIANTS", "PROPERTY", "PROPERTIES":
-		if lenient {
+		if isLenient {
 			return nil
 		}
 		return r.readProperties(keyword, strings.Fields(text))
 	}
-	if lenient {
+	if isLenient {
 		return nil
 	}
 	return fmt.Errorf("unsupported setting %q", strings.TrimSpace(keyword+" "+text))
@@ -224,7 +236,7 @@ func (r *configReader) readConstant(text string) error {
 		r.overrides = append(r.overrides, set)
 		return nil
 	}
-	if r.others != nil && !slices.Contains(constantNames, name) && !slices.Contains(optionalConstants, name) {
+	if r.isLenient() && !slices.Contains(constantNames, name) && !slices.Contains(optionalConstants, name) {
 		r.others[name] = value
 		return nil
 	}
@@ -241,6 +253,7 @@ func (r *configReader) readConstant(text string) error {
 	return nil
 }
 
+// constantNames lists the constants that a configuration must set.
 var constantNames = []string{"Nodes", "Commands", "Clients", "MaxSeq", "Callers", "Candidates", "Follow",
 	"Heartbeats", "CheckpointEvery", "Window", "MaxCrashes", "MaxDisks", "Founder", "MaxSlot", "ProposedSlots",
 	"MaxBallot", "None"}
@@ -252,8 +265,9 @@ var constantsOfMC = []string{"Clients", "MaxSeq", "MaxSlot", "ProposedSlots", "M
 var optionalConstants = []string{"Alpha", "FirstMembers", "Removable", "Reads", "MaxSessions", "DisksReturn", "AnyPeer",
 	"BatchSizes", "Learners", "Windows"}
 
+// assign parses the value of a constant, and stores it in the Config.
 func (r *configReader) assign(name, value string) (err error) {
-	c, isLenient := &r.config, r.others != nil
+	c, isLenient := &r.config, r.isLenient()
 	sets := map[string]*[]int{"Nodes": &c.Nodes, "Callers": &c.Callers,
 		"Candidates": &c.Candidates, "FirstMembers": &c.FirstMembers, "Removable": &c.Removable, "Reads": &c.Reads,
 		"ProposedSlots": &c.ProposedSlots, "Learners": &c.Learners, "Windows": &c.Windows}
@@ -296,6 +310,7 @@ func (r *configReader) assign(name, value string) (err error) {
 	return err
 }
 
+// parseNumbers parses a set or a sequence of numbers, between the given brackets. It sorts a set.
 func parseNumbers(text, open, end string) ([]int, error) {
 	inner, opened := strings.CutPrefix(text, open)
 	inner, closed := strings.CutSuffix(inner, end)
@@ -322,7 +337,8 @@ func parseNumbers(text, open, end string) ([]int, error) {
 // finish checks that nothing is missing and derives the commands.
 func (r *configReader) finish() error {
 	for _, name := range append([]string{"INIT", "NEXT"}, constantNames...) {
-		if !r.seen[name] && (r.others == nil || !slices.Contains(constantsOfMC, name)) {
+		isOptional := r.isLenient() && slices.Contains(constantsOfMC, name)
+		if !r.seen[name] && !isOptional {
 			return fmt.Errorf("%s is missing", name)
 		}
 	}
@@ -337,7 +353,8 @@ func (r *configReader) finish() error {
 			return fmt.Errorf("nodes %v must be numbered from 1 without gaps", c.Nodes)
 		}
 	}
-	if len(c.Nodes) == 0 || c.IsBounded && len(c.MaxBallot) < len(c.Nodes) {
+	lacksBound := c.IsBounded && len(c.MaxBallot) < len(c.Nodes)
+	if len(c.Nodes) == 0 || lacksBound {
 		return fmt.Errorf("a model needs at least one node, and a MaxBallot for each: it has %d and %d",
 			len(c.Nodes), len(c.MaxBallot))
 	}

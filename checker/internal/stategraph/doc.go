@@ -6,10 +6,10 @@
 //
 // # How it searches
 //
-// [Search] visits every reachable state breadth first. A node's steps depend only on its cell, and
-// there are far fewer cells than states. Cells are therefore numbered, their steps are computed
-// once, and a state is a list of numbers. States are compared in full, so unlike TLC's fingerprints
-// they cannot collide.
+// [Search] visits every reachable state breadth first. A node's steps depend only on its cell,
+// which is the node with the messages sent to it. There are far fewer cells than states. Cells are
+// therefore numbered, their steps are computed once, and a state is a list of numbers. States are
+// compared in full, so unlike TLC's fingerprints they cannot collide.
 //
 // [Equal] compares the search with TLC's, state by state and edge by edge. That needs small
 // models, so the tests of package model also compare single steps and verdicts, with all features

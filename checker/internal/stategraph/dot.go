@@ -1,6 +1,9 @@
 package stategraph
 
-// This file reads the state graph that TLC dumps in Graphviz's DOT format, for compare.go.
+// This file reads the state graph that TLC dumps in Graphviz's DOT format, so that compare.go can
+// compare it with the graph of the Go specification. TLC names each state by a hash, its
+// fingerprint. Here each state is parsed, and encoded as a code: the list of numbers by which the
+// Go search knows the same state.
 
 import (
 	"fmt"
@@ -13,14 +16,14 @@ import (
 // dotGraph is a graph that TLC wrote. States are numbered in the order of the file.
 type dotGraph struct {
 	numbers map[int64]uint32 // keyed by TLC's fingerprint
-	codes   []code
-	initial []uint32
+	codes   []code           // the states, by number
+	initial []uint32         // the numbers of the initial states
 	edges   []dotEdge
 }
 
 type dotEdge struct {
-	from, to int64 // fingerprints
-	action   uint16
+	from, to int64  // fingerprints
+	action   uint16 // an index in worker.actions
 }
 
 // readDot reads a graph. Its errors are *[tlc.InputError]s with the line.
@@ -58,6 +61,6 @@ func (w *worker) code(s *model.State) code {
 		numbers[i] = w.intern(cell)
 	}
 	set := locked(w.in, func() uint32 { return w.in.answerSet(s.Answers) })
-	numbers[len(s.Cells)] = set<<8 | uint32(s.Crashes)
+	numbers[len(s.Cells)] = withAnswers(uint32(s.Crashes), set)
 	return numbers
 }

@@ -1,7 +1,9 @@
 package stategraph
 
-// This file checks that the Go specification equals the TLA+ specification on finite models. It
-// runs both searches, and compares their graphs or, for a large model, their numbers of states.
+// This file checks that the Go specification equals the TLA+ specification on finite models, for
+// the command "check dev model": start reading at Equal. A model is a configuration of TLC that
+// models.json lists. For each, it runs the Go search and TLC, and compares their graphs or, for a
+// large model, their numbers of states.
 
 import (
 	"cmp"
@@ -36,10 +38,10 @@ type errUnequal struct{ report string }
 
 func (e *errUnequal) Error() string { return e.report }
 
-// Equal compares the model with TLC on the selected models, and writes a line for each. Up to a
-// size it compares whole graphs, above it the numbers of distinct and generated states and the
-// depth. For a violated property it compares the length of the counterexample. The first difference
-// ends it.
+// Equal compares the Go search with TLC on the selected models, and writes a line for each. For a
+// small model it compares whole graphs. For a large one it compares the numbers of distinct and
+// generated states, and the depth. For a violated property it compares the length of the
+// counterexample. It stops at the first difference.
 //
 // It returns Violation for a difference, and BadInput if there is no verdict.
 func Equal(ctx context.Context, w io.Writer, o Options) tlc.Outcome {
@@ -76,8 +78,8 @@ func Equal(ctx context.Context, w io.Writer, o Options) tlc.Outcome {
 // row is a line of the report.
 type row struct {
 	Result
-	edges         string
-	what          string
+	edges         string // the number of edges, or "-" if they were not compared
+	what          string // what was found equal
 	tlcCPU, goCPU time.Duration
 }
 
@@ -126,11 +128,11 @@ func compareModel(ctx context.Context, o Options, e tlc.Entry) (r row, err error
 	m := o.model(e)
 	m.Short = r.Generated < tlc.ShortRun
 	violates := r.Violated != "" || e.Expect == tlc.ExpectViolates
-	whole := !violates && r.Distinct <= cmp.Or(o.GraphUpTo, graphUpTo)
-	if violates || whole {
+	comparesGraphs := !violates && r.Distinct <= cmp.Or(o.GraphUpTo, graphUpTo)
+	if violates || comparesGraphs {
 		m.Workers = 1
 	}
-	if whole {
+	if comparesGraphs {
 		dir, remove, err := o.graphs()
 		if err != nil {
 			return r, err
@@ -145,13 +147,14 @@ func compareModel(ctx context.Context, o Options, e tlc.Entry) (r row, err error
 	if violates {
 		return r, r.sameViolation(e, result)
 	}
-	if whole {
+	if comparesGraphs {
 		if err := r.sameGraph(e, s, m.DotFile); err != nil {
 			return r, err
 		}
 	}
-	depth := result.Depth == r.Depth || m.Workers > 1 && result.Depth > r.Depth
-	if result.Distinct != r.Distinct || result.Generated != r.Generated || !depth || result.Verdict != tlc.Passed {
+	isDeeperByRace := m.Workers > 1 && result.Depth > r.Depth
+	sameDepth := result.Depth == r.Depth || isDeeperByRace
+	if result.Distinct != r.Distinct || result.Generated != r.Generated || !sameDepth || result.Verdict != tlc.Passed {
 		return r, unequal(e, "TLC: %s, distinct %d, generated %d, depth %d\nGo: distinct %d, generated %d, depth %d",
 			result.Verdict, result.Distinct, result.Generated, result.Depth, r.Distinct, r.Generated, r.Depth)
 	}
@@ -179,11 +182,12 @@ func (r *row) sameViolation(e tlc.Entry, result tlc.Result) error {
 		}
 		return fmt.Sprintf("%s violated in %d states", property, states)
 	}
-	theirs, mine := verdict(result.Property, len(result.Trace)), verdict(r.Violated, len(r.Trace))
-	if theirs != mine && (result.Verdict != tlc.PropertyViolated || result.Property != "") {
-		return unequal(e, "TLC: %s\nGo: %s", theirs, mine)
+	inTLC, inGo := verdict(result.Property, len(result.Trace)), verdict(r.Violated, len(r.Trace))
+	isUnnamed := result.Verdict == tlc.PropertyViolated && result.Property == ""
+	if inTLC != inGo && !isUnnamed {
+		return unequal(e, "TLC: %s\nGo: %s", inTLC, inGo)
 	}
-	r.what = theirs
+	r.what = inTLC
 	return nil
 }
 
@@ -197,7 +201,7 @@ func (r *row) sameGraph(e tlc.Entry, s *search, dot string) error {
 		return unequal(e, "%s", report)
 	}
 	for _, found := range k.g.codes {
-		if _, missed := s.graph.add(found, noParent); missed {
+		if _, missed := s.visited.add(found, noParent); missed {
 			return fmt.Errorf("%s: the parallel search missed a state of TLC's graph: %v", e.Name, found)
 		}
 	}
@@ -205,8 +209,8 @@ func (r *row) sameGraph(e tlc.Entry, s *search, dot string) error {
 	return nil
 }
 
-// Compare compares the model with a graph that TLC wrote (-dump dot,actionlabels). It returns the
-// first difference, or "".
+// Compare compares the Go specification with a graph that TLC wrote (-dump dot,actionlabels). It
+// returns the first difference, or "".
 func Compare(module, cfg, dot string) (report string, err error) {
 	c, err := ReadConfig(module, cfg)
 	if err != nil {
@@ -221,9 +225,9 @@ func compareGraph(w *worker, dot string) (k *graphComparison, report string, err
 	if err != nil {
 		return nil, "", err
 	}
-	k, unlike := newGraphComparison(w, g)
-	if unlike != nil {
-		return nil, unlike.Error(), nil
+	k, mismatch := newGraphComparison(w, g)
+	if mismatch != nil {
+		return nil, mismatch.Error(), nil
 	}
 	if d := k.run(); d != nil {
 		report = strings.TrimSuffix(d.format(w.c), "\n")

@@ -1,17 +1,25 @@
 package stategraph
 
+// This file lets package explore compare the protocol's code with the Go specification, step by
+// step. The explorer runs the code, turns each of its steps into a Transition, and checks that the
+// specification has the same transitions. It then applies them to whole states here.
+//
+// All parts of a state are interned: equal parts get equal numbers. A cell is one node with the
+// messages sent to it. A Transition is a step of a node with at most one message, and a Step is the
+// same step in a cell.
+
 import (
 	"slices"
 
 	"multipaxos/checker/model"
 )
 
-// Graph is the state graph of a model, for a search that takes its steps from elsewhere: in package
-// explore the role code supplies them. A state is a list of numbers: a cell for each node, and one
-// for the answers and crashes. Clients are not renamed. A Graph is not safe for concurrent use.
+// Graph is the state graph of a model, for a search that supplies its own steps. A state is a list
+// of numbers: a cell for each node, and one number for the answers and crashes. Only Canonical
+// renames clients. A Graph is not safe for concurrent use.
 type Graph struct {
-	w      *worker
-	rename *worker // nil if the model has no symmetry
+	w         *worker
+	symmetric *worker // the worker that renames clients; nil if the model has no symmetry
 }
 
 // NewGraph returns the graph of c, without its invariants.
@@ -22,7 +30,7 @@ func NewGraph(c *model.Config) *Graph {
 	if c.Symmetry {
 		symmetric := named
 		symmetric.Symmetry = true
-		g.rename = newWorker(&symmetric, g.w.in)
+		g.symmetric = newWorker(&symmetric, g.w.in)
 	}
 	return g
 }
@@ -32,14 +40,14 @@ func (g *Graph) Init() []uint32 { return g.w.initial() }
 
 // Canonical returns the representative of s under the client symmetry, or s if there is none.
 func (g *Graph) Canonical(s []uint32) []uint32 {
-	if g.rename == nil {
+	if g.symmetric == nil {
 		return s
 	}
-	return g.rename.canonical(s)
+	return g.symmetric.canonical(s)
 }
 
 // Cell returns the cell with the given number.
-func (g *Graph) Cell(id uint32) *model.Cell { return &g.w.view(id).cell.Cell }
+func (g *Graph) Cell(id uint32) *model.Cell { return &g.w.cacheOf(id).cell.Cell }
 
 // CellOf returns the number of the cell with node x and message m, which may be nil.
 func (g *Graph) CellOf(x *model.Node, m *model.Message) uint32 {
@@ -50,13 +58,17 @@ func (g *Graph) CellOf(x *model.Node, m *model.Message) uint32 {
 	return g.w.intern(at)
 }
 
-// Number, Message and Answers intern a node, a message and a set of answers.
+// Number returns the number of a node.
 func (g *Graph) Number(x *model.Node) uint32 {
 	return locked(g.w.in, func() uint32 { return g.w.in.node(x) })
 }
+
+// Message returns the number of a message.
 func (g *Graph) Message(m *model.Message) uint32 {
 	return locked(g.w.in, func() uint32 { return g.w.in.message(m) })
 }
+
+// Answers returns the number of a set of answers. It reorders list.
 func (g *Graph) Answers(list []model.Answer) uint32 {
 	slices.SortFunc(list, model.CompareAnswers)
 	return locked(g.w.in, func() uint32 { return g.w.in.answerSet(slices.Compact(list)) })
@@ -109,7 +121,7 @@ func Without(list, other []Transition) []Transition {
 
 // StepOf returns a transition as a step of a cell.
 func (g *Graph) StepOf(id uint32, t Transition) Step {
-	return Step{g.w.appendMoves(nil, g.w.view(id).cell, []transition{t.transition})[0]}
+	return Step{g.w.appendMoves(nil, g.w.cacheOf(id).cell, []transition{t.transition})[0]}
 }
 
 // After returns the state after a step of node n, counted from 0. It is valid until the next call.
@@ -130,7 +142,7 @@ func (g *Graph) State(s []uint32) *model.State {
 
 // Changes describes a step's changes of the node, its messages and its answers.
 func (g *Graph) Changes(id uint32, s Step) []string {
-	from, to := g.Cell(id), g.Cell(s.raw)
+	from, to := g.Cell(id), g.Cell(s.unreduced)
 	after := &model.Cell{Node: to.Node, Inbox: slices.Clone(to.Inbox)}
 	for _, p := range s.sent {
 		for _, m := range g.w.in.setAt[p.set] {
@@ -138,7 +150,7 @@ func (g *Graph) Changes(id uint32, s Step) []string {
 		}
 	}
 	changes := g.w.c.Changes(&model.State{Cells: []*model.Cell{from}},
-		&model.State{Cells: []*model.Cell{after}, Answers: g.w.in.lookAnswers(s.answers)})
+		&model.State{Cells: []*model.Cell{after}, Answers: g.w.in.lookUpAnswers(s.answers)})
 	if len(changes) == 0 {
 		return []string{"nothing changes"}
 	}

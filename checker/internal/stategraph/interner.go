@@ -1,5 +1,10 @@
 package stategraph
 
+// This file gives each distinct part of a state a small number, which is called interning. A search
+// visits millions of states, but they are made of far fewer nodes and messages. With numbers for
+// those parts, a state takes a few words, and is cheap to compare. A cell is the largest such part:
+// one node with the messages sent to it.
+
 import (
 	"encoding/binary"
 	"slices"
@@ -9,16 +14,19 @@ import (
 )
 
 // An interner assigns equal numbers to equal parts of states. Workers share it, and consult it only
-// for parts that are new to them.
+// for parts that are new to them. Unless a method says otherwise, its caller holds the lock.
 type interner struct {
 	mu               sync.RWMutex
 	checksInvariants bool // invariants are checked, so cells need their derived fields
-	nodes            map[string]uint32
-	messages         map[string]uint32
-	cells            map[string]uint32
-	sets             map[string]uint32 // sets of messages to one node
-	answers          map[string]uint32 // sets of answers
 
+	// The number of each part, by its encoding.
+	nodes    map[string]uint32
+	messages map[string]uint32
+	cells    map[string]uint32
+	sets     map[string]uint32 // sets of messages to one node
+	answers  map[string]uint32 // sets of answers
+
+	// The parts, by number.
 	nodeAt    []*model.Node
 	messageAt []*model.Message
 	cellAt    []*cell
@@ -36,12 +44,12 @@ type cell struct {
 func newInterner() *interner {
 	in := &interner{nodes: map[string]uint32{}, messages: map[string]uint32{}, cells: map[string]uint32{},
 		sets: map[string]uint32{}, answers: map[string]uint32{}}
-	in.answerSet(nil)
+	in.answerSet(nil) // the empty set gets the number 0
 	return in
 }
 
-// internKey returns the number of key, and assigns the next one if key is new. The caller holds the
-// lock.
+// internKey returns the number of key. If key is new, it gets the next number, and made is called
+// for the part to keep.
 func internKey[T any](numbers map[string]uint32, at *[]T, key []byte, made func() T) uint32 {
 	if n, ok := numbers[string(key)]; ok {
 		return n
@@ -80,6 +88,7 @@ func sortedSet(numbers []uint32) []uint32 {
 	return slices.Compact(numbers)
 }
 
+// key encodes numbers as the key of a map.
 func key(numbers []uint32) []byte {
 	b := make([]byte, 0, 4*len(numbers)+4)
 	for _, n := range numbers {
@@ -88,7 +97,7 @@ func key(numbers []uint32) []byte {
 	return b
 }
 
-// cell returns the number of a cell. The caller holds the lock, and never changes inbox again.
+// cell returns the number of a cell. The caller must never change inbox again.
 func (in *interner) cell(node uint32, inbox []uint32) uint32 {
 	parts := binary.LittleEndian.AppendUint32(key(inbox), node)
 	return internKey(in.cells, &in.cellAt, parts, func() *cell {
@@ -122,14 +131,14 @@ func locked[T any](in *interner, f func() T) T {
 	return f()
 }
 
-// lookCell and lookAnswers may be called without the lock.
-func (in *interner) lookCell(id uint32) *cell {
+// lookUpCell and lookUpAnswers may be called without the lock.
+func (in *interner) lookUpCell(id uint32) *cell {
 	in.mu.RLock()
 	defer in.mu.RUnlock()
 	return in.cellAt[id]
 }
 
-func (in *interner) lookAnswers(id uint32) []model.Answer {
+func (in *interner) lookUpAnswers(id uint32) []model.Answer {
 	in.mu.RLock()
 	defer in.mu.RUnlock()
 	return in.answersAt[id]

@@ -1,5 +1,12 @@
 package stategraph
 
+// This file turns the states that TLC prints into states of the Go specification. Package tlc
+// parses the text into values, and this file decodes those by reflection: a record becomes a
+// struct, whose fields match by name or by their tla tag, and a function becomes a model.Table.
+//
+// Decoding is strict, because a field that it skipped would escape the comparison with TLC. On an
+// error it panics with a syntaxError, which the Parse functions and parseState recover.
+
 import (
 	"errors"
 	"fmt"
@@ -13,9 +20,6 @@ import (
 	"multipaxos/checker/model"
 	"multipaxos/checker/tlc"
 )
-
-// This file parses TLA+ values. A record becomes a struct, whose fields match by name or by their
-// tla tag.
 
 // parseState reads a state as TLC prints it: every variable and field, and no others.
 func parseState(c *model.Config, text string) (s model.State, err error) {
@@ -74,6 +78,7 @@ func ParseAnswer(c *model.Config, v tlc.Value) (a model.Answer, err error) {
 	return a, nil
 }
 
+// decodeNode decodes node a. at returns the node's value of a variable.
 func decodeNode(c *model.Config, a model.Address, at func(name string) value) *model.Node {
 	x := &model.Node{Self: a, Requester: setOf[model.Command](c, at("requester"), model.CompareCommands)}
 	for _, name := range nodeVariables {
@@ -117,6 +122,7 @@ func itemsOf(v value, k tlc.Kind) []value {
 	return v.Items
 }
 
+// setOf decodes a set as a sorted slice.
 func setOf[V any](c *model.Config, v value, compare func(a, b V) int) (items []V) {
 	for _, item := range itemsOf(v, tlc.Set) {
 		var x V
@@ -127,6 +133,7 @@ func setOf[V any](c *model.Config, v value, compare func(a, b V) int) (items []V
 	return items
 }
 
+// decodeClient returns the position of a client's name in c.Clients, from 1.
 func decodeClient(c *model.Config, v value) int {
 	if v.Atom == "0" {
 		return 0 // the no-op has no client
@@ -148,25 +155,26 @@ func decodeValue(c *model.Config, v value, x reflect.Value) {
 			panic(syntaxError(fmt.Sprintf("%v is not a Boolean", v)))
 		}
 		x.SetBool(v.Atom == "TRUE")
-	case reflect.Uint64:
+	case reflect.Uint64: // model.Nodes
 		var set model.Nodes
 		for _, a := range itemsOf(v, tlc.Set) {
 			set = set.With(numberOf(a))
 		}
 		x.SetUint(uint64(set))
 	case reflect.Slice:
-		readList(c, v, x)
+		decodeList(c, v, x)
 	case reflect.Struct:
-		readRecord(c, v, x)
+		decodeRecord(c, v, x)
 	}
 }
 
-// readList reads a sequence, or a function as a Table.
-func readList(c *model.Config, v value, x reflect.Value) {
+// decodeList decodes a sequence, or a function as a Table. TLC prints a function whose keys are 1
+// to n as a sequence.
+func decodeList(c *model.Config, v value, x reflect.Value) {
 	entry := x.Type().Elem()
 	_, isTable := entry.FieldByName("Value")
 	if !isTable || v.Kind != tlc.Function {
-		itemsOf(v, tlc.Sequence)
+		itemsOf(v, tlc.Sequence) // panics unless v is a sequence
 	}
 	for i, item := range v.Items {
 		e := reflect.New(entry).Elem()
@@ -190,9 +198,9 @@ func readList(c *model.Config, v value, x reflect.Value) {
 	}
 }
 
-// readRecord reads a record, which must have all fields of the struct and no others. A role that a
-// node does not play is None.
-func readRecord(c *model.Config, v value, x reflect.Value) {
+// decodeRecord decodes a record, which must have all fields of the struct and no others. A role
+// that a node does not play is None.
+func decodeRecord(c *model.Config, v value, x reflect.Value) {
 	if running := x.FieldByName("Running"); running.IsValid() {
 		if v.Kind == tlc.Atom && v.Atom == "None" {
 			return

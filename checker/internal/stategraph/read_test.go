@@ -179,7 +179,7 @@ func (s *readSearch) run(cells []*model.Cell) {
 
 // after implements LookOn, and records a violation of ReadsSeeAll.
 func (s *readSearch) after(from *readState, n int, m *move, to code) readState {
-	was, is := &s.w.view(from.state[n]).cell.Node.Replica, &s.w.view(to[n]).cell.Node.Replica
+	was, is := &s.w.cacheOf(from.state[n]).cell.Node.Replica, &s.w.cacheOf(to[n]).cell.Node.Replica
 	next := readState{slices.Clone(to), max(from.reached, is.Slot), slices.Clone(from.began)}
 	if is.Running && (!was.Running || was.Reading != is.Reading) {
 		next.began[n] = from.reached

@@ -34,13 +34,13 @@ func rolesOf(t *testing.T, in *interner, model string) (roles map[string]bool, s
 	require.NoError(t, err)
 	require.Empty(t, r.Violated)
 	roles = map[string]bool{}
-	for i := range s.graph {
-		for place := range s.graph[i].states.Len() {
-			at := s.graph[i].states.At(uint32(place))
+	for i := range s.visited {
+		for place := range s.visited[i].states.Len() {
+			at := s.visited[i].states.At(uint32(place))
 			last := len(at) - 1
 			key := fmt.Sprint(at[last])
 			for _, id := range at[:last] {
-				key += fmt.Sprint(" ", in.lookCell(id).node)
+				key += fmt.Sprint(" ", in.lookUpCell(id).node)
 			}
 			roles[key] = true
 		}

@@ -159,7 +159,7 @@ func TestWorkersShareGraph(t *testing.T) {
 }
 
 func checkSharedGraph(t *testing.T, states int) {
-	g := newGraph(1)
+	g := newVisitedSet(1)
 	root, _ := g.add(code{0}, noParent)
 	var added [2]int
 	var group sync.WaitGroup

@@ -1,5 +1,13 @@
 package stategraph
 
+// This file computes the steps of a single node, by calling the actions of the Go specification.
+// Those calls are the slow part of a search, so their results are cached, as transitions.
+//
+// The search needs moves, which are the steps of a cell: a node with all the messages sent to it.
+// But a step reads at most one message. So a transition depends only on the node and that message,
+// and serves every cell that has both. Nodes, messages and sets of them are given by the interner's
+// numbers.
+
 import (
 	"slices"
 	"strings"
@@ -8,10 +16,9 @@ import (
 	"multipaxos/checker/model"
 )
 
-// A transition is a node's step with one message, or without any. It does not depend on other
-// messages, so it is computed once for all cells of the node.
+// A transition is a node's step with one message, or without any.
 type transition struct {
-	move          // all fields except raw
+	move          // all fields except unreduced
 	node uint32   // the node after the step
 	own  []uint32 // the messages that it sends to itself
 }
@@ -21,7 +28,7 @@ const noMessage = ^uint32(0)
 
 // transitions returns the transitions of a node with a message.
 func (w *worker) transitions(node, message uint32) []transition {
-	return intern.Memoize(&w.done, [2]uint32{node, message}, func() (list []transition) {
+	return intern.Memoize(&w.transitionCache, [2]uint32{node, message}, func() (list []transition) {
 		at := locked(w.in, func() *model.Cell {
 			at := &model.Cell{Node: w.in.nodeAt[node]}
 			if message != noMessage {
@@ -30,7 +37,8 @@ func (w *worker) transitions(node, message uint32) []transition {
 			return at
 		})
 		for i, a := range w.actions {
-			if strings.HasPrefix(a.Name, "Receive") == (message == noMessage) {
+			needsMessage, hasMessage := strings.HasPrefix(a.Name, "Receive"), message != noMessage
+			if needsMessage != hasMessage {
 				continue
 			}
 			a.Moves(w.c, at, func(m model.Move) {
@@ -54,7 +62,7 @@ func (w *worker) transition(action int, node uint32, messages []uint32, answers 
 	case "Read", "ResumeRead":
 		t.reads, t.resumes = x.Replica.Reading, a.Name == "ResumeRead"
 	case "AskAhead":
-		if len(messages) > 0 { // all are its Asks
+		if len(messages) > 0 { // the step sends only Asks, all with the number of the read
 			t.reads = w.in.messageAt[messages[0]].Number
 		}
 	}
@@ -82,7 +90,7 @@ func (w *worker) appendMoves(moves []move, at *cell, transitions []transition) [
 			if len(t.own) > 0 {
 				inbox = sortedSet(slices.Concat(inbox, t.own))
 			}
-			t.move.raw = w.in.cell(t.node, inbox)
+			t.move.unreduced = w.in.cell(t.node, inbox)
 			moves = append(moves, t.move)
 		}
 		return moves

@@ -1,17 +1,17 @@
 package stategraph
 
-// This file computes the successors of a state.
+// This file computes the successors of a state: start reading at worker.successors.
 //
 // A cell is one node with the messages sent to it. Many states share a cell, so the interner gives
 // each distinct cell a number, and the search works on those numbers:
 //
 //   - A code is a whole state: one cell number for each node, and a last word for the rest.
-//   - A move is one step of a cell: the node's next cell, and what the node sends and answers.
-//   - A view is a worker's cache for one cell. It holds the moves, so that they are computed once.
+//   - A move is one step of a cell: the node's next cell, and what the node sends and answers. A
+//     worker computes the moves of each cell once, and caches them.
 //
 // To take a step, a worker replaces the node's cell, and adds the sent messages to the cells of
-// their receivers. That result is called raw. A reduced model then drops the messages that can no
-// longer have an effect (model.Config.Useful).
+// their receivers. In a reduced model, reduce.go then drops the messages that can no longer have an
+// effect.
 
 import (
 	"slices"
@@ -26,62 +26,71 @@ import (
 //	bits 7 to 0    how many crashes there have been
 type code = []uint32
 
-// A view caches what a worker has computed about a cell. Each field is computed on first use.
-type view struct {
+const crashBits = 8
+
+func answersOf(s code) uint32 { return s[len(s)-1] >> crashBits }
+func crashesOf(s code) int    { return int(s[len(s)-1] % (1 << crashBits)) }
+
+// withAnswers returns the last word of a code with another set of answers.
+func withAnswers(word, set uint32) uint32 { return set<<crashBits | word%(1<<crashBits) }
+
+// A cellCache holds what a worker has computed about a cell.
+type cellCache struct {
 	cell     *cell
-	bounded  bool
-	violated int8 // the index plus 1 of the invariant that the cell violates, or 0
+	bounded  bool              // the node is within the model's bounds
+	violated int8              // the index plus 1 of the invariant that the cell violates, or 0
+	reads    []readID          // the reads that the inbox's Asks belong to
+	prepares []promisedPrepare // in a reduced model, the Prepares of the Acceptor's promised ballot
 
-	moved   bool
-	moves   []move
-	copies  map[uint32][]move // the steps that receive a copy, by message
-	gained  map[uint32]uint32 // the resulting cell, by the set of messages added
-	kept    map[uint32]uint32 // the reduced cell, by the other inputs of Kept
-	asks    []ask             // the Prepares of the ballot that the Acceptor promised
-	open    map[uint32]bool   // whether each Promise would count and is not yet in the inbox
-	renamed []uint32          // the renamed cell, by renaming
-	asked   []readID          // the reads that the inbox's Asks belong to
+	// Each of these is computed on first use.
+	hasMoves     bool
+	moves        []move
+	copies       map[uint32][]move // the steps that receive a copy, by message
+	withMessages map[uint32]uint32 // the resulting cell, by the set of messages added
+	reduced      map[uint32]uint32 // the reduced cell, by the inputs that reduceCell describes
+	open         map[uint32]bool   // whether each Promise would count and is not yet in the inbox
+	renamed      []uint32          // the cell with its clients renamed, by renaming
 }
 
-// ask is a Prepare and the promise that it would get.
-type ask struct{ prepare, promise, from uint32 }
-
-// A move is a model.Move in interned form. raw is the resulting cell, before Kept is applied.
+// A move is a model.Move whose parts are the interner's numbers.
 type move struct {
-	action   uint16
-	violated int8 // the index plus 1 of the step invariant that it violates, or 0
-	crash    bool
-	resumes  bool // the read has begun before
-	reads    int  // the number of the read that it begins or resumes, or 0
-	raw      uint32
-	answers  uint32
-	sent     []outgoing
+	action    uint16 // an index in worker.actions
+	violated  int8   // the index plus 1 of the step invariant that it violates, or 0
+	crash     bool
+	resumes   bool   // the read has begun before
+	reads     int    // the number of the read that it begins or resumes, or 0
+	unreduced uint32 // the node's next cell, before the reduction
+	answers   uint32 // the set of its answers to clients
+	sent      []outgoing
 }
 
-// outgoing is a set of messages for another node.
+// outgoing is a set of messages for another node, whose index is to.
 type outgoing struct{ to, set uint32 }
 
 // A worker computes successor states. Its caches are its own; it shares the interner with the other
 // workers.
 type worker struct {
-	c       *model.Config
-	in      *interner
-	actions []model.Action
-	local   []model.Invariant // checked on cells
-	global  []model.Invariant // checked on states
-	steps   []model.StepInvariant
-	renames []model.Renaming
-	views   []*view
-	done    map[[2]uint32][]transition // keyed by node and message
-	unions  map[[2]uint32]uint32       // caches unions of answer sets
-	raw     code
-	next    code
-	other   code
+	c  *model.Config
+	in *interner
+
+	// What the model selects.
+	actions        []model.Action
+	invariants     []model.Invariant
+	stepInvariants []model.StepInvariant
+	renamings      []model.Renaming
+
+	caches          []*cellCache               // by the cell's number
+	transitionCache map[[2]uint32][]transition // by node and message
+	unions          map[[2]uint32]uint32       // the unions of sets of answers
+
+	// Buffers for results, which the next call overwrites.
+	unreduced, next code // of step, before and after the reduction
+	renamed         code // of rename
 }
 
 func newWorker(c *model.Config, in *interner) *worker {
 	width := len(c.Nodes) + 1
-	w := &worker{c: c, in: in, raw: make(code, width), next: make(code, width), other: make(code, width)}
+	w := &worker{c: c, in: in, unreduced: make(code, width), next: make(code, width), renamed: make(code, width)}
 	for _, a := range model.Actions {
 		if slices.Contains(c.Next, a.Name) {
 			w.actions = append(w.actions, a)
@@ -89,16 +98,16 @@ func newWorker(c *model.Config, in *interner) *worker {
 	}
 	for _, i := range model.Invariants {
 		if slices.Contains(c.Invariants, i.Name) {
-			w.local, w.global, in.checksInvariants = append(w.local, i), append(w.global, i), true
+			w.invariants, in.checksInvariants = append(w.invariants, i), true
 		}
 	}
 	for _, i := range model.StepInvariants {
 		if slices.Contains(c.Properties, i.Name) {
-			w.steps = append(w.steps, i)
+			w.stepInvariants = append(w.stepInvariants, i)
 		}
 	}
 	if c.Symmetry {
-		w.renames = model.Symmetry(len(c.Clients))
+		w.renamings = model.Symmetry(len(c.Clients))
 	}
 	return w
 }
@@ -128,32 +137,33 @@ func (w *worker) state(s code, into *model.State) {
 	n := len(w.c.Nodes)
 	into.Cells = into.Cells[:0]
 	for _, id := range s[:n] {
-		into.Cells = append(into.Cells, &w.view(id).cell.Cell)
+		into.Cells = append(into.Cells, &w.cacheOf(id).cell.Cell)
 	}
 	into.Answers = nil
-	if s[n]>>8 != 0 {
-		into.Answers = w.in.lookAnswers(s[n] >> 8)
+	if answersOf(s) != 0 {
+		into.Answers = w.in.lookUpAnswers(answersOf(s))
 	}
-	into.Crashes = int(s[n] & 255)
+	into.Crashes = crashesOf(s)
 }
 
-func (w *worker) view(id uint32) *view {
-	if int(id) < len(w.views) {
-		if v := w.views[id]; v != nil {
+// cacheOf returns the cache of the cell with the given number.
+func (w *worker) cacheOf(id uint32) *cellCache {
+	if int(id) < len(w.caches) {
+		if v := w.caches[id]; v != nil {
 			return v
 		}
 	} else {
-		w.views = append(w.views, make([]*view, int(id)+1+len(w.views)-len(w.views)/2)...)
+		w.caches = append(w.caches, make([]*cellCache, int(id)+1+len(w.caches)-len(w.caches)/2)...)
 	}
-	v := w.newView(id)
-	w.views[id] = v
+	v := w.newCellCache(id)
+	w.caches[id] = v
 	return v
 }
 
-func (w *worker) newView(id uint32) *view {
-	v := &view{cell: w.in.lookCell(id)}
+func (w *worker) newCellCache(id uint32) *cellCache {
+	v := &cellCache{cell: w.in.lookUpCell(id)}
 	v.bounded = !w.c.IsBounded || w.c.Bounded(v.cell.Node)
-	for i, inv := range w.local {
+	for i, inv := range w.invariants {
 		if inv.Cell != nil && !inv.Cell(w.c, &v.cell.Cell) {
 			v.violated = int8(i + 1)
 			break
@@ -161,7 +171,7 @@ func (w *worker) newView(id uint32) *view {
 	}
 	for _, m := range v.cell.Inbox {
 		if m.Type == model.Ask {
-			v.asked = append(v.asked, readID{m.From, m.Number})
+			v.reads = append(v.reads, readID{m.From, m.Number})
 		}
 	}
 	if !w.c.Reduced {
@@ -171,18 +181,35 @@ func (w *worker) newView(id uint32) *view {
 		if m.Type == model.Prepare && m.BallotNum == v.cell.Node.Acceptor.BallotNum {
 			p := model.PromiseFor(v.cell.Node, m)
 			number := locked(w.in, func() uint32 { return w.in.message(&p) })
-			v.asks = append(v.asks, ask{v.cell.inbox[i], number, uint32(m.From - 1)})
+			v.prepares = append(v.prepares, promisedPrepare{v.cell.inbox[i], number, uint32(m.From - 1)})
 		}
 	}
 	return v
 }
 
+// successors yields every move from s, and the state that it leads to. That state is not yet
+// canonical, and is valid only during the call.
+func (w *worker) successors(s code, yield func(node int, m *move, to code)) {
+	last := len(s) - 1
+	for n, id := range s[:last] {
+		moves := w.moves(w.cacheOf(id))
+		if w.c.MayLearn(w.c.Nodes[n]) {
+			moves = w.appendCopies(slices.Clip(moves), w.cacheOf(id), s)
+		}
+		for k := range moves {
+			if m := &moves[k]; w.isEnabled(s, n, m) {
+				yield(n, m, w.step(s, n, m))
+			}
+		}
+	}
+}
+
 // moves returns the steps of a cell, in the order of the actions.
-func (w *worker) moves(v *view) []move {
-	if v.moved {
+func (w *worker) moves(v *cellCache) []move {
+	if v.hasMoves {
 		return v.moves
 	}
-	v.moved = true
+	v.hasMoves = true
 	at := v.cell
 	for _, m := range at.inbox {
 		v.moves = w.appendMoves(v.moves, at, w.transitions(at.node, m))
@@ -194,9 +221,9 @@ func (w *worker) moves(v *view) []move {
 
 // appendCopies appends the steps in which a learner receives a copy of a message in s. Like TLC, it
 // counts a message that the learner has sent to itself a second time.
-func (w *worker) appendCopies(moves []move, learner *view, s code) []move {
+func (w *worker) appendCopies(moves []move, learner *cellCache, s code) []move {
 	for _, id := range s[:len(s)-1] {
-		sender := w.view(id).cell
+		sender := w.cacheOf(id).cell
 		for i, number := range sender.inbox {
 			if model.IsCopied(sender.Inbox[i]) {
 				moves = append(moves, intern.Memoize(&learner.copies, number, func() []move {
@@ -208,8 +235,9 @@ func (w *worker) appendCopies(moves []move, learner *view, s code) []move {
 	return moves
 }
 
+// violatedStepInvariant returns the index plus 1 of a step invariant that a step violates, or 0.
 func (w *worker) violatedStepInvariant(before, after *model.Node, crash bool) int8 {
-	for i, s := range w.steps {
+	for i, s := range w.stepInvariants {
 		if !s.Node(w.c, before, after, crash) {
 			return int8(i + 1)
 		}
@@ -219,8 +247,8 @@ func (w *worker) violatedStepInvariant(before, after *model.Node, crash bool) in
 
 // addMessages returns the cell that results from adding a set of messages to cell id.
 func (w *worker) addMessages(id, set uint32) uint32 {
-	v := w.view(id)
-	return intern.Memoize(&v.gained, set, func() uint32 {
+	v := w.cacheOf(id)
+	return intern.Memoize(&v.withMessages, set, func() uint32 {
 		return locked(w.in, func() uint32 {
 			return w.in.cell(v.cell.node, sortedSet(slices.Concat(v.cell.inbox, w.in.setAt[set])))
 		})
@@ -230,28 +258,29 @@ func (w *worker) addMessages(id, set uint32) uint32 {
 // step applies a move of node n to s. The result is valid until the next call.
 func (w *worker) step(s code, n int, m *move) code {
 	last := len(s) - 1
-	copy(w.raw, s)
-	w.raw[n] = m.raw
+	copy(w.unreduced, s)
+	w.unreduced[n] = m.unreduced
 	for _, p := range m.sent {
-		w.raw[p.to] = w.addMessages(s[p.to], p.set)
+		w.unreduced[p.to] = w.addMessages(s[p.to], p.set)
 	}
 	if m.answers != 0 {
-		w.raw[last] = w.union(s[last]>>8, m.answers)<<8 | s[last]&255
+		w.unreduced[last] = withAnswers(s[last], w.union(answersOf(s), m.answers))
 	}
 	if m.crash {
-		w.raw[last]++
+		w.unreduced[last]++ // the crashes are in the lowest bits
 	}
 	if !w.c.Reduced {
-		return w.raw
+		return w.unreduced
 	}
-	mayCrash := int(w.raw[last]&255) < w.c.MaxCrashes
+	mayCrash := crashesOf(w.unreduced) < w.c.MaxCrashes
 	for i := range last {
 		w.next[i] = w.reduceCell(i, mayCrash)
 	}
-	w.next[last] = w.raw[last]
+	w.next[last] = w.unreduced[last]
 	return w.next
 }
 
+// union returns the number of the union of two sets of answers.
 func (w *worker) union(a, b uint32) uint32 {
 	return intern.Memoize(&w.unions, [2]uint32{a, b}, func() uint32 {
 		return locked(w.in, func() uint32 {
@@ -262,108 +291,15 @@ func (w *worker) union(a, b uint32) uint32 {
 	})
 }
 
-// reduceCell returns cell i of raw with only the useful messages. Other cells matter only for open
-// Prepares, so the result is cached under the bit mask given:
-//
-//	bit 0     a node may still crash
-//	bit k+1   the sender of v.asks[k] still waits for the Promise
-func (w *worker) reduceCell(i int, mayCrash bool) uint32 {
-	v := w.view(w.raw[i])
-	given := uint32(0)
-	if mayCrash {
-		given = 1
-	}
-	for k, a := range v.asks {
-		if w.isOpen(w.view(w.raw[a.from]), a.promise) {
-			given |= 2 << k
-		}
-	}
-	return intern.Memoize(&v.kept, given, func() uint32 { return w.useful(v, mayCrash, given) })
-}
-
-func (w *worker) useful(v *view, mayCrash bool, given uint32) uint32 {
-	if len(v.asks) > 30 {
-		panic("stategraph: more than 30 Prepares of one ballot at one node")
-	}
-	at := v.cell
-	open := func(m *model.Message) bool {
-		for k, a := range v.asks {
-			if at.Inbox[slices.Index(at.inbox, a.prepare)] == m {
-				return given&(2<<k) != 0
-			}
-		}
-		panic("stategraph: a Prepare of the promised ballot is missing from view.asks")
-	}
-	kept := w.c.Useful(at.Node, at.Inbox, mayCrash, open)
-	return locked(w.in, func() uint32 { return w.in.cell(at.node, w.in.inbox(kept)) })
-}
-
-// isOpen reports whether a Promise has not been sent to v, and would count there.
-func (w *worker) isOpen(v *view, number uint32) bool {
-	return intern.Memoize(&v.open, number, func() bool {
-		m := locked(w.in, func() *model.Message { return w.in.messageAt[number] })
-		return !slices.Contains(v.cell.inbox, number) && w.c.PromiseCounts(v.cell.Node, m)
-	})
-}
-
-// canonical returns the least code among the states that differ from s only in client names.
-func (w *worker) canonical(s code) code {
-	least := s
-	for r := range w.renames {
-		if w.rename(s, r); slices.Compare(w.other, least) < 0 {
-			least = slices.Clone(w.other)
-		}
-	}
-	return least
-}
-
-// rename sets other to s with the clients renamed.
-func (w *worker) rename(s code, r int) {
-	last := len(s) - 1
-	for i, id := range s[:last] {
-		v := w.view(id)
-		if v.renamed == nil {
-			v.renamed = w.renameCell(v.cell)
-		}
-		w.other[i] = v.renamed[r]
-	}
-	w.other[last] = s[last]
-	if set := s[last] >> 8; set != 0 {
-		w.other[last] = w.renameAnswers(set, r)<<8 | s[last]&255
-	}
-}
-
-func (w *worker) renameCell(at *cell) []uint32 {
-	var renamed []uint32
-	for _, to := range w.renames {
-		node := to.Node(*at.Node)
-		var inbox []model.Message
-		for _, m := range at.Inbox {
-			inbox = append(inbox, to.Message(*m))
-		}
-		renamed = append(renamed, locked(w.in, func() uint32 { return w.in.cell(w.in.node(&node), w.in.inbox(inbox)) }))
-	}
-	return renamed
-}
-
-func (w *worker) renameAnswers(set uint32, r int) uint32 {
-	var renamed []model.Answer
-	for _, a := range w.in.lookAnswers(set) {
-		renamed = append(renamed, w.renames[r].Answer(a))
-	}
-	slices.SortFunc(renamed, model.CompareAnswers)
-	return locked(w.in, func() uint32 { return w.in.answerSet(renamed) })
-}
-
 // violatedInvariant returns the name of an invariant that s violates, or "".
 func (w *worker) violatedInvariant(s code, into *model.State) string {
 	for _, id := range s[:len(s)-1] {
-		if b := w.view(id).violated; b != 0 {
-			return w.local[b-1].Name
+		if b := w.cacheOf(id).violated; b != 0 {
+			return w.invariants[b-1].Name
 		}
 	}
 	w.state(s, into)
-	for _, inv := range w.global {
+	for _, inv := range w.invariants {
 		if inv.State != nil && !inv.State(w.c, into) {
 			return inv.Name
 		}
@@ -374,7 +310,7 @@ func (w *worker) violatedInvariant(s code, into *model.State) string {
 // bounded reports whether every node of s is within the model's bounds.
 func (w *worker) bounded(s code) bool {
 	for _, id := range s[:len(s)-1] {
-		if !w.view(id).bounded {
+		if !w.cacheOf(id).bounded {
 			return false
 		}
 	}
@@ -390,7 +326,7 @@ type readID struct {
 // freshRead reports whether node n has never read with the number, across restarts and disks.
 func (w *worker) freshRead(s code, n model.Address, number int) bool {
 	for _, id := range s[:len(s)-1] {
-		for _, q := range w.view(id).asked {
+		for _, q := range w.cacheOf(id).reads {
 			if q == (readID{n, number}) {
 				return false
 			}
@@ -402,6 +338,9 @@ func (w *worker) freshRead(s code, n model.Address, number int) bool {
 // isEnabled reports whether the node with index n may take move m in s, as far as that depends on
 // other cells.
 func (w *worker) isEnabled(s code, n int, m *move) bool {
-	return (!m.crash || int(s[len(s)-1]&255) < w.c.MaxCrashes) &&
-		(m.reads == 0 || w.freshRead(s, w.c.Nodes[n], m.reads) != m.resumes)
+	if m.crash && crashesOf(s) >= w.c.MaxCrashes {
+		return false
+	}
+	// A new read needs a fresh number, and a resumed read needs a used one.
+	return m.reads == 0 || w.freshRead(s, w.c.Nodes[n], m.reads) != m.resumes
 }
