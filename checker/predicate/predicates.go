@@ -34,8 +34,9 @@ var All = map[string]func(nodes []*model.Node) error{
 	// Add your predicates here.
 }
 
-// shippedInvariants names the rows of the tables in checker/model/invariants.go. The trace validator
-// does not read those tables, so add a name only after deciding how package refine checks it.
+// shippedInvariants names the rows of the tables in checker/model/invariants.go. The trace
+// validator does not read those tables, so add a name only after deciding how package refine checks
+// it.
 var shippedInvariants = strings.Fields(`
 	TypeOK Agreement DecidedChosen OneValuePerBallot OneLeaderPerBallot ExecutedPrefixesAgree ExactlyOnce
 	AnswersAgree DecidedIsLogged ExecutedIsStored ExecutedAtOnce AdmittedOnce VotesWithAdmittedDisk
@@ -55,9 +56,9 @@ func Validate() error {
 				file, name, validName)
 		}
 	}
-	copied := model.InvariantNames()
-	for i, name := range copied {
-		if !slices.Contains(shippedInvariants, name) || slices.Contains(copied[:i], name) {
+	inModel := model.InvariantNames()
+	for i, name := range inModel {
+		if !slices.Contains(shippedInvariants, name) || slices.Contains(inModel[:i], name) {
 			return fmt.Errorf("checker/model/invariants.go: the added invariant %s would be checked on no run; "+
 				"move it to %s", name, file)
 		}

@@ -5,13 +5,16 @@ import (
 	"multipaxos/impl/trace"
 )
 
-// A Watcher is a check that needs the whole run. The trace validator shows it each valid step.
+// A Watcher is a check that needs the whole run, whereas a predicate of [All] sees one state at a
+// time. The trace validator (package refine) shows the Watcher each valid step, and asks for its
+// verdict when the run ends.
 type Watcher interface {
-	// Step gets the node after its step, with the step's messages in Out. It must not keep the node.
+	// Step gets the node after its step, with the step's messages in Out. It must not keep the
+	// node.
 	Step(e *trace.Event, n *model.Node, log Log)
 
-	// End gets the number of events of a valid run. It returns the name of a rule and the event that
-	// violates the rule, or event 0 if the run passes.
+	// End gets the number of events of a valid run. It returns the name of a rule and the event
+	// that violates the rule, or event 0 if the run passes.
 	End(events uint64) (rule string, seq uint64)
 }
 

@@ -122,7 +122,8 @@ func truthfulTold(s *step, m *model.Message) error {
 func leadersPromised(s *step) error {
 	leader, replica := &s.after.Leader, &s.after.Replica
 	wasLeading := s.before.Leader.Active && s.before.Leader.BallotNum == leader.BallotNum
-	if !leader.Active || wasLeading && unchanged(s.before.Replica.Votes, replica.Votes) {
+	alreadyChecked := wasLeading && unchanged(s.before.Replica.Votes, replica.Votes)
+	if !leader.Active || alreadyChecked {
 		return nil
 	}
 	for slot := range model.Turns(replica.Votes, replica.Slot) {

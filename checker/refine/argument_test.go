@@ -42,7 +42,7 @@ func (b *argumentBench) send(m model.Message) {
 func (b *argumentBench) arrive(m model.Message, from ...int) {
 	for _, a := range from {
 		b.received, b.event.Message = m, new(trace.Message)
-		b.received.From, b.received.Disk = a, max(m.Disk, model.LatestDisk(b.history.votes, a))
+		b.received.From, b.received.Disk = a, max(m.Disk, model.LatestDisk(b.past.voters, a))
 		b.n.heard.hear(b.x, &b.received)
 	}
 }
@@ -161,7 +161,7 @@ var argumentSteps = []struct {
 		b.promise(nil, 2, 3)
 		b.begin()
 		b.x.Replica.Votes = b.x.Replica.Votes.Put(4, []model.Voter{{Disk: 4, From: 9}})
-		b.history.votes = b.x.Replica.Votes
+		b.past.voters = b.x.Replica.Votes
 	}},
 
 	{"ProposalsSafe: N1 proposes in slot 65, but knows the members only below", func(b *argumentBench) {
@@ -252,23 +252,23 @@ var argumentSteps = []struct {
 		b.decide(lowBallot, 2)
 		b.decide(ownBallot, 3)
 	}},
-	{"ChosenInOneBallot: ", func(b *argumentBench) { b.history.decide(1, someCommand) }}, // without a message
+	{"ChosenInOneBallot: ", func(b *argumentBench) { b.past.decide(1, someCommand) }}, // without a message
 
 	{"", func(b *argumentBench) { // two Promises report the same vote
 		b.promise(voteIn(1, lowBallot, someCommand), 2, 3)
-		b.history.decide(1, someCommand)
+		b.past.decide(1, someCommand)
 	}},
 	{"", func(b *argumentBench) { // a Promise reports the vote of N1's own Acceptor
 		b.x.Acceptor.Accepted = voteIn(1, lowBallot, someCommand)
 		b.promise(b.x.Acceptor.Accepted, 2)
 		b.promise(nil, 3)
-		b.history.decide(1, someCommand)
+		b.past.decide(1, someCommand)
 	}},
 	{"ChosenInOneBallot: .* only from .N2.,", func(b *argumentBench) { // the votes are of three ballots
 		b.x.Acceptor.Accepted = voteIn(1, model.Ballot{N: 1, Leader: 1}, someCommand)
 		b.promise(voteIn(1, lowBallot, someCommand), 2)
 		b.promise(voteIn(1, highBallot, someCommand), 3)
-		b.history.decide(1, someCommand)
+		b.past.decide(1, someCommand)
 	}},
 	{"ChosenInOneBallot: ", func(b *argumentBench) { // a late Accepted does not add up with a reported vote
 		b.promise(voteIn(1, lowBallot, model.NoopProposal), 2)
@@ -277,18 +277,18 @@ var argumentSteps = []struct {
 	}},
 	{"ChosenInOneBallot: ", func(b *argumentBench) { // the votes are for another value
 		b.promise(voteIn(1, lowBallot, model.NoopProposal), 2, 3)
-		b.history.decide(1, someCommand)
+		b.past.decide(1, someCommand)
 	}},
 	{"ChosenInOneBallot: ", func(b *argumentBench) { // a slot without a vote looks like a no-op
 		b.promise(nil, 2, 3)
-		b.history.decide(1, model.NoopProposal)
+		b.past.decide(1, model.NoopProposal)
 	}},
 	{"ChosenInOneBallot: .* only from .N2.,", func(b *argumentBench) { // a disk without N3's vote reports one
 		votes := voteIn(1, lowBallot, someCommand)
 		b.promise(nil, 1)
 		b.promise(votes, 2)
 		b.arrive(model.Message{Type: model.Promise, BallotNum: ownBallot, Disk: 999, AcceptedProposals: votes}, 3)
-		b.history.decide(1, someCommand)
+		b.past.decide(1, someCommand)
 	}},
 
 	{"", func(b *argumentBench) { b.read(model.Message{Number: 7, Slot: 1}, 2, 3) }},
@@ -452,7 +452,7 @@ func TestHeardResponsesAreForgotten(t *testing.T) {
 	var promises, accepted, told bool
 	for i := range events {
 		require.Nil(t, v.Step(&events[i]))
-		require.Empty(t, v.history.fresh)
+		require.Empty(t, v.past.newlyDecided)
 		for _, a := range h.Nodes {
 			heard, x := &v.nodes[a].heard, &v.nodes[a].model
 			for _, r := range heard.promises {

@@ -24,11 +24,14 @@ import (
 
 // TestMain fails if some check never rejected anything in the tests, since it may be unable to.
 func TestMain(m *testing.M) {
-	failed, begin := map[string]bool{}, fails
-	fails = func(conjunct, field string, expected, found any) *Verdict {
-		_, file, line, _ := runtime.Caller(1)
-		failed[fmt.Sprintf("%s:%d", filepath.Base(file), line)] = true
-		return begin(conjunct, field, expected, found)
+	failed := map[string]bool{}
+	for _, constructor := range []*func(string, string, any, any) *Verdict{&fails, &violates} {
+		original := *constructor
+		*constructor = func(conjunct, field string, expected, found any) *Verdict {
+			_, file, line, _ := runtime.Caller(1)
+			failed[fmt.Sprintf("%s:%d", filepath.Base(file), line)] = true
+			return original(conjunct, field, expected, found)
+		}
 	}
 	code := m.Run()
 	value := func(name string) string { return flag.Lookup("test." + name).Value.String() }
@@ -54,7 +57,7 @@ func skipsAnyTest(pattern string) bool {
 	return len(listed) > 0
 }
 
-// failsCalls returns the positions of all calls to fails.
+// failsCalls returns the positions of all calls to fails and violates.
 func failsCalls() (list []string, err error) {
 	files, err := filepath.Glob("[^.]*.go")
 	if err != nil {
@@ -71,7 +74,7 @@ func failsCalls() (list []string, err error) {
 		}
 		ast.Inspect(parsed, func(n ast.Node) bool {
 			if call, ok := n.(*ast.CallExpr); ok {
-				if f, ok := call.Fun.(*ast.Ident); ok && f.Name == "fails" {
+				if f, ok := call.Fun.(*ast.Ident); ok && (f.Name == "fails" || f.Name == "violates") {
 					list = append(list, fmt.Sprintf("%s:%d", file, set.Position(call.Pos()).Line))
 				}
 			}

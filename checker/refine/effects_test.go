@@ -19,10 +19,10 @@ import (
 func (v *Validator) fork(a paxos.Address) (*Validator, *node) {
 	f, n := *v, *v.nodes[a]
 	f.nodes[a], f.messages, f.answers, f.disks = &n, trace.Ledger[paxos.Envelope]{}, nil, maps.Clone(v.disks)
-	f.history.slots, f.history.last = slices.Clone(v.history.slots), maps.Clone(v.history.last)
-	f.history.proposed = map[proposer]*ballot{}
-	for p, b := range v.history.proposed {
-		f.history.proposed[p] = &ballot{b.number, maps.Clone(b.slots)}
+	f.past.slots, f.past.lastSeq = slices.Clone(v.past.slots), maps.Clone(v.past.lastSeq)
+	f.past.proposed = map[ballotOwner]*ballotProposals{}
+	for p, b := range v.past.proposed {
+		f.past.proposed[p] = &ballotProposals{b.number, maps.Clone(b.slots)}
 	}
 	n.calls, n.reads.used = slices.Clone(n.calls), slices.Clone(n.reads.used)
 	n.heard.promises, n.heard.accepted = slices.Clone(n.heard.promises), slices.Clone(n.heard.accepted)

@@ -13,25 +13,34 @@ import (
 	"multipaxos/impl/trace"
 )
 
+// The Go specification says which commands a node executes, but not what they return. This file
+// runs those commands on a real state machine, one for each node, to learn the outputs and
+// snapshots that a trace must have.
+//
+// Here x is the specification's node after the step, and before is that node before the step. In
+// place of a state machine, such a node has the field Machine, which lists the commands that it has
+// applied. The validator consumes that list, and empties it.
+
 // execute applies the commands that the model's Replica executed in this step to the real state
 // machine, and takes the snapshot for a checkpoint.
 func (v *Validator) execute(n *node, before *model.Node, e *trace.Event) *Verdict {
 	x := &n.model
-	if !x.Replica.Running || e.Durable == nil && x.Replica.Slot == before.Replica.Slot &&
-		x.Disk.Slot == before.Disk.Slot {
+	isStart := e.Durable != nil
+	advanced := x.Replica.Slot != before.Replica.Slot || x.Disk.Slot != before.Disk.Slot
+	if !x.Replica.Running || (!isStart && !advanced) {
 		return nil // nothing was executed or saved
 	}
 	from := before.Replica.Slot
-	if state, slot, jumps := v.installedState(n, before, e); jumps {
+	if state, slot, installed := v.installedState(n, before, e); installed {
 		m, failed := v.restoreMachine(state.Machine)
 		if failed != nil {
 			return failed
 		}
 		n.machine, from = m, slot
 	}
-	save := func(slot int) {
+	snapshotIfCheckpoint := func(slot int) {
 		if slot == x.Disk.Slot && slot != before.Disk.Slot {
-			n.disk.saved = n.machine.Snapshot()
+			n.disk.snapshot = n.machine.Snapshot()
 		}
 	}
 	if before.Disk.Slot < x.Disk.Slot && x.Disk.Slot < from {
@@ -41,22 +50,22 @@ func (v *Validator) execute(n *node, before *model.Node, e *trace.Event) *Verdic
 	}
 	executed := x.Replica.Machine
 	for slot := from; slot < x.Replica.Slot; slot++ {
-		save(slot)
+		snapshotIfCheckpoint(slot)
 		p, ok := v.decision(before, x, slot, e)
 		if !ok {
-			return fails("ExecutedAtOnce", fmt.Sprintf("slot %d", slot), "a decision that was executed", "none")
+			return violates("ExecutedAtOnce", fmt.Sprintf("slot %d", slot), "a decision that was executed", "none")
 		}
-		has := len(executed) > 0 && executed[0] == model.Command{ClientID: p.ClientID, Seq: p.Seq}
-		text := ""
-		if has {
+		applies := len(executed) > 0 && executed[0] == model.Command{ClientID: p.ClientID, Seq: p.Seq}
+		output := ""
+		if applies {
 			executed = executed[1:]
-			text = apply(n.machine, p.Input)
+			output = apply(n.machine, p.Input)
 		}
-		if failed := v.history.execute(slot, p, has, text); failed != nil {
+		if failed := v.past.execute(slot, p, applies, output); failed != nil {
 			return failed
 		}
 	}
-	save(x.Replica.Slot)
+	snapshotIfCheckpoint(x.Replica.Slot)
 	x.Replica.Machine, x.Disk.State.Machine = nil, nil
 	return nil
 }
@@ -64,7 +73,7 @@ func (v *Validator) execute(n *node, before *model.Node, e *trace.Event) *Verdic
 // saveEarlier takes the snapshot for a checkpoint of an earlier slot: it executes the commands
 // since the last checkpoint again.
 func (v *Validator) saveEarlier(n *node, before *model.Node) *Verdict {
-	m, failed := v.restoreMachine(n.disk.saved)
+	m, failed := v.restoreMachine(n.disk.snapshot)
 	if failed != nil {
 		return failed
 	}
@@ -75,7 +84,7 @@ func (v *Validator) saveEarlier(n *node, before *model.Node) *Verdict {
 			executed = executed[1:]
 		}
 	}
-	n.disk.saved = m.Snapshot()
+	n.disk.snapshot = m.Snapshot()
 	return nil
 }
 
@@ -84,7 +93,7 @@ func (v *Validator) welcomeSnapshot(n *node) string {
 	if v.config.WelcomesWithLatestState() {
 		return n.machine.Snapshot()
 	}
-	return n.disk.saved
+	return n.disk.snapshot
 }
 
 // decision returns the decision that the Replica of x executed in a slot. Up to version 7, it may
@@ -102,7 +111,9 @@ func (v *Validator) decision(before, x *model.Node, slot int, e *trace.Event) (p
 	return v.received.Proposal, v.received.Type == model.Decision && v.received.Slot == slot
 }
 
-// installedState returns the state that the Replica installed in this step, if any, and its slot.
+// installedState reports whether the Replica got a whole new state in this step: from its disk,
+// from a Welcome, or by bootstrapping. It returns that state, and the first slot that the state
+// lacks.
 func (v *Validator) installedState(n *node, before *model.Node, e *trace.Event) (state paxos.State, slot int, ok bool) {
 	if e.Durable != nil && n.disk.Slot != 0 {
 		return n.disk.State, int(n.disk.Slot), true

@@ -55,8 +55,8 @@ func contrast(want, found any) (string, string) {
 		return a, b
 	}
 	d := firstDifference("", want, found)
-	if name, isField := strings.CutPrefix(d.Field, "."); isField &&
-		(a == b || !strings.Contains(a, d.Want) && !strings.Contains(b, d.Found)) {
+	showsDifference := a != b && (strings.Contains(a, d.Want) || strings.Contains(b, d.Found))
+	if name, isField := strings.CutPrefix(d.Field, "."); isField && !showsDifference {
 		return a + " " + name + "=" + d.Want, b + " " + name + "=" + d.Found
 	}
 	return a, b
@@ -139,7 +139,8 @@ func tableDifferences[T any](path string, want, found paxos.Slots[T]) []trace.Di
 		return nil
 	}
 	for _, slot := range slices.Compact(slots) {
-		if list := differences(fmt.Sprintf("%s[%d]", path, slot), entry(&want, slot), entry(&found, slot)); list != nil {
+		place := fmt.Sprintf("%s[%d]", path, slot)
+		if list := differences(place, entry(&want, slot), entry(&found, slot)); list != nil {
 			return list
 		}
 	}

@@ -82,7 +82,7 @@ func TestReportSaysWhereTheFieldIs(t *testing.T) {
 
 // The text of a membership change omits its Seq.
 func TestDifferentProposalsReadDifferently(t *testing.T) {
-	v := fails("Agreement", "slot 1", paxos.Proposal{Caller: 2, Disk: 3}, paxos.Proposal{Caller: 2, Disk: 3, Seq: 1})
+	v := violates("Agreement", "slot 1", paxos.Proposal{Caller: 2, Disk: 3}, paxos.Proposal{Caller: 2, Disk: 3, Seq: 1})
 	assert.Equal(t, "admit N2 disk 3 seq=0", v.Expected)
 	assert.Equal(t, "admit N2 disk 3 seq=1", v.Found)
 }

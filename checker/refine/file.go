@@ -9,6 +9,9 @@ import (
 	"multipaxos/impl/trace"
 )
 
+// This file validates a stored trace from start to end, and prints the verdict with a sequence
+// diagram. A run in progress uses a [Validator] directly.
+
 // Result is the result of validating a trace.
 type Result struct {
 	Summary   trace.Summary
@@ -41,7 +44,7 @@ func Events(r *trace.Reader, path string) (Result, error) {
 	var result Result
 	users := ballotUsers{first: map[paxos.Ballot]paxos.DiskID{}}
 	result.Summary, err = trace.ValidateEach(r, func(e *trace.Event) {
-		if result.Verdict = v.Step(e); result.Verdict == nil && result.Unproved == 0 && users.shares(e) {
+		if result.Verdict = v.Step(e); result.Verdict == nil && result.Unproved == 0 && users.reusesBallot(e) {
 			result.Unproved = e.Seq
 		}
 	})
@@ -70,14 +73,15 @@ func (v *Verdict) Write(w io.Writer, path string) error {
 	return trace.Ladder(w, r, v.Around(diagramEvents))
 }
 
-// ballotUsers remembers which disk started phase 1 in each ballot.
+// ballotUsers remembers which disk started phase 1 in each ballot, for Result.Unproved.
 type ballotUsers struct {
 	disks [paxos.MaxAddress + 1]paxos.DiskID // the current disk of each node
 	first map[paxos.Ballot]paxos.DiskID
 }
 
-// shares follows a valid event, and reports whether its node scouts in a ballot of another disk.
-func (u *ballotUsers) shares(e *trace.Event) bool {
+// reusesBallot must see each valid event. It reports whether the event's node runs phase 1 in a
+// ballot that another disk has used first.
+func (u *ballotUsers) reusesBallot(e *trace.Event) bool {
 	if e.Durable != nil {
 		u.disks[e.Node] = e.Durable.Disk
 	}

@@ -134,10 +134,10 @@ func TestClausesOfActions(t *testing.T) {
 	b := newBench(t)
 	assert.NotEmpty(t, b.take(4, timerOf("BootstrapSendJoin")).Out)
 	assert.NotEmpty(t, b.take(1, aheadOf(1)).Out)
-	b.history.top = 7
+	b.past.firstUnexecuted = 7
 	b.take(1, readOf(1))
 	b.take(2, readOf(1))
-	assert.Equal(t, []int{1, 7}, []int{b.n.reads.began, b.nodes[2].reads.began})
+	assert.Equal(t, []int{1, 7}, []int{b.n.reads.minSlot, b.nodes[2].reads.minSlot})
 
 	b.take(1, invokeOf(1, 1, "a"), cancels, invokeOf(1, 1, "b"), timerOf("RequesterSendInvoke"))
 	ask := timerOf("ReplicaAskMissing")
@@ -223,7 +223,7 @@ func TestClausesOfDisk(t *testing.T) {
 			return []paxos.Write{paxos.Voted{Slot: 2, Decided: b.n.disk.Decided}}
 		},
 		"a new slot with the old state": func(b bench) []paxos.Write {
-			b.x.Disk.Slot, b.n.disk.Slot, b.n.disk.saved = 2, 2, wrongState.Machine
+			b.x.Disk.Slot, b.n.disk.Slot, b.n.disk.snapshot = 2, 2, wrongState.Machine
 			return nil
 		},
 	} {
@@ -264,7 +264,7 @@ func TestClausesOfComparisons(t *testing.T) {
 	b.take(1, invokeOf(1, 1, ""), invokeOf(2, 1, ""), cancels)
 	b.x.Requester = b.x.Requester[:1]
 	require.True(t, b.n.sameRequesters(nil))
-	assert.Empty(t, b.n.silent)
+	assert.Empty(t, b.n.unreported)
 	b.x.Requester, b.x.Answers = nil, []model.Answer{{ClientID: 1, Seq: 1, Slot: 1}}
 	require.True(t, b.n.sameRequesters(nil))
 	assert.Nil(t, b.compareAnswers(b.n, &trace.Event{}))
@@ -275,7 +275,7 @@ func TestClausesOfExecution(t *testing.T) {
 	b := newBench(t)
 	assert.Equal(t, paxos.MachineFailed, apply(nil, "a nil machine panics"))
 
-	b.n.machine, b.n.disk.State.Machine, b.n.disk.saved = newStore(), "no snapshot", "no snapshot"
+	b.n.machine, b.n.disk.State.Machine, b.n.disk.snapshot = newStore(), "no snapshot", "no snapshot"
 	assert.NotNil(t, b.execute(b.n, b.x, new(startOn(1))), "a restart restores the checkpoint")
 	b.x.Replica.Slot = 3
 	before := *b.x

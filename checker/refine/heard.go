@@ -1,7 +1,11 @@
 package refine
 
-// This file keeps the evidence for argument.go: the responses that have arrived at each node. The
-// roles count responses too, but their count may be the mistake.
+// This file keeps the evidence for the invariants of argument.go. Those say that a node leads,
+// proposes, decides and reads only on the word of a quorum. The roles count responses too, but
+// their count may be the mistake. So the validator records for itself which responses each node has
+// received (the type heard), and counts those (the methods of step).
+//
+// Here x is a node of the Go specification, and before is that node before the step.
 
 import (
 	"fmt"
@@ -93,7 +97,9 @@ func (h *heard) hearOwnAcceptor(before, x *model.Node, e *trace.Event) {
 	}
 	beginsRead := before.Replica.Reading == 0 && (x.Replica.Reading != 0 || slices.ContainsFunc(x.Answers, isRead))
 	askedItself := e.Action == "ReceiveAsk" && e.Message.From == e.Node
-	if beginsRead && !sendsItself(model.Ask) || askedItself && !sendsItself(model.Told) {
+	skipsAsk := beginsRead && !sendsItself(model.Ask)
+	skipsTold := askedItself && !sendsItself(model.Told)
+	if skipsAsk || skipsTold {
 		h.told = withLowestSlot(h.told, own(model.NullBallot, firstUnused(acceptor)))
 	}
 }
@@ -127,8 +133,8 @@ type step struct {
 	isRestart bool
 	decided   []int // the slots that the node decides itself, as opposed to learning their decisions
 
-	config  *model.Config
-	history *history // Its voters are the most recent that any node knows.
+	config *model.Config
+	past   *past // Its voters are the most recent that any node knows.
 }
 
 // checkArgument checks the invariants of argument.go.
@@ -137,21 +143,21 @@ func (v *Validator) checkArgument(n *node, before *model.Node, e *trace.Event) (
 	s := &v.current
 	s.heard, s.before, s.after, s.received = &n.heard, *before, &n.model, &v.received
 	s.isRestart, s.decided = e.Durable != nil, v.decidedSlots(&n.model, e)
-	s.config, s.history = v.config, &v.history
+	s.config, s.past = v.config, &v.past
 	for i := range argument {
 		if err := argument[i].check(s); err != nil {
-			failed = failed.and(v.unlessDropped(fails(argument[i].name, "", argument[i].rule, err)))
+			failed = failed.and(v.unlessDropped(violates(argument[i].name, "", argument[i].rule, err)))
 		}
 	}
 	n.heard.endStep(before, &n.model)
-	v.history.fresh = s.decided[:0]
+	v.past.newlyDecided = s.decided[:0]
 	return failed
 }
 
 // decidedSlots returns the slots that get their first decision in this step, and the slot that x
 // decides again because of an Accepted.
 func (v *Validator) decidedSlots(x *model.Node, e *trace.Event) []int {
-	slots, slot := v.history.fresh, v.received.Slot
+	slots, slot := v.past.newlyDecided, v.received.Slot
 	if e.Message == nil || v.received.Type != model.Accepted {
 		return slots
 	}
@@ -163,7 +169,7 @@ func (v *Validator) decidedSlots(x *model.Node, e *trace.Event) []int {
 
 func (s *step) node() paxos.Address { return paxos.Address(s.after.Self) }
 
-// A tally is some of the members of a slot.
+// A tally is the result of a count: of the members of a slot, these nodes have responded.
 type tally struct {
 	slot           int
 	nodes, members model.Nodes
@@ -178,13 +184,13 @@ func (t tally) String() string {
 // response must come from the disk that holds the member's vote in that slot, because another disk
 // knows nothing of its promises.
 func (s *step) count(slot int, responses []response, counts func(*response) bool) tally {
-	t := tally{slot: slot, members: model.Seats(s.history.votes, slot)}
+	t := tally{slot: slot, members: model.Seats(s.past.voters, slot)}
 	for i := range responses {
 		r := &responses[i]
 		if !t.members.Has(r.from) || !counts(r) {
 			continue
 		}
-		disks := model.VotesOf(s.history.votes, r.from)
+		disks := model.VotesOf(s.past.voters, r.from)
 		if s.config.HasFixedVoters() || disks[model.InForce(disks, slot)-1].Disk == r.disk {
 			t.nodes = t.nodes.With(r.from)
 		}
@@ -232,7 +238,7 @@ func (s *step) mostVoters(slot int, votes []response) tally {
 // of the node's own Acceptor counts too if it equals one of them, because a candidate can compare
 // the two without a message.
 func (s *step) reportedVotes(slot int) (votes []response) {
-	decision := s.history.at(slot)
+	decision := s.past.at(slot)
 	if decision == nil {
 		return nil // The slot violates TypeOK.
 	}

@@ -12,6 +12,10 @@ import (
 	"multipaxos/impl/trace"
 )
 
+// This file tells the reader of a verdict where to look: it maps each action of a trace to the
+// methods of impl/paxos that the action runs, with their file and line. A conjunct is a part of the
+// step that the validator compares, such as the state of one role; see verdict.go.
+
 // A method is a method of impl/paxos, and the conjunct that a bug in it would violate.
 type method struct {
 	conjunct string
@@ -51,7 +55,7 @@ var methods = map[string][]method{
 	"ReplicaAskMissing":      {{Replica, (*paxos.Replica).AskMissing}},
 	"ReplicaFillGap":         {{Replica, (*paxos.Replica).FillGap}},
 	"ReplicaWriteCheckpoint": {{Replica, (*paxos.Replica).WriteCheckpoint}, {"", (*paxos.Replica).WriteState}},
-	compact:                  {{Replica, (*paxos.Node).Compact}, {"", (*paxos.Node).Snapshot}},
+	compactKey:               {{Replica, (*paxos.Node).Compact}, {"", (*paxos.Node).Snapshot}},
 	"LeaderSendActive":       {{Leader, (*paxos.Leader).SendActive}},
 	"LeaderRepeatDecisions":  {{Leader, (*paxos.Leader).RepeatDecisions}},
 	"ScoutSendPrepare":       {{Scout, (*paxos.Scout).SendPrepare}},
@@ -61,14 +65,14 @@ var methods = map[string][]method{
 		{Bootstrap, paxos.NewBootstrap}, {Seed, paxos.NewSeed}, {"", paxos.NewNode}},
 }
 
-// compact is the key of methods for a checkpoint that was written in the background. Its action is
-// ReplicaWriteCheckpoint, but it runs other code.
-const compact = "Compact"
+// compactKey is the key of methods for a checkpoint that was written in the background. Its action
+// is ReplicaWriteCheckpoint, but it runs other code.
+const compactKey = "Compact"
 
-// entryOf returns the key of methods for a step.
-func entryOf(e *trace.Event) string {
+// methodsKey returns the key of methods for a step.
+func methodsKey(e *trace.Event) string {
 	if e.Action == "ReplicaWriteCheckpoint" && e.Timer != nil && e.Timer.Slot != 0 {
-		return compact
+		return compactKey
 	}
 	return e.Action
 }
@@ -88,7 +92,7 @@ func absentRoles(x *model.Node) (names []string) {
 }
 
 // MethodsOf lists the methods of a step, with file and line.
-func MethodsOf(e *trace.Event) []string { return codeOf(entryOf(e), "") }
+func MethodsOf(e *trace.Event) []string { return codeOf(methodsKey(e), "") }
 
 // Methods lists the methods of an action, with file and line.
 func Methods(action string) []string { return codeOf(action, "") }

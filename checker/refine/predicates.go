@@ -1,6 +1,7 @@
 package refine
 
-// This file checks the user's own invariants, which are in predicate.All.
+// This file checks the user's own invariants. Each of them is a predicate: a Go function in
+// predicate.All, which looks at all nodes after every step.
 
 import (
 	"fmt"

@@ -7,7 +7,9 @@ import (
 	"multipaxos/impl/trace"
 )
 
-// This file converts the model's state to the code's types, to report a difference.
+// This file converts a node of the Go specification ("the model") to the types of impl/paxos. A
+// verdict needs that to show the expected value beside the recorded one. The specification omits
+// outputs and snapshots, so those come from the real state machine of execute.go.
 
 // project returns the model's node as the state in a trace.
 func (v *Validator) project(n *node) (s trace.State) {
@@ -38,9 +40,9 @@ func (v *Validator) project(n *node) (s trace.State) {
 	if d := x.Seed; d.Running {
 		s.Seed = &paxos.Seed{Disks: projection.VotersOf(d.Disks)}
 	}
-	for _, of := range n.calls {
-		if !of.cancelled {
-			s.Requesters = append(s.Requesters, of.requester())
+	for _, pending := range n.calls {
+		if !pending.cancelled {
+			s.Requesters = append(s.Requesters, pending.requester())
 		}
 	}
 	return s
@@ -67,8 +69,8 @@ func (v *Validator) state(machine string, m model.MachineState) paxos.State {
 	return paxos.State{Machine: machine, Sessions: v.sessions(m.Sessions), Voters: projection.VotesOf(m.Votes)}
 }
 
-// sessions returns sessions in the code's order, which differs because the model's client IDs are
-// signed.
+// sessions converts a table of sessions. The order may change, because the model's client IDs are
+// signed and the code's are not.
 func (v *Validator) sessions(t model.Table[model.Session]) (sessions paxos.Sessions) {
 	for _, e := range t {
 		sessions.Put(v.session(e.Slot, e.Value))
@@ -78,5 +80,5 @@ func (v *Validator) sessions(t model.Table[model.Session]) (sessions paxos.Sessi
 
 func (v *Validator) session(client int, s model.Session) paxos.Session {
 	return paxos.Session{ClientID: paxos.ClientID(client), Seq: uint64(s.Seq), Slot: paxos.Slot(s.Slot),
-		Output: v.history.output(s.Slot)}
+		Output: v.past.output(s.Slot)}
 }

@@ -28,8 +28,8 @@ func TestAskAheadNeedsAReplicaAndANewNumber(t *testing.T) {
 }
 
 func TestResumedReadBeginsWithItsFirstAsk(t *testing.T) {
-	r := reads{used: []span{{1, 3}}, ahead: []readAhead{{1, 10}, {2, 20}, {3, 30}}}
-	require.True(t, r.turnTo(2, 99))
-	require.Equal(t, 20, r.began)
-	require.False(t, r.turnTo(1, 99), "it was passed over")
+	r := reads{used: []span{{1, 3}}, queued: []queuedRead{{1, 10}, {2, 20}, {3, 30}}}
+	require.True(t, r.makeCurrent(2, 99))
+	require.Equal(t, 20, r.minSlot)
+	require.False(t, r.makeCurrent(1, 99), "it was passed over")
 }

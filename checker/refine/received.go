@@ -1,6 +1,7 @@
 package refine
 
-// This file converts a received message from the code's types to those of the Go specification.
+// This file converts a message of a trace from the types of impl/paxos to those of the Go
+// specification, so that the specification's node can receive the message.
 
 import (
 	"multipaxos/checker/internal/projection"
@@ -8,7 +9,8 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// inputsOnly keeps the inputs of commands, and drops their outputs, which the real machine checks.
+// inputsOnly is the conversion that the validator uses. It keeps the inputs of commands. It drops
+// outputs and snapshots, which execute.go checks with a real state machine.
 var inputsOnly = projection.Projection{Proposal: projection.Proposal, State: func(s paxos.State) model.MachineState {
 	m := model.MachineState{Sessions: projection.Sessions(s.Sessions)}
 	m.Votes = projection.Votes(s.Voters)

@@ -2,9 +2,13 @@ package refine
 
 import "slices"
 
-// Rules returns the names of the invariants that today's design keeps in order to be safe, and that
-// Validator.Dropped may therefore name. The other invariants are about harm: Agreement,
-// ExecutedPrefixesAgree and ExactlyOnce.
+// The validator checks two kinds of invariant. A violation of the first kind is harm: a client can
+// suffer from it, whatever the design. The second kind are rules: today's design keeps them in
+// order to avoid harm, but another design might be safe without them. Someone who changes the
+// protocol may therefore drop a rule, so that it no longer fails a run.
+
+// Rules returns the names of the invariants that Validator.Dropped may name. The other invariants
+// are about harm: Agreement, ExecutedPrefixesAgree and ExactlyOnce.
 func Rules() []string {
 	names := []string{
 		"AdmittedOnce", "AnswersAgree", "BallotsNeverFall", "DecidedChosen", "DecidedNeverChanges",

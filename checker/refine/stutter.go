@@ -2,8 +2,9 @@ package refine
 
 import "multipaxos/impl/trace"
 
-// Stutters lists the events that may be stuttering steps of the specification, and when or why.
-// Their messages and the node's unchanged state are still checked.
+// Stutters lists the events of a trace that may be stuttering steps: steps in which the state of
+// the specification does not change. Each text says when or why the event stutters. The validator
+// still checks the messages of such an event, and that the node's state is unchanged.
 var Stutters = map[string]string{
 	trace.Fault:              "the specification already allows any delay, partition or clock skew",
 	trace.Lose:               "the specification never has to deliver a message",

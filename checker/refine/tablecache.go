@@ -9,6 +9,13 @@ import (
 	"multipaxos/impl/paxos"
 )
 
+// After each step, the validator compares the tables of the Go specification ("the model") with
+// those of the code. A node's votes and decisions are long tables, and a step changes few entries.
+// This file makes the comparison skip the entries that were equal the last time.
+//
+// It recognizes those entries by their memory. Such a test may call equal values different, which
+// only costs a full comparison. It never calls different values equal.
+
 // A tableCache remembers a table of the model and one of the code that were found equal. Tables are
 // immutable, and a new version shares most entries with the old one, so only the others must be
 // compared.
@@ -18,11 +25,11 @@ type tableCache[M, V any] struct {
 }
 
 // same compares tables from slots to values.
-func (k *tableCache[M, V]) same(m model.Table[M], s *paxos.Slots[V], equal func(*M, V) bool) bool {
-	if unchanged(m, k.model) && s.Is(&k.code) {
+func (c *tableCache[M, V]) same(m model.Table[M], s *paxos.Slots[V], equal func(*M, V) bool) bool {
+	if unchanged(m, c.model) && s.Is(&c.code) {
 		return true
 	}
-	known := min(sharedPrefix(m, k.model), s.Shared(&k.code))
+	known := min(sharedPrefix(m, c.model), s.Shared(&c.code))
 	if known > 0 {
 		// The two prefixes are the same entries only if both tables were trimmed alike.
 		if first, _ := s.At(0); int(first) != m[0].Slot {
@@ -31,7 +38,7 @@ func (k *tableCache[M, V]) same(m model.Table[M], s *paxos.Slots[V], equal func(
 	}
 	same := len(m) == s.Len() && containsAll(s, m[known:], equal)
 	if same {
-		k.model, k.code = m, *s
+		c.model, c.code = m, *s
 	}
 	return same
 }
@@ -43,29 +50,29 @@ type listCache[M, V any] struct {
 }
 
 // same calls equal, unless both lists are as they were when it last returned true.
-func (k *listCache[M, V]) same(m model.Table[M], list []V, equal func() bool) bool {
-	if unchanged(m, k.model) && sameBits(list, k.code) {
+func (c *listCache[M, V]) same(m model.Table[M], list []V, equal func() bool) bool {
+	if unchanged(m, c.model) && sameBits(list, c.code) {
 		return true
 	}
 	same := equal()
 	if same {
-		k.model, k.code = m, append(k.code[:0], list...)
+		c.model, c.code = m, append(c.code[:0], list...)
 	}
 	return same
 }
 
 // sharedPrefix returns how many leading entries of t are also in the other table. It compares
 // memory, so it is fast, but may undercount.
-func sharedPrefix[V any](t, of model.Table[V]) int {
+func sharedPrefix[V any](t, other model.Table[V]) int {
 	if len(t) == 0 {
 		return 0
 	}
-	of = of.From(t[0].Slot)
-	n := min(len(t), len(of))
-	if unchanged(t[:n], of[:n]) {
+	other = other.From(t[0].Slot)
+	n := min(len(t), len(other))
+	if unchanged(t[:n], other[:n]) {
 		return n
 	}
-	return sort.Search(n, func(i int) bool { return !sameBits(t[:i+1], of[:i+1]) })
+	return sort.Search(n, func(i int) bool { return !sameBits(t[:i+1], other[:i+1]) })
 }
 
 // isPut reports whether after is what before.Put would return for an entry. Like sameBits, it may

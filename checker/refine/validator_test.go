@@ -51,7 +51,7 @@ func TestRunsAreAccepted(t *testing.T) {
 		v, err := New(h)
 		require.NoError(t, err)
 		observe(t, seed, v, o, h, func(e *trace.Event, before []model.Node) {
-			events[entryOf(e)]++
+			events[methodsKey(e)]++
 			if _, may := Stutters[e.Action]; !may {
 				return
 			}
@@ -294,7 +294,7 @@ func TestEveryConjunctHasSourceLocation(t *testing.T) {
 // The verdict says how the step began, because its action alone does not say which code has run.
 func TestVerdictNamesTheEntryPointAndTheAbsentRoles(t *testing.T) {
 	h, events := recordTraceWith(t, 1, 60, func(o *sim.Options) { o.Learners = true })
-	i := slices.IndexFunc(events, func(e trace.Event) bool { return entryOf(&e) == compact && len(e.Writes) > 0 })
+	i := slices.IndexFunc(events, func(e trace.Event) bool { return methodsKey(&e) == compactKey && len(e.Writes) > 0 })
 	require.Positive(t, i)
 	events[i].Writes = nil
 	verdict := validate(t, h, events)

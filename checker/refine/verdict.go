@@ -12,6 +12,11 @@ import (
 	"multipaxos/impl/trace"
 )
 
+// This file defines the trace validator's report of a wrong step. In TLA+, a step is a conjunction
+// of conditions: the action is enabled, each role has a certain state afterwards, certain messages
+// are sent, and so on. The validator checks these conjuncts one by one, and then the invariants. A
+// Verdict names the first one that is false.
+
 // The conjuncts of a step, in the order in which they are checked. The invariants follow, under
 // their own names.
 const (
@@ -39,16 +44,17 @@ type Verdict struct {
 	Action   string        // the specification's action
 	Conjunct string        // the first conjunct that fails
 	Field    string        // the exact field, as in state.sessions[1].seq, or the guard
-	Expected string
-	Found    string
-	Methods  []string // the methods of impl/paxos that can take part in the step
-	Received string   // the message that the step handled, if any
+	Expected string        // the field's value in the specification
+	Found    string        // the field's value in the trace
+	Methods  []string      // the methods of impl/paxos that can take part in the step
+	Received string        // the message that the step handled, if any
 
 	// IsBackground says that the step stored a checkpoint whose state the driver took earlier. The
 	// driver then calls Node.Compact, and fires no timer.
 	IsBackground bool
 
-	// Absent names the roles that the node did not have before the step, so their handlers have not run.
+	// Absent names the roles that the node did not have before the step, so their handlers have not
+	// run.
 	Absent []string
 
 	// IsPredicate says that the specification allows the step, but the state after it violates one
@@ -79,7 +85,10 @@ func (v *Verdict) and(other *Verdict) *Verdict {
 }
 
 // isSentence reports whether Found alone says what is wrong.
-func (v *Verdict) isSentence() bool { return v.IsPredicate || v.IsInvariant && v.Field == "" }
+func (v *Verdict) isSentence() bool {
+	isOfArgument := v.IsInvariant && v.Field == ""
+	return v.IsPredicate || isOfArgument
+}
 
 // diskPrefix begins the path of a field on the disk.
 const diskPrefix = Disk + "."
@@ -159,4 +168,25 @@ func (v *Verdict) Report(file string) string {
 // Around selects the events that lead up to the verdict, for a sequence diagram.
 func (v *Verdict) Around(events uint64) trace.Options {
 	return trace.Options{FromSeq: v.Seq - min(v.Seq, events), ToSeq: v.Seq}
+}
+
+// describeEvent describes an event in a line.
+func describeEvent(e *trace.Event) string {
+	switch {
+	case e.Message != nil:
+		return fmt.Sprintf("%s #%d %v", e.Action, e.Message.ID, e.Message.Envelope)
+	case e.Timer != nil && e.Timer.Slot != 0:
+		return fmt.Sprintf("%v %s slot=%d", e.Node, e.Action, e.Timer.Slot)
+	case e.Command != nil:
+		return fmt.Sprintf("%v %s c%d#%d %q", e.Node, e.Action, e.Command.Client, e.Command.Seq, e.Command.Input)
+	case e.Member != 0:
+		return fmt.Sprintf("%v %s %v", e.Node, e.Action, e.Member)
+	case e.Read != 0:
+		return fmt.Sprintf("%v %s %d", e.Node, e.Action, e.Read)
+	case e.ID != 0:
+		return fmt.Sprintf("%s #%d %s", e.Action, e.ID, e.Text)
+	case e.Node != 0:
+		return strings.TrimSpace(fmt.Sprintf("%v %s %s", e.Node, e.Action, e.Text))
+	}
+	return e.Action
 }

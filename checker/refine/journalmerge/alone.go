@@ -8,9 +8,12 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// Alone replays one journal without regard to the other nodes, and returns the number of its steps.
-// An error other than a *Violation means that the file cannot be read, or needs other roles or
-// another state machine.
+// Alone checks the journal of one node, without the journals of the other nodes. It passes each
+// recorded input to the protocol's code again, and compares the effects with the recorded checksum.
+// It returns the number of steps that it has replayed.
+//
+// A step that differs is a *Violation. Any other error means that the file cannot be read, or needs
+// another release of the protocol or another state machine.
 func Alone(path string, o Options) (steps int, err error) {
 	h, _, err := readStart(path)
 	if err != nil {

@@ -9,11 +9,16 @@ import (
 	"multipaxos/impl/paxos"
 )
 
+// A replay uses the checker's own state machine, so it cannot show that the real members had equal
+// states. But members put checksums of their states into the replicated log. This file finds those
+// reports among the decisions, and compares the reports that are about the same slot.
+
 // checksumReport begins the control entry in which a member of any release reports the checksum of
 // its state below a slot.
 const checksumReport = "state %d N%d %x"
 
-// compareChecksums returns the fields of a Result that are about the members' checksums.
+// compareChecksums returns the last slot after which several members have reported a checksum, and
+// those members. If two checksums of one slot differ, it returns an error instead.
 func (c *clients) compareChecksums() (last paxos.Slot, members paxos.Addresses, diverged error) {
 	reports := c.checksums()
 	for _, slot := range slices.Sorted(maps.Keys(reports)) {
@@ -34,6 +39,7 @@ func (c *clients) compareChecksums() (last paxos.Slot, members paxos.Addresses, 
 	return last, members, nil
 }
 
+// A checksum is one member's report of its state.
 type checksum struct {
 	node paxos.Address
 	sum  uint32

@@ -14,7 +14,15 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// This file builds the clients' history from the journals, for the check of linearizability.
+// This file builds the clients' history from the journals of a real cluster, for the check of
+// linearizability. It works in three stages:
+//
+//   - During the merge, recordCall and recordStep collect the calls, the responses and the
+//     decisions.
+//   - replayLog executes the decisions, and operations matches each call with its place in the log.
+//   - historyEvents puts the calls, executions and responses in order.
+//
+// A call is either a command, which goes through the log, or a query, which only reads.
 
 // clients collects the calls and responses in the journals, and the log that explains them.
 //
@@ -32,7 +40,7 @@ type clients struct {
 
 type decision struct {
 	paxos.Proposal
-	at time.Duration
+	at time.Duration // when it was first announced
 }
 
 // A call is a client's call, with its response if it got one.
@@ -45,7 +53,7 @@ type call struct {
 
 // A moment is a point in the merged order.
 type moment struct {
-	slot paxos.Slot
+	slot paxos.Slot // the first slot that no node had executed
 	at   time.Duration
 }
 
@@ -125,7 +133,7 @@ func (c *clients) replayLog(m *batch.Machine, visit func(next paxos.Slot)) (log 
 type operation struct {
 	*call            // its first call; nil if the log has a command that nobody called
 	entry  *entry    // its execution, or nil
-	index  uint64    // its position among all executions, from 1; for a query, that of the first command it missed
+	index  uint64    // its place among the executions, from 1; for a query, that of the next command
 	answer *call     // the call whose response is checked, or nil
 	client [2]uint64 // its client and sequence number in the history
 }
@@ -149,7 +157,8 @@ var (
 	ErrPartial = errors.New("the journals cover only a part of the run")
 )
 
-// history returns what the clients saw, with the order of the log as its certificate.
+// history returns what the clients saw. It includes the order of the log, which the checker can
+// verify instead of searching for an order.
 func (c *clients) history(machine string, newMachine func() paxos.Machine) (*linear.History, error) {
 	m, ok := newMachine().(*batch.Machine)
 	if !ok || len(c.calls) == 0 || c.end == 0 {
@@ -250,7 +259,8 @@ func historyEvents(operations []*operation) []linear.Event {
 			all = append(all, event{moment{max(a.responded.slot, last), a.responded.at}, linear.Return, o})
 		}
 	}
-	// At one position the state is constant, so calls and responses of commands commute there.
+	// Between two decisions the state is constant, so calls and responses commute there. The order
+	// within a slot is: responses to earlier calls, new calls, their responses, the decision.
 	rank := func(e event) int {
 		switch {
 		case e.kind == linear.Decided:
@@ -302,17 +312,18 @@ func historyEvents(operations []*operation) []linear.Event {
 
 // A readMatcher finds for each answered query the first state since its call that gives its output.
 type readMatcher struct {
-	coming, open []*call
-	matched      map[*call]paxos.Slot
+	coming  []*call              // the queries that are called at a later slot
+	open    []*call              // the queries that were called, and that no state has matched yet
+	matched map[*call]paxos.Slot // the slot before which the state gives the output
 }
 
-// readAhead bounds how far beyond the executed log a query may have seen. A member applies
+// maxQueryLead bounds how far beyond the executed log a query may have seen. A member applies
 // decisions before its Replica records them. The bound keeps the search for a wrong output short.
-const readAhead = 4096
+const maxQueryLead = 4096
 
 func newReadMatcher(calls []*call) *readMatcher {
-	unanswered := func(c *call) bool { return !c.Query || c.response == nil }
-	return &readMatcher{coming: slices.DeleteFunc(slices.Clone(calls), unanswered), matched: map[*call]paxos.Slot{}}
+	isIrrelevant := func(c *call) bool { return !c.Query || c.response == nil }
+	return &readMatcher{coming: slices.DeleteFunc(slices.Clone(calls), isIrrelevant), matched: map[*call]paxos.Slot{}}
 }
 
 // visit tries the open queries on the state before a slot.
@@ -325,6 +336,6 @@ func (r *readMatcher) visit(slot paxos.Slot, m paxos.Machine) {
 			r.matched[c] = slot
 			return true
 		}
-		return slot > c.responded.slot+readAhead
+		return slot > c.responded.slot+maxQueryLead
 	})
 }

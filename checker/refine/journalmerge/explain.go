@@ -12,14 +12,19 @@ import (
 	"multipaxos/impl/wire"
 )
 
-// This file explains why journals cannot be merged, for example because a node has received a
-// message that no journal shows as sent.
+// The merge takes a step that receives a message only after the step that sent the message. It is
+// at a dead end if each node with events left waits for a message that no journal has sent. This
+// file finds out why.
+//
+// A harmless cause, such as a journal that is still growing, makes the result partial. Otherwise
+// the message is a violation, and the report says where it may have come from.
 
-// explainStall determines why no remaining event can come next. Each of them receives a message
-// that was not sent. One such message is the violation; the others are its consequences.
-func (m *merger) explainStall() error {
-	var first *node
-	var why error
+// explainDeadEnd determines why no remaining event can come next. At most one of the awaited
+// messages is reported as the violation, because the others may be its consequences. It prefers a
+// message whose origin it can explain, and otherwise takes the earliest.
+func (m *merger) explainDeadEnd() error {
+	var culprit *node // the receiver of the message to report
+	var why error     // the origin of that message, if known
 	lostEnd := ""
 	for _, a := range m.result.Header.Nodes {
 		n := m.nodes[a]
@@ -57,27 +62,31 @@ func (m *merger) explainStall() error {
 			lostEnd = fmt.Sprintf("a journal of %v may have lost its end, %s: it lacks the sending of %s to %v",
 				e.From, lostEndCause, describeEvent(e), a)
 		}
-		if first == nil || why == nil && (evidence != nil || m.eventTime(n, e) < m.eventTime(first, &first.next[0])) {
-			first, why = n, evidence
+		if why != nil {
+			continue // The first message with a known origin stays the one to report.
+		}
+		if culprit == nil || evidence != nil || m.eventTime(n, e) < m.eventTime(culprit, &culprit.next[0]) {
+			culprit, why = n, evidence
 		}
 	}
 	if lostEnd != "" { // That explains why all others wait.
 		m.result.Partial = cmp.Or(m.result.Partial, lostEnd)
 		return nil
 	}
-	if first == nil || why == nil && m.result.Partial != "" {
+	mayBeHarmless := why == nil && m.result.Partial != ""
+	if culprit == nil || mayBeHarmless {
 		return nil
 	}
-	e := &first.next[0]
+	e := &culprit.next[0]
 	if why == nil {
 		why = fmt.Errorf("%v never sent this message", e.From)
 	}
-	m.reportViolation(first.self, e, why)
+	m.reportViolation(culprit.self, e, why)
 	return nil
 }
 
-// isVoteOfOthers reports whether a node receives an Accept that another node has received, for a slot
-// in which it is no member. Only a peer that has missed the removal too reports such a vote.
+// isVoteOfOthers reports whether a node receives an Accept that another node has received, for a
+// slot in which it is no member. Only a peer that has missed the removal too reports such a vote.
 func (m *merger) isVoteOfOthers(receiver paxos.Address, e *event) bool {
 	message, _, _ := wire.ReadMessage(e.Message) // explainUnsent reports an error
 	accept, isAccept := message.(paxos.Accept)
@@ -85,7 +94,9 @@ func (m *merger) isVoteOfOthers(receiver paxos.Address, e *event) bool {
 	for _, a := range m.result.Header.Nodes {
 		if n := m.nodes[a].node; n != nil && n.Replica != nil {
 			voters := n.Replica.Voters
-			hasLeft = hasLeft || voters.DiskOf(receiver) != 0 && !voters.MembersFrom(accept.Slot).Has(receiver)
+			if voters.DiskOf(receiver) != 0 && !voters.MembersFrom(accept.Slot).Has(receiver) {
+				hasLeft = true
+			}
 		}
 		wasReceived = wasReceived || slices.Contains(m.arrived[:], keyOf(e.From, a, e.Message))
 	}

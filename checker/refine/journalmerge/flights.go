@@ -9,6 +9,11 @@ import (
 	"multipaxos/impl/paxos"
 )
 
+// A trace follows each message by its ID, and says at once if the message is lost. Journals have
+// neither IDs nor losses: they only record what each node received. This file closes that gap for
+// the merge. It identifies a message by a hash of its sender, receiver and content. And it reads
+// ahead in the receiver's journals, to learn whether a message that is sent now will ever arrive.
+
 // key identifies a message by its sender, receiver and content.
 type key uint64
 
@@ -26,9 +31,9 @@ func keyOf(from, to paxos.Address, message []byte) key {
 
 // A flight is a message in flight.
 type flight struct {
-	id   uint64
-	at   time.Duration // when it was sent
-	life int           // that of the sender
+	id            uint64        // its ID in the trace
+	at            time.Duration // when it was sent
+	lifetimeIndex int           // the number of earlier lifetimes (runs of the process) of the sender
 }
 
 // flights holds the messages in flight. Equal messages are in the order in which they were sent.
@@ -55,7 +60,7 @@ const lookaheadLimit = 1 << 20
 // receive.
 type lookahead struct {
 	self      paxos.Address
-	lifetimes []lifetime
+	lifetimes []lifetime // the journals that are not yet opened
 	reader    *journal.Reader
 	expected  map[key]int // counts the messages that the node will receive, and that are not yet sent
 	pending   int         // the number of messages read ahead and not yet received
@@ -90,7 +95,8 @@ func (a *lookahead) fill() (err error) {
 	return nil
 }
 
-// claim reports whether a message that is sent now will be received.
+// claim reports whether a message that is sent now will be received. If so, that receipt can no
+// longer match another message.
 func (a *lookahead) claim(k key) bool {
 	n := a.expected[k]
 	if n == 1 {

@@ -25,7 +25,7 @@ type lifetime struct {
 	disk    paxos.DiskID // the disk that the node started from
 	number  uint64       // counts the starts from this disk; 0 if unknown
 	slot    paxos.Slot   // the slot of the disk's checkpoint, or 0
-	founds  bool         // the node started as a Seed
+	founds  bool         // the node started in order to bootstrap the cluster
 
 	contacts []paxos.Address // see paxos.Config
 }
@@ -57,16 +57,16 @@ func sortLifetimes(lifetimes []lifetime) {
 	slices.SortStableFunc(lifetimes, byClock)
 }
 
-// withoutFalseStarts drops the lifetimes of an empty disk before the one that bootstrapped the
-// cluster, and attempts to bootstrap that left the disk empty. No other node has handled a message
-// of theirs. In the specification, a disk is meant to bootstrap either from its first start on, or
-// never.
+// withoutFalseStarts drops two kinds of lifetime: those of an empty disk before the one that
+// bootstrapped the cluster, and attempts to bootstrap that left the disk empty. No other node has
+// handled a message of theirs. They must go because, in the specification, a disk is meant to
+// bootstrap either from its first start on, or never.
 func withoutFalseStarts(lifetimes []lifetime) (kept []lifetime) {
 	for i, l := range lifetimes {
-		superseded := slices.ContainsFunc(lifetimes[i+1:], func(later lifetime) bool {
+		isFalseStart := slices.ContainsFunc(lifetimes[i+1:], func(later lifetime) bool {
 			return later.disk == l.disk && later.slot == 0 && (l.founds || later.founds)
 		})
-		if !superseded {
+		if !isFalseStart {
 			kept = append(kept, l)
 		}
 	}

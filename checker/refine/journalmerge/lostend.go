@@ -5,28 +5,31 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// Journals are written without fsync, so a power failure can cut off steps that have happened.
-// Nothing marks the end of a whole journal. The loss shows only in the effects of those steps: the
-// disk has more than the journal wrote, or another node receives a message that no journal sent.
-// Neither is evidence of a fault, so the trace ends there.
+// This file recognizes a journal that has lost its end. Journals are written without fsync, so a
+// power failure can cut off steps that have happened, and nothing marks the end of a whole journal.
+// The loss shows only in the effects of those steps: the disk has more than the journal wrote, or
+// another node receives a message that no journal sent. Neither is evidence of a fault, so the
+// trace ends there.
+//
+// A node has one journal for each lifetime, which is one run of its process.
 
 const lostEndCause = "as after a power failure"
 
-// isBehind reports whether a journal that ends with these steps lacks writes, as the disk at the
-// node's next start shows.
-func (n *node) isBehind(steps []journal.Record, next *paxos.Durable) bool {
-	q := n.clone()
+// lacksWrites reports whether a journal that ends with these steps lacks writes. The evidence is
+// next, the disk at the node's next start.
+func (n *node) lacksWrites(steps []journal.Record, next *paxos.Durable) bool {
+	trial := n.clone()
 	for i := range steps {
-		if _, err := q.step(&steps[i], new(paxos.Out)); err != nil {
+		if _, err := trial.step(&steps[i], new(paxos.Out)); err != nil {
 			return false // reported when the step is taken
 		}
 	}
-	return next.Disk == q.disk.Disk && hasGained(&q.disk, next) && !hasGained(next, &q.disk)
+	return next.Disk == trial.disk.Disk && hasNewerData(&trial.disk, next) && !hasNewerData(next, &trial.disk)
 }
 
-// hasGained reports whether the disk b has a promise, a checkpoint or a log entry that came after
-// those of a. If each of two disks has gained on the other, the later one has lost data.
-func hasGained(a, b *paxos.Durable) bool {
+// hasNewerData reports whether disk b has a promise, a checkpoint or a log entry that came after
+// those of disk a. If each of two disks has newer data than the other, the later one has lost data.
+func hasNewerData(a, b *paxos.Durable) bool {
 	if a.BallotNum.Less(b.BallotNum) || a.Scouted.Less(b.Scouted) || a.Slot < b.Slot || a.First < b.First {
 		return true
 	}
@@ -45,10 +48,10 @@ func replaces(entry, earlier paxos.Vote) bool {
 	return earlier.BallotNum != none && (entry.BallotNum == none || earlier.BallotNum.Less(entry.BallotNum))
 }
 
-// mayHaveLostSend reports whether the message for which a stalled receiver waits may have been sent
-// after the end of one of n's journals. That journal must have been merged to its end: if n still
-// waits for others, then its journal goes beyond the time of the message. And the receiver must not
-// have heard from a later lifetime yet.
+// mayHaveLostSend reports whether n may have sent the message for which receiver waits, in a step
+// that is missing from the end of a journal. That is possible if n has no events left. It is also
+// possible if the merge has passed the end of one of n's journals, and the receiver has not yet
+// heard from a later lifetime of n.
 func (n *node) mayHaveLostSend(receiver *node) bool {
-	return n != receiver && (len(n.next) == 0 || n.life > receiver.heardLife[n.self])
+	return n != receiver && (len(n.next) == 0 || n.lifetimeIndex > receiver.heardFrom[n.self])
 }

@@ -70,11 +70,11 @@ func TestOnlyADiskThatLostNothingIsAheadOfItsJournal(t *testing.T) {
 	n := node{disk: *diskWith(vote(1, low))}
 	for _, lost := range []paxos.Write{vote(2, low), vote(1, high), vote(1, paxos.Ballot{}),
 		paxos.Promised{BallotNum: high}, paxos.Scouted{BallotNum: high}, paxos.Checkpointed{Slot: 3, First: 2}} {
-		assert.True(t, n.isBehind(nil, diskWith(vote(1, low), lost)), lost)
+		assert.True(t, n.lacksWrites(nil, diskWith(vote(1, low), lost)), lost)
 	}
-	assert.False(t, n.isBehind(nil, diskWith(vote(1, low))), "the same disk")
-	assert.False(t, n.isBehind(nil, diskWith(vote(2, high))), "a vote is lost")
+	assert.False(t, n.lacksWrites(nil, diskWith(vote(1, low))), "the same disk")
+	assert.False(t, n.lacksWrites(nil, diskWith(vote(2, high))), "a vote is lost")
 	other := diskWith(vote(1, low), vote(2, low))
 	other.Disk = 2
-	assert.False(t, n.isBehind(nil, other), "another disk")
+	assert.False(t, n.lacksWrites(nil, other), "another disk")
 }

@@ -16,6 +16,14 @@ import (
 	"multipaxos/impl/wire"
 )
 
+// This file merges the journals of a real cluster into one trace. A journal lists the inputs of one
+// node, but the nodes' clocks cannot order the inputs of different nodes. So the merger repeats one
+// move: of the nodes' next events, it takes the earliest that does not wait for an unsent message.
+// It replays that event, writes the step to the trace, and puts the step's messages in flight.
+//
+// A lifetime is one run of a node's process. A step is undone if a crash came before its writes
+// were durable. Such a step is left out of the trace. Start reading at merger.run.
+
 // Options change how journals are merged.
 type Options struct {
 	// Machine returns the constructor of a state machine by name. The default is refine.MachineOf.
@@ -132,19 +140,19 @@ func StillRunning(unfinished string) string {
 type merger struct {
 	Options
 	config     paxos.Config
-	nodes      []*node // indexed by node ID; nil for unused IDs
-	lookaheads []*lookahead
+	nodes      []*node      // indexed by node ID; nil for unused IDs
+	lookaheads []*lookahead // what each node will receive; indexed like nodes
 	flights    flights
 	unsent     map[key]bool        // the messages of steps that a crash undid
 	lost       [512]paxos.Envelope // the most recent lost messages, to recognize one that arrives altered
 	arrived    [1 << 12]key        // the most recent received messages, to recognize a duplicate
 	trace      *trace.Recorder
-	out        paxos.Out
-	scratch    []byte
-	lastID     uint64 // the ID of the last message sent
-	epoch      time.Time
+	out        paxos.Out     // the effects of the current step
+	scratch    []byte        // the buffer of keyOf
+	lastID     uint64        // the ID of the last message sent
+	epoch      time.Time     // when the first node started
 	now        time.Duration // the time since epoch
-	events     int
+	events     int           // the number of events merged so far
 	clients    clients
 	result     Result
 }
@@ -234,7 +242,7 @@ func (m *merger) run() error {
 			return err
 		}
 		if n == nil {
-			return m.explainStall()
+			return m.explainDeadEnd()
 		}
 		if err := m.mergeEvent(n); err != nil {
 			return err
@@ -255,8 +263,11 @@ func (m *merger) nextNode() (earliest *node, err error) {
 		if err != nil {
 			return nil, err
 		}
-		if e == nil || e.Message != nil && len(m.flights[e.key]) == 0 {
+		if e == nil {
 			continue
+		}
+		if e.Message != nil && len(m.flights[e.key]) == 0 {
+			continue // The message is not sent yet.
 		}
 		if t := m.eventTime(n, e); earliest == nil || t < at {
 			earliest, at = n, t
@@ -286,7 +297,7 @@ func (m *merger) mergeEvent(n *node) error {
 		sent = m.flights.receive(e.key)
 		m.arrived[m.result.Steps%len(m.arrived)] = e.key
 		n.clockCorrection = max(n.clockCorrection, sent.at-e.At.Sub(m.epoch))
-		n.heardLife[e.From] = max(n.heardLife[e.From], sent.life)
+		n.heardFrom[e.From] = max(n.heardFrom[e.From], sent.lifetimeIndex)
 		m.lookaheads[n.self].pending--
 	}
 	m.now = max(m.now, m.eventTime(n, &e))
@@ -311,7 +322,8 @@ func (m *merger) mergeEvent(n *node) error {
 		m.reportViolation(n.self, &e, err)
 		return nil
 	}
-	if cause.Action == "" || cause.Action == "ReplicaWriteCheckpoint" && len(m.out.Writes) == 0 {
+	postponesCheckpoint := cause.Action == "ReplicaWriteCheckpoint" && len(m.out.Writes) == 0
+	if cause.Action == "" || postponesCheckpoint {
 		return nil // not a step: a trace omits the timer of a checkpoint that waits for more bytes
 	}
 	cause.ID = sent.id
@@ -340,12 +352,12 @@ func (m *merger) sendMessages() error {
 			}
 		}
 		if k := m.keyOf(e); a.claim(k) {
-			m.flights.send(k, flight{m.lastID, m.now, m.nodes[e.From].life})
+			m.flights.send(k, flight{m.lastID, m.now, m.nodes[e.From].lifetimeIndex})
 			// A restarted node repeats an Accept from the report of a peer, perhaps long after the
 			// leader has last sent it.
 			for _, isAccept := e.Message.(paxos.Accept); isAccept && a.claim(k); {
 				m.trace.Duplicate(m.now, m.lastID)
-				m.flights.send(k, flight{m.lastID, m.now, m.nodes[e.From].life})
+				m.flights.send(k, flight{m.lastID, m.now, m.nodes[e.From].lifetimeIndex})
 			}
 		} else {
 			m.trace.Lose(m.now, m.lastID, "never arrived")
@@ -355,8 +367,9 @@ func (m *merger) sendMessages() error {
 	return nil
 }
 
-// sendCopies puts in flight the copies that learners will receive of the last message. The sender's
-// journal does not say who they are, so any node counts to which the step sends no such message.
+// sendCopies puts in flight the copies of the last message that learners will receive. The sender's
+// journal does not say who the learners are. So any node counts as one, unless the step sends it
+// such a message anyway.
 func (m *merger) sendCopies(e paxos.Envelope) error {
 	for _, e.To = range m.result.Header.Nodes {
 		if slices.Contains(m.out.Messages, e) {
@@ -368,7 +381,7 @@ func (m *merger) sendCopies(e paxos.Envelope) error {
 		}
 		if k := m.keyOf(&e); a.claim(k) {
 			m.trace.Duplicate(m.now, m.lastID)
-			m.flights.send(k, flight{m.lastID, m.now, m.nodes[e.From].life})
+			m.flights.send(k, flight{m.lastID, m.now, m.nodes[e.From].lifetimeIndex})
 		}
 	}
 	return nil
@@ -397,7 +410,7 @@ func (m *merger) endLifetime(n *node, e *lifetimeEnd) {
 	for i := range e.unsent {
 		m.unsent[m.keyOf(&e.unsent[i])] = true
 	}
-	n.life++
+	n.lifetimeIndex++
 	m.result.Undone += len(e.lost)
 	if e.crash {
 		m.result.Crashes++

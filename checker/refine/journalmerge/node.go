@@ -9,6 +9,12 @@ import (
 	"multipaxos/impl/paxos"
 )
 
+// This file reads the journals of one node for the merge, and hands out only the steps that have
+// really happened. A node has one journal for each lifetime, which is one run of its process.
+//
+// A step has happened for certain once an fsync follows it. The steps after a journal's last fsync
+// may have been undone by the crash. The disk at the node's next start shows which of them were.
+
 // A node reads the journals of one node, and yields their events in order.
 type node struct {
 	replayer
@@ -22,17 +28,17 @@ type node struct {
 	next            []event         // the next events, which are known to have happened
 	clockCorrection time.Duration   // the correction for its clock skew
 
-	life      int                       // the number of its lifetimes that have been merged to their end
-	heardLife [paxos.MaxAddress + 1]int // the latest life of each node from which it has received a message
+	lifetimeIndex int                       // the number of its lifetimes that have been merged to their end
+	heardFrom     [paxos.MaxAddress + 1]int // the highest lifetimeIndex of each node that it has heard from
 }
 
 // event is a step of a node, or the end of a lifetime.
 type event struct {
 	journal.Record
-	key key // identifies the received message, if any
-	end *lifetimeEnd
+	key key          // identifies the received message, if any
+	end *lifetimeEnd // nil for a step
 
-	otherRoles string // the path of its journal, if that has another journal.RolesVersion
+	otherRoles string // the path of its journal, if a release with other roles wrote it
 }
 
 // A lifetimeEnd is the end of a lifetime that another one follows.
@@ -84,7 +90,7 @@ func (n *node) fill() (more bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	if n.isBehind(steps, disk) {
+	if n.lacksWrites(steps, disk) {
 		n.ended = "its disk has writes that its journal lacks, " + lostEndCause
 		n.enqueue(steps, otherRoles)
 		err, n.reader = n.reader.Close(), nil

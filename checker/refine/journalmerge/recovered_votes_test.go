@@ -53,7 +53,7 @@ func TestRecoveredVoteOfARemovedNodeIsNoViolation(t *testing.T) {
 			m.arrived[0] = keyOf(1, 2, message)
 		}
 
-		require.NoError(t, m.explainStall())
+		require.NoError(t, m.explainDeadEnd())
 		assert.Equal(t, test.excused, strings.Contains(m.result.Partial, "N3 has missed its removal"), name)
 		assert.False(t, test.excused && m.result.Wrong != nil, name)
 	}

@@ -12,8 +12,10 @@ import (
 	"multipaxos/impl/wire"
 )
 
-// This file executes a node's recorded inputs on the role code again, to recover the effects of
-// each step. It also works out which of the last steps a crash has undone.
+// A journal records the inputs of a node, but only a checksum of their effects. The protocol's
+// roles are deterministic, so this file passes the inputs to the roles again, and thereby recovers
+// the writes and messages of each step. It also works out which of the last steps before a crash
+// were undone, because their writes had not reached the disk.
 
 // A replayer re-executes the recorded steps of one node.
 type replayer struct {
@@ -238,7 +240,8 @@ func (p *replayer) countDurable(steps []journal.Record, next *paxos.Durable) (du
 		if _, err := trial.step(&steps[i], &effects[i]); err != nil {
 			return -1, nil
 		}
-		if durable == i && len(effects[i].Writes) == 0 || sameDisk(&trial.disk, next) {
+		stillMatches := durable == i && len(effects[i].Writes) == 0
+		if stillMatches || sameDisk(&trial.disk, next) {
 			durable = i + 1
 		}
 	}

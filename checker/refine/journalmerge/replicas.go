@@ -9,6 +9,9 @@ import (
 	"multipaxos/impl/paxos"
 )
 
+// This file compares the final states of the members, after their journals have been replayed.
+// Members may have reached different slots, but those at the same slot must have the same state.
+
 // Replica is the state to which a replay of its journals leads a node.
 type Replica struct {
 	Node  paxos.Address

@@ -12,9 +12,10 @@ import (
 	"multipaxos/impl/wire"
 )
 
-// A journal names the application's state machine, but not the wrappers of packages fence and
-// named. Without those wrappers, the replay of a correct run differs from its recording. This file
-// tells that mistake from a violation.
+// This file tells a mistake in the checker's setup from a violation. A node may wrap the
+// application's state machine, with fence.Wrap for fencing tokens and named.Wrap for named clients.
+// A journal names the state machine, but not its wrappers. If the checker's state machine lacks a
+// wrapper, the replay of a correct run differs from its recording.
 
 // The commands and the snapshots of the wrappers begin with these prefixes, in every release.
 const (
