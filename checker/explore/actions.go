@@ -2,8 +2,9 @@ package explore
 
 import "slices"
 
-// Actions are the disjuncts of Next that a [Driver] can take. The explorer and the replay of TLC's
-// behaviors leave out any other action.
+// Actions lists the actions of the TLA+ specification (the disjuncts of its formula Next) that a
+// [Driver] can make the protocol's code take. The explorer and the replay of TLC's behaviors leave
+// out any other action.
 var Actions = []string{
 	"ReceivePropose", "ReceivePrepare", "ReceivePromise", "ReceiveAccept", "ReceiveAccepted", "ReceivePreempted",
 	"ReceiveDecision", "ReceiveActive", "ReceiveJoin", "ReceiveWelcome", "ReceiveAsk", "ReceiveTold",
@@ -14,8 +15,9 @@ var Actions = []string{
 	"Remove", "CrashRestart", "WipeRestart", "ReturnRestart",
 }
 
-// OverlappingReads are further actions that only a [Driver] takes. An exhaustive search would have
-// to know which reads have begun.
+// OverlappingReads lists the actions by which a node has several reads in flight. A [Driver] can
+// take them in a replay. The exhaustive search does not, because it would have to know which reads
+// have begun.
 var OverlappingReads = []string{"AskAhead", "ResumeRead"}
 
 // Supports reports whether an action is one of Actions.

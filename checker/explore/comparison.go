@@ -12,17 +12,28 @@ import (
 	"multipaxos/checker/space"
 )
 
-// A comparison compares the role code with the specification in each state that the code reaches.
-// If the two start in the same state, and have the same steps in each state, then by induction they
-// have the same states and the same labeled edges.
+// This file compares the protocol's code with the Go specification, in each state that the search
+// of package space reaches. If the two start in the same state, and have the same steps in each
+// state, then by induction they have the same state graph. The words of this file:
 //
-// An edge changes a node or its sent messages (the image of the node), the answers, or the number
-// of crashes. The edges of a node with all messages of another are computed once: a pair. Each
-// state looks up its pairs.
+//   - A local state is the state of one node: its roles, its disk and its timers.
+//   - An extended state is a local state with the set of all messages that the node has sent. A
+//     state of the search is one extended state for each node.
+//   - An image is an extended state as the specification sees it. Several extended states may have
+//     one image, because the specification omits details such as timers.
+//   - A pair is a node, and the messages that one sender has sent. The node's steps with those
+//     messages depend on nothing else, so they are compared once, and then looked up.
+//
+// There are millions of states, so local states, messages and sets all go by numbers. In arguments,
+// node n is in the extended state e, and the sender i is in the extended state f.
+
+// A comparison holds the tables that all goroutines of one search share. It also counts the
+// specification's states and edges. An edge changes the image of one node, the answers, or the
+// number of crashes.
 type comparison struct {
 	code     *Driver
 	nodes    int
-	steps    *steps
+	steps    *stepComparer
 	images   []map[sentBy]uint32 // numbers the images, per node
 	imageOf  [][]*image          // the image of each extended state, per node
 	pairs    map[pairKey]*pair
@@ -43,14 +54,14 @@ type sentBy struct{ node, messages uint32 }
 
 // newComparison returns a comparison for the search of p that has the given numbers. It keeps every
 // message, even if the model has the message reduction.
-func newComparison(p *protocol, numbers *space.Numbers, c *model.Config) *comparison {
-	code := newDriver(p, numbers, unreduced(c))
-	r := &comparison{code: code, nodes: len(c.Nodes), steps: newSteps(code),
-		imageOf: make([][]*image, len(c.Nodes)), pairs: map[pairKey]*pair{}, seen: intern.NewVisited()}
-	for range c.Nodes {
-		r.images = append(r.images, map[sentBy]uint32{})
+func newComparison(p *protocol, numbers *space.Numbers, config *model.Config) *comparison {
+	code := newDriver(p, numbers, unreduced(config))
+	c := &comparison{code: code, nodes: len(config.Nodes), steps: newStepComparer(code),
+		imageOf: make([][]*image, len(config.Nodes)), pairs: map[pairKey]*pair{}, seen: intern.NewVisited()}
+	for range config.Nodes {
+		c.images = append(c.images, map[sentBy]uint32{})
 	}
-	return r
+	return c
 }
 
 // unreduced returns the configuration without reductions, and without the steps that the explorer
@@ -63,49 +74,49 @@ func unreduced(c *model.Config) *model.Config {
 }
 
 // Start compares the initial states.
-func (r *comparison) Start() error {
-	r.code.Lock()
-	defer r.code.Unlock()
-	if _, _, err := r.steps.initial(); err != nil {
+func (c *comparison) Start() error {
+	c.code.Lock()
+	defer c.code.Unlock()
+	if _, _, err := c.steps.initial(); err != nil {
 		return fmt.Errorf("%w: %w", ErrDiffers, err)
 	}
 	return nil
 }
 
 // image returns node n's extended state e as the specification sees it. The caller holds the lock.
-func (r *comparison) image(n int, e uint32) *image {
-	for len(r.imageOf[n]) <= int(e) {
-		r.imageOf[n] = append(r.imageOf[n], nil)
+func (c *comparison) image(n int, e uint32) *image {
+	for len(c.imageOf[n]) <= int(e) {
+		c.imageOf[n] = append(c.imageOf[n], nil)
 	}
-	if r.imageOf[n][e] == nil {
-		local, set := r.code.Extended(n, e)
-		node, err := r.steps.number(n, local)
-		all, err2 := r.steps.translateSent(n, set)
+	if c.imageOf[n][e] == nil {
+		local, set := c.code.Extended(n, e)
+		node, err := c.steps.number(n, local)
+		all, err2 := c.steps.translateSent(n, set)
 		if err = errors.Join(err, err2); err != nil {
 			panic(err) // unreachable: the step to this state was already compared
 		}
 		x := &image{sentBy: sentBy{node, all.messages}, answers: all.answers}
-		x.number = r.number(n, x.sentBy)
-		r.imageOf[n][e] = x
+		x.number = c.number(n, x.sentBy)
+		c.imageOf[n][e] = x
 	}
-	return r.imageOf[n][e]
+	return c.imageOf[n][e]
 }
 
 // number returns the number of a node that has sent a set of messages.
-func (r *comparison) number(n int, x sentBy) uint32 {
-	id, ok := r.images[n][x]
+func (c *comparison) number(n int, x sentBy) uint32 {
+	id, ok := c.images[n][x]
 	if !ok {
-		id = uint32(len(r.images[n]))
-		r.images[n][x] = id
+		id = uint32(len(c.images[n]))
+		c.images[n][x] = id
 	}
 	return id
 }
 
 // Size returns the number of distinct states of the specification that were compared, and of the
 // distinct labeled edges from these.
-func (r *comparison) Size() (states, edges int64) {
-	visited, _ := r.seen.Size()
-	return int64(visited), r.edges
+func (c *comparison) Size() (states, edges int64) {
+	visited, _ := c.seen.Size()
+	return int64(visited), c.edges
 }
 
 // pairKey is a node in an extended state, and another node with the messages that it has sent.
@@ -117,10 +128,11 @@ type pair struct {
 	err   error
 }
 
+// An edge is a step of one node in the specification's graph.
 type edge struct {
 	action  int    // an index into the model's Next
 	image   uint32 // the node's image after the step
-	answers uint32
+	answers uint32 // the set of answers that the step gives
 	crash   bool
 }
 
@@ -130,37 +142,37 @@ func compareEdges(a, b edge) int {
 
 // pair compares the steps of node n in its state e, with the messages that node i has sent in its
 // state f.
-func (r *comparison) pair(n int, e uint32, i int, f uint32) *pair {
-	r.code.Lock()
-	defer r.code.Unlock()
-	_, set := r.code.Extended(i, f)
+func (c *comparison) pair(n int, e uint32, i int, f uint32) *pair {
+	c.code.Lock()
+	defer c.code.Unlock()
+	_, set := c.code.Extended(i, f)
 	key := pairKey{uint32(n), e, uint32(i), set}
-	p, ok := r.pairs[key]
+	p, ok := c.pairs[key]
 	if !ok {
-		p = r.compare(n, e, i, set)
-		r.pairs[key] = p
+		p = c.compare(n, e, i, set)
+		c.pairs[key] = p
 	}
 	return p
 }
 
-func (r *comparison) compare(n int, e uint32, i int, set uint32) *pair {
-	local, _ := r.code.Extended(n, e)
-	x, p := r.image(n, e), &pair{}
-	inbox := slices.DeleteFunc(slices.Clone(r.code.Sent(i, set)), func(id uint32) bool {
-		return r.code.Message(id).To != n
+func (c *comparison) compare(n int, e uint32, i int, set uint32) *pair {
+	local, _ := c.code.Extended(n, e)
+	x, p := c.image(n, e), &pair{}
+	inbox := slices.DeleteFunc(slices.Clone(c.code.Sent(i, set)), func(id uint32) bool {
+		return c.code.Message(id).To != n
 	})
 	if i == n {
 		inbox = append(inbox, noMessage)
 	}
 	for _, id := range inbox {
-		steps, err := r.steps.compareSteps(n, local, id)
+		steps, err := c.steps.compareSteps(n, local, id)
 		if err != nil {
 			return &pair{err: err}
 		}
 		for _, s := range steps {
-			if s.reads == 0 || !r.hasRead(x, s.reads) {
-				after := sentBy{s.node, r.steps.sets.Union(x.messages, s.messages)}
-				p.edges = append(p.edges, edge{s.action, r.number(n, after), s.answers, s.crash})
+			if s.reads == 0 || !c.hasRead(x, s.reads) {
+				after := sentBy{s.node, c.steps.sets.Union(x.messages, s.messages)}
+				p.edges = append(p.edges, edge{s.action, c.number(n, after), s.answers, s.crash})
 			}
 		}
 	}
@@ -170,8 +182,8 @@ func (r *comparison) compare(n int, e uint32, i int, set uint32) *pair {
 }
 
 // hasRead reports whether a node's messages show that it has read with this number before.
-func (r *comparison) hasRead(x *image, number int) bool {
-	return slices.ContainsFunc(r.steps.sets.Members[x.messages], func(id uint32) bool {
-		return r.steps.asks[id] == number
+func (c *comparison) hasRead(x *image, number int) bool {
+	return slices.ContainsFunc(c.steps.sets.Members[x.messages], func(id uint32) bool {
+		return c.steps.asks[id] == number
 	})
 }

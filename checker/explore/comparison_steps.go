@@ -12,33 +12,38 @@ import (
 	"multipaxos/checker/space"
 )
 
-// This file compares one node at a time: from the same state and with the same message, the role
-// code and the Go specification must have the same steps.
+// This file compares the protocol's code with the Go specification, one node at a time: from the
+// same state and with the same message, both must have the same steps. It lists the code's steps,
+// translates each to the specification's terms, and reports a step that only one side has.
+//
+// Both sides give numbers to their states and messages, and their numbers differ. A number named
+// local or message is the code's. "The graph" is the specification's side, a stategraph.Graph.
 
 // noMessage is the message number of a step that receives none.
 const noMessage = ^uint32(0)
 
-// steps compares the steps of the role code with the specification's. A node's step depends only on
-// its state and on the message that it receives, in the code as in the specification. So each step
-// is executed and compared once, however many states have it.
-type steps struct {
+// A stepComparer compares the steps of the code with the specification's. On both sides, a node's
+// step depends only on its state and on the message that it receives. So each step is executed and
+// compared once, however many states have it.
+type stepComparer struct {
 	*Driver
 	config *model.Config
 	graph  *stategraph.Graph
-	sets   *intern.Sets   // interns sets of the graph's messages
-	asks   map[uint32]int // the read number of each Ask
-	done   map[input][]step
-	locals map[part]uint32 // the graph's numbers of local states
-	sends  map[part]sent   // the translation of each of the code's message sets
+	sets   *intern.Sets      // interns sets of the graph's messages
+	asks   map[uint32]int    // the read number of each Ask
+	done   map[input][]step  // the steps that are already compared
+	locals map[ofNode]uint32 // the graph's numbers of local states
+	sends  map[ofNode]sent   // the translation of each of the code's message sets
 }
 
 // input is a local state of a node, and the message that it receives, or none.
 type input struct{ node, local, message uint32 }
 
-// part is a node, and one of its local states or sets of messages.
-type part struct{ node, number uint32 }
+// An ofNode is the number of a local state or of a set of messages, with the node that it belongs
+// to.
+type ofNode struct{ node, number uint32 }
 
-// sent has a set of messages, and a set of answers.
+// sent is what a node has sent: the numbers of a set of messages and of a set of answers.
 type sent struct{ messages, answers uint32 }
 
 // step is a step that both sides have.
@@ -47,20 +52,20 @@ type step struct {
 	sent
 	taken  space.Numbered // the code's step
 	action int            // an index into the model's Next
-	node   uint32
+	node   uint32         // the graph's number of the node after the step
 	crash  bool
 	reads  int // the number of a read that begins, or 0
 }
 
-func newSteps(d *Driver) *steps {
+func newStepComparer(d *Driver) *stepComparer {
 	c := d.config
 	kept := *c
 	kept.EitherRestart = false // the code has only one kind
 	kept.Next = slices.DeleteFunc(slices.Clone(c.Next), func(name string) bool {
 		return c.MaxCrashes == 0 && model.Crashes(name)
 	})
-	return &steps{Driver: d, config: &kept, graph: stategraph.NewGraph(&kept), sets: intern.NewSets(),
-		asks: map[uint32]int{}, done: map[input][]step{}, locals: map[part]uint32{}, sends: map[part]sent{}}
+	return &stepComparer{Driver: d, config: &kept, graph: stategraph.NewGraph(&kept), sets: intern.NewSets(),
+		asks: map[uint32]int{}, done: map[input][]step{}, locals: map[ofNode]uint32{}, sends: map[ofNode]sent{}}
 }
 
 // start is the name of the initial states in errors.
@@ -68,7 +73,7 @@ const start = "Init"
 
 // initial compares the initial states. It returns the specification's, and the local states of the
 // code.
-func (s *steps) initial() (state, locals []uint32, err error) {
+func (s *stepComparer) initial() (state, locals []uint32, err error) {
 	state = s.graph.Init()
 	code := model.State{}
 	for range s.config.Nodes {
@@ -96,7 +101,7 @@ func (s *steps) initial() (state, locals []uint32, err error) {
 
 // compareSteps returns the steps of node n in a local state with a message of the code, or without
 // any. The error is the difference from the specification's steps.
-func (s *steps) compareSteps(n int, local, message uint32) (list []step, err error) {
+func (s *stepComparer) compareSteps(n int, local, message uint32) (list []step, err error) {
 	at := input{uint32(n), local, message}
 	if list, known := s.done[at]; known {
 		return list, nil
@@ -115,21 +120,21 @@ func (s *steps) compareSteps(n int, local, message uint32) (list []step, err err
 			taken = append(taken, t)
 		}
 	}
-	var mine []stategraph.Transition
+	var ofCode []stategraph.Transition
 	for _, t := range taken {
 		x, err := s.translateStep(n, t)
 		if err != nil {
 			action, _, _ := strings.Cut(t.Action, " ")
 			return nil, fmt.Errorf("%s at N%d: %w", action, n+1, err)
 		}
-		list, mine = append(list, x), append(mine, x.Transition)
+		list, ofCode = append(list, x), append(ofCode, x.Transition)
 	}
 	node, err := s.number(n, local)
 	if err != nil {
 		return nil, err
 	}
-	theirs := s.graph.Transitions(node, m)
-	onlyCode, onlySpec := stategraph.Without(mine, theirs), stategraph.Without(theirs, mine)
+	ofSpec := s.graph.Transitions(node, m)
+	onlyCode, onlySpec := stategraph.Without(ofCode, ofSpec), stategraph.Without(ofSpec, ofCode)
 	if len(onlyCode)+len(onlySpec) > 0 {
 		return nil, s.difference(s.known[n][local], m, onlyCode, onlySpec)
 	}
@@ -138,7 +143,7 @@ func (s *steps) compareSteps(n int, local, message uint32) (list []step, err err
 }
 
 // translateStep translates a step of the code.
-func (s *steps) translateStep(n int, t space.Numbered) (x step, err error) {
+func (s *stepComparer) translateStep(n int, t space.Numbered) (x step, err error) {
 	name, _, _ := strings.Cut(t.Action, " ")
 	x = step{taken: t, action: slices.Index(s.config.Next, name), crash: model.Crashes(name)}
 	if t.Err != nil {
@@ -161,8 +166,8 @@ func (s *steps) translateStep(n int, t space.Numbered) (x step, err error) {
 }
 
 // number returns the graph's number of a local state.
-func (s *steps) number(n int, local uint32) (uint32, error) {
-	at := part{uint32(n), local}
+func (s *stepComparer) number(n int, local uint32) (uint32, error) {
+	at := ofNode{uint32(n), local}
 	id, known := s.locals[at]
 	if !known {
 		x, err := s.Driver.node(n, local)
@@ -176,8 +181,8 @@ func (s *steps) number(n int, local uint32) (uint32, error) {
 }
 
 // translateSent returns a set of the code's messages of node n as the specification has it.
-func (s *steps) translateSent(n int, set uint32) (x sent, err error) {
-	at := part{uint32(n), set}
+func (s *stepComparer) translateSent(n int, set uint32) (x sent, err error) {
+	at := ofNode{uint32(n), set}
 	if x, known := s.sends[at]; known {
 		return x, nil
 	}
@@ -207,7 +212,7 @@ func (s *steps) translateSent(n int, set uint32) (x sent, err error) {
 }
 
 // difference describes the steps of a node with a message that only one side has.
-func (s *steps) difference(x *model.Node, m *model.Message, onlyCode, onlySpec []stategraph.Transition) error {
+func (s *stepComparer) difference(x *model.Node, m *model.Message, onlyCode, onlySpec []stategraph.Transition) error {
 	cell := s.graph.CellOf(x, m)
 	var b strings.Builder
 	for _, side := range []struct {

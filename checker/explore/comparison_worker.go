@@ -7,8 +7,14 @@ import (
 	"multipaxos/checker/internal/intern"
 )
 
-// This file has one goroutine's share of a comparison. A worker keeps its own caches in front of
-// the shared tables.
+// This file is one goroutine's share of the comparison of the protocol's code with the Go
+// specification. For each state that the search visits, a worker has all steps compared, and counts
+// the state and its edges. The shared tables of comparison.go need a lock, so each worker keeps its
+// own caches in front of them.
+//
+// A state has one extended state for each node: the node's own state, with all messages that it has
+// sent. An image is an extended state as the specification sees it. A pair holds the steps of node
+// n, in the extended state e, with the messages that node i has sent in f.
 
 // A worker compares states for one goroutine.
 type worker struct {
@@ -48,8 +54,8 @@ func (w *worker) visit(state []uint32, crashes uint32) (err error) {
 	return err
 }
 
-// countEdges counts the edges of node n that change the state. The others are the same edge
-// whichever node takes them.
+// countEdges counts the edges of node n that change the state. An edge that changes nothing is the
+// same edge whichever node takes it, so it goes into selfLoops instead.
 func (w *worker) countEdges(n int, e uint32, mayCrash bool) (count int) {
 	now := w.image(n, e).number
 	slices.SortFunc(w.edges, compareEdges)

@@ -10,8 +10,9 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// This file translates the states and messages of the role code to those of the Go specification,
-// so that the two can be compared.
+// This file lets a checker run the protocol's code step by step, and see the results in the terms
+// of the Go specification. The comparison of state graphs and the replay of TLC's behaviors both
+// need that. A local state is the state of one node: its roles, its disk and its timers.
 
 // A Driver runs the role code, and translates its states and messages to those of the
 // specification. Nodes are numbered from 0. The local states of each node, the messages, and the
@@ -88,7 +89,7 @@ func (d *Driver) node(n int, local uint32) (*model.Node, error) {
 	}
 	p := projection.NewStrict()
 	p.Volatile, p.Config = d.Volatile, d.config
-	code := d.Local(n, local).(*member)
+	code := d.Local(n, local).(*localState)
 	x := p.Node(code.node, &code.disk, d.config.Follow)
 	x.Shelved = p.Shelved(code.node.Self, code.shelved)
 	if p.Wrong == nil {

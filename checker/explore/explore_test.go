@@ -142,7 +142,7 @@ func TestMemoizedStepsMatchFreshNodes(t *testing.T) {
 				last[l.Node] = l.Local
 			}
 			for n, l := range last {
-				require.Equal(t, l.Key(), p.finish(x.members[n], &paxos.Out{}).Local.Key())
+				require.Equal(t, l.Key(), p.finish(x.nodes[n], &paxos.Out{}).Local.Key())
 			}
 			steps += len(path)
 		}
@@ -254,6 +254,6 @@ func requireOK(t *testing.T, out Outcome) {
 func TestResponseWithoutCallIsError(t *testing.T) {
 	asked, err := (&protocol{}).Record("", []space.Event{{Name: "read@N1#1"}})
 	require.NoError(t, err)
-	_, err = (&protocol{}).Record(asked, []space.Event{{Name: "read@N1#3", Answer: stateIs}})
+	_, err = (&protocol{}).Record(asked, []space.Event{{Name: "read@N1#3", Answer: readAnswerPrefix}})
 	require.EqualError(t, err, "linearizability: read@N1#3 has an answer, but no call")
 }

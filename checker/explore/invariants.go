@@ -11,6 +11,19 @@ import (
 	"multipaxos/impl/paxos"
 )
 
+// This file has the invariants that the explorer checks on the protocol's code. Package space never
+// builds a whole state of the cluster. It sees each node through a view, which is a summary of the
+// node and of the messages that it has sent. So each invariant takes one of four forms:
+//
+//   - View checks one node alone.
+//   - CheckPair checks two views against each other.
+//   - Obligations are claims of one node that a majority must support, such as a decision. Supports
+//     says which of them another node supports.
+//   - CheckStep checks a node before and after a step.
+//
+// The file also records which interesting events have occurred, so that a model can show that it is
+// not too small to reach them.
+
 // Events that Model.Sometimes may require.
 const (
 	valueDecided      = "a value is decided"
@@ -29,18 +42,18 @@ const (
 var events = []string{valueDecided, leaderPreempted, adoptedReproposed, gapFilled, duplicateSkipped, clientAnswered,
 	promiseSurvives, voteSurvives, slotsForgotten, nodeWelcomed, slotLost}
 
-// A view holds what the invariants need of a member's state. Its lists are short, so searching one
+// A view holds what the invariants need of a node's state. Its lists are short, so searching one
 // is faster than a map.
 type view struct {
 	decided  []decided
 	proposed []proposed
-	answers  []paxos.Answer
+	answers  []paxos.Answer // the responses that the node has sent to clients
 	acceptor *paxos.Acceptor
-	shelved  []paxos.Durable
+	shelved  []paxos.Durable // its disks that are out of use
 	leader   *paxos.Leader
-	slot     paxos.Slot
-	executed string
-	waiting  bool // a client is waiting, or a leader has undecided proposals
+	slot     paxos.Slot // the first slot that the node has not executed
+	executed string     // the inputs that the node has executed, in order
+	waiting  bool       // a client is waiting, or a leader has undecided proposals
 }
 
 type decided struct {
@@ -95,12 +108,13 @@ func (p *protocol) Supports(x, y space.View) (bits uint64) {
 // voted reports whether a disk has a vote for a decision, or has forgotten its slot.
 func voted(d decided, first paxos.Slot, votes *paxos.Slots[paxos.Vote]) bool {
 	vote, ok := votes.Get(d.slot)
-	return d.slot < first || ok && vote.Proposal == d.proposal
+	hasVote := ok && vote.Proposal == d.proposal
+	return hasVote || d.slot < first
 }
 
-// View computes a member's view, and checks the invariants of one member alone.
+// View computes a node's view, and checks the invariants of one node alone.
 func (p *protocol) View(n int, local space.Local, sent []*space.Message) (space.View, error) {
-	l := local.(*member)
+	l := local.(*localState)
 	v := &view{acceptor: l.node.Acceptor, shelved: l.shelved, leader: l.node.Leader, slot: l.node.Replica.Slot}
 	v.executed = l.node.Replica.Machine.Snapshot()
 	var failed error
@@ -119,18 +133,20 @@ func (p *protocol) View(n int, local space.Local, sent []*space.Message) (space.
 			v.waiting = true
 		}
 	}
-	v.waiting = v.waiting || v.leader.Active && v.leader.Proposals.Len() > 0 && p.model.enables("ReceiveDecision")
+	if v.leader.Active && v.leader.Proposals.Len() > 0 && p.model.enables("ReceiveDecision") {
+		v.waiting = true
+	}
 	for _, m := range sent {
 		keep(v.send(paxos.Address(n+1), m.Body))
 	}
-	for _, check := range []func(*member, *view) error{durableAgrees, exactlyOnce, executedAtOnce, ballotOnDisk} {
+	for _, check := range []func(*localState, *view) error{durableAgrees, exactlyOnce, executedAtOnce, ballotOnDisk} {
 		keep(check(l, v))
 	}
 	p.recordEvents(l, v)
 	return v, failed
 }
 
-// send records a message that the member has sent.
+// send records a message that the node has sent.
 func (v *view) send(self paxos.Address, body any) error {
 	switch m := body.(type) {
 	case paxos.Decision:
@@ -173,7 +189,7 @@ func (v *view) decide(slot paxos.Slot, p paxos.Proposal) error {
 	return nil
 }
 
-// checkAgreement checks Agreement: all members know the same decision for a slot.
+// checkAgreement checks Agreement: all nodes know the same decision for a slot.
 func checkAgreement(a, b decided) error {
 	if a.slot == b.slot && a.proposal != b.proposal {
 		return fmt.Errorf("%s: slot %d decided %v and %v", "Agreement", a.slot, a.proposal, b.proposal)
@@ -207,7 +223,7 @@ func sameAnswer(a, b paxos.Answer) error {
 	return nil
 }
 
-// CheckPair checks the invariants that relate two members.
+// CheckPair checks the invariants that relate two nodes.
 func (p *protocol) CheckPair(x, y space.View) error {
 	a, b := x.(*view), y.(*view)
 	for _, d := range a.decided {
@@ -250,10 +266,10 @@ func answersAgree(a, b *view) error {
 }
 
 // durableAgrees checks that an Acceptor's state is on its disk.
-func durableAgrees(l *member, _ *view) error { return projection.DurableAgrees(l.node, &l.disk) }
+func durableAgrees(l *localState, _ *view) error { return projection.DurableAgrees(l.node, &l.disk) }
 
 // exactlyOnce checks that no command is executed twice.
-func exactlyOnce(_ *member, v *view) error {
+func exactlyOnce(_ *localState, v *view) error {
 	commands := strings.Fields(v.executed)
 	slices.Sort(commands)
 	if len(slices.Compact(commands)) < len(strings.Fields(v.executed)) {
@@ -263,7 +279,7 @@ func exactlyOnce(_ *member, v *view) error {
 }
 
 // executedAtOnce checks that a command is executed in the step that makes this possible.
-func executedAtOnce(l *member, _ *view) error {
+func executedAtOnce(l *localState, _ *view) error {
 	if r := l.node.Replica; r.Decisions.Has(r.Slot) {
 		return fmt.Errorf("ExecutedAtOnce: slot %d is decided and not executed", r.Slot)
 	}
@@ -271,7 +287,7 @@ func executedAtOnce(l *member, _ *view) error {
 }
 
 // ballotOnDisk checks that a ballot is used only once it is on disk.
-func ballotOnDisk(l *member, _ *view) error {
+func ballotOnDisk(l *localState, _ *view) error {
 	r := l.node.Leader
 	if (r.Active || r.Scout != nil) && r.BallotNum != l.disk.Scouted {
 		return fmt.Errorf("OneLeaderPerBallot: %v uses ballot %v, but its disk has %v", l.node.Self,
@@ -282,7 +298,7 @@ func ballotOnDisk(l *member, _ *view) error {
 
 // CheckStep checks the step invariants.
 func (p *protocol) CheckStep(n int, x, y space.Local, crash bool) error {
-	before, after := x.(*member), y.(*member)
+	before, after := x.(*localState), y.(*localState)
 	if before.disk.Disk != after.disk.Disk {
 		return nil // they hold only while a node keeps its disk
 	}
@@ -304,7 +320,7 @@ func (p *protocol) CheckStep(n int, x, y space.Local, crash bool) error {
 
 // ballotsNeverFall checks that no ballot is scouted twice, even across a crash, and that between
 // crashes the Leader's ballot only increases.
-func ballotsNeverFall(before, after *member, crash bool) error {
+func ballotsNeverFall(before, after *localState, crash bool) error {
 	was, is := before.node.Leader, after.node.Leader
 	switch {
 	case after.disk.Scouted.Less(before.disk.Scouted):
@@ -319,7 +335,7 @@ func ballotsNeverFall(before, after *member, crash bool) error {
 
 // executedOnlyGrows checks that commands stay executed. Only a crash takes a node back, to its last
 // checkpoint.
-func executedOnlyGrows(before, after *member, crash bool) error {
+func executedOnlyGrows(before, after *localState, crash bool) error {
 	was, is := before.disk.State.Machine, after.disk.State.Machine
 	if !strings.HasPrefix(is, was) || after.disk.Slot < before.disk.Slot {
 		return fmt.Errorf("ExecutedOnlyGrows: the checkpoint was %q, then %q", was, is)
@@ -331,8 +347,8 @@ func executedOnlyGrows(before, after *member, crash bool) error {
 	return nil
 }
 
-// recordEvents records the events that a member's state shows.
-func (p *protocol) recordEvents(l *member, v *view) {
+// recordEvents records the events that a node's state shows.
+func (p *protocol) recordEvents(l *localState, v *view) {
 	for _, d := range v.decided {
 		p.recordEvent(valueDecided, d.proposal != paxos.NoopProposal)
 		p.recordEvent(gapFilled, d.proposal == paxos.NoopProposal)
@@ -343,7 +359,7 @@ func (p *protocol) recordEvents(l *member, v *view) {
 }
 
 // recordStepEvents records the events that a step shows.
-func (p *protocol) recordStepEvents(before, after *member, crash bool) {
+func (p *protocol) recordStepEvents(before, after *localState, crash bool) {
 	was, is := before.node.Leader, after.node.Leader
 	p.recordEvent(promiseSurvives, crash && after.node.Acceptor.BallotNum != paxos.NullBallot)
 	p.recordEvent(voteSurvives, crash && after.node.Acceptor.Accepted.Len() > 0)

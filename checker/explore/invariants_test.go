@@ -11,16 +11,16 @@ import (
 
 // A node that scouted with ballot 2 takes a step to various other states.
 func TestBallotInvariants(t *testing.T) {
-	with := func(n, scouted uint64, leads, scouts bool) *member {
+	with := func(n, scouted uint64, leads, scouts bool) *localState {
 		b := func(n uint64) paxos.Ballot { return paxos.Ballot{N: n, Leader: 1} }
 		l := &paxos.Leader{BallotNum: b(n), Active: leads}
 		if scouts {
 			l.Scout = &paxos.Scout{BallotNum: b(n)}
 		}
-		return &member{node: &paxos.Node{Self: 1, Leader: l}, disk: paxos.Durable{Scouted: b(scouted)}}
+		return &localState{node: &paxos.Node{Self: 1, Leader: l}, disk: paxos.Durable{Scouted: b(scouted)}}
 	}
 	for _, test := range []struct {
-		after                *member
+		after                *localState
 		onDisk, rises, crash bool
 	}{
 		{with(3, 3, false, true), true, true, true},

@@ -8,12 +8,19 @@ import (
 	"multipaxos/checker/space"
 )
 
+// This file checks that the clients' history is linearizable, in models with Model.History. The
+// history is part of the explored state, so it is kept as a canonical text. It has only a few
+// calls, so a search of all orders is fast enough.
+//
+// The explorer's state machine appends each command's name to a text, and returns the whole text. A
+// read returns that text too, after a prefix.
+
 // call is an operation in a clients' history. before lists the operations that were complete when
 // it was called.
 type call struct {
 	name   string
 	before []string
-	answer string
+	answer string // "" while the call is pending
 }
 
 // Record adds events to a history, and checks that it is linearizable: some order of the calls
@@ -61,10 +68,11 @@ func linearizable(calls []call, order []string, executed string) bool {
 	for _, c := range calls {
 		next, answer := executed+c.name+" ", executed+c.name+" "
 		if strings.HasPrefix(c.name, readPrefix) {
-			next, answer = executed, stateIs+executed
+			next, answer = executed, readAnswerPrefix+executed
 		}
-		late := slices.ContainsFunc(c.before, func(b string) bool { return !slices.Contains(order, b) })
-		if slices.Contains(order, c.name) || late || c.answer != "" && c.answer != answer {
+		tooEarly := slices.ContainsFunc(c.before, func(b string) bool { return !slices.Contains(order, b) })
+		wrongAnswer := c.answer != "" && c.answer != answer
+		if slices.Contains(order, c.name) || tooEarly || wrongAnswer {
 			continue
 		}
 		if linearizable(calls, append(slices.Clone(order), c.name), next) {

@@ -12,6 +12,7 @@ func commands(clients, seqs int) (list []Command) {
 	return list
 }
 
+// These aliases keep the table below short.
 type (
 	addresses = []paxos.Address
 	slotList  = []paxos.Slot
@@ -19,8 +20,12 @@ type (
 	kinds     = []string
 )
 
-// Models lists the predefined models. One whose About begins with a model of spec/ is that model
-// without the message reduction, which only TLC needs.
+// Models lists the small clusters that "check dev explore" can search; [Model] explains the fields.
+// Each model enables only the actions that one part of the protocol needs, so that all its states
+// can be visited.
+//
+// If About begins with the name of a model in spec/, such as MCVotes, this is the same model. But
+// it keeps the messages that can have no further effect, which TLC discards.
 var Models = []Model{
 	{Name: "clients", About: "MCClients: one command is called at two nodes, again and again",
 		Nodes: 3, Commands: commands(1, 1), Callers: addresses{1, 2}, Candidates: addresses{1}, CheckpointEvery: 1,

@@ -10,48 +10,53 @@ import (
 	"multipaxos/impl/trace"
 )
 
-// This file turns a path that the search has found into a trace, by executing it on new nodes.
+// This file turns a path that the search has found, such as a counterexample, into a trace that the
+// other tools can read. The search keeps only the names of the steps, so the path is executed again
+// on new nodes.
+//
+// In the search, a sent message can be delivered any number of times. A trace delivers each copy
+// once, so the replay records a duplication before each delivery but the last.
 
-// An identity distinguishes messages by sender, receiver and content.
-type identity struct {
+// A messageKey distinguishes messages by sender, receiver and content.
+type messageKey struct {
 	from, to int
 	key      string
 }
 
 // A replay executes a path again on fresh nodes, and records its trace.
 type replay struct {
-	protocol *protocol
-	recorder *trace.Recorder
-	members  []*member
-	sent     map[identity]uint64 // the ID of each message that can be delivered
-	left     map[identity]int    // the number of deliveries still to come
-	flights  trace.Ledger[struct{}]
-	now      time.Duration
+	protocol  *protocol
+	recorder  *trace.Recorder
+	nodes     []*localState
+	sent      map[messageKey]uint64 // the ID of each message that can be delivered
+	remaining map[messageKey]int    // the number of deliveries still to come
+	flights   trace.Ledger[struct{}]
+	now       time.Duration
 }
 
 // record writes the trace of a path. It stops before a step that panics or does not return.
 func (p *protocol) record(r *trace.Recorder, steps []space.Taken) {
 	x := p.newReplay(r, steps)
-	for _, l := range steps {
+	for _, taken := range steps {
 		x.now += time.Millisecond
-		if l.Hangs() || !x.step(l) {
+		if taken.Hangs() || !x.step(taken) {
 			break
 		}
 	}
 	r.End(x.now, x.flights.InFlight())
 }
 
-// newReplay starts the members that will take the steps.
+// newReplay starts the nodes that will take the steps.
 func (p *protocol) newReplay(r *trace.Recorder, steps []space.Taken) *replay {
-	x := &replay{protocol: p, recorder: r, sent: map[identity]uint64{}, left: map[identity]int{}}
-	for _, l := range steps {
-		if m := l.Message; m != nil {
-			x.left[identity{m.From, m.To, m.Key}]++
+	x := &replay{protocol: p, recorder: r, sent: map[messageKey]uint64{}, remaining: map[messageKey]int{}}
+	for _, taken := range steps {
+		if m := taken.Message; m != nil {
+			x.remaining[messageKey{m.From, m.To, m.Key}]++
 		}
 	}
 	for n := range p.Nodes() {
-		x.members = append(x.members, nil)
-		first := p.Start(n).Local.(*member)
+		x.nodes = append(x.nodes, nil)
+		first := p.Start(n).Local.(*localState)
 		x.start(n, first.disk, first.shelved)
 	}
 	return x
@@ -59,44 +64,44 @@ func (p *protocol) newReplay(r *trace.Recorder, steps []space.Taken) *replay {
 
 func (x *replay) start(n int, disk paxos.Durable, shelved []paxos.Durable) {
 	var out paxos.Out
-	x.members[n] = &member{disk: disk.Clone(), shelved: shelved}
+	x.nodes[n] = &localState{disk: disk.Clone(), shelved: shelved}
 	bootstraps := x.protocol.bootstraps(n, &disk)
-	x.members[n].node = paxos.NewNode(&x.protocol.config, paxos.Address(n+1), disk, bootstraps, &out)
+	x.nodes[n].node = paxos.NewNode(&x.protocol.config, paxos.Address(n+1), disk, bootstraps, &out)
 	if n == 0 && x.now == 0 {
 		for _, m := range x.protocol.initialMessages() {
 			out.Send(paxos.Address(m.To+1), m.Body.(paxos.Message))
 		}
 	}
-	x.finish(x.members[n], trace.Cause{Action: trace.Start, Durable: &disk}, &out)
+	x.finish(x.nodes[n], trace.Cause{Action: trace.Start, Durable: &disk}, &out)
 }
 
 // step executes one step. It returns false if the step panicked.
-func (x *replay) step(l space.Taken) (ok bool) {
+func (x *replay) step(taken space.Taken) (ok bool) {
 	defer func() { ok = recover() == nil }()
-	member := x.members[l.Node]
+	local := x.nodes[taken.Node]
 	var out paxos.Out
 	switch {
-	case l.Crash:
-		x.recorder.Crash(x.now, member.node.Self, "")
-		restarts := x.protocol.restarts(member)
-		disk := restarts[slices.IndexFunc(restarts, func(r restart) bool { return r.action == l.Action })].disk
-		if disk.Disk != member.disk.Disk {
-			x.recorder.Wipe(x.now, member.node.Self)
+	case taken.Crash:
+		x.recorder.Crash(x.now, local.node.Self, "")
+		restarts := x.protocol.restarts(local)
+		disk := restarts[slices.IndexFunc(restarts, func(r restart) bool { return r.action == taken.Action })].disk
+		if disk.Disk != local.disk.Disk {
+			x.recorder.Wipe(x.now, local.node.Self)
 		}
-		x.start(l.Node, disk, x.protocol.shelve(member, disk.Disk))
-	case l.Message != nil:
-		x.receive(member, l.Message, &out)
+		x.start(taken.Node, disk, x.protocol.shelve(local, disk.Disk))
+	case taken.Message != nil:
+		x.receive(local, taken.Message, &out)
 	default:
-		x.takeChoice(member, l.Action, &out)
+		x.takeChoice(local, taken.Action, &out)
 	}
 	return true
 }
 
 // receive delivers a message. If it will arrive again, it is duplicated first.
-func (x *replay) receive(l *member, msg *space.Message, out *paxos.Out) {
-	key := identity{msg.From, msg.To, msg.Key}
+func (x *replay) receive(l *localState, msg *space.Message, out *paxos.Out) {
+	key := messageKey{msg.From, msg.To, msg.Key}
 	id := x.sent[key]
-	if x.left[key]--; x.left[key] > 0 {
+	if x.remaining[key]--; x.remaining[key] > 0 {
 		x.recorder.Duplicate(x.now, id)
 		_, _ = x.flights.Duplicate(id)
 	} else {
@@ -110,8 +115,9 @@ func (x *replay) receive(l *member, msg *space.Message, out *paxos.Out) {
 	x.finish(l, trace.Cause{Action: msg.Action, ID: id, Message: &e}, out)
 }
 
-// takeChoice takes a step without a message.
-func (x *replay) takeChoice(l *member, action string, out *paxos.Out) {
+// takeChoice takes a step that receives no message. The action is a text of protocol.Choices, and
+// includes the step's parameters.
+func (x *replay) takeChoice(l *localState, action string, out *paxos.Out) {
 	for _, c := range x.protocol.model.Commands {
 		if action == "Invoke "+c.String() {
 			l.node.Invoke(c.Client, c.Seq, c.String(), out)
@@ -126,7 +132,7 @@ func (x *replay) takeChoice(l *member, action string, out *paxos.Out) {
 		}
 	}
 	var number uint64
-	if n, _ := fmt.Sscanf(action, begunRead, &number); n == 1 {
+	if n, _ := fmt.Sscanf(action, readAction, &number); n == 1 {
 		l.node.Read(number, out)
 		x.finish(l, trace.Cause{Action: trace.BeginRead, Read: number}, out)
 		return
@@ -159,7 +165,8 @@ func (x *replay) takeChoice(l *member, action string, out *paxos.Out) {
 	panic("explore: cannot replay unknown action " + action)
 }
 
-func (x *replay) fireTimer(l *member, timer paxos.Timer, times int, out *paxos.Out) {
+// fireTimer does what protocol.fire does, and records each firing as a step.
+func (x *replay) fireTimer(l *localState, timer paxos.Timer, times int, out *paxos.Out) {
 	leader, next := l.leaderAndNextSlot()
 	for range times {
 		action, whose := trace.TimerAction(l.node, timer)
@@ -172,7 +179,7 @@ func (x *replay) fireTimer(l *member, timer paxos.Timer, times int, out *paxos.O
 }
 
 // finish applies the step's writes, records the step, and resets out.
-func (x *replay) finish(l *member, c trace.Cause, out *paxos.Out) {
+func (x *replay) finish(l *localState, c trace.Cause, out *paxos.Out) {
 	for _, w := range out.Writes {
 		l.disk.Apply(w)
 	}
@@ -184,7 +191,7 @@ func (x *replay) finish(l *member, c trace.Cause, out *paxos.Out) {
 	}
 	for _, e := range out.Messages {
 		msg := x.protocol.message(e)
-		key := identity{msg.From, msg.To, msg.Key}
+		key := messageKey{msg.From, msg.To, msg.Key}
 		id := x.flights.Last() + 1
 		_ = x.flights.Send(id, struct{}{}, true)
 		if x.sent[key] == 0 {

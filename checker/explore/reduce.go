@@ -6,17 +6,20 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// partialOrder returns the partial-order reduction of a model, or nil if it has none. The function
-// reports whether a step of node n that sends nothing may be explored as the only successor. Such a
-// step must commute with every step that can precede it, so that only reorderings of independent
-// steps are omitted. Those pass through the same local states to the same end. An invariant of this
-// package, once violated, stays violated until a crash, so the end of the explored order shows it.
+// partialOrder returns the partial-order reduction of a model, or nil if it has none. Such a
+// reduction saves states by exploring only one order of independent steps.
 //
-// Such a step is a Decision at a node that is neither a candidate nor a caller, in a model without
-// crashes, catch-up requests, checkpoints, and Follow. Nobody proposes to the node, so its Leader
-// is idle, and only its Replica handles Decisions. Accept and Prepare concern its Acceptor, which
-// does not look at the Replica. Two Decisions for different slots commute: both are stored, and
-// execution depends on the stored ones alone.
+// The returned function reports whether a step of node n that sends nothing may be explored as the
+// only successor of a state. The step must commute with every step that can precede it, so that
+// only reorderings are omitted. Those pass through the same local states to the same end. An
+// invariant of this package, once violated, stays violated until a crash, so the end of the
+// explored order shows the violation.
+//
+// One kind of step qualifies: a Decision at a node that is neither a candidate nor a caller, in a
+// model without crashes, catch-up requests, checkpoints and Follow. Nobody proposes to the node, so
+// its Leader is idle, and only its Replica handles Decisions. Accept and Prepare concern its
+// Acceptor, which does not look at the Replica. Two Decisions for different slots commute: both are
+// stored, and execution depends on the stored ones alone.
 //
 // The tests compare verdicts with and without the reduction, on the protocol and on mutants.
 func partialOrder(m Model) func(n int, action string) bool {

@@ -10,19 +10,20 @@ import (
 	"multipaxos/checker/model"
 )
 
-// This file compares the role code with the Go specification on a reduced model, which discards the
-// messages that can have no further effect.
-
-// A reducedGraph is the graph that TLC checks. A Reduced model discards messages that can have no
-// further effect, by the specification's own rule. That rule depends on several nodes, so a state
-// is no longer one number per node, and needs a search of its own.
+// This file compares the protocol's code with the Go specification on the very graph that TLC
+// checks. That graph is reduced: it discards the messages that can have no further effect. The rule
+// for discarding looks at several nodes, which package space cannot do, so this file has a
+// breadth-first search of its own.
 //
-// A state is a specification state with the local state of each node's code. The code takes each
-// step, the rule discards messages, and the code and the specification must have the same steps.
-// They start in the same state, so they have the same states and edges.
+// A state of the search is a state of the specification, together with the code's local state
+// (roles, disk and timers) of each node. The specification's state consists of cells: a cell is one
+// node with the messages that were sent to it. In each state, the code and the specification must
+// have the same steps. They start in the same state, so they have the same graph.
+
+// A reducedGraph is a search in progress. Local states, cells and messages go by numbers.
 type reducedGraph struct {
-	*steps
-	cells   map[cellOf][]cellStep
+	*stepComparer
+	cells   map[cellOf][]cellStep     // the steps from each cell, once they are computed
 	pairs   int                       // the number of pairs of a local state and a message compared
 	asSent  map[*model.Message]uint32 // the code's message numbers
 	reached *reachedStates
@@ -37,7 +38,7 @@ type cellOf struct{ node, local, cell, inbox uint32 }
 // cellStep is a step from a cell.
 type cellStep struct {
 	stategraph.Step
-	of *step
+	common *step // the same step, with the code's side of it
 }
 
 // graphSize is the size of the graph that compareReducedGraph visited.
@@ -54,7 +55,8 @@ type graphSize struct {
 // compareReducedGraph visits every state of the graph that TLC checks. If limit is not 0, it gives
 // up after that many states. The error describes the first difference.
 func compareReducedGraph(ctx context.Context, d *Driver, limit int) (g graphSize, err error) {
-	r := &reducedGraph{steps: newSteps(d), cells: map[cellOf][]cellStep{}, asSent: map[*model.Message]uint32{}}
+	r := &reducedGraph{stepComparer: newStepComparer(d), cells: map[cellOf][]cellStep{},
+		asSent: map[*model.Message]uint32{}}
 	r.reached = newReachedStates(r.graph, len(d.config.Nodes))
 	g.Depth, g.Complete, err = r.explore(ctx, limit)
 	g.Code, g.States, g.Classes, g.Edges, g.Pairs = r.reached.visited.Len(), r.reached.states.Len(),
@@ -73,7 +75,8 @@ func (r *reducedGraph) explore(ctx context.Context, limit int) (depth int, compl
 	for from := 0; from < len(r.reached.how); {
 		depth++
 		for to := len(r.reached.how); from < to; from++ {
-			if ctx.Err() != nil || limit > 0 && r.reached.states.Len() > limit {
+			overLimit := limit > 0 && r.reached.states.Len() > limit
+			if ctx.Err() != nil || overLimit {
 				return depth, false, ctx.Err()
 			}
 			if err := r.expand(from); err != nil {
@@ -101,9 +104,9 @@ func (r *reducedGraph) expand(at int) error {
 				continue
 			}
 			copy(after, locals)
-			after[n+1] = s.of.taken.Local
-			id := r.reached.add(to, after, reachedBy{parent: at, node: n, step: &s.of.taken})
-			r.leaving = append(r.leaving, uint64(s.of.action)<<32|uint64(id))
+			after[n+1] = s.common.taken.Local
+			id := r.reached.add(to, after, reachedBy{parent: at, node: n, step: &s.common.taken})
+			r.leaving = append(r.leaving, uint64(s.common.action)<<32|uint64(id))
 		}
 	}
 	if r.reached.how[at].fresh {
@@ -147,9 +150,11 @@ func contradicts(x *model.Node, m *model.Message) bool {
 		told = told.Put(m.Slot, m.Proposal)
 	}
 	return slices.ContainsFunc(told, func(e model.Entry[model.Proposal]) bool {
-		p, decided := x.Replica.Decisions.Get(e.Slot)
-		heard, joining := x.Bootstrap.Decisions.Get(e.Slot)
-		return decided && p != e.Value || joining && heard != e.Value
+		differsIn := func(decisions model.Table[model.Proposal]) bool {
+			known, ok := decisions.Get(e.Slot)
+			return ok && known != e.Value
+		}
+		return differsIn(x.Replica.Decisions) || differsIn(x.Bootstrap.Decisions)
 	})
 }
 

@@ -8,20 +8,23 @@ import (
 	"multipaxos/checker/space"
 )
 
-// reachedStates numbers the states of a search in the order of their visits. Each includes the
-// local states of the code. There are many, so they are stored without pointers.
+// reachedStates stores the states that the search of reduced.go has reached, and numbers them in
+// that order. Such a state is a state of the Go specification, together with the code's local state
+// (roles, disk and timers) of each node. Several of them may share one state of the specification.
+//
+// There are many states, so each is stored as a short list of numbers, without pointers.
 type reachedStates struct {
 	graph   *stategraph.Graph
 	states  *intern.Codes // the specification states
-	classes *intern.Codes // the same, up to client symmetry
+	classes *intern.Codes // the same, counting states that differ only in the names of clients as one
 	visited *intern.Codes // the number of a state, and the local states
-	how     []reachedBy
+	how     []reachedBy   // indexed like visited
 }
 
 // reachedBy records how a state was first reached.
 type reachedBy struct {
-	parent int
-	node   int
+	parent int // the state before the step, or -1 for the initial state
+	node   int // the node that took the step
 	step   *space.Numbered
 	fresh  bool // it is the first that maps to its specification state
 }

@@ -34,12 +34,12 @@ func newRenaming(m Model) *renaming {
 	}
 	for _, nodes := range permutations(passiveNodes(m)) {
 		for _, clients := range permutations(symmetricClients(m)) {
-			n := permutation{client: clients}
+			perm := permutation{client: clients}
 			for i := range m.Nodes {
 				a := paxos.Address(i + 1)
-				n.node = append(n.node, int(cmp.Or(nodes[a], a))-1)
+				perm.node = append(perm.node, int(cmp.Or(nodes[a], a))-1)
 			}
-			r.list = append(r.list, n)
+			r.list = append(r.list, perm)
 		}
 	}
 	r.list = r.list[1:] // drop the identity
@@ -73,15 +73,15 @@ func symmetricClients(m Model) (list []paxos.ClientID) {
 
 // permutations returns all maps of a list onto itself, the identity first.
 func permutations[T comparable](list []T) (all []map[T]T) {
-	var place func(i int, rest []T, so map[T]T)
-	place = func(i int, rest []T, so map[T]T) {
+	var place func(i int, rest []T, partial map[T]T)
+	place = func(i int, rest []T, partial map[T]T) {
 		if i == len(list) {
-			all = append(all, maps.Clone(so))
+			all = append(all, maps.Clone(partial))
 			return
 		}
 		for k, to := range rest {
-			so[list[i]] = to
-			place(i+1, slices.Concat(rest[:k], rest[k+1:]), so)
+			partial[list[i]] = to
+			place(i+1, slices.Concat(rest[:k], rest[k+1:]), partial)
 		}
 	}
 	place(0, list, map[T]T{})
@@ -89,56 +89,56 @@ func permutations[T comparable](list []T) (all []map[T]T) {
 }
 
 // address returns an address under the new names.
-func (n *permutation) address(a paxos.Address) paxos.Address {
+func (perm *permutation) address(a paxos.Address) paxos.Address {
 	if a == 0 {
 		return 0
 	}
-	return paxos.Address(n.node[a-1] + 1)
+	return paxos.Address(perm.node[a-1] + 1)
 }
 
 // disk renames a disk. Every node has only its first disk, whose ID is the node's.
-func (n *permutation) disk(d paxos.DiskID) paxos.DiskID {
-	return paxos.DiskID(n.address(paxos.Address(d)))
+func (perm *permutation) disk(d paxos.DiskID) paxos.DiskID {
+	return paxos.DiskID(perm.address(paxos.Address(d)))
 }
 
-func (n *permutation) ballot(b paxos.Ballot) paxos.Ballot {
-	return paxos.Ballot{N: b.N, Leader: n.address(b.Leader)}
+func (perm *permutation) ballot(b paxos.Ballot) paxos.Ballot {
+	return paxos.Ballot{N: b.N, Leader: perm.address(b.Leader)}
 }
 
-func (n *permutation) proposal(p paxos.Proposal) paxos.Proposal {
+func (perm *permutation) proposal(p paxos.Proposal) paxos.Proposal {
 	if p == paxos.NoopProposal {
 		return p
 	}
-	client := cmp.Or(n.client[p.ClientID], p.ClientID)
-	return paxos.Proposal{Caller: n.address(p.Caller), ClientID: client, Seq: p.Seq,
+	client := cmp.Or(perm.client[p.ClientID], p.ClientID)
+	return paxos.Proposal{Caller: perm.address(p.Caller), ClientID: client, Seq: p.Seq,
 		Input: Command{client, p.Seq}.String()}
 }
 
 // votes returns a table of votes under the new names.
-func (n *permutation) votes(table paxos.Slots[paxos.Vote]) (votes paxos.Slots[paxos.Vote]) {
+func (perm *permutation) votes(table paxos.Slots[paxos.Vote]) (votes paxos.Slots[paxos.Vote]) {
 	for slot, v := range table.All() {
-		votes.Put(slot, paxos.Vote{BallotNum: n.ballot(v.BallotNum), Proposal: n.proposal(v.Proposal)})
+		votes.Put(slot, paxos.Vote{BallotNum: perm.ballot(v.BallotNum), Proposal: perm.proposal(v.Proposal)})
 	}
 	return votes
 }
 
 // body returns a message under the new names.
-func (n *permutation) body(m paxos.Message) paxos.Message {
+func (perm *permutation) body(m paxos.Message) paxos.Message {
 	if _, ok := m.(paxos.Welcome); ok {
 		panic("explore: symmetry cannot rename " + m.String())
 	}
-	m, _ = trace.Alter(m, n.ballot)
-	m, _ = trace.Alter(m, n.proposal)
-	m, _ = trace.Alter(m, n.disk)
-	m, _ = trace.Alter(m, n.votes)
+	m, _ = trace.Alter(m, perm.ballot)
+	m, _ = trace.Alter(m, perm.proposal)
+	m, _ = trace.Alter(m, perm.disk)
+	m, _ = trace.Alter(m, perm.votes)
 	return m
 }
 
 // text renames the commands that a text mentions.
-func (n *permutation) text(s string) string {
+func (perm *permutation) text(s string) string {
 	words := strings.Split(s, " ")
 	for i, w := range words {
-		for from, to := range n.client {
+		for from, to := range perm.client {
 			old, renamed := Command{from, 0}.String(), Command{to, 0}.String()
 			old, renamed = strings.TrimSuffix(old, "0"), strings.TrimSuffix(renamed, "0")
 			if after, ok := strings.CutPrefix(w, old); ok {
@@ -150,7 +150,8 @@ func (n *permutation) text(s string) string {
 	return strings.Join(words, " ")
 }
 
-// symmetric is a protocol with its symmetry.
+// symmetric offers a protocol's renamings to package space. Its methods take the index r of a
+// permutation.
 type symmetric struct {
 	*protocol
 	renaming *renaming
@@ -163,12 +164,12 @@ func (s symmetric) RenameChoice(r int, action string) string {
 }
 
 func (s symmetric) RenameMessage(r int, m *space.Message) space.Message {
-	n := &s.renaming.list[r]
+	perm := &s.renaming.list[r]
 	if a, ok := m.Body.(paxos.Answer); ok {
-		p := n.proposal(paxos.Proposal{Caller: 1, ClientID: a.ClientID, Seq: a.Seq})
-		return s.answer(n.node[m.From], paxos.Answer{ClientID: p.ClientID, Seq: p.Seq, Slot: a.Slot,
-			Output: n.text(a.Output)})
+		p := perm.proposal(paxos.Proposal{Caller: 1, ClientID: a.ClientID, Seq: a.Seq})
+		return s.answer(perm.node[m.From], paxos.Answer{ClientID: p.ClientID, Seq: p.Seq, Slot: a.Slot,
+			Output: perm.text(a.Output)})
 	}
-	return s.message(paxos.Envelope{From: n.address(paxos.Address(m.From + 1)), To: n.address(paxos.Address(m.To + 1)),
-		Message: n.body(m.Body.(paxos.Message))})
+	from, to := perm.address(paxos.Address(m.From+1)), perm.address(paxos.Address(m.To+1))
+	return s.message(paxos.Envelope{From: from, To: to, Message: perm.body(m.Body.(paxos.Message))})
 }
