@@ -14,7 +14,9 @@ import (
 	"multipaxos/impl/trace"
 )
 
-// This file checks a trace and its history, and turns the results into the findings on a page.
+// This file checks a stored run for its trace page. It validates the trace, and tests that the
+// clients' history is linearizable. Each failure becomes a [Finding], which the page shows at the
+// event that caused it.
 
 // AllWell is the title of a run that passed every check.
 const AllWell = "each step is one that the specification allows, and one order explains every response"
@@ -51,8 +53,9 @@ func Judge(path, history string) (Verdict, error) {
 	return v.With(report, func() (*trace.Reader, error) { return trace.Open(path) })
 }
 
-// WrongStep returns the finding for a step that the specification forbids. Its Code comes from the
-// protocol's source or, if that is not at hand, lists only the handlers of the action.
+// WrongStep returns the finding for a step that the specification forbids. If the protocol's source
+// is available, the finding names the functions that are likely at fault. Otherwise it lists the
+// handlers of the action.
 func WrongStep(v *refine.Verdict) Finding {
 	f := Finding{Property: Refinement, Event: v.Seq, Time: v.Time, Text: v.Event, Field: v.Path(),
 		Expected: v.Expected, Found: v.Found, Code: v.Methods, Received: v.Received}
@@ -136,6 +139,8 @@ func headline(findings []Finding) string {
 	return strings.Join(parts, "; then ")
 }
 
+// linearizabilityFinding describes a history that is not linearizable. If the counterexample is a
+// response, it searches the trace for the event that gave that response.
 func linearizabilityFinding(report *linear.Report, open func() (*trace.Reader, error)) (Finding, error) {
 	f, bad := Finding{Property: "Linearizability", Text: report.Reason}, report.Counterexample
 	if bad == nil {

@@ -6,6 +6,9 @@ import (
 	"multipaxos/impl/trace/ballots"
 )
 
+// If a run decides two values for one slot, its trace page points to both decisions. This file
+// finds them. The window is the part of the trace that the page shows.
+
 // A decision is the event in which a slot gets a value.
 type decision struct {
 	Slot  paxos.Slot `json:"slot"`

@@ -72,13 +72,13 @@ func (r Run) traceName(dir string) string {
 // content has the fields of the template.
 type content struct {
 	Title   string
-	Policy  string
+	Policy  string // Policy is the content security policy.
 	Style   template.CSS
 	Verdict any
-	Start   *start
+	Start   *start        // Start is nil if the page begins at the first event.
 	Trace   template.HTML // Trace is gzipped and base64-encoded, so it needs no escaping.
 	History template.HTML
-	Words   template.HTML
+	Words   template.HTML // Words has a sentence for each event.
 	Scripts []template.JS
 }
 

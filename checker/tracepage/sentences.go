@@ -8,8 +8,12 @@ import (
 	"multipaxos/impl/trace"
 )
 
-// sentences returns a line for each event of the window. It stops at an event that the trace's
-// Reader rejects; from there on, the page only names the actions.
+// sentences returns the text by which a trace page describes its events: one sentence, on one line,
+// for each event of the window (the part of the trace that the page shows). The narrator must
+// follow the run from its start, so it also gets the earlier events.
+//
+// The text stops at an event that the trace's Reader rejects. From there on, the page only names
+// the actions.
 func (w *window) sentences(path string) ([]byte, error) {
 	r, err := trace.Open(path)
 	if err != nil {

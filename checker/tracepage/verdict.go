@@ -15,6 +15,10 @@ import (
 	"multipaxos/internal/text/textfile"
 )
 
+// This file defines the result of checking a run, as the trace page shows it. The result is also
+// stored as JSON beside the trace, so that a page can be written later without checking the run
+// again.
+
 // The format of a Verdict in a file.
 const (
 	VerdictFormat  = "multipaxos-verdict"

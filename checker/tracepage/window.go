@@ -16,8 +16,9 @@ import (
 	"multipaxos/impl/trace"
 )
 
-// This file selects the part of a long trace that fits on a page, and reconstructs the state of the
-// cluster at the start of that part.
+// A trace can be too long for a browser. This file selects the window: the part of the trace that
+// fits on a page, around the event of interest. It also reconstructs the state of the cluster at
+// the start of the window.
 
 // A page holds at most this much of a trace; a browser needs about four times as much memory. Three
 // quarters of it precede the event of interest.
@@ -116,22 +117,23 @@ func lineEnds(file *os.File) (ends []int64, err error) {
 	}
 }
 
-// eventRange returns the first event of the page, and the one after the last.
+// eventRange returns the first event of the page, and the one after the last. The argument is the
+// result of lineEnds.
 func (r *Run) eventRange(ends []int64) (from, to int) {
 	most, last := cmp.Or(r.limit, maxEvents), len(ends)-1
 	if last <= most && ends[last] <= maxBytes {
 		return 1, last + 1
 	}
-	about := int(r.Event)
+	focus := int(r.Event)
 	for _, f := range r.Verdict.Findings {
-		about = cmp.Or(about, int(f.Event))
+		focus = cmp.Or(focus, int(f.Event))
 	}
-	about = min(max(about, 1), last)
-	before := ends[about] - maxBytes*3/4
-	from = max(1, about-most*3/4, 1+sort.Search(about-1, func(i int) bool { return ends[i] >= before }))
+	focus = min(max(focus, 1), last)
+	before := ends[focus] - maxBytes*3/4
+	from = max(1, focus-most*3/4, 1+sort.Search(focus-1, func(i int) bool { return ends[i] >= before }))
 	after := ends[from-1] + maxBytes
 	to = min(last+1, from+most, sort.Search(last+1, func(i int) bool { return ends[i] > after }))
-	return from, max(to, about+1)
+	return from, max(to, focus+1)
 }
 
 // startOf returns the state of the cluster before an event.
@@ -186,11 +188,13 @@ func (w *window) calls(path string) (kept []byte, err error) {
 	defer file.Close()
 	lines := bufio.NewScanner(file)
 	lines.Buffer(nil, trace.MaxLine)
-	for first := true; lines.Scan(); first = false {
+	for isHeader := true; lines.Scan(); isHeader = false {
 		line := lines.Bytes()
 		event := bytes.HasPrefix(line, []byte(`{"event":"call"`)) ||
 			bytes.HasPrefix(line, []byte(`{"event":"return"`)) || bytes.HasPrefix(line, []byte(`{"event":"abandon"`))
-		if at := timeOf(line); first || event && at >= w.begin && at <= w.end {
+		at := timeOf(line)
+		inWindow := event && w.begin <= at && at <= w.end
+		if isHeader || inWindow {
 			kept = append(append(kept, line...), '\n')
 		}
 	}

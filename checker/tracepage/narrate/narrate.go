@@ -28,7 +28,7 @@ type Narrator struct {
 // Describe returns the sentence for the next event.
 func (n *Narrator) Describe(e *trace.Event) string {
 	// Whether the trace accounts for its messages is for the validator to say.
-	about, _ := n.messages.Fate(e)
+	message, _ := n.messages.Fate(e)
 	for i, m := range e.Sent {
 		_ = n.messages.Send(m.ID, m.Envelope, i < e.Left)
 	}
@@ -36,9 +36,9 @@ func (n *Narrator) Describe(e *trace.Event) string {
 
 	switch e.Action {
 	case trace.Lose:
-		return describeFate(about, cmp.Or(fates[e.Text], "lost"))
+		return describeFate(message, cmp.Or(fates[e.Text], "lost"))
 	case trace.Duplicate:
-		return describeFate(about, "duplicated")
+		return describeFate(message, "duplicated")
 	case trace.Fault:
 		return fmt.Sprintf("Fault: %s.", e.Text)
 	case trace.End:
@@ -56,7 +56,7 @@ func (n *Narrator) Describe(e *trace.Event) string {
 
 	n.last = nodeStep{e: e, was: n.nodes[e.Node], is: summarize(&e.State)}
 	n.nodes[e.Node] = n.last.is
-	text := e.Node.String() + " " + n.last.predicate()
+	text := e.Node.String() + " " + n.last.verbPhrase()
 	for _, a := range e.Answers {
 		switch {
 		case a.ClientID != 0 && a.Slot == 0:
@@ -81,6 +81,7 @@ func (n *Narrator) Handlers() []string {
 	return n.last.handlers()
 }
 
+// fates has the words for each reason why a message is lost.
 var fates = map[string]string{
 	trace.CutOff:  "lost, because the link is cut",
 	trace.Crashed: "lost, because the receiver is down",

@@ -10,13 +10,20 @@ import (
 	"multipaxos/impl/trace"
 )
 
+// This file puts one step of a node into words, such as "votes for “deposit 5” in slot 3, in ballot
+// (1,N2)". It chooses the words from what the step has sent and written, and from how the node's
+// state has changed. Each type of message has a method or a case of its own. The end of the file
+// names the handlers that the step has run.
+
 // A nodeSummary has the parts of a node's state whose changes a sentence reports.
 type nodeSummary struct {
-	member, leads, campaigns bool
-	slot                     paxos.Slot
-	follows                  paxos.Address
-	promises                 paxos.Addresses
-	ballot                   paxos.Ballot
+	member    bool            // the node has a Replica
+	leads     bool            // its Leader is active
+	campaigns bool            // it runs phase 1
+	slot      paxos.Slot      // the first slot that it has not executed
+	follows   paxos.Address   // the node that it takes for the leader
+	promises  paxos.Addresses // those who have promised its ballot
+	ballot    paxos.Ballot    // its Leader's ballot
 }
 
 func summarize(s *trace.State) (n nodeSummary) {
@@ -35,7 +42,7 @@ func summarize(s *trace.State) (n nodeSummary) {
 // A nodeStep describes one step of a node.
 type nodeStep struct {
 	e       *trace.Event
-	was, is nodeSummary
+	was, is nodeSummary // the node before and after the step
 }
 
 // sent returns the first message of a type that the step has sent.
@@ -53,8 +60,8 @@ func sends[M paxos.Message](n nodeStep) bool {
 	return ok
 }
 
-// predicate returns the sentence without its subject, which is the node.
-func (n nodeStep) predicate() string {
+// verbPhrase returns the sentence without its subject, which is the node.
+func (n nodeStep) verbPhrase() string {
 	e := n.e
 	switch {
 	case e.Message != nil:
@@ -336,6 +343,7 @@ func (n nodeStep) timer() string {
 	return "sends " + TypeOf(first.Message)
 }
 
+// silentTimer describes a timer that sends nothing.
 func (n nodeStep) silentTimer() string {
 	switch {
 	case n.e.Action == "ReplicaFollowNext" && n.is.follows != n.was.follows:
@@ -352,6 +360,7 @@ func (n nodeStep) silentTimer() string {
 	return "has nothing to send when its timer fires"
 }
 
+// handlers implements [Narrator.Handlers].
 func (n nodeStep) handlers() (names []string) {
 	if n.e.Action == trace.Start {
 		return []string{"NewNode"}

@@ -10,6 +10,10 @@ import (
 	"multipaxos/internal/text/abbrev"
 )
 
+// This file words the values that the pages show: commands, proposals, messages, and the
+// differences that a checker has found. A long text is shortened, but never so far that two
+// different values read the same where they are compared.
+
 // TypeOf returns the name of a message's type.
 func TypeOf(m paxos.Message) string { return strings.TrimPrefix(fmt.Sprintf("%T", m), "paxos.") }
 
@@ -113,6 +117,7 @@ func (r Rivals) Label(p paxos.Proposal) string { return Label(p) + r.distinction
 // Value is like the function Value, but differs from that of every rival.
 func (r Rivals) Value(p paxos.Proposal) string { return Value(p) + r.distinction(p) }
 
+// distinction returns the suffix that tells p from the rivals with the same label, or "".
 func (r Rivals) distinction(p paxos.Proposal) (text string) {
 	for _, other := range r {
 		switch {

@@ -9,6 +9,9 @@ import (
 	"strings"
 )
 
+// This file turns the stack trace of a panic in a simulated run into a list of calls, so that a
+// report can show where the protocol's code panicked.
+
 // A Frame is a call on the stack of a panic.
 type Frame struct {
 	Function string // without its package, as in "(*Replica).freeSlot"

@@ -1,6 +1,9 @@
 // Package suspect describes the code that may be at fault for a wrong step, a panic or a stuck
-// cluster. Package blame finds that code. It needs Go's type checker, which a program such as make
-// demo should not have to compile.
+// cluster. A report shows such a Go function beside the operator (the TLA+ definition) that it
+// implements.
+//
+// This package has only the types. Package blame finds the code, and needs Go's type checker for
+// that. The two are separate so that a program such as the demo need not compile the type checker.
 package suspect
 
 import (
