@@ -11,6 +11,11 @@ import (
 	"multipaxos/checker/tlc"
 )
 
+// This file replays the behaviors of all TLC models against the protocol's code. Of a small model,
+// it replays every edge of the state graph. Of a larger one, it replays random walks: behaviors in
+// which TLC picks each step at random. It fails if some action was never replayed, because that
+// action would be untested.
+
 // These models are only for random walks: nothing in them is bounded or disabled.
 var (
 	// Everything enables every action of MultiPaxos, except membership changes and returning disks.
@@ -39,10 +44,10 @@ func replayAll(ctx context.Context, w io.Writer, specDir string, walks tlc.Simul
 	}
 	var graphs, walked []*Coverage
 	for _, e := range append(entries, Everything, Pair, membershipChanges) {
-		ours := e.Module == "MC.tla" && e.Property == ""
+		isReplayed := e.Module == "MC.tla" && e.Property == ""
 		var c *Coverage
 		switch {
-		case !ours:
+		case !isReplayed:
 			continue // a violation is replayed by its counterexample, and other modules are not MultiPaxos
 		case e.Tier == tlc.Quick && e.Distinct > 0 && e.Distinct <= maxGraph && hasOnlyKnownActions(specDir, e):
 			c, err = replayGraph(ctx, specDir, e)
@@ -64,8 +69,9 @@ func replayAll(ctx context.Context, w io.Writer, specDir string, walks tlc.Simul
 	return checkEveryActionReplayed(slices.Concat(graphs, walked))
 }
 
-// hasOnlyKnownActions reports whether every edge of a model's graph can be replayed. Walks can leave
-// out the other actions, and report a model that cannot be read.
+// hasOnlyKnownActions reports whether every edge of a model's graph can be replayed. If not, the
+// model gets random walks. They leave out the other actions, and report it if the model cannot be
+// read.
 func hasOnlyKnownActions(specDir string, e tlc.Entry) bool {
 	c, _, err := readModel(specDir, e)
 	return err == nil && explore.SupportsAll(c.Next)

@@ -11,6 +11,10 @@ import (
 	"multipaxos/checker/tlc"
 )
 
+// This file turns an error trace of TLC into a behavior that can be replayed against the protocol's
+// code. A flaw is a deliberate bug in the specification, kept in Flaws.tla. Its error trace shows
+// that a rule is needed, and the replay shows that the code has that rule.
+
 // findCounterexample has TLC find the error trace of a flaw in Flaws.tla. bug names the mutant of
 // fuzz/zoo that removes the same rule from the code. The unmodified code must diverge at the step
 // that the rule forbids, or must make progress in the state in which the flawed model is stuck.

@@ -34,8 +34,8 @@ var abstractions = []abstraction{
 		"a Propose counts as sent to all Candidates; each Replica follows itself; Replica.Leader is not compared"},
 	{"Active messages, unless Heartbeats. They only change the believed leader and NextSlot, and depose lower ballots.",
 		"Active is not counted as sent"},
-	{"Proposal.Input and Session.Output affect no decision. A command is its client and sequence number, and the state " +
-		"machine is the sequence of executed commands.",
+	{"Proposal.Input and Session.Output affect no decision. A command is its client and sequence number, " +
+		"and the state machine is the sequence of executed commands.",
 		"inputs and outputs must name their own command; the state machine records its inputs"},
 	{"Session.ClientID is the key of its session.", "a session under another key is a difference"},
 	{"The first disk of node n has ID n. Later disks have fresh IDs.", "disks are formatted with these IDs"},

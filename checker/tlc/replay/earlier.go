@@ -11,6 +11,10 @@ import (
 	"multipaxos/checker/tlc"
 )
 
+// A schedule is a behavior of TLC that is stored in a file (see schedule.go). This file keeps the
+// schedules of earlier releases readable. It lists their formats, and adds to their TLA+ values
+// what the specification has gained since.
+
 const (
 	// In firstFormat, a member never changed its disk, and votes did not name the disk.
 	firstFormat = "multipaxos replay 1"

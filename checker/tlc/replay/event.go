@@ -13,6 +13,9 @@ import (
 	"multipaxos/impl/paxos"
 )
 
+// This file names the steps of a replayed behavior. TLC may give only the action of a step, so an
+// Event also serves as a pattern, in which a zero field matches any value.
+
 // Event is one step of a behavior: an action of the specification, and its parameters.
 type Event struct {
 	Action  string `json:"action"`

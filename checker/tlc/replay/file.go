@@ -8,6 +8,11 @@ import (
 	"os"
 )
 
+// This file replays a schedule, which is a behavior of TLC that is stored in a file, against the
+// protocol's code. A schedule may be the counterexample of a deliberately flawed specification. Its
+// header then says what correct code must do instead, and the verdict compares the replay with
+// that.
+
 // Outcome is the result of a replay, and the exit code of the command.
 type Outcome int
 

@@ -9,13 +9,18 @@ import (
 	"multipaxos/checker/tlc"
 )
 
+// This file replays the whole state graph of a small model against the protocol's code. TLC writes
+// the graph to a file. A breadth-first search then has the code take each edge, from the state in
+// which the code first reached the edge's source. An edge names only its action, so each event of
+// that action is tried, and one must lead to the edge's target.
+
 // A graph is a state graph that TLC dumped. It has an edge for each way to take an action, such as
 // one for each message.
 type graph struct {
-	first  int64
-	states map[int64]*State
+	first  int64            // the initial state
+	states map[int64]*State // by TLC's ID
 	edges  map[int64][]edge // keyed by source state, in TLC's order
-	count  int
+	count  int              // the number of edges
 }
 
 type edge struct {
@@ -119,8 +124,8 @@ func (g *graph) replayFrom(from int64, reached map[int64]*player, c *Coverage) (
 		}
 		c.count(e.action, e.to != from)
 		if _, ok := reached[e.to]; !ok {
-			ladder := append(slices.Clip(p.events), list[at].event)
-			reached[e.to] = &player{p.cluster, list[at].world, p.name, ladder}
+			events := append(slices.Clip(p.events), list[at].event)
+			reached[e.to] = &player{p.cluster, list[at].world, p.name, events}
 			found = append(found, e.to)
 		}
 		outcomes[e.action] = slices.Delete(list, at, at+1) // each edge needs its own event

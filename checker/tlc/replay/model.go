@@ -16,7 +16,10 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// This file reads the constants of a TLC model, and converts them for the Go specification.
+// A replay needs the constants of the TLC model that a behavior comes from, such as its nodes and
+// its clients. This file reads them from TLC's configuration into a [Model], which a stored
+// behavior has in its header. It also converts them for the Go specification. Flaws.tla is the
+// specification with deliberate bugs, and its models have further constants.
 
 // Model holds the constants of a TLC model.
 type Model struct {
@@ -80,7 +83,8 @@ func readModel(specDir string, e tlc.Entry) (*model.Config, Model, error) {
 	return c, m, err
 }
 
-// newModel converts the configuration that was read from path.
+// newModel converts the configuration that was read from path. The map others has the constants
+// that a model.Config has no field for.
 func newModel(path string, c *model.Config, others map[string]string) (Model, error) {
 	m := Model{
 		Nodes: convertAll[uint64](c.Nodes), Clients: c.Clients, MaxSeq: uint64(c.MaxSeq),

@@ -6,8 +6,11 @@ import (
 	"strings"
 )
 
-// This file replays one behavior. For each of TLC's steps it looks for an event with which the role
-// code reaches the same state, and reports the closest outcome if there is none.
+// This file replays one behavior of TLC against the protocol's code. TLC may name only the action
+// of a step, and not its node or message. So the player tries each event that fits, and looks for
+// one with which the code reaches the same state as TLC. If there is none, it reports the closest.
+// A world is a state of the whole cluster, and an outcome is the world after an event; see
+// world.go.
 
 // Step is a step of a behavior, as TLC reports it.
 type Step struct {
@@ -58,7 +61,8 @@ func (m *Mismatch) Error() string {
 	return b.String()
 }
 
-// isOtherRestart reports whether the step is the one of ResignChoices that the code never takes.
+// isOtherRestart reports whether the step is a restart after which a leader follows itself. The
+// specification allows that (see ResignChoices), but the code never does it.
 func (m *Mismatch) isOtherRestart() bool {
 	if !strings.HasSuffix(m.Action, "Restart") || len(m.Differences) != 1 {
 		return false
@@ -135,7 +139,8 @@ func (p *player) mismatch(want Event, outcomes []outcome, state *world) *Mismatc
 			o.world.discardMessages(p.cluster, o.event)
 			m.Differences = p.differences(state, o.world)
 		}
-		if i == 0 || o.err == nil && (best.Refusal != "" || len(m.Differences) < len(best.Differences)) {
+		isCloser := o.err == nil && (best.Refusal != "" || len(m.Differences) < len(best.Differences))
+		if i == 0 || isCloser {
 			best = &m
 		}
 	}

@@ -6,6 +6,13 @@ import (
 	"multipaxos/checker/model"
 )
 
+// To keep its states few, a TLC model may discard the messages that can have no further effect.
+// That is its reduction. A replay compares all messages with TLC's, so this file discards the same
+// messages from the code's state.
+//
+// A Reduced model has the rule of package model. A model of Flaws.tla, the specification with
+// deliberate bugs, names its rule in the constant Kept, and may also cut links between nodes.
+
 // discardMessages removes the messages that the model's reduction discards after step e.
 func (w *world) discardMessages(c *cluster, e Event) {
 	if c.Kept == "" && !c.Reduced {
@@ -23,32 +30,36 @@ func (w *world) discardMessages(c *cluster, e Event) {
 		}
 		for _, m := range cell.Inbox {
 			key := m.Key()
-			once := c.Kept == "KeepOnce" && (e.Action == "ReceiveDecision" || e.Action == "ReceiveJoin") &&
+			isConsumed := c.Kept == "KeepOnce" && (e.Action == "ReceiveDecision" || e.Action == "ReceiveJoin") &&
 				c.texts[key] == e.Message
-			if !once && c.keeps(m, func() bool { return c.config.Counts(cell.Node, m, mayCrash, open) }) {
+			if !isConsumed && c.keeps(m, func() bool { return c.config.Counts(cell.Node, m, mayCrash, open) }) {
 				w.msgs = insertSorted(w.msgs, &item[model.Message]{key, m})
 			}
 		}
 	}
 }
 
-// keeps implements KeepUseful and KeepDelivered of Flaws.tla.
+// keeps implements KeepUseful and KeepDelivered of Flaws.tla. The function counts reports whether
+// the message can still have an effect on its receiver.
 func (m *Model) keeps(sent *model.Message, counts func() bool) bool {
-	asks := sent.Type == model.Prepare || sent.Type == model.Accept
-	switch delivered := m.Kept == "KeepDelivered"; {
-	case sent.Type == model.Decision, delivered && sent.Type == model.Accept:
+	isRequest := sent.Type == model.Prepare || sent.Type == model.Accept
+	switch keepsAll := m.Kept == "KeepDelivered"; {
+	case sent.Type == model.Decision, keepsAll && sent.Type == model.Accept:
 		return true
 	case !m.delivers(sent):
 		return false
 	default:
-		return delivered || asks && slices.Contains(m.Steps, "Preempted") || counts()
+		mayPreempt := isRequest && slices.Contains(m.Steps, "Preempted")
+		return keepsAll || mayPreempt || counts()
 	}
 }
 
 // delivers reports whether a model of Flaws.tla has steps that deliver a message.
 func (m *Model) delivers(sent *model.Message) bool {
-	apart := sent.From+sent.To == 3 && sent.From*sent.To == 2
-	if apart && (m.Links == "ThroughN3" || m.Links == "AndToN1" && sent.From == 1) {
+	switch {
+	case sent.From == 1 && sent.To == 2 && (m.Links == "ThroughN3" || m.Links == "AndToN1"):
+		return false
+	case sent.From == 2 && sent.To == 1 && m.Links == "ThroughN3":
 		return false
 	}
 	return slices.Contains(m.Steps, sent.Type.String())

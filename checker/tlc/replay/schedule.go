@@ -14,8 +14,10 @@ import (
 	"multipaxos/internal/text/textfile"
 )
 
-// A schedule is a behavior stored as NDJSON. The first line is a [Header], the second the initial
-// state, and each further line a step with its changes.
+// This file reads and writes schedules. A schedule is a behavior of TLC in a file, so that it can
+// be replayed against the protocol's code without TLC. Each line is one JSON object. The first line
+// is a [Header], the second the initial state, and each further line a step with its changes.
+// Values are in TLA+ syntax.
 
 // Format is the version of schedules.
 const Format = "multipaxos replay 10"
@@ -88,15 +90,16 @@ func (l *line) apply(old *State) (State, error) {
 	return s, err
 }
 
-func updateSet(in, out string, old, add, remove []string) ([]string, error) {
+// updateSet adds and removes elements of a sorted set. The two keys name the lists in errors.
+func updateSet(addKey, removeKey string, old, add, remove []string) ([]string, error) {
 	for i, text := range add {
 		if slices.Contains(old, text) || slices.Contains(add[:i], text) {
-			return nil, fmt.Errorf("%s: duplicate element %s", in, text)
+			return nil, fmt.Errorf("%s: duplicate element %s", addKey, text)
 		}
 	}
 	for _, text := range remove {
 		if !slices.Contains(old, text) {
-			return nil, fmt.Errorf("%s: the previous state does not contain %s", out, text)
+			return nil, fmt.Errorf("%s: the previous state does not contain %s", removeKey, text)
 		}
 	}
 	list := append(difference(old, slices.Sorted(slices.Values(remove)), strings.Compare), add...)
@@ -157,7 +160,7 @@ func ReadSchedule(name string, r io.Reader) (Header, *Behaviour, error) {
 
 type scheduleReader struct {
 	lines     *bufio.Reader
-	number    int
+	number    int // the number of the current line
 	header    Header
 	earlier   *formatUpgrader // nil unless the schedule is in firstFormat
 	behaviour Behaviour

@@ -12,6 +12,10 @@ import (
 	"multipaxos/checker/tlc"
 )
 
+// This file replays random walks against the protocol's code. A random walk is a behavior in which
+// TLC picks each step at random. A walk tests only the actions that it happens to take, so the file
+// also counts the replayed steps of each action.
+
 // Coverage counts the replayed steps of each action.
 type Coverage struct {
 	Model   string

@@ -14,8 +14,9 @@ import (
 	"multipaxos/internal/system/ospath"
 )
 
-// This file prepares models that generate behaviors: temporary copies of the specification,
-// without checks.
+// This file prepares a TLC model for generating behaviors, which are then replayed against the
+// protocol's code. It copies the specification to a temporary directory, and removes the checks
+// from the configuration. For random walks, it adds a module that records the action of each step.
 
 // droppedKeywords are the configuration keywords that are dropped. Properties are not needed to
 // generate behaviors, and symmetry would rename the clients between two steps.
@@ -73,8 +74,8 @@ func (p *prepared) configure(e tlc.Entry, path string, c *model.Config, walk boo
 		Workers: 1, HeapMB: max(e.HeapMB, 1024)}
 	var cfg strings.Builder
 	for _, s := range settings {
-		if begins := s.Keyword == "INIT" || s.Keyword == "NEXT"; !slices.Contains(droppedKeywords, s.Keyword) &&
-			!(walk && begins) {
+		isReplaced := walk && (s.Keyword == "INIT" || s.Keyword == "NEXT")
+		if !isReplaced && !slices.Contains(droppedKeywords, s.Keyword) {
 			fmt.Fprintln(&cfg, s.Keyword, s.Text)
 		}
 	}

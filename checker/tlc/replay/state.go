@@ -12,8 +12,10 @@ import (
 	"multipaxos/checker/tlc"
 )
 
-// This file parses the states that TLC prints, and lists the fields in which a state of the code
-// differs from one of them.
+// This file parses the states that TLC prints, in two stages. A [State] keeps each value as
+// canonical TLA+ text, which is what a schedule (a stored behavior) has. A world has the types of
+// the Go specification, in which it is compared with the state of the protocol's code. The end of
+// the file lists the fields in which two worlds differ.
 
 // State is a state of MultiPaxos.tla. Its values are canonical TLA+ text.
 type State struct {

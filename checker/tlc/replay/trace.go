@@ -9,8 +9,9 @@ import (
 	"multipaxos/checker/tlc"
 )
 
-// This file converts a counterexample of any model of MultiPaxos.tla to a schedule. A model may do
-// what no code does. Such a counterexample is refused here, because a replay would blame the code.
+// This file converts a counterexample of any model of MultiPaxos.tla to a schedule: a stored
+// behavior that can be replayed against the protocol's code. A model may do what no code does. Such
+// a counterexample is refused here, because a replay would blame the code.
 
 // FromTrace converts a counterexample of TLC to a schedule. Replaying it shows whether the code
 // takes the same steps, and violates the same property if this package can check it. An error says
@@ -65,8 +66,10 @@ func replayableTrace(c tlc.Check) (trace []tlc.State, err error) {
 	isOwn := func(v tlc.Variable) bool { return !slices.Contains(kept, v.Name) }
 	for i, s := range states {
 		s.Vars = slices.DeleteFunc(slices.Clone(s.Vars), isOwn)
-		switch e, err := eventAt(s); {
-		case i == 0 || err == nil && isReplayable(e.Action):
+		e, err := eventAt(s)
+		canReplay := err == nil && isReplayable(e.Action)
+		switch {
+		case i == 0 || canReplay:
 			trace = append(trace, s)
 		case c.Retraced != nil && e.Node == 0: // The step changes only the model's own variables.
 		default:
@@ -78,7 +81,8 @@ func replayableTrace(c tlc.Check) (trace []tlc.State, err error) {
 }
 
 // startAs sets the nodes that have yet to join a cluster in the first state, because the name of a
-// model's own initial predicate does not tell them. It fails if the code cannot start in that state.
+// model's own initial predicate does not tell them. It fails if the code cannot start in that
+// state.
 func (m *Model) startAs(first *State) error {
 	var voters, joining []uint64
 	for i, n := range m.Nodes {
@@ -95,7 +99,8 @@ func (m *Model) startAs(first *State) error {
 
 	_, err := newPlayer(m, "", first)
 	if mismatch, ok := errors.AsType[*Mismatch](err); ok {
-		return fmt.Errorf("the model begins in a state that has no counterpart in the code: %v", mismatch.Differences[0])
+		return fmt.Errorf("the model begins in a state that has no counterpart in the code: %v",
+			mismatch.Differences[0])
 	}
 	return err
 }

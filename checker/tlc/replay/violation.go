@@ -9,7 +9,11 @@ import (
 	"multipaxos/checker/model"
 )
 
-// This file checks that a replayed counterexample violates its property in the code too.
+// When the protocol's code has taken all steps of a counterexample of TLC, this file checks that
+// the code then violates the same property. An invariant is evaluated by the Go specification. A
+// progress property is violated if something still waits although the cluster is quiescent, which
+// means that no message and no timer can change it any more. A world is a state of the whole
+// cluster; see world.go.
 
 // invariants are the properties of package model that a schedule may name.
 var invariants = []string{"Agreement", "OneValuePerBallot", "OneLeaderPerBallot", "ExecutedPrefixesAgree",
@@ -57,8 +61,9 @@ var optionalTimers = []string{
 // the system, so their actions do not count.
 func (w *world) isQuiescent(c *cluster) bool {
 	for _, action := range explore.Actions {
-		if model.Crashes(action) || action == "Invoke" || action == "Cancel" || action == "FireReplicaWriteCheckpoint" ||
-			slices.Contains(optionalTimers, action) && !slices.Contains(c.Steps, action) {
+		isExternal := model.Crashes(action) || action == "Invoke" || action == "Cancel"
+		isDisabled := slices.Contains(optionalTimers, action) && !slices.Contains(c.Steps, action)
+		if isExternal || isDisabled || action == "FireReplicaWriteCheckpoint" {
 			continue
 		}
 		if !w.isIdle(c, Event{Action: action}) {

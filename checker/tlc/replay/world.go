@@ -20,9 +20,9 @@ import (
 type cluster struct {
 	*Model
 	config *model.Config
-	code   *explore.Driver
-	texts  map[string]string // TLC's text of each message, by key
-	nodes  map[nodeKey]*item[model.Node]
+	code   *explore.Driver                 // runs the protocol's code
+	texts  map[string]string               // TLC's text of each message, by key
+	nodes  map[nodeKey]*item[model.Node]   // the parsed nodes
 	sent   map[string]*item[model.Message] // the parsed messages, by text
 }
 
@@ -95,8 +95,9 @@ func newCluster(m *Model) *cluster {
 // newWorld starts the nodes of a model on empty disks. The messages of the initial state count as
 // already sent, except for Joins, which the code must send.
 func newWorld(c *cluster, first *world) (*world, error) {
-	// Unless the model lists its voters, all nodes are voters, even those that have yet to join. But
-	// if it then has a founder, no cluster exists yet: all nodes must join, and none is a voter.
+	// Unless the model lists its voters, all nodes are voters, even those that have yet to join.
+	// But if it then has a founder, no cluster exists yet: all nodes must join, and none is a
+	// voter.
 	joining, admitted := c.Joining, c.Voters == nil
 	if c.Founder != 0 && admitted {
 		joining, admitted = c.Nodes, false
@@ -166,7 +167,8 @@ func (w *world) outcomes(c *cluster, want Event) (list []outcome) {
 		}
 	}
 	for n := range w.locals {
-		if receives || want.Action == lose || want.Node != 0 && int(want.Node) != n+1 {
+		isOtherNode := want.Node != 0 && int(want.Node) != n+1
+		if receives || want.Action == lose || isOtherNode {
 			continue
 		}
 		for _, t := range c.code.Choices(n, w.locals[n]) {
