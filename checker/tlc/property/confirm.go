@@ -1,6 +1,8 @@
 package property
 
-// This file compares what the package has read from tokens with what TLC's parser has read.
+// This package finds a user's TLA+ properties by reading tokens, without a real parser, so it might
+// overlook one. That property would then seem to pass. This file guards against the mistake: it
+// compares what the package has found with the list of definitions from TLC's own parser.
 
 import (
 	"fmt"
@@ -17,11 +19,17 @@ type Definition struct {
 	Level        int // 0 for a constant, 1 if it reads a state, 2 for a step, and 3 if it is temporal
 }
 
+// These are values of Definition.Level.
+const (
+	stepLevel     = 2
+	temporalLevel = 3
+)
+
 // A file is a module that the package has read.
 type file struct {
 	path      string
-	names     map[string]bool
-	instances []int // the lines that have an INSTANCE
+	names     map[string]bool // the definitions that the package has found in it
+	instances []int           // the lines that have an INSTANCE
 }
 
 // Confirm returns an error if TLC has a definition that [Find] has missed. It also corrects the
@@ -37,7 +45,8 @@ func (s *Set) Confirm(list []Definition) error {
 			known = err == nil
 		}
 		// TLC also lists the standard modules, and what each INSTANCE imports.
-		if !known || strings.Contains(d.Name, "!") || !f.names[d.Name] && slices.Contains(f.instances, d.Line) {
+		isImported := !f.names[d.Name] && slices.Contains(f.instances, d.Line)
+		if !known || strings.Contains(d.Name, "!") || isImported {
 			continue
 		}
 		if !f.names[d.Name] {
@@ -48,11 +57,12 @@ func (s *Set) Confirm(list []Definition) error {
 	}
 	var kept []Property
 	for _, p := range s.Properties {
-		if levels[p.Name] == 3 && !strings.HasSuffix(p.Formula, "!1") {
+		// Of the temporal formulas, only []F can be checked. Its Formula selects F with "!1".
+		if levels[p.Name] == temporalLevel && !strings.HasSuffix(p.Formula, "!1") {
 			s.Skipped = append(s.Skipped, Skipped{Name: p.Name, Reason: unsupportedForm, Unsupported: true})
 			continue
 		}
-		p.Step = p.Step || levels[p.Name] == 2
+		p.Step = p.Step || levels[p.Name] == stepLevel
 		kept = append(kept, p)
 	}
 	s.Properties = kept

@@ -1,21 +1,27 @@
 package property
 
-// This file works out what an operand may stand for, by following names to their definitions,
-// their bounds and the arguments of their calls. It knows only the few kinds of values that
-// unreliable.go asks about, and returns nothing for all others.
+// This file is a small data-flow analysis of a user's TLA+ definitions. unreliable.go looks for
+// mistakes such as m.type = "Acept", but either side may hide behind a name. So this file works out
+// what an expression may stand for. It follows names to their definitions, to their bounds (x \in
+// S) and to the arguments of their calls.
+//
+// There is no syntax tree: an expression is a position in a list of tokens, which is called e. The
+// analysis knows only the few kinds of values that unreliable.go asks about, and returns nothing
+// for all others.
 
 import (
 	"maps"
 	"slices"
 )
 
-// A meaning is a set of literals, such as "Accept" with its quotes, and of the marks below. The
+// A meaning is the set of values that an expression may stand for. Its keys are literals, such as
+// "Accept" with its quotes, and the constants below, which each stand for a kind of value. The
 // meaning of a set is that of its elements.
 type meaning map[string]bool
 
 const (
-	messageType = ".type" // the field type of some record
-	allMessages = "msgs"
+	messageType = ".type"     // the field type of some record
+	allMessages = "msgs"      // the variable that holds all sent messages
 	functionSet = "->"        // [S -> T] itself
 	merged      = "@@"        // a function that is built with :> or @@
 	recordOf    = "type |-> " // precedes the type of a record that is written out
@@ -38,7 +44,7 @@ type binding struct {
 	value     int    // the index of the expression that a LET or a bound gives it, or 0
 	isElement bool   // the name stands for an element of that expression
 	operator  string // the operator whose parameter it is, or ""
-	parameter int
+	parameter int    // its position among those parameters
 }
 
 // A flow holds the added definitions that one property uses. It sees only their calls, so that a
@@ -47,7 +53,7 @@ type flow struct {
 	definitions scope
 	bindings    map[*definition]map[string][]binding
 	calls       map[string][][]operand // the arguments of each call, by operator
-	known       map[operand]meaning
+	known       map[operand]meaning    // the results of meaningOf
 }
 
 func newFlow(used []*definition) *flow {
@@ -126,9 +132,11 @@ func (o operand) end() int {
 func (o operand) isPart() bool {
 	before := at(o.in.tokens, o.at-1)
 	isCalled := isName(before) && !slices.Contains(beforeExpression, before)
-	return before == "." || slices.Contains(concatenations, before) || isCalled && o.in.tokens[o.at] == "("
+	isArguments := isCalled && o.in.tokens[o.at] == "("
+	return before == "." || slices.Contains(concatenations, before) || isArguments
 }
 
+// meaningOf returns the values that an operand may stand for.
 func (f *flow) meaningOf(o operand) meaning {
 	if m, isKnown := f.known[o]; isKnown || o.at >= len(o.in.tokens) {
 		return m

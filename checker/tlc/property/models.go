@@ -1,6 +1,8 @@
 package property
 
-// This file finds the definitions that the models use for another purpose than as a property.
+// A definition that a user has added to the specification counts as a property, unless it serves
+// another purpose. This file finds the definitions that TLC's models use otherwise: as a helper,
+// such as a constraint, or as a formula that a model is meant to violate.
 
 import (
 	"encoding/json"
@@ -37,9 +39,15 @@ func usesInModels(dir string) map[string]string {
 		if m.Module != "MC.tla" && m.Module != "MultiPaxos.tla" && !strings.HasPrefix(m.Name, "sometimes-") {
 			continue
 		}
-		isHelper := false
+		inHelpers := false // the current section lists helpers
 		for _, t := range tlamodule.Tokens(string(read(m.Cfg))) {
-			if isHelper = beginsHelpers(t.Text) || isHelper && !beginsProperties(t.Text); isHelper {
+			switch {
+			case beginsHelpers(t.Text):
+				inHelpers = true
+			case beginsProperties(t.Text):
+				inHelpers = false
+			}
+			if inHelpers {
 				uses[t.Text] = "it is a helper of the model " + m.Name
 			}
 		}

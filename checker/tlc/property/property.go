@@ -14,6 +14,11 @@ import (
 	"multipaxos/internal/text/textfile"
 )
 
+// This file finds the definitions that a user has added to the TLA+ specification, and sorts them.
+// A property is a formula that TLC must check on each state or step. A helper is a definition that
+// only serves other definitions. A definition that is neither checked nor an evident helper is
+// reported as skipped, so that nothing passes silently. Start reading at Find.
+
 // A Property is an added definition that TLC can evaluate in a state or a step.
 type Property struct {
 	Name    string
@@ -26,7 +31,7 @@ type Property struct {
 	// "" if the property does not begin with \A.
 	Witness string
 
-	mentions map[string]bool
+	mentions map[string]bool // the tokens of its definition, and of all definitions that it uses
 }
 
 // Mentions returns those of the names that p uses, directly or through other definitions. The name
@@ -121,8 +126,8 @@ func Unevaluated(dir string, inGo ...string) (text string) {
 	}
 	for _, p := range s.Properties {
 		if !slices.Contains(inGo, p.Name) {
-			text += fmt.Sprintf("not evaluated: %s, because only TLC evaluates Invariants.tla; run 'check properties'\n",
-				p.Name)
+			text += fmt.Sprintf(
+				"not evaluated: %s, because only TLC evaluates Invariants.tla; run 'check properties'\n", p.Name)
 		}
 	}
 	s.Skipped = slices.DeleteFunc(s.Skipped, func(d Skipped) bool { return !d.Unsupported })
@@ -148,15 +153,16 @@ func Find(dir, path string) (s Set, err error) {
 	if s.Dir, err = filepath.Abs(dir); err != nil {
 		return s, err
 	}
-	all, known, signs := scope{}, map[string]bool{}, 0
+	all, known := scope{}, map[string]bool{} // all definitions, and the tokens of the shipped ones
+	signs := 0                               // the == in Invariants.tla that belong to no built-in definition
 	s.files = map[string]file{}
-	var added, specified []*definition
+	var added, shipped []*definition
 	for _, m := range modules {
 		list := all.read(dir, m, s.files)
 		if m.File == "Invariants.tla" {
 			added, signs = list, len(definitionSign.FindAllString(m.Text, -1))
 		} else if m.File != "Trace.tla" {
-			specified = append(specified, list...)
+			shipped = append(shipped, list...)
 		}
 	}
 	builtIn := all.mentions(append([]string{"Broken", "BrokenStep", "Next"}, negated...)...)
@@ -166,7 +172,7 @@ func Find(dir, path string) (s Set, err error) {
 	}
 	added = slices.DeleteFunc(added, func(d *definition) bool {
 		if builtIn[d.name] {
-			specified = append(specified, d)
+			shipped = append(shipped, d)
 			signs -= 1 + strings.Count(joined(d.body), " == ")
 		}
 		return builtIn[d.name]
@@ -174,7 +180,7 @@ func Find(dir, path string) (s Set, err error) {
 	if signs != 0 { // The count also notices an added definition that is missing from added.
 		s.Root = filepath.Join(s.Dir, "Invariants.tla")
 	}
-	for _, d := range specified {
+	for _, d := range shipped {
 		for _, t := range d.body {
 			known[t] = true
 		}
@@ -205,7 +211,7 @@ func Find(dir, path string) (s Set, err error) {
 		s.Root = s.Module
 	}
 	s.Warnings = typos(added, known)
-	s.classify(all, added, usesInModels(dir), messageTypes(specified))
+	s.classify(all, added, usesInModels(dir), messageTypes(shipped))
 	if path != "" && s.Properties == nil && s.Skipped == nil {
 		return s, fmt.Errorf("%s defines no property: write a formula without parameters, as in Name == TRUE", path)
 	}
@@ -236,33 +242,33 @@ func readOwn(dir, path string) ([]tlamodule.Module, error) {
 
 const unsupportedForm = "a temporal formula must have the form []P or [][A]_vars"
 
-// users maps each name to an added definition that uses the name. A mere conjunction such as
-// "Safety == A /\ B" is no user, so that A and B each get a verdict.
-func users(all scope, added []*definition, parts map[string]bool) map[string]string {
-	user := map[string]string{}
+// dependents maps each name to an added definition that uses the name. A mere conjunction such as
+// "Safety == A /\ B" does not count, so that A and B each get a verdict.
+func dependents(all scope, added []*definition, parts map[string]bool) map[string]string {
+	usedBy := map[string]string{}
 	for _, d := range added {
 		if d.onlyJoins(parts) {
 			continue
 		}
 		for name := range all.mentions(d.name) {
 			if name != d.name {
-				user[name] = d.name
+				usedBy[name] = d.name
 			}
 		}
 	}
 	// Only a conjunction of invariants can be evaluated as one formula. The parts of another
 	// conjunction need their own verdicts, even if they are also helpers.
 	for _, d := range slices.Backward(added) {
-		if !d.onlyJoins(parts) || user[d.name] != "" {
+		if !d.onlyJoins(parts) || usedBy[d.name] != "" {
 			continue
 		}
 		if p, ok := all.property(d); !ok || p.Step || p.mentions["ENABLED"] {
 			for _, part := range d.body {
-				delete(user, part)
+				delete(usedBy, part)
 			}
 		}
 	}
-	return user
+	return usedBy
 }
 
 // classify sorts the added definitions into properties and skipped ones.
@@ -271,7 +277,7 @@ func (s *Set) classify(all scope, added []*definition, inModels map[string]strin
 	for _, d := range added {
 		parts[d.name] = !d.helper
 	}
-	user := users(all, added, parts)
+	usedBy := dependents(all, added, parts)
 	hasVerdict := map[string]bool{} // A conjunction has one if all its parts do.
 	for _, d := range added {
 		skipped := Skipped{Name: d.name}
@@ -280,14 +286,14 @@ func (s *Set) classify(all scope, added []*definition, inModels map[string]strin
 		case d.hidden != "" && all.isFormula(d.body):
 			s.Warnings += fmt.Sprintf("note: %s is no property, because %s\n", d.name, d.hidden)
 			continue
-		case d.helper, user[d.name] != "" && !all.isFormula(d.body):
+		case d.helper, usedBy[d.name] != "" && !all.isFormula(d.body):
 			continue
-		case d.onlyJoins(parts) && user[d.name] == "" && !slices.ContainsFunc(d.body, lacksVerdict):
+		case d.onlyJoins(parts) && usedBy[d.name] == "" && !slices.ContainsFunc(d.body, lacksVerdict):
 			s.Warnings += fmt.Sprintf("note: %s is checked through its parts\n", d.name)
 			hasVerdict[d.name] = true
 			continue
-		case user[d.name] != "":
-			skipped.Reason = "it is a helper of " + user[d.name]
+		case usedBy[d.name] != "":
+			skipped.Reason = "it is a helper of " + usedBy[d.name]
 		case !all.isFormula(d.body):
 			skipped.Reason = "it is a value, and not a formula"
 		case inModels[d.name] != "" && d.instance == "":

@@ -6,6 +6,9 @@ import (
 	"strings"
 )
 
+// This file holds what TLC has found for each of a user's TLA+ properties on a trace, and words it
+// for the command's output.
+
 // A Result is the verdict on one property in one trace.
 type Result struct {
 	Name   string

@@ -1,7 +1,12 @@
 package property
 
-// This file recognizes the forms of definitions from tokens. It accepts any text, because TLC
-// reports syntax errors with their places.
+// This file recognizes the forms of TLA+ definitions: whether a definition is a formula or a value,
+// whether it is about a state or a step, and what it mentions. There is no syntax tree. An
+// expression is a list of tokens, which is called e, and the functions at, skip and index move
+// through that list. Any text is accepted, because TLC reports syntax errors with their places.
+//
+// Two notations of TLA+ recur. [][A]_v says that each step satisfies A or leaves v unchanged. F!1
+// selects the first operand of the definition F.
 
 import (
 	"cmp"
@@ -88,7 +93,8 @@ func (s scope) read(dir string, m tlamodule.Module, files map[string]file) (list
 	return list
 }
 
-// instance is defined in a scope whose modules instantiate a module that is not a standard one.
+// instance is the TLA+ keyword. It is also a key of a scope, if the scope's modules instantiate a
+// module that is not a standard one. The scope then lacks that module's definitions.
 const instance = "INSTANCE"
 
 // at returns token i, or "" if there is none.
@@ -166,13 +172,19 @@ func (s scope) isFormula(e []string) bool {
 			return true
 		case first == "(" && len(e) > 1 && skip(e, 0) == len(e):
 			e = e[1 : len(e)-1]
-		case s[first] != nil && (len(e) == 1 || e[1] == "(" && skip(e, 1) == len(e)):
+		case s[first] != nil && isNameOrCall(e):
 			e = s[first].body
 		default:
 			return !value.MatchString(first) && index(e, `\cup`, `\union`, `\cap`, `\`, `\X`, "..", "+", "-", "*") < 0
 		}
 	}
 	return true
+}
+
+// isNameOrCall reports whether e is one token, or one token with its arguments in parentheses.
+func isNameOrCall(e []string) bool {
+	isCall := at(e, 1) == "(" && skip(e, 1) == len(e)
+	return len(e) == 1 || isCall
 }
 
 // value matches the first token of a set, tuple, record, function, string or number.
@@ -206,7 +218,6 @@ func (s scope) misreadStep() string {
 }
 
 // property returns d as a property, unless d has temporal operators other than one leading [].
-// In TLA+, F!1 is the first operand of the definition F.
 func (s scope) property(d *definition) (p Property, ok bool) {
 	p = Property{Name: d.name, Text: d.text, Place: d.place, Formula: d.instance + d.name, mentions: s.mentions(d.name)}
 	// ENABLED A is about a state. If there are further primes, Set.Confirm corrects Step.

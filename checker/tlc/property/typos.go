@@ -1,7 +1,9 @@
 package property
 
-// This file warns about misspelled strings. Only a string that is compared with the type of a
-// message is certainly a mistake; see unreliable.go.
+// In TLA+, a misspelled string is no error: a comparison with it is simply false, and a user's
+// property may then pass without checking anything. This file warns about strings that the
+// specification never uses. It only warns, because such a string may be intended. A string that is
+// compared with the type of a message is certainly a mistake; see unreliable.go.
 
 import (
 	"fmt"

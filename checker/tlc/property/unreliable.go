@@ -1,8 +1,13 @@
 package property
 
-// This file finds the properties whose verdict would mean nothing: those that compare the type of a
-// message with a string that is no type, and those with a form that TLC evaluates wrongly. Each
-// rule is narrow, because it also takes the verdict from a true property that it matches.
+// This file finds the user's TLA+ properties whose verdict would mean nothing. There are two kinds:
+// a property that compares the type of a message with a string that is no type, and one with a form
+// that TLC is known to evaluate wrongly. Such a property gets no verdict, but a sentence that says
+// how to rewrite it. Each rule is narrow, because it also takes the verdict from a true property
+// that it matches.
+//
+// The rules read tokens. A meaning (see flow.go) is the set of values that an operand may stand
+// for.
 
 import (
 	"cmp"
@@ -59,11 +64,12 @@ func (p Property) unreliable(added []*definition, types map[string]bool) string 
 // sentence about the definition, or "".
 type formCheck struct {
 	*flow
-	types    map[string]bool
-	ownTypes meaning        // the types of the records that the definitions write out
-	counts   map[string]int // of the tokens in all the definitions
+	types    map[string]bool // the types of the specification's messages
+	ownTypes meaning         // the types of the records that the definitions write out
+	counts   map[string]int  // of the tokens in all the definitions
 }
 
+// comparisons looks for an unknown type of message, and for an equality of two sets of functions.
 func (c formCheck) comparisons(d *definition) string {
 	for i := range d.tokens {
 		left := operand{d, i}
@@ -96,7 +102,10 @@ func (c formCheck) unknownType(a, b meaning) string {
 	}
 	for _, mark := range slices.Sorted(maps.Keys(b)) {
 		literal, isRecord := strings.CutPrefix(mark, recordOf)
-		isCompared := isRecord && a[allMessages] || !isRecord && a[messageType] && !c.ownTypes[literal]
+		isCompared := a[messageType] && !c.ownTypes[literal]
+		if isRecord {
+			isCompared = a[allMessages]
+		}
 		if isCompared && literal[0] == '"' && !c.types[literal] {
 			return literal
 		}
@@ -109,6 +118,7 @@ func (c formCheck) listTypes() string {
 	return strings.Join(slices.DeleteFunc(slices.Sorted(maps.Keys(c.types)), isNoString), ", ")
 }
 
+// operators looks for the uses of built-in operators that TLC evaluates wrongly.
 func (c formCheck) operators(d *definition) string {
 	e := d.tokens
 	for i, t := range e {
@@ -150,9 +160,13 @@ func (c formCheck) isInfiniteProduct(e []string) bool {
 	var isInfinite, isProduct bool
 	for i, t := range e {
 		isTested := at(e, i-1) == `\in` || at(e, i-1) == `\notin`
-		isInfinite = isInfinite || slices.Contains([]string{"Nat", "Int", "STRING", "Seq"}, t) && !isTested
-		isProduct = isProduct || slices.Contains([]string{"->", `\X`, `\times`, "Seq"}, t) ||
-			t == "[" && at(e, i+2) == ":"
+		if slices.Contains([]string{"Nat", "Int", "STRING", "Seq"}, t) && !isTested {
+			isInfinite = true
+		}
+		isRecordSet := t == "[" && at(e, i+2) == ":"
+		if slices.Contains([]string{"->", `\X`, `\times`, "Seq"}, t) || isRecordSet {
+			isProduct = true
+		}
 	}
 	return isInfinite && isProduct
 }
@@ -162,7 +176,8 @@ func (c formCheck) isInfiniteProduct(e []string) bool {
 func mayBeEnumerated(e []string, i int) bool {
 	from, operator := at(e, i-1), at(e, i-2)
 	isSmall := strings.Trim(from, "0123456789") == "" && len(from) < len(largestInteger) && operator != "-"
-	isTest := operator == `\notin` || operator == `\in` && !isBound(e, i-3)
+	testsMember := operator == `\in` && !isBound(e, i-3)
+	isTest := testsMember || operator == `\notin`
 	return !isSmall && !isTest
 }
 
