@@ -164,7 +164,9 @@ func (t *Trace) renumberEvents() {
 
 // concernsMessage reports whether the event delivers, loses or duplicates a message.
 func concernsMessage(e *trace.Event, id uint64) bool {
-	return e.ID == id && id != 0 || e.Message != nil && e.Message.ID == id
+	losesOrDuplicates := id != 0 && e.ID == id
+	delivers := e.Message != nil && e.Message.ID == id
+	return losesOrDuplicates || delivers
 }
 
 // otherNodeID returns a random node other than a. If there is none, it ends the corruption.

@@ -8,8 +8,13 @@ import (
 	"multipaxos/impl/trace"
 )
 
+// This file has the corruptions that swap, drop, repeat or insert whole events of a valid trace, to
+// test that a validator rejects the result. The hard part is to know where it must do so. A dropped
+// event shows only at the first event that depends on it, and some changes leave a run that is
+// still possible (Case.Equivalent).
+
 // stateBefore returns the state of node a before event i, and whether the node can act then.
-func (t *Trace) stateBefore(a paxos.Address, i int) (s trace.State, free bool) {
+func (t *Trace) stateBefore(a paxos.Address, i int) (s trace.State, canAct bool) {
 	for i--; i >= 0; i-- {
 		e := &t.Events[i]
 		if e.Node == a && (e.IsStep() || e.Action == trace.Crash) {
@@ -40,11 +45,11 @@ func (t *Trace) swapAt(i int) *Case {
 	a, b := &t.Events[i], &t.Events[i+1]
 	what := fmt.Sprintf("events %d, %s, and %d, %s, change places", a.Seq, a.Action, b.Seq, b.Action)
 	causes := slices.ContainsFunc(a.Sent, func(m trace.Message) bool { return concernsMessage(b, m.ID) })
-	ids := len(a.Sent) > 0 && len(b.Sent) > 0 // message IDs must increase
+	bothSend := len(a.Sent) > 0 && len(b.Sent) > 0 // message IDs must increase
 	switch {
 	case causes:
 		return t.swapped(i, &Case{What: what, At: a.Seq})
-	case ids && a.Node != b.Node:
+	case bothSend && a.Node != b.Node:
 		return t.swapped(i, &Case{What: what, At: a.Seq + 1}) // the lower ids come second
 	case a.Node != b.Node && !sameMessage(a, b):
 		return t.swapped(i, &Case{What: what, Equivalent: Independent})
@@ -56,7 +61,10 @@ func (t *Trace) swapAt(i int) *Case {
 
 // sameMessage reports whether two events concern the same message.
 func sameMessage(a, b *trace.Event) bool {
-	return a.ID != 0 && concernsMessage(b, a.ID) || a.Message != nil && concernsMessage(b, a.Message.ID)
+	if a.ID != 0 && concernsMessage(b, a.ID) {
+		return true
+	}
+	return a.Message != nil && concernsMessage(b, a.Message.ID)
 }
 
 func (t *Trace) swapped(i int, made *Case) *Case {
@@ -119,6 +127,7 @@ func (t *Trace) firstDependent(i int) int {
 	if e.Action == trace.Fault || t.isIdle(i) {
 		return -1
 	}
+	// These say whether the effects of e are still in the node's memory, and still on its disk.
 	changed, written := e.IsStep() && !t.keepsState(i), len(e.Writes) > 0
 	for j := i + 1; j < len(t.Events); j++ {
 		next := &t.Events[j]
@@ -138,8 +147,9 @@ func (t *Trace) firstDependent(i int) int {
 		if next.Node != e.Node || next.Action == trace.Fault || e.Node == 0 {
 			continue
 		}
+		showsChange := changed && next.IsStep() && next.Durable == nil
 		switch {
-		case e.Action == trace.Start || e.Action == trace.Crash || changed && next.IsStep() && next.Durable == nil:
+		case e.Action == trace.Start || e.Action == trace.Crash || showsChange:
 			return j
 		case e.Left < len(e.Sent):
 			changed = false // it crashes now
@@ -196,9 +206,9 @@ func (t *Trace) deliverEarly() *Case {
 // without a Replica.
 func (t *Trace) causeWithoutRole() *Case {
 	causes := []struct {
-		action string
-		kind   paxos.TimerKind
-		plays  func(s trace.State) bool
+		action   string
+		kind     paxos.TimerKind
+		runsRole func(s trace.State) bool
 	}{
 		{"ScoutSendPrepare", paxos.Retransmit, func(s trace.State) bool { return s.Scout != nil }},
 		{"BootstrapSendJoin", paxos.Retransmit, func(s trace.State) bool { return s.Bootstrap != nil }},
@@ -213,8 +223,8 @@ func (t *Trace) causeWithoutRole() *Case {
 	for range 200 {
 		i := t.Random.IntN(len(t.Events))
 		a := t.Header.Nodes[t.Random.IntN(len(t.Header.Nodes))]
-		s, free := t.stateBefore(a, i)
-		if !free || cause.plays(s) {
+		s, canAct := t.stateBefore(a, i)
+		if !canAct || cause.runsRole(s) {
 			continue
 		}
 		e := trace.Event{Time: t.Events[i].Time, Node: a, Action: cause.action, State: s,

@@ -5,7 +5,9 @@ import (
 	"multipaxos/impl/trace"
 )
 
-// Learners are corruptions of traces with learners and retained logs.
+// Learners lists the corruptions of valid traces that have learners, or that restart a node with
+// slots retained below its checkpoint. A learner stores the log, but has no vote yet. Each
+// corruption changes one event, which a trace validator must then reject.
 var Learners = []Corruption{
 	{"decision that a learner did not store", (*Trace).dropLearned},
 	{"vote neither deferred nor requested", (*Trace).dropDeferral},
@@ -13,6 +15,7 @@ var Learners = []Corruption{
 	{"restart that serves an unvouched log", (*Trace).dropRetained},
 }
 
+// dropLearned removes the write by which a learner stores a decision.
 func (t *Trace) dropLearned() *Case {
 	i := t.pick(func(i int) bool {
 		e := &t.Events[i]
@@ -22,6 +25,7 @@ func (t *Trace) dropLearned() *Case {
 	return t.wrongAt(i, "the first write is missing")
 }
 
+// dropDeferral claims that a learner did not defer its vote, although it has not asked for one.
 func (t *Trace) dropDeferral() *Case {
 	// With a proposal pending, the step may repeat an earlier request for the vote.
 	i := t.pick(func(i int) bool { return t.Events[i].DeferVote && t.Events[i].State.Replica.Proposals.Len() == 0 })
@@ -46,6 +50,8 @@ func (t *Trace) copyForeign() *Case {
 	return t.wrongAt(i, m.Envelope.String())
 }
 
+// dropRetained restarts a node on a disk that no longer vouches for the slots below its checkpoint,
+// although the node goes on using them.
 func (t *Trace) dropRetained() *Case {
 	i := t.pick(func(i int) bool {
 		e := &t.Events[i]

@@ -9,7 +9,9 @@ import (
 	"multipaxos/impl/trace"
 )
 
-// The corruptions in this file concern membership changes.
+// This file has the corruptions that concern membership changes. Each changes a valid trace so that
+// it shows a typical mistake, such as a change that takes effect too early. It returns a Case that
+// names the event at which a trace validator must reject the result.
 
 // earlyChange changes the voters one slot early.
 func (t *Trace) earlyChange() *Case {

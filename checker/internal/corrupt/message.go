@@ -8,10 +8,15 @@ import (
 	"multipaxos/impl/trace"
 )
 
-// The functions below return a message with a changed field, or nil if it has no such field.
+// This file has the corruptions that concern messages. Each changes a valid trace, for example by
+// altering a message or by delivering it to the wrong node. It returns a Case that names the event
+// at which a trace validator must reject the result. Event.Left counts the messages of a step that
+// left the node before any crash.
 
 func higher(b paxos.Ballot) paxos.Ballot { return paxos.Ballot{N: b.N + 1, Leader: b.Leader} }
 
+// withBallot and the following functions return a message with one changed field, or nil if they
+// have no field to change.
 func withBallot(m paxos.Message) paxos.Message {
 	if _, ok := m.(paxos.Active); ok {
 		return nil
@@ -228,12 +233,14 @@ func (t *Trace) lessLeft() *Case {
 	e := &t.Events[i]
 	e.Left--
 	id := e.Sent[e.Left].ID
+	crashed := false
 	for j := i + 1; j < len(t.Events); j++ {
 		next := &t.Events[j]
 		if next.Node == e.Node && next.Action == trace.Crash {
-			e = &trace.Event{Node: 255} // the crash explains the node, so only the message remains
+			crashed = true // The crash explains the unsent message, unless that message shows up.
 		}
-		if concernsMessage(next, id) || next.Node == e.Node && next.Action != trace.Fault || next.Action == trace.End {
+		nodeContinues := !crashed && next.Node == e.Node && next.Action != trace.Fault
+		if concernsMessage(next, id) || nodeContinues || next.Action == trace.End {
 			return t.wrongAt(j, fmt.Sprintf("message %d did not leave, but event %d says otherwise", id, j+1))
 		}
 	}

@@ -8,6 +8,10 @@ import (
 	"multipaxos/impl/trace"
 )
 
+// This file has the corruptions that concern linearizable reads. Each changes a valid trace so that
+// a read breaks a rule, for example by reusing its number. It returns a Case that names the event
+// at which a trace validator must reject the result.
+
 // setReadNumber changes the number of a read that event i begins.
 func (t *Trace) setReadNumber(i int, number uint64) {
 	e := &t.Events[i]

@@ -8,6 +8,10 @@ import (
 	"multipaxos/impl/trace"
 )
 
+// This file has the corruptions that concern a node's state: its writes, its responses, the disk
+// from which it restarts, and its roles. Each changes one event of a valid trace, and returns a
+// Case that names that event, which a trace validator must reject.
+
 // pickWrite returns the indices of an event and of one of its writes. Of several checkpoints, only
 // the last one counts.
 func (t *Trace) pickWrite() (i, j int) {
@@ -102,6 +106,8 @@ func restart(forget func(d *paxos.Durable) bool) func(*Trace) *Case {
 	}
 }
 
+// forgetPromise and the following functions damage a disk, and report whether it had anything to
+// damage.
 func forgetPromise(d *paxos.Durable) bool {
 	had := d.BallotNum != paxos.NullBallot
 	d.BallotNum = paxos.NullBallot
@@ -167,11 +173,11 @@ var fields = []edit{
 
 // tables change one entry of a table.
 var tables = []edit{
-	{"acceptor.accepted", acceptor.has(func(a *paxos.Acceptor) bool {
+	{"acceptor.accepted", acceptor.ifPresent(func(a *paxos.Acceptor) bool {
 		_, had := a.Accepted.Take(a.Accepted.Last())
 		return had
 	})},
-	{"replica.decisions", replica.has(func(r *paxos.Replica) bool {
+	{"replica.decisions", replica.ifPresent(func(r *paxos.Replica) bool {
 		slot := r.Decisions.Last()
 		p, had := r.Decisions.Get(slot)
 		if had {
@@ -179,7 +185,7 @@ var tables = []edit{
 		}
 		return had
 	})},
-	{"replica.proposals", replica.has(func(r *paxos.Replica) bool {
+	{"replica.proposals", replica.ifPresent(func(r *paxos.Replica) bool {
 		last := r.Proposals.Last()
 		p, had := r.Proposals.Take(last)
 		if had {
@@ -187,7 +193,7 @@ var tables = []edit{
 		}
 		return had
 	})},
-	{"leader.proposals", leader.has(func(l *paxos.Leader) bool {
+	{"leader.proposals", leader.ifPresent(func(l *paxos.Leader) bool {
 		_, had := l.Proposals.Take(l.Proposals.Last())
 		return had
 	})},
@@ -207,7 +213,7 @@ var tables = []edit{
 		s.Requesters = nil
 		return had
 	}},
-	{"replica.sessions", replica.has(func(r *paxos.Replica) bool {
+	{"replica.sessions", replica.ifPresent(func(r *paxos.Replica) bool {
 		if len(r.Sessions) == 0 {
 			return false
 		}
@@ -215,7 +221,7 @@ var tables = []edit{
 		r.Sessions[0].Slot++
 		return true
 	})},
-	{"replica.voters", replica.has(func(r *paxos.Replica) bool {
+	{"replica.voters", replica.ifPresent(func(r *paxos.Replica) bool {
 		if len(r.Voters) == 0 {
 			return false
 		}
@@ -224,8 +230,8 @@ var tables = []edit{
 	})},
 }
 
-// has changes a copy of the role's state, if the role is there and the change applies.
-func (role role[R]) has(change func(*R) bool) func(*trace.State) bool {
+// ifPresent changes a copy of the role's state, if the role is there and the change applies.
+func (role role[R]) ifPresent(change func(*R) bool) func(*trace.State) bool {
 	return func(s *trace.State) bool {
 		at := role(s)
 		if *at == nil {
@@ -239,7 +245,7 @@ func (role role[R]) has(change func(*R) bool) func(*trace.State) bool {
 
 // with changes a copy of the role's state, if the role is there.
 func (role role[R]) with(change func(*R)) func(*trace.State) bool {
-	return role.has(func(r *R) bool { change(r); return true })
+	return role.ifPresent(func(r *R) bool { change(r); return true })
 }
 
 // stop removes the role, and reports whether it was there.
@@ -257,8 +263,8 @@ func changeState(edits []edit) func(*Trace) *Case {
 			i := t.find(func(i int) bool {
 				e := t.Events[i]
 				// A timer's step may or may not change the believed leader.
-				turns := e.Action == "ReplicaFollowNext" || e.Action == "ReplicaCampaign"
-				return e.IsStep() && !(turns && f.name == "replica.leader") && f.change(&e.State)
+				mayChangeLeader := e.Action == "ReplicaFollowNext" || e.Action == "ReplicaCampaign"
+				return e.IsStep() && (!mayChangeLeader || f.name != "replica.leader") && f.change(&e.State)
 			})
 			if i >= 0 {
 				f.change(&t.Events[i].State)

@@ -14,6 +14,10 @@ import (
 	"multipaxos/internal/system/bounded"
 )
 
+// TLC says only that a property is false in a counterexample. This file runs a Java program that
+// also finds out why: the witnesses, which are the values of the quantified variables for which the
+// formula fails, and the values of the formula's parts.
+
 // witnessLimit ends an evaluation that takes far longer than the usual second.
 const witnessLimit = 3 * time.Minute
 

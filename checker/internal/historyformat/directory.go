@@ -11,6 +11,10 @@ import (
 	"multipaxos/internal/text/textfile"
 )
 
+// A history of another system may be a directory, for example with one file for each client. This
+// file finds the files in it that hold timed operations, by looking at their beginnings. EDN is the
+// data notation of Clojure, in which Jepsen writes histories.
+
 // startLength is the number of bytes by which a file of a directory is judged.
 const startLength = 1 << 20
 
@@ -25,7 +29,10 @@ func HasCallTimes(start string) bool { return isData(start) && callField.MatchSt
 
 // HasOperations reports whether a text holds operations or events with times.
 func HasOperations(start string) bool {
-	return HasCallTimes(start) || isData(start) && isEvent.MatchString(start) && timeField.MatchString(start)
+	if HasCallTimes(start) {
+		return true
+	}
+	return isData(start) && isEvent.MatchString(start) && timeField.MatchString(start)
 }
 
 func isData(start string) bool {

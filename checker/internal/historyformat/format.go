@@ -76,5 +76,6 @@ func isBinary(text string) bool {
 		(otherControl.MatchString(header) || strings.Count(block, "\x00") > len(block)/8)
 }
 
-// otherControl matches the control characters other than zero, white space, and the escape of colors.
+// otherControl matches the control characters other than zero, white space, and the escape of
+// colors.
 var otherControl = regexp.MustCompile(`[\x01-\x08\x0e-\x1a\x1c-\x1f]`)

@@ -5,6 +5,10 @@ import (
 	"strings"
 )
 
+// This file recognizes the lines in which Jepsen, a tool that tests distributed systems, prints the
+// operations of a history. Such a line stands alone in history.txt, or behind a prefix in a log.
+// Its words are those of EDN, in which a keyword is a name that begins with a colon.
+
 // A Line is an invocation or a completion as Jepsen prints it, with tabs between the fields. Here,
 // process 1 invokes the function cas with the value [3 4]:
 //

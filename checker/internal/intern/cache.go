@@ -1,7 +1,8 @@
 package intern
 
-// A Cache is an open-addressing hash table from nonzero keys to numbers. It evicts nothing: its
-// owner calls Reset when it grows too large.
+// A Cache is an open-addressing hash table from nonzero keys to numbers. A model checker uses it to
+// remember the results of a function of numbered states, in its innermost loop. It evicts nothing:
+// its owner calls Reset when it grows too large.
 type Cache struct {
 	keys   []uint64
 	values []uint32
@@ -61,8 +62,8 @@ func Mix(x uint64) uint64 {
 	return x ^ x>>31
 }
 
-// PairKey returns a nonzero key for node n in state e with node i in state f. Keys are distinct for
-// nodes below 63 and states below 2^26.
+// PairKey returns a Cache key for two nodes and their states: node n in state e, and node i in
+// state f. The key is never 0. Keys are distinct for nodes below 63 and states below 2^26.
 func PairKey(n int, e uint32, i int, f uint32) uint64 {
 	return uint64(n+1)<<58 | uint64(i)<<52 | uint64(e)<<26 | uint64(f)
 }

@@ -2,11 +2,12 @@ package intern
 
 import "slices"
 
-// Codes interns lists of equal length, and numbers them in the order in which they are added. It
-// stores them in one block without pointers, which the garbage collector need not scan.
+// Codes gives each distinct list of a fixed length a number, in the order in which the lists are
+// added. A model checker uses it for its states, each of which is such a list, called a code. The
+// lists are stored in one block without pointers, which the garbage collector need not scan.
 type Codes struct {
-	width int
-	codes []uint32
+	width int      // width is the length of each list.
+	codes []uint32 // codes holds all lists, one after the other.
 	slots []uint32 // slots is a hash table of 1 + the number of a list; 0 marks a free slot.
 }
 

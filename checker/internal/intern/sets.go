@@ -5,13 +5,14 @@ import (
 	"slices"
 )
 
-// Sets interns lists of numbers. The empty list has the number 0. Union, Sum and Without treat
-// lists as sets or multisets, and need them sorted.
+// Sets gives each distinct list of numbers a number of its own, so that a model checker can store a
+// set of messages as one word, and compare two sets in one step. The empty list has the number 0.
+// Union, Sum and Without treat lists as sets or multisets, and need them sorted.
 type Sets struct {
-	Members [][]uint32 // Members holds each list at its number.
-	ids     map[string]uint32
-	unions  map[uint64]uint32
-	key     []byte
+	Members [][]uint32        // Members holds each list at its number.
+	ids     map[string]uint32 // ids has the number of each list, by its encoding.
+	unions  map[uint64]uint32 // unions caches the results of merge.
+	key     []byte            // key is the encoding of the last list looked up.
 }
 
 // NewSets returns a Sets that holds only the empty list.
@@ -53,8 +54,9 @@ func (s *Sets) Union(a, b uint32) uint32 {
 // Sum returns the sum of the multisets a and b.
 func (s *Sets) Sum(a, b uint32) uint32 { return s.merge(a, b, false) }
 
-// merge caches its results, so one Sets must not be used for both Union and Sum.
-func (s *Sets) merge(a, b uint32, sets bool) uint32 {
+// merge returns the number of two lists together, without duplicates if isUnion is set. It caches
+// its results, so one Sets must not be used for both Union and Sum.
+func (s *Sets) merge(a, b uint32, isUnion bool) uint32 {
 	switch {
 	case b == 0:
 		return a
@@ -67,7 +69,7 @@ func (s *Sets) merge(a, b uint32, sets bool) uint32 {
 	}
 	list := slices.Concat(s.Members[a], s.Members[b])
 	slices.Sort(list)
-	if sets {
+	if isUnion {
 		list = slices.Compact(list)
 	}
 	u := s.ID(list)

@@ -5,9 +5,13 @@ import (
 	"sync"
 )
 
-// Visited is a sharded hash set of states. A slot has 16 bytes: the key of a state, which must be
-// nonzero and well mixed, and the key of its parent. A shard that has grown is between half and
-// four fifths full. Add, Insert and Size may be called concurrently.
+// Visited is the set of states that a model checker has visited. It holds only a 64-bit key of each
+// state, which must be nonzero and well mixed, and the key of the state's parent, from which a
+// counterexample is rebuilt.
+//
+// It is a hash table with linear probing, divided into shards so that goroutines rarely wait for
+// each other. A shard that has grown is between half and four fifths full. Add, Insert and Size may
+// be called concurrently.
 type Visited struct{ shards [Shards]shard }
 
 const (
@@ -40,6 +44,7 @@ func NewVisited() *Visited {
 // nearly sorted and can be grown in one sequential pass.
 func ShardOf(key uint64) int { return int(key >> (64 - shardBits)) }
 
+// home returns the slot at which the search for a key begins, in a shard of n slots.
 func home(key uint64, n int) int {
 	high, _ := bits.Mul64(key<<shardBits, uint64(n))
 	return int(high)

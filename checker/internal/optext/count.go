@@ -2,6 +2,8 @@ package optext
 
 import "fmt"
 
+// This file words the counts in a report on a history, such as how many operations were left out.
+
 // Count formats a number with its noun, such as "1 key" or "2 keys".
 func Count(n int, thing string) string {
 	if n == 1 {

@@ -43,18 +43,22 @@ func Printable(text string) string {
 
 // isName reports whether text can be written without quotes.
 func isName(text string) bool {
-	if text == "" || text == Nil || text == "true" || text == "false" || !letter(text[0]) {
+	if text == "" || text == Nil || text == "true" || text == "false" || !isLetter(text[0]) {
 		return false
 	}
 	for i := range len(text) {
-		if c := text[i]; !letter(c) && (c < '0' || c > '9') && c != '.' && c != '-' {
+		if c := text[i]; !isLetter(c) && (c < '0' || c > '9') && c != '.' && c != '-' {
 			return false
 		}
 	}
 	return true
 }
 
-func letter(c byte) bool { return 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || c == '_' }
+// isLetter reports whether c is an ASCII letter or an underscore.
+func isLetter(c byte) bool {
+	isLower, isUpper := 'a' <= c && c <= 'z', 'A' <= c && c <= 'Z'
+	return isLower || isUpper || c == '_'
+}
 
 // List returns the word for a list of words.
 func List(words ...string) string { return "[" + strings.Join(words, " ") + "]" }

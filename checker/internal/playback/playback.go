@@ -1,7 +1,7 @@
-// Package playback wraps the interpreter of package scenario in a request and a result that are
-// plain data, so that another process can play a scenario. That process is
-// checker/internal/cmd/playmutant, which has little but the protocol and the interpreter, and so
-// compiles with a mutant in seconds.
+// Package playback plays a scenario, which is a script of deliveries, losses and crashes. It wraps
+// the interpreter of package scenario in a request and a result that are plain data, so that
+// another process can do the playing. That process is checker/internal/cmd/playmutant. It has
+// little but the protocol and the interpreter, and so compiles with a deliberate bug in seconds.
 package playback
 
 import (
@@ -31,7 +31,7 @@ type Result struct {
 type Problem struct {
 	Line    int
 	Text    string
-	Misread bool
+	Misread bool // the scenario has a syntax error
 }
 
 // Play carries out a request with the protocol that this program was built with.

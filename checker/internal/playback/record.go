@@ -15,6 +15,10 @@ import (
 	"multipaxos/impl/trace"
 )
 
+// This file plays a scenario (a script of deliveries, losses and crashes), and records it as a
+// trace and a history. The tools for simulated runs can then check the scenario, and draw its
+// pages.
+
 // Registers is the name of the scenarios' own state machine in traces and histories. It is not
 // "registers", because a user's program may have registered that name.
 const Registers = "scenario-registers"
@@ -140,8 +144,7 @@ func (r *recorder) writeHistory() error {
 	clients := map[*scenario.Call]uint64{}
 	for _, c := range calls {
 		client := uint64(c.Request.Client)
-		p := last[client]
-		if c.IsRead() || p != nil && (!p.Answered || p.Returned > c.Called || p.Request.Seq > c.Request.Seq) {
+		if c.IsRead() || !mayFollow(last[client], c) {
 			for used[spare] {
 				spare++
 			}
@@ -172,6 +175,15 @@ func (r *recorder) writeHistory() error {
 	err := linear.Write(&text, h)
 	r.History = text.Bytes()
 	return err
+}
+
+// mayFollow reports whether one client of a history can make call c after previous, which may be
+// nil.
+func mayFollow(previous, c *scenario.Call) bool {
+	if previous == nil {
+		return true
+	}
+	return previous.Answered && previous.Returned <= c.Called && previous.Request.Seq <= c.Request.Seq
 }
 
 // fewOpenCalls is the number of commands without a response up to which a history has no log. Its

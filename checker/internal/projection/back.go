@@ -5,7 +5,9 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// This file converts values of the specification to values of the code.
+// This file converts values of the Go specification (package model) to those of the protocol's
+// code, for example to print them in a verdict. project.go has the other direction. The key of a
+// model.Table is always called Slot, even where it is a node.
 
 // BallotOf converts a ballot.
 func BallotOf(b model.Ballot) paxos.Ballot {

@@ -1,5 +1,8 @@
-// Package projection maps states and messages of the role code to those of the specification
-// (package model), and back.
+// Package projection converts the states and messages of the protocol's code (package paxos) to
+// those of the Go specification (package model), and back, so that a checker can compare the two. A
+// function such as Ballot converts to the specification, and one such as BallotOf converts back.
+//
+// The key of a model.Table is always called Slot, even where it is a node or a client.
 package projection
 
 import (
@@ -28,8 +31,8 @@ func Votes(voters paxos.Voters) (votes model.Votes) {
 		if len(votes) == 0 || votes.Last() != int(v.Address) {
 			votes = append(votes, model.Entry[[]model.Voter]{Slot: int(v.Address)})
 		}
-		of := &votes[len(votes)-1].Value
-		*of = append(*of, model.Voter{Disk: int(v.Disk), From: int(v.From)})
+		disks := &votes[len(votes)-1].Value
+		*disks = append(*disks, model.Voter{Disk: int(v.Disk), From: int(v.From)})
 	}
 	return votes
 }

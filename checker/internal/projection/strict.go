@@ -10,8 +10,11 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// This file converts nodes of the code to nodes of the specification. Where the specification
-// abstracts, it checks the abstraction: see the head comment of State.tla.
+// This file converts whole nodes of the protocol's code to nodes of the Go specification, for the
+// checkers that run the code on small models. The specification omits some details, such as a
+// command's input and output; the head comment of State.tla lists them. A bug could hide in such a
+// detail. So the conversion is strict: it checks that each omitted value is the one that the
+// specification assumes.
 
 // Input returns the input of a command in a model: its own name.
 func Input(client paxos.ClientID, seq uint64) string { return fmt.Sprintf("c%d#%d", client, seq) }
@@ -83,7 +86,8 @@ func (p *Strict) state(s paxos.State) model.MachineState {
 	return x
 }
 
-// Node converts a node and its disk.
+// Node converts a node and its disk. Unless follow is set, the model does not track whom a Replica
+// takes for the leader.
 func (p *Strict) Node(n *paxos.Node, disk *paxos.Durable, follow bool) model.Node {
 	x := model.Node{Self: model.Address(n.Self)}
 	if p.Volatile { // such a flaw ignores parts of its disk, so only what it has read counts
@@ -188,8 +192,9 @@ func checkpoint(r *paxos.Replica) int {
 
 // Answer converts an answer to a client.
 func (p *Strict) Answer(a paxos.Answer) model.Answer {
-	p.Want(a.Output == "" && (a.Slot == 0 || a.ClientID == 0) || strings.HasSuffix(" "+a.Output,
-		" "+Input(a.ClientID, a.Seq)+" "), "unexpected output %q of %+v", a.Output, a)
+	needsNoOutput := a.Output == "" && (a.Slot == 0 || a.ClientID == 0) // an expired session, or a read
+	endsWithInput := strings.HasSuffix(" "+a.Output, " "+Input(a.ClientID, a.Seq)+" ")
+	p.Want(needsNoOutput || endsWithInput, "unexpected output %q of %+v", a.Output, a)
 	return model.Answer{ClientID: int(a.ClientID), Seq: int(a.Seq), Slot: int(a.Slot)}
 }
 

@@ -1,5 +1,8 @@
 package rescue
 
+// This file lets a recursive parser abort at its first error. The parser calls Fail, which panics,
+// and its exported function defers Caught, which turns that panic back into an error.
+
 // failure is a panic that only carries an error to the caller.
 type failure struct{ error }
 

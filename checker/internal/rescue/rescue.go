@@ -32,11 +32,11 @@ func stackTrace(hidden []string) (text string) {
 		if strings.HasSuffix(f.Function, "/rescue.Do") {
 			break
 		}
-		ours := strings.HasPrefix(f.Function, "runtime.")
+		isHidden := strings.HasPrefix(f.Function, "runtime.")
 		for _, h := range hidden {
-			ours = ours || strings.Contains(f.Function, h)
+			isHidden = isHidden || strings.Contains(f.Function, h)
 		}
-		if f.Function != "" && !ours {
+		if f.Function != "" && !isHidden {
 			text += fmt.Sprintf("\n  in %s (%s:%d)", path.Base(f.Function),
 				path.Join(path.Base(path.Dir(f.File)), path.Base(f.File)), f.Line)
 			shown++

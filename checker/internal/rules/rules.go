@@ -1,7 +1,7 @@
-// Package rules gives each rule of the protocol one ID. A rule can be removed from the code, from
-// the specification and from the proof, and each of these has its own names. The ID is
-// that of the mutant in fuzz/zoo/bugs, if there is one, and this package maps it to the other
-// names.
+// Package rules gives each rule of the protocol one ID. The project shows that a rule is needed by
+// removing it, in up to three places: from the code (a mutant), from the TLA+ specification (a
+// model) and from the proof (a variant). Each place has its own names. The ID is that of the mutant
+// in fuzz/zoo/bugs, if there is one, and this package maps it to the other names.
 //
 // The entries of a rule may remove it in different ways: lowest-vote keeps the lowest vote, and
 // AdoptLastVote the last one. S1, S2 and S3 break two rules each, so their variants may appear

@@ -1,8 +1,8 @@
 // Package sany asks SANY, the parser of TLC, which definitions a user has written. The answer
 // guards against a mistake of package property, which would leave a property unchecked.
 //
-// The class Definitions asks SANY, which takes up to a CPU second. SANY's own export to XML would not
-// do, because XML forbids characters that a module may have, such as a form feed.
+// The class Definitions asks SANY, which takes up to a CPU second. SANY's own export to XML would
+// not do, because XML forbids characters that a module may have, such as a form feed.
 package sany
 
 import (
@@ -78,7 +78,8 @@ func confirm(ctx context.Context, java, jar string, s *property.Set) error {
 	return s.Confirm(list)
 }
 
-// reason returns the beginning of Java's output, without stack traces, as the end of a one-line error.
+// reason returns the beginning of Java's output, without stack traces, as the end of a one-line
+// error.
 func reason(output string) string {
 	const maxLines, maxWidth = 6, 200
 	var parts []string

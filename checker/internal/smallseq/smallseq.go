@@ -10,7 +10,7 @@ import "math"
 
 // Table holds the numbering of one run. Its zero value is ready for use.
 type Table struct {
-	firsts map[process]first
+	firsts map[process]first // the first number of each process
 	last   map[uint64]uint64 // the highest small number of each client
 	max    uint64
 }

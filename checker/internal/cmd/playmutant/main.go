@@ -1,4 +1,5 @@
-// Playmutant is the program that check play --bug compiles with a mutant. It reads a
+// Playmutant plays a scenario on a protocol with a deliberate bug. The command check play --bug
+// applies the bug's diff (a mutant), compiles this small program, and runs it. It reads a
 // playback.Request from standard input and writes its playback.Result, both in JSON.
 package main
 

@@ -1,5 +1,7 @@
-// Prove is 'check proof' without the rest of that program. The prover reads the protocol's source
-// and does not import it, so an edit there needs no new build. make proof runs it.
+// Prove runs the proofs that the protocol is safe: first those of the Go code, and then that of the
+// core, which is the abstract protocol. It does what 'check proof' does, but is a small program of
+// its own. The prover reads the protocol's source and does not import it, so an edit of the
+// protocol needs no new build. make proof runs it.
 package main
 
 import (

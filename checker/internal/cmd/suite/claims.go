@@ -9,8 +9,13 @@ import (
 	"multipaxos/internal/evidence"
 )
 
-// A claim says in plain words what some parts establish by passing. Its numbers are those that the
-// parts report, and a part that does not report them fails.
+// This file writes the sentences that end make check, such as "Proved: ..." and "Simulated: ...".
+// make check runs a list of scripts, called parts. A part reports its figures, such as the number
+// of states that it has checked, through package evidence. A sentence is built from those figures,
+// so it never claims more than this run has done.
+
+// A claim says in plain words what some parts establish by passing. A part that has a claim, and
+// does not report the figures for it, fails.
 type claim struct {
 	label string // as in "Proved" and "Not proved"
 

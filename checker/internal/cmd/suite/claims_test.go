@@ -93,7 +93,7 @@ func TestSummarySaysWhatWasEstablished(t *testing.T) {
 			want: "all tests of " + packagesLeftToCI, forbid: "Not "},
 		"one of two fails": {parts: []part{spec, failing}, code: 1,
 			want: "Not model-checked: the part service failed.", forbid: "Model-checked"},
-		"blocked": {parts: []part{{name: "build", script: "false", exclusive: true}, spec}, code: 1,
+		"blocked": {parts: []part{{name: "build", script: "false", isGate: true}, spec}, code: 1,
 			want: "Not model-checked: the part spec did not run (build failed).", forbid: "Model-checked"},
 		"no counts": {parts: []part{reporting("proof", proved, proofFigures[0])}, code: 1,
 			want: "Not proved: the part proof failed.", forbid: "Proved"},

@@ -12,9 +12,13 @@ import (
 	"multipaxos/internal/text/progress"
 )
 
+// This file has the output of make check, which runs a list of scripts called parts. The screen
+// gets the results and a line of progress. Everything else goes to a log, and is shown only if a
+// part fails.
+
 const (
-	// heartbeat is how long the output may be silent before a line says how much is left. A terminal
-	// instead has one such line, which is redrawn.
+	// heartbeat is how long the output may be silent before a line says how much is left. A
+	// terminal instead has one such line, which is redrawn.
 	heartbeat = time.Minute
 	redraw    = time.Second
 
@@ -30,8 +34,8 @@ type display struct {
 
 	mu          sync.Mutex // guards the writers too
 	drawn       bool       // the cursor is on the line of progress
-	lastLine    time.Time
-	done, total int // parts
+	lastLine    time.Time  // when the last line was shown
+	done, total int        // the numbers of parts
 	running     []activity
 }
 
@@ -59,8 +63,8 @@ func (d *display) logf(format string, args ...any) {
 	}
 }
 
-// recall shows lines that went only to the log.
-func (d *display) recall(part string, lines []string) {
+// showLogged shows lines that went only to the log.
+func (d *display) showLogged(part string, lines []string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.log != nil {

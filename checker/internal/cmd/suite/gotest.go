@@ -11,6 +11,11 @@ import (
 	"multipaxos/internal/testutil/testenv"
 )
 
+// This file reads the output of the scripts of make check that run Go tests. Plain go test passes
+// in silence if it skips a test or selects none. So those scripts use go test -json, and this file
+// counts what really ran. Each test has a level (commit, CI or release; see package testenv). A
+// test of a later level than the current one is deferred, which is no reason for a warning.
+
 // slowTest is the duration, in seconds, from which a test is named in the output.
 const slowTest = 10
 

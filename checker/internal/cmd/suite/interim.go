@@ -6,9 +6,11 @@ import (
 	"sync"
 )
 
-// An interimSummary states the claims as soon as their parts have ended, which is minutes before
-// the tests end. Its sentences begin with a dash, so that a script finds only those of the final
-// summary.
+// An interimSummary tells the user of make check what has been established so far. make check runs
+// a list of scripts, called parts. Some parts have a claim, such as "proved" (see claims.go), and
+// those end minutes before the Go tests do. The summary states the claims at that moment.
+//
+// Its sentences begin with a dash, so that a script finds only those of the final summary.
 type interimSummary struct {
 	results []result // Only the field part may be read while that part runs.
 

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-var proofPart = part{name: "proof", claim: proved, hurried: true, script: reporting("", nil, proofFigures...).script}
+var proofPart = part{name: "proof", claim: proved, runsAlone: true, script: reporting("", nil, proofFigures...).script}
 
 func TestClaimsComeBeforeTheTestsAndAreNoVerdict(t *testing.T) {
 	var out strings.Builder

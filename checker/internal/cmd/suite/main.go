@@ -1,4 +1,5 @@
-// Suite runs the parts of make check, check-deep, check-release and check-long from the module root.
+// Suite runs make check, check-deep, check-release and check-long. Each of these targets is a
+// suite: a list of parts, which are named shell scripts (see parts.go). Run it in the module root.
 // Its arguments name a suite, or single parts:
 //
 //	go run ./checker/internal/cmd/suite check
@@ -7,8 +8,8 @@
 //
 // It installs all required tools first, runs two parts at a time, and ends with a summary of what
 // failed, what was skipped and what has been established. The output of a suite's parts goes to a
-// log in .bin. The exit code is 1 if a part failed, and 2 if a name is unknown or a required tool is
-// missing.
+// log in .bin. The exit code is 1 if a part failed, and 2 if a name is unknown or a required tool
+// is missing.
 package main
 
 import (

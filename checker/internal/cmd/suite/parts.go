@@ -12,6 +12,10 @@ import (
 	"multipaxos/internal/testutil/testenv"
 )
 
+// This file lists what make check, check-deep, check-release and check-long run. Each of those
+// targets is a suite, which consists of parts. A part is a shell script with a name. The table
+// parts is the place to start.
+
 // A part is one named script of a suite. A suite has the name of its make target.
 type part struct {
 	name      string
@@ -19,14 +23,15 @@ type part struct {
 	script    string  // run by sh -e in the module root
 	needs     []*tool // without these, the part does not run
 	uses      []*tool // without these, it runs what it can
-	fallback  string  // replaces the script then, unless that copes by itself
+	fallback  string  // replaces the script if a tool of uses is missing; may be empty
 	goTest    bool    // the script prints the events of go test -json
-	exclusive bool    // later parts wait for it, and do not run if it fails
-	hurried   bool    // later parts wait for it, so that its verdict comes soon
+	isGate    bool    // later parts wait for it, and do not run if it fails
+	runsAlone bool    // later parts wait for it, so that its verdict comes soon
 	claim     *claim  // what the summary says if it passes
-	covers    bool    // the script of allTests need not repeat the tests in the group of its name
+	covers    bool    // it runs the test group of its name, so allTests omits that group
 
-	// level is set if the part runs the Go tests of a level. It then replaces such parts of earlier levels.
+	// level is set if the part runs the Go tests of a level. It then replaces such parts of earlier
+	// levels.
 	level testenv.Level
 }
 
@@ -57,8 +62,8 @@ const (
 	// goroutine has something to do.
 	race = fewPageFaults + testenv.LevelVariable + "=commit " + uncachedTest + "-race "
 
-	// By default, the race detector maps new shadow memory for each large allocation, so a test with
-	// large commands spends a third of its time on page faults.
+	// By default, the race detector maps new shadow memory for each large allocation, so a test
+	// with large commands spends a third of its time on page faults.
 	fewPageFaults = `GORACE="clear_shadow_mmap_threshold=67108864 $GORACE" `
 )
 
@@ -76,11 +81,11 @@ var overlap = fmt.Sprintf(`export GOFLAGS="-p=%d $(go env GOFLAGS)"; `, runtime.
 // The sentences that end make check are in claims.go. The parts pass their counts through package
 // evidence.
 var parts = []part{
-	{name: "simulation", suite: "check", hurried: true, claim: simulated,
+	{name: "simulation", suite: "check", runsAlone: true, claim: simulated,
 		script: "go run ./fuzz/internal/cmd/demo --out histories/out/simulation"},
 	{name: "proof", suite: "check", needs: []*tool{z3}, claim: proved, covers: true,
 		script: "go run ./checker/internal/cmd/prove -mutants=false"},
-	{name: "build", suite: "check", exclusive: true, script: "make -s build"},
+	{name: "build", suite: "check", isGate: true, script: "make -s build"},
 	{name: "progress", suite: "check", claim: probed, covers: true,
 		script: "go test -vet=off -count=1 -v -run '^TestProgress$' ./fuzz"},
 	{name: "spec", suite: "check", needs: []*tool{java}, claim: modelChecked,
@@ -93,12 +98,15 @@ var parts = []part{
 		level:  testenv.Commit,
 		script: overlap + allTests(testenv.Commit, `$(go list ./... | grep -vxF "$(go list `+packagesLeftToCI+`)")`)},
 
-	// Style never decides make check: it would keep a learner from a verdict, and gofmt changes with Go.
+	// Style never decides make check: it would keep a learner from a verdict, and gofmt changes
+	// with Go.
 	{name: "format", suite: "check-deep",
-		script: `files=$("$(go env GOROOT)/bin/gofmt" -l .); [ -z "$files" ] || { echo "run make fmt for:" $files; exit 1; }`},
+		script: `files=$("$(go env GOROOT)/bin/gofmt" -l .); ` +
+			`[ -z "$files" ] || { echo "run make fmt for:" $files; exit 1; }`},
 	{name: "vet", suite: "check-deep",
 		script: inEachModule("vet ./...") + "GOOS=js GOARCH=wasm go vet " + wasmPackage},
-	// Real clusters and browsers often wait, so they run early, beside a part that keeps the cores busy.
+	// Real clusters and browsers often wait, so they run early, beside a part that keeps the cores
+	// busy.
 	{name: "ci-tests", suite: "check-deep", uses: testTools, goTest: true,
 		level: testenv.CI, script: allTests(testenv.CI, "$(go list ./...)")},
 	{name: "upgrade", suite: "check-deep", needs: []*tool{lastRelease}, script: "make -s upgrade"},
@@ -130,7 +138,8 @@ var parts = []part{
 	// Each named model violates a property that no model of the quick tier violates.
 	{name: "models", suite: "check-deep", needs: []*tool{java},
 		script: ".bin/check spec --tier quick; .bin/check spec --dir spec/service; " +
-			".bin/check spec reads-nobody reads-ahead-late sometimes-readmoved flaw-nobodyleft flaw-l4 flaw-l5 flaw-l9"},
+			".bin/check spec reads-nobody reads-ahead-late sometimes-readmoved " +
+			"flaw-nobodyleft flaw-l4 flaw-l5 flaw-l9"},
 	{name: "coverage", suite: "check-deep", needs: []*tool{java},
 		script: ".bin/check dev coverage --short --out .bin/coverage.md"},
 
@@ -156,9 +165,11 @@ var parts = []part{
 		script: goTest + "-run MutantsOfZoo ./checker/internal/codeproof -args -zoo 1"},
 	{name: "runs", suite: "check-long", needs: []*tool{java}, script: ".bin/check soak --seeds 10000 --tlc 20"},
 	{name: "schedules", suite: "check-long", goTest: true,
-		script: goTest + "-run 'ReadsDuringEveryFault|RandomSchedules' ./fuzz/runs -args -readseeds 600 -schedules 4000; " +
+		script: goTest + "-run 'ReadsDuringEveryFault|RandomSchedules' ./fuzz/runs " +
+			"-args -readseeds 600 -schedules 4000; " +
 			goTest + "-run SearchFindsNothing ./fuzz/search -args -runs 1000"},
-	{name: "http", suite: "check-long", goTest: true, script: goTest + "-run TestRandomFaults ./impl/httpapi -args -seeds 500"},
+	{name: "http", suite: "check-long", goTest: true,
+		script: goTest + "-run TestRandomFaults ./impl/httpapi -args -seeds 500"},
 	{name: "sequences", suite: "check-long", goTest: true,
 		script: goTest + "-run TestRandomSequences ./impl/batch ./impl/disk -args -seeds 3000"},
 	{name: "connections", suite: "check-long", goTest: true,
@@ -211,7 +222,8 @@ const (
 )
 
 // allTests returns a script that announces the number of packages, and runs their tests at a level.
-// It omits the optional tests, whose skips would hide those that matter, and the groups in $COVERED.
+// It omits the optional tests, whose skips would hide those that matter, and the groups in
+// $COVERED.
 func allTests(level testenv.Level, packages string) string {
 	const announce = `printf '{"Action":"plan","Packages":%d}\n' $(echo $packages | wc -w)`
 	return fmt.Sprintf(`packages=%s; %s; %s=%v %s="optional$COVERED" %s$packages`,

@@ -19,12 +19,16 @@ import (
 	"multipaxos/internal/text/shell"
 )
 
+// This file runs the parts of make check, each of which is a shell script (see parts.go). It starts
+// them in order, two at a time, and collects their output. It then prints the summary, and chooses
+// the exit code. A part that was skipped or lacks a tool is never reported as passed.
+
 // concurrency is the number of parts that run at once. Real clusters mostly wait for their timers,
 // and most other parts have phases that use one processor.
 const concurrency = 2
 
-// recalled limits the lines that are shown of a part that has failed. The log has all.
-const recalled = 200
+// maxShownLines limits the lines that are shown of a part that has failed. The log has all.
+const maxShownLines = 200
 
 // A runner runs parts and reports their results.
 type runner struct {
@@ -70,7 +74,7 @@ func (r *runner) run(ctx context.Context, selected []part) int {
 
 func (r *runner) runParts(ctx context.Context, results []result) {
 	defer r.showProgress(len(results))()
-	covered := ""
+	covered := "" // the groups of tests that allTests need not repeat
 	for _, res := range results {
 		if res.part.covers && res.skipped == "" {
 			covered += " " + res.part.name
@@ -80,8 +84,8 @@ func (r *runner) runParts(ctx context.Context, results []result) {
 
 	var running sync.WaitGroup
 	defer running.Wait()
-	slots := make(chan struct{}, concurrency)
-	blocked := ""
+	permits := make(chan struct{}, concurrency)
+	blocked := "" // the name of a gate that has failed
 	interim := interimSummary{results: results}
 	end := func(res *result) {
 		if text := interim.add(res); text != "" && ctx.Err() == nil {
@@ -99,17 +103,17 @@ func (r *runner) runParts(ctx context.Context, results []result) {
 			if blocked == "" { // Otherwise no later part will run.
 				end(res)
 			}
-		case res.part.exclusive || res.part.hurried:
-			if r.runPart(ctx, res, env); res.err != nil && res.part.exclusive {
+		case res.part.isGate || res.part.runsAlone:
+			if r.runPart(ctx, res, env); res.err != nil && res.part.isGate {
 				blocked = res.part.name
 			}
 			end(res)
 		default:
-			slots <- struct{}{}
+			permits <- struct{}{}
 			running.Go(func() {
 				r.runPart(ctx, res, env)
 				end(res)
-				<-slots
+				<-permits
 			})
 		}
 	}
@@ -163,13 +167,13 @@ func (r *runner) runPart(ctx context.Context, res *result, env []string) {
 		res.lacks = append(res.lacks, "tests were skipped for a missing tool")
 	}
 	if res.err != nil {
-		r.recall(p.name, lastLines(res.output))
+		r.showLogged(p.name, lastLines(res.output))
 	}
 	r.printf("%-12s %s", p.name, res.status())
 }
 
 func lastLines(lines []string) []string {
-	if cut := len(lines) - recalled; cut > 0 {
+	if cut := len(lines) - maxShownLines; cut > 0 {
 		return slices.Concat([]string{fmt.Sprintf("(%d earlier lines are in the log)", cut)}, lines[cut:])
 	}
 	return lines
@@ -262,7 +266,8 @@ func (r *runner) summarize(results []result, elapsed time.Duration) int {
 			}
 		}
 		if res.part.level == testenv.Commit {
-			r.printf("%s", wrap("Left to make check-deep: the tests of the CI level, and all tests of "+packagesLeftToCI))
+			r.printf("%s", wrap("Left to make check-deep: the tests of the CI level, and all tests of "+
+				packagesLeftToCI))
 		} else if res.part.level == testenv.CI && res.tests.deferred > 0 {
 			r.printf("Left to the part release-tests: %d long tests.", res.tests.deferred)
 		}
@@ -278,10 +283,12 @@ func (r *runner) summarize(results []result, elapsed time.Duration) int {
 		r.printf("check: FAILED after %.0f s; to repeat: %s", seconds, repeatCommand(failed))
 		return 1
 	case len(incomplete) > 0:
-		r.printf("check: no verdict after %.0f s, because these parts lack tools: %s", seconds, strings.Join(incomplete, " "))
+		r.printf("check: no verdict after %.0f s, because these parts lack tools: %s",
+			seconds, strings.Join(incomplete, " "))
 		return 2
 	case len(skipped) > 0 || skippedTests > 0:
-		r.printf("check: no failures in %.0f s; skipped parts: %d, skipped tests: %d", seconds, len(skipped), skippedTests)
+		r.printf("check: no failures in %.0f s; skipped parts: %d, skipped tests: %d",
+			seconds, len(skipped), skippedTests)
 	default:
 		r.printf("check: all passed in %.0f s", seconds)
 	}

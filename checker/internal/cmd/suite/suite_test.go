@@ -55,7 +55,7 @@ func TestStyleIsCheckedInCIButNotByMakeCheck(t *testing.T) {
 	require.NoError(t, err)
 	for _, p := range selected {
 		assert.Equal(t, "check-deep", p.suite, p.name)
-		assert.False(t, p.exclusive, "%s would stop the parts after it", p.name)
+		assert.False(t, p.isGate, "%s would stop the parts after it", p.name)
 	}
 }
 
@@ -75,9 +75,9 @@ func TestRunnerExitCodes(t *testing.T) {
 		"all pass": {parts: []part{ok}, want: "check: all passed", forbid: "FAILED"},
 		"failure does not stop other parts": {parts: []part{{name: "b", script: "false; true"}, ok},
 			code: 1, want: "a: hello", forbid: "all passed"},
-		"exclusive failure stops later parts": {parts: []part{{name: "b", script: "false", exclusive: true}, ok},
+		"isGate failure stops later parts": {parts: []part{{name: "b", script: "false", isGate: true}, ok},
 			code: 1, want: "SKIPPED: b failed", forbid: "hello"},
-		"hurried failure does not stop later parts": {parts: []part{{name: "b", script: "false", hurried: true}, ok},
+		"runsAlone failure does not stop later parts": {parts: []part{{name: "b", script: "false", runsAlone: true}, ok},
 			code: 1, want: "a: hello", forbid: "SKIPPED"},
 		"covered tests": {parts: []part{{name: "b", script: "echo $COVERED"}, {name: "c", covers: true},
 			{name: "d", covers: true, needs: optional}}, want: "b: c\n", forbid: "FAILED"},

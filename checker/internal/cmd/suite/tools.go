@@ -15,6 +15,10 @@ import (
 	"multipaxos/internal/system/netns"
 )
 
+// This file lists the programs that the parts (scripts) of make check need, such as Java and z3.
+// Before any part runs, it installs what is missing where it may. A part that still lacks a tool is
+// skipped or runs without it, and the summary says so.
+
 // A tool is a prerequisite of some parts.
 type tool struct {
 	programs []*install.Program          // the programs to install if they are missing
