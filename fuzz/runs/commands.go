@@ -8,9 +8,10 @@ import (
 	"multipaxos/internal/text/shell"
 )
 
-// This file has the commands that the report of a failure prints. The reader has just edited the
-// protocol, and the program check would take minutes to compile again, so they do without it. Only
-// a scenario and a page of the gallery need check.
+// This file builds the shell commands that the report of a failure suggests. The report's reader
+// has just edited the protocol, and the large program 'check' would take minutes to compile again.
+// So the commands use smaller programs where they can. Only writing a scenario or a trace page
+// needs 'check'.
 
 // safeForMake matches the paths that make and its shell leave as they are.
 var safeForMake = regexp.MustCompile(`^[\w./+-]+$`)
@@ -35,13 +36,15 @@ func CommandToWritePage(path string) string {
 	return "go run ./checker/cmd/check page " + shell.Quote(filepath.ToSlash(path))
 }
 
-// PlaygroundPage is the name of the playground beside a saved run.
+// PlaygroundPage is the file name of the playground beside a saved run. The playground is a page
+// that runs a cluster in the browser.
 const PlaygroundPage = "playground.html"
 
-// LinkFile returns the path of the playground's link that belongs to a saved run or its trace page.
+// LinkFile returns the path of the link file that belongs to a saved run or its trace page. The
+// link makes the playground show that run.
 func LinkFile(path string) string { return strings.TrimSuffix(path, filepath.Ext(path)) + ".link" }
 
-// CommandToWritePlayground returns the command that writes a playground that opens at that link.
+// CommandToWritePlayground returns the command that writes a playground that opens at a saved run.
 func CommandToWritePlayground(path string) string {
 	page := filepath.ToSlash(filepath.Join(filepath.Dir(path), PlaygroundPage))
 	link := filepath.ToSlash(LinkFile(path))

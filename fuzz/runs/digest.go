@@ -5,7 +5,8 @@ import (
 	"multipaxos/impl/wire"
 )
 
-// Digest is a non-cryptographic hash of a sequence of numbers: FNV-1a on words, with a shift so
+// A Digest is a fast, non-cryptographic hash of a sequence of numbers. Searches use it to recognize
+// the states and messages that they have seen before. It is FNV-1a on 64-bit words, with a shift so
 // that high bits matter. The zero Digest is the hash of the empty sequence.
 type Digest uint64
 

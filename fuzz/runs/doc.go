@@ -7,6 +7,6 @@
 // All runs are deterministic. A violated property is not an error: it is reported in the [Outcome].
 // [Register] adds a state machine of your own.
 //
-// To follow a run through the source, read its options in simulation.go, then run.go, and then
-// checks.go.
+// To follow a run through the source, read its description in simulation.go, then run.go, checks.go
+// and outcome.go.
 package runs

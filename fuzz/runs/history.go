@@ -16,8 +16,8 @@ type historyRecorder struct {
 	recorder *linear.Recorder
 
 	calls, operations int                // the calls so far, and those of the whole run
-	progress          func(done float64) // may be nil
-	afterResponse     func(calls int)    // may be nil
+	progress          func(done float64) // gets the fraction of the calls that are made; may be nil
+	afterResponse     func(calls int)    // lets a checker examine the history so far; may be nil
 }
 
 func newHistoryRecorder(s Simulation, w workload.Workload, progress func(done float64)) *historyRecorder {
@@ -66,7 +66,7 @@ func (h *historyRecorder) Abandon(at time.Duration, client paxos.ClientID, seq u
 	h.recorder.Abandon(at, uint64(client), seq)
 }
 
-// Decided records commands. A change of the voters counts as a no-op.
+// Decided records the command of a slot. A change of the voters counts as a no-op.
 func (h *historyRecorder) Decided(at time.Duration, slot paxos.Slot, p paxos.Proposal) {
 	if p.ClientID == 0 {
 		p = paxos.NoopProposal
@@ -77,7 +77,7 @@ func (h *historyRecorder) Decided(at time.Duration, slot paxos.Slot, p paxos.Pro
 // Note records a fault, using the note kinds that the Porcupine page knows.
 func (h *historyRecorder) Note(at time.Duration, node paxos.Address, kind, text string) {
 	if kind == sim.NoteMend {
-		kind = linear.NoteHeal // which ends the bar of a partition
+		kind = linear.NoteHeal // The page draws a partition as a bar, which this note ends.
 	}
 	name := ""
 	if node != 0 {

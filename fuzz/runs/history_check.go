@@ -10,7 +10,11 @@ import (
 
 // This file checks the history at the end of a run. The check is fast because it follows the order
 // of the decided slots. But another design may answer correctly in another order, so a failure is
-// harm only once a second check, of the calls and responses alone, has confirmed it.
+// one of Linearizability only once a second check, of the calls and responses alone, has confirmed
+// it. Otherwise the run has only broken the rule SlotOrder.
+//
+// A run may drop that rule, and the rule HistoryJudged that the checkers reach a verdict. A dropped
+// rule does not fail the run, and is listed in Outcome.Rules instead.
 
 // checkHistory checks linearizability, even if the run ended in a violation.
 func (o *Outcome) checkHistory(options linear.Options) error {

@@ -11,8 +11,9 @@ import (
 	"multipaxos/checker/linear"
 )
 
-// Waits is a latency histogram: it counts responses by the node that was called first, and by
-// milliseconds.
+// Waits is a histogram of how long clients waited for their responses, for the summaries of a run
+// and of a soak. Waits["N1"][20] is the number of calls that first went to N1, and took 20 ms of
+// virtual time.
 type Waits map[string]map[int]int
 
 // add counts the responses of a history.

@@ -8,16 +8,20 @@ import (
 	"multipaxos/impl/trace"
 )
 
-// Moves returns the length of the run as checker/explore measures paths: the number of steps, up to
-// the failure, that change a node's state or the set of sent messages. Retransmissions and the
-// first start of a node do not count. A crash and the following restart are one step.
+// Moves returns the length of the run in the unit of the exhaustive search in checker/explore, so
+// that a shrunk run can be compared with the shortest possible one.
+//
+// A move here is a step that changes a node's state or the set of sent messages. Retransmissions
+// and the first start of a node do not count, and a crash and the following restart are one move.
+// The count ends at the first wrong step, if there is one.
 func (r Repro) Moves() (moves int, err error) {
 	var recorded bytes.Buffer
 	o, err := r.Run(&recorded)
 	if err != nil {
 		return 0, err
 	}
-	if o.WrongStep() != nil && o.WrongStep().Seq == 0 {
+	wrong := o.WrongStep()
+	if wrong != nil && wrong.Seq == 0 {
 		return 0, nil
 	}
 	reader, err := trace.Read(&recorded, "trace")
@@ -35,7 +39,7 @@ func (r Repro) Moves() (moves int, err error) {
 		if m.changes(&e) {
 			moves++
 		}
-		if o.WrongStep() != nil && e.Seq == o.WrongStep().Seq {
+		if wrong != nil && e.Seq == wrong.Seq {
 			return moves, nil
 		}
 	}
@@ -43,8 +47,8 @@ func (r Repro) Moves() (moves int, err error) {
 
 // changeTracker tracks the node states and messages of a run so far.
 type changeTracker struct {
-	states map[paxos.Address]Digest
-	sent   map[Digest]bool
+	states map[paxos.Address]Digest // the latest state of each node
+	sent   map[Digest]bool          // the messages that have been sent
 }
 
 // changes reports whether the event changes a node's state or sends a new message.

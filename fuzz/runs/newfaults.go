@@ -9,7 +9,8 @@ import (
 	"multipaxos/impl/sim"
 )
 
-// This file takes each class that is added to sim.Faults to the soak and to FuzzSchedule.
+// A user can add a class of faults to the simulator, as a new field of sim.Faults. This file finds
+// such fields by reflection, so that 'check soak' and FuzzSchedule use them without further edits.
 //
 // A seed must keep its run, so a new class cannot join the simulations of SoakSimulation. It gets
 // runs of its own, which depend only on the class and a seed. Adding a second class therefore
@@ -42,7 +43,7 @@ func WithNewFault(s Simulation, class string) Simulation {
 	switch field := reflect.ValueOf(&s.Faults).Elem().FieldByName(class); {
 	case !field.CanSet(): // VerifyNewFaults reports this
 	case field.CanFloat():
-		field.SetFloat(0.05)
+		field.SetFloat(0.05) // the class is a probability
 	case field.Kind() == reflect.Bool:
 		field.SetBool(true)
 	}
@@ -79,8 +80,9 @@ func isNameOf(name string, faults sim.Faults) bool {
 	return err == nil && name != "none" && parsed == faults
 }
 
-// changesSomeRun also reports true if a run fails, because the failure may precede the first fault.
-// The caller's own runs then report that failure.
+// changesSomeRun reports whether switching the class on makes a difference to any of a few runs. It
+// also reports true if a run fails, because the failure may precede the first fault. The caller's
+// own runs then report that failure.
 func changesSomeRun(class string) bool {
 	for seed := range uint64(20) {
 		s := SoakSimulation(seed)

@@ -11,6 +11,14 @@ import (
 	"multipaxos/impl/workload"
 )
 
+// This file checks progress in the middle of a run. The usual check of liveness comes after all
+// faults are repaired, and the repair can rescue a cluster that is stuck. A probe repairs nothing:
+// it makes a call in a copy of the cluster, and that call must complete in time.
+//
+// With Schedule.ProbeEvery, Record starts a probe after every so many acts (scheduling choices).
+// The run itself goes on undisturbed. If a probe fails, the acts up to there and the probe's plan
+// form a new schedule, which repeats the failure.
+
 // probeWrite returns the command with which a probe writes: the first of a new workload that
 // changes the initial state.
 func probeWrite(machine string) (input string, err error) {
@@ -22,36 +30,38 @@ func probeWrite(machine string) (input string, err error) {
 	c, m := sim.Seeded(1), w.NewMachine()
 	initial := m.Snapshot()
 	for range draws {
-		if input = w.Next(c, 0); changes(m, initial, input) {
+		if input = w.Next(c, 0); changesState(m, initial, input) {
 			break
 		}
 	}
 	return input, nil
 }
 
-// changes reports whether an input takes m away from the initial state.
-func changes(m paxos.Machine, initial, input string) bool {
+// changesState reports whether an input takes m away from the initial state.
+func changesState(m paxos.Machine, initial, input string) bool {
 	defer func() { _ = recover() }() // nodes tolerate a machine that panics
 	m.Apply(input)
 	return m.Snapshot() != initial
 }
 
-// A prober is a recorder that also probes copies of the run, until one fails.
+// A prober is a Scheduler that records the acts of another, and probes copies of the run until a
+// probe fails.
 type prober struct {
-	*recorder
-	every  int
-	digest Digest // of the acts so far; it seeds the probes
-	tally  probe.Tally
+	*actRecorder
+	cluster Schedule // the settings of the run
+	every   int      // the number of acts between two probes
+	digest  Digest   // of the acts so far; it seeds the probes
 
-	cluster  Schedule
-	breaches []Breach // the first of each dropped rule
+	tally    probe.Tally // counts the probes that have not failed the run
+	breaches []Breach    // for each dropped rule, the first probe that broke it
 
-	failed *probe.Result
-	prefix []sim.Act // leads to the state in which that probe began
+	failed *probe.Result // the probe that has failed, or nil
+	prefix []sim.Act     // the acts that lead to the state in which it began
 }
 
 func (p *prober) Next(v sim.View) (sim.Act, bool) {
 	if p.failed == nil && len(p.acts)%p.every == p.every-1 {
+		// Outbid marks a known defect of the protocol, which is only counted.
 		if r := v.Probe(uint64(p.digest)); r.Failure == "" || r.Outbid {
 			p.tally.Count(r)
 			p.noteBreaches(r)
@@ -59,7 +69,7 @@ func (p *prober) Next(v sim.View) (sim.Act, bool) {
 			p.failed, p.prefix = &r, slices.Clone(p.Acts())
 		}
 	}
-	a, ok := p.recorder.Next(v)
+	a, ok := p.actRecorder.Next(v)
 	p.digest.Add(uint64(a.Kind), uint64(a.Which), uint64(a.How))
 	return a, ok
 }
@@ -77,8 +87,8 @@ func (p *prober) noteBreaches(r probe.Result) {
 
 // recordWithProbes is Record for a schedule with ProbeEvery. If only a probe fails, the outcome is
 // that of a schedule that ends with it.
-func (s Schedule) recordWithProbes(r *recorder) (*Outcome, error) {
-	p := &prober{recorder: r, every: s.ProbeEvery, digest: Digest(s.Seed), cluster: s}
+func (s Schedule) recordWithProbes(r *actRecorder) (*Outcome, error) {
+	p := &prober{actRecorder: r, every: s.ProbeEvery, digest: Digest(s.Seed), cluster: s}
 	o, err := s.RunBy(p, nil)
 	if err != nil {
 		return nil, err

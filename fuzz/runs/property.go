@@ -12,6 +12,13 @@ import (
 	"multipaxos/impl/sim"
 )
 
+// Each check of a run fails under the name of a property, and this file sorts those names into two
+// classes. Harm is a failure that matters in any design, such as a wrong response. A rule is
+// something that today's design keeps in order to prevent harm, such as that promises never fall.
+//
+// Someone who changes the protocol may break a rule on purpose. A run can therefore drop rules: it
+// goes on past them, to see whether harm follows. A dropped rule that the run breaks is a breach.
+
 // The rules that this package checks, besides those of timing.go.
 const (
 	// SlotOrder is the rule that the order of the decided slots explains the responses. If no other
@@ -57,7 +64,8 @@ func IsHarm(property string) bool {
 	return property != "" && property != Refinement && !IsRule(property)
 }
 
-// CheckOf returns the name of the check that reports a property: see sim.Property.PartOf.
+// CheckOf returns the name of the check that reports a property. That is the property's own name,
+// unless it is a rule that the check for some harm also finds: see sim.Property.PartOf.
 func CheckOf(property string) string { return cmp.Or(properties[property].PartOf, property) }
 
 // ValidateDropped returns an error unless each name is that of a rule.
@@ -95,7 +103,8 @@ type Breach struct {
 	Schedule *Schedule // the run, or the one that ends with the probe that broke the rule
 }
 
-// Strict returns a schedule that the rule fails, unless the rule is among its Dropped.
+// Strict returns the breach's schedule without HarmOnly, so that its run fails by the rule. The run
+// still passes the rule if the schedule names it in Dropped.
 func (b Breach) Strict() Schedule {
 	s := *b.Schedule
 	s.HarmOnly, s.SkipLinearizability = false, false

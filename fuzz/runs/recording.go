@@ -17,7 +17,11 @@ import (
 	"multipaxos/internal/text/textfile"
 )
 
-// A Recording is a run that the simulator has not made, such as that of a script.
+// A scenario is a handwritten script of deliveries and faults, and has its own driver instead of
+// the simulator. This file gives such a run the same checks and the same files as a simulated one.
+// It starts from what the driver has recorded: the clients' history, and usually a trace.
+
+// A Recording is a finished run that the simulator has not made, such as that of a scenario.
 type Recording struct {
 	Trace     string // Trace is empty if the specification has no counterpart of the run.
 	History   *linear.History
@@ -47,6 +51,7 @@ func (r Recording) Save(dir string) (failure string, f Files, err error) {
 	saved.Name, saved.Lines = f.History, nil
 	r.History = &saved
 
+	// A scenario goes on after a violation, like a run with KeepGoing.
 	o := &Outcome{Simulation: Simulation{RepeatCommand: r.Command, KeepGoing: true}, History: r.History, bug: r.Bug}
 	o.Report = &linear.Report{Verdict: linear.Unknown, Reason: "no client has made a call"}
 	if len(r.History.Events) > 0 {
@@ -146,7 +151,7 @@ func (o *Outcome) saveHistory(f Files) (tracepage.Verdict, error) {
 	return v, errors.Join(linear.WriteFile(f.History, o.History), linear.Draw(o.History, o.Report, story, f.HTML))
 }
 
-// describeFindings returns the text of each finding, and then the code of a wrong step.
+// describeFindings returns the text of each finding, and then the functions that may be at fault.
 func describeFindings(findings []tracepage.Finding) (text string) {
 	word, code := "FAILED", ""
 	for _, f := range findings {

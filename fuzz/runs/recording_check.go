@@ -10,6 +10,10 @@ import (
 	"multipaxos/impl/trace"
 )
 
+// A Recording is the finished run of a scenario, a handwritten script. Recording.Save checks such a
+// run thoroughly, and draws its pages. This file has the quick check, for a caller that only needs
+// to know whether the run has failed.
+
 // Check validates the trace, and checks the responses against their slots. It describes the first
 // failure in a line, and returns "" if there is none. Unlike [Recording.Save], it writes no file.
 //
@@ -21,6 +25,7 @@ func (r Recording) Check() (failure string, err error) {
 	return failure, err
 }
 
+// findings returns the finding of the first check that fails, or none.
 func (r Recording) findings() ([]tracepage.Finding, error) {
 	if x := r.Violation; x != nil {
 		return []tracepage.Finding{{Property: x.Property, Text: x.Detail, Event: x.Event}}, nil

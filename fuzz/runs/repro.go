@@ -10,6 +10,12 @@ import (
 	"multipaxos/internal/text/textfile"
 )
 
+// This file reproduces a failing run, and stores it as text. A [Schedule] already lists its
+// choices. A [Simulation] draws them from a seed, but a seed cannot be shrunk: another seed gives
+// an unrelated run. So a simulation's run is stored as the list of the numbers that the simulator
+// drew, its choices. Zero always selects the mildest alternative, so a run with more zeros has
+// fewer faults.
+
 // ReplayCommand is the command recorded in the trace and history of a saved run. It has no file
 // name, so that the file can be renamed.
 const ReplayCommand = ReplayPrefix + "FILE"
@@ -17,11 +23,11 @@ const ReplayCommand = ReplayPrefix + "FILE"
 // ReplayPrefix is the command that replays a saved run, without its argument.
 const ReplayPrefix = "go run ./checker/cmd/check replay "
 
-// Repro determines a run: by a schedule, or by a simulation and the simulator's choices.
+// A Repro has all that is needed to reproduce a run.
 type Repro struct {
-	Schedule   *Schedule
+	Schedule   *Schedule  // nil for the run of a simulation
 	Simulation Simulation // used if Schedule is nil; Seed and Swarm are ignored
-	Choices    []int      // trailing zeros are omitted
+	Choices    []int      // the simulation's choices; trailing zeros are omitted
 
 	// RepeatCommand, if set, is the command that the report of the run names. Its trace and history
 	// always have a placeholder for the file, because they must not depend on the file's name.
@@ -138,7 +144,8 @@ func ParseRepro(name, text string, line int) (Repro, error) {
 func (p *scheduleParser) parseRepro(worstCase bool) (r Repro, err error) {
 	start := p.line
 	version := p.scanLine()
-	if p.line = start; version == choicesVersion {
+	p.line = start
+	if version == choicesVersion {
 		p.parseChoices(&r, worstCase)
 	} else {
 		p.parse()
@@ -152,16 +159,24 @@ const maxChoices = 1 << 20
 
 // parseChoices reads the choices of a simulation.
 func (p *scheduleParser) parseChoices(r *Repro, worstCase bool) {
-	p.nextLine()
+	p.nextLine() // the version
 	s := &r.Simulation
 	s.Machine = p.parseValue("machine")
-	s.Nodes, s.Clients = p.parseNumber("nodes", p.parseValue("nodes")), p.parseNumber("clients", p.parseValue("clients"))
+	s.Nodes = p.parseNumber("nodes", p.parseValue("nodes"))
+	s.Clients = p.parseNumber("clients", p.parseValue("clients"))
 	s.Operations = p.parseNumber("operations", p.parseValue("operations"))
 	s.Checkpoint = p.parseNumber("checkpoint", p.parseValue("checkpoint"))
 	s.Window = p.parseNumber("window", p.parseValue("window"))
 	s.Sessions = p.parseOptional("sessions")
 	s.Reads = p.accept("reads")
-	s.WorstCase = !p.accept("tight") && (p.accept("worst-case") || worstCase)
+	switch {
+	case p.accept("tight"):
+		s.WorstCase = false
+	case p.accept("worst-case"):
+		s.WorstCase = true
+	default:
+		s.WorstCase = worstCase
+	}
 	faults, err := sim.ParseFaults(p.parseValue("faults"))
 	if err != nil {
 		p.fail("%v", err)
@@ -174,10 +189,11 @@ func (p *scheduleParser) parseChoices(r *Repro, worstCase bool) {
 		}
 		at, value, _ := strings.Cut(text, " ")
 		i, c := p.parseNumber("the position of a choice", at), p.parseNumber("a choice", value)
-		if p.err == nil && (i < len(r.Choices) || i >= maxChoices || c == 0) {
+		if i < len(r.Choices) || i >= maxChoices || c == 0 {
 			p.fail("expected a position from %d to %d and a non-zero choice, got %q",
 				len(r.Choices), maxChoices-1, text)
-		} else if p.err == nil {
+		}
+		if p.err == nil {
 			r.Choices = append(append(r.Choices, make([]int, i-len(r.Choices))...), c)
 		}
 	}

@@ -245,7 +245,8 @@ func TestRunRejectsInvalidSimulations(t *testing.T) {
 		"clients must be between 1 and 100000, not 100001": {Machine: "kv", Nodes: 3, Clients: 100001, Operations: 1},
 		"checkpoint and window must be between 0 and 1073741824, not 9223372036854775807 and 0": {
 			Machine: "kv", Nodes: 3, Clients: 1, Operations: 1, Checkpoint: math.MaxInt64},
-		"alpha must be between 0 and 1073741824, not -1": {Machine: "kv", Nodes: 3, Clients: 1, Operations: 1, Alpha: -1},
+		"alpha must be between 0 and 1073741824, not -1": {Machine: "kv", Nodes: 3, Clients: 1, Operations: 1,
+			Alpha: -1},
 		"faults: loss must be a probability from 0 to 1, not 2": {Machine: "kv", Nodes: 3, Clients: 1, Operations: 1,
 			Faults: sim.Faults{Loss: 2}},
 	} {

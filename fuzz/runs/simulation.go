@@ -25,8 +25,8 @@ type Simulation struct {
 	RepeatCommand string
 
 	// WorstCase lets calls take as long as the protocol's timers allow. By default the limits are
-	// tighter: twice what random runs have shown. Those find more bugs of progress, but a rare run of
-	// the correct protocol exceeds them. So set WorstCase in a search for anything else.
+	// tighter: twice what random runs have shown. Those find more bugs of progress, but a rare run
+	// of the correct protocol exceeds them. So set WorstCase in a search for anything else.
 	WorstCase bool
 
 	// SearchTimeout limits Porcupine's search: see linear.Options.Timeout.
@@ -70,7 +70,8 @@ func (s Simulation) recordedCommand() string {
 }
 
 // Cluster returns a schedule without acts that has the simulation's nodes, clients and
-// configuration.
+// configuration. A schedule has no Faults, so its shape includes what the faults Members and
+// Learners imply.
 func (s Simulation) Cluster() Schedule {
 	alpha, joiners := (&sim.Options{Shape: s.Shape, Faults: s.Faults}).Membership()
 	shape := s.Shape

@@ -9,11 +9,16 @@ import (
 	"multipaxos/internal/system/stall"
 )
 
+// A bug can make a node loop forever within one step. The simulator's watchdog notices that and
+// gives up, so the run has no Outcome. This file turns the watchdog's error into one that tells the
+// user how to reproduce the loop. A simulation has a command for that. A schedule or a list of
+// choices exists only in memory, so it is first written to a temporary file.
+
 // Stalled is the error of a run in which a step does not return.
 type Stalled struct {
-	Run     string // names the run
-	Command string // reproduces it
-	Cause   *stall.Error
+	Run     string       // names the run
+	Command string       // reproduces it
+	Cause   *stall.Error // the watchdog's report
 
 	before *Outcome // the run up to that step, or nil if its trace is incomplete
 }
@@ -34,11 +39,11 @@ func (s Simulation) wrapStall(err error, before *Outcome) error {
 
 // saveSchedule saves the schedule that leads to the step. It gets the acts from the Scheduler if
 // that has a method Acts.
-func (s *Stalled) saveSchedule(of Schedule, by sim.Scheduler) error {
-	if decided, ok := by.(interface{ Acts() []sim.Act }); ok {
-		of.Acts = decided.Acts()
+func (s *Stalled) saveSchedule(schedule Schedule, scheduler sim.Scheduler) error {
+	if decided, ok := scheduler.(interface{ Acts() []sim.Act }); ok {
+		schedule.Acts = decided.Acts()
 	}
-	return s.save("a schedule", of.String())
+	return s.save("a schedule", schedule.String())
 }
 
 // save writes a temporary file for a replay, and makes s name it.

@@ -11,7 +11,8 @@ import (
 	"multipaxos/impl/sim"
 )
 
-// This file prints an Outcome, as 'check run' and make demo show it.
+// This file describes an [Outcome] as text, as 'check run' and 'make demo' print it: first the
+// statistics of the run, and then a line for the verdict of each check.
 
 // Summary returns the statistics of the run as text.
 func (o *Outcome) Summary() string {
@@ -46,10 +47,13 @@ func (o *Outcome) Summary() string {
 
 // faultsText names the faults of the run. A schedule has them in its acts, and not in Faults.
 func (o *Outcome) faultsText() string {
+	if o.Schedule == nil {
+		return o.Faults.String()
+	}
 	isFault := func(a sim.Act) bool { return a.Kind >= sim.Torn && a.Kind != sim.Campaign }
 	// The statistics count the injected faults, whichever Scheduler has chosen them.
 	injected := o.Stats.Crashes + o.Stats.Partitions + o.Stats.Lost + o.Stats.Duplicated
-	if s := o.Schedule; s != nil && (injected > 0 || s.Probe != nil || slices.ContainsFunc(s.Acts, isFault)) {
+	if injected > 0 || o.Schedule.Probe != nil || slices.ContainsFunc(o.Schedule.Acts, isFault) {
 		return "scheduled"
 	}
 	return o.Faults.String()
@@ -81,13 +85,14 @@ func (o *Outcome) Verdict() string {
 			return b.String()
 		}
 	}
-	if o.WrongStep() != nil || o.Violation() == nil {
-		check(o.WrongStep() == nil, "refinement", o.refinementText())
-	}
-	if o.WrongStep() != nil {
-		wrong := *o.WrongStep()
-		wrong.Methods = tracepage.WrongStep(&wrong).Code
-		b.WriteString(wrong.Report("trace.ndjson"))
+	if step := o.WrongStep(); step != nil {
+		check(false, "refinement", step.Error())
+		withCode := *step
+		withCode.Methods = tracepage.WrongStep(step).Code
+		b.WriteString(withCode.Report("trace.ndjson"))
+	} else if o.Violation() == nil {
+		check(true, "refinement",
+			fmt.Sprintf("the specification allows each of %s steps, and the state after it", Thousands(o.Steps)))
 	}
 	for x := o.Violation(); x != nil; x = x.Next {
 		check(false, x.Property, x.Detail)
@@ -118,13 +123,4 @@ func (o *Outcome) Verdict() string {
 			j.Verdict, j.Took.Round(time.Millisecond), j.Comment)
 	}
 	return strings.TrimRight(b.String(), "\n")
-}
-
-// refinementText describes the result of trace validation.
-func (o *Outcome) refinementText() string {
-	if o.WrongStep() != nil {
-		return o.WrongStep().Error()
-	}
-	return fmt.Sprintf("the specification allows each of %s steps, and the state after it",
-		Thousands(o.Steps))
 }

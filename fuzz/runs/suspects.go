@@ -11,6 +11,11 @@ import (
 	"multipaxos/internal/system/stall"
 )
 
+// A report is more useful if it says where to look. This file adds suspects to the finding of a
+// violation: the functions of the protocol that are most likely at fault. For a panic, they come
+// from the stack. For a cluster that is stuck, they come from its symptoms, such as a timer that
+// should be pending and is not. Package suspect knows which code each symptom points to.
+
 // findingOf describes a violation. For a panic or a stuck cluster, it names the code at fault.
 func (o *Outcome) findingOf(x *sim.Violation) tracepage.Finding {
 	f := tracepage.Finding{Property: x.Property, Event: x.Event, Text: x.Detail}
@@ -19,7 +24,8 @@ func (o *Outcome) findingOf(x *sim.Violation) tracepage.Finding {
 	}
 
 	frames := suspect.Frames(x.Stack)
-	switch isStuck := slices.Contains([]string{sim.Progress, "Liveness", "Budget"}, CheckOf(x.Property)); {
+	isStuck := slices.Contains([]string{sim.Progress, "Liveness", "Budget"}, CheckOf(x.Property))
+	switch {
 	case len(frames) > 0:
 		for _, frame := range frames {
 			f.Stack = append(f.Stack, frame.String())
@@ -35,6 +41,7 @@ func (o *Outcome) findingOf(x *sim.Violation) tracepage.Finding {
 	return f
 }
 
+// symptomsOf returns the facts about a stuck cluster that point to code.
 func symptomsOf(r *probe.Report) (s suspect.Stuck) {
 	for _, t := range r.LostTimers {
 		s.LostTimers = append(s.LostTimers, suspect.Timer{Role: t.Role, Kind: t.Kind, Flag: t.Flag})

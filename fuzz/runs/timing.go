@@ -10,6 +10,14 @@ import (
 	"multipaxos/impl/sim/probe"
 )
 
+// A protocol can be safe, answer every call in the end, and still be far too slow. This file has
+// the limits of virtual time that a simulation must keep: how long the cluster may be silent during
+// faults, how long it may take to recover, and how long a call may take without faults.
+//
+// The limits on silence and on a call have two values. The tight one is the default, and comes from
+// measured runs. With Simulation.WorstCase, the limit is what the protocol's timers allow, which a
+// probe.Situation computes.
+
 // Timing properties of a complete run. They are checked only for small clusters, because members
 // are admitted one at a time, and not for schedules, which may delay messages arbitrarily.
 const (
@@ -18,6 +26,7 @@ const (
 	Fairness    = "Fairness"    // without faults, no client starves
 )
 
+// The limits apply to clusters of up to this many nodes and clients.
 const smallNodes, smallClients = 7, 10
 
 // These tight limits apply unless Simulation.WorstCase is set.
@@ -60,7 +69,7 @@ func (s Simulation) maxSilence(f sim.Faults) time.Duration {
 func (s Simulation) worstSilence(f sim.Faults) time.Duration {
 	minority := (s.Nodes - 1) / 2
 	worst := probe.Situation{Delay: probe.BoundedDelay, Nodes: s.Nodes, Cut: true, Outside: minority, Rivals: minority,
-		Trial: math.MaxInt64} // Limit takes the longest trial instead.
+		Trial: math.MaxInt64} // Limit reduces this to the longest time that a ballot can get.
 	if f.Members {
 		worst.Changes = 1
 	}
@@ -93,10 +102,12 @@ func (o *Outcome) checkTiming() *sim.Violation {
 	}
 	switch {
 	case o.Nodes > smallNodes || o.Clients > smallClients:
+		return nil
 	case o.Healing > o.maxRecovery():
 		return broken(Recovery, "recovery took %.1f s after the faults ended, want at most %v",
 			o.Healing.Seconds(), o.maxRecovery())
 	case o.Faults != sim.Faults{}:
+		return nil // The other limits apply only without faults.
 	case o.ElectionSpan > electionBound && !o.WorstCase:
 		return broken(OneElection, "%d elections in a run without faults", o.Elections)
 	case o.LongestCall > o.maxCall():

@@ -24,9 +24,9 @@ const (
 // longLife is a Scheduler that injects no faults until enough commands have returned, and then
 // crashes each node.
 type longLife struct {
-	commands int
-	acts     int
-	killed   int
+	commands int // the number of responses after which the crashes begin
+	acts     int // the scheduling choices since then
+	killed   int // the nodes that have crashed
 }
 
 func (l *longLife) Next(v sim.View) (sim.Act, bool) {

@@ -9,13 +9,17 @@ import (
 	"multipaxos/impl/trace"
 )
 
+// A run usually ends at the first violated invariant, before any client has noticed. With
+// Checks.KeepGoing it goes on, to show what the bug does to a client. This file checks the history
+// after each response of such a run, and ends the run at the first response that is wrong.
+//
+// It checks as a client would, by calls and responses alone. The check at the end of an ordinary
+// run is stricter: it also fails a linearizable history that contradicts the decided slots.
+
 // Linearizability is the property that a sequential order of the operations explains all responses.
 const Linearizability = "Linearizability"
 
-// A responseChecker ends a run at the first response that makes its history non-linearizable.
-//
-// It checks as a client would, by calls and responses alone. The checks of ordinary runs are
-// stricter: they also fail a linearizable history that contradicts the decided slots.
+// A responseChecker finds the first response that makes a history non-linearizable.
 type responseChecker struct {
 	history  *linear.Recorder
 	trace    *trace.Recorder // nil if the run is not traced
@@ -35,7 +39,8 @@ func (c *responseChecker) check(calls int) {
 	if c.wrong != nil {
 		return
 	}
-	if c.responses++; calls-c.responses > maxUnanswered {
+	c.responses++
+	if calls-c.responses > maxUnanswered {
 		return
 	}
 	h := c.history.History()
@@ -45,7 +50,7 @@ func (c *responseChecker) check(calls int) {
 		maskEvicted(masked.Events, c.sessions)
 		h = &masked
 	}
-	// The certificate takes linear time, and clears almost all histories.
+	// Trying the order of the slots takes linear time, and clears almost all histories.
 	if verdict, _ := linear.Certificate(h, c.options); verdict == linear.Linearizable {
 		return
 	}

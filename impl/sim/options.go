@@ -24,8 +24,8 @@ type Shape struct {
 	Joiners int // this many nodes, the last ones, are not initial members and join the running cluster
 
 	// Learners uses the choices that a node's life cycle leaves to its driver: learners defer their
-	// votes for a while and get copies of the leader's messages, and the retained log varies between
-	// checkpoints, from nothing to twice Window.
+	// votes for a while and get copies of the leader's messages, and the retained log varies
+	// between checkpoints, from nothing to twice Window.
 	Learners bool
 
 	Clients    int // the number of concurrent clients; client i starts at node i mod Nodes
@@ -57,7 +57,8 @@ const (
 	// maxClients is the maximum of Shape.Clients. That many clients take about 50 MB.
 	maxClients = 100_000
 
-	// maxWindow exceeds the slots of any run, and is small enough to add to a slot without overflow.
+	// maxWindow exceeds the slots of any run, and is small enough to add to a slot without
+	// overflow.
 	maxWindow = 1 << 30
 )
 
@@ -66,7 +67,7 @@ type Options struct {
 	Shape // the fault Members overrides its Alpha and Joiners: see [Options.Membership]
 	DroppedRules
 
-	Faults     Faults
+	Faults     Faults        // the classes of random faults to inject
 	Lasting    []Lasting     // long faults at fixed times
 	Busy       bool          // clients have no think time between calls
 	Limit      time.Duration // virtual time after which faults end at the latest; 0 means 30 minutes
@@ -78,8 +79,8 @@ type Options struct {
 	// chooses only operations.
 	Scheduler Scheduler
 
-	// Probe, if not nil, checks progress between the end of the schedule and that of the faults. The
-	// clients of all probes call ProbeWrite and ProbeRead.
+	// Probe, if not nil, checks progress between the end of the schedule and that of the faults.
+	// The clients of all probes call ProbeWrite and ProbeRead.
 	Probe                 *probe.Plan
 	ProbeWrite, ProbeRead string
 
@@ -95,12 +96,12 @@ type Options struct {
 	// Result has the first violation of each property.
 	Until func() bool
 
-	NewMachine func() paxos.Machine
+	NewMachine func() paxos.Machine                       // creates the state machine of a node
 	Next       func(c Chooser, client int) (input string) // draws a client's next operation
 	Reads      func(input string) bool                    // selects operations for quorum reads; may be nil
 
-	Observer Observer        // may be nil
-	Trace    *trace.Recorder // may be nil
+	Observer Observer        // gets the calls and responses; may be nil
+	Trace    *trace.Recorder // gets every step; may be nil
 	Watch    stall.Watch     // limits the real time of a step
 }
 
@@ -167,6 +168,7 @@ func (o *Options) Membership() (alpha paxos.Slot, joiners int) {
 	return paxos.Slot(o.Alpha), o.Joiners
 }
 
+// members returns the IDs of all nodes, with the joiners last.
 func (o *Options) members() (list []paxos.NodeID) {
 	for a := paxos.NodeID(1); int(a) <= o.Nodes; a++ {
 		list = append(list, a)
@@ -174,4 +176,5 @@ func (o *Options) members() (list []paxos.NodeID) {
 	return list
 }
 
+// configID is the ID of the simulated cluster.
 const configID paxos.ConfigID = 1

@@ -13,6 +13,10 @@ import (
 	"multipaxos/internal/text/textfile"
 )
 
+// The main run of the demo has thousands of steps, too many to follow. This file adds a small run
+// to read first: three nodes form a cluster and execute three transfers, and the leader crashes
+// before the third. A handwritten scheduler makes one thing happen at a time.
+
 // smallCluster has a client at each node. With this seed, the call of each is a transfer.
 var smallCluster = runs.Schedule{Machine: "bank", Nodes: 3, Clients: 3, Operations: 3, Seed: 25}
 
@@ -60,15 +64,17 @@ func DrawSmall(out io.Writer, dir string) (failure string, err error) {
 	return o.Failure(), nil
 }
 
-// failover schedules one thing at a time: the nodes form a cluster, two clients call, the leader
-// crashes, and the third client calls.
+// failover is the sim.Scheduler of the small run: the nodes form a cluster, two clients call, the
+// leader crashes, and the third client calls. It delivers all messages in flight before anything
+// else.
 type failover struct{ hasCrashed bool }
 
 func (f *failover) Next(v sim.View) (sim.Act, bool) {
 	if _, ok := v.Target(sim.Act{Kind: sim.Deliver}); ok {
 		return sim.Act{Kind: sim.Deliver}, true
 	}
-	// A node that has yet to join asks again at once, which spares the reader the others' idle timers.
+	// A node that has yet to join asks again at once, which spares the reader the others' idle
+	// timers.
 	for i := range v.Len() {
 		if p := v.Pending(i); p.Kind == sim.Alarm && v.Node(p.Node).Replica == nil {
 			return sim.Act{Kind: sim.Step, Which: uint8(i)}, true
@@ -76,10 +82,10 @@ func (f *failover) Next(v sim.View) (sim.Act, bool) {
 	}
 	switch {
 	case len(v.Waiting()) > 0:
-		return sim.Act{Kind: sim.Fire}, true
+		return sim.Act{Kind: sim.Fire}, true // A call is open, and only a timer can help it.
 	case v.Responses() == smallCluster.Operations-1 && !f.hasCrashed:
 		f.hasCrashed = true
 		return sim.Act{Kind: sim.Kill}, true // N1, which leads a new cluster
 	}
-	return sim.Act{Kind: sim.Turn}, !v.Idle()
+	return sim.Act{Kind: sim.Turn}, !v.Idle() // The next client calls.
 }

@@ -1,6 +1,7 @@
-// Package faultyroles has test helpers for the packages below fuzz: faulty roles, and random input.
+// Package faultyroles has roles of the protocol with a planted bug. A checker that has never failed
+// may be checking nothing, so tests run a cluster with these roles, and require a failure.
 //
-// It serves only this module's tests.
+// The package also has [RandomBytes], from which tests and the fuzzer's corpus make their inputs.
 package faultyroles
 
 import (
@@ -10,7 +11,7 @@ import (
 	"multipaxos/impl/sim"
 )
 
-// Plants are roles with a bug in the Acceptor, by name.
+// Plants has sets of roles with a planted bug in the Acceptor, by the name of the bug.
 var Plants = map[string]paxos.Constructors{
 	"forgetful": withAcceptor(func(a *paxos.Acceptor) paxos.Role { return forgetful{a} }),
 	"pliant":    withAcceptor(func(a *paxos.Acceptor) paxos.Role { return pliant{a} }),
@@ -57,10 +58,11 @@ func Endless(t interface{ Cleanup(func()) }, slot paxos.Slot) paxos.Constructors
 	return withAcceptor(func(a *paxos.Acceptor) paxos.Role { return endless{a, slot, over} })
 }
 
+// endless is an Acceptor that never returns from an Accept for one slot.
 type endless struct {
 	*paxos.Acceptor
 	slot paxos.Slot
-	over *atomic.Bool
+	over *atomic.Bool // the test has ended
 }
 
 func (e endless) Deliver(out *paxos.Out, from paxos.Address, m paxos.Message) {

@@ -7,6 +7,14 @@ import (
 	"multipaxos/impl/workload"
 )
 
+// This file lets users run the checks on a state machine of their own. A workload is such a machine
+// together with a generator of its operations. Three packages look up machines by name: workload
+// for the runs, refine for trace validation, and linear for the histories. Register tells all
+// three.
+//
+// A built-in machine has an independent sequential model, with which linear compares the responses.
+// A user's machine has none, so a separate instance of the machine serves as its model.
+
 // Register makes a state machine and its client operations available under a name: to simulations
 // and schedules, and so to soaks and searches, and to the checkers of traces, journals and
 // histories. create must return a new workload for each run. Registering a name again replaces its
@@ -32,6 +40,7 @@ func withOneInitialState(create func() paxos.Machine) func() paxos.Machine {
 	}
 }
 
+// A keyer names the key that an operation uses, so that the checker can treat each key separately.
 type keyer interface{ Key(input string) string }
 
 // modelOf returns a machine for the linearizability checker. The checker asks the machine which
@@ -48,6 +57,7 @@ func modelOf(w workload.Workload) linear.Machine {
 	return model
 }
 
+// A readOnlyModel adds the method ReadOnly to a machine.
 type readOnlyModel struct {
 	linear.Machine
 	readOnly func(input string) bool
@@ -58,6 +68,7 @@ func (m readOnlyModel) ReadOnly(input string) bool { return m.readOnly(input) }
 // UnwrapMachine lets the checker find the machine's other optional methods.
 func (m readOnlyModel) UnwrapMachine() linear.Machine { return m.Machine }
 
+// A keyedModel is a readOnlyModel that keeps the machine's method Key.
 type keyedModel struct {
 	readOnlyModel
 	keyer

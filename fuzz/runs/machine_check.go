@@ -13,12 +13,16 @@ import (
 	"multipaxos/impl/workload"
 )
 
+// A run can fail because of its state machine, for example if the machine is not deterministic, and
+// the other checkers would then blame the protocol. This file tells the two apart. It takes the
+// operations of a run in the order in which the cluster executed them, and has package machinecheck
+// apply them to the machine alone. A step here is one such operation, not a step of a node.
+
 // CheckMachine checks the rules of a state machine and the workload's invariant on the operations
 // of the run, without a cluster. A built-in machine must also agree with its model. The error names
 // the rule, with a few commands that break it.
 //
-// The other checkers cannot tell the state machine's mistakes from those of the protocol.
-// Call CheckMachine before you act on their verdict.
+// Call CheckMachine before you act on the verdict of the other checkers.
 func (o *Outcome) CheckMachine() error {
 	w, err := workload.New(o.Machine)
 	if err != nil || o.History == nil {
@@ -29,24 +33,26 @@ func (o *Outcome) CheckMachine() error {
 
 func (o *Outcome) checkMachine(w workload.Workload) error {
 	isBuiltIn := slices.Contains(workload.Machines, o.Machine)
-	c := machinecheck.Checker{New: w.NewMachine, Invariant: w.Invariant, Reused: w.SharedState, WaitForClock: !isBuiltIn}
+	c := machinecheck.Checker{
+		New: w.NewMachine, Invariant: w.Invariant, Reused: w.SharedState, WaitForClock: !isBuiltIn,
+	}
 	if isBuiltIn {
 		c.Model = func(steps []machinecheck.Step) int {
-			wrong, _ := firstWrongStep(w, steps)
+			wrong, _ := firstWrongOutput(w, steps)
 			return wrong
 		}
 	}
 	err := c.Check(o.machineSteps())
 	if v, ok := errors.AsType[*machinecheck.Violation](err); ok && v.Rule == machinecheck.RuleModel {
-		_, want := firstWrongStep(w, v.Steps)
+		_, want := firstWrongOutput(w, v.Steps)
 		v.Detail = fmt.Sprintf("the model in checker/internal/sequential/%s.go wants %s", w.Machine, want)
 	}
 	return err
 }
 
-// firstWrongStep returns the first call that the model of a built-in machine rejects, or -1, and
+// firstWrongOutput returns the first call that the model of a built-in machine rejects, or -1, and
 // the response that the model wants.
-func firstWrongStep(w workload.Workload, steps []machinecheck.Step) (index int, want string) {
+func firstWrongOutput(w workload.Workload, steps []machinecheck.Step) (index int, want string) {
 	r := linear.NewRecorder(linear.Header{Machine: w.Machine, Initial: w.NewMachine().Snapshot()})
 	for i, step := range steps {
 		slot, respond := uint64(i+1), r.Return
@@ -81,16 +87,16 @@ func (o *Outcome) checkInvariant(w workload.Workload) *sim.Violation {
 	return &sim.Violation{Property: "Invariant", Detail: reason}
 }
 
-// machineSteps returns the commands in the order of their slots, and each query where it was
+// machineSteps returns the commands in the order of their slots, and each quorum read where it was
 // answered. The inputs are those of the clients, so that a bug of the protocol cannot invent or
 // repeat one.
 func (o *Outcome) machineSteps() []machinecheck.Step {
-	type placed struct {
-		position uint64 // twice the slot, less one for a query
+	type operation struct {
+		position uint64 // twice the slot for a command; a read comes just before the slot Event.Before
 		kind     machinecheck.Kind
 		input    string
 	}
-	var all []placed
+	var all []operation
 	inputs := map[[2]uint64]string{} // by client and sequence number
 	executed := map[uint64]uint64{}  // the last sequence number of each client
 	for i := range o.History.Events {
@@ -99,16 +105,16 @@ func (o *Outcome) machineSteps() []machinecheck.Step {
 		case e.Kind == linear.Call:
 			inputs[call] = e.Input
 		case e.Kind == linear.Return && e.Before != 0:
-			all = append(all, placed{2*e.Before - 1, machinecheck.Read, inputs[call]})
+			all = append(all, operation{2*e.Before - 1, machinecheck.Read, inputs[call]})
 		case e.Kind == linear.Decided && e.Seq > executed[e.Client]:
 			if input, called := inputs[call]; called {
-				all = append(all, placed{2 * e.Slot, machinecheck.Apply, input})
+				all = append(all, operation{2 * e.Slot, machinecheck.Apply, input})
 				executed[e.Client] = e.Seq
 				delete(inputs, call)
 			}
 		}
 	}
-	slices.SortStableFunc(all, func(a, b placed) int { return cmp.Compare(a.position, b.position) })
+	slices.SortStableFunc(all, func(a, b operation) int { return cmp.Compare(a.position, b.position) })
 
 	steps := make([]machinecheck.Step, len(all))
 	for i, p := range all {

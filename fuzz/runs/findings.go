@@ -10,15 +10,20 @@ import (
 	"multipaxos/impl/trace/ballots"
 )
 
-// Judged returns the verdict in the form that programs and the trace page read. open opens the
-// trace of the run.
+// This file turns the failures of an [Outcome] into findings, the form in which verdict.json and
+// the trace page have them. A finding names a violated property and the event of the trace at which
+// it shows. The findings say more than Outcome.Failures, because they may read the trace again: for
+// example, they include the step that decided a slot twice, which the simulator does not see.
+//
+// Harm is a failure that matters in any design. A rule is something that only today's design keeps.
+
+// Judged returns the findings of the run, with a title. open opens its trace.
 func (o *Outcome) Judged(open func() (*trace.Reader, error)) (tracepage.Verdict, error) {
 	v := tracepage.Verdict{Title: tracepage.AllWell, Command: o.Command()}
 	if o.WrongStep() != nil {
 		v.Findings = append(v.Findings, tracepage.WrongStep(o.WrongStep()))
 	}
-	showsHarm := o.ShowsHarm()
-	if showsHarm { // the dropped rules are then steps on the way to it
+	if o.ShowsHarm() { // The dropped rules that the run broke are then steps on the way to the harm.
 		for _, x := range o.Rules {
 			if x.Event != 0 {
 				v.Findings = append(v.Findings, tracepage.Finding{Property: x.Property, Event: x.Event, Text: x.Detail})
@@ -39,7 +44,7 @@ func (o *Outcome) Judged(open func() (*trace.Reader, error)) (tracepage.Verdict,
 	if x := o.WrongResponse(); x != nil {
 		v.Findings = append(v.Findings, tracepage.Finding{Property: x.Property, Event: x.Event, Time: o.Virtual,
 			Text: x.Detail})
-		report = nil
+		report = nil // It would report the same response again.
 	}
 	if v, err = v.With(report, open); err != nil {
 		return v, err
@@ -66,7 +71,7 @@ func BreaksOnlyRules(v tracepage.Verdict) bool {
 }
 
 // withConflict adds the step in which a slot is first decided twice, if there is one. The simulator
-// notices that only when a node executes the second value, which may be much later, or never.
+// notices it only when a node executes the second value, which may be much later, or never.
 // Until a client or a node is misled, only the rule OneValueChosen is broken.
 func (o *Outcome) withConflict(findings []tracepage.Finding,
 	open func() (*trace.Reader, error)) ([]tracepage.Finding, error) {
@@ -86,13 +91,15 @@ func (o *Outcome) withConflict(findings []tracepage.Finding,
 	}
 	c := run.Conflict
 	findings = slices.DeleteFunc(findings, func(f tracepage.Finding) bool {
-		return f.Property == ballots.Agreement && (f.Event == 0 || f.Event >= c.Event)
+		isEarlier := f.Event != 0 && f.Event < c.Event
+		return f.Property == ballots.Agreement && !isEarlier // the conflict replaces it
 	})
 	if slices.ContainsFunc(findings, func(f tracepage.Finding) bool { return f.Property == ballots.Agreement }) {
 		return findings, nil // a node has executed a value that was never decided
 	}
 	conflict := tracepage.Finding{Property: ballots.Agreement, Event: c.Event, Time: c.Time, Text: c.Text}
-	isMisled := o.ShowsHarm() && o.Stuck == nil || slices.Contains(o.BrokenInvariants(), ballots.Agreement)
+	harmsSafety := o.ShowsHarm() && o.Stuck == nil
+	isMisled := harmsSafety || slices.Contains(o.BrokenInvariants(), ballots.Agreement)
 	if !isMisled {
 		conflict.Property = OneValueChosen
 	}

@@ -7,29 +7,33 @@ import (
 	"multipaxos/impl/workload"
 )
 
-// Palette maps fuzzer bytes to kinds of acts (scheduling choices). A kind that is listed twice is
-// twice as likely. The first must be Step, so that zero bytes give a run without faults.
+// This file has the binary form of a [Schedule], which lets a fuzzer mutate a run. Any bytes are a
+// valid schedule, because each value is taken modulo its range.
 //
-// An encoded schedule begins with a header of 7 bytes: nodes, machine, clients, operations,
-// checkpoint and window (4 bits each), and the seed. Each act takes 3 bytes: kind, which, how.
-// Values are taken modulo their range, so any input is valid. A short header is padded with zeros,
-// and an incomplete last act is ignored.
+// The form begins with a header: a byte each for the nodes, the machine, the clients and the
+// operations, four bits each for Checkpoint and Window, and two bytes for the seed. Then each act,
+// or scheduling choice, takes three bytes: its Kind, Which and How. A short header is padded with
+// zeros, and an incomplete last act is ignored.
+
+// A Palette lists the kinds of acts that a fuzz target uses: the first byte of an encoded act is an
+// index into it. A kind that is listed twice is twice as likely. The first kind must be Step, so
+// that zero bytes give a run without faults.
 type Palette []sim.ActKind
 
 const (
-	HeaderBytes = 7
-	ActBytes    = 3
+	HeaderBytes = 7 // the size of the header
+	ActBytes    = 3 // the size of each act
 
 	readsBit = 0x80 // sets Schedule.Reads; part of the machine byte
 
-	fuzzedOperations = 64 // upper limit: many short runs find more than a few long ones
+	fuzzedOperations = 64 // the most operations; many short runs find more than a few long ones
 )
 
-// clusterSizes is indexed by the first byte.
+// clusterSizes has the number of nodes for each value of the first byte.
 var clusterSizes = []int{3, 5, 4, 7, 2, 1, 6}
 
-// AllActs has the kinds of acts up to Abandon, weighted towards triggering a pending event.
-// Changing it would change the meaning of existing fuzz inputs.
+// AllActs has the kinds of acts from Step to Abandon, and favors those that trigger a pending
+// event. Changing it would change the meaning of existing fuzz inputs.
 var AllActs = Palette{
 	sim.Step, sim.Deliver, sim.Fire, sim.Turn, sim.Torn, sim.Cut, sim.Drop, sim.Duplicate, sim.Delay, sim.Partition,
 	sim.Mend, sim.Kill, sim.Wipe, sim.Restart, sim.Skew, sim.Retry, sim.Abandon,

@@ -11,6 +11,10 @@ import (
 	"multipaxos/internal/text/textfile"
 )
 
+// This file writes and reads the text form of a [Schedule], which [ParseSchedule] shows by example.
+// The text has a line for each setting, in a fixed order, and then a line for each act, that is,
+// for each scheduling choice. Users keep such files, so a new setting must be optional.
+
 const scheduleVersion = "schedule 1"
 
 // String writes the schedule as ParseSchedule reads it.
@@ -129,14 +133,17 @@ func newScheduleParser(name, text string) (*scheduleParser, error) {
 
 func linesOf(text string) []string { return strings.Split(strings.TrimSuffix(text, "\n"), "\n") }
 
+// A scheduleParser reads the text line by line. It keeps only the first error, so its methods need
+// not return one. repro.go uses it for the choices of a simulation too.
 type scheduleParser struct {
-	name  string
+	name  string // the name of the file, for errors
 	lines []string
-	line  int // the number of the line read last, from 1
-	s     Schedule
-	err   error // the first error
+	line  int      // the number of the line read last, from 1
+	s     Schedule // what has been read so far
+	err   error    // the first error
 }
 
+// parse reads a whole schedule into p.s.
 func (p *scheduleParser) parse() {
 	if text := p.nextLine(); text != scheduleVersion {
 		p.fail("expected %q, got %q", scheduleVersion, text)
@@ -329,9 +336,11 @@ func Explain(s Schedule) (string, error) {
 	return s.text(e.comments), nil
 }
 
+// An explainer is a Scheduler that follows a list of acts, and describes the event that each
+// selects.
 type explainer struct {
 	follower
-	comments map[int]string
+	comments map[int]string // by the index of the act
 }
 
 func (e *explainer) Next(v sim.View) (sim.Act, bool) {

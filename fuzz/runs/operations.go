@@ -1,0 +1,84 @@
+package runs
+
+import (
+	"math/rand/v2"
+	"sync"
+
+	gofuzz "github.com/google/gofuzz"
+
+	"multipaxos/impl/sim"
+	"multipaxos/impl/workload"
+)
+
+// This file generates the operations that the clients of a schedule call. Shrinking removes acts,
+// which changes the order in which the clients call. If they shared one random source, each removal
+// would also change their operations. So every client has a source of its own, seeded from
+// Schedule.Seed, or follows its script in Schedule.Calls. An act is one scheduling choice.
+
+// An operationSource gives the clients of one run their operations.
+type operationSource struct {
+	Schedule
+	workload workload.Workload
+	choosers []*operationChooser // by client; nil until its first call
+	issued   [MaxClients]int     // number of scripted calls made, by client
+}
+
+// next returns the client's next operation. The clients that a run adds at its end only read.
+func (s *operationSource) next(_ sim.Chooser, client int) string {
+	if client >= s.Clients {
+		return s.workload.Read
+	}
+	if s.Calls != nil {
+		if client >= len(s.Calls) || s.issued[client] == len(s.Calls[client]) {
+			return s.workload.Read
+		}
+		n := s.issued[client]
+		s.issued[client]++
+		return s.Calls[client][n].input(client, n)
+	}
+	if s.choosers[client] == nil {
+		s.choosers[client] = newOperationChooser(uint64(s.Seed)*MaxClients + uint64(client))
+	}
+	return s.workload.Next(s.choosers[client], client)
+}
+
+// An operationChooser is the sim.Chooser from which the workload draws one client's operations.
+type operationChooser struct {
+	source gofuzz.Continue
+
+	// variety limits each choice among a few alternatives, such as accounts, keys or values. The
+	// less variety the clients have, the more their operations conflict.
+	variety int
+}
+
+// maxVariety is the largest number of alternatives to which variety applies.
+const maxVariety = 8
+
+// fuzzers are reused, because creating a gofuzz.Fuzzer takes longer than running ten operations.
+var fuzzers = sync.Pool{New: func() any {
+	return gofuzz.NewWithSeed(0).Funcs(func(d *operationChooser, c gofuzz.Continue) {
+		d.source, d.variety = c, 1+c.Intn(maxVariety)
+	})
+}}
+
+func newOperationChooser(seed uint64) *operationChooser {
+	fuzzer := fuzzers.Get().(*gofuzz.Fuzzer)
+	defer fuzzers.Put(fuzzer)
+	d := &operationChooser{}
+	fuzzer.RandSource(pcgSource{rand.NewPCG(seed, 0)}).Fuzz(d)
+	return d
+}
+
+func (d *operationChooser) Choose(n int) int {
+	if n <= maxVariety {
+		n = min(n, d.variety)
+	}
+	return d.source.Intn(n)
+}
+
+// pcgSource adapts PCG, which is cheap to seed, to the rand.Source that gofuzz takes.
+type pcgSource struct{ *rand.PCG }
+
+func (q pcgSource) Int63() int64 { return int64(q.Uint64() >> 1) }
+
+func (q pcgSource) Seed(s int64) { q.PCG.Seed(uint64(s), 0) }

@@ -1,0 +1,94 @@
+package runs
+
+import (
+	"errors"
+	"io"
+	"time"
+
+	"multipaxos/impl/sim"
+	"multipaxos/impl/workload"
+)
+
+// This file runs a [Schedule]. Before each event, the simulator asks a sim.Scheduler for an act:
+// the choice of what happens next. Schedule.Run takes the acts from the schedule's list, and a
+// search passes a Scheduler that invents them. Either way, the schedule becomes a Simulation
+// without random faults, and gets the same checks as any other: see run.go.
+
+// searchTimeout limits Porcupine's search for an order of the operations. That search only confirms
+// the check by slots, and takes either about a millisecond or far too long. The limit is low
+// because Go's fuzzer kills a target after 10 s, and on instrumented code a search on a bank's
+// history takes over ten times its limit.
+const searchTimeout = 100 * time.Millisecond
+
+// Budget is the number of steps and acts after which a run violates the property Budget. A stalled
+// cluster of seven nodes uses a tenth of it.
+const Budget = 200_000
+
+// Follow returns a Scheduler that follows a list of acts.
+func Follow(acts []sim.Act) sim.Scheduler { return &follower{acts: acts} }
+
+type follower struct {
+	acts []sim.Act
+	next int // the index of the next act
+}
+
+func (f *follower) Next(sim.View) (sim.Act, bool) {
+	if f.next == len(f.acts) {
+		return sim.Act{}, false
+	}
+	f.next++
+	return f.acts[f.next-1], true
+}
+
+// Run runs and checks the schedule. traceTo may be nil. A failed check is reported in the Outcome,
+// not as an error.
+func (s Schedule) Run(traceTo io.Writer) (*Outcome, error) {
+	s = s.Canonical()
+	if err := s.Validate(); err != nil {
+		return nil, err
+	}
+	return s.RunWithin(Budget, Follow(s.Acts), traceTo)
+}
+
+// RunBy is Run with acts that a Scheduler decides, instead of the schedule's own.
+func (s Schedule) RunBy(scheduler sim.Scheduler, traceTo io.Writer) (*Outcome, error) {
+	if err := s.Validate(); err != nil {
+		return nil, err
+	}
+	return s.RunWithin(Budget, scheduler, traceTo)
+}
+
+// RunWithin is RunBy with another step budget. It does not enforce the limits of a schedule's
+// forms.
+func (s Schedule) RunWithin(budget int, scheduler sim.Scheduler, traceTo io.Writer) (*Outcome, error) {
+	w, err := workload.New(s.Machine)
+	if err != nil {
+		return nil, err
+	}
+	operations := &operationSource{Schedule: s, workload: w, choosers: make([]*operationChooser, s.Clients)}
+	simulation := Simulation{
+		Shape: s.Shape, Checks: s.Checks, Machine: s.Machine, Reads: s.Reads, Seed: uint64(s.Seed),
+		SearchTimeout: searchTimeout, RepeatCommand: scheduleCommand,
+	}
+	var write string
+	if s.Probe != nil || s.ProbeEvery > 0 {
+		if write, err = probeWrite(s.Machine); err != nil {
+			return nil, err
+		}
+	}
+	// The limit grows for long runs such as LongLife, where an operation takes 4 ms of virtual
+	// time.
+	faultsLimit := max(30*time.Minute, time.Duration(s.Operations)*10*time.Millisecond)
+	outcome, err := simulation.run(w, sim.Options{
+		Probe: s.Probe, ProbeWrite: write, ProbeRead: w.Read, ProbeEndless: s.ProbeEndless, AskAhead: s.AskAhead,
+		Next: operations.next, Scheduler: scheduler, MaxSteps: budget, Until: s.Until,
+		Limit: faultsLimit,
+	}, &sim.Recorded{}, traceTo, nil)
+	if stalled := (*Stalled)(nil); errors.As(err, &stalled) {
+		return nil, stalled.saveSchedule(s, scheduler)
+	}
+	if outcome != nil {
+		outcome.Schedule = &s
+	}
+	return outcome, err
+}
