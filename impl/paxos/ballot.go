@@ -27,8 +27,8 @@ func (n *Node) nextBallot(after uint64) Ballot {
 	return Ballot{N: number, Leader: n.Self}
 }
 
-// round counts the ballots of one incarnation: it rises by one from each to the next, except from
-// 9999 to 10000.
+// round returns a number that rises by one from each ballot of an incarnation to its next, except
+// from 9999 to 10000. Elections use it to rotate the order of the candidates.
 func (b Ballot) round() uint64 {
 	if b.N < ballotStride {
 		return b.N

@@ -5,7 +5,9 @@ import (
 	"sort"
 )
 
-// byClient is a multimap from clients to values. Each client's values are in insertion order.
+// byClient is a multimap from clients to values. A node uses it to find a client's Requesters and
+// proposals without visiting those of all clients. It is a slice sorted by client, because the
+// order of a Go map would make runs differ. Each client's values are in insertion order.
 type byClient[T comparable] []clientValue[T]
 
 type clientValue[T comparable] struct {

@@ -5,22 +5,31 @@ import (
 	"slices"
 )
 
-// This file starts and stops a node's roles, and passes messages and timers to them. Invariants:
+// This file starts and stops a node's roles, and passes messages and timers to them.
+//
+// The specification does this in one CASE, NodeDeliver in spec/MultiPaxos.tla, where a role is just
+// a field of the node. Node.deliver is that CASE, together with the type switches in deliver.go.
+// The rest of this file is what only a running program needs:
+//
+//   - A timer must find the role that set it, so each role has an ID.
+//   - A node may have thousands of Commanders and Requesters, which are called its workers. They
+//     are indexed, so that a message does not visit all of them.
+//   - Tests replace roles by faulty ones, so each role is created by a constructor in Config.Roles,
+//     and is called through the interface Role.
+//
+// Invariants:
 //
 //   - Role IDs ascend in starting order, and are not reused within a run, so the timer of a role
 //     that has stopped reaches no other role.
 //   - The running Scout and Commanders are those that the Leader points to. One that outlived its
 //     ballot would go on sending and counting in it.
-//
-// A node may have thousands of Commanders and Requesters, its workers. They are indexed, so that a
-// message does not visit all of them.
 
 // RoleID identifies a role within one run of a node, from start to crash. Each command uses up
 // several IDs, so 32 bits would last only days.
 type RoleID uint64
 
-// Role is a part that a node plays. A replacement gets every message that this package's role of
-// the same kind handles.
+// Role is a part that a node plays, such as Acceptor. If a test replaces a role, the replacement
+// gets every message that the original handles.
 type Role interface {
 	ID() RoleID
 	// Deliver dispatches m to the role's handler for it, if there is one.
@@ -129,7 +138,7 @@ func (n *Node) stopRequester(q *Requester) {
 	n.stopWorker(q.id)
 }
 
-// fire calls r.Fire. The timers that it sets are r's, and later ones are the caller's again.
+// fire calls r.Fire, and makes r the owner of the timers that are set during that call.
 func (n *Node) fire(out *Out, r Role, kind TimerKind) {
 	running := out.role
 	out.role = r.ID()

@@ -6,10 +6,11 @@
 // uses no goroutine, lock, clock, random source, I/O or map order, so the same code runs in the
 // simulator, the explorer, the fuzzer and a real cluster.
 //
-// One step is one call of [NewNode], [Node.Receive], [Node.Fire], [Node.Invoke], [Node.Read],
-// [Node.AskAhead], [Node.Campaign], [Node.Remove], [Node.WriteState] or [Node.Compact]. Messages
-// between the roles of one node (Invoke, Invoked, Adopted, Accepting, Decided) are handled within
-// the step. All others go through the network, even to the node itself.
+// A step is all that a node does when it starts, or when it handles one message from the network,
+// one timer or one request of its driver. It is one call of [NewNode], [Node.Receive], [Node.Fire],
+// [Node.Invoke], [Node.Read], [Node.AskAhead], [Node.Campaign], [Node.Remove], [Node.WriteState] or
+// [Node.Compact]. Messages between the roles of one node (Invoke, Invoked, Adopted, Accepting,
+// Decided) are handled within the step. All others go through the network, even to the node itself.
 //
 // To replicate a service, use package member, which drives a node on a real disk and network.
 //
@@ -26,7 +27,15 @@
 //
 // On a first reading, assume a fixed membership and a log that is never discarded. Then peers is
 // every node, each quorum in quorum.go is a majority of them, knowsVoters, voteCounts and hasVote
-// are true, and fenced is false. Each extension solves one problem:
+// are true, fenced is false, and lastChangeSlot is 0. You may also skip these calls:
+//
+//	continueCatchup, noticeGap    set timers that ask for missing decisions
+//	noteProgress                  restarts the timeouts of the leader and of the route to it
+//	storeDecision                 writes an executed decision to disk
+//	awaitsExecution, hasRequest   keep a retried command from using up another slot
+//	decidedOther                  keeps a late vote from replacing a stored decision
+//
+// Each extension solves one problem:
 //
 //	follow.go, election.go     the leader fails: heartbeats and elections
 //	trial.go                   candidates preempt each other: growing timeouts
@@ -40,8 +49,8 @@
 //	lifecycle.go               a new disk learns before it votes
 //	read.go                    reads should not need a slot
 //
-// deliver.go and timers.go route messages and timers to the handlers, and node.go runs a step. The
-// other files are data structures and input validation.
+// node.go runs a step, dispatch.go finds the running roles, and deliver.go and timers.go pass
+// messages and timers to their handlers. The other files are data structures and input validation.
 //
 // # Driving a node
 //
@@ -129,9 +138,9 @@
 //	    │ a Commander for every adopted slot, a no-op for every hole
 //	    │──Active──▶ every Replica, each half LeaderTimeout
 //
-// A method whose last parameter is an *Out is an action of the specification:
-// (*Acceptor).HandlePrepare is AcceptorHandlePrepare in spec/MultiPaxos.tla. Helpers
-// take the *Out first.
+// A role's method whose last parameter is an *Out is an action of the specification:
+// (*Acceptor).HandlePrepare is AcceptorHandlePrepare in spec/MultiPaxos.tla. The exception is
+// HandleStalled, which only decides when an election begins. Helpers take the *Out first.
 //
 // The roles and messages follow "Clustering by Consensus" (Mitchell, in 500 Lines or Less), itself
 // after "Paxos Made Moderately Complex" (van Renesse and Altinbuken, 2015). The page

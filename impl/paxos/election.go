@@ -6,7 +6,10 @@ import "time"
 // preempt each other. So a node campaigns when a quorum is stalled, and one that is partitioned,
 // rejoins or restarts disrupts nobody.
 //
-// Each Replica judges the leader by the signs in follow.go:
+// Each Replica judges the leader by the signs of progress in follow.go. It counts time in ticks, of
+// which a leader timeout has stallTicks. The Replica is idle if it waits for no decision. It is
+// stalled if it has seen no progress for a leader timeout, and trusting otherwise. The last column
+// names the function that makes the transition:
 //
 //	state      event                            next state
 //	trusting   stallTicks ticks without a sign  stalled                    watchSilence
@@ -14,9 +17,10 @@ import "time"
 //	any        a decision, or a new ballot      trusting                   trustLeader
 //	any        a heartbeat while it is idle     trusting                   HandleActive
 //
-// A decision counts when it is executed, and a new ballot only if it gets a trial (trial.go). A
-// stalled Replica sends Stalled to all members. Each voter that neither leads nor campaigns counts
-// these reports, unless a ballot is on trial:
+// A decision counts when it is executed. A new ballot counts only if it gets a trial, a time in
+// which to make progress undisturbed (trial.go). A stalled Replica sends Stalled to all members.
+// Each voter that neither leads nor campaigns counts these reports, unless a ballot is on trial.
+// Its campaignPlan then changes as follows:
 //
 //	any        Stalled from a quorum            planned                    HandleStalled
 //	planned    a decision, or a new ballot      calledOff                  trustLeader

@@ -3,27 +3,35 @@ package paxos
 // This file fills gaps: slots that a Replica waits for, but for which the leader has no proposal.
 //
 // A deposed leader may leave votes that its successor has not seen. A read that learns of them
-// waits for their slots, and later commands are proposed above them. AskMissing would fill one
-// such slot in each round trip. It cannot ask for more, because each Propose for a slot that turns
-// out to be decided gets a whole batch of decisions in response.
+// waits for their slots, and later commands are proposed above them. The ordinary catch-up,
+// AskMissing, would fill only one such slot in each round trip. It cannot ask for more, because
+// each Propose for a slot that turns out to be decided gets a whole batch of decisions in response.
 //
-// Only the leader knows which slots have no proposal. So its own Replica fills them, CatchupBatch
-// at a time however long the gap is. Any other Replica just shows where the gap ends, by
-// proposing there. A relay that gets this proposal waits for the slots below it too.
+// Only the leader knows which slots are vacant, that is, have neither a proposal nor a decision. So
+// the leader's own Replica fills them, CatchupBatch at a time. Any other Replica just shows where
+// the gap ends, by proposing there. If that proposal goes to a relay (route.go), the relay waits
+// for the slots below it too.
 //
-//	state    event                                           next state
-//	any      CatchupTimeout                                  watching the slots in use   watchGap
-//	watching a heartbeat shows them all executed             idle                        ruleOutGap
-//	watching CatchupTimeout, and one is still not executed   filling                     watchGap
-//	any      a leader's execution reaches two vacant slots   filling                     noticeGap
-//	filling  GapTimeout                                      proposes, and is as before  FillGap
+// A Replica has two states, which are independent of each other:
 //
-// A Replica is watching while Slot is below dueSlot, and filling while gapPending is set. It begins
-// to fill, and proposes, only if mayHaveGap.
+//   - It is watching while Slot is below dueSlot. The slots below dueSlot were in use at the last
+//     CatchupTimeout, so they should be executed by the next one.
+//   - It is filling while gapPending is set. A GapTimeout is then about to run FillGap.
+//
+// These events change them:
+//
+//	state     event                                          result                   function
+//	any       CatchupTimeout                                 watches the used slots   watchGap
+//	watching  a heartbeat shows those slots executed         stops watching           ruleOutGap
+//	watching  CatchupTimeout                                 starts filling           watchGap
+//	any       a leader's execution reaches two vacant slots  starts filling           noticeGap
+//	filling   GapTimeout                                     proposes, stops filling  FillGap
+//
+// The Replica starts filling, and proposes, only if mayHaveGap is true.
 
-// FillGap proposes for the vacant slots if the local Leader is active, and otherwise for the last
-// slot that the Replica waits for. If a read needs that slot, it names the next one, so that a
-// relay waits for all that the read needs.
+// FillGap proposes for the vacant slots if the local Leader is active. Otherwise it proposes for
+// the last slot that the Replica waits for. If a read needs that slot, it proposes for the next
+// slot instead, so that a relay waits for all slots that the read needs.
 //
 // Spec: ReplicaFillGap.
 func (r *Replica) FillGap(out *Out) {
@@ -48,8 +56,9 @@ func (r *Replica) proposeAgain(out *Out, to Address, slot Slot) {
 	out.Send(to, Propose{Slot: slot, Proposal: p})
 }
 
-// mayHaveGap reports whether AskMissing may not be enough. It is for a single slot, unless a read
-// needs that: a relay ignores its no-op.
+// mayHaveGap reports whether the Replica may need more than AskMissing. That is so if it waits for
+// several slots. It is also so if a read waits for a single slot, because a relay does not forward
+// the no-op of AskMissing.
 //
 // Spec: ReplicaMayHaveGap.
 func (r *Replica) mayHaveGap() bool {
@@ -74,7 +83,8 @@ func (r *Replica) isVacant(slot Slot) bool {
 	return !r.Decided(slot) && !r.node.Leader.Proposals.Has(slot)
 }
 
-// watchGap acts if a slot that was in use at the last CatchupTimeout is still not executed.
+// watchGap handles a CatchupTimeout. If the Replica is still watching, a slot has stayed unexecuted
+// for a whole interval, so it starts filling. Then it watches the slots that are now in use.
 func (r *Replica) watchGap(out *Out) {
 	if r.Slot < r.dueSlot {
 		r.fillSoon(out)
@@ -82,23 +92,25 @@ func (r *Replica) watchGap(out *Out) {
 	r.dueSlot = r.freeSlot()
 }
 
-// ruleOutGap notes that another node has executed the slots below slot. A Replica that merely lags
-// must not ask for later decisions too, which would compete with those that it needs first.
+// ruleOutGap notes that another node has executed the slots below slot. If those include all
+// watched slots, the Replica stops watching: there is no gap, and it merely lags. It must not ask
+// for later decisions too, which would compete with those that it needs first.
 func (r *Replica) ruleOutGap(slot Slot) {
 	if slot >= r.dueSlot {
 		r.dueSlot = 0
 	}
 }
 
-// noticeGap runs after each decision. A leader need not wait for a CatchupTimeout to see that
-// execution has reached a gap.
+// noticeGap runs after each decision, and starts filling if execution has reached a gap. A leader
+// can see that at once, and need not wait for a CatchupTimeout.
 func (r *Replica) noticeGap(out *Out) {
 	if r.hasActiveLeader() && r.isVacant(r.Slot) && r.isVacant(r.Slot+1) {
 		r.fillSoon(out)
 	}
 }
 
-// fillSoon sets a timer for FillGap, which is a step of its own in the specification.
+// fillSoon starts filling. It sets a timer instead of calling FillGap, which is a step of its own
+// in the specification.
 func (r *Replica) fillSoon(out *Out) {
 	if !r.gapPending && r.mayHaveGap() {
 		r.gapPending = true

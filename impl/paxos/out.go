@@ -2,6 +2,12 @@ package paxos
 
 import "time"
 
+// This file has the output of a step.
+//
+// A handler does no I/O. It lists its effects in an Out: writes to disk, messages, timers to set,
+// and responses to clients. The driver, which is the program that runs the node, carries them out
+// after the step.
+
 // A Timer belongs to one role of one node. It is void once the role stops or the node restarts.
 type Timer struct {
 	Role RoleID

@@ -1,7 +1,17 @@
 package paxos
 
-// This file keeps candidates from preempting each other forever. A new ballot is on trial, and
-// Stalled does not count meanwhile, because it may be about the previous leader.
+// This file keeps candidates from preempting each other forever.
+//
+// Each new ballot gets a trial: a time in which this node does not campaign against it. Stalled
+// does not count meanwhile, because it may be about the previous leader. Time is counted in ticks,
+// of which a leader timeout has stallTicks; see follow.go. A trial has four states:
+//
+//	none     factor is 0: progress is prompt
+//	running  the ballot still has time
+//	run out  silentTicks has reached trialTicks, so an election may replace the ballot
+//	kept     keptTicks is above 0: the leader works but is slow, and keeps its longer timeout
+//
+// The last column of the transitions names the function that makes them:
 //
 //	state     event                              next state
 //	none      a new ballot                       running                   nextTrial
@@ -30,7 +40,7 @@ type trial struct {
 	extraTicks int // ticks that must pass before the usual timeouts begin
 	yields     int // for how many more trials this node lets the others campaign first
 	keptTicks  int // for how many more ticks progress renews the trial, and does not end it
-	restarts   int // how many ballots in a row have started it before the time had run out
+	restarts   int // how many ballots in a row have restarted the trial before it ran out
 }
 
 // maxTrialFactor bounds the wait for a candidate that has died. A ballot needs four message delays
