@@ -8,6 +8,11 @@ import (
 	"unicode/utf8"
 )
 
+// This file stores arbitrary bytes in a JSON string.
+//
+// Commands and snapshots need not be valid UTF-8, but encoding/json would replace their invalid
+// bytes. So each such byte is written as an escape that no valid string contains.
+
 // invalidByteEscape begins the escape of a byte that is not valid UTF-8: \udc80 to \udcff. No valid
 // string contains these code points, so the escape is unambiguous. Python's surrogateescape reads
 // it.
@@ -39,7 +44,8 @@ func appendBytes(line []byte, s string) []byte {
 	return append(line, '"')
 }
 
-// readBytes decodes a string written by appendBytes, and reports whether its encoding is canonical.
+// readBytes decodes a quoted string, and reports whether it is exactly what appendBytes would
+// write.
 func readBytes(encoded []byte) (string, bool) {
 	var s []byte
 	for rest := encoded[1 : len(encoded)-1]; len(rest) > 0; {

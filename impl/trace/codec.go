@@ -12,18 +12,21 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// A codec encodes and decodes lines. Each type has one function that "codes" its values, in both
-// directions: it appends a value to the line, or it reads the value and fails at the first byte
-// that encoding would not have produced. So every value has exactly one encoding. An unknown,
-// missing, misplaced or repeated field is an error at its position, and the encoder and decoder
-// cannot diverge. It is also several times faster than encoding/json, with which the tests compare
-// it.
+// A codec encodes and decodes the lines of a trace, which are JSON. This file has its primitives,
+// such as numbers, strings and lists. schema.go and delta.go build the lines from them.
+//
+// Each type has one function that "codes" its values, in both directions. When writing, the
+// function appends the value to the line. When reading, it reads the value, and fails at the first
+// byte that writing would not have produced. So every value has exactly one encoding, and the
+// encoder and decoder cannot diverge. An unknown, missing, misplaced or repeated field is an error
+// at its position. The codec is also several times faster than encoding/json, with which the tests
+// compare it.
 type codec struct {
 	header   Header
 	states   [paxos.MaxAddress + 1]State // the nodes' states after the last line
 	line     []byte                      // the line written so far, or the whole line to read
 	at       int                         // index of the next byte to read
-	reading  bool
+	reading  bool                        // the direction: decoding if set, and otherwise encoding
 	err      error                       // the first error; it ends reading
 	scratch  State                       // buffer for decoded state changes; it has every role
 	to       []paxos.Address             // buffer for the receivers of message
@@ -180,6 +183,8 @@ func (c *codec) beginObject(name string, required bool) (start int, present bool
 	return start, true
 }
 
+// finishObject closes the object that began at start. If the object is empty and not required,
+// encoding removes it again, and decoding rejects it.
 func (c *codec) finishObject(start int, required bool) {
 	switch {
 	case required || !c.atFirst():
@@ -191,8 +196,9 @@ func (c *codec) finishObject(start int, required bool) {
 	}
 }
 
-// more reports whether a list or object that ends with closing has another element. When encoding,
-// the caller passes that as present.
+// more reports whether a list or object has another element, and codes the comma before it. When
+// decoding, it looks for the closing bracket. When encoding, the caller gives the answer in
+// present.
 func (c *codec) more(closing byte, present bool) bool {
 	if c.reading {
 		present = c.err == nil && (c.at == len(c.line) || c.line[c.at] != closing)
@@ -294,13 +300,15 @@ func (c *codec) digits() (n uint64) {
 	at := c.at
 	for ; c.at < len(c.line) && '0' <= c.line[c.at] && c.line[c.at] <= '9'; c.at++ {
 		digit := uint64(c.line[c.at] - '0')
-		if n > math.MaxUint64/10 || n == math.MaxUint64/10 && digit > math.MaxUint64%10 {
+		lastDigitOverflows := n == math.MaxUint64/10 && digit > math.MaxUint64%10
+		if n > math.MaxUint64/10 || lastDigitOverflows {
 			c.failAt(at, "a smaller integer")
 			return 0
 		}
 		n = n*10 + digit
 	}
-	if c.at == at || c.line[at] == '0' && c.at > at+1 {
+	hasLeadingZero := c.at > at+1 && c.line[at] == '0'
+	if c.at == at || hasLeadingZero {
 		c.failAt(at, "a non-negative integer")
 	}
 	return n
@@ -456,8 +464,9 @@ func slots[T any](c *codec, table *paxos.Slots[T], value func(*codec, *T)) {
 	for i := 0; c.more(']', i < table.Len()); i++ {
 		at, slot, last := c.at, paxos.Slot(0), table.Last()
 		if !c.reading {
-			was, of := table.At(i)
-			slot, v = was, *of
+			var stored *T
+			slot, stored = table.At(i)
+			v = *stored
 		}
 		c.open()
 		number(c, "slot", &slot)

@@ -6,8 +6,11 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// Cuts tracks the links that partitions have cut, and checks that no message crosses one. Traces
-// record cuts since version 2. A nil Cuts checks nothing.
+// Cuts follows the network partitions in a trace. A link is one direction between two nodes, and a
+// Fault event lists all links that are cut from then on. Cuts checks that no message arrives over a
+// cut link, and that a message is lost to a partition only if its link is cut.
+//
+// Traces record cuts since version 2. A nil Cuts checks nothing.
 type Cuts struct {
 	blocked [paxos.MaxAddress + 1]paxos.Addresses // for each receiver, the senders that cannot reach it
 }
@@ -23,7 +26,8 @@ func (c *Cuts) Step(e *Event) error {
 		}
 	case e.Message != nil && e.Message.From != e.Node && c.blocked[e.Node].Has(e.Message.From):
 		return fmt.Errorf("message %d crossed a cut link: %v", e.Message.ID, e.Message.Envelope)
-	case e.original.From == e.original.To: // unknown, or a copy for a learner that the event does not name
+	case e.original.From == e.original.To:
+		// The link is unknown: the event has no original message, or is about a copy for a learner.
 	case e.Action == Lose && e.Text == CutOff && !c.blocked[e.original.To].Has(e.original.From):
 		return fmt.Errorf("message %d was lost to a partition, but its link is not cut: %v", e.ID, e.original)
 	}

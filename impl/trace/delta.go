@@ -7,10 +7,16 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// A line has only the changes to a node's state. Unchanged fields are absent; a role that has just
-// started has all of its fields. Each function below codes a difference, and rejects one that it
-// would not have written. Both encoding and decoding update prev to next. States share unchanged
-// tables, and even the memory of tables that grew, so a state must never be modified.
+// This file codes the changes to a node's state, so that a line need not repeat the whole state.
+//
+// Unchanged fields are absent from the line. To "code" is to encode or to decode, whichever the
+// codec is doing; see codec.go. Each function codes the difference between prev, the state before
+// the step, and next, the state after it. In both directions, it then updates prev to next. Its
+// parameter all is set for a role that has just started, whose fields are all present. Decoding
+// rejects a difference that encoding would not have written.
+//
+// States share unchanged tables, and even the memory of tables that grew, so a state must never be
+// modified.
 
 // state codes the changes to a node's state. The field is omitted if there are none.
 func (c *codec) state(prev, next *State) {
@@ -153,7 +159,9 @@ func (c *codec) seed(prev, next *paxos.Seed, all bool) {
 // commanders codes Commanders by value. A Commander changes in place, so prev holds copies, and
 // gets a new copy after each change.
 func (c *codec) commanders(prev *paxos.Slots[*paxos.Commander], next paxos.Slots[*paxos.Commander]) {
-	if c.reading && !c.isNext("commanders") || !c.reading && prev.Len()+next.Len() == 0 {
+	nothingToRead := c.reading && !c.isNext("commanders")
+	nothingToWrite := !c.reading && prev.Len()+next.Len() == 0
+	if nothingToRead || nothingToWrite {
 		return
 	}
 	before := commandersOf(*prev)

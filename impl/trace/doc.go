@@ -23,6 +23,8 @@
 // the node. Messages between the roles of one node are handled within the step, and not recorded. A
 // step whose writes were lost in a crash did not happen: its message is lost, and its node crashes.
 //
+// A trace counts a Cancel as a step, because it stops a Requester, although it has no effects.
+//
 // # Messages
 //
 // Message IDs increase, and each appears in the "sent" of one event. If a node crashes while it

@@ -1,6 +1,8 @@
 package trace
 
-// Life is the lifecycle state of a node after the events so far.
+// Life says whether a node is running, after the events of a trace so far. Checkers use it to
+// reject an impossible order of events, such as a step of a node that has crashed and not started
+// again.
 type Life struct {
 	Started bool // Started is set once the node has started for the first time.
 	Up      bool // Up is set while the node is running.

@@ -15,20 +15,24 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// A Reader reads a trace, one event at a time, and rejects one that no run can produce. Its memory
-// is bounded by MaxLine, the nodes' states and the messages in flight.
+// A Reader reads a trace, one event at a time, and rejects one that no run can produce. The codec
+// checks the syntax of each line. This file checks that the event can come next: its cause fits its
+// action, its node is running, and its message is in flight. Whether the protocol behaved correctly
+// is left to [Validate].
+//
+// A Reader's memory is bounded by MaxLine, the nodes' states and the messages in flight.
 type Reader struct {
 	name     string
 	r        *bufio.Reader
 	file     io.Closer
 	codec    codec
 	event    Event
-	line     int // line of the last line read
-	seq      uint64
-	time     time.Duration
+	line     int           // number of the last line read
+	seq      uint64        // Seq of the last event
+	time     time.Duration // Time of the last event
 	messages Ledger[paxos.Envelope]
 	nodes    map[paxos.Address]*nodeState
-	ended    bool
+	ended    bool  // the End event has been read
 	err      error // the first error; Next repeats it
 }
 
@@ -118,12 +122,14 @@ func (h *Header) validate() error {
 		return errors.New("header lists no nodes")
 	}
 	for i, a := range h.Nodes {
-		if a == 0 || a > paxos.MaxAddress || i > 0 && a <= h.Nodes[i-1] {
+		ascends := i == 0 || a > h.Nodes[i-1]
+		if a == 0 || a > paxos.MaxAddress || !ascends {
 			return fmt.Errorf("nodes must be ascending IDs from N1 to N%d: %v", paxos.MaxAddress, h.Nodes)
 		}
 	}
 	for i, a := range h.Founders {
-		if !slices.Contains(h.Nodes, a) || i > 0 && a <= h.Founders[i-1] {
+		ascends := i == 0 || a > h.Founders[i-1]
+		if !slices.Contains(h.Nodes, a) || !ascends {
 			return fmt.Errorf("initial members %v are not an ascending subset of the nodes %v", h.Founders, h.Nodes)
 		}
 	}
@@ -270,7 +276,7 @@ func causesOf(e *Event) (found cause) {
 		is  bool
 		bit cause
 	}{{e.Durable != nil, byDurable}, {e.Message != nil, byMessage}, {e.Timer != nil, byTimer},
-		{e.Command != nil, byCommand}, {e.Member != 0, byMember}, {e.Read != 0, byNumber}} {
+		{e.Command != nil, byCommand}, {e.Member != 0, byMember}, {e.Read != 0, byRead}} {
 		if c.is {
 			found |= c.bit
 		}
@@ -297,22 +303,27 @@ func checkTimer(e *Event) error {
 // checkFields checks the fields that only some actions have.
 func checkFields(e *Event) error {
 	step := e.IsStep()
-	message := e.Action == Lose || e.Action == Duplicate
-	text := e.Action == Lose || e.Action == Crash || e.Action == Fault || e.Action == End
+	namesMessage := e.Action == Lose || e.Action == Duplicate
+	needsNode := step || e.Action == Crash || e.Action == Wipe
+	forbidsNode := namesMessage || e.Action == End
+	hasEffects := len(e.Writes)+len(e.Sent)+len(e.Answers) > 0 || e.Left != 0
+	allowsText := e.Action == Lose || e.Action == Crash || e.Action == Fault || e.Action == End
+	hasStrayText := e.Text != "" && !allowsText
+	lacksReason := e.Text == "" && e.Action == Lose
 	switch {
-	case !step && (len(e.Writes)+len(e.Sent)+len(e.Answers) > 0 || e.Left != 0):
+	case !step && hasEffects:
 		return fmt.Errorf("%s is not a step, and cannot have effects", e.Action)
-	case (e.ID != 0) != message:
+	case (e.ID != 0) != namesMessage:
 		return fmt.Errorf("%s has message ID %d: Lose and Duplicate require one, and no other event has one",
 			e.Action, e.ID)
-	case e.Text != "" && !text || e.Text == "" && e.Action == Lose:
+	case hasStrayText || lacksReason:
 		return fmt.Errorf("%s has text %q: Lose requires one, and only Crash, Fault and End may also have one",
 			e.Action, e.Text)
 	case e.DeferVote && e.Action != "ReplicaAskMissing":
 		return fmt.Errorf("%s cannot defer a vote; only ReplicaAskMissing can", e.Action)
-	case e.Node == 0 && (step || e.Action == Crash || e.Action == Wipe):
+	case e.Node == 0 && needsNode:
 		return fmt.Errorf("%s requires a node", e.Action)
-	case e.Node != 0 && (message || e.Action == End):
+	case e.Node != 0 && forbidsNode:
 		return fmt.Errorf("%s must not have a node, but has %v", e.Action, e.Node)
 	}
 	return nil
@@ -320,6 +331,8 @@ func checkFields(e *Event) error {
 
 // checkChange checks the reason of a Lose, and the Change of a Fault.
 func (h *Header) checkChange(e *Event) error {
+	cutsLinks := e.Change.Cut != nil
+	cutsAndChangesSpeed := cutsLinks && e.Change.SlowUntil+time.Duration(e.Change.Rate) > 0
 	switch {
 	case !h.Before(versionWithLossReasons) && e.Action == Lose && !slices.Contains(lossReasons, e.Text):
 		return fmt.Errorf("unknown reason %q: must be one of %q", e.Text, lossReasons)
@@ -327,17 +340,17 @@ func (h *Header) checkChange(e *Event) error {
 		return nil
 	case e.Action != Fault:
 		return fmt.Errorf("%s cannot change the network or a clock; only Fault can", e.Action)
-	case (e.Node == 0) != (e.Change.Cut != nil) || e.Change.Cut != nil &&
-		e.Change.SlowUntil+time.Duration(e.Change.Rate) > 0:
+	case (e.Node == 0) != cutsLinks || cutsAndChangesSpeed:
 		return fmt.Errorf("a Fault either cuts links, or names a node and changes its speed: got %+v at %v",
 			e.Change, e.Node)
-	case e.Change.Cut == nil:
+	case !cutsLinks:
 		return nil
 	}
 	links := *e.Change.Cut
 	for i, l := range links {
-		if l.From == l.To || !slices.Contains(h.Nodes, l.From) || !slices.Contains(h.Nodes, l.To) ||
-			i > 0 && !links[i-1].less(l) {
+		connectsTwo := l.From != l.To && slices.Contains(h.Nodes, l.From) && slices.Contains(h.Nodes, l.To)
+		ascends := i == 0 || links[i-1].less(l)
+		if !connectsTwo || !ascends {
 			return fmt.Errorf("cut links must connect two of %v and be sorted: %v", h.Nodes, links)
 		}
 	}
@@ -345,7 +358,10 @@ func (h *Header) checkChange(e *Event) error {
 }
 
 func (l Link) less(other Link) bool {
-	return l.From < other.From || l.From == other.From && l.To < other.To
+	if l.From != other.From {
+		return l.From < other.From
+	}
+	return l.To < other.To
 }
 
 // checkNode checks that e is possible in the lifecycle state of its node.
@@ -475,17 +491,4 @@ func (r *Reader) checkEnd(e *Event) error {
 		}
 	}
 	return nil
-}
-
-func (c cause) String() string {
-	var names []string
-	for i, name := range []string{"durable", "message", "timer", "command", "member", "read"} {
-		if c>>i&1 == 1 {
-			names = append(names, name)
-		}
-	}
-	if names == nil {
-		return "no cause"
-	}
-	return fmt.Sprint("cause ", names)
 }

@@ -10,6 +10,9 @@ import (
 	"multipaxos/impl/paxos"
 )
 
+// This file has a node's state as a trace records it. It takes that state from a running node, and
+// lists the differences between two states, for diagrams and for the reports of checkers.
+
 // State has the roles of a node with their exported fields, without the state machine. Scout and
 // Commanders are separate fields, not part of the Leader. Roles that the node does not have are
 // nil. A stopped node has the zero State.
@@ -30,7 +33,7 @@ type (
 		Client paxos.ClientID `json:"client_id"`
 		Seq    uint64         `json:"seq"`
 	}
-	// Requester is a Requester's command, with the input for the state machine.
+	// Requester is the state of a paxos.Requester: its command, with the state machine's input.
 	Requester struct {
 		Client paxos.ClientID `json:"client_id"`
 		Seq    uint64         `json:"seq"`
@@ -54,7 +57,7 @@ type stateView struct {
 // roleCache holds the roles that are not reachable through a field of Node or Leader.
 type roleCache struct {
 	node       *paxos.Node
-	count      int          // count of roles at the last refresh
+	count      int          // the number of roles at the last refresh
 	last       paxos.RoleID // ID of the last role; if this and count are unchanged, so are the roles
 	bootstrap  *paxos.Bootstrap
 	seed       *paxos.Seed

@@ -1,7 +1,10 @@
-// Package ballots records every promise and vote of a run, also those that their nodes have since
-// replaced or lost. It defines when a value is chosen, and the rules Agreement and
-// PromisesNeverFall. It counts for itself, because the protocol's own test of a quorum may have
-// a bug.
+// Package ballots records every promise and vote of a run, even those that their nodes have since
+// replaced or lost. A value is chosen once a majority has voted for it in one ballot, whether or
+// not any node knows that, so only such a record can tell. The package counts the votes itself,
+// because the protocol's own test of a quorum may have a bug.
+//
+// It checks two rules. Agreement says that a slot decides only one value. PromisesNeverFall says
+// that no disk votes in a ballot below one that it has promised.
 //
 // Scenarios, the playground and the reports of simulated runs all use it, so they agree on the step
 // in which a slot is decided twice.
@@ -25,8 +28,8 @@ type Round struct {
 	// Reports has the nodes that promised the ballot, each with the vote that it reported, if any.
 	Reports map[paxos.Address]paxos.Vote
 
-	Voted   paxos.Addresses
-	Counted paxos.Addresses // Counted are those of Voted whose disks have a vote in the slot.
+	Voted   paxos.Addresses // Voted are the nodes that have voted for Value in this ballot.
+	Counted paxos.Addresses // Counted are the nodes in Voted whose disks may vote in the slot.
 	Refused paxos.Addresses // Refused have responded to the Accept with Preempted.
 	Chosen  bool            // Chosen is set once Counted is a majority, whether or not any node knows.
 
@@ -44,13 +47,13 @@ type Record struct {
 	// Voters are those of the node that has executed most. The caller keeps them current.
 	Voters paxos.Voters
 
-	promised map[paxos.Ballot]map[paxos.Address]promise
-	highest  map[paxos.DiskID]paxos.Ballot // the highest ballot that each disk has ever promised
+	promised map[paxos.Ballot]map[paxos.Address]promise // the promises that each ballot has got
+	highest  map[paxos.DiskID]paxos.Ballot              // the highest ballot that each disk has ever promised
 	rounds   map[paxos.Slot][]*Round
-	decided  map[paxos.Slot][]paxos.Proposal
+	decided  map[paxos.Slot][]paxos.Proposal // see Decided
 
-	breaches     []Breach     // those of the current step
-	newlyDecided []paxos.Slot // likewise
+	breaches     []Breach     // the rules that the current step has broken
+	newlyDecided []paxos.Slot // the slots that the current step has decided
 }
 
 // A Step is what a node has done, and its roles afterwards.

@@ -8,16 +8,17 @@ import (
 	"multipaxos/impl/trace"
 )
 
-// A Run is the Record of a trace. The zero value is ready for use.
+// A Run builds the Record of all promises and votes from the events of a trace, and remembers the
+// first event in which a slot is decided twice. The zero value is ready for use.
 type Run struct {
 	Record
 	Conflict *Conflict // nil as long as Agreement holds
 
-	reached paxos.Slot // some node has executed all slots below this one
-	disks   [paxos.MaxAddress + 1]paxos.DiskID
+	reached paxos.Slot                         // some node has executed all slots below this one
+	disks   [paxos.MaxAddress + 1]paxos.DiskID // the disk on which each node started last
 }
 
-// A Conflict is the first breach of Agreement.
+// A Conflict is the first breach of Agreement, with the number and the time of its event.
 type Conflict struct {
 	Breach
 	Event uint64
