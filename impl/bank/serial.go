@@ -1,8 +1,14 @@
 package bank
 
-// A bank pays each deposit at most once. The teller signs a serial with the deposit, and the bank
-// lists the highest serials that it has paid. A counter would be smaller than that list, but would
-// refuse deposits that overtake each other.
+// This file makes a bank pay each deposit at most once.
+//
+// The teller, who signs the deposits, gives each a unique number, its serial. The bank lists the
+// highest serials that it has paid, and refuses those. To bound the list, the lowest serial
+// expires, and the bank then refuses every serial up to that one. A single counter would be smaller
+// than the list, but would refuse deposits that overtake each other.
+//
+// Only a bank of format 2 has serials. A bank of the older format 1 pays a deposit as often as it
+// is sent.
 //
 // Invariant: each paid serial is in Bank.paid, or is not above Bank.expired.
 
@@ -44,6 +50,7 @@ func DepositWithoutSerial(teller ed25519.PrivateKey, account string, amount int6
 	return sign(teller, account, amount, "")
 }
 
+// lastSigned holds the time in the serial that Deposit has made last.
 var lastSigned struct {
 	sync.Mutex
 	microsecond int64

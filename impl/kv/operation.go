@@ -5,6 +5,10 @@ import (
 	"strings"
 )
 
+// This file builds and parses the store's operations, which are lines of text such as "put x 1".
+// The package comment has their syntax. A malformed operation gets a fixed reason, such as
+// "bad-key", which becomes part of the response, so all nodes respond alike.
+
 // Operation is a parsed operation. Its strings are substrings of the input.
 type Operation struct {
 	Verb  string
@@ -73,7 +77,9 @@ func parse(input string) (op Operation, reason string) {
 		return Operation{}, "bad-key"
 	}
 	needsValue := op.Verb == VerbPut || op.Verb == VerbCAS
-	if needsValue && !validValue(op.Value) || op.Verb == VerbCAS && !validValue(op.Old) {
+	hasBadValue := needsValue && !validValue(op.Value)
+	hasBadOld := op.Verb == VerbCAS && !validValue(op.Old)
+	if hasBadValue || hasBadOld {
 		return Operation{}, "bad-value"
 	}
 	return op, ""
@@ -106,8 +112,9 @@ func validKey(key string) bool {
 		return false
 	}
 	for i := range len(key) {
-		c := key[i]
-		if !('a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || '0' <= c && c <= '9' || c == '_' || c == '.' || c == '-') {
+		switch c := key[i]; {
+		case 'a' <= c && c <= 'z', 'A' <= c && c <= 'Z', '0' <= c && c <= '9', c == '_', c == '.', c == '-':
+		default:
 			return false
 		}
 	}
