@@ -2,7 +2,9 @@
 // next to a balance or an overflow, similar names, forged signatures, used serials, and malformed
 // text.
 //
-// Package workload cannot draw these, because each saved schedule would then have other commands.
+// Ordinary random commands rarely reach those limits, so tests use these to compare a machine with
+// its sequential model. Package workload cannot draw them, because a change of its random draws
+// would give each saved schedule other commands.
 package edgecase
 
 import (
@@ -14,14 +16,15 @@ import (
 	"multipaxos/impl/kv"
 )
 
-// A Generator draws commands. It applies them to machines of its own, only to aim at their state.
+// A Generator draws commands. It applies each to a machine of its own, so that it knows the current
+// balances or values, and can draw commands close to them.
 type Generator struct {
 	random  *rand.Rand
-	teller  uint64
-	bank    *bank.Bank
-	store   *kv.Store
-	deposit string // the last one that the teller has signed
-	serial  uint64 // the highest that has been drawn
+	teller  uint64     // the seed of the key that signs deposits
+	bank    *bank.Bank // nil if the machine is a store
+	store   *kv.Store  // nil if the machine is a bank
+	deposit string     // the last deposit that the teller has signed
+	serial  uint64     // the highest serial that has been drawn
 }
 
 // New returns a generator for a machine that starts with a snapshot. A bank's teller has the key
@@ -57,6 +60,8 @@ func (g *Generator) oneIn(n int) bool { return g.random.IntN(n) == 0 }
 
 func pick[T any](g *Generator, choices ...T) T { return choices[g.random.IntN(len(choices))] }
 
+// name draws the name of an account or a key. Some names differ only slightly, and some are at or
+// beyond the limit of 64 bytes.
 func (g *Generator) name() string {
 	if g.oneIn(3) {
 		return pick(g, "Alice", "ali", "alice.", "-", "azAZ09_.-", "nobody", strings.Repeat("n", 63+g.random.IntN(3)))
