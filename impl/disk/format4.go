@@ -1,7 +1,8 @@
 package disk
 
-// This file has what is special about directories that have, or once had, log format 4. Nodes up to
-// c3de2df7 write that format until they have joined a cluster.
+// This file has what is special about data directories that have, or once had, log format 4. Nodes
+// built from commits up to c3de2df7 write that format until they have joined a cluster. A segment
+// is one file of the log; see doc.go.
 //
 // Format 4 differs only in the kinds of package wire that it uses: VotedBefore4 and DurableBefore4,
 // which hold no decisions. Each start writes a new segment in the current format, and that is the
@@ -11,6 +12,7 @@ package disk
 // oldestVersion is the oldest format that Open reads. No release has written an older one.
 const oldestVersion = 4
 
-// guardName is a file that such a node has for a while after it got its vote. The file is named
-// like the highest possible segment, but holds no data, and is removed like any stale file.
+// guardName is a file that those old nodes keep for a while after they have got their vote. The
+// file is named like the highest possible segment, but holds no data, and is removed like any stale
+// file.
 const guardName = "log-18446744073709551615"

@@ -6,10 +6,13 @@ import (
 	"strconv"
 )
 
-// The head is an empty file whose name says where the log ends. While the log is open, it is
-// head-N: segment N exists. Close renames it to closed-N-SIZE; see tail.go. Without it, a directory
-// that has lost its newest segment would pass for an intact one that ends with the previous
-// segment. Earlier releases may ignore the file, so N may be lower than the newest segment.
+// This file detects that the newest file of the log is missing.
+//
+// The log is a series of numbered files, its segments. A directory that has lost its newest segment
+// would pass for an intact one that ends with the previous segment. So the directory also has a
+// head: an empty file whose name says where the log ends. While the log is open, the head is named
+// head-N, which says that segment N exists. Close renames it to closed-N-SIZE; see tail.go. Earlier
+// releases may ignore the head, so N may be lower than the newest segment.
 //
 // Invariant: a directory has a head before it has a segment with flagHasHead. From then on the head
 // is only renamed, and a crash leaves a renamed file at least one of its names. So an interrupted
@@ -31,7 +34,7 @@ func (l *Log) checkHead() error {
 
 var errNoHead = errors.New("the file head-N or closed-N-SIZE is missing, as in an incomplete copy")
 
-// ensureHead gives the directory a head that claims nothing, unless it has one.
+// ensureHead creates the head head-0, which names no segment, unless the directory has a head.
 func (l *Log) ensureHead() error {
 	l.hasHead = true
 	// A start that has left head-0 behind may have failed before that name was durable.
@@ -50,7 +53,7 @@ func (l *Log) ensureHead() error {
 	return l.renameHead(headName(0))
 }
 
-// renameHead gives the head a name, which must be true of the synced log.
+// renameHead renames the head. What the new name says about the log must already be durable.
 func (l *Log) renameHead(to string) error {
 	from := l.headFile
 	l.headFile = to

@@ -8,24 +8,34 @@ import (
 	"math"
 )
 
+// This file frames the log's records, and tells a torn record from a corrupt one.
+//
+// A record is a header with a length and two checksums, its content, and an end mark; doc.go has
+// the layout. A segment is a file of records. A record is torn if a crash has interrupted its
+// write, so that it lacks its end or a whole sector. Only the last record can be torn, and nothing
+// has depended on it, so it may be dropped. Any other damage is corruption: synced data is lost,
+// and the log must not open.
+
 const (
 	headerSize = 12
-	alignment  = 16  // of records, so that no header lies in two sectors
-	sector     = 512 // bytes that a disk writes atomically
-	endMark    = 0xff
+	alignment  = 16   // records begin at multiples of this, so that no header lies in two sectors
+	sector     = 512  // bytes that a disk writes atomically
+	endMark    = 0xff // the last byte of a record, which tells it from unused space
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 func checksum(b []byte) uint32 { return crc32.Checksum(b, castagnoli) }
 
-// bind returns a checksum of the beginning of a header. It includes the record's position and the
-// checksum of the segment's first record, so it is valid in one place only.
-func bind(header []byte, first uint32, at int) uint32 {
+// headerChecksum returns the checksum of a header's first 8 bytes. It includes the record's
+// position and the checksum of the segment's first record, so the header is valid in one place
+// only.
+func headerChecksum(header []byte, first uint32, at int) uint32 {
 	return checksum(header[:8]) ^ first ^ uint32(at)
 }
 
-// seal makes a record for position at. Its argument has room for the header, and then the content.
+// seal completes a record for position at: it fills in the header, and adds the end mark and
+// padding. The argument has room for the header, and then the content.
 func seal(record []byte, first uint32, at int) ([]byte, error) {
 	content := record[headerSize:]
 	if uint64(len(content)) > math.MaxUint32 {
@@ -34,7 +44,7 @@ func seal(record []byte, first uint32, at int) ([]byte, error) {
 
 	binary.LittleEndian.PutUint32(record, uint32(len(content)))
 	binary.LittleEndian.PutUint32(record[4:], checksum(content))
-	binary.LittleEndian.PutUint32(record[8:], bind(record, first, at))
+	binary.LittleEndian.PutUint32(record[8:], headerChecksum(record, first, at))
 	record = append(record, endMark)
 	return append(record, make([]byte, aligned(len(record))-len(record))...), nil
 }
@@ -58,7 +68,7 @@ func (s *segment) header(at int) (end int, sum uint32, ok bool) {
 	}
 	h := s.bytes[at:][:headerSize]
 	size := binary.LittleEndian.Uint32(h)
-	if size == 0 || bind(h, s.first, at) != binary.LittleEndian.Uint32(h[8:]) {
+	if size == 0 || headerChecksum(h, s.first, at) != binary.LittleEndian.Uint32(h[8:]) {
 		return 0, 0, false
 	}
 	return at + headerSize + int(size) + 1, checksumOf(h), true

@@ -5,19 +5,23 @@ import (
 	"syscall"
 )
 
+// This file removes a large file without stalling the log.
+//
 // While a file system frees a large file, the fsyncs of other files may wait. On ext4 with discard,
 // removing a snapshot of 1 GB holds up the log for longer than the default leader timeout. Such a
-// file therefore loses its name at once, and its blocks in steps.
+// file therefore loses its name at once, and is then truncated in steps, in the background.
 //
 // Invariant: only a file that nobody else can read is shortened. It has no name, and no other open
 // descriptor in any process. After a crash, the file system frees the rest.
 
 const (
+	// freeStep is the number of bytes that one step frees.
 	freeStep = 8 << 20
-	// freeAtOnce spares the usual segments of the log the further fsyncs.
+	// A file of up to freeAtOnce bytes is removed at once, which saves the usual segments of the
+	// log the fsyncs of the steps.
 	freeAtOnce = 4 * freeStep
-	// spareFactor is the free space, in sizes of the file, from which nobody waits for its blocks. It
-	// covers the next snapshot, which may be larger, and the log.
+	// A file is freed in steps only if the free space is spareFactor times its size. That leaves
+	// room for the log and for the next snapshot, which may be larger.
 	spareFactor = 2
 )
 

@@ -2,9 +2,9 @@ package disk
 
 import "errors"
 
-// FreeSpace returns how many more bytes the log's directory can take. It asks the method of the
-// same name that Files may have, and returns errors.ErrUnsupported without one. Any goroutine may
-// call it.
+// FreeSpace returns how many more bytes the log's directory can take. It returns
+// errors.ErrUnsupported unless the log's Files has a method FreeSpace, as Dir has on Linux, macOS
+// and FreeBSD. Any goroutine may call it.
 func (l *Log) FreeSpace() (bytes uint64, err error) {
 	if files, ok := l.files.(interface{ FreeSpace() (uint64, error) }); ok {
 		return files.FreeSpace()

@@ -12,16 +12,26 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// This file tracks the files of large snapshots.
+// This file tracks the files of large snapshots, from their creation to their removal. keep.go
+// writes and reads them.
+//
+// Writing a large snapshot into the log would stall the node. So the snapshot, here called its
+// text, goes to a file of its own beforehand. A string named machine is the value of
+// paxos.State.Machine: either the text, or a reference, which is a short string that names the
+// file. A file has three states:
+//
+//	pending   it is written, and waits for its checkpoint
+//	current   the log's newest segment refers to it; this is Log.state
+//	obsolete  the log no longer needs it, and the next call of clean removes it
 //
 // Invariants:
-//   - A finished file is removed only after it has moved to waste.
-//   - The file of a checkpoint becomes waste only after a later segment is durable.
+//   - A finished file is removed only after it has become obsolete.
+//   - The file of a checkpoint becomes obsolete only after a later segment is durable.
 //   - File numbers increase, and start above those in the directory, so no file is overwritten.
 //   - Files are created, written and removed by other goroutines only inside whileOpen. None of
 //     that happens after Close, when another process may own the directory.
 
-// large is the number of bytes from which on a state gets a file. Tests make it smaller.
+// large is the size in bytes from which a snapshot gets a file of its own. Tests make it smaller.
 var large = 1 << 20
 
 // stateFile holds the state machine's snapshot.
@@ -36,7 +46,8 @@ type stateFile struct {
 
 func (s *stateFile) name() string { return stateName(s.number) }
 
-// holds reports whether the file has the state of d. Texts at one address are equal at once.
+// holds reports whether the file has the state of d. Comparing two large texts is cheap if they
+// share their memory.
 func (s *stateFile) holds(d *paxos.Durable) bool { return s != nil && s.machine == d.State.Machine }
 
 // reference is the format of references: the file's number, and the text's size and checksum.
@@ -47,11 +58,12 @@ func (s *stateFile) reference() string { return fmt.Sprintf(reference, s.number,
 // Kept returns the size and the CRC-32C of the text that a reference of Keep stands for. ok is
 // false if machine is no reference.
 func Kept(machine string) (size uint64, sum uint32, ok bool) {
-	s, ok := referred(machine)
+	s, ok := parseReference(machine)
 	return s.size, s.sum, ok
 }
 
-func referred(machine string) (s stateFile, ok bool) {
+// parseReference returns the file that machine names, if machine is a reference.
+func parseReference(machine string) (s stateFile, ok bool) {
 	if !strings.HasPrefix(machine, reference[:1]) {
 		return s, false
 	}
@@ -67,15 +79,16 @@ type stateFiles struct {
 	closing sync.Mutex
 	closed  atomic.Bool
 
-	mutex sync.Mutex
-	last  uint64       // highest number of a file
-	made  []*stateFile // no segment refers to them yet
-	waste []string     // files that the log does not need any more
+	mutex    sync.Mutex
+	last     uint64       // the highest number of a file
+	pending  []*stateFile // files to which no segment refers yet
+	obsolete []string     // the names of files that the log does not need any more
 }
 
-// Keep lets write write the state machine's snapshot to a file of its own. It returns a reference,
-// a short string that stands for the text in a paxos.State of this node. A text below 1 MiB needs
-// no file: Keep returns it. After an error, the Store or the Sync that needs the file returns it.
+// Keep calls write, which writes the state machine's snapshot to a file of its own. It returns a
+// reference, a short string that stands for the text in a paxos.State of this node. A text that is
+// smaller than 1 MiB needs no file, and Keep returns it instead. If writing fails, the Store or
+// Sync that needs the file returns the error.
 //
 // Any goroutine may call Keep. The reference then goes to Store, or into a checkpoint.
 func (l *Log) Keep(write func(io.Writer) error) (machine string) {
@@ -89,7 +102,7 @@ func (l *Log) Keep(write func(io.Writer) error) (machine string) {
 //
 // Store may run in a goroutine of its own. If it fails, the log goes on without the file.
 func (l *Log) Store(slot paxos.Slot, machine string) error {
-	if _, kept := referred(machine); !kept {
+	if _, kept := parseReference(machine); !kept {
 		if len(machine) < large {
 			return l.whileOpen(l.clean)
 		}
@@ -110,7 +123,7 @@ func (l *Log) storeText(machine string) {
 func (l *Log) setStateSlot(slot paxos.Slot, machine string) (err error) {
 	l.states.mutex.Lock()
 	defer l.states.mutex.Unlock()
-	l.states.made = slices.DeleteFunc(l.states.made, func(s *stateFile) bool {
+	l.states.pending = slices.DeleteFunc(l.states.pending, func(s *stateFile) bool {
 		if s.machine == machine {
 			s.slot, err = slot, s.err
 		}
@@ -123,7 +136,7 @@ func (l *Log) setStateSlot(slot paxos.Slot, machine string) (err error) {
 func (l *Log) keepError(machine string) error {
 	l.states.mutex.Lock()
 	defer l.states.mutex.Unlock()
-	for _, s := range l.states.made {
+	for _, s := range l.states.pending {
 		if s.machine == machine {
 			return s.err
 		}
@@ -134,15 +147,15 @@ func (l *Log) keepError(machine string) error {
 // Discard releases the file of a snapshot from Keep or Store that no checkpoint will refer to. The
 // next Keep, Store or checkpoint removes it. Discard does nothing if a checkpoint has the snapshot.
 func (l *Log) Discard(machine string) {
-	// The checkpoint may be appended but not synced, and its file then still is in made.
+	// The checkpoint may be appended but not synced, and its file is then still pending.
 	if machine == l.durable.State.Machine {
 		return
 	}
 	l.states.mutex.Lock()
 	defer l.states.mutex.Unlock()
-	l.states.made = slices.DeleteFunc(l.states.made, func(s *stateFile) bool {
+	l.states.pending = slices.DeleteFunc(l.states.pending, func(s *stateFile) bool {
 		if s.machine == machine {
-			l.states.waste = append(l.states.waste, s.name())
+			l.states.obsolete = append(l.states.obsolete, s.name())
 		}
 		return s.machine == machine
 	})
@@ -166,31 +179,31 @@ func (l *Log) whileOpen(work func() error) error {
 	return work()
 }
 
-// clean removes files that the log does not need any more.
+// clean removes the obsolete files.
 func (l *Log) clean() error {
 	l.states.mutex.Lock()
-	waste := l.states.waste
-	l.states.waste = nil
+	obsolete := l.states.obsolete
+	l.states.obsolete = nil
 	l.states.mutex.Unlock()
 
-	for i, name := range waste {
+	for i, name := range obsolete {
 		if err := l.files.Remove(name); err != nil {
-			l.drop(waste[i:]...)
+			l.removeLater(obsolete[i:]...)
 			return err
 		}
 	}
 	return nil
 }
 
-// take returns the file that has the log's state, for the next segment to refer to, or nil if there
-// is none. The next clean removes the files whose checkpoint will not come any more.
-func (l *Log) take() (found *stateFile) {
+// takeStateFile returns the file that has the log's state, for the next segment to refer to, or nil
+// if there is none. Pending files whose checkpoint will not come any more become obsolete.
+func (l *Log) takeStateFile() (found *stateFile) {
 	if l.state.holds(&l.durable) {
 		found = l.state
 	}
 	l.states.mutex.Lock()
 	defer l.states.mutex.Unlock()
-	l.states.made = slices.DeleteFunc(l.states.made, func(s *stateFile) bool {
+	l.states.pending = slices.DeleteFunc(l.states.pending, func(s *stateFile) bool {
 		if found == nil && s.holds(&l.durable) {
 			found = s
 			return true
@@ -198,16 +211,16 @@ func (l *Log) take() (found *stateFile) {
 		// A file without a slot, or with a later one, may still get its checkpoint.
 		late := s.slot != 0 && s.slot <= l.durable.Slot
 		if late {
-			l.states.waste = append(l.states.waste, s.name())
+			l.states.obsolete = append(l.states.obsolete, s.name())
 		}
 		return late
 	})
 	return found
 }
 
-// drop leaves files to the next clean.
-func (l *Log) drop(names ...string) {
+// removeLater marks files as obsolete, so that the next call of clean removes them.
+func (l *Log) removeLater(names ...string) {
 	l.states.mutex.Lock()
 	defer l.states.mutex.Unlock()
-	l.states.waste = append(l.states.waste, names...)
+	l.states.obsolete = append(l.states.obsolete, names...)
 }

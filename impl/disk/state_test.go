@@ -53,7 +53,7 @@ func TestLargeSnapshotIsWrittenOnce(t *testing.T) {
 				require.NoError(t, log.Store(slot, state))
 				log.Append(checkpoint(slot, state))
 				require.NoError(t, log.Sync())
-				require.Less(t, log.start, 100)
+				require.Less(t, log.firstEnd, 100)
 			}
 			requireFiles(t, files, "log-3", "log-4", "state-2", "state-3")
 			for segment := range 3 {
@@ -70,7 +70,7 @@ func TestLargeSnapshotIsWrittenOnce(t *testing.T) {
 			require.NoError(t, log.Store(50, small))
 			log.Append(checkpoint(50, small))
 			require.NoError(t, log.Sync())
-			require.Greater(t, log.start, large)
+			require.Greater(t, log.firstEnd, large)
 			require.NoError(t, log.Store(51, small))
 			requireFiles(t, files, "log-8")
 			require.NoError(t, log.Close())
@@ -122,11 +122,11 @@ func TestInlineSnapshotMovesToOwnFile(t *testing.T) {
 	large++ // as in formats without snapshot files
 	require.NoError(t, log.Sync())
 	large--
-	require.Greater(t, log.start, large)
+	require.Greater(t, log.firstEnd, large)
 	for range 2 {
 		log, err = Open(files, node)
 		require.NoError(t, err)
-		require.Less(t, log.start, 100)
+		require.Less(t, log.firstEnd, 100)
 		require.Equal(t, state, log.Durable().State.Machine)
 		requireFiles(t, files, segmentName(log.number), "state-1")
 	}

@@ -6,13 +6,16 @@ import (
 	"strings"
 )
 
-// A segment that has lost its end looks like one whose last write a crash has torn. To tell them
-// apart, Close renames the head to closed-N-SIZE, which says that segment N ends after SIZE
-// bytes of records.
+// This file detects that the log has lost its last records while the node was stopped.
 //
-// Invariant: it gets that name only after those bytes are synced, and segment N is never written
-// again, because each start begins a new one. So the file stays true, even if an earlier release,
-// which ignores it, runs on the directory.
+// The log's newest file, or segment, looks the same whether it has lost its end or a crash has torn
+// its last write. To tell the two apart, Close records where the segment ends. It renames an empty
+// file, the head (head.go), to closed-N-SIZE, which says that segment N ends after SIZE bytes of
+// records.
+//
+// Invariant: the head gets that name only after those bytes are synced, and segment N is never
+// written again, because each start begins a new one. So the name stays true, even if an earlier
+// release, which ignores it, runs on the directory.
 
 const closedPrefix = "closed-"
 
@@ -61,7 +64,8 @@ func tornBytes(segment []byte, end int) int {
 	return max(0, len(bytes.TrimRight(segment, "\x00"))-end)
 }
 
-// observedFiles is a directory whose owner takes the warnings of the log.
+// observedFiles is a directory that wants the log's warnings: that Open drops a torn record, or
+// that Close cannot record where the log ends. Unwrap returns the directory itself.
 type observedFiles interface {
 	Unwrap() Files
 	DroppingTail(segment string, offset, size int)
