@@ -8,6 +8,12 @@ import (
 	"multipaxos/impl/trace/ballots"
 )
 
+// This file follows the promises and votes of a scenario, to tell which values are chosen.
+//
+// A value is chosen once a majority has voted for it in one ballot, even if no node knows that.
+// Package ballots does the counting. The World reports each step to it, and uses the result for the
+// rule Agreement and for "expect chosen".
+
 // Decided returns the values that a majority has chosen for a slot in some ballot, or that a
 // Decision has announced. More than one violate Agreement.
 func (w *World) Decided(slot paxos.Slot) []paxos.Proposal { return w.ballots.Decided(slot) }
@@ -21,11 +27,12 @@ func (w *World) Majority(slot paxos.Slot) int { return w.ballots.Majority(slot) 
 // Rounds returns the ballots that have a promise or a proposal for a slot, in ascending order.
 func (w *World) Rounds(slot paxos.Slot) []ballots.Round { return w.ballots.Rounds(slot) }
 
-// A chosenLog has the values that a majority has voted for in one ballot.
+// A chosenLog has a text for each value that a majority has voted for in one ballot. It is brought
+// up to date only when an expectation needs it.
 type chosenLog struct {
 	eventLog
-	has    map[string]bool
-	unread []paxos.Slot // the slots that may have new votes
+	has    map[string]bool // the texts that the log already has
+	unread []paxos.Slot    // the slots that may have new votes
 }
 
 // chosenValues returns the log of chosen values, brought up to date.

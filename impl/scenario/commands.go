@@ -12,6 +12,14 @@ import (
 	"multipaxos/impl/trace"
 )
 
+// This file carries out the moves of a scenario that act on nodes, clients and messages.
+//
+// A move is one line, such as "crash N3". Its first word selects a method in the table of verbs.go,
+// here doCrash, which gets the remaining words. A method first checks its words. An error from
+// failf means that the line is valid but fails, and any other error that the line is invalid. The
+// method then announces the move to the observer (World.move), prints what happens (World.print),
+// and runs the node's step (World.step).
+
 func (w *World) doStart(words []string) error {
 	m, err := w.member(words[0])
 	if err != nil {
@@ -38,7 +46,7 @@ func (w *World) doWipe(words []string) error {
 	if err == nil {
 		w.move("wipe %v", m.Address)
 		w.unmount(m)
-		m.shelved = append(m.shelved, m.Disk)
+		m.otherDisks = append(m.otherDisks, m.Disk)
 		m.format()
 	}
 	return err
@@ -49,22 +57,22 @@ func (w *World) doSwap(words []string) error {
 	if err != nil {
 		return err
 	}
-	if len(m.shelved) == 0 {
+	if len(m.otherDisks) == 0 {
 		return fmt.Errorf("%v has had no other disk: wipe it first", m.Address)
 	}
-	i := len(m.shelved) - 1
+	i := len(m.otherDisks) - 1
 	if len(words) > 1 {
 		isNamed := func(d paxos.Durable) bool { return words[1] == fmt.Sprintf("disk=%x", uint64(d.Disk)) }
-		if i = slices.IndexFunc(m.shelved, isNamed); i < 0 {
+		if i = slices.IndexFunc(m.otherDisks, isNamed); i < 0 {
 			return fmt.Errorf("%q is no earlier disk of %v, such as disk=%x", truncate(words[1]), m.Address,
-				uint64(m.shelved[0].Disk))
+				uint64(m.otherDisks[0].Disk))
 		}
 	}
 
 	w.move("swap %s", strings.Join(words, " "))
 	w.unmount(m)
-	earlier := m.shelved[i]
-	m.shelved = append(slices.Delete(m.shelved, i, i+1), m.Disk)
+	earlier := m.otherDisks[i]
+	m.otherDisks = append(slices.Delete(m.otherDisks, i, i+1), m.Disk)
 	m.Disk = earlier
 	return nil
 }
@@ -112,7 +120,7 @@ func (w *World) doDefer(words []string) error {
 	return nil
 }
 
-// unmount stops m, so that its disk can be replaced.
+// unmount crashes m, and records that it loses its disk. The caller replaces the disk.
 func (w *World) unmount(m *Member) {
 	w.crash(m)
 	if m.started { // a trace knows a node's disk only from its first start
@@ -240,6 +248,7 @@ func (w *World) doLeave(words []string) error {
 	return w.doTake("left in flight", words)
 }
 
+// doTake removes the selected messages from the network. what is printed after each message.
 func (w *World) doTake(what string, words []string) error {
 	indices, err := w.selectMessages(words)
 	for taken, i := range indices {
@@ -307,7 +316,11 @@ func (w *World) doCampaign(words []string) error {
 func (w *World) campaignWhenStalled(m *Member) error {
 	var stalled []paxos.Address
 	for _, other := range w.Members {
-		if n := other.Node; n != nil && n.Replica != nil && (n.Leader == nil || !n.Leader.Active) {
+		n := other.Node
+		if n == nil || n.Replica == nil {
+			continue
+		}
+		if n.Leader == nil || !n.Leader.Active {
 			stalled = append(stalled, other.Address)
 		}
 	}
@@ -330,8 +343,9 @@ func (w *World) campaignWhenStalled(m *Member) error {
 	})
 }
 
-// fireElection fires the ElectionTimeout that a stalled majority has caused at m. While a new ballot
-// is on trial, the node ignores such reports. The move then stands for the time that passes, too.
+// fireElection fires the ElectionTimeout that a stalled majority has caused at m. While a new
+// ballot is on trial, the node ignores reports of stalls, and sets no such timer. The move then
+// skips that wait.
 func (w *World) fireElection(m *Member) error {
 	n, kind := m.Node, []string{paxos.ElectionTimeout.String()}
 	mayLead := n.Leader != nil && !n.Leader.Leads() && n.Replica.Voters.Votes(n.Self, n.Disk, n.Replica.Slot)

@@ -9,6 +9,12 @@ import (
 	"multipaxos/impl/paxos"
 )
 
+// This file has the texts of roles, responses and chosen values.
+//
+// A scenario prints these texts, and its expectations are matched against them. So "expect N1
+// Leader active=true" holds if the text of N1's Leader has both words. A text consists of a name
+// and of fields of the form key=value.
+
 // roleName returns the type of a role, with its slot or request if it has one.
 func roleName(r paxos.Role) string {
 	name := strings.TrimPrefix(fmt.Sprintf("%T", r), "*paxos.")

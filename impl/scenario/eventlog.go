@@ -5,12 +5,15 @@ import (
 	"strings"
 )
 
-// An eventLog has the texts of one kind of event so far, such as the messages that were sent. A
-// long scenario may have an expectation for each of its commands, so a search must not read
-// all texts.
+// An eventLog has the texts of one kind of event so far, such as the messages that were sent. An
+// expectation such as "expect sent Accept slot=2" searches it for a pattern; see match.go.
+//
+// A long scenario may have an expectation for each of its moves, so a search must not read all
+// texts. The log therefore indexes the texts by token, which is a piece between separators, such as
+// "slot" or "2". A search reads only the texts that have the pattern's rarest token.
 type eventLog struct {
 	texts    []string
-	byToken  map[string][]int // the texts that have each token, in ascending order
+	byToken  map[string][]int // the indices of the texts that have each token, in ascending order
 	searched map[string]int   // for each pattern, the number of texts that are known not to match
 }
 
@@ -52,7 +55,8 @@ func (l *eventLog) find(p pattern) int {
 	return -1
 }
 
-// candidates returns the texts that have the rarest token of a pattern, and are new to the pattern.
+// candidates returns the indices of the texts that have the rarest token of a pattern. It leaves
+// out those that an earlier search for the pattern has ruled out.
 func (l *eventLog) candidates(pattern string) []int {
 	indices := l.byToken[anyToken]
 	for _, token := range tokensOf(pattern) {

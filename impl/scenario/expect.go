@@ -9,6 +9,18 @@ import (
 	"time"
 )
 
+// This file carries out the move "expect", with which a scenario asserts something.
+//
+//	expect [no] answer|chosen|sent WORDS   about all that has happened so far
+//	expect no WORDS                        about the messages that are in flight now
+//	expect N1 [no] WORDS                   about the roles and timers of a node
+//	expect timer N1 KIND TIME, expect down N1
+//
+// The words form a pattern, which is matched against the texts of those things; see match.go. A
+// misspelled pattern matches nothing, so after "no" it would always hold. If a pattern has no
+// match, checkPattern therefore makes sure that something could match it, and checkDenial that the
+// scenario submits the commands that it names.
+
 // expectKeywords are the words that may follow "expect", besides a node.
 var expectKeywords = []string{"answer", "chosen", "sent", "timer", "down", "no"}
 
@@ -170,6 +182,7 @@ func (w *World) describeResponses(request string) string {
 	return "the client gets " + strings.Join(got, ", ")
 }
 
+// expectNone fails if a role or a timer of m has all words.
 func (m *Member) expectNone(words []string) error {
 	expected := fmt.Sprintf("%v has no %s", m.Address, strings.Join(words, " "))
 	for _, r := range m.Node.Roles() {
@@ -185,6 +198,7 @@ func (m *Member) expectNone(words []string) error {
 	return nil
 }
 
+// expectSome fails unless a role or a timer of m has all words.
 func (m *Member) expectSome(words []string) error {
 	for _, r := range m.Node.Roles() {
 		if hasAll(Describe(r), words) {

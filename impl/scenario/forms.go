@@ -13,13 +13,18 @@ import (
 	"multipaxos/impl/trace"
 )
 
-// This file knows which words a message, a role, a timer, a response or a chosen value can have. It
-// prints samples of the protocol's types, so a new message or field needs no entry here.
+// This file knows which words the text of a message, a role, a timer, a response or a chosen value
+// can have. vocabulary.go uses that to refuse a misspelled pattern, such as "Acept slot=2".
+//
+// The words are not listed by hand. For each type, the file fills in sample values by reflection,
+// in several variants, and prints them. So a new message or field needs no entry here. The shape of
+// a text is the text with all its values made equal: bal=(2,N1) and bal=(7,N3) have the same shape.
+// A term of a pattern, which is usually one word, is possible if some sample has its shape.
 
-// A form is one type of message, role or the like.
+// A form describes the texts of one type of message, role or the like.
 type form struct {
 	name    string   // the word that selects the type; may be empty
-	example string   // for errors
+	example string   // a sample to show in errors
 	shapes  []string // the shapes of all samples
 }
 
@@ -37,7 +42,7 @@ var (
 	otherValues   = strings.NewReplacer("false", "true", "nobody", "N0", "(-)", "(0,N0)")
 )
 
-// shapeOf replaces each value in a text by the same value of its type: bal=(2,N1) has the shape
+// shapeOf replaces each value in a text by a fixed value of its type: bal=(2,N1) has the shape
 // bal=(0,N0).
 func shapeOf(text string) string {
 	text = diskPattern.ReplaceAllString(withoutTexts(text), "${1}0")
@@ -52,7 +57,8 @@ func (f form) allows(shape string) bool {
 	}
 	key, _, isField := strings.Cut(shape, "=")
 	return slices.ContainsFunc(f.shapes, func(sample string) bool {
-		return hasTerm(sample, shape) || isField && hasTerm(sample, key+"="+sampleText)
+		takesAnyWord := isField && hasTerm(sample, key+"="+sampleText)
+		return takesAnyWord || hasTerm(sample, shape)
 	})
 }
 

@@ -13,11 +13,14 @@ import (
 	"multipaxos/impl/trace"
 )
 
-// This file has the clients' calls, and the rules Linearizability and SameResponse.
+// This file records the clients' calls in a scenario, and checks two rules. Linearizability says
+// that some order of the calls explains all responses. SameResponse says that a retry gets the same
+// response.
 //
-// A search for an order of the calls is exponential in the number of open ones. So a witness machine
-// executes each command when the first node does. While all responses are the witness's, its order
-// explains them. Only after one differs does Porcupine search for another order.
+// A search for such an order takes time exponential in the number of open calls. But the order of
+// the log usually explains the responses. So a spare state machine, the witness, executes each
+// command when the first node does. Only if a response differs from the witness's does Porcupine, a
+// linearizability checker, search for another order.
 
 // A Call is a client's command, with all its retries, or a read.
 type Call struct {
@@ -28,7 +31,7 @@ type Call struct {
 	Answered bool
 
 	Slot             paxos.Slot    // Slot is that of the response.
-	Called, Returned time.Duration // These are the times of its events; see World.TraceTo.
+	Called, Returned time.Duration // Called and Returned are times in the trace; see World.now.
 
 	Unexplained bool // Unexplained marks the response that made the history non-linearizable.
 
@@ -69,15 +72,16 @@ type Execution struct {
 	Time time.Duration // Time is that of the step's event.
 }
 
+// history is the part of a World that records its calls.
 type history struct {
 	calls     []*Call
 	byRequest map[trace.Request]*Call
-	clock     int64
+	clock     int64 // counts the beginnings and ends of calls, to order them
 
 	witness  paxos.Machine
 	sessions paxos.Sessions // the witness skips the commands that the nodes skip
 	log      []Execution
-	departed bool // some response was not the witness's
+	deviates bool // some response has differed from the witness's
 
 	failed  bool   // a history that is not linearizable stays so
 	unknown string // why there is no verdict, if so
@@ -89,7 +93,7 @@ func (w *World) Calls() (calls []*Call, unknown string) { return w.calls, w.unkn
 
 // Log returns the executed slots, if their order explains every response, and else nil.
 func (w *World) Log() []Execution {
-	if w.departed || w.unknown != "" || len(w.log) != int(w.reached)-1 {
+	if w.deviates || w.unknown != "" || len(w.log) != int(w.reached)-1 {
 		return nil
 	}
 	return w.log
@@ -161,8 +165,8 @@ func (w *World) endCall(a paxos.Answer) error {
 	w.clock++
 	c.Output, c.Answered, c.ended = a.Output, true, w.clock
 	c.Slot, c.Returned = a.Slot, w.now()-time.Millisecond // the step is already recorded
-	w.departed = w.departed || !slices.Contains(c.witnessed, c.Output)
-	if !w.departed || w.failed || w.unknown != "" {
+	w.deviates = w.deviates || !slices.Contains(c.witnessed, c.Output)
+	if !w.deviates || w.failed || w.unknown != "" {
 		return nil
 	}
 	switch w.linearize() {

@@ -8,8 +8,13 @@ import (
 	"multipaxos/impl/trace"
 )
 
-// doInject delivers a message that no node has sent. The responses are still checked, so the history
-// must account for what the message carries.
+// doInject carries out a move such as "inject N3->N2 Prepare bal=(7,N3) slot=1". It delivers a
+// message that no node has sent, so that a scenario can show how a node treats a faulty or foreign
+// one.
+//
+// The clients' responses are still checked for linearizability. So the history of calls must
+// account for what the message carries: a command becomes a call, and a snapshot ends the check
+// without a verdict.
 func (w *World) doInject(words []string) error {
 	e, err := parseEnvelope(words)
 	if err != nil {

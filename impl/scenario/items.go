@@ -1,7 +1,12 @@
 package scenario
 
-// The words of a pattern that select within a list must describe its items one by one. Otherwise
-// c1#1 "add y 7" would match a list in which c1#1 is another command, and c2#1 has that text.
+// This file matches a pattern against the items of a list, such as the votes in a Promise:
+// accepted={2:(1,N1) c1#1@N2 "add x 5", 3:(1,N1) c2#1@N2 "add y 7"}.
+//
+// A pattern is the words by which a scenario selects a message or a role, and each of its terms
+// must occur in the text; see match.go. For a list, that is not enough: c1#1 "add y 7" would match
+// the list above, although c1#1 is another command. So the terms are grouped into descriptions of
+// single items, and one item must have all terms of a description.
 
 import (
 	"regexp"

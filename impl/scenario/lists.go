@@ -1,7 +1,12 @@
 package scenario
 
+// This file deals with the order of a list in a pattern, the words by which a scenario selects a
+// message or a role. A whole list, such as voters=[N1 N2], is one term of the pattern; see
+// match.go.
+//
 // The output has the items of every list in ascending order. A pattern with another order would
-// never match, and after "expect no" it would always hold.
+// never match, and after "expect no" it would always hold. So a list of nodes or slots is sorted
+// before it is matched, and any other list that is out of order is refused.
 
 import (
 	"cmp"

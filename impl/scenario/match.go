@@ -12,7 +12,12 @@ import (
 	"multipaxos/impl/trace"
 )
 
-// This file splits a line into words, and finds them in the text of a message, a role or a response.
+// This file selects messages, roles and responses by their words.
+//
+// In a scenario, the move "deliver Accept N1->N2" selects every message in flight whose printed
+// text has both words. So a user can copy words from the output, and needs no other syntax. The
+// file splits a line into words, groups those into the terms of a pattern, and looks for each term
+// in a text.
 
 const quotedPattern = `"(?:[^"\\]|\\.)*"|` + "`[^`]*`"
 
@@ -44,7 +49,7 @@ var wordPair = regexp.MustCompile(`^((admit|remove) N\d+|(read|disk) [0-9a-f]+)$
 func newPattern(words []string) (p pattern) {
 	for len(words) > 0 {
 		n := wordsInBrackets(words)
-		if n == 0 { // the words quote only the beginning of a list
+		if n == 0 { // the words are only the beginning of a list
 			return append(p, words...)
 		}
 		if len(words) > 1 && wordPair.MatchString(words[0]+" "+words[1]) {
@@ -73,7 +78,7 @@ func wordsInBrackets(words []string) int {
 	return 0
 }
 
-// withoutTexts empties the quoted texts in s.
+// withoutTexts empties the quoted texts in s, so that their contents are not taken for syntax.
 func withoutTexts(s string) string {
 	if !strings.Contains(s, `"`) {
 		return s
@@ -169,7 +174,7 @@ func (s selector) selects(e paxos.Envelope) bool {
 	return s.kind == reflect.TypeOf(e.Message) && s.matches(messageWords(e))
 }
 
-// messageWords returns the text of e, with the other words that select it.
+// messageWords returns the text of e, followed by the wildcards that select it too.
 func messageWords(e paxos.Envelope) string {
 	return fmt.Sprintf("%v all *->* *->%v %v->*", e, e.To, e.From)
 }

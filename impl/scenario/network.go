@@ -11,17 +11,23 @@ import (
 	"multipaxos/impl/trace"
 )
 
-// This file has the messages in flight, and the links that are cut.
+// This file has the network of a scenario: the messages in flight, and the links that are cut.
+//
+// Nothing arrives by itself. A message stays in World.Flight until a move of the scenario, such as
+// "deliver Accept N1->N2", selects it by the words of its text; see match.go. A cut link loses a
+// message only when it is delivered. Each operation also announces itself to the observer as a
+// move, and is recorded in the trace; see observe.go.
 
-// launch puts a message in flight.
-func (w *World) launch(e paxos.Envelope, id uint64) {
+// putInFlight puts a message in flight.
+func (w *World) putInFlight(e paxos.Envelope, id uint64) {
 	w.Flight = append(w.Flight, e)
 	if w.observer != nil {
 		w.ids = append(w.ids, id)
 	}
 }
 
-// take begins the move that applies a verb to the message at index i, and removes the message.
+// take removes the message at index i from the network, and announces that as a move with the given
+// verb. It also returns the message's ID in the trace.
 func (w *World) take(verb string, i int) (e paxos.Envelope, id uint64) {
 	if w.reportsMoves() {
 		w.move("%s %s", verb, w.selectMessageAt(i))
@@ -89,7 +95,7 @@ func (w *World) duplicate(i int) {
 	if w.observer != nil {
 		id = w.ids[i]
 	}
-	w.launch(w.Flight[i], id)
+	w.putInFlight(w.Flight[i], id)
 	w.record(func(r *trace.Recorder) { r.Duplicate(w.now(), id) })
 	w.print("%v duplicated", w.Flight[i])
 }

@@ -12,6 +12,12 @@ import (
 	"multipaxos/impl/trace"
 )
 
+// This file lets a program, such as the playground, watch a scenario while it is played.
+//
+// A World is the cluster of a scenario. If it has an Observer, it records its run as a trace, and
+// passes each event on. It can also report each line, or command, as single moves, such as the
+// delivery of one message. Playing those moves repeats the run exactly.
+
 // An Observer follows a World. It sees the run as the events of a trace.
 type Observer interface {
 	// Begin is called when the cluster is defined.
@@ -43,10 +49,10 @@ type observation struct {
 
 	observer Observer
 	mover    MoveObserver  // the observer, if it wants to see the moves
-	alarms   []paxos.Alarm // those of the step that is being recorded
+	alarms   []paxos.Alarm // the timers that the step being recorded has set
 	ids      []uint64      // the ID of each message of World.Flight
-	lastID   uint64
-	compound bool // the current move consists of several steps
+	lastID   uint64        // the ID of the last message that was sent
+	compound bool          // the current move consists of several steps
 }
 
 // Observe sets the Observer of a new World. Only its commands may change the World from then on.
@@ -99,6 +105,7 @@ func (w *World) SelectTimer(m *Member, t paxos.Timer) string {
 // reportsMoves reports whether the next step is a move of its own, and somebody wants to know.
 func (w *World) reportsMoves() bool { return w.mover != nil && !w.compound }
 
+// move announces a move to the MoveObserver, unless it is part of a compound move.
 func (w *World) move(format string, args ...any) {
 	if w.reportsMoves() {
 		w.mover.Move(fmt.Sprintf(format, args...))

@@ -13,6 +13,12 @@ import (
 	"multipaxos/impl/trace"
 )
 
+// This file parses the arguments of a scenario's lines: options such as window=2, and the message
+// of a line such as "inject N3->N2 Prepare bal=(7,N3) slot=1".
+//
+// A message is written as the output prints it. Its keys are found by reflection, so a new message
+// needs no code here.
+
 // fields are the key=value words of a line, and the first error in them.
 type fields struct {
 	values map[string]string
@@ -175,7 +181,8 @@ func parseProposal(words []string) (p paxos.Proposal, err error) {
 	} else {
 		_, err = fmt.Sscanf(text, "c%d#%d@N%d %q\n", &p.ClientID, &p.Seq, &n, &p.Input)
 	}
-	if err != nil || p.ClientID != 0 && p.Seq == 0 { // a history has no call with that number
+	lacksSeq := p.ClientID != 0 && p.Seq == 0 // a client numbers its commands from 1
+	if err != nil || lacksSeq {
 		return p, fmt.Errorf("invalid proposal %s: write it like c1#1@N2 %q", text, "add x 5")
 	}
 	p.Caller = paxos.Address(n)

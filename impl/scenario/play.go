@@ -11,10 +11,11 @@
 //	N2 invokes c1#1 "add x 5"
 //	  N2->N1 Propose slot=2 c1#1@N2 "add x 5"
 //
-// The lines below a step are its effects: durable writes, messages and responses. [Verbs] lists the
-// commands, each of which may end with a comment. A line with a word that nothing can have is
-// invalid. So is an invoke that gives a used request another text. Numbers, outputs and states may
-// have any value.
+// The lines below a step are its effects: durable writes, messages and responses. The manual calls
+// a scenario's commands moves, to tell them from the commands of clients. [Verbs] lists them, and
+// each may end with a comment. A line is invalid if it has a word that no message, role or response
+// can have. So is an invoke that repeats a request, such as c1#1, with another text. Numbers,
+// outputs and states may have any value.
 //
 // A scenario fails if it leaves messages in flight, if a node panics, or if it violates safety: two
 // values are chosen or announced for a slot, two nodes execute the same slots with different
@@ -23,9 +24,10 @@
 //
 // In a run's history, each read and each overlapping call has a separate client.
 //
-// A run that begins with "bootstrap clean" starts in the specification's initial state without a
-// founder, and is validated like any other. Only the trace of a scenario may begin so: its header
-// has "run":{"scenario":"true"}. In every other trace, each node's first disk must be empty.
+// A run that begins with "bootstrap clean" starts with a cluster that is already formed, as the
+// specification may, and is validated like any other. Only the trace of a scenario may begin so:
+// its header has "run":{"scenario":"true"}. In every other trace, each node's first disk must be
+// empty.
 //
 // # Injected messages
 //
@@ -86,10 +88,11 @@ func (p Problem) Rule() string {
 	return e.rule
 }
 
-// expectationError is the error of a valid line that fails.
+// expectationError is the error of a valid line that fails. Any other error means that the line is
+// invalid.
 type expectationError struct {
 	text string
-	rule string
+	rule string // the safety rule that is broken, or ""
 
 	// For an expect command, what it asks for and what there is instead.
 	expected, found string
@@ -97,6 +100,7 @@ type expectationError struct {
 
 func (e expectationError) Error() string { return e.text }
 
+// failf returns the error of a valid line that fails.
 func failf(format string, args ...any) error {
 	return expectationError{text: fmt.Sprintf(format, args...)}
 }
@@ -188,6 +192,7 @@ var verbNames = sync.OnceValue(func() (names []string) {
 	return slices.Compact(names)
 })
 
+// isCommand reports whether a line looks like a command, and not like output.
 func isCommand(words []string) bool {
 	isRepeated := len(words) > 1 && words[1] == "times"
 	// A misspelled command would be lost too. No line of output begins with a word that is so close.

@@ -1,7 +1,10 @@
 package scenario
 
-// This file reads the option release=N of the command "cluster", which stored scenarios may have.
-// Every scenario is played under today's rules. The option only explains why one does not fit them.
+// This file handles scenarios that an earlier release has stored.
+//
+// Such a scenario may name its release, as in "cluster 3 release=12". The protocol's rules may have
+// changed since, and every scenario is played under today's rules. So a line may fail although
+// nothing is wrong. The option only serves to explain that to the user.
 
 import (
 	"fmt"
@@ -24,9 +27,10 @@ func (f *fields) release() int {
 	return number
 }
 
-// Misfit returns the first line at which a scenario that names a release with other rules fails, or
-// has other output than it records. Such a line says nothing about today's protocol, so the problem
-// is [Problem.Misread]. The result is nil for any other scenario, and leaves syntax errors to Play.
+// Misfit plays a scenario that names a release with other rules. It returns the first line that
+// fails, or whose output differs from the recorded one. Such a line says nothing about today's
+// protocol, so the problem is [Problem.Misread]. The result is nil for any other scenario, and
+// leaves syntax errors to Play.
 func Misfit(scenario string) *Problem {
 	var w World
 	misfit := func(line int, reason string) *Problem {
@@ -39,8 +43,10 @@ func Misfit(scenario string) *Problem {
 	for _, b := range splitBlocks(scenario) {
 		for _, c := range b.commands {
 			p := Problem{c.line, c.text, w.Command(c.text)}
+			hasTodaysRules := w.release == 0 || w.release >= version.Rules
+			isInvalid := p.Err != nil && p.Misread()
 			switch {
-			case w.release == 0 || w.release >= version.Rules, p.Err != nil && p.Misread():
+			case hasTodaysRules || isInvalid:
 				return nil
 			case p.Err != nil && p.Rule() == "":
 				return misfit(c.line, p.Text())

@@ -1,19 +1,29 @@
 package scenario
 
 import (
+	"cmp"
 	"crypto/ed25519"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"multipaxos/impl/bank"
 	"multipaxos/impl/kv"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/scenario/registers"
+	"multipaxos/impl/trace/ballots"
 )
 
-// This file has the commands that define a cluster, and bring it into its first state.
+// This file has the moves with which a scenario begins.
+//
+// "cluster 3" defines the nodes, which are all down and have empty disks. "machine" may then select
+// another state machine than the default, a set of named integers. "bootstrap" starts the nodes,
+// and runs the protocol without faults until they all vote. "bootstrap clean" reaches such a state
+// without any message. The table in verbs.go calls each method with the words after the move's
+// name.
 
 func (w *World) doCluster(words []string) error {
 	if w.Members != nil {
@@ -149,3 +159,62 @@ func (w *World) Machine() string { return w.machine }
 
 // NewMachine returns the cluster's state machine, in its first state.
 func (w *World) NewMachine() paxos.Machine { return w.config.NewMachine() }
+
+// initialMembers returns the members that bootstrap the cluster.
+func (w *World) initialMembers() []*Member { return w.Members[:len(w.config.Members)] }
+
+// bootstrap starts a cluster without faults, with N1 as its seed. It runs the cluster until all
+// members vote, and writes the checkpoints that are due.
+func (w *World) bootstrap() error {
+	for _, m := range w.initialMembers() {
+		if err := w.start(m, m.Address == 1); err != nil {
+			return err
+		}
+	}
+	for last := -1; ; {
+		if err := w.settle(w.config.Members); err != nil {
+			return err
+		}
+		joining := slices.IndexFunc(w.initialMembers(), w.mustAskToJoin)
+		if joining < 0 {
+			break
+		}
+		if joining != last {
+			last, w.steps = joining, 0 // the limit is for a node that never joins, not for a large cluster
+		}
+		if err := w.fire(w.Members[joining], []string{"Bootstrap"}); err != nil {
+			return err
+		}
+	}
+	for _, m := range w.initialMembers() {
+		if err := w.fire(m, []string{"CheckpointTimeout"}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// mustAskToJoin reports whether a bootstrap waits for a Join of m. A node that the seed has counted
+// gains nothing by asking again: the seed needs the others for its majority.
+func (w *World) mustAskToJoin(m *Member) bool {
+	for _, r := range w.Members[0].Node.Roles() {
+		if seed, ok := r.(*paxos.Seed); ok && seed.Disks.DiskOf(m.Address) != 0 {
+			return false
+		}
+	}
+	return m.Address != 1 && m.Node.Replica == nil
+}
+
+// createCluster sets up n nodes with empty disks. The first founders nodes are the initial members,
+// or all nodes if founders is 0.
+func (w *World) createCluster(n, founders int) error {
+	w.ballots = ballots.Record{}
+	for a := paxos.Address(1); a <= paxos.Address(n); a++ {
+		w.config.Contacts = append(w.config.Contacts, a)
+		m := &Member{Address: a, delays: map[paxos.TimerKind]time.Duration{}}
+		m.format()
+		w.Members = append(w.Members, m)
+	}
+	w.config.Members = w.config.Contacts[:cmp.Or(founders, n)]
+	return w.config.Validate()
+}

@@ -7,12 +7,19 @@ import (
 	"strings"
 )
 
+// This file shows what a deliberate bug does to a scenario.
+//
+// A scenario's file has the output of the correct protocol. Played by a program that was compiled
+// with the bug, its output differs from some point on, and a later line fails. The story is the
+// text that explains this to a reader: the scenario up to that failure, with the first difference
+// marked.
+
 // Story plays a scenario with roles that have a bug, and tells the run up to the violation: the
 // first problem whose text contains shows. The scenario must have the output of the correct roles.
 //
-// The story is the scenario itself until the two runs part. There it marks the difference. After
+// The story is the scenario itself until the two runs diverge. There it marks the difference. After
 // that, it omits the commands that apply only to the correct run, such as one that drops a message
-// that was not sent, and the prose, which describes that run.
+// that was not sent. It also omits the comments, which describe that run.
 //
 // If the scenario has no such problem, ok is false.
 func Story(scenario, shows string) (story string, violation Problem, ok bool) {
@@ -23,7 +30,7 @@ func Story(scenario, shows string) (story string, violation Problem, ok bool) {
 	if i < 0 {
 		return "", Problem{}, false
 	}
-	t := teller{violation: problems[i]}
+	t := narrator{violation: problems[i]}
 	for _, b := range splitBlocks(scenario) {
 		if ended := t.tell(b); ended {
 			break
@@ -68,16 +75,16 @@ func splitBlocks(scenario string) (blocks []block) {
 	return blocks
 }
 
-// A teller writes a story, block by block.
-type teller struct {
+// A narrator writes a story, block by block.
+type narrator struct {
 	world     World
 	violation Problem
-	parted    bool // the run has left the correct one
+	diverged  bool // the run has begun to differ from the correct one
 	text      strings.Builder
 }
 
 // tell plays and writes a block, and reports whether the story has reached the violation.
-func (t *teller) tell(b block) (ended bool) {
+func (t *narrator) tell(b block) (ended bool) {
 	var commands, notes []string
 	for _, c := range b.commands {
 		if ended = c.line == t.violation.Line; ended {
@@ -87,7 +94,8 @@ func (t *teller) tell(b block) (ended bool) {
 		err := t.world.Command(c.text)
 		e, _ := errors.AsType[expectationError](err)
 		isExpect := strings.HasPrefix(c.text, "expect ")
-		if !isExpect && (err == nil || ended || t.world.printedBytes() > before) {
+		hasApplied := err == nil || ended || t.world.printedBytes() > before
+		if !isExpect && hasApplied {
 			commands = append(commands, c.text)
 		}
 		if ended {
@@ -98,7 +106,7 @@ func (t *teller) tell(b block) (ended bool) {
 		}
 	}
 	output := strings.Split(strings.TrimSuffix(t.world.Output(), "\n"), "\n")
-	if !t.parted {
+	if !t.diverged {
 		output = t.compare(b, output, notes, ended)
 	} else if len(commands) == 0 {
 		return ended
@@ -112,7 +120,7 @@ func (t *teller) tell(b block) (ended bool) {
 
 // compare writes the prose of a block, and marks where its output first differs from the correct
 // one.
-func (t *teller) compare(b block, output, notes []string, ended bool) []string {
+func (t *narrator) compare(b block, output, notes []string, ended bool) []string {
 	same := 0
 	for same < len(output) && same < len(b.output) && output[same] == b.output[same] {
 		same++
@@ -120,18 +128,19 @@ func (t *teller) compare(b block, output, notes []string, ended bool) []string {
 	if !quietAtEnd(b, t.violation.Line) {
 		// At the end of the story, the rest of the correct output is missing for another reason.
 		cutShort := ended && same == len(output)
-		if same < len(b.output) && b.output[same] != "ok" && !cutShort && !slices.Contains(output[same:], b.output[same]) {
+		lacksLine := same < len(b.output) && b.output[same] != "ok" && !slices.Contains(output[same:], b.output[same])
+		if lacksLine && !cutShort {
 			notes = append([]string{"Missing, because of the bug: " + strings.TrimSpace(b.output[same])}, notes...)
 		}
 		if same < len(output) && output[same] != "ok" && !slices.Contains(b.output[same:], output[same]) {
 			output[same] += "   <-- only with the bug"
 		}
 	}
-	t.parted = ended || len(notes) > 0 || !slices.Equal(output, b.output)
+	t.diverged = ended || len(notes) > 0 || !slices.Equal(output, b.output)
 	switch {
-	case t.parted && len(b.prose) > 0:
+	case t.diverged && len(b.prose) > 0:
 		t.writeLines([]string{"# The bug strikes below. The correct run goes like this:"})
-	case t.parted:
+	case t.diverged:
 		t.writeLines([]string{"# The bug strikes below.", ""})
 	}
 	t.writeLines(b.prose)
@@ -158,7 +167,7 @@ func abridge(output []string) []string {
 	return slices.Concat(output[:limit/2], []string{omitted}, output[len(output)-limit/2:])
 }
 
-func (t *teller) writeLines(lines []string) {
+func (t *narrator) writeLines(lines []string) {
 	for _, line := range lines {
 		t.text.WriteString(line + "\n")
 	}

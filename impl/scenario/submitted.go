@@ -1,7 +1,12 @@
 package scenario
 
-// This file refuses an "expect no" that holds only because of a slip in a command or a request. An
-// expectation may precede the call that it is about, so the whole scenario counts.
+// This file refuses a denial, a line that begins with "expect no", if it holds only because of a
+// typing mistake.
+//
+// For example, the line expect no chosen "add x 6" can never fail in a scenario that submits only
+// "add x 5". So the file collects all that the scenario submits: requests, such as c1#1, their
+// commands, and reads. A denial may name only those. It may precede the call that it is about, so
+// the whole scenario counts.
 
 import (
 	"fmt"
@@ -14,11 +19,11 @@ import (
 // submitted is what the lines of a scenario hand to its nodes. The texts are quoted as in
 // the output.
 type submitted struct {
-	requests map[string]bool // each in two forms, such as c1#1 and c1#1@N2
-	commands map[string]bool
+	requests map[string]bool    // each request in two forms, such as c1#1 and c1#1@N2
+	commands map[string]bool    // the inputs of invoke and inject
 	calls    map[[2]string]bool // a request without its node, and its command
-	queries  map[string]bool
-	reads    int
+	queries  map[string]bool    // the inputs of read
+	reads    int                // the number of reads
 }
 
 var (
@@ -26,7 +31,8 @@ var (
 	readPattern    = regexp.MustCompile(`\bread (\d+)\b`)
 )
 
-// findSubmitted reads the lines and does not play them, because a bug may keep one from applying.
+// findSubmitted collects what a scenario submits. It only reads the lines, and does not play them,
+// because a bug may keep a line from taking effect.
 func findSubmitted(scenario string) *submitted {
 	s := &submitted{requests: map[string]bool{}, commands: map[string]bool{}, calls: map[[2]string]bool{},
 		queries: map[string]bool{}}
@@ -114,7 +120,8 @@ func (w *World) checkDenial(v vocabulary, p pattern) error {
 func (s *submitted) checkCalls(words []string) error {
 	words = slices.DeleteFunc(words, func(word string) bool { // a state, or an output
 		text := quotedText.FindString(word)
-		return text != "" && (!s.commands[text] || !strings.HasPrefix(word, text))
+		isCommand := s.commands[text] && strings.HasPrefix(word, text)
+		return text != "" && !isCommand
 	})
 	for _, item := range groupByItem(words) {
 		line := strings.Join(item, " ")

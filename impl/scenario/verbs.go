@@ -10,6 +10,11 @@ import (
 	"strings"
 )
 
+// This file lists the moves of the scenario language, and runs one line of a scenario.
+//
+// A line such as "crash N3" begins with a verb, which selects a method of the World, the scenario's
+// cluster. The table in Verbs is also the help text of check play.
+
 // A Verb is a command of the scenario language.
 type Verb struct {
 	Name    string

@@ -11,8 +11,13 @@ import (
 	"multipaxos/internal/text/spelling"
 )
 
-// This file refuses a pattern that nothing can match. After "expect no", such a pattern would always
-// hold, and elsewhere it would fail as if the protocol were wrong.
+// This file refuses a pattern that nothing can match, such as "Acept slot=2". After "expect no",
+// such a pattern would always hold, and elsewhere it would fail as if the protocol were wrong.
+//
+// A pattern is the words, or terms, by which a line of a scenario selects messages, roles or
+// responses (match.go). A form describes the texts of one type, such as Accept. The shape of a term
+// is the term without its particular values, so slot=2 and slot=7 have the same shape (forms.go). A
+// pattern is possible if one form allows the shapes of all its terms.
 //
 // The commands call checkPattern only if a pattern has no match, so a gap in the forms cannot refuse
 // a pattern that has one.
@@ -40,7 +45,7 @@ var (
 // checkPattern returns an error if nothing in the vocabulary can match p, in any run of the cluster.
 func (w *World) checkPattern(v vocabulary, p pattern) error {
 	forms := v.forms
-	earlier := map[string]string{} // by shape
+	earlier := map[string]string{} // the last term with each shape
 	for _, term := range p {
 		if err := cmp.Or(w.checkNodes(term), checkList(term)); err != nil {
 			return err
@@ -58,8 +63,10 @@ func (w *World) checkPattern(v vocabulary, p pattern) error {
 
 		other, isRepeated := earlier[shape]
 		earlier[shape] = term
+		needsSeveral := isRepeated && other != term // as in slot=2 slot=3
 		forms = slices.DeleteFunc(slices.Clone(forms), func(f form) bool {
-			return !f.allows(shape) || isRepeated && other != term && !f.allowsSeveral(shape)
+			hasTooFew := needsSeveral && !f.allowsSeveral(shape)
+			return hasTooFew || !f.allows(shape)
 		})
 		if len(forms) == 0 {
 			return fmt.Errorf("no %s can have all these words at once%s", v.noun, v.exampleFor(p))

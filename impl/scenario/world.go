@@ -14,32 +14,40 @@ import (
 	"multipaxos/internal/system/stall"
 )
 
+// This file has the cluster on which a scenario is played, and runs one step of a node.
+//
+// A scenario is a script that decides everything: no message arrives and no timer fires until a
+// line, or move, says so. So the World has no clock and no random choices. It only keeps the nodes'
+// disks, their pending timers and the messages in flight. After each step, it prints the effects,
+// and checks the safety rules. The moves are in commands.go, the network in network.go, and the
+// timers in timers.go.
+
 // World is the cluster of a scenario: nodes, their disks and timers, and the messages in flight.
 type World struct {
 	Members []*Member        // Members are in the order of their IDs, from N1.
 	Flight  []paxos.Envelope // Flight holds the messages in flight, in the order in which they were sent.
 
 	config    paxos.Config
-	release   int                           // the option of that name, or 0
+	release   int                           // the release that has stored the scenario, or 0; see release.go
 	machine   string                        // the name of the state machine
 	submitted *submitted                    // nil unless the World plays a whole scenario
 	sent      []paxos.Envelope              // all messages so far
 	sentLog   eventLog                      // their texts, up to the last expectation about them
-	states    map[paxos.Slot]string         // the first state machine seen before each slot
+	states    map[paxos.Slot]string         // the last snapshot seen of the state before each slot
 	promises  map[paxos.DiskID]paxos.Ballot // the promise of each disk after its last step
 	answers   eventLog                      // responses so far, such as `c1#1 slot=2 "x=1"`
 	printed   *strings.Builder              // output of the current block; nil between blocks
 	unsafe    error                         // the first violation that has not interrupted the current command
-	quiet     bool
-	started   bool // some node has run
-	steps     int
-	isLight   bool         // the current line has too little work to reach maxSteps
-	reads     uint64       // the number of the last read
-	reached   paxos.Slot   // some node has executed all slots below this one
-	watch     stall.Watch  // how long a step may take
-	cuts      []trace.Link // the links that are cut, each from its lower node
-	ballots   ballots.Record
-	conflict  paxos.Slot // the first slot with two values, or 0
+	quiet     bool                          // nothing is printed
+	started   bool                          // some node has run
+	steps     int                           // the steps of the current line so far
+	isLight   bool                          // the current line has too little work to reach maxSteps
+	reads     uint64                        // the number of the last read
+	reached   paxos.Slot                    // some node has executed all slots below this one
+	watch     stall.Watch                   // how long a step may take
+	cuts      []trace.Link                  // the links that are cut, each from its lower node
+	ballots   ballots.Record                // all promises and votes so far
+	conflict  paxos.Slot                    // the first slot with two values, or 0
 	chosen    chosenLog
 
 	injectedNodes map[string]bool // the nodes that injected messages name, which the cluster may lack
@@ -52,14 +60,14 @@ type World struct {
 type Member struct {
 	Address paxos.Address
 	Disk    paxos.Durable
-	Node    *paxos.Node
-	Alarms  []paxos.Timer
+	Node    *paxos.Node   // Node is nil while the member is down.
+	Alarms  []paxos.Timer // Alarms are its pending timers.
 
-	shelved []paxos.Durable // its other disks; the one that it had last is at the end
-	disks   int             // number of disks that the member has had
-	started bool            // it has run before
-	read    *Call           // its last read
-	reached paxos.Slot      // World.reached when that read began
+	otherDisks []paxos.Durable // its other disks; the one that it had last is at the end
+	disks      int             // number of disks that the member has had
+	started    bool            // it has run before
+	read       *Call           // its last read
+	reached    paxos.Slot      // World.reached when that read began
 
 	delays map[paxos.TimerKind]time.Duration // the time to which it has last set each kind of timer
 }
@@ -80,20 +88,6 @@ func (w *World) Output() string {
 		return "ok\n"
 	}
 	return w.printed.String()
-}
-
-// createCluster sets up n nodes with empty disks. The first founders nodes are the initial members,
-// or all nodes if founders is 0.
-func (w *World) createCluster(n, founders int) error {
-	w.ballots = ballots.Record{}
-	for a := paxos.Address(1); a <= paxos.Address(n); a++ {
-		w.config.Contacts = append(w.config.Contacts, a)
-		m := &Member{Address: a, delays: map[paxos.TimerKind]time.Duration{}}
-		m.format()
-		w.Members = append(w.Members, m)
-	}
-	w.config.Members = w.config.Contacts[:cmp.Or(founders, n)]
-	return w.config.Validate()
 }
 
 // format gives m an empty disk. Its ID, in hexadecimal, is the node ID and the number of the disk:
@@ -124,8 +118,9 @@ func (w *World) runningMember(name string) (*Member, error) {
 	return m, err
 }
 
-// countStep enforces maxSteps. A light line that reaches it shows messages that never settle, which
-// is a failure of the protocol. Any other line may just be too large, and gets no verdict.
+// countStep enforces maxSteps. If a line with little work reaches the limit, its messages never
+// settle, which is a failure of the protocol. Any other line may just be too large, and gets no
+// verdict.
 func (w *World) countStep() error {
 	switch w.steps++; {
 	case w.steps <= maxSteps:
@@ -186,7 +181,7 @@ func (w *World) step(m *Member, cause *trace.Cause, run func(out *paxos.Out)) er
 // consequences.
 func (w *World) noteUnsafe(err error) { w.unsafe = cmp.Or(w.unsafe, err) }
 
-// noteExecuted follows m, if it has executed more slots than any node before.
+// noteExecuted notes the slots that m is the first node to execute, and the voters that result.
 func (w *World) noteExecuted(m *Member) {
 	r := m.Node.Replica
 	if r == nil || r.Slot <= w.reached {
@@ -295,7 +290,7 @@ func (w *World) send(messages []paxos.Envelope) {
 	for _, e := range messages {
 		w.print("  %v", e)
 		w.lastID++
-		w.launch(e, w.lastID)
+		w.putInFlight(e, w.lastID)
 	}
 }
 
@@ -312,125 +307,4 @@ func (w *World) start(m *Member, seed bool) error {
 	w.print("%v starts", m.Address)
 	cause := trace.Cause{Action: trace.Start, Durable: &m.Disk}
 	return w.step(m, &cause, func(out *paxos.Out) { m.Node = paxos.NewNode(&w.config, m.Address, m.Disk, seed, out) })
-}
-
-// initialMembers returns the members that bootstrap the cluster.
-func (w *World) initialMembers() []*Member { return w.Members[:len(w.config.Members)] }
-
-// bootstrap starts a cluster without faults, with N1 as its seed. It runs the cluster until all
-// members vote, and writes the checkpoints that are due.
-func (w *World) bootstrap() error {
-	for _, m := range w.initialMembers() {
-		if err := w.start(m, m.Address == 1); err != nil {
-			return err
-		}
-	}
-	for last := -1; ; {
-		if err := w.settle(w.config.Members); err != nil {
-			return err
-		}
-		joining := slices.IndexFunc(w.initialMembers(), w.mustAskToJoin)
-		if joining < 0 {
-			break
-		}
-		if joining != last {
-			last, w.steps = joining, 0 // the limit is for a node that never joins, not for a large cluster
-		}
-		if err := w.fire(w.Members[joining], []string{"Bootstrap"}); err != nil {
-			return err
-		}
-	}
-	for _, m := range w.initialMembers() {
-		if err := w.fire(m, []string{"CheckpointTimeout"}); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// mustAskToJoin reports whether a bootstrap waits for a Join of m. A node that the seed has counted
-// gains nothing by asking again: the seed needs the others for its majority.
-func (w *World) mustAskToJoin(m *Member) bool {
-	for _, r := range w.Members[0].Node.Roles() {
-		if seed, ok := r.(*paxos.Seed); ok && seed.Disks.DiskOf(m.Address) != 0 {
-			return false
-		}
-	}
-	return m.Address != 1 && m.Node.Replica == nil
-}
-
-// fire fires the pending timers of m that have all words.
-func (w *World) fire(m *Member, words []string) error {
-	words, nth, err := cutNth(words)
-	if err != nil {
-		return err
-	}
-	due := selectNth(m.matchingTimers(words), nth)
-	if len(due) == 0 {
-		return cmp.Or(w.checkTimer(m, words), failf("no timer matches; pending are %s", m.describeTimers()))
-	}
-	for _, timer := range due {
-		role, ok := m.roleName(timer.Role)
-		if !ok {
-			continue // its role has stopped since
-		}
-		if w.reportsMoves() {
-			w.move("fire %s", w.SelectTimer(m, timer))
-		}
-		i := slices.Index(m.Alarms, timer)
-		m.Alarms = slices.Delete(m.Alarms, i, i+1)
-		w.print("%v %s %v", m.Address, role, timer.Kind)
-		if err := w.expire(m, timer); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// expire runs the step of a timer.
-func (w *World) expire(m *Member, timer paxos.Timer) error {
-	action, fired := trace.TimerAction(m.Node, timer)
-	return w.step(m, &trace.Cause{Action: action, Timer: &fired}, func(out *paxos.Out) { m.Node.Fire(timer, out) })
-}
-
-// isVoid reports whether the role of a timer has stopped.
-func (m *Member) isVoid(t paxos.Timer) bool {
-	return !slices.ContainsFunc(m.Node.Roles(), func(r paxos.Role) bool { return r.ID() == t.Role })
-}
-
-// matchingTimers returns the pending timers of m that have all words, in the role's name or as the
-// kind.
-func (m *Member) matchingTimers(words []string) (due []paxos.Timer) {
-	p := newPattern(words)
-	for _, timer := range m.Alarms {
-		if role, ok := m.roleName(timer.Role); ok && p.matches(role+" "+timer.Kind.String()) {
-			due = append(due, timer)
-		}
-	}
-	return due
-}
-
-// checkTimer returns an error if no timer of m can have all words.
-func (w *World) checkTimer(m *Member, words []string) error {
-	return w.checkPattern(vocabulary{noun: "timer", forms: m.timerForms()}, newPattern(words))
-}
-
-// describeTimers lists the pending timers of m.
-func (m *Member) describeTimers() string {
-	var all []string
-	for _, timer := range m.matchingTimers(nil) {
-		role, _ := m.roleName(timer.Role)
-		all = append(all, fmt.Sprintf("%s %v", role, timer.Kind))
-	}
-	return strings.Join(all, ", ")
-}
-
-// roleName returns the name of one of m's roles.
-func (m *Member) roleName(id paxos.RoleID) (string, bool) {
-	for _, r := range m.Node.Roles() {
-		if r.ID() == id {
-			return roleName(r), true
-		}
-	}
-	return "", false
 }
