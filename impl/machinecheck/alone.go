@@ -2,15 +2,20 @@ package machinecheck
 
 import "slices"
 
-// This file has the experiments that need no disturbance.
+// This file has the checks that need no second, disturbed machine for comparison.
+//
+// Each is an experiment: it runs a list of steps, such as commands and queries, on a new instance
+// of the user's state machine, and returns the first broken rule. session.run provides the trial t,
+// through which all calls to the machine go; see trial.go.
 
-// alone checks what one machine shows by itself.
-func (s *session) alone(steps []Step) *Violation {
+// checkAlone checks that Read changes nothing, that a step does not change another machine, and
+// that Snapshot returns the same bytes each time.
+func (s *session) checkAlone(steps []Step) *Violation {
 	return s.run(func(t *trial) {
 		m, unused := t.start(), t.start()
 		state, initial := t.snapshot(m), t.snapshot(unused)
 		for _, step := range steps {
-			if !m.can(step) {
+			if !m.supports(step) {
 				continue
 			}
 			before := state
@@ -24,29 +29,32 @@ func (s *session) alone(steps []Step) *Violation {
 	})
 }
 
+// checkPanics only executes the steps. The trial reports a panic.
 func (s *session) checkPanics(steps []Step) *Violation {
 	return s.run(func(t *trial) {
 		m := t.start()
 		for _, step := range steps {
-			if m.can(step) {
+			if m.supports(step) {
 				t.step(m, step)
 			}
 		}
 	})
 }
 
+// checkModel executes the steps in the machine's highest version, and asks Checker.Model whether
+// their outputs are right.
 func (s *session) checkModel(steps []Step) *Violation {
 	if s.Model == nil {
 		return nil
 	}
 	return s.run(func(t *trial) {
 		m := t.start()
-		for upgrade := (Step{Kind: Upgrade}); m.can(upgrade); {
+		for upgrade := (Step{Kind: Upgrade}); m.supports(upgrade); {
 			t.step(m, upgrade)
 		}
 		upgrades := len(t.report.Steps)
 		for _, step := range steps {
-			if m.can(step) {
+			if m.supports(step) {
 				t.step(m, step)
 			}
 		}

@@ -8,19 +8,24 @@ import (
 	"multipaxos/impl/batch"
 )
 
-// This file compares machines that cannot run side by side, because they are in different processes
-// or at different times. Each replays a whole script, and the transcripts must be equal.
+// This file compares state machines that cannot run side by side, because they are in different
+// processes or run at different times.
+//
+// A replica here is any place in which a machine can run, such as a child process. Each of two
+// replicas replays the same Script, a list of steps, and returns a Transcript of its outputs and
+// snapshots. The two transcripts must be equal. If they are not, the Cause names the rule that the
+// machine has broken.
 
 // A Script is the life of one machine.
 type Script struct {
-	Version uint64  // in which it begins; 0 means the lowest
+	Version uint64  // the version in which it begins; 0 means the lowest
 	Initial *string // the snapshot from which it begins; nil means that of a new machine
-	Steps   []Step  // of the kinds Apply, Read, Upgrade and Restore
+	Steps   []Step  // its steps, of the kinds Apply, Read, Upgrade and Restore
 }
 
-// A Transcript is what a machine has made of a Script.
+// A Transcript is the result of replaying a Script.
 type Transcript struct {
-	Machine string   // its type
+	Machine string   // the machine's type
 	Results []Result // at the beginning, and after each step
 	Failure string   // why the results end early, or ""
 }
@@ -67,7 +72,7 @@ func (s *session) replay(script Script, pause func()) (transcript Transcript) {
 			if pause(); step.Kind == Restore {
 				t.close(m)
 				m = t.restored(Restore, m.version, state)
-			} else if m.can(step) {
+			} else if m.supports(step) {
 				t.step(m, step)
 				output = t.last().Output
 			}
@@ -89,11 +94,12 @@ func (c Checker) Versions() (lowest, highest uint64) {
 	return lowest, highest
 }
 
-// A Cause has the words for what sets two replicas apart.
+// A Cause has a report's words for the one respect in which two replicas differ, such as their
+// clocks.
 type Cause struct {
-	Rule   string // follows the name of a method
-	Hint   string
-	Labels [2]string
+	Rule   string    // the rule without the method's name, such as "must not read the clock"
+	Hint   string    // the usual mistakes that break the rule
+	Labels [2]string // the names of the two replicas
 }
 
 // A Comparison is two replicas that must agree. Both begin with the initial state of the first.
@@ -123,7 +129,7 @@ func (c Comparison) Compare(steps []Step) (*Violation, error) {
 	return c.firstDifference(steps, first, second), nil
 }
 
-// Shrink shrinks a result of Compare.
+// Shrink removes the steps that are not needed for v, which is a result of comparison.Compare.
 func (c Checker) Shrink(comparison Comparison, v *Violation) *Violation {
 	const roundTrip, callsPerStep = 100, 4 // in calls, for both replicas
 	s, first := &session{Checker: c, original: v.Steps}, comparison.First
@@ -144,6 +150,7 @@ func (c Checker) Shrink(comparison Comparison, v *Violation) *Violation {
 	}, v)
 }
 
+// firstDifference returns the first step at which two transcripts differ, as a Violation, or nil.
 func (c Cause) firstDifference(steps []Step, first, second Transcript) *Violation {
 	v := &Violation{Machine: first.Machine, Hint: c.Hint}
 	method := "Snapshot and Restore"

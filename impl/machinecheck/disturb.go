@@ -9,8 +9,18 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// sample returns a closed machine, whose type says which methods there are.
-func (s *session) sample() (m paxos.Machine) {
+// This file runs two instances of a state machine side by side, and disturbs one of them.
+//
+// A disturbance is something that happens to only some nodes of a real cluster, and so must make no
+// difference: an extra query, a restore from a snapshot, or freezing the state to write it in the
+// background. Both machines get the same commands. The subject also gets the disturbances, and the
+// control gets none. If their outputs or snapshots then differ, the last disturbance names the
+// broken rule. The first half of the file inserts disturbances into a list of steps, and the second
+// half runs such a list.
+
+// closedMachine returns a machine that is already closed. Its type tells which optional methods the
+// user's machine has.
+func (s *session) closedMachine() (m paxos.Machine) {
 	s.run(func(t *trial) { m = t.create().Machine })
 	return m
 }
@@ -20,7 +30,7 @@ const stride = 11
 
 // disturb returns the steps as they are, and then with each kind of disturbance.
 func (s *session) disturb(steps []Step) [][]Step {
-	m := s.sample()
+	m := s.closedMachine()
 	all := [][]Step{steps, withExtraReads(steps), slices.Concat([]Step{{Kind: skipSnapshots}}, steps),
 		every(1, steps, Restore), WithRestores(steps)}
 	_, streams := m.(streamRestorer)
@@ -88,7 +98,8 @@ type pair struct {
 
 	state, firstState string // the control's snapshot now, and when its version began
 	suspect           *rule  // the rule that the last disturbance tests
-	paused, unwatched bool
+	paused            bool   // the subject misses the steps, until it catches up
+	skipsSnapshots    bool   // only the subject's last state is compared
 }
 
 // sideBySide is the experiment that runs a pair.
@@ -99,8 +110,8 @@ func (s *session) sideBySide(steps []Step) *Violation {
 		p.firstState = p.state
 		for _, step := range steps {
 			switch {
-			case !p.control.can(step):
-			case step.Kind <= Upgrade:
+			case !p.control.supports(step):
+			case !step.isDisturbance():
 				p.stepBoth(step)
 			default:
 				p.disturbSubject(step)
@@ -109,7 +120,7 @@ func (s *session) sideBySide(steps []Step) *Violation {
 		if p.suspect != nil && !p.paused {
 			p.compareStates(*p.suspect)
 		}
-		p.thaw(0)
+		p.checkFrozen(0)
 	})
 }
 
@@ -134,7 +145,7 @@ func (p *pair) stepBoth(step Step) {
 		p.report.WrongResponse, p.report.Want = true, want
 		p.expect(r, "outputs", want, got)
 	}
-	if step.Kind != Read && !p.unwatched {
+	if step.Kind != Read && !p.skipsSnapshots {
 		p.compareStates(r)
 	}
 }
@@ -149,7 +160,7 @@ func (p *pair) disturbSubject(step Step) {
 		p.suspect = &forgottenRead
 		p.execute(p.subject, step)
 	case skipSnapshots:
-		p.suspect, p.unwatched = &pureSnapshot, true
+		p.suspect, p.skipsSnapshots = &pureSnapshot, true
 	case Restore, restoreFrom:
 		p.close(p.subject)
 		p.subject = p.restored(step.Kind, p.control.version, p.state)
@@ -166,7 +177,7 @@ func (p *pair) disturbSubject(step Step) {
 		p.replaceState(restoreFrom, p.state)
 	case freeze:
 		p.suspect = new(pureFreeze(p.report.freezer))
-		p.thaw(openViews - 1)
+		p.checkFrozen(openViews - 1)
 		p.freezeSubject()
 	}
 }
@@ -188,14 +199,15 @@ func (p *pair) replaceState(kind Kind, snapshot string) {
 // a backup.
 const openViews = 3
 
-// A frozen is a frozen state, and the snapshot that it must write.
+// A frozen is a state that was captured for writing in the background, and the snapshot that it
+// must write.
 type frozen struct {
 	batch.View
 	want string
 }
 
-// thaw checks and closes the oldest frozen states, until so many are left.
-func (p *pair) thaw(left int) {
+// checkFrozen checks and closes the oldest frozen states, until only left of them remain.
+func (p *pair) checkFrozen(left int) {
 	for len(p.views) > left {
 		f, r := p.views[0], frozenState(p.report.freezer)
 		p.views = p.views[1:]

@@ -7,6 +7,10 @@ import (
 	"multipaxos/impl/paxos"
 )
 
+// This file draws the random steps on which a state machine is checked. The user's generator
+// supplies the commands and queries, and this file adds the upgrades to later versions of the
+// machine.
+
 // Check takes a few dozen snapshots for each step. So a sequence ends early once its states add up
 // to maxStateBytes, but not before minSteps.
 const (
@@ -24,8 +28,14 @@ func (c Checker) Draw(n int, next func(paxos.Machine) Step) ([]Step, error) {
 		v := (&session{Checker: c, progress: p}).run(func(t *trial) {
 			m := t.start()
 			lowest, highest := batch.VersionsOf(m.Machine)
-			for bytes := 0; len(steps) < n && (bytes < maxStateBytes || len(steps) < minSteps); {
-				done := max(float64(len(steps))/float64(n), min(float64(bytes)/maxStateBytes, float64(len(steps))/minSteps))
+			for bytes := 0; len(steps) < n; {
+				if bytes >= maxStateBytes && len(steps) >= minSteps {
+					break
+				}
+				// done is the finished fraction of the sequence, by the limit that ends it first.
+				// The version that is due rises with it, and is the highest by the middle.
+				count := float64(len(steps))
+				done := max(count/float64(n), min(float64(bytes)/maxStateBytes, count/minSteps))
 				step := Step{Kind: Upgrade}
 				if due := lowest + uint64(2*done*float64(highest-lowest+1)); m.version >= min(due, highest) {
 					t.calling(generator, "")
@@ -33,7 +43,7 @@ func (c Checker) Draw(n int, next func(paxos.Machine) Step) ([]Step, error) {
 					step = next(m.Machine)
 					inGenerator = false
 				}
-				if steps = append(steps, step); m.can(step) {
+				if steps = append(steps, step); m.supports(step) {
 					t.step(m, step)
 				}
 				bytes += len(t.snapshot(m))

@@ -2,6 +2,13 @@ package machinecheck
 
 import "fmt"
 
+// This file checks the user's own invariant, Checker.Invariant.
+//
+// The Invariant judges each command by the states before and after it. So two machines execute the
+// same steps, one of them a command behind the other. To find what only a restore breaks, such as
+// an index that Restore does not rebuild, further runs replace both machines from their snapshot
+// every few steps. A trial makes the calls to the machines; see trial.go.
+
 var (
 	applyKeepsInvariant   = rule{text: "Apply must keep the Invariant"}
 	restoreKeepsInvariant = rule{text: "a restored machine must keep the Invariant",
@@ -24,7 +31,7 @@ func (s *session) checkRestoredInvariant(steps []Step) *Violation {
 		return nil
 	}
 	kinds := []Kind{Restore}
-	_, streams := s.sample().(streamRestorer)
+	_, streams := s.closedMachine().(streamRestorer)
 	if streams {
 		kinds = append(kinds, restoreFrom)
 	}
@@ -38,7 +45,7 @@ func (s *session) checkRestoredInvariant(steps []Step) *Violation {
 		kinds = append(kinds, reopen)
 	}
 	for _, kind := range kinds {
-		if v := s.shrunk(s.checkInvariant, every(stride, steps, kind)); v != nil {
+		if v := s.tryAndShrink(s.checkInvariant, every(stride, steps, kind)); v != nil {
 			return v
 		}
 	}
@@ -51,12 +58,12 @@ func (s *session) checkInvariant(steps []Step) *Violation {
 	}
 	return s.run(func(t *trial) {
 		before, after := t.start(), t.start()
-		var laggards []*machine // machines with an earlier state, into which the next catchUp restores
-		suspect := applyKeepsInvariant
+		var laggards []*machine        // machines with an earlier state, into which the next catchUp restores
+		suspect := applyKeepsInvariant // the rule to blame if the Invariant fails
 		for _, step := range steps {
 			switch {
-			case step.Kind == Read || !after.can(step):
-			case step.Kind <= Upgrade:
+			case step.Kind == Read || !after.supports(step):
+			case !step.isDisturbance():
 				if output := t.step(after, step); step.Kind == Apply {
 					t.expectInvariant(suspect, before, after, step.Input, output)
 				}
@@ -94,6 +101,7 @@ func (t *trial) expectInvariant(r rule, before, after *machine, command, output 
 	}
 }
 
+// change describes what the last command has done to the state.
 func change(before, after string) string {
 	if before == after {
 		return "the state remains " + excerpt(after, 0)

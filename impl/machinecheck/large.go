@@ -8,8 +8,16 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// This file finds the limits of buffers, chunks and counters, which only a large state reaches. It
-// cannot afford a snapshot after each step, so it runs many steps and restores only a few states.
+// This file checks that a large state survives Snapshot and Restore. A machine may have a buffer, a
+// chunk size or a counter whose limit only such a state reaches.
+//
+// The other checks take a snapshot after each step, which would be far too slow here. So one
+// machine, the control, runs many steps, and only a few of its states are restored. Each is
+// restored into two new machines, the subject and its twin, which then follow the control for some
+// steps. If those two disagree with each other, the machine is not deterministic. If they only
+// disagree with the control, the snapshot is incomplete.
+
+// These constants limit the run that fills a large state.
 const (
 	minLargeSteps = 1 << 10
 	maxLargeSteps = 1 << 17
@@ -18,22 +26,22 @@ const (
 	// largeGrowth is the ratio between the numbers of steps at two restores. The early ones give a
 	// short report, and together cost little.
 	largeGrowth = 8
-	// After a restore, so many steps are compared. The Invariant may read the whole state, so it judges
-	// only the first command.
+	// followedSteps is the number of steps that are compared after a restore. The Invariant may
+	// read the whole state, so it judges only the first command.
 	followedSteps = 200
 )
 
 // A Size says how far CheckLarge has come.
 type Size struct{ Steps, SnapshotBytes int }
 
-// CheckLarge fills a state in the highest version, and checks that it can be restored. next is as for
-// Draw. The filling ends early if spent returns true.
+// CheckLarge builds a large state in the machine's highest version, and checks that it can be
+// restored. next draws a step, as for Draw. The state stops growing early if spent returns true.
 func (c Checker) CheckLarge(next func(paxos.Machine) Step, spent func() bool) (Size, error) {
 	var size Size
 	err := c.watch(func(s *session, _ []Step) *Violation {
 		steps, broken := s.drawLarge(next, spent)
 		try := func(steps []Step) *Violation { return s.restoreLarge(steps, &size) }
-		if v := s.shrunk(try, steps); v != nil {
+		if v := s.tryAndShrink(try, steps); v != nil {
 			return v
 		}
 		return broken
@@ -44,11 +52,12 @@ func (c Checker) CheckLarge(next func(paxos.Machine) Step, spent func() bool) (S
 	return size, nil
 }
 
+// drawLarge draws the steps that build a large state, with a Restore at a few places among them.
 func (s *session) drawLarge(next func(paxos.Machine) Step, spent func() bool) (steps []Step, v *Violation) {
 	const lookEvery = 64 // steps; spent may make a system call
 	v = s.run(func(t *trial) {
 		m := t.start()
-		for upgrade := (Step{Kind: Upgrade}); m.can(upgrade); {
+		for upgrade := (Step{Kind: Upgrade}); m.supports(upgrade); {
 			t.step(m, upgrade)
 		}
 		for n, bytes, due := 1, 0, minLargeSteps; n <= maxLargeSteps && bytes < maxLargeBytes; n++ {
@@ -78,7 +87,8 @@ func (s *session) drawLarge(next func(paxos.Machine) Step, spent func() bool) (s
 	return steps, nil
 }
 
-// tryToDraw allows for a generator that was written for short runs, and has run out of names.
+// tryToDraw draws a step, and returns false if the generator panics. It may have been written for
+// short runs, and have run out of names.
 func (t *trial) tryToDraw(next func(paxos.Machine) Step, m *machine) (step Step, ok bool) {
 	defer func() { _ = recover() }()
 	t.calling("the generator", "")
@@ -94,9 +104,9 @@ func (s *session) restoreLarge(steps []Step, size *Size) *Violation {
 	v := s.run(func(t *trial) {
 		t.report.Steps = make([]Step, 0, len(steps))
 		p := &pair{trial: t, control: t.start()}
-		var twin *machine
-		left, judged := 0, false
-		finish := func() {
+		var twin *machine        // nil unless restored machines are following the control
+		left, judged := 0, false // the steps that they have yet to follow; whether the Invariant has run
+		finish := func() {       // compares their last states, and closes them
 			if twin == nil {
 				return
 			}
@@ -104,7 +114,7 @@ func (s *session) restoreLarge(steps []Step, size *Size) *Violation {
 				t.expect(deterministic("Apply"), "snapshots", t.snapshot(twin), got)
 				t.expect(complete, "snapshots", want, got)
 			}
-			p.thaw(0)
+			p.checkFrozen(0)
 			t.close(p.subject)
 			t.close(twin)
 			twin = nil

@@ -26,8 +26,9 @@ type Checker struct {
 	Reused   bool // Restore is also called on a state that is in use
 	NoPanics bool // a panic in Apply or Read is a violation, and not an output
 
-	// RestoredInvariant also shows restored machines to the Invariant, which must then read only what
-	// is replicated. Reopen, if not nil, restarts a machine whose state is on disk, to the same end.
+	// RestoredInvariant also shows restored machines to the Invariant, which must then read only
+	// what is replicated. Reopen, if not nil, restarts a machine whose state is on disk, so that
+	// the Invariant sees reopened machines too.
 	RestoredInvariant bool
 	Reopen            func(paxos.Machine)
 
@@ -35,9 +36,10 @@ type Checker struct {
 	// finds more, on fake clocks.
 	WaitForClock bool
 
-	Name string // of the machine in a report, in place of its type
+	Name string // Name replaces the machine's type in a report.
 
-	// SnapshotCost is how many calls a Snapshot is worth beside its size, if it writes to a disk.
+	// SnapshotCost is the extra cost of a Snapshot that writes to a disk, counted in calls.
+	// Shrinking ends when its calls have cost too much.
 	SnapshotCost int
 }
 
@@ -59,7 +61,7 @@ const (
 	Upgrade      // begins the next version, if there is one
 
 	// The disturbances, which only one of the two machines sees.
-	extraRead
+	extraRead     // it answers one more query
 	skipSnapshots // from here on, only its last state is looked at
 	Restore       // it is replaced by a new machine with its snapshot
 	restoreFrom   // the same, from a reader
@@ -67,9 +69,12 @@ const (
 	catchUp       // it restores the other's snapshot
 	catchUpFrom   // the same, from a reader
 	rewind        // it restores the first snapshot of this version, and then catches up
-	freeze
-	reopen // see Checker.Reopen
+	freeze        // its state is captured, and written some steps later
+	reopen        // see Checker.Reopen
 )
+
+// isDisturbance reports whether only one of two machines sees the step.
+func (s Step) isDisturbance() bool { return s.Kind > Upgrade }
 
 // Check checks all rules on a sequence of steps. It returns a *Violation, or the error of [Watch].
 func (c Checker) Check(steps []Step) error { return c.watch((*session).check, steps) }
@@ -90,9 +95,9 @@ func (c Checker) watch(check func(*session, []Step) *Violation, steps []Step) er
 type session struct {
 	Checker
 	progress *Progress
-	original []Step
+	original []Step  // the steps before any shrinking
 	initial  *string // the snapshot of the first machine
-	cost     int     // of all calls so far: one for each, and one for each kB of a snapshot
+	cost     int     // the cost so far: one for each call, and one for each kB of a snapshot
 }
 
 // An experiment returns the first violation in some steps, or nil.
@@ -100,7 +105,7 @@ type experiment func([]Step) *Violation
 
 func (s *session) check(steps []Step) *Violation {
 	// Each rule is checked before those whose experiments rely on it.
-	if v := s.shrunk(s.alone, steps); v != nil {
+	if v := s.tryAndShrink(s.checkAlone, steps); v != nil {
 		return v
 	}
 	if v := s.checkClock(steps); v != nil {
@@ -116,7 +121,7 @@ func (s *session) check(steps []Step) *Violation {
 
 func (s *session) checkResults(steps []Step) *Violation {
 	for _, try := range []experiment{s.checkPanics, s.checkInvariant, s.checkModel} {
-		if v := s.shrunk(try, steps); v != nil {
+		if v := s.tryAndShrink(try, steps); v != nil {
 			return v
 		}
 	}
@@ -145,13 +150,15 @@ func (s *session) explain(v *Violation) *Violation {
 
 func undisturbed(steps []Step) (plain []Step) {
 	for _, step := range steps {
-		if step.Kind <= Upgrade {
+		if !step.isDisturbance() {
 			plain = append(plain, step)
 		}
 	}
 	return plain
 }
 
+// repeated returns an experiment that tries up to attempts times, for a failure that occurs only by
+// chance.
 func repeated(try experiment, attempts int) experiment {
 	return func(steps []Step) (v *Violation) {
 		for i := 0; i < attempts && v == nil; i++ {
@@ -161,7 +168,8 @@ func repeated(try experiment, attempts int) experiment {
 	}
 }
 
-func (s *session) shrunk(try experiment, steps []Step) *Violation {
+// tryAndShrink runs an experiment, and shrinks its violation, if there is one.
+func (s *session) tryAndShrink(try experiment, steps []Step) *Violation {
 	if v := try(steps); v != nil {
 		return s.shrink(try, v)
 	}

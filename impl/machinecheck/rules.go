@@ -1,6 +1,13 @@
 package machinecheck
 
-// The rules are those of docs/library/state-machines.md.
+// This file has the words with which a report names a broken rule of state machines. The rules are
+// those of docs/library/state-machines.md.
+//
+// Each rule has three parts: its text, a hint that lists the usual mistakes, and labels for the
+// right and the wrong result, which the report shows one above the other. A rule is a function if
+// its text names a method that varies: restorer is Restore or RestoreFrom, and freezer is View,
+// Stream or Fork, which capture a state so that it can be written in the background.
+
 var (
 	separateStates = rule{"Apply must change only the state of its own machine",
 		"a global variable, or a constructor that returns one state. All nodes of a test run in one process, so " +

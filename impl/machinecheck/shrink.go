@@ -7,6 +7,14 @@ import (
 	"multipaxos/internal/ddmin"
 )
 
+// This file shortens the steps that make a state machine break a rule, so that the report is easy
+// to read.
+//
+// It runs the failed experiment again on fewer steps, and keeps each shorter list that breaks the
+// same rule. Delta debugging (package ddmin) removes runs of adjacent steps. Then shortcuts tries
+// to remove two steps that lie apart. The work is limited by its cost in calls and not by time, so
+// the result does not depend on the computer's speed.
+
 // shrinkBudget limits the cost of shrinking. It is about a second for a small state in JSON.
 const shrinkBudget = 300_000
 
@@ -39,8 +47,9 @@ func (s *session) shrink(try experiment, v *Violation) *Violation {
 // substitutes is how many of the original steps shortcuts tries in each place.
 const substitutes = 20
 
-// shortcuts yields the steps without two of them, and then with another in place of the second. Some
-// steps can only go in pairs, as when one releases a lock and a later one takes it again.
+// shortcuts yields the steps without each pair of them. It then yields those lists again with one
+// of the original steps in place of the pair's second. Some steps can only be removed in pairs, as
+// when one releases a lock and a later one takes it again.
 func (s *session) shortcuts(steps []Step) iter.Seq[[]Step] {
 	return func(yield func([]Step) bool) {
 		for n := range min(len(s.original), substitutes) + 1 {

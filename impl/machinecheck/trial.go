@@ -13,14 +13,21 @@ import (
 	"multipaxos/impl/paxos"
 )
 
+// This file makes the calls to the user's state machine.
+//
+// The checks of this package are experiments: each runs a list of steps, such as commands and
+// restores, on new machines, and compares their results. An experiment makes no call itself, but
+// asks its trial. So every call is announced to the watchdog (watch.go), every step is recorded for
+// the report, and a panic becomes a violation that names the method.
+
 // A trial is one run of an experiment. It makes all calls to the user's machines, in an order that a
 // member could, and records the steps. A violation ends it by a panic, which session.run recovers.
 type trial struct {
 	*session
-	report   Violation // so far
-	method   string    // the last one called
-	machines []*machine
-	views    []frozen
+	report   Violation  // the steps so far, and in the end the broken rule
+	method   string     // the method that was called last
+	machines []*machine // the machines that are not closed yet
+	views    []frozen   // the frozen states that are not closed yet
 }
 
 // A machine is one instance of the user's state machine.
@@ -28,7 +35,7 @@ type machine struct {
 	paxos.Machine
 	version uint64
 
-	// The last output as it was returned, and a copy.
+	// The last output as it was returned, and a copy, to notice if a later call overwrites it.
 	output, outputCopy string
 }
 
@@ -133,8 +140,9 @@ func (t *trial) create() *machine {
 	return m
 }
 
-// start returns a machine in the initial state. New machines may differ, as by a random ID, because
-// a cluster starts from the snapshot of one.
+// start returns a machine in the initial state. New machines may differ, for example by a random
+// ID, because a cluster starts from the snapshot of one of them. So start gives each machine the
+// snapshot of the session's first.
 func (t *trial) start() *machine {
 	m := t.create()
 	if snapshot := t.snapshot(m); t.initial == nil {
@@ -182,7 +190,8 @@ type streamRestorer interface{ RestoreFrom(io.Reader) error }
 func (t *trial) restore(m *machine, kind Kind, version uint64, snapshot string) {
 	t.begin(m, version)
 	var err error
-	if r, ok := m.Machine.(streamRestorer); ok && (kind == restoreFrom || kind == catchUpFrom) {
+	usesReader := kind == restoreFrom || kind == catchUpFrom
+	if r, ok := m.Machine.(streamRestorer); ok && usesReader {
 		t.calling("RestoreFrom", "")
 		err = r.RestoreFrom(shortReader{strings.NewReader(snapshot)})
 	} else {
@@ -202,8 +211,8 @@ func (t *trial) restored(kind Kind, version uint64, snapshot string) *machine {
 	return m
 }
 
-// can reports whether a step means anything to the machine.
-func (m *machine) can(s Step) bool {
+// supports reports whether a step means anything to the machine.
+func (m *machine) supports(s Step) bool {
 	switch s.Kind {
 	case Read, extraRead:
 		_, ok := m.Machine.(paxos.Reader)

@@ -6,6 +6,9 @@ import (
 	"unicode/utf8"
 )
 
+// This file writes the report of a state machine that breaks a rule: the rule, the calls that lead
+// to it, the two results that should have been equal, and the usual causes.
+
 // A Violation is a broken rule, with the steps that lead a new machine to it.
 type Violation struct {
 	Rule    string // a sentence that names the method
@@ -19,7 +22,7 @@ type Violation struct {
 	WrongResponse bool
 	Want          string
 
-	freezer string // the method that freezes the machine
+	freezer string // the method that captures the machine's state: View, Stream, Fork or ""
 }
 
 // RuleModel is the Rule of a response that the Model rejects.

@@ -8,11 +8,14 @@ import (
 	"time"
 )
 
-// A simulator runs one goroutine at a time, so a call to a user's state machine that blocks stops
-// the virtual clock too. Only the real clock can tell.
+// This file is a watchdog for a call to the user's state machine that never returns.
+//
+// A simulator runs one goroutine at a time, so a call that blocks stops the virtual clock too, and
+// only the real clock can tell. The work therefore runs in a goroutine of its own, and counts its
+// calls in a Progress. Watch looks at that count once in each lookPeriod.
 
-// A run counts as blocked after this many looks without progress. One long wait would also end
-// while the process is suspended.
+// A run counts as blocked after blockedLooks looks without progress. A single long timeout would
+// give a false alarm if the process were suspended meanwhile.
 const (
 	blockedLooks = 30
 	lookPeriod   = time.Second
@@ -27,11 +30,11 @@ type Progress struct {
 	abandoned atomic.Bool // nobody waits for the work any more
 
 	mu                 sync.Mutex
-	method             string // of the last call
-	inputMethod, input string // of the last call with an input, which may have kept a lock
+	method             string // the method that was called last
+	inputMethod, input string // the last call with an input, which may have kept a lock
 }
 
-// Call is told of each call to the state machine.
+// Call notes a call to the state machine, before it is made.
 func (p *Progress) Call(method, input string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -41,7 +44,7 @@ func (p *Progress) Call(method, input string) {
 	p.Step()
 }
 
-// Step is told of any other progress.
+// Step notes any other progress.
 func (p *Progress) Step() { p.steps.Add(1) }
 
 // Steps returns a number that rises with each progress.

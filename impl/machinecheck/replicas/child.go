@@ -19,23 +19,31 @@ import (
 	"multipaxos/impl/machinecheck"
 )
 
+// This file starts a child process, talks to it, and ends it.
+//
+// A child is a copy of the user's test binary, or the binary of an earlier release. It runs the
+// same test up to its call of Open, and from then on replays steps on the test's state machine, as
+// its parent requests. protocol.go has the messages, and serve.go the child's side. The child runs
+// the test's setup a second time, so unless the user allows that with Config.Strict, it is confined
+// to a temporary directory.
+
 // A launch says how a child differs from this process.
 type launch struct {
 	job
-	program string // "" means this one
-	env     []string
-	bare    bool // it gets no copy of testdata
+	program string   // "" means this one
+	env     []string // further environment variables
+	bare    bool     // it gets no copy of testdata
 }
 
 // A child is a test binary that has run the test up to its call of Open.
 type child struct {
 	greeting
 	cmd                 *exec.Cmd
-	dir                 string // has its output and its temporary files
-	requests, responses *os.File
+	dir                 string   // the directory with its output and its temporary files
+	requests, responses *os.File // the parent's ends of the two pipes
 	decoder             *json.Decoder
 	kill                context.CancelFunc
-	exited              chan struct{}
+	exited              chan struct{} // closed once the process has ended
 }
 
 var (
@@ -58,10 +66,11 @@ func (s *Set) start(l launch) (*child, error) {
 		err = c.awaitGreeting(patience)
 	}
 	if err != nil {
-		_, noCopy := os.Lstat(filepath.Join(c.dir, "testdata"))
+		_, statErr := os.Lstat(filepath.Join(c.dir, "testdata"))
+		hadTestdata := statErr == nil
 		c.close()
 		// A setup that creates files in testdata may fail on those that its parent has created.
-		if noCopy == nil && !l.bare && !errors.Is(err, os.ErrDeadlineExceeded) {
+		if hadTestdata && !l.bare && !errors.Is(err, os.ErrDeadlineExceeded) {
 			l.bare = true
 			if c, err := s.start(l); err == nil {
 				return c, nil
@@ -145,6 +154,8 @@ func (s *Set) spawn(c *child, l launch) (err error) {
 	return nil
 }
 
+// bubbleCrash matches a fatal error of testing/synctest, which provides the fake clock. It calls
+// the goroutines that share such a clock a bubble.
 var bubbleCrash = regexp.MustCompile(`fatal error: .*(synctest|bubble)`)
 
 // killIfCrashed ends a child that has printed a fatal error of synctest. Go's runtime can hang at
@@ -227,7 +238,7 @@ func (c *child) ask(r request) (response response, err error) {
 	return response, nil
 }
 
-// on returns the child as a replica whose clock moves in some way.
+// on returns the child as a replica whose fake clock moves as given.
 func (c *child) on(clock clock) machinecheck.Replica {
 	return func(script machinecheck.Script) (machinecheck.Transcript, error) {
 		r := &replayRequest{Version: script.Version, Steps: encodeSteps(script.Steps), clock: clock}

@@ -9,24 +9,32 @@ import (
 	"multipaxos/impl/machinecheck"
 )
 
-// A test is so short that all its deadlines lie on one side of the present. So two children replay
-// the steps on fake clocks. One stands still in the year 2000, where a bubble begins. The other is a
-// century ahead, and runs fast. The odd numbers make the two differ in each unit of time.
+// This file finds a state machine that reads the clock, and whose replicas would therefore diverge.
+//
+// A test is so short that all its deadlines lie on one side of the present. So two child processes
+// replay the same steps on the fake clocks of testing/synctest, and their results must be equal.
+// The early clock stands still in the year 2000, where synctest begins. The late clock is a century
+// ahead, and advances by a tick before each step.
+
+// lateTime is where the late clock begins. Its odd numbers, and those of oddSecond, make the two
+// clocks differ in each unit of time.
 var lateTime = time.Date(2100, time.March, 17, 13, 7, 11, 123_456_789, time.UTC)
 
 const oddSecond = time.Second + time.Millisecond + time.Microsecond + time.Nanosecond
 
-// ticks are the times between two steps on the late clock. The next is tried after errSlowClock.
+// ticks are the times between two steps on the late clock. If the machine's own timers make a tick
+// too slow to simulate (errSlowClock), the next shorter one is tried.
 var ticks = []time.Duration{time.Hour + time.Minute + oddSecond, oddSecond, 0}
 
 // stepsPerChild keeps the late clock from the year 2262, where it overflows.
 const stepsPerChild = 500_000
 
+// fakeClocks are the two children on fake clocks. They are reused from check to check.
 type fakeClocks struct {
 	early, late *child
-	steps       int // that they have replayed
-	tick        int // an index in ticks
-	failed      bool
+	steps       int  // the number of steps that they have replayed
+	tick        int  // an index in ticks
+	failed      bool // fake clocks do not work for this test
 }
 
 func (f *fakeClocks) close() {
@@ -57,6 +65,8 @@ func (s *Set) CheckClocks(steps []machinecheck.Step) (checked bool, err error) {
 	return false, nil
 }
 
+// compareClocks returns a violation only if the clock is shown to cause a difference. A difference
+// with another cause is an error.
 func (s *Set) compareClocks(steps []machinecheck.Step) (v *machinecheck.Violation, err error) {
 	f, fake := &s.clocks, launch{FakeClock: true}
 	if f.steps += len(steps); f.early == nil || f.steps > stepsPerChild {

@@ -8,11 +8,14 @@ import (
 	"unsafe"
 )
 
-// A test without Strict has not agreed that its setup runs twice, and that setup may empty a
-// directory or a database which the parent uses. Landlock prevents that, and needs no privileges.
-// A confined child cannot write or delete files outside its directory, and from Linux 6.7 on it
-// cannot connect by TCP. From Linux 6.2 on it cannot truncate files either, so symbolic links can
-// safely replace the copies of testdata beyond testdataBudget. Elsewhere those files are missing.
+// This file keeps a child process from damaging what its parent test uses.
+//
+// A child repeats the test's setup, which may empty a directory or a database. Unless the user has
+// set Config.Strict, nobody has agreed to that. So the child is confined with Landlock, a sandbox
+// of Linux that needs no privileges. It cannot write or delete files outside its directory, and
+// from Linux 6.7 on it cannot connect by TCP. From Linux 6.2 on it cannot truncate files either, so
+// symbolic links can safely replace the copies of testdata beyond testdataBudget. Elsewhere those
+// files are missing.
 
 // These are from linux/landlock.h and linux/prctl.h. Package syscall lacks them, and x/sys would be
 // a new import for each user.
@@ -55,7 +58,7 @@ func startConfined(cmd *exec.Cmd) error {
 	}
 	started := make(chan error)
 	go func() {
-		runtime.LockOSThread() // for good, so that no other goroutine gets the confined thread
+		runtime.LockOSThread() // never unlocked, so that no other goroutine gets the confined thread
 		err := confineThread(cmd.Dir)
 		if err == nil {
 			err = cmd.Start()
@@ -65,6 +68,7 @@ func startConfined(cmd *exec.Cmd) error {
 	return <-started
 }
 
+// confineThread confines the current thread, and so the processes that it starts, to dir.
 func confineThread(dir string) error {
 	denied := struct{ files, network uint64 }{files: writeFile | removeOrMake}
 	if landlockVersion() >= versionWithTruncate {
@@ -93,6 +97,7 @@ func confineThread(dir string) error {
 	return nil
 }
 
+// allow adds a rule that permits the given access to path, and to all that lies below it.
 func allow(ruleset uintptr, path string, access uint64) error {
 	f, err := os.Open(path)
 	if err != nil {

@@ -7,11 +7,13 @@ import (
 	"syscall"
 )
 
-// A child leads a process group, so that the servers which its TestMain starts end with it.
+// A child process repeats its test's setup, which may start further processes, such as servers. So
+// the child leads a process group, and they all end with it.
 
 func leadGroup(cmd *exec.Cmd) { cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} }
 func killGroup(leader int)    { _ = syscall.Kill(-leader, syscall.SIGKILL) }
 
+// hideDescriptors keeps those processes from inheriting the child's pipes to its parent.
 func hideDescriptors() {
 	syscall.CloseOnExec(requestDescriptor)
 	syscall.CloseOnExec(responseDescriptor)

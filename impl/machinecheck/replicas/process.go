@@ -9,6 +9,15 @@ import (
 	"multipaxos/impl/machinecheck"
 )
 
+// This file finds a state machine whose results depend on its process, and whose replicas would
+// therefore diverge.
+//
+// The same steps run in this process and in a child process, which differs in three respects. It
+// has another time zone and another GOMAXPROCS. It also has another past: it has used encoding/gob
+// before, which changes what gob writes later. If the results differ, further children that differ
+// in only one respect each find the cause.
+
+// The causes of a difference between two processes. anyProcess stands for an unknown one.
 var (
 	anyProcess = machinecheck.Cause{Rule: "must give the same results in each process",
 		Hint: "a seed of the process, as in hash/maphash; a global variable; a process ID, an address or a path;\n" +
@@ -25,8 +34,9 @@ var (
 		Labels: [2]string{"with this GOMAXPROCS", "with another"}}
 )
 
-// otherZone returns a zone that has other minutes than ours, and another date at midnight UTC. It
-// has daylight saving time, without which AddDate mostly gives the same instant as in UTC.
+// otherZone returns the setting of a time zone that has other minutes than ours, and another date
+// at midnight UTC. The zone has daylight saving time, without which AddDate mostly gives the same
+// instant as in UTC.
 func otherZone() string {
 	if _, offset := time.Now().Zone(); offset < 0 {
 		return "TZ=Australia/Adelaide"

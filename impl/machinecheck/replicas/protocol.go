@@ -7,11 +7,16 @@ import (
 	"multipaxos/impl/machinecheck"
 )
 
-// A child finds its job in childVariable. It writes a greeting to descriptor 4, and then a response
-// to each request on descriptor 3. All are JSON, with the machine's bytes in base64.
+// This file has the messages between a test and its child processes, which replay steps on the
+// test's state machine, so that the test can compare their results.
+//
+// A child finds its job in the environment variable childVariable. It writes a greeting to
+// descriptor 4, and then a response to each request on descriptor 3. All are JSON, with the
+// machine's bytes in base64.
 //
 // Users keep the test binaries of their releases, so a parent must go on speaking every released
 // format. testdata has a conversation in each.
+
 const (
 	childVariable = "SERVICETEST_CHILD"
 	format        = 1
@@ -20,14 +25,16 @@ const (
 	responseDescriptor = 4
 )
 
+// A job tells a child which call of Open it is for, and how it differs from its parent.
 type job struct {
 	Test string `json:"test"`
-	Call int    `json:"call"` // of Open within that test, from 1
+	Call int    `json:"call"` // the number of the call of Open within that test, from 1
 
-	FakeClock bool `json:"fake_clock,omitzero"`
-	OtherPast bool `json:"other_past,omitzero"`
+	FakeClock bool `json:"fake_clock,omitzero"` // it runs on the clock of testing/synctest
+	OtherPast bool `json:"other_past,omitzero"` // it first uses encoding/gob; see useGobNumbers
 }
 
+// A greeting says that the child has reached its call of Open.
 type greeting struct {
 	Format     int `json:"format"`
 	ZoneOffset int `json:"zone_offset"` // in seconds east of UTC
@@ -35,9 +42,9 @@ type greeting struct {
 
 // A request has one field set.
 type request struct {
-	Versions bool           `json:"versions,omitzero"`
-	Draw     *uint64        `json:"draw,omitzero"` // a seed
-	Replay   *replayRequest `json:"replay,omitzero"`
+	Versions bool           `json:"versions,omitzero"` // asks for the versions that the machine supports
+	Draw     *uint64        `json:"draw,omitzero"`     // asks for the random steps of this seed
+	Replay   *replayRequest `json:"replay,omitzero"`   // asks for the results of a script
 }
 
 type replayRequest struct {
@@ -50,9 +57,10 @@ type replayRequest struct {
 // A clock says how a fake clock moves. The zero value leaves it alone.
 type clock struct {
 	Late bool          `json:"late,omitzero"`    // it first advances to lateTime
-	Tick time.Duration `json:"tick_ns,omitzero"` // before each step
+	Tick time.Duration `json:"tick_ns,omitzero"` // it advances by this much before each step
 }
 
+// A response has the group of fields that belongs to its request: Versions, Draw or Replay.
 type response struct {
 	Lowest  uint64 `json:"lowest,omitzero"`
 	Highest uint64 `json:"highest,omitzero"`
@@ -61,9 +69,9 @@ type response struct {
 
 	Machine string   `json:"machine,omitzero"`
 	Results []result `json:"results,omitzero"`
-	Failure string   `json:"failure,omitzero"` // of the machine
+	Failure string   `json:"failure,omitzero"` // the rule that the machine has broken
 
-	Error string `json:"error,omitzero"` // of the request
+	Error string `json:"error,omitzero"` // why the request could not be served
 }
 
 type step struct {

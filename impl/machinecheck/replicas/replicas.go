@@ -43,32 +43,35 @@ type Config struct {
 // A Set is the children of one test. Each starts when a check first needs it.
 type Set struct {
 	Config
-	test   string
-	call   int
+	test   string // the test's name
+	call   int    // the number of this call of Open within the test
 	ctx    context.Context
 	cancel context.CancelFunc
 
 	mu          sync.Mutex // held during a check, which in a fuzz worker may outlast the test
 	cannotStart error      // why this binary is of no use as a child
-	gaps        []string
+	gaps        []string   // a line for each check that could not run
 	clocks      fakeClocks
-	other       *child // in another time zone, and with another past
+	other       *child // the child of CheckProcesses
 	previous    previousRelease
 
 	processesFailed bool // CheckProcesses has given up
 }
 
-// A child's setup may wait for a lock that this process holds. A test that has not asked for children
-// waits less, and only the first such test does.
+// These are the times for which a test waits until a child is ready. A child's setup may wait
+// forever for a lock that this process holds. So a test without Strict, which has not asked for
+// children, waits less.
 const (
 	strictPatience  = time.Minute
 	defaultPatience = 10 * time.Second
 )
 
+// setupBlocks is set once a child was not ready in time. Later tests without Strict then start no
+// children.
 var setupBlocks atomic.Bool
 
-// Open returns the replicas of a test. The caller must not have created a machine yet, or what that
-// starts would lie outside the bubble of a fake clock.
+// Open returns the replicas of a test. The caller must not have created a machine yet, because the
+// goroutines and timers that it starts would not run on a child's fake clock.
 //
 // In a child, Open does not return if this is the call that the child is for. Otherwise it returns
 // nil there, and the caller must return at once.

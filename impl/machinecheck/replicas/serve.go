@@ -16,8 +16,12 @@ import (
 	"multipaxos/impl/machinecheck"
 )
 
-// This file is what a child does. A child never returns to its test, whose cleanup might delete what
-// the parent still uses.
+// This file is the child's side of package replicas.
+//
+// A child is a test binary that its parent has started, to replay steps on the test's state
+// machine. It runs the test up to the call of Open, and then serves its parent's requests; see
+// protocol.go. It never returns to its test, whose cleanup might delete what the parent still uses.
+// Its fake clock, if it has one, is that of a bubble: a group of goroutines under testing/synctest.
 
 var (
 	ownJob   *job // nil unless this process is a child
@@ -47,8 +51,9 @@ func init() {
 
 type server struct {
 	Config
-	progress      machinecheck.Progress
-	busy, pausing atomic.Bool
+	progress machinecheck.Progress
+	busy     atomic.Bool // it is serving a request
+	pausing  atomic.Bool // it is waiting for its fake clock to advance
 }
 
 func serve(c Config) {
@@ -141,8 +146,8 @@ func (s *server) pause(d time.Duration) {
 // ticker very often, or a goroutine waits for something outside the bubble.
 const exitSlowClock = 75
 
-// watch ends a child that is stuck. It counts looks, because one long wait would also end while the
-// process is suspended.
+// watch ends a child that is stuck. It looks at the progress periodically and counts those looks,
+// because a single long timeout would also expire if the process were suspended.
 func (s *server) watch() {
 	const (
 		lookPeriod   = 100 * time.Millisecond

@@ -8,9 +8,12 @@ import (
 	"strings"
 )
 
-// This file gives a child what the test's setup needs: its arguments and its testdata.
+// This file gives a child process what its setup needs. A child is a second run of the user's test
+// binary, usually in a temporary directory, and repeats the test's setup there. So it gets the
+// user's own command-line flags, and a copy of the directory testdata.
 
-// A child starts as this process did, since it repeats any change that the test has made.
+// A child gets the arguments, environment and directory with which this process began. If the test
+// has changed them since, the child makes the same changes itself.
 var (
 	firstArguments    = slices.Clone(os.Args[1:])
 	firstEnvironment  = os.Environ()
@@ -69,7 +72,8 @@ func (b copyBudget) copyTree(from, to string, mayLink bool) (omitted []string) {
 			data, err := os.ReadFile(source)
 			copied = err == nil && os.WriteFile(target, data, info.Mode().Perm()) == nil
 		}
-		if !copied && (!mayLink || os.Symlink(source, target) != nil) {
+		linked := !copied && mayLink && os.Symlink(source, target) == nil
+		if !copied && !linked {
 			omitted = append(omitted, source)
 		}
 	}

@@ -7,12 +7,21 @@ import (
 	"multipaxos/impl/machinecheck"
 )
 
+// This file checks that two releases of a state machine can run in one cluster, as they do during a
+// rolling upgrade.
+//
+// A machine may change its behavior only when the cluster begins a new version of it. So in the
+// versions that both releases support, the same commands must give the same outputs and snapshots.
+// The previous release runs in a child process, from a test binary that the user has kept.
+
+// previousRelease is the child that runs the earlier release.
 type previousRelease struct {
 	child           *child
 	lowest, highest uint64 // the versions that both binaries support
 	oldest          uint64 // the lowest version of the previous binary
 }
 
+// unversioned is the cause of a difference between two releases.
 var unversioned = machinecheck.Cause{Rule: "must behave as in the previous release, until a new version begins",
 	Hint:   "a change of a command, an output or the snapshot's format that does not wait for Begin",
 	Labels: [2]string{"in the previous release", "in this one"}}
