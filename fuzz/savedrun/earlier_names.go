@@ -6,9 +6,10 @@ import (
 	"multipaxos/fuzz/runs"
 )
 
-// This file compares a replay with a run that was saved before harm and rules had separate names.
-// A rule then had the name of its check: FallsQuiet was Progress, and SlotOrder was
-// Linearizability.
+// This file lets a replay match a run that an earlier release has saved under another name of its
+// failure. Today a broken rule of the design has a name of its own, apart from the harm that
+// clients can suffer. Before that, a rule had the name of the check that reports it: FallsQuiet was
+// Progress, and SlotOrder was Linearizability.
 
 // withNamesOf returns a copy of a new recording, in which a rule has the name that saved gives it.
 func (f *File) withNamesOf(saved *File) *File {

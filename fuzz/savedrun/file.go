@@ -1,5 +1,9 @@
 // Package savedrun saves failing runs as files, and replays them.
 //
+// A saved run is one text file. It has the choices that repeat the run, and what the run gave when
+// it was saved: the failure, the trace of the nodes' steps, and the history of the clients' calls.
+// [New] records a run, [File.Save] writes it with its HTML pages, and [Read] reads it back.
+//
 // If a change of the protocol has altered the events of a saved run, check replay and check page
 // say so, and exit with code 2. If the schedule then fails on today's protocol, check replay exits
 // with 1 instead. The commands check history and check ladder read the saved history and trace, so
@@ -44,16 +48,16 @@ type File struct {
 	Trace    string // trace.ndjson: every step; trace.head.ndjson if it is truncated
 
 	// Code names the functions that may have caused the failure, with file and line. Helpers names
-	// functions that those rely on, and Stack the calls of a panic. They are not saved, because they
-	// describe this program's source.
+	// functions that those rely on, and Stack the calls of a panic. They are not saved, because
+	// they describe this program's source.
 	Code, Helpers, Stack []string
 
 	// Received is the message that the first wrong step handled, if any. It is saved only in the
 	// trace.
 	Received string
 
-	// Broken names every property that the run violates, from cause to consequence, whereas Meta has
-	// room for one invariant. It is nil if the file was read from disk.
+	// Broken names every property that the run violates, from cause to consequence, whereas Meta
+	// has room for one invariant. It is nil if the file was read from disk.
 	Broken []string
 
 	// BrokenInvariants is what runs.Outcome.BrokenInvariants returns. It is not saved.
@@ -73,14 +77,14 @@ type File struct {
 	// not saved.
 	Eventual string
 
-	// SearchVerdicts, if set, are the verdicts of a search that has found only broken rules. They are
-	// not saved.
+	// SearchVerdicts, if set, are the verdicts of a search that has found only broken rules. They
+	// are not saved.
 	SearchVerdicts string
 
 	recording *recording // nil if the file was read from disk
 }
 
-// Meta is meta.json.
+// Meta is the section meta.json of a saved run. A wrong step is one that the specification forbids.
 type Meta struct {
 	Format  string `json:"format"`
 	Version int    `json:"version"`
@@ -114,7 +118,8 @@ const (
 	headLines = 60
 )
 
-// New runs r and returns its complete record.
+// New runs r and returns its complete record. title, bug and found go to the fields of Meta that
+// have these names.
 func New(title, bug, found string, r runs.Repro) (*File, error) {
 	var recorded bytes.Buffer
 	o, err := r.Run(&recorded)
@@ -188,6 +193,7 @@ func oneLine(text string) string {
 	return strings.ReplaceAll(quoted[1:len(quoted)-1], `\"`, `"`)
 }
 
+// setTrace stores the trace, or only its beginning if it is long, and the digest of all of it.
 func (f *File) setTrace(recorded []byte) {
 	sum := sha256.Sum256(recorded)
 	f.TraceLines, f.TraceSHA256 = bytes.Count(recorded, []byte("\n")), hex.EncodeToString(sum[:])
@@ -204,6 +210,7 @@ const (
 	ladderLast  = 60
 )
 
+// setLadder draws the trace as a sequence diagram, which is also called a ladder.
 func (f *File) setLadder(recorded []byte) error {
 	reader, err := trace.Read(bytes.NewReader(recorded), "trace.ndjson")
 	if err != nil {
@@ -228,7 +235,7 @@ func (f *File) allFailures(findings []tracepage.Finding) (list []string) {
 	saved := f.failures()
 	for _, finding := range findings {
 		text := finding.Property + ": " + oneLine(abbrev.Tokens(finding.Text))
-		// The saved texts of these two say more.
+		// For a wrong step and a wrong history, the texts of Meta say more than the finding.
 		if i := slices.Index(propertiesOf(saved), finding.Property); i >= 0 {
 			if finding.Property == runs.Refinement || runs.CheckOf(finding.Property) == runs.Linearizability {
 				text = saved[i]
@@ -275,7 +282,8 @@ func verdictsOf(o *runs.Outcome, failures []string) string {
 
 // failures lists what went wrong, from cause to consequence.
 func (m *Meta) failures() []string {
-	return slices.Compact(slices.DeleteFunc([]string{m.Failure, m.Then, m.Harm}, func(s string) bool { return s == "" }))
+	isEmpty := func(s string) bool { return s == "" }
+	return slices.Compact(slices.DeleteFunc([]string{m.Failure, m.Then, m.Harm}, isEmpty))
 }
 
 // signature matches the signature of a deposit, which would fill the line.

@@ -17,6 +17,13 @@ import (
 	"multipaxos/internal/text/textfile"
 )
 
+// This file maintains a gallery: a directory of saved runs under version control, such as
+// histories/, which has one run for each known bug.
+//
+// The HTML pages of a run are large, and can be generated from it. So a gallery keeps only a few:
+// the Porcupine page of each run with a wrong response, and one trace page as an example. Its
+// .gitignore lists them, and its README.md has a table of all runs.
+
 // ReadGallery reads the saved runs of a directory, sorted by name.
 func ReadGallery(dir string) (files []*File, names []string, err error) {
 	paths, err := ospath.Glob(dir, "*.txtar") // sorted
@@ -113,9 +120,11 @@ var readmeTemplate string
 // A row describes a run in the README.
 type row struct {
 	*File
-	Name, WrongStep, Violated string
-	Contradiction             string // the operations that cannot be linearized
-	Pages                     []string
+	Name          string
+	WrongStep     string // the action of the first wrong step, if any
+	Violated      string // the property that failed, apart from a wrong step or response
+	Contradiction string // the operations that cannot be linearized
+	Pages         []string
 }
 
 // galleryReadme returns the page that lists the saved runs of a directory.

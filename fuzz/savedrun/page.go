@@ -3,6 +3,9 @@ package savedrun
 import (
 	"bytes"
 	"errors"
+	"fmt"
+	"hash/fnv"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -19,10 +22,35 @@ import (
 	"multipaxos/internal/text/textfile"
 )
 
+// This file writes a saved run, and its HTML pages. The trace page shows each step of each node.
+// The Porcupine page shows the clients' calls, as the linearizability checker Porcupine draws them,
+// with an explanation of the failure. A link opens the run in the playground, where a reader can
+// step through it. Other packages draw the pages; this file gathers their input.
+
 // A recording holds what the pages need and the archive lacks: the outcome and the complete trace.
 type recording struct {
 	outcome *runs.Outcome
 	trace   []byte
+}
+
+// Save writes the file to dir/name.txtar, and its pages beside it: see Draw.
+func (f *File) Save(dir, name string) (path string, err error) {
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return "", err
+	}
+	path = filepath.Join(dir, name+".txtar")
+	if err := textfile.Write(path, f.String()); err != nil {
+		return "", err
+	}
+	return path, f.draw(filepath.Join(dir, name+".html"), path, func(string) bool { return false })
+}
+
+// SaveFound is like Save. It derives the name from the properties, the schedule and the bug, so it
+// overwrites no other finding.
+func (f *File) SaveFound(dir string) (path string, err error) {
+	sum := fnv.New32a()
+	_, _ = io.WriteString(sum, f.Schedule+f.Bug)
+	return f.Save(dir, fmt.Sprintf("%s-%08x", strings.ToLower(strings.Join(f.Properties(), "-")), sum.Sum32()))
 }
 
 // Pages returns the paths of the trace page and the Porcupine page that belong to a saved run.

@@ -12,10 +12,13 @@ import (
 	"multipaxos/checker/linear"
 	"multipaxos/fuzz/runs"
 	"multipaxos/impl/trace"
-	"multipaxos/internal/text/abbrev"
 	"multipaxos/internal/text/textfile"
 	"multipaxos/internal/text/txtar"
 )
+
+// This file parses a saved run. The file is a txtar archive, whose sections have a fixed order:
+// meta.json, the schedule, the verdicts, a sequence diagram, the history and the trace. People edit
+// and mail these files, so each error names its line.
 
 // Read reads a File. Errors name the file and the line.
 func Read(path string) (*File, error) {
@@ -38,31 +41,11 @@ func Parse(name, text string) (*File, error) {
 	return (&fileParser{name: name, sections: txtar.Parse(text)}).parse()
 }
 
-// truncate shortens a line for an error.
-func truncate(line string) string { return abbrev.Truncate(line, 120) }
-
-// firstDifference returns the first line, counted from 1, in which two texts differ, or 0. It
-// ignores trailing spaces.
-func firstDifference(want, found string) (line int, wanted, other string) {
-	if want == found {
-		return 0, "", ""
-	}
-	a, b := strings.Split(want, "\n"), strings.Split(found, "\n")
-	for i := 0; ; i++ {
-		if i >= len(a) && i >= len(b) {
-			return 0, "", ""
-		}
-		if i >= len(a) || i >= len(b) || strings.TrimRight(a[i], " \t") != strings.TrimRight(b[i], " \t") {
-			return i + 1, strings.Join(a[min(i, len(a)):min(i+1, len(a))], ""),
-				strings.Join(b[min(i, len(b)):min(i+1, len(b))], "")
-		}
-	}
-}
-
+// A fileParser reads the sections of an archive in their order.
 type fileParser struct {
-	name     string
+	name     string // of the file, for errors
 	sections []txtar.File
-	next     int
+	next     int // the index of the next section
 }
 
 // section returns the next section, which must have one of the names.
@@ -135,7 +118,8 @@ func (m *Meta) read(name string, s txtar.File) error {
 	case m.Version < 1 || m.Version > Version:
 		return fmt.Errorf("%s:%d: unsupported version %d; this program reads 1 to %d", name, s.Line, m.Version, Version)
 	case m.TraceVersion < 1 || m.TraceVersion > trace.Version || m.HistoryVersion != linear.Version:
-		return fmt.Errorf("%s:%d: unsupported trace version %d or history version %d; this program reads 1 to %d, and %d",
+		return fmt.Errorf("%s:%d: unsupported trace version %d or history version %d; "+
+			"this program reads 1 to %d, and %d",
 			name, s.Line, m.TraceVersion, m.HistoryVersion, trace.Version, linear.Version)
 	}
 	if err := m.checkCanonical(name, s); err != nil {

@@ -1,9 +1,5 @@
 package savedrun
 
-// A run is only known to be stuck after a minute of virtual time, which the nodes fill with
-// heartbeats and retries. A saved run keeps those steps, because its replay needs them for the
-// verdict. But a reader needs only their first round, so the report and the pages end there.
-
 import (
 	"fmt"
 	"slices"
@@ -14,6 +10,12 @@ import (
 	"multipaxos/impl/trace"
 )
 
+// This file finds the point from which a stuck run only repeats itself.
+//
+// A run is only known to be stuck after a minute of virtual time, which the nodes fill with
+// heartbeats and retries. A saved run keeps those steps, because its replay needs them for the
+// verdict. But a reader needs only their first round, so the report and the pages end there.
+
 // A Repetition says from where a stuck run only repeats itself.
 type Repetition struct {
 	Event uint64 // the last event of a kind that is new since the cluster got stuck
@@ -21,7 +23,8 @@ type Repetition struct {
 }
 
 // findRepetition returns the zero value unless the run is stuck, and ends by repeating itself. It
-// does the same if a bug has made the trace contradict itself, which must not cost the report.
+// also returns the zero value if a bug has made the trace contradict itself, because an error would
+// lose the whole report.
 func (f *File) findRepetition(o *runs.Outcome) (first Repetition) {
 	since, ok := stuckSince(o)
 	if !ok {
@@ -41,7 +44,8 @@ func (f *File) findRepetition(o *runs.Outcome) (first Repetition) {
 		}
 		steps++
 		if kind := kindOf(&e); !seen[kind] {
-			seen[kind], first = e.Time > since, Repetition{e.Seq, steps}
+			seen[kind] = e.Time > since // steps before the run got stuck do not count as seen
+			first = Repetition{e.Seq, steps}
 		}
 	}
 	if err != nil || first.Steps == steps {
@@ -57,7 +61,8 @@ func stuckSince(o *runs.Outcome) (since time.Duration, ok bool) {
 	}
 	for _, e := range slices.Backward(o.History.Events) {
 		isStuckCall := e.Kind == linear.Call && e.Client == uint64(o.Stuck.Client)
-		if isStuckCall || e.Kind == linear.Note && e.Note == linear.NoteHeal {
+		endsFaults := e.Kind == linear.Note && e.Note == linear.NoteHeal
+		if isStuckCall || endsFaults {
 			return e.Time, true
 		}
 	}

@@ -2,16 +2,17 @@ package savedrun
 
 import (
 	"fmt"
-	"hash/fnv"
-	"io"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 
-	"multipaxos/internal/text/textfile"
+	"multipaxos/internal/text/abbrev"
 	"multipaxos/internal/text/txtar"
 )
+
+// This file replays a saved run: it runs the saved choices again, on the protocol of this program,
+// and compares the result with the file. Runs are deterministic, so with the same protocol the
+// trace and the history match byte for byte. A difference means that the protocol or the file has
+// changed.
 
 // Replayed is the result of replaying a saved run.
 type Replayed struct {
@@ -23,7 +24,10 @@ type Replayed struct {
 // file names only one.
 func (r Replayed) Reproduced() bool {
 	was, is := r.Saved.Properties(), r.Rerun.withNamesOf(r.Saved).Properties()
-	return slices.Equal(was, is) || r.Saved.Version == 1 && len(was) == 1 && slices.Contains(is, was[0])
+	if r.Saved.Version == 1 && len(was) == 1 {
+		return slices.Contains(is, was[0])
+	}
+	return slices.Equal(was, is)
 }
 
 // Property returns the name of the property that was violated first.
@@ -82,22 +86,23 @@ func (f *File) comparedSections() []txtar.File {
 	return bare.sections()
 }
 
-// Save writes the file to dir/name.txtar, and its pages beside it: see Draw.
-func (f *File) Save(dir, name string) (path string, err error) {
-	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return "", err
-	}
-	path = filepath.Join(dir, name+".txtar")
-	if err := textfile.Write(path, f.String()); err != nil {
-		return "", err
-	}
-	return path, f.draw(filepath.Join(dir, name+".html"), path, func(string) bool { return false })
-}
+// truncate shortens a line for an error.
+func truncate(line string) string { return abbrev.Truncate(line, 120) }
 
-// SaveFound is like Save. It derives the name from the properties, the schedule and the bug, so it
-// overwrites no other finding.
-func (f *File) SaveFound(dir string) (path string, err error) {
-	sum := fnv.New32a()
-	_, _ = io.WriteString(sum, f.Schedule+f.Bug)
-	return f.Save(dir, fmt.Sprintf("%s-%08x", strings.ToLower(strings.Join(f.Properties(), "-")), sum.Sum32()))
+// firstDifference returns the first line, counted from 1, in which two texts differ, or 0. It
+// ignores trailing spaces.
+func firstDifference(want, found string) (line int, wanted, other string) {
+	if want == found {
+		return 0, "", ""
+	}
+	a, b := strings.Split(want, "\n"), strings.Split(found, "\n")
+	for i := 0; ; i++ {
+		if i >= len(a) && i >= len(b) {
+			return 0, "", ""
+		}
+		if i >= len(a) || i >= len(b) || strings.TrimRight(a[i], " \t") != strings.TrimRight(b[i], " \t") {
+			return i + 1, strings.Join(a[min(i, len(a)):min(i+1, len(a))], ""),
+				strings.Join(b[min(i, len(b)):min(i+1, len(b))], "")
+		}
+	}
 }

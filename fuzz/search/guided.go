@@ -8,22 +8,28 @@ import (
 	"multipaxos/impl/sim"
 )
 
-// guided keeps the schedules that reached new abstract states, and derives others from them: it
-// mutates a few acts, and a sampler draws the rest. Three quarters of the runs are fresh samples,
-// so it is never much worse than the samplers. The first runs use the method uniform, because some
-// failures show in any run.
+// This file has the search method "guided", which works like a coverage-guided fuzzer. Its inputs
+// are schedules: lists of acts, each of which is one choice of the simulator. Its coverage is the
+// set of abstract states that the cluster has been in (see state.go).
+//
+// The method keeps the schedules that reached new states in a corpus, and derives other runs from
+// them: it mutates a few acts, and a random scheduler of sample.go continues from there. Three
+// quarters of the runs are entirely random, so the method is never much worse than those
+// schedulers.
+
+// guided is the state of the method.
 type guided struct {
-	runs   int
-	r      *rand.Rand
-	corpus []entry
-	queue  []entry // entries whose energy counts their remaining mutations
-	seen   *stateSet
-	states projection
-	fresh  int // states that this run was the first to reach
+	runs      int // the number of runs so far
+	r         *rand.Rand
+	corpus    []entry
+	queue     []entry // the entries to mutate next; their energy counts down
+	seen      *stateSet
+	states    projection // computes abstract states
+	newStates int        // the number of states that the current run was the first to reach
 }
 
-// An entry is a schedule of the corpus. Its energy is the number of states that it was the first to
-// reach.
+// An entry is a schedule of the corpus. Its energy is how often it gets mutated: once for each
+// state that it was the first to reach, up to maxEnergy.
 type entry struct {
 	schedule runs.Schedule
 	energy   int
@@ -32,13 +38,13 @@ type entry struct {
 const (
 	corpusSize = 2000
 	maxEnergy  = 20
-	plainRuns  = 16
+	plainRuns  = 16 // the first runs use the method uniform, because some failures show in any run
 )
 
 func newGuided(r *rand.Rand) *guided { return &guided{r: r, seen: newStateSet()} }
 
 func (g *guided) begin() (runs.Schedule, sim.Scheduler) {
-	g.fresh = 0
+	g.newStates = 0
 	if g.runs++; g.runs <= plainRuns {
 		return randomCluster(g.r), g.watch(newUniform(g.r, randomLength(g.r)))
 	}
@@ -59,10 +65,10 @@ func (g *guided) begin() (runs.Schedule, sim.Scheduler) {
 }
 
 func (g *guided) end(s runs.Schedule) {
-	if g.fresh == 0 {
+	if g.newStates == 0 {
 		return
 	}
-	e := entry{s, min(g.fresh, maxEnergy)}
+	e := entry{s, min(g.newStates, maxEnergy)}
 	g.queue = append(g.queue, e)
 	if len(g.queue) > corpusSize {
 		g.queue = slices.Delete(g.queue, 0, corpusSize/2)
@@ -99,7 +105,7 @@ func (g *guided) watch(s sim.Scheduler) sim.Scheduler { return watched{s, g} }
 
 func (w watched) Next(v sim.View) (sim.Act, bool) {
 	if w.g.seen.add(w.g.states.project(v)) {
-		w.g.fresh++
+		w.g.newStates++
 	}
 	return w.Scheduler.Next(v)
 }

@@ -15,15 +15,24 @@ import (
 	"multipaxos/impl/workload"
 )
 
+// This file searches for the harm of a known bug. A check often catches a bug early, as a wrong
+// step: one that the specification forbids. That does not yet show that a client could suffer. So
+// the search looks for a run in which the same code gives a client a wrong response.
+//
+// Such runs are rare, but they come in stages: a wrong step, a broken invariant, a state that puts
+// a decision at risk, a wrong response. The search keeps a population of plans for each stage (see
+// population.go), and spends most runs on their mutations, as simulations of rare events do. A plan
+// is a sequence of episodes, such as elections and restarts; see package episode.
+
 // HarmBudget is the default budget of [Harm], in the units of [shrink.Cost].
 const HarmBudget = 2 * shrink.Budget
 
 const (
-	maxPrefix    = 1500      // events; a later failure is too long to start from
-	harmEpisodes = 12        // the longest plan that is mutated
+	maxPrefix    = 1500      // a run that fails after more events than this is too long to start from
+	harmEpisodes = 12        // the number of episodes of the longest plan that is mutated
 	harmBatch    = 16        // plans that run at once; a constant, so that all machines run the same
 	firstRestart = 1_000_000 // the cost after which the populations are first cleared
-	shortRun     = 300       // steps of a run that shrinks quickly
+	shortRun     = 300       // a run with at most this many steps shrinks quickly
 )
 
 // Harm looks for a short run in which clients see the consequence of a bug: a history that is not
@@ -31,14 +40,11 @@ const (
 //
 // The search runs plans of episodes, most of them adversarial, on small bank clusters whose clients
 // all use one account. It does not stop at broken invariants. A machine other than the built-in
-// ones keeps its own operations. Harm is rare, but it comes in stages: a wrong step, a violated
-// invariant, a state that puts a decision at risk, a wrong response. The search keeps a population
-// of plans for each stage, and spends most runs on their mutations, as simulations of rare events
-// do.
+// ones keeps its own operations.
 //
-// If the search succeeds, Result.Failure has an Anomaly. Otherwise Result.Failure is the shortest
-// run that violated an invariant or stalled, or nil. The result depends only on from and o.Budget,
-// whose default is HarmBudget.
+// If the search succeeds, Result.Failure has a WrongResponse. Otherwise Result.Failure is the
+// shortest run that violated an invariant or stalled, or nil. The result depends only on from and
+// o.Budget, whose default is HarmBudget.
 func Harm(ctx context.Context, from runs.Repro, o shrink.Options) (Result, error) {
 	defer debug.SetGCPercent(debug.SetGCPercent(800)) // see runs.Soak
 	origin, err := from.Run(nil)
@@ -81,19 +87,20 @@ const (
 	stages
 )
 
+// A harmSearch is the state of one call of Harm.
 type harmSearch struct {
 	ctx         context.Context
 	r           *rand.Rand
-	origin      *runs.Outcome
+	origin      *runs.Outcome // the run that has shown the bug
 	options     shrink.Options
 	populations [stages]population
-	spent       int
+	spent       int // the shrink.Cost so far
 	restartAt   int // the value of spent at which the populations are next cleared
 	result      Result
 }
 
-// mutationShare is the percentage of the plans that are mutations from each stage, of those that
-// the later stages leave.
+// mutationShare says how often the next plan is a mutation from each stage, in percent. The last
+// stage draws first, and each share applies to what the later stages have left.
 var mutationShare = [stages]int{wrongStep: 33, brokenInvariant: 33, unsafeState: 50, wrongResponse: 50}
 
 // nextPlan returns a mutation or a new plan. It skips the recovery, which takes long.
@@ -156,12 +163,12 @@ func (h *harmSearch) adapt(s runs.Schedule) runs.Schedule {
 }
 
 // prefixes returns schedules that repeat the origin up to its first wrong step, up to shortly
-// before its violation, and up to its last act.
+// before its violation, and up to its last act. Some plans begin with one of them.
 func (h *harmSearch) prefixes(from runs.Repro) (list []runs.Schedule, err error) {
 	o := h.origin
 	var events []uint64
 	if o.WrongStep() != nil {
-		events = append(events, o.WrongStep().Seq, o.WrongStep().Seq)
+		events = append(events, o.WrongStep().Seq, o.WrongStep().Seq) // twice, to be chosen more often
 	}
 	if breaksInvariant(o) {
 		for _, back := range []uint64{1, 4, 12} {
@@ -261,7 +268,8 @@ func (h *harmSearch) populate(p episode.Plan, r *episode.Run) {
 			continue
 		}
 		first := r.EpisodeOf(event)
-		if first == len(r.Ends) && (first < len(p.Episodes) || p.Challenge != 0) { // in its last episode
+		// An episode that the failure has cut short has no End, and neither has a challenge.
+		if first == len(r.Ends) && (first < len(p.Episodes) || p.Challenge != 0) {
 			h.populations[stage].add(h.r, episode.SlotState{}, niche{plan: p, at: first, events: event})
 		}
 		for at := first; at < min(len(r.Ends), harmEpisodes); at++ {
@@ -289,8 +297,8 @@ func (h *harmSearch) offer(o *runs.Outcome) {
 	}
 	h.result.Runs++
 	h.result.Steps += o.Steps
-	if best := h.result.Failure; (o.WrongResponse() != nil || o.Violation() != nil) &&
-		(best == nil || slices.Compare(harmRank(o), harmRank(best)) < 0) {
+	showsEffect := o.WrongResponse() != nil || o.Violation() != nil
+	if best := h.result.Failure; showsEffect && (best == nil || slices.Compare(harmRank(o), harmRank(best)) < 0) {
 		h.result.Failure, h.result.Schedule = o, *o.Schedule
 		h.result.Schedule.KeepGoing = o.WrongResponse() != nil
 		h.result.Schedule.SkipLinearizability, h.result.Schedule.SkipValidation = false, h.origin.SkipValidation
@@ -306,7 +314,8 @@ func (h *harmSearch) offer(o *runs.Outcome) {
 	}
 }
 
-// harmRank orders failures, the most instructive first.
+// harmRank orders failures, the most instructive first: a wrong response to scripted calls, which
+// are easy to read, any other wrong response, a broken invariant, and a stall.
 func harmRank(o *runs.Outcome) []int {
 	switch {
 	case o.WrongResponse() != nil && o.Schedule.Calls != nil:

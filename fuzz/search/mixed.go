@@ -11,12 +11,18 @@ import (
 	"multipaxos/fuzz/runs"
 )
 
+// This file has the search method "mixed", which make try uses on a changed protocol. It looks for
+// harm, which is a failure that clients can suffer, with several strategies in turn. Each strategy
+// makes one kind of run, and gets a fixed share of the simulated steps.
+//
+// The kinds of runs come from package episode. A plan is a sequence of episodes, such as elections
+// and restarts. An adversarial plan tries to get a slot decided twice, and a split plan partitions
+// the cluster. In a walk, all kinds of events overlap, and its probes test that calls complete.
+// Sequels continue earlier runs; see sequels.go.
+
 // Mixed is the method for a search without trace validation. A wrong step then goes unnoticed, so a
 // run must take it all the way to harm. No one kind of run does that for all mistakes, so this
-// method takes turns among plans, split plans, walks, schedules of pos, and adversarial plans. It
-// also varies the adversarial plans that have reached a rare state of a slot, and continues runs
-// from the steps at which a changed protocol acts in a new way. It is not one of Methods, which
-// schedule single events.
+// method takes turns among several. It is not one of Methods, which schedule single events.
 const Mixed = "mixed"
 
 // A strategy is one kind of run of a mixed search.
@@ -25,7 +31,7 @@ type strategy struct {
 	share int // its weight when the steps are divided
 	run   func() (*runs.Outcome, error)
 
-	runs, steps int
+	runs, steps int // what it has used so far
 }
 
 // mixed is the state of the method Mixed.
@@ -36,8 +42,9 @@ type mixed struct {
 	probed     uint64 // walks with probes so far
 	sequels    *sequels
 
-	// The adversarial plans that have reached each state of a slot, and each that seems unsafe.
-	// That guess assumes majorities, but only guides the search, and fails no run.
+	// These keep an adversarial plan for each state of a slot that was reached: unsafe for the
+	// states that seem to put a decision at risk, and reached for the others. That guess assumes
+	// majorities, but only guides the search, and fails no run.
 	reached, unsafe population
 }
 
@@ -66,8 +73,8 @@ func (m *mixed) runNext() (*runs.Outcome, error) {
 		return nil, err
 	}
 	s.runs++
-	s.steps += o.Steps + o.Probes.Steps + m.sequels.scouted
-	m.sequels.scouted = 0
+	s.steps += o.Steps + o.Probes.Steps + m.sequels.hintSteps
+	m.sequels.hintSteps = 0
 	m.sequels.noteBreaches(o)
 	return o, nil
 }
@@ -85,8 +92,9 @@ func (m *mixed) walk() (*runs.Outcome, error) {
 	return episode.Walk{Seed: uint64(m.r.Uint32()), Adapt: m.adapt}.Run()
 }
 
-// probesWait holds back the first walk with probes by its own usual number of steps. It takes as
-// long as hundreds of other runs, which find most mistakes.
+// probesWait is the usual number of steps of a walk with probes. That strategy begins as if it had
+// used so many, which holds back its first walk. Such a walk takes as long as hundreds of other
+// runs, which find most mistakes.
 const probesWait = 200_000
 
 // probedWalk has its own seeds, so that it does not change the other runs of a search. It takes
@@ -131,7 +139,7 @@ func (m *mixed) newAdversary() (*runs.Outcome, error) {
 	return m.runAdversary(p)
 }
 
-// variedAdversary goes on from a rare state in another way.
+// variedAdversary mutates an adversarial plan that has reached a rare state of a slot.
 func (m *mixed) variedAdversary() (*runs.Outcome, error) {
 	from := &m.reached
 	if len(m.unsafe.niches) > 0 && m.r.IntN(2) == 0 {
@@ -143,6 +151,7 @@ func (m *mixed) variedAdversary() (*runs.Outcome, error) {
 	return m.runAdversary(from.pick(m.r).mutate(m.r))
 }
 
+// runAdversary runs an adversarial plan, and records the states of slots that its episodes reach.
 func (m *mixed) runAdversary(p episode.Plan) (*runs.Outcome, error) {
 	r, err := m.runBrief(p)
 	if err != nil {

@@ -6,29 +6,35 @@ import (
 	"multipaxos/fuzz/episode"
 )
 
-// A population keeps one plan for each state of a slot that its runs have reached, and prefers the
-// states that are rare. Plans that differ only in what does not matter would otherwise crowd out
-// the others.
+// This file remembers promising plans, so that a search can mutate them. A plan is a sequence of
+// episodes, such as elections and restarts (see package episode). It is promising if it has brought
+// a slot into a rare state, for example one with votes for two values.
+//
+// Keeping all such plans would let those crowd out the others that differ only in what does not
+// matter. So a population has one niche for each state, which holds a single plan, and it prefers
+// the niches on which the search has spent least.
+
+// A population keeps one plan for each state of a slot that its runs have reached.
 type population struct {
 	niches []*niche
 	byKey  map[nicheKey]*niche
 }
 
-// A nicheKey keeps apart what would otherwise lose to shorter runs: some harm needs five nodes, or
-// quorum reads.
+// A nicheKey identifies a niche. Large clusters and those with quorum reads have niches of their
+// own, because some harm needs them, and they would otherwise lose to shorter runs.
 type nicheKey struct {
 	state        episode.SlotState
-	hint         string
+	hint         string // see niche
 	large, reads bool
 }
 
 // A niche holds a plan that reaches a state.
 type niche struct {
 	plan   episode.Plan
-	at     int    // the episode after which it does
+	at     int    // the index of the episode after which the plan is in that state
 	events uint64 // the length of the run until then
-	hint   string // what is remarkable about the run's last step, if the state says nothing
-	visits int
+	hint   string // names the rule or check that the run's last step breaks; see sequels.go
+	visits int    // how often the niche was reached or picked
 }
 
 // add records that a plan reached a state. A shorter run replaces a longer one, and now and then

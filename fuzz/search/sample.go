@@ -9,6 +9,15 @@ import (
 	"multipaxos/impl/sim"
 )
 
+// This file has the search methods whose runs are independent of each other: uniform, pos (partial
+// order sampling) and pct (probabilistic concurrency testing). The package's comment cites their
+// papers.
+//
+// Each method is a sim.Scheduler, which answers the simulator with one act at a time. An act
+// delivers a message, fires a timer or injects a fault, and names a pending event by its rank: its
+// position by due time. The zero act lets the earliest event happen. pos and pct first draw whether
+// to inject a fault. If not, they choose an event by their priorities.
+
 // sampler makes a Scheduler for one run of at most n acts.
 type sampler func(r *rand.Rand, n int) sim.Scheduler
 
@@ -29,12 +38,12 @@ func randomAct(r *rand.Rand, k sim.ActKind) sim.Act {
 	return sim.Act{Kind: k, Which: uint8(r.Uint32()), How: uint8(r.Uint32())}.Canonical()
 }
 
-// weighted draws acts by the weights of their kinds.
+// weighted is a Scheduler that draws acts by the weights of their kinds.
 type weighted struct {
 	r       *rand.Rand
-	left    int
+	left    int // the number of acts that remain
 	weights [sim.Kinds]float64
-	sum     float64
+	sum     float64 // of the weights
 	calm    float64 // the probability of the zero act
 }
 
@@ -74,9 +83,9 @@ var faults = []sim.ActKind{
 	sim.Retry, sim.Abandon, sim.Skew, sim.Fire, sim.Turn,
 }
 
-// newFaulty lets the earliest event happen, except for a random share of faults of some kinds. Runs
-// without certain faults reach other states than runs with all (Groce et al., Swarm Testing, ISSTA
-// 2012).
+// newFaulty returns a Scheduler that lets the earliest event happen, except for a random share of
+// faults of some kinds. Runs without certain faults reach other states than runs with all (Groce et
+// al., Swarm Testing, ISSTA 2012).
 func newFaulty(r *rand.Rand, n int) *weighted {
 	w := &weighted{r: r, left: n, calm: 1 - 1/float64(int(4)<<r.IntN(7))}
 	for _, k := range faults {
@@ -111,8 +120,8 @@ func (w *withReturns) Next(v sim.View) (sim.Act, bool) {
 // it, and draw new priorities.
 type pos struct {
 	*weighted
-	timerExponent float64 // a timer's priority is a random number to this power
-	priority      map[uint64]float64
+	timerExponent float64            // a timer's priority is a random number to this power
+	priority      map[uint64]float64 // by the ID of a pending event
 }
 
 func newPOS(r *rand.Rand, n int) sim.Scheduler {
@@ -149,6 +158,7 @@ func highestPriority(v sim.View, priority func(sim.Pending) float64) (which int,
 	return which, first
 }
 
+// draw returns a random priority. Events other than messages get a lower one: see timerExponent.
 func (p *pos) draw(kind sim.PendingKind) float64 {
 	x := p.r.Float64()
 	if kind == sim.Message {
@@ -160,6 +170,7 @@ func (p *pos) draw(kind sim.PendingKind) float64 {
 	return x
 }
 
+// redraw gives a new priority to each pending event of a node.
 func (p *pos) redraw(v sim.View, node paxos.Address) {
 	for i := range min(v.Len(), 256) {
 		if pending := v.Pending(i); pending.Node == node {
@@ -182,9 +193,9 @@ func chainOf(p sim.Pending) chain { return chain{p.Kind, p.Envelope.From, p.Node
 // never end.
 type pct struct {
 	*weighted
-	change   map[int]bool // priority change points, as acts before the end
+	change   map[int]bool // the values of left at which the running chain loses its priority
 	priority map[chain]float64
-	lowest   float64
+	lowest   float64 // the priority of the chain that has dropped last
 }
 
 func newPCT(r *rand.Rand, n int) sim.Scheduler {

@@ -7,11 +7,14 @@ import (
 	"multipaxos/fuzz/runs"
 )
 
+// This file has the strategy of the mixed search (see mixed.go) that continues earlier runs.
+//
 // A changed protocol can do new harm only after a step at which it acts in a new way: one that
-// breaks a rule, or that the specification forbids. The harm may come much later, after elections,
-// restarts and joins. So a mixed search collects such steps from its runs, and goes on from each
-// with many sequels; see episode.Plan.Sequel. A sequel that reaches a rare state of a slot gets
-// sequels of its own.
+// breaks a rule of today's design, or that the specification forbids. Such a step is a hint. The
+// harm may come much later, after elections, restarts and joins. So the search collects hints from
+// its runs, and goes on from each with many sequels. A sequel repeats a run up to some point, and
+// then plays adversarial episodes; see episode.Plan.Sequel. A sequel that reaches a rare state of a
+// slot gets sequels of its own.
 
 // sequels is the strategy that continues runs. It has its own random numbers, so that it does not
 // change the other runs of a search.
@@ -19,10 +22,11 @@ type sequels struct {
 	*mixed
 	r *rand.Rand
 
-	// Each niche has a plan without episodes, whose acts lead to its step or its state.
+	// These hold the points to go on from: hints, and states of a slot, from the ordinary to the
+	// most dangerous. Each niche has a plan without episodes, whose acts lead to that point.
 	hints, reached, disputed, unsafe population
 
-	scouted int // the steps of runs that only looked for a hint, and are not yet charged for
+	hintSteps int // the steps of findHint that do not yet count towards the strategy's share
 }
 
 // noteBreaches keeps one of the steps at which a run has broken a rule.
@@ -55,10 +59,11 @@ func (s *sequels) planAfter(o *runs.Outcome, acts int) (episode.Plan, bool) {
 // run runs the next sequel.
 func (s *sequels) run() (*runs.Outcome, error) {
 	if !s.options.ValidateSteps && s.r.IntN(32) == 0 {
-		if err := s.scout(); err != nil {
+		if err := s.findHint(); err != nil {
 			return nil, err
 		}
 	}
+	// Two sequels in six begin with a new cluster.
 	var p episode.Plan
 	from := [...]*population{nil, nil, &s.hints, &s.reached, &s.disputed, &s.unsafe}[s.r.IntN(6)]
 	if from != nil && len(from.niches) > 0 {
@@ -100,14 +105,15 @@ func (s *sequels) newCluster() episode.Plan {
 	return s.adaptPlan(p)
 }
 
+// withEpisodes makes the plan a sequel with this many random episodes.
 func (s *sequels) withEpisodes(p episode.Plan, count int) episode.Plan {
 	p.Sequel, p.Brief, p.Style, p.Challenge = true, true, s.r.Uint32(), 1|s.r.Uint32()
 	return p.Extend(s.r, 0, count)
 }
 
-// scout compares a run with the specification, and keeps its first wrong step as a hint. It ignores
-// the run's other verdicts, because the validator takes part in it.
-func (s *sequels) scout() error {
+// findHint compares a new run with the specification, and keeps its first wrong step as a hint. It
+// ignores the run's other verdicts, because the validator takes part in that run.
+func (s *sequels) findHint() error {
 	p := s.withEpisodes(s.newCluster(), 2+s.r.IntN(8))
 	if s.r.IntN(2) == 0 {
 		p.Sequel, p.Challenge = false, 0 // ordinary episodes reach more of the code
@@ -117,7 +123,7 @@ func (s *sequels) scout() error {
 	if err != nil {
 		return err
 	}
-	s.scouted += 2 * r.Steps // validation takes as long as the run
+	s.hintSteps += 2 * r.Steps // validation takes as long as the run
 	if wrong := r.WrongStep(); wrong != nil {
 		s.noteHint(wrong.Action+" "+wrong.Conjunct, r.Outcome, r.ActsToWrongStep)
 	}

@@ -25,7 +25,7 @@ func runUpTo(t *testing.T, hint *niche, acts int) *runs.Outcome {
 func TestHintEndsWithTheWrongStep(t *testing.T) {
 	s := newMixed(Options{HarmOnly: true, Roles: faultyroles.Plants["forgetful"]}, nil).sequels
 	for range 5 {
-		require.NoError(t, s.scout())
+		require.NoError(t, s.findHint())
 	}
 	require.NotEmpty(t, s.hints.niches)
 	for _, hint := range s.hints.niches {

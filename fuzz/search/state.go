@@ -8,18 +8,23 @@ import (
 	"multipaxos/impl/sim"
 )
 
-// A state is projected to the parts that determine what can happen next: the order of ballots, the
-// distance of slots from the lowest slot that a node has not executed, and the equality of
-// proposals. States that differ only in the length of the run are one.
+// This file computes the abstract state of a cluster. The method "guided" uses it as its coverage:
+// a run is worth mutating if it has reached an abstract state that no run has reached before.
+//
+// Real states never repeat, because slots and ballots keep growing. So a state is projected to the
+// parts that determine what can happen next: the order of ballots, the distance of slots from the
+// lowest slot that a node has not executed, and the equality of proposals. States that differ only
+// in the length of the run then count as one.
 
-// projection hashes a state.
+// A projection hashes the abstract state of a cluster.
 type projection struct {
 	runs.Digest
-	ballots []paxos.Ballot // all ballots of the state, sorted
-	values  []paxos.Proposal
-	base    paxos.Slot
+	ballots []paxos.Ballot   // all ballots of the state, sorted
+	values  []paxos.Proposal // the proposals so far, in the order of their first appearance
+	base    paxos.Slot       // the lowest slot that some node has not executed
 }
 
+// ballot adds a ballot as its position among all ballots, and its owner.
 func (p *projection) ballot(b paxos.Ballot) {
 	i, _ := slices.BinarySearchFunc(p.ballots, b, compareBallots)
 	p.Add(uint64(i), uint64(b.Leader))
@@ -114,7 +119,7 @@ func (p *projection) replica(r *paxos.Replica) {
 	for slot := range r.Proposals.All() {
 		p.slot(slot)
 	}
-	p.Add(1 << 32)
+	p.Add(1 << 32) // numbers that no slot has keep the lists apart
 	for slot := range r.Decisions.All() {
 		if slot >= p.base {
 			p.slot(slot)

@@ -10,6 +10,10 @@ import (
 	"multipaxos/impl/sim"
 )
 
+// This file measures what a command costs with the current protocol: messages, synced writes and
+// latency. When make try finds no harm in a changed protocol, it prints this cost beside that of
+// the unchanged one, so the user sees what the change has gained or lost.
+
 // A cost is what an average command takes in a calm cluster. That cluster has no faults, a client
 // at each node, and links with a delay of 10 ms. Its disks take no time.
 type cost struct {

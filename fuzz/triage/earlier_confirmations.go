@@ -10,13 +10,16 @@ import (
 	"multipaxos/impl/trace"
 )
 
-// This file recognizes the confirmations that were made with an earlier version of the trace.
+// This file keeps old confirmations valid. A confirmation is a file beside a regression test's
+// saved run. It holds the digest of the run's trace, and says that the user has checked that the
+// run still finds its bug (see CheckRegression). The digest covers the trace's header, so it
+// changes with the version of the trace even if the run does not.
 
 // firstConfirmedVersion is the oldest version of the trace for which a confirmation can exist.
 const firstConfirmedVersion = 14
 
-// isEarlierDigest reports whether an earlier release has confirmed the same events. A digest covers
-// the trace's header, so it changes with the trace's version even if the run does not.
+// isEarlierDigest reports whether confirmed is the digest of the same events under an earlier
+// version of the trace.
 func isEarlierDigest(confirmed string, again *savedrun.File) bool {
 	var whole strings.Builder // again.Trace may be truncated
 	if _, err := again.Repro.Run(&whole); err != nil {

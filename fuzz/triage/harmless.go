@@ -13,6 +13,14 @@ import (
 	"multipaxos/internal/text/abbrev"
 )
 
+// This file reports on a search of a changed protocol, as by make try, that has found no harm. Harm
+// is a failure that clients can suffer. A rule is an invariant that today's design relies on, but
+// that another design may give up.
+//
+// "No harm" alone would say too little. So the report also says what was searched, what a command
+// now costs, whether the code differs from the specification, which rules are broken, and what to
+// do next.
+
 // comparedRuns is the number of runs that WithoutHarm validates. A changed rule shows in a few.
 const comparedRuns = 300
 

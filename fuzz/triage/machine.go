@@ -8,6 +8,10 @@ import (
 	"multipaxos/impl/workload"
 )
 
+// This file keeps a report from blaming the protocol for a bug in the replicated state machine. The
+// checkers replay commands on that machine to learn the right responses, so a machine that is not
+// deterministic, for example, looks like a failure of consensus.
+
 // A MachineError says that the state machine of a failing run is wrong by itself. The run is then
 // neither shrunk nor drawn, because its checkers trust that machine, and would blame the protocol.
 type MachineError struct{ cause error }
@@ -17,6 +21,8 @@ func (e *MachineError) Error() string {
 		"Fix that first. Until then, a failing run says nothing about the protocol.", e.cause)
 }
 
+// isBuiltIn reports whether a run uses one of this project's state machines, and not an
+// application's.
 func isBuiltIn(r runs.Repro) bool {
 	if r.Schedule != nil {
 		return slices.Contains(workload.Machines, r.Schedule.Machine)

@@ -11,6 +11,14 @@ import (
 	"multipaxos/internal/text/shell"
 )
 
+// This file turns a saved failing run into a regression test. The user copies the run to
+// RegressionDir, and go test ./fuzz then replays it and demands that it passes.
+//
+// A pass alone proves little, because a later change of the protocol may lead the same schedule
+// past the bug. So the test also demands evidence that the run still comes to its wrong step, the
+// first step that the specification forbade. Where the saved trace cannot give that evidence, the
+// user gives it, in a small file called a confirmation.
+
 const (
 	// RegressionDir holds the runs that go test ./fuzz replays.
 	RegressionDir = "fuzz/testdata/regressions"
@@ -28,10 +36,11 @@ func RegressionAdvice(path string) string {
 
 // CheckRegression returns nil if a run that once failed now passes, and still tests its bug.
 //
-// The saved events show that, if the replay repeats them up to the wrong step. But a stuck call has
-// no wrong step, a long run lacks its later events, and a fix may itself change earlier events.
-// Only the bug can then tell whether the run still finds it. So the user tries that once, and
-// stores the digest of the passing run as a confirmation, which holds until the run changes.
+// The saved events show that the run tests its bug if the replay repeats them up to the wrong step.
+// But a stuck call has no wrong step, a long run lacks its later events, and a fix may itself
+// change earlier events. Only the bug can then tell whether the run still finds it. So the user
+// tries that once, and stores the digest of the passing run as a confirmation, which holds until
+// the run changes.
 func CheckRegression(path string) error {
 	saved, rerun, err := readAndRerun(path)
 	if err != nil {

@@ -12,6 +12,8 @@ import (
 	"multipaxos/fuzz/savedrun"
 )
 
+// This file replays a failing run on an edited protocol, for make try REPLAY=FILE.
+//
 // Someone who has edited the protocol replays a failing run to learn whether the edit fixes it. If
 // the run still fails, the answer is no. A pass is harder to trust. A schedule selects each event
 // by its position among the pending ones, so an edit that adds or removes one message changes all

@@ -14,6 +14,11 @@ import (
 	"multipaxos/internal/text/shell"
 )
 
+// This file prints the report on a failure. For each saved run, the report has what failed, the
+// run's length, the code at fault, the paths of its pages, and the commands that repeat it. It ends
+// with the verdicts of verdicts.go: whether the code differs from the specification, whether
+// clients suffer harm, and what to do next.
+
 // An Output says where Print puts its results.
 type Output struct {
 	Writer  io.Writer
@@ -80,7 +85,7 @@ func Report(f *savedrun.File, path, program string) string {
 	return describe(f, path, program) + verdicts(f)
 }
 
-// verdicts returns the end of a report. A known bug needs no advice.
+// verdicts returns the end of a report, or "" for an injected bug, which needs no advice.
 func verdicts(f *savedrun.File) string {
 	if f.Bug != "" && isBuiltIn(f.Repro) {
 		return ""

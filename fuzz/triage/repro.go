@@ -5,6 +5,9 @@ import (
 	"multipaxos/impl/sim"
 )
 
+// This file makes a failing run repeatable as it was found, without shrinking it. The fuzzer saves
+// such a run first, because shrinking takes a while and may be interrupted.
+
 // Unshrunk returns a text from which Replay repeats a run.
 func Unshrunk(o *runs.Outcome) (string, error) {
 	if o.Schedule != nil {

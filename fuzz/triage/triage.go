@@ -1,17 +1,19 @@
 // Package triage turns a failing run into one short report. The fuzz targets and the commands soak,
 // search, play and gallery all use it, so they report failures in the same way.
 //
-// A failing run has thousands of steps, of which a few matter, and its wrong step may not have
-// misled any client. Whoever found it hands over the outcome, and [Failure.Investigate] looks for a
-// short run in which the same bug does:
+// A failing run has thousands of steps, of which a few matter. Often all that it shows is a wrong
+// step, which the specification forbids, and no harm that a client could notice. Whoever found the
+// run hands over its outcome, and [Failure.Investigate] looks for a short run in which the same bug
+// does harm:
 //
-//  1. reduce it to a short run with the same first wrong step (packages search and shrink);
-//  2. unless that run shows harm, search for a run in which clients see the consequence (search);
-//     also search if the run shows a wrong response, but has stayed too long to read;
-//  3. shrink that run, with few operations as the first goal (shrink).
+//  1. Shrink the run to a short one with the same first wrong step (packages search and shrink).
+//  2. Unless that run meets the [Goal], search for a run in which clients see the consequence
+//     (package search). Also search if it shows a wrong response, but is still too long to read.
+//  3. Shrink the run that was found, with few operations as the first aim (package shrink).
 //
 // Stage 2 may take minutes and find nothing. So [Failure.Print] saves and reports the run of stage
-// 1 at once, with a trace page and a Porcupine page (savedrun).
+// 1 at once, with a trace page and a Porcupine page (package savedrun). A cluster that is stuck
+// takes another way: see stuck.go.
 //
 // The budgets count runs and steps, not seconds, so a failure gives the same report on every
 // machine, unless [Failure.Limit] lowers them. The fuzzer's instrumentation makes the same budget
@@ -26,7 +28,6 @@ import (
 	"strings"
 	"time"
 
-	"multipaxos/fuzz/episode"
 	"multipaxos/fuzz/runs"
 	"multipaxos/fuzz/savedrun"
 	"multipaxos/fuzz/search"
@@ -67,19 +68,19 @@ type Failure struct {
 type Goal int
 
 const (
-	AnyHarm              Goal = iota // also two values in a slot, which no client need have noticed
-	WrongOrStuckResponse             // a bug that stalls the cluster rarely misleads a client, too
-	WrongResponse
+	AnyHarm              Goal = iota // any harm, even two values in a slot that no client has noticed
+	WrongOrStuckResponse             // a wrong response, or a call that does not end
+	WrongResponse                    // only a wrong response
 )
 
 func (g Goal) isMetBy(f *savedrun.File) bool {
-	switch properties := f.Properties(); {
+	switch {
 	case !showsHarm(f):
 		return false
-	case g == AnyHarm, slices.Contains(properties, runs.Linearizability):
+	case g == AnyHarm, showsWrongResponse(f):
 		return true
 	default:
-		return g == WrongOrStuckResponse && slices.ContainsFunc(properties, isAboutTime)
+		return g == WrongOrStuckResponse && slices.ContainsFunc(f.Properties(), isAboutTime)
 	}
 }
 
@@ -92,7 +93,7 @@ type Bar interface {
 const (
 	shortSchedule = 1000              // acts up to which the search for harm starts from a run as it is
 	readableRun   = 300               // steps up to which a run with a wrong response is short enough
-	maxThirdStage = shrink.Budget / 5 // more rarely shortens a run of that search
+	maxThirdStage = shrink.Budget / 5 // a larger budget rarely shortens a run of that search
 )
 
 // Schedule returns the Failure for a schedule whose run had the outcome o.
@@ -153,26 +154,40 @@ func (f Failure) shrink(ctx context.Context) (file *savedrun.File, isFinal bool,
 	}
 	// A user's predicate says itself what is wrong.
 	isPredicate := f.Outcome.Property() == runs.Refinement && f.Outcome.WrongStep().IsPredicate
-	return file, isPredicate || f.Goal.isMetBy(file) && !isLongWrongResponse(file), nil
+	isGoodEnough := f.Goal.isMetBy(file) && !isLongWrongResponse(file)
+	return file, isPredicate || isGoodEnough, nil
+}
+
+// reduce shrinks the failure, or a smaller one that is like it.
+func (f Failure) reduce(ctx context.Context, o shrink.Options) (shrink.Result, error) {
+	return shrink.Failure(f.Outcome, o, func(o shrink.Options) (shrink.Result, error) {
+		switch {
+		case f.Schedule == nil:
+			return search.ShrinkSimulation(ctx, f.Outcome, o)
+		case f.Scripted:
+			return shrink.Schedule(*f.Schedule, o)
+		}
+		return search.Shrink(ctx, *f.Schedule, f.Outcome, o)
+	})
 }
 
 // isLongWrongResponse reports whether a run has a wrong response, but is too long to read. Such a
 // run hardly shrinks if only the check at its end notices the response. The search for harm usually
 // finds a short one.
 func isLongWrongResponse(f *savedrun.File) bool {
-	return f.Outcome().Property() == runs.Linearizability && f.Steps > readableRun
+	return showsWrongResponse(f) && f.Steps > readableRun
 }
 
 // searchForHarm is the second and the third stage. If it finds no better run, it returns shrunk
 // with a note on the search.
 func (f Failure) searchForHarm(ctx context.Context, shrunk *savedrun.File) (*savedrun.File, error) {
 	start := shrunk.Repro
-	if f.Schedule != nil && (f.Scripted || len(f.Schedule.Acts) <= shortSchedule) {
+	if f.isGoodStart() {
 		start = runs.Repro{Schedule: f.Schedule}
 	}
 	budget := cmp.Or(f.HarmBudget, search.HarmBudget)
 	if f.HarmBudget == 0 && isAboutTime(f.Outcome.Property()) {
-		budget /= 8 // a bug that stalls the cluster rarely misleads a client, too
+		budget /= 8 // a bug that stalls the cluster rarely gives a wrong response as well
 	}
 	found, searchErr := withProgress(f, "searching for harm", budget, func(o shrink.Options) (search.Result, error) {
 		return search.Harm(ctx, start, o)
@@ -183,8 +198,9 @@ func (f Failure) searchForHarm(ctx context.Context, shrunk *savedrun.File) (*sav
 	found = f.orOriginal(found)
 
 	file := shrunk
-	isWorse := severity(found.Failure) > severity(shrunk.Outcome())
-	if isWorse || found.Failure != nil && found.Failure.WrongResponse() != nil {
+	showsMore := severity(found.Failure) > severity(shrunk.Outcome())
+	endsAtWrongResponse := found.Failure != nil && found.Failure.WrongResponse() != nil
+	if showsMore || endsAtWrongResponse { // such a run shrinks well, so it may beat one that shows as much
 		budget := max(1, min(budget/4, maxThirdStage))
 		small, err := withProgress(f, "shrinking", budget, func(o shrink.Options) (shrink.Result, error) {
 			o.Property = found.Failure.Property()
@@ -201,14 +217,22 @@ func (f Failure) searchForHarm(ctx context.Context, shrunk *savedrun.File) (*sav
 		}
 	}
 	switch {
-	case file.Harm != "":
+	case file.Harm != "": // the run shows a wrong response, and needs no note
 	case searchErr != nil:
 		cause, _, _ := strings.Cut(searchErr.Error(), "\n")
 		file.Note = "The search for a non-linearizable history failed: " + cause
-	case !slices.Contains(file.Properties(), runs.Linearizability):
+	case !showsWrongResponse(file):
 		file.Note = fmt.Sprintf("No non-linearizable history was found in %s more runs.", runs.Thousands(found.Runs))
 	}
 	return file, nil
+}
+
+// isGoodStart reports whether a search or shrinking can start from the original run as it is.
+func (f Failure) isGoodStart() bool {
+	if f.Schedule == nil {
+		return false // only a schedule can be continued
+	}
+	return f.Scripted || len(f.Schedule.Acts) <= shortSchedule
 }
 
 // orOriginal returns the result of the search, or the original run if that shows more. The first
@@ -257,69 +281,9 @@ func isShorter(o, original *runs.Outcome) bool {
 	return o.Steps < original.Steps && !isUnmoved
 }
 
-// needsProbe reports whether the failure is a schedule that does not recover, and that a probe
-// would show better. A long one hardly shrinks, because each attempt waits for the whole recovery,
-// and one without an open call does not show what a client suffers.
-func (f Failure) needsProbe() bool {
-	if f.Schedule == nil || runs.CheckOf(f.Outcome.Cause()) != "Liveness" {
-		return false
-	}
-	hasOpenCall := f.Outcome.Stuck != nil && f.Outcome.Stuck.Client != 0
-	return !hasOpenCall || !f.Scripted && len(f.Schedule.Acts) > shortSchedule
-}
-
-// findStuckProbe looks for a failing probe, to report in place of the failure. The result is nil if
-// none is needed, or if a few walks find none.
-func (f Failure) findStuckProbe() *runs.Outcome {
-	const walks = 8
-	if !f.needsProbe() {
-		return nil
-	}
-	s := f.Schedule
-	unchecked := func(s runs.Schedule) runs.Schedule {
-		s.SkipValidation, s.SkipLinearizability = true, true
-		s.HarmOnly, s.Dropped = f.Schedule.HarmOnly, f.Schedule.Dropped
-		return s
-	}
-	for seed := range uint64(walks) {
-		walk := episode.Walk{Seed: seed, Machine: s.Machine, Roles: s.Roles, Watchdog: s.Watchdog, Adapt: unchecked}
-		if o, err := walk.WithProbes().Run(); err == nil && runs.CheckOf(o.Property()) == sim.Progress {
-			o.Schedule.SkipValidation, o.Schedule.SkipLinearizability = s.SkipValidation, false
-			return o
-		}
-	}
-	return nil
-}
-
-// investigateProbe shrinks a probe without progress. That is harm enough, so the budget of the
-// search for it goes to shrinking too.
-func (f Failure) investigateProbe(s runs.Schedule, property string) (*savedrun.File, error) {
-	budget := min(shrink.Budget, cmp.Or(f.ShrinkBudget, shrink.Budget)+cmp.Or(f.HarmBudget, search.HarmBudget))
-	small, err := withProgress(f, "shrinking", budget, func(o shrink.Options) (shrink.Result, error) {
-		o.Property = property
-		return shrink.Schedule(s, o)
-	})
-	if err != nil {
-		return nil, err
-	}
-	file, err := f.record(small)
-	if err != nil {
-		return nil, err
-	}
-	if property == sim.CallsKeepBound { // only waiting tells a slow call from one that never ends
-		patient := *small.Repro.Schedule
-		patient.HarmOnly, patient.SkipValidation = true, true
-		o, err := patient.Run(nil)
-		if err != nil {
-			return nil, err
-		}
-		file.Eventual = o.Property()
-	}
-	return file, nil
-}
-
-// Rank orders failures by how much their reports say, the best first. A probe says how a call got
-// stuck, unlike a recovery, but other runs show a wrong step sooner.
+// Rank orders failures by how much their reports say, the best first. A failure of safety shows a
+// wrong step soonest. Among the failures of progress, a probe says how a call got stuck, whereas a
+// recovery that does not end says little.
 func Rank(o *runs.Outcome) int {
 	switch {
 	case o.Probed != nil:
@@ -330,24 +294,13 @@ func Rank(o *runs.Outcome) int {
 	return 0
 }
 
-// reduce shrinks the failure, or a smaller one that is like it.
-func (f Failure) reduce(ctx context.Context, o shrink.Options) (shrink.Result, error) {
-	return shrink.Failure(f.Outcome, o, func(o shrink.Options) (shrink.Result, error) {
-		switch {
-		case f.Schedule == nil:
-			return search.ShrinkSimulation(ctx, f.Outcome, o)
-		case f.Scripted:
-			return shrink.Schedule(*f.Schedule, o)
-		}
-		return search.Shrink(ctx, *f.Schedule, f.Outcome, o)
-	})
-}
-
+// isAboutTime reports whether a property is one of progress, and not of safety.
 func isAboutTime(property string) bool {
 	return slices.Contains([]string{"Liveness", "Budget", sim.Progress, runs.Recovery, runs.Fairness, runs.OneElection},
 		runs.CheckOf(property))
 }
 
+// withProgress runs one stage with its budget, and shows a progress bar if f has one.
 func withProgress[T any](f Failure, stage string, budget int, do func(shrink.Options) (T, error)) (T, error) {
 	if f.NewBar == nil {
 		return do(shrink.Options{Budget: budget})

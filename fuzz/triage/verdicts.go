@@ -10,13 +10,17 @@ import (
 	"multipaxos/fuzz/savedrun"
 )
 
-// This file gives the verdicts on a change. A step that the specification forbids may be safe,
-// and one that it allows may do harm if the specification has the same mistake.
+// This file writes the last lines of a report, which answer three separate questions and then give
+// advice. Does the code differ from the specification? Does it break a rule, which is an invariant
+// that only today's design relies on? Does it do harm, which is a failure that clients can suffer?
+//
+// The answers are independent. A step that the specification forbids may be safe, and one that it
+// allows may do harm if the specification has the same mistake.
 
 const guide = "docs/verify/changing-the-protocol.md"
 
-// classify sorts the properties that a run violates, and reports whether its code differs from the
-// specification.
+// classify divides the properties that a run violates into harm and rules, and reports whether its
+// code differs from the specification.
 func classify(f *savedrun.File) (harm, rules []string, differs bool) {
 	var broken []string
 	for _, property := range f.Broken {
@@ -39,6 +43,11 @@ func classify(f *savedrun.File) (harm, rules []string, differs bool) {
 func showsHarm(f *savedrun.File) bool {
 	harm, _, _ := classify(f)
 	return len(harm) > 0
+}
+
+// showsWrongResponse reports whether a run's history is not linearizable.
+func showsWrongResponse(f *savedrun.File) bool {
+	return slices.Contains(f.Properties(), runs.Linearizability)
 }
 
 // summarize returns the end of the report on a run.

@@ -1,0 +1,80 @@
+package triage
+
+import (
+	"cmp"
+
+	"multipaxos/fuzz/episode"
+	"multipaxos/fuzz/runs"
+	"multipaxos/fuzz/savedrun"
+	"multipaxos/fuzz/search"
+	"multipaxos/fuzz/shrink"
+	"multipaxos/impl/sim"
+)
+
+// This file investigates a cluster that is stuck. Such a failure has two forms. Either the cluster
+// does not recover after the faults end, or it fails a probe: a test that one call completes in
+// time although some faults remain.
+//
+// A probe makes the better report. It shrinks quickly, and names a call that a client waits for in
+// vain. So a failed recovery is replaced by a failed probe, if a few random walks find one.
+
+// needsProbe reports whether the failure is a schedule that does not recover, and that a probe
+// would show better. A long schedule hardly shrinks, because each attempt waits for the whole
+// recovery. One without an open call does not show what a client suffers.
+func (f Failure) needsProbe() bool {
+	if f.Schedule == nil || runs.CheckOf(f.Outcome.Cause()) != "Liveness" {
+		return false
+	}
+	hasOpenCall := f.Outcome.Stuck != nil && f.Outcome.Stuck.Client != 0
+	return !hasOpenCall || !f.isGoodStart()
+}
+
+// findStuckProbe looks for a failing probe, to report in place of the failure. The result is nil if
+// none is needed, or if a few walks find none.
+func (f Failure) findStuckProbe() *runs.Outcome {
+	const walks = 8
+	if !f.needsProbe() {
+		return nil
+	}
+	s := f.Schedule
+	unchecked := func(s runs.Schedule) runs.Schedule {
+		s.SkipValidation, s.SkipLinearizability = true, true
+		s.HarmOnly, s.Dropped = f.Schedule.HarmOnly, f.Schedule.Dropped
+		return s
+	}
+	for seed := range uint64(walks) {
+		walk := episode.Walk{Seed: seed, Machine: s.Machine, Roles: s.Roles, Watchdog: s.Watchdog, Adapt: unchecked}
+		if o, err := walk.WithProbes().Run(); err == nil && runs.CheckOf(o.Property()) == sim.Progress {
+			o.Schedule.SkipValidation, o.Schedule.SkipLinearizability = s.SkipValidation, false
+			return o
+		}
+	}
+	return nil
+}
+
+// investigateProbe shrinks a schedule whose probe fails. A stuck call is harm enough, so no search
+// for harm follows, and its budget goes to shrinking too.
+func (f Failure) investigateProbe(s runs.Schedule, property string) (*savedrun.File, error) {
+	budget := min(shrink.Budget, cmp.Or(f.ShrinkBudget, shrink.Budget)+cmp.Or(f.HarmBudget, search.HarmBudget))
+	small, err := withProgress(f, "shrinking", budget, func(o shrink.Options) (shrink.Result, error) {
+		o.Property = property
+		return shrink.Schedule(s, o)
+	})
+	if err != nil {
+		return nil, err
+	}
+	file, err := f.record(small)
+	if err != nil {
+		return nil, err
+	}
+	if property == sim.CallsKeepBound { // only waiting tells a slow call from one that never ends
+		patient := *small.Repro.Schedule
+		patient.HarmOnly, patient.SkipValidation = true, true
+		o, err := patient.Run(nil)
+		if err != nil {
+			return nil, err
+		}
+		file.Eventual = o.Property()
+	}
+	return file, nil
+}
