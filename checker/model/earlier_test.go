@@ -4,7 +4,9 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"go/types"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -15,7 +17,7 @@ import (
 // Only earlier.go asks for the version of a trace, so the other files have today's rules alone.
 // Only earlier.go calls a method of today, so no caller applies today's rule to an old trace.
 func TestHandlersKnowNoEarlierVersion(t *testing.T) {
-	forbidden := []string{"today", "TraceVersion", "isUpTo", "HasFixedVoters", "LearnersHaveNoLog",
+	versionNames := []string{"today", "TraceVersion", "isUpTo", "HasFixedVoters", "LearnersHaveNoLog",
 		"WelcomesWithLatestState"}
 	names, err := filepath.Glob("[^.]*.go")
 	require.NoError(t, err)
@@ -30,6 +32,10 @@ func TestHandlersKnowNoEarlierVersion(t *testing.T) {
 			f, ok := decl.(*ast.FuncDecl)
 			if !ok {
 				continue
+			}
+			forbidden := versionNames
+			if f.Recv != nil && types.ExprString(f.Recv.List[0].Type) == "today" {
+				forbidden = append(slices.Clip(forbidden), f.Recv.List[0].Names[0].Name) // the receiver is a today too
 			}
 			for node := range ast.Preorder(f.Body) {
 				if id, ok := node.(*ast.Ident); ok {

@@ -3,8 +3,8 @@ package model
 // This file has the initial states from which a search begins. A state is returned as its cells:
 // each node, with the messages sent to it.
 //
-// Most models do not begin with an idle cluster, because the clients' steps would multiply the
-// number of states. They begin with proposals or decisions in flight.
+// The steps of clients multiply the number of states. So a model may have no clients, and begin
+// with proposals or decisions in flight instead.
 
 import "slices"
 
