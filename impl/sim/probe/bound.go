@@ -6,9 +6,18 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// This file derives how long a call may take from the timers of elections, trials, routes and gaps
-// in package paxos. It is an argument that the probes test, not a proof. T is the leader timeout,
-// and d the longest one-way delay. A call waits for these things, at worst one after another:
+// This file derives how long a call at a connected majority may take, from the timers of package
+// paxos. It is an argument that the probes test, not a proof. It uses these words:
+//
+//   - T is the leader timeout, and d the longest one-way delay.
+//   - A trial is the time that the nodes give a new ballot to decide something.
+//   - A node is stalled when it has seen no progress for that long. It yields if it lets others
+//     campaign first, because its own ballot has failed.
+//   - A node's route is the node to which it sends its commands. A relay is a route that does not
+//     lead.
+//   - A gap is a slot that a node waits for, but for which the leader has no proposal.
+//
+// A call waits for these things, at worst one after another:
 //
 //  1. The ballot on trial. It gets TimeoutFactor times T, and twice that from a node that yields.
 //  2. Routes. A node that is not served tries the next one every 2T. If all links work, only the
@@ -48,11 +57,11 @@ const BoundedDelay = paxos.LeaderTimeout / 10
 // These repeat the protocol's constants, so that a change there does not move the bound unnoticed.
 const (
 	timeout      = paxos.LeaderTimeout
-	tick         = timeout / 4
-	rankDelay    = timeout / 20
-	routeTimeout = 2 * timeout
-	gapTimeout   = 2 * (timeout * 6 / 10)
-	longestTrial = 8 * timeout
+	tick         = timeout / 4            // how often a node repeats that it is stalled
+	rankDelay    = timeout / 20           // how long a candidate waits for each node ahead of it
+	routeTimeout = 2 * timeout            // how long a node tries one route
+	gapTimeout   = 2 * (timeout * 6 / 10) // two CatchupTimeouts
+	longestTrial = 8 * timeout            // the limit up to which trials grow
 )
 
 // patientTrials is how many of the longest trials a call without a bound may take. It is not
@@ -64,11 +73,11 @@ type Situation struct {
 	Delay   time.Duration // the longest one-way delay
 	Trial   time.Duration // the longest trial at any node when the call is made
 	Cut     bool          // some link is cut
-	Nodes   int
-	Outside int // nodes that are no voters of the connected majority
-	Rivals  int // running nodes that lack a link to that majority
-	Changes int // changes of the voters that some member of the majority has yet to complete
-	Rounds  int // rounds of work ahead of the call
+	Nodes   int           // the size of the cluster
+	Outside int           // nodes that are no voters of the connected majority
+	Rivals  int           // running nodes that lack a link to that majority
+	Changes int           // changes of the voters that some member of the majority has yet to complete
+	Rounds  int           // rounds of work ahead of the call
 
 	Failover  bool // it is a plain failover, or there is no fault
 	Flaps     bool // some node flaps

@@ -6,12 +6,15 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// A Call is the call of a last stage, while it is open.
+// A Call is the client's call that a probe makes in its last stage, and that must end. How long it
+// may take depends on the cluster: which majority can serve it, how much work is ahead of it, and
+// whether the voters change. NewCall reads that Situation from the nodes when the call is made, and
+// Update keeps it current while the call is open.
 type Call struct {
 	Situation
 	Majority paxos.Addresses // empty if the caller has no connected majority, or has lost it
 
-	caller  paxos.NodeID
+	caller  paxos.NodeID // the node at which the client calls
 	learner paxos.NodeID // see Stage.Learner
 	lowest  paxos.Slot   // the first slot that some node of the majority had not executed at the call
 	joining int          // voters of the majority that did not know of their vote then
@@ -25,12 +28,15 @@ func NewCall(c Cluster, s *Stage, wasSettled bool) Call {
 		return call
 	}
 
-	call.learner, call.Flaps, call.AtLearner = s.Learner, len(s.Flaps) > 0, !c.Voters(call.Majority).Has(call.caller)
+	call.learner, call.Flaps = s.Learner, len(s.Flaps) > 0
+	call.AtLearner = !c.Voters(call.Majority).Has(call.caller)
 	call.Failover = wasSettled && len(s.Cut) == 0 && s.Writer == 0 && s.Campaign == 0 && s.Burst == 0
+	call.Cut, call.Rivals = len(s.Cut) > 0, (c.running() &^ call.Majority).Len()
 
+	// The work ahead of the call is the slots below used, and the proposals that still need a slot.
 	executed, voters := c.furthest(call.Majority).Slot, c.Voters(call.Majority)
-	call.lowest, call.Cut, call.Rivals = executed, len(s.Cut) > 0, (c.running() &^ call.Majority).Len()
 	used, proposals := executed, 0
+	call.lowest = executed
 	for _, n := range c {
 		if n == nil {
 			continue

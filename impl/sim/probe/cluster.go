@@ -6,9 +6,14 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// A Cluster has the nodes of a run by their IDs. Element 0 is nil, and so is a node that is down.
+// A Cluster is a probe's view of the nodes of a run. It answers what no single node knows: who
+// leads, which nodes form a majority that can serve a call, and whether all are at rest. A probe
+// needs that to aim its faults, and to tell whether its call must end.
+//
+// The nodes are indexed by their IDs. Element 0 is nil, and so is a node that is down.
 type Cluster []*paxos.Node
 
+// all returns the IDs of all nodes, which are the bits from 1 on.
 func (c Cluster) all() paxos.Addresses { return 1<<len(c) - 2 }
 
 func (c Cluster) running() (set paxos.Addresses) {
@@ -23,7 +28,10 @@ func (c Cluster) running() (set paxos.Addresses) {
 // furthest returns the Replica of a set that has executed most, or nil if the set has none.
 func (c Cluster) furthest(set paxos.Addresses) (r *paxos.Replica) {
 	for _, n := range c {
-		if n != nil && n.Replica != nil && set.Has(n.Self) && (r == nil || r.Slot < n.Replica.Slot) {
+		if n == nil || n.Replica == nil || !set.Has(n.Self) {
+			continue
+		}
+		if r == nil || r.Slot < n.Replica.Slot {
 			r = n.Replica
 		}
 	}
@@ -69,7 +77,8 @@ func (c Cluster) Voters(set paxos.Addresses) (voters paxos.Addresses) {
 }
 
 // Majority returns the largest set of running nodes that all reach each other in a last stage, and
-// that can serve its caller. Nodes that flap are left out. It returns the empty set if there is none.
+// that can serve its caller. Nodes that flap are left out. It returns the empty set if there is
+// none.
 func (c Cluster) Majority(s *Stage) (largest paxos.Addresses) {
 	running := c.running() &^ s.Flapping()
 	for set := running; set != 0; set = (set - 1) & running {
@@ -84,7 +93,10 @@ func (c Cluster) Majority(s *Stage) (largest paxos.Addresses) {
 // serves reports whether a set has a quorum and the caller, as a voter or as the given learner.
 func (c Cluster) serves(set paxos.Addresses, caller, learner paxos.NodeID) bool {
 	voters := c.Voters(set)
-	return voters.Has(caller) || voters != 0 && caller == learner && set.Has(caller) && c.isLearner(caller)
+	if voters.Has(caller) {
+		return true
+	}
+	return voters != 0 && caller == learner && set.Has(caller) && c.isLearner(caller)
 }
 
 // isLearner reports whether a node has joined, and has no vote.
@@ -106,6 +118,6 @@ func (c Cluster) IsSettled() bool {
 	})
 }
 
-// OnlyVotersRun reports whether every running node is a voter. Others get no heartbeats, and so keep
-// asking for no-ops.
+// OnlyVotersRun reports whether every running node is a voter. Others get no heartbeats, and so
+// keep asking for no-ops.
 func (c Cluster) OnlyVotersRun() bool { return c.Voters(c.running()) == c.running() }

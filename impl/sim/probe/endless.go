@@ -7,8 +7,11 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// This file draws the plans that aim at elections: a minority that flaps without end, an outage that
-// outlasts every timeout, a caller that stays a learner, and a plain failover.
+// This file draws the plans of probes that aim at elections. In an ordinary plan, the faults no
+// longer change once the call is made. These plans add what makes an election hard: a minority that
+// flaps, which means that it fails and returns without end, an outage that outlasts every timeout,
+// and a caller that stays a learner. They also test a plain failover, in which nodes of a settled
+// cluster just stop. The methods that take a Stage fill in one stage; see Planner.
 
 // NewEndlessPlanner returns a Planner that draws the plans that aim at elections. It is separate
 // from NewPlanner, whose seeds must keep their plans for the saved inputs of the fuzzer.
@@ -16,16 +19,16 @@ func NewEndlessPlanner(seed uint64, reads bool) *Planner {
 	p := NewPlanner(seed, reads)
 	p.wantsLearner, p.lastFaults = p.oneIn(3), p.drawFlaps
 	switch p.random.IntN(12) {
-	case 0:
+	case 0: // a long outage
 		p.opening = oneOf(p, [][]func(Cluster, *Stage){{p.calm, p.outage}, {p.calm, p.outage, p.outage}}...)
-		p.busy, p.lastFaults = false, oneOf(p, p.kill, p.kill, p.drawFlaps, p.drawLastFaults)
-	case 1, 2:
+		p.busy, p.lastFaults = false, oneOf(p, p.stopMinority, p.stopMinority, p.drawFlaps, p.drawLastFaults)
+	case 1, 2: // a plain failover
 		p.opening = []func(Cluster, *Stage){p.calm, p.rest}
-		p.busy, p.waits, p.lastFaults = false, 0, p.kill
+		p.busy, p.waits, p.lastFaults = false, 0, p.stopMinority
 		p.delay = oneOf(p, BoundedDelay/10, p.delay)
-	case 3:
-		p.lastFaults = p.kill
-	case 4:
+	case 3: // nodes stop after any opening
+		p.lastFaults = p.stopMinority
+	case 4: // a call at a learner, under the ordinary faults
 		p.wantsLearner, p.lastFaults = true, p.drawLastFaults
 	}
 	return p
@@ -54,9 +57,9 @@ func (p *Planner) outage(c Cluster, s *Stage) {
 	s.For = maxLength - p.upTo(maxLength/2)
 }
 
-// kill stops all nodes but a bare majority. Ranks and ballots go by the nodes' IDs, so those that
-// stop often have the lowest or the highest.
-func (p *Planner) kill(c Cluster, s *Stage) {
+// stopMinority stops all nodes but a bare majority. The order of candidates and of ballots goes by
+// the nodes' IDs, so it often stops the nodes with the lowest IDs, or those with the highest.
+func (p *Planner) stopMinority(c Cluster, s *Stage) {
 	p.spared = p.drawMajority(c)
 	if order := c.running().List(); p.oneIn(2) {
 		if p.oneIn(2) {
@@ -72,11 +75,11 @@ func (p *Planner) drawFlaps(c Cluster, s *Stage) {
 	p.spared = p.drawMajority(c)
 	for _, a := range (c.all() &^ p.spared).List() {
 		if p.oneIn(6) {
-			p.apply(p.drawFate(), c, s, a)
+			p.breakNode(p.drawBreakage(), c, s, a)
 		}
 		if !s.Down.Has(a) {
 			kind := oneOf(p, Down, oneOf(p, flapKinds...), oneOf(p, flapKinds...))
-			s.Flaps = append(s.Flaps, Flap{Node: a, Kind: kind, Off: p.drawPhase(s), On: p.drawPhase(s)})
+			s.Flaps = append(s.Flaps, Flap{Node: a, Kind: kind, Off: p.drawFlapTime(s), On: p.drawFlapTime(s)})
 		}
 	}
 	if len(s.Flaps) > 0 && p.oneIn(4) { // its clients make it act as soon as it returns
@@ -84,8 +87,9 @@ func (p *Planner) drawFlaps(c Cluster, s *Stage) {
 	}
 }
 
-// drawPhase returns a time around that of a few messages, or of one of the protocol's timers.
-func (p *Planner) drawPhase(s *Stage) time.Duration {
+// drawFlapTime returns how long a flap is off or on: about as long as a few messages take, or as
+// one of the protocol's timers.
+func (p *Planner) drawFlapTime(s *Stage) time.Duration {
 	d := oneOf(p, 2*s.Delay, 4*s.Delay, rankDelay, tick, tick, timeout/2, timeout, routeTimeout, longestTrial)
-	return max(minPhase, (d/2 + p.upTo(d)).Truncate(time.Millisecond))
+	return max(minFlapTime, (d/2 + p.upTo(d)).Truncate(time.Millisecond))
 }

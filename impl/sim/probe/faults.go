@@ -6,12 +6,17 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// This file draws the faults of a stage. Nodes that are simply dead are the easy case. The hard one
-// is a leader that works for some nodes and not for others, or that seems alive and does not work.
+// This file draws the faults for a stage of a probe. It first chooses the spared nodes, which stay
+// connected to each other, and then breaks each other node in some way. Nodes that are simply dead
+// are the easy case. The hard one is a leader that works for some nodes and not for others, or that
+// seems alive and does not work. So the faults often aim at the links between the leader and the
+// focus, which is the node at which the probe is likely to call.
 
+// drawLastFaults draws the faults under which the probe's call must end.
 func (p *Planner) drawLastFaults(c Cluster, s *Stage) { p.drawFaults(c, s, true) }
 
-// drawFaults breaks the nodes outside some set. The last faults spare a majority, with the focus.
+// drawFaults chooses the spared nodes, and breaks the others. The last faults spare a majority, and
+// move the focus into it.
 func (p *Planner) drawFaults(c Cluster, s *Stage, areLast bool) {
 	switch {
 	case p.oneIn(6):
@@ -25,7 +30,7 @@ func (p *Planner) drawFaults(c Cluster, s *Stage, areLast bool) {
 		p.focus = oneOf(p, voters.List()...)
 	}
 
-	focus, fate := paxos.AddressesOf(p.focus), p.drawFate()
+	focus, usual := paxos.AddressesOf(p.focus), p.drawBreakage()
 	aimsAtLeader := areLast && p.oneIn(2)
 	for _, a := range (c.all() &^ p.spared).List() {
 		switch {
@@ -34,41 +39,42 @@ func (p *Planner) drawFaults(c Cluster, s *Stage, areLast bool) {
 		case aimsAtLeader && c.isActive(a): // it never learns that it is deposed
 			s.cut(a, 0, c.all())
 		default:
-			p.apply(oneOf(p, fate, fate, p.drawFate()), c, s, a)
+			p.breakNode(oneOf(p, usual, usual, p.drawBreakage()), c, s, a)
 		}
 	}
 	s.Cut = slices.DeleteFunc(s.Cut, func(l Link) bool { return s.Down.Has(l.From) || s.Down.Has(l.To) })
 }
 
-// A fate is what becomes of a node that is not spared.
-type fate int
+// A breakage is a way to break a node that is not spared.
+type breakage int
 
 const (
-	dead     fate = iota
-	deaf          // it hears one node at most
-	mute          // one node at most hears it
-	severed       // some of its links are cut both ways
-	lopsided      // some directions of its links are cut
-	fates
+	dead        breakage = iota // it is down
+	deaf                        // it hears one node at most
+	mute                        // one node at most hears it
+	cutBothWays                 // some of its links are cut both ways
+	cutOneWay                   // some directions of its links are cut
+	breakages                   // their number
 )
 
-func (p *Planner) drawFate() fate { return fate(p.random.IntN(int(fates))) }
+func (p *Planner) drawBreakage() breakage { return breakage(p.random.IntN(int(breakages))) }
 
-func (p *Planner) apply(f fate, c Cluster, s *Stage, a paxos.NodeID) {
+// breakNode adds the faults of the node a to a stage.
+func (p *Planner) breakNode(how breakage, c Cluster, s *Stage, a paxos.NodeID) {
 	some := func() paxos.Addresses { return paxos.Addresses(p.random.Uint32()) & c.all() }
 	most := c.all() &^ paxos.AddressesOf(p.anyNode(c))
-	switch f {
+	switch how {
 	case dead:
 		s.Down = s.Down.With(a)
 	case deaf:
 		s.cut(a, 0, most)
 	case mute:
 		s.cut(a, most, 0)
-	case severed:
+	case cutBothWays:
 		peers := some()
 		peers |= some()
 		s.cut(a, peers, peers)
-	case lopsided:
+	case cutOneWay:
 		s.cut(a, some(), some())
 	}
 }
@@ -77,7 +83,8 @@ func (p *Planner) apply(f fate, c Cluster, s *Stage, a paxos.NodeID) {
 func (s *Stage) cut(a paxos.NodeID, to, from paxos.Addresses) {
 	for _, b := range (to | from).List() {
 		for _, l := range []Link{{a, b}, {b, a}} {
-			isNamed := l.From == a && to.Has(b) || l.To == a && from.Has(b)
+			isOutbound, isInbound := l.From == a && to.Has(b), l.To == a && from.Has(b)
+			isNamed := isOutbound || isInbound
 			if isNamed && a != b && !slices.Contains(s.Cut, l) {
 				s.Cut = append(s.Cut, l)
 			}
@@ -85,8 +92,8 @@ func (s *Stage) cut(a paxos.NodeID, to, from paxos.Addresses) {
 	}
 }
 
-// drawMajority returns a majority that can spare no node, or all that run if they are none. Most
-// have no leader.
+// drawMajority returns a bare majority, which needs each of its nodes, or all running nodes if
+// those are no majority. It usually leaves out the leader.
 func (p *Planner) drawMajority(c Cluster) paxos.Addresses {
 	order := c.running().List()
 	p.random.Shuffle(len(order), func(i, j int) { order[i], order[j] = order[j], order[i] })

@@ -10,9 +10,9 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// A Flap is a fault that comes and goes: its node is broken for Off, works for On, and so on. Such a
-// node can do more harm than a dead one, because each time that it returns, it may restart the
-// timeouts of the others.
+// A Flap is a fault of a probe that comes and goes: its node is broken for Off, works for On, and
+// so on. Such a node can do more harm than a dead one, because each time that it returns, it may
+// restart the timeouts of the others.
 type Flap struct {
 	Node    paxos.NodeID
 	Kind    FlapKind
@@ -27,19 +27,25 @@ const (
 	Down     FlapKind = "down"     // it crashes, and restarts
 	Paused   FlapKind = "paused"   // its messages and timers wait
 	Isolated FlapKind = "isolated" // its links lose every message
-	Deaf     FlapKind = "deaf"     // those to it do
-	Mute     FlapKind = "mute"     // those from it do
+	Deaf     FlapKind = "deaf"     // the links to it lose every message
+	Mute     FlapKind = "mute"     // the links from it lose every message
 )
 
 var flapKinds = []FlapKind{Down, Paused, Isolated, Deaf, Mute}
 
-// minPhase keeps a flap from taking most of a probe's steps.
-const minPhase = timeout / 50
+// minFlapTime keeps a flap from taking most of a probe's steps.
+const minFlapTime = timeout / 50
 
 // Cuts reports whether the flap cuts a link while it is off.
 func (f Flap) Cuts(l Link) bool {
 	hears, isHeard := f.Kind != Isolated && f.Kind != Deaf, f.Kind != Isolated && f.Kind != Mute
-	return l.From != l.To && (l.To == f.Node && !hears || l.From == f.Node && !isHeard)
+	switch {
+	case l.From == l.To:
+		return false
+	case l.To == f.Node:
+		return !hears
+	}
+	return l.From == f.Node && !isHeard
 }
 
 // String returns the form that a schedule has, as in "N1:down:100ms:300ms".
@@ -75,8 +81,8 @@ func (s *Stage) validateFlaps() error {
 		if !slices.Contains(flapKinds, f.Kind) {
 			return fmt.Errorf("unknown kind of flap %.40q; use one of %v", f.Kind, flapKinds)
 		}
-		if min(f.Off, f.On) < minPhase || max(f.Off, f.On) > maxLength {
-			return fmt.Errorf("the times of a flap must be between %v and %v", minPhase, maxLength)
+		if min(f.Off, f.On) < minFlapTime || max(f.Off, f.On) > maxLength {
+			return fmt.Errorf("the times of a flap must be between %v and %v", minFlapTime, maxLength)
 		}
 	}
 	if (s.Flapping() &^ s.Down).Len() < len(s.Flaps) {

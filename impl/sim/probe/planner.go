@@ -9,26 +9,29 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// A Planner draws a plan stage by stage, because each depends on who leads and votes by then.
+// A Planner draws the random Plan of a probe: some stages with faults, and then a call that must
+// end. It draws one stage at a time while the probe runs, because a good fault depends on who leads
+// and votes by then.
 //
-// A scheduler ignores the clock, so its states seldom have a leader that all trust, or a timeout
-// that is half over. An opening of a few stages lets such things develop. Then the last faults
-// begin, and the call comes at once or up to two stages later.
+// A probe begins in a state that a scheduler has reached. A scheduler ignores the clock, so such a
+// state seldom has a leader that all trust, or a timeout that is half over. The opening, a few
+// stages at the start, lets such things develop. Then the last faults begin, which stay to the end.
+// The call comes at once, or up to two stages later.
 type Planner struct {
 	Plan // the stages so far
 
 	random  *rand.Rand
-	opening []func(Cluster, *Stage) // each completes a stage
+	opening []func(Cluster, *Stage) // each function fills in one stage
 	waits   int                     // stages with the last faults, before the one that calls
-	delay   time.Duration
-	busy    bool
-	reads   bool
-	spared  paxos.Addresses // these nodes stay connected under the current faults
-	focus   paxos.NodeID    // most things happen here, so that they meet
+	delay   time.Duration           // the usual Stage.Delay
+	busy    bool                    // the stages have steady writers
+	reads   bool                    // the cluster serves quorum reads
+	spared  paxos.Addresses         // these nodes stay connected under the current faults
+	focus   paxos.NodeID            // the node of many calls and faults, so that they affect each other
 
-	lastFaults   func(Cluster, *Stage)
-	wantsLearner bool
-	learner      paxos.NodeID // it makes the last call, unless it is 0
+	lastFaults   func(Cluster, *Stage) // draws the last faults
+	wantsLearner bool                  // a learner should make the last call, if there is one
+	learner      paxos.NodeID          // it makes the last call, unless it is 0
 }
 
 // NewPlanner returns the Planner of a seed. reads says whether the cluster serves quorum reads.
@@ -57,8 +60,10 @@ func (p *Planner) Next(c Cluster) (s Stage, isLast bool) {
 		s.Writer = p.previous().Writer
 	}
 	s.Learner = p.learner
-	if p.busy && (i == 0 || p.oneIn(8)) {
-		s.Writer = p.anyNode(c)
+	if p.busy {
+		if i == 0 || p.oneIn(8) {
+			s.Writer = p.anyNode(c)
+		}
 	}
 
 	switch {
@@ -158,7 +163,7 @@ func (p *Planner) crash(c Cluster, s *Stage) {
 // restart starts all nodes, so that the last faults can spare any of them.
 func (p *Planner) restart(_ Cluster, s *Stage) { s.For = p.upTo(timeout) }
 
-// drawEvents completes a stage other than the last.
+// drawEvents draws the calls, the campaign and the length of a stage other than the last.
 func (p *Planner) drawEvents(c Cluster, s *Stage) {
 	if p.oneIn(3) {
 		s.Write = p.drawNode(c)
@@ -177,11 +182,13 @@ func (p *Planner) drawEvents(c Cluster, s *Stage) {
 	}
 }
 
-// drawCall completes the last stage.
+// drawCall draws the call of the last stage.
 func (p *Planner) drawCall(c Cluster, s *Stage) {
 	s.Write = p.focus
-	if voters := c.Voters(p.spared); voters != 0 && (!voters.Has(p.focus) || p.oneIn(4)) {
-		s.Write = oneOf(p, voters.List()...)
+	if voters := c.Voters(p.spared); voters != 0 {
+		if !voters.Has(p.focus) || p.oneIn(4) {
+			s.Write = oneOf(p, voters.List()...)
+		}
 	}
 	if c.isLearner(p.learner) {
 		s.Write = p.learner

@@ -11,7 +11,9 @@ import (
 	"multipaxos/internal/text/abbrev"
 )
 
-// A Report describes a cluster that is stuck, whether a probe or another check has found that.
+// A Report describes a cluster that is stuck, whether a probe or another check has found that. Such
+// a run has no single wrong step to show, and its trace is long. So the report has the state in
+// which each node ends, the messages that the nodes keep repeating, and the timers that they lack.
 type Report struct {
 	Client  paxos.ClientID // the client whose call is open, or 0
 	Call    string         // that call in words, or ""
@@ -19,9 +21,9 @@ type Report struct {
 	Faults  string         // what is broken
 	Nodes   []string       // the state in which each running node ends
 	Span    time.Duration  // the last part of the run, which Repeats covers
-	Repeats []Repeat
+	Repeats []Repeat       // the messages that were sent again and again
 
-	LostTimers []LostTimer
+	LostTimers []LostTimer // the timers that some role waits for in vain
 }
 
 // A Sent is a message that a node has sent.
@@ -33,9 +35,9 @@ type Sent struct {
 
 // A Repeat stands for the messages of one type that a node keeps sending.
 type Repeat struct {
-	Sent              // the last of them
-	Count         int // the steps that sent them
-	Reached, Lost paxos.Addresses
+	Sent                          // the last of them
+	Count         int             // the steps that sent them
+	Reached, Lost paxos.Addresses // the receivers that could get them, and those that could not
 }
 
 // Text returns the last message, cut to fit a line.
@@ -71,6 +73,7 @@ func NewReport(c Cluster, s *Stage, sent []Sent, since, now time.Duration) *Repo
 	return r
 }
 
+// add counts a message in the Repeat of its sender and type.
 func (r *Report) add(m Sent, isLost bool) {
 	i := slices.IndexFunc(r.Repeats, func(x Repeat) bool {
 		return x.From == m.From && reflect.TypeOf(x.Message) == reflect.TypeOf(m.Message)

@@ -8,18 +8,22 @@ import (
 	"multipaxos/impl/paxos"
 )
 
+// This file has the outcome of one probe, and the sums over many. A probe makes one call while some
+// faults stay. It passes if the call ends in time, and shows nothing if the caller has no connected
+// majority. A link counts as short if its delay is at most BoundedDelay.
+
 // ErrDiverged reports that a probe has failed in a copy of a run, but passes in the run itself.
 var ErrDiverged = errors.New("a probe fails only in a copy of the run; does paxos.Node.Clone copy every field?")
 
 // A Result is the outcome of a probe.
 type Result struct {
 	Call
-	Plan    Plan
+	Plan    Plan          // the stages that repeat the probe
 	Event   uint64        // the last event of the trace before the probe
 	Took    time.Duration // until the call ended, or the probe did
-	Steps   int
-	Failure string   // the violation, or ""
-	Rules   []string // the first breach of each rule that the run drops, in the form of Failure
+	Steps   int           // the steps that the nodes took
+	Failure string        // the violation, or ""
+	Rules   []string      // the first breach of each rule that the run drops, in the form of Failure
 
 	// Outbid marks the failure as a known defect: a flapping node still campaigns after the call's
 	// limit, each time because a quorum is stalled. A search counts that, and goes on.
@@ -42,11 +46,11 @@ type Tally struct {
 	Bounded  int // those that had a bound
 	Changing int // those that met a change of the voters
 	Excused  int // probes that had no such majority, and show nothing
-	Steps    int
+	Steps    int // the steps of all probes
 
 	Outbid, OutbidShort int // calls that did not end, and those of them on short links; see Result.Outbid
 
-	Longest, LongestBounded time.Duration
+	Longest, LongestBounded time.Duration // the longest call, and the longest that had a bound
 }
 
 // Count adds a probe that has passed, or was outbid.

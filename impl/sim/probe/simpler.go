@@ -7,6 +7,10 @@ import (
 	"multipaxos/impl/paxos"
 )
 
+// This file helps to shrink the plan of a probe that has failed. A random plan has many faults and
+// calls that play no part in the failure. Package shrink tries the simpler plans that this file
+// proposes, and keeps one if the probe still fails.
+
 // Size estimates how much there is to read of a plan and its run, in steps. A nil plan has size 0.
 func (p *Plan) Size() (size int) {
 	if p == nil {
@@ -48,6 +52,7 @@ func (p *Plan) Simpler() (list []*Plan) {
 	return list
 }
 
+// simplifications lists the changes that each remove or reduce one thing in the stage.
 func (s Stage) simplifications() []func(*Stage) {
 	list := []func(*Stage){
 		func(s *Stage) { s.Delay = BoundedDelay },
@@ -76,8 +81,8 @@ func (s Stage) simplifications() []func(*Stage) {
 	return list
 }
 
-// AfterBootstrap returns the plan for a run without acts. Its first stages let the cluster form, and
-// then ask the given node to lead.
+// AfterBootstrap returns the plan for a run without acts. Its first stages let the cluster form,
+// and then ask the given node to lead.
 func (p *Plan) AfterBootstrap(leader paxos.NodeID) *Plan {
 	const delay = BoundedDelay / 10
 	first := []Stage{{Delay: delay, For: 3 * timeout}, {Delay: delay, Campaign: leader, For: timeout}}
@@ -87,7 +92,7 @@ func (p *Plan) AfterBootstrap(leader paxos.NodeID) *Plan {
 	return &Plan{Seed: p.Seed, Stages: append(first, p.Stages...)}
 }
 
-// Without returns the plan for a cluster that lacks a node. Those after it move up.
+// Without returns the plan for a cluster that lacks a node. The IDs above it fall by one.
 func (p *Plan) Without(gone paxos.NodeID) *Plan {
 	rename := func(a paxos.NodeID) paxos.NodeID {
 		switch {

@@ -11,6 +11,10 @@ import (
 	"multipaxos/impl/paxos"
 )
 
+// This file has the two texts of a probe's plan. A saved schedule has a line of name=value pairs
+// for each stage, which String writes and ParseStage reads. A report has sentences, which Describe
+// and Narrate write.
+
 // String returns the lines that the plan has in a schedule.
 func (p *Plan) String() string {
 	text := fmt.Sprintf("probe %d\n", p.Seed)
@@ -66,6 +70,7 @@ func ParseStage(text string, nodes int) (s Stage, err error) {
 	return s, s.validate(nodes)
 }
 
+// set parses the value of one field.
 func (s *Stage) set(name, value string) (err error) {
 	node := func(text string) (a paxos.NodeID) {
 		if a.UnmarshalText([]byte(text)) != nil || a == 0 {

@@ -9,9 +9,11 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// This file finds the roles that wait for a timer which nobody has set. Trace validation cannot,
-// because the specification lets any timer fire at any time. The list of timers follows the table in
-// impl/paxos/timers.go. It only explains a failure, and never causes one.
+// This file helps to explain a cluster that is stuck. A common cause is a role that waits for a
+// timer which nobody has set. Trace validation cannot find that, because the specification lets any
+// timer fire at any time. So this file lists the timers that each role needs, following the table
+// in impl/paxos/timers.go, and compares them with the pending ones. The result only explains a
+// failure, and never causes one.
 
 // A LostTimer is a timer that a role needs on some nodes, and that is not pending there.
 type LostTimer struct {
@@ -47,6 +49,7 @@ func (c Cluster) LostTimers(isPending func(paxos.NodeID, paxos.Timer) bool) (los
 	return lost
 }
 
+// A neededTimer is a timer that must be pending. For role and flag, see LostTimer.
 type neededTimer struct {
 	paxos.Timer
 	role, flag string
