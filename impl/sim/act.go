@@ -6,14 +6,18 @@ import (
 	"strings"
 )
 
-// An Act is one scheduling choice of a [Scheduler]. Which and How are taken modulo the number of
-// candidates, so every Act is valid, and most keep their meaning after a small change to earlier
-// ones. An impossible Act, such as dropping a message when none is in flight, counts as the zero
-// Act.
+// An Act is one choice of a [Scheduler]: it makes a pending event happen, or injects a fault. A
+// list of acts is a schedule, which determines a run. The fuzzer generates schedules, and shortens
+// one that fails by deleting acts.
+//
+// So that any list is valid, an act names no message or node, but selects one of the candidates
+// that exist at that moment, modulo their number. Most acts then keep their meaning after a small
+// change to earlier ones. An impossible Act, such as dropping a message when none is in flight,
+// counts as the zero Act.
 type Act struct {
 	Kind  ActKind
-	Which uint8
-	How   uint8
+	Which uint8 // selects the event, the node or the client
+	How   uint8 // a second argument, for the kinds that need one
 }
 
 // ActKind says what an Act does. The rank of a pending event is its position by due time, from 0.

@@ -2,10 +2,14 @@ package sim
 
 import "multipaxos/impl/paxos"
 
-// This file compares what the nodes execute. The simulator reads each value from the Replica, after
-// the step that executed it. A design that drops DecisionsOutliveStep may have discarded the value
-// by then. The simulator then takes it from the message that announced it. If there was none, it
-// compares the nodes' states instead, so a hole in the log never escapes the comparison.
+// This file checks that all nodes execute the same values. The ledger's log has, for each slot, the
+// value of the first node that executed the slot. After each step, the ledger reads from the node's
+// Replica what the step has executed, and compares that with the log.
+//
+// A changed protocol that drops the rule DecisionsOutliveStep may have discarded a value by the end
+// of the step. The ledger then takes the value from the message that announced it to the node. If
+// there was no such message, the value is unseen, and from then on the ledger also compares the
+// nodes' states. So a hole in the log never escapes the comparison.
 
 // announcements is what messages have told a node about the slots that it has yet to execute.
 type announcements struct {
@@ -17,83 +21,87 @@ type announcements struct {
 var unseen = paxos.Proposal{Input: "unseen"}
 
 // noteAnnouncement records the decisions of a message that a node has received.
-func (w *world) noteAnnouncement(n *node, m paxos.Message) {
+func (l *ledger) noteAnnouncement(n *node, m paxos.Message) {
 	switch m := m.(type) {
 	case paxos.Decision:
-		if m.Slot >= n.executed && w.mayDiscard {
+		if m.Slot >= n.executed && l.mayDiscard {
 			n.announced.decisions.Put(m.Slot, m.Proposal)
 		}
 	case paxos.Welcome:
 		n.announced.installed = max(n.announced.installed, m.Slot)
 		for slot, p := range m.Decisions.All() {
-			w.noteAnnouncement(n, paxos.Decision{Slot: slot, Proposal: p})
+			l.noteAnnouncement(n, paxos.Decision{Slot: slot, Proposal: p})
 		}
 	}
 }
 
 // compareExecuted compares the slots that a node has just executed with the log, and adds the new
 // ones to it. It reports false if the run has failed because a value is missing.
-func (w *world) compareExecuted(n *node, r *paxos.Replica) bool {
+func (l *ledger) compareExecuted(n *node, r *paxos.Replica) bool {
 	if n.executed >= r.Slot {
 		return true
 	}
 	for ; n.executed < r.Slot; n.executed++ {
 		p, known := r.Decisions.Get(n.executed)
-		if !known && int(n.executed) > len(w.log) {
-			w.violate("DecisionsOutliveStep", "%v executed slot %d, but no node has its decision",
+		isFirst := int(n.executed) > len(l.log)
+		switch {
+		case known:
+		case isFirst:
+			l.verdict.violate("DecisionsOutliveStep", "%v executed slot %d, but no node has its decision",
 				n.address, n.executed)
-			if !w.mayDiscard {
+			if !l.mayDiscard {
 				return false
 			}
-		} else if !known && (!w.mayDiscard || n.executed < n.announced.installed) {
-			continue
+			p = l.discardedValue(n)
+		case !l.mayDiscard, n.executed < n.announced.installed:
+			continue // a snapshot may have covered the slot
+		default:
+			p = l.discardedValue(n)
 		}
-		if !known {
-			p = w.discardedValue(n)
-		}
-		w.compareValue(n, p)
+		l.compareValue(n, p)
 	}
 	n.announced.decisions.TrimBelow(r.Slot)
-	if w.states != nil {
-		w.compareState(n, w.states)
+	if l.states != nil {
+		l.compareState(n, l.states)
 	}
 	return true
 }
 
 // discardedValue returns the value that a node has executed and discarded in this step, or unseen.
-func (w *world) discardedValue(n *node) paxos.Proposal {
+func (l *ledger) discardedValue(n *node) paxos.Proposal {
 	if p, ok := n.announced.decisions.Get(n.executed); ok {
 		return p
 	}
-	if w.states == nil {
-		w.states = map[paxos.Slot]nodeState{}
+	if l.states == nil {
+		l.states = map[paxos.Slot]nodeState{}
 	}
 	return unseen
 }
 
 // compareValue checks Agreement for the value that a node has executed in the slot n.executed.
-func (w *world) compareValue(n *node, p paxos.Proposal) {
-	if int(n.executed) > len(w.log) {
-		w.recordDecision(n.executed, p)
+func (l *ledger) compareValue(n *node, p paxos.Proposal) {
+	if int(n.executed) > len(l.log) {
+		l.recordDecision(n.executed, p)
 		return
 	}
-	switch first := &w.log[n.executed-1]; {
+	switch first := &l.log[n.executed-1]; {
 	case p == *first || p == unseen:
 	case *first != unseen:
-		w.violate("Agreement", "%v executed %v in slot %d, others %v", n.address, p, n.executed, *first)
-	case !w.isCopy: // a copy shares the log with its run
+		l.verdict.violate("Agreement", "%v executed %v in slot %d, others %v", n.address, p, n.executed, *first)
+	case !l.isCopy: // a copy shares the log with its run
 		*first = p
 	}
 }
 
-func (w *world) recordDecision(slot paxos.Slot, p paxos.Proposal) {
-	w.log = append(w.log, p)
-	w.stats.Slots++
+// recordDecision adds the next slot to the log.
+func (l *ledger) recordDecision(slot paxos.Slot, p paxos.Proposal) {
+	l.log = append(l.log, p)
+	l.stats.Slots++
 	if p == paxos.NoopProposal {
-		w.stats.Noops++
+		l.stats.Noops++
 	}
-	if w.Observer != nil {
-		w.Observer.Decided(w.now, slot, p)
+	if l.observer != nil {
+		l.observer.Decided(l.clock.now, slot, p)
 	}
 }
 
@@ -104,22 +112,28 @@ type nodeState struct {
 }
 
 // compareStates checks that all nodes have the same state after the same slots.
-func (w *world) compareStates() {
+func (l *ledger) compareStates(nodes nodeList) {
 	states := map[paxos.Slot]nodeState{}
-	for _, n := range w.nodes[1:] {
+	for _, n := range nodes[1:] {
 		if n.up && n.paxos.Replica != nil {
-			w.compareState(n, states)
+			l.compareState(n, states)
 		}
 	}
 }
 
 // compareState checks a node's state against the first one that was seen at its slot.
-func (w *world) compareState(n *node, first map[paxos.Slot]nodeState) {
+func (l *ledger) compareState(n *node, first map[paxos.Slot]nodeState) {
 	r := n.paxos.Replica
 	snapshot := r.Machine.Snapshot()
 	if other, ok := first[r.Slot]; !ok {
 		first[r.Slot] = nodeState{n.address, snapshot}
 	} else if snapshot != other.snapshot {
-		w.violate("SameState", "%v is in state %q and %v in %q", n.address, snapshot, other.node, other.snapshot)
+		l.verdict.violate("SameState", "%v is in state %q and %v in %q",
+			n.address, snapshot, other.node, other.snapshot)
 	}
+}
+
+// isBehind reports whether a node is down, or has yet to execute a slot that another one has.
+func (l *ledger) isBehind(n *node) bool {
+	return !n.up || n.paxos.Replica == nil || int(n.paxos.Replica.Slot) != len(l.log)+1
 }

@@ -1,13 +1,12 @@
 package sim
 
-import (
-	"multipaxos/impl/paxos"
-)
+import "multipaxos/impl/paxos"
 
-// bootstrapPhase is the phase before the cluster exists, with the fault Founding. The first members
-// to start are too few for a majority. They lose disks that the Seed has counted, and join again
-// with new ones. The other members start once the Seed knows the new disks, because no protocol
-// could save a cluster whose first voters have lost their disks.
+// A bootstrapPhase is the state of the fault Founding, which strikes before the cluster exists. The
+// Seed, a role of N1, creates the cluster once a majority has sent it a Join with the ID of a disk.
+// The fault first starts only a few early members, too few for a majority. They lose disks that the
+// Seed has counted, and join again with new ones. The other members start once the Seed knows the
+// new disks, because no protocol could save a cluster whose first voters have lost their disks.
 type bootstrapPhase struct {
 	losses int                                // number of disks that will still be lost
 	early  []*node                            // the first members to start, other than the Seed's node
@@ -26,7 +25,7 @@ func (w *world) beginBootstrap() {
 // advanceBootstrap wipes a member's disk, or starts the other members once no more will be lost.
 func (w *world) advanceBootstrap() {
 	f := w.bootstrap
-	if !w.seedKnowsAllDisks() {
+	if !f.seedKnowsAllDisks(w.nodes, w.queue.events) {
 		return
 	}
 	if f.losses > 0 && len(f.early) > 0 {
@@ -44,16 +43,16 @@ func (w *world) advanceBootstrap() {
 
 // seedKnowsAllDisks reports whether the Seed knows the disks of all early members, and no Join with
 // an older disk is in flight.
-func (w *world) seedKnowsAllDisks() bool {
-	for _, n := range w.bootstrap.early {
-		if !n.up || w.bootstrap.joined[n.address] != n.disk.Disk {
+func (f *bootstrapPhase) seedKnowsAllDisks(nodes nodeList, pending []event) bool {
+	for _, n := range f.early {
+		if !n.up || f.joined[n.address] != n.disk.Disk {
 			return false
 		}
 	}
-	for i := range w.queue.events {
-		e := &w.queue.events[i]
+	for i := range pending {
+		e := &pending[i]
 		if m, ok := e.envelope.Message.(paxos.Join); ok && e.kind == messageEvent &&
-			m.Disk != w.nodes[e.envelope.From].disk.Disk {
+			m.Disk != nodes[e.envelope.From].disk.Disk {
 			return false
 		}
 	}

@@ -50,3 +50,16 @@ func (r *Recording) Choose(n int) int {
 	r.Choices = append(r.Choices, c)
 	return c
 }
+
+// dice make the simulator's own random choices: faults, delays and think times.
+type dice struct{ chooser Chooser }
+
+// choose draws a number in [0,n).
+func (d dice) choose(n int) int { return d.chooser.Choose(n) }
+
+// chance is true with probability p/10,000. If p is 0, it makes no choice, so faults that are off
+// do not change the list of choices.
+func (d dice) chance(p int) bool { return p > 0 && d.choose(10000) >= 10000-p }
+
+// per10000 converts a probability to the unit of chance.
+func per10000(p float64) int { return int(p*10000 + 0.5) }

@@ -6,6 +6,10 @@ import (
 	"multipaxos/impl/sim/probe"
 )
 
+// This file lets a Scheduler probe a run without disturbing it. A probe checks that one call ends
+// while some faults stay; see package probe. It crashes nodes and cuts links, so it works on a copy
+// of the world. A search takes many such probes in each run, so a copy must be cheap.
+
 // Probe checks that the cluster can make progress from its current state, with a plan that the seed
 // draws. It works on a copy, and leaves the run as it is. With the result's plan as Options.Probe,
 // a schedule that ends here takes the same steps. The nodes must have the default roles.
@@ -18,54 +22,62 @@ func (v View) Probe(seed uint64) probe.Result {
 	c := v.w.copy()
 	func() {
 		defer c.reportPanic()
-		c.runProbe(planner.Seed, v.w.liveEvents(), planner.Next)
+		c.runProbe(planner.Seed, v.w.schedule.liveEvents(), planner.Next)
 	}()
 	v.w.iterations.Add(1)
 
-	r := *c.probed
+	r := *c.prober.result
 	r.Plan, r.Steps = planner.Complete(), c.stats.Steps
-	for _, v := range c.rules {
-		r.Rules = append(r.Rules, v.Error())
+	for _, breach := range c.verdict.rules {
+		r.Rules = append(r.Rules, breach.Error())
 	}
-	if c.violation != nil {
-		r.Failure = c.violation.Error()
+	if c.verdict.violation != nil {
+		r.Failure = c.verdict.violation.Error()
 		c = nil // a step may be incomplete
 	}
 	v.w.lastCopy = c
 	return r
 }
 
-// copy returns a world with copies of the nodes and clients of w, and no pending events. To be
-// cheap, it has no trace, no observer and no files.
+// copy returns a world with copies of the nodes and of the waiting clients of w, and no pending
+// events. It has no trace, no observer and no files.
 func (w *world) copy() *world {
-	c := &world{
-		Options: w.Options, isCopy: true, chooser: w.chooser, config: w.config, now: w.now,
-		cut: slices.Clone(w.cut), partitioned: slices.Clone(w.partitioned), log: slices.Clip(w.log),
-		mayDiscard: w.mayDiscard, lastRead: w.lastRead, session: w.session,
-		nodes: make([]*node, 1, len(w.nodes)),
-	}
+	c := &world{Options: w.Options, config: w.config, dice: w.dice, isCopy: true}
 	c.Trace, c.Observer, c.Until = nil, nil, nil
+	c.now = w.now
 	if last := w.lastCopy; last != nil {
 		c.queue, c.out = last.queue, last.out
 		c.queue.resetAsHeap()
 	}
+	c.nodes = make(nodeList, 1, len(w.nodes))
 	for _, n := range w.nodes[1:] {
-		copied := &node{
-			address: n.address, up: n.up, boots: n.boots, wiped: n.wiped, executed: n.executed,
-			store: n.store, timers: slices.Clone(n.timers), readQueue: readQueue{ahead: readRound{number: n.ahead.number}},
-		}
-		copied.announced = announcements{n.announced.decisions.Clone(), n.announced.installed}
-		if n.up {
-			copied.paxos = n.paxos.Clone()
-		} else {
-			copied.disk = n.durable().Clone()
-		}
-		c.nodes = append(c.nodes, copied)
+		c.nodes = append(c.nodes, n.copy())
 	}
-	for _, open := range w.openClients() {
+	c.connectParts(nil) // a probe draws no operations
+
+	c.ledger.log = slices.Clip(w.ledger.log)
+	copy(c.links.cut, w.links.cut)
+	copy(c.links.partitioned, w.links.partitioned)
+	c.clients.lastRead, c.clients.lastSession = w.clients.lastRead, w.clients.lastSession
+	for _, open := range w.clients.withOpenCall() {
 		copied := *open
 		copied.node = c.nodes[open.node.address]
-		c.clients = append(c.clients, &copied)
+		c.clients.list = append(c.clients.list, &copied)
+	}
+	return c
+}
+
+// copy returns what a probe needs of the node. The copy shares the store, and never writes to it.
+func (n *node) copy() *node {
+	c := &node{
+		address: n.address, up: n.up, boots: n.boots, wiped: n.wiped, executed: n.executed,
+		store: n.store, timers: slices.Clone(n.timers), readQueue: readQueue{ahead: readRound{number: n.ahead.number}},
+		announced: announcements{n.announced.decisions.Clone(), n.announced.installed},
+	}
+	if n.up {
+		c.paxos = n.paxos.Clone()
+	} else {
+		c.disk = n.durable().Clone()
 	}
 	return c
 }

@@ -19,9 +19,9 @@ func TestLazyAppendWritesSameBytes(t *testing.T) {
 		w := newWorld(options(1, 1, Faults{}), zero{})
 		atOnce, late := w.nodes[1], &node{address: 1}
 		for _, n := range []*node{atOnce, late} {
-			w.disks = 0 // both have disk 1
-			w.format(n)
-			w.recoverDisk(n)
+			w.storage.lastDisk = 0 // both have disk 1
+			w.storage.format(n)
+			w.storage.recoverDisk(n)
 		}
 		writer := writer{random: rand.New(rand.NewPCG(seed, 0))}
 		for range 100 {
@@ -32,9 +32,9 @@ func TestLazyAppendWritesSameBytes(t *testing.T) {
 				late.tearWrites(writes, t)
 				torn++
 			} else {
-				w.write(atOnce, writes)
+				w.storage.write(atOnce, writes)
 				atOnce.durable()
-				w.write(late, writes)
+				w.storage.write(late, writes)
 				if len(late.store.steps) == 1 && len(late.store.pending) > len(writes) {
 					shortened++
 				}
@@ -44,10 +44,10 @@ func TestLazyAppendWritesSameBytes(t *testing.T) {
 				late.durable()
 			}
 			require.Equal(t, segment(t, atOnce), segment(t, late), "seed %d", seed)
-			w.recoverDisk(atOnce)
-			w.recoverDisk(late)
+			w.storage.recoverDisk(atOnce)
+			w.storage.recoverDisk(late)
 		}
-		require.Nil(t, w.violation)
+		require.Nil(t, w.verdict.violation)
 	}
 	assert.Positive(t, shortened)
 	assert.Positive(t, torn)
@@ -104,7 +104,7 @@ func TestCrashChecksNodeDurable(t *testing.T) {
 	}{
 		{"correct", "", func(*world, *node) {}},
 		{"unknown ballot", "in scouted: want (99,N1)", func(w *world, n *node) {
-			w.write(n, []paxos.Write{paxos.Scouted{BallotNum: high}})
+			w.storage.write(n, []paxos.Write{paxos.Scouted{BallotNum: high}})
 		}},
 		{"omitted write", "", func(_ *world, n *node) { n.paxos.Acceptor.BallotNum = high }},
 	} {
@@ -113,9 +113,9 @@ func TestCrashChecksNodeDurable(t *testing.T) {
 		c.damage(w, w.nodes[1])
 		w.crash(w.nodes[1], "between steps")
 		if c.want == "" {
-			assert.Nil(t, w.misreported, c.name)
+			assert.Nil(t, w.verdict.misreported, c.name)
 		} else {
-			assert.ErrorContains(t, w.misreported, c.want, c.name)
+			assert.ErrorContains(t, w.verdict.misreported, c.want, c.name)
 		}
 	}
 }

@@ -8,6 +8,11 @@ import (
 	"multipaxos/impl/trace"
 )
 
+// This file has the long faults. A brief partition ends before it shows whether the cluster can
+// work around it. A long fault outlasts the protocol's timeouts, so the cluster must serve its
+// clients while links stay cut or slow. Options.Lasting gives such faults fixed times, and the
+// inject methods below start them at random.
+
 // Lasting is a long fault, in effect between two points of virtual time.
 type Lasting struct {
 	From, Until time.Duration
@@ -21,14 +26,12 @@ type Lasting struct {
 	By  time.Duration  // By is that delay.
 }
 
-// Link is one direction of a connection between two nodes.
-type Link struct{ From, To paxos.NodeID }
-
 func (l *Lasting) validate() error {
+	isForInPeriod := l.For > 0 && l.For < l.Period
 	switch {
 	case l.From < 0 || l.From >= l.Until:
 		return fmt.Errorf("lasting fault: From (%v) must be non-negative and before Until (%v)", l.From, l.Until)
-	case l.Period != 0 && (l.For <= 0 || l.For >= l.Period):
+	case l.Period != 0 && !isForInPeriod:
 		return fmt.Errorf("lasting fault: For (%v) must be positive and shorter than Period (%v)", l.For, l.Period)
 	case l.By < 0:
 		return fmt.Errorf("lasting fault: By (%v) must not be negative", l.By)
@@ -36,8 +39,8 @@ func (l *Lasting) validate() error {
 	return nil
 }
 
-// phase reports whether the links are cut, and when that changes.
-func (l *Lasting) phase(now time.Duration) (cut bool, until time.Duration) {
+// cutsAt reports whether the links are cut at the given time, and when that changes.
+func (l *Lasting) cutsAt(now time.Duration) (cut bool, until time.Duration) {
 	if l.Period == 0 {
 		return true, l.Until
 	}
@@ -51,47 +54,47 @@ func (l *Lasting) phase(now time.Duration) (cut bool, until time.Duration) {
 // longFault is a Lasting fault and its state in a run.
 type longFault struct {
 	Lasting
-	text string
-	on   bool // the fault has begun, and not ended
-	cuts bool // its links are cut now
+	text      string // describes the fault in the trace
+	isActive  bool   // the fault has begun, and not ended
+	isCutting bool   // its links are cut now
 }
 
 // scheduleLongFault adds a long fault, which begins at l.From.
 func (w *world) scheduleLongFault(l Lasting, text string) {
-	w.longFaults = append(w.longFaults, longFault{Lasting: l, text: text})
-	*w.queue.push(l.From) = event{kind: longFaultEvent, client: len(w.longFaults) - 1}
+	w.links.longFaults = append(w.links.longFaults, longFault{Lasting: l, text: text})
+	*w.queue.push(l.From) = event{kind: longFaultEvent, owner: len(w.links.longFaults) - 1}
 }
 
 // advanceLongFault begins a long fault, toggles its links, or ends it.
-func (w *world) advanceLongFault(l *longFault, turn *event) {
+func (w *world) advanceLongFault(l *longFault, e *event) {
 	switch {
-	case !l.on:
-		l.on = true
+	case !l.isActive:
+		l.isActive = true
 		w.stats.Lasting++
 		w.applyLongFault(l, NotePartition, l.text)
 		w.takeDown(l)
 	case w.now >= l.Until:
-		l.on = false
+		l.isActive = false
 		w.applyLongFault(l, NoteMend, "over: "+l.text)
 	default:
 		w.applyLongFault(l, "", l.text)
 	}
-	if l.on {
-		_, next := l.phase(w.now)
-		*w.queue.push(next) = *turn
+	if l.isActive {
+		_, next := l.cutsAt(w.now)
+		*w.queue.push(next) = *e
 	}
 }
 
-// applyLongFault sets links and delays to the current phase of a fault.
+// applyLongFault sets links and delays as a fault wants them now.
 func (w *world) applyLongFault(l *longFault, kind, text string) {
-	cut, _ := l.phase(w.now)
-	l.cuts = l.on && cut && len(l.Cut) > 0
+	cut, _ := l.cutsAt(w.now)
+	l.isCutting = l.isActive && cut && len(l.Cut) > 0
 	w.updateLinks(kind, text)
 	if kind == "" || len(l.Far) == 0 {
 		return
 	}
 	by := l.By
-	if !l.on {
+	if !l.isActive {
 		by = -by
 	}
 	for _, a := range l.Far {
@@ -100,6 +103,7 @@ func (w *world) applyLongFault(l *longFault, kind, text string) {
 	w.recordFault(0, NoteSlow, text, trace.Change{})
 }
 
+// takeDown crashes the nodes that a fault keeps down.
 func (w *world) takeDown(l *longFault) {
 	for _, a := range l.Down {
 		if n := w.nodes[a]; n.up {
@@ -109,8 +113,6 @@ func (w *world) takeDown(l *longFault) {
 	}
 }
 
-// The classes of long faults follow. Each fault lasts from one second to a minute.
-
 // pickVictim chooses the leader, which matters most, or a random node, with equal probability.
 func (w *world) pickVictim() paxos.NodeID {
 	if n := w.pickNode(); w.progress.leader == 0 || w.choose(2) == 0 {
@@ -119,12 +121,14 @@ func (w *world) pickVictim() paxos.NodeID {
 	return w.progress.leader
 }
 
+// injectDeaf cuts all links to a node.
 func (w *world) injectDeaf() {
 	n := w.pickVictim()
 	victim := paxos.AddressesOf(n)
 	w.startLongFault(Lasting{Cut: linksBetween(w.others(victim), victim)}, "%v hears nobody", n)
 }
 
+// injectMute cuts all links from a node.
 func (w *world) injectMute() {
 	n := w.pickVictim()
 	victim := paxos.AddressesOf(n)
@@ -163,24 +167,8 @@ func (w *world) injectFar() {
 	}
 }
 
-// linksBetween lists the links from some nodes to others.
-func linksBetween(from, to paxos.Addresses) (links []Link) {
-	for _, a := range from.List() {
-		for _, b := range to.List() {
-			if a != b {
-				links = append(links, Link{a, b})
-			}
-		}
-	}
-	return links
-}
-
-func linksBothWays(a, b paxos.Addresses) []Link {
-	return append(linksBetween(a, b), linksBetween(b, a)...)
-}
-
-// startLongFault begins a fault now, unless no node would keep links to a majority, in which case
-// the cluster could make no progress.
+// startLongFault begins a fault now, which lasts from one second to a minute. It does nothing if
+// no node would keep links to a majority, because the cluster could then make no progress.
 func (w *world) startLongFault(l Lasting, format string, args ...any) {
 	l.From, l.Until = w.now, w.now+time.Duration(1+w.choose(60))*time.Second
 	if len(l.Cut)+len(l.Far) > 0 && w.leavesQuorum(l.Cut) {
@@ -191,29 +179,18 @@ func (w *world) startLongFault(l Lasting, format string, args ...any) {
 // leavesQuorum reports whether some node keeps links in both directions to a majority, if these
 // links are cut in addition to those that a long fault cuts at any time.
 func (w *world) leavesQuorum(links []Link) bool {
-	cut := make([]paxos.Addresses, w.Nodes+1)
-	for i := range w.longFaults {
-		if l := &w.longFaults[i]; l.on || l.From >= w.now {
-			addCuts(cut, l.Cut)
-		}
-	}
-	addCuts(cut, links)
-	for a := range w.members() {
+	cut := w.links.threatened()
+	cut.add(links)
+	for _, n := range w.nodes[1:] {
 		var connected paxos.Addresses
-		for _, b := range w.members() {
-			if a := paxos.NodeID(a + 1); !cut[a].Has(b) && !cut[b].Has(a) && w.nodes[b].votes() {
-				connected = connected.With(b)
+		for _, other := range w.nodes[1:] {
+			if !cut.separates(n.address, other.address) && other.votes() {
+				connected = connected.With(other.address)
 			}
 		}
-		if w.isQuorum(connected) {
+		if w.membership.isQuorum(connected) {
 			return true
 		}
 	}
 	return false
-}
-
-func addCuts(cut []paxos.Addresses, links []Link) {
-	for _, l := range links {
-		cut[l.To] = cut[l.To].With(l.From)
-	}
 }

@@ -89,7 +89,7 @@ func TestPeriodicFaultPhases(t *testing.T) {
 		cut   bool
 		until time.Duration
 	}{10: {true, 20}, 19: {true, 20}, 20: {false, 40}, 40: {true, 50}, 99: {false, 100}} {
-		cut, until := l.phase(now)
+		cut, until := l.cutsAt(now)
 		assert.Equal(t, want.cut, cut, "at %d", now)
 		assert.Equal(t, want.until, until, "at %d", now)
 	}

@@ -35,7 +35,7 @@ func TestClusterGrowsAndShrinks(t *testing.T) {
 			r := newReconfigured(t, 5, Faults{Members: true}, seed)
 			r.waitUntil("three nodes bootstrap the cluster", func() bool { return r.count() == 3 })
 			r.waitUntil("two join", func() bool { return r.count() == 5 })
-			r.reconfigured = true // former members join again in the end
+			r.membership.isChanged = true // former members join again in the end
 			for _, n := range r.nodes[1:3] {
 				r.waitUntil("the others can do without it", func() bool { return r.dispensable(n) })
 				r.remove(n, r.nodes[5])
@@ -105,26 +105,26 @@ func (r *reconfigured) stop(n *node) {
 func (r *reconfigured) waitUntil(what string, holds func() bool) {
 	r.t.Helper()
 	for end := r.now + time.Minute; !holds(); r.iterate() {
-		require.Nil(r.t, r.violation)
+		require.Nil(r.t, r.verdict.violation)
 		require.Less(r.t, r.now, end, "timed out waiting until %s", what)
 	}
 }
 
 // count returns the number of members that vote now and in coming slots.
 func (r *reconfigured) count() int {
-	voters, slot := r.voters()
+	voters, slot := r.membership.voters()
 	return voters.MembersFrom(slot).Len()
 }
 
 // dispensable reports whether all members run, and the cluster can lose n.
 func (r *reconfigured) dispensable(n *node) bool {
-	voters, slot := r.voters()
+	voters, slot := r.membership.voters()
 	for _, a := range voters.MembersFrom(slot).List() {
 		if !r.nodes[a].up {
 			return false
 		}
 	}
-	return r.canLoseDisk(n)
+	return r.membership.canLoseDisk(n)
 }
 
 // failInTurn stops nodes one after the other, and ends the run. It checks that clients get
@@ -140,8 +140,8 @@ func (r *reconfigured) failInTurn(failing ...*node) {
 	}
 	r.heal()
 	r.waitUntil("the run is finished", r.finished)
-	r.compareStates()
-	require.Nil(r.t, r.violation)
+	r.ledger.compareStates(r.nodes)
+	require.Nil(r.t, r.verdict.violation)
 	executed := map[string]int{}
 	for command := range strings.FieldsSeq(r.nodes[1].paxos.Replica.Machine.Snapshot()) {
 		executed[command]++

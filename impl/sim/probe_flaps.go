@@ -8,12 +8,14 @@ import (
 	"multipaxos/impl/sim/probe"
 )
 
-// This file carries out the flaps of a probe.
+// This file has the flaps of a probe. A flap is a fault that comes and goes: it breaks one node for
+// a while, lets the node work for a while, and so on; see probe.Flap. Each flap has one event in
+// the queue, which toggles it. A broken node is down, or paused, or has lost links.
 
 // flapState is the state of the current stage's flaps.
 type flapState struct {
-	generation uint64          // how often the flaps have changed; the events of earlier ones are void
-	off        paxos.Addresses // the nodes that are broken now
+	generation uint64          // how often the flaps have changed; the events of earlier ones are ignored
+	broken     paxos.Addresses // the nodes that are broken now
 	resumeAt   []time.Duration // by node, when its last pause ends
 
 	isElecting   bool          // the current step is the ElectionTimeout of a flapping node
@@ -21,78 +23,75 @@ type flapState struct {
 }
 
 // replaceFlaps ends the flaps so far, and lets new ones begin with the next event.
-func (w *world) replaceFlaps(flaps []probe.Flap) {
-	p := w.prober
+func (p *prober) replaceFlaps(flaps []probe.Flap) {
 	p.flaps.generation++
-	p.flaps.off = 0
-	p.arrival = max(p.arrival, slices.Max(p.flaps.resumeAt)) // a pause runs out
+	p.flaps.broken = 0
+	p.network.expectArrival(slices.Max(p.flaps.resumeAt)) // a pause holds messages until it ends
 	for i := range flaps {
-		*w.queue.push(w.now) = event{kind: flapEvent, client: i, id: p.flaps.generation}
+		*p.queue.push(p.now) = event{kind: flapEvent, owner: i, id: p.flaps.generation}
 	}
 }
 
-// toggleFlap breaks or repairs a node, and schedules the reverse.
-func (w *world) toggleFlap(turn *event) {
-	p := w.prober
-	if turn.id != p.flaps.generation {
-		return
+// toggleFlap marks the node of a flapEvent as broken or as repaired, and schedules the reverse. It
+// returns the flap, or false if the event belongs to earlier flaps.
+func (p *prober) toggleFlap(e *event) (probe.Flap, bool) {
+	if e.id != p.flaps.generation {
+		return probe.Flap{}, false
 	}
-	f := p.stage.Flaps[turn.client]
-	p.flaps.off ^= paxos.AddressesOf(f.Node)
-	n, isOff, lasts := w.nodes[f.Node], p.flaps.off.Has(f.Node), f.On
-	if isOff {
+	f := p.stage.Flaps[e.owner]
+	p.flaps.broken ^= paxos.AddressesOf(f.Node)
+	isBroken, lasts := p.flaps.broken.Has(f.Node), f.On
+	if isBroken {
 		lasts = f.Off
 	}
-	*w.queue.push(w.now + lasts) = *turn
+	*p.queue.push(p.now + lasts) = *e
 
 	switch {
-	case f.Kind == probe.Down && isOff:
-		w.crash(n, "again and again")
-	case f.Kind == probe.Down:
+	case f.Kind == probe.Paused && isBroken:
+		p.flaps.resumeAt[f.Node] = p.now + lasts
+	case f.Kind == probe.Down && !isBroken:
 		for _, c := range p.writers {
-			if c.home == n {
-				w.giveUp(c) // the node has forgotten its call
+			if c.home == p.nodes[f.Node] {
+				p.clients.giveUp(c) // the node has forgotten its call
 			}
 		}
-		w.startNode(n)
-		w.deferVoteOf(p.stage.Learner)
-	case f.Kind != probe.Paused:
-		w.setLinks()
-	case isOff:
-		p.flaps.resumeAt[f.Node] = w.now + lasts
 	}
+	return f, true
 }
 
 // isFlappedDown reports whether a flap keeps a node down now.
 func (p *prober) isFlappedDown(a paxos.NodeID) bool {
-	return p.flaps.off.Has(a) &&
+	return p.flaps.broken.Has(a) &&
 		slices.ContainsFunc(p.stage.Flaps, func(f probe.Flap) bool { return f.Node == a && f.Kind == probe.Down })
 }
 
-// handleUnlessPaused handles a message or a timer, or keeps it until its node resumes.
-func (w *world) handleUnlessPaused(e *event) {
+// postpone reports whether the node of a message or a timer is paused. If so, it queues the event
+// again for the end of the pause.
+func (p *prober) postpone(e *event) bool {
 	a := e.node
 	if e.kind == messageEvent {
 		a = e.envelope.To
 	}
-	p := w.prober
-	if at := p.flaps.resumeAt[a]; w.now < at {
-		*w.queue.push(at) = *e
-		return
+	at := p.flaps.resumeAt[a]
+	if p.now >= at {
+		return false
 	}
-	p.flaps.isElecting = e.kind == timerEvent && e.timer.Kind == paxos.ElectionTimeout && p.stage.Flapping().Has(a)
-	w.handle(e)
-	p.flaps.isElecting = false
+	*p.queue.push(at) = *e
+	return true
+}
+
+// isFlapperElection reports whether an event is the ElectionTimeout of a flapping node.
+func (p *prober) isFlapperElection(e *event) bool {
+	return e.kind == timerEvent && e.timer.Kind == paxos.ElectionTimeout && p.stage.Flapping().Has(e.node)
 }
 
 // brokenLinks returns the links that the stage and its flaps cut now.
-func (w *world) brokenLinks() []probe.Link {
-	p := w.prober
+func (p *prober) brokenLinks() []probe.Link {
 	links := slices.Clip(p.stage.Cut)
 	for _, f := range p.stage.Flaps {
-		for _, n := range w.nodes[1:] {
+		for _, n := range p.nodes[1:] {
 			for _, l := range []probe.Link{{From: f.Node, To: n.address}, {From: n.address, To: f.Node}} {
-				if p.flaps.off.Has(f.Node) && f.Cuts(l) && !slices.Contains(links, l) {
+				if p.flaps.broken.Has(f.Node) && f.Cuts(l) && !slices.Contains(links, l) {
 					links = append(links, l)
 				}
 			}

@@ -1,9 +1,7 @@
 package sim
 
-import (
-	"fmt"
-	"slices"
-)
+// This file lists the properties that the simulator checks, and says for each whether it is harm or
+// a rule. Someone who changes the protocol may drop a rule, so that runs go on when they break it.
 
 // A Class says what the failure of a property means for a changed protocol.
 type Class uint8
@@ -71,25 +69,4 @@ var Properties = map[string]Property{
 	CallsKeepBound:         {Rule, Progress},
 	"FallsQuiet":           {Rule, Progress}, // a cluster without clients stops voting
 	"SendsHeartbeats":      {Rule, Progress},
-}
-
-// drops reports whether the run goes on when the property fails. That is never so for harm.
-func (w *world) drops(property string) bool {
-	return (w.HarmOnly || slices.Contains(w.Dropped, property)) && Properties[property].Class == Rule
-}
-
-// BrokenAt says after how many acts a run has broken a rule.
-type BrokenAt struct {
-	Rule string
-	Acts int
-}
-
-// noteBreach records that the run has broken a rule that it drops.
-func (w *world) noteBreach(rule, format string, args ...any) {
-	if !slices.ContainsFunc(w.rules, func(v Violation) bool { return v.Property == rule }) {
-		w.rules = append(w.rules, Violation{Property: rule, Detail: fmt.Sprintf(format, args...)})
-	}
-	if !w.scheduleEnded && w.prober == nil {
-		w.breaches = append(w.breaches, BrokenAt{rule, w.acts})
-	}
 }

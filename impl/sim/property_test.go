@@ -35,17 +35,17 @@ func TestOnlyRulesCanBeDropped(t *testing.T) {
 	for name, p := range Properties {
 		for _, o := range []Options{{HarmOnly: true}, {Dropped: []string{name}}} {
 			w := newWorld(o, zero{})
-			w.violate(name, "first")
-			w.violate(name, "second")
-			assert.Equal(t, p.Class == Harm, w.halted, name)
+			w.verdict.violate(name, "first")
+			w.verdict.violate(name, "second")
+			assert.Equal(t, p.Class == Harm, w.verdict.halted, name)
 			if p.Class == Rule {
-				assert.Nil(t, w.violation, name)
-				assert.Equal(t, []Violation{{Property: name, Detail: "first"}}, w.rules)
+				assert.Nil(t, w.verdict.violation, name)
+				assert.Equal(t, []Violation{{Property: name, Detail: "first"}}, w.verdict.rules)
 			}
 		}
 		w := newWorld(Options{Dropped: []string{"Another"}}, zero{})
-		w.violate(name, "first")
-		assert.True(t, w.halted, name)
+		w.verdict.violate(name, "first")
+		assert.True(t, w.verdict.halted, name)
 	}
 }
 
@@ -56,7 +56,7 @@ func executeAndDiscard(w *world, a paxos.NodeID, input string, isAnnounced bool)
 	n.paxos = &paxos.Node{Replica: &paxos.Replica{Slot: 2, Machine: machine}}
 	n.up, n.snapshot, n.executed = true, &paxos.Snapshot{}, 1
 	if isAnnounced {
-		w.noteAnnouncement(n, paxos.Decision{Slot: 1, Proposal: paxos.Proposal{ClientID: 1, Seq: 1, Input: input}})
+		w.ledger.noteAnnouncement(n, paxos.Decision{Slot: 1, Proposal: paxos.Proposal{ClientID: 1, Seq: 1, Input: input}})
 	}
 	w.observe(n)
 }
@@ -68,21 +68,21 @@ func TestDiscardedValuesAreStillCompared(t *testing.T) {
 		w := newWorld(o, zero{})
 		executeAndDiscard(w, 1, "put x 1", isAnnounced)
 		executeAndDiscard(w, 2, "put x 1", isAnnounced)
-		require.Nil(t, w.violation)
-		require.Len(t, w.rules, 1)
+		require.Nil(t, w.verdict.violation)
+		require.Len(t, w.verdict.rules, 1)
 
 		executeAndDiscard(w, 3, "put x 2", isAnnounced)
-		require.NotNil(t, w.violation, harm)
-		assert.Equal(t, harm, w.violation.Property)
+		require.NotNil(t, w.verdict.violation, harm)
+		assert.Equal(t, harm, w.verdict.violation.Property)
 	}
 }
 
 func TestLaggingNodeIsHarmOnlyIfACallWaits(t *testing.T) {
 	for waits, want := range map[bool]string{true: "Liveness", false: "AllCatchUp"} {
 		w := newWorld(options(1, 1, Faults{}), zero{})
-		w.clients = []*client{{open: waits, node: w.nodes[1]}}
+		w.clients.list = []*client{{open: waits, node: w.nodes[1]}}
 		w.failUnfinished("Liveness", "in the end")
-		assert.Equal(t, want, w.violation.Property)
+		assert.Equal(t, want, w.verdict.violation.Property)
 	}
 }
 
@@ -94,6 +94,6 @@ func TestDroppedCatchUpStillComparesStates(t *testing.T) {
 	executeAndDiscard(w, 2, "put x 1", true)
 	w.nodes[2].paxos.Replica.Machine.Apply("put x 1")
 	w.failUnfinished("Liveness", "in the end") // N3 is down
-	require.NotNil(t, w.violation)
-	assert.Equal(t, "SameState", w.violation.Property)
+	require.NotNil(t, w.verdict.violation)
+	assert.Equal(t, "SameState", w.verdict.violation.Property)
 }

@@ -2,12 +2,16 @@ package sim
 
 import "multipaxos/impl/paxos"
 
+// This file removes obsolete events from the queue: those that will have no effect, such as the
+// timers of a node that has crashed. A random run just ignores such an event when it is due. But a
+// Scheduler selects events by their rank, and would waste many acts on obsolete ones.
+
 // obsolete reports whether e will have no effect: its timer's role has stopped, its client has
 // moved on, or its node is already up. A new reason also needs an entry in pruneState.
-func (w *world) obsolete(e *event) bool {
+func (s *schedule) obsolete(e *event) bool {
 	switch e.kind {
 	case timerEvent:
-		n := w.nodes[e.node]
+		n := s.nodes[e.node]
 		if !n.up || n.boots != e.boots {
 			return true
 		}
@@ -21,10 +25,11 @@ func (w *world) obsolete(e *event) bool {
 		}
 		return true
 	case clientEvent:
-		c := w.clients[e.client]
-		return e.id != c.wakeup || !c.open && w.Operations <= 0
+		c := s.clients.list[e.owner]
+		hasWork := c.open || s.clients.callsLeft > 0
+		return e.id != c.wakeup || !hasWork
 	case restartEvent:
-		return w.nodes[e.node].up
+		return s.nodes[e.node].up
 	}
 	return false
 }
@@ -53,39 +58,62 @@ func (n *node) roleSet() roleSet {
 }
 
 // prune removes obsolete events, so that ranks count only events with an effect.
-func (w *world) prune() {
-	if !w.pruned {
-		w.removeObsolete()
+func (s *schedule) prune() {
+	if !s.pruned {
+		s.removeObsolete()
 	}
 }
 
-func (w *world) removeObsolete() {
-	w.pruned = true
-	last := &w.lastPruned
+// removeObsolete compares the pruneState with the last one, and examines only the events that the
+// difference may have made obsolete.
+func (s *schedule) removeObsolete() {
+	s.pruned = true
+	last := &s.lastPruned
 
-	var isSuspect [freeEvent]bool // by kind
+	var mayBeObsolete [freeEvent]bool // by kind
 	var changed [paxos.MaxAddress + 1]bool
-	for _, n := range w.nodes[1:] {
+	for _, n := range s.nodes[1:] {
 		if roles := n.roleSet(); roles != last.nodes[n.address] {
 			last.nodes[n.address], changed[n.address] = roles, true
-			isSuspect[timerEvent], isSuspect[restartEvent] = true, true
+			mayBeObsolete[timerEvent], mayBeObsolete[restartEvent] = true, true
 		}
 	}
 	var wakeups uint64
-	for _, c := range w.clients {
+	for _, c := range s.clients.list {
 		wakeups += c.wakeup
 	}
-	isSuspect[clientEvent] = wakeups != last.wakeups || w.Operations <= 0
+	mayBeObsolete[clientEvent] = wakeups != last.wakeups || s.clients.callsLeft <= 0
 	last.wakeups = wakeups
 
-	if !isSuspect[timerEvent] && !isSuspect[clientEvent] {
+	if !mayBeObsolete[timerEvent] && !mayBeObsolete[clientEvent] {
 		return
 	}
 	changed[0] = true // Events of clients name no node.
-	q := &w.queue
+	q := &s.queue
 	for i := len(q.list) - 1; i >= 0; i-- {
-		if e := &q.events[q.list[i].index]; isSuspect[e.kind] && changed[e.node] && w.obsolete(e) {
+		if e := q.ranked(i); mayBeObsolete[e.kind] && changed[e.node] && s.obsolete(e) {
 			q.delete(i)
 		}
 	}
+}
+
+// pruneFront removes obsolete events until the earliest one has an effect.
+func (s *schedule) pruneFront() {
+	for s.queue.len() > 0 && s.obsolete(s.queue.ranked(0)) {
+		s.queue.delete(0)
+	}
+}
+
+// liveEvents returns the pending messages, and the timers of running roles, in their order. A
+// probe begins with these events.
+func (s *schedule) liveEvents() []timedEvent {
+	list := make([]timedEvent, 0, s.queue.len())
+	for _, k := range s.queue.list {
+		e := &s.queue.events[k.index]
+		isLiveTimer := e.kind == timerEvent && !s.obsolete(e)
+		if isLiveTimer || e.kind == messageEvent {
+			list = append(list, timedEvent{*e, max(k.at, s.now)})
+		}
+	}
+	return list
 }

@@ -15,7 +15,7 @@ type pruneAuditor struct {
 
 func (a *pruneAuditor) Next(v View) (Act, bool) {
 	for _, k := range v.w.queue.list[:v.Len()] {
-		if v.w.obsolete(&v.w.queue.events[k.index]) {
+		if v.w.schedule.obsolete(&v.w.queue.events[k.index]) {
 			a.obsolete++
 		}
 	}

@@ -6,9 +6,10 @@ import (
 	"time"
 )
 
-// During a probe, queue.list is a binary heap. Its links have fixed delays, so thousands of events
-// may be due at once, for which both a wheel and a sorted list take quadratic time. Package
-// container/heap would allocate for each event.
+// This file has the form that the queue of pending events takes during a probe: queue.list is then
+// a binary heap of keys. In a probe the network has fixed delays, so thousands of events may be due
+// at once. The queue's other forms, a timing wheel and a sorted list, would take quadratic time for
+// them. Package container/heap would allocate for each event.
 
 // resetAsHeap empties the queue, and keeps its memory.
 func (q *queue) resetAsHeap() {
@@ -17,10 +18,13 @@ func (q *queue) resetAsHeap() {
 
 // sortHeap turns the heap into a sorted queue.
 func (q *queue) sortHeap() {
-	slices.SortFunc(q.list, func(a, b key) int { return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(a.order, b.order)) })
+	slices.SortFunc(q.list, func(a, b key) int {
+		return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(a.order, b.order))
+	})
 	q.isHeap = false
 }
 
+// pushHeap adds a key to the heap.
 func (q *queue) pushHeap(k key) {
 	q.list = append(q.list, k)
 	q.raise(len(q.list)-1, k)

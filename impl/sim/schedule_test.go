@@ -182,13 +182,13 @@ func TestParseAct(t *testing.T) {
 // Saved schedules rely on this, also with more candidates than Which can count.
 func TestActSelectsModuloItsCandidates(t *testing.T) {
 	for _, timers := range []int{1, 3, 255, 256, 300} {
-		w := &world{queue: queue{sorted: true}, pruned: true}
+		s := &schedule{timeline: &timeline{queue: queue{sorted: true}}, pruned: true}
 		for range timers {
-			*w.queue.push(0) = event{kind: messageEvent}
-			*w.queue.push(0) = event{kind: timerEvent}
+			*s.queue.push(0) = event{kind: messageEvent}
+			*s.queue.push(0) = event{kind: timerEvent}
 		}
 		for which := range 256 {
-			rank, ok := w.target(Act{Kind: Fire, Which: uint8(which)})
+			rank, ok := s.target(Act{Kind: Fire, Which: uint8(which)})
 			require.True(t, ok)
 			require.Equal(t, 2*(which%timers)+1, rank, "timer %d of %d", which, timers)
 		}

@@ -5,11 +5,14 @@ import (
 	"slices"
 	"time"
 
+	"multipaxos/impl/paxos"
 	"multipaxos/impl/sim/probe"
 )
 
-// Several checks can find that a cluster is stuck: a probe, the limit on silence, the recovery, and
-// the budget of steps. All of them fail the run through failStuck, so that they give the same report.
+// This file explains a cluster that is stuck. Several checks can find one: a probe, the limit on
+// silence, the recovery after the faults, and the budget of steps. No single step is wrong then, so
+// all these checks fail the run through failStuck. It adds a report of the nodes' states, the
+// messages that they keep repeating, and the timers that they lack.
 
 // recentMessages has all messages since some time, from which a report takes those that repeat.
 type recentMessages struct {
@@ -34,16 +37,17 @@ func (w *world) noteMessages() {
 		r.since = r.list[0].At
 	}
 	for _, e := range w.out.Messages {
-		r.list = append(r.list, probe.Sent{Envelope: e, At: w.now, Event: View{w}.Events()})
+		r.list = append(r.list, probe.Sent{Envelope: e, At: w.now, Event: w.lastEvent()})
 	}
 }
 
 // mayBeStuck reports whether some check is well on its way to failing the run.
 func (w *world) mayBeStuck() bool {
+	isBudgetLow := w.MaxSteps > 0 && w.stats.Steps+w.acts > w.MaxSteps-w.MaxSteps/8
 	switch {
-	case w.prober != nil, w.MaxSteps > 0 && w.stats.Steps+w.acts > w.MaxSteps-w.MaxSteps/8:
+	case w.phase == probing, isBudgetLow:
 		return true
-	case w.healed:
+	case w.isHealed():
 		return w.now-w.healedAt > HealBound/2
 	}
 	return w.MaxSilence > 0 && w.now-w.progress.lastResponse > w.MaxSilence/2
@@ -51,20 +55,21 @@ func (w *world) mayBeStuck() bool {
 
 // failStuck violates a property, and describes the cluster. c has the open call, or is nil.
 func (w *world) failStuck(property string, c *client, format string, args ...any) {
-	if w.violate(property, format, args...) == nil || w.isCopy || w.stuck != nil {
+	if w.verdict.violate(property, format, args...) == nil || w.isCopy || w.stuck != nil {
 		return
 	}
 
-	if p := w.prober; p != nil {
+	cluster := w.nodes.cluster(nil)
+	if p := w.prober; w.phase == probing {
 		// What the nodes sent in the first half of the stage may have stopped.
-		w.stuck = probe.NewReport(w.cluster(), &p.stage, w.recent.list, max(w.recent.since, (p.began+w.now)/2), w.now)
+		w.stuck = probe.NewReport(cluster, &p.stage, w.recent.list, max(w.recent.since, (p.began+w.now)/2), w.now)
 		w.stuck.Story = w.Probe.Narrate()
 	} else {
 		since := w.recent.since
 		if property == Progress {
 			since = max(since, w.now-w.MaxSilence/2) // earlier, there may have been no majority
 		}
-		w.stuck = probe.NewReport(w.cluster(), w.currentFaults(), w.recent.list, since, w.now)
+		w.stuck = probe.NewReport(cluster, w.currentFaults(), w.recent.list, since, w.now)
 		w.stuck.Story = w.narrate()
 	}
 	w.stuck.LostTimers = w.lostTimers()
@@ -77,39 +82,20 @@ func (w *world) failStuck(property string, c *client, format string, args ...any
 
 // failUnfinished fails a run that should have ended by now. when completes the sentence.
 func (w *world) failUnfinished(property, when string) {
-	c, what := w.longestWaiting(), "the run has not ended"
+	c, what := w.progress.longestWaiting(w.clients.list), "the run has not ended"
 	if c != nil {
 		what = fmt.Sprintf("the call of client %d at %v has no response", c.id, c.node.address)
-	} else if i := slices.IndexFunc(w.nodes[1:], w.isBehind); i >= 0 {
+	} else if i := slices.IndexFunc(w.nodes[1:], w.ledger.isBehind); i >= 0 {
 		what = fmt.Sprintf("%v has not caught up", w.nodes[1+i].address)
 	}
 	if c == nil && property == "Liveness" {
 		property = "AllCatchUp"
 	}
 	w.failStuck(property, c, "%s %s", what, when)
-	if w.drops(property) { // every call has its response, so only the last check remains
-		w.compareStates()
-		w.halted = true
+	if w.verdict.drops(property) { // every call has its response, so only the last check remains
+		w.ledger.compareStates(w.nodes)
+		w.verdict.halted = true
 	}
-}
-
-// longestWaiting returns the client that has waited longest, or nil if no call is open. While there
-// are faults, only the time counts in which its node has reached a majority.
-func (w *world) longestWaiting() (longest *client) {
-	var earliest time.Duration
-	for _, c := range w.openClients() {
-		since := c.since
-		switch {
-		case !c.node.up:
-			since = w.now
-		case !w.healed:
-			since = max(since, w.hasQuorumSince(c.node))
-		}
-		if longest == nil || since < earliest {
-			longest, earliest = c, since
-		}
-	}
-	return longest
 }
 
 // currentFaults returns the nodes that are down and the links that are cut, as a stage has them.
@@ -119,7 +105,7 @@ func (w *world) currentFaults() *probe.Stage {
 		if !n.up {
 			s.Down = s.Down.With(n.address)
 		}
-		for _, from := range w.cut[n.address].List() {
+		for _, from := range w.links.cut[n.address].List() {
 			s.Cut = append(s.Cut, probe.Link{From: from, To: n.address})
 		}
 	}
@@ -131,11 +117,28 @@ func (w *world) narrate() []string {
 	s := &w.stats
 	story := []string{fmt.Sprintf("Crashes: %d. Partitions: %d. Messages lost: %d. Elections won: %d",
 		s.Crashes, s.Partitions, s.Lost+s.Cut+s.Missed, s.Elections)}
-	if w.healed {
+	if w.isHealed() {
 		story = append(story, fmt.Sprintf("After %d steps, all faults end, and a new client calls at each node. "+
 			"The other %d steps wait for the cluster to recover", w.healedStep, s.Steps-w.healedStep))
 	} else if w.Faults != (Faults{}) {
 		story = append(story, fmt.Sprintf("Random faults go on: %v", w.Faults))
 	}
 	return story
+}
+
+// lostTimers returns the timers that some role waits for in vain. It reads the queue, because
+// node.timers does not count a timer that is pending twice.
+func (w *world) lostTimers() []probe.LostTimer {
+	type timerAt struct {
+		node  paxos.NodeID
+		timer paxos.Timer
+	}
+	pending := map[timerAt]bool{}
+	for _, e := range w.queue.events {
+		if e.kind == timerEvent && e.boots == w.nodes[e.node].boots {
+			pending[timerAt{e.node, e.timer}] = true
+		}
+	}
+	isPending := func(a paxos.NodeID, t paxos.Timer) bool { return pending[timerAt{a, t}] }
+	return w.nodes.cluster(nil).LostTimers(isPending)
 }

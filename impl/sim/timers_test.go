@@ -18,7 +18,7 @@ func TestLostTimers(t *testing.T) {
 		o.Reads = func(input string) bool { return input == "a" }
 		o.NewMachine = func() paxos.Machine { return stateless{} }
 		w := newWorld(o, Seeded(seed))
-		for w.begin(); !w.halted && !w.finished(); w.iterate() {
+		for w.begin(); !w.verdict.halted && !w.finished(); w.iterate() {
 			require.Empty(t, w.lostTimers(), "seed %d, step %d", seed, w.stats.Steps)
 
 			events := w.queue.events
@@ -28,7 +28,7 @@ func TestLostTimers(t *testing.T) {
 			}
 			w.queue.events = events
 		}
-		require.Nil(t, w.violation)
+		require.Nil(t, w.verdict.violation)
 	}
 	for _, timer := range []string{
 		"Requester Retransmit", "Bootstrap Retransmit", "Scout Retransmit", "Commander Retransmit", "Leader Heartbeat",

@@ -6,34 +6,36 @@ import (
 	"multipaxos/impl/paxos"
 )
 
+// This file has the fault Return, in which a node restarts on a disk that it used earlier, as after
+// an operator has mounted the wrong volume. A node that gets an empty disk keeps its old one on a
+// shelf. The fault swaps the node's disk for a shelved one, whose promises and votes are out of
+// date. When the faults end, each node gets its newest disk back.
+
 // A shelvedDisk is a disk that its node is not using, such as a volume that is not mounted.
 type shelvedDisk struct {
 	store *store
 	disk  paxos.Durable
 }
 
-// shelve keeps the current disk of a stopped node, so that it may return.
+// shelve keeps the current disk of a stopped node, so that the node can get it back.
 func (n *node) shelve() { n.shelved = append(n.shelved, shelvedDisk{n.store, *n.durable()}) }
 
 // stale reports whether the node runs on another disk than its newest. The log may give the vote to
 // the newest at any time, so the cluster's survival must not depend on such a node.
 func (n *node) stale() bool { return n.disk.Disk != n.newest }
 
-// mayReturn reports whether the node has another disk, and the cluster survives without the node.
-func (w *world) mayReturn(n *node) bool { return n.up && len(n.shelved) > 0 && w.survivesWithout(n) }
-
 // injectReturn restarts a node on another of its disks. If no node has one, it wipes a node
 // instead.
 func (w *world) injectReturn() {
-	if n := w.chosenNode(uint8(w.choose(w.Nodes)), w.mayReturn); n != nil {
-		w.returnDisk(n, len(n.shelved)-1-w.choose(len(n.shelved)))
+	if n := w.nodes.pick(uint8(w.choose(w.Nodes)), w.membership.maySwapDisk); n != nil {
+		w.swapDisk(n, len(n.shelved)-1-w.choose(len(n.shelved)))
 		return
 	}
 	w.injectWipe()
 }
 
-// returnDisk crashes a node if it is up, and swaps its disk for the i-th shelved one.
-func (w *world) returnDisk(n *node, i int) {
+// swapDisk crashes a node if it is up, and swaps its disk for the i-th shelved one.
+func (w *world) swapDisk(n *node, i int) {
 	w.stats.Returned++
 	if n.up {
 		w.crash(n, "and gets another of its disks")
@@ -49,6 +51,6 @@ func (w *world) returnDisk(n *node, i int) {
 // restoreNewest gives a node its newest disk back.
 func (w *world) restoreNewest(n *node) {
 	if n.stale() {
-		w.returnDisk(n, slices.IndexFunc(n.shelved, func(s shelvedDisk) bool { return s.disk.Disk == n.newest }))
+		w.swapDisk(n, slices.IndexFunc(n.shelved, func(s shelvedDisk) bool { return s.disk.Disk == n.newest }))
 	}
 }

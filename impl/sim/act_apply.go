@@ -1,0 +1,145 @@
+package sim
+
+import (
+	"time"
+
+	"multipaxos/impl/paxos"
+)
+
+// This file carries out the acts of a Scheduler; act.go lists their kinds. An act triggers a
+// pending event or injects a fault. An act that is impossible triggers the earliest event instead,
+// so every list of acts is a valid schedule.
+
+// runNextAct carries out the next act of the Scheduler.
+func (w *world) runNextAct() {
+	a, ok := w.Scheduler.Next(View{w})
+	w.acts++
+	w.schedule.impossible = false
+	switch {
+	case w.verdict.halted:
+	case !ok && w.Probe != nil:
+		w.runFinalProbe()
+	case !ok:
+		w.endSchedule()
+	case a == Act{}:
+		w.triggerEarliest()
+	default:
+		w.applyAct(a)
+	}
+	w.schedule.pruned = false // the act may have made events obsolete
+}
+
+// triggerEarliest triggers the earliest pending event.
+func (w *world) triggerEarliest() {
+	w.schedule.pruneFront()
+	w.trigger(0)
+}
+
+// trigger triggers the pending event of rank i.
+func (w *world) trigger(i int) {
+	if w.queue.len() == 0 {
+		w.failUnfinished("Liveness", "although no event is pending")
+		return
+	}
+	at, e := w.queue.take(i)
+	w.now = max(w.now, at)
+	w.handle(&e)
+	w.schedule.stepCrash = stepCrash{}
+}
+
+// applyAct carries out an act other than the zero Act.
+func (w *world) applyAct(a Act) {
+	i, hasTarget := w.schedule.target(a)
+	triggers := a.Kind.Happens() || a.Kind == Restart
+	switch {
+	case a.Kind == promote && w.queue.len() > 0:
+		w.queue.moveToFront((int(a.Which)<<8 | int(a.How)) % w.queue.len())
+	case a.Kind == Torn || a.Kind == Cut:
+		crashes := w.stats.Crashes
+		w.schedule.stepCrash = stepCrash{a.Kind, int(a.How)}
+		w.trigger(i)
+		w.schedule.impossible = w.stats.Crashes == crashes // the event caused no step
+	case hasTarget && triggers:
+		w.trigger(i)
+	case hasTarget:
+		w.schedule.injectMessageFault(a, i)
+	case !w.injectFault(a):
+		w.schedule.impossible = true
+		w.triggerEarliest()
+	}
+}
+
+// injectFault injects a fault, and reports whether that was possible.
+func (w *world) injectFault(a Act) bool {
+	how := time.Duration(a.How)
+	switch a.Kind {
+	case Partition:
+		return w.cutOff(paxos.Addresses(a.Which)<<1, int(a.How)%3) // the lowest bit of Which is N1
+	case Mend:
+		w.healPartitions()
+	case Kill:
+		n := w.nodes.pick(a.Which, func(n *node) bool { return n.up })
+		if n == nil {
+			return false
+		}
+		w.downtime = how * 50 * time.Millisecond
+		w.crash(n, "between steps")
+	case Wipe:
+		n := w.nodes.pick(a.Which, w.membership.mayWipe)
+		if n == nil {
+			return false
+		}
+		w.downtime = how * 50 * time.Millisecond
+		w.wipe(n)
+	case Return:
+		n := w.nodes.pick(a.Which, w.membership.maySwapDisk)
+		if n == nil {
+			return false
+		}
+		w.swapDisk(n, int(a.How)%len(n.shelved))
+	case Skew:
+		n := w.nodes.nth(int(a.Which))
+		w.skew(n, 800+how*400/255)
+	case Retry, Abandon:
+		return w.retryOrAbandon(a)
+	case Campaign:
+		return w.campaign(w.nodes.nth(int(a.Which)))
+	case Remove:
+		n, by := w.nodes.nth(int(a.Which)), w.nodes.nth(int(a.How))
+		if !w.membership.knowsVoters() || !w.membership.mayRemove(n, by) {
+			return false
+		}
+		w.remove(n, by)
+	default:
+		return false
+	}
+	return true
+}
+
+// retryOrAbandon makes a waiting client ask another node, or give up.
+func (w *world) retryOrAbandon(a Act) bool {
+	waiting := w.clients.withOpenCall()
+	if len(waiting) == 0 {
+		return false
+	}
+	c := waiting[int(a.Which)%len(waiting)]
+	if a.Kind == Abandon {
+		w.clients.giveUp(c)
+		w.clients.wakeAfter(c, 0)
+		return true
+	}
+	w.clients.redirect(c, w.nodes.nth(int(a.How)))
+	w.invoke(c)
+	return true
+}
+
+// endSchedule ends the schedule and its faults. Clients have HealBound to finish their operations.
+func (w *world) endSchedule() {
+	w.phase = draining
+	w.Limit = min(w.Limit, w.now+HealBound)
+	w.healPartitions()
+	for _, n := range w.nodes[1:] {
+		n.rate = normalRate
+		w.restoreNewest(n)
+	}
+}
