@@ -182,9 +182,11 @@ func (r *row) sameViolation(e tlc.Entry, result tlc.Result) error {
 		}
 		return fmt.Sprintf("%s violated in %d states", property, states)
 	}
+	if result.Verdict == tlc.PropertyViolated && result.Property == "" {
+		result.Property = r.Violated // TLC gave no name, so only the lengths can differ
+	}
 	inTLC, inGo := verdict(result.Property, len(result.Trace)), verdict(r.Violated, len(r.Trace))
-	isUnnamed := result.Verdict == tlc.PropertyViolated && result.Property == ""
-	if inTLC != inGo && !isUnnamed {
+	if inTLC != inGo {
 		return unequal(e, "TLC: %s\nGo: %s", inTLC, inGo)
 	}
 	r.what = inTLC
