@@ -8,6 +8,9 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"multipaxos/checker/linear/internal/semantics"
+	"multipaxos/checker/linear/internal/slotless"
 )
 
 // A mutation corrupts a history. apply reports false if the history has nothing to corrupt.
@@ -192,26 +195,26 @@ func (c tally) checkResponses(t *testing.T, h *History, kind string) {
 	answers := *h
 	answers.Events = slices.DeleteFunc(slices.Clone(h.Events), func(e Event) bool { return e.Kind == Decided })
 	forgetSlots(&answers)
-	p := parse(&answers)
-	operations, _ := relevant(h.Machine, p.operations, nil)
+	p, methods := parse(&answers), answers.slotlessChecker(Options{Timeout: time.Minute})
+	operations, _ := slotless.Relevant(methods.Model, toSlotless(p.operations), nil)
 	verdict := Linearizable
-	for _, o := range checkPartitions(h.Machine, p.initial(), partsOf(h.Machine, operations),
-		Options{Timeout: time.Minute}) {
-		if o.judge == byInference {
+	for _, o := range methods.Check(p.initial(), slotless.Partitions(methods.Model, operations)) {
+		if o.Method == slotless.ByInference {
 			c["told"]++
 		}
-		if require.NotEqual(t, Unknown, o.verdict); o.verdict == Violation {
+		if require.NotEqual(t, slotless.Unknown, o.Verdict); o.Verdict == slotless.Violation {
 			verdict = Violation
-			initial := p.initial().only(o.key)
-			e := explain(h.Machine, initial, o.operations, nil, o.bad, nil)
-			require.NotNil(t, e.smallest, "%s: %s", kind, dump(&answers))
-			require.Equal(t, Violation, search(h.Machine, e.smallest.initial, e.smallest.Operations, time.Minute, nil),
+			initial := p.initial().Only(o.Key)
+			e := methods.Explain(initial, o.Operations, nil, o.StuckAt, nil)
+			require.NotNil(t, e.Smallest, "%s: %s", kind, dump(&answers))
+			require.Equal(t, slotless.Violation, p.searchSlotless(e.Smallest.Initial, e.Smallest.Operations,
+				time.Minute, nil),
 				"%s: %s", kind, dump(&answers))
-			if e.smallest.initial == initial { // Otherwise it starts from a later state.
-				requireWriters(t, h.Machine, until(o.operations, e.bad.Return), e.smallest.Operations)
+			if e.Smallest.Initial == initial { // Otherwise it starts from a later state.
+				requireWriters(t, h.Machine, slotless.Prefix(o.Operations, e.Invalid.Return), e.Smallest.Operations)
 			}
-			before, _ := relevant(h.Machine, until(o.operations, e.bad.Return-1), nil)
-			require.Equal(t, Linearizable, search(h.Machine, p.initial().only(o.key), before, time.Minute, nil),
+			before, _ := slotless.Relevant(methods.Model, slotless.Prefix(o.Operations, e.Invalid.Return-1), nil)
+			require.Equal(t, slotless.Linearizable, p.searchSlotless(p.initial().Only(o.Key), before, time.Minute, nil),
 				"%s: %s", kind, dump(&answers))
 		}
 	}
@@ -221,22 +224,22 @@ func (c tally) checkResponses(t *testing.T, h *History, kind string) {
 
 // requireWriters checks that a minimal subhistory is a proof: it must contain every write whose
 // value it reads.
-func requireWriters(t *testing.T, machine string, all, smallest []Operation) {
-	tr := traitsOf(machine)
-	if tr.valueAccesses == nil {
+func requireWriters(t *testing.T, machine string, all, smallest []slotless.Operation) {
+	tr := machineNamed(machine)
+	if tr.ValueAccesses == nil {
 		return
 	}
-	seen, in := map[valueAccess]bool{}, map[int64]bool{}
+	seen, in := map[semantics.ValueAccess]bool{}, map[int64]bool{}
 	for _, o := range smallest {
 		in[o.Call] = true
-		for _, s := range tr.valueAccesses(o.Input, o.Output, !o.Pending()) {
-			seen[s] = s.kind == readAccess
+		for _, s := range tr.ValueAccesses(o.Input, o.Output, !o.Pending()) {
+			seen[s] = s.Kind == semantics.ReadAccess
 		}
 	}
 	for _, o := range all {
-		for _, l := range tr.valueAccesses(o.Input, o.Output, !o.Pending()) {
-			if l.kind == writeAccess && seen[valueAccess{readAccess, l.key, l.value}] {
-				require.True(t, in[o.Call], "%v is not in the smallest part %v", o.String(), smallest)
+		for _, l := range tr.ValueAccesses(o.Input, o.Output, !o.Pending()) {
+			if l.Kind == semantics.WriteAccess && seen[semantics.Read(l.Key, l.Value)] {
+				require.True(t, in[o.Call], "%v is not in the smallest part %v", o, smallest)
 			}
 		}
 	}

@@ -11,8 +11,10 @@ import (
 	"multipaxos/internal/text/abbrev"
 )
 
-// This file adds a history's notes, its decisions and a marker for the violation to Porcupine's
-// visualization.
+// Porcupine's drawing has a row for each client. This file adds rows of annotations, which show
+// what else happened: leaders, crashes, partitions, decided slots, and a marker for the violation.
+// An annotation is a point or a bar. Its times are positions in the history, that is, indices of
+// events. On a page with a Figure they are moments, which are finer: see [figure.Scale].
 
 // The rows of annotations. Porcupine sorts rows by name, so each starts with a number. It
 // shows their details as plain text, unlike those of operations, so they must not be escaped.
@@ -96,8 +98,8 @@ func (h *History) annotations(first, last int64) []porcupine.Annotation {
 	return clip(all, first, last)
 }
 
-// stretch converts positions in the history to the moments of a Figure.
-func stretch(operations []porcupine.Operation, annotations []porcupine.Annotation) {
+// toMoments converts positions in the history to the moments of a Figure.
+func toMoments(operations []porcupine.Operation, annotations []porcupine.Annotation) {
 	for i := range operations {
 		operations[i].Call *= figure.Scale
 		operations[i].Return *= figure.Scale
@@ -112,7 +114,8 @@ func stretch(operations []porcupine.Operation, annotations []porcupine.Annotatio
 // a leader steps down, and only one decision of each slot.
 func withFigure(all []porcupine.Annotation, f *figure.Figure, first, last int64) []porcupine.Annotation {
 	all = slices.DeleteFunc(all, func(a porcupine.Annotation) bool {
-		return a.Tag == rowLeader || a.Tag == rowDecided && len(f.Decisions) > 0
+		isReplacedDecision := a.Tag == rowDecided && len(f.Decisions) > 0
+		return a.Tag == rowLeader || isReplacedDecision
 	})
 	var leaders []porcupine.Annotation
 	for _, bar := range f.Leaders {
@@ -125,8 +128,8 @@ func withFigure(all []porcupine.Annotation, f *figure.Figure, first, last int64)
 			Description: bar.Text, Details: bar.Details, BackgroundColor: conflictColor})
 	}
 
-	// All decisions of the slot are drawn, side by side, even if they lie outside the window. They
-	// follow the start of a term that the window has cut.
+	// All decisions of the slot are drawn, side by side, even if they lie outside the drawing. They
+	// follow the start of a leader's bar that the left edge has cut.
 	at := first
 	for _, bar := range f.Decisions {
 		at = max(at+1, min(bar.Start, last))
@@ -136,6 +139,7 @@ func withFigure(all []porcupine.Annotation, f *figure.Figure, first, last int64)
 	return all
 }
 
+// clip returns the parts of the annotations that lie between two positions.
 func clip(all []porcupine.Annotation, first, last int64) []porcupine.Annotation {
 	var inside []porcupine.Annotation
 	for _, bar := range all {

@@ -6,29 +6,36 @@ import (
 	"github.com/anishathalye/porcupine"
 
 	"multipaxos/checker/internal/sequential"
+	"multipaxos/checker/linear/internal/semantics"
 )
 
-// This file gives the checkers the models of the bank and of the key-value store. No checker may
-// call the machines themselves, even to parse a command: it would share their mistakes.
+// This file adapts the models of the bank and of the key-value store, which package sequential has,
+// to the checkers. It also tells the checkers which keys and values each command uses, so that they
+// can shorten their searches. No checker may call the machines themselves, even to parse a command:
+// it would share their mistakes.
 
-// A modelState is the current state of such a model.
-type modelState struct {
+// A builtinState is the current state of the model of the bank or of the key-value store.
+type builtinState struct {
 	model   *porcupine.Model
 	current sequential.State
 }
 
-func restoreBank(snapshot string) (state, error) { return startAt(sequential.RestoreBank(snapshot)) }
-func restoreKV(snapshot string) (state, error)   { return startAt(sequential.RestoreKV(snapshot)) }
+func restoreBank(snapshot string) (semantics.State, error) {
+	return startAt(sequential.RestoreBank(snapshot))
+}
+func restoreKV(snapshot string) (semantics.State, error) {
+	return startAt(sequential.RestoreKV(snapshot))
+}
 
-func startAt(initial sequential.State, err error) (state, error) {
+func startAt(initial sequential.State, err error) (semantics.State, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &modelState{new(initial.Model()), initial}, nil
+	return &builtinState{new(initial.Model()), initial}, nil
 }
 
 // step is Porcupine's step. It leaves s as it is.
-func (s *modelState) step(o *Operation) (bool, any) {
+func (s *builtinState) step(o *Operation) (bool, any) {
 	var output any
 	if !o.Pending() {
 		output = o.Output
@@ -37,10 +44,10 @@ func (s *modelState) step(o *Operation) (bool, any) {
 	if !ok || next == s.current {
 		return ok, s
 	}
-	return true, &modelState{s.model, next.(sequential.State)}
+	return true, &builtinState{s.model, next.(sequential.State)}
 }
 
-func (s *modelState) Apply(input string) string {
+func (s *builtinState) Apply(input string) string {
 	output, next := s.current.Apply(sequential.Call{Command: input})
 	if next != s.current { // Concurrent searches may read the same state.
 		s.current = next
@@ -48,30 +55,30 @@ func (s *modelState) Apply(input string) string {
 	return output
 }
 
-func (s *modelState) Read(query string) string {
+func (s *builtinState) Read(query string) string {
 	output, _ := s.current.Apply(sequential.Call{Command: query, IsQuery: true})
 	return output
 }
 
-func (s *modelState) Snapshot() string { return s.current.Snapshot() }
-func (s *modelState) clone() state     { return new(*s) }
-func (s *modelState) hash() uint64     { return s.model.Hash(s.current) }
+func (s *builtinState) Snapshot() string       { return s.current.Snapshot() }
+func (s *builtinState) Clone() semantics.State { return new(*s) }
+func (s *builtinState) Hash() uint64           { return s.model.Hash(s.current) }
 
-func (s *modelState) equal(other state) bool {
-	return s.model.Equal(s.current, other.(*modelState).current)
+func (s *builtinState) Equal(other semantics.State) bool {
+	return s.model.Equal(s.current, other.(*builtinState).current)
 }
 
-func (s *modelState) only(key string) state {
+func (s *builtinState) Only(key string) semantics.State {
 	if store, ok := s.current.(*sequential.KV); ok {
-		return &modelState{s.model, store.Only(key)}
+		return &builtinState{s.model, store.Only(key)}
 	}
 	return s
 }
 
 // entriesOf returns a snapshot without its header, which has the format, and a bank's teller and
 // serials.
-func entriesOf(s state) string {
-	m, ok := s.(*modelState)
+func entriesOf(s semantics.State) string {
+	m, ok := s.(*builtinState)
 	if !ok {
 		return s.Snapshot()
 	}
@@ -90,6 +97,7 @@ func bankReadOnly(input string) bool {
 // No account has that name.
 const serialsKey = "#"
 
+// bankKeys returns the accounts that a command uses.
 func bankKeys(input string) []string {
 	op, _ := sequential.ParseBank(input)
 	if op.Serial != "" {
@@ -114,19 +122,21 @@ func kvKeys(input string) []string {
 // absent is the value of a missing key. No real value has a space.
 const absent = " "
 
-func kvValueAccesses(input, output string, answered bool) []valueAccess {
+// kvValueAccesses returns the values that an operation wrote and, if it is answered, those that it
+// read.
+func kvValueAccesses(input, output string, answered bool) []semantics.ValueAccess {
 	op, malformed := sequential.ParseKV(input)
 	if malformed != "" {
 		return nil
 	}
-	var all []valueAccess
+	var all []semantics.ValueAccess
 	switch op.Verb {
 	case "put":
-		return []valueAccess{{writeAccess, op.Key, op.Value}}
+		return []semantics.ValueAccess{semantics.Write(op.Key, op.Value)}
 	case "cas":
-		all = []valueAccess{{readAccess, op.Key, op.Old}, {writeAccess, op.Key, op.Value}}
+		all = []semantics.ValueAccess{semantics.Read(op.Key, op.Old), semantics.Write(op.Key, op.Value)}
 	case "delete":
-		all = []valueAccess{{writeAccess, op.Key, absent}}
+		all = []semantics.ValueAccess{semantics.Write(op.Key, absent)}
 	}
 	if answered && (op.Verb != "cas" || !strings.HasPrefix(output, "ok ")) {
 		value, ok := strings.CutPrefix(output, "ok ")
@@ -136,7 +146,7 @@ func kvValueAccesses(input, output string, answered bool) []valueAccess {
 		if !ok {
 			value = absent
 		}
-		all = append(all, valueAccess{readAccess, op.Key, value})
+		all = append(all, semantics.Read(op.Key, value))
 	}
 	return all
 }

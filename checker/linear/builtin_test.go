@@ -2,9 +2,10 @@ package linear
 
 import (
 	"fmt"
-	"go/build"
 	"os"
+	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -12,10 +13,16 @@ import (
 )
 
 func TestCheckersCallNoMachine(t *testing.T) {
-	pkg, err := build.ImportDir(".", 0)
+	top, err := filepath.Glob("*.go")
 	require.NoError(t, err)
+	below, err := filepath.Glob("internal/*/*.go")
+	require.NoError(t, err)
+	require.NotEmpty(t, below)
 	var used []string
-	for _, name := range pkg.GoFiles {
+	for _, name := range slices.Concat(top, below) {
+		if strings.HasSuffix(name, "_test.go") {
+			continue
+		}
 		text, err := os.ReadFile(name)
 		require.NoError(t, err)
 		used = append(used, regexp.MustCompile(`\b(bank|kv)\.[A-Z]\w*`).FindAllString(string(text), -1)...)

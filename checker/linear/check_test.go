@@ -79,7 +79,7 @@ func TestPorcupineSeesWholeHistory(t *testing.T) {
 			require.Equal(t, `"ok 987654321"`, report.Counterexample.Found)
 
 			// A certificate that passes everything does not sway Porcupine.
-			alone := describe(parse(h))
+			alone := newReport(parse(h))
 			alone.checkWhole(parse(h), options.withDefaults(), Linearizable)
 			require.Equal(t, Violation, alone.Porcupine().Verdict)
 		})
@@ -188,10 +188,10 @@ func TestDisagreementIsViolation(t *testing.T) {
 func TestAroundStartsFromTheReplayedState(t *testing.T) {
 	for _, machine := range []string{"bank", "kv"} {
 		h := generate(rand.New(rand.NewPCG(8, 8)), machine, 500, 4, 4, true)
-		log := execution(h.decidedLog())
+		log := executedEntries(h.decidedLog())
 		for i := 0; i < len(log); i += 7 {
 			w := parse(h).around(log[i].number, 30, 10, nil)
-			require.Equal(t, Linearizable, search(machine, w.initial, w.operations, 10*time.Minute, nil), "%v", w)
+			require.Equal(t, Linearizable, searchByKey(machine, w.initial, w.operations, 10*time.Minute, nil), "%v", w)
 			require.Len(t, w.operations, min(i, 30)+min(len(log)-i, 10))
 		}
 		first := h.Operations()[0]
@@ -277,15 +277,4 @@ func BenchmarkFile(b *testing.B) {
 			}
 		}
 	})
-}
-
-// Inference notices only the second dequeue of 2. But a dequeue without an argument takes the
-// lowest element, so the first one is invalid too.
-func TestFirstInvalidResponseIsFoundWhereInferenceMissesIt(t *testing.T) {
-	var operations []Operation
-	for i, o := range [][2]string{{"enqueue 1", "ok"}, {"enqueue 2", "ok"}, {"dequeue", "2"}, {"dequeue", "2"}} {
-		operations = append(operations, Operation{Input: o[0], Output: o[1], Call: int64(2 * i), Return: int64(2*i + 1)})
-	}
-	initial := parse(&History{Machine: "bag", Initial: "[]"}).initial()
-	require.Equal(t, &operations[2], explain("bag", initial, operations, nil, -1, nil).bad)
 }

@@ -4,10 +4,14 @@ import (
 	"fmt"
 	"hash/fnv"
 	"sync/atomic"
+
+	"multipaxos/checker/linear/internal/semantics"
 )
 
-// This file makes an application's state machine a model. It may assume only the rules of a state
-// machine: Apply need not know the queries, Read need not know the commands, and either may panic.
+// This file turns an application's state machine, which [Define] has registered, into a state that
+// the searches can copy and compare. It may assume only the rules of a state machine: Apply need
+// not know the queries, Read need not know the commands, and either may panic. A query is an
+// operation that a cluster answers with Read, without a slot in the log.
 
 // A reader is a state machine that answers queries.
 type reader interface{ Read(query string) string }
@@ -46,6 +50,7 @@ func (s *definedState) Apply(input string) string {
 	return outputOf(s.machine.Apply, input)
 }
 
+// outputOf calls Apply or Read, and turns a panic into the response that a cluster gives.
 func outputOf(method func(string) string, input string) (output string) {
 	defer func() {
 		if recover() != nil {
@@ -64,7 +69,7 @@ func (s *definedState) Snapshot() string {
 	return snapshot
 }
 
-func (s *definedState) clone() state {
+func (s *definedState) Clone() semantics.State {
 	c, err := restoreDefined(s.create, s.version, s.Snapshot())
 	if err != nil {
 		panic(fmt.Sprintf("linear: machine cannot restore its own snapshot: %v", err))
@@ -72,49 +77,50 @@ func (s *definedState) clone() state {
 	return c
 }
 
-func (s *definedState) equal(other state) bool { return s.Snapshot() == other.Snapshot() }
-func (s *definedState) only(string) state      { return s.clone() } // Keys are checked concurrently.
+func (s *definedState) Equal(other semantics.State) bool { return s.Snapshot() == other.Snapshot() }
+func (s *definedState) Only(string) semantics.State      { return s.Clone() } // Keys are checked concurrently.
 
-func (s *definedState) hash() uint64 {
+func (s *definedState) Hash() uint64 {
 	h := fnv.New64a()
 	_, _ = h.Write([]byte(s.Snapshot()))
 	return h.Sum64()
 }
 
+// Query answers a read-only operation with Read. A history without slots does not say which method
+// the client has called, so the recorded response is also valid if Apply gives it.
+func (s *definedState) Query(input, recorded string) string {
+	r, hasRead := s.machine.(reader)
+	if !hasRead {
+		return s.Apply(input)
+	}
+	output := outputOf(r.Read, input)
+	if output != recorded && s.Clone().Apply(input) == recorded {
+		return recorded
+	}
+	return output
+}
+
 // respond executes an operation as a cluster does: with Read if it bypassed the log, and otherwise
 // with Apply. readOnly is the result of o.readOnly.
-func respond(s state, o *Operation, readOnly bool) string {
+func respond(s semantics.State, o *Operation, readOnly bool) string {
 	r, _ := s.(reader)
-	d, isDefined := s.(*definedState)
-	if isDefined {
+	if d, isDefined := s.(*definedState); isDefined {
 		r, _ = d.machine.(reader)
 	}
-
-	switch {
-	case r != nil && o.Before != 0:
+	if r != nil && o.Before != 0 {
 		return outputOf(r.Read, o.Input)
-	case r != nil && isDefined && readOnly:
-		// A history without slots does not say which method the client has called.
-		output := outputOf(r.Read, o.Input)
-		if output != o.Output && s.clone().Apply(o.Input) == o.Output {
-			return o.Output
-		}
-		return output
 	}
-	return s.Apply(o.Input)
+	return semantics.Respond(s, o.Input, o.Output, readOnly)
 }
 
 // readOnly reports whether the operation leaves the state as it is.
 func (o *Operation) readOnly(machine string) bool {
-	switch t := traitsOf(machine); {
+	switch t := machineNamed(machine); {
 	case o.Before != 0:
 		return true
-	case t.hasOwnQueries() && (o.Slot != 0 || o.Pending()):
+	case t.HasOwnQueries && (o.Slot != 0 || o.Pending()):
 		return false // to Apply, a query in the log is a command like any other
 	default:
-		return t.readOnly != nil && t.readOnly(o.Input)
+		return t.ReadOnly != nil && t.ReadOnly(o.Input)
 	}
 }
-
-// hasOwnQueries reports whether Read and Apply may treat a read-only operation differently.
-func (t *traits) hasOwnQueries() bool { return t.hasRead && t.create != nil }

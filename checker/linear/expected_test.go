@@ -13,6 +13,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"multipaxos/checker/linear/internal/slotless"
 )
 
 // drawnOperations returns the page of a report, and the operations in its drawing.
@@ -28,7 +30,7 @@ func drawnOperations(t *testing.T, h *History, report *Report) (page string, ope
 			boxes[strings.TrimSuffix(operation, " by then")] = true
 		}
 	}
-	for _, o := range until(h.Operations(), report.Counterexample.Event) {
+	for _, o := range h.fromSlotless(slotless.Prefix(toSlotless(h.Operations()), report.Counterexample.Event)) {
 		if boxes[o.String()] {
 			operations = append(operations, o)
 		}

@@ -5,9 +5,12 @@ import (
 	"time"
 )
 
-// parseWritten parses a line in exactly the layout of Write, ten times faster than parseEvent. It
+// A history file may have millions of lines, and nearly all were written by Write, in one canonical
+// layout without spaces or escapes. This file parses that layout directly, without a JSON decoder.
+
+// parseCanonical parses a line in exactly the layout of Write, ten times faster than parseEvent. It
 // reports false for any other line, which is then left to parseEvent.
-func parseWritten(line string) (e Event, ok bool) {
+func parseCanonical(line string) (e Event, ok bool) {
 	s := scanner{rest: line, ok: true}
 	s.literal(`{"event":"`)
 	kind := kindNamed(s.until('"'))

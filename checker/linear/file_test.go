@@ -49,7 +49,7 @@ func TestFastParserAgreesWithTheStrictOne(t *testing.T) {
 		for j := range h.Events {
 			line, err := appendEvent(nil, &h.Events[j])
 			require.NoError(t, err)
-			fast, ok := parseWritten(string(line))
+			fast, ok := parseCanonical(string(line))
 			require.True(t, ok, "%s", line)
 			require.Equal(t, h.Events[j], fast)
 			for range 4 {
@@ -59,7 +59,7 @@ func TestFastParserAgreesWithTheStrictOne(t *testing.T) {
 				if random.IntN(3) == 0 {
 					bad = append(bad[:k:k], bad[k+1:]...)
 				}
-				fast, ok := parseWritten(string(bad))
+				fast, ok := parseCanonical(string(bad))
 				strict, err := parseEvent(bad)
 				switch {
 				case ok:
@@ -324,7 +324,7 @@ func FuzzRead(f *testing.F) {
 	f.Add([]byte(goodHeader + "\n"))
 	f.Fuzz(func(t *testing.T, file []byte) {
 		for line := range bytes.SplitSeq(file, []byte("\n")) {
-			fast, ok := parseWritten(string(line))
+			fast, ok := parseCanonical(string(line))
 			if strict, err := parseEvent(line); ok && utf8.Valid(line) && (err != nil || strict != fast) {
 				t.Fatalf("%q: %v, %v and %v", line, err, strict, fast)
 			}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/checker/linear/internal/semantics"
 	"multipaxos/impl/bank"
 	"multipaxos/impl/kv"
 )
@@ -66,7 +67,7 @@ func script(t *testing.T, initial, text string) *History {
 type generator struct {
 	random   *rand.Rand
 	recorder *Recorder
-	machine  state
+	machine  semantics.State
 	clients  []client
 	last     map[uint64]uint64 // client -> last seq executed
 	late     []Operation       // abandoned calls that may still be decided

@@ -13,18 +13,21 @@ import (
 
 	"multipaxos/checker/internal/optext"
 	"multipaxos/checker/internal/sequential"
+	"multipaxos/checker/linear/internal/datatypes"
+	"multipaxos/checker/linear/internal/semantics"
 	"multipaxos/internal/text/abbrev"
 )
 
-// This file has the texts for operations and states. The page and the report share them, so that
-// both write a value in the same way. A text shows only what a client sent or got, and an ellipsis
-// marks what it leaves out.
+// This file has the texts for operations and states: the labels and tooltips of the page, and the
+// lines of the report. The page and the report share them, so that both write a value in the same
+// way. A text shows only what a client sent or got, and an ellipsis marks what it leaves out. The
+// subhistory is the part of a history that proves a violation: see [Smallest].
 
-// withLabels makes a model describe the operations of a window.
-func (h *History) withLabels(m porcupine.Model, w window, part *Smallest) porcupine.Model {
+// withLabels makes a model describe the operations of an excerpt.
+func (h *History) withLabels(m porcupine.Model, e excerpt, part *Smallest) porcupine.Model {
 	m.DescribeOperation = func(c, _ any) string {
-		o := c.(*call).Operation
-		input, output := describeInput(o.Input, w.operations), describeOutput(o.Output)
+		o := c.(*porcupineInput).Operation
+		input, output := describeInput(o.Input, e.operations), describeOutput(o.Output)
 		if part != nil {
 			input, output = part.texts(o)
 		}
@@ -87,10 +90,10 @@ func (s *Smallest) texts(o *Operation) (input, output string) {
 		return input, describeOutput(o.Output)
 	}
 
-	// Only the reads of a set differ from the history; see onlyElements.
+	// Only the reads of a set differ from the history; see onlyElements in package slotless.
 	kept, _ := optext.Items(o.Output)
 	all, _ := optext.Items(recorded.Output)
-	output = excerptOfList(kept, len(all))
+	output = optext.ExcerptOfList(kept, len(all))
 	absent := slices.DeleteFunc(s.elements(), func(e string) bool { return slices.Contains(kept, e) })
 	if len(absent) > 0 {
 		output += " without " + optext.List(absent...)
@@ -100,11 +103,11 @@ func (s *Smallest) texts(o *Operation) (input, output string) {
 
 // elements returns the elements that the subhistory of a set begins with, or inserts.
 func (s *Smallest) elements() []string {
-	set := s.initial.(*store)
-	elements := slices.Clone(set.first.items)
+	set := s.initial.(*datatypes.Store)
+	elements := slices.Clone(set.Default.Items)
 	for _, o := range s.Operations {
-		if a := set.layout.accesses(o.Input)[0]; a.verb == "insert" {
-			elements = append(elements, a.arguments[0])
+		if a := set.Layout.Accesses(o.Input)[0]; a.Verb == "insert" {
+			elements = append(elements, a.Arguments[0])
 		}
 	}
 	return elements
@@ -114,10 +117,10 @@ func (s *Smallest) elements() []string {
 func (c *Counterexample) wording() (input, found, want string) {
 	found, alternatives := c.alternatives()
 	if c.Rule == RuleOrder {
-		for i := range min(len(alternatives), maxListed) {
+		for i := range min(len(alternatives), optext.MaxListed) {
 			alternatives[i] = difference(alternatives[i], found)
 		}
-		found = abbreviateList(found)
+		found = optext.AbbreviateLists(found)
 	}
 	want = optext.Printable(oneOf(alternatives)) + c.partialNote()
 	return describeInput(c.Operation.Input, nil), optext.Printable(found), want
@@ -154,29 +157,13 @@ func describeOutput(output string) string {
 	if strings.TrimSpace(output) != output {
 		return strconv.Quote(output)
 	}
-	return optext.Printable(abbreviateList(output))
-}
-
-// excerptOfList writes some items of a list, and the number of all its items.
-func excerptOfList(items []string, total int) string {
-	return optext.List(append(slices.Clone(items), fmt.Sprintf("… %d in all", total))...)
-}
-
-// abbreviateList truncates the long lists in an output for display.
-func abbreviateList(answer string) string {
-	words := optext.Split(answer)
-	for i, w := range words {
-		if items, isList := optext.Items(w); isList && len(w) > 80 && len(items) > maxListed {
-			words[i] = excerptOfList(items[:maxListed], len(items))
-		}
-	}
-	return strings.Join(words, " ")
+	return optext.Printable(optext.AbbreviateLists(output))
 }
 
 // difference describes how a long list differs from another one.
 func difference(want, found string) string {
 	if len(optext.Split(want)) > 1 { // several reads of a transaction
-		return abbreviateList(want)
+		return optext.AbbreviateLists(want)
 	}
 	wanted, isList := optext.Items(want)
 	items, both := optext.Items(found)
@@ -195,10 +182,10 @@ func difference(want, found string) string {
 	less := slices.DeleteFunc(items, func(item string) bool { return needs[item] })
 	text := "the same"
 	if len(more) > 0 {
-		text += " with " + abbreviateList(optext.List(more...))
+		text += " with " + optext.AbbreviateLists(optext.List(more...))
 	}
 	if len(less) > 0 {
-		text += " without " + abbreviateList(optext.List(less...))
+		text += " without " + optext.AbbreviateLists(optext.List(less...))
 	}
 	if len(more)+len(less) == 0 {
 		text += " in another order, or each once"
@@ -207,18 +194,28 @@ func difference(want, found string) string {
 }
 
 // describeState returns a state as the page shows it.
-func describeState(s state) string {
-	if s, ok := s.(*store); ok && s.layout.keyed() && s.layout != lock {
-		return describeKeys(s)
+func describeState(s semantics.State) string {
+	if s, ok := s.(*datatypes.Store); ok && s.HasKeys() {
+		return s.DescribeKeys()
 	}
 	return cmp.Or(entriesOf(s), "(empty)")
 }
 
-// describeKeys lists the keys that differ from the default value, as in "x=2 y=3".
-func describeKeys(s *store) string {
-	var entries []string
-	for _, e := range s.written {
-		entries = append(entries, e.key+"="+e.value.String())
+// oneOf joins alternatives for display, truncating a long series. Abbreviated alternatives may look
+// alike. Only the first of those is listed, and the rest count among the others.
+func oneOf(texts []string) string {
+	var listed []string
+	for _, text := range texts[:min(len(texts), optext.MaxListed)] {
+		if !slices.Contains(listed, text) {
+			listed = append(listed, text)
+		}
 	}
-	return cmp.Or(strings.Join(entries, " "), "every key is "+s.first.String())
+	switch others := len(texts) - len(listed); others {
+	case 0:
+		return strings.Join(listed, " or ")
+	case 1:
+		return strings.Join(listed, ", ") + " or one other"
+	default:
+		return fmt.Sprintf("%s or one of %d others", strings.Join(listed, ", "), others)
+	}
 }

@@ -6,9 +6,17 @@ import (
 	"maps"
 	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
+
+	"multipaxos/checker/linear/internal/datatypes"
+	"multipaxos/checker/linear/internal/semantics"
 )
+
+// The header of a history names its state machine, and the checkers need a sequential model of that
+// machine. This file has the models by name: those of this project's bank and key-value store,
+// those of other systems, and those that users add with [Define].
 
 // A Machine is a sequential model: it executes operations one at a time, as a correct system would.
 // A replicated state machine may be its own model, but then its own mistakes count as right. If it
@@ -39,82 +47,50 @@ func Define(name string, machine func() Machine) {
 	}
 	_, hasKeys := machine().(interface{ Key(string) string })
 	_, hasRead := unwrap(machine()).(reader)
-	t := traits{
-		kind: kind, create: machine, hasRead: hasRead,
-		restore: func(snapshot string) (state, error) {
+	t := knownMachine{
+		kind: kind, create: machine, hasRead: hasRead, HasOwnQueries: hasRead,
+		Restore: func(snapshot string) (semantics.State, error) {
 			return restoreDefined(machine, 0, snapshot)
 		},
-		readOnly: func(input string) bool {
+		ReadOnly: func(input string) bool {
 			m, ok := machine().(interface{ ReadOnly(string) bool })
 			return ok && m.ReadOnly(input)
 		},
 	}
 	if hasKeys {
-		t.keys = func(input string) []string { return []string{machine().(interface{ Key(string) string }).Key(input)} }
+		t.Keys = func(input string) []string { return []string{machine().(interface{ Key(string) string }).Key(input)} }
 	}
 	machines[name] = t
 }
 
 var defined sync.RWMutex // guards machines
 
-// traits describe a machine to the checkers.
-type traits struct {
-	kind     reflect.Type   // set for a machine of Define
-	create   func() Machine // likewise
-	hasRead  bool           // it is a reader
-	restore  func(snapshot string) (state, error)
-	readOnly func(input string) bool
-	// keys returns the parts of the state that an operation uses. It is nil if the state is one
-	// part.
-	keys func(input string) []string
-	// tied is set if some operations use several keys, so that no key can be checked on its own.
-	tied bool
-	// knows reports whether an operation is valid. It is nil if the machine responds to any input.
-	knows func(input string) bool
-	// hasResults is set if the machine knows the suffixes of results.go.
-	hasResults bool
-	// valueAccesses returns the values that an operation reads and writes. It may be nil.
-	valueAccesses func(input, output string, answered bool) []valueAccess
-	// infer proposes an order without a search, if the responses determine one. It may be nil.
-	infer func(t *traits, initial state, operations []Operation, b *budget) inference
+// A knownMachine is the model that the header of a history names.
+type knownMachine struct {
+	semantics.Model
+	hasRead bool           // it answers the operations that bypassed the log with a method Read
+	kind    reflect.Type   // the type of a machine that Define has registered, or else nil
+	create  func() Machine // likewise, its constructor
 }
 
-var machines = map[string]traits{
-	"bank": {restore: restoreBank, readOnly: bankReadOnly, keys: bankKeys, tied: true, hasRead: true},
-	"kv": {restore: restoreKV, readOnly: kvReadOnly, keys: kvKeys, valueAccesses: kvValueAccesses, infer: orderFamilies,
-		hasRead: true},
+// machines has the models by name.
+var machines = predefinedMachines()
 
-	"register":        storeTraits(oneValue),
-	"cas-register":    storeTraits(oneValue),
-	"store":           storeTraits(byKey),
-	"transactions":    storeTraits(inTransactions),
-	"counter":         storeTraits(oneValue),
-	"set":             storeTraits(oneValue),
-	"queue":           storeTraits(oneValue),
-	"unordered-queue": storeTraits(byElement),
-	"bag":             storeTraits(inBag),
-	"mutex": {restore: func(s string) (state, error) { return restoreStore(lock, s) },
-		readOnly: func(string) bool { return false }, knows: lock.knows, hasResults: true},
-	"accounts":       accountsTraits(false),
-	"accounts-debts": accountsTraits(true),
-}
-
-func accountsTraits(debts bool) traits {
-	return traits{restore: func(s string) (state, error) { return restoreAccounts(s, debts) },
-		readOnly: func(input string) bool { return input == "read" }, knows: knowsTransfer, hasResults: true}
-}
-
-func storeTraits(l layout) traits {
-	t := traits{restore: func(s string) (state, error) { return restoreStore(l, s) },
-		readOnly: l.readOnly, knows: l.knows, valueAccesses: l.valueAccesses, infer: l.infer, tied: l == inTransactions,
-		hasResults: true}
-	if l.keyed() {
-		t.keys = l.keys
+func predefinedMachines() map[string]knownMachine {
+	all := map[string]knownMachine{
+		// A bank is indivisible, because a later transfer may depend on any balance.
+		"bank": {Restore: restoreBank, ReadOnly: bankReadOnly, Keys: bankKeys, SpansKeys: true, IsIndivisible: true,
+			hasRead: true},
+		"kv": {Restore: restoreKV, ReadOnly: kvReadOnly, Keys: kvKeys, ValueAccesses: kvValueAccesses, hasRead: true},
 	}
-	return t
+	for name, model := range datatypes.Models() {
+		all[name] = knownMachine{Model: model}
+	}
+	return all
 }
 
-func traitsOf(machine string) traits {
+// machineNamed returns the zero value for an unknown name.
+func machineNamed(machine string) knownMachine {
 	defined.RLock()
 	defer defined.RUnlock()
 	return machines[machine]
@@ -124,9 +100,9 @@ func traitsOf(machine string) traits {
 var ErrUnknownMachine = errors.New("unknown machine")
 
 // newState restores a machine of the named kind.
-func newState(machine, snapshot string) (state, error) {
-	if t := traitsOf(machine); t.restore != nil {
-		return t.restore(snapshot)
+func newState(machine, snapshot string) (semantics.State, error) {
+	if t := machineNamed(machine); t.Restore != nil {
+		return t.Restore(snapshot)
 	}
 	defined.RLock()
 	defer defined.RUnlock()
@@ -135,15 +111,37 @@ func newState(machine, snapshot string) (state, error) {
 }
 
 func readOnly(machine, input string) bool {
-	t := traitsOf(machine)
-	return t.readOnly != nil && t.readOnly(input) // A history with a Search has no machine.
+	t := machineNamed(machine)
+	return t.ReadOnly != nil && t.ReadOnly(input) // A history with a Search has no machine.
 }
 
 // partitionKey returns the independent part of the state that an operation uses. A bank has one
 // part, since transfers connect accounts. Invalid operations of a store have a part of their own.
 func partitionKey(machine, input string) string {
-	if t := traitsOf(machine); t.keys != nil && !t.tied {
-		return t.keys(input)[0]
+	if t := machineNamed(machine); t.Keys != nil && !t.SpansKeys {
+		return t.Keys(input)[0]
 	}
 	return ""
+}
+
+// restore returns the state before the first operation.
+func (h *History) restore() (semantics.State, error) {
+	text, create := h.Run["machine_version"], machineNamed(h.Machine).create
+	if text == "" || create == nil {
+		return newState(h.Machine, h.Initial)
+	}
+	version, err := strconv.ParseUint(text, 10, 64)
+	if err != nil {
+		return nil, fmt.Errorf("machine_version %.40q is not a number", text)
+	}
+	return restoreDefined(create, version, h.Initial)
+}
+
+// initial is restore for a history that Validate accepted.
+func (h *History) initial() semantics.State {
+	s, err := h.restore()
+	if err != nil {
+		panic(fmt.Sprintf("%s: Validate was not called: %v", h.Where(-1), err))
+	}
+	return s
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/checker/linear/internal/slotless"
 	"multipaxos/internal/testutil/testenv"
 )
 
@@ -214,7 +215,8 @@ func TestCycleImpliesViolation(t *testing.T) {
 			h.Events[a].Output = h.Events[b].Output
 		}
 		p := parse(h)
-		if (&Smallest{Operations: p.operations, initial: p.initial()}).shortestCycle(nil) != nil {
+		whole := slotless.Subhistory{Operations: toSlotless(p.operations), Initial: p.initial()}
+		if whole.ShortestCycle(nil) != nil {
 			cycles++
 			require.Equal(t, Violation, p.bruteForce(Options{KeepPending: true}), dump(h))
 		}

@@ -1,7 +1,5 @@
 package linear
 
-// These tests check that a page draws the operations that its verdict names.
-
 import (
 	"fmt"
 	"html"
@@ -18,6 +16,8 @@ import (
 
 	"multipaxos/internal/testutil/testenv"
 )
+
+// These tests check that a page draws the operations that its verdict names.
 
 var wrongBox = regexp.MustCompile(`\.history-rect'\)\[ *(-?\d+) *\]`)
 

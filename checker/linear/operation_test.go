@@ -101,13 +101,13 @@ decided 3 3 1 put a 3
 return 3 2 2 ok 4`)
 	require.NoError(t, Validate(h))
 	var inputs []string
-	for _, o := range resolve(h.decidedLog(), h.Operations()) {
+	for _, o := range withoutUndecided(h.decidedLog(), h.Operations()) {
 		inputs = append(inputs, o.Input)
 	}
 	require.Equal(t, []string{"put a 1", "put a 4"}, inputs,
 		"put a 2 was not decided; put a 3 came after a later call of its session")
 	h.Events = h.Events[:3]
-	require.Len(t, resolve(h.decidedLog(), h.Operations()), 3, "without a log nothing is settled")
+	require.Len(t, withoutUndecided(h.decidedLog(), h.Operations()), 3, "without a log nothing is settled")
 }
 
 func TestRecorderKeepsOneDecisionAndItsContradictions(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/checker/linear/internal/slotless"
 	"multipaxos/impl/bank"
 )
 
@@ -15,10 +16,9 @@ func TestSerialsTieDepositsTogether(t *testing.T) {
 	for output, want := range map[string]Verdict{"refused already-paid": Linearizable, "ok 11": Violation} {
 		h := script(t, initialSnapshot("bank", 2),
 			fmt.Sprintf("call 1 1 %s\ncall 2 1 %s\nreturn 2 1 0 %s\nreturn 1 1 0 ok 11", first, second, output))
-		require.Equal(t, want, check(t, h, Options{}).Verdict, output)
-
-		verdict, _ := newFrontier("bank", h.initial(), parse(h).operations, &effort{left: 1000}).run(nil)
-		require.Equal(t, want, verdict, output)
+		report := check(t, h, Options{})
+		require.Equal(t, want, report.Verdict, output)
+		require.Equal(t, byJustInTime, report.Judgements[0].checker, "only this search uses bankKeys")
 	}
 }
 
@@ -26,6 +26,6 @@ func TestReportAbbreviatesSerials(t *testing.T) {
 	head := initialSnapshot("bank", 0)
 	s, err := restoreBank(fmt.Sprintf("%s #%024x #%024x #%024x #%024x a=1", head, 1, 2, 3, 4))
 	require.NoError(t, err)
-	require.Equal(t, fmt.Sprintf("%s #%024x … #%024x a=1", head, 1, 4), formatState(s))
+	require.Equal(t, fmt.Sprintf("%s #%024x … #%024x a=1", head, 1, 4), slotless.FormatState(s))
 	require.Equal(t, "a=1", describeState(s))
 }

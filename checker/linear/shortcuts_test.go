@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/checker/linear/internal/semantics"
 	"multipaxos/impl/bank"
 	"multipaxos/impl/kv"
 	"multipaxos/impl/paxos"
@@ -28,9 +29,9 @@ func TestShortcutsKnowEachWrite(t *testing.T) {
 		require.Contains(t, kvKeys(command), key, "kvKeys omits a key of %q", command)
 		for _, response := range []string{response, ""} {
 			accesses := kvValueAccesses(command, response, response != "")
-			require.True(t, slices.ContainsFunc(accesses, func(x valueAccess) bool {
-				return x.key == key && (x.kind == updateAccess || x.kind == writeAccess && x.value == value ||
-					x.kind == appendAccess && strings.Contains(value, x.value))
+			require.True(t, slices.ContainsFunc(accesses, func(x semantics.ValueAccess) bool {
+				appends := x.Key == key && x.Kind == semantics.AppendAccess && strings.Contains(value, x.Value)
+				return x == semantics.Update(key) || x == semantics.Write(key, value) || appends
 			}), "kvValueAccesses does not say that %q writes %q when the response is %q", command, value, response)
 		}
 	})
@@ -42,13 +43,14 @@ func TestShortcutsKnowEachRead(t *testing.T) {
 	reads := 0
 	forEachCommand(t, kv.New(), "kv 1", func(command, response string, before, _ map[string]string) {
 		key, accesses := kvKeys(command)[0], kvValueAccesses(command, response, true)
-		claimsRead := slices.ContainsFunc(accesses, func(x valueAccess) bool { return x.kind == readAccess })
+		isRead := func(x semantics.ValueAccess) bool { return x.Kind == semantics.ReadAccess }
+		claimsRead := slices.ContainsFunc(accesses, isRead)
 		// A response that differs from that of an empty store depends on the key's value.
 		if claimsRead || response != kv.New().Apply(command) {
 			reads++
 			value := cmp.Or(before[key], absent)
-			updatesKey := func(x valueAccess) bool { return x.kind == updateAccess && x.key == key }
-			require.True(t, slices.Contains(accesses, valueAccess{readAccess, key, value}) ||
+			updatesKey := func(x semantics.ValueAccess) bool { return x.Kind == semantics.UpdateAccess && x.Key == key }
+			require.True(t, slices.Contains(accesses, semantics.Read(key, value)) ||
 				slices.ContainsFunc(accesses, updatesKey),
 				"kvValueAccesses does not say that %q saw %q when the response is %q", command, value, response)
 		}

@@ -13,6 +13,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/checker/internal/optext"
+	"multipaxos/checker/linear/internal/semantics"
+	"multipaxos/checker/linear/internal/slotless"
 )
 
 // validByBruteForce tries every order of the operations up to a response. It returns the responses
@@ -20,8 +22,8 @@ import (
 func validByBruteForce(h *History, end int64) (outputs, states []string) {
 	operations := slices.DeleteFunc(h.Operations(), func(o Operation) bool { return o.Call > end })
 	placed := make([]bool, len(operations))
-	var try func(s, before state, response string)
-	try = func(s, before state, response string) {
+	var try func(s, before semantics.State, response string)
+	try = func(s, before semantics.State, response string) {
 		deadline := int64(Infinity) // the first response of an operation that is not placed
 		for i, o := range operations {
 			if !placed[i] {
@@ -29,14 +31,14 @@ func validByBruteForce(h *History, end int64) (outputs, states []string) {
 			}
 		}
 		if deadline > end {
-			outputs, states = append(outputs, response), append(states, formatState(before))
+			outputs, states = append(outputs, response), append(states, slotless.FormatState(before))
 			return
 		}
 		for i, o := range operations {
 			if placed[i] || o.Call > deadline {
 				continue
 			}
-			next := s.clone()
+			next := s.Clone()
 			output := next.Apply(o.Input)
 			placed[i] = true
 			if o.Return == end {
@@ -115,7 +117,7 @@ func (c tally) requireExactList(t *testing.T, h *History) {
 	outputs, states := validByBruteForce(h, bad.Event)
 	require.False(t, bad.IsPartial, "%v\n%s", report, dump(h))
 	require.ElementsMatch(t, outputs, bad.Responses, "%v\n%s", report, dump(h))
-	if bad.states != nil && traitsOf(h.Machine).keys == nil {
+	if bad.states != nil && machineNamed(h.Machine).Keys == nil {
 		require.Equal(t, states, bad.states, "%v\n%s", report, dump(h))
 	}
 
@@ -161,7 +163,7 @@ func TestUnansweredWriteMayHaveTakenEffectLongAgo(t *testing.T) {
 	}
 	do("[w x 1] [w y 0]", "ok")
 	r.Client("").Call("[w x 9] [w y 9]")
-	for range 2 * contextSize {
+	for range 2 * slotless.ContextSize {
 		do("[w y 2]", "ok")
 	}
 	do("[r x] [r y]", "nil 2")
@@ -220,5 +222,5 @@ func TestReportCountsKeysAndGroups(t *testing.T) {
 	} {
 		assert.Contains(t, check(t, inSequence("transactions", "nil", operations...), Options{}).String(), want)
 	}
-	assert.Equal(t, "a=1 b=2", formatState(inSequence("transactions", "nil [a 1] [b 2]").initial()))
+	assert.Equal(t, "a=1 b=2", slotless.FormatState(inSequence("transactions", "nil [a 1] [b 2]").initial()))
 }

@@ -2,6 +2,7 @@ package linear
 
 import (
 	"bytes"
+	"html"
 	"html/template"
 	"io"
 	"slices"
@@ -10,16 +11,22 @@ import (
 	"github.com/anishathalye/porcupine"
 
 	"multipaxos/checker/linear/figure"
+	"multipaxos/checker/linear/internal/work"
 	"multipaxos/internal/text/textfile"
 )
 
-// drawn is the number of executed slots in a visualization, which fills a few screens.
-const (
-	drawn        = 24
-	drawnTimeout = 2 * time.Second
-)
+// This file writes the HTML page of a history. Porcupine draws a row for each client, a box for
+// each operation, and the order that its search has found. [Draw] prepares that drawing in these
+// steps:
+//
+//   - Select an excerpt, because a whole history is too long to draw (selection.go).
+//   - Give each client a row, and each box a label (labels.go).
+//   - Have Porcupine search the excerpt, and mark the response that the report blames (blame.go).
+//   - Add rows for leaders, faults and decisions (annotate.go).
+//   - Put a banner with the verdict above the drawing (banner.go).
 
-// A Story describes the run in the banner above a visualization.
+// A Story is what the caller knows about a run beyond its history, such as why the run failed. The
+// banner above the drawing shows it. All fields are optional.
 type Story struct {
 	Failure string        // Failure is the violated property, if any.
 	Cause   string        // Cause lists what led to the failure, one finding per line.
@@ -35,6 +42,14 @@ type Story struct {
 	Figure *figure.Figure
 }
 
+// stuckCall returns the index of the event of a call that never ends, if the story has one.
+func (s Story) stuckCall() (event int64, ok bool) {
+	if s.Figure == nil || s.Figure.Stuck == nil {
+		return 0, false
+	}
+	return s.Figure.Stuck.Start / figure.Scale, true
+}
+
 // Visualize is Draw without a Story.
 func Visualize(h *History, report *Report, path string) error { return Draw(h, report, Story{}, path) }
 
@@ -42,210 +57,89 @@ func Visualize(h *History, report *Report, path string) error { return Draw(h, r
 // first ones, as a self-contained HTML file. It always draws the operations that the report names.
 // Rows below the clients show leaders, crashes, partitions, decided slots and notes.
 func Draw(h *History, report *Report, story Story, path string) error {
-	w := h.windowToDraw(report, story.At)
-	for _, o := range report.named() {
-		w.include(o)
-	}
-	first, last := w.bounds()
-	if f := story.Figure; f != nil && f.Stuck != nil {
-		call := f.Stuck.Start / figure.Scale
-		if report.Counterexample == nil {
-			w = h.windowBefore(call)
-			first, last = w.bounds()
-		}
-		last = max(last, min(call+drawn, int64(len(h.Events))))
-	}
-	m := model(w.initial)
-	if w.initial == nil {
-		m = orderModel(report.placed)
-	}
-	m = h.withLabels(m, w, report.Smallest)
-	operations, clients := h.rows(w, last, report)
-	annotations := append(h.violationMarker(report, first, last), h.annotations(first, last)...)
+	shown := h.selectForDrawing(report, story)
+	boxes, clients := h.layOut(shown, report)
+	annotations := append(h.violationMarker(report, shown.left, shown.right), h.annotations(shown.left, shown.right)...)
 	if story.Figure != nil {
-		stretch(operations, annotations)
-		annotations = withFigure(annotations, story.Figure, first*figure.Scale, last*figure.Scale)
+		toMoments(boxes, annotations)
+		annotations = withFigure(annotations, story.Figure, shown.left*figure.Scale, shown.right*figure.Scale)
 	}
-	parts := partition(operations)
-	info := searchToDraw(m, w, parts, report)
+
+	model, parts := h.modelToDraw(shown.excerpt, report), partitionByKey(boxes)
+	info := searchToDraw(model, parts, newBudget(report.limit, shown.operations))
+	report.markBlamed(&info, parts)
 	info.AddAnnotations(annotations)
 	var drawing bytes.Buffer
-	if err := porcupine.Visualize(m, info, &drawing); err != nil {
+	if err := porcupine.Visualize(model, info, &drawing); err != nil {
 		return err
 	}
-	return textfile.WriteWith(path, func(out io.Writer) error {
-		return frame(out, drawing.String(), banner{Story: story, Report: report, Window: w, Clients: clients,
-			Boxes: len(operations), WrongBox: slices.IndexFunc(slices.Concat(parts...), report.blames)})
-	})
+
+	b := banner{Story: story, Report: report, Excerpt: shown.excerpt, Clients: clients, Boxes: len(boxes),
+		WrongBox: slices.IndexFunc(slices.Concat(parts...), report.blames)}
+	return textfile.WriteWith(path, func(out io.Writer) error { return writePage(out, drawing.String(), b) })
 }
 
 // visibleRows is the number of clients that fit on the first screen, below the banner.
 const visibleRows = 8
 
-// rows returns the window's operations, and the client of each row.
-func (h *History) rows(w window, end int64, r *Report) ([]porcupine.Operation, []uint64) {
-	operations := porcupineOperations(h.Machine, slices.Clone(w.operations), r.named()...)
-	var clients []uint64
-	for i := range operations {
-		operations[i].Return = min(operations[i].Return, end) // A pending operation ends at the right edge.
-		if operations[i].ClientId == len(clients) {
-			clients = append(clients, operations[i].Metadata.(*Operation).Client)
+// layOut returns a box for each operation, and the client of each row. Porcupine calls the row of a
+// box its ClientId.
+func (h *History) layOut(shown selection, report *Report) (boxes []porcupine.Operation, clients []uint64) {
+	boxes = porcupineOperations(h.Machine, slices.Clone(shown.operations), report.blamedOperations()...)
+	for i := range boxes {
+		boxes[i].Return = min(boxes[i].Return, shown.right) // A pending operation ends at the right edge.
+		if isNewRow := boxes[i].ClientId == len(clients); isNewRow {
+			clients = append(clients, boxes[i].Metadata.(*Operation).Client)
 		}
 	}
-
-	if i := slices.IndexFunc(operations, r.blames); i >= 0 && operations[i].ClientId >= visibleRows {
-		row := operations[i].ClientId
-		clients[0], clients[row] = clients[row], clients[0]
-		for i := range operations {
-			if o := &operations[i]; o.ClientId == 0 || o.ClientId == row {
-				o.ClientId = row - o.ClientId
-			}
-		}
+	if i := slices.IndexFunc(boxes, report.blames); i >= 0 && boxes[i].ClientId >= visibleRows {
+		swapWithTopRow(boxes, clients, boxes[i].ClientId) // The wrong response must be on the first screen.
 	}
-	return operations, clients
+	return boxes, clients
 }
 
-// searchToDraw runs Porcupine on the partitions of a window.
-func searchToDraw(m porcupine.Model, w window, parts [][]porcupine.Operation, r *Report) porcupine.LinearizationInfo {
-	b := newBudget(r.limit, w.operations)
+func swapWithTopRow(boxes []porcupine.Operation, clients []uint64, row int) {
+	clients[0], clients[row] = clients[row], clients[0]
+	for i := range boxes {
+		switch box := &boxes[i]; box.ClientId {
+		case 0:
+			box.ClientId = row
+		case row:
+			box.ClientId = 0
+		}
+	}
+}
+
+// modelToDraw returns the model with which Porcupine orders and labels an excerpt. If the state
+// before the excerpt is unknown, no search is possible, and only the order of a [Search] is shown.
+func (h *History) modelToDraw(e excerpt, report *Report) porcupine.Model {
+	if e.initial == nil {
+		return h.withLabels(fixedOrderModel(report.ownOrder), e, report.Smallest)
+	}
+	return h.withLabels(porcupineModel(e.initial), e, report.Smallest)
+}
+
+// fixedOrderModel accepts only the given order, so that Porcupine draws it. Its state is the number
+// of operations that have taken effect.
+func fixedOrderModel(order []Placement) porcupine.Model {
+	return porcupine.Model{
+		Init: func() any { return 0 },
+		Step: func(current, input, _ any) (bool, any) {
+			n := current.(int)
+			return n < len(order) && order[n].Call == input.(*porcupineInput).Call, n + 1
+		},
+		DescribeState: func(current any) string { return html.EscapeString(order[current.(int)-1].State) },
+	}
+}
+
+// searchToDraw runs Porcupine on the partitions of an excerpt, and returns the orders that it
+// found.
+func searchToDraw(m porcupine.Model, parts [][]porcupine.Operation, b *work.Budget) porcupine.LinearizationInfo {
+	const timeout = 2 * time.Second
 	for _, part := range parts {
-		limit(part, drawnTimeout, b)
+		shareAllowance(part, timeout, b)
 	}
 	m.Partition = func([]porcupine.Operation) [][]porcupine.Operation { return parts }
 	_, info := porcupine.CheckOperationsVerbose(m, slices.Concat(parts...), 0)
-
-	orders := info.PartialLinearizations() // shares its memory with info
-	for i, part := range parts {
-		blamed := slices.IndexFunc(part, r.blames)
-		orders[i] = blameFirst(orders[i], blamed, len(part))
-	}
 	return info
-}
-
-// named returns the operations of the counterexample: the wrong one, and the one it contradicts.
-func (r *Report) named() (operations []Operation) {
-	bad := r.Counterexample
-	if bad == nil || bad.Event < 0 { // A Search may blame something that is not in the history.
-		return nil
-	}
-	for _, o := range []*Operation{bad.Operation, bad.Other} {
-		if o != nil {
-			operations = append(operations, *o)
-		}
-	}
-	return operations
-}
-
-// blames reports whether an operation is the counterexample.
-func (r *Report) blames(o porcupine.Operation) bool {
-	bad := r.Counterexample
-	return bad != nil && bad.Operation != nil && bad.Operation.Call == o.Metadata.(*Operation).Call
-}
-
-// blameFirst arranges the partial linearizations of n operations so that the page opens on one that
-// cannot place the blamed operation. If two responses contradict each other, either could be marked
-// as invalid, and the mark must agree with the headline.
-func blameFirst(orders [][]int, blamed, n int) [][]int {
-	if len(orders) == 0 || len(orders[0]) == n {
-		return orders // the responses alone may be linearizable, although the slots are wrong
-	}
-	beforeBlamed := func(order []int) []int {
-		if i := slices.Index(order, blamed); i >= 0 {
-			return order[:i]
-		}
-		return order
-	}
-	slices.SortFunc(orders, slices.Compare) // Porcupine lists them in random order
-	longerFirst := func(a, b []int) int { return len(b) - len(a) }
-	first := beforeBlamed(slices.MinFunc(orders, func(a, b []int) int {
-		return longerFirst(beforeBlamed(a), beforeBlamed(b))
-	}))
-
-	// Porcupine would move a longer one to the front.
-	orders = slices.DeleteFunc(orders, func(o []int) bool { return len(o) > len(first) || slices.Equal(o, first) })
-	slices.SortStableFunc(orders, longerFirst)
-	return slices.Insert(orders, 0, first)
-}
-
-func (h *History) windowToDraw(report *Report, at time.Duration) window {
-	if s := report.Smallest; s != nil {
-		return window{initial: s.initial, operations: s.Operations}
-	}
-	if report.neighborhood != nil {
-		return window{operations: report.neighborhood}
-	}
-	p := parse(h)
-	if h.Search != nil {
-		return p.searchedWindow(report)
-	}
-	// A window of slots lacks reads and open calls, so a short history without a log is drawn whole.
-	// The search for its order is exponential in the number of calls that are open at once.
-	if report.Slots == 0 && len(p.operations) <= drawn && widthWithPending(p.operations) <= visibleRows {
-		return window{initial: p.initial(), operations: p.operations}
-	}
-	if bad := report.Counterexample; bad != nil {
-		return p.around(bad.Slot, drawn*3/4, drawn/4, bad.Operation)
-	}
-	if reads := p.readsAnsweredAt(at); at != 0 && len(reads) > 0 {
-		// A stale read may break a rule of the protocol, although an order explains its response.
-		w := p.around(reads[0].Before, drawn*3/4, drawn/4, nil)
-		for _, o := range reads[:min(len(reads), drawn)] {
-			w.include(o)
-		}
-		return w
-	}
-	w := p.around(h.decidedBy(at), drawn*3/4, drawn/4, nil)
-	if at == 0 {
-		w = p.around(0, 0, drawn, nil)
-	}
-	if len(w.operations) == 0 { // Nothing was executed, so show the calls.
-		w.operations = p.operations[:min(len(p.operations), drawn)]
-	}
-	return w
-}
-
-// readsAnsweredAt returns the reads that bypassed the log, and got their responses at a time.
-func (p *parsed) readsAnsweredAt(at time.Duration) (reads []Operation) {
-	for _, o := range p.operations {
-		if o.Before != 0 && p.Events[o.Return].Time == at {
-			reads = append(reads, o)
-		}
-	}
-	return reads
-}
-
-// windowBefore returns the last operations before a call that never ends. They are few, so that the
-// row of that call is on the first screen.
-func (h *History) windowBefore(call int64) window {
-	const slots = visibleRows / 2
-	p := parse(h)
-	w := p.around(h.decidedBy(h.Events[call].Time), slots-1, 1, nil)
-	if len(w.operations) == 0 {
-		w.operations = slices.DeleteFunc(p.operations, func(o Operation) bool { return o.Call != call })
-	}
-	return w
-}
-
-// decidedBy returns the highest slot decided by a time. Without a log, the responses tell.
-func (h *History) decidedBy(at time.Duration) (slot uint64) {
-	for i := range h.Events {
-		if e := &h.Events[i]; (e.Kind == Decided || e.Kind == Return) && e.Time <= at {
-			slot = max(slot, e.Slot)
-		}
-	}
-	return slot
-}
-
-// bounds returns the position of the first call, and the one after the last event.
-func (w window) bounds() (first, last int64) {
-	first = Infinity
-	for i := range w.operations {
-		o := &w.operations[i]
-		first = min(first, o.Call)
-		last = max(last, o.Call+1)
-		if !o.Pending() {
-			last = max(last, o.Return+1)
-		}
-	}
-	return min(first, last), last
 }

@@ -68,8 +68,8 @@ func TestVisualizeShowsTheCounterexample(t *testing.T) {
 			tags[strings.TrimRight(a.Tag, "N123")]++
 		}
 		require.Len(t, bad, 1)
-		require.Greater(t, operations, drawn/2)
-		require.LessOrEqual(t, operations, drawn+1)
+		require.Greater(t, operations, drawnSlots/2)
+		require.LessOrEqual(t, operations, drawnSlots+1)
 		for _, tag := range []string{rowWrong, rowLeader, rowCrash, rowDecided} {
 			require.Positive(t, tags[tag], "%q: %v", tag, tags)
 		}
@@ -106,7 +106,7 @@ func TestVisualizeShowsTheBeginningOfAGoodHistory(t *testing.T) {
 	html := draw(t, h)
 	drawing := drawingData(t, html)
 	require.Len(t, drawing.Partitions, 1)
-	require.Greater(t, len(drawing.Partitions[0].History), drawn/2)
+	require.Greater(t, len(drawing.Partitions[0].History), drawnSlots/2)
 	for _, want := range []string{"<h1>passed</h1>", "The history alone: linearizable", `"c1"`,
 		"Copyright (c) Anish Athalye"} {
 		require.True(t, strings.Contains(html, want), want)
@@ -134,7 +134,7 @@ func TestVisualizeNamesViolatedProperty(t *testing.T) {
 		"slots %d-%d of %d", &first, &last, &all)
 	require.NoError(t, err)
 	require.Equal(t, h.decidedBy(end), all)
-	require.Greater(t, first+2*drawn, all)
+	require.Greater(t, first+2*drawnSlots, all)
 }
 
 func TestVisualizeEscapesAndDrawsWhatIsPending(t *testing.T) {

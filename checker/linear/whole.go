@@ -9,11 +9,17 @@ import (
 
 	"github.com/anishathalye/porcupine"
 
+	"multipaxos/checker/linear/internal/semantics"
+	"multipaxos/checker/linear/internal/slotless"
+	"multipaxos/checker/linear/internal/work"
 	"multipaxos/checker/linear/linearize"
 )
 
 // Porcupine is the only checker here that others have written, so it sees all of a cluster's
-// history. It searches by itself first. If that takes too many steps, it checks the slots' order.
+// history, even if another checker has a verdict. It first searches for an order by itself. If that
+// takes too many steps, it only confirms the order of the slots, which takes linear time.
+//
+// For a history without slots, [Options.CrossCheck] asks for such a second opinion.
 
 // Porcupine returns Porcupine's judgement of the whole history. The verdict is Unknown if Porcupine
 // gave up, or did not run.
@@ -45,7 +51,7 @@ const stepsPerOperation = 100
 
 // checkWhole adds Porcupine's judgement of a history with slots. It returns Unknown if Porcupine has
 // only rejected the slots' order, since another order may exist.
-func (r *Report) checkWhole(p *parsed, options Options, certificate Verdict) Verdict {
+func (r *Report) checkWhole(p *parsedHistory, options Options, certificate Verdict) Verdict {
 	start := time.Now()
 	if v := r.searchWhole(p, options, certificate); v != Unknown {
 		r.add(byPorcupine, start, r.ofWhole(v, searchComments[v]))
@@ -65,18 +71,19 @@ func (r *Report) checkWhole(p *parsed, options Options, certificate Verdict) Ver
 	return Unknown
 }
 
-func (r *Report) searchWhole(p *parsed, options Options, certificate Verdict) Verdict {
+// searchWhole has Porcupine look for an order by itself, unless the options exclude the history.
+func (r *Report) searchWhole(p *parsedHistory, options Options, certificate Verdict) Verdict {
 	exceeds := func(size, limit int) bool { return limit != 0 && size > limit }
 	tooLarge := exceeds(r.Operations, options.MaxPartitioned)
 	if p.Machine == "bank" {
 		tooLarge = exceeds(r.Operations, options.MaxSearch) || exceeds(r.Width, options.MaxWidth) ||
-			exceeds(r.open, options.MaxOpen)
+			exceeds(r.openAtOnce, options.MaxOpen)
 	}
 	if tooLarge {
 		return Unknown
 	}
 
-	steps := stepsIn(options.Timeout) / stepCost
+	steps := work.StepsIn(options.Timeout) / stepCost
 	const leastOperations = 200 // A short history may be as wide as a long one.
 	few := min(steps, stepsPerOperation*max(r.Operations, leastOperations))
 	operations := p.operationsToOrder(options)
@@ -96,18 +103,18 @@ func (r *Report) searchWhole(p *parsed, options Options, certificate Verdict) Ve
 // searchAll has Porcupine search each partition, with its share of the steps. Until one search has
 // given up, each may take perKey steps if that is more. It also returns the number of operations
 // that Porcupine has not put in order.
-func (p *parsed) searchAll(operations []Operation, steps, perKey int, options Options) (
+func (p *parsedHistory) searchAll(operations []Operation, steps, perKey int, options Options) (
 	v Verdict, unordered int, outOfMemory bool) {
-	m := model(p.initial())
-	for _, part := range partition(porcupineOperations(p.Machine, operations)) {
-		left := limit(part, math.MaxInt64, options.budget)
+	m := porcupineModel(p.initial())
+	for _, part := range partitionByKey(porcupineOperations(p.Machine, operations)) {
+		left := shareAllowance(part, math.MaxInt64, options.budget)
 		share := int(float64(steps) * float64(len(part)) / float64(len(operations)))
 		if unordered == 0 {
 			share = max(share, perKey)
 		}
 		result, ordered := linearize.Search(m, part, linearize.Limits{Steps: share, StateBytes: stateBytes,
 			OutOfMemory: func() { outOfMemory = true }})
-		if result == porcupine.Illegal && !left.exhausted() {
+		if result == porcupine.Illegal && !left.Exhausted() {
 			return Violation, 0, false
 		}
 		unordered += len(part) - ordered
@@ -122,11 +129,11 @@ func (p *parsed) searchAll(operations []Operation, steps, perKey int, options Op
 // leaves out a bank's serials, because successive states share nearly all of them.
 func stateBytes(s any) int {
 	const overhead = 3
-	return overhead * len(entriesOf(s.(state)))
+	return overhead * len(entriesOf(s.(semantics.State)))
 }
 
 // confirm reports whether Porcupine accepts the operations in the order of their slots.
-func (p *parsed) confirm() bool {
+func (p *parsedHistory) confirm() bool {
 	sessions, slots := newSessions(p.operations), map[*Operation]uint64{}
 	for _, s := range p.executed() {
 		if o := sessions[s.client].find(p.operations, s.seq); o != nil && o.Pending() {
@@ -150,23 +157,24 @@ func (p *parsed) confirm() bool {
 		Init: func() any { return p.initial() },
 		Step: func(s, input, _ any) (bool, any) {
 			o := input.(*Operation)
-			if m, ok := s.(*modelState); ok {
+			if m, ok := s.(*builtinState); ok {
 				return m.step(o)
 			}
-			return respond(s.(state), o, false) == o.Output || o.Pending(), s
+			return respond(s.(semantics.State), o, false) == o.Output || o.Pending(), s
 		},
 	}, order)
 }
 
 // crossCheck adds Porcupine's judgement of a history without slots, which other methods have judged.
-func (r *Report) crossCheck(p *parsed, options Options) {
+func (r *Report) crossCheck(p *parsedHistory, options Options) {
 	if r.Answered == 0 || r.Porcupine().Verdict != Unknown {
 		return
 	}
 	start := time.Now()
 	options.budget = newBudget(r.limit, p.operations)
-	operations, _ := relevant(p.Machine, p.operations, options.budget)
-	steps := max(stepsIn(options.Timeout)/stepCost, stepsPerOperation*len(operations))
+	relevant, _ := slotless.Relevant(p.model(), toSlotless(p.operations), options.budget)
+	operations := p.fromSlotless(relevant)
+	steps := max(work.StepsIn(options.Timeout)/stepCost, stepsPerOperation*len(operations))
 	v, unordered, outOfMemory := p.searchAll(operations, steps, 0, options)
 	j := r.ofWhole(v, searchComments[v])
 	switch {

@@ -42,7 +42,7 @@ func TestHotKeyAmongManyKeepsItsVerdict(t *testing.T) {
 }
 
 // readAfterWrite returns a history in which a read returns the value after an unanswered write of 1.
-func readAfterWrite(t *testing.T, machine, value string) *parsed {
+func readAfterWrite(t *testing.T, machine, value string) *parsedHistory {
 	text := "call 1 1 put a 1\ndecided 1 1 1 put a 1\ncall 2 1 get a\nread 2 1 2 ok "
 	h := script(t, "kv 1", text+value)
 	if machine != "kv" {
@@ -59,7 +59,7 @@ func TestPorcupineAloneOnTheSlots(t *testing.T) {
 		for value, want := range map[string]Verdict{"1": Linearizable, "2": Violation} {
 			for _, options := range []Options{{Timeout: time.Second}, {Timeout: 1}, {MaxPartitioned: 1}} {
 				p := readAfterWrite(t, machine, value)
-				r := describe(p)
+				r := newReport(p)
 				r.certify(readAfterWrite(t, machine, "1"))
 				r.decide(Linearizable, r.checkWhole(p, options, Linearizable), Unknown)
 				require.Equal(t, want, r.Verdict, "%v", r)

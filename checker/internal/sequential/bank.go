@@ -136,7 +136,7 @@ func ParseBank(command string) (c BankCommand, malformed string) {
 	switch {
 	case count != wantCount || words[count-1] == "":
 		return BankCommand{}, "wrong-field-count"
-	case !isName(c.Account) || c.Verb == "transfer" && !isName(c.Destination):
+	case !isName(c.Account), c.Verb == "transfer" && !isName(c.Destination):
 		return BankCommand{}, "bad-account"
 	case !isAmount:
 		return BankCommand{}, "bad-amount"

@@ -23,10 +23,10 @@
 //
 // The linearizability checker must also know what a key-value operation reads and writes. In
 // checker/linear/builtin.go, add a new read to kvReadOnly, and describe the operation in
-// kvValueAccesses, both with and without a response. Return a readAccess for a value that the
-// operation read, and a writeAccess for a value that it wrote. If the new value depends on the old
-// value, return an updateAccess. By default, kvValueAccesses takes an unknown refusal to mean that
-// the key was absent.
+// kvValueAccesses, both with and without a response. Return semantics.Read for a value that the
+// operation read, and semantics.Write for a value that it wrote. If the new value depends on the
+// old value, return semantics.Update. By default, kvValueAccesses takes an unknown refusal to mean
+// that the key was absent.
 package sequential
 
 import (

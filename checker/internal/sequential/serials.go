@@ -5,6 +5,10 @@ import (
 	"strings"
 )
 
+// A signed deposit could be replayed, so each has a serial: a number in hexadecimal, which the bank
+// pays only once. The bank cannot remember all serials. Beyond maxSerials it forgets the lowest,
+// and from then on refuses that serial and all lower ones as expired. This file models that memory.
+
 const (
 	serialDigits = 24
 	maxSerials   = 4096
@@ -62,10 +66,11 @@ func parseSerials(words []string) (s *serials, rest []string, err error) {
 	previous := ""
 	for ; len(words) > 0 && strings.HasPrefix(words[0], "#"); words = words[1:] {
 		serial, isExpired := strings.CutPrefix(words[0][1:], "..")
+		isLateExpiry := isExpired && previous != "" // The expired serial must come first.
 		switch {
 		case !isSerial(serial):
 			return nil, nil, fmt.Errorf("%.60q is not #<%d hexadecimal digits>", words[0], serialDigits)
-		case serial <= previous || isExpired && previous != "":
+		case serial <= previous || isLateExpiry:
 			return nil, nil, fmt.Errorf("serials are not sorted: %q follows %q", words[0], previous)
 		case s.count == maxSerials:
 			return nil, nil, fmt.Errorf("more than %d serials", maxSerials)

@@ -8,6 +8,10 @@ import (
 	"sync"
 )
 
+// The bank accepts a deposit only if the teller, who holds the bank's private key, has signed it.
+// This file checks those Ed25519 signatures for the model. Keys and signatures are written in
+// base64url, without padding.
+
 var base64url = base64.RawURLEncoding.Strict()
 
 // decode returns the bytes of a key or signature, or nil unless the text encodes exactly that many.

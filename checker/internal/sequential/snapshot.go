@@ -6,6 +6,10 @@ import (
 	"strings"
 )
 
+// The header of a history has the initial state as a snapshot, in the text that the real machine
+// writes. This file turns such a snapshot into a state of a model, and back. A snapshot begins with
+// the machine's name and the number of its format, and ends with the entries, sorted by name.
+
 // RestoreBank returns the state of a snapshot such as "bank 2 TELLER #SERIAL alice=5 bob=0".
 func RestoreBank(snapshot string) (State, error) {
 	words := strings.Split(snapshot, " ")

@@ -6,7 +6,7 @@ import "html/template"
 
 // A Figure surrounds the drawing. Its writer must have escaped all text in the HTML.
 type Figure struct {
-	Beside, Below template.HTML
+	Beside, Below template.HTML // what stands next to the drawing, and under it
 
 	Leaders   []Bar // one for each time that a node leads, in a row for that node
 	Decisions []Bar // those of a slot that has several, in their order
@@ -18,8 +18,10 @@ type Figure struct {
 // a decision.
 const Scale = 1000
 
-// A Bar lasts from one moment to another. Its texts are plain.
+// A Bar is an annotation in the drawing, which lasts from one moment to another. Its texts are plain.
 type Bar struct {
-	Row, Text, Details string
-	Start, End         int64
+	Row        string // the name of its row
+	Text       string // its label
+	Details    string // its tooltip
+	Start, End int64
 }

@@ -6,6 +6,10 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
+// A search for an order may take exponential time. But a cluster's slots already give an order, and
+// Porcupine can check that one: it gets a model that accepts the operations only in that order, and
+// itself verifies that the order respects real time.
+
 // piece is the number of operations that Porcupine confirms at once. At each step it passes over
 // all that are open, so a larger piece would slow down a wide history.
 const piece = 128

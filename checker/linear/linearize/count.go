@@ -5,9 +5,13 @@ import (
 	"sync/atomic"
 )
 
-
-// A Count adds up the histories that Porcupine has passed. It is safe for concurrent use.
-type Count struct{ operations, searched, confirmed atomic.Int64 }
+// A Count adds up the histories that Porcupine has passed, for the summary of a series of runs. It
+// is safe for concurrent use.
+type Count struct {
+	operations atomic.Int64 // of all those histories
+	searched   atomic.Int64 // the histories for which Porcupine found an order by itself
+	confirmed  atomic.Int64 // the histories for which it only accepted the order of the slots
+}
 
 // Add counts a history, which has passed Confirm if isConfirmation is set, and otherwise Search. A
 // nil Count does nothing.

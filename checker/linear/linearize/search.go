@@ -2,8 +2,8 @@
 //
 // Porcupine stores the set of linearized operations after each step, so its memory grows with the
 // square of a history's length, and its only limit is a timeout. This package hands it a history in
-// pieces, and counts steps, so that a result does not depend on the machine's load. It ignores
-// Model.Partition: the caller passes one partition at a time.
+// windows of consecutive calls, and counts steps, so that a result does not depend on the
+// machine's load. It ignores Model.Partition: the caller passes one partition at a time.
 package linearize
 
 import (
@@ -23,7 +23,6 @@ type Limits struct {
 	// OutOfMemory, if not nil, is called if the search gives up because it cannot hold more.
 	OutOfMemory func()
 }
-
 
 const (
 	// windowSize is the most operations that Porcupine searches at once. It never revises the order
@@ -47,6 +46,7 @@ func Search(model porcupine.Model, operations []porcupine.Operation, limits Limi
 	return searchWindows(model, operations, limits, windowSize)
 }
 
+// searchWindows is Search with windows of the given size.
 func searchWindows(model porcupine.Model, operations []porcupine.Operation, limits Limits, size int) (
 	result porcupine.CheckResult, ordered int) {
 	rest := make([]*porcupine.Operation, len(operations))
@@ -65,7 +65,8 @@ func searchWindows(model porcupine.Model, operations []porcupine.Operation, limi
 		case !ok && !s.exhausted() && ordered == 0:
 			return porcupine.Illegal, 0
 		case !ok || found.length < size/4: // Most operations are open at once.
-			if s.OutOfMemory != nil && s.Steps >= 0 && (ok || s.exhausted()) {
+			isOutOfMemory := s.Steps >= 0 && (ok || s.exhausted())
+			if isOutOfMemory && s.OutOfMemory != nil {
 				s.OutOfMemory()
 			}
 			return porcupine.Unknown, ordered
@@ -94,12 +95,13 @@ type prefix struct {
 	state  any
 }
 
+// A searcher runs Porcupine on one window after another, and estimates the memory that it holds.
 type searcher struct {
 	model porcupine.Model
 	Limits
-	calls      int
+	calls      int // the steps that the model has accepted
 	stateBytes int // the largest sample
-	setBytes   int
+	setBytes   int // the size of Porcupine's set of linearized operations
 	held       int // the states that Porcupine has stored for this window
 }
 
@@ -160,13 +162,19 @@ func (s *searcher) step(p *prefix, o *porcupine.Operation) (bool, any) {
 
 // isKnown compares a new state with a stored one. If they are equal, Porcupine drops the new one.
 func (s *searcher) isKnown(state, stored any) bool {
-	equal := s.model.Equal == nil && state == stored || s.model.Equal != nil && s.model.Equal(state, stored)
+	var equal bool
+	if s.model.Equal != nil {
+		equal = s.model.Equal(state, stored)
+	} else {
+		equal = state == stored
+	}
 	if equal {
 		s.held--
 	}
 	return equal
 }
 
+// step calls whichever step function the model has.
 func step(model *porcupine.Model, state any, o *porcupine.Operation) (bool, any) {
 	if model.Step == nil {
 		return model.StepContext(context.Background(), state, o.Input, o.Output)

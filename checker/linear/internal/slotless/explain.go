@@ -1,0 +1,195 @@
+package slotless
+
+import (
+	"slices"
+	"sort"
+	"time"
+
+	"multipaxos/checker/linear/internal/semantics"
+	"multipaxos/checker/linear/internal/work"
+)
+
+// A verdict of "not linearizable" on a million operations helps nobody. This file finds the first
+// response that no order explains, and reduces the history to a subhistory: a few operations that
+// still are not linearizable, so that a person can verify the violation.
+//
+// The subhistory need not begin with the history. It may begin at a cut, which is an event after
+// which the just-in-time search knows the state for certain.
+
+// Limits of the search for a minimal subhistory.
+const (
+	ContextSize  = 200              // operations before the invalid response at which it starts
+	smallEnough  = 6                // size at which a subhistory is easy to read
+	maxAttempts  = 1000             // subhistories that shrink tries
+	explainTime  = 5 * time.Second  // budget of the whole minimization
+	searchTime   = time.Second / 4  // budget of each search within it
+	conflictTime = time.Second / 10 // budget of the search that verifies an inferred conflict
+)
+
+// A cut is an event of the history after which only one configuration is possible.
+type cut struct {
+	position   int64           // index of the event
+	state      semantics.State // the state after the event
+	operations []Operation     // open operations that have not taken effect
+}
+
+// An Explanation describes the first response that no order explains.
+type Explanation struct {
+	Invalid *Operation // nil if the budget did not suffice to find it
+	Expectation
+	Smallest *Subhistory // proves that the response is invalid; nil if the budget did not suffice
+}
+
+// Explain finds the first invalid response. The search has stopped at the operation with index bad,
+// or bad is -1. That may be another response, because the search took later ones into account.
+//
+// The ignored operations cannot change the verdict, but may allow further responses: see
+// [IgnoredWrites].
+func (c *Checker) Explain(initial semantics.State, operations, ignored []Operation, bad int,
+	b *work.Budget) Explanation {
+	model := c.Model
+	left := b.Allow(work.StepsIn(explainTime))
+	if e, known := explainInferred(model, initial, operations, ignored, left); known {
+		return e
+	}
+	answered := answeredInTime(operations)
+	from, first := 0, len(operations) // the first candidate response, and the first operation open at it
+	if bad >= 0 {
+		from = slices.Index(answered, bad)
+		first = slices.IndexFunc(operations, func(o Operation) bool {
+			return !o.Pending() && o.Return >= operations[bad].Return
+		})
+	}
+
+	// A long history is not searched from its beginning, but from a cut well before the response.
+	far := cut{-1, initial, nil}
+	if bad >= 0 && first > ContextSize {
+		far = lastCut(model, initial, operations, operations[first-ContextSize].Call, b)
+	}
+	before := func(i int) []Operation { return far.after(Prefix(operations, operations[answered[i]].Return)) }
+	at := from + firstOf(len(answered)-from, func(i int) bool {
+		sought, _ := Relevant(model, before(from+i), b)
+		return c.isRefuted(far.state, sought, b)
+	})
+	switch {
+	case at == len(answered) && bad < 0:
+		return Explanation{}
+	case at == len(answered):
+		return Explanation{Invalid: &operations[bad]}
+	}
+	e := Explanation{Invalid: &operations[answered[at]]}
+	sought, _ := Relevant(model, before(at), b)
+	e.Expectation = searchValid(model, initial, far, operations, ignored, e.Invalid.Return, b)
+
+	// If the subhistory is still long, a cut just before the response may give a shorter one.
+	begin := far
+	e.Smallest = shrink(model, sought, far.state, e.Invalid.Return, left)
+	if bad >= 0 && len(e.Smallest.Operations) > smallEnough {
+		near := lastCut(model, initial, operations, operations[first].Call, b)
+		if all := near.after(Prefix(operations, e.Invalid.Return)); c.isRefuted(near.state, all, b) {
+			if other := shrink(model, all, near.state, e.Invalid.Return,
+				left); len(other.Operations) < len(e.Smallest.Operations) {
+				e.Smallest, begin = other, near
+			}
+		}
+	}
+	e.complete(model, begin.state, Prefix(merged(begin.after(operations), ignored), e.Invalid.Return), b)
+	return e
+}
+
+// explainInferred finds the first response that contradicts others, if inference shows a violation.
+func explainInferred(model *semantics.Model, initial semantics.State, operations, ignored []Operation,
+	left *work.Allowance) (
+	e Explanation, known bool) {
+	b := left.Budget
+	if verdict, _ := checkInferred(model, initial, operations, b); verdict != Violation {
+		return e, false
+	}
+	answered := answeredInTime(operations)
+	upTo := func(i int) []Operation {
+		before, _ := Relevant(model, Prefix(operations, operations[answered[i]].Return), b)
+		return before
+	}
+	first := firstOf(len(answered), func(i int) bool {
+		verdict, _ := checkInferred(model, initial, upTo(i), b)
+		return verdict == Violation
+	})
+	if first == len(answered) {
+		return e, false
+	}
+	if first > 0 { // Inference may have missed an earlier violation.
+		earlier := upTo(first - 1)
+		if verdict, _ := checkInferred(model, initial, earlier, b); verdict == Unknown &&
+			isQuicklyRefuted(model, initial, earlier, left) {
+			return e, false
+		}
+	}
+	e.Invalid = &operations[answered[first]]
+	before := upTo(first)
+	verdict, inferred := checkInferred(model, initial, before, b)
+	if verdict != Violation { // The budget is exhausted.
+		return e, true
+	}
+	e.Smallest = shrink(model, inferred.conflict, inferred.initial, e.Invalid.Return, left)
+	candidates := Prefix(merged(operations, ignored), e.Invalid.Return)
+	e.Expectation = inferValid(model, initial, candidates, *e.Invalid, b)
+	e.complete(model, initial, candidates, b)
+	return e, true
+}
+
+// firstOf returns the lowest index below n for which a monotonic predicate holds, or n. It tries
+// low indices first, because short prefixes are faster to check.
+func firstOf(n int, holds func(i int) bool) int {
+	from, to := 0, 1
+	for ; to < n && !holds(to-1); to *= 2 {
+		from = to
+	}
+	to = min(to, n)
+	return from + sort.Search(to-from, func(i int) bool { return holds(from + i) })
+}
+
+// isRefuted reports whether the operations can be shown to be non-linearizable within a budget.
+func (c *Checker) isRefuted(initial semantics.State, operations []Operation, b *work.Budget) bool {
+	verdict, _ := newJustInTime(c.Model, initial, operations, b.Allow(work.StepsIn(searchTime/2))).run(nil)
+	if verdict == Unknown {
+		verdict = c.Porcupine(initial, operations, searchTime/2, b)
+	}
+	return verdict == Violation
+}
+
+// lastCut returns the last cut before an event.
+func lastCut(model *semantics.Model, initial semantics.State, operations []Operation, before int64,
+	b *work.Budget) cut {
+	last := cut{-1, initial, nil}
+	f := newJustInTime(model, initial, operations, b.Allow(work.StepsIn(searchTime)))
+	f.run(func(position int64) bool {
+		if len(f.now.items) == 1 && position < before {
+			last = f.cut(position)
+		}
+		return position < before
+	})
+	return last
+}
+
+// cut returns the cut at which a search with one configuration stands.
+func (f *justInTime) cut(position int64) cut {
+	c := f.now.items[0]
+	s := cut{position: position, state: f.automaton.states[c.state]}
+	for _, o := range f.open {
+		if !c.done.has(f.bitOf[o]) {
+			s.operations = append(s.operations, f.operations[o])
+		}
+	}
+	return s
+}
+
+// after returns the operations that had not taken effect at the cut.
+func (s cut) after(operations []Operation) []Operation {
+	all := slices.Clone(s.operations)
+	for _, o := range operations {
+		if o.Call > s.position {
+			all = append(all, o)
+		}
+	}
+	return all
+}

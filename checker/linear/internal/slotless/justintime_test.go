@@ -1,0 +1,83 @@
+package slotless
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/checker/linear/internal/work"
+)
+
+// The set must dominate every configuration that was added, and no member may be dominated by an
+// earlier one.
+func TestConfigurationSetDropsDominated(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 1))
+	pending := bitSet{0b1100}
+	dominated := func(x configuration, others []configuration) bool {
+		return slices.ContainsFunc(others, func(y configuration) bool {
+			return y.state == x.state && y.done.minus(pending) == x.done.minus(pending) && y.done.within(x.done)
+		})
+	}
+	largest := 0
+	for range 100 {
+		var c configurations
+		var added []configuration
+		for range 40 {
+			x := configuration{state: random.Int32N(4), done: bitSet{random.Uint64N(16)}}
+			c.add(x, pending)
+			added = append(added, x)
+		}
+		for _, x := range added {
+			require.True(t, dominated(x, c.items), "%v is not dominated by any of %v", x, c.items)
+		}
+		for i, x := range c.items {
+			require.False(t, dominated(x, c.items[:i]), "%v is dominated by an earlier member of %v", x, c.items)
+		}
+		largest = max(largest, len(c.items))
+	}
+	require.Greater(t, largest, 2*few)
+}
+
+// A value reaches a key through another one, so the first transaction shares no key with the read.
+func TestRelatedKeysAreTransitive(t *testing.T) {
+	model, initial := restore(t, "transactions", "0")
+	operations := []Operation{
+		{Input: "[w a 1]", Output: "ok", Call: 0, Return: 9},
+		{Input: "[cas a 1 2] [w b 3]", Output: "ok", Call: 1, Return: 8},
+		{Input: "[r b]", Output: "3", Call: 2, Return: 3},
+	}
+	verdict, at := newJustInTime(model, initial, operations, &work.Allowance{Steps: 1000}).run(nil)
+	require.Equal(t, Linearizable, verdict, "%d", at)
+}
+
+// A search must not retain every state of a long history.
+func TestStateCacheIsBounded(t *testing.T) {
+	model, initial := restore(t, "counter", "0")
+	operations := inSequence(slices.Repeat([]string{"add 1 -> ok"}, 50)...)
+	f := newJustInTime(model, initial, operations, &work.Allowance{Steps: work.StepsIn(time.Minute)})
+	for i := range int32(manySteps) {
+		f.automaton.steps[transition{-1, i}] = result{}
+	}
+	verdict, at := f.run(nil)
+	require.Equal(t, Linearizable, verdict, "%d", at)
+	require.Less(t, len(f.automaton.steps), 1000)
+	require.Less(t, len(f.automaton.states), 1000)
+}
+
+func TestWorkOnLargeStatesIsCharged(t *testing.T) {
+	var operations []Operation
+	for i := range int64(2000) {
+		operations = append(operations, Operation{Input: fmt.Sprint("insert ", i), Output: "ok",
+			Call: 2 * i, Return: 2*i + 1})
+	}
+	model, initial := restore(t, "set", "[]")
+	linear := (accessCost + 1) * len(operations)
+	verdict, _ := checkInferred(model, initial, operations, work.NewBudget(linear, nil))
+	require.Equal(t, Linearizable, verdict, "a replay does not copy the set")
+	verdict, _ = newJustInTime(model, initial, operations, work.NewBudget(3*linear, nil).Allow(1<<30)).run(nil)
+	require.Equal(t, Unknown, verdict, "a search does")
+}

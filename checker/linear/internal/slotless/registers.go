@@ -1,0 +1,149 @@
+package slotless
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"multipaxos/checker/linear/internal/semantics"
+)
+
+// This file orders the operations of a register without a search. If each write has a unique value,
+// every read identifies its write, and must come before the next write. So a write and the reads of
+// its value, which together are called a family, are adjacent in every linearization, and only the
+// families remain to be ordered (Gibbons and Korach, Testing shared memories, 1997).
+
+// A family is a write and the reads of its value. Its members are indices of operations.
+type family struct {
+	write       int   // -1 for the initial value
+	members     []int // the write and the reads, in order of invocation
+	first, last int   // the member that returned first and the one invoked last, or -1
+	end, begin  int64 // the response of first and the call of last: the family spans the time between
+	position    int64 // the time at which the write takes effect
+	version     int64 // orders the writes at one position
+}
+
+// orderFamilies orders a register's operations family by family. It requires plain reads and
+// writes, and a unique value for each write.
+func orderFamilies(model *semantics.Model, initial semantics.State, operations []Operation) inference {
+	families, impossible := groupFamilies(model, initial, operations)
+	if impossible != nil {
+		return inference{conflict: impossible, initial: initial}
+	}
+	if families == nil {
+		return inference{}
+	}
+	for _, f := range families {
+		f.position = min(f.begin, f.end)
+	}
+	a, b := overlap(families)
+	if a == nil {
+		a, b = followVersions(families, recordedVersions(initial, operations))
+	}
+	if a != nil {
+		var some []int
+		for _, f := range []*family{a, b} {
+			some = append(some, f.first, f.last, f.write)
+		}
+		slices.Sort(some)
+		var conflict []Operation
+		for _, i := range slices.Compact(some) {
+			if i >= 0 {
+				conflict = append(conflict, operations[i])
+			}
+		}
+		return inference{conflict: conflict, initial: initial}
+	}
+	slices.SortFunc(families, func(a, b *family) int {
+		return cmp.Or(cmp.Compare(a.position, b.position), cmp.Compare(a.version, b.version))
+	})
+	order := make([]int, 0, len(operations))
+	for _, f := range families {
+		if f.write >= 0 && f.end != Never { // Without a response or a reader, it need not happen.
+			order = append(order, f.write)
+		}
+		for _, i := range f.members {
+			if i != f.write {
+				order = append(order, i)
+			}
+		}
+	}
+	return inference{order: order}
+}
+
+// groupFamilies groups operations by value. If a read returns a value that has not been written
+// yet, it returns that conflict instead.
+func groupFamilies(model *semantics.Model, initial semantics.State,
+	operations []Operation) (all []*family, impossible []Operation) {
+	byValue := map[string]*family{}
+	for i := range operations {
+		o := &operations[i]
+		if model.ReadOnly(o.Input) { // Applying any read yields the initial value.
+			if seen := model.ValueAccesses(o.Input, initial.Apply(o.Input), true); len(seen) == 1 {
+				byValue[seen[0].Value] = &family{write: -1, first: -1, last: -1, end: -1, begin: -1}
+			}
+			break
+		}
+	}
+	all = slices.Collect(maps.Values(byValue))
+	for i := range operations {
+		o := &operations[i]
+		accesses := model.ValueAccesses(o.Input, o.Output, !o.Pending())
+		if len(accesses) != 1 || accesses[0].DependsOnOldValue() {
+			return nil, nil
+		}
+		f := byValue[accesses[0].Value]
+		if f == nil {
+			f = &family{write: -1, end: Never, begin: -1, first: i, last: i}
+			byValue[accesses[0].Value] = f
+			all = append(all, f)
+		}
+		if accesses[0].Kind == semantics.WriteAccess {
+			if f.write >= 0 || f.end < 0 {
+				return nil, nil
+			}
+			f.write = i
+		}
+		f.members = append(f.members, i)
+		if o.Return < f.end {
+			f.first, f.end = i, o.Return
+		}
+		if o.Call > f.begin {
+			f.last, f.begin = i, o.Call
+		}
+	}
+	for _, f := range all {
+		if f.write < 0 && f.end >= 0 {
+			return nil, []Operation{operations[f.first]}
+		}
+		if f.write >= 0 && f.end < operations[f.write].Call {
+			return nil, []Operation{operations[f.first], operations[f.write]}
+		}
+	}
+	return all, nil
+}
+
+// overlap finds two families that would each have to precede the other.
+func overlap(families []*family) (a, b *family) {
+	ends, begins := slices.Clone(families), slices.Clone(families)
+	slices.SortFunc(ends, func(a, b *family) int { return cmp.Compare(a.end, b.end) })
+	slices.SortFunc(begins, func(a, b *family) int { return cmp.Compare(a.begin, b.begin) })
+	var latest, next *family // the two latest to begin among those that must precede b
+	for _, b := range begins {
+		for ; len(ends) > 0 && ends[0].end < b.begin; ends = ends[1:] {
+			if a := ends[0]; latest == nil || a.begin > latest.begin {
+				latest, next = a, latest
+			} else if next == nil || a.begin > next.begin {
+				next = a
+			}
+		}
+		a := latest
+		if a == b {
+			a = next
+		}
+		if a != nil && b.end < a.begin {
+			return a, b
+		}
+	}
+	return nil, nil
+}
