@@ -5,6 +5,7 @@ import (
 	"html"
 	"html/template"
 	"io"
+	"math"
 	"slices"
 	"time"
 
@@ -141,5 +142,10 @@ func searchToDraw(m porcupine.Model, parts [][]porcupine.Operation, b *work.Budg
 	}
 	m.Partition = func([]porcupine.Operation) [][]porcupine.Operation { return parts }
 	_, info := porcupine.CheckOperationsVerbose(m, slices.Concat(parts...), 0)
+
+	// Porcupine replays the orders when it draws them, and panics if the model rejects a step.
+	for _, part := range parts {
+		shareAllowance(part, math.MaxInt64, nil)
+	}
 	return info
 }

@@ -214,3 +214,20 @@ func TestResponsesThatDifferOnlyInSpacesAreQuoted(t *testing.T) {
 	require.NotContains(t, report, "-> ok 1")
 	require.Contains(t, draw(t, h), "got &#34;ok 1 &#34; for “put a 1”; expected &#34;ok 1&#34;.")
 }
+
+// No order of the concurrent writes explains the read, and the search for the drawing gives up
+// before it has tried them all.
+func TestPageIsDrawnAlthoughItsSearchGivesUp(t *testing.T) {
+	const writers = 15
+	var calls, returns strings.Builder
+	for client := 1; client <= writers; client++ {
+		fmt.Fprintf(&calls, "call %d 1 put a %[1]d\n", client)
+		fmt.Fprintf(&returns, "decided %d %[1]d 1 put a %[1]d\nreturn %[1]d 1 %[1]d ok %[1]d\n", client)
+	}
+	h := script(t, "kv 1", calls.String()+returns.String()+"call 16 1 get a\nread 16 1 16 ok 0")
+	path := filepath.Join(t.TempDir(), "history.html")
+	require.NoError(t, Visualize(h, check(t, h, Options{Limit: 1}), path))
+	page, err := os.ReadFile(path)
+	require.NoError(t, err)
+	require.Len(t, drawingData(t, string(page)).Partitions[0].History, writers+1)
+}
