@@ -67,7 +67,7 @@ func (o *Outcome) makeReport(options linear.Options) (err error) {
 func (o *Outcome) confirmViolation(options linear.Options) error {
 	bySlots := o.Report
 	hasOrder := slices.ContainsFunc(bySlots.Judgements, func(j linear.Judgement) bool {
-		return j.Operations == bySlots.Operations && j.Scope == "whole history" && j.Verdict == linear.Linearizable
+		return j.Operations == bySlots.Operations && j.IsWhole && j.Verdict == linear.Linearizable
 	})
 	if hasOrder && !o.Drops(SlotOrder) {
 		o.onlySlotsFail = true
