@@ -115,12 +115,12 @@ func respond(s semantics.State, o *Operation, readOnly bool) string {
 
 // readOnly reports whether the operation leaves the state as it is.
 func (o *Operation) readOnly(machine string) bool {
-	switch t := machineNamed(machine); {
+	switch known := machineNamed(machine); {
 	case o.Before != 0:
 		return true
-	case t.HasOwnQueries && (o.Slot != 0 || o.Pending()):
+	case known.HasOwnQueries && (o.Slot != 0 || o.Pending()):
 		return false // to Apply, a query in the log is a command like any other
 	default:
-		return t.ReadOnly != nil && t.ReadOnly(o.Input)
+		return known.ReadOnly != nil && known.ReadOnly(o.Input)
 	}
 }

@@ -42,12 +42,12 @@ func Define(name string, machine func() Machine) {
 	defined.Lock()
 	defer defined.Unlock()
 	kind := reflect.TypeOf(machine())
-	if t, taken := machines[name]; taken && t.kind != kind {
+	if known, taken := machines[name]; taken && known.kind != kind {
 		panic(fmt.Sprintf("linear: machine %q is already defined", name))
 	}
 	_, hasKeys := machine().(interface{ Key(string) string })
 	_, hasRead := unwrap(machine()).(reader)
-	t := knownMachine{
+	known := knownMachine{
 		kind: kind, create: machine, hasRead: hasRead, HasOwnQueries: hasRead,
 		Restore: func(snapshot string) (semantics.State, error) {
 			return restoreDefined(machine, 0, snapshot)
@@ -58,9 +58,11 @@ func Define(name string, machine func() Machine) {
 		},
 	}
 	if hasKeys {
-		t.Keys = func(input string) []string { return []string{machine().(interface{ Key(string) string }).Key(input)} }
+		known.Keys = func(input string) []string {
+			return []string{machine().(interface{ Key(string) string }).Key(input)}
+		}
 	}
-	machines[name] = t
+	machines[name] = known
 }
 
 var defined sync.RWMutex // guards machines
@@ -101,8 +103,8 @@ var ErrUnknownMachine = errors.New("unknown machine")
 
 // newState restores a machine of the named kind.
 func newState(machine, snapshot string) (semantics.State, error) {
-	if t := machineNamed(machine); t.Restore != nil {
-		return t.Restore(snapshot)
+	if known := machineNamed(machine); known.Restore != nil {
+		return known.Restore(snapshot)
 	}
 	defined.RLock()
 	defer defined.RUnlock()
@@ -111,15 +113,15 @@ func newState(machine, snapshot string) (semantics.State, error) {
 }
 
 func readOnly(machine, input string) bool {
-	t := machineNamed(machine)
-	return t.ReadOnly != nil && t.ReadOnly(input) // A history with a Search has no machine.
+	known := machineNamed(machine)
+	return known.ReadOnly != nil && known.ReadOnly(input) // A history with a Search has no machine.
 }
 
 // partitionKey returns the independent part of the state that an operation uses. A bank has one
 // part, since transfers connect accounts. Invalid operations of a store have a part of their own.
 func partitionKey(machine, input string) string {
-	if t := machineNamed(machine); t.Keys != nil && !t.SpansKeys {
-		return t.Keys(input)[0]
+	if known := machineNamed(machine); known.Keys != nil && !known.SpansKeys {
+		return known.Keys(input)[0]
 	}
 	return ""
 }

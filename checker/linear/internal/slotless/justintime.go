@@ -31,12 +31,12 @@ type justInTime struct {
 	open           []int32              // operations that were invoked, and may still take effect
 	now            configurations       // those that explain the responses so far
 	next           configurations       // those that also explain the response that is being processed
-	work           configurations       // those in which the operation of that response has yet to take effect
+	waiting        configurations       // those in which the operation of that response has yet to take effect
 	allowance      *work.Allowance      // remaining steps
 	progress       func(operations int) // called with the number read since the last call; may be nil
 	liveness       *keyLiveness         // nil unless the model has transactions
 	counter        *risingCounter       // nil unless the operations only read and increment a counter
-	versions       []int64              // the result of recordedVersions; may be nil
+	versions       []int64              // by operation: the version that it returned; see versions.go
 	wildcard       *wildcard            // nil unless the search is for the valid responses of an operation
 
 	// An optimistic search applies operations without a response only when it has to, and then as
@@ -44,6 +44,7 @@ type justInTime struct {
 	optimistic bool
 }
 
+// progressEvery is the number of responses between two reports of progress.
 const progressEvery = 1 << 12
 
 // These limits bound the memory of the just-in-time search.
@@ -52,7 +53,7 @@ const (
 	maxStateBytes     = 256 << 20
 )
 
-// A bitSet is a bit set of open operations.
+// A bitSet is a set of open operations, each of which has one bit.
 type bitSet [4]uint64
 
 func (s bitSet) has(i uint8) bool { return s[i/64]>>(i%64)&1 == 1 }
@@ -69,12 +70,12 @@ func (s bitSet) minus(other bitSet) bitSet {
 func (s bitSet) within(other bitSet) bool { return s.minus(other) == bitSet{} }
 
 // take removes and returns the lowest bit, if there is one.
-func (s *bitSet) take() (place uint8, ok bool) {
+func (s *bitSet) take() (bit uint8, ok bool) {
 	for i, w := range s {
 		if w != 0 {
-			place = uint8(i*64 + bits.TrailingZeros64(w))
-			s.drop(place)
-			return place, true
+			bit = uint8(i*64 + bits.TrailingZeros64(w))
+			s.drop(bit)
+			return bit, true
 		}
 	}
 	return 0, false
@@ -83,10 +84,11 @@ func (s *bitSet) take() (place uint8, ok bool) {
 // A configuration is one way in which the system may have behaved so far.
 type configuration struct {
 	state    int32  // index in the automaton
-	wildcard int32  // the effect of the wildcard, or 0 if it has had none
+	wildcard int32  // names the response of the search's wildcard, or is 0 until that takes effect
 	done     bitSet // open operations that have taken effect
 }
 
+// ignoring returns the configuration without the pending operations that have taken effect.
 func (c configuration) ignoring(pending bitSet) configuration {
 	c.done = c.done.minus(pending)
 	return c
@@ -105,6 +107,7 @@ const few = 8
 
 func (c *configurations) reset() { c.items, c.index = c.items[:0], nil }
 
+// add adds a configuration, unless a member dominates it.
 func (c *configurations) add(x configuration, pending bitSet) {
 	if len(c.items) < few {
 		for _, y := range c.items {
@@ -202,14 +205,14 @@ func (f *justInTime) run(observe func(position int64) (more bool)) (Verdict, int
 
 // call opens an operation. It reports false if too many operations are open.
 func (f *justInTime) call(o int32) bool {
-	place, ok := f.free.take()
+	bit, ok := f.free.take()
 	if !ok {
 		return false
 	}
-	f.bitOf[o] = place
+	f.bitOf[o] = bit
 	f.open = append(f.open, o)
 	if f.operations[o].Pending() {
-		f.pending.put(place)
+		f.pending.put(bit)
 	}
 	if f.changesNothing[o] {
 		for i := range f.now.items {
@@ -264,14 +267,14 @@ func (f *justInTime) explore(o int32, candidates []int32, enough int) bool {
 	if !f.allowance.Budget.Spend(len(f.now.items)) {
 		return false
 	}
-	place := f.bitOf[o]
+	bit := f.bitOf[o]
 	f.next.reset()
-	f.work.reset()
+	f.waiting.reset()
 	for _, c := range f.now.items {
-		f.classify(c, place)
+		f.classify(c, bit)
 	}
-	for i := 0; i < len(f.work.items) && len(f.next.items) < enough; i++ {
-		c := f.work.items[i]
+	for i := 0; i < len(f.waiting.items) && len(f.next.items) < enough; i++ {
+		c := f.waiting.items[i]
 		cost := 1 + len(candidates)*(1+semantics.CopiedKeys(f.automaton.states[c.state])/8)
 		if i+len(f.next.items) > maxConfigurations || f.automaton.bytes > maxStateBytes || !f.allowance.Spend(cost) {
 			return false
@@ -282,12 +285,12 @@ func (f *justInTime) explore(o int32, candidates []int32, enough int) bool {
 				continue
 			}
 			if after, ok := f.apply(c, p); ok {
-				f.classify(after, place)
+				f.classify(after, bit)
 			}
 		}
 		const comparisonsPerStep = 32
-		f.allowance.Budget.Spend((f.work.compared + f.next.compared) / comparisonsPerStep)
-		f.work.compared, f.next.compared = 0, 0
+		f.allowance.Budget.Spend((f.waiting.compared + f.next.compared) / comparisonsPerStep)
+		f.waiting.compared, f.next.compared = 0, 0
 	}
 	return true
 }
@@ -305,21 +308,21 @@ func (f *justInTime) closeOperation(o int32) {
 }
 
 // classify adds a configuration to next if the operation with the given bit has taken effect, and
-// otherwise to work.
-func (f *justInTime) classify(c configuration, place uint8) {
-	if c.done.has(place) {
-		c.done.drop(place)
+// otherwise to waiting.
+func (f *justInTime) classify(c configuration, bit uint8) {
+	if c.done.has(bit) {
+		c.done.drop(bit)
 		f.next.add(c, f.pending)
 	} else {
-		f.work.add(c, f.pending)
+		f.waiting.add(c, f.pending)
 	}
 }
 
 // apply linearizes an open operation. Pending operations with equal inputs are interchangeable, so
 // they are tried only in order of invocation.
 func (f *justInTime) apply(c configuration, p int32) (configuration, bool) {
-	place, o := f.bitOf[p], &f.operations[p]
-	if c.done.has(place) {
+	bit, o := f.bitOf[p], &f.operations[p]
+	if c.done.has(bit) {
 		return c, false
 	}
 	state, output := f.automaton.step(c.state, f.inputs[p])
@@ -340,7 +343,7 @@ func (f *justInTime) apply(c configuration, p int32) (configuration, bool) {
 	case output != o.Output:
 		return c, false
 	}
-	c.done.put(place)
+	c.done.put(bit)
 	if state != c.state {
 		c.state = state
 		for _, r := range f.open {
