@@ -38,7 +38,7 @@ type Access struct {
 	Drain     string     // the drain of which this dequeue is a step, if any
 	step      int        // its position in the drain, from 0
 	Returns   ResultKind // what a write responds with
-	Version   int64      // the version that it returned, if returns is writeVersion
+	Version   int64      // the version that it returned, if Returns is WriteVersion
 }
 
 // Accesses parses an operation. An invalid one has an access without a verb.

@@ -20,7 +20,7 @@ import (
 //
 // The system chooses versions, so the model can only check their order, and takes them as input.
 
-// A ResultKind says what a write returns. The zero resultKind is a plain acknowledgment.
+// A ResultKind says what a write returns. The zero ResultKind is a plain acknowledgment.
 type ResultKind string
 
 // The results that a suffix may name.
