@@ -1,7 +1,8 @@
 // Prove runs the proofs that the protocol is safe: first those of the Go code, and then that of the
-// core, which is the abstract protocol. It does what 'check proof' does, but is a small program of
-// its own. The prover reads the protocol's source and does not import it, so an edit of the
-// protocol needs no new build. make proof runs it.
+// core, which is the abstract protocol. A mutant of the core lacks one rule, so its proof must
+// fail. Prove does what 'check proof' does, but is a small program of its own. The prover reads the
+// protocol's source and does not import it, so an edit of the protocol needs no new build. make
+// proof runs it.
 package main
 
 import (
@@ -22,7 +23,7 @@ func main() {
 	verbose := flag.Bool("v", false, "print a line for each theorem and each mutant")
 	flag.Parse()
 	core := coreproof.Options{Cache: os.Getenv(tlc.ResultsVariable), Quiet: !*verbose}
-	if !*mutants {
+	if !*mutants { // Run every kind of theorem, and nothing else.
 		core.Only = []string{
 			string(coreproof.Init), string(coreproof.Step), string(coreproof.Goal), string(coreproof.Can),
 		}
