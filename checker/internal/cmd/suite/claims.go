@@ -125,7 +125,7 @@ func describeCluster(f evidence.Figures) (brief, sentence string) {
 	return brief + "; Porcupine agrees", sentence
 }
 
-// brief describes the reports of a part that has passed.
+// brief returns a few words on the figures of a part that has passed.
 func (c *claim) brief(reports []evidence.Figures) (string, error) {
 	brief, _ := c.describe(evidence.Total(reports))
 	if brief == "" {
@@ -140,7 +140,7 @@ func (c *claim) sentence(results []result) string {
 	var missing []string
 	for _, res := range results {
 		switch {
-		case res.part.claim != c:
+		case res.part.claim != c: // The part is irrelevant to this claim.
 		case res.skipped != "":
 			missing = append(missing, fmt.Sprintf("the part %s did not run (%s)", res.part.name, res.skipped))
 		case res.err != nil:

@@ -25,11 +25,11 @@ type testLog struct {
 	command     func(testID) string // returns a command that repeats a test
 	note, alert func(string)        // print a line about a success, and about a failure
 
-	passed          int      // top-level tests
-	deferred        int      // tests of a later level
-	failed, skipped []string // lines for the summary
-	empty           []string // packages in which -run matched nothing
-	ended, packages int      // packages is 0 unless the script has announced it
+	passed                  int      // top-level tests
+	deferred                int      // tests of a later level
+	failed, skipped         []string // lines for the summary
+	empty                   []string // packages in which -run matched nothing
+	endedPackages, packages int      // packages is the total, or 0 unless the script has announced it
 
 	output  map[testID][]string // the output of running tests and packages
 	hasTest map[string]bool     // by package; false if all its selected tests are of a later level
@@ -49,13 +49,13 @@ func (l *testLog) add(line string) bool {
 		return false
 	}
 	switch {
-	case e.Action == "plan": // printed by allTests
+	case e.Action == "plan": // not from go test: the script announces its number of packages
 		l.packages = e.Packages
 	case e.Action == "build-output":
 		l.alert(e.Output)
 	case e.Action == "output":
 		l.addOutput(e.testID, e.Output)
-	case e.Action != "pass" && e.Action != "fail" && e.Action != "skip":
+	case e.Action != "pass" && e.Action != "fail" && e.Action != "skip": // Nothing has ended.
 	case e.Test == "":
 		l.endPackage(e.Package, e.Action)
 	default:
@@ -112,7 +112,7 @@ func (l *testLog) endTest(id testID, action string, seconds float64) {
 }
 
 func (l *testLog) endPackage(pkg, action string) {
-	l.ended++
+	l.endedPackages++
 	if action != "fail" {
 		l.flush(testID{Package: pkg}, l.note)
 		return
@@ -139,12 +139,12 @@ func (l *testLog) progress() string {
 	if l.packages == 0 {
 		return fmt.Sprintf("(%d passed)", l.passed)
 	}
-	return fmt.Sprintf("(%d of %d packages left)", l.packages-l.ended, l.packages)
+	return fmt.Sprintf("(%d of %d packages left)", l.packages-l.endedPackages, l.packages)
 }
 
 // checkRan returns an error if a successful go test checked nothing, as happens after a test that
-// -run selects is renamed, or moves to a later level. Only a part that runs a whole level may leave
-// all tests of a package to a later level.
+// -run selects is renamed, or moves to a later level. Only a script that runs a whole level may
+// leave all tests of a package to a later level.
 func (l *testLog) checkRan(wholeLevel bool) error {
 	for _, pkg := range slices.Sorted(maps.Keys(l.hasTest)) {
 		if !l.hasTest[pkg] && !wholeLevel {

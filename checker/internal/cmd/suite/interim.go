@@ -10,9 +10,10 @@ import (
 // a list of scripts, called parts. Some parts have a claim, such as "proved" (see claims.go), and
 // those end minutes before the Go tests do. The summary states the claims at that moment.
 //
-// Its sentences begin with a dash, so that a script finds only those of the final summary.
+// Its sentences begin with a dash, so that a search for a line that begins with "Proved:" finds
+// only the final summary.
 type interimSummary struct {
-	results []result // Only the field part may be read while that part runs.
+	results []result // of all parts; while a part runs, only its field part may be read
 
 	mu    sync.Mutex
 	ended []result

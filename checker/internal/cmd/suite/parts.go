@@ -28,10 +28,10 @@ type part struct {
 	isGate    bool    // later parts wait for it, and do not run if it fails
 	runsAlone bool    // later parts wait for it, so that its verdict comes soon
 	claim     *claim  // what the summary says if it passes
-	covers    bool    // it runs the test group of its name, so allTests omits that group
+	covers    bool    // it does the job of the test group of its name, so allTests omits that group
 
-	// level is set if the part runs the Go tests of a level. It then replaces such parts of earlier
-	// levels.
+	// level is set if the part runs the Go tests of a level: commit, CI or release, each of which
+	// includes those before it. It then replaces such parts of earlier levels.
 	level testenv.Level
 }
 
@@ -67,8 +67,9 @@ const (
 	fewPageFaults = `GORACE="clear_shadow_mmap_threshold=67108864 $GORACE" `
 )
 
-// overlap tests one package more than there are processors, because tests with real clusters mostly
-// wait. A -p in the user's GOFLAGS comes later, and so takes precedence.
+// overlap begins a script, and makes it test one package more at a time than there are processors,
+// because tests with real clusters mostly wait. A -p in the user's GOFLAGS comes later, and so
+// takes precedence.
 var overlap = fmt.Sprintf(`export GOFLAGS="-p=%d $(go env GOFLAGS)"; `, runtime.GOMAXPROCS(0)+1)
 
 // parts lists all parts. Within a suite, those that report a mistake soonest come first. The

@@ -46,9 +46,9 @@ type result struct {
 	err     error
 	elapsed time.Duration
 	cpu     time.Duration
-	output  []string // all but the events of go test
-	figures []evidence.Figures
-	brief   string // what it has established
+	output  []string           // all but the events of go test
+	figures []evidence.Figures // the counts that it has reported, for its claim (claims.go)
+	brief   string             // a few words on what it has established
 	tests   testLog
 }
 
@@ -74,7 +74,7 @@ func (r *runner) run(ctx context.Context, selected []part) int {
 
 func (r *runner) runParts(ctx context.Context, results []result) {
 	defer r.showProgress(len(results))()
-	covered := "" // the groups of tests that allTests need not repeat
+	covered := "" // the groups of Go tests whose job a part does, so that they need not run
 	for _, res := range results {
 		if res.part.covers && res.skipped == "" {
 			covered += " " + res.part.name
@@ -85,34 +85,34 @@ func (r *runner) runParts(ctx context.Context, results []result) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	permits := make(chan struct{}, concurrency)
-	blocked := "" // the name of a gate that has failed
+	failedGate := "" // A gate is a part without which no later part may run.
 	interim := interimSummary{results: results}
-	end := func(res *result) {
+	noteEnd := func(res *result) {
 		if text := interim.add(res); text != "" && ctx.Err() == nil {
 			r.printf("%s", text)
 		}
 	}
 	for i := range results {
 		res := &results[i]
-		if res.skipped == "" && blocked != "" {
-			res.skipped = blocked + " failed"
+		if res.skipped == "" && failedGate != "" {
+			res.skipped = failedGate + " failed"
 		}
 		switch {
 		case res.skipped != "" || ctx.Err() != nil:
 			r.finished(res.part.name)
-			if blocked == "" { // Otherwise no later part will run.
-				end(res)
+			if failedGate == "" { // Otherwise no later part will run.
+				noteEnd(res)
 			}
 		case res.part.isGate || res.part.runsAlone:
 			if r.runPart(ctx, res, env); res.err != nil && res.part.isGate {
-				blocked = res.part.name
+				failedGate = res.part.name
 			}
-			end(res)
+			noteEnd(res)
 		default:
 			permits <- struct{}{}
 			running.Go(func() {
 				r.runPart(ctx, res, env)
-				end(res)
+				noteEnd(res)
 				<-permits
 			})
 		}

@@ -75,7 +75,8 @@ var (
 	}}
 )
 
-// optionalProgram returns a program whose Debian package has the same name.
+// optionalProgram returns a program whose Debian package has the same name. formula is its name in
+// Homebrew, or empty.
 func optionalProgram(name, formula string) *tool {
 	return &tool{optional: true, programs: []*install.Program{{Name: name, Apt: name, Brew: formula}}}
 }
@@ -124,6 +125,8 @@ func (r *runner) provideTools(ctx context.Context, results []result) (missing []
 		}
 		for i := range results {
 			res := &results[i]
+			// A part cannot run without a tool that it needs, but runs what it can without one that
+			// it uses.
 			needs, uses := slices.Contains(res.part.needs, t), slices.Contains(res.part.uses, t)
 			if needs {
 				res.skipped = err.Error()
