@@ -24,7 +24,7 @@ type Case struct {
 	What       string // a description of the change
 	Header     trace.Header
 	Events     []trace.Event // may share memory with the original events
-	At, By     uint64        // the first wrong event, and the last at which a validator may reject the trace
+	At, By     uint64        // a validator must reject the trace at an event with a number from At to By
 	Equivalent string        // why the trace is still a possible run, or empty
 }
 
@@ -41,7 +41,8 @@ type Corruption struct {
 	Apply func(t *Trace) *Case
 }
 
-// Trace is a trace to corrupt, with the random source for the place. It ends with End.
+// Trace is a trace to corrupt, with the random source for the place. Its last event has the action
+// trace.End.
 type Trace struct {
 	Header trace.Header
 	Events []trace.Event
@@ -56,11 +57,11 @@ func Apply(c Corruption, h trace.Header, events []trace.Event, random *rand.Rand
 		}
 	}()
 	t := &Trace{h, slices.Clone(events), random}
-	made := c.Apply(t)
-	if made != nil {
-		made.Name, made.Header, made.By = c.Name, t.Header, cmp.Or(made.By, made.At)
+	corrupted := c.Apply(t)
+	if corrupted != nil {
+		corrupted.Name, corrupted.Header, corrupted.By = c.Name, t.Header, cmp.Or(corrupted.By, corrupted.At)
 	}
-	return made
+	return corrupted
 }
 
 // errNoPlace is the panic that ends a corruption which finds no place for its change.
@@ -95,8 +96,8 @@ var All = append([]Corruption{
 	{"restart that forgot its checkpoint", restart(forgetCheckpoint)},
 	{"restart with a strange machine", restart(corruptSnapshot)},
 	{"delivery before the send", (*Trace).deliverEarly},
-	{"field of state", changeState(fields)},
-	{"entry of a table", changeState(tables)},
+	{"field of state", changeState(fieldEdits)},
+	{"entry of a table", changeState(tableEdits)},
 	{"role that stopped", (*Trace).stopRole},
 	{"cause for a role that is not there", (*Trace).causeWithoutRole},
 	{"loss of what is not in flight", (*Trace).loseUnsent},
@@ -107,7 +108,7 @@ var All = append([]Corruption{
 	{"founders in the header", (*Trace).otherFounders},
 }, slices.Concat(Changes, Reads, Learners)...)
 
-// Changes are corruptions of traces whose members change.
+// Changes lists the corruptions for traces in which the cluster's members change.
 var Changes = []Corruption{
 	{"change of the voters a slot early", (*Trace).earlyChange},
 	{"leader that goes on after a change", (*Trace).leadOn},

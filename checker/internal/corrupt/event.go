@@ -12,6 +12,11 @@ import (
 // test that a validator rejects the result. The hard part is to know where it must do so. A dropped
 // event shows only at the first event that depends on it, and some changes leave a run that is
 // still possible (Case.Equivalent).
+//
+// Events are numbered from 1, so the event at index i has the Seq i+1. A step is an event in which
+// a node runs a handler. Of the messages that it has Sent, the first Left have left the node. If
+// that is not all, the node has crashed during the step. Durable is set if a node starts, and is
+// its disk.
 
 // stateBefore returns the state of node a before event i, and whether the node can act then.
 func (t *Trace) stateBefore(a paxos.Address, i int) (s trace.State, canAct bool) {
@@ -24,36 +29,38 @@ func (t *Trace) stateBefore(a paxos.Address, i int) (s trace.State, canAct bool)
 	return s, false
 }
 
-// isIdle reports whether the event is a timer, or a command of an operator, without any effect.
+// isIdle reports whether event i is a timer, or the removal of a member, without any effect.
 func (t *Trace) isIdle(i int) bool {
 	e := &t.Events[i]
 	return (e.Timer != nil || e.Member != 0) && len(e.Sent)+len(e.Writes)+len(e.Answers) == 0 && t.keepsState(i)
 }
 
-// swap exchanges two adjacent events.
+// swap exchanges two adjacent events. It tries a limited number of random places.
 func (t *Trace) swap() *Case {
 	for range 200 {
 		i := t.Random.IntN(len(t.Events) - 2)
-		if made := t.swapAt(i); made != nil {
-			return made
+		if result := t.swapAt(i); result != nil {
+			return result
 		}
 	}
 	return nil
 }
 
+// swapAt exchanges events i and i+1. It returns nil if the trace does not tell whether the result
+// is a possible run.
 func (t *Trace) swapAt(i int) *Case {
 	a, b := &t.Events[i], &t.Events[i+1]
 	what := fmt.Sprintf("events %d, %s, and %d, %s, change places", a.Seq, a.Action, b.Seq, b.Action)
-	causes := slices.ContainsFunc(a.Sent, func(m trace.Message) bool { return concernsMessage(b, m.ID) })
+	aCausesB := slices.ContainsFunc(a.Sent, func(m trace.Message) bool { return concernsMessage(b, m.ID) })
 	bothSend := len(a.Sent) > 0 && len(b.Sent) > 0 // message IDs must increase
 	switch {
-	case causes:
+	case aCausesB:
 		return t.swapped(i, &Case{What: what, At: a.Seq})
 	case bothSend && a.Node != b.Node:
 		return t.swapped(i, &Case{What: what, At: a.Seq + 1}) // the lower ids come second
 	case a.Node != b.Node && !sameMessage(a, b):
 		return t.swapped(i, &Case{What: what, Equivalent: Independent})
-	case a.Node != b.Node || !t.disjoint(i):
+	case a.Node != b.Node || !t.changeDifferentFields(i):
 		return nil
 	}
 	return t.swapped(i, &Case{What: what, At: a.Seq, By: b.Seq})
@@ -67,17 +74,17 @@ func sameMessage(a, b *trace.Event) bool {
 	return a.Message != nil && concernsMessage(b, a.Message.ID)
 }
 
-func (t *Trace) swapped(i int, made *Case) *Case {
+func (t *Trace) swapped(i int, result *Case) *Case {
 	t.Events[i], t.Events[i+1] = t.Events[i+1], t.Events[i]
 	t.Events[i].Time, t.Events[i+1].Time = t.Events[i+1].Time, t.Events[i].Time
 	t.renumberEvents()
-	made.Events = t.Events
-	return made
+	result.Events = t.Events
+	return result
 }
 
-// disjoint reports whether events i and i+1 of one node change different fields, in which case
-// swapping them is detectable.
-func (t *Trace) disjoint(i int) bool {
+// changeDifferentFields reports whether events i and i+1 of one node change different fields, in
+// which case swapping them is detectable.
+func (t *Trace) changeDifferentFields(i int) bool {
 	a, b := &t.Events[i], &t.Events[i+1]
 	before, up := t.stateBefore(a.Node, i)
 	if !up || !a.IsStep() || !b.IsStep() || a.Durable != nil || a.Left < len(a.Sent) {
@@ -98,21 +105,21 @@ func (t *Trace) drop() *Case {
 		return i < len(t.Events)-1 && e.Action != trace.Wipe && e.Action != trace.Cancel
 	})
 	dropped := t.Events[i]
-	made := &Case{What: fmt.Sprintf("event %d, %s, left out", dropped.Seq, dropped.Action)}
+	result := &Case{What: fmt.Sprintf("event %d, %s, left out", dropped.Seq, dropped.Action)}
 	if j := t.firstDependent(i); j > 0 {
-		made.At = uint64(j) // its number decreases by one
+		result.At = uint64(j) // its number decreases by one
 		if dropped.Message != nil {
-			made.By = uint64(len(t.Events) - 1)
+			result.By = uint64(len(t.Events) - 1)
 		}
 	} else if dropped.Action == trace.Fault || t.isIdle(i) {
-		made.Equivalent = Nothing
+		result.Equivalent = Nothing
 	} else {
-		made.Equivalent = Forgotten
+		result.Equivalent = Forgotten
 	}
 	t.Events = slices.Delete(t.Events, i, i+1)
 	t.renumberEvents()
-	made.Events = t.Events
-	return made
+	result.Events = t.Events
+	return result
 }
 
 // keepsState reports whether event i leaves the node's state unchanged.
@@ -128,7 +135,7 @@ func (t *Trace) firstDependent(i int) int {
 		return -1
 	}
 	// These say whether the effects of e are still in the node's memory, and still on its disk.
-	changed, written := e.IsStep() && !t.keepsState(i), len(e.Writes) > 0
+	isInMemory, isOnDisk := e.IsStep() && !t.keepsState(i), len(e.Writes) > 0
 	for j := i + 1; j < len(t.Events); j++ {
 		next := &t.Events[j]
 		for _, m := range e.Sent {
@@ -147,25 +154,26 @@ func (t *Trace) firstDependent(i int) int {
 		if next.Node != e.Node || next.Action == trace.Fault || e.Node == 0 {
 			continue
 		}
-		showsChange := changed && next.IsStep() && next.Durable == nil
+		showsChange := isInMemory && next.IsStep() && next.Durable == nil
 		switch {
 		case e.Action == trace.Start || e.Action == trace.Crash || showsChange:
 			return j
 		case e.Left < len(e.Sent):
-			changed = false // it crashes now
+			isInMemory = false // it crashes now
 		case next.Action == trace.Wipe:
-			written = false
-		case next.Durable != nil && written:
+			isOnDisk = false
+		case next.Durable != nil && isOnDisk:
 			return j
 		}
 		if next.Action == trace.Crash {
-			changed = false
+			isInMemory = false
 		}
 	}
 	return len(t.Events) - 1
 }
 
-// duplicate repeats an event.
+// duplicate repeats an event. It avoids those whose repetition may be a valid step with an effect,
+// such as the delivery of a message that the network has duplicated.
 func (t *Trace) duplicate() *Case {
 	doubled := map[uint64]bool{} // the IDs of duplicated messages
 	for i := range t.Events {
@@ -179,14 +187,14 @@ func (t *Trace) duplicate() *Case {
 			(e.Command == nil || len(e.Sent) > 0) && (e.Message == nil || !doubled[e.Message.ID]) && !doubled[e.ID]
 	})
 	e := t.Events[i]
-	made := &Case{What: fmt.Sprintf("event %d, %s, twice", e.Seq, e.Action), At: e.Seq + 1}
+	result := &Case{What: fmt.Sprintf("event %d, %s, twice", e.Seq, e.Action), At: e.Seq + 1}
 	if e.Action == trace.Fault || t.isIdle(i) {
-		made.At, made.Equivalent = 0, Nothing
+		result.At, result.Equivalent = 0, Nothing
 	}
 	t.Events = slices.Insert(t.Events, i, e)
 	t.renumberEvents()
-	made.Events = t.Events
-	return made
+	result.Events = t.Events
+	return result
 }
 
 // deliverEarly delivers a message right before it is sent.
@@ -205,6 +213,7 @@ func (t *Trace) deliverEarly() *Case {
 // causeWithoutRole fires a timer of a role that is not running, or removes a member at a node
 // without a Replica.
 func (t *Trace) causeWithoutRole() *Case {
+	// The huge numbers below are a slot and a role that no run has.
 	causes := []struct {
 		action   string
 		kind     paxos.TimerKind

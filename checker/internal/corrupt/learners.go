@@ -25,7 +25,8 @@ func (t *Trace) dropLearned() *Case {
 	return t.wrongAt(i, "the first write is missing")
 }
 
-// dropDeferral claims that a learner did not defer its vote, although it has not asked for one.
+// dropDeferral clears DeferVote, with which a learner puts off its request for a vote. Without the
+// flag, the step should have sent that request.
 func (t *Trace) dropDeferral() *Case {
 	// With a proposal pending, the step may repeat an earlier request for the vote.
 	i := t.pick(func(i int) bool { return t.Events[i].DeferVote && t.Events[i].State.Replica.Proposals.Len() == 0 })
@@ -35,23 +36,23 @@ func (t *Trace) dropDeferral() *Case {
 
 // copyForeign delivers at its sender a Decision that was sent to another node.
 func (t *Trace) copyForeign() *Case {
-	direct := map[uint64]bool{}
+	isDecisionToOther := map[uint64]bool{}
 	for _, e := range t.Events {
 		for _, m := range e.Sent {
 			_, isDecision := m.Message.(paxos.Decision)
-			direct[m.ID] = isDecision && m.To != m.From
+			isDecisionToOther[m.ID] = isDecision && m.To != m.From
 		}
 	}
 
-	i := t.pick(func(i int) bool { return t.Events[i].Message != nil && direct[t.Events[i].Message.ID] })
+	i := t.pick(func(i int) bool { return t.Events[i].Message != nil && isDecisionToOther[t.Events[i].Message.ID] })
 	m := *t.Events[i].Message
 	m.To = m.From
 	t.Events[i].Message, t.Events[i].Node = &m, m.To
 	return t.wrongAt(i, m.Envelope.String())
 }
 
-// dropRetained restarts a node on a disk that no longer vouches for the slots below its checkpoint,
-// although the node goes on using them.
+// dropRetained clears the flag Retained on the disk of a restarting node. The flag says that the
+// votes below the checkpoint are the decisions. The node's state still treats them so.
 func (t *Trace) dropRetained() *Case {
 	i := t.pick(func(i int) bool {
 		e := &t.Events[i]

@@ -12,26 +12,30 @@ import (
 // This file has the corruptions that concern membership changes. Each changes a valid trace so that
 // it shows a typical mistake, such as a change that takes effect too early. It returns a Case that
 // names the event at which a trace validator must reject the result.
+//
+// A voter is a member's disk, which votes From a certain slot on. A change takes effect Alpha slots
+// after the slot that decides it. t.pick returns the index of a random event that meets a
+// condition.
 
 // earlyChange changes the voters one slot early.
 func (t *Trace) earlyChange() *Case {
-	later := func(v paxos.Voter) bool { return v.From > 1 }
+	joinedLater := func(v paxos.Voter) bool { return v.From > 1 }
 	i := t.pick(func(i int) bool {
 		e := &t.Events[i]
-		return e.IsStep() && e.State.Replica != nil && slices.ContainsFunc(e.State.Replica.Voters, later)
+		return e.IsStep() && e.State.Replica != nil && slices.ContainsFunc(e.State.Replica.Voters, joinedLater)
 	})
 	e := &t.Events[i]
 	r := *e.State.Replica
 	r.Voters = slices.Clone(r.Voters)
-	v := &r.Voters[slices.IndexFunc(r.Voters, later)]
+	v := &r.Voters[slices.IndexFunc(r.Voters, joinedLater)]
 	v.From--
 	e.State.Replica = &r
 	return t.wrongAt(i, fmt.Sprintf("disk %d of %v votes from slot %d on", v.Disk, v.Address, v.From))
 }
 
-// leadOn keeps a leader active after a change of the voters.
+// leadOn keeps a leader active after a change of the voters, where it should begin a new ballot.
 func (t *Trace) leadOn() *Case {
-	var led trace.State
+	var whileLeading trace.State
 	i := t.pick(func(i int) bool {
 		e := &t.Events[i]
 		if e.Action != "ReceiveDecision" || e.State.Leader == nil || e.State.Leader.Active {
@@ -41,11 +45,11 @@ func (t *Trace) leadOn() *Case {
 		return before.Leader != nil && before.Leader.Active
 	})
 	e := &t.Events[i]
-	led, _ = t.stateBefore(e.Node, i)
+	whileLeading, _ = t.stateBefore(e.Node, i)
 	slot := e.Message.Message.(paxos.Decision).Slot
 	l := *e.State.Leader
-	l.BallotNum, l.Active = led.Leader.BallotNum, true
-	e.State.Leader, e.State.Scout, e.State.Commanders = &l, nil, led.Commanders.Clone()
+	l.BallotNum, l.Active = whileLeading.Leader.BallotNum, true
+	e.State.Leader, e.State.Scout, e.State.Commanders = &l, nil, whileLeading.Commanders.Clone()
 	e.State.Commanders.Take(slot)
 	e.Writes = slices.DeleteFunc(slices.Clone(e.Writes), func(w paxos.Write) bool {
 		_, scouted := w.(paxos.Scouted)
@@ -107,8 +111,8 @@ func (t *Trace) otherMember() *Case {
 	return t.wrongAt(i, fmt.Sprintf("%v is to leave", e.Member))
 }
 
-// otherFounders changes the initial members. The first state with a Replica shows that at the
-// latest.
+// otherFounders changes the initial members in the header. A validator must notice that by the
+// first state that has a Replica.
 func (t *Trace) otherFounders() *Case {
 	founders := slices.Clone(t.Header.Founding())
 	last := len(founders) - 1
@@ -119,17 +123,17 @@ func (t *Trace) otherFounders() *Case {
 		}
 	}
 	founders = slices.Delete(founders, last, last+1)
-	named := t.firstStepWith(func(s *trace.State) bool { return s.Replica != nil })
-	if len(founders) == 0 || named == 0 {
+	firstWithReplica := t.firstStepWith(func(s *trace.State) bool { return s.Replica != nil })
+	if len(founders) == 0 || firstWithReplica == 0 {
 		return nil
 	}
 	slices.Sort(founders)
 	t.Header.Founders, t.Header.Quorum = founders, len(founders)/2+1
-	return &Case{What: fmt.Sprintf("founded by %v", founders), Events: t.Events, At: 1, By: named}
+	return &Case{What: fmt.Sprintf("founded by %v", founders), Events: t.Events, At: 1, By: firstWithReplica}
 }
 
-// otherAlpha delays changes of the members by a slot. The first state with such a change shows that
-// at the latest.
+// otherAlpha delays changes of the members by a slot. A validator must notice that by the first
+// state that has such a change.
 func (t *Trace) otherAlpha() *Case {
 	changed := t.firstStepWith(func(s *trace.State) bool {
 		return s.Replica != nil && slices.ContainsFunc(s.Replica.Voters, func(v paxos.Voter) bool { return v.From > 0 })
@@ -141,10 +145,10 @@ func (t *Trace) otherAlpha() *Case {
 	return &Case{What: fmt.Sprintf("alpha %d", t.Header.Alpha), Events: t.Events, At: 1, By: changed}
 }
 
-// firstStepWith returns the sequence number of the first step whose state satisfies is, or 0.
-func (t *Trace) firstStepWith(is func(s *trace.State) bool) uint64 {
+// firstStepWith returns the sequence number of the first step whose state matches, or 0.
+func (t *Trace) firstStepWith(matches func(s *trace.State) bool) uint64 {
 	for i := range t.Events {
-		if t.Events[i].IsStep() && is(&t.Events[i].State) {
+		if t.Events[i].IsStep() && matches(&t.Events[i].State) {
 			return t.Events[i].Seq
 		}
 	}

@@ -41,6 +41,7 @@ func withNumber(m paxos.Message) paxos.Message {
 	return with(m, func(n uint64) uint64 { return n + 1 })
 }
 
+// with applies a change to a field of type T, and returns nil if the message has none.
 func with[T any](m paxos.Message, change func(T) T) paxos.Message {
 	if changed, ok := trace.Alter(m, change); ok {
 		return changed
@@ -82,6 +83,7 @@ func alterSent(change func(paxos.Message) paxos.Message) func(*Trace) *Case {
 	}
 }
 
+// pickSent returns the indices of a random event, and of one of the messages that it has sent.
 func (t *Trace) pickSent() (i, j int) {
 	i = t.pick(func(i int) bool { return len(t.Events[i].Sent) > 0 })
 	return i, t.Random.IntN(len(t.Events[i].Sent))
@@ -110,13 +112,13 @@ func (t *Trace) dropSent() *Case {
 
 // addSent adds a message to a step: a copy of another one, to another receiver.
 func (t *Trace) addSent() *Case {
-	said, _ := t.pickSent()
+	source, _ := t.pickSent()
 	i := t.pick(func(i int) bool {
 		e := &t.Events[i]
 		return e.IsStep() && e.Action != trace.Cancel && e.Left == len(e.Sent)
 	})
 	e := &t.Events[i]
-	m := t.Events[said].Sent[0]
+	m := t.Events[source].Sent[0]
 	m.From, m.ID = e.Node, t.lastID(i)+1
 	m.To = t.otherNodeID(m.To)
 	alike := func(o trace.Message) bool { return o.To == m.To && fmt.Sprint(o.Message) == fmt.Sprint(m.Message) }
@@ -139,6 +141,7 @@ func (t *Trace) doubleSent() *Case {
 	return t.wrongAt(i, fmt.Sprintf("%v sent twice", m.Envelope))
 }
 
+// moreLeft claims that more messages have left the node than its step has sent.
 func (t *Trace) moreLeft() *Case {
 	i := t.pick(func(i int) bool { return t.Events[i].IsStep() })
 	e := &t.Events[i]
@@ -247,6 +250,7 @@ func (t *Trace) lessLeft() *Case {
 	return nil
 }
 
+// changeEnd adds or removes one of the messages that the last event lists as in flight.
 func (t *Trace) changeEnd() *Case {
 	i := len(t.Events) - 1
 	e := &t.Events[i]

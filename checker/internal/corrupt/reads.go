@@ -11,6 +11,9 @@ import (
 // This file has the corruptions that concern linearizable reads. Each changes a valid trace so that
 // a read breaks a rule, for example by reusing its number. It returns a Case that names the event
 // at which a trace validator must reject the result.
+//
+// A node numbers its reads, and has one under way at a time: Replica.Reading. It sends Ask to the
+// Acceptors, and collects their answers in Replica.Told.
 
 // setReadNumber changes the number of a read that event i begins.
 func (t *Trace) setReadNumber(i int, number uint64) {

@@ -84,7 +84,8 @@ func (t *Trace) dropAnswer() *Case {
 	return t.wrongAt(i, what)
 }
 
-// restart starts a node on a disk that has lost something. Its Acceptor may still have it.
+// restart returns a corruption that starts a node on a disk that forget has damaged. In half of the
+// cases the node's Acceptor has the same damage, so that the event agrees with itself.
 func restart(forget func(d *paxos.Durable) bool) func(*Trace) *Case {
 	return func(t *Trace) *Case {
 		i := t.pick(func(i int) bool {
@@ -137,7 +138,8 @@ func corruptSnapshot(d *paxos.Durable) bool {
 	return had
 }
 
-// role selects a role in the state of a node.
+// A role returns the address of one role's pointer in a node's state, so that an edit can replace
+// the role by a changed copy. The pointer is nil if the role is not running.
 type role[R any] func(s *trace.State) **R
 
 var (
@@ -155,8 +157,8 @@ type edit struct {
 	change func(s *trace.State) bool
 }
 
-// fields change one field of a state.
-var fields = []edit{
+// fieldEdits each change one field of a state.
+var fieldEdits = []edit{
 	{"acceptor.ballot_num", acceptor.with(func(a *paxos.Acceptor) { a.BallotNum = higher(a.BallotNum) })},
 	{"acceptor.first", acceptor.with(func(a *paxos.Acceptor) { a.First++ })},
 	{"replica.slot", replica.with(func(r *paxos.Replica) { r.Slot++ })},
@@ -171,8 +173,8 @@ var fields = []edit{
 	{"seed.disks", seed.with(func(d *paxos.Seed) { d.Disks = d.Disks[1:] })},
 }
 
-// tables change one entry of a table.
-var tables = []edit{
+// tableEdits each change one entry of a table.
+var tableEdits = []edit{
 	{"acceptor.accepted", acceptor.ifPresent(func(a *paxos.Acceptor) bool {
 		_, had := a.Accepted.Take(a.Accepted.Last())
 		return had
@@ -259,16 +261,16 @@ func (role role[R]) stop(s *trace.State) bool {
 func changeState(edits []edit) func(*Trace) *Case {
 	return func(t *Trace) *Case {
 		for range 100 {
-			f := edits[t.Random.IntN(len(edits))]
+			chosen := edits[t.Random.IntN(len(edits))]
 			i := t.find(func(i int) bool {
 				e := t.Events[i]
 				// A timer's step may or may not change the believed leader.
 				mayChangeLeader := e.Action == "ReplicaFollowNext" || e.Action == "ReplicaCampaign"
-				return e.IsStep() && (!mayChangeLeader || f.name != "replica.leader") && f.change(&e.State)
+				return e.IsStep() && (!mayChangeLeader || chosen.name != "replica.leader") && chosen.change(&e.State)
 			})
 			if i >= 0 {
-				f.change(&t.Events[i].State)
-				return t.wrongAt(i, f.name)
+				chosen.change(&t.Events[i].State)
+				return t.wrongAt(i, chosen.name)
 			}
 		}
 		return nil
