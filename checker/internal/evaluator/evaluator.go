@@ -1,7 +1,7 @@
 // Package evaluator has TLC evaluate a user's properties on the states of runs, in one Java
 // process. The states come from the trace validator in Go. TLC neither parses nor replays them, and
-// so is about fifty times faster than in package tracetlc. But a result of the evaluator only
-// nominates an event: the replay must confirm each violation.
+// so is about fifty times faster than in package tracetlc. But the evaluator only points to a
+// suspect event: tracetlc's replay must confirm each violation.
 //
 // [Witnesses] explains a counterexample of a model in the same way as a violation in a run.
 //
@@ -49,10 +49,10 @@ var ErrOtherJar = errors.New(tlc.JarVariable + " names another jar")
 
 // Options say what to evaluate.
 type Options struct {
-	Dir       string // the directory of the specification
-	Added     property.Set
-	Overrides string    // see tracetlc.Verdict
-	Prints    io.Writer // receives what the formulas print; may be nil
+	Dir       string       // the directory of the specification
+	Added     property.Set // the user's properties
+	Overrides string       // lines for the section CONSTANTS of TLC's configuration
+	Prints    io.Writer    // receives what the formulas print; may be nil
 }
 
 // An Evaluator is the Java process. It keeps nothing of a run after the next run begins.
@@ -61,7 +61,7 @@ type Evaluator struct {
 
 	properties []property.Property
 	restart    func() (*process, error)
-	stuck      map[string]bool // the properties for which Watchdog.java has ended a process
+	stuck      map[string]bool // the properties that took so long that Watchdog.java ended a process
 }
 
 type process struct {
@@ -69,7 +69,7 @@ type process struct {
 
 	requests  io.Writer
 	responses *bufio.Reader
-	stop      func() error // ends the process, and returns its last words, at every call
+	stop      func() error // ends the process, and returns why it has stopped; may be called again
 }
 
 // Start starts the process, which ends with ctx or Close. A mistake in a module shows only in
@@ -83,6 +83,8 @@ func Start(ctx context.Context, o Options) (*Evaluator, error) {
 	return &Evaluator{process: first, properties: o.Added.Properties, restart: start, stuck: map[string]bool{}}, nil
 }
 
+// findPinned locates Java and TLC. TLC must be the pinned jar, whose version this project has
+// fixed.
 func findPinned(ctx context.Context) (tlc.Toolbox, error) {
 	toolbox, err := tlc.Find(ctx, os.Stderr)
 	if err == nil && filepath.Base(toolbox.Jar) != toolcache.JarName {
@@ -183,23 +185,23 @@ func (o Options) writeModel(dir string) error {
 // A Span selects the events after which a property is evaluated. The zero Span selects none.
 type Span struct {
 	From, To uint64 // To may lie beyond the end of the run
-	Explain  bool
+	Explain  bool   // asks for Result.Lines
 
 	// Allowance is the cost that the property may have for each event, on average. The unit is
 	// about one expression. A property that costs more skips events, but never the last one.
 	Allowance int
 
 	// MaxCost limits the cost of one evaluation, unless it is 0. A property that exceeds the limit
-	// is abandoned: it skips the rest of the span, even the last event. A property that takes
-	// seconds more than its cost explains is abandoned too, in this span and in every later span
-	// that has a limit.
+	// is abandoned: it skips the rest of the span, even the last event. A single expression may
+	// also take seconds, at almost no cost. Such a property is stuck, and is abandoned in this span
+	// and in every later span that has a limit.
 	MaxCost int
 }
 
 // A Result is what the evaluator has found for one property.
 type Result struct {
 	Seq       uint64   // the first event after which it found the property not to be TRUE, or 0
-	Failed    bool     // the property has no value there
+	Failed    bool     // evaluating the property there gave an error, instead of FALSE
 	Held      uint64   // the last event before Seq after which the property is known to hold
 	Skipped   int      // the number of events that were skipped
 	Abandoned bool     // an evaluation has exceeded Span.MaxCost
@@ -236,7 +238,8 @@ func (x *Evaluator) Evaluate(r *Run, spans map[string]Span) (map[string]Result, 
 var errStuck = errors.New("a property is stuck in one operator")
 
 // request sends one byte, six integers for each property, and the run with its length. The response
-// is a line for each property, and a line with the CPU time. Or it is the watchdog's line.
+// is a line for each property, and a line with the CPU time. If a property is stuck, the response
+// is "stuck" and that property's index instead.
 func (x *Evaluator) request(r *Run, spans map[string]Span) (map[string]Result, error) {
 	request, constants := []byte{0}, r.constants()
 	add := func(numbers ...int) {
