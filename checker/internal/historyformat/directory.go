@@ -69,7 +69,7 @@ func OperationFiles(dir string) (paths, others []string, err error) {
 	}
 
 	paths = d.Find(func(name string) bool { return extensions[filepath.Ext(name)] })
-	paths = append(paths, d.PackedLike(paths...)...)
+	paths = append(paths, d.PackedLike(paths...)...) // compressed files with such an extension
 	slices.Sort(paths)
 	paths = slices.Compact(paths)
 	for _, name := range slices.Concat(d.Files, d.Unreadable) {

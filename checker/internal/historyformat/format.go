@@ -26,7 +26,7 @@ type Format int
 // The formats. No reader accepts the last two, but messages name them.
 const (
 	Unknown Format = iota
-	EDN
+	EDN            // Clojure's data notation, in which the testing tool Jepsen writes histories
 	JSON
 	Lines  // Jepsen's history.txt
 	Log    // the same lines, each with a prefix, among other messages

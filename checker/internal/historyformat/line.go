@@ -15,11 +15,11 @@ import (
 //	1	:invoke	:cas	[3 4]
 type Line struct {
 	Process string // Process is a number, or a keyword with its colon.
-	Type, F string // These have no colon. F is empty for nil.
+	Type, F string // F is the function, or empty for nil. Neither has its colon.
 	Rest    string // Rest holds the value, perhaps an error, and the end of the line.
 }
 
-// SplitLine splits a line that begins with a process, a type and an f.
+// SplitLine splits a line that begins with a process, a type and a function.
 func SplitLine(line string) (Line, bool) {
 	process, rest := cutWord(line)
 	if !isNumber(process) && !strings.HasPrefix(process, ":") {
