@@ -14,8 +14,8 @@ func NewCache() *Cache { return &Cache{keys: make([]uint64, 1<<8), values: make(
 
 // find returns the index of a key, or of the free slot for it.
 func (c *Cache) find(key uint64) (at int, ok bool) {
-	last := len(c.keys) - 1
-	for at = int(Mix(key)) & last; ; at = (at + 1) & last {
+	mask := len(c.keys) - 1
+	for at = int(Mix(key)) & mask; ; at = (at + 1) & mask {
 		switch c.keys[at] {
 		case key:
 			return at, true
@@ -62,8 +62,8 @@ func Mix(x uint64) uint64 {
 	return x ^ x>>31
 }
 
-// PairKey returns a Cache key for two nodes and their states: node n in state e, and node i in
-// state f. The key is never 0. Keys are distinct for nodes below 63 and states below 2^26.
-func PairKey(n int, e uint32, i int, f uint32) uint64 {
-	return uint64(n+1)<<58 | uint64(i)<<52 | uint64(e)<<26 | uint64(f)
+// PairKey returns a Cache key for two nodes and the numbers of their states. The key is never 0.
+// Keys are distinct for nodes below 63 and states below 2^26.
+func PairKey(node int, state uint32, otherNode int, otherState uint32) uint64 {
+	return uint64(node+1)<<58 | uint64(otherNode)<<52 | uint64(state)<<26 | uint64(otherState)
 }

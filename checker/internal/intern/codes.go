@@ -40,13 +40,13 @@ func (t *Codes) Add(code []uint32) (id uint32, isNew bool) {
 
 // find returns the slot of a list, or the free slot for it.
 func (t *Codes) find(code []uint32) int {
-	hash, last := uint64(1), len(t.slots)-1
+	hash, mask := uint64(1), len(t.slots)-1
 	for _, n := range code {
 		hash = Mix(hash ^ uint64(n))
 	}
-	at := int(hash) & last
+	at := int(hash) & mask
 	for t.slots[at] != 0 && !slices.Equal(code, t.At(t.slots[at]-1)) {
-		at = (at + 1) & last
+		at = (at + 1) & mask
 	}
 	return at
 }

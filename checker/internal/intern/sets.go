@@ -11,13 +11,13 @@ import (
 type Sets struct {
 	Members [][]uint32        // Members holds each list at its number.
 	ids     map[string]uint32 // ids has the number of each list, by its encoding.
-	unions  map[uint64]uint32 // unions caches the results of merge.
+	merged  map[uint64]uint32 // merged caches the results of merge.
 	key     []byte            // key is the encoding of the last list looked up.
 }
 
 // NewSets returns a Sets that holds only the empty list.
 func NewSets() *Sets {
-	s := &Sets{ids: map[string]uint32{}, unions: map[uint64]uint32{}}
+	s := &Sets{ids: map[string]uint32{}, merged: map[uint64]uint32{}}
 	s.ID(nil)
 	return s
 }
@@ -64,7 +64,7 @@ func (s *Sets) merge(a, b uint32, isUnion bool) uint32 {
 		return b
 	}
 	pair := uint64(a)<<32 | uint64(b)
-	if u, ok := s.unions[pair]; ok {
+	if u, ok := s.merged[pair]; ok {
 		return u
 	}
 	list := slices.Concat(s.Members[a], s.Members[b])
@@ -73,7 +73,7 @@ func (s *Sets) merge(a, b uint32, isUnion bool) uint32 {
 		list = slices.Compact(list)
 	}
 	u := s.ID(list)
-	s.unions[pair] = u
+	s.merged[pair] = u
 	return u
 }
 

@@ -65,7 +65,7 @@ func (t *Visited) Insert(shard int, keys, parents []uint64, fresh []int32) []int
 }
 
 func (s *shard) insert(keys, parents []uint64, fresh []int32) []int32 {
-	for 5*(s.used+len(keys)) > 4*len(s.slots) {
+	for 5*(s.used+len(keys)) > 4*len(s.slots) { // It would be more than four fifths full.
 		s.grow()
 	}
 	const batch = 16
