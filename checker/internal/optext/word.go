@@ -78,15 +78,15 @@ func Items(word string) (items []string, ok bool) {
 func Split(text string) []string {
 	words := make([]string, 0, 4)
 	for text != "" {
-		end := length(text)
+		end := wordLength(text)
 		words = append(words, text[:end])
 		text = strings.TrimPrefix(text[end:], " ")
 	}
 	return words
 }
 
-// length returns where the first word ends: at a space outside quotes, brackets and braces.
-func length(text string) int {
+// wordLength returns where the first word ends: at a space outside quotes, brackets and braces.
+func wordLength(text string) int {
 	depth, quoted := 0, false
 	for i := 0; i < len(text); i++ {
 		switch c := text[i]; {
@@ -94,7 +94,7 @@ func length(text string) int {
 			i++
 		case c == '"':
 			quoted = !quoted
-		case quoted:
+		case quoted: // Brackets and spaces do not count in a string.
 		case c == '[' || c == '{':
 			depth++
 		case c == ']' || c == '}':
