@@ -14,8 +14,9 @@ import (
 type Request struct {
 	Scenario string
 
-	// If Shows is set, the result is the story of the first problem that contains it, and has no
-	// other problem. See [scenario.Story].
+	// If Shows is set, the result has only the first problem whose text contains Shows. Its output
+	// is then a story: the scenario as this protocol has played it, up to that problem. See
+	// [scenario.Story].
 	Shows string
 }
 
@@ -31,7 +32,7 @@ type Result struct {
 type Problem struct {
 	Line    int
 	Text    string
-	Misread bool // the scenario has a syntax error
+	Misread bool // the scenario has a syntax error, or is for another release
 }
 
 // Play carries out a request with the protocol that this program was built with.
@@ -41,7 +42,7 @@ func Play(q Request) (r Result) {
 		if story, violation, ok := scenario.Story(q.Scenario, q.Shows); ok {
 			r.Output, problems = story, []scenario.Problem{violation}
 		}
-	} else if misfit := scenario.Misfit(q.Scenario); misfit != nil {
+	} else if misfit := scenario.Misfit(q.Scenario); misfit != nil { // It was written for other rules.
 		problems = []scenario.Problem{*misfit}
 	} else {
 		r.Output, problems, r.Recording = record(q.Scenario)

@@ -37,10 +37,11 @@ type Recording struct {
 	// of such a run is not valid.
 	Unspecified *Problem
 
-	Unjudged string // Unjudged says why the responses may be right although no order explains them.
+	Unjudged string // Unjudged, if not empty, says why linearizability does not apply to the run.
 }
 
-// A Failure is a violated rule, or the "Expectation" that a line of the scenario holds.
+// A Failure is a violated rule of the protocol. If a line of the scenario fails instead, its
+// Property is "Expectation".
 type Failure struct {
 	Property, Text string
 	Event          uint64
@@ -49,9 +50,9 @@ type Failure struct {
 // A recorder is the scenario.Observer of a Recording.
 type recorder struct {
 	Recording
-	world  scenario.World
-	header trace.Header
-	flight trace.Ledger[struct{}]
+	world    scenario.World
+	header   trace.Header
+	inFlight trace.Ledger[struct{}]
 }
 
 // record plays a scenario. The Recording is nil after a syntax error.
@@ -62,11 +63,11 @@ func record(script string) (output string, problems []scenario.Problem, _ *Recor
 	w.TraceTo = &text
 	w.Observe(r)
 
-	events := map[int]uint64{}
+	lastEventOfLine := map[int]uint64{}
 	output, problems = w.Play(script, func(line int, command string) {
 		r.Commands = append(r.Commands, command)
 		if w.Recorder != nil {
-			events[line] = w.Recorder.Seq()
+			lastEventOfLine[line] = w.Recorder.Seq()
 		}
 		if r.Unspecified == nil && w.HasInjected() {
 			r.Unspecified = &Problem{Line: line, Text: command}
@@ -81,10 +82,10 @@ func record(script string) (output string, problems []scenario.Problem, _ *Recor
 
 	for _, p := range problems {
 		if p.Rule() == "" {
-			r.fail("Expectation", p.Error(), events[p.Line])
+			r.fail("Expectation", p.Error(), lastEventOfLine[p.Line])
 		}
 	}
-	w.Recorder.End(time.Duration(w.Recorder.Seq()+1)*time.Millisecond, r.flight.InFlight())
+	w.Recorder.End(time.Duration(w.Recorder.Seq()+1)*time.Millisecond, r.inFlight.InFlight())
 	if err := errors.Join(w.Recorder.Close(), r.writeHistory()); err != nil {
 		r.Error = err.Error()
 	}
@@ -101,19 +102,20 @@ func (r *recorder) machine() string {
 
 func (r *recorder) Begin(h trace.Header) { r.header = h }
 
-// Event follows the messages in flight. The trace's reader reports what the Ledger refuses.
+// Event tracks the messages in flight, which the trace lists at its end. It ignores the Ledger's
+// errors, because whoever reads the trace gets the same ones.
 func (r *recorder) Event(e *trace.Event, _ []paxos.Alarm) {
-	_, _ = r.flight.Fate(e)
+	_, _ = r.inFlight.Fate(e)
 	for _, m := range e.Sent {
-		_ = r.flight.Send(m.ID, struct{}{}, true)
+		_ = r.inFlight.Send(m.ID, struct{}{}, true) // true: it has left its node
 	}
 }
 
 func (r *recorder) Violation(rule, text string) {
-	events := r.world.Recorder
-	event := events.Seq()
+	tracer := r.world.Recorder
+	event := tracer.Seq()
 	if rule == "NoPanic" || rule == "Termination" {
-		events.Failure = cmp.Or(events.Failure, rule+": "+text)
+		tracer.Failure = cmp.Or(tracer.Failure, rule+": "+text)
 		event++ // the step has no event, so this is the node's crash
 	}
 	r.fail(rule, text, event)
@@ -136,7 +138,7 @@ func (r *recorder) writeHistory() error {
 	}
 	var calls []*scenario.Call
 	calls, r.Unjudged = r.world.Calls()
-	used, last, spare := map[uint64]bool{}, map[uint64]*scenario.Call{}, uint64(1)
+	used, last, unusedClient := map[uint64]bool{}, map[uint64]*scenario.Call{}, uint64(1)
 	for _, c := range calls {
 		used[uint64(c.Request.Client)] = true
 	}
@@ -145,10 +147,10 @@ func (r *recorder) writeHistory() error {
 	for _, c := range calls {
 		client := uint64(c.Request.Client)
 		if c.IsRead() || !mayFollow(last[client], c) {
-			for used[spare] {
-				spare++
+			for used[unusedClient] {
+				unusedClient++
 			}
-			client, used[spare] = spare, true
+			client, used[unusedClient] = unusedClient, true
 		}
 		last[client], clients[c] = c, client
 		e := linear.Event{Kind: linear.Call, Time: c.Called, Client: client, Seq: c.Request.Seq, Node: c.Node.String()}
@@ -163,8 +165,8 @@ func (r *recorder) writeHistory() error {
 			h.Events = append(h.Events, e)
 		}
 	}
-	open := slices.DeleteFunc(slices.Clone(calls), func(c *scenario.Call) bool { return c.Answered || c.IsRead() })
-	if len(open) > fewOpenCalls {
+	unanswered := slices.DeleteFunc(slices.Clone(calls), func(c *scenario.Call) bool { return c.Answered || c.IsRead() })
+	if len(unanswered) > fewOpenCalls {
 		h.Events = append(h.Events, decisions(r.world.Log(), clients)...)
 	}
 	slices.SortStableFunc(h.Events, func(a, b linear.Event) int {
