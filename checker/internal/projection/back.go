@@ -39,7 +39,8 @@ func SlotsOf[V, W any](t model.Table[V], of func(V) W) (s paxos.Slots[W]) {
 	return s
 }
 
-// VotesOf converts the voters.
+// VotesOf converts the voters, which the specification calls Votes: for each node, its disks, and
+// the slot from which each may vote. They are unrelated to the vote for a proposal of VoteOf.
 func VotesOf(votes model.Votes) (voters paxos.Voters) {
 	for _, e := range votes {
 		for _, v := range e.Value {
@@ -50,7 +51,8 @@ func VotesOf(votes model.Votes) (voters paxos.Voters) {
 	return voters
 }
 
-// VotersOf converts the disks of a Seed.
+// VotersOf converts the disk of each node that a Seed, the role that creates a cluster, has
+// collected.
 func VotersOf(t model.Table[int]) (voters paxos.Voters) {
 	for _, e := range t {
 		voters = append(voters, paxos.Voter{Address: paxos.Address(e.Slot), Disk: paxos.DiskID(e.Value)})
@@ -58,7 +60,8 @@ func VotersOf(t model.Table[int]) (voters paxos.Voters) {
 	return voters
 }
 
-// ToldOf converts the responses to a read.
+// ToldOf converts the responses to a read: each Acceptor has told from which slot on it has no
+// votes.
 func ToldOf(t model.Table[model.Unused]) (told []paxos.Open) {
 	for _, e := range t {
 		told = append(told, paxos.Open{From: paxos.Address(e.Slot), Slot: paxos.Slot(e.Value.Slot),

@@ -25,7 +25,8 @@ func Table[T, V any](s *paxos.Slots[T], value func(T) V) model.Table[V] {
 	return t
 }
 
-// Votes converts the voters.
+// Votes converts the voters, which the specification calls Votes: for each node, its disks, and the
+// slot from which each may vote. They are unrelated to a Vote for a proposal.
 func Votes(voters paxos.Voters) (votes model.Votes) {
 	for _, v := range voters {
 		if len(votes) == 0 || votes.Last() != int(v.Address) {
@@ -37,7 +38,8 @@ func Votes(voters paxos.Voters) (votes model.Votes) {
 	return votes
 }
 
-// Voters converts the disks of a Seed.
+// Voters converts the disk of each node that a Seed, the role that creates a cluster, has
+// collected.
 func Voters(voters paxos.Voters) (t model.Table[int]) {
 	for _, v := range voters {
 		t = append(t, model.Entry[int]{Slot: int(v.Address), Value: int(v.Disk)})
@@ -56,7 +58,7 @@ func Sessions(sessions paxos.Sessions) (t model.Table[model.Session]) {
 	return t
 }
 
-// Told converts the answers to a read.
+// Told converts the responses to a read: each Acceptor has told from which slot on it has no votes.
 func Told(told []paxos.Open) (t model.Table[model.Unused]) {
 	for _, o := range told {
 		t = append(t, model.Entry[model.Unused]{Slot: int(o.From),

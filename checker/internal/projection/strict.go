@@ -23,10 +23,10 @@ func Input(client paxos.ClientID, seq uint64) string { return fmt.Sprintf("c%d#%
 // contradict the specification's abstractions.
 type Strict struct {
 	Projection
-	Volatile bool  // the disk may lack what the Acceptor knows
+	Volatile bool  // the flaw under test is that the Acceptor's state may not reach the disk
 	Wrong    error // the first contradiction
 
-	// Config, if set, lets Shelved recognize a disk that got its vote after its checkpoint.
+	// Config, if set, lets Shelved recognize a disk that became a voter after its checkpoint.
 	Config *model.Config
 }
 
@@ -86,18 +86,18 @@ func (p *Strict) state(s paxos.State) model.MachineState {
 	return x
 }
 
-// Node converts a node and its disk. Unless follow is set, the model does not track whom a Replica
-// takes for the leader.
-func (p *Strict) Node(n *paxos.Node, disk *paxos.Durable, follow bool) model.Node {
+// Node converts a node and its disk. Unless tracksLeader is set, the model ignores whom a Replica
+// takes for the leader, and always has node 1 there.
+func (p *Strict) Node(n *paxos.Node, disk *paxos.Durable, tracksLeader bool) model.Node {
 	x := model.Node{Self: model.Address(n.Self)}
-	if p.Volatile { // such a flaw ignores parts of its disk, so only what it has read counts
+	if p.Volatile { // The node may not have read the ballot on its disk, so take the one that it knows.
 		read := *disk
 		read.Scouted = n.Durable().Scouted
 		disk = &read
 	}
 
 	x.Disk = p.disk(disk)
-	if n.Replica != nil && n.Acceptor == nil {
+	if n.Replica != nil && n.Acceptor == nil { // A learner has no Acceptor, so its disk holds its log.
 		x.Disk.Log = p.log(disk)
 	}
 	if n.Acceptor != nil && !p.Volatile {
@@ -105,7 +105,7 @@ func (p *Strict) Node(n *paxos.Node, disk *paxos.Durable, follow bool) model.Nod
 		p.Want(err == nil, "%v", err)
 	}
 	for _, r := range n.Roles() {
-		p.role(n, r, &x, follow)
+		p.role(n, r, &x, tracksLeader)
 	}
 	slices.SortFunc(x.Requester, model.CompareCommands)
 	return x
@@ -144,13 +144,13 @@ func (p *Strict) Shelved(n paxos.Address, disks []paxos.Durable) (shelved model.
 }
 
 // role converts a running role.
-func (p *Strict) role(n *paxos.Node, r paxos.Role, x *model.Node, follow bool) {
+func (p *Strict) role(n *paxos.Node, r paxos.Role, x *model.Node, tracksLeader bool) {
 	switch r := r.(type) {
 	case *paxos.Acceptor:
 		x.Acceptor = model.Acceptor{Running: true, BallotNum: Ballot(r.BallotNum), Accepted: Table(&r.Accepted, p.Vote),
 			First: int(r.First), Decided: int(r.Decided)}
 	case *paxos.Replica:
-		x.Replica = p.replica(r, follow)
+		x.Replica = p.replica(r, tracksLeader)
 	case *paxos.Leader:
 		x.Leader = model.Leader{Running: true, BallotNum: Ballot(r.BallotNum), Active: r.Active,
 			Proposals: Table(&r.Proposals, p.proposal)}
@@ -173,13 +173,13 @@ func (p *Strict) role(n *paxos.Node, r paxos.Role, x *model.Node, follow bool) {
 	}
 }
 
-func (p *Strict) replica(r *paxos.Replica, follow bool) model.Replica {
+func (p *Strict) replica(r *paxos.Replica, tracksLeader bool) model.Replica {
 	x := model.Replica{Running: true, Slot: int(r.Slot), NextSlot: int(r.NextSlot),
 		Proposals: Table(&r.Proposals, p.proposal), Decisions: Table(&r.Decisions, p.proposal), First: int(r.First),
 		Leader: 1, Checkpoint: checkpoint(r), Reading: int(r.Reading), Told: Told(r.Told)}
 	x.MachineState = p.machine(r.Machine.Snapshot(), r.Sessions)
 	x.Votes = Votes(r.Voters)
-	if follow {
+	if tracksLeader {
 		x.Leader = model.Address(r.Leader)
 	}
 	return x
