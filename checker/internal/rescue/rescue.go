@@ -25,6 +25,7 @@ func Do(call func() error, hidden ...string) (err error) {
 
 // stackTrace lists the functions between the panic and Do, innermost first.
 func stackTrace(hidden []string) (text string) {
+	// Skip the three frames of Callers, stackTrace and Do's deferred function. Show five at most.
 	list := make([]uintptr, 64)
 	frames := runtime.CallersFrames(list[:runtime.Callers(3, list)])
 	for shown := 0; shown < 5; {
