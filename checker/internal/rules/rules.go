@@ -3,10 +3,10 @@
 // model) and from the proof (a variant). Each place has its own names. The ID is that of the mutant
 // in fuzz/zoo/bugs, if there is one, and this package maps it to the other names.
 //
-// The entries of a rule may remove it in different ways: lowest-vote keeps the lowest vote, and
-// AdoptLastVote the last one. S1, S2 and S3 break two rules each, so their variants may appear
-// twice. The grouping is model-labelled: a test checks that the names exist and that none is
-// missing, but not that they belong together.
+// The places may remove a rule in different ways: the mutant lowest-vote keeps the lowest vote, and
+// its variant AdoptLastVote the last one. The mutants S1, S2 and S3 break two rules each, so their
+// variants may appear twice. The grouping is model-labelled, that is, made by a language model. A
+// test checks that the names exist and that none is missing, but not that they belong together.
 package rules
 
 import (
