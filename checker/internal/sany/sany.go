@@ -1,8 +1,9 @@
-// Package sany asks SANY, the parser of TLC, which definitions a user has written. The answer
-// guards against a mistake of package property, which would leave a property unchecked.
+// Package sany asks SANY, the parser of TLC, which definitions a user has written. Package property
+// finds those definitions with a parser of its own, and if it missed one, a property would go
+// unchecked.
 //
-// The class Definitions asks SANY, which takes up to a CPU second. SANY's own export to XML would
-// not do, because XML forbids characters that a module may have, such as a form feed.
+// The Java class Definitions asks SANY, which takes up to a CPU second. SANY's own export to XML
+// would not do, because XML forbids characters that a module may have, such as a form feed.
 package sany
 
 import (
@@ -30,10 +31,11 @@ var class []byte
 var rejected = regexp.MustCompile(`(?m)^(\*\*\* (Errors|Abort)|\*\*\*Parse Error|Fatal errors|Lexical error)`)
 
 // Find is like [property.Find], but has SANY confirm the result, and prints the warnings on the
-// standard error. Only if the user has added a definition, it calls tools to locate Java and TLC.
+// standard error. It calls tools, which locates Java and TLC, only if the user has added a
+// definition.
 func Find(ctx context.Context, dir, module string, tools func() (java, jar string, err error)) (property.Set, error) {
 	s, err := property.Find(dir, module)
-	if err != nil || s.Root == "" {
+	if err != nil || s.Root == "" { // There is nothing to confirm.
 		return s, err
 	}
 	java, jar, err := tools()
