@@ -14,7 +14,8 @@ const (
 	maxSerials   = 4096
 )
 
-// serials is what a bank remembers of its deposits. It is immutable, and nil in a bank of format 1.
+// serials is what a bank remembers of its deposits. It is immutable, and nil in a bank of the old
+// format 1, whose deposits have no serials.
 type serials struct {
 	expired string      // no deposit with this serial or a lower one is paid any more
 	paid    table[bool] // the higher serials that have been paid

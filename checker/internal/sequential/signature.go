@@ -26,7 +26,7 @@ func decode(text string, size int) []byte {
 func isSignature(word string) bool { return decode(word, ed25519.SignatureSize) != nil }
 
 // verified caches the results of hasSigned. A search meets each deposit many times, and verifying
-// it costs as much as a hundred steps.
+// it costs as much as a hundred other operations.
 var verified = struct {
 	sync.RWMutex
 	results map[[3]string]bool
@@ -35,7 +35,7 @@ var verified = struct {
 const maxVerified = 1 << 16
 
 // hasSigned reports whether the signature is the teller's. A key of zeros means that there is no
-// teller: anyone can sign for it.
+// teller. No signature counts then, because anyone could forge one for that key.
 func hasSigned(teller, message, signature string) bool {
 	verified.RLock()
 	valid, known := verified.results[[3]string{teller, message, signature}]

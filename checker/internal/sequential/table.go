@@ -86,8 +86,10 @@ func (n *node[V]) find(name string) *node[V] {
 	return n
 }
 
-// over returns a copy of n with other children.
-func (n *node[V]) over(left, right *node[V]) *node[V] { return &node[V]{n.name, n.value, left, right} }
+// withChildren returns a copy of n with other children.
+func (n *node[V]) withChildren(left, right *node[V]) *node[V] {
+	return &node[V]{n.name, n.value, left, right}
+}
 
 // replace returns the tree with another subtree in the place of old.
 func (n *node[V]) replace(old, subtree *node[V]) *node[V] {
@@ -95,9 +97,9 @@ func (n *node[V]) replace(old, subtree *node[V]) *node[V] {
 	case n == old:
 		return subtree
 	case old.name < n.name:
-		return n.over(n.left.replace(old, subtree), n.right)
+		return n.withChildren(n.left.replace(old, subtree), n.right)
 	}
-	return n.over(n.left, n.right.replace(old, subtree))
+	return n.withChildren(n.left, n.right.replace(old, subtree))
 }
 
 // split divides the tree at a name that it does not have.
@@ -107,10 +109,10 @@ func (n *node[V]) split(name string) (below, above *node[V]) {
 		return nil, nil
 	case name < n.name:
 		below, above = n.left.split(name)
-		return below, n.over(above, n.right)
+		return below, n.withChildren(above, n.right)
 	}
 	below, above = n.right.split(name)
-	return n.over(n.left, below), above
+	return n.withChildren(n.left, below), above
 }
 
 // join merges the tree with one whose names are all greater.
@@ -121,9 +123,9 @@ func (n *node[V]) join(above *node[V]) *node[V] {
 	case above == nil:
 		return n
 	case n.priority() < above.priority():
-		return above.over(n.join(above.left), above.right)
+		return above.withChildren(n.join(above.left), above.right)
 	}
-	return n.over(n.left, n.right.join(above))
+	return n.withChildren(n.left, n.right.join(above))
 }
 
 func (n *node[V]) equal(m *node[V]) bool {
