@@ -19,7 +19,7 @@ type Table struct {
 type process struct{ client, start uint64 }
 
 // first is the first number of a process, before and after the renumbering.
-type first struct{ wide, small uint64 }
+type first struct{ original, small uint64 }
 
 // Small returns the small number for a client's sequence number. Pass the numbers in the order of
 // the run. A number below the first one of its process becomes 0, which no command has.
@@ -31,15 +31,15 @@ func (t *Table) Small(client, seq uint64) uint64 {
 		p := process{client, seq >> 32}
 		f, ok := t.firsts[p]
 		if !ok {
-			// The number in between is for a command that replaces the last output of the
-			// process before.
-			f = first{wide: seq, small: t.last[client] + 2}
+			// Leave one number free. It is for a command with which the new process replaces the
+			// last output of its predecessor.
+			f = first{original: seq, small: t.last[client] + 2}
 			t.firsts[p] = f
 		}
-		if seq < f.wide {
+		if seq < f.original {
 			return 0
 		}
-		seq = f.small + (seq - f.wide)
+		seq = f.small + (seq - f.original)
 	}
 	t.last[client] = max(t.last[client], seq)
 	t.max = max(t.max, seq)
