@@ -14,7 +14,8 @@ import (
 // Porcupine's drawing has a row for each client. This file adds rows of annotations, which show
 // what else happened: leaders, crashes, partitions, decided slots, and a marker for the violation.
 // An annotation is a point or a bar. Its times are positions in the history, that is, indices of
-// events. On a page with a Figure they are moments, which are finer: see [figure.Scale].
+// events. The page of a simulated run may also have a Figure, with what only the run's trace knows.
+// Its times are moments, of which [figure.Scale] lie between two events.
 
 // The rows of annotations. Porcupine sorts rows by name, so each starts with a number. It
 // shows their details as plain text, unlike those of operations, so they must not be escaped.
@@ -35,7 +36,7 @@ const (
 	markerColor   = "#ef9a9a"
 )
 
-// violationMarker marks the response that no order explains.
+// violationMarker marks the response that no order explains, if it lies between two positions.
 func (h *History) violationMarker(report *Report, first, last int64) []porcupine.Annotation {
 	bad := report.Counterexample
 	if bad == nil || bad.Event < first || bad.Event > last {
@@ -68,7 +69,7 @@ func (h *History) annotations(first, last int64) []porcupine.Annotation {
 			delete(open, row)
 		}
 	}
-	lastFault := -1
+	lastFault := -1 // the position of the previous note of a fault
 	for i := range h.Events {
 		e, at := &h.Events[i], int64(i)
 		if e.Kind != Decided && e.Kind != Note {
@@ -110,8 +111,9 @@ func toMoments(operations []porcupine.Operation, annotations []porcupine.Annotat
 	}
 }
 
-// withFigure replaces the rows that a history knows only in part. It notes elections, but not when
-// a leader steps down, and only one decision of each slot.
+// withFigure replaces the rows of leaders and decisions by those of the Figure, and adds the bar of
+// a call that never ends. The Figure knows more than the history, which does not say when a leader
+// steps down, and has only one decision of each slot.
 func withFigure(all []porcupine.Annotation, f *figure.Figure, first, last int64) []porcupine.Annotation {
 	all = slices.DeleteFunc(all, func(a porcupine.Annotation) bool {
 		isReplacedDecision := a.Tag == rowDecided && len(f.Decisions) > 0

@@ -18,10 +18,10 @@ import (
 
 // A banner is the text above Porcupine's visualization.
 type banner struct {
-	Story
+	Story    // what the caller knows of the run: its Failure, Cause, Figure and so on
 	Report   *Report
 	Excerpt  excerpt  // the part of the history that is drawn
-	Clients  []uint64 // by row
+	Clients  []uint64 // the client of each row of the drawing
 	Boxes    int      // the drawn operations, which exclude reads without a response
 	WrongBox int      // the index of the wrong response among the drawn operations, or -1
 }
@@ -47,7 +47,7 @@ func (b banner) Names() []string {
 	return names
 }
 
-// Wrong describes the wrong response, unless the page has an explanation of its own.
+// Wrong describes the wrong response, unless a Figure (diagrams from the run's trace) explains it.
 func (b banner) Wrong() string {
 	bad := b.Report.Counterexample
 	if b.Figure != nil || b.Report.Verdict != Violation || bad == nil || bad.Operation == nil || bad.Operation.Pending() {
@@ -68,7 +68,7 @@ func (b banner) Wrong() string {
 // Shown says which part of the history is drawn.
 func (b banner) Shown() string {
 	switch {
-	case b.Excerpt.last != 0 && b.Report.Slots != 0:
+	case b.Excerpt.last != 0 && b.Report.Slots != 0: // The excerpt is a range of slots.
 		return fmt.Sprintf("%v of %d are drawn", b.Excerpt, b.Report.Slots)
 	case b.Boxes < b.Report.Operations:
 		return fmt.Sprintf("The drawing has %d of %s", b.Boxes, optext.Count(b.Report.Operations, "operation"))
@@ -78,14 +78,14 @@ func (b banner) Shown() string {
 	return fmt.Sprintf("%d operations are drawn", b.Boxes)
 }
 
-// Omissions says what the drawing leaves out: elements of a set, or operations from which the
-// headline's expected response follows.
+// Omissions says what the drawing leaves out: elements of a set, or operations that a reader needs
+// to verify the expected response. Report.Smallest holds the few operations that prove a violation.
 func (b banner) Omissions() (notes []string) {
-	s := b.Report.Smallest
-	if s != nil && s.omitsElements() {
+	smallest := b.Report.Smallest
+	if smallest != nil && smallest.omitsElements() {
 		notes = append(notes, "In the drawing, "+elementsNote+".")
 	}
-	isIncomplete := s != nil && s.isIncomplete
+	isIncomplete := smallest != nil && smallest.isIncomplete
 	if isIncomplete || b.Report.isNearViolationCut {
 		notes = append(notes, "The drawing is only a part: "+incompleteNote+".")
 	}

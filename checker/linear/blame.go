@@ -15,7 +15,7 @@ import (
 // contradicts.
 func (r *Report) blamedOperations() (operations []Operation) {
 	bad := r.Counterexample
-	if bad == nil || bad.Event < 0 { // A Search may blame something that is not in the history.
+	if bad == nil || bad.Event < 0 { // History.Search may blame something that has no event.
 		return nil
 	}
 	for _, o := range []*Operation{bad.Operation, bad.Other} {
@@ -26,14 +26,15 @@ func (r *Report) blamedOperations() (operations []Operation) {
 	return operations
 }
 
-// blames reports whether an operation is the counterexample.
+// blames reports whether o is the operation that the report calls wrong.
 func (r *Report) blames(o porcupine.Operation) bool {
 	bad := r.Counterexample
 	return bad != nil && bad.Operation != nil && bad.Operation.Call == o.Metadata.(*Operation).Call
 }
 
-// markBlamed puts a partial order first that cannot place the blamed operation, in each partition.
-// Porcupine has no way to set those orders, but PartialLinearizations shares its memory with info.
+// markBlamed makes Porcupine mark the blamed operation. In each partition (the operations on one
+// key), the order that is drawn first must end before that operation. Porcupine has no way to set
+// the orders, but PartialLinearizations shares its memory with info.
 func (r *Report) markBlamed(info *porcupine.LinearizationInfo, parts [][]porcupine.Operation) {
 	orders := info.PartialLinearizations()
 	for i, part := range parts {
@@ -59,7 +60,7 @@ func blameFirst(orders [][]int, blamed, n int) [][]int {
 		return longerFirst(beforeBlamed(a), beforeBlamed(b))
 	}))
 
-	// Porcupine would move a longer one to the front.
+	// Remove the longer orders, because Porcupine would draw the longest one first.
 	orders = slices.DeleteFunc(orders, func(o []int) bool { return len(o) > len(first) || slices.Equal(o, first) })
 	slices.SortStableFunc(orders, longerFirst)
 	return slices.Insert(orders, 0, first)

@@ -20,15 +20,15 @@ func BruteForce(h *History, options Options) Verdict {
 
 func (p *parsedHistory) bruteForce(options Options) Verdict {
 	operations := p.operationsToOrder(options)
-	if len(operations) > MaxBruteForce || p.Search != nil {
+	if len(operations) > MaxBruteForce || p.Search != nil { // A history with its own Search has no model.
 		return Unknown
 	}
-	reads := make([]bool, len(operations))
+	isReadOnly := make([]bool, len(operations))
 	for i := range operations {
-		reads[i] = operations[i].readOnly(p.Machine)
+		isReadOnly[i] = operations[i].readOnly(p.Machine)
 	}
 	switch {
-	case someOrder(p.initial(), operations, reads, make([]bool, len(operations)), options.budget):
+	case someOrder(p.initial(), operations, isReadOnly, make([]bool, len(operations)), options.budget):
 		return Linearizable
 	case options.budget.Exhausted():
 		return Unknown
@@ -36,37 +36,38 @@ func (p *parsedHistory) bruteForce(options Options) Verdict {
 	return Violation
 }
 
-// someOrder tries each operation that may come next. Pending operations need not take effect. A
-// read needs no copy of the state, which is the largest cost.
-func someOrder(s semantics.State, operations []Operation, reads, placed []bool, b *work.Budget) bool {
-	if !b.Spend(len(operations) * semantics.CopyCost(s)) {
+// someOrder reports whether the operations that are not yet placed have a valid order, from state
+// s. It tries each one that may come next. A pending operation, which has no response, need not
+// take effect. A read needs no copy of the state, which is the largest cost.
+func someOrder(s semantics.State, operations []Operation, isReadOnly, placed []bool, budget *work.Budget) bool {
+	if !budget.Spend(len(operations) * semantics.CopyCost(s)) {
 		return false
 	}
-	done := true
+	onlyPendingLeft := true
 	for i := range operations {
 		o := &operations[i]
 		if placed[i] {
 			continue
 		}
-		done = done && o.Pending()
+		onlyPendingLeft = onlyPendingLeft && o.Pending()
 		if mustWait(o, operations, placed) {
 			continue
 		}
 		next := s
-		if !reads[i] {
+		if !isReadOnly[i] {
 			next = s.Clone()
 		}
-		if output := respond(next, o, reads[i]); !o.Pending() && output != o.Output {
+		if output := respond(next, o, isReadOnly[i]); !o.Pending() && output != o.Output {
 			continue
 		}
 		placed[i] = true
-		found := someOrder(next, operations, reads, placed, b)
+		found := someOrder(next, operations, isReadOnly, placed, budget)
 		placed[i] = false
 		if found {
 			return true
 		}
 	}
-	return done
+	return onlyPendingLeft
 }
 
 // mustWait reports whether an operation that returned before o was invoked is not yet linearized.

@@ -34,7 +34,8 @@ func startAt(initial sequential.State, err error) (semantics.State, error) {
 	return &builtinState{new(initial.Model()), initial}, nil
 }
 
-// step is Porcupine's step. It leaves s as it is.
+// step reports whether o's response is right in state s, and returns the next state, as Porcupine
+// wants it. It leaves s as it is. Before is set for a query: a read that bypassed the log.
 func (s *builtinState) step(o *Operation) (bool, any) {
 	var output any
 	if !o.Pending() {
@@ -93,8 +94,8 @@ func bankReadOnly(input string) bool {
 	return malformed != "" || op.IsRead()
 }
 
-// serialsKey stands for a bank's serials, through which a deposit affects those to other accounts.
-// No account has that name.
+// serialsKey stands for the serial numbers of the deposits that a bank has paid. Through them, a
+// deposit affects deposits to other accounts. No account has that name.
 const serialsKey = "#"
 
 // bankKeys returns the accounts that a command uses.
@@ -138,6 +139,7 @@ func kvValueAccesses(input, output string, answered bool) []semantics.ValueAcces
 	case "delete":
 		all = []semantics.ValueAccess{semantics.Write(op.Key, absent)}
 	}
+	// Any response but that of a successful cas shows the value before the operation.
 	if answered && (op.Verb != "cas" || !strings.HasPrefix(output, "ok ")) {
 		value, ok := strings.CutPrefix(output, "ok ")
 		if !ok {

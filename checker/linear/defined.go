@@ -23,13 +23,14 @@ const panicked = "error the state machine panicked"
 type definedState struct {
 	machine Machine
 	create  func() Machine
-	version uint64 // passed to Begin, unless it is 0
+	version uint64 // the version of the machine's rules, for its method Begin; 0 if unknown
 
-	// A search hashes, compares and copies each state many times. Keys are checked concurrently.
+	// snapshot caches the machine's snapshot, because a search hashes, compares and copies each
+	// state many times. It is atomic, because the searches of several keys share a state.
 	snapshot atomic.Pointer[string]
 }
 
-// unwrap returns the machine that executes the operations.
+// unwrap returns the machine inside a wrapper, or m if it is no wrapper.
 func unwrap(m Machine) Machine {
 	if wrapper, ok := m.(interface{ UnwrapMachine() Machine }); ok {
 		return wrapper.UnwrapMachine()
@@ -37,6 +38,7 @@ func unwrap(m Machine) Machine {
 	return m
 }
 
+// restoreDefined creates a machine, and restores the snapshot into it.
 func restoreDefined(create func() Machine, version uint64, snapshot string) (*definedState, error) {
 	s := &definedState{machine: unwrap(create()), create: create, version: version}
 	if versioned, ok := s.machine.(interface{ Begin(uint64) }); ok && version != 0 {
@@ -78,7 +80,7 @@ func (s *definedState) Clone() semantics.State {
 }
 
 func (s *definedState) Equal(other semantics.State) bool { return s.Snapshot() == other.Snapshot() }
-func (s *definedState) Only(string) semantics.State      { return s.Clone() } // Keys are checked concurrently.
+func (s *definedState) Only(string) semantics.State      { return s.Clone() } // Each key's search needs its own copy.
 
 func (s *definedState) Hash() uint64 {
 	h := fnv.New64a()
@@ -104,8 +106,8 @@ func (s *definedState) Query(input, recorded string) string {
 // with Apply. readOnly is the result of o.readOnly.
 func respond(s semantics.State, o *Operation, readOnly bool) string {
 	r, _ := s.(reader)
-	if d, isDefined := s.(*definedState); isDefined {
-		r, _ = d.machine.(reader)
+	if wrapper, isDefined := s.(*definedState); isDefined {
+		r, _ = wrapper.machine.(reader)
 	}
 	if r != nil && o.Before != 0 {
 		return outputOf(r.Read, o.Input)
@@ -116,10 +118,10 @@ func respond(s semantics.State, o *Operation, readOnly bool) string {
 // readOnly reports whether the operation leaves the state as it is.
 func (o *Operation) readOnly(machine string) bool {
 	switch known := machineNamed(machine); {
-	case o.Before != 0:
+	case o.Before != 0: // It bypassed the log.
 		return true
 	case known.HasOwnQueries && (o.Slot != 0 || o.Pending()):
-		return false // to Apply, a query in the log is a command like any other
+		return false // It is, or may be, in the log. There Apply executes it like any command.
 	default:
 		return known.ReadOnly != nil && known.ReadOnly(o.Input)
 	}

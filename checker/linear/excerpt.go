@@ -30,7 +30,8 @@ func (e *excerpt) include(o Operation) {
 	}
 }
 
-// bounds returns the position of the first call, and the one after the last event.
+// bounds returns the index in the history of the excerpt's first call, and the index after its last
+// event.
 func (e excerpt) bounds() (first, last int64) {
 	first = Infinity
 	for i := range e.operations {
@@ -44,9 +45,10 @@ func (e excerpt) bounds() (first, last int64) {
 	return min(first, last), last
 }
 
-// around returns the excerpt of up to before+after slots around a slot. It always includes the
-// given operation.
-func (p *parsedHistory) around(number uint64, before, after int, must *Operation) excerpt {
+// around returns an excerpt of the executed slots: up to before of them below the slot number, and
+// up to after of them from that slot on. It also includes the operation required, unless that is
+// nil.
+func (p *parsedHistory) around(number uint64, before, after int, required *Operation) excerpt {
 	log, machine := p.executed(), p.initial()
 	middle, _ := slices.BinarySearchFunc(log, number, func(s logEntry, number uint64) int {
 		return cmp.Compare(s.number, number)
@@ -55,12 +57,12 @@ func (p *parsedHistory) around(number uint64, before, after int, must *Operation
 	for _, s := range log[:start] {
 		machine.Apply(s.input)
 	}
-	return p.excerptOf(machine, log[start:end], newSessions(p.operations), must)
+	return p.excerptOf(machine, log[start:end], newSessions(p.operations), required)
 }
 
-// excerptOf returns the operations that some slots execute, and the given one if it is not nil.
+// excerptOf returns the operations that some slots execute, and required if it is not nil.
 func (p *parsedHistory) excerptOf(initial semantics.State, slots []logEntry, sessions sessions,
-	must *Operation) excerpt {
+	required *Operation) excerpt {
 	e := excerpt{initial: initial}
 	for _, s := range slots {
 		if o := sessions[s.client].find(p.operations, s.seq); o != nil {
@@ -68,8 +70,8 @@ func (p *parsedHistory) excerptOf(initial semantics.State, slots []logEntry, ses
 		}
 	}
 	slices.SortFunc(e.operations, byCall)
-	if must != nil {
-		e.include(*must)
+	if required != nil {
+		e.include(*required)
 	}
 	if len(slots) > 0 {
 		e.first, e.last = slots[0].number, slots[len(slots)-1].number

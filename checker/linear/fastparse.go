@@ -20,6 +20,8 @@ func parseCanonical(line string) (e Event, ok bool) {
 	e.Kind = kind
 	s.literal(`,"time":`)
 	e.Time = time.Duration(s.number())
+	// Each kind of event has its fields in a fixed order. Only a response's slot and before are
+	// optional: Write omits them if they are 0, and never writes both.
 	for _, f := range fieldsOf[kind] {
 		if f.optional(kind) && !strings.HasPrefix(s.rest, `,"`+fieldNames[f]+`":`) {
 			continue
@@ -27,6 +29,7 @@ func parseCanonical(line string) (e Event, ok bool) {
 		s.literal(`,"`)
 		s.literal(fieldNames[f])
 		s.literal(`":`)
+		// e.number and e.text point to the member of e that holds the field.
 		if number := e.number(f); number != nil {
 			*number = s.number()
 			s.ok = s.ok && (*number != 0 || !f.optional(kind))

@@ -76,8 +76,9 @@ type header struct {
 	Run     map[string]string `json:"run,omitempty"`
 }
 
-// A JSON string holds only UTF-8, but a snapshot may have any bytes. Such an initial state goes into
-// the header's "run", where every version of the format allows any key.
+// A JSON string holds only UTF-8, but a snapshot may have any bytes. Such an initial state goes, in
+// base64, into the header's "run": a map of metadata, in which every version of the format allows
+// any key.
 const (
 	binaryInitialKey = "initial_base64"
 	binaryInitial    = "see run." + binaryInitialKey // stands in for the state

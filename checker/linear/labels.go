@@ -21,15 +21,16 @@ import (
 // This file has the texts for operations and states: the labels and tooltips of the page, and the
 // lines of the report. The page and the report share them, so that both write a value in the same
 // way. A text shows only what a client sent or got, and an ellipsis marks what it leaves out. The
-// subhistory is the part of a history that proves a violation: see [Smallest].
+// subhistory ([Smallest]) is the part of a history that proves a violation. Its reads of a set keep
+// only the elements that matter.
 
-// withLabels makes a model describe the operations of an excerpt.
-func (h *History) withLabels(m porcupine.Model, e excerpt, part *Smallest) porcupine.Model {
+// withLabels makes a model describe the operations of an excerpt. subhistory may be nil.
+func (h *History) withLabels(m porcupine.Model, e excerpt, subhistory *Smallest) porcupine.Model {
 	m.DescribeOperation = func(c, _ any) string {
 		o := c.(*porcupineInput).Operation
 		input, output := describeInput(o.Input, e.operations), describeOutput(o.Output)
-		if part != nil {
-			input, output = part.texts(o)
+		if subhistory != nil {
+			input, output = subhistory.texts(o)
 		}
 		if o.Pending() {
 			output = "?"
@@ -39,18 +40,18 @@ func (h *History) withLabels(m porcupine.Model, e excerpt, part *Smallest) porcu
 		}
 		return input + " -> " + output
 	}
-	m.DescribeOperationMetadata = func(o any) string { return html.EscapeString(h.tooltip(*o.(*Operation), part)) }
+	m.DescribeOperationMetadata = func(o any) string { return html.EscapeString(h.tooltip(*o.(*Operation), subhistory)) }
 	return m
 }
 
 // tooltip describes an operation in full, and says where the history has it.
-func (h *History) tooltip(o Operation, part *Smallest) string {
+func (h *History) tooltip(o Operation, subhistory *Smallest) string {
 	const length = 2000
-	if part != nil {
-		o = part.recorded(o)
+	if subhistory != nil {
+		o = subhistory.recorded(o)
 	}
 	text := abbrev.Truncate(o.String(), length)
-	if part != nil && o.Pending() {
+	if subhistory != nil && o.Pending() {
 		text += " by then"
 	}
 	at := func(event int64) string {
@@ -75,7 +76,8 @@ func (s *Smallest) recorded(o Operation) Operation {
 	return o
 }
 
-// elementsNote is said of a subhistory in which reads of a set lack the elements that do not matter.
+// elementsNote is printed with a subhistory in which reads of a set lack the elements that do not
+// matter.
 const elementsNote = "states and reads show only the elements that matter; … stands for the others of a read"
 
 func (s *Smallest) omitsElements() bool {
@@ -160,34 +162,35 @@ func describeOutput(output string) string {
 	return optext.Printable(optext.AbbreviateLists(output))
 }
 
-// difference describes how a long list differs from another one.
+// difference describes the response want. If it is a long list, the text says only how it differs
+// from found.
 func difference(want, found string) string {
 	if len(optext.Split(want)) > 1 { // several reads of a transaction
 		return optext.AbbreviateLists(want)
 	}
 	wanted, isList := optext.Items(want)
-	items, both := optext.Items(found)
-	if !isList || !both || len(want) <= 80 {
+	items, isFoundList := optext.Items(found)
+	if !isList || !isFoundList || len(want) <= 80 {
 		return want
 	}
-	in := func(items []string) map[string]bool {
+	setOf := func(items []string) map[string]bool {
 		all := map[string]bool{}
 		for _, item := range items {
 			all[item] = true
 		}
 		return all
 	}
-	has, needs := in(items), in(wanted)
-	more := slices.DeleteFunc(wanted, func(item string) bool { return has[item] })
-	less := slices.DeleteFunc(items, func(item string) bool { return needs[item] })
+	isFound, isWanted := setOf(items), setOf(wanted)
+	lacking := slices.DeleteFunc(wanted, func(item string) bool { return isFound[item] })
+	surplus := slices.DeleteFunc(items, func(item string) bool { return isWanted[item] })
 	text := "the same"
-	if len(more) > 0 {
-		text += " with " + optext.AbbreviateLists(optext.List(more...))
+	if len(lacking) > 0 {
+		text += " with " + optext.AbbreviateLists(optext.List(lacking...))
 	}
-	if len(less) > 0 {
-		text += " without " + optext.AbbreviateLists(optext.List(less...))
+	if len(surplus) > 0 {
+		text += " without " + optext.AbbreviateLists(optext.List(surplus...))
 	}
-	if len(more)+len(less) == 0 {
+	if len(lacking)+len(surplus) == 0 {
 		text += " in another order, or each once"
 	}
 	return text

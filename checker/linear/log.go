@@ -10,6 +10,9 @@ import (
 // hold a no-op, or a command that a client has sent again, and a cluster executes each command of a
 // session only once. This file reconstructs the log, and finds the entries that a correct cluster
 // executes, and the operations that they belong to.
+//
+// A session is the series of one client's commands, which the client numbers by seq. An operation
+// is pending if it has no response.
 
 // A parsedHistory is a history with its operations and its log, which all checkers need. For a
 // short history, computing them is most of the work.
@@ -23,11 +26,11 @@ type parsedHistory struct {
 // parse prepares a history that Validate accepted. The checkers do not modify the result.
 func parse(h *History) *parsedHistory {
 	operations, log := h.Operations(), h.decidedLog()
-	slots := len(log) > 0 || !slices.ContainsFunc(h.Events, lacksSlot)
+	hasSlots := len(log) > 0 || !slices.ContainsFunc(h.Events, lacksSlot)
 	if len(log) > 0 && slices.ContainsFunc(h.Events, lacksSlot) {
 		nameSlots(operations, log)
 	}
-	return &parsedHistory{h, slots, operations, log}
+	return &parsedHistory{h, hasSlots, operations, log}
 }
 
 // logEntry is one entry of the decided log.
@@ -149,30 +152,30 @@ func withoutUndecided(log []logEntry, operations []Operation) []Operation {
 	return resolved
 }
 
-// sortBySlot sorts stably, and in linear time if the slots have few gaps.
-func sortBySlot[T any](items []T, number func(*T) uint64) []T {
-	sorted, most := true, uint64(0)
+// sortBySlot sorts stably. If the slots have few gaps, it uses a counting sort, in linear time.
+func sortBySlot[T any](items []T, slotOf func(*T) uint64) []T {
+	sorted, highest := true, uint64(0)
 	for i := range items {
-		n := number(&items[i])
-		sorted, most = sorted && n >= most, max(most, n)
+		n := slotOf(&items[i])
+		sorted, highest = sorted && n >= highest, max(highest, n)
 	}
 	if sorted {
 		return items
 	}
-	if most > 4*uint64(len(items)) {
-		slices.SortStableFunc(items, func(a, b T) int { return cmp.Compare(number(&a), number(&b)) })
+	if highest > 4*uint64(len(items)) {
+		slices.SortStableFunc(items, func(a, b T) int { return cmp.Compare(slotOf(&a), slotOf(&b)) })
 		return items
 	}
-	next := make([]int32, most+2) // slot + 1 -> where the next item of the slot goes
+	next := make([]int32, highest+2) // slot + 1 -> where the next item of the slot goes
 	for i := range items {
-		next[number(&items[i])+1]++
+		next[slotOf(&items[i])+1]++
 	}
 	for i := 1; i < len(next); i++ {
 		next[i] += next[i-1]
 	}
 	result := make([]T, len(items))
 	for i := range items {
-		at := &next[number(&items[i])]
+		at := &next[slotOf(&items[i])]
 		result[*at] = items[i]
 		*at++
 	}
@@ -185,7 +188,7 @@ type sessions map[uint64]*clientCalls
 // clientCalls holds the indices of a client's operations, in order of Seq.
 type clientCalls struct {
 	operations []int32
-	executed   uint64 // Seq of the last one executed
+	executed   uint64 // while Certificate replays the log: the seq that was executed last
 	slot       uint64 // the slot that executed it
 }
 

@@ -41,14 +41,14 @@ type Machine interface {
 func Define(name string, machine func() Machine) {
 	defined.Lock()
 	defer defined.Unlock()
-	kind := reflect.TypeOf(machine())
-	if known, taken := machines[name]; taken && known.kind != kind {
+	goType := reflect.TypeOf(machine())
+	if known, taken := machines[name]; taken && known.goType != goType {
 		panic(fmt.Sprintf("linear: machine %q is already defined", name))
 	}
 	_, hasKeys := machine().(interface{ Key(string) string })
 	_, hasRead := unwrap(machine()).(reader)
 	known := knownMachine{
-		kind: kind, create: machine, hasRead: hasRead, HasOwnQueries: hasRead,
+		goType: goType, create: machine, hasRead: hasRead, HasOwnQueries: hasRead,
 		Restore: func(snapshot string) (semantics.State, error) {
 			return restoreDefined(machine, 0, snapshot)
 		},
@@ -71,7 +71,7 @@ var defined sync.RWMutex // guards machines
 type knownMachine struct {
 	semantics.Model
 	hasRead bool           // it answers the operations that bypassed the log with a method Read
-	kind    reflect.Type   // the type of a machine that Define has registered, or else nil
+	goType  reflect.Type   // the type of a machine that Define has registered, or else nil
 	create  func() Machine // likewise, its constructor
 }
 
@@ -101,7 +101,7 @@ func machineNamed(machine string) knownMachine {
 // ErrUnknownMachine means that the state machine of a history has no sequential model.
 var ErrUnknownMachine = errors.New("unknown machine")
 
-// newState restores a machine of the named kind.
+// newState returns the state that a snapshot of the named machine describes.
 func newState(machine, snapshot string) (semantics.State, error) {
 	if known := machineNamed(machine); known.Restore != nil {
 		return known.Restore(snapshot)
@@ -114,7 +114,7 @@ func newState(machine, snapshot string) (semantics.State, error) {
 
 func readOnly(machine, input string) bool {
 	known := machineNamed(machine)
-	return known.ReadOnly != nil && known.ReadOnly(input) // A history with a Search has no machine.
+	return known.ReadOnly != nil && known.ReadOnly(input) // A history with its own Search has no model.
 }
 
 // partitionKey returns the independent part of the state that an operation uses. A bank has one
@@ -126,7 +126,8 @@ func partitionKey(machine, input string) string {
 	return ""
 }
 
-// restore returns the state before the first operation.
+// restore returns the state before the first operation. The header may name the version of the
+// machine's rules, which only a machine of Define takes.
 func (h *History) restore() (semantics.State, error) {
 	text, create := h.Run["machine_version"], machineNamed(h.Machine).create
 	if text == "" || create == nil {

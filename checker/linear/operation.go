@@ -74,7 +74,7 @@ func widthWithPending(operations []Operation) int { return width(operations, tru
 
 // width returns the largest number of concurrent operations, with or without the pending ones.
 func width(operations []Operation, withPending bool) int {
-	var edges []int64 // calls as they are, returns negative
+	var edges []int64 // the index of each call, and the negated index of each return
 	for i := range operations {
 		if o := &operations[i]; !o.Pending() {
 			edges = append(edges, o.Call, -o.Return)

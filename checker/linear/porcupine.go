@@ -18,7 +18,8 @@ import (
 // is a partition with a search of its own.
 //
 // Porcupine can only be limited by a timeout, which would make a verdict depend on the load of the
-// machine. So the model counts steps, and rejects every operation once they are spent.
+// machine. So the model counts steps of work, and rejects every operation once they are spent. Each
+// search has an allowance of steps, and all searches together have a budget.
 
 // A porcupineInput is an operation as Porcupine's input.
 type porcupineInput struct {
@@ -43,9 +44,10 @@ func (p *parsedHistory) porcupine(options Options) Verdict {
 		return searchByKey(p.Machine, p.initial(), operations, options.timeout(), options.budget)
 	}
 
-	// A pending operation fits anywhere, so each one doubles the search. With a response, it fits in
-	// few places. Any order that explains those responses is also one of the original operations,
-	// so the log is only a hint: if it is wrong, the full search decides.
+	// A pending operation has no response, and so fits anywhere: each one doubles the search. So
+	// first give it the response that follows from the log of decided slots. Any order that
+	// explains those responses is also one of the original operations, so the log is only a hint:
+	// if it is wrong, the full search decides.
 	if completed := p.completeFromLog(operations, options); completed != nil && searchAmong(completed) == Linearizable {
 		return Linearizable
 	}
@@ -101,11 +103,11 @@ func searchByKey(machine string, initial semantics.State, operations []Operation
 // every step, so Porcupine backtracks to the start and returns.
 func searchPartition(initial semantics.State, operations []porcupine.Operation, allowed time.Duration,
 	b *work.Budget) Verdict {
-	left := shareAllowance(operations, allowed, b)
+	allowance := shareAllowance(operations, allowed, b)
 	switch m := porcupineModel(initial); {
 	case porcupine.CheckOperations(m, operations):
 		return Linearizable
-	case left.Exhausted():
+	case allowance.Exhausted():
 		return Unknown
 	}
 	return Violation
@@ -113,14 +115,15 @@ func searchPartition(initial semantics.State, operations []porcupine.Operation, 
 
 // shareAllowance gives the operations of a partition a shared allowance.
 func shareAllowance(operations []porcupine.Operation, allowed time.Duration, b *work.Budget) *work.Allowance {
-	left := b.Allow(work.StepsIn(allowed))
+	allowance := b.Allow(work.StepsIn(allowed))
 	for i := range operations {
-		operations[i].Input.(*porcupineInput).allowance = left
+		operations[i].Input.(*porcupineInput).allowance = allowance
 	}
-	return left
+	return allowance
 }
 
-// porcupineOperations leaves out pending reads, which fit any order, unless they are among kept.
+// porcupineOperations converts operations for Porcupine. It leaves out pending reads, which fit any
+// order, unless they are among kept.
 func porcupineOperations(machine string, operations []Operation, kept ...Operation) []porcupine.Operation {
 	rows := map[uint64]int{} // by client: its row in the visualization
 	var converted []porcupine.Operation
@@ -141,8 +144,9 @@ func porcupineOperations(machine string, operations []Operation, kept ...Operati
 	return converted
 }
 
-// porcupineModel returns the porcupine model for a state. Its state nil is the initial state, since
-// partitions of a store start from different parts of it.
+// porcupineModel returns the porcupine model for a state. Init returns nil, because it does not
+// know its partition. The first step replaces nil by the part of the initial state that its key
+// sees.
 func porcupineModel(initial semantics.State) porcupine.Model {
 	return porcupine.Model{
 		Init: func() any { return nil },
@@ -162,22 +166,22 @@ func porcupineModel(initial semantics.State) porcupine.Model {
 const stepCost = 4
 
 // porcupineStep applies an operation to s, which is nil at the start, and checks its response.
-func porcupineStep(initial, s semantics.State, c *porcupineInput) (bool, any) {
-	if !c.allowance.Spend(stepCost*max(1, semantics.CopiedKeys(s))) ||
-		!c.allowance.Budget.Spend(work.TransitionCost+semantics.CopyCost(s)) {
+func porcupineStep(initial, s semantics.State, input *porcupineInput) (bool, any) {
+	if !input.allowance.Spend(stepCost*max(1, semantics.CopiedKeys(s))) ||
+		!input.allowance.Budget.Spend(work.TransitionCost+semantics.CopyCost(s)) {
 		return false, s
 	}
 	if s == nil {
-		s = initial.Only(c.key)
+		s = initial.Only(input.key)
 	}
-	if m, ok := s.(*builtinState); ok {
-		return m.step(c.Operation)
+	if builtin, ok := s.(*builtinState); ok { // The bank and the key-value store need no copy.
+		return builtin.step(input.Operation)
 	}
-	if !c.readOnly {
+	if !input.readOnly {
 		s = s.Clone()
 	}
-	output := respond(s, c.Operation, c.readOnly)
-	return c.Pending() || output == c.Output, s
+	output := respond(s, input.Operation, input.readOnly)
+	return input.Pending() || output == input.Output, s
 }
 
 // partitionByKey groups operations by their keys.

@@ -52,12 +52,12 @@ func ReadFile(path string) (*History, error) {
 // "run" has the state under the key "initial_base64".
 //
 // The machines are this project's bank and kv, those of [Define], and the models of `check
-// history`. Of these, kv, bank and bank-with-debts are called store, accounts and accounts-debts
-// here, and a set has insert in place of add.
+// history`. That command's models kv, bank and bank-with-debts are called store, accounts and
+// accounts-debts here, and its set has insert in place of add.
 func Read(r io.Reader, name string) (*History, error) {
 	h := &History{Name: name}
 	lines := bufio.NewReaderSize(textfile.NewReader(r), MaxLine+1)
-	version, blank := 0, 0 // blank is the first line of the current run of blank lines
+	version, firstBlank := 0, 0 // firstBlank is the number of the first blank line, or 0.
 	size := int64(0)
 	for number := 1; ; number++ {
 		line, err := readLine(lines)
@@ -66,14 +66,14 @@ func Read(r io.Reader, name string) (*History, error) {
 			return h, nil
 		case err == io.EOF:
 			err = errors.New("empty file: the header line is missing")
-		case err != nil:
+		case err != nil: // It is returned below.
 		case size > maxBytes:
 			err = errTooLarge
 		case number > 1 && len(bytes.TrimSpace(line)) == 0:
-			blank = cmp.Or(blank, number)
+			firstBlank = cmp.Or(firstBlank, number)
 			continue
-		case blank > 0:
-			number, err = blank, errors.New("blank line: only the last lines may be blank")
+		case firstBlank > 0:
+			number, err = firstBlank, errors.New("blank line: only the last lines may be blank")
 		case number == 1:
 			if version, err = h.readHeader(line); err != nil {
 				err = fmt.Errorf("header: %w", err)
@@ -111,8 +111,8 @@ func (h *History) readEvent(line []byte, version int) error {
 	if len(h.Events) == maxEvents {
 		return fmt.Errorf("more than %d events", maxEvents)
 	}
-	e, written := parseCanonical(string(line)) // The event's fields share this one allocation.
-	if !written {
+	e, isCanonical := parseCanonical(string(line)) // The event's fields share this one allocation.
+	if !isCanonical {
 		var err error
 		if e, err = parseEvent(line); err != nil {
 			return err
@@ -131,6 +131,7 @@ func (h *History) readEvent(line []byte, version int) error {
 func (h *History) readHeader(line []byte) (version int, err error) {
 	defer rescue.Caught(&err)
 	var head header
+	// A member is removed once it is read, so those that remain are missing from the line.
 	members := map[string]any{"format": &head.Format, "version": &head.Version, "machine": &head.Machine,
 		"initial": &head.Initial, "nodes": &head.Nodes, "seed": &head.Seed, "run": &head.Run}
 	d := strictjson.NewDecoder(bytes.NewReader(line))
@@ -160,7 +161,7 @@ func (h *History) readHeader(line []byte) (version int, err error) {
 	return head.Version, nil
 }
 
-// fail aborts the parsing of a line.
+// fail aborts the parsing of a line with a panic, which rescue.Caught turns into an error.
 func fail(format string, args ...any) { rescue.Fail(fmt.Errorf(format, args...)) }
 
 // readTexts reads an object whose values are strings.
@@ -221,7 +222,7 @@ func parseEvent(line []byte) (e Event, err error) {
 	return e, nil
 }
 
-// set reports false for a value that the field cannot have.
+// set stores a token in the event's field. It reports false for a value that the field cannot have.
 func (e *Event) set(f field, token jsontext.Token) bool {
 	text, isText, isNumber := token.String(), token.Kind() == jsontext.KindString, token.Kind() == jsontext.KindNumber
 	var err error
@@ -258,6 +259,7 @@ func (f field) typeName() string {
 // kindNamed returns 0 for an unknown name.
 func kindNamed(name string) Kind { return Kind(max(0, slices.Index(kindNames[:], name))) }
 
+// checkFields aborts unless the fields that were seen are exactly those of the kind of event.
 func checkFields(kind Kind, seen [fieldCount]bool) {
 	if !seen[fieldEvent] || !seen[fieldTime] {
 		fail(`missing field "event" or "time"`)

@@ -56,11 +56,11 @@ type Report struct {
 	Notes          []string        // Notes say how the file was read, and what was left out.
 	Assumptions    []string        // Assumptions are what the verdict rests on, and the file cannot confirm.
 
-	limit         phaseLimit  // also bounds the visualization
+	limit         phaseLimit  // Options.Limit and Options.Cancel, which also bound the drawing
 	ownOrder      []Placement // the order that History.Search found
-	nearViolation []Operation // what to draw if a response is impossible by itself, and there is no Smallest
+	nearViolation []Operation // what to draw if a rule (no search) has refuted a response, and Smallest is nil
 
-	isNearViolationCut bool // the rule has also counted operations outside nearViolation
+	isNearViolationCut bool // that rule has also used operations outside nearViolation
 }
 
 // Passed reports whether the history is linearizable and all checkers agree. Unknown is not a pass.
@@ -115,7 +115,7 @@ func (r *Report) add(by checker, start time.Time, j Judgement) {
 	r.Judgements = append(r.Judgements, j)
 }
 
-// ofWhole returns a judgement of the whole history.
+// ofWhole returns a judgement that covers every operation of the history.
 func (r *Report) ofWhole(v Verdict, comment string) Judgement {
 	return Judgement{Scope: "whole history", IsWhole: true, Operations: r.Operations, Verdict: v, Comment: comment}
 }

@@ -15,20 +15,23 @@ import (
 // slotless checks such a history, one partition at a time. A partition has the operations on a set
 // of keys that is independent of all others. This file hands the history to that package, and turns
 // its outcomes into a report, which explains the first invalid response.
+//
+// A violation is found either by a search, or by a rule that shows a response to be impossible in
+// every order, such as a read of a value that nobody wrote.
 
 // checkResponses checks a history without slots.
 func (r *Report) checkResponses(p *parsedHistory, options Options) {
 	start := time.Now()
-	c, initial := p.slotlessChecker(options), p.initial()
-	operations, dropped := slotless.Relevant(c.Model, toSlotless(p.operations), options.budget)
+	methods, initial := p.slotlessChecker(options), p.initial()
+	operations, dropped := slotless.Relevant(methods.Model, toSlotless(p.operations), options.budget)
 	r.Notes = append(r.Notes, optext.LeftOut(dropped.Reads, "unanswered read", ": the result is unknown")...)
 	r.Notes = append(r.Notes, optext.LeftOut(dropped.Writes, "unanswered write", ": nobody saw the value")...)
-	parts := slotless.Partitions(c.Model, operations)
-	if c.Model.HasPartitions() {
-		r.Keys, r.partitions = slotless.CountKeys(c.Model, parts), len(parts)
+	parts := slotless.Partitions(methods.Model, operations)
+	if methods.Model.HasPartitions() {
+		r.Keys, r.partitions = slotless.CountKeys(methods.Model, parts), len(parts)
 	}
 
-	outcomes := c.Check(initial, parts)
+	outcomes := methods.Check(initial, parts)
 	first := firstViolation(outcomes)
 	switch {
 	case first != nil:
@@ -36,26 +39,27 @@ func (r *Report) checkResponses(p *parsedHistory, options Options) {
 	case !slices.ContainsFunc(outcomes, func(o slotless.Outcome) bool { return o.Verdict == slotless.Unknown }):
 		r.Verdict = Linearizable
 	}
-	j := r.ofWhole(r.Verdict, searchComments[r.Verdict])
-	j.Operations = len(operations)
+	judgement := r.ofWhole(r.Verdict, searchComments[r.Verdict])
+	judgement.Operations = len(operations)
 	if r.partitions > 1 {
-		j.Scope, j.IsWhole = r.countParts(r.partitions), false
+		judgement.Scope, judgement.IsWhole = r.countParts(r.partitions), false
 	}
-	r.add(creditedChecker(outcomes, first), start, j)
+	r.add(creditedChecker(outcomes, first), start, judgement)
 	brute := r.bruteForce(p, options)
 
 	switch {
-	case first == nil, options.VerdictOnly:
+	case first == nil, options.VerdictOnly: // There is nothing to explain.
 	case first.Impossible != nil:
 		r.explainImpossible(p.History, initial, first)
 	default:
+		// The dropped writes cannot change the verdict, but they may make more responses valid.
 		var ignored []slotless.Operation
 		if dropped.Writes > 0 {
-			ignored = slotless.IgnoredWrites(c.Model, toSlotless(p.operations), first.Partition)
+			ignored = slotless.IgnoredWrites(methods.Model, toSlotless(p.operations), first.Partition)
 		}
 		b := newBudget(r.limit, p.fromSlotless(first.Operations))
-		e := c.Explain(initial.Only(first.Key), first.Operations, ignored, first.StuckAt, b)
-		r.addExplanation(p.History, e, options.Timeout, b)
+		explanation := methods.Explain(initial.Only(first.Key), first.Operations, ignored, first.StuckAt, b)
+		r.addExplanation(p.History, explanation, options.Timeout, b)
 	}
 	r.conclude(p.History, outcomes, brute)
 }
@@ -144,21 +148,22 @@ func (r *Report) explainImpossible(h *History, initial semantics.State, o *slotl
 	}
 
 	switch {
-	case found.IsWrongAlone:
+	case found.IsWrongAlone: // No other operation is needed to show it.
 		start := initial.Only(o.Key)
 		r.Smallest = &Smallest{Initial: slotless.FormatState(start), Operations: []Operation{*bad.Operation},
 			initial: start, history: h}
 	case bad.Other != nil:
 		r.nearViolation = []Operation{*bad.Other, *bad.Operation}
 	default:
+		// Draw the operations that were called shortly before and after it.
 		at := slices.IndexFunc(o.Operations, func(o slotless.Operation) bool { return o.Call == bad.Operation.Call })
 		r.nearViolation = h.fromSlotless(o.Operations[max(0, at-drawnBefore):min(at+drawnAfter, len(o.Operations))])
 		r.isNearViolationCut = len(r.nearViolation) < len(o.Operations)
 	}
 }
 
-// addExplanation reports the first invalid response, and the subhistory that proves it invalid.
-// Porcupine must agree that the subhistory is not linearizable.
+// addExplanation reports the first invalid response, and a subhistory: a few operations that prove
+// it invalid. Porcupine must agree that they are not linearizable.
 func (r *Report) addExplanation(h *History, e slotless.Explanation, allowed time.Duration, b *work.Budget) {
 	if e.Invalid == nil {
 		r.Notes = append(r.Notes, "the search for the first invalid response gave up")

@@ -14,8 +14,8 @@ import (
 //   - the slots around the violation, or around the time at which the run failed;
 //   - the first slots.
 //
-// If a run failed only because a call never ended, the page shows the slots before that call
-// instead.
+// If a run failed only because a call was stuck, that is, never ended, the page shows the slots
+// before that call instead.
 
 // The size of a drawing, in executed slots or else in operations. It fills a few screens.
 const (
@@ -30,7 +30,8 @@ type selection struct {
 	left, right int64 // the edges of the drawing, as indices of events
 }
 
-// selectForDrawing returns what to draw. It includes the operations of the counterexample.
+// selectForDrawing returns what to draw. It includes the operations of the counterexample. The
+// story tells when and how the run failed.
 func (h *History) selectForDrawing(report *Report, story Story) (s selection) {
 	stuckCall, isStuck := story.stuckCall()
 	if isStuck && report.Counterexample == nil {
@@ -57,6 +58,8 @@ func (h *History) excerptToDraw(report *Report, failedAt time.Duration) excerpt 
 	if report.nearViolation != nil {
 		return excerpt{operations: report.nearViolation}
 	}
+	// p.around takes a slot, how many slots to draw before it and from it on, and an operation that
+	// must be drawn too.
 	switch p, bad := parse(h), report.Counterexample; {
 	case h.Search != nil:
 		return p.orFirstCalls(p.ofOwnSearch(report))
@@ -77,7 +80,7 @@ func (p *parsedHistory) fitsOnPage() bool {
 	return len(p.operations) <= drawnSlots && widthWithPending(p.operations) <= visibleRows
 }
 
-// orFirstCalls fills an empty excerpt with the first calls. It is empty if nothing took effect.
+// orFirstCalls returns e or, if e is empty because nothing took effect, the history's first calls.
 func (p *parsedHistory) orFirstCalls(e excerpt) excerpt {
 	if len(e.operations) == 0 {
 		e.operations = p.operations[:min(len(p.operations), drawnSlots)]

@@ -20,7 +20,8 @@ type Smallest struct {
 	Initial string // Initial is the state before the subhistory.
 
 	// Operations may be simpler than those of the history: a set keeps only the elements that
-	// matter, and a step of a drain is a plain dequeue. String shows what the clients saw.
+	// matter, and the steps of a call that empties a queue are plain dequeues. String shows what
+	// the clients saw.
 	Operations []Operation
 
 	initial semantics.State       // the state that Initial describes
@@ -30,7 +31,8 @@ type Smallest struct {
 	isIncomplete bool // it proves the violation, but the expected responses need too many other operations
 }
 
-// incompleteNote is said of operations that show a violation, but not the expected response.
+// incompleteNote is printed with operations that prove a violation, but do not suffice to derive
+// the expected response.
 const incompleteNote = "the expected response also depends on operations and values that are left out here"
 
 // String lists the operations in the order of their calls, with their lines. If transactions form

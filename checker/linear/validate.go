@@ -36,17 +36,17 @@ func Validate(h *History) error {
 	if _, err := h.restore(); err != nil && h.Search == nil {
 		return fmt.Errorf("%s: %w", h.Where(-1), err)
 	}
-	clients, knows := map[uint64]*latestCall{}, machineNamed(h.Machine).Knows
-	answer := slices.IndexFunc(h.Events, func(e Event) bool { return e.Kind == Return })
+	clients, isSupported := map[uint64]*latestCall{}, machineNamed(h.Machine).Knows
+	firstReturn := slices.IndexFunc(h.Events, func(e Event) bool { return e.Kind == Return })
 	nodes := slices.Sorted(slices.Values(h.Nodes))
 	for i := range h.Events {
 		err := h.validate(i, clients, nodes)
-		if e := &h.Events[i]; err == nil && e.Kind == Return && lacksSlot(*e) != lacksSlot(h.Events[answer]) {
+		if e := &h.Events[i]; err == nil && e.Kind == Return && lacksSlot(*e) != lacksSlot(h.Events[firstReturn]) {
 			err = fmt.Errorf(
 				"return of client %d seq %d names slot %d, the one at %s names %d: either all returns name a slot or none does",
-				e.Client, e.Seq, e.Slot, h.Where(answer), h.Events[answer].Slot)
+				e.Client, e.Seq, e.Slot, h.Where(firstReturn), h.Events[firstReturn].Slot)
 		}
-		if e := &h.Events[i]; err == nil && e.Kind == Call && knows != nil && !knows(e.Input) {
+		if e := &h.Events[i]; err == nil && e.Kind == Call && isSupported != nil && !isSupported(e.Input) {
 			err = fmt.Errorf("machine %s does not support the operation %.60q", h.Machine, e.Input)
 		}
 		if err != nil {
@@ -82,43 +82,45 @@ func (h *History) validate(i int, clients map[uint64]*latestCall, sortedNodes []
 
 func (h *History) validateCall(i int, clients map[uint64]*latestCall) error {
 	e := &h.Events[i]
-	s := clients[e.Client]
-	lacksClient := e.Client == 0 && h.Lines == nil // Other systems number clients from 0.
+	latest := clients[e.Client]
+	lacksClient := e.Client == 0 && h.Lines == nil // Histories of other systems have Lines, and may use 0.
 	switch {
 	case lacksClient || e.Seq == 0:
 		return fmt.Errorf("call of client %d seq %d: both must be at least 1", e.Client, e.Seq)
-	case s == nil:
-		s = &latestCall{}
-		clients[e.Client] = s
-	case s.state == callOpen:
+	case latest == nil:
+		latest = &latestCall{}
+		clients[e.Client] = latest
+	case latest.state == callOpen:
 		return fmt.Errorf("call of client %d seq %d overlaps its seq %d, open since %s", e.Client, e.Seq,
-			s.seq, h.Where(s.where))
-	case e.Seq <= s.seq:
+			latest.seq, h.Where(latest.where))
+	case e.Seq <= latest.seq:
 		return fmt.Errorf("call of client %d seq %d after its seq %d: sequence numbers must increase",
-			e.Client, e.Seq, s.seq)
+			e.Client, e.Seq, latest.seq)
 	}
-	*s = latestCall{e.Seq, callOpen, i}
+	*latest = latestCall{e.Seq, callOpen, i}
 	return nil
 }
 
-func (h *History) validateAfterCall(i int, s *latestCall) error {
+// validateAfterCall checks a return, retry or abandon. Before is set in the return of a read that
+// bypassed the log.
+func (h *History) validateAfterCall(i int, latest *latestCall) error {
 	e := &h.Events[i]
 	switch {
-	case s == nil || s.seq != e.Seq:
+	case latest == nil || latest.seq != e.Seq:
 		return fmt.Errorf("%v of client %d seq %d, which has no call before it", e.Kind, e.Client, e.Seq)
-	case s.state != callOpen:
+	case latest.state != callOpen:
 		return fmt.Errorf("%v of client %d seq %d, which was %s at %s", e.Kind, e.Client,
-			e.Seq, s.state, h.Where(s.where))
+			e.Seq, latest.state, h.Where(latest.where))
 	case e.Kind == Return && e.Slot != 0 && e.Before != 0:
 		return fmt.Errorf("return of client %d seq %d has both slot %d and before %d",
 			e.Client, e.Seq, e.Slot, e.Before)
 	case e.Kind == Return && e.Before != 0 && !machineNamed(h.Machine).hasRead &&
-		!readOnly(h.Machine, h.Events[s.where].Input):
-		return fmt.Errorf("%q bypassed the log, but is not read-only", h.Events[s.where].Input)
+		!readOnly(h.Machine, h.Events[latest.where].Input):
+		return fmt.Errorf("%q bypassed the log, but is not read-only", h.Events[latest.where].Input)
 	case e.Kind == Return:
-		s.state, s.where = callAnswered, i
+		latest.state, latest.where = callAnswered, i
 	case e.Kind == Abandon:
-		s.state, s.where = callAbandoned, i
+		latest.state, latest.where = callAbandoned, i
 	}
 	return nil
 }

@@ -34,7 +34,7 @@ type Story struct {
 	Event   uint64        // Event is the failure's number in the trace, or 0.
 	At      time.Duration // At is the time to show; 0 means the violation, or else the start.
 	Command string        // Command reproduces the run.
-	Page    string        // Page is the trace page, in the same directory.
+	Page    string        // Page links to the page that steps through the run, in the same directory.
 
 	// Explanation follows the headline as it is, so its writer must have escaped all text in it.
 	Explanation template.HTML
@@ -61,7 +61,7 @@ func Draw(h *History, report *Report, story Story, path string) error {
 	shown := h.selectForDrawing(report, story)
 	boxes, clients := h.layOut(shown, report)
 	annotations := append(h.violationMarker(report, shown.left, shown.right), h.annotations(shown.left, shown.right)...)
-	if story.Figure != nil {
+	if story.Figure != nil { // A Figure has a finer time scale, with figure.Scale moments per event.
 		toMoments(boxes, annotations)
 		annotations = withFigure(annotations, story.Figure, shown.left*figure.Scale, shown.right*figure.Scale)
 	}
@@ -112,7 +112,8 @@ func swapWithTopRow(boxes []porcupine.Operation, clients []uint64, row int) {
 }
 
 // modelToDraw returns the model with which Porcupine orders and labels an excerpt. If the state
-// before the excerpt is unknown, no search is possible, and only the order of a [Search] is shown.
+// before the excerpt is unknown, no search is possible, and only the order that the history's own
+// [Search] has found is shown.
 func (h *History) modelToDraw(e excerpt, report *Report) porcupine.Model {
 	if e.initial == nil {
 		return h.withLabels(fixedOrderModel(report.ownOrder), e, report.Smallest)
@@ -143,7 +144,8 @@ func searchToDraw(m porcupine.Model, parts [][]porcupine.Operation, b *work.Budg
 	m.Partition = func([]porcupine.Operation) [][]porcupine.Operation { return parts }
 	_, info := porcupine.CheckOperationsVerbose(m, slices.Concat(parts...), 0)
 
-	// Porcupine replays the orders when it draws them, and panics if the model rejects a step.
+	// The model rejects every step once its allowance of work is spent. But Porcupine replays the
+	// orders when it draws them, and would panic at a rejected step. So lift the limit.
 	for _, part := range parts {
 		shareAllowance(part, math.MaxInt64, nil)
 	}

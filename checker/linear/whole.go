@@ -20,6 +20,9 @@ import (
 // takes too many steps, it only confirms the order of the slots, which takes linear time.
 //
 // For a history without slots, [Options.CrossCheck] asks for such a second opinion.
+//
+// The parameter certificate is the verdict of [Certificate], which replays the slots. A step is a
+// unit of work, which limits a search in place of time. A partition has the operations on one key.
 
 // Porcupine returns Porcupine's judgement of the whole history. The verdict is Unknown if Porcupine
 // gave up, or did not run.
@@ -84,17 +87,19 @@ func (r *Report) searchWhole(p *parsedHistory, options Options, certificate Verd
 	}
 
 	steps := work.StepsIn(options.Timeout) / stepCost
-	const leastOperations = 200 // A short history may be as wide as a long one.
-	few := min(steps, stepsPerOperation*max(r.Operations, leastOperations))
+	const leastOperations = 200 // A short history may have as many concurrent calls as a long one.
+	fewSteps := min(steps, stepsPerOperation*max(r.Operations, leastOperations))
 	operations := p.operationsToOrder(options)
+	// Operations without a response make a search slow, so first try the responses that the log
+	// gives them. If the certificate shows that an order exists, one short search is enough.
 	if completed := p.completeFromLog(operations, options); completed != nil {
-		if v, _, _ := p.searchAll(completed, few, 0, options); v == Linearizable || certificate == Linearizable {
+		if v, _, _ := p.searchAll(completed, fewSteps, 0, options); v == Linearizable || certificate == Linearizable {
 			return v
 		}
 	}
-	perKey := steps // The verdict depends on the search, and one hot key may hold all its difficulty.
+	perKey := steps // If the certificate failed, the search must decide, and one key may need all steps.
 	if certificate == Linearizable {
-		steps, perKey = few, 0
+		steps, perKey = fewSteps, 0
 	}
 	v, _, _ := p.searchAll(operations, steps, perKey, options)
 	return v
@@ -107,14 +112,14 @@ func (p *parsedHistory) searchAll(operations []Operation, steps, perKey int, opt
 	v Verdict, unordered int, outOfMemory bool) {
 	m := porcupineModel(p.initial())
 	for _, part := range partitionByKey(porcupineOperations(p.Machine, operations)) {
-		left := shareAllowance(part, math.MaxInt64, options.budget)
+		allowance := shareAllowance(part, math.MaxInt64, options.budget) // Only the total budget limits it.
 		share := int(float64(steps) * float64(len(part)) / float64(len(operations)))
 		if unordered == 0 {
 			share = max(share, perKey)
 		}
 		result, ordered := linearize.Search(m, part, linearize.Limits{Steps: share, StateBytes: stateBytes,
 			OutOfMemory: func() { outOfMemory = true }})
-		if result == porcupine.Illegal && !left.Exhausted() {
+		if result == porcupine.Illegal && !allowance.Exhausted() {
 			return Violation, 0, false
 		}
 		unordered += len(part) - ordered
@@ -125,8 +130,9 @@ func (p *parsedHistory) searchAll(operations []Operation, steps, perKey int, opt
 	return Linearizable, 0, false
 }
 
-// stateBytes estimates the memory of a state, whose pointers and tables its snapshot lacks. It
-// leaves out a bank's serials, because successive states share nearly all of them.
+// stateBytes estimates the memory of a state as a multiple of its snapshot, which has no pointers
+// or tables. It leaves out the serial numbers of a bank's deposits, because successive states share
+// nearly all of them.
 func stateBytes(s any) int {
 	const overhead = 3
 	return overhead * len(entriesOf(s.(semantics.State)))
@@ -134,17 +140,17 @@ func stateBytes(s any) int {
 
 // confirm reports whether Porcupine accepts the operations in the order of their slots.
 func (p *parsedHistory) confirm() bool {
-	sessions, slots := newSessions(p.operations), map[*Operation]uint64{}
+	sessions, slotOfPending := newSessions(p.operations), map[*Operation]uint64{}
 	for _, s := range p.executed() {
 		if o := sessions[s.client].find(p.operations, s.seq); o != nil && o.Pending() {
-			slots[o] = s.number
+			slotOfPending[o] = s.number
 		}
 	}
-	slotOf := func(o *Operation) uint64 { return cmp.Or(o.Before, o.Slot, slots[o]) }
+	slotOf := func(o *Operation) uint64 { return cmp.Or(o.Before, o.Slot, slotOfPending[o]) }
 
 	order := make([]porcupine.Operation, 0, len(p.operations))
 	for i := range p.operations {
-		if o := &p.operations[i]; !o.Pending() || slots[o] != 0 {
+		if o := &p.operations[i]; !o.Pending() || slotOfPending[o] != 0 {
 			order = append(order, porcupine.Operation{Input: o, Call: o.Call, Return: o.Return})
 		}
 	}
