@@ -1,5 +1,6 @@
-// Package figure carries what package explain adds to Porcupine's drawing of a failed run. Package
-// linear, which writes that page, knows only histories, and nothing of the protocol.
+// Package figure carries what the trace of a simulated run adds, through package explain, to
+// Porcupine's drawing of a failed run. Package linear, which writes that page, knows only
+// histories, and nothing of the protocol.
 package figure
 
 import "html/template"
@@ -9,7 +10,7 @@ type Figure struct {
 	Beside, Below template.HTML // what stands next to the drawing, and under it
 
 	Leaders   []Bar // one for each time that a node leads, in a row for that node
-	Decisions []Bar // those of a slot that has several, in their order
+	Decisions []Bar // the conflicting decisions of one slot, in their order
 	Stuck     *Bar  // a call that never ends, or nil; it reaches the right edge
 }
 
