@@ -73,8 +73,8 @@ func (s *Accounts) Snapshot() string {
 }
 
 // RestoreAccounts returns the state of a snapshot such as "0=95 1=5".
-func RestoreAccounts(snapshot string, debts bool) (semantics.State, error) {
-	s := &Accounts{AllowsDebts: debts}
+func RestoreAccounts(snapshot string, allowsDebts bool) (semantics.State, error) {
+	s := &Accounts{AllowsDebts: allowsDebts}
 	for _, w := range optext.Split(snapshot) {
 		at := strings.LastIndexByte(w, '=')
 		amount, err := strconv.ParseInt(w[at+1:], 10, 64)

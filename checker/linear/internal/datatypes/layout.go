@@ -35,8 +35,8 @@ type Access struct {
 	Verb      string // the canonical name, or empty if the access is invalid
 	Key       string // empty if the layout has no keys
 	Arguments []string
-	Drain     string     // the drain of which this dequeue is a step, if any
-	step      int        // its position in the drain, from 0
+	Drain     string     // if this dequeue is a step of a call that empties a queue: the call's name
+	step      int        // its position in that call, from 0
 	Returns   ResultKind // what a write responds with
 	Version   int64      // the version that it returned, if Returns is WriteVersion
 }
@@ -75,12 +75,13 @@ var locking = map[string]Access{
 	"release": {Verb: "cas", Arguments: []string{"held", "free"}},
 }
 
-// plainAccess parses an operation that does not name a result.
+// plainAccess parses an operation without a suffix such as "returning old".
 func (l Layout) plainAccess(words []string) Access {
 	var a Access
 	if l == Lock {
 		return locking[strings.Join(words, " ")]
 	}
+	// A step of a drain ends as in "dequeue step 0 of drain-7".
 	if n := len(words); !l.keyed() && n > 4 && words[0] == "dequeue" && words[n-4] == "step" && words[n-2] == "of" {
 		step, err := strconv.Atoi(words[n-3])
 		if err != nil {
@@ -98,24 +99,24 @@ func (l Layout) plainAccess(words []string) Access {
 		}
 		return a
 	}
-	arguments := 1 // index of the first argument
+	firstArgument := 1
 	if l != OneValue {
-		arguments = 2
+		firstArgument = 2
 	}
-	if len(words) < arguments {
+	if len(words) < firstArgument {
 		return a
 	}
 	if l != OneValue {
 		a.Key = words[1]
 	}
 	if l == ByElement {
-		if (words[0] == "enqueue" || words[0] == "dequeue") && len(words) == arguments {
+		if (words[0] == "enqueue" || words[0] == "dequeue") && len(words) == firstArgument {
 			a.Verb = words[0] + " element"
 		}
 		return a
 	}
-	if v, known := verbs[words[0]]; known && v.arguments == len(words)-arguments {
-		a.Verb, a.Arguments = v.verb, words[arguments:]
+	if v, known := verbs[words[0]]; known && v.arguments == len(words)-firstArgument {
+		a.Verb, a.Arguments = v.verb, words[firstArgument:]
 		if _, isNumber := sumIntegers(a.Arguments); v.verb == "add" && !isNumber {
 			a.Verb = ""
 		}
@@ -150,9 +151,9 @@ func (l Layout) keys(input string) []string {
 // it read.
 func (l Layout) ValueAccesses(input, output string, answered bool) []semantics.ValueAccess {
 	var all []semantics.ValueAccess
-	read := []string{output}
+	valuesRead := []string{output}
 	if l == InTransactions {
-		read = optext.Split(output)
+		valuesRead = optext.Split(output)
 	}
 	failed := answered && output == "fail" && !l.ReadOnly(input)
 	for _, a := range l.Accesses(input) {
@@ -160,14 +161,14 @@ func (l Layout) ValueAccesses(input, output string, answered bool) []semantics.V
 			all = append(all, semantics.Update(a.Key))
 			continue
 		}
-		if accesses, differ := resultValueAccesses(a, output, answered); differ {
+		if accesses, resultSaysMore := resultValueAccesses(a, output, answered); resultSaysMore {
 			return accesses
 		}
 		switch a.Verb {
 		case "read":
-			if answered && len(read) > 0 {
-				all = append(all, semantics.Read(a.Key, read[0]))
-				read = read[1:]
+			if answered && len(valuesRead) > 0 {
+				all = append(all, semantics.Read(a.Key, valuesRead[0]))
+				valuesRead = valuesRead[1:]
 			}
 		case "write":
 			all = append(all, semantics.Write(a.Key, a.Arguments[0]))

@@ -16,7 +16,7 @@ import (
 //	write 3 returning old             the value before
 //	cas 3 4 returning success         true, or false if it was refused
 //	write 3 returning version 17      17, if earlier writes of the key had lower versions
-//	put-if 2 a returning nothing      unknown: it succeeded or was refused before its response
+//	put-if 2 a returning nothing      "unknown": it has succeeded or was refused, before it returned
 //
 // The system chooses versions, so the model can only check their order, and takes them as input.
 
@@ -79,13 +79,14 @@ func (s *Store) doReturning(a Access) (output string) {
 		return strconv.FormatBool(output == "ok")
 	case a.Returns == NoResult:
 		return "unknown"
-	case output != "ok" && (!isConditional || a.Returns == WriteVersion):
+	case output != "ok" && (!isConditional || a.Returns == WriteVersion): // A refused cas or put-if still has a value.
 		return output
 	case a.Returns == OldValue:
 		return before.String()
 	case a.Returns == NewValue:
 		return after.String()
 	}
+	// The write returns a version.
 	after.NextVersion = a.Version + 1
 	s.Set(a.Key, after)
 	return strconv.FormatInt(a.Version, 10)
@@ -103,7 +104,7 @@ func putIfVersion(current Value, expected, value string) (next Value, ok bool) {
 
 // resultValueAccesses returns the accesses of a write whose result says more than its input. It
 // reports false if those of the plain write describe it.
-func resultValueAccesses(a Access, output string, answered bool) (accesses []semantics.ValueAccess, differ bool) {
+func resultValueAccesses(a Access, output string, answered bool) (accesses []semantics.ValueAccess, saysMore bool) {
 	returnsTrue := a.Returns == Success && output == "true"
 	switch {
 	case !answered || a.Returns == "" || returnsTrue:

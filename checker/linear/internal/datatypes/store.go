@@ -28,10 +28,10 @@ import (
 // Append adds to the end of a string or a list, and treats nil as an empty list; concat treats nil
 // as an empty string. "unset x" deletes a key that must exist, and "differs x 3" fails if x is 3.
 // Get, put, r and w are synonyms of read and write. Each value can also be a counter (add 5), a set
-// (insert 5, remove 5) or a queue (enqueue 5, dequeue). A drain of a queue or bag is a series of
-// dequeues that take effect in order, each with a suffix such as "step 0 of drain-7".
-// "put-if 2 a" turns the value [2 x] into [3 a], and fails for any other version than 2. A write
-// may return more than "ok": see results.go.
+// (insert 5, remove 5) or a queue (enqueue 5, dequeue). A drain is one call that empties a queue or
+// bag. It is written as a series of dequeues that take effect in order, each with a suffix such as
+// "step 0 of drain-7". "put-if 2 a" turns the value [2 x] into [3 a], and fails for any other
+// version than 2. A write may return more than "ok": see results.go.
 type Store struct {
 	Layout  Layout
 	Default Value               // the value of unwritten keys
@@ -64,7 +64,7 @@ func (s *Store) Apply(input string) (output string) {
 		return s.doStep(accesses[0])
 	}
 	var read []string
-	before := s.written
+	before := s.written // restored if an access fails
 	if slices.ContainsFunc(accesses, func(a Access) bool { return a.Verb != "read" }) {
 		before = slices.Clone(before)
 	}
@@ -186,7 +186,7 @@ func (s *Store) do(a Access) (output string) {
 			next = Value{Items: slices.Insert(next.Items, at, a.Arguments[0])}
 		}
 	case "add", "enqueue element", "dequeue element":
-		more := a.Arguments
+		more := a.Arguments // An unordered queue keeps a count for each element.
 		switch a.Verb {
 		case "enqueue element":
 			more = []string{"1"}
@@ -274,6 +274,7 @@ func (s *Store) Hash() uint64 {
 	return h.Sum64()
 }
 
+// Only returns the part of the store that the operations on a key see.
 func (s *Store) Only(key string) semantics.State {
 	only := NewStore(s.Layout, s.Default)
 	if s.Layout == ByKey || s.Layout == ByElement {

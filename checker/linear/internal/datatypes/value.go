@@ -17,7 +17,7 @@ type Value struct {
 	Text  string   // empty if the value is a list
 	Items []string // nil unless the value is a list
 
-	NextVersion int64 // the lowest version that a write may still return
+	NextVersion int64 // for systems that number a key's writes: the lowest number still allowed
 }
 
 // ParseValue returns the value that a word stands for.
