@@ -21,8 +21,8 @@ type Model struct {
 	IsRefusal func(input, output string) bool
 	// ValueAccesses returns the values that an operation reads and writes. It may be nil.
 	ValueAccesses func(input, output string, answered bool) []ValueAccess
-	// HasOwnQueries is set if the states are Queriers, whose answer to a read-only operation may
-	// depend on the recorded response.
+	// HasOwnQueries is set if the states are Queriers: they have two ways to answer a read-only
+	// operation, and either may have given the response in the history.
 	HasOwnQueries bool
 
 	// Keys returns the parts of the state that an operation uses. It is nil if the state is one

@@ -25,7 +25,9 @@ type Querier interface {
 	Query(input, recorded string) string
 }
 
-// Respond executes an operation of which a history does not say whether it went through the log.
+// Respond executes an operation, and returns its response. A history may not say whether a read
+// went through Apply or bypassed the log, so a Querier tries both. recorded is the response in the
+// history.
 func Respond(s State, input, recorded string, readOnly bool) string {
 	if readOnly {
 		if q, ok := s.(Querier); ok {
@@ -54,5 +56,6 @@ func Footprint(s State) int {
 	return fixedBytes
 }
 
-// CopyCost returns the steps that copying a state takes. It is 0 for a small state.
+// CopyCost returns the steps of a [work.Budget] that copying a state takes. It is 0 for a small
+// state.
 func CopyCost(s State) int { return Footprint(s) / work.BytesPerStep }
