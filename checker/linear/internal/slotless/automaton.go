@@ -5,20 +5,22 @@ import (
 	"multipaxos/checker/linear/internal/work"
 )
 
-// The just-in-time search meets the same state in many configurations, and tries the same inputs on
-// it. An automaton gives each distinct state a number, and remembers each transition, so the model
-// executes an input on a state only once, and configurations compare numbers.
+// The just-in-time search for a linearization (justintime.go) keeps many configurations: a state,
+// and the open operations that have taken effect. Many of them have the same state, and the search
+// tries the same inputs on it. An automaton gives each distinct state a number, and remembers each
+// transition, so the model executes an input on a state only once, and configurations compare
+// numbers.
 
 // An automaton interns the states of a model, and caches its transitions.
 type automaton struct {
-	inputs []*Operation // the first with each input
-	reads  []bool       // by input: whether it is read-only
-	states []semantics.State
-	known  map[uint64][]int32 // states by hash
-	steps  map[transition]result
-	bytes  int // estimated size of states
-	kept   int // bytes after the last call of forget
-	budget *work.Budget
+	inputs      []*Operation // by the number of an input: the first operation that has it
+	reads       []bool       // by input: whether it is read-only
+	states      []semantics.State
+	known       map[uint64][]int32 // states by hash
+	transitions map[transition]result
+	bytes       int // the estimated size of all states
+	kept        int // bytes after the last call of forget
+	budget      *work.Budget
 }
 
 // A transition is an input in a state, both by their numbers.
@@ -31,7 +33,7 @@ type result struct {
 }
 
 func newAutomaton(initial semantics.State, b *work.Budget) *automaton {
-	a := &automaton{known: map[uint64][]int32{}, steps: map[transition]result{}, budget: b}
+	a := &automaton{known: map[uint64][]int32{}, transitions: map[transition]result{}, budget: b}
 	a.number(initial)
 	return a
 }
@@ -53,7 +55,7 @@ func (a *automaton) number(s semantics.State) int32 {
 // step returns the next state and the response, for an input in a state.
 func (a *automaton) step(from, input int32) (to int32, output string) {
 	t := transition{from, input}
-	r, known := a.steps[t]
+	r, known := a.transitions[t]
 	if !known {
 		s, o := a.states[from], a.inputs[input]
 		// The search notices an exhausted budget at its next step.
@@ -65,25 +67,26 @@ func (a *automaton) step(from, input int32) (to int32, output string) {
 		if !a.reads[input] {
 			r.state = a.number(s)
 		}
-		a.steps[t] = r
+		a.transitions[t] = r
 	}
 	return r.state, r.output
 }
 
-// The cache is full when it has grown by this many steps or bytes.
+// The cache is full when it has grown by this many transitions or bytes.
 const (
-	manySteps = 1 << 16
-	manyBytes = 16 << 20
+	manyTransitions = 1 << 16
+	manyBytes       = 16 << 20
 )
 
-// forget empties a full cache, except for the states that are still needed.
+// forget empties a full cache, except for the states of the needed configurations, which it
+// renumbers. If those are very many, emptying would gain too little.
 func (a *automaton) forget(needed []configuration) {
-	hasRoom := len(a.steps) < manySteps && a.bytes < 2*a.kept+manyBytes
-	if hasRoom || len(needed) > manySteps/4 {
+	hasRoom := len(a.transitions) < manyTransitions && a.bytes < 2*a.kept+manyBytes
+	if hasRoom || len(needed) > manyTransitions/4 {
 		return
 	}
 	states := a.states
-	a.states, a.known, a.steps = nil, map[uint64][]int32{}, map[transition]result{}
+	a.states, a.known, a.transitions = nil, map[uint64][]int32{}, map[transition]result{}
 	a.bytes = 0
 	for i := range needed {
 		needed[i].state = a.number(states[needed[i].state])

@@ -9,10 +9,11 @@ import (
 	"multipaxos/internal/ddmin"
 )
 
-// A minimal subhistory proves that a response is wrong, but may lack the operations that tell the
-// right response. For example, a register is written with 1, 2 and 3, and then a read returns 1.
-// The first two writes refute the read, but the report expects 3. This file completes the
-// subhistory with such operations, so that a reader can verify all of the report.
+// A minimal subhistory is a few operations of a history that prove a response wrong. But it may
+// lack the operations that tell the right response. For example, a register is written with 1, 2
+// and 3, and then a read returns 1. The first two writes refute the read, but the report expects 3.
+// This file completes the subhistory with such operations, so that a reader can also verify the
+// expectation: the responses that the report calls valid, and their states.
 
 const (
 	maxAdded      = 6      // operations by which a subhistory may grow
@@ -44,7 +45,8 @@ func (e *Explanation) complete(model *semantics.Model, initial semantics.State, 
 	c := completion{model: model, initial: initial, wrong: *e.Invalid, listed: listed}
 	c.divide(candidates, e.Smallest.Operations, b)
 
-	// A subhistory lacks constraints, and so may allow more than the history. At best it does not.
+	// A subhistory lacks constraints, and so may allow more outputs and states than the history.
+	// Try the strictest demand first: that it allows no others. The last demand, nil, asks nothing.
 	sorted := slices.Sorted(slices.Values(e.Outputs))
 	noOtherOutput := func(got Expectation) bool { return missing(sorted, got.Outputs) == nil }
 	noOtherState := func(got Expectation) bool { return e.States == nil || missing(e.States, got.States) == nil }
@@ -67,7 +69,7 @@ func (e *Explanation) complete(model *semantics.Model, initial semantics.State, 
 			e.States = nil // They would contradict those of the subhistory.
 		}
 		e.Smallest = &Subhistory{Initial: initial, Operations: operations}
-		if len(c.listed) < len(e.Outputs) { // A report only counts the others.
+		if len(c.listed) < len(e.Outputs) { // The report counts the unlisted outputs, so check them too.
 			c.listed, c.allowance = e.Outputs, b.Allow(work.StepsIn(searchTime))
 			e.Smallest.IsIncomplete = !c.shows(operations, nil)
 		}
@@ -130,14 +132,14 @@ func (c *completion) find(agrees func(Expectation) bool) []Operation {
 	for n := 1; n/2 < min(len(c.others), ContextSize); n *= 2 {
 		attempts = append(attempts, c.others[max(0, len(c.others)-n):])
 	}
-	more := func() bool { return c.allowance.Steps > 0 && !c.allowance.Exhausted() }
+	hasStepsLeft := func() bool { return c.allowance.Steps > 0 && !c.allowance.Exhausted() }
 	for _, added := range attempts {
-		if !more() || !suffices(added) {
+		if !hasStepsLeft() || !suffices(added) {
 			continue
 		}
-		for before := len(added) + 1; len(added) < before; {
-			before = len(added)
-			added = ddmin.Reduce(added, more, func(kept []Operation) ([]Operation, bool) {
+		for previousSize := len(added) + 1; len(added) < previousSize; {
+			previousSize = len(added)
+			added = ddmin.Reduce(added, hasStepsLeft, func(kept []Operation) ([]Operation, bool) {
 				return kept, suffices(kept)
 			})
 		}
@@ -151,6 +153,7 @@ func (c *completion) find(agrees func(Expectation) bool) []Operation {
 // shows reports whether some operations are not linearizable, but would be with each listed output
 // in place of the invalid response. Unless agrees is nil, it must accept what they allow.
 func (c *completion) shows(operations []Operation, agrees func(Expectation) bool) bool {
+	// The searches get a share of the allowance, which afterwards pays for what they have used.
 	steps := min(c.allowance.Steps, (2+len(c.listed))*quickSteps(operations))
 	share := c.allowance.Budget.Allow(steps)
 	defer func() { c.allowance.Steps -= steps - share.Steps + len(operations) }()
@@ -200,9 +203,9 @@ func (c *completion) lastWritesOfExpected() (writes []Operation) {
 }
 
 // withoutReplaced returns the subhistory with the added operations, and without those that they
-// make unnecessary, such as the write of 2 above. It removes some only if all added operations are
-// plain writes. Any other might lack the write that it depends on, and the rest would
-// prove nothing.
+// make unnecessary, such as the write of 2 in the example at the top of this file. It removes some
+// only if all added operations are plain writes. Any other might lack the write that it depends on,
+// and the rest would prove nothing.
 func (c *completion) withoutReplaced(added []Operation, shows func([]Operation) bool) []Operation {
 	operations := c.with(added)
 	dependsOnOthers := func(o Operation) bool {

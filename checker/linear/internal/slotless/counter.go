@@ -19,9 +19,9 @@ import (
 // order: that of their values. A gap is a rise between two observations, which additions with an
 // unknown result must fill.
 
-// A counter is a partition that consists of reads and additions. If no addition is negative, the
-// values that responses show determine their order. Only the additions whose result is unknown
-// remain to be placed, in the gaps between those values.
+// A counter is the history of one key, if it consists of reads and additions. If no addition is
+// negative, the values that responses show determine their order. Only the additions whose result
+// is unknown remain to be placed, in the gaps between those values.
 type counter struct {
 	operations   []Operation
 	key          string
@@ -47,18 +47,18 @@ func parseCounter(initial *datatypes.Store, operations []Operation) *counter {
 		return nil
 	}
 	c := &counter{operations: operations, rising: true}
-	adds := false
+	hasAddition := false
 	for i := range operations {
 		a := initial.Layout.Accesses(operations[i].Input)[0]
 		isOtherKey := i > 0 && a.Key != c.key
 		if isOtherKey || !c.add(i, a) {
 			return nil
 		}
-		c.key, adds = a.Key, adds || a.Verb == "add"
+		c.key, hasAddition = a.Key, hasAddition || a.Verb == "add"
 	}
 
 	var isNumber bool
-	if c.initial, isNumber = counterValue(initial.Value(c.key).Text); !isNumber || !adds {
+	if c.initial, isNumber = counterValue(initial.Value(c.key).Text); !isNumber || !hasAddition {
 		return nil
 	}
 	slices.SortStableFunc(c.observations, func(a, b observation) int {
@@ -105,6 +105,7 @@ func counterValue(w string) (value int64, ok bool) {
 	return value, err == nil || w == optext.Nil
 }
 
+// findImpossible returns a response that is wrong in every order, or nil.
 func (c *counter) findImpossible() *Impossibility {
 	found := c.findOutOfBounds()
 	if c.rising { // Two responses that contradict each other are the easiest to understand.
@@ -115,7 +116,7 @@ func (c *counter) findImpossible() *Impossibility {
 		found = c.findUnexplainedGap()
 	}
 	if found != nil {
-		found.isClearer = c.hasResults
+		found.isClearer = c.hasResults // The report then prefers this rule to a search's explanation.
 	}
 	return found
 }
@@ -155,9 +156,9 @@ func (c *counter) findOutOfBounds() (first *Impossibility) {
 	}
 
 	for _, seen := range c.observations {
-		o, own := &c.operations[seen.operation], c.amounts[seen.operation]
-		lowest := c.initial + risesDone.before(o.Call) + fallsCalled.before(o.Return) - min(own, 0)
-		highest := c.initial + fallsDone.before(o.Call) + risesCalled.before(o.Return) - max(own, 0)
+		o, ownAmount := &c.operations[seen.operation], c.amounts[seen.operation]
+		lowest := c.initial + risesDone.before(o.Call) + fallsCalled.before(o.Return) - min(ownAmount, 0)
+		highest := c.initial + fallsDone.before(o.Call) + risesCalled.before(o.Return) - max(ownAmount, 0)
 		if seen.before >= lowest && seen.before <= highest {
 			continue
 		}
@@ -242,7 +243,8 @@ func (c *counter) findUnexplainedGap() *Impossibility {
 }
 
 // order sorts the operations of a rising counter by their values, and fills the gaps with
-// increments that have no response.
+// increments that have no response. The result is only a proposal, and is empty if no order is
+// found.
 func (c *counter) order(b *work.Budget) inference {
 	f := &gapFiller{operations: c.operations, gaps: c.gaps(), unused: map[int64][]int{},
 		allowance: b.Allow(quickSteps(c.operations))}

@@ -11,8 +11,9 @@ import (
 )
 
 // This file explains a violation among transactions by a cycle, in which each transaction must
-// precede the next (Adya, Weak consistency, 1999). A subhistory that proves the violation needs the
-// writer of every value that it reads, so it may be long, and a cycle is easier to read.
+// precede the next (Adya, Weak consistency, 1999). A subhistory, which is a part of the history
+// that proves the violation, needs the writer of every value that it reads, so it may be long, and
+// a cycle is easier to read.
 //
 // A cycle never decides a verdict: it only explains a violation that a search has found. But each
 // of its dependencies holds in every linearization.
@@ -22,16 +23,17 @@ const maxCycleCandidates = 500
 
 // A Dependency says why a transaction precedes the next one in a cycle.
 type Dependency struct {
-	Operation int
+	Operation int // the index of the transaction in the subhistory
 	Reason    string
 }
 
-// A dependencyGraph orders transactions by what they read and wrote. One without a response has a
-// successor only if its value was read, so all in a cycle took effect.
+// A dependencyGraph orders transactions by what they read and wrote. A transaction without a
+// response gets a successor only if its value was read. So every transaction in a cycle has taken
+// effect.
 type dependencyGraph struct {
 	operations []Operation
 	initial    *datatypes.Store
-	reasons    map[[2]int]string
+	reasons    map[[2]int]string // by edge: why the first transaction precedes the second
 	successors [][]int
 }
 

@@ -17,14 +17,14 @@ import (
 // soon as they fit, and branches only on writes. It skips some uses of operations without a
 // response, so it can find an order, but never prove a violation.
 type depthFirst struct {
-	*justInTime        // only for its automaton, and its tables by operation
+	*justInTime        // not run; lends its operations, their tables, and its cache of transitions
 	answered    []int  // the operations with a response, sorted by its time
 	order       []int  // the operations that are placed so far
 	placed      []bool // by operation: whether it is in the order
 
-	// The operations that are not placed form a ring in order of invocation. Its head is the index
-	// after the last operation.
-	before, after []int
+	// The operations that are not placed form a doubly linked ring, in order of invocation. Its
+	// head has the index len(operations).
+	previous, following []int
 
 	tokens  []uint64 // a random number for each operation, or 0 if it has no response
 	hash    uint64   // identifies the set of placed operations: the XOR of their tokens
@@ -45,10 +45,10 @@ func findOrderDepthFirst(model *semantics.Model, initial semantics.State, operat
 	left *work.Allowance) []int {
 	n, random := len(operations), rand.NewPCG(1, 1)
 	d := &depthFirst{justInTime: newJustInTime(model, initial, operations, left), answered: answeredInTime(operations),
-		placed: make([]bool, n), before: make([]int, n+1), after: make([]int, n+1), tokens: make([]uint64, n),
+		placed: make([]bool, n), previous: make([]int, n+1), following: make([]int, n+1), tokens: make([]uint64, n),
 		visited: map[visit]bool{}}
 	for i := range n + 1 {
-		d.before[i], d.after[i] = (i+n)%(n+1), (i+1)%(n+1)
+		d.previous[i], d.following[i] = (i+n)%(n+1), (i+1)%(n+1)
 	}
 	for _, o := range d.answered {
 		d.tokens[o] = random.Uint64()
@@ -59,10 +59,13 @@ func findOrderDepthFirst(model *semantics.Model, initial semantics.State, operat
 	return d.order
 }
 
-// extend completes the order from a state. All operations before answered[due] are placed.
+// extend completes the order from a state, given by its number, and reports whether it could. All
+// operations before answered[due] are placed.
 func (d *depthFirst) extend(state int32, due int) bool {
+	// Go through the operations that may come next. The blocked ones would get a wrong response
+	// now.
 	var writes, blocked []int
-	for o := d.after[len(d.operations)]; ; o = d.after[o] {
+	for o := d.following[len(d.operations)]; ; o = d.following[o] {
 		for due < len(d.answered) && d.placed[d.answered[due]] {
 			due++
 		}
@@ -92,11 +95,12 @@ func (d *depthFirst) extend(state int32, due int) bool {
 		return cmp.Compare(d.operations[a].Return, d.operations[b].Return)
 	})
 	for _, o := range writes {
-		isFull := d.automaton.bytes > maxStateBytes || len(d.visited)+len(d.automaton.steps) > 8*maxDepthFirst
+		isFull := d.automaton.bytes > maxStateBytes || len(d.visited)+len(d.automaton.transitions) > 8*maxDepthFirst
 		if isFull || d.allowance.Exhausted() {
 			return false
 		}
 		next, _ := d.automaton.step(state, d.inputs[o])
+		// A write without a response is tried only if it unblocks an operation.
 		unblocks := func(b int) bool { return d.fits(next, b) }
 		if d.operations[o].Pending() && (next == state || !slices.ContainsFunc(blocked, unblocks)) {
 			continue
@@ -120,7 +124,7 @@ func (d *depthFirst) fits(state int32, o int) bool {
 // place appends an operation to the order. It keeps its own links, so that truncate can put it
 // back.
 func (d *depthFirst) place(o int) {
-	d.after[d.before[o]], d.before[d.after[o]] = d.after[o], d.before[o]
+	d.following[d.previous[o]], d.previous[d.following[o]] = d.following[o], d.previous[o]
 	d.order, d.placed[o] = append(d.order, o), true
 	d.hash ^= d.tokens[o]
 }
@@ -128,7 +132,7 @@ func (d *depthFirst) place(o int) {
 // truncate takes back the operations after the first length.
 func (d *depthFirst) truncate(length int) {
 	for _, o := range slices.Backward(d.order[length:]) {
-		d.after[d.before[o]], d.before[d.after[o]] = o, o
+		d.following[d.previous[o]], d.previous[d.following[o]] = o, o
 		d.placed[o] = false
 		d.hash ^= d.tokens[o]
 	}

@@ -14,7 +14,9 @@ import (
 // still are not linearizable, so that a person can verify the violation.
 //
 // The subhistory need not begin with the history. It may begin at a cut, which is an event after
-// which the just-in-time search knows the state for certain.
+// which the just-in-time search (justintime.go) knows the state for certain, because it has only
+// one configuration left. Inference (infer.go) derives the order from the responses, without a
+// search.
 
 // Limits of the search for a minimal subhistory.
 const (
@@ -40,56 +42,57 @@ type Explanation struct {
 	Smallest *Subhistory // proves that the response is invalid; nil if the budget did not suffice
 }
 
-// Explain finds the first invalid response. The search has stopped at the operation with index bad,
-// or bad is -1. That may be another response, because the search took later ones into account.
+// Explain finds the first invalid response. stuckAt is the index of the operation at which the
+// search found no order, or -1. The invalid response may be a later one, because that search
+// already knew the responses of the calls that were open.
 //
 // The ignored operations cannot change the verdict, but may allow further responses: see
 // [IgnoredWrites].
-func (c *Checker) Explain(initial semantics.State, operations, ignored []Operation, bad int,
+func (c *Checker) Explain(initial semantics.State, operations, ignored []Operation, stuckAt int,
 	b *work.Budget) Explanation {
 	model := c.Model
-	left := b.Allow(work.StepsIn(explainTime))
-	if e, known := explainInferred(model, initial, operations, ignored, left); known {
+	allowance := b.Allow(work.StepsIn(explainTime))
+	if e, known := explainInferred(model, initial, operations, ignored, allowance); known {
 		return e
 	}
 	answered := answeredInTime(operations)
-	from, first := 0, len(operations) // the first candidate response, and the first operation open at it
-	if bad >= 0 {
-		from = slices.Index(answered, bad)
-		first = slices.IndexFunc(operations, func(o Operation) bool {
-			return !o.Pending() && o.Return >= operations[bad].Return
+	from, firstOpen := 0, len(operations) // the first candidate response, and the first operation open at it
+	if stuckAt >= 0 {
+		from = slices.Index(answered, stuckAt)
+		firstOpen = slices.IndexFunc(operations, func(o Operation) bool {
+			return !o.Pending() && o.Return >= operations[stuckAt].Return
 		})
 	}
 
 	// A long history is not searched from its beginning, but from a cut well before the response.
-	far := cut{-1, initial, nil}
-	if bad >= 0 && first > ContextSize {
-		far = lastCut(model, initial, operations, operations[first-ContextSize].Call, b)
+	farCut := cut{-1, initial, nil}
+	if stuckAt >= 0 && firstOpen > ContextSize {
+		farCut = lastCut(model, initial, operations, operations[firstOpen-ContextSize].Call, b)
 	}
-	before := func(i int) []Operation { return far.after(Prefix(operations, operations[answered[i]].Return)) }
+	upTo := func(i int) []Operation { return farCut.after(Prefix(operations, operations[answered[i]].Return)) }
 	at := from + firstOf(len(answered)-from, func(i int) bool {
-		sought, _ := Relevant(model, before(from+i), b)
-		return c.isRefuted(far.state, sought, b)
+		sought, _ := Relevant(model, upTo(from+i), b)
+		return c.isRefuted(farCut.state, sought, b)
 	})
 	switch {
-	case at == len(answered) && bad < 0:
+	case at == len(answered) && stuckAt < 0:
 		return Explanation{}
 	case at == len(answered):
-		return Explanation{Invalid: &operations[bad]}
+		return Explanation{Invalid: &operations[stuckAt]}
 	}
 	e := Explanation{Invalid: &operations[answered[at]]}
-	sought, _ := Relevant(model, before(at), b)
-	e.Expectation = searchValid(model, initial, far, operations, ignored, e.Invalid.Return, b)
+	sought, _ := Relevant(model, upTo(at), b)
+	e.Expectation = searchValid(model, initial, farCut, operations, ignored, e.Invalid.Return, b)
 
 	// If the subhistory is still long, a cut just before the response may give a shorter one.
-	begin := far
-	e.Smallest = shrink(model, sought, far.state, e.Invalid.Return, left)
-	if bad >= 0 && len(e.Smallest.Operations) > smallEnough {
-		near := lastCut(model, initial, operations, operations[first].Call, b)
-		if all := near.after(Prefix(operations, e.Invalid.Return)); c.isRefuted(near.state, all, b) {
-			if other := shrink(model, all, near.state, e.Invalid.Return,
-				left); len(other.Operations) < len(e.Smallest.Operations) {
-				e.Smallest, begin = other, near
+	begin := farCut
+	e.Smallest = shrink(model, sought, farCut.state, e.Invalid.Return, allowance)
+	if stuckAt >= 0 && len(e.Smallest.Operations) > smallEnough {
+		nearCut := lastCut(model, initial, operations, operations[firstOpen].Call, b)
+		if all := nearCut.after(Prefix(operations, e.Invalid.Return)); c.isRefuted(nearCut.state, all, b) {
+			if other := shrink(model, all, nearCut.state, e.Invalid.Return,
+				allowance); len(other.Operations) < len(e.Smallest.Operations) {
+				e.Smallest, begin = other, nearCut
 			}
 		}
 	}
@@ -161,10 +164,10 @@ func (c *Checker) isRefuted(initial semantics.State, operations []Operation, b *
 func lastCut(model *semantics.Model, initial semantics.State, operations []Operation, before int64,
 	b *work.Budget) cut {
 	last := cut{-1, initial, nil}
-	f := newJustInTime(model, initial, operations, b.Allow(work.StepsIn(searchTime)))
-	f.run(func(position int64) bool {
-		if len(f.now.items) == 1 && position < before {
-			last = f.cut(position)
+	search := newJustInTime(model, initial, operations, b.Allow(work.StepsIn(searchTime)))
+	search.run(func(position int64) bool {
+		if len(search.now.items) == 1 && position < before {
+			last = search.cut(position)
 		}
 		return position < before
 	})
@@ -173,21 +176,21 @@ func lastCut(model *semantics.Model, initial semantics.State, operations []Opera
 
 // cut returns the cut at which a search with one configuration stands.
 func (f *justInTime) cut(position int64) cut {
-	c := f.now.items[0]
-	s := cut{position: position, state: f.automaton.states[c.state]}
+	only := f.now.items[0]
+	found := cut{position: position, state: f.automaton.states[only.state]}
 	for _, o := range f.open {
-		if !c.done.has(f.bitOf[o]) {
-			s.operations = append(s.operations, f.operations[o])
+		if !only.done.has(f.bitOf[o]) {
+			found.operations = append(found.operations, f.operations[o])
 		}
 	}
-	return s
+	return found
 }
 
 // after returns the operations that had not taken effect at the cut.
-func (s cut) after(operations []Operation) []Operation {
-	all := slices.Clone(s.operations)
+func (c cut) after(operations []Operation) []Operation {
+	all := slices.Clone(c.operations)
 	for _, o := range operations {
-		if o.Call > s.position {
+		if o.Call > c.position {
 			all = append(all, o)
 		}
 	}

@@ -10,8 +10,8 @@ import (
 	"multipaxos/checker/linear/internal/semantics"
 )
 
-// FormatState describes the state of a partition for a report, as in "expected 2, from the state
-// 1".
+// FormatState describes, for a report, the state that the operations on some keys see, as in
+// "expected 2, from the state 1".
 func FormatState(s semantics.State) string {
 	if s, ok := s.(*datatypes.Store); ok {
 		return s.DescribePartition()
@@ -19,13 +19,14 @@ func FormatState(s semantics.State) string {
 	return cmp.Or(manySerials.ReplaceAllString(s.Snapshot(), "$1 … $2"), "(empty)")
 }
 
-// manySerials matches three or more serials of deposits in a bank's snapshot. Thousands of them
-// would bury its balances.
+// manySerials matches three or more serial numbers of deposits in a bank's snapshot. Thousands of
+// them would bury its balances.
 var manySerials = regexp.MustCompile(`^(bank 2 \S+ #\S+)(?: #\S+)+ (#\S+)`)
 
 // formatStateBefore describes a state in which an operation takes effect, or returns "" if there is
 // nothing to say. Of a store with transactions, it has only the keys on which the response depends.
-// A search forgets the other keys, or orders their writes freely.
+// The values of the other keys would mislead, because a search resets them, or orders their writes
+// freely.
 func formatStateBefore(s semantics.State, o *Operation) string {
 	if s == nil {
 		return ""

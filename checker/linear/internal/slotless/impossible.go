@@ -34,8 +34,8 @@ func earlier(a, b *Impossibility) *Impossibility {
 	return a
 }
 
-// findImpossible applies the rules to the operations of one partition, and returns nil if none is
-// broken.
+// findImpossible applies the rules to the operations of one partition (an independent set of keys),
+// and returns nil if none is broken.
 func findImpossible(initial semantics.State, operations []Operation) *Impossibility {
 	switch s := initial.(type) {
 	case *datatypes.Accounts:
@@ -74,7 +74,7 @@ func findWrongBalances(s *datatypes.Accounts, operations []Operation) (first *Im
 }
 
 // origins holds everything from which the value of one key can be made. Each map gives the earliest
-// call that supplies a word, or -1 for the initial state.
+// call that supplies a word (a value as text), or -1 for the initial state.
 type origins struct {
 	values   map[string]int64
 	elements map[string]int64 // of lists, sets and queues
@@ -91,30 +91,30 @@ func supply(earliest map[string]int64, w string, call int64) {
 	}
 }
 
-func (k *origins) addValue(value datatypes.Value, call int64) {
-	supply(k.values, value.String(), call)
+func (source *origins) addValue(value datatypes.Value, call int64) {
+	supply(source.values, value.String(), call)
 	for _, item := range value.Items {
-		supply(k.elements, item, call)
+		supply(source.elements, item, call)
 	}
 	if _, isText := optext.Text(value.Text); isText {
-		k.hasText = true
+		source.hasText = true
 	}
 }
 
-func (k *origins) add(a datatypes.Access, call int64) {
+func (source *origins) add(a datatypes.Access, call int64) {
 	switch a.Verb {
-	case "read", "differs":
+	case "read", "differs": // These supply nothing.
 	case "write", "cas":
-		k.addValue(datatypes.ParseValue(a.Arguments[len(a.Arguments)-1]), call)
+		source.addValue(datatypes.ParseValue(a.Arguments[len(a.Arguments)-1]), call)
 	case "delete", "unset":
-		k.addValue(datatypes.Value{Text: optext.Nil}, call)
+		source.addValue(datatypes.Value{Text: optext.Nil}, call)
 	case "append", "insert", "enqueue":
-		supply(k.elements, a.Arguments[0], call)
-		k.changes, k.appends = true, k.appends || a.Verb == "append"
+		supply(source.elements, a.Arguments[0], call)
+		source.changes, source.appends = true, source.appends || a.Verb == "append"
 	case "remove", "dequeue":
-		k.changes = true
+		source.changes = true
 	default:
-		k.computes = true
+		source.computes = true
 	}
 }
 
@@ -129,13 +129,13 @@ type sighting struct {
 // unwritten returns a part of what was seen that no operation had supplied by the time of the
 // response, or "".
 func (s sighting) unwritten() string {
-	k := s.origins
+	source := s.origins
 	isSupplied := func(earliest map[string]int64, w string) bool {
 		call, known := earliest[w]
 		return known && call < s.operation.Return
 	}
-	mayBeComputed := k.computes || (k.appends && k.hasText)
-	isWrittenValue := !s.isElement && isSupplied(k.values, s.word)
+	mayBeComputed := source.computes || (source.appends && source.hasText)
+	isWrittenValue := !s.isElement && isSupplied(source.values, s.word)
 	if mayBeComputed || isWrittenValue {
 		return ""
 	}
@@ -143,11 +143,11 @@ func (s sighting) unwritten() string {
 	elements, isList := optext.Items(s.word)
 	if s.isElement {
 		elements = []string{s.word}
-	} else if !isList || !k.changes {
+	} else if !isList || !source.changes {
 		return s.word
 	}
 	for _, element := range elements {
-		if !isSupplied(k.elements, element) {
+		if !isSupplied(source.elements, element) {
 			return element
 		}
 	}
@@ -161,34 +161,34 @@ func findUnwritten(s *datatypes.Store, operations []Operation) (first *Impossibi
 	for i := range operations {
 		o := &operations[i]
 		// "fail" may be a value, or say that a whole transaction failed. A search can tell which.
-		isClear := !o.Pending() && (o.Output != "fail" || s.Layout.ReadOnly(o.Input))
+		showsValues := !o.Pending() && (o.Output != "fail" || s.Layout.ReadOnly(o.Input))
 		accesses, outputs := s.Layout.Accesses(o.Input), []string{o.Output}
 		if s.Layout == datatypes.InTransactions { // A dequeue ends a transaction, and gives it its own output.
 			isDequeue := func(a datatypes.Access) bool { return a.Verb == "dequeue" }
-			isClear = isClear && !slices.ContainsFunc(accesses, isDequeue)
+			showsValues = showsValues && !slices.ContainsFunc(accesses, isDequeue)
 			outputs = optext.Split(o.Output)
 		}
 
 		for _, a := range accesses {
-			k := keys[a.Key]
-			if k == nil {
-				k = &origins{values: map[string]int64{}, elements: map[string]int64{}}
-				k.addValue(s.Value(a.Key), -1)
-				keys[a.Key] = k
+			source := keys[a.Key]
+			if source == nil {
+				source = &origins{values: map[string]int64{}, elements: map[string]int64{}}
+				source.addValue(s.Value(a.Key), -1)
+				keys[a.Key] = source
 			}
-			k.add(a, o.Call)
+			source.add(a, o.Call)
 
 			returnsTrue := a.Returns == datatypes.Success && o.Output == "true"
 			switch {
-			case !isClear || len(outputs) == 0:
+			case !showsValues || len(outputs) == 0: // The response shows nothing about this access.
 			case a.Verb == "read" || a.Returns == datatypes.OldValue || a.Returns == datatypes.NewValue:
-				sightings, outputs = append(sightings, sighting{o, k, outputs[0], false}), outputs[1:]
+				sightings, outputs = append(sightings, sighting{o, source, outputs[0], false}), outputs[1:]
 			case a.Verb == "cas" && (o.Output == "ok" || returnsTrue):
-				sightings = append(sightings, sighting{o, k, a.Arguments[0], false})
+				sightings = append(sightings, sighting{o, source, a.Arguments[0], false})
 			case a.Verb == "dequeue" && len(a.Arguments) > 0:
-				sightings = append(sightings, sighting{o, k, a.Arguments[0], true})
+				sightings = append(sightings, sighting{o, source, a.Arguments[0], true})
 			case a.Verb == "dequeue" && o.Output != optext.Nil:
-				sightings = append(sightings, sighting{o, k, o.Output, true})
+				sightings = append(sightings, sighting{o, source, o.Output, true})
 			}
 		}
 	}

@@ -48,31 +48,32 @@ func (inferred inference) verify(model *semantics.Model, initial semantics.State
 	return Unknown, inferred
 }
 
-// infer chooses the method that fits the verbs of the operations, and returns its proposal.
+// infer chooses the method that fits the verbs of the operations, and returns its proposal. The
+// default is orderFamilies, the method for a register.
 func infer(model *semantics.Model, initial semantics.State, operations []Operation, b *work.Budget) inference {
-	s, isStore := initial.(*datatypes.Store)
+	store, isStore := initial.(*datatypes.Store)
 	if !isStore {
 		return orderFamilies(model, initial, operations)
 	}
-	l := s.Layout
+	layout := store.Layout
 	verbs := map[string]bool{}
 	for i := range operations {
-		all := l.Accesses(operations[i].Input)
-		if len(all) != 1 {
+		accesses := layout.Accesses(operations[i].Input)
+		if len(accesses) != 1 {
 			return inference{}
 		}
-		verbs[all[0].Verb] = true
+		verbs[accesses[0].Verb] = true
 	}
-	before := s.Value(l.Accesses(operations[0].Input)[0].Key)
+	initialValue := store.Value(layout.Accesses(operations[0].Input)[0].Key)
 	switch {
 	case verbs["add"]:
-		if c := parseCounter(s, operations); c != nil && c.rising && c.hasResults {
+		if c := parseCounter(store, operations); c != nil && c.rising && c.hasResults {
 			return c.order(b)
 		}
 	case verbs["insert"]:
-		return orderSet(l, initial, operations)
-	case (verbs["enqueue"] || verbs["dequeue"]) && len(before.Items) == 0:
-		return scheduleQueue(l, initial, operations, b)
+		return orderSet(layout, initial, operations)
+	case (verbs["enqueue"] || verbs["dequeue"]) && len(initialValue.Items) == 0:
+		return scheduleQueue(layout, initial, operations, b)
 	}
 	return orderFamilies(model, initial, operations)
 }

@@ -17,6 +17,10 @@ import (
 // An operation takes effect just in time: when it returns, or when another response requires it
 // (Lowe, Testing for linearizability, 2017). The search therefore needs little memory for a long
 // history, and stops at the first response that no order explains.
+//
+// An operation is pending if it never gets a response. A refusal is a write whose response says
+// that it changed nothing. The automaton numbers the states, and caches what each input does to
+// them. prune.go has the reductions that use the fields liveness and counter.
 
 // A justInTime is a search in progress. It names operations by their indices.
 type justInTime struct {
@@ -99,17 +103,17 @@ func (c configuration) ignoring(pending bitSet) configuration {
 type configurations struct {
 	items    []configuration
 	index    map[configuration][]bitSet // groups items that differ only in pending bits; nil while there are few
-	compared int                        // comparisons that have not been charged yet
+	compared int                        // comparisons that the budget has not paid for yet
 }
 
-// few is the number of configurations up to which a scan is faster than an index.
-const few = 8
+// maxScanned is the number of configurations up to which a scan is faster than an index.
+const maxScanned = 8
 
 func (c *configurations) reset() { c.items, c.index = c.items[:0], nil }
 
 // add adds a configuration, unless a member dominates it.
 func (c *configurations) add(x configuration, pending bitSet) {
-	if len(c.items) < few {
+	if len(c.items) < maxScanned {
 		for _, y := range c.items {
 			if y.state == x.state && y.ignoring(pending) == x.ignoring(pending) && y.done.within(x.done) {
 				return
@@ -168,7 +172,7 @@ func newJustInTime(model *semantics.Model, initial semantics.State, operations [
 		f.inputs[i] = number
 		f.changesNothing[i] = f.automaton.reads[number] || isRefusal(model, &operations[i])
 	}
-	f.now.items = []configuration{{}}
+	f.now.items = []configuration{{}} // the initial state, in which nothing has taken effect
 	return f
 }
 
@@ -275,13 +279,14 @@ func (f *justInTime) explore(o int32, candidates []int32, enough int) bool {
 	}
 	for i := 0; i < len(f.waiting.items) && len(f.next.items) < enough; i++ {
 		c := f.waiting.items[i]
+		// Each candidate costs a step, and one more for every 8 keys that a copy of the state has.
 		cost := 1 + len(candidates)*(1+semantics.CopiedKeys(f.automaton.states[c.state])/8)
 		if i+len(f.next.items) > maxConfigurations || f.automaton.bytes > maxStateBytes || !f.allowance.Spend(cost) {
 			return false
 		}
 		nextVersion := f.nextVersion(c)
 		for _, p := range candidates {
-			if f.versions != nil && f.versions[p] > nextVersion {
+			if f.versions != nil && f.versions[p] > nextVersion { // A write with a lower version must come first.
 				continue
 			}
 			if after, ok := f.apply(c, p); ok {
@@ -334,7 +339,7 @@ func (f *justInTime) apply(c configuration, p int32) (configuration, bool) {
 		if f.counter != nil && !f.readCouldSee(c, state) {
 			return c, false
 		}
-	case f.wildcard != nil && p == f.wildcard.operation:
+	case f.wildcard != nil && p == f.wildcard.operation: // Any response is accepted, and noted.
 		effect := wildcardEffect{output: output}
 		if !f.automaton.reads[f.inputs[p]] {
 			effect.before = f.automaton.states[c.state]

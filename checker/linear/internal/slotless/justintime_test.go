@@ -39,7 +39,7 @@ func TestConfigurationSetDropsDominated(t *testing.T) {
 		}
 		largest = max(largest, len(c.items))
 	}
-	require.Greater(t, largest, 2*few)
+	require.Greater(t, largest, 2*maxScanned)
 }
 
 // A value reaches a key through another one, so the first transaction shares no key with the read.
@@ -59,12 +59,12 @@ func TestStateCacheIsBounded(t *testing.T) {
 	model, initial := restore(t, "counter", "0")
 	operations := inSequence(slices.Repeat([]string{"add 1 -> ok"}, 50)...)
 	f := newJustInTime(model, initial, operations, &work.Allowance{Steps: work.StepsIn(time.Minute)})
-	for i := range int32(manySteps) {
-		f.automaton.steps[transition{-1, i}] = result{}
+	for i := range int32(manyTransitions) {
+		f.automaton.transitions[transition{-1, i}] = result{}
 	}
 	verdict, at := f.run(nil)
 	require.Equal(t, Linearizable, verdict, "%d", at)
-	require.Less(t, len(f.automaton.steps), 1000)
+	require.Less(t, len(f.automaton.transitions), 1000)
 	require.Less(t, len(f.automaton.states), 1000)
 }
 

@@ -38,7 +38,7 @@ func isRefusal(model *semantics.Model, o *Operation) bool {
 	return model.IsRefusal != nil && model.IsRefusal(o.Input, o.Output)
 }
 
-// quickSteps is the allowance of a search that must take linear time.
+// quickSteps returns the steps of work that a search gets if it must take linear time.
 func quickSteps(operations []Operation) int { return work.LinearSteps(len(operations)) }
 
 // answeredInTime lists the completed operations in order of response.

@@ -17,6 +17,9 @@ import (
 //   - A key that no later operation depends on is dead, and is reset.
 //   - A pending operation that has taken effect in every configuration is closed.
 //   - A pending increment of a counter is tried only if some open operation may have seen it.
+//
+// A configuration is a state, with the set of open operations that have taken effect (its field
+// done). f.now holds the current ones. A pending operation has no response, so no event closes it.
 
 // keyLiveness counts, for each key of a transactional store, the remaining operations that depend
 // on its value. Once there are none, the key is reset in every configuration. States then stay as
@@ -82,7 +85,7 @@ func (f *justInTime) resetKeys(keys []string) {
 func (f *justInTime) closePending() {
 	settled := f.pending
 	for _, c := range f.now.items {
-		if settled = settled.minus(settled.minus(c.done)); settled == (bitSet{}) {
+		if settled = settled.minus(settled.minus(c.done)); settled == (bitSet{}) { // an intersection
 			return
 		}
 	}
@@ -102,8 +105,8 @@ func (f *justInTime) closePending() {
 // response that shows it. The search need not try it unless an open operation saw at least the new
 // value.
 type risingCounter struct {
-	key   string
-	reads []int64 // the value that each operation saw, or math.MinInt64
+	key  string
+	seen []int64 // the value that each operation saw, or math.MinInt64
 }
 
 // newRisingCounter returns nil if the operations are not of that form.
@@ -117,8 +120,8 @@ func newRisingCounter(initial semantics.State, operations []Operation) *risingCo
 		return nil
 	}
 	r := &risingCounter{c.key, slices.Repeat([]int64{math.MinInt64}, len(operations))}
-	for _, seen := range c.observations {
-		r.reads[seen.operation] = seen.before
+	for _, observed := range c.observations {
+		r.seen[observed.operation] = observed.before
 	}
 	return r
 }
@@ -128,6 +131,6 @@ func newRisingCounter(initial semantics.State, operations []Operation) *risingCo
 func (f *justInTime) readCouldSee(c configuration, state int32) bool {
 	value, _ := strconv.ParseInt(f.automaton.states[state].(*datatypes.Store).Value(f.counter.key).Text, 10, 64)
 	return slices.ContainsFunc(f.open, func(o int32) bool {
-		return f.counter.reads[o] >= value && !c.done.has(f.bitOf[o])
+		return f.counter.seen[o] >= value && !c.done.has(f.bitOf[o])
 	})
 }

@@ -14,7 +14,7 @@ import (
 // This file proposes an order for the operations of a queue, or of a bag, which is a queue without
 // an order. If each element is unique, a dequeue identifies its enqueue, so no search is needed.
 // The scheduler goes through the responses in time. If it gets stuck at one, it proposes the
-// operations on the elements in its way as a conflict.
+// operations on the elements in its way as a conflict: a few operations that have no order.
 //
 // A drain is one call that empties the queue. The history has it as a series of dequeues, its
 // steps, which must take effect in order.
@@ -23,8 +23,8 @@ import (
 type element struct {
 	enqueue, dequeue int  // indices of its operations; dequeue is -1 if no operation names it
 	called           bool // its enqueue has been called
-	in               bool // its enqueue has taken effect
-	out              bool // a dequeue has removed it
+	isEnqueued       bool // its enqueue has taken effect
+	isDequeued       bool // a dequeue has removed it
 }
 
 // A queueScheduler orders the operations on an initially empty queue or bag whose elements are
@@ -39,15 +39,15 @@ type queueScheduler struct {
 	accesses   []datatypes.Access
 	budget     *work.Budget
 
-	done    []bool // by operation
-	order   []int
-	waiting []int // elements whose enqueue was called and has not taken effect
-	queue   []int // elements in order of arrival; in a bag, it includes some that have left
-	size    int   // number of elements present
-	ready   []int // called dequeues that have a known result and have not taken effect
-	blocked []int // by operation: the called step of its drain that waits for it, or -1
-	spare   []int // called dequeues without a response that have taken nothing yet
-	taken   []int // elements that other such dequeues took
+	done       []bool // by operation
+	order      []int
+	waiting    []int // elements whose enqueue was called and has not taken effect
+	queue      []int // elements in order of arrival; in a bag, it includes some that have left
+	size       int   // number of elements present
+	ready      []int // called dequeues that have a known result and have not taken effect
+	blocked    []int // by operation: the called step of its drain that waits for it, or -1
+	unanswered []int // called dequeues without a response that have taken nothing yet
+	taken      []int // elements that dequeues without a response have taken
 }
 
 // scheduleQueue proposes an order or a conflict. It proposes nothing if an element is enqueued
@@ -142,7 +142,7 @@ func (q *queueScheduler) call(i int) {
 		q.elements[e].called = true
 		q.waiting = append(q.waiting, e)
 	case e < 0 && q.operations[i].Pending():
-		q.spare = append(q.spare, i)
+		q.unanswered = append(q.unanswered, i)
 	case previous >= 0 && !q.done[previous]:
 		q.blocked[previous] = i
 	default:
@@ -185,24 +185,25 @@ func (q *queueScheduler) possible(i int) bool {
 	}
 }
 
-// discardHead has a dequeue without a response take the oldest element, if no other one names it.
+// discardHead has a dequeue without a response take the oldest element, unless another dequeue
+// returns that element. It reports whether it did.
 func (q *queueScheduler) discardHead() bool {
-	if q.size == 0 || len(q.spare) == 0 || q.elements[q.queue[0]].dequeue >= 0 {
+	if q.size == 0 || len(q.unanswered) == 0 || q.elements[q.queue[0]].dequeue >= 0 {
 		return false
 	}
 	q.taken = append(q.taken, q.queue[0])
 	q.remove(q.queue[0])
-	q.apply(q.spare[0])
-	q.spare = q.spare[1:]
+	q.apply(q.unanswered[0])
+	q.unanswered = q.unanswered[1:]
 	return true
 }
 
 // enqueue adds an element. In a queue, all waiting elements that leave before it go first.
 func (q *queueScheduler) enqueue(e int) {
-	if q.elements[e].in {
+	if q.elements[e].isEnqueued {
 		return
 	}
-	q.elements[e].in = true
+	q.elements[e].isEnqueued = true
 	q.budget.Spend(len(q.waiting) / scannedPerStep)
 	for _, other := range slices.Clone(q.waiting) {
 		if q.layout != datatypes.InBag && q.leavesFirst(other, e) && !q.budget.Exhausted() {
@@ -227,9 +228,9 @@ func (q *queueScheduler) leavesFirst(a, b int) bool {
 }
 
 func (q *queueScheduler) remove(e int) {
-	q.elements[e].out = true
+	q.elements[e].isDequeued = true
 	q.size--
-	for len(q.queue) > 0 && q.elements[q.queue[0]].out {
+	for len(q.queue) > 0 && q.elements[q.queue[0]].isDequeued {
 		q.queue = q.queue[1:]
 	}
 }
@@ -256,7 +257,8 @@ func (q *queueScheduler) conflict(stuck int, initial semantics.State) inference 
 }
 
 // lost returns elements that the stuck dequeue should have found and that nobody dequeued, if they
-// outnumber the dequeues without a response that could have taken them. Its own element follows.
+// outnumber the dequeues without a response that could have taken them. The stuck dequeue's own
+// element, or -1, ends the list.
 func (q *queueScheduler) lost(stuck int) []int {
 	deadline, own := q.operations[stuck].Call, q.elementOf[stuck]
 	if own >= 0 {
@@ -267,7 +269,7 @@ func (q *queueScheduler) lost(stuck int) []int {
 		if candidate.dequeue < 0 && q.operations[candidate.enqueue].Return < deadline {
 			lost = append(lost, e)
 		}
-		if len(lost) > len(q.spare)+len(q.taken) {
+		if len(lost) > len(q.unanswered)+len(q.taken) {
 			return append(lost, own)
 		}
 	}

@@ -15,16 +15,17 @@ import (
 
 // A family is a write and the reads of its value. Its members are indices of operations.
 type family struct {
-	write       int   // -1 for the initial value
-	members     []int // the write and the reads, in order of invocation
-	first, last int   // the member that returned first and the one invoked last, or -1
-	end, begin  int64 // the response of first and the call of last: the family spans the time between
-	position    int64 // the time at which the write takes effect
-	version     int64 // orders the writes at one position
+	write                 int   // -1 for the initial value
+	members               []int // the write and the reads, in order of invocation
+	first, last           int   // the member that returned first, and the one called last; or -1
+	firstReturn, lastCall int64 // their times; -1 for the family of the initial value
+	position              int64 // the time at which the write takes effect
+	version               int64 // orders the writes at one position
 }
 
 // orderFamilies orders a register's operations family by family. It requires plain reads and
-// writes, and a unique value for each write.
+// writes, and a unique value for each write. If it finds no order, it proposes a conflict: a few
+// operations that have none.
 func orderFamilies(model *semantics.Model, initial semantics.State, operations []Operation) inference {
 	families, impossible := groupFamilies(model, initial, operations)
 	if impossible != nil {
@@ -34,20 +35,20 @@ func orderFamilies(model *semantics.Model, initial semantics.State, operations [
 		return inference{}
 	}
 	for _, f := range families {
-		f.position = min(f.begin, f.end)
+		f.position = min(f.lastCall, f.firstReturn)
 	}
 	a, b := overlap(families)
 	if a == nil {
 		a, b = followVersions(families, recordedVersions(initial, operations))
 	}
 	if a != nil {
-		var some []int
+		var witnesses []int
 		for _, f := range []*family{a, b} {
-			some = append(some, f.first, f.last, f.write)
+			witnesses = append(witnesses, f.first, f.last, f.write)
 		}
-		slices.Sort(some)
+		slices.Sort(witnesses)
 		var conflict []Operation
-		for _, i := range slices.Compact(some) {
+		for _, i := range slices.Compact(witnesses) {
 			if i >= 0 {
 				conflict = append(conflict, operations[i])
 			}
@@ -59,7 +60,7 @@ func orderFamilies(model *semantics.Model, initial semantics.State, operations [
 	})
 	order := make([]int, 0, len(operations))
 	for _, f := range families {
-		if f.write >= 0 && f.end != Never { // Without a response or a reader, it need not happen.
+		if f.write >= 0 && f.firstReturn != Never { // Without a response or a reader, it need not happen.
 			order = append(order, f.write)
 		}
 		for _, i := range f.members {
@@ -80,7 +81,7 @@ func groupFamilies(model *semantics.Model, initial semantics.State,
 		o := &operations[i]
 		if model.ReadOnly(o.Input) { // Applying any read yields the initial value.
 			if seen := model.ValueAccesses(o.Input, initial.Apply(o.Input), true); len(seen) == 1 {
-				byValue[seen[0].Value] = &family{write: -1, first: -1, last: -1, end: -1, begin: -1}
+				byValue[seen[0].Value] = &family{write: -1, first: -1, last: -1, firstReturn: -1, lastCall: -1}
 			}
 			break
 		}
@@ -94,46 +95,47 @@ func groupFamilies(model *semantics.Model, initial semantics.State,
 		}
 		f := byValue[accesses[0].Value]
 		if f == nil {
-			f = &family{write: -1, end: Never, begin: -1, first: i, last: i}
+			f = &family{write: -1, firstReturn: Never, lastCall: -1, first: i, last: i}
 			byValue[accesses[0].Value] = f
 			all = append(all, f)
 		}
 		if accesses[0].Kind == semantics.WriteAccess {
-			if f.write >= 0 || f.end < 0 {
+			if f.write >= 0 || f.firstReturn < 0 { // The value is written twice, or is the initial one.
 				return nil, nil
 			}
 			f.write = i
 		}
 		f.members = append(f.members, i)
-		if o.Return < f.end {
-			f.first, f.end = i, o.Return
+		if o.Return < f.firstReturn {
+			f.first, f.firstReturn = i, o.Return
 		}
-		if o.Call > f.begin {
-			f.last, f.begin = i, o.Call
+		if o.Call > f.lastCall {
+			f.last, f.lastCall = i, o.Call
 		}
 	}
 	for _, f := range all {
-		if f.write < 0 && f.end >= 0 {
+		if f.write < 0 && f.firstReturn >= 0 {
 			return nil, []Operation{operations[f.first]}
 		}
-		if f.write >= 0 && f.end < operations[f.write].Call {
+		if f.write >= 0 && f.firstReturn < operations[f.write].Call {
 			return nil, []Operation{operations[f.first], operations[f.write]}
 		}
 	}
 	return all, nil
 }
 
-// overlap finds two families that would each have to precede the other.
+// overlap finds two families that would each have to precede the other. A family begins at its
+// lastCall and ends at its firstReturn, and must precede those that begin after its end.
 func overlap(families []*family) (a, b *family) {
 	ends, begins := slices.Clone(families), slices.Clone(families)
-	slices.SortFunc(ends, func(a, b *family) int { return cmp.Compare(a.end, b.end) })
-	slices.SortFunc(begins, func(a, b *family) int { return cmp.Compare(a.begin, b.begin) })
+	slices.SortFunc(ends, func(a, b *family) int { return cmp.Compare(a.firstReturn, b.firstReturn) })
+	slices.SortFunc(begins, func(a, b *family) int { return cmp.Compare(a.lastCall, b.lastCall) })
 	var latest, next *family // the two latest to begin among those that must precede b
 	for _, b := range begins {
-		for ; len(ends) > 0 && ends[0].end < b.begin; ends = ends[1:] {
-			if a := ends[0]; latest == nil || a.begin > latest.begin {
+		for ; len(ends) > 0 && ends[0].firstReturn < b.lastCall; ends = ends[1:] {
+			if a := ends[0]; latest == nil || a.lastCall > latest.lastCall {
 				latest, next = a, latest
-			} else if next == nil || a.begin > next.begin {
+			} else if next == nil || a.lastCall > next.lastCall {
 				next = a
 			}
 		}
@@ -141,7 +143,7 @@ func overlap(families []*family) (a, b *family) {
 		if a == b {
 			a = next
 		}
-		if a != nil && b.end < a.begin {
+		if a != nil && b.firstReturn < a.lastCall {
 			return a, b
 		}
 	}

@@ -9,17 +9,18 @@ import (
 	"multipaxos/checker/linear/internal/work"
 )
 
-// A replayer applies operations to a state that nobody else uses. A store shares its lists with its
-// clones, so it copies a list at each change, which would make a replay quadratic. The replayer
-// takes the list out of the store for as long as operations only add to it or dequeue from it.
+// A replayer applies operations in a given order, to verify that order, on its own copy of a state.
+// A store shares its lists with its clones, so it copies a list at each change, which would make a
+// replay quadratic. The replayer takes the list out of the store for as long as operations only add
+// to it or dequeue from it.
 type replayer struct {
 	state  semantics.State
 	budget *work.Budget
 
-	taken    bool     // the list of a key is out of the store
-	key      string   // that key
-	items    []string // that list
-	inserted bool     // items is a set that still has to be sorted
+	holdsList    bool     // the list of a key is out of the store
+	key          string   // that key
+	items        []string // that list
+	needsSorting bool     // items is a set that still has to be sorted
 }
 
 func newReplayer(initial semantics.State, b *work.Budget) *replayer {
@@ -30,7 +31,7 @@ func newReplayer(initial semantics.State, b *work.Budget) *replayer {
 func (r *replayer) apply(input string) string {
 	if s, ok := r.state.(*datatypes.Store); ok && (s.Layout == datatypes.OneValue || s.Layout == datatypes.ByKey) {
 		switch a := s.Parse(input)[0]; {
-		case a.Drain != "" || a.Returns != "":
+		case a.Drain != "" || a.Returns != "": // The store must do it: it counts a drain's steps, and forms results.
 		case (a.Verb == "insert" || a.Verb == "enqueue" || a.Verb == "append") && r.take(s, a):
 			r.items = append(r.items, a.Arguments[0])
 			return "ok"
@@ -63,7 +64,7 @@ func (r *replayer) finish() semantics.State {
 // a version, or if an insertion would find it unsorted.
 func (r *replayer) take(s *datatypes.Store, a datatypes.Access) bool {
 	inserts := a.Verb == "insert"
-	if r.taken && r.key == a.Key && r.inserted == inserts {
+	if r.holdsList && r.key == a.Key && r.needsSorting == inserts {
 		return true
 	}
 	r.putBack(s)
@@ -76,20 +77,21 @@ func (r *replayer) take(s *datatypes.Store, a datatypes.Access) bool {
 	if inserts && !isSet(items) {
 		return false
 	}
-	r.taken, r.key, r.items, r.inserted = true, a.Key, slices.Clone(items), inserts
+	r.holdsList, r.key, r.items, r.needsSorting = true, a.Key, slices.Clone(items), inserts
 	return true
 }
 
+// putBack returns the list to the store, if it is out.
 func (r *replayer) putBack(s *datatypes.Store) {
-	if !r.taken {
+	if !r.holdsList {
 		return
 	}
-	if r.inserted {
+	if r.needsSorting {
 		slices.Sort(r.items)
 		r.items = slices.Compact(r.items)
 	}
 	s.Set(r.key, datatypes.Value{Items: r.items})
-	r.taken = false
+	r.holdsList = false
 }
 
 // isSet reports whether items are sorted and distinct.

@@ -120,10 +120,11 @@ func (c *Checker) Check(initial semantics.State, parts []Partition) []Outcome {
 	return outcomes
 }
 
-// applyRules combines the verdict of a search with that of the rules in impossible.go.
+// applyRules combines the verdict of a search with that of the rules in impossible.go. If both show
+// a violation, the search explains it, unless the rule's explanation is clearer.
 func (o *Outcome) applyRules() {
 	switch {
-	case o.Impossible == nil:
+	case o.Impossible == nil: // No rule is broken.
 	case o.Verdict == Violation && !o.Impossible.isClearer:
 		o.Impossible = nil
 	default:

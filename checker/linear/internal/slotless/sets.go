@@ -11,43 +11,44 @@ import (
 
 // This file proposes an order for the operations of a set that only grows. Each read shows all
 // elements so far, so the reads can be sorted by size, and no search is needed. If that order
-// contradicts real time, or an element has vanished, the file proposes a conflict. The reads in a
-// conflict keep only the elements that matter, so that it needs few insertions.
+// contradicts real time, or an element has vanished, the file proposes a conflict: a few operations
+// that have no order. The reads in a conflict keep only the elements that matter, so that it needs
+// few insertions.
 
 // orderSet orders the operations of a grow-only set to which each element is added once. Reads are
 // ordered by size, and each element is added between the last read without it and the first with
 // it.
-func orderSet(l datatypes.Layout, initial semantics.State, operations []Operation) inference {
+func orderSet(layout datatypes.Layout, initial semantics.State, operations []Operation) inference {
 	var reads []int
-	key := l.Accesses(operations[0].Input)[0].Key
-	before := initial.(*datatypes.Store).Value(key).Items // the result of the previous read
-	// added maps an element to the operation that adds it, or to -1 if it is there initially.
-	added := map[string]int{}
-	for _, element := range before {
-		added[element] = -1
+	key := layout.Accesses(operations[0].Input)[0].Key
+	previousRead := initial.(*datatypes.Store).Value(key).Items // the result of the previous read
+	// addedBy maps an element to the operation that adds it, or to -1 if it is there initially.
+	addedBy := map[string]int{}
+	for _, element := range previousRead {
+		addedBy[element] = -1
 	}
 	answers := make([][]string, len(operations))
 	for i := range operations {
 		o := &operations[i]
 		items, isList := optext.Items(o.Output)
-		switch a := l.Accesses(o.Input)[0]; {
+		switch a := layout.Accesses(o.Input)[0]; {
 		case a.Verb == "read" && isList:
 			reads, answers[i] = append(reads, i), items
 		case a.Verb == "insert":
-			if _, twice := added[a.Arguments[0]]; twice {
+			if _, twice := addedBy[a.Arguments[0]]; twice {
 				return inference{}
 			}
-			added[a.Arguments[0]] = i
+			addedBy[a.Arguments[0]] = i
 		default:
 			return inference{}
 		}
 	}
 	slices.SortStableFunc(reads, func(i, j int) int { return cmp.Compare(len(answers[i]), len(answers[j])) })
 
-	conflict := func(elements []string, some ...int) inference {
-		found := onlyElements(l, initial, operations, added, elements, some)
+	conflict := func(elements []string, witnesses ...int) inference {
+		found := onlyElements(layout, initial, operations, addedBy, elements, witnesses)
 		for _, e := range elements {
-			single := onlyElements(l, initial, operations, added, []string{e}, some)
+			single := onlyElements(layout, initial, operations, addedBy, []string{e}, witnesses)
 			found.smallerConflicts = append(found.smallerConflicts, single)
 		}
 		return found
@@ -58,14 +59,14 @@ func orderSet(l datatypes.Layout, initial semantics.State, operations []Operatio
 	rankOf, rank := make([]int, len(operations)), 2
 	for n, i := range reads {
 		saw := answers[i]
-		if lost := missing(saw, before); lost != nil { // Each of two reads has an element that the other lacks.
-			return conflict(append(lost, missing(before, saw)...), i, reads[max(0, n-1)])
+		if lost := missing(saw, previousRead); lost != nil { // Each of two reads has an element that the other lacks.
+			return conflict(append(lost, missing(previousRead, saw)...), i, reads[max(0, n-1)])
 		}
-		if len(saw) > len(before) {
+		if len(saw) > len(previousRead) {
 			rank += 2
 		}
 		for _, element := range saw {
-			by, known := added[element]
+			by, known := addedBy[element]
 			if !known {
 				return conflict([]string{element}, i)
 			}
@@ -73,7 +74,7 @@ func orderSet(l datatypes.Layout, initial semantics.State, operations []Operatio
 				rankOf[by] = rank - 1
 			}
 		}
-		rankOf[i], before = rank, saw
+		rankOf[i], previousRead = rank, saw
 	}
 
 	order := make([]int, len(operations))
@@ -89,10 +90,10 @@ func orderSet(l datatypes.Layout, initial semantics.State, operations []Operatio
 	latest := -1 // the operation invoked last among those earlier in the order
 	for _, i := range order {
 		if latest >= 0 && operations[i].Return < operations[latest].Call {
-			some := []int{i, latest}
+			witnesses := []int{i, latest}
 			for _, read := range reads { // Add a read that separates them.
 				if rankOf[read] >= rankOf[latest] && rankOf[read] <= rankOf[i] {
-					some = append(some, read)
+					witnesses = append(witnesses, read)
 					break
 				}
 			}
@@ -101,11 +102,11 @@ func orderSet(l datatypes.Layout, initial semantics.State, operations []Operatio
 				elements = missing(answers[latest], answers[i])
 			}
 			for _, j := range []int{i, latest} {
-				if a := l.Accesses(operations[j].Input)[0]; a.Verb == "insert" {
+				if a := layout.Accesses(operations[j].Input)[0]; a.Verb == "insert" {
 					elements = append(elements, a.Arguments[0])
 				}
 			}
-			return conflict(elements, some...)
+			return conflict(elements, witnesses...)
 		}
 		if latest < 0 || operations[i].Call > operations[latest].Call {
 			latest = i
@@ -124,23 +125,24 @@ func missing(without, with []string) []string {
 	return nil
 }
 
-// onlyElements returns some reads, restricted to a few elements, and the operations that add these.
-func onlyElements(l datatypes.Layout, initial semantics.State, operations []Operation, added map[string]int,
-	elements []string, some []int) inference {
+// onlyElements returns a conflict of the operations with the indices in witnesses, and of those
+// that add the elements. Its reads and its initial state keep only those elements.
+func onlyElements(layout datatypes.Layout, initial semantics.State, operations []Operation, addedBy map[string]int,
+	elements []string, witnesses []int) inference {
 	restricted := func(items []string) string {
 		return optext.List(slices.DeleteFunc(slices.Clone(items), func(item string) bool {
 			return !slices.Contains(elements, item)
 		})...)
 	}
 	for _, element := range elements {
-		if by, known := added[element]; known && by >= 0 {
-			some = append(some, by)
+		if by, known := addedBy[element]; known && by >= 0 {
+			witnesses = append(witnesses, by)
 		}
 	}
-	slices.Sort(some)
-	before := initial.(*datatypes.Store).Value(l.Accesses(operations[0].Input)[0].Key).Items
-	found := inference{initial: datatypes.NewStore(l, datatypes.ParseValue(restricted(before)))}
-	for _, i := range slices.Compact(some) {
+	slices.Sort(witnesses)
+	before := initial.(*datatypes.Store).Value(layout.Accesses(operations[0].Input)[0].Key).Items
+	found := inference{initial: datatypes.NewStore(layout, datatypes.ParseValue(restricted(before)))}
+	for _, i := range slices.Compact(witnesses) {
 		o := operations[i]
 		if items, isList := optext.Items(o.Output); isList {
 			o.Output = restricted(items)

@@ -12,6 +12,9 @@ import (
 // This file removes operations from a history that is not linearizable, until few are left. The
 // rest must still prove the violation. Without the write that a read depends on, for example, even
 // a correct history would fail. So only those operations are removed on which no other can depend.
+//
+// invalidAt is the time of the invalid response, whose operation always stays. A refusal is a write
+// whose response says that it changed nothing.
 
 // A Subhistory is a part of a history that is not linearizable.
 type Subhistory struct {
@@ -26,16 +29,16 @@ type Subhistory struct {
 // shrink removes operations while the rest stays non-linearizable. It removes only reads, refusals
 // and unread writes: a linearization of all operations would remain valid without them, so the rest
 // proves the violation.
-func shrink(model *semantics.Model, operations []Operation, initial semantics.State, end int64,
+func shrink(model *semantics.Model, operations []Operation, initial semantics.State, invalidAt int64,
 	left *work.Allowance) *Subhistory {
 	operations, _ = Relevant(model, operations, left.Budget)
-	operations = smallConflict(model, operations, initial, end, left)
+	operations = smallConflict(model, operations, initial, invalidAt, left)
 	attempts := 0
-	more := func() bool { return attempts < maxAttempts && left.Steps > 0 && !left.Exhausted() }
-	for before := len(operations) + 1; len(operations) < before; {
-		before = len(operations)
-		all, optional := operations, removable(model, operations, end, left.Budget)
-		ddmin.Reduce(optional, more, func(kept []int) ([]int, bool) {
+	mayGoOn := func() bool { return attempts < maxAttempts && left.Steps > 0 && !left.Exhausted() }
+	for previousSize := len(operations) + 1; len(operations) < previousSize; {
+		previousSize = len(operations)
+		all, optional := operations, removable(model, operations, invalidAt, left.Budget)
+		ddmin.Reduce(optional, mayGoOn, func(kept []int) ([]int, bool) {
 			attempts++
 			rest := without(all, slices.DeleteFunc(slices.Clone(optional), func(i int) bool {
 				_, keep := slices.BinarySearch(kept, i)
@@ -51,7 +54,8 @@ func shrink(model *semantics.Model, operations []Operation, initial semantics.St
 	return &Subhistory{Initial: initial, Operations: operations}
 }
 
-// isQuicklyRefuted is like isRefuted, with a small share of the budget.
+// isQuicklyRefuted reports whether a short search shows that the operations are not linearizable.
+// It borrows steps from left, and gives back those that it has not used.
 func isQuicklyRefuted(model *semantics.Model, initial semantics.State, operations []Operation,
 	left *work.Allowance) bool {
 	share := left.Budget.Allow(min(left.Steps, quickSteps(operations)))
@@ -63,9 +67,9 @@ func isQuicklyRefuted(model *semantics.Model, initial semantics.State, operation
 
 // smallConflict tries the invalid response together with one other operation and the writes of the
 // values that they read. It returns the first such set that is not linearizable.
-func smallConflict(model *semantics.Model, operations []Operation, initial semantics.State, end int64,
-	available *work.Allowance) []Operation {
-	wrong := slices.IndexFunc(operations, func(o Operation) bool { return o.Return == end })
+func smallConflict(model *semantics.Model, operations []Operation, initial semantics.State, invalidAt int64,
+	left *work.Allowance) []Operation {
+	wrong := slices.IndexFunc(operations, func(o Operation) bool { return o.Return == invalidAt })
 	if model.ValueAccesses == nil || wrong < 0 {
 		return operations
 	}
@@ -82,25 +86,25 @@ func smallConflict(model *semantics.Model, operations []Operation, initial seman
 			}
 		}
 	}
-	for i := len(operations) - 1; i >= max(0, len(operations)-ContextSize) && !available.Budget.Exhausted(); i-- {
-		in, next := map[int]bool{}, []int{wrong, i}
-		for len(next) > 0 && len(in) < len(operations)/2 && available.Budget.Spend(1) {
-			j := next[0]
-			if next = next[1:]; in[j] {
+	for i := len(operations) - 1; i >= max(0, len(operations)-ContextSize) && !left.Budget.Exhausted(); i-- {
+		included, toInclude := map[int]bool{}, []int{wrong, i}
+		for len(toInclude) > 0 && len(included) < len(operations)/2 && left.Budget.Spend(1) {
+			j := toInclude[0]
+			if toInclude = toInclude[1:]; included[j] {
 				continue
 			}
-			in[j] = true
+			included[j] = true
 			for _, a := range accesses[j] {
 				if a.Kind == semantics.ReadAccess {
-					next = append(next, writers[a]...)
+					toInclude = append(toInclude, writers[a]...)
 				}
 			}
 		}
 		var some []Operation
-		for _, j := range slices.Sorted(maps.Keys(in)) {
+		for _, j := range slices.Sorted(maps.Keys(included)) {
 			some = append(some, operations[j])
 		}
-		if len(next) == 0 && isQuicklyRefuted(model, initial, some, available) {
+		if len(toInclude) == 0 && isQuicklyRefuted(model, initial, some, left) {
 			return some
 		}
 	}
@@ -108,15 +112,16 @@ func smallConflict(model *semantics.Model, operations []Operation, initial seman
 }
 
 // removable lists the operations that shrink may remove.
-func removable(model *semantics.Model, operations []Operation, end int64, b *work.Budget) []int {
+func removable(model *semantics.Model, operations []Operation, invalidAt int64, b *work.Budget) []int {
 	var all []int
 	for i := range operations {
-		if o := &operations[i]; o.Return != end && (model.ReadOnly(o.Input) || isRefusal(model, o)) {
+		if o := &operations[i]; o.Return != invalidAt && (model.ReadOnly(o.Input) || isRefusal(model, o)) {
 			all = append(all, i)
 		}
 	}
 	if model.ValueAccesses != nil {
-		all = append(all, unreadWrites(model, operations, func(o *Operation) bool { return o.Return != end }, b)...)
+		all = append(all, unreadWrites(model, operations,
+			func(o *Operation) bool { return o.Return != invalidAt }, b)...)
 	}
 	slices.Sort(all)
 	return slices.Compact(all)

@@ -38,8 +38,10 @@ func (e Expectation) preferring(likely []string) Expectation {
 	return e
 }
 
-// searchValid finds the valid responses of the operation that returns at end, with a search. The
-// operations are all that a verdict needs, and the ignored ones are the rest of their partition.
+// searchValid finds the valid responses of the operation that returns at end, with a search. It
+// begins at the cut from, an event after which the state is certain. The ignored operations were
+// left out of the verdict's search, because nobody read what they wrote. But they may make more
+// responses valid.
 func searchValid(model *semantics.Model, initial semantics.State, from cut, operations, ignored []Operation, end int64,
 	b *work.Budget) Expectation {
 	ignored = Prefix(ignored, end)
@@ -61,8 +63,9 @@ func searchValid(model *semantics.Model, initial semantics.State, from cut, oper
 	return all.preferring(likely.Outputs)
 }
 
-// strictAllowance returns the allowance for a search that may well be hopeless. Unlike a plain one,
-// it also pays for each new state, and for the lists that the state copies.
+// strictAllowance returns the steps of work for a search that may well be hopeless. Unlike a plain
+// allowance, it has a budget of its own, which also limits the work for each new state, and for the
+// lists that the state copies.
 func strictAllowance(b *work.Budget) *work.Allowance {
 	return b.Share(work.StepsIn(searchTime)).Allow(work.StepsIn(searchTime))
 }
@@ -97,28 +100,28 @@ func expectationAt(model *semantics.Model, initial semantics.State, operations [
 		return o.Pending() && model.ReadOnly(o.Input)
 	})
 	last := slices.IndexFunc(operations, func(o Operation) bool { return o.Return == end })
-	f := newJustInTime(model, initial, operations, left)
-	f.wildcard = &wildcard{operation: int32(last), numbers: map[wildcardEffect]int32{}}
+	search := newJustInTime(model, initial, operations, left)
+	search.wildcard = &wildcard{operation: int32(last), numbers: map[wildcardEffect]int32{}}
 
-	// No reduction of the search may rely on the recorded response.
-	f.changesNothing[last] = false
-	if f.versions != nil {
-		f.versions[last] = noVersion
+	// No shortcut of the search may rely on the recorded response.
+	search.changesNothing[last] = false
+	if search.versions != nil {
+		search.versions[last] = noVersion
 	}
-	if f.counter != nil {
-		f.counter.reads[last] = math.MaxInt64
+	if search.counter != nil {
+		search.counter.seen[last] = math.MaxInt64
 	}
-	if verdict, _ := f.run(nil); verdict != Linearizable {
+	if verdict, _ := search.run(nil); verdict != Linearizable {
 		return Expectation{IsPartial: true}
 	}
 
 	isListed := map[int32]bool{}
-	for _, c := range f.now.items {
+	for _, c := range search.now.items {
 		if isListed[c.wildcard] {
 			continue
 		}
 		isListed[c.wildcard] = true
-		effect := f.wildcard.effects[c.wildcard-1]
+		effect := search.wildcard.effects[c.wildcard-1]
 		e.Outputs = append(e.Outputs, effect.output)
 		if text := formatStateBefore(effect.before, &operations[last]); text != "" {
 			e.States = append(e.States, text)
@@ -142,14 +145,14 @@ func inferValid(model *semantics.Model, initial semantics.State, operations []Op
 		_, isNeeded := slices.BinarySearchFunc(needed, o, byCall)
 		return isNeeded || model.ReadOnly(o.Input)
 	})
-	late, isWhole := outputsAtEnd(model, initial, needed, unread, last, b)
-	if len(late) > 0 {
-		likely = append(likely, late[0])
+	finalOutputs, foundAll := outputsAtEnd(model, initial, needed, unread, last, b)
+	if len(finalOutputs) > 0 {
+		likely = append(likely, finalOutputs[0])
 	}
 	slices.Sort(likely)
 	likely = slices.Compact(likely)
-	guessed := Expectation{Outputs: slices.Compact(slices.Sorted(slices.Values(slices.Concat(likely, late))))}
-	if isDecided && isWhole && model.ReadOnly(last.Input) && areOnlyReadsAndWrites(model, operations) {
+	guessed := Expectation{Outputs: slices.Compact(slices.Sorted(slices.Values(slices.Concat(likely, finalOutputs))))}
+	if isDecided && foundAll && model.ReadOnly(last.Input) && areOnlyReadsAndWrites(model, operations) {
 		return guessed.preferring(likely) // A read of a register returns the value of one write.
 	}
 
@@ -187,7 +190,7 @@ func verifyGuesses(model *semantics.Model, initial semantics.State, others []Ope
 		o := &others[i]
 		isOverwritten := newest >= 0 && o.Return < others[newest].Call
 		switch {
-		case isOverwritten:
+		case isOverwritten: // The last operation cannot see its value.
 		case !b.Spend(semantics.CopyCost(initial)):
 			return nil, false
 		case o.Input == last.Input || areBothReads(o.Input, last.Input):
@@ -216,7 +219,7 @@ func verifyGuesses(model *semantics.Model, initial semantics.State, others []Ope
 // responses that it has if one unread write comes in between. It reports whether it found them all.
 func outputsAtEnd(model *semantics.Model, initial semantics.State, others, unread []Operation, last Operation,
 	b *work.Budget) (
-	outputs []string, isWhole bool) {
+	outputs []string, foundAll bool) {
 	verdict, inferred := checkInferred(model, initial, others, b)
 	if verdict != Linearizable && len(others) > 0 {
 		return nil, false

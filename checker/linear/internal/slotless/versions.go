@@ -47,7 +47,7 @@ func recordedVersions(initial semantics.State, operations []Operation) (versions
 }
 
 // nextVersion returns the lowest version among the open writes that have yet to take effect. No
-// write with a higher one can precede it.
+// write with a higher one can precede it. c.done has the open operations that have taken effect.
 func (f *justInTime) nextVersion(c configuration) int64 {
 	next := int64(Never)
 	if f.versions == nil {
@@ -61,12 +61,13 @@ func (f *justInTime) nextVersion(c configuration) int64 {
 	return next
 }
 
-// followVersions delays each family until those with lower versions are placed. If real time
-// forbids that, or a version occurs twice, it returns the two families.
+// followVersions delays each family, which is a write with the reads of its value, until those with
+// lower versions are placed. If real time forbids that, or a version occurs twice, it returns the
+// two families.
 func followVersions(families []*family, versions []int64) (a, b *family) {
 	var versioned []*family
 	for _, f := range families {
-		if versions != nil && f.write >= 0 && versions[f.write] != noVersion && f.end != Never {
+		if versions != nil && f.write >= 0 && versions[f.write] != noVersion && f.firstReturn != Never {
 			f.version = versions[f.write]
 			versioned = append(versioned, f)
 		}
@@ -82,9 +83,9 @@ func followVersions(families []*family, versions []int64) (a, b *family) {
 		switch {
 		case f.version == previous.version:
 			return previous, f
-		case f.end < latest.begin:
+		case f.firstReturn < latest.lastCall:
 			return latest, f
-		case f.begin > latest.begin:
+		case f.lastCall > latest.lastCall:
 			latest = f
 		}
 		f.position = max(f.position, previous.position)
