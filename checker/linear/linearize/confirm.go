@@ -10,9 +10,9 @@ import (
 // Porcupine can check that one: it gets a model that accepts the operations only in that order, and
 // itself verifies that the order respects real time.
 
-// piece is the number of operations that Porcupine confirms at once. At each step it passes over
-// all that are open, so a larger piece would slow down a wide history.
-const piece = 128
+// pieceSize is the number of operations that Porcupine confirms at once. At each step it passes
+// over all that are open, so a larger piece would slow down a wide history.
+const pieceSize = 128
 
 // Confirm has Porcupine check one order of the operations against their times and the model, in
 // linear time. A wrong order cannot pass, so the order need not be trusted. Confirm returns how many
@@ -21,6 +21,9 @@ const piece = 128
 // The model takes each step once, so it may change its state in place.
 func Confirm(model porcupine.Model, order []porcupine.Operation) (accepted int) {
 	state := model.Init()
+	// The inputs of inOrder are indices in the order, and its state is the index that must come
+	// next. Each piece but the first begins with a stand-in for the accepted operations, which has
+	// the index of the last of them, and is not applied again.
 	inOrder := porcupine.Model{
 		Init: func() any { return max(accepted-1, 0) },
 		Step: func(next, input, _ any) (ok bool, after any) {
@@ -39,8 +42,8 @@ func Confirm(model porcupine.Model, order []porcupine.Operation) (accepted int) 
 	}
 
 	var history []porcupine.Operation
-	for part := range slices.Chunk(order, piece) {
-		for i, o := range part {
+	for piece := range slices.Chunk(order, pieceSize) {
+		for i, o := range piece {
 			history = append(history, porcupine.Operation{Input: accepted + i, Call: o.Call, Return: o.Return})
 		}
 		if !porcupine.CheckOperations(inOrder, history) {

@@ -84,7 +84,7 @@ func TestOnlyAFullWindowCountsAsALackOfMemory(t *testing.T) {
 }
 
 func TestConfirmChecksEveryResponseAndTime(t *testing.T) {
-	const length = 2*piece + 10
+	const length = 2*pieceSize + 10
 	order := linearization(rand.New(rand.NewPCG(1, 0)), length, 0)
 	require.Equal(t, length, Confirm(register, order))
 	for i, right := range order {

@@ -32,8 +32,8 @@ const (
 
 	maxBytes    = 256 << 20 // of the states and sets that Porcupine holds
 	entryBytes  = 200       // what Porcupine and this package add to each of those
-	smallState  = 1 << 10   // a step counts once more for each such part of its state
-	sampleEvery = 64        // measuring a state may cost as much as a step
+	smallState  = 1 << 10   // bytes of a state for which a step counts once more
+	sampleEvery = 64        // steps between two measurements of a state, which are costly
 )
 
 // Search has Porcupine look for an order of the operations. It also returns how many of them are in
@@ -64,7 +64,9 @@ func searchWindows(model porcupine.Model, operations []porcupine.Operation, limi
 			return porcupine.Ok, len(operations)
 		case !ok && !s.exhausted() && ordered == 0:
 			return porcupine.Illegal, 0
-		case !ok || found.length < size/4: // Most operations are open at once.
+		case !ok || found.length < size/4: // A short order means that most calls are open at once.
+			// With steps left, either the states have filled the memory, or the window is too
+			// small.
 			isOutOfMemory := s.Steps >= 0 && (ok || s.exhausted())
 			if isOutOfMemory && s.OutOfMemory != nil {
 				s.OutOfMemory()
@@ -72,6 +74,7 @@ func searchWindows(model porcupine.Model, operations []porcupine.Operation, limi
 			return porcupine.Unknown, ordered
 		}
 
+		// Give back the last quarter of the order, so that the next window can revise it.
 		for range found.length / 4 {
 			found = found.before
 		}
@@ -99,18 +102,20 @@ type prefix struct {
 type searcher struct {
 	model porcupine.Model
 	Limits
-	calls      int // the steps that the model has accepted
-	stateBytes int // the largest sample
-	setBytes   int // the size of Porcupine's set of linearized operations
-	held       int // the states that Porcupine has stored for this window
+	acceptedSteps int // the steps that the model has accepted
+	stateBytes    int // the size of the largest state that was measured
+	setBytes      int // the size of Porcupine's set of linearized operations
+	heldStates    int // the states that Porcupine has stored for this window
 }
 
 func (s *searcher) exhausted() bool {
-	return s.Steps < 0 || s.held*(entryBytes+s.setBytes+s.stateBytes) > maxBytes
+	return s.Steps < 0 || s.heldStates*(entryBytes+s.setBytes+s.stateBytes) > maxBytes
 }
 
-// search runs Porcupine on a window. If operations follow, only those that return before the next
-// call need a place. An operation without input marks that time, and the order up to it is returned.
+// search runs Porcupine on a window. If later operations follow, only those that return before the
+// first of them is called must be ordered now. A marker, which is an operation without input,
+// stands at that time. The order before the marker is returned, and everything after it is
+// accepted.
 func (s *searcher) search(initial any, window, later []*porcupine.Operation) (found *prefix, ok bool) {
 	history := make([]porcupine.Operation, 0, len(window)+1)
 	for _, o := range window {
@@ -119,7 +124,7 @@ func (s *searcher) search(initial any, window, later []*porcupine.Operation) (fo
 	if len(later) > 0 {
 		history = append(history, porcupine.Operation{Call: later[0].Call, Return: later[0].Call})
 	}
-	s.held, s.setBytes = 0, len(history)/8
+	s.heldStates, s.setBytes = 0, len(history)/8
 
 	ok = porcupine.CheckOperations(porcupine.Model{
 		Init: func() any { return &prefix{state: initial} },
@@ -152,11 +157,11 @@ func (s *searcher) step(p *prefix, o *porcupine.Operation) (bool, any) {
 	if !ok {
 		return false, nil
 	}
-	if s.StateBytes != nil && s.calls%sampleEvery == 0 {
+	if s.StateBytes != nil && s.acceptedSteps%sampleEvery == 0 {
 		s.stateBytes = max(s.stateBytes, s.StateBytes(state))
 	}
-	s.calls++
-	s.held++
+	s.acceptedSteps++
+	s.heldStates++
 	return true, &prefix{p, o, p.length + 1, state}
 }
 
@@ -169,7 +174,7 @@ func (s *searcher) isKnown(state, stored any) bool {
 		equal = state == stored
 	}
 	if equal {
-		s.held--
+		s.heldStates--
 	}
 	return equal
 }
