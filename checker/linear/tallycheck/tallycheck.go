@@ -1,5 +1,7 @@
 // Package tallycheck turns what the clients of the full-node simulator saw into a history that
-// package linear can check and draw. Its model shares no code with the simulator.
+// package linear can check and draw. The simulated state machine counts its commands. A command or
+// query responds with the count and its own name, but a silent command responds with nothing. The
+// model of that machine here shares no code with the simulator.
 package tallycheck
 
 import (
@@ -44,7 +46,8 @@ func response(kind tally.Kind, name string, count uint64) string {
 	return strconv.FormatUint(count, 10) + " " + name
 }
 
-// The model is defined only when it is needed, since it is none that users could choose.
+// The model is defined only when it is needed, so that it is not listed among the machines that
+// users can choose.
 var define = sync.OnceFunc(func() { linear.Define(machine, func() linear.Machine { return new(model) }) })
 
 type operation struct {
@@ -82,8 +85,9 @@ func FirstWrong(run *tally.Run, count *linearize.Count) (*linear.History, *linea
 	return nil, nil, nil
 }
 
-// convert returns the history of one cluster. Each command has a slot of its own, and a client
-// stands for any operations that do not overlap. The result is nil if there are no responses.
+// convert returns the history of one cluster. Each command has a slot of its own. In a history, a
+// client makes one call at a time, so each call takes an idle client, or a new one. The result is
+// nil if there are no responses.
 func convert(from *tally.History) *linear.History {
 	define()
 	events := eventsOf(from)
@@ -128,7 +132,8 @@ func convert(from *tally.History) *linear.History {
 	return h
 }
 
-// eventsOf matches the responses with the log. A call that has neither had no effect.
+// eventsOf matches the responses with the log. A call with neither a response nor an entry had no
+// effect, and is left out.
 func eventsOf(h *tally.History) (events []event) {
 	var operations []*operation
 	executed := make(map[string]*operation, len(h.Log))
@@ -143,7 +148,7 @@ func eventsOf(h *tally.History) (events []event) {
 		case o == nil || r.Kind == tally.Query:
 			operations = append(operations, &operation{Operation: r, answered: true,
 				count: h.Initial + uint64(len(h.Log)) + 1})
-		case !o.answered || r.Output != response(r.Kind, r.Name, o.count): // A wrong repetition must count too.
+		case !o.answered || r.Output != response(r.Kind, r.Name, o.count): // Of two responses, keep a wrong one.
 			o.Operation, o.answered = r, true
 		}
 	}
@@ -158,8 +163,8 @@ func eventsOf(h *tally.History) (events []event) {
 	return events
 }
 
-// nearestCount returns the possible count that is nearest to a query's response. In the place that it
-// claims, a stale read would put the blame on the command that it missed.
+// nearestCount returns the possible count that is nearest to a query's response. If a stale read
+// were placed at the count that it claims, the checker would blame the command that it missed.
 func nearestCount(h *tally.History, query *operation) uint64 {
 	number, _, _ := strings.Cut(query.Output, " ")
 	claimed, _ := strconv.ParseUint(number, 10, 64)
