@@ -22,8 +22,9 @@ import (
 // Checks selects the checks of a run. The zero value applies all of them, and ends the run at the
 // first violation of one of the simulator's invariants.
 type Checks struct {
-	// A dropped rule does not fail the run; see [IsRule]. Outcome.Breaches lists the dropped rules
-	// that the run broke.
+	// A rule is a property that only today's design needs; see [IsRule]. The user may drop a rule,
+	// and breaking it then does not fail the run. Outcome.Breaches lists the dropped rules that the
+	// run broke.
 	sim.DroppedRules
 
 	// SkipLinearizability leaves the clients' history unchecked, both for linearizability and for
@@ -71,9 +72,9 @@ type checkers struct {
 
 // validateSteps starts to check each event that the recorder gets: the specification must allow the
 // step, and no message may cross a partition. extra may be nil.
-func (c *checkers) validateSteps(steps *trace.Recorder, header trace.Header, extra predicate.NewWatcher) error {
-	// The workload's machines share a cache of verified signatures, which the validator's then use
-	// too.
+func (c *checkers) validateSteps(recorder *trace.Recorder, header trace.Header, extra predicate.NewWatcher) error {
+	// The workload's machines share a cache of verified signatures, which the validator's machines
+	// then use too.
 	validator, err := refine.NewWith(header, c.workload.NewMachine)
 	if err != nil {
 		return err
@@ -82,7 +83,7 @@ func (c *checkers) validateSteps(steps *trace.Recorder, header trace.Header, ext
 		validator.Watcher = extra(header)
 	}
 	c.validator = validator
-	steps.Observe(c.checkStep)
+	recorder.Observe(c.checkStep)
 	return nil
 }
 
@@ -93,12 +94,12 @@ func (c *checkers) checkStep(e *trace.Event) {
 	}
 }
 
-// checkEachResponse starts to check the history after each response. steps is nil if the run is not
-// traced.
-func (c *checkers) checkEachResponse(history *historyRecorder, steps *trace.Recorder, sessions int) {
+// checkEachResponse starts to check the history after each response. recorder is nil if the run is
+// not traced.
+func (c *checkers) checkEachResponse(history *historyRecorder, recorder *trace.Recorder, sessions int) {
 	c.responses = &responseChecker{
 		history:  history.recorder,
-		trace:    steps,
+		trace:    recorder,
 		options:  c.linearOptions,
 		sessions: sessions,
 	}
@@ -125,16 +126,18 @@ func (c *checkers) finish(o *Outcome, options sim.Options) (err error) {
 		}
 	}
 
-	// A scheduler may delay messages arbitrarily, so its runs have no time limits.
+	// A Scheduler, which chooses each event in place of chance, may delay messages arbitrarily, so
+	// its runs have no time limits.
 	if o.passed() && options.Scheduler == nil {
-		late := o.checkTiming()
-		if late != nil && options.Trace != nil {
-			late.Event = options.Trace.Seq() // No step is at fault, so pages show the last one.
+		tooSlow := o.checkTiming()
+		if tooSlow != nil && options.Trace != nil {
+			tooSlow.Event = options.Trace.Seq() // No step is at fault, so pages show the last one.
 		}
-		o.addFailure(KindViolation, late)
+		o.addFailure(KindViolation, tooSlow)
 	}
 
-	// A node's wrong report of its durable state does not affect the run, so it comes last.
+	// Misreported says that a crashing node's idea of its durable state differed from its disk.
+	// That does not affect the run, so it comes last, and only if at most a wrong step has failed.
 	if v := o.Misreported; v != nil && o.Drops(v.Property) {
 		o.Rules = append(o.Rules, *v)
 	} else if o.passed() || o.Property() == Refinement {

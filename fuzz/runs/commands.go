@@ -10,8 +10,9 @@ import (
 
 // This file builds the shell commands that the report of a failure suggests. The report's reader
 // has just edited the protocol, and the large program 'check' would take minutes to compile again.
-// So the commands use smaller programs where they can. Only writing a scenario or a trace page
-// needs 'check'.
+// So the commands use smaller programs where they can. Only two outputs need 'check': a scenario,
+// which is the run as an editable script, and a trace page, which shows the run's events in a
+// browser.
 
 // safeForMake matches the paths that make and its shell leave as they are.
 var safeForMake = regexp.MustCompile(`^[\w./+-]+$`)

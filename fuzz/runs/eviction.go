@@ -60,7 +60,7 @@ func (t *sessionTable) execute(e *linear.Event) {
 	}
 }
 
-// evictOldest keeps only the limit of sessions, those that were used last.
+// evictOldest evicts all but the t.limit sessions that were used last.
 func (t *sessionTable) evictOldest() {
 	newestFirst := func(a, b *linear.Event) int { return cmp.Compare(b.Slot, a.Slot) }
 	for _, old := range slices.SortedFunc(maps.Values(t.lastCommand), newestFirst)[t.limit:] {

@@ -74,10 +74,10 @@ func (h *historyRecorder) Decided(at time.Duration, slot paxos.Slot, p paxos.Pro
 	h.recorder.Decided(at, uint64(slot), uint64(p.ClientID), p.Seq, p.Input)
 }
 
-// Note records a fault, using the note kinds that the Porcupine page knows.
+// Note records a fault, for the page on which Porcupine draws the history.
 func (h *historyRecorder) Note(at time.Duration, node paxos.Address, kind, text string) {
 	if kind == sim.NoteMend {
-		kind = linear.NoteHeal // The page draws a partition as a bar, which this note ends.
+		kind = linear.NoteHeal // Both mean that the links are restored, which ends the partition's bar.
 	}
 	name := ""
 	if node != 0 {

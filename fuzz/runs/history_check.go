@@ -13,8 +13,9 @@ import (
 // one of Linearizability only once a second check, of the calls and responses alone, has confirmed
 // it. Otherwise the run has only broken the rule SlotOrder.
 //
-// A run may drop that rule, and the rule HistoryJudged that the checkers reach a verdict. A dropped
-// rule does not fail the run, and is listed in Outcome.Rules instead.
+// A rule is a property that only today's design needs. A second one here is HistoryJudged: the
+// checkers must reach a verdict. The user may drop a rule (Outcome.Drops). Breaking it then does
+// not fail the run, and is only listed in Outcome.Rules.
 
 // checkHistory checks linearizability, even if the run ended in a violation.
 func (o *Outcome) checkHistory(options linear.Options) error {
@@ -46,7 +47,7 @@ func (o *Outcome) historyFailure() *sim.Violation {
 func (o *Outcome) makeReport(options linear.Options) (err error) {
 	o.Report, err = linear.Check(o.History, options)
 	switch r := o.Report; {
-	case err != nil && o.Violation() != nil:
+	case err != nil && o.Violation() != nil: // the violation may have made the history invalid
 		return nil
 	case err != nil && len(o.Rules) > 0: // a broken rule can leave slots that contradict each other
 		o.Report, err = CheckResponses(o.History, options)
@@ -63,9 +64,10 @@ func (o *Outcome) makeReport(options linear.Options) (err error) {
 }
 
 // confirmViolation decides whether the violation in o.Report is one of Linearizability, or only one
-// of SlotOrder.
+// of SlotOrder. In the second case it sets o.onlySlotsFail.
 func (o *Outcome) confirmViolation(options linear.Options) error {
 	bySlots := o.Report
+	// The report has a judgement from each checker. One may already have ordered all operations.
 	hasOrder := slices.ContainsFunc(bySlots.Judgements, func(j linear.Judgement) bool {
 		return j.Operations == bySlots.Operations && j.IsWhole && j.Verdict == linear.Linearizable
 	})
@@ -74,16 +76,17 @@ func (o *Outcome) confirmViolation(options linear.Options) error {
 		return nil
 	}
 
+	// A counterexample is needed only if the new report replaces the one by slots.
 	options.VerdictOnly = options.VerdictOnly || !o.Drops(SlotOrder)
-	alone, err := CheckResponses(o.History, options)
+	byResponses, err := CheckResponses(o.History, options)
 	if err != nil {
 		return err
 	}
-	o.onlySlotsFail, o.Unjudged = alone.Verdict != linear.Violation, alone.Verdict == linear.Unknown
+	o.onlySlotsFail, o.Unjudged = byResponses.Verdict != linear.Violation, byResponses.Verdict == linear.Unknown
 	if !o.Drops(SlotOrder) {
 		return nil // the report by slots says more
 	}
-	o.Report = alone
+	o.Report = byResponses
 	if o.onlySlotsFail {
 		detail := bySlots.Reason
 		if bad := bySlots.Counterexample; bad != nil {
@@ -113,8 +116,8 @@ func (o *Outcome) historyProperty() string {
 }
 
 // CheckSkippedHistory checks the history of a schedule's run that had SkipLinearizability. Unlike
-// the usual check, it accepts a run without responses, and costs little unless the slots fail to
-// explain them.
+// the usual check, it accepts a run without responses, and costs little if the order of the slots
+// explains the responses, which linear.Certificate tests.
 func (o *Outcome) CheckSkippedHistory() error {
 	if o.Answered == 0 || !o.passed() {
 		return nil

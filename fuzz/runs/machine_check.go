@@ -59,6 +59,7 @@ func firstWrongOutput(w workload.Workload, steps []machinecheck.Step) (index int
 		if step.Kind == machinecheck.Read {
 			respond = r.Read
 		}
+		// One client, number 1, makes all calls at time 0. The slot is also the sequence number.
 		r.Call(0, 1, slot, "", step.Input)
 		respond(0, 1, slot, "", step.Output, slot)
 	}
@@ -92,7 +93,7 @@ func (o *Outcome) checkInvariant(w workload.Workload) *sim.Violation {
 // repeat one.
 func (o *Outcome) machineSteps() []machinecheck.Step {
 	type operation struct {
-		position uint64 // twice the slot for a command; a read comes just before the slot Event.Before
+		position uint64 // 2*slot for a command; 2*slot-1 for a read of the state before that slot
 		kind     machinecheck.Kind
 		input    string
 	}
@@ -104,7 +105,7 @@ func (o *Outcome) machineSteps() []machinecheck.Step {
 		switch call := [2]uint64{e.Client, e.Seq}; {
 		case e.Kind == linear.Call:
 			inputs[call] = e.Input
-		case e.Kind == linear.Return && e.Before != 0:
+		case e.Kind == linear.Return && e.Before != 0: // a quorum read, which has no slot of its own
 			all = append(all, operation{2*e.Before - 1, machinecheck.Read, inputs[call]})
 		case e.Kind == linear.Decided && e.Seq > executed[e.Client]:
 			if input, called := inputs[call]; called {
@@ -117,8 +118,8 @@ func (o *Outcome) machineSteps() []machinecheck.Step {
 	slices.SortStableFunc(all, func(a, b operation) int { return cmp.Compare(a.position, b.position) })
 
 	steps := make([]machinecheck.Step, len(all))
-	for i, p := range all {
-		steps[i] = machinecheck.Step{Kind: p.kind, Input: p.input}
+	for i, op := range all {
+		steps[i] = machinecheck.Step{Kind: op.kind, Input: op.input}
 	}
 	return steps
 }

@@ -13,7 +13,7 @@ import (
 //
 // A move here is a step that changes a node's state or the set of sent messages. Retransmissions
 // and the first start of a node do not count, and a crash and the following restart are one move.
-// The count ends at the first wrong step, if there is one.
+// The count ends at the first step that the specification forbids, if there is one.
 func (r Repro) Moves() (moves int, err error) {
 	var recorded bytes.Buffer
 	o, err := r.Run(&recorded)
@@ -21,14 +21,14 @@ func (r Repro) Moves() (moves int, err error) {
 		return 0, err
 	}
 	wrong := o.WrongStep()
-	if wrong != nil && wrong.Seq == 0 {
+	if wrong != nil && wrong.Seq == 0 { // the run is wrong before its first event
 		return 0, nil
 	}
 	reader, err := trace.Read(&recorded, "trace")
 	if err != nil {
 		return 0, err
 	}
-	m := &changeTracker{states: map[paxos.Address]Digest{}, sent: map[Digest]bool{}}
+	tracker := &changeTracker{states: map[paxos.Address]Digest{}, sent: map[Digest]bool{}}
 	for {
 		e, err := reader.Next()
 		if err == io.EOF {
@@ -36,7 +36,7 @@ func (r Repro) Moves() (moves int, err error) {
 		} else if err != nil {
 			return 0, err
 		}
-		if m.changes(&e) {
+		if tracker.changes(&e) {
 			moves++
 		}
 		if wrong != nil && e.Seq == wrong.Seq {

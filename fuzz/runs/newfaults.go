@@ -12,9 +12,9 @@ import (
 // A user can add a class of faults to the simulator, as a new field of sim.Faults. This file finds
 // such fields by reflection, so that 'check soak' and FuzzSchedule use them without further edits.
 //
-// A seed must keep its run, so a new class cannot join the simulations of SoakSimulation. It gets
-// runs of its own, which depend only on the class and a seed. Adding a second class therefore
-// changes no run of the first.
+// A soak runs one simulation for each seed. A seed must give the same run in every release, so a
+// new class cannot join those simulations. It gets runs of its own, which depend only on the class
+// and a seed. Adding a second class therefore changes no run of the first.
 
 // establishedFaults lists the fields of sim.Faults that the seeds of the soak, or tests of their
 // own, already cover. Do not add to it.
@@ -52,7 +52,7 @@ func WithNewFault(s Simulation, class string) Simulation {
 
 // withBackgroundFaults returns the simulation with the faults that accompany a new class.
 func withBackgroundFaults(s Simulation) Simulation {
-	s.Swarm = false // a swarm would ignore s.Faults
+	s.Swarm = false // Swarm would draw the faults from the seed, and ignore s.Faults
 	if s.Seed%NewFaultAloneEvery == 0 {
 		s.Faults = sim.Faults{}
 	}
@@ -74,7 +74,8 @@ func VerifyNewFaults() error {
 	return nil
 }
 
-// isNameOf reports whether a saved run that has this name is replayed with these faults.
+// isNameOf reports whether a saved run that has this name is replayed with these faults. A saved
+// run stores its faults by name.
 func isNameOf(name string, faults sim.Faults) bool {
 	parsed, err := sim.ParseFaults(name)
 	return err == nil && name != "none" && parsed == faults

@@ -10,10 +10,11 @@ import (
 	"multipaxos/impl/workload"
 )
 
-// This file generates the operations that the clients of a schedule call. Shrinking removes acts,
-// which changes the order in which the clients call. If they shared one random source, each removal
-// would also change their operations. So every client has a source of its own, seeded from
-// Schedule.Seed, or follows its script in Schedule.Calls. An act is one scheduling choice.
+// This file generates the operations that the clients of a schedule call. A schedule is a run given
+// as a list of scheduling choices. Shrinking a failing run removes some of them, which changes the
+// order in which the clients call. If they shared one random source, each removal would also change
+// their operations. So every client has a source of its own, seeded from Schedule.Seed, or follows
+// its script in Schedule.Calls.
 
 // An operationSource gives the clients of one run their operations.
 type operationSource struct {
@@ -54,7 +55,8 @@ type operationChooser struct {
 // maxVariety is the largest number of alternatives to which variety applies.
 const maxVariety = 8
 
-// fuzzers are reused, because creating a gofuzz.Fuzzer takes longer than running ten operations.
+// fuzzers fill an operationChooser with a random source and a random variety. They are reused,
+// because creating a gofuzz.Fuzzer takes longer than running ten operations.
 var fuzzers = sync.Pool{New: func() any {
 	return gofuzz.NewWithSeed(0).Funcs(func(d *operationChooser, c gofuzz.Continue) {
 		d.source, d.variety = c, 1+c.Intn(maxVariety)

@@ -16,17 +16,21 @@ import (
 // it makes a call in a copy of the cluster, and that call must complete in time.
 //
 // With Schedule.ProbeEvery, Record starts a probe after every so many acts (scheduling choices).
-// The run itself goes on undisturbed. If a probe fails, the acts up to there and the probe's plan
-// form a new schedule, which repeats the failure.
+// The run itself goes on undisturbed. A probe's plan lists the faults and calls that it applies to
+// the copy. If a probe fails, the acts up to there and that plan form a new schedule, which repeats
+// the failure.
+//
+// A run may drop a rule, a property that only today's design needs. A probe that breaks a dropped
+// rule does not fail, and is noted as a breach.
 
-// probeWrite returns the command with which a probe writes: the first of a new workload that
-// changes the initial state.
+// probeWrite returns the command with which a probe writes: the first operation that the workload
+// draws and that changes the machine's initial state.
 func probeWrite(machine string) (input string, err error) {
 	w, err := workload.New(machine)
 	if err != nil {
 		return "", err
 	}
-	const draws = 100 // a workload may only read
+	const draws = 100 // give up after this many, because a workload may have only reads
 	c, m := sim.Seeded(1), w.NewMachine()
 	initial := m.Snapshot()
 	for range draws {
@@ -48,7 +52,7 @@ func changesState(m paxos.Machine, initial, input string) bool {
 // probe fails.
 type prober struct {
 	*actRecorder
-	cluster Schedule // the settings of the run
+	cluster Schedule // the settings of the run, from which a breach gets its schedule
 	every   int      // the number of acts between two probes
 	digest  Digest   // of the acts so far; it seeds the probes
 
@@ -61,7 +65,8 @@ type prober struct {
 
 func (p *prober) Next(v sim.View) (sim.Act, bool) {
 	if p.failed == nil && len(p.acts)%p.every == p.every-1 {
-		// Outbid marks a known defect of the protocol, which is only counted.
+		// Outbid marks a known defect of the protocol: a node whose links come and go keeps
+		// starting elections. Such a failure is only counted.
 		if r := v.Probe(uint64(p.digest)); r.Failure == "" || r.Outbid {
 			p.tally.Count(r)
 			p.noteBreaches(r)

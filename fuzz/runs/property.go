@@ -64,8 +64,9 @@ func IsHarm(property string) bool {
 	return property != "" && property != Refinement && !IsRule(property)
 }
 
-// CheckOf returns the name of the check that reports a property. That is the property's own name,
-// unless it is a rule that the check for some harm also finds: see sim.Property.PartOf.
+// CheckOf returns the name of the check that reports a property. That is usually the property's own
+// name. But one check may find both harm and a rule, which is then PartOf it: the check
+// Linearizability also reports SlotOrder.
 func CheckOf(property string) string { return cmp.Or(properties[property].PartOf, property) }
 
 // ValidateDropped returns an error unless each name is that of a rule.
@@ -85,7 +86,8 @@ func ValidateDropped(names []string) error {
 	return nil
 }
 
-// ShowsHarm reports whether the run has failed by harm, and not only by rules or a wrong step.
+// ShowsHarm reports whether the run has failed by harm, and not only by rules or by a step that the
+// specification forbids.
 func (o *Outcome) ShowsHarm() bool {
 	for i := range o.Failures {
 		for v := &o.Failures[i].Violation; v != nil; v = v.Next {
@@ -103,15 +105,17 @@ type Breach struct {
 	Schedule *Schedule // the run, or the one that ends with the probe that broke the rule
 }
 
-// Strict returns the breach's schedule without HarmOnly, so that its run fails by the rule. The run
-// still passes the rule if the schedule names it in Dropped.
+// Strict returns the breach's schedule without HarmOnly, the setting that drops rules without
+// naming them, so that its run fails by the rule. A rule that the schedule names in Dropped stays
+// dropped.
 func (b Breach) Strict() Schedule {
 	s := *b.Schedule
 	s.HarmOnly, s.SkipLinearizability = false, false
 	return s
 }
 
-// Breaches returns the first breach of each dropped rule, in the run and then in its probes.
+// Breaches returns the first breach of each dropped rule, in the run and then in its probes, the
+// checks of progress on copies of the run.
 func (o *Outcome) Breaches() (list []Breach) {
 	for _, v := range o.Rules {
 		list = append(list, Breach{v, o.Schedule})

@@ -16,8 +16,9 @@ import (
 // latest.
 func (s Schedule) Record(scheduler sim.Scheduler) (*Outcome, error) {
 	r := &actRecorder{Scheduler: scheduler}
-	// A probe copies the cluster, which works only for the real roles. It also writes steadily, and
-	// with a CatchupWindow of a few decisions, a node that is behind could never catch up.
+	// A probe checks progress on a copy of the cluster, and only the real roles can be copied, not
+	// those of Schedule.Roles. A probe also writes steadily, so a node that is behind could never
+	// catch up if CatchupWindow limited it to a few decisions at a time.
 	canProbe := s.Roles.Acceptor == nil && s.CatchupWindow == 0
 	if s.ProbeEvery > 0 && canProbe {
 		return s.recordWithProbes(r)
@@ -27,6 +28,7 @@ func (s Schedule) Record(scheduler sim.Scheduler) (*Outcome, error) {
 		return nil, err
 	}
 	o.Schedule.Acts = r.Acts()
+	// Count the acts that led to the first step that the specification forbids.
 	if wrong := o.WrongStep(); wrong != nil {
 		o.ActsToWrongStep, _ = slices.BinarySearch(r.events, wrong.Seq)
 	}
@@ -38,7 +40,7 @@ type actRecorder struct {
 	sim.Scheduler
 	acts    []sim.Act
 	events  []uint64     // the length of the trace before each act, if there is a trace
-	decided atomic.Int64 // written after each append to acts, so that Acts may read those
+	decided atomic.Int64 // raised after each append to acts, so that another goroutine may read them
 }
 
 func (r *actRecorder) Next(v sim.View) (sim.Act, bool) {
@@ -57,9 +59,10 @@ func (r *actRecorder) Next(v sim.View) (sim.Act, bool) {
 func (r *actRecorder) Acts() []sim.Act {
 	r.decided.Load() // This synchronizes with Next.
 	if n := len(r.acts); n > 0 && r.acts[n-1] == (sim.Act{}) {
-		// Schedule.Canonical would remove the trailing zero acts, and the faults would end earlier.
-		// A last Mend prevents that. It changes nothing, because the end of the faults restores all
-		// links anyway.
+		// The zero act lets the earliest event happen. Schedule.Canonical removes such acts from
+		// the end, and the faults would then end earlier. A last Mend, which restores all links,
+		// prevents that. It changes nothing, because the end of the faults restores all links
+		// anyway.
 		return append(r.acts, sim.Act{Kind: sim.Mend})
 	}
 	return r.acts

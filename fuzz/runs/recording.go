@@ -41,8 +41,8 @@ func (r Recording) Save(dir string) (failure string, f Files, err error) {
 		return "", f, err
 	}
 	defer unlock()
-	for _, earlier := range []string{f.Trace, f.Page, f.Verdict, f.Ladder} {
-		if err := os.Remove(earlier); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	for _, leftover := range []string{f.Trace, f.Page, f.Verdict, f.Ladder} {
+		if err := os.Remove(leftover); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return "", f, err
 		}
 	}
@@ -51,7 +51,7 @@ func (r Recording) Save(dir string) (failure string, f Files, err error) {
 	saved.Name, saved.Lines = f.History, nil
 	r.History = &saved
 
-	// A scenario goes on after a violation, like a run with KeepGoing.
+	// KeepGoing says that the run went on after a violation, as a scenario does.
 	o := &Outcome{Simulation: Simulation{RepeatCommand: r.Command, KeepGoing: true}, History: r.History, bug: r.Bug}
 	o.Report = &linear.Report{Verdict: linear.Unknown, Reason: "no client has made a call"}
 	if len(r.History.Events) > 0 {
@@ -63,9 +63,9 @@ func (r Recording) Save(dir string) (failure string, f Files, err error) {
 		o.Report.Verdict, o.Report.Reason = linear.Unknown, "no verdict: "+r.WhyNoVerdict
 	} else if o.Report.Verdict == linear.Violation {
 		// If the responses alone are wrong, that says more than a conflict between their slots.
-		seen, err := CheckResponses(r.History, linear.Options{})
-		if err == nil && seen.Verdict == linear.Violation {
-			o.Report = seen
+		byResponses, err := CheckResponses(r.History, linear.Options{})
+		if err == nil && byResponses.Verdict == linear.Violation {
+			o.Report = byResponses
 		}
 	}
 	var v tracepage.Verdict
@@ -83,15 +83,16 @@ func (r Recording) Save(dir string) (failure string, f Files, err error) {
 	return failure, f, textfile.Write(f.Summary, summary)
 }
 
-// A SavedResult is what [Recording.Save] has found. Without a trace, only the summary records it:
-// the history does not show that replicas diverge, for example.
+// A SavedResult is what [Recording.Save] has found. It is read back from the run's summary file.
+// For a run without a trace, that file is the only record of a failure that clients did not see,
+// such as replicas that diverge.
 type SavedResult struct {
 	Failure      string // Failure is the first finding, or empty.
 	WhyNoVerdict string // WhyNoVerdict and Command are those of the Recording.
 	Command      string
 }
 
-// savedSummary matches the summary of a Recording, and has the fields of a SavedResult.
+// savedSummary matches the summary of a Recording, and its groups are the fields of a SavedResult.
 var savedSummary = regexp.MustCompile(
 	`^(?:no check has failed|FAILED (.+))\n(?:.*\n)*history: (?:no verdict: (.+)|.*)\n\n(.*)\n$`)
 
@@ -140,13 +141,14 @@ func (o *Outcome) saveHistory(f Files) (tracepage.Verdict, error) {
 	if o.Report.Verdict == linear.Violation {
 		v.Findings = append(v.Findings, tracepage.Finding{Property: Linearizability, Text: o.Report.Reason})
 	}
+	// The story is the text around Porcupine's drawing of the history.
 	story := v.Story("")
 	story.Page, story.Cause = "", strings.ReplaceAll(story.Cause, ", event 0", "") // there is no trace
 	if o.bug != "" {
 		story.Cause = strings.TrimSpace("Injected bug " + o.bug + ".\n" + story.Cause)
 	}
 	if events := o.History.Events; o.Violation() != nil && len(events) > 0 {
-		story.At = events[len(events)-1].Time // nothing locates the violation, and the end is nearest
+		story.At = events[len(events)-1].Time // the violation has no time, so the page shows the end
 	}
 	return v, errors.Join(linear.WriteFile(f.History, o.History), linear.Draw(o.History, o.Report, story, f.HTML))
 }

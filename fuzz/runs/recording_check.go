@@ -18,7 +18,7 @@ import (
 // failure in a line, and returns "" if there is none. Unlike [Recording.Save], it writes no file.
 //
 // Check does not search for an order of the calls, which is exponential in the number of open ones.
-// Whoever has made the run must report in Violation if there is no such order.
+// If there is no such order, the driver of the scenario must say so in r.Violation.
 func (r Recording) Check() (failure string, err error) {
 	findings, err := r.findings()
 	failure, _, _ = strings.Cut(describeFindings(findings), "\n")
@@ -38,7 +38,7 @@ func (r Recording) findings() ([]tracepage.Finding, error) {
 		switch result, err := refine.Events(events, "trace.ndjson"); {
 		case err != nil:
 			return nil, err
-		case result.Verdict != nil:
+		case result.Verdict != nil: // a step that the specification forbids
 			return []tracepage.Finding{tracepage.WrongStep(result.Verdict)}, nil
 		case result.Violation != nil:
 			return []tracepage.Finding{{Property: "Trace", Text: result.Violation.Error()}}, nil
@@ -50,6 +50,7 @@ func (r Recording) findings() ([]tracepage.Finding, error) {
 	if err := linear.Validate(r.History); err != nil {
 		return nil, err
 	}
+	// Certificate replays the operations in the order of their slots.
 	if verdict, bad := linear.Certificate(r.History, linear.Options{}); verdict == linear.Violation {
 		text := fmt.Sprintf("the responses break the rule %s in slot %d", bad.Rule, bad.Slot)
 		return []tracepage.Finding{{Property: Linearizability, Text: text}}, nil

@@ -26,8 +26,9 @@ func Register(machine string, create func() workload.Workload) {
 	workload.Register(machine, create)
 }
 
-// withOneInitialState returns a constructor whose machines begin alike. New machines may differ, as
-// by a random ID, but a history must name the state with which its cluster was bootstrapped.
+// withOneInitialState returns a constructor whose machines all begin in the same state. New
+// machines may differ, as by a random ID, but a history must name the state with which its cluster
+// was bootstrapped.
 func withOneInitialState(create func() paxos.Machine) func() paxos.Machine {
 	initial := create().Snapshot()
 	if create().Snapshot() == initial {

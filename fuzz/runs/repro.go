@@ -11,10 +11,10 @@ import (
 )
 
 // This file reproduces a failing run, and stores it as text. A [Schedule] already lists its
-// choices. A [Simulation] draws them from a seed, but a seed cannot be shrunk: another seed gives
-// an unrelated run. So a simulation's run is stored as the list of the numbers that the simulator
-// drew, its choices. Zero always selects the mildest alternative, so a run with more zeros has
-// fewer faults.
+// scheduling choices, which are called acts. A [Simulation] draws them from a seed, but a seed
+// cannot be shrunk: another seed gives an unrelated run. So a simulation's run is stored as the
+// list of the numbers that the simulator drew, its choices. Zero always selects the mildest
+// alternative, so a run with more zeros has fewer faults.
 
 // ReplayCommand is the command recorded in the trace and history of a saved run. It has no file
 // name, so that the file can be renamed.
@@ -48,9 +48,10 @@ func (r Repro) run(traceTo io.Writer) (*Outcome, error) {
 		return r.Schedule.Run(traceTo)
 	}
 	s := r.Simulation
+	// The choices replace the seed. Swarm would derive the faults from that seed.
 	s.Seed, s.Swarm, s.RepeatCommand = 0, false, ReplayCommand
 	o, err := s.RunWith(&sim.Recorded{Choices: r.Choices}, traceTo, nil)
-	if stalled := (*Stalled)(nil); errors.As(err, &stalled) {
+	if stalled := (*Stalled)(nil); errors.As(err, &stalled) { // a step did not return
 		text, _ := r.Text() // which only fails for schedules
 		err = stalled.save("a run by choices", text)
 	}
@@ -118,8 +119,8 @@ func (r Repro) Text() (string, error) {
 	return b.String(), nil
 }
 
-// ReadRepro reads a file with the output of Text. Errors name the file and the line. Choices that
-// name no time limits get those of the worst case.
+// ReadRepro reads a file with the output of Text. Errors name the file and the line. If the text of
+// a simulation has neither "tight" nor "worst-case", it gets the time limits of the worst case.
 func ReadRepro(path string) (Repro, error) {
 	text, err := textfile.Read(path)
 	if err != nil {
@@ -129,12 +130,12 @@ func ReadRepro(path string) (Repro, error) {
 	if err != nil {
 		return Repro{}, err
 	}
-	return p.parseRepro(true)
+	return p.parseRepro(true) // the time limits default to the worst case
 }
 
 // ParseRepro reads the output of Text, from the part of a saved run that begins at the given line.
-// Choices that name no time limits get the tight ones: such a run was saved when there were no
-// others, and must fail again in the same way.
+// If the text of a simulation has neither "tight" nor "worst-case", it gets the tight time limits.
+// Such a run was saved when only those existed, and must fail again in the same way.
 func ParseRepro(name, text string, line int) (Repro, error) {
 	above := make([]string, line-1) // so that lines have their numbers in the file
 	return (&scheduleParser{name: name, lines: append(above, linesOf(text)...), line: line - 1}).parseRepro(false)
@@ -142,7 +143,7 @@ func ParseRepro(name, text string, line int) (Repro, error) {
 
 // parseRepro reads a schedule or choices. worstCase is the default of Simulation.WorstCase.
 func (p *scheduleParser) parseRepro(worstCase bool) (r Repro, err error) {
-	start := p.line
+	start := p.line // peek at the first line
 	version := p.scanLine()
 	p.line = start
 	if version == choicesVersion {

@@ -16,8 +16,8 @@ import (
 // zeros, and an incomplete last act is ignored.
 
 // A Palette lists the kinds of acts that a fuzz target uses: the first byte of an encoded act is an
-// index into it. A kind that is listed twice is twice as likely. The first kind must be Step, so
-// that zero bytes give a run without faults.
+// index into it. A kind that is listed twice is twice as likely. The first kind must be Step, which
+// lets a pending event happen, so that zero bytes give a run without faults.
 type Palette []sim.ActKind
 
 const (
@@ -32,8 +32,9 @@ const (
 // clusterSizes has the number of nodes for each value of the first byte.
 var clusterSizes = []int{3, 5, 4, 7, 2, 1, 6}
 
-// AllActs has the kinds of acts from Step to Abandon, and favors those that trigger a pending
-// event. Changing it would change the meaning of existing fuzz inputs.
+// AllActs is the general palette. It has the kinds that package sim declares from Step to Abandon,
+// and favors those that trigger a pending event. Changing it would change the meaning of existing
+// fuzz inputs.
 var AllActs = Palette{
 	sim.Step, sim.Deliver, sim.Fire, sim.Turn, sim.Torn, sim.Cut, sim.Drop, sim.Duplicate, sim.Delay, sim.Partition,
 	sim.Mend, sim.Kill, sim.Wipe, sim.Restart, sim.Skew, sim.Retry, sim.Abandon,

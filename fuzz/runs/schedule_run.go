@@ -15,9 +15,9 @@ import (
 // without random faults, and gets the same checks as any other: see run.go.
 
 // searchTimeout limits Porcupine's search for an order of the operations. That search only confirms
-// the check by slots, and takes either about a millisecond or far too long. The limit is low
-// because Go's fuzzer kills a target after 10 s, and on instrumented code a search on a bank's
-// history takes over ten times its limit.
+// a faster check, which follows the order of the log, and takes either about a millisecond or far
+// too long. The limit is low because Go's fuzzer kills a target after 10 s, and on instrumented
+// code a search on a bank's history takes over ten times its limit.
 const searchTimeout = 100 * time.Millisecond
 
 // Budget is the number of steps and acts after which a run violates the property Budget. A stalled
@@ -58,8 +58,8 @@ func (s Schedule) RunBy(scheduler sim.Scheduler, traceTo io.Writer) (*Outcome, e
 	return s.RunWithin(Budget, scheduler, traceTo)
 }
 
-// RunWithin is RunBy with another step budget. It does not enforce the limits of a schedule's
-// forms.
+// RunWithin is RunBy with another step budget. It does not call Validate, so the cluster may be
+// larger than a schedule's text allows.
 func (s Schedule) RunWithin(budget int, scheduler sim.Scheduler, traceTo io.Writer) (*Outcome, error) {
 	w, err := workload.New(s.Machine)
 	if err != nil {
@@ -70,21 +70,22 @@ func (s Schedule) RunWithin(budget int, scheduler sim.Scheduler, traceTo io.Writ
 		Shape: s.Shape, Checks: s.Checks, Machine: s.Machine, Reads: s.Reads, Seed: uint64(s.Seed),
 		SearchTimeout: searchTimeout, RepeatCommand: scheduleCommand,
 	}
+	// A probe checks progress with a call of its own, and needs a command that writes.
 	var write string
 	if s.Probe != nil || s.ProbeEvery > 0 {
 		if write, err = probeWrite(s.Machine); err != nil {
 			return nil, err
 		}
 	}
-	// The limit grows for long runs such as LongLife, where an operation takes 4 ms of virtual
-	// time.
+	// faultsLimit is the virtual time after which the faults end at the latest. It grows for long
+	// runs such as LongLife, where an operation takes 4 ms of virtual time.
 	faultsLimit := max(30*time.Minute, time.Duration(s.Operations)*10*time.Millisecond)
 	outcome, err := simulation.run(w, sim.Options{
 		Probe: s.Probe, ProbeWrite: write, ProbeRead: w.Read, ProbeEndless: s.ProbeEndless, AskAhead: s.AskAhead,
 		Next: operations.next, Scheduler: scheduler, MaxSteps: budget, Until: s.Until,
 		Limit: faultsLimit,
 	}, &sim.Recorded{}, traceTo, nil)
-	if stalled := (*Stalled)(nil); errors.As(err, &stalled) {
+	if stalled := (*Stalled)(nil); errors.As(err, &stalled) { // a step did not return
 		return nil, stalled.saveSchedule(s, scheduler)
 	}
 	if outcome != nil {

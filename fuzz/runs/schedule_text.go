@@ -104,7 +104,7 @@ func (s Schedule) text(comments map[int]string) string {
 // sim.Step lists the acts. They count nodes from 0: "campaign 1" makes N2 try to lead, and
 // "remove 2 0" makes N1 propose to remove N3. Blank lines, indentation and comments are ignored.
 //
-// A schedule records no results, so it is always a run of today's protocol.
+// A schedule records choices but no results, so it can still be run after the protocol has changed.
 func ParseSchedule(name, text string) (Schedule, error) {
 	p, err := newScheduleParser(name, text)
 	if err != nil {
@@ -165,6 +165,7 @@ func (p *scheduleParser) parse() {
 	if err := ValidateDropped(p.s.Dropped); err != nil {
 		p.fail("%v", err)
 	}
+	// Each of these loops reads one line at a time, until its section ends.
 	for p.err == nil && p.parseCalls() {
 	}
 	for p.err == nil && p.parseAct() {
@@ -308,7 +309,9 @@ func (p *scheduleParser) parseSeed(text string) uint16 {
 	return uint16(seed)
 }
 
-// parseProbe reads the stages of the probe with this seed, and the end of the schedule.
+// parseProbe reads a probe, which checks progress after the last act, and then the end of the
+// schedule. The probe has this seed, and a line for each stage, a period with its own faults and
+// calls.
 func (p *scheduleParser) parseProbe(seed string) {
 	plan := &probe.Plan{Seed: p.parseSeed(seed)}
 	for p.err == nil && !p.accept("end") {

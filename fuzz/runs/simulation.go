@@ -25,8 +25,9 @@ type Simulation struct {
 	RepeatCommand string
 
 	// WorstCase lets calls take as long as the protocol's timers allow. By default the limits are
-	// tighter: twice what random runs have shown. Those find more bugs of progress, but a rare run
-	// of the correct protocol exceeds them. So set WorstCase in a search for anything else.
+	// tighter: twice what random runs have shown. Tight limits find more bugs that slow the cluster
+	// down, but a rare run of the correct protocol exceeds them. So set WorstCase in a search for
+	// anything else.
 	WorstCase bool
 
 	// SearchTimeout limits Porcupine's search: see linear.Options.Timeout.
@@ -57,7 +58,8 @@ func (s Simulation) Command() string {
 	return command + fmt.Sprintf(" --seed %d", s.Seed)
 }
 
-// scheduleCommand repeats the run of a schedule.
+// scheduleCommand repeats the run of a Schedule, which lists its scheduling choices, or acts,
+// instead of drawing them from a seed.
 const scheduleCommand = "go run ./checker/cmd/check dev schedule FILE"
 
 // recordedCommand returns the command for the headers of the trace and the history. A replay
@@ -70,8 +72,8 @@ func (s Simulation) recordedCommand() string {
 }
 
 // Cluster returns a schedule without acts that has the simulation's nodes, clients and
-// configuration. A schedule has no Faults, so its shape includes what the faults Members and
-// Learners imply.
+// configuration. A schedule has no Faults, so it gets the settings that two classes of faults
+// imply: Members, in which nodes leave and join, and Learners.
 func (s Simulation) Cluster() Schedule {
 	alpha, joiners := (&sim.Options{Shape: s.Shape, Faults: s.Faults}).Membership()
 	shape := s.Shape

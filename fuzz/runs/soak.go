@@ -45,16 +45,16 @@ func Soak(ctx context.Context, o SoakOptions) (SoakResult, error) {
 		}
 	}()
 	var (
-		mutex   sync.Mutex // guards total and problem
-		total   = SoakResult{Failures: map[string]int{}, judged: new(linearize.Count)}
-		problem error // the first error of any run
-		group   sync.WaitGroup
+		mutex    sync.Mutex // guards total and firstErr
+		total    = SoakResult{Failures: map[string]int{}, judged: new(linearize.Count)}
+		firstErr error // the first error of any run
+		group    sync.WaitGroup
 	)
 	for range o.Workers {
 		group.Go(func() {
 			for seed := range seeds {
 				simulation := o.Simulation(seed)
-				simulation.Watchdog.Hurry = ctx.Done()
+				simulation.Watchdog.Hurry = ctx.Done() // then give up soon on an endless step
 				outcome, err := simulation.Run(nil, nil)
 				last := outcome // the run that decides the seed's verdict
 				if err == nil && outcome.passed() && o.Extra != nil {
@@ -63,7 +63,7 @@ func Soak(ctx context.Context, o SoakOptions) (SoakResult, error) {
 
 				mutex.Lock()
 				if err != nil {
-					problem = cmp.Or(problem, err)
+					firstErr = cmp.Or(firstErr, err)
 					stop()
 				} else {
 					total.add(outcome)
@@ -79,8 +79,8 @@ func Soak(ctx context.Context, o SoakOptions) (SoakResult, error) {
 		})
 	}
 	group.Wait()
-	if errors.As(problem, new(*Stalled)) && total.Failure != nil {
-		problem = nil // a completed run is more informative
+	if errors.As(firstErr, new(*Stalled)) && total.Failure != nil {
+		firstErr = nil // a failed run says more than a step that did not return
 	}
-	return total, problem
+	return total, firstErr
 }

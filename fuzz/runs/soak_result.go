@@ -13,13 +13,13 @@ import (
 // statistics show whether the runs were hard enough for a pass to mean something.
 type SoakResult struct {
 	Runs     int            // the number of simulations
-	Total    sim.Stats      // the sums of their statistics; for Healing and Silence, the maximum
+	Total    sim.Stats      // the sums of their statistics; for Healing (recovery time) and Silence, the maximum
 	Failure  *Outcome       // the failure with the lowest seed, or nil
 	Failures map[string]int // how many seeds broke each property
 
-	healing []time.Duration  // recovery time of each run
+	healing []time.Duration  // the time that each run took to recover after its faults ended
 	waits   Waits            // latencies of all runs
-	judged  *linearize.Count // how much of the histories Porcupine has confirmed
+	judged  *linearize.Count // how much of the histories the checker Porcupine has confirmed
 }
 
 // Summary describes a soak.
@@ -53,35 +53,35 @@ func (r SoakResult) recoveryPercentile(percent int) float64 {
 // add adds a run to the statistics.
 func (r *SoakResult) add(o *Outcome) {
 	r.Runs++
-	t, s := &r.Total, o.Stats
-	t.Steps += s.Steps
-	t.Virtual += s.Virtual
-	t.Calls += s.Calls
-	t.Answered += s.Answered
-	t.Reads += s.Reads
-	t.Abandoned += s.Abandoned
-	t.Slots += s.Slots
-	t.Noops += s.Noops
-	t.Elections += s.Elections
-	t.Sent += s.Sent
-	t.Lost += s.Lost
-	t.Cut += s.Cut
-	t.Missed += s.Missed
-	t.Duplicated += s.Duplicated
-	t.Crashes += s.Crashes
-	t.TornSteps += s.TornSteps
-	t.Wiped += s.Wiped
-	t.Returned += s.Returned
-	t.Removed += s.Removed
-	t.Deferred += s.Deferred
-	t.Copied += s.Copied
-	t.Partitions += s.Partitions
-	t.Welcomes += s.Welcomes
-	t.Healing = max(t.Healing, s.Healing)
-	r.healing = append(r.healing, s.Healing)
-	t.Lasting += s.Lasting
-	t.Replaced += s.Replaced
-	t.Silence = max(t.Silence, s.Silence)
+	total, run := &r.Total, o.Stats
+	total.Steps += run.Steps
+	total.Virtual += run.Virtual
+	total.Calls += run.Calls
+	total.Answered += run.Answered
+	total.Reads += run.Reads
+	total.Abandoned += run.Abandoned
+	total.Slots += run.Slots
+	total.Noops += run.Noops
+	total.Elections += run.Elections
+	total.Sent += run.Sent
+	total.Lost += run.Lost
+	total.Cut += run.Cut
+	total.Missed += run.Missed
+	total.Duplicated += run.Duplicated
+	total.Crashes += run.Crashes
+	total.TornSteps += run.TornSteps
+	total.Wiped += run.Wiped
+	total.Returned += run.Returned
+	total.Removed += run.Removed
+	total.Deferred += run.Deferred
+	total.Copied += run.Copied
+	total.Partitions += run.Partitions
+	total.Welcomes += run.Welcomes
+	total.Healing = max(total.Healing, run.Healing)
+	r.healing = append(r.healing, run.Healing)
+	total.Lasting += run.Lasting
+	total.Replaced += run.Replaced
+	total.Silence = max(total.Silence, run.Silence)
 	if r.waits == nil {
 		r.waits = Waits{}
 	}
@@ -97,7 +97,8 @@ func (r *SoakResult) addFailure(seed uint64, o *Outcome) bool {
 		return false
 	}
 
-	// The run may be repeated after the soak's context has ended.
+	// Hurry is the Done channel of the soak's context, and cuts the time that a step may take.
+	// Clear it, because the caller may repeat the run after that context has ended.
 	o.Watchdog.Hurry = nil
 	if o.Schedule != nil {
 		o.Schedule.Watchdog.Hurry = nil

@@ -15,15 +15,16 @@ import (
 // checkpoints.
 var windows = [4]int{0, 1, 4, 15}
 
-// longFaults has the classes of long faults, alone and combined.
+// longFaults has the classes of faults that last long, such as a node that receives nothing (Deaf)
+// or sends nothing (Mute), alone and combined.
 var longFaults = []sim.Faults{
 	{Deaf: true}, {Mute: true}, {OneWayLong: true}, {Flap: true}, {Far: true},
 	{Deaf: true, Mute: true, Flap: true, Far: true}}
 
 // SoakSimulation returns the simulation of a seed: the bank or the key-value store, three or five
 // nodes, and one of sixteen combinations of checkpoint interval and log retention. One seed in four
-// has all faults, the others a random subset. Every tenth seed has one, two or four nodes. Of every
-// twenty seeds, these are special:
+// has all faults, the others a random subset (Swarm). Every tenth seed has one, two or four nodes.
+// Of every twenty seeds, these are special:
 //
 //	4  members leave and join; in one of these clients also use quorum reads
 //	2  nodes restart on their earlier disks, as they do in one of the four above
@@ -34,7 +35,8 @@ var longFaults = []sim.Faults{
 //	1  long faults and all others
 //	1  no faults
 //
-// A seed keeps its simulation from release to release, so none has the fault Learners.
+// A seed must give the same simulation in every release, so none has the newer class of faults
+// Learners.
 func SoakSimulation(seed uint64) Simulation {
 	s := Simulation{
 		Machine: workload.Machines[seed%2], Nodes: 3 + 2*int(seed/2%2), Clients: 6, Operations: 200,

@@ -11,8 +11,8 @@ import (
 
 // A bug can make a node loop forever within one step. The simulator's watchdog notices that and
 // gives up, so the run has no Outcome. This file turns the watchdog's error into one that tells the
-// user how to reproduce the loop. A simulation has a command for that. A schedule or a list of
-// choices exists only in memory, so it is first written to a temporary file.
+// user how to reproduce the loop. A simulation has a command for that. A run that is given by its
+// choices, such as a Schedule, exists only in memory, so it is first written to a temporary file.
 
 // Stalled is the error of a run in which a step does not return.
 type Stalled struct {
@@ -37,11 +37,11 @@ func (s Simulation) wrapStall(err error, before *Outcome) error {
 	return err
 }
 
-// saveSchedule saves the schedule that leads to the step. It gets the acts from the Scheduler if
-// that has a method Acts.
+// saveSchedule saves the schedule that leads to the step. A search makes its scheduling choices, or
+// acts, as it goes, so saveSchedule takes them from the Scheduler if that has a method Acts.
 func (s *Stalled) saveSchedule(schedule Schedule, scheduler sim.Scheduler) error {
-	if decided, ok := scheduler.(interface{ Acts() []sim.Act }); ok {
-		schedule.Acts = decided.Acts()
+	if recorder, ok := scheduler.(interface{ Acts() []sim.Act }); ok {
+		schedule.Acts = recorder.Acts()
 	}
 	return s.save("a schedule", schedule.String())
 }

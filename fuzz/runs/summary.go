@@ -45,11 +45,13 @@ func (o *Outcome) Summary() string {
 	return b.String()
 }
 
-// faultsText names the faults of the run. A schedule has them in its acts, and not in Faults.
+// faultsText names the faults of the run. A schedule has them among its acts, or scheduling
+// choices, and not in Faults.
 func (o *Outcome) faultsText() string {
 	if o.Schedule == nil {
 		return o.Faults.String()
 	}
+	// The kinds before Torn only trigger a pending event, and Campaign starts an election.
 	isFault := func(a sim.Act) bool { return a.Kind >= sim.Torn && a.Kind != sim.Campaign }
 	// The statistics count the injected faults, whichever Scheduler has chosen them.
 	injected := o.Stats.Crashes + o.Stats.Partitions + o.Stats.Lost + o.Stats.Duplicated
@@ -71,7 +73,7 @@ func Thousands(n int) string {
 // Verdict returns the checkers' verdicts, one per line.
 func (o *Outcome) Verdict() string {
 	var b strings.Builder
-	check := func(ok bool, name, text string) {
+	line := func(ok bool, name, text string) {
 		mark := "ok    "
 		if !ok {
 			mark = "FAILED"
@@ -81,43 +83,43 @@ func (o *Outcome) Verdict() string {
 	b.WriteString("verdicts\n")
 	if !o.passed() {
 		if broken := o.CheckMachine(); broken != nil { // the other verdicts rely on the machine
-			check(false, "state machine", broken.Error())
+			line(false, "state machine", broken.Error())
 			return b.String()
 		}
 	}
 	if step := o.WrongStep(); step != nil {
-		check(false, "refinement", step.Error())
+		line(false, "refinement", step.Error())
 		withCode := *step
 		withCode.Methods = tracepage.WrongStep(step).Code
 		b.WriteString(withCode.Report("trace.ndjson"))
 	} else if o.Violation() == nil {
-		check(true, "refinement",
+		line(true, "refinement",
 			fmt.Sprintf("the specification allows each of %s steps, and the state after it", Thousands(o.Steps)))
 	}
 	for x := o.Violation(); x != nil; x = x.Next {
-		check(false, x.Property, x.Detail)
+		line(false, x.Property, x.Detail)
 		b.WriteString(x.Stack)
 	}
 	if o.Stuck != nil {
 		b.WriteString(o.Stuck.String())
 	}
 	if o.WrongResponse() != nil {
-		check(false, "linearizable", o.WrongResponse().Detail)
+		line(false, "linearizable", o.WrongResponse().Detail)
 	}
 	if o.Violation() != nil || o.WrongResponse() != nil {
 		return b.String()
 	}
-	check(true, "agreement",
+	line(true, "agreement",
 		fmt.Sprintf("no two nodes executed different proposals in any of %s slots", Thousands(o.Slots)))
-	check(true, "ballots",
+	line(true, "ballots",
 		"no ballot was used twice or had two proposals for a slot; no promise or ballot decreased")
-	check(true, "same state", fmt.Sprintf("%d nodes ended with equal state machines", o.Nodes))
-	check(true, "liveness", fmt.Sprintf(
+	line(true, "same state", fmt.Sprintf("%d nodes ended with equal state machines", o.Nodes))
+	line(true, "liveness", fmt.Sprintf(
 		"every call was answered, and every node had caught up, %.1f s after the faults ended", o.Healing.Seconds()))
 	if o.Probed != nil && o.Probed.Majority != 0 {
-		check(true, "progress", o.Probed.Summary())
+		line(true, "progress", o.Probed.Summary())
 	}
-	check(o.Report.Passed(), "linearizable", o.Report.Reason)
+	line(o.Report.Passed(), "linearizable", o.Report.Reason)
 	for _, j := range o.Report.Judgements {
 		fmt.Fprintf(&b, "          %-14s %s: %s operations, %v (%v): %s\n", j.Judge, j.Scope, Thousands(j.Operations),
 			j.Verdict, j.Took.Round(time.Millisecond), j.Comment)

@@ -31,12 +31,13 @@ func (o *Outcome) findingOf(x *sim.Violation) tracepage.Finding {
 			f.Stack = append(f.Stack, frame.String())
 		}
 		f.Suspects, f.Code = suspect.FindPanic(frames), f.Stack[:1:1]
-	case x.Stack != "":
+	case x.Stack != "": // there is a stack, but none of its frames was recognized
 		f.Stack = []string{stall.Unreadable}
-	case isStuck && o.Stuck != nil && o.WrongStep() == nil: // otherwise the wrong step is the cause
+	case isStuck && o.Stuck != nil && o.WrongStep() == nil: // a step that the spec forbids would be the cause
 		f.Suspects = suspect.FindStuck(symptomsOf(o.Stuck))
 		f.Code = suspect.Code(f.Suspects)
 	}
+	// The helpers are the functions on whose results the suspects rely.
 	f.Helpers = suspect.Helpers(f.Suspects)
 	return f
 }
@@ -47,7 +48,7 @@ func symptomsOf(r *probe.Report) (s suspect.Stuck) {
 		s.LostTimers = append(s.LostTimers, suspect.Timer{Role: t.Role, Kind: t.Kind, Flag: t.Flag})
 	}
 	s.HasHeartbeats = slices.ContainsFunc(r.Repeats, func(x probe.Repeat) bool {
-		_, ok := x.Message.(paxos.Active)
+		_, ok := x.Message.(paxos.Active) // Active is the leader's heartbeat
 		return ok
 	})
 	return s

@@ -16,7 +16,7 @@ import (
 //
 // The limits on silence and on a call have two values. The tight one is the default, and comes from
 // measured runs. With Simulation.WorstCase, the limit is what the protocol's timers allow, which a
-// probe.Situation computes.
+// probe.Situation computes. Its Trial is the time that a node gives a ballot to succeed.
 
 // Timing properties of a complete run. They are checked only for small clusters, because members
 // are admitted one at a time, and not for schedules, which may delay messages arbitrarily.
@@ -41,9 +41,9 @@ const (
 	// campaign ends with the responses to its next Prepare. That takes a round trip of 100 ms.
 	electionBound = paxos.PrepareRetransmit + 100*time.Millisecond
 
-	// These bound the time without any response while a client waits at a node that reaches a
-	// majority. progressBound is twice the maximum in 9,000 seeds. lastingBound is twice the
-	// maximum in 1,000 seeds with a single class of lasting faults.
+	// These limit the silence: the time without any response while a client waits at a node that
+	// reaches a majority. progressBound is twice the maximum in 9,000 seeds. lastingBound is twice
+	// the maximum in 1,000 seeds with a single class of lasting faults.
 	progressBound = 15 * time.Second
 	lastingBound  = 5 * time.Second
 )
@@ -64,8 +64,8 @@ func (s Simulation) maxSilence(f sim.Faults) time.Duration {
 	return progressBound
 }
 
-// worstSilence returns the manual's worst case for a call after several failed elections, while the
-// links outside the majority stay broken.
+// worstSilence returns the longest time that the timers allow for a call after several failed
+// elections, while the links outside the majority stay broken.
 func (s Simulation) worstSilence(f sim.Faults) time.Duration {
 	minority := (s.Nodes - 1) / 2
 	worst := probe.Situation{Delay: probe.BoundedDelay, Nodes: s.Nodes, Cut: true, Outside: minority, Rivals: minority,
@@ -85,8 +85,8 @@ func (s Simulation) maxCall() time.Duration {
 	return worst.Limit()
 }
 
-// maxRecovery returns how long recovery may take: as long as the call of a probe without faults.
-// Members that left must be admitted again.
+// maxRecovery returns how long recovery may take: as long as the timers allow for one call without
+// faults, and for admitting again the members that left.
 func (o *Outcome) maxRecovery() time.Duration {
 	s := probe.Situation{Delay: probe.BoundedDelay, Nodes: o.Nodes, Trial: max(o.LastTrial, paxos.LeaderTimeout)}
 	if o.Faults.Members {
@@ -103,7 +103,7 @@ func (o *Outcome) checkTiming() *sim.Violation {
 	switch {
 	case o.Nodes > smallNodes || o.Clients > smallClients:
 		return nil
-	case o.Healing > o.maxRecovery():
+	case o.Healing > o.maxRecovery(): // Healing is the time that recovery took
 		return broken(Recovery, "recovery took %.1f s after the faults ended, want at most %v",
 			o.Healing.Seconds(), o.maxRecovery())
 	case o.Faults != sim.Faults{}:

@@ -29,6 +29,8 @@ type longLife struct {
 	killed   int // the nodes that have crashed
 }
 
+// Next returns the next scheduling choice. The zero Act lets the earliest pending event happen, and
+// false ends the faults.
 func (l *longLife) Next(v sim.View) (sim.Act, bool) {
 	if v.Responses() < l.commands {
 		return sim.Act{}, !v.Idle()

@@ -24,7 +24,7 @@ type responseChecker struct {
 	history  *linear.Recorder
 	trace    *trace.Recorder // nil if the run is not traced
 	options  linear.Options
-	sessions int // see sim.Shape.Sessions
+	sessions int // the limit on client sessions; see sim.Shape.Sessions
 
 	responses int            // the number of responses so far
 	wrong     *sim.Violation // the first wrong response, or nil
@@ -44,18 +44,21 @@ func (c *responseChecker) check(calls int) {
 		return
 	}
 	h := c.history.History()
+	// The nodes reject the commands of evicted sessions, so a copy of the history shows those as
+	// no-ops.
 	if c.sessions > 0 {
 		masked := *h
 		masked.Events = slices.Clone(h.Events)
 		maskEvicted(masked.Events, c.sessions)
 		h = &masked
 	}
-	// Trying the order of the slots takes linear time, and clears almost all histories.
+	// Certificate tries the order of the slots. That takes linear time, and explains almost all
+	// histories.
 	if verdict, _ := linear.Certificate(h, c.options); verdict == linear.Linearizable {
 		return
 	}
 	options := c.options
-	options.KeepPending = true
+	options.KeepPending = true // an open call may have taken effect, even if no slot has it
 	if linear.Porcupine(h, options) != linear.Violation {
 		return
 	}
@@ -80,7 +83,8 @@ func (o *Outcome) explainWrongResponse(options linear.Options) (err error) {
 	}
 	if bad := o.Report.Counterexample; bad != nil && bad.Operation != nil {
 		found, want := bad.Contrast()
-		// The page marks this operation. It is an earlier one if the checker has skipped responses.
+		// Describe the operation that the report's page marks. It may precede the one that ended
+		// the run, because check skips a history with too many open calls.
 		o.WrongResponse().Detail = describeResponse(bad.Operation.Client, found) + ", want " + want
 	}
 	return nil

@@ -69,12 +69,13 @@ func DrawSmall(out io.Writer, dir string) (failure string, err error) {
 // else.
 type failover struct{ hasCrashed bool }
 
+// Next returns the next act, which is the choice of what happens next, or false at the end.
 func (f *failover) Next(v sim.View) (sim.Act, bool) {
 	if _, ok := v.Target(sim.Act{Kind: sim.Deliver}); ok {
 		return sim.Act{Kind: sim.Deliver}, true
 	}
-	// A node that has yet to join asks again at once, which spares the reader the others' idle
-	// timers.
+	// A node without a Replica has yet to join. Fire its timer (an Alarm) first, so that it asks
+	// again at once, and the reader need not see the idle timers of the other nodes.
 	for i := range v.Len() {
 		if p := v.Pending(i); p.Kind == sim.Alarm && v.Node(p.Node).Replica == nil {
 			return sim.Act{Kind: sim.Step, Which: uint8(i)}, true

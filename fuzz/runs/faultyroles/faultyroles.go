@@ -11,7 +11,8 @@ import (
 	"multipaxos/impl/sim"
 )
 
-// Plants has sets of roles with a planted bug in the Acceptor, by the name of the bug.
+// Plants maps the name of a planted bug to the constructors of a node's roles, whose Acceptor has
+// that bug.
 var Plants = map[string]paxos.Constructors{
 	"forgetful": withAcceptor(func(a *paxos.Acceptor) paxos.Role { return forgetful{a} }),
 	"pliant":    withAcceptor(func(a *paxos.Acceptor) paxos.Role { return pliant{a} }),
