@@ -7,9 +7,10 @@ import (
 	"multipaxos/internal/mutant"
 )
 
-// A Together is one executable that has all the bugs of the zoo, of which an environment variable
-// enables one. Trying a bug thus costs a fraction of a build. Only bugs that change nothing but
-// function bodies can share the executable; Command builds each of the others on its own.
+// A Together is one executable that has all the known bugs of this package planted in it, of which
+// an environment variable enables one. Trying a bug thus costs a fraction of a build. Only bugs
+// that change nothing but function bodies can share the executable; Command builds each of the
+// others on its own.
 type Together struct{ binary *mutant.Binary }
 
 // BuildTogether compiles a program of the module, such as "./checker/cmd/check", with all bugs,

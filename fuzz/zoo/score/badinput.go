@@ -13,10 +13,10 @@ import (
 	"multipaxos/internal/system/stall"
 )
 
-// This file has the hunt "probe", a search for the mutants that only bad input reveals: a command
-// that makes the state machine panic, or a message that a node must reject. Ordinary simulated runs
-// have neither. Despite its name, the hunt has nothing to do with the probes of progress in
-// progress.go.
+// This file has the hunt "probe", a search for the mutants, or planted bugs, that only bad input
+// reveals: a command that makes the state machine panic, or a message that a node must reject.
+// Ordinary simulated runs have neither. Despite its name, the hunt has nothing to do with the
+// probes of progress in progress.go.
 
 // badInputRuns is the number of clusters that feedBadInput runs.
 const badInputRuns = 200
@@ -61,8 +61,8 @@ func (m *panickyCounter) Restore(snapshot string) (err error) {
 	return err
 }
 
-// An invalidSender is a sim.Scheduler that draws random acts. Before each, it gives a copy of a
-// node a message that the node must reject.
+// An invalidSender is a sim.Scheduler that draws random acts, or scheduling choices. Before each,
+// it gives a copy of a node a message that the node must reject.
 type invalidSender struct {
 	r     *rand.Rand
 	left  int    // the number of acts that remain
@@ -92,37 +92,37 @@ func (p *invalidSender) expectRejected(n *paxos.Node, e paxos.Envelope) {
 // invalidMessage returns a message with one defect.
 func (p *invalidSender) invalidMessage(from, to paxos.Address) paxos.Envelope {
 	const stranger = paxos.Address(paxos.MaxAddress + 1) // no node has this address
-	b := func(n uint64, leader paxos.Address) paxos.Ballot { return paxos.Ballot{N: n, Leader: leader} }
+	ballot := func(n uint64, leader paxos.Address) paxos.Ballot { return paxos.Ballot{N: n, Leader: leader} }
 	command := paxos.Proposal{Caller: from, ClientID: 1, Seq: 1, Input: "count"}
 	foreignCommand := command
 	foreignCommand.Caller = stranger
 	e := paxos.Envelope{Config: 1, From: from, To: to,
-		Message: paxos.Accept{Slot: 1, BallotNum: b(9, from), Proposal: command}}
+		Message: paxos.Accept{Slot: 1, BallotNum: ballot(9, from), Proposal: command}}
 	switch bad := []paxos.Message{
-		paxos.Accept{BallotNum: b(9, from), Proposal: command},
-		paxos.Accept{Slot: 1, BallotNum: b(math.MaxUint64, from), Proposal: command},
-		paxos.Accept{Slot: 1, BallotNum: b(9, stranger), Proposal: command},
-		paxos.Accept{Slot: 1, BallotNum: b(9, from), Proposal: foreignCommand},
-		paxos.Prepare{BallotNum: b(9, from)},
-		paxos.Prepare{BallotNum: b(0, from), Slot: 1},
-		paxos.Promise{BallotNum: b(1, stranger)},
-		paxos.Accepted{BallotNum: b(1, to)},
-		paxos.Preempted{PreemptedBy: b(math.MaxUint64, from)},
-		paxos.Preempted{PreemptedBy: b(1, stranger)},
+		paxos.Accept{BallotNum: ballot(9, from), Proposal: command},
+		paxos.Accept{Slot: 1, BallotNum: ballot(math.MaxUint64, from), Proposal: command},
+		paxos.Accept{Slot: 1, BallotNum: ballot(9, stranger), Proposal: command},
+		paxos.Accept{Slot: 1, BallotNum: ballot(9, from), Proposal: foreignCommand},
+		paxos.Prepare{BallotNum: ballot(9, from)},
+		paxos.Prepare{BallotNum: ballot(0, from), Slot: 1},
+		paxos.Promise{BallotNum: ballot(1, stranger)},
+		paxos.Accepted{BallotNum: ballot(1, to)},
+		paxos.Preempted{PreemptedBy: ballot(math.MaxUint64, from)},
+		paxos.Preempted{PreemptedBy: ballot(1, stranger)},
 		paxos.Propose{Proposal: command},
 		paxos.Propose{Slot: math.MaxUint64, Proposal: command},
 		paxos.Decision{Slot: 1, Proposal: foreignCommand},
-		paxos.Active{BallotNum: b(1, from)},
-		paxos.Active{BallotNum: b(1, stranger), Slot: 1},
+		paxos.Active{BallotNum: ballot(1, from)},
+		paxos.Active{BallotNum: ballot(1, stranger), Slot: 1},
 		paxos.Join{},
 		paxos.Welcome{Slot: 1, State: paxos.State{Machine: "no number"}},
 		paxos.Decided{Slot: 1},
 	}; p.r.IntN(4) {
-	case 0:
+	case 0: // of another configuration
 		e.Config++
-	case 1:
+	case 1: // from an impossible address
 		e.From, e.Message = stranger, paxos.Join{Disk: 9}
-	case 2:
+	case 2: // for another of the three nodes
 		e.To = to%3 + 1
 	default:
 		e.Message = bad[p.r.IntN(len(bad))]

@@ -38,8 +38,8 @@ func (p mutatedProgram) command(ctx context.Context, args ...string) (cmd *exec.
 	return cmd, err
 }
 
-// withAllMutants compiles a package with all mutants, calls do, and removes the executables. One
-// build for each mutant would take far longer than the measurements.
+// withAllMutants compiles a package with all mutants, calls do with the result, a zoo.Together, and
+// removes the executables. One build for each mutant would take far longer than the measurements.
 func withAllMutants(ctx context.Context, pkg string,
 	build func(ctx context.Context, root, dir, pkg string) (*zoo.Together, error), do func(*zoo.Together) error,
 ) (err error) {

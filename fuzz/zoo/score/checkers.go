@@ -21,13 +21,13 @@ import (
 	"multipaxos/internal/system/ospath"
 )
 
-// This file has most of the hunts. A hunt is one search for a mutant, by one or a few of the
-// project's checkers; Hunts in score.go lists them. Each hunt runs the protocol that this program
-// was built with, and records the first failure that each of its checkers reports. It ends when all
-// of them have reported one, or when its CPU time is used up.
+// This file has most of the hunts. A hunt is one search for a mutant, or planted bug, by one or a
+// few of the project's checkers; Hunts in score.go lists them. Each hunt runs the protocol that
+// this program was built with, and records the first failure that each of its checkers reports. It
+// ends when all of them have reported one, or when its CPU time is used up.
 
-// The checkers that judge the seeds of check soak. checkerValidator does its own runs; the others
-// share theirs.
+// The checkers that judge the runs of 'check soak', a long series of simulations with one seed
+// each. checkerValidator does its own runs; the others share theirs.
 const (
 	checkerInvariants = "invariants"
 	checkerLiveness   = "liveness"
@@ -53,8 +53,8 @@ func soakSimulation(ctx context.Context, seed uint64) runs.Simulation {
 	return s
 }
 
-// soak runs the seeds of 'check soak'. A run ends at its first violation, so it hides later ones.
-// The history up to there is checked in any case.
+// soak runs the seeds of 'check soak'. A run ends at its first violation, so that violation hides
+// later ones. The history up to there is checked in any case.
 func soak(ctx context.Context, _ Options, f *findings) error {
 	for seed := uint64(1); !f.done(ctx); seed++ {
 		simulation := soakSimulation(ctx, seed)
@@ -92,8 +92,8 @@ func validate(ctx context.Context, _ Options, f *findings) error {
 // shrinkBudget limits shrinking to a few seconds.
 const shrinkBudget = shrink.Budget / 10
 
-// searchGuided runs 'check search --method guided --refine=false', and shrinks the failure. It
-// leaves the steps of the specification to the trace validator.
+// searchGuided runs 'check search --method guided --refine=false', and shrinks the failure. It does
+// not compare steps with the specification, because the function validate measures that.
 func searchGuided(ctx context.Context, o Options, f *findings) error {
 	r, err := search.Search(ctx, search.Options{Method: "guided", Seed: 1, Limit: o.Limit})
 	if err != nil || r.Failure == nil {
@@ -104,20 +104,21 @@ func searchGuided(ctx context.Context, o Options, f *findings) error {
 	if errors.Is(err, shrink.ErrPasses) {
 		return nil // the mutant makes runs non-deterministic
 	}
-	f.list[0].Acts = small.Repro.Size()
+	f.list[0].Acts = small.Repro.Size() // the scheduling choices that remain
 	return err
 }
 
-// exploreModels explores all models, with ever higher limits of states.
+// exploreModels searches the states of each small model of a cluster exhaustively, with ever higher
+// limits on their number.
 func exploreModels(ctx context.Context, _ Options, f *findings) error {
-	for states := 30_000; !f.done(ctx) && states < 1<<30; states *= 10 {
+	for maxStates := 30_000; !f.done(ctx) && maxStates < 1<<30; maxStates *= 10 {
 		for _, m := range explore.Models {
-			isExhausted := m.States > 0 && m.States < states/10 // an earlier limit has covered it
+			isExhausted := m.States > 0 && m.States < maxStates/10 // an earlier limit has covered it
 			if f.done(ctx) || isExhausted {
 				continue
 			}
 			out, err := explore.Run(ctx, io.Discard,
-				explore.Options{Model: m, MaxStates: states, Symmetry: true, Reduction: true})
+				explore.Options{Model: m, MaxStates: maxStates, Symmetry: true, Reduction: true})
 			if err != nil && ctx.Err() == nil {
 				return fmt.Errorf("model %s: %w", m.Name, err)
 			}

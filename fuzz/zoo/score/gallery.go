@@ -24,6 +24,10 @@ import (
 // package zoo. Finding such a run can take minutes, so a saved run is kept for as long as it still
 // shows its bug. Otherwise a new one comes from a handwritten script, from the old schedule, or
 // from a random search, and is shrunk by package triage.
+//
+// To file a bug is to save its run there. A schedule is the list of a run's scheduling choices, and
+// a script is a handwritten schedule. A run first shows a wrong step, one that the specification
+// forbids, and then perhaps harm: a failure that a client suffers.
 
 // harmless says why a mutant cannot violate an invariant or stall a simulated cluster. Its saved
 // run shows only the wrong step.
@@ -47,16 +51,16 @@ func FileBugs(ctx context.Context, bugs []zoo.Bug, limit time.Duration) error {
 
 func fileEach(ctx context.Context, program *zoo.Together, bugs []zoo.Bug, limit time.Duration) (err error) {
 	for _, bug := range bugs {
-		cmd, failed := program.Command(ctx, bug.ID, "dev", "gallery", "--here", bug.ID, "--limit", limit.String())
-		if failed == nil {
+		cmd, bugErr := program.Command(ctx, bug.ID, "dev", "gallery", "--here", bug.ID, "--limit", limit.String())
+		if bugErr == nil {
 			cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
-			failed = cmd.Run()
+			bugErr = cmd.Run()
 		}
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
-		if failed != nil {
-			err = errors.Join(err, fmt.Errorf("%s: %w", bug.ID, failed))
+		if bugErr != nil {
+			err = errors.Join(err, fmt.Errorf("%s: %w", bug.ID, bugErr))
 		}
 	}
 	return err
@@ -70,7 +74,7 @@ func FileBug(ctx context.Context, w io.Writer, dir string, bug zoo.Bug, limit ti
 	if err != nil {
 		return err
 	}
-	if file == nil || hidesPoint(file, bug) {
+	if file == nil || needsMoreNodes(file, bug) {
 		if file, err = findRun(ctx, bug, stale, limit); err != nil {
 			return err
 		}
@@ -88,8 +92,9 @@ func FileBug(ctx context.Context, w io.Writer, dir string, bug zoo.Bug, limit ti
 	return err
 }
 
-// hidesPoint reports whether a run has a single node, although the bug is about quorums.
-func hidesPoint(file *savedrun.File, bug zoo.Bug) bool {
+// needsMoreNodes reports whether a run has a single node, which is a poor example of a bug about
+// quorums.
+func needsMoreNodes(file *savedrun.File, bug zoo.Bug) bool {
 	return isAboutQuorums(bug) && file.Repro.Schedule != nil && file.Repro.Schedule.Nodes == 1
 }
 
@@ -110,6 +115,7 @@ func replaySaved(path string) (current *savedrun.File, stale *runs.Schedule, err
 	if err != nil {
 		return nil, nil, err
 	}
+	// The search for harm is done if the file names the harm, or has a note on why there is none.
 	if investigated := f.Harm != "" || f.Note != ""; investigated && r.Reproduced() {
 		return r.Rerun, nil, nil
 	}
@@ -125,9 +131,9 @@ func findRun(ctx context.Context, bug zoo.Bug, stale *runs.Schedule, limit time.
 	}
 	if script != nil && isAboutQuorums(bug) {
 		// Shrinking could leave one node, so a script that misleads a client is saved as it is.
-		whole := *script
-		whole.KeepGoing = true
-		file, err := savedrun.New(bug.Title, bug.ID, galleryCommand+bug.ID, runs.Repro{Schedule: &whole})
+		unshrunk := *script
+		unshrunk.KeepGoing = true
+		file, err := savedrun.New(bug.Title, bug.ID, galleryCommand+bug.ID, runs.Repro{Schedule: &unshrunk})
 		if err != nil || file.Harm != "" {
 			return file, err
 		}
@@ -158,6 +164,8 @@ func findRun(ctx context.Context, bug zoo.Bug, stale *runs.Schedule, limit time.
 
 const galleryCommand = "go run ./checker/cmd/check dev gallery "
 
+// investigate shrinks a failing run, and searches for a wrong response that follows from it. It
+// spends less on that search for a bug that is not expected to cause one.
 func investigate(ctx context.Context, bug zoo.Bug, s runs.Schedule, o *runs.Outcome) (*savedrun.File, error) {
 	o.RepeatCommand = galleryCommand + bug.ID
 	failure := triage.Failure{Outcome: o, Bug: bug.ID, Schedule: &s, Scripted: true, ShrinkBudget: shrink.Budget / 16}

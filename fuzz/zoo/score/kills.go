@@ -27,13 +27,13 @@ import (
 
 // Kills measures which checkers find which bugs, in what time.
 type Kills struct {
-	Hunts    []string      // the names of the hunts to run; Tests counts as one
+	Hunts    []string      // the names of the hunts to run, and Tests for the unit tests
 	Limit    time.Duration // CPU time of each hunt
 	Workers  int           // number of mutants measured concurrently
-	Document string        // if set, its section Part and its DataFile are updated after each mutant
+	Document string        // if set, a Markdown file for the totals; the table goes to its DataFile
 	Walks    string        // directory of schedules for the hunt "replay"; if empty, TLC generates them
-	Missed   bool          // measure only the bugs that no checker has found, by the data file
-	Empty    bool          // run only the hunts whose cell in the data file is empty
+	Missed   bool          // measure only the bugs that the saved table lists as not found
+	Empty    bool          // run only the hunts whose cell in the saved table is empty
 
 	mutex sync.Mutex // guards table
 	table Table
@@ -184,7 +184,8 @@ func runTests(ctx context.Context, tests mutatedProgram) ([]Finding, error) {
 	return []Finding{{Checker: Tests, Found: text, Seconds: o.CPU.Seconds()}}, nil
 }
 
-// recordWalks has TLC generate random behaviors for the hunt "replay".
+// recordWalks has the model checker TLC generate walks, which are random behaviors of the
+// specification, for the hunt "replay".
 func recordWalks(ctx context.Context, dir string) error {
 	for _, w := range []struct {
 		model tlc.Entry

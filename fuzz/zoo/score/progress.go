@@ -11,9 +11,9 @@ import (
 	"multipaxos/impl/sim/probe"
 )
 
-// This file has the hunt "progress", a search for the mutants that stall a cluster without breaking
-// safety. It uses probes. A probe takes a state of a run, and demands that one call completes in
-// time although some faults remain.
+// This file has the hunt "progress", a search for the mutants, or planted bugs, that stall a
+// cluster without breaking safety. It uses probes. A probe takes a state of a run, and demands that
+// one call completes in time although some faults remain.
 
 // savedProbes has schedules that fail with the mutant of the same name. Random probes take
 // thousands of calls to find some of those.
@@ -21,9 +21,10 @@ import (
 //go:embed probes/[^.]*.txt
 var savedProbes embed.FS
 
-// checkProgress runs all saved probes, whatever the limit, and then walks with probes.
+// checkProgress runs all saved probes, whatever the limit of CPU time, and then probes random runs
+// (episode.Walk).
 func checkProgress(ctx context.Context, _ Options, f *findings) error {
-	unchecked := func(s runs.Schedule) runs.Schedule {
+	onlyProgress := func(s runs.Schedule) runs.Schedule {
 		s.SkipValidation, s.SkipLinearizability, s.Watchdog.Hurry = true, true, ctx.Done()
 		return s
 	}
@@ -37,7 +38,7 @@ func checkProgress(ctx context.Context, _ Options, f *findings) error {
 		if err != nil {
 			return err
 		}
-		o, err := unchecked(s).Run(nil)
+		o, err := onlyProgress(s).Run(nil)
 		if err != nil {
 			return err
 		}
@@ -48,7 +49,7 @@ func checkProgress(ctx context.Context, _ Options, f *findings) error {
 	}
 
 	for seed := uint64(1); !f.done(ctx); seed++ {
-		o, err := episode.Walk{Seed: seed, Machine: "kv", Adapt: unchecked}.WithProbes().Run()
+		o, err := episode.Walk{Seed: seed, Machine: "kv", Adapt: onlyProgress}.WithProbes().Run()
 		if errors.Is(err, probe.ErrDiverged) {
 			continue // the mutant makes runs non-deterministic, or its disk differs from its memory
 		} else if err != nil {

@@ -1,4 +1,5 @@
-// Package score does mutation testing: it measures which checkers find which mutants, and how soon.
+// Package score does mutation testing: it measures which checkers find which mutants, or planted
+// bugs, and how soon.
 //
 // A [Hunt] runs checkers on the protocol that this program was built with. [Kills] builds the
 // program with each mutant of package zoo, and produces the table fuzz/zoo/measured.csv, and its
@@ -22,7 +23,7 @@ type Finding struct {
 	Checker string  `json:"checker"`
 	Found   string  `json:"found"`         // one line, starting with the property
 	Seconds float64 `json:"cpu_seconds"`   // CPU time since the start of the hunt
-	Acts    int     `json:"acts,omitzero"` // size of the shrunk schedule; set only by "search"
+	Acts    int     `json:"acts,omitzero"` // choices in the shrunk run; set only by "search"
 }
 
 // Options configures a hunt.

@@ -17,9 +17,10 @@ import (
 	"multipaxos/internal/text/textfile"
 )
 
-// A Table says which checkers find which mutants. It has a row for each mutant, and a column for
-// each checker. A cell is the CPU time in seconds and the property that failed, as in "0.35
-// Agreement". It is Nothing if the checker has found nothing, and empty if that was not measured.
+// A Table says which checkers find which mutants, or planted bugs. It has a row for each mutant,
+// and a column for each checker. A cell is the CPU time in seconds and the property that failed, as
+// in "0.35 Agreement". It is Nothing if the checker has found nothing, and empty if that was not
+// measured.
 type Table map[string]map[string]string // cells by bug and column
 
 // columns returns the names of the columns that follow the mutant's ID.
@@ -31,7 +32,7 @@ func columns() []string {
 	return list
 }
 
-// Tests is the column of the tests of impl/paxos, scenarios among them.
+// Tests is the column for the handwritten tests of impl/paxos.
 const Tests = "tests"
 
 // Nothing is the cell of a checker that found nothing within its limit.
@@ -93,7 +94,8 @@ func (t Table) rows(bugs []string) [][]string {
 	return rows
 }
 
-// Enter records the findings of all checkers of the given hunts.
+// Enter records the findings of all checkers of the given hunts. A hunt is one search for the bug,
+// by one or a few checkers.
 func (t Table) Enter(bug string, hunts []string, found []Finding) {
 	if t[bug] == nil {
 		t[bug] = map[string]string{}
@@ -106,7 +108,7 @@ func (t Table) Enter(bug string, hunts []string, found []Finding) {
 	for _, f := range found {
 		property, _, _ := strings.Cut(f.Found, ":")
 		t[bug][f.Checker] = fmt.Sprintf("%.2f %s", f.Seconds, property)
-		if f.Acts > 0 {
+		if f.Acts > 0 { // the size of the shrunk run
 			t[bug][f.Checker] += fmt.Sprintf(" (%d)", f.Acts)
 		}
 	}
