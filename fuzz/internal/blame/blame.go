@@ -4,8 +4,8 @@
 // A wrong step is one that the Go specification forbids. The trace validator reports its action,
 // and a field that differs after it. The suspects are the functions that the action can reach and
 // that assign the field, with the calls that lead there. A bug may have deleted an assignment or a
-// call, so those of the TLA+ specification count too: a function names its TLA+ operator in a line
-// "Spec: Name" of its comment.
+// call, so the assignments and calls of the TLA+ specification count too: a function names its TLA+
+// operator in a line "Spec: Name" of its comment.
 //
 // The helpers on which those functions rely come last; see helpers.go. A panic and a stuck cluster
 // have suspects too; see panic.go and stuck.go. Of all these, the functions that differ from the
@@ -43,10 +43,12 @@ func (s *Source) suspectsOfStep(step suspect.Step) (suspects []suspect.Suspect) 
 	a := analysis{Source: s, target: targetOf(step), caller: map[*function]*function{}}
 	handlers := s.handlers(step)
 	a.visit(handlers)
+	// The node calls finishStep after the handlers, and it acts only if they have executed a slot.
 	if slices.ContainsFunc(a.reached, s.executesSlots) {
 		a.visit(s.named(finishStep))
 	}
 
+	// The leads are the weighted functions from which the search for helpers starts.
 	leads := a.leads(step, handlers)
 	for _, f := range s.sourcesOf(step, a.target) {
 		suspects, leads = append(suspects, a.describe(f, nil)), append(leads, lead{function: f, weight: 1})
@@ -59,6 +61,7 @@ func (s *Source) suspectsOfStep(step suspect.Step) (suspects []suspect.Suspect) 
 	}
 	for _, f := range handlers {
 		if !slices.Contains(chosen, f) {
+			// A bystander handles the step, but does not lead to the field.
 			bystander := a.describe(f, nil)
 			bystander.IsBystander = len(chosen) > 0
 			suspects = append(suspects, bystander)
@@ -76,8 +79,8 @@ func (s *Source) suspectsOfStep(step suspect.Step) (suspects []suspect.Suspect) 
 type analysis struct {
 	*Source
 	target  target                  // what differs after the step
-	reached []*function             // in breadth-first order
-	caller  map[*function]*function // on a shortest path from a handler, which has none
+	reached []*function             // what the step can call, in breadth-first order
+	caller  map[*function]*function // on a shortest path from a handler; nil for a handler
 }
 
 // visit adds the functions that roots can reach in the code or in the specification.
@@ -144,7 +147,7 @@ func (a *analysis) assignsInSpec(f *function) bool {
 // lacksAssignment reports whether f's operator assigns the field, but neither f nor its callees do.
 func (a *analysis) lacksAssignment(f *function) bool {
 	t := a.target
-	t.isUnset = true // a literal that omits the field assigns it, too
+	t.isUnset = true // so that a literal that omits the field counts as an assignment
 	return a.assignsInSpec(f) && !slices.ContainsFunc(closure(f, (*function).callees), func(g *function) bool {
 		return len(a.assignmentsIn(g, t)) > 0
 	})
@@ -202,7 +205,8 @@ func (a *analysis) goExcerpt(f *function, chosen []*function) suspect.Excerpt {
 	return marked(f.Excerpt, a.assignments(f), leading)
 }
 
-// marked returns a copy of e with marks on the lines of these numbers.
+// marked returns a copy of e with marks on the lines that assign the field, and on those that lead
+// to it by a call.
 func marked(e suspect.Excerpt, assigning, leading []int) suspect.Excerpt {
 	e.Lines = slices.Clone(e.Lines)
 	for i := range e.Lines {

@@ -10,7 +10,8 @@ import (
 )
 
 // This file builds the call graph of impl/paxos, and finds the functions with which a step begins.
-// Only the functions that a wrong step can reach from there are suspects.
+// A wrong step is one that the specification forbids. Only the functions that it can reach are
+// suspects, which a report shows as the code that may be at fault.
 //
 // The node calls its roles through an interface, which would lead from each step to all handlers.
 // So the graph leaves out those calls. It has two other kinds of edges instead: from a message
@@ -85,7 +86,8 @@ func (s *Source) handlers(step suspect.Step) []*function {
 	return s.named("Node." + step.Action)
 }
 
-// sourcesOf returns the function that has computed the wrong value before the step, if one has.
+// sourcesOf returns the function that has computed the wrong value t before the step. Only a
+// checkpoint that is written in the background has one.
 func (s *Source) sourcesOf(step suspect.Step, t target) []*function {
 	if !step.IsBackground || !t.isOnDisk || t.field != "state" {
 		return nil
@@ -124,6 +126,7 @@ func (s *Source) callsIn(syntax ast.Node) (calls []call) {
 	return calls
 }
 
+// calleesOf returns the functions of the protocol that a call runs.
 func (s *Source) calleesOf(c *ast.CallExpr) []*function {
 	name, _ := c.Fun.(*ast.Ident)
 	if selector, ok := c.Fun.(*ast.SelectorExpr); ok {
@@ -138,15 +141,15 @@ func (s *Source) calleesOf(c *ast.CallExpr) []*function {
 	switch f := s.byObject[object.Origin()]; {
 	case f == nil || f.name == finishStep:
 		return nil
-	case f.name == "Out.Local" || f.name == "deliverTo":
+	case f.name == "Out.Local" || f.name == "deliverTo": // a message within the node
 		return s.handlersOf(s.typeName(c.Args[len(c.Args)-1]))
 	default:
 		return []*function{f}
 	}
 }
 
-// startOf returns the functions that start a role. If Fire has a case for the start, its other
-// cases do not run.
+// startOf returns the functions that start a role. These are its constructor and its method Fire.
+// If Fire has a case for Started, only the calls of that case count.
 func (s *Source) startOf(role string) []*function {
 	list := s.named("New" + role)
 	for _, fire := range s.named(role + ".Fire") {
@@ -161,7 +164,8 @@ func (s *Source) startOf(role string) []*function {
 }
 
 // inputs returns the functions that compute the values on these lines of f, and the conditions
-// around them. It leaves out those without an operator, which are mostly methods of containers.
+// around them. It leaves out those without an operator, a counterpart in TLA+, which are mostly
+// methods of containers.
 func (s *Source) inputs(f *function, lines []int) (list []*function) {
 	calls := slices.DeleteFunc(slices.Clone(f.calls), func(c call) bool { return !slices.Contains(lines, c.line) })
 	for n := range ast.Preorder(f.syntax) {

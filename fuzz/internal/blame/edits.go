@@ -17,8 +17,9 @@ import (
 
 // This file finds the functions of the protocol that differ from the last commit. Someone who has
 // just edited the protocol has probably broken it there, so those functions go to the top of the
-// suspects for a failure. An edit only changes the order of the suspects. An unrelated edit
-// therefore gets no blame, and a report is complete without git.
+// suspects for a failure, the list of the code that may be at fault. An edit moves a function up,
+// but does not make it a suspect. An unrelated edit therefore gets no blame, and a report is
+// complete without git.
 
 // markEdits marks the functions that the last commit lacks, or has with other code. It marks none
 // if git has no commit of the protocol.
@@ -79,6 +80,7 @@ func committedFiles(root string, paths []string) (texts [][]byte) {
 func editedFirst(suspects []suspect.Suspect) []suspect.Suspect {
 	var edited, others []suspect.Suspect
 	for _, s := range suspects {
+		// s.Go has the suspect's function, and then the helpers that are shown with it.
 		shown := s.Go
 		s.Go = shown[:1:1]
 		for _, helper := range shown[1:] {

@@ -18,13 +18,15 @@ import (
 // leads.go), and flows along calls, losing some weight at each. A function then ranks by the
 // highest weight that reaches it, and by how much code it has that could be wrong.
 //
-// The weights lie between 0 and 1. They are estimates, adjusted on small mechanical mutants.
+// The weights lie between 0 and 1. They are estimates, adjusted on small bugs that were planted
+// mechanically.
 
 const (
 	maxHelpers = 8
 
-	// minEditedWeight is the weight from which an edited function is always named. Functions with
-	// less run only after the assignment, or far from it, where an edit is likely to be unrelated.
+	// minEditedWeight is the weight from which a function that differs from the last commit is
+	// always named. Functions with less run only after the assignment, or far from it, where an
+	// edit is likely to be unrelated.
 	minEditedWeight = 0.4
 )
 
@@ -51,11 +53,11 @@ func (s *Source) withHelpers(suspects []suspect.Suspect, leads []lead) []suspect
 		spread(l)
 	}
 
-	named := suspect.Code(suspects)
+	alreadyShown := suspect.Code(suspects)
 	isLikelyEdit := func(f *function) bool { return f.IsEdited && weights[f] >= minEditedWeight }
 	ranked := s.filter(func(f *function) bool {
 		isSuspicious := weights[f] > 0 && !f.isOfContainer()
-		return (isLikelyEdit(f) || isSuspicious) && !slices.Contains(named, f.String())
+		return (isLikelyEdit(f) || isSuspicious) && !slices.Contains(alreadyShown, f.String())
 	})
 	rank := func(f *function) float64 {
 		if isLikelyEdit(f) {
@@ -75,16 +77,16 @@ func (s *Source) withHelpers(suspects []suspect.Suspect, leads []lead) []suspect
 // reliesOn returns the share of the lead's weight that one of its calls gets.
 func (l lead) reliesOn(c call) float64 {
 	f := c.callee
-	switch isMarked := slices.Contains(l.lines, c.line); {
-	case strings.HasPrefix(f.name, "Out."), strings.Contains(f.name, ".Handle"), f.name == "panicf":
+	switch onLeadLine := slices.Contains(l.lines, c.line); {
+	case strings.HasPrefix(f.name, "Out."), strings.Contains(f.name, ".Handle"), f.name == "panicf": // no result is used
 		return 0
 	case len(l.lines) > 0 && c.line > slices.Max(l.lines):
 		return 0.3 // it runs afterwards, except in a loop
-	case isMarked && strings.HasPrefix(f.name, "Sessions."):
-		return 0.99 // it modifies the field
+	case onLeadLine && strings.HasPrefix(f.name, "Sessions."):
+		return 0.99 // a method of Sessions modifies the wrong field itself
 	case f.syntax.Type.Results == nil && !f.isOfContainer(), strings.HasPrefix(f.name, "New"):
 		return 0.5 // it computes no value for the caller
-	case isMarked, len(l.calls) == 1:
+	case onLeadLine, len(l.calls) == 1:
 		return 0.99
 	}
 	return 0.92
@@ -103,7 +105,8 @@ var ubiquitous = []string{
 	"Voters.of", "Voters.split",
 }
 
-// fallibility grows with the operators and statements of f. A mere wrapper has little to get wrong.
+// fallibility returns a factor below 1 that grows with the binary expressions and statements of f.
+// A mere wrapper has little to get wrong.
 func (f *function) fallibility() float64 {
 	places := 0.5
 	for n := range ast.Preorder(f.syntax.Body) {

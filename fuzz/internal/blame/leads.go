@@ -18,28 +18,29 @@ import (
 
 // leads returns the leads of a step that begins with these handlers.
 func (a *analysis) leads(step suspect.Step, handlers []*function) (leads []lead) {
-	toRun := a.chanceToRun(handlers)
-	matters := a.chanceToMatter(toRun)
+	runChance := a.chanceToRun(handlers)
+	matterChance := a.chanceToMatter(runChance)
 	best := 0.0
-	for _, chance := range matters {
+	for _, chance := range matterChance {
 		best = max(best, chance)
 	}
 
 	for _, f := range a.reached {
 		switch {
-		case matters[f] > 0:
+		case matterChance[f] > 0:
 			lines := a.assignments(f)
 			for _, c := range f.calls {
-				if matters[c.callee] > matters[f]/2 {
+				if matterChance[c.callee] > matterChance[f]/2 {
 					lines = append(lines, c.line)
 				}
 			}
-			leads = append(leads, lead{f, lines, matters[f] / best})
+			leads = append(leads, lead{f, lines, matterChance[f] / best})
 		case len(a.assignmentsIn(f, target{role: a.target.role, field: anyField})) > 0:
-			// It may lack the assignment. None of its calls is to blame for that.
-			leads = append(leads, lead{f, []int{f.Line}, 0.78 * toRun[f]})
-		case best == 0:
-			leads = append(leads, lead{function: f, weight: 0.7 * toRun[f]})
+			// f assigns other fields of the role, and may lack this assignment. The lead is on its
+			// first line, so that its calls get little weight.
+			leads = append(leads, lead{f, []int{f.Line}, 0.78 * runChance[f]})
+		case best == 0: // nothing assigns the field, so any function that ran may be at fault
+			leads = append(leads, lead{function: f, weight: 0.7 * runChance[f]})
 		}
 	}
 	for _, f := range a.functions {
@@ -74,7 +75,7 @@ func (a *analysis) chanceToRun(handlers []*function) map[*function]float64 {
 			}
 			if c > chances[f] {
 				chances[f] = c
-				visit(append(f.callees(), a.calleesInSpec(f)...), 0.97*c)
+				visit(append(f.callees(), a.calleesInSpec(f)...), 0.97*c) // each call makes it a little less likely
 			}
 		}
 	}
@@ -89,7 +90,7 @@ func (f *function) runsOnlyAtJoin() bool {
 
 // chanceToMatter estimates for each function how likely the step has run it on the way to the
 // field.
-func (a *analysis) chanceToMatter(toRun map[*function]float64) map[*function]float64 {
+func (a *analysis) chanceToMatter(runChance map[*function]float64) map[*function]float64 {
 	callers := map[*function][]*function{}
 	for _, f := range a.reached {
 		for _, g := range append(f.callees(), a.calleesInSpec(f)...) {
@@ -99,7 +100,7 @@ func (a *analysis) chanceToMatter(toRun map[*function]float64) map[*function]flo
 	chances := map[*function]float64{}
 	var visit func(f *function, chance float64)
 	visit = func(f *function, chance float64) {
-		if chance = min(chance, toRun[f]); chance > chances[f] {
+		if chance = min(chance, runChance[f]); chance > chances[f] {
 			chances[f] = chance
 			for _, g := range callers[f] {
 				visit(g, 0.97*chance)
@@ -115,7 +116,8 @@ func (a *analysis) chanceToMatter(toRun map[*function]float64) map[*function]flo
 }
 
 // chanceOfEarlierDamage estimates how likely f has damaged what the step relies on, and what no
-// trace records: the result of a write, the roles that run, or the owner of a timer.
+// trace records: the result of a write, the roles that run, or the owner of a timer. a.target is
+// the field or message that differs.
 func (a *analysis) chanceOfEarlierDamage(step suspect.Step, f *function) float64 {
 	stores := func(field string) bool { return len(a.assignmentsIn(f, target{role: "durable", field: field})) > 0 }
 	isApply := strings.HasSuffix(f.name, ".apply") // such a method applies a write to the disk's state

@@ -15,12 +15,13 @@ import (
 const maxFrames = 3
 
 // suspectsOfPanic returns the innermost functions of the protocol on a stack, each with a mark on
-// the line that was running, and the helpers of the first.
+// the line that was running, and the helpers of the innermost: the functions on whose results it
+// relies.
 func (s *Source) suspectsOfPanic(stack []suspect.Frame) (suspects []suspect.Suspect) {
 	if s == nil {
 		return nil
 	}
-	var leads []lead
+	var leads []lead // where the search for helpers starts
 	for _, frame := range stack {
 		for _, f := range s.filter(func(f *function) bool { return f.contains(frame) }) {
 			if len(leads) == maxFrames || slices.ContainsFunc(leads, func(l lead) bool { return l.function == f }) {
@@ -28,7 +29,7 @@ func (s *Source) suspectsOfPanic(stack []suspect.Frame) (suspects []suspect.Susp
 			}
 			l := lead{function: f, lines: []int{frame.Line}} // without a weight, it gets no helpers
 			e := marked(f.Excerpt, nil, l.lines)
-			if len(leads) == 0 {
+			if len(leads) == 0 { // the innermost line is marked as the fault, the others as calls
 				e, l.weight = marked(f.Excerpt, l.lines, nil), 1
 			}
 			leads, suspects = append(leads, l), append(suspects, suspect.Suspect{Go: []suspect.Excerpt{e}})

@@ -57,10 +57,11 @@ type function struct {
 // compiled returns the source from which this program was built, with the known bug that it runs
 // with. It returns nil if that source cannot be found or read.
 func compiled() *Source {
-	bug := os.Getenv(overlay.Switch)
+	bug := os.Getenv(overlay.Switch) // the ID of the known bug, or ""
 	read, _ := sources.LoadOrStore(bug, sync.OnceValue(func() (s *Source) {
 		if root := findRoot(); root != "" {
 			s, _ = Read(root, bug)
+			// Mark the functions that differ from the last commit.
 			if s != nil && bug == "" { // the pages of a known bug must be the same in every clone
 				s.markEdits(root)
 			}
@@ -70,7 +71,8 @@ func compiled() *Source {
 	return read.(func() *Source)()
 }
 
-// sources caches the source for each bug, because check play reports the runs of other programs.
+// sources caches the source for each bug, because 'check play' reports on runs that a program with
+// another bug has made.
 var sources sync.Map
 
 // findRoot returns the module's root, or "". A program that was built with -trimpath does not know

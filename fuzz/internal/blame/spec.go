@@ -14,8 +14,8 @@ import (
 // the protocol. A function claims an operator by a line "Spec: Name" in its comment.
 //
 // A bug may have deleted a call, which the Go code then no longer shows. But the function's
-// operator still uses the operator of the callee, so the search for suspects follows those uses
-// too.
+// operator still uses the operator of the callee, so the search for the code at fault follows those
+// uses too.
 
 // An operator is a definition of the specification.
 type operator struct {
@@ -25,7 +25,8 @@ type operator struct {
 
 var identifier = regexp.MustCompile(`\w+`)
 
-// readOperators returns the operators with parameters of a module and of those that it extends.
+// readOperators reads a TLA+ module and the modules that it extends, and returns the operators that
+// have parameters.
 func readOperators(file string) (map[string]*operator, error) {
 	modules, err := tlamodule.Read(file)
 	operators := map[string]*operator{}

@@ -11,11 +11,14 @@ import (
 
 // This file finds the suspects for a cluster that is stuck: the functions of the protocol whose
 // source a report shows. The specification leaves open when a timer acts, so a cluster can be stuck
-// without any wrong step to start from.
+// although the specification allows every step.
 //
 // If a role has lost a timer, the suspects are the functions that should have set it. Otherwise
 // they are a fixed list: the rules for elections if no leader sends heartbeats, and else the rules
 // for routes.
+//
+// A lead is a suspect from which withHelpers searches for the functions that it relies on.
+// editedFirst moves the functions that differ from the last commit to the front.
 
 // electionRules and routeRules decide when a node campaigns, and to which node it sends its
 // commands.
@@ -52,8 +55,9 @@ func (s *Source) suspectsOfStuck(stuck suspect.Stuck) (suspects []suspect.Suspec
 	return editedFirst(s.withHelpers(suspects, leads))
 }
 
-// settersOf returns the functions that set the timers or their flags. A role's method Fire always
-// counts, because the bug may have deleted that line. The helpers say which role owns a timer.
+// settersOf returns the functions that set the timers, or the flags by which a role remembers that
+// a timer is pending. A role's method Fire always counts, because the bug may have deleted that
+// line. The functions that decide which role owns a timer come last, as helpers.
 func (s *Source) settersOf(timers []suspect.Timer) (suspects []suspect.Suspect) {
 	var helpers []suspect.Suspect
 	for _, f := range s.functions {

@@ -11,9 +11,9 @@ import (
 	"multipaxos/checker/tracepage/suspect"
 )
 
-// After a wrong step, the trace validator reports what differs from the specification: a field, a
-// message or a response. That is the target. This file finds the lines of Go and of TLA+ that
-// assign the target, or that send it.
+// After a wrong step, one that the specification forbids, the trace validator reports what differs
+// from the specification: a field, a message or a response. That is the target. This file finds the
+// lines of Go and of TLA+ that assign the target, or that send it.
 //
 // A trace spells a field acceptor.ballot_num, the code Acceptor.BallotNum, and the specification
 // acceptor.ballotNum, so names are compared in lower case and without underscores.
@@ -35,8 +35,8 @@ var (
 	messageType = regexp.MustCompile(`^N\d+->N\d+ (\w+)`)
 )
 
-// invariantTargets has the target for each invariant of the argument for safety, because the report
-// of a broken invariant names no field.
+// invariantTargets has a target for each safety invariant, because the report of a broken invariant
+// names no field.
 var invariantTargets = map[string]target{
 	"AcceptorsTellTruth": {effects: []string{"Promise", "Accepted", "Told"}},
 	"LeadersPromised":    {role: "leader", field: "active"},
@@ -47,6 +47,8 @@ var invariantTargets = map[string]target{
 	"ProposalsSafe":      {role: "leader", field: "proposals"},
 }
 
+// targetOf returns the target of a step. Step.Conjunct names the part of the validator's check that
+// has failed.
 func targetOf(step suspect.Step) (t target) {
 	if t, ok := invariantTargets[step.Conjunct]; ok {
 		return t
@@ -75,6 +77,7 @@ func targetOf(step suspect.Step) (t target) {
 	return t
 }
 
+// fold makes the spellings of a name in a trace, in Go and in TLA+ equal.
 func fold(name string) string { return strings.ToLower(strings.ReplaceAll(name, "_", "")) }
 
 // isField reports whether a field of a struct holds the target.
@@ -177,6 +180,7 @@ func (t target) linesOf(o *operator) (lines []int) {
 			return responds || has(`type |-> "`+fold(effect)+`"`)
 		}
 
+		// In TLA+, [x EXCEPT !.role.field = v] assigns a field, and [field |-> v] builds a record.
 		role := "!." + t.role
 		replacesRole = replacesRole || has(role+" = [")
 		var assigns bool
