@@ -1,7 +1,7 @@
-// Package explain writes what surrounds Porcupine's drawing of a simulated run. The banner lists
-// the rules that broke, in their order. Beside the drawing is the table of a slot that was decided
-// twice, the state of a cluster that is stuck, or the stack of a panic. Below it is the code that
-// may be at fault.
+// Package explain writes what surrounds Porcupine's drawing of a simulated run. The banner, at the
+// top of the page, lists the properties that were violated, in their order. Beside the drawing is
+// the table of a slot that was decided twice, the state of a cluster that is stuck, or the stack of
+// a panic. Below it is the code that may be at fault.
 package explain
 
 import (
@@ -40,8 +40,8 @@ type Run struct {
 	TracePage   string // TracePage is the name of the trace page, if there is one.
 	PageCommand string // PageCommand otherwise writes that page.
 
-	// PlayCommand opens the run in the playground, if that can play it. The page has no link there,
-	// because the playground does not exist until it is compiled.
+	// PlayCommand opens the run in the playground, a cluster in the browser, if that can play it.
+	// The page has no link there, because the playground does not exist until it is compiled.
 	PlayCommand string
 	Unplayable  string // Unplayable otherwise says why not.
 }
@@ -49,11 +49,13 @@ type Run struct {
 // maxListed is the number of events up to which the page lists them all.
 const maxListed = 400
 
-// maxReceived keeps a message with many votes from pushing the drawing off the first screen.
+// maxReceived limits the length of a message's text. It keeps a message with many votes from
+// pushing the drawing off the first screen.
 const maxReceived = 160
 
 // A stage is one entry of the banner. The stages are the run's findings, that is, its violations,
-// in their order from the first wrong step to the wrong response.
+// in their order from the first wrong step, one that the specification forbids, to the wrong
+// response.
 type stage struct {
 	tracepage.Finding
 	Title       string
@@ -71,7 +73,7 @@ type event struct {
 // content has the fields of the templates.
 type content struct {
 	Run
-	Loss   string // see describeLoss
+	Loss   string // names a lost or repeated operation that explains the wrong response
 	Stages []stage
 	Events []event
 	Slot   *slotTable // nil unless a slot was decided twice
@@ -122,6 +124,8 @@ func (r Run) Story() (linear.Story, error) {
 	for _, f := range r.Verdict.Findings {
 		c.addStage(f)
 	}
+	// The timeline places the leaders and decisions on the drawing's axis. It begins before event
+	// 0.
 	t := timeline{history: r.History.Events, moment: -figure.Scale}
 	if err := c.follow(&t); err != nil {
 		return story, err
@@ -130,6 +134,7 @@ func (r Run) Story() (linear.Story, error) {
 	for _, s := range c.Stages {
 		story.At = max(story.At, s.Time)
 	}
+	// The banner replaces the plain text of the cause.
 	story.Cause, story.Event, story.Figure = "", 0, &figure.Figure{Leaders: t.leaders, Decisions: t.decisions()}
 	story.Figure.Stuck = r.stuckCall()
 	for name, part := range map[string]*template.HTML{
@@ -252,7 +257,8 @@ func (c *content) follow(t *timeline) error {
 	for {
 		e, err := r.Next()
 		if err != nil {
-			// A bug can make the trace contradict itself, which must not cost the page.
+			// A bug can make the trace contradict itself. The page is still written, without the
+			// list of events.
 			if !errors.Is(err, io.EOF) {
 				c.Events = nil
 			}

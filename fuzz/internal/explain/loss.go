@@ -40,6 +40,7 @@ func describeLoss(h *linear.History, wrong *linear.Operation) string {
 	if err != nil || len(acknowledged) > maxOperations {
 		return ""
 	}
+	// explains reports whether a machine gives the wrong response after these operations.
 	explains := func(before ...[]linear.Operation) (ok bool) {
 		defer func() { ok = recover() == nil && ok }() // a user's machine may panic
 		m := newMachine()
@@ -54,7 +55,7 @@ func describeLoss(h *linear.History, wrong *linear.Operation) string {
 		}
 		return m.Apply(wrong.Input) == wrong.Output
 	}
-	if explains(acknowledged) {
+	if explains(acknowledged) { // the response needs no mistake
 		return ""
 	}
 
@@ -79,6 +80,7 @@ func describeLoss(h *linear.History, wrong *linear.Operation) string {
 }
 
 // acknowledgedBefore returns the operations whose responses precede that of wrong, in their order.
+// It omits quorum reads, which have Event.Before set.
 func acknowledgedBefore(h *linear.History, wrong *linear.Operation) (ops []linear.Operation) {
 	inputs := map[[2]uint64]string{}
 	for _, e := range h.Events {

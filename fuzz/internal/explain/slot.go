@@ -13,7 +13,7 @@ import (
 // table has a row for each ballot and a column for each node, so a reader sees which promise or
 // vote let the second value in. page.html draws it.
 
-// A slotTable shows what each acceptor did in each ballot of a slot, as the playground does.
+// A slotTable shows what each acceptor did in each ballot of a slot.
 type slotTable struct {
 	Number   paxos.Slot
 	Majority int
@@ -33,7 +33,7 @@ type round struct {
 type cell struct {
 	Promised, Voted, Refused bool
 	Reported                 string // the vote that came with the promise, if any
-	Uncounted                bool   // it has voted with a disk that has no vote
+	Uncounted                bool   // it has voted, but its disk is not among the slot's voters
 }
 
 // maxRounds is the number of ballots for which there is room beside the drawing.
@@ -47,6 +47,7 @@ func tableOf(run *ballots.Run, nodes []paxos.Address) *slotTable {
 	slot := run.Conflict.Slot
 	t := &slotTable{Number: slot, Majority: run.Majority(slot), Nodes: nodes}
 	rounds := run.Rounds(slot)
+	// The rivals are the values that compete for the slot. Each gets a label that tells them apart.
 	rivals := narrate.Rivals(slices.Clone(run.Decided(slot)))
 	for _, r := range rounds {
 		rivals = append(rivals, r.Value)

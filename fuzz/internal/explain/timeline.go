@@ -43,9 +43,9 @@ func (t *timeline) follow(e *trace.Event) {
 	if l := e.State.Leader; l != nil && l.Active {
 		ballot = l.BallotNum
 	}
-	changes := ballot != t.leading[e.Node].ballot && (e.IsStep() || e.Action == trace.Crash)
-	t.advance(e, changes && ballot != paxos.NullBallot)
-	if changes {
+	termChanges := ballot != t.leading[e.Node].ballot && (e.IsStep() || e.Action == trace.Crash)
+	t.advance(e, termChanges && ballot != paxos.NullBallot)
+	if termChanges {
 		t.lead(e, ballot)
 	}
 
@@ -54,8 +54,8 @@ func (t *timeline) follow(e *trace.Event) {
 	}
 }
 
-// advance passes the history up to an event. Many events have the same time, so it also looks for
-// what the event has added to the history.
+// advance moves t.position past the events of the history that precede e or record it. Many events
+// have the same time, so the time alone cannot tell.
 func (t *timeline) advance(e *trace.Event, isElection bool) {
 	for t.position < len(t.history) && t.history[t.position].Time < e.Time {
 		t.position++
@@ -90,7 +90,8 @@ func isRecordedBy(e *trace.Event, h *linear.Event) bool {
 	return e.Action == trace.Crash && h.Note == linear.NoteCrash
 }
 
-// lead ends the node's term, and begins one in the ballot unless that is the NullBallot.
+// lead ends the current term of e's node, and begins one in the ballot unless that is the
+// NullBallot.
 func (t *timeline) lead(e *trace.Event, ballot paxos.Ballot) {
 	at := t.nextMoment()
 	if was := t.leading[e.Node]; was.ballot != paxos.NullBallot {
@@ -106,7 +107,8 @@ func (t *timeline) lead(e *trace.Event, ballot paxos.Ballot) {
 	}
 }
 
-// noteDecision adds a bar for the slot's next value, which this event has decided.
+// noteDecision adds a bar for the slot's next value, which this event has decided. The rivals are
+// all values that were decided for the slot.
 func (t *timeline) noteDecision(e *trace.Event, slot paxos.Slot) {
 	if t.decided == nil {
 		t.decided = map[paxos.Slot][]figure.Bar{}
