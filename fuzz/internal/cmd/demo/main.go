@@ -24,7 +24,7 @@ func main() {
 	outcome, files, err := demo.Run(os.Stdout, demo.Simulation(*seed), *dir)
 	var smallFailure string
 	if err == nil {
-		fmt.Print(predicate.Unevaluated("spec"))
+		fmt.Print(predicate.Unevaluated("spec")) // names a user's TLA+ properties that went unchecked
 		smallFailure, err = demo.DrawSmall(os.Stdout, *dir)
 	}
 	if err != nil {

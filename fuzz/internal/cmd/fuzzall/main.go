@@ -30,8 +30,8 @@ var protocolTargets = []string{
 	"FuzzSchedule", "FuzzKV", "FuzzFive", "FuzzThirty", "FuzzRestart", "FuzzJoin", "FuzzRoles",
 }
 
-// unguidedTarget discards its coverage. It needs no instrumentation, and so starts from the
-// packages that any other build has compiled.
+// unguidedTarget does not use coverage to choose its inputs. It needs no instrumentation, and so
+// reuses the packages that an ordinary build has compiled.
 const unguidedTarget = "FuzzSchedule"
 
 var errFailed = errors.New("failed")
@@ -115,8 +115,8 @@ func findTargets(module fs.FS, selected *regexp.Regexp) (targets []target, err e
 		case err != nil || file == ".":
 			return err
 		case entry.IsDir():
-			_, noModule := fs.Stat(module, path.Join(file, "go.mod"))
-			if name := entry.Name(); noModule == nil || name == "testdata" || strings.ContainsAny(name[:1], "._") {
+			_, goModErr := fs.Stat(module, path.Join(file, "go.mod"))
+			if name := entry.Name(); goModErr == nil || name == "testdata" || strings.ContainsAny(name[:1], "._") {
 				return fs.SkipDir
 			}
 		case strings.HasSuffix(file, "_test.go") && entry.Name()[0] != '.':

@@ -5,7 +5,8 @@
 // It is the search of 'check search --refine=false', without the rest of that program, which takes
 // long to compile after an edit of the protocol.
 //
-// It exits with code 1 if it finds harm or a broken rule, and 2 after an error.
+// It exits with code 1 if it finds harm or a broken rule, which is a property that only today's
+// design needs, and 2 after an error.
 package main
 
 import (
@@ -36,7 +37,7 @@ func main() {
 	drop := flag.String("drop", "", "`rules` that the design gives up on purpose, separated by commas")
 	flag.Parse()
 	o.Dropped = strings.Fields(strings.ReplaceAll(*drop, ",", " "))
-	fmt.Fprint(os.Stderr, predicate.Unevaluated("spec"))
+	fmt.Fprint(os.Stderr, predicate.Unevaluated("spec")) // names a user's unchecked TLA+ properties
 
 	var failed bool
 	var err error
@@ -65,7 +66,7 @@ func main() {
 }
 
 func try(ctx context.Context, o search.Options) (failed bool, err error) {
-	var nextLine time.Duration
+	var nextLine time.Duration // the CPU time at which the next line of progress is due
 	o.Progress = func(r search.Result) {
 		if r.CPU >= nextLine {
 			fmt.Fprintf(os.Stderr, "searching for harm: %.0f s of CPU so far\n", r.CPU.Seconds())
@@ -77,6 +78,7 @@ func try(ctx context.Context, o search.Options) (failed bool, err error) {
 		return false, err
 	}
 	if r.Failure == nil {
+		// There is no harm, but a run may still have broken a rule.
 		report, failure, err := triage.WithoutHarm(ctx, o, r)
 		fmt.Print(report)
 		if failure == nil {
