@@ -29,9 +29,9 @@ type codec struct {
 	reading  bool                        // the direction: decoding if set, and otherwise encoding
 	err      error                       // the first error; it ends reading
 	scratch  State                       // buffer for decoded state changes; it has every role
-	to       []paxos.Address             // buffer for the receivers of message
+	to       []paxos.Address             // buffer for the receivers of a sent message
 	message  Message                     // buffer for a sent message
-	proposed paxos.Proposal              // buffer for the proposal method
+	proposed paxos.Proposal              // buffer for the proposal that is being coded
 	decided  paxos.Slots[paxos.Proposal] // proposals that a Replica learned in the last event
 }
 
@@ -247,12 +247,12 @@ func nullList[E any, L ~[]E](c *codec, name string, l *L, element func(*codec, *
 	if c.null(*l == nil) {
 		return
 	}
-	plain := []E(*l)
+	items := []E(*l)
 	if c.reading {
-		plain = []E{}
+		items = []E{}
 	}
-	list(c, &plain, element)
-	*l = plain
+	list(c, &items, element)
+	*l = items
 }
 
 // null reports whether the value is null. When encoding, it writes null if isNull is set.
@@ -355,17 +355,17 @@ var expectedAddress = fmt.Sprintf("a node ID from \"N1\" to \"N%d\"", paxos.MaxA
 
 // addresses codes a set as an ascending list.
 func (c *codec) addresses(set *paxos.Addresses) {
-	left := *set
+	remaining := *set
 	if c.reading {
 		*set = 0
 	}
 	c.delim('[')
-	for c.more(']', left != 0) {
-		at, a := c.at, paxos.Address(bits.TrailingZeros64(uint64(left)))
+	for c.more(']', remaining != 0) {
+		at, a := c.at, paxos.Address(bits.TrailingZeros64(uint64(remaining)))
 		c.address(&a)
 		c.expectAt(at, *set>>a == 0, "node IDs in ascending order")
 		*set = set.With(a)
-		left &= left - 1
+		remaining &= remaining - 1
 	}
 	c.delim(']')
 }
@@ -395,7 +395,7 @@ func (c *codec) text(s *string) {
 		c.line = append(c.line, '"')
 	case utf8.ValidString(*s):
 		c.line = append(c.line, quoted(*s)...)
-	case !c.header.Before(2):
+	case !c.header.Before(2): // since version 2 of the format
 		c.line = appendBytes(c.line, *s)
 	default:
 		c.setError(fmt.Errorf("string is not valid UTF-8 near %q", (*s)[max(0, i-20):min(len(*s), i+20)]))

@@ -18,7 +18,7 @@ type Cuts struct {
 // Step processes the next event. The error names a message that crossed a cut link.
 func (c *Cuts) Step(e *Event) error {
 	switch {
-	case c == nil:
+	case c == nil: // nothing is checked
 	case e.Change.Cut != nil:
 		*c = Cuts{}
 		for _, l := range *e.Change.Cut {
@@ -27,7 +27,8 @@ func (c *Cuts) Step(e *Event) error {
 	case e.Message != nil && e.Message.From != e.Node && c.blocked[e.Node].Has(e.Message.From):
 		return fmt.Errorf("message %d crossed a cut link: %v", e.Message.ID, e.Message.Envelope)
 	case e.original.From == e.original.To:
-		// The link is unknown: the event has no original message, or is about a copy for a learner.
+		// e.original is the event's message as it was sent. Here it names no link: the event has no
+		// message, or one that a node sent to itself, of which a learner may get a copy.
 	case e.Action == Lose && e.Text == CutOff && !c.blocked[e.original.To].Has(e.original.From):
 		return fmt.Errorf("message %d was lost to a partition, but its link is not cut: %v", e.ID, e.original)
 	}

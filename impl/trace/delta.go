@@ -12,8 +12,10 @@ import (
 // Unchanged fields are absent from the line. To "code" is to encode or to decode, whichever the
 // codec is doing; see codec.go. Each function codes the difference between prev, the state before
 // the step, and next, the state after it. In both directions, it then updates prev to next. Its
-// parameter all is set for a role that has just started, whose fields are all present. Decoding
-// rejects a difference that encoding would not have written.
+// parameter isNew is set for a role that has just started, whose fields are all present. A bare
+// false in a call marks a field or object that may always be absent. header.Before(n) is true for a
+// trace older than version n of the format. Decoding rejects a difference that encoding would not
+// have written.
 //
 // States share unchanged tables, and even the memory of tables that grew, so a state must never be
 // modified.
@@ -69,9 +71,9 @@ func (s *State) stopRole(role string) {
 // stoppedRoles codes the list of roles that stopped.
 func (c *codec) stoppedRoles(prev, next *State) (stopped [len(roleNames)]bool) {
 	var list []string
-	ran, running := prev.running(), next.running()
+	wasRunning, running := prev.running(), next.running()
 	for i, role := range roleNames {
-		if !c.reading && ran[i] && !running[i] {
+		if !c.reading && wasRunning[i] && !running[i] {
 			list = append(list, role)
 		}
 	}
@@ -79,7 +81,7 @@ func (c *codec) stoppedRoles(prev, next *State) (stopped [len(roleNames)]bool) {
 	optionalList(c, "stopped", &list, (*codec).text)
 	for _, role := range list {
 		i := slices.Index(roleNames[:], role)
-		if c.expectAt(at, i > last && ran[i], "previously running roles, in order"); i > last {
+		if c.expectAt(at, i > last && wasRunning[i], "previously running roles, in order"); i > last {
 			stopped[i], last = true, i
 			prev.stopRole(role)
 		}
@@ -88,7 +90,7 @@ func (c *codec) stoppedRoles(prev, next *State) (stopped [len(roleNames)]bool) {
 }
 
 // role codes the changes of a role, unless the node does not have it.
-func role[R any](c *codec, name string, prev **R, next *R, fields func(c *codec, prev, next *R, all bool)) {
+func role[R any](c *codec, name string, prev **R, next *R, fields func(c *codec, prev, next *R, isNew bool)) {
 	if next == nil {
 		return
 	}
@@ -107,27 +109,28 @@ func role[R any](c *codec, name string, prev **R, next *R, fields func(c *codec,
 	c.finishObject(start, false)
 }
 
-func (c *codec) acceptor(prev, next *paxos.Acceptor, all bool) {
-	changed(c, "ballot_num", all, &prev.BallotNum, &next.BallotNum, (*codec).ballot)
-	changeSlots(c, "accepted", all, &prev.Accepted, next.Accepted, (*codec).vote)
-	changed(c, "first", all, &prev.First, &next.First, integer)
+func (c *codec) acceptor(prev, next *paxos.Acceptor, isNew bool) {
+	changed(c, "ballot_num", isNew, &prev.BallotNum, &next.BallotNum, (*codec).ballot)
+	changeSlots(c, "accepted", isNew, &prev.Accepted, next.Accepted, (*codec).vote)
+	changed(c, "first", isNew, &prev.First, &next.First, integer)
 	if !c.header.Before(6) {
-		changed(c, "decided", all, &prev.Decided, &next.Decided, integer)
+		changed(c, "decided", isNew, &prev.Decided, &next.Decided, integer)
 	}
 }
 
-func (c *codec) replica(prev, next *paxos.Replica, all bool) {
-	changed(c, "slot", all, &prev.Slot, &next.Slot, integer)
-	changed(c, "next_slot", all, &prev.NextSlot, &next.NextSlot, integer)
-	changeSlots(c, "proposals", all, &prev.Proposals, next.Proposals, (*codec).proposal)
-	c.decided = changeSlots(c, "decisions", all, &prev.Decisions, next.Decisions, (*codec).proposal)
-	changed(c, "first", all, &prev.First, &next.First, integer)
-	changeList(c, "sessions", all, &prev.Sessions, next.Sessions, clientOf, cmp.Compare, (*codec).session, integer)
+func (c *codec) replica(prev, next *paxos.Replica, isNew bool) {
+	changed(c, "slot", isNew, &prev.Slot, &next.Slot, integer)
+	changed(c, "next_slot", isNew, &prev.NextSlot, &next.NextSlot, integer)
+	changeSlots(c, "proposals", isNew, &prev.Proposals, next.Proposals, (*codec).proposal)
+	c.decided = changeSlots(c, "decisions", isNew, &prev.Decisions, next.Decisions, (*codec).proposal)
+	changed(c, "first", isNew, &prev.First, &next.First, integer)
+	changeList(c, "sessions", isNew, &prev.Sessions, next.Sessions, clientOf, cmp.Compare, (*codec).session, integer)
+	// Old versions of the format omit the members that have no disk yet.
 	voters := c.dropPendingMembers(prev.Voters)
-	changeList(c, "voters", all, &voters, c.dropPendingMembers(next.Voters), voterKeyOf, voterKey.compare,
+	changeList(c, "voters", isNew, &voters, c.dropPendingMembers(next.Voters), voterKeyOf, voterKey.compare,
 		(*codec).voter, (*codec).voterKey)
 	prev.Voters = c.addPendingMembers(voters)
-	changed(c, "leader", all, &prev.Leader, &next.Leader, (*codec).address)
+	changed(c, "leader", isNew, &prev.Leader, &next.Leader, (*codec).address)
 	if !c.header.Before(6) { // a new Replica has no read, so these fields are absent
 		changed(c, "reading", false, &prev.Reading, &next.Reading, integer)
 		changeList(c, "told", false, &prev.Told, next.Told, senderOf, cmp.Compare,
@@ -135,25 +138,25 @@ func (c *codec) replica(prev, next *paxos.Replica, all bool) {
 	}
 }
 
-func (c *codec) leader(prev, next *paxos.Leader, all bool) {
-	changed(c, "ballot_num", all, &prev.BallotNum, &next.BallotNum, (*codec).ballot)
-	changed(c, "active", all, &prev.Active, &next.Active, (*codec).boolean)
-	changeSlots(c, "proposals", all, &prev.Proposals, next.Proposals, (*codec).proposal)
+func (c *codec) leader(prev, next *paxos.Leader, isNew bool) {
+	changed(c, "ballot_num", isNew, &prev.BallotNum, &next.BallotNum, (*codec).ballot)
+	changed(c, "active", isNew, &prev.Active, &next.Active, (*codec).boolean)
+	changeSlots(c, "proposals", isNew, &prev.Proposals, next.Proposals, (*codec).proposal)
 }
 
-func (c *codec) scout(prev, next *paxos.Scout, all bool) {
-	changed(c, "ballot_num", all, &prev.BallotNum, &next.BallotNum, (*codec).ballot)
-	changed(c, "promised", all, &prev.Promised, &next.Promised, (*codec).addresses)
-	changeSlots(c, "accepted_proposals", all, &prev.AcceptedProposals, next.AcceptedProposals, (*codec).vote)
+func (c *codec) scout(prev, next *paxos.Scout, isNew bool) {
+	changed(c, "ballot_num", isNew, &prev.BallotNum, &next.BallotNum, (*codec).ballot)
+	changed(c, "promised", isNew, &prev.Promised, &next.Promised, (*codec).addresses)
+	changeSlots(c, "accepted_proposals", isNew, &prev.AcceptedProposals, next.AcceptedProposals, (*codec).vote)
 }
 
-func (c *codec) bootstrap(prev, next *paxos.Bootstrap, all bool) {
-	changed(c, "peer", all, &prev.Peer, &next.Peer, (*codec).address)
-	changeSlots(c, "decisions", all, &prev.Decisions, next.Decisions, (*codec).proposal)
+func (c *codec) bootstrap(prev, next *paxos.Bootstrap, isNew bool) {
+	changed(c, "peer", isNew, &prev.Peer, &next.Peer, (*codec).address)
+	changeSlots(c, "decisions", isNew, &prev.Decisions, next.Decisions, (*codec).proposal)
 }
 
-func (c *codec) seed(prev, next *paxos.Seed, all bool) {
-	changeList(c, "disks", all, &prev.Disks, next.Disks, addressOf, cmp.Compare, (*codec).voter, (*codec).address)
+func (c *codec) seed(prev, next *paxos.Seed, isNew bool) {
+	changeList(c, "disks", isNew, &prev.Disks, next.Disks, addressOf, cmp.Compare, (*codec).voter, (*codec).address)
 }
 
 // commanders codes Commanders by value. A Commander changes in place, so prev holds copies, and
@@ -193,21 +196,21 @@ func (c *codec) commander(m *commanderState) {
 
 func (c *codec) requester(q *Requester) { c.command((*Command)(q)) }
 
-// changed codes a field if it has changed, or if all is set.
-func changed[T comparable](c *codec, name string, all bool, prev, next *T, code func(*codec, *T)) {
-	if c.field(name, *prev != *next, all) {
+// changed codes a field if it has changed, or if isNew is set.
+func changed[T comparable](c *codec, name string, isNew bool, prev, next *T, code func(*codec, *T)) {
+	if c.field(name, *prev != *next, isNew) {
 		at := c.at
 		code(c, next)
-		c.expectAt(at, all || *prev != *next, "a changed value")
+		c.expectAt(at, isNew || *prev != *next, "a changed value")
 		*prev = *next
 	}
 }
 
-// changeSlots codes the changes of a table by slot: the ranges of removed slots, with both ends
-// included, and the slots with new values, which it returns.
-func changeSlots[T comparable](c *codec, name string, all bool, prev *paxos.Slots[T], next paxos.Slots[T],
+// changeSlots codes the changes of a table by slot: drop, the ranges of removed slots with both
+// ends included, and put, the slots with new values. It returns put.
+func changeSlots[T comparable](c *codec, name string, isNew bool, prev *paxos.Slots[T], next paxos.Slots[T],
 	value func(*codec, *T)) (put paxos.Slots[T]) {
-	start, present := c.beginObject(name, all)
+	start, present := c.beginObject(name, isNew)
 	if !present {
 		return put
 	}
@@ -227,7 +230,7 @@ func changeSlots[T comparable](c *codec, name string, all bool, prev *paxos.Slot
 		c.expectAt(at, minimal, "only changed slots, in minimal ranges")
 	}
 	*prev = next
-	c.finishObject(start, all)
+	c.finishObject(start, isNew)
 	return put
 }
 
@@ -263,15 +266,15 @@ func diffSlots[T comparable](prev, next paxos.Slots[T]) (drop [][2]paxos.Slot, p
 
 // droppedRanges returns the ranges of slots that are in prev but not in next.
 func droppedRanges[T any](prev, next paxos.Slots[T]) (ranges [][2]paxos.Slot) {
-	open := false
+	inRange := false
 	for slot := range prev.All() {
 		switch {
 		case next.Has(slot):
-			open = false
-		case open:
+			inRange = false
+		case inRange:
 			ranges[len(ranges)-1][1] = slot
 		default:
-			ranges, open = append(ranges, [2]paxos.Slot{slot, slot}), true
+			ranges, inRange = append(ranges, [2]paxos.Slot{slot, slot}), true
 		}
 	}
 	return ranges
@@ -310,9 +313,9 @@ func withoutRanges[T any](table paxos.Slots[T], ranges [][2]paxos.Slot) (kept pa
 
 // changeList codes the changes of a list that is ordered by keys: the keys of removed entries, and
 // the new or changed entries.
-func changeList[K, E comparable, L ~[]E](c *codec, name string, all bool, prev *L, next L, key func(E) K,
-	compare func(a, b K) int, entry func(*codec, *E), keyOf func(*codec, *K)) {
-	start, present := c.beginObject(name, all)
+func changeList[K, E comparable, L ~[]E](c *codec, name string, isNew bool, prev *L, next L, key func(E) K,
+	compare func(a, b K) int, codeEntry func(*codec, *E), codeKey func(*codec, *K)) {
+	start, present := c.beginObject(name, isNew)
 	if !present {
 		return
 	}
@@ -322,14 +325,14 @@ func changeList[K, E comparable, L ~[]E](c *codec, name string, all bool, prev *
 		drop, put = diffList(*prev, next, key, compare)
 	}
 	at := c.at
-	optionalList(c, "drop", &drop, keyOf)
-	optionalList(c, "put", &put, entry)
+	optionalList(c, "drop", &drop, codeKey)
+	optionalList(c, "put", &put, codeEntry)
 	if len(drop)+len(put) > 0 {
 		updated, minimal := applyList(*prev, drop, put, key, compare)
 		c.expectAt(at, minimal, "only removed, added or changed entries, in order")
 		*prev = updated
 	}
-	c.finishObject(start, all)
+	c.finishObject(start, isNew)
 }
 
 // diffList finds the changes between two lists, in one pass.
@@ -338,11 +341,11 @@ func diffList[K, E comparable, L ~[]E](prev, next L, key func(E) K, compare func
 		for len(prev) > 0 && compare(key(prev[0]), key(e)) < 0 {
 			drop, prev = append(drop, key(prev[0])), prev[1:]
 		}
-		old := len(prev) > 0 && key(prev[0]) == key(e)
-		if !old || prev[0] != e {
+		existed := len(prev) > 0 && key(prev[0]) == key(e)
+		if !existed || prev[0] != e {
 			put = append(put, e)
 		}
-		if old {
+		if existed {
 			prev = prev[1:]
 		}
 	}

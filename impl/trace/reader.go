@@ -16,9 +16,9 @@ import (
 )
 
 // A Reader reads a trace, one event at a time, and rejects one that no run can produce. The codec
-// checks the syntax of each line. This file checks that the event can come next: its cause fits its
-// action, its node is running, and its message is in flight. Whether the protocol behaved correctly
-// is left to [Validate].
+// (codec.go) checks the syntax of each line. This file checks that the event can come next: its
+// cause fits its action, its node is running, and its message is in flight. Whether the protocol
+// behaved correctly is left to [Validate].
 //
 // A Reader's memory is bounded by MaxLine, the nodes' states and the messages in flight.
 type Reader struct {
@@ -42,7 +42,7 @@ const (
 	versionWithDisksInVotes = 4 // A Promise or Accepted names its sender's disk.
 )
 
-// nodeState is a Life with the fields that only a Reader needs.
+// nodeState says whether a node is running (Life), and on which disk it started last.
 type nodeState struct {
 	Life
 	disk paxos.DiskID
@@ -65,21 +65,21 @@ func Open(path string) (*Reader, error) {
 
 // Read reads the header of a trace. Errors are prefixed with name.
 func Read(r io.Reader, name string) (*Reader, error) {
-	t := &Reader{name: name, r: bufio.NewReaderSize(r, 1<<16), nodes: map[paxos.Address]*nodeState{}}
-	data, err := t.readLine()
+	reader := &Reader{name: name, r: bufio.NewReaderSize(r, 1<<16), nodes: map[paxos.Address]*nodeState{}}
+	data, err := reader.readLine()
 	if err == io.EOF {
-		return nil, t.Errorf("trace is empty")
+		return nil, reader.Errorf("trace is empty")
 	}
 	if err != nil {
 		return nil, err
 	}
-	if err := t.readHeader(data); err != nil {
+	if err := reader.readHeader(data); err != nil {
 		return nil, err
 	}
-	for _, a := range t.codec.header.Nodes {
-		t.nodes[a] = &nodeState{}
+	for _, a := range reader.codec.header.Nodes {
+		reader.nodes[a] = &nodeState{}
 	}
-	return t, nil
+	return reader, nil
 }
 
 // Close closes the file that Open opened.
@@ -329,7 +329,8 @@ func checkFields(e *Event) error {
 	return nil
 }
 
-// checkChange checks the reason of a Lose, and the Change of a Fault.
+// checkChange checks the reason of a Lose, and the Change of a Fault: the links that it cuts, or
+// how it slows a node or its clock.
 func (h *Header) checkChange(e *Event) error {
 	cutsLinks := e.Change.Cut != nil
 	cutsAndChangesSpeed := cutsLinks && e.Change.SlowUntil+time.Duration(e.Change.Rate) > 0
@@ -402,6 +403,7 @@ func (r *Reader) checkMessages(e *Event) (err error) {
 	if e.Action == End {
 		return r.checkEnd(e)
 	}
+	// e.original becomes the message as it was sent.
 	if e.original, err = r.messages.Fate(e); err != nil {
 		return err
 	}
@@ -420,7 +422,7 @@ func (r *Reader) checkDelivered(e *Event) error {
 		return nil
 	}
 	if r.codec.header.IsCopied(&e.original) {
-		e.original.To = e.Node // A learner's copy differs from the original in its recipient.
+		e.original.To = e.Node // A learner gets copies of what a leader sends to itself.
 	}
 	if e.Message.To != e.Node {
 		return fmt.Errorf("%v receives a message addressed to %v", e.Node, e.Message.To)
@@ -470,7 +472,7 @@ func setDisk(e *paxos.Envelope, disk paxos.DiskID) {
 }
 
 // diskOf returns the disk in a Promise or Accepted, and whether m is one of them.
-func diskOf(m paxos.Message) (disk paxos.DiskID, votes bool) {
+func diskOf(m paxos.Message) (disk paxos.DiskID, isVote bool) {
 	switch m := m.(type) {
 	case paxos.Promise:
 		return m.Disk, true

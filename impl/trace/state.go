@@ -48,7 +48,7 @@ func Of(node *paxos.Node) (s State) {
 	return s
 }
 
-// A stateView holds the buffers for the parts of a State that do not belong to the node.
+// A stateView builds the State of a node, and keeps its buffers from step to step.
 type stateView struct {
 	requesters []Requester
 	others     roleCache
@@ -162,23 +162,23 @@ func (d Difference) String() string {
 // fields that only found has.
 func Diff(want, found State) []Difference {
 	var list []Difference
-	wanted, others := want.fields(), found.fields()
-	left := make(map[string]any, len(others))
-	for _, f := range others {
-		left[f.name] = f.value
+	wantFields, foundFields := want.fields(), found.fields()
+	unmatched := make(map[string]any, len(foundFields))
+	for _, f := range foundFields {
+		unmatched[f.name] = f.value
 	}
-	for _, f := range wanted {
-		value, ok := left[f.name]
+	for _, f := range wantFields {
+		value, ok := unmatched[f.name]
 		switch {
 		case !ok:
 			list = append(list, Difference{f.name, fmt.Sprint(f.value), "none"})
 		case f.value != value:
 			list = append(list, Difference{f.name, fmt.Sprint(f.value), fmt.Sprint(value)})
 		}
-		delete(left, f.name)
+		delete(unmatched, f.name)
 	}
-	for _, f := range others {
-		if value, ok := left[f.name]; ok {
+	for _, f := range foundFields {
+		if value, ok := unmatched[f.name]; ok {
 			list = append(list, Difference{f.name, "none", fmt.Sprint(value)})
 		}
 	}
@@ -212,7 +212,7 @@ func addVoters(l *fields, name string, voters paxos.Voters) {
 	}
 }
 
-// fields lists all values of the state. Different values of a type have different texts.
+// fields lists all values of the state, each under its name in a trace.
 func (s State) fields() (l fields) {
 	if a := s.Acceptor; a != nil {
 		l.add("acceptor.ballot_num", a.BallotNum)
@@ -283,7 +283,7 @@ func DiffDurable(want, found *paxos.Durable) []Difference {
 	compare("disk", want.Disk == found.Disk, want.Disk, found.Disk)
 	compare("scouted", want.Scouted == found.Scouted, want.Scouted, found.Scouted)
 	compare("slot", want.Slot == found.Slot, want.Slot, found.Slot)
-	compare("retained", want.Retained || !found.Retained, want.Retained, found.Retained) // storage may drop it
+	compare("retained", want.Retained || !found.Retained, want.Retained, found.Retained) // storage may clear this flag
 	compare("state.machine", w.Machine == f.Machine, w.Machine, f.Machine)
 	compare("state.sessions", slices.Equal(w.Sessions, f.Sessions), w.Sessions, f.Sessions)
 	compare("state.voters", slices.Equal(w.Voters, f.Voters), w.Voters, f.Voters)
@@ -345,8 +345,8 @@ func (s *State) MarshalJSON() ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	field, whole := bytes.CutPrefix(bytes.TrimSpace(line), []byte(`{"state":`))
-	if !whole {
+	field, hasRoles := bytes.CutPrefix(bytes.TrimSpace(line), []byte(`{"state":`))
+	if !hasRoles {
 		return []byte("{}"), nil // the state has no roles
 	}
 	return bytes.Clone(field[:len(field)-1]), nil

@@ -4,7 +4,8 @@
 // because the protocol's own test of a quorum may have a bug.
 //
 // It checks two rules. Agreement says that a slot decides only one value. PromisesNeverFall says
-// that no disk votes in a ballot below one that it has promised.
+// that no disk votes in a ballot below one that it has promised. Votes belong to disks, because a
+// node that loses its disk returns with a new one.
 //
 // Scenarios, the playground and the reports of simulated runs all use it, so they agree on the step
 // in which a slot is decided twice.
@@ -44,7 +45,8 @@ type promise struct {
 
 // A Record holds the promises and votes of a run. The zero value is ready for use.
 type Record struct {
-	// Voters are those of the node that has executed most. The caller keeps them current.
+	// Voters says which disks may vote in which slots, as the node that has executed most knows it.
+	// The caller keeps them current.
 	Voters paxos.Voters
 
 	promised map[paxos.Ballot]map[paxos.Address]promise // the promises that each ballot has got
@@ -152,11 +154,11 @@ func (c *Record) Add(s Step) []Breach {
 				r.Refused = r.Refused.With(s.Node)
 			}
 		case paxos.Decision:
-			if _, hasCounted := s.Received.(paxos.Accepted); hasCounted && s.Leader != nil {
+			if _, gotAccepted := s.Received.(paxos.Accepted); gotAccepted && s.Leader != nil {
 				won := paxos.Accept{Slot: message.Slot, BallotNum: s.Leader.BallotNum, Proposal: message.Proposal}
 				c.roundOf(won).Announced = true
 			}
-			c.decide(message.Slot, message.Proposal, true)
+			c.decide(message.Slot, message.Proposal, true) // announced
 		}
 	}
 	return c.breaches
@@ -178,7 +180,7 @@ func (c *Record) recordPromise(s Step, first paxos.Slot, p paxos.Promise) {
 	}
 }
 
-// recordVote counts the vote that an Accept asks for, if the node now holds it. What it responds
+// recordVote counts the vote that an Accept asks for, if the node now holds it. The node's response
 // does not matter.
 func (c *Record) recordVote(s Step, accept paxos.Accept) {
 	if s.Acceptor == nil {
@@ -197,7 +199,7 @@ func (c *Record) recordVote(s Step, accept paxos.Accept) {
 	}
 	if !r.Chosen && r.Counted.Len() >= c.Majority(accept.Slot) {
 		r.Chosen = true
-		c.decide(accept.Slot, accept.Proposal, false)
+		c.decide(accept.Slot, accept.Proposal, false) // chosen, but not announced
 	}
 	if promised := c.highest[s.Disk]; isNew && accept.BallotNum.Less(promised) {
 		text := fmt.Sprintf("%v breaks its promise: it promised %v, and votes in %v", s.Node, promised, accept.BallotNum)

@@ -30,7 +30,7 @@ func (r *Run) Follow(e *trace.Event) []paxos.Slot {
 	if !e.IsStep() {
 		return nil
 	}
-	if e.Durable != nil {
+	if e.Durable != nil { // the node starts
 		r.disks[e.Node] = e.Durable.Disk
 	}
 	if replica := e.State.Replica; replica != nil && replica.Slot > r.reached {
