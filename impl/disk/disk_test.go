@@ -120,7 +120,7 @@ func TestNoZerosAheadOfLargeWrites(t *testing.T) {
 		for _, size := range []int{64 << 10, 100} {
 			_, err := f.Write(make([]byte, size))
 			require.NoError(t, err)
-			if f.size > room/2 {
+			if f.size > maxRoom/2 {
 				require.Equal(t, f.size, f.ready)
 			}
 		}

@@ -14,14 +14,15 @@ import (
 // head-N, which says that segment N exists. Close renames it to closed-N-SIZE; see tail.go. Earlier
 // releases may ignore the head, so N may be lower than the newest segment.
 //
-// Invariant: a directory has a head before it has a segment with flagHasHead. From then on the head
-// is only renamed, and a crash leaves a renamed file at least one of its names. So an interrupted
-// copy of a closed log is refused, whatever the order of its files: either it lacks the head, or
-// the head says what else it lacks.
+// Invariant: a directory has a head before it has a segment whose first record says so, by
+// flagHasHead. From then on the head is only renamed, and a crash leaves a renamed file at least
+// one of its names. So an interrupted copy of a closed log is refused, whatever the order of its
+// files: either it lacks the head, or the head says what else it lacks.
 
 func headName(number uint64) string { return headPrefix + strconv.FormatUint(number, 10) }
 
-// checkHead returns an error if a segment that existed is missing.
+// checkHead returns an error if a segment that existed is missing. l.head and l.closedAt come from
+// the names of heads, and l.number is the newest segment that was found.
 func (l *Log) checkHead() error {
 	// The head moves only after its segment is durable, so a crash can leave it behind but never
 	// ahead.
@@ -37,12 +38,13 @@ var errNoHead = errors.New("the file head-N or closed-N-SIZE is missing, as in a
 // ensureHead creates the head head-0, which names no segment, unless the directory has a head.
 func (l *Log) ensureHead() error {
 	l.hasHead = true
-	// A start that has left head-0 behind may have failed before that name was durable.
+	// An existing head-0 is created again: the start that left it may have failed before that name
+	// was durable.
 	if l.headFile != "" && l.headFile != headName(0) {
 		return nil
 	}
 
-	l.headFile = headName(0) + unfinished
+	l.headFile = headName(0) + unfinished // a temporary name
 	f, err := l.files.Create(l.headFile)
 	if err != nil {
 		return err

@@ -30,13 +30,13 @@ func checksum(b []byte) uint32 { return crc32.Checksum(b, castagnoli) }
 // headerChecksum returns the checksum of a header's first 8 bytes. It includes the record's
 // position and the checksum of the segment's first record, so the header is valid in one place
 // only.
-func headerChecksum(header []byte, first uint32, at int) uint32 {
-	return checksum(header[:8]) ^ first ^ uint32(at)
+func headerChecksum(header []byte, firstSum uint32, at int) uint32 {
+	return checksum(header[:8]) ^ firstSum ^ uint32(at)
 }
 
 // seal completes a record for position at: it fills in the header, and adds the end mark and
 // padding. The argument has room for the header, and then the content.
-func seal(record []byte, first uint32, at int) ([]byte, error) {
+func seal(record []byte, firstSum uint32, at int) ([]byte, error) {
 	content := record[headerSize:]
 	if uint64(len(content)) > math.MaxUint32 {
 		return nil, fmt.Errorf("record of %d bytes exceeds the limit of 4 GiB", len(content))
@@ -44,7 +44,7 @@ func seal(record []byte, first uint32, at int) ([]byte, error) {
 
 	binary.LittleEndian.PutUint32(record, uint32(len(content)))
 	binary.LittleEndian.PutUint32(record[4:], checksum(content))
-	binary.LittleEndian.PutUint32(record[8:], headerChecksum(record, first, at))
+	binary.LittleEndian.PutUint32(record[8:], headerChecksum(record, firstSum, at))
 	record = append(record, endMark)
 	return append(record, make([]byte, aligned(len(record))-len(record))...), nil
 }
@@ -54,7 +54,7 @@ func checksumOf(record []byte) uint32 { return binary.LittleEndian.Uint32(record
 
 func aligned(n int) int { return (n + alignment - 1) &^ (alignment - 1) }
 
-// segment is the bytes of a file, and the checksum of its first record.
+// A segment is a file of records that is being read.
 type segment struct {
 	bytes []byte
 	first uint32
@@ -88,7 +88,7 @@ func (s *segment) record(at int) (content []byte, next int, ok bool) {
 // nextIntact returns the offset of the first intact record after the damaged one at an offset.
 func (s *segment) nextIntact(at int) (next int, ok bool) {
 	next = at + alignment
-	if end, _, known := s.header(at); known {
+	if end, _, hasHeader := s.header(at); hasHeader {
 		next = aligned(end)
 	}
 	for ; next < len(s.bytes); next += alignment {
@@ -106,13 +106,13 @@ func (s *segment) damage(at int) error {
 		return fmt.Errorf("byte %d: corrupt record, synced before the intact one at byte %d", at, next)
 	}
 
-	end, sum, known := s.header(at)
+	end, sum, hasHeader := s.header(at)
 	const smallestRecord = headerSize + 2 // one byte of content, and the end mark
 	unwritten := len(s.bytes)-at < smallestRecord || isZero(s.bytes[at:][:headerSize])
 	switch {
-	case unwritten, known && s.torn(at, end) && !s.hasSuccessor(end):
+	case unwritten, hasHeader && s.torn(at, end) && !s.hasSuccessor(end):
 		return nil
-	case !known:
+	case !hasHeader:
 		return fmt.Errorf("byte %d: invalid record header %x", at, s.bytes[at:][:headerSize])
 	}
 	return fmt.Errorf("byte %d: corrupt record: got checksum %08x, want %08x", at,

@@ -17,8 +17,8 @@ import (
 const (
 	// freeStep is the number of bytes that one step frees.
 	freeStep = 8 << 20
-	// A file of up to freeAtOnce bytes is removed at once, which saves the usual segments of the
-	// log the fsyncs of the steps.
+	// A file of up to freeAtOnce bytes is removed at once, so that an ordinary file of the log does
+	// not cost an fsync for each step.
 	freeAtOnce = 4 * freeStep
 	// A file is freed in steps only if the free space is spareFactor times its size. That leaves
 	// room for the log and for the next snapshot, which may be larger.
@@ -32,7 +32,8 @@ func (d Dir) remove(name string) error {
 	if err != nil || !info.Mode().IsRegular() || info.Size() <= freeAtOnce {
 		return os.Remove(path)
 	}
-	// The caller may be making room. A write to the log that finds none stops the node.
+	// On a nearly full disk, free the space at once: a write to the log that finds no room stops
+	// the node.
 	if free, err := d.FreeSpace(); err != nil || free/spareFactor < uint64(info.Size()) {
 		return os.Remove(path)
 	}

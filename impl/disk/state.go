@@ -46,7 +46,7 @@ type stateFile struct {
 
 func (s *stateFile) name() string { return stateName(s.number) }
 
-// holds reports whether the file has the state of d. Comparing two large texts is cheap if they
+// holds reports whether the file has the snapshot of d. Comparing two large texts is cheap if they
 // share their memory.
 func (s *stateFile) holds(d *paxos.Durable) bool { return s != nil && s.machine == d.State.Machine }
 
@@ -96,13 +96,13 @@ func (l *Log) Keep(write func(io.Writer) error) (machine string) {
 	return w.Keep(write(w))
 }
 
-// Store writes the state machine's snapshot after the slots below slot to a file of its own, unless
-// Keep did. When the log then gets the checkpoint of that slot, the next Sync need not write the
-// text. A text below 1 MiB needs no file.
+// Store writes a snapshot to a file of its own, unless Keep did. The snapshot has the effect of all
+// slots below slot. When the log then gets the checkpoint of that slot, the next Sync need not
+// write the text. A text below 1 MiB needs no file.
 //
 // Store may run in a goroutine of its own. If it fails, the log goes on without the file.
 func (l *Log) Store(slot paxos.Slot, machine string) error {
-	if _, kept := parseReference(machine); !kept {
+	if _, isReference := parseReference(machine); !isReference {
 		if len(machine) < large {
 			return l.whileOpen(l.clean)
 		}
@@ -119,7 +119,8 @@ func (l *Log) storeText(machine string) {
 	w.finish(err, machine)
 }
 
-// setStateSlot notes the slot of a coming checkpoint. If its state has no file, the error says why.
+// setStateSlot notes in which slot's checkpoint a pending file will be used. If writing that file
+// has failed, it forgets the file and returns the error.
 func (l *Log) setStateSlot(slot paxos.Slot, machine string) (err error) {
 	l.states.mutex.Lock()
 	defer l.states.mutex.Unlock()
@@ -209,11 +210,11 @@ func (l *Log) takeStateFile() (found *stateFile) {
 			return true
 		}
 		// A file without a slot, or with a later one, may still get its checkpoint.
-		late := s.slot != 0 && s.slot <= l.durable.Slot
-		if late {
+		isOvertaken := s.slot != 0 && s.slot <= l.durable.Slot
+		if isOvertaken {
 			l.states.obsolete = append(l.states.obsolete, s.name())
 		}
-		return late
+		return isOvertaken
 	})
 	return found
 }

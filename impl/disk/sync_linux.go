@@ -5,7 +5,7 @@ import (
 	"syscall"
 )
 
-// datasync makes the file's content durable. It leaves out its times, which fsync would write too.
+// datasync makes the file's content durable. Unlike fsync, it does not write the file's timestamps.
 func datasync(f *os.File) error {
 	for {
 		if err := syscall.Fdatasync(int(f.Fd())); err != syscall.EINTR {

@@ -52,7 +52,7 @@ func TestSyncReturnsTheErrorOfTheKernel(t *testing.T) {
 	require.NoError(t, os.Symlink(os.DevNull, dir.path("file")))
 	f := must(dir.Create("file"))
 	defer f.Close()
-	for _, size := range []int{1, 1, room} {
+	for _, size := range []int{1, 1, maxRoom} {
 		must(f.Write(make([]byte, size)))
 		require.ErrorIs(t, f.Sync(), syscall.EINVAL)
 	}

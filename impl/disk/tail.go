@@ -50,9 +50,11 @@ func (l *Log) markClosed() error {
 // checkEnd takes the newest segment and the offset at which its intact records end. It returns an
 // error if the segment had more when it was closed, or if the file that would say so is missing.
 func (l *Log) checkEnd(newest *contents, end int) error {
+	// The segment says that the directory had a head, but none was found.
 	if newest.hasHead && l.headFile == "" {
 		return damaged(errNoHead)
 	}
+	// l.closedAt has the N and SIZE from the head's name, and l.number is the newest segment.
 	if l.closedAt.number != l.number || end >= l.closedAt.size {
 		return nil
 	}
