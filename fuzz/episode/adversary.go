@@ -8,24 +8,27 @@ import (
 )
 
 // This file has the episodes of an adversarial plan, which tries to make a bug visible to clients.
+// A plan determines a simulated run, and an episode is one scene of it, such as an election. The
+// player p performs the episodes (see episode.go).
 //
 // A bug that could overturn a decision rarely does, because the nodes soon learn the decision. The
 // adversary keeps a slot contested instead: leaders take turns, most of them are interrupted, and
 // the others do not hear what they decide (see treatment.go). The plan ends with a challenge, in
 // which those nodes try to overturn the decision (see challenge.go).
 //
-// A node is ignorant while the adversary keeps all decisions from it. A message is late if an
-// earlier exchange has left it in flight. p.leader is the node that the episode is about, and need
-// not lead.
+// A node is ignorant while the adversary keeps all decisions from it. An exchange is a period in
+// which only the nodes of p.group receive messages, and p.blocked[k] lists those that get none of
+// kind k. A message is late if an earlier exchange has left it in flight. p.leader is the node that
+// the episode is about, and need not lead.
 
 // adversary is the state of an adversarial plan.
 type adversary struct {
 	// These are drawn once for each run. The first three are probabilities, in percent.
-	hidden    int      // not even the leader learns the result of its attempt
-	pipelined int      // a proposal does not wait for the previous one
-	removals  int      // a proposal removes a member
-	kept      uint16   // the set of kinds of messages that are kept for later episodes
-	changes   []func() // episodes that move the cluster on to later slots
+	hidesResult int      // not even the leader learns the result of its attempt
+	pipelined   int      // a proposal does not wait for the previous one
+	removals    int      // a proposal removes a member
+	kept        uint16   // the kinds of messages, one bit each, that are kept for later episodes
+	changes     []func() // episodes that move the cluster on to later slots
 
 	ignorant paxos.Addresses // the nodes that receive no Decision and no Welcome
 	victim   paxos.Addresses // at most one node, which stays ignorant for several episodes
@@ -37,17 +40,18 @@ type adversary struct {
 
 	decided      map[paxos.Slot]paxos.Proposal // the first Decision that was sent for each slot
 	decidedTwice bool                          // a later Decision has contradicted one of these
-	changed      int                           // how many episodes were taken from changes
+	changesMade  int                           // how many episodes were taken from changes
 	abandoned    int                           // the number of calls that clients have given up
 }
 
 // maxAbandoned keeps a history easy to check: each abandoned call stays open forever.
 const maxAbandoned = 3
 
-// chooseAdversary makes the run adversarial, and replaces its style.
+// chooseAdversary makes the run adversarial, and replaces its style: the percentages of episodes
+// that have late messages and faults, and the list of those faults.
 func (p *player) chooseAdversary() {
 	a := &adversary{
-		hidden: oneOf(p, 0, 50, 100, 100), pipelined: oneOf(p, 0, 0, 20, 50), removals: oneOf(p, 0, 0, 0, 0, 40),
+		hidesResult: oneOf(p, 0, 50, 100, 100), pipelined: oneOf(p, 0, 0, 20, 50), removals: oneOf(p, 0, 0, 0, 0, 40),
 		decided: map[paxos.Slot]paxos.Proposal{},
 	}
 	for _, k := range []kind{propose, prepare, promise, accept, accepted, preempted, welcome, told} {
@@ -79,10 +83,10 @@ func (p *player) playAdversary() {
 	if p.oneIn(3) {
 		a.victim = oneOf(p, 0, paxos.AddressesOf(p.leader), paxos.AddressesOf(oneOf(p, p.nodes...)))
 	}
-	a.ignorant, p.untilFault = a.victim, 0
+	a.ignorant, p.untilFault = a.victim, 0 // no fault is set to strike within the episode
 	switch {
-	case len(a.changes) > 0 && p.oneIn(2+3*a.changed):
-		a.changed++
+	case len(a.changes) > 0 && p.oneIn(2+3*a.changesMade):
+		a.changesMade++
 		p.leader = p.chooseInformed()
 		oneOf(p, a.changes...)()
 	case p.plan.Cluster.Reads && p.oneIn(4):
@@ -110,7 +114,8 @@ func (p *player) maybeFault() {
 }
 
 // beginExchange makes the messages in flight late, and lets only the nodes of the group receive
-// messages. It draws which kinds of late messages arrive.
+// messages. The exchange ends after 100 deliveries and timers. beginExchange also draws which kinds
+// of late messages arrive, and how likely they are to go before fresh ones.
 func (p *player) beginExchange(group paxos.Addresses) {
 	p.markPendingLate()
 	p.links = links{group: group, reorder: p.oneIn(2), stepsLeft: 100}
@@ -122,11 +127,11 @@ func (p *player) beginExchange(group paxos.Addresses) {
 // attempt lets p.leader try to get a command decided. It is most often interrupted.
 func (p *player) attempt() {
 	a, self := p.adversary, paxos.AddressesOf(p.leader)
-	if a.ignorant = a.victim | ^self; p.chance(a.hidden) {
+	if a.ignorant = a.victim | ^self; p.chance(a.hidesResult) {
 		a.ignorant = everyone
 	}
 	if p.oneIn(12) {
-		p.untilFault = 1 + p.random.IntN(12)
+		p.untilFault = 1 + p.random.IntN(12) // a fault strikes after this many deliveries
 	}
 	p.beginExchange(p.chooseQuorum())
 	if !p.oneIn(4) {
@@ -180,7 +185,7 @@ func (p *player) propose() {
 		if p.chance(p.adversary.removals) {
 			p.do(sim.Act{Kind: sim.Remove, Which: uint8(oneOf(p, p.nodes...) - 1), How: uint8(p.leader - 1)})
 		} else {
-			p.call(p.leader, false)
+			p.call(p.leader, false) // a write
 		}
 		p.deliverAll()
 	}
@@ -203,8 +208,8 @@ func (p *player) inform(node paxos.Address) {
 	p.fire(node, paxos.CatchupTimeout)
 }
 
-// requestVote lets a node join and ask for a vote. The request may be left to compete with
-// commands.
+// requestVote lets a node join, and ask to become a voter. Half of the time the Accepts are
+// blocked, so that the request stays undecided and competes with later commands.
 func (p *player) requestVote(node paxos.Address) {
 	p.links = links{group: everyone, stepsLeft: 60}
 	p.blocked[accept] = oneOf(p, 0, everyone)
@@ -231,7 +236,8 @@ func (p *player) sendSnapshot() {
 	}
 }
 
-// replaceDisk gives a node a new disk, and most often a vote for it. The old disk may return later.
+// replaceDisk gives a node a new disk, and most often lets the cluster make that disk a voter. The
+// old disk may return later.
 func (p *player) replaceDisk() {
 	node := oneOf(p, p.chooseRival(), p.chooseRival(), p.leader)
 	if p.hasLostDisk() && p.oneIn(2) {
@@ -265,7 +271,7 @@ func (p *player) restartIdle() {
 	}
 }
 
-// nonvoter returns a node whose disk has never had a vote, or 0.
+// nonvoter returns a node whose disk has never been a voter, or 0.
 func (p *player) nonvoter() paxos.Address {
 	for _, a := range p.nodes {
 		if p.leaderRole(a) == nil {
@@ -280,7 +286,8 @@ func (p *player) chooseRival() paxos.Address {
 	return p.nodes[(int(p.leader)+p.random.IntN(max(1, len(p.nodes)-1)))%len(p.nodes)]
 }
 
-// chooseInformed returns a node that is not the victim and has executed most, if possible a leader.
+// chooseInformed returns a node that is not the victim and has executed the most slots. Among
+// several, it prefers a leader.
 func (p *player) chooseInformed() paxos.Address {
 	best, highest := p.leader, paxos.Slot(0)
 	for _, a := range p.shuffled(p.nodes) {

@@ -7,23 +7,28 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// This file has the last episode of an adversarial plan, the challenge. The earlier episodes have
-// decided a slot, and have hidden the decision from some nodes, which are called uninformed. The
-// challenge gives those nodes every chance to show a bug: to return a stale read, or to get a
-// second value decided in the slot.
+// This file has the last episode of an adversarial plan: a simulated run whose episodes, such as
+// elections, try to make a bug visible to clients. The last one is called the challenge. The
+// earlier ones have decided a slot, and have hidden the decision from some nodes, which are called
+// uninformed. The challenge gives those nodes every chance to show a bug: to return a stale read,
+// or to get a second value decided in the slot.
 //
 // Each uninformed node asks all nodes, and hears first from those that cannot correct it, so no
 // quorum has to be guessed. With the correct protocol, none of them succeeds.
+//
+// p.leader is the node whose turn it is, and need not lead. The nodes in the set ignorant receive
+// no decisions. beginExchange makes the messages in flight late: they then arrive only if their
+// kind is in p.lateKinds. p.stepsLeft limits the deliveries and timers of an exchange.
 
 // challenge plays the last episode. If a slot has then been decided twice, clients call at each
 // node, so that the history shows the damage.
 func (p *player) challenge() {
 	a := p.adversary
 	p.restartAll()
-	p.untilFault, a.removals = 0, 0
+	p.untilFault, a.removals = 0, 0           // no fault between deliveries, and no member is removed
 	onlyCalls := a.decidedTwice || p.oneIn(8) // states can differ even if no slot is decided twice
 	switch {
-	case onlyCalls:
+	case onlyCalls: // no challenge, only the calls below
 	case p.plan.Cluster.Reads && !p.oneIn(4):
 		p.challengeReads()
 	default:
@@ -37,6 +42,7 @@ func (p *player) challenge() {
 // challengeReads lets a client read at each node that has missed a write.
 func (p *player) challengeReads() {
 	a := p.adversary
+	// First get a write decided that only one node learns of, unless there may be one already.
 	if p.view.Responses() == 0 || len(p.uninformed()) == 0 || p.oneIn(2) {
 		p.leader = oneOf(p, p.chooseLeader(), p.chooseInformed(), oneOf(p, p.nodes...))
 		a.ignorant = allBut(p.leader)
@@ -49,9 +55,9 @@ func (p *player) challengeReads() {
 	for _, p.leader = range p.uninformed() {
 		p.beginExchange(everyone)
 		if n := p.view.Node(p.leader); n != nil && n.Replica != nil && n.Replica.Reading != 0 {
-			p.restart(p.leader) // the read in flight began too early to be wrong
+			p.restart(p.leader) // ends the read in flight, which began too early to be stale
 		}
-		p.call(p.leader, true)
+		p.call(p.leader, true) // a read
 		p.deliverAll()
 	}
 }
@@ -100,7 +106,8 @@ func (p *player) uninformed() (nodes []paxos.Address) {
 	return nodes
 }
 
-// continueBallot lets p.leader propose in the ballot that it has.
+// continueBallot lets p.leader propose in the ballot that it has. If it is scouting, that is, still
+// in phase 1, it first completes that phase.
 func (p *player) continueBallot(isScouting bool) {
 	p.beginExchange(everyone)
 	if isScouting {
@@ -131,8 +138,9 @@ func (p *player) startBallot() {
 // callAtEachNode lets a client call at each node, and at the first one again. A deposit returns the
 // balance, so the responses contradict each other if the nodes have executed different commands.
 func (p *player) callAtEachNode() {
-	p.adversary.ignorant, p.adversary.laggard, p.untilFault = 0, 0, 0
-	// In the order of sending, each leader learns its own Decision before that of a rival.
+	p.adversary.ignorant, p.adversary.laggard, p.untilFault = 0, 0, 0 // all nodes may learn decisions again
+	// The withheld Decisions now arrive. In the order of sending, each leader learns its own
+	// Decision before that of a rival.
 	p.links = links{group: everyone, stepsLeft: 100, lateKinds: 1<<decision | 1<<propose, lateFirst: 1}
 	p.deliverAll()
 	nodes := p.shuffled(p.nodes)

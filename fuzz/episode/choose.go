@@ -6,14 +6,15 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// This file chooses the nodes that take part in an episode: p.leader, the node that the episode is
-// about, and the group of nodes that can receive messages.
+// This file chooses the nodes that take part in an episode, which is one scene of a simulated run,
+// such as an election. It chooses p.leader, the node that the episode is about, and the group of
+// nodes that can receive messages.
 //
 // A uniform choice would seldom be dangerous. So the choices look at the nodes' states, and often
 // prefer a deposed leader, a reader that is behind, or a bare majority that cannot correct its
 // leader.
 
-// leaderRole returns the Leader of a node, or nil if the node is down or has no vote.
+// leaderRole returns the Leader of a node, or nil if the node is down or not yet a voter.
 func (p *player) leaderRole(a paxos.Address) *paxos.Leader {
 	if n := p.view.Node(a); n != nil {
 		return n.Leader
@@ -21,7 +22,8 @@ func (p *player) leaderRole(a paxos.Address) *paxos.Leader {
 	return nil
 }
 
-// lagging returns the nodes that have no vote yet, and the members that lack a decision.
+// lagging returns the nodes that are not yet voters, and the members that have not executed a slot
+// that another node has.
 func (p *player) lagging() (set paxos.Addresses) {
 	for _, a := range p.nodes {
 		n := p.view.Node(a)
@@ -45,8 +47,8 @@ func (p *player) chooseReader() paxos.Address {
 	return oneOf(p, p.nodes...)
 }
 
-// chooseLeader returns a node that is active or scouting, or else a candidate. A deposed leader
-// is as likely as the current one.
+// chooseLeader returns a node that is active (in phase 2) or scouting (in phase 1), or else a
+// candidate. A deposed leader is as likely as the current one.
 func (p *player) chooseLeader() paxos.Address {
 	var leaders []paxos.Address
 	for _, a := range p.nodes {
@@ -105,7 +107,7 @@ func (p *player) chooseGroup() paxos.Addresses {
 }
 
 // knowsBetter counts what a node could tell p.leader: a later decision, and a higher ballot. If one
-// of the two nodes is down or has no vote, the count is the highest, 2.
+// of the two nodes is down or not yet a voter, the count is the highest, 2.
 func (p *player) knowsBetter(a paxos.Address) (reasons int) {
 	n, leader := p.view.Node(a), p.view.Node(p.leader)
 	if n == nil || leader == nil || n.Leader == nil || leader.Leader == nil {

@@ -8,8 +8,9 @@ import (
 	"multipaxos/impl/sim"
 )
 
-// This file plays a plan: it turns the seed of each episode into acts for the simulator. An act is
-// one choice, such as "deliver this message" or "crash that node".
+// This file plays a plan, which determines a simulated run as a list of episodes. An episode is one
+// scene, such as an election, and is given by a random seed. The player turns each seed into acts
+// for the simulator. An act is one choice, such as "deliver this message" or "crash that node".
 //
 // An ordinary episode picks a node, p.leader, and a group of nodes that can receive messages. It
 // may inject a fault, and then lets p.leader campaign, serve clients or read. The messages that
@@ -25,14 +26,14 @@ type player struct {
 	view  sim.View               // the current state of the simulator
 	nodes []paxos.Address        // all nodes, whether or not they are members
 
-	source rand.PCG
-	random *rand.Rand // reseeded for each episode
-	style  style
-	leader paxos.Address // the node that the episode is about; it need not lead
-	network
-	adversary *adversary // nil unless the plan is adversarial
+	source    rand.PCG
+	random    *rand.Rand // reseeded for each episode
+	style     style
+	leader    paxos.Address // the node that the episode is about; it need not lead
+	network                 // which messages arrive; it has group, blocked, stepsLeft and untilFault
+	adversary *adversary    // nil unless the plan is adversarial
 
-	ends   []End // one for each episode so far
+	ends   []End // the state after each episode so far
 	played int   // the number of acts so far
 }
 
@@ -43,6 +44,7 @@ func (p *player) play(yield func(sim.Act) bool) {
 	for _, a := range p.plan.Cluster.Acts {
 		p.do(a)
 	}
+	// The second number of a seed gives the style, the episodes and the challenge a stream each.
 	p.source.Seed(uint64(p.plan.Style), 0)
 	p.chooseStyle()
 	p.leader = p.nodes[0]
@@ -51,13 +53,13 @@ func (p *player) play(yield func(sim.Act) bool) {
 	}
 	playEpisode := p.playEpisode
 	if p.plan.Split {
-		playEpisode = p.playSplit
+		playEpisode = p.playSplit // each episode is a partition
 	}
 	if p.plan.Challenge != 0 {
-		p.chooseAdversary()
+		p.chooseAdversary() // the episodes try to get a slot decided twice
 		playEpisode = p.playAdversary
 		if p.plan.Sequel {
-			playEpisode = p.chooseSequel()
+			playEpisode = p.chooseSequel() // the same, with fewer assumptions about the protocol
 		}
 	}
 	for i, seed := range p.plan.Episodes {
@@ -79,10 +81,10 @@ func (p *player) play(yield func(sim.Act) bool) {
 	if p.adversary != nil {
 		p.source.Seed(uint64(p.plan.Challenge), 2)
 		p.markPendingLate()
-		p.challenge()
+		p.challenge() // the adversary's last episode
 	}
 	if p.plan.Brief {
-		p.view.Stop()
+		p.view.Stop() // skips the recovery, in which the cluster runs without faults
 	}
 }
 
@@ -122,7 +124,7 @@ type style struct {
 	election  int // an episode begins with an election
 	fault     int // an episode begins with a fault
 	partial   int // phase 2 does not complete
-	blocked   int // another kind of message does not arrive
+	blocked   int // one random kind of message does not arrive
 	late      int // messages of earlier episodes arrive
 	informed  int // followers learn what is decided
 	noCatchUp int // a node that lags is not brought up to date
@@ -158,7 +160,7 @@ func (p *player) playEpisode() {
 		p.injectFault()
 	}
 	if p.chance(p.style.fault / 2) {
-		p.untilFault = 1 + p.random.IntN(16)
+		p.untilFault = 1 + p.random.IntN(16) // a fault strikes after this many deliveries
 	}
 	if !read && !election && p.oneIn(6) {
 		p.catchUp()
@@ -186,7 +188,8 @@ func (p *player) playEpisode() {
 	}
 }
 
-// bootstrap forms the cluster without faults. The joiners may have to wait for a later episode.
+// bootstrap forms the cluster without faults. The joiners, which are the nodes that are not members
+// from the start, may have to wait for a later episode.
 func (p *player) bootstrap() {
 	members := p.nodes
 	if p.oneIn(2) {
@@ -198,7 +201,7 @@ func (p *player) bootstrap() {
 // elect lets p.leader campaign.
 func (p *player) elect() {
 	if p.oneIn(4) {
-		p.call(p.leader, false) // the command competes with the votes that the election reports
+		p.call(p.leader, false) // this write competes with the votes that the election reports
 	}
 	p.campaign()
 }
@@ -254,6 +257,7 @@ func (p *player) serve() {
 // read lets a client read at p.leader. The responses may be left for a later read.
 func (p *player) read() {
 	if p.oneIn(4) {
+		// Told is the response of another node to a read.
 		p.blocked[told] = everyone
 	}
 	p.call(p.leader, true)
@@ -280,10 +284,11 @@ func (p *player) catchUp() {
 	p.settle(group)
 }
 
-// settle runs a group without faults of its own until none of its nodes lags, or it seems stuck.
+// settle delivers all new messages within a group, and fires timers, until none of its nodes lags
+// or it seems stuck.
 func (p *player) settle(group paxos.Addresses) {
 	p.links = links{group: group, stepsLeft: oneOf(p, 250, 250, 250, 40)}
-	if p.view.Slots() == 0 {
+	if p.view.Slots() == 0 { // the cluster has yet to form, so late messages arrive too
 		p.stepsLeft, p.lateKinds, p.lateFirst = 250, allKinds, 1
 	}
 	for timers := 0; timers < 24 && p.stepsLeft > 0; timers++ {
@@ -327,7 +332,8 @@ func (p *player) call(node paxos.Address, read bool) {
 	which := uint8(slices.Index(waiting, p.view.Pending(rank).Client))
 	retries := p.oneIn(3)
 	if a := p.adversary; a != nil {
-		// Only readers give up: a read that is retried keeps its time of call, so it may be stale.
+		// Only readers give up. A retried read still counts from its first call, so a stale
+		// response to it would be no violation.
 		retries = !read || a.abandoned == maxAbandoned
 		if !retries {
 			a.abandoned++

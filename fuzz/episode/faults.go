@@ -5,13 +5,15 @@ import (
 	"multipaxos/impl/sim"
 )
 
-// This file has the faults that a plan injects into its episodes: restarts, crashes within a step,
-// checkpoints, retries, lost and returning disks, and removals of members. Each run draws its own
-// subset of them, so that some runs have much of one fault and none of another.
+// This file has the faults that a plan, a generated run, injects into its episodes, such as its
+// elections: restarts, crashes within a step, checkpoints, retries, lost and returning disks, and
+// removals of members. Each run draws its own subset of them, so that some runs have much of one
+// fault and none of another.
 //
-// A fault is a few acts for the simulator. An act selects its target by a number, Which, that
-// counts from 0 among the suitable nodes or events. A crashed node restarts at once: an episode
-// keeps a node silent by leaving it out of p.group, the nodes that receive messages.
+// A fault is a few acts for the simulator. An act is one choice, such as a crash. It selects its
+// target by a number, Which, that counts from 0 among the suitable nodes or events. How is a second
+// argument, such as the node that gets a retry. A crashed node restarts at once: an episode keeps a
+// node silent by leaving it out of p.group, the nodes that receive messages.
 
 // chooseFaults returns a random subset of the faults.
 func (p *player) chooseFaults() (faults []func()) {
@@ -78,8 +80,8 @@ func (p *player) restartEveryone() {
 	p.restartAll()
 }
 
-// crashWithinStep crashes the receiver of the next message before its writes, or between its
-// messages.
+// crashWithinStep crashes the receiver of the next message: before its writes (Torn), or after it
+// has sent How of its messages (Cut).
 func (p *player) crashWithinStep() {
 	if rank, found := p.nextMessage(); found {
 		p.do(sim.Act{Kind: oneOf(p, sim.Torn, sim.Cut, sim.Cut), Which: uint8(rank), How: uint8(p.random.IntN(4))})
@@ -94,7 +96,7 @@ func (p *player) checkpoint() {
 		if !all && a != victim {
 			continue
 		}
-		// The first may write a state that the node has already left behind.
+		// The timer may fire twice, because the first checkpoint may be of an earlier state.
 		for range oneOf(p, 1, 2) {
 			p.trigger(func(e sim.Pending) bool {
 				return e.Kind == sim.Alarm && e.Node == a && e.Timer.Kind == paxos.CheckpointTimeout
@@ -114,13 +116,15 @@ func (p *player) retry() {
 // cluster gets to bring it up to date.
 func (p *player) wipe() {
 	if p.eraseDisk(p.chooseVictim()) && p.oneIn(2) {
+		// catchUp sets its own links, which say who receives what. The episode needs its own back.
 		interrupted := p.links
 		p.catchUp()
 		p.links = interrupted
 	}
 }
 
-// eraseDisk restarts a node on a new disk, and reports whether the simulator allows that.
+// eraseDisk restarts a node on a new disk, and reports whether the simulator allows that. It allows
+// it for the nodes that are Spared: the cluster survives the loss of their disk.
 func (p *player) eraseDisk(node paxos.Address) bool {
 	if !p.view.Spared(node) {
 		return false
@@ -136,7 +140,8 @@ func (p *player) eraseDisk(node paxos.Address) bool {
 	return true
 }
 
-// swapDisk restarts a node on one of its other disks. It first has to lose one.
+// swapDisk restarts a node on one of its other disks. If no node has lost a disk yet, and sometimes
+// otherwise, it wipes one instead.
 func (p *player) swapDisk() {
 	if !p.hasLostDisk() || p.oneIn(4) {
 		p.wipe()
@@ -151,7 +156,8 @@ func (p *player) returnDisk() {
 	p.restartAll()
 }
 
-// hasLostDisk reports whether a node runs on another disk than its first.
+// hasLostDisk reports whether a node runs on another disk than its first. The first disks have the
+// lowest IDs, one for each node.
 func (p *player) hasLostDisk() bool {
 	for _, a := range p.nodes {
 		if n := p.view.Node(a); n != nil && int(n.Disk) > len(p.nodes) {

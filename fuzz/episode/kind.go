@@ -2,8 +2,9 @@ package episode
 
 import "multipaxos/impl/paxos"
 
-// A kind is the type of a Paxos message, as a small number. Episodes block, delay and duplicate
-// messages by kind, so a kind is an index in arrays, and a bit in sets of kinds.
+// A kind is the type of a Paxos message, as a small number. The generators of runs in this package
+// block, delay and duplicate messages by kind, so a kind is an index in arrays, and a bit in sets
+// of kinds.
 type kind uint8
 
 const (

@@ -5,14 +5,17 @@ import (
 	"multipaxos/impl/sim"
 )
 
-// This file delivers the messages of a plan. An episode does not pick single messages. It sets the
-// links, which say who receives which kinds of messages, and then calls deliverAll.
+// This file delivers the messages of a plan: a simulated run that consists of episodes, such as
+// elections. An episode does not pick single messages. It sets the links, which say who receives
+// which kinds of messages, and then calls deliverAll.
 //
 // A message that cannot arrive usually stays in flight. In the next episode it is late: it arrives
 // only if the links admit late messages of its kind. That is how a Promise or an Accept outlives
 // its ballot. The other messages are fresh, and a message between two different nodes is remote.
 //
-// An act names a pending event by its rank, which is its position by due time, from 0.
+// The player p steers the simulator with acts. An act names a pending event by its rank, which is
+// its position by due time, from 0. p.leader is the node that the episode is about. Some plans have
+// an adversary, which also looks at the content of each message (see treatment.go).
 
 const everyone = ^paxos.Addresses(0)
 
@@ -22,8 +25,8 @@ func allBut(a paxos.Address) paxos.Addresses { return ^paxos.AddressesOf(a) }
 // scans all of them.
 const maxPending = 48
 
-// isCrowded reports whether there are too many pending events. An adversary and a split plan need
-// more, because they keep late messages.
+// isCrowded reports whether there are too many pending events. An adversary and a split plan, whose
+// episodes are partitions, need more, because they keep late messages.
 func (p *player) isCrowded() bool {
 	if p.adversary != nil || p.plan.Split {
 		return p.view.Len() > 3*maxPending
@@ -51,7 +54,7 @@ type links struct {
 	stepsLeft int                       // deliveries and timers until the episode is cut short
 }
 
-// connect draws new links for a group.
+// connect draws new links for a group. p.style has the percentages that the run has drawn.
 func (p *player) connect(group paxos.Addresses) {
 	p.links = links{group: group, lossy: p.oneIn(4), reorder: p.oneIn(3), duplicate: p.oneIn(8), stepsLeft: 100}
 	if p.oneIn(10) {
@@ -78,7 +81,7 @@ func (p *player) connect(group paxos.Addresses) {
 	if p.chance(p.style.late) {
 		p.lateKinds, p.lateFirst = uint16(p.random.Uint32()), oneOf(p, 0, 0.1, 0.3, 1)
 		if !p.oneIn(4) {
-			p.lateKinds &^= 1 << decision // a late Decision tends to repair what earlier episodes built up
+			p.lateKinds &^= 1 << decision // a late Decision tends to end the disagreement that episodes built up
 		}
 	}
 }
@@ -124,6 +127,7 @@ func (p *player) ranks() int { return min(p.view.Len(), 256) }
 // nextMessage returns the rank of the message that arrives next. It first drops those that are
 // lost.
 func (p *player) nextMessage() (rank int, found bool) {
+	// A postponed message is one that the adversary lets arrive only if no other can.
 	fresh, late, postponed := choice{random: p.reorder}, choice{random: true}, choice{random: true}
 	droppable := 0 // the rank among the messages that Drop can select
 	for i, end := 0, p.ranks(); i < end; i++ {
@@ -135,7 +139,7 @@ func (p *player) nextMessage() (rank int, found bool) {
 		isLate := e.ID <= p.lastLateID || p.copies[e.Message]
 		arrives := p.group.Has(e.Node)
 		switch {
-		case !remote && !p.mayDelayToSelf(k):
+		case !remote && !p.mayDelayToSelf(k): // only the group matters
 		case isLate:
 			arrives = arrives && p.lateKinds&(1<<k) != 0
 		default:
@@ -153,7 +157,7 @@ func (p *player) nextMessage() (rank int, found bool) {
 			fresh.offer(p, i)
 		case remote && (treated == discard || p.loses(isLate)):
 			p.do(sim.Act{Kind: sim.Drop, Which: uint8(droppable)})
-			i, end = i-1, p.ranks()
+			i, end = i-1, p.ranks() // the later events have moved down by one rank
 			continue
 		}
 		if remote {
@@ -198,7 +202,7 @@ func (p *player) awaits(node paxos.Address, k kind) bool {
 	case k == accepted:
 		return l.Commanders.Len() > 0
 	case k == told:
-		return p.view.Node(node).Replica.Reading != 0
+		return p.view.Node(node).Replica.Reading != 0 // a read is in flight
 	}
 	return true
 }

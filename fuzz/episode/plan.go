@@ -6,12 +6,14 @@
 // also varies the leader and the partition from round to round: Bano et al., Twins: BFT Systems
 // Made Robust, OPODIS 2021.)
 //
-// An episode is a seed. Its choices refer to the state in which it begins, such as "the leader" or
-// "a majority", so it stays meaningful when the episodes before it are changed.
+// A [Plan] lists the episodes of a run, each as a random seed. An episode's choices refer to the
+// state in which it begins, such as "the leader" or "a majority", so it stays meaningful when the
+// episodes before it are changed.
 //
-// Ordinary plans aim at variety, to find a first wrong step. Adversarial plans keep a slot
-// contested and then challenge its decision, to turn a wrong step into a response that a client can
-// see. Split plans have the same aim, with partitions in which both sides go on working.
+// Ordinary plans aim at variety, to find a wrong step: one that the specification forbids.
+// Adversarial plans keep a slot contested and then challenge its decision, to turn a wrong step
+// into a response that a client can see. Split plans have the same aim, with partitions in which
+// both sides go on working.
 //
 // A plan plays one episode after another, so a read, a snapshot, a membership change and an
 // election seldom overlap. Some bugs need that: a node may mishandle a late Promise only while it
@@ -36,12 +38,12 @@ type Plan struct {
 	Cluster  runs.Schedule // its acts, if any, come before the episodes
 	Style    uint32        // selects the kinds of faults, and how the cluster bootstraps
 	Episodes []uint32      // the seed of each episode
-	Brief    bool          // the run ends with the last episode, so its recovery is not checked
+	Brief    bool          // the run skips its recovery, the final period without faults
 	Split    bool          // each episode is a partition: see NewSplit
 
 	MaxOperations int // limits the clients' calls, unless it is 0
 
-	// SkipEnds saves the time for Run.Ends, which is then empty.
+	// SkipEnds leaves Run.Ends, the state after each episode, empty. That saves time.
 	SkipEnds bool
 
 	// Challenge, unless it is 0, makes the plan adversarial and is the seed of its last episode.
@@ -60,8 +62,9 @@ const maxEpisodes = 48
 // recovery.
 const spareCalls = 64
 
-// New returns a plan without episodes, for a bank cluster that the seed determines. Its windows are
-// a few slots wide, so that a short run can trim the log and complete a membership change.
+// New returns a plan without episodes, for a bank cluster that the seed determines. Its limits in
+// slots (Checkpoint, Window and Alpha) are small, so that a short run can trim the log and complete
+// a membership change.
 func New(seed uint32) Plan {
 	r := rand.New(rand.NewPCG(uint64(seed), 0))
 	pick := func(of ...int) int { return of[r.IntN(len(of))] }
@@ -78,7 +81,8 @@ func New(seed uint32) Plan {
 	return Plan{Cluster: Resize(s, s.Nodes), Style: r.Uint32()}
 }
 
-// Resize returns the cluster with this many nodes, and scripted clients for them.
+// Resize returns the cluster with this many nodes, and clients for them that make the calls of
+// [Calls].
 func Resize(s runs.Schedule, nodes int) runs.Schedule {
 	s.Nodes, s.Joiners, s.Clients = nodes, min(s.Joiners, nodes-1), min(runs.MaxClients, max(4, 2*nodes))
 	s.Calls = make([][]runs.Call, s.Clients)
@@ -88,9 +92,9 @@ func Resize(s runs.Schedule, nodes int) runs.Schedule {
 	return s
 }
 
-// Calls returns the script of a client. A deposit returns the new balance, so it also reveals the
-// state. A read is worth testing only if it bypasses the log. In such a cluster, the second client
-// of each node gets an empty script, and therefore only reads.
+// Calls returns the calls that a client makes. A deposit returns the new balance, so it also
+// reveals the state. A read is worth testing only if it bypasses the log. If reads do (s.Reads),
+// the second client of each node gets an empty list, which means that it only reads.
 func Calls(s runs.Schedule, client int) []runs.Call {
 	if s.Reads && client >= s.Nodes {
 		return nil

@@ -10,11 +10,13 @@ import (
 )
 
 // This file keeps a walker's copy of the simulator's pending events: messages, timers, clients'
-// turns and restarts. A walker (see walk.go) looks at them before each of its thousands of acts. An
-// act changes few events, so updating a copy costs far less than reading them all.
+// turns and restarts. A walker (see walk.go) steers a long random run. It looks at them before each
+// of its thousands of acts, such as deliveries and crashes. An act changes few events, so updating
+// a copy costs far less than reading them all.
 //
 // The rank of an event is its position by due time, from 0. Acts name events by rank. A message is
-// withheld if it is late, or if the walk's current links block it.
+// withheld if it is late, which means from an earlier phase of the walk or a duplicate, or if the
+// current phase blocks its kind at its receiver.
 
 // A queue holds the pending events that an act can select.
 //
@@ -33,16 +35,16 @@ type queue struct {
 
 // An event is what a walker needs to know of a pending event.
 type event struct {
-	id        uint64
+	id        uint64 // the simulator's ID of the pending event; later events have higher ones
 	traceID   uint64 // identifies a message, and is shared by its copies
 	to        paxos.Address
-	kind      kind
+	kind      kind // the type of the message, such as Accept
 	isMessage bool
 	isRemote  bool // it is a message between two nodes
 }
 
-// A class is what a walker searches events by. It is an event's sim.PendingKind, or one of the two
-// constants below.
+// A class is what a walker searches events by. It is an event's sim.PendingKind (message, timer,
+// turn or restart), or one of the two constants below.
 type class = byte
 
 // withheld is the class of a message between two nodes that is late or blocked, and of the
@@ -56,14 +58,14 @@ const unread class = 254
 func (w *walker) scan() {
 	for _, c := range w.view.Changes() {
 		switch {
-		case c.Rank >= len(w.events):
+		case c.Rank >= len(w.events): // the change lies beyond the copy
 		case c.IsNew:
 			w.insertUnread(c.Rank)
 		default:
 			w.delete(c.Rank)
 		}
 	}
-	ranks := w.ranks()
+	ranks := w.ranks() // how many events an act can select
 	for len(w.events) > ranks {
 		w.delete(ranks)
 	}
@@ -102,8 +104,10 @@ func insert[T any](list []T, i int, value T) []T {
 	return list
 }
 
-// classify notes whether a message between two nodes is withheld. It must be called for each event
-// that a change of lastLateID, blocked or copies affects.
+// classify notes whether a message between two nodes is withheld. That depends on three fields of
+// the walker: lastLateID, up to which IDs are late; blocked, the nodes that receive no messages of
+// a kind; and copies, the duplicated messages. After a change of these, classify must be called for
+// each event that the change affects.
 func (w *walker) classify(rank int) {
 	switch e := &w.events[rank]; {
 	case !e.isRemote:
@@ -114,11 +118,11 @@ func (w *walker) classify(rank int) {
 	}
 }
 
-// ranksOf yields the ranks of the events of a kind that are not withheld.
-func (q *queue) ranksOf(k sim.PendingKind) iter.Seq[int] {
+// ranksOf yields the ranks of the events of one class. That leaves out withheld messages.
+func (q *queue) ranksOf(wanted sim.PendingKind) iter.Seq[int] {
 	return func(yield func(int) bool) {
 		for rank := 0; ; rank++ {
-			skipped := bytes.IndexByte(q.classes[rank:], class(k))
+			skipped := bytes.IndexByte(q.classes[rank:], class(wanted))
 			if rank += skipped; skipped < 0 || !yield(rank) {
 				return
 			}
@@ -154,7 +158,7 @@ func (q *queue) rankOfMessage(n int) int {
 	}
 }
 
-// remoteRank returns a message's rank among those between two nodes, which is how Drop and
+// remoteRank returns a message's rank among those between two nodes, which is how the acts Drop and
 // Duplicate count.
 func (q *queue) remoteRank(rank int) (n uint8) {
 	for i := range q.events[:rank] {

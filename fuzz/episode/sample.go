@@ -24,10 +24,12 @@ var SmallClusters = []runs.Simulation{
 }
 
 // A Sampler draws a run, and runs it with a watcher, which may be nil. It leaves out the check of
-// linearizability, and allows calls the time of the worst case.
+// linearizability. Calls may take as long as the protocol's timers allow, so that a slow call
+// raises no false alarm.
 type Sampler func(*rand.Rand, predicate.NewWatcher) (*runs.Outcome, error)
 
-// Samplers reach different states: a short run, a walk, a plan, and a run of a soak.
+// Samplers reach different states: a short run; a walk, in which all kinds of events overlap; a
+// plan, which is a sequence of episodes such as elections; and a long run with random faults.
 var Samplers = []Sampler{
 	func(random *rand.Rand, watcher predicate.NewWatcher) (*runs.Outcome, error) {
 		return SampleShort(SmallClusters[random.IntN(len(SmallClusters))], random, watcher)
@@ -39,7 +41,8 @@ var Samplers = []Sampler{
 	SampleSoak,
 }
 
-// sampleWalk is the Sampler of walks. Half of them have a server's settings.
+// sampleWalk is the Sampler of walks. Half of them have a server's settings: limits in bytes, and
+// reads that overlap (AskAhead).
 func sampleWalk(random *rand.Rand, watcher predicate.NewWatcher) (*runs.Outcome, error) {
 	w := Walk{Seed: random.Uint64()}
 	likeServer := random.IntN(2) == 0
@@ -61,7 +64,8 @@ func SampleSoak(random *rand.Rand, watcher predicate.NewWatcher) (*runs.Outcome,
 }
 
 // SampleShort draws a short run of the cluster s. In most runs, leaders compete for a slot, across
-// a partition or under the adversary. Random faults almost never get conflicting votes so early.
+// a partition (Split) or under an adversary that hides decisions (Challenge). Random faults almost
+// never get conflicting votes so early.
 func SampleShort(s runs.Simulation, random *rand.Rand, watcher predicate.NewWatcher) (*runs.Outcome, error) {
 	s.Machine, s.Operations = "bank", 12
 	if s.Nodes > 2 && random.IntN(4) > 0 { // two nodes have only one quorum
@@ -69,7 +73,7 @@ func SampleShort(s runs.Simulation, random *rand.Rand, watcher predicate.NewWatc
 		if plan.Split = random.IntN(2) == 0; plan.Split {
 			episodes = 3
 		} else {
-			plan.Challenge = random.Uint32() | 1
+			plan.Challenge = random.Uint32() | 1 // never 0, which would mean no adversary
 		}
 		return plan.Extend(random, 0, episodes).sample(watcher)
 	}
@@ -81,6 +85,7 @@ func SampleShort(s runs.Simulation, random *rand.Rand, watcher predicate.NewWatc
 	return s.Run(nil, nil)
 }
 
+// sample runs the plan as a Sampler does. It does not record the state after each episode.
 func (p Plan) sample(watcher predicate.NewWatcher) (*runs.Outcome, error) {
 	p.SkipEnds, p.Cluster.ExtraCheck, p.Cluster.SkipLinearizability = true, watcher, true
 	run, err := p.Run()

@@ -7,9 +7,10 @@ import (
 	"multipaxos/impl/sim"
 )
 
-// This file has the episodes of a sequel. A sequel is an adversarial plan that continues another
-// run, usually from a step at which a changed protocol has acted in a new way. Its aim is to turn
-// that step into harm that a client can see.
+// This file has the episodes of a sequel. An episode is one scene of a simulated run, such as an
+// election. A sequel is a list of episodes that continues another run, usually from a step at which
+// a changed protocol has acted in a new way. Its aim is to turn that step into harm that a client
+// can see.
 //
 // The usual adversary (see adversary.go) knows what today's protocol ignores, and wastes no steps
 // on that. A sequel assumes less. Each of its episodes sets up one of the hazards that any design
@@ -17,12 +18,15 @@ import (
 // node that misses part of a membership change.
 //
 // An episode sets which nodes are ignorant, that is, learn no decisions, and which nodes each kind
-// of message cannot reach. It then lets the node p.leader act.
+// of message cannot reach. It then lets the node p.leader act. A victim stays ignorant for several
+// episodes. beginExchange limits the receivers to a group, and makes the messages in flight late:
+// they arrive only if their kind is in p.lateKinds.
 
 // chooseSequel returns the function that plays each episode. A run has only a few kinds of
 // episodes, because most harm needs one kind several times in a row.
 func (p *player) chooseSequel() func() {
 	a := p.adversary
+	// Late messages arrive only when an episode asks for them, but then even from old ballots.
 	a.deliversOvertaken, p.style.late, p.leader = true, 0, p.chooseLeader()
 	hidesVotes := !p.oneIn(4)
 	contest := func() { p.contest(hidesVotes) }
@@ -65,15 +69,15 @@ func (p *player) contest(hidesVotes bool) {
 	p.blocked[accept] = everyone
 	p.campaign()
 
-	order, votes := p.shuffled(p.nodes), oneOf(p, 1, majority-1, majority, majority)
+	order, voteCount := p.shuffled(p.nodes), oneOf(p, 1, majority-1, majority, majority)
 	switch {
-	case !hidesVotes:
+	case !hidesVotes: // the random order and count stay
 	case hasTwoValues != p.oneIn(4): // mostly if there are two values, and sometimes if there are not
-		order, votes = withLast(withLast(order, promisers), latest), majority
+		order, voteCount = withLast(withLast(order, promisers), latest), majority
 	default:
-		order, votes = withLast(order, ^promisers), 1
+		order, voteCount = withLast(order, ^promisers), 1
 	}
-	voters := paxos.AddressesOf(withLast(order, ^members)[:votes]...)
+	voters := paxos.AddressesOf(withLast(order, ^members)[:voteCount]...)
 	p.group, p.blocked[prepare], p.blocked[accept] = everyone, everyone, ^voters
 	p.deliverAll()
 	if l := p.leaderRole(p.leader); l != nil && l.Active && !p.lagging().Has(p.leader) {
@@ -113,7 +117,7 @@ func (p *player) latestVoters() (voters paxos.Addresses, hasTwoValues bool) {
 	return voters, hasTwoValues
 }
 
-// lowestPromiser returns one of the nodes with the lowest promise, and always the same one.
+// lowestPromiser returns the last of the nodes with the lowest promise, as a set of one.
 func (p *player) lowestPromiser() (node paxos.Addresses) {
 	var lowest paxos.Ballot
 	for _, a := range p.nodes {
@@ -142,7 +146,7 @@ func (p *player) interrupt() {
 	}
 	ask := func() {
 		if response == told {
-			p.call(p.leader, true)
+			p.call(p.leader, true) // a read
 			p.deliverAll()
 			return
 		}
@@ -172,8 +176,9 @@ func (p *player) deliverLate() {
 	p.deliverAll()
 }
 
-// changeMembers makes up to three changes of the members at once. One node stops learning decisions
-// before they have all taken effect, and so keeps counting the quorums of earlier members.
+// changeMembers makes up to three changes of the members at once. One node, the laggard, stops
+// learning decisions at the slot lagsFrom, before they have all taken effect, and so keeps counting
+// the quorums of earlier members. A change takes effect Alpha slots after it is decided.
 func (p *player) changeMembers() {
 	a := p.adversary
 	p.leader = p.chooseInformed()

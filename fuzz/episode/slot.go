@@ -7,9 +7,10 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// This file measures how close a run has come to deciding a slot twice. After each episode, it
-// reduces what the nodes hold for their next slots to a few booleans. The guided search of package
-// search continues the runs that reach a new or a dangerous combination.
+// This file measures how close a run has come to deciding a slot twice. After each episode of the
+// run, such as an election, it reduces what the nodes hold for their next slots to a few booleans.
+// The guided search of package search continues the runs that reach a new or a dangerous
+// combination.
 //
 // Nothing here fails a run. The voters of a slot depend on the membership, on which nodes may
 // disagree, so each state is computed from the view of one node, the observer.
@@ -39,13 +40,14 @@ type SlotState struct {
 	otherVoters bool // the nodes disagree on the members
 }
 
-// Unsafe reports whether Agreement seems at risk.
+// Unsafe reports whether the slot seems at risk of being decided twice.
 func (s SlotState) Unsafe() bool { return s.exposed || s.overridable || s.twoQuorums }
 
 // Disputed reports whether there are votes for different values.
 func (s SlotState) Disputed() bool { return s.twoValues }
 
-// slotStates returns the states of each node's next two slots, as far as it knows their voters.
+// slotStates returns the states of each node's next two slots, as far as it knows their voters. A
+// node knows the voters of its next Alpha slots.
 func (p *player) slotStates() (states []SlotState) {
 	for _, a := range p.nodes {
 		n := p.view.Node(a)
@@ -62,7 +64,8 @@ func (p *player) slotStates() (states []SlotState) {
 	return states
 }
 
-// leadsUnpromised computes End.Unpromised, for the first and the last slot that a leader may use.
+// leadsUnpromised reports whether a node leads although a quorum has not promised its ballot. It
+// looks at the first and the last slot that the leader may use.
 func (p *player) leadsUnpromised() bool {
 	return slices.ContainsFunc(p.nodes, func(leader paxos.Address) bool {
 		n := p.view.Node(leader)
@@ -90,21 +93,21 @@ type voter struct {
 	vote     paxos.Vote // zero if it has none
 }
 
-// slotState returns the state of a slot, with the voters that the node observer knows.
+// slotState returns the state of a slot, with the voters that the observer knows.
 func (p *player) slotState(observer *paxos.Node, slot paxos.Slot) (s SlotState) {
 	var (
-		known     = observer.Replica.Voters
-		voters    []voter
-		proposals []paxos.Proposal
-		highest   paxos.Vote
-		leaders   []*paxos.Node
+		membership = observer.Replica.Voters
+		voters     []voter
+		proposals  []paxos.Proposal
+		highest    paxos.Vote
+		leaders    []*paxos.Node
 	)
 	for _, a := range p.nodes {
 		n := p.view.Node(a)
 		if n == nil {
 			continue
 		}
-		disk := known.DiskOf(a)
+		disk := membership.DiskOf(a)
 		if disk != 0 && disk != n.Disk {
 			s.newDisk = true
 		}
@@ -113,7 +116,7 @@ func (p *player) slotState(observer *paxos.Node, slot paxos.Slot) (s SlotState) 
 		}
 		s.trimmed = s.trimmed || slot < n.Acceptor.First
 		s.scouting = s.scouting || n.Leader.Scout != nil
-		s.otherVoters = s.otherVoters || n.Replica.Voters.MembersFrom(n.Replica.Slot) != known.Members(slot)
+		s.otherVoters = s.otherVoters || n.Replica.Voters.MembersFrom(n.Replica.Slot) != membership.Members(slot)
 		if n.Leader.Active {
 			leaders = append(leaders, n)
 		}
@@ -135,7 +138,7 @@ func (p *player) slotState(observer *paxos.Node, slot paxos.Slot) (s SlotState) 
 				set = set.With(v.address)
 			}
 		}
-		return known.IsQuorum(set, slot)
+		return membership.IsQuorum(set, slot)
 	}
 
 	decided, executed := p.decision(slot)

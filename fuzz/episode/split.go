@@ -8,7 +8,8 @@ import (
 	"multipaxos/impl/sim"
 )
 
-// This file has the episodes of a split plan.
+// This file has the episodes of a split plan. A plan determines a simulated run as a list of
+// episodes, and here each episode is one partition of the network.
 //
 // In other plans, the nodes that are cut off do nothing. In a split plan, both sides of a partition
 // go on working, each under a leader of its own, and single kinds of messages leak across. A node
@@ -16,6 +17,9 @@ import (
 // decision, but not the ballot that made it. A rule that infers too much from such a fact then does
 // harm, even if the specification has the same rule. The sides may have any size, so the plan
 // assumes nothing about quorums.
+//
+// p.links says which nodes receive messages, and for how many steps. markPendingLate makes the
+// messages in flight late: they then arrive only if their kind is in the links' lateKinds.
 
 // NewSplit returns a split plan with this many partitions, one after another.
 func NewSplit(seed uint64, partitions int) Plan {
@@ -42,7 +46,7 @@ func (p *player) playSplit() {
 	p.settle(everyone)
 
 	p.markPendingLate()
-	sides, began := p.chooseSides(), p.lastLateID
+	sides, beganAtID := p.chooseSides(), p.lastLateID
 	for _, s := range sides {
 		if !p.oneIn(6) {
 			p.markPendingLate()
@@ -52,7 +56,7 @@ func (p *player) playSplit() {
 	for range 1 + p.random.IntN(3) {
 		p.markPendingLate()
 		s := oneOf(p, sides[0], sides[0], sides[1]) // the old leader's side has more to learn
-		p.leakTo(s, began)
+		p.leakTo(s, beganAtID)
 		p.workOn(s)
 	}
 
@@ -81,7 +85,7 @@ func (p *player) chooseSides() [2]side {
 func (p *player) workOn(s side) {
 	p.leader, p.links = s.leader, links{group: s.nodes, stepsLeft: 100}
 	if p.oneIn(4) {
-		p.connect(s.nodes)
+		p.connect(s.nodes) // random links, which may lose or block messages within the side
 		p.lateKinds = 0
 	}
 	p.deliverAll()
@@ -94,11 +98,11 @@ func (p *player) workOn(s side) {
 		p.retransmit()
 	}
 	for range oneOf(p, 1, 1, 2) {
-		p.call(oneOf(p, p.leader, p.leader, p.nodeOf(s)), false)
+		p.call(oneOf(p, p.leader, p.leader, p.nodeOf(s)), false) // a write
 		p.deliverAll()
 	}
 	if p.plan.Cluster.Reads {
-		p.call(p.nodeOf(s), true)
+		p.call(p.nodeOf(s), true) // a read
 		p.deliverAll()
 	}
 	if p.oneIn(3) {
@@ -111,14 +115,14 @@ func (p *player) nodeOf(s side) paxos.Address {
 }
 
 // leakTo picks one node of a side and one kind of message. It delivers the messages of that kind
-// that the other side has sent to the node since the partition began, that is, after the event ID
-// began. All kinds are equally likely, however many messages each has.
-func (p *player) leakTo(s side, began uint64) {
+// that the other side has sent to the node since the partition began, that is, with an ID above
+// beganAtID. All kinds are equally likely, however many messages each has.
+func (p *player) leakTo(s side, beganAtID uint64) {
 	to := oneOf(p, s.leader, p.nodeOf(s))
 	var waiting []kind
 	for rank := range p.ranks() {
 		e := p.view.Pending(rank)
-		crosses := e.Kind == sim.Message && e.ID > began && e.Node == to && !s.nodes.Has(e.Envelope.From)
+		crosses := e.Kind == sim.Message && e.ID > beganAtID && e.Node == to && !s.nodes.Has(e.Envelope.From)
 		if k := kindOf(e.Envelope.Message); crosses && !slices.Contains(waiting, k) {
 			waiting = append(waiting, k)
 		}

@@ -5,16 +5,17 @@ import (
 	"multipaxos/impl/sim"
 )
 
-// This file says what the adversary (see adversary.go) does with each message. Its aim is to get a
-// slot decided twice, or to get a stale read. It reads the contents of the messages, and follows
-// three rules:
+// This file says what the adversary (see adversary.go), which steers a simulated run, does with
+// each message. Its aim is to get a slot decided twice, or to get a stale read. It reads the
+// contents of the messages, and follows three rules:
 //
 //   - What would tell a node the decision of a slot arrives last, or never.
 //   - No more Acceptors vote for a value than it takes to decide it.
 //   - A late message waits until it could be mistaken for a current one.
 //
-// A message is late if an earlier exchange has left it in flight. A node is ignorant while the
-// adversary keeps all decisions from it. p.leader is the node that the episode is about.
+// The run consists of episodes, such as elections. A message is late if an earlier episode, or an
+// earlier part of this one, has left it in flight. A node is ignorant while the adversary keeps all
+// decisions from it. p.leader is the node that the episode is about.
 
 // A treatment is the adversary's choice for one message. It applies on top of the episode's links,
 // which say who receives which kinds of messages.
@@ -37,12 +38,13 @@ func (p *player) treat(e sim.Pending, isLate bool) treatment {
 		p.noteDecision(m)
 	}
 	if p.copies[e.Message] && e.ID > p.lastLateID {
-		return withhold // a copy is for a later episode
+		return withhold // a duplicate that is not yet late is for a later episode
 	}
 	n := p.view.Node(e.Node)
 	if n == nil || n.Replica == nil {
 		return pass
 	}
+	// The laggard is a node that is ignorant from a given slot on.
 	lags := e.Node == a.laggard && n.Replica.Slot >= a.lagsFrom
 	ignorant := lags || a.ignorant.Has(e.Node)
 	wouldDepose := ignorant && n.Leader != nil && n.Leader.Active
@@ -90,15 +92,15 @@ func (p *player) treat(e sim.Pending, isLate bool) treatment {
 		case ok && known != m.Proposal:
 			return discard // the node would panic, which ends the run
 		case ignorant && a.decidedTwice:
-			return withhold // callAtEachNode delivers it
+			return withhold // the run's last episode delivers it
 		case ignorant:
 			return discard
 		}
 	case paxos.Welcome:
-		if ignorant || a.decidedTwice { // it would replace a state that is wrong
+		if ignorant || a.decidedTwice { // its snapshot would overwrite the evidence of the bug
 			return discard
 		}
-	case paxos.Told:
+	case paxos.Told: // the response to a read
 		if m.Slot > n.Replica.Slot {
 			return postpone
 		}
@@ -106,6 +108,7 @@ func (p *player) treat(e sim.Pending, isLate bool) treatment {
 	return pass
 }
 
+// treatAccept is treat for an Accept.
 func (p *player) treatAccept(from paxos.Address, to *paxos.Node, m paxos.Accept, isLate bool) treatment {
 	isDecided := p.isDecided(m.Slot, m.Proposal)
 	if isLate && p.adversary.deliversOvertaken && isOvertaken(m, to) {
@@ -116,7 +119,7 @@ func (p *player) treatAccept(from paxos.Address, to *paxos.Node, m paxos.Accept,
 			return discard
 		}
 		if l := p.leaderRole(p.leader); l == nil || l.Commanders.Len() == 0 {
-			return withhold // until it can cross the Accepts of a later ballot
+			return withhold // until p.leader is in phase 2, so that it competes with those Accepts
 		}
 		return pass
 	}
@@ -142,9 +145,9 @@ func isOvertaken(m paxos.Accept, n *paxos.Node) bool {
 // keeps reports whether messages of this kind are kept for later episodes.
 func (a *adversary) keeps(k kind) bool { return a.kept&(1<<k) != 0 }
 
-// duplicates reports whether a message leaves a copy in flight when it arrives. The copy of a
-// response leaves a copy too, because it is not known which later request the response could be
-// mistaken for.
+// duplicates reports whether a message leaves a copy in flight when it arrives. A response does so
+// even if it is late, because it is not known which later request the response could be mistaken
+// for.
 func (a *adversary) duplicates(k kind, isLate bool) bool {
 	switch k {
 	case promise, accepted, told:

@@ -10,9 +10,9 @@ import (
 	"multipaxos/internal/system/stall"
 )
 
-// This file generates walks, which take most of the fuzzer's time. A walk is a long random run. At
-// each step it either delivers a message, or interrupts the nodes with a timer, a call, an election
-// or a fault. Start reading at walker.Next and walker.step.
+// This file generates walks, which take most of the fuzzer's time. A walk is a long random run,
+// divided into phases. At each step it either delivers a message, or interrupts the nodes with a
+// timer, a call, an election or a fault. Start reading at walker.Next and walker.step.
 //
 // A walker answers the simulator with acts. An act is one choice, such as the delivery of a
 // message, and names a pending event by its rank: its position by due time, from 0. A message is
@@ -23,7 +23,7 @@ import (
 const WalkPhases = 32
 
 const (
-	phaseSteps  = 112 // the length of a phase
+	phaseSteps  = 112 // the length of a phase, in steps
 	maxInFlight = 40  // beyond this many messages between nodes, those of the most frequent kinds are lost
 )
 
@@ -31,7 +31,7 @@ const (
 // and changes of disks and members interrupt each other, so their rare combinations are common.
 //
 // A walk consists of phases. Each draws which interruptions happen, how often, and which messages
-// are held back (swarm testing, as in a plan's style).
+// are held back (swarm testing).
 type Walk struct {
 	Seed uint64 // determines the cluster, and with Phases all choices
 
@@ -79,13 +79,13 @@ func (w Walk) WithByteLimits() Walk {
 	return w
 }
 
-// probeEvery is the number of acts between two probes of a walk. States that are closer differ
-// little.
+// probeEvery is the number of acts between two probes of a walk. A probe tests, on a copy of the
+// run, that a call completes under faults. More frequent probes would see much the same states.
 const probeEvery = 25
 
-// WithProbes returns a walk that checks progress from its states; see package probe. Like a server,
-// it asks ahead for reads. A quarter of these walks have many slots in flight, where a leader that
-// works on one at a time stands out.
+// WithProbes returns a walk that checks progress from its states; see package probe. As in a
+// server, a node may begin a read while another is in flight (AskAhead). A quarter of these walks
+// have many slots in flight, where a leader that works on one at a time stands out.
 func (w Walk) WithProbes() Walk {
 	// A faulty minority of one node needs three members, and one of two nodes needs five.
 	w.minMembers = [...]int{0, 0, 3, 3, 5}[w.Seed%5]
@@ -93,7 +93,7 @@ func (w Walk) WithProbes() Walk {
 	w.Adapt = func(s runs.Schedule) runs.Schedule {
 		s.ProbeEvery, s.AskAhead = probeEvery, true
 		if w.Seed%4 == 0 {
-			s.Alpha = 0
+			s.Alpha = 0 // the default limit on slots in flight, which is large
 		}
 		if adapt != nil {
 			s = adapt(s)
@@ -103,8 +103,9 @@ func (w Walk) WithProbes() Walk {
 	return w
 }
 
-// WithEndlessFaults is like WithProbes, with the plans of probe.NewEndlessPlanner and up to seven
-// nodes. Larger clusters get fewer probes, since each takes more steps.
+// WithEndlessFaults is like WithProbes, with faults that go on during each probe (see
+// probe.NewEndlessPlanner), and up to seven nodes. Larger clusters get fewer probes, since each
+// takes more steps.
 func (w Walk) WithEndlessFaults() Walk {
 	adapt := w.Adapt
 	w.Adapt = func(s runs.Schedule) runs.Schedule {
@@ -119,8 +120,9 @@ func (w Walk) WithEndlessFaults() Walk {
 	return w
 }
 
-// A walker is the sim.Scheduler of a walk. It embeds a player for its random numbers, its view of
-// the simulator and its links, but plays no plan.
+// A walker is the sim.Scheduler of a walk. It embeds a player (see episode.go) only for its random
+// numbers, its view of the simulator, and the fields that say which messages are late (lastLateID,
+// copies) or blocked.
 type walker struct {
 	player
 	walk     Walk
@@ -135,7 +137,7 @@ type walker struct {
 	mustRestart bool      // the current step may have stopped a node
 	mustDrop    bool      // the current step may have left too many messages
 
-	queue // as of the last call of scan
+	queue // a copy of the pending events, by rank; scan updates it
 }
 
 // A phase says what happens in a part of a walk, and how often.
@@ -274,14 +276,14 @@ func (w *walker) timer(only ...paxos.TimerKind) interruption {
 	}
 }
 
-// clientTurn lets a client of the node call or retry. If reads is set, it is the node's second
+// clientTurn lets a client of the node call or retry. If byReader is set, it is the node's second
 // client, which only reads if reads bypass the log (see Calls).
-func (w *walker) clientTurn(reads bool) interruption {
+func (w *walker) clientTurn(byReader bool) interruption {
 	return func(node paxos.Address) {
 		w.triggerAny(sim.ClientTurn, func(rank int) bool {
 			e := w.view.Pending(rank) // A client may have moved to another node since its turn was scanned.
 			isReader := e.Client >= len(w.nodes)
-			return e.Node == node && isReader == reads
+			return e.Node == node && isReader == byReader
 		})
 	}
 }
@@ -291,7 +293,8 @@ func (w *walker) actOnNode(k sim.ActKind) interruption {
 	return func(node paxos.Address) { w.doAndRestart(sim.Act{Kind: k, Which: uint8(node - 1)}) }
 }
 
-// actOnAny applies an act to a random target. The node proposes the removal, or gets the retry.
+// actOnAny applies an act to a random target. The node is the act's second argument: for Remove it
+// proposes the removal, and for Retry it gets the call.
 func (w *walker) actOnAny(k sim.ActKind) interruption {
 	return func(node paxos.Address) {
 		w.doAndRestart(sim.Act{Kind: k, Which: uint8(w.random.Uint32()), How: uint8(node - 1)})
@@ -425,7 +428,7 @@ func (w *walker) dropExcess() {
 			continue
 		}
 		remoteRank--
-		isRecent := m.id+8 >= w.lastID
+		isRecent := m.id+8 >= w.lastID // among the last few events that were scheduled
 		if !isRecent && (m.kind == other || w.random.IntN(w.byReceiver[m.to][m.kind]+1) > fairShare || w.oneIn(16)) {
 			w.count(&m, -1)
 			w.events[rank] = event{} // so that scan does not subtract it again

@@ -15,7 +15,9 @@ import (
 )
 
 // This file generates the starting inputs of FuzzSchedule, its corpus. An input is a tag, such as
-// WALK, and bytes that select one run of that kind (see decode.go).
+// WALK, and bytes that select one run of that kind (see decode.go). A plan is a sequence of
+// episodes, such as elections and restarts. A walk is a long run in which such events overlap. The
+// soak is the simulation with random faults that check soak runs.
 //
 // Most starting inputs are batches. A batch stands for five fixed seeds, so that a plain go test
 // checks hundreds of runs with few inputs. Once the fuzzer has mutated a batch, its bytes are only
@@ -25,10 +27,10 @@ import (
 const (
 	corpusBatches = 86
 	corpusWalks   = 12
-	corpusSplits  = 12
-	corpusLimits  = 8
-	corpusProbes  = 16
-	corpusEndless = 7
+	corpusSplits  = 12 // plans with partitions
+	corpusLimits  = 8  // walks with a server's limits in bytes
+	corpusProbes  = 16 // walks that check progress
+	corpusEndless = 7  // the same, with faults that never end
 )
 
 // Corpus returns the starting inputs: the batches, and then a few inputs of each other kind. Go
@@ -96,6 +98,7 @@ var batchedSeeds = sync.OnceValue(func() (seeds []taggedSeed) {
 // among a few batches. Each batch stays small, because Go limits the time of an input. A mutated
 // input costs the fuzzer little, so a batch that is not in the corpus stands for a single new run.
 func Expand(input []byte) (inputs [][]byte) {
+	// The first tag of the table kinds that the input contains decides its kind.
 	first := slices.IndexFunc(kinds, func(k kind) bool { return bytes.Contains(input, []byte(k.tag)) })
 	if first < 0 || kinds[first].tag != batchTag {
 		return [][]byte{input}
@@ -129,7 +132,8 @@ func randomInput(seed uint64) []byte {
 
 // seedInput returns an input that selects a seed. A long padding follows the seed, so that most
 // mutations change the seed and leave the tag intact. The padding appears twice, and so cancels out
-// in seedOf. It is random, because moving zeros would not change the seed.
+// in seedOf, which combines all bytes after the tag by XOR. It is random, because moving zeros
+// would not change the seed.
 func seedInput(tag string, seed uint32) []byte {
 	padding := faultyroles.RandomBytes(uint64(seed), 256)
 	return slices.Concat(binary.LittleEndian.AppendUint32([]byte(tag), seed), padding, padding)

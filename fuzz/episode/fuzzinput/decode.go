@@ -1,9 +1,10 @@
 // Package fuzzinput says what the bytes of an input of FuzzSchedule mean, and generates the
 // target's starting inputs. The target and check replay both use it.
 //
-// An input that contains a tag, such as WALK, selects a generated run: a plan or a walk of package
-// episode, or a run of check soak. Any other input is a list of acts, which spells out each choice
-// of the simulator.
+// An input that contains a tag, such as WALK, selects a generated run: a plan (a sequence of
+// episodes, such as elections), a walk (a long run in which such events overlap), or a simulation
+// with random faults, as the command check soak runs them. Any other input is a list of acts, which
+// spells out each choice of the simulator.
 //
 // Users keep inputs, so an input must keep its meaning from release to release.
 package fuzzinput
@@ -63,11 +64,12 @@ const (
 )
 
 // faultTag returns the tag for a class of faults that a user has added to sim.Faults. Such a tag
-// counts only if the input has no tag of kinds. It has the name of the class, and not a number, so
-// that it keeps its meaning when another class is added.
+// counts only if the input has none from the table kinds. It has the name of the class, and not a
+// number, so that it keeps its meaning when another class is added.
 func faultTag(class string) string { return "FAULT" + class + ":" }
 
-// Decode returns the meaning of one of the inputs that Expand returns.
+// Decode returns the meaning of an input. A batch, which stands for several inputs, must go through
+// Expand first.
 func Decode(input []byte) Case {
 	for _, k := range kinds {
 		if _, rest, ok := bytes.Cut(input, []byte(k.tag)); ok && k.decode != nil {
@@ -87,14 +89,14 @@ func Decode(input []byte) Case {
 	return Case{Kind: "a list of acts", Acts: &s}
 }
 
-// Run runs the case with every check, and passes each outcome to judge. There are two if a list of
-// acts loses a disk: see withReturns.
+// Run runs the case with every check, and passes each outcome to judge. A list of acts that loses
+// disks may run twice, the second time with disks that return: see withReturns.
 func (c Case) Run(judge func(*runs.Outcome)) (err error) {
 	var o *runs.Outcome
 	switch {
 	case c.Plan != nil:
 		plan := *c.Plan
-		plan.SkipEnds = true
+		plan.SkipEnds = true // only a guided search needs the state after each episode
 		var r *episode.Run
 		if r, err = plan.Run(); err == nil {
 			o = r.Outcome
@@ -149,9 +151,9 @@ func learnersPlan(seed uint64) episode.Plan {
 	return p
 }
 
-// decodeWalk takes a byte for each phase, and the seed from the rest. A mutation of a phase keeps
-// the run up to that phase. Repeating those steps finds nothing new, so in the corpus most bytes
-// belong to the seed.
+// decodeWalk takes a byte for each phase, or part, of the walk, and the seed from the rest. A
+// mutation of a phase keeps the run up to that phase. Repeating those steps finds nothing new, so
+// in the corpus most bytes belong to the seed.
 func decodeWalk(input []byte) (w episode.Walk) {
 	phases := copy(w.Phases[:], input)
 	w.Seed = seedOf(input[phases:])
@@ -161,8 +163,8 @@ func decodeWalk(input []byte) (w episode.Walk) {
 // walkWithLimits is decodeWalk for a cluster with a server's limits in bytes.
 func walkWithLimits(input []byte) episode.Walk { return decodeWalk(input).WithByteLimits() }
 
-// walkForProbes returns a walk with half of the usual probes, to stay well within the time that Go
-// gives an input.
+// walkForProbes returns a walk with half of the usual probes, which test that a call completes
+// under faults. The walk then stays well within the time that Go gives an input.
 func walkForProbes(seed uint64) episode.Walk {
 	return episode.Walk{Seed: seed, Adapt: func(s runs.Schedule) runs.Schedule {
 		s.ProbeEvery *= 2
