@@ -9,12 +9,16 @@ import (
 // numbered choices of the simulator, such as "deliver the third pending message". The zero act lets
 // the earliest pending event happen, and is left out of a schedule's text. So each act that is
 // removed, or becomes zero, is one line less to read.
+//
+// The minimizer m keeps the smallest failing run so far in m.Repro. It runs a candidate with
+// attempt, and offer adopts the candidate if it still fails and has a lower sort key.
 
 // minimizeActs removes and simplifies the acts of the smallest run, while it still fails.
 func (m *minimizer) minimizeActs() {
 	if m.Repro.Schedule == nil {
 		return
 	}
+	// This stage has its own sort key, so it discards the old one and measures the run again.
 	m.size, m.stepsFirst = nil, true
 	m.tryActs(m.Repro.Schedule.Acts)
 	shrinkList(m.Repro.Schedule.Acts, simplerActs, func(acts []sim.Act) ([]sim.Act, bool) {
@@ -47,7 +51,8 @@ func (m *minimizer) tryActs(acts []sim.Act) bool {
 		[]int{m.weight(o, runs.Repro{Schedule: &s}), s.Size(), len(s.Acts), sum})
 }
 
-// simplerActs returns milder acts than a: the earliest pending event, or one of a lower rank.
+// simplerActs returns milder acts than a: the zero act, or a with a lower value in one of its two
+// arguments, Which and How.
 func simplerActs(a sim.Act) (list []sim.Act) {
 	if a == (sim.Act{}) {
 		return nil

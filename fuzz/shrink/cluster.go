@@ -8,7 +8,8 @@ import (
 
 // This file lists the ways to simplify the cluster of a failing run: fewer nodes, clients or
 // operations, lower settings, and simpler calls. The shrinker tries the same events on each of
-// these clusters, and keeps a cluster on which the run still fails.
+// these clusters, and keeps a cluster on which the run still fails. A cluster is given as a
+// runs.Schedule, whose acts do not matter here.
 
 // simplerClusters returns copies of s that are simpler in one respect.
 func simplerClusters(s runs.Schedule) []runs.Schedule {
@@ -23,9 +24,10 @@ func simplerClusters(s runs.Schedule) []runs.Schedule {
 		func(s *runs.Schedule) *int { return &s.Alpha },
 		func(s *runs.Schedule) *int { return &s.CheckpointBytes },
 		func(s *runs.Schedule) *int { return &s.CatchupWindow })
-	for _, plan := range slices.Backward(s.Probe.Simpler()) {
+	// If the run ends with a probe, a test of progress under faults, simpler probes come first.
+	for _, simplerProbe := range slices.Backward(s.Probe.Simpler()) {
 		t := s
-		t.Probe = plan
+		t.Probe = simplerProbe
 		list = slices.Insert(list, 0, t)
 	}
 	if s.Seed != 0 {

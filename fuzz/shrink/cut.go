@@ -17,6 +17,9 @@ import (
 // few candidates still fail, even if the part is small. Delta debugging tries only a few large
 // parts, and then spends its budget on small ones. So this file keeps drawing large parts at
 // random, and removes from each part some events that belong together.
+//
+// A candidate is a script to try. m.try runs it, and adopts it if it still fails and is smaller.
+// m.replay.matching says how it finds the recorded messages again (see matching.go).
 
 const (
 	longScript = 80 // the number of events up to which delta debugging alone is quick
@@ -28,7 +31,8 @@ const (
 )
 
 // needsCutting reports whether the script is long, and can be cut. That requires a failure that
-// shows by the last event of the script, and not in a recovery or a probe after it.
+// shows by the last event of the script, and not in the tests of progress that follow it: the
+// recovery without faults, or a probe under faults.
 func (m *minimizer) needsCutting(script []event) bool {
 	hasProbe := m.Repro.Schedule != nil && m.Repro.Schedule.Probe != nil
 	return len(script) > longScript && m.failsAtStep() && !hasProbe
@@ -37,19 +41,19 @@ func (m *minimizer) needsCutting(script []event) bool {
 // cut removes large parts of the script. Its candidates end with their script, because a recovery
 // would cost as much again. The result depends only on the script and the budget.
 func (m *scriptMinimizer) cut() {
-	m.atEnd = sim.View.Stop
+	m.atEnd = sim.View.Stop // until cut returns; other stages need the recovery
 	defer func() { m.atEnd, m.replay.matching = nil, bySenderOrLatest }()
 	random := rand.New(rand.NewPCG(1, 1))
 	for helped := true; helped; {
 		before := len(m.script)
 		m.cutHalves()
-		if m.cluster.ExtraCheck != nil { // A property often needs fewer nodes or clients than its run has.
+		if m.cluster.ExtraCheck != nil { // A user's property often fails with fewer nodes or clients, too.
 			m.simplify()
 		}
 		for i := 0; i < cutRound && m.mayCut(); i++ {
 			// What has helped once is likely to help in another part, too.
-			kind, halvings := random.IntN(cutKinds), random.IntN(partSizes)
-			for m.mayCut() && m.tryCut(random, kind, halvings) {
+			method, halvings := random.IntN(cutMethods), random.IntN(partSizes)
+			for m.mayCut() && m.tryCut(random, method, halvings) {
 			}
 		}
 		helped = before-len(m.script) > before/minCutGain
@@ -73,17 +77,17 @@ func (m *scriptMinimizer) cutHalves() {
 		})
 }
 
-// cutKinds is the number of ways in which tryCut selects events. The two ways that help most often
-// have two numbers each.
-const cutKinds = 8
+// cutMethods is the number of ways in which tryCut selects events. The two ways that help most
+// often have two numbers each.
+const cutMethods = 8
 
 // tryCut tries the script without some events of a random part.
-func (m *scriptMinimizer) tryCut(random *rand.Rand, kind, halvings int) bool {
+func (m *scriptMinimizer) tryCut(random *rand.Rand, method, halvings int) bool {
 	from, to := drawPart(random, len(m.script), halvings)
 	example := m.script[from+random.IntN(to-from)]
 	var isRemoved func(event) bool
 	m.replay.matching = bySenderOrLatest
-	switch kind {
+	switch method {
 	case 0: // the whole part
 		isRemoved = func(event) bool { return true }
 	case 1: // the operations
@@ -102,7 +106,8 @@ func (m *scriptMinimizer) tryCut(random *rand.Rand, kind, halvings int) bool {
 }
 
 // tryShorter is like try. It also removes the operations that the script no longer calls, and the
-// events after the wrong step, which may have moved forward.
+// events after the wrong step, the first one that the specification forbids. That step may now come
+// earlier.
 func (m *scriptMinimizer) tryShorter(script []event) bool {
 	if !m.try(withoutSpareCalls(m.cluster, script), script) {
 		return false
@@ -118,7 +123,7 @@ func (m *scriptMinimizer) tryShorter(script []event) bool {
 // fails.
 func drawPart(random *rand.Rand, events, halvings int) (from, to int) {
 	size := max(1, (events/2+random.IntN(events/2))>>halvings)
-	// A fair share of the parts begins with the script, and leaves only a recent past.
+	// The offset makes many parts begin at the first event, so that only the script's end remains.
 	from = max(0, random.IntN(events-size+size/4)-size/4)
 	return from, from + size
 }
@@ -141,15 +146,15 @@ func withoutEffectIn(script []event) func(event) bool {
 		if !ev.isIdle || ev.crashes || hasEffect[ev.id] {
 			hasEffect[ev.id] = true
 			if ev.kind == sim.Deliver {
-				hasEffect[ev.sender] = true
+				hasEffect[ev.sender] = true // the event whose step has sent the message
 			}
 		}
 	}
 	return func(ev event) bool { return !hasEffect[ev.id] }
 }
 
-// withoutSpareCalls returns the cluster without the operations that the script never calls. A walk
-// has hundreds, which would otherwise be removed one by one.
+// withoutSpareCalls returns the cluster without the operations that the script never calls. A long
+// random run has hundreds, which would otherwise be removed one by one.
 func withoutSpareCalls(cluster runs.Schedule, script []event) runs.Schedule {
 	turns, total := map[int]int{}, 0
 	for _, ev := range script {

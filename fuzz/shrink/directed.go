@@ -17,7 +17,8 @@ import (
 // which name an event by its content, as in "deliver Accept N1->N2".
 
 // DirectedSchedule parses a handwritten script, runs it on the protocol of this program, and
-// returns the resulting schedule. Errors name the line. Each line is one of
+// returns the resulting schedule: the simulator's numbered choices, which repeat the run. Errors
+// name the line. Each line is one of
 //
 //	cluster kv 3 nodes 3 clients 4 operations 0 checkpoint 0 window    the first line; append
 //	                              " reads 5 seed" for quorum reads and the seed of the operations
@@ -68,6 +69,7 @@ func callsOf(words []string) (calls []runs.Call) {
 	return calls
 }
 
+// readCluster parses the first line of a script into s.
 func readCluster(s *runs.Schedule, line string) error {
 	line, reads, found := strings.Cut(line, " reads ")
 	if s.Reads = found; found {
@@ -90,13 +92,13 @@ var linkPattern = regexp.MustCompile(`^N([1-7])->N([1-7])$`)
 
 // appendLine appends the events of one line of a handwritten script.
 func appendLine(script []event, words []string) ([]event, error) {
-	ev := event{crashes: words[0] == "cut"}
+	ev := event{crashes: words[0] == "cut"} // "cut N" is a prefix of another line
 	if ev.crashes && len(words) > 2 {
-		left, err := strconv.ParseUint(words[1], 10, 8)
+		sent, err := strconv.ParseUint(words[1], 10, 8)
 		if err != nil {
 			return nil, fmt.Errorf("expected cut and a number of messages")
 		}
-		ev.sentBeforeCrash, words = int(left), words[2:]
+		ev.sentBeforeCrash, words = int(sent), words[2:]
 	}
 	kinds := map[string]sim.ActKind{
 		"deliver": sim.Deliver, "drop": sim.Drop, "duplicate": sim.Duplicate, "fire": sim.Fire, "turn": sim.Turn,
@@ -117,6 +119,7 @@ func appendLine(script []event, words []string) ([]event, error) {
 			return nil, fmt.Errorf("expected a number")
 		}
 		ev.client = int(n)
+		// "run n" stands for n events, the last of which is appended below.
 		for range int(n) - 1 {
 			if kind == sim.Step {
 				script = append(script, ev)

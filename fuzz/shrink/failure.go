@@ -10,13 +10,14 @@ import (
 // the Go specification forbids, and later the harm that clients suffer from it, such as a wrong
 // response. The wrong step gives the shorter run, but the harm shows why the bug matters.
 
-// Failure shrinks the run found by calling smaller, at most twice. It first shrinks the run to its
-// first wrong step, which often loses the violation that followed. If that violation is harm, it
-// then shrinks the run again while keeping the harm, and prefers that result if it is short enough
-// to read.
-func Failure(found *runs.Outcome, o Options, smaller func(Options) (Result, error)) (Result, error) {
+// Failure shrinks the failing run found. The function shrinkTo does the work for one
+// Options.Property, and is called at most twice. Failure first shrinks the run to its first wrong
+// step, which often loses the violation that followed. If that violation is harm, it then shrinks
+// the run again while keeping the harm, and prefers that result if it is short enough to read.
+func Failure(found *runs.Outcome, o Options, shrinkTo func(Options) (Result, error)) (Result, error) {
+	// Cause is the property that failed first, and Property the one that failed last.
 	o.Budget, o.Property = cmp.Or(o.Budget, Budget), found.Cause()
-	small, err := smaller(o)
+	small, err := shrinkTo(o)
 	if err != nil || !runs.IsHarm(found.Property()) || small.Outcome.Property() == found.Property() ||
 		small.Spent >= o.Budget {
 		return small, err
@@ -28,7 +29,7 @@ func Failure(found *runs.Outcome, o Options, smaller func(Options) (Result, erro
 			progress(r)
 		}
 	}
-	withHarm, err := smaller(o)
+	withHarm, err := shrinkTo(o)
 	if err != nil || withHarm.Outcome.Property() != found.Property() || withHarm.Repro.Size() > maxReadableActs {
 		return small, nil
 	}
@@ -36,20 +37,22 @@ func Failure(found *runs.Outcome, o Options, smaller func(Options) (Result, erro
 }
 
 // Title describes the shrunk failure in one line, starting with its first wrong step. original is
-// the run before shrinking, and found says how that was found.
-func (s Result) Title(original *runs.Outcome, found string) string {
+// the run before shrinking, and howFound says how that was found.
+func (s Result) Title(original *runs.Outcome, howFound string) string {
 	o := s.Outcome
 	if o.WrongStep() == nil {
-		return o.Property() + " broken, " + found
+		return o.Property() + " broken, " + howFound
 	}
 	title := "first wrong step: " + o.WrongStep().Action
+	// If the step breaks a user's predicate or an invariant, Conjunct is its name.
 	if o.WrongStep().IsPredicate || o.WrongStep().IsInvariant {
 		title = o.WrongStep().Conjunct + " broken by " + o.WrongStep().Action
 	}
+	// Refinement is the property that a wrong step violates.
 	if o.Property() != runs.Refinement {
 		title += ", then " + o.Property() + " broken"
 	}
-	title += ", " + found
+	title += ", " + howFound
 	if original.Property() != o.Property() {
 		title += ", where " + original.Property() + " broke, too"
 	}

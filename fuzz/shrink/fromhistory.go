@@ -25,12 +25,13 @@ func sessionOwners(h *linear.History, clients, nodes int) (list []int) {
 	for _, e := range h.Events {
 		switch {
 		case e.Kind == linear.Abandon && int(e.Client) > len(list):
-			return list // a client of a probe, which is not part of a script
+			return list // a client of the final test of progress, which no script has
 		case e.Kind == linear.Abandon:
 			list = append(list, list[e.Client-1])
 		case e.Kind == linear.Note && e.Note == linear.NoteHeal && e.Text == sim.FaultsEnd:
-			for home := range nodes {
-				list = append(list, clients+(home-clients%nodes+nodes)%nodes)
+			for node := range nodes {
+				// Client c calls at the node c % nodes. This is the first new client of this node.
+				list = append(list, clients+(node-clients%nodes+nodes)%nodes)
 			}
 		}
 	}
@@ -62,16 +63,18 @@ func newHistoryReader(h *linear.History, clients, nodes int, quorumReads bool) (
 
 // upTo returns what clients did before an event of the trace, including the call that causes it.
 func (r *historyReader) upTo(e *trace.Event) (script []event) {
-	end := 0
+	end := 0 // the entries r.rest[:end] come before e
 	for end < len(r.rest) && r.rest[end].Time < e.Time {
 		end++
 	}
-	// A call that a crash has undone must follow the crash. A crash and its Wipe are one event.
+	// The entries that are due come before e, unless e is a crash: a call whose step the crash has
+	// undone must follow the crash. The Wipe of a disk belongs to its crash.
 	if e.Action != trace.Crash && e.Action != trace.Wipe {
 		end = max(end, r.due)
 	}
 
-	// Under a Scheduler many events have the same time, so the time does not suffice.
+	// In a steered run, many events have the same time. Among the entries of e's time, those up to
+	// the one that belongs to e come first.
 	for i := 0; i < len(r.rest) && r.rest[i].Time <= e.Time; i++ {
 		if r.rest[i].Time < e.Time || !r.belongsTo(r.rest[i], e) {
 			continue
@@ -103,7 +106,7 @@ func (r *historyReader) belongsTo(entry linear.Event, e *trace.Event) bool {
 		return isSameCall && (entry.Kind == linear.Retry || entry.Kind == linear.Abandon)
 	case e.Command != nil:
 		return isSameCall && isAttempt && entry.Node == e.Node.String()
-	case e.Read != 0:
+	case e.Read != 0: // e begins a quorum read
 		return isAttempt && r.attemptsRead(entry) && entry.Node == e.Node.String()
 	case e.Action == trace.Start:
 		return entry.Kind == linear.Note && entry.Note == linear.NoteRestart && entry.Node == e.Node.String()
@@ -122,7 +125,7 @@ func (r *historyReader) attemptsRead(entry linear.Event) bool {
 // convert returns the event for an entry, or false if the entry is no action of a script's client.
 func (r *historyReader) convert(entry linear.Event) (ev event, ok bool) {
 	if entry.Client == 0 || int(entry.Client) > len(r.owners) {
-		return ev, false // A probe has clients of its own.
+		return ev, false // The final test of progress has clients of its own.
 	}
 	ev.client = r.owners[entry.Client-1]
 	switch entry.Kind {

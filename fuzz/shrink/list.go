@@ -14,7 +14,7 @@ import (
 // returns the list to continue with: the candidate, or a list that its run produced.
 type tryFunc[T any] func(candidate []T) (kept []T, ok bool)
 
-// shrinkList shrinks a failing list, such as the acts of a schedule.
+// shrinkList shrinks a failing list, such as the events of a failing run.
 //
 // It combines delta debugging with the passes of property-based testing (MacIver and Donaldson,
 // Test-Case Reduction via Test-Case Generation, 2020): remove chunks, simplify chunks, and simplify

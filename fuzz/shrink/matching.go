@@ -12,6 +12,9 @@ import (
 //
 // So each pending message gets a score, from its content and from its sender. The sender of a
 // message is here the event of the script whose step has sent it, and not a node.
+//
+// The chosen event becomes an act, a choice for the simulator, which names the event by its rank:
+// its position by due time.
 
 // A matching says how a script tells apart the pending messages of one type on one link.
 type matching int
@@ -21,14 +24,14 @@ const (
 	byContent matching = iota
 
 	// bySender prefers a message from the same event of the script, and then is like byContent. It
-	// repeats a simulation's run, although a schedule has other operations and sessions, so that
-	// its messages differ from the recorded ones.
+	// serves for a script from a random simulation. Such a script runs with other operations and
+	// sessions, so its messages differ from the recorded ones.
 	bySender
 
 	// bySenderOrLatest prefers a message from the same event, and otherwise delivers the latest
 	// one. Removing a part of a script changes slots and ballots, so that an equal message is often
-	// a leftover. A drop takes only a message from the same event, because a later event may need
-	// any other.
+	// an old one that no longer matters. An event that drops a message takes only a message from
+	// the same event, because a later event may need any other.
 	bySenderOrLatest
 
 	// onlyBySender takes only a message from the same event, so the effects of a removed event
@@ -39,8 +42,8 @@ const (
 // A replay says how a run follows its script.
 type replay struct {
 	matching     matching
-	keepsSenders bool // the used events get their senders, even if the matching needs none
-	mayPromote   bool // an event beyond maxRank is moved to the front, and not skipped
+	keepsSenders bool // record the sender of each message, even if the matching needs none
+	mayPromote   bool // an event whose rank is too high for an act is moved to the front, and not skipped
 }
 
 func (r replay) tracksSenders() bool { return r.keepsSenders || r.matching != byContent }
@@ -99,8 +102,8 @@ func (m *matcher) update(v sim.View) {
 	}
 }
 
-// find returns the pending event that matches ev best, as two ranks. A rank is a position by due
-// time. overall counts all pending events, and rank only those that an act of this kind can select.
+// find returns the pending event that matches ev best, as two ranks. overall counts all pending
+// events, and rank only those that an act of this kind can select.
 func (m *matcher) find(v sim.View, ev *event) (overall, rank int, ok bool) {
 	best, isMessage := 0, ev.isMessage()
 	for i, p := range m.pending {

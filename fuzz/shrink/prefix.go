@@ -7,12 +7,12 @@ import (
 )
 
 // Prefix returns a schedule for the given cluster that repeats the run r up to and including an
-// event of its trace. The search for harm uses it, to continue a run from its wrong step in other
-// ways.
+// event of its trace. Package search uses it to continue a run in other ways from a step that the
+// specification forbids.
 //
-// The cluster may have other clients and operations than r, so r's own acts would select the wrong
-// events. Prefix therefore converts r to a script (see script.go), whose events are matched by
-// content. Events that cannot happen are skipped.
+// The cluster may have other clients and operations than r, so r's own acts, which choose pending
+// events by their position, would select the wrong events. Prefix therefore converts r to a script
+// (see script.go), whose events are matched by content. Events that cannot happen are skipped.
 func Prefix(r runs.Repro, event uint64, cluster runs.Schedule) (runs.Schedule, error) {
 	var recorded bytes.Buffer
 	o, _, err := recordRun(r, &recorded)

@@ -9,18 +9,18 @@ import (
 )
 
 // This file shrinks a run that fails in a probe. A probe tests progress: after the acts of a
-// schedule, one call must complete in time although some faults remain. The probe's plan says which
-// faults those are.
+// schedule, such as deliveries and crashes, one call must complete in time although some faults
+// remain. The probe's plan says which faults those are.
 //
 // Such a run has two things to shrink, the acts and the plan. Most probes need little of the state
 // that thousands of acts have led to, so the shrinker first tries the plan on a new cluster,
-// without any acts.
+// without any acts. m.Repro is the smallest failing run so far.
 
 // minimizeProbe shrinks a schedule that ends with a probe.
 func (m *minimizer) minimizeProbe() {
 	m.offerProbe(m.Outcome, *m.Repro.Schedule)
-	if !m.dropActs() && m.probeNewClusters() {
-		m.dropActs()
+	if !m.tryWithoutActs() && m.probeNewClusters() {
+		m.tryWithoutActs()
 	}
 	m.simplifyProbe()
 	if len(m.Repro.Schedule.Acts) > 0 {
@@ -30,6 +30,7 @@ func (m *minimizer) minimizeProbe() {
 
 // newCluster returns a cluster like that of s, with the default settings and no acts.
 func newCluster(s runs.Schedule) runs.Schedule {
+	// If the plan involves a learner, one node must join later instead of being a first member.
 	joiners := min(toInt(s.Probe.Learner() != 0), s.Nodes-1)
 	return runs.Schedule{
 		Machine: s.Machine, Nodes: s.Nodes, Clients: 1, Operations: 1, Reads: s.Reads, AskAhead: s.AskAhead,
@@ -38,9 +39,9 @@ func newCluster(s runs.Schedule) runs.Schedule {
 	}
 }
 
-// dropActs tries the plan on a new cluster, under each leader and with a few seeds, which shift the
-// timers. It reports whether one of these runs is the new smallest.
-func (m *minimizer) dropActs() bool {
+// tryWithoutActs tries the plan on a new cluster, under each leader and with a few seeds, which
+// shift the timers. It reports whether one of these runs is the new smallest.
+func (m *minimizer) tryWithoutActs() bool {
 	const seeds = 8
 	s, plan := newCluster(*m.Repro.Schedule), m.Repro.Schedule.Probe
 	for i := range seeds * s.Nodes {
@@ -54,9 +55,9 @@ func (m *minimizer) dropActs() bool {
 }
 
 // probeNewClusters tries other plans on clusters that have had no faults, with up to a third of the
-// budget.
+// budget. It reports whether one of these runs is the new smallest.
 func (m *minimizer) probeNewClusters() bool {
-	const acts, every = 200, 4
+	const acts, every = 200, 4 // a run has 200 acts without faults, and a probe after every fourth
 	s := newCluster(*m.Repro.Schedule)
 	for nodes := s.Nodes; m.Spent < m.Budget/3; s.Seed++ {
 		s.Nodes = []int{min(nodes, 3), nodes}[s.Seed%2]
@@ -71,7 +72,7 @@ func (m *minimizer) probeNewClusters() bool {
 
 		found := s
 		found.Acts, found.Probe = o.Schedule.Acts, o.Schedule.Probe
-		if found.Probe == nil {
+		if found.Probe == nil { // no probe has failed
 			m.Spent += Cost(1, o.Steps, false)
 		} else if m.offerProbe(o, found) {
 			return true
@@ -82,12 +83,12 @@ func (m *minimizer) probeNewClusters() bool {
 
 // simplifyProbe simplifies the plan and the cluster until nothing helps.
 func (m *minimizer) simplifyProbe() {
-	for slices.ContainsFunc(simplerClusters(*m.Repro.Schedule), m.tryProbe) || m.dropNode() {
+	for slices.ContainsFunc(simplerClusters(*m.Repro.Schedule), m.tryProbe) || m.tryWithoutNode() {
 	}
 }
 
-// dropNode tries the plan without each node in turn.
-func (m *minimizer) dropNode() bool {
+// tryWithoutNode tries the plan without each node in turn.
+func (m *minimizer) tryWithoutNode() bool {
 	for i := range m.Repro.Schedule.Nodes {
 		s := *m.Repro.Schedule
 		s.Nodes, s.Probe = s.Nodes-1, s.Probe.Without(paxos.NodeID(1+i))
@@ -98,6 +99,7 @@ func (m *minimizer) dropNode() bool {
 	return false
 }
 
+// tryProbe runs s, and reports whether it still fails and is the new smallest run.
 func (m *minimizer) tryProbe(s runs.Schedule) bool {
 	if !m.hasBudget() || s.Validate() != nil {
 		return false

@@ -16,6 +16,10 @@ import (
 //
 // No single measure of size leads to a readable run, so the stage runs once for each of three
 // orders. Start reading at minimizeScript.
+//
+// The minimizer keeps two failing runs: the smallest by the current order (Repro, Outcome and the
+// sort key size), and the best, which has least to read. A run is stored as a schedule: a cluster
+// and its acts, the simulator's numbered choices.
 
 // A scriptMinimizer shortens one script, by one order.
 type scriptMinimizer struct {
@@ -24,7 +28,7 @@ type scriptMinimizer struct {
 	script  []event       // the smallest that has failed
 	by      order
 	atEnd   func(sim.View) // called at the end of a candidate's script; may be nil
-	replay  replay
+	replay  replay         // how the script's messages are found again
 }
 
 // An order defines which of two scripts is smaller.
@@ -39,7 +43,7 @@ const (
 // minimizeScript converts the smallest run to a script and shrinks it once for each order. It
 // reports whether a script reproduces the failure and fits the limits of a schedule.
 func (m *minimizer) minimizeScript() bool {
-	before, size, outcome := m.Repro, m.size, m.Outcome
+	before, size, outcome := m.Repro, m.size, m.Outcome // restored if no script fails
 	for by := byUse; by <= byActs; by++ {
 		if by == byUse && m.endsAtWrongResponse {
 			continue // the script already ends with the failure
@@ -66,6 +70,7 @@ func (m *minimizer) minimizeBy(by order) {
 	if err != nil {
 		return
 	}
+	// Sort keys of different orders cannot be compared. With none, any failing run is adopted.
 	size := m.size
 	m.size = nil
 	s := m.firstFailing(script, by)
@@ -82,8 +87,9 @@ func (m *minimizer) minimizeBy(by order) {
 
 // firstFailing returns a minimizer whose script has failed like the smallest run, or nil if the
 // script fails on no cluster. It tries the rough ways of following the script first, and the exact
-// one last. A rough repetition that still fails is often much shorter. The exact one may also need
-// acts of the kind promote, with which a schedule cannot be saved.
+// one last. A rough repetition that still fails is often much shorter. The exact one may also have
+// to promote events, that is, move them to the front of the queue, and such a schedule cannot be
+// saved.
 func (m *minimizer) firstFailing(script []event, by order) *scriptMinimizer {
 	for _, how := range []replay{{matching: byContent}, {matching: bySender}, {matching: bySender, mayPromote: true}} {
 		for _, cluster := range m.candidateClusters(script) {
@@ -106,10 +112,10 @@ func (m *minimizer) currentScript() ([]event, error) {
 	}
 	last := uint64(math.MaxUint64)
 	if m.property == runs.Refinement && o.WrongStep() != nil {
-		last = o.WrongStep().Seq // what comes after it does not matter
+		last = o.WrongStep().Seq // what follows a step that the specification forbids does not matter
 	}
 	if o.Probed != nil {
-		last = min(last, o.Probed.Event) // its plan stands for the rest
+		last = min(last, o.Probed.Event) // the schedule itself describes the test of progress that follows
 	}
 	script, err := scriptOf(&recorded, o.History, o.Clients, last, o.Simulation.Reads)
 	return append(script, panics...), err

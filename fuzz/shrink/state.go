@@ -20,7 +20,7 @@ func stateDigest(v sim.View) (d runs.Digest) {
 			s := trace.Of(n)
 			if s.Replica != nil && s.Replica.Reading != 0 {
 				r := *s.Replica
-				r.Reading = 1 // whichever read it is
+				r.Reading = 1 // a read is in flight, and its number does not matter
 				s.Replica = &r
 			}
 			text, _ := s.MarshalJSON() // fails only for states that no node has
