@@ -19,7 +19,7 @@ import (
 
 // guided is the state of the method.
 type guided struct {
-	runs      int // the number of runs so far
+	runCount  int // the number of runs so far
 	r         *rand.Rand
 	corpus    []entry
 	queue     []entry // the entries to mutate next; their energy counts down
@@ -43,12 +43,13 @@ const (
 
 func newGuided(r *rand.Rand) *guided { return &guided{r: r, seen: newStateSet()} }
 
+// begin returns the cluster and the scheduler of the next run.
 func (g *guided) begin() (runs.Schedule, sim.Scheduler) {
 	g.newStates = 0
-	if g.runs++; g.runs <= plainRuns {
+	if g.runCount++; g.runCount <= plainRuns {
 		return randomCluster(g.r), g.watch(newUniform(g.r, randomLength(g.r)))
 	}
-	samplers := []sampler{newPOS, newPOS, newPOS, newPCT}
+	samplers := []sampler{newPOS, newPOS, newPOS, newPCT} // two schedulers that give events random priorities
 	sample := samplers[g.r.IntN(len(samplers))]
 	if len(g.queue) == 0 && len(g.corpus) > 0 {
 		g.queue = append(g.queue, entry{g.corpus[g.r.IntN(len(g.corpus))].schedule, 1})
@@ -64,6 +65,7 @@ func (g *guided) begin() (runs.Schedule, sim.Scheduler) {
 	return parent, g.watch(&continued{g.mutate(parent.Acts), sample(g.r, randomLength(g.r))})
 }
 
+// end receives the schedule of the run, and keeps it if it has reached new states.
 func (g *guided) end(s runs.Schedule) {
 	if g.newStates == 0 {
 		return
@@ -135,7 +137,7 @@ func (g *guided) mutateOnce(acts []sim.Act) []sim.Act {
 	case 3: // swap two acts
 		j := min(len(acts)-1, k+1+g.r.IntN(4))
 		acts[k], acts[j] = acts[j], acts[k]
-	case 4: // select a neighboring event
+	case 4: // select a neighboring event: add 1 or -1
 		acts[k].Which += uint8(1 + 2*g.r.IntN(2) - 2)
 	case 5: // truncate
 		acts = acts[:k]

@@ -22,7 +22,9 @@ import (
 // Such runs are rare, but they come in stages: a wrong step, a broken invariant, a state that puts
 // a decision at risk, a wrong response. The search keeps a population of plans for each stage (see
 // population.go), and spends most runs on their mutations, as simulations of rare events do. A plan
-// is a sequence of episodes, such as elections and restarts; see package episode.
+// is a sequence of episodes, such as elections and restarts; see package episode. An adversarial
+// plan tries to get a slot decided twice, and ends with an episode called the challenge. The origin
+// is the run that has shown the bug, and a prefix is a schedule that repeats its beginning.
 
 // HarmBudget is the default budget of [Harm], in the units of [shrink.Cost].
 const HarmBudget = 2 * shrink.Budget
@@ -31,7 +33,7 @@ const (
 	maxPrefix    = 1500      // a run that fails after more events than this is too long to start from
 	harmEpisodes = 12        // the number of episodes of the longest plan that is mutated
 	harmBatch    = 16        // plans that run at once; a constant, so that all machines run the same
-	firstRestart = 1_000_000 // the cost after which the populations are first cleared
+	firstRestart = 1_000_000 // the shrink.Cost after which the populations are first cleared
 	shortRun     = 300       // a run with at most this many steps shrinks quickly
 )
 
@@ -53,6 +55,7 @@ func Harm(ctx context.Context, from runs.Repro, o shrink.Options) (Result, error
 	}
 	h := &harmSearch{ctx: ctx, r: rand.New(rand.NewPCG(1, 0)), origin: origin, options: o}
 	h.options.Budget = cmp.Or(o.Budget, HarmBudget)
+	// First let the origin itself go on past broken invariants (KeepGoing): it may come to harm.
 	if from.Schedule != nil {
 		s := from.Schedule.Canonical()
 		s.KeepGoing, s.SkipLinearizability, s.SkipValidation = true, true, true
@@ -65,7 +68,7 @@ func Harm(ctx context.Context, from runs.Repro, o shrink.Options) (Result, error
 		}
 	}
 	var prefixes []runs.Schedule
-	if origin.Probed == nil { // acts cannot repeat the steps of a probe
+	if origin.Probed == nil { // a prefix cannot repeat the steps of a probe, the final test of progress
 		prefixes, err = h.prefixes(from)
 	}
 	for err == nil && h.spent < h.options.Budget && ctx.Err() == nil {
@@ -103,7 +106,8 @@ type harmSearch struct {
 // stage draws first, and each share applies to what the later stages have left.
 var mutationShare = [stages]int{wrongStep: 33, brokenInvariant: 33, unsafeState: 50, wrongResponse: 50}
 
-// nextPlan returns a mutation or a new plan. It skips the recovery, which takes long.
+// nextPlan returns a mutation or a new plan. The plan is Brief: it skips the recovery, the long
+// period without faults at the end of a run.
 func (h *harmSearch) nextPlan(prefixes []runs.Schedule) (p episode.Plan) {
 	for stage := stages - 1; stage >= 0; stage-- {
 		if population := &h.populations[stage]; len(population.niches) > 0 && h.r.IntN(100) < mutationShare[stage] {
@@ -114,7 +118,7 @@ func (h *harmSearch) nextPlan(prefixes []runs.Schedule) (p episode.Plan) {
 		p = h.ordinaryPlan(prefixes)
 	} else {
 		p = h.newPlan(prefixes).Extend(h.r, 0, 1+h.r.IntN(5))
-		p.Challenge = 1 | h.r.Uint32()
+		p.Challenge = 1 | h.r.Uint32() // a seed other than 0 makes the plan adversarial
 	}
 	p.Brief = true
 	return p
@@ -136,7 +140,7 @@ func (h *harmSearch) newPlan(prefixes []runs.Schedule) episode.Plan {
 		p = episode.New(h.r.Uint32()) // prefer clusters that are like the origin
 	}
 	if h.r.IntN(8) == 0 {
-		// One or two nodes take few steps, and often suffice if a node is its own adversary.
+		// One or two nodes take few steps, and often suffice for a bug that needs no rival leader.
 		p.Cluster = episode.Resize(p.Cluster, 1+h.r.IntN(2))
 	}
 	origin := h.origin.Cluster()
@@ -147,8 +151,8 @@ func (h *harmSearch) newPlan(prefixes []runs.Schedule) episode.Plan {
 	return p
 }
 
-// adapt returns the cluster with the origin's roles and, unless that is a built-in one, its
-// machine.
+// adapt returns the cluster with the origin's protocol code (Roles) and, unless that is a built-in
+// one, its state machine.
 func (h *harmSearch) adapt(s runs.Schedule) runs.Schedule {
 	s.Roles, s.Watchdog = h.origin.Roles, h.origin.Watchdog
 	s.KeepGoing, s.SkipLinearizability, s.SkipValidation = true, true, false
@@ -268,7 +272,8 @@ func (h *harmSearch) populate(p episode.Plan, r *episode.Run) {
 			continue
 		}
 		first := r.EpisodeOf(event)
-		// An episode that the failure has cut short has no End, and neither has a challenge.
+		// r.Ends has the state after each episode, but not after one that the failure has cut
+		// short, nor after a challenge.
 		if first == len(r.Ends) && (first < len(p.Episodes) || p.Challenge != 0) {
 			h.populations[stage].add(h.r, episode.SlotState{}, niche{plan: p, at: first, events: event})
 		}
@@ -289,7 +294,7 @@ func breaksInvariant(o *runs.Outcome) bool {
 	return v != nil && runs.CheckOf(v.Property) != "Liveness" && v.Property != "Budget"
 }
 
-// offer charges for a run, and keeps it if it is the best so far.
+// offer charges a run to the budget, and keeps it if it is the best so far.
 func (h *harmSearch) offer(o *runs.Outcome) {
 	h.spent += shrink.Cost(1, o.Steps+len(o.Schedule.Acts), !o.SkipValidation)
 	if o.WrongResponse() != nil {
@@ -303,7 +308,8 @@ func (h *harmSearch) offer(o *runs.Outcome) {
 		h.result.Schedule.KeepGoing = o.WrongResponse() != nil
 		h.result.Schedule.SkipLinearizability, h.result.Schedule.SkipValidation = false, h.origin.SkipValidation
 	}
-	// Look for a shorter run, but not for long. Mutations shorten a long one faster than shrinking.
+	// After a wrong response, lower the budget: look for a shorter run, but not for long. Mutations
+	// shorten a long one faster than shrinking.
 	if o.WrongResponse() != nil && o.Steps <= shortRun {
 		h.options.Budget = min(h.options.Budget, h.spent+HarmBudget/64)
 	} else if o.WrongResponse() != nil && o.Schedule.Calls != nil {
@@ -314,8 +320,9 @@ func (h *harmSearch) offer(o *runs.Outcome) {
 	}
 }
 
-// harmRank orders failures, the most instructive first: a wrong response to scripted calls, which
-// are easy to read, any other wrong response, a broken invariant, and a stall.
+// harmRank orders failures, the most instructive first: a wrong response to the fixed calls of
+// Schedule.Calls, which are easy to read, any other wrong response, a broken invariant, and a
+// stall.
 func harmRank(o *runs.Outcome) []int {
 	switch {
 	case o.WrongResponse() != nil && o.Schedule.Calls != nil:

@@ -20,9 +20,10 @@ import (
 // the cluster. In a walk, all kinds of events overlap, and its probes test that calls complete.
 // Sequels continue earlier runs; see sequels.go.
 
-// Mixed is the method for a search without trace validation. A wrong step then goes unnoticed, so a
-// run must take it all the way to harm. No one kind of run does that for all mistakes, so this
-// method takes turns among several. It is not one of Methods, which schedule single events.
+// Mixed is the method for a search without trace validation. A step that the specification forbids
+// then goes unnoticed, so a run must go on until clients suffer from it. No single kind of run gets
+// that far for all mistakes, so this method takes turns among several. It is not one of Methods,
+// which schedule single events.
 const Mixed = "mixed"
 
 // A strategy is one kind of run of a mixed search.
@@ -73,9 +74,10 @@ func (m *mixed) runNext() (*runs.Outcome, error) {
 		return nil, err
 	}
 	s.runs++
+	// The steps that the sequels have spent on finding starting points count, too.
 	s.steps += o.Steps + o.Probes.Steps + m.sequels.hintSteps
 	m.sequels.hintSteps = 0
-	m.sequels.noteBreaches(o)
+	m.sequels.noteBreaches(o) // a step that breaks an invariant is such a starting point
 	return o, nil
 }
 
@@ -97,8 +99,8 @@ func (m *mixed) walk() (*runs.Outcome, error) {
 // runs, which find most mistakes.
 const probesWait = 200_000
 
-// probedWalk has its own seeds, so that it does not change the other runs of a search. It takes
-// turns between the two kinds of probes.
+// probedWalk has its own seeds, so that it does not change the other runs of a search. Every other
+// walk has faults that go on during its probes.
 func (m *mixed) probedWalk() (*runs.Outcome, error) {
 	m.probed++
 	w := episode.Walk{Seed: m.options.Seed<<32 + (m.probed+1)/2, Adapt: m.adapt}
@@ -114,9 +116,10 @@ func (m *mixed) splitPlan() (*runs.Outcome, error) {
 	return m.runToEnd(m.adaptPlan(episode.NewSplit(m.r.Uint64(), 1+m.r.IntN(3))))
 }
 
-// runToEnd runs a plan with its recovery, which shows a lost write or a call that never ends.
+// runToEnd runs a plan with its recovery, the final period without faults, which shows a lost write
+// or a call that never ends.
 func (m *mixed) runToEnd(p episode.Plan) (*runs.Outcome, error) {
-	p.SkipEnds = true
+	p.SkipEnds = true // the state after each episode is not needed
 	r, err := p.Run()
 	if err != nil {
 		return nil, err
@@ -135,7 +138,7 @@ func (m *mixed) adaptPlan(p episode.Plan) episode.Plan {
 
 func (m *mixed) newAdversary() (*runs.Outcome, error) {
 	p := m.newPlan(2 + m.r.IntN(7))
-	p.Challenge, p.Brief = 1|m.r.Uint32(), true
+	p.Challenge, p.Brief = 1|m.r.Uint32(), true // adversarial, and without a recovery
 	return m.runAdversary(p)
 }
 
@@ -160,7 +163,7 @@ func (m *mixed) runAdversary(p episode.Plan) (*runs.Outcome, error) {
 	for at, end := range r.Ends[:min(len(r.Ends), harmEpisodes)] {
 		for _, state := range end.Slots {
 			into := &m.reached
-			if state.Unsafe() || end.Unpromised {
+			if state.Unsafe() || end.Unpromised { // Unpromised: a node leads without a quorum's promises
 				into = &m.unsafe
 			}
 			into.add(m.r, state, niche{plan: p, at: at, events: uint64(1 + at)})
@@ -181,7 +184,8 @@ func (m *mixed) runBrief(p episode.Plan) (*episode.Run, error) {
 	}
 
 	// A replay adds the recovery, and may then fail in another way. It may also make the history
-	// too long for a verdict, unless it stops at the wrong response.
+	// too long for a verdict, unless it stops at the wrong response (KeepGoing). Report the first
+	// of these two replays that fails.
 	s := *r.Schedule
 	s.SkipLinearizability = false
 	for _, s.KeepGoing = range []bool{false, true} {
@@ -194,7 +198,8 @@ func (m *mixed) runBrief(p episode.Plan) (*episode.Run, error) {
 	return r, nil
 }
 
-// adapt applies the options to a cluster with scripted clients.
+// adapt applies the options to a cluster whose clients have fixed calls. Options.Small sets the
+// state machine and the size.
 func (m *mixed) adapt(s runs.Schedule) runs.Schedule {
 	small := m.options.Small
 	if small.Nodes > 0 {

@@ -10,9 +10,9 @@ import (
 // episodes, such as elections and restarts (see package episode). It is promising if it has brought
 // a slot into a rare state, for example one with votes for two values.
 //
-// Keeping all such plans would let those crowd out the others that differ only in what does not
-// matter. So a population has one niche for each state, which holds a single plan, and it prefers
-// the niches on which the search has spent least.
+// If all such plans were kept, many nearly equal ones would crowd out the rest. So a population has
+// one niche for each state, which holds a single plan, and it prefers the niches on which the
+// search has spent least.
 
 // A population keeps one plan for each state of a slot that its runs have reached.
 type population struct {
@@ -32,8 +32,8 @@ type nicheKey struct {
 type niche struct {
 	plan   episode.Plan
 	at     int    // the index of the episode after which the plan is in that state
-	events uint64 // the length of the run until then
-	hint   string // names the rule or check that the run's last step breaks; see sequels.go
+	events uint64 // the length of the run until then, in a unit that the search chooses
+	hint   string // names the invariant or check that the run's last step breaks, if any
 	visits int    // how often the niche was reached or picked
 }
 
@@ -55,7 +55,7 @@ func (p *population) add(r *rand.Rand, state episode.SlotState, reached niche) {
 	n.visits++
 }
 
-// pick returns one of a few random niches: that on which runs have spent the fewest events.
+// pick returns the one of three random niches on which the search has spent the fewest events.
 func (p *population) pick(r *rand.Rand) (best *niche) {
 	for range 3 {
 		if n := p.niches[r.IntN(len(p.niches))]; best == nil || n.spent() < best.spent() {
@@ -69,11 +69,12 @@ func (p *population) pick(r *rand.Rand) (best *niche) {
 func (n *niche) spent() uint64 { return uint64(n.visits) * n.events }
 
 // mutate changes what follows the episode in which a plan reached its niche, or what leads up to
-// it. A wrong step does harm only if something was at stake before it.
+// it. The latter matters because a bug does harm only if, say, a value was decided before it
+// struck.
 func (n *niche) mutate(r *rand.Rand) episode.Plan {
-	p, more := n.plan, 2+r.IntN(4)
-	p.Brief = true
-	if p.Challenge != 0 {
+	p, more := n.plan, 2+r.IntN(4) // more is the number of new episodes
+	p.Brief = true                 // the run ends with its last episode
+	if p.Challenge != 0 {          // an adversarial plan also gets a new seed, never 0, for its final episode
 		p.Challenge, more = 1|r.Uint32(), r.IntN(3)
 	}
 	if r.IntN(2) == 0 {

@@ -21,7 +21,8 @@ import (
 // sampler makes a Scheduler for one run of at most n acts.
 type sampler func(r *rand.Rand, n int) sim.Scheduler
 
-// sampling is a method whose runs are independent of each other.
+// sampling is a method whose runs are independent of each other. begin draws the cluster and the
+// scheduler of a run, and end learns nothing from it.
 type sampling struct {
 	r       *rand.Rand
 	sampler sampler
@@ -40,11 +41,11 @@ func randomAct(r *rand.Rand, k sim.ActKind) sim.Act {
 
 // weighted is a Scheduler that draws acts by the weights of their kinds.
 type weighted struct {
-	r       *rand.Rand
-	left    int // the number of acts that remain
-	weights [sim.Kinds]float64
-	sum     float64 // of the weights
-	calm    float64 // the probability of the zero act
+	r         *rand.Rand
+	left      int // the number of acts that remain
+	weights   [sim.Kinds]float64
+	sum       float64 // of the weights
+	zeroShare float64 // the probability of the zero act, which injects no fault
 }
 
 func (w *weighted) Next(v sim.View) (sim.Act, bool) {
@@ -56,7 +57,7 @@ func (w *weighted) Next(v sim.View) (sim.Act, bool) {
 }
 
 func (w *weighted) draw() sim.Act {
-	if w.r.Float64() < w.calm {
+	if w.r.Float64() < w.zeroShare {
 		return sim.Act{}
 	}
 	x := w.r.Float64() * w.sum
@@ -87,7 +88,7 @@ var faults = []sim.ActKind{
 // faults of some kinds. Runs without certain faults reach other states than runs with all (Groce et
 // al., Swarm Testing, ISSTA 2012).
 func newFaulty(r *rand.Rand, n int) *weighted {
-	w := &weighted{r: r, left: n, calm: 1 - 1/float64(int(4)<<r.IntN(7))}
+	w := &weighted{r: r, left: n, zeroShare: 1 - 1/float64(int(4)<<r.IntN(7))} // one fault in 4 to 256 acts
 	for _, k := range faults {
 		if r.IntN(3) > 0 {
 			w.weights[k] = float64(int(1) << r.IntN(4))
@@ -108,7 +109,7 @@ type withReturns struct {
 func (w *withReturns) Next(v sim.View) (sim.Act, bool) {
 	a, ok := w.Scheduler.Next(v)
 	if a.Kind == sim.Wipe {
-		if w.wiped && a.How%2 == 1 {
+		if w.wiped && a.How%2 == 1 { // How is random: one bit decides, and the rest selects the disk
 			a = sim.Act{Kind: sim.Return, Which: a.Which, How: a.How / 2}
 		}
 		w.wiped = true
@@ -146,7 +147,8 @@ func (p *pos) Next(v sim.View) (sim.Act, bool) {
 	return sim.Act{Kind: sim.Step, Which: uint8(which)}, true
 }
 
-// highestPriority returns the pending event of the highest priority, and its rank.
+// highestPriority returns the pending event of the highest priority, and its rank. An act has one
+// byte for a rank, so only the first 256 events count.
 func highestPriority(v sim.View, priority func(sim.Pending) float64) (which int, first sim.Pending) {
 	best := math.Inf(-1)
 	for i := range min(v.Len(), 256) {
@@ -190,7 +192,7 @@ func chainOf(p sim.Pending) chain { return chain{p.Kind, p.Envelope.From, p.Node
 
 // pct executes the earliest event of the chain with the highest priority. That chain drops to the
 // lowest priority at random points, and after each timer or client event, because those chains
-// never end.
+// never end and would starve the others.
 type pct struct {
 	*weighted
 	change   map[int]bool // the values of left at which the running chain loses its priority

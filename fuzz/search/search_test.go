@@ -238,7 +238,7 @@ func hashesOf(t *testing.T, s runs.Schedule, scheduler sim.Scheduler) []uint64 {
 // Abstract states ignore time and the operations of the seed.
 func TestStatesAreAbstract(t *testing.T) {
 	s := runs.Schedule{Machine: "kv", Nodes: 3, Clients: 1, Operations: 20, Checkpoint: 2, Window: 2}
-	calm := func() sim.Scheduler { return &weighted{r: rand.New(rand.NewPCG(1, 0)), left: 400, calm: 1} }
+	calm := func() sim.Scheduler { return &weighted{r: rand.New(rand.NewPCG(1, 0)), left: 400, zeroShare: 1} }
 	first := hashesOf(t, s, calm())
 	s.Seed = 99
 	assert.Equal(t, first, hashesOf(t, s, calm()))

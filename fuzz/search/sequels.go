@@ -10,11 +10,12 @@ import (
 // This file has the strategy of the mixed search (see mixed.go) that continues earlier runs.
 //
 // A changed protocol can do new harm only after a step at which it acts in a new way: one that
-// breaks a rule of today's design, or that the specification forbids. Such a step is a hint. The
-// harm may come much later, after elections, restarts and joins. So the search collects hints from
-// its runs, and goes on from each with many sequels. A sequel repeats a run up to some point, and
-// then plays adversarial episodes; see episode.Plan.Sequel. A sequel that reaches a rare state of a
-// slot gets sequels of its own.
+// breaks an invariant of today's design (a rule), or that the specification forbids. Such a step is
+// a hint. The harm may come much later, after elections, restarts and joins. So the search collects
+// hints from its runs, and goes on from each with many sequels. A sequel repeats a run up to some
+// point, and then plays episodes, such as elections, that try to get a slot decided twice. It is an
+// episode.Plan whose cluster has the acts, the simulator's choices, of the earlier run. A sequel
+// that reaches a rare state of a slot gets sequels of its own.
 
 // sequels is the strategy that continues runs. It has its own random numbers, so that it does not
 // change the other runs of a search.
@@ -23,7 +24,8 @@ type sequels struct {
 	r *rand.Rand
 
 	// These hold the points to go on from: hints, and states of a slot, from the ordinary to the
-	// most dangerous. Each niche has a plan without episodes, whose acts lead to that point.
+	// most dangerous. A population has one niche for each point, with a plan whose acts lead there
+	// and that has no episodes yet.
 	hints, reached, disputed, unsafe population
 
 	hintSteps int // the steps of findHint that do not yet count towards the strategy's share
@@ -45,8 +47,8 @@ func (s *sequels) noteHint(name string, o *runs.Outcome, acts int) {
 	}
 }
 
-// planAfter returns a sequel without episodes to the first acts of a run, unless those are too
-// many.
+// planAfter returns a plan that repeats the first acts of a run, and has no episodes yet. It
+// returns false if those acts are too many.
 func (s *sequels) planAfter(o *runs.Outcome, acts int) (episode.Plan, bool) {
 	cluster := *o.Schedule
 	if acts > min(len(cluster.Acts), maxPrefix) {
@@ -75,7 +77,7 @@ func (s *sequels) run() (*runs.Outcome, error) {
 	if err != nil {
 		return nil, err
 	}
-	for _, end := range r.Ends {
+	for _, end := range r.Ends { // the state after each episode
 		after, ok := s.planAfter(r.Outcome, end.Acts)
 		if !ok {
 			break
@@ -105,14 +107,16 @@ func (s *sequels) newCluster() episode.Plan {
 	return s.adaptPlan(p)
 }
 
-// withEpisodes makes the plan a sequel with this many random episodes.
+// withEpisodes makes the plan a sequel with this many random episodes. The run ends with them
+// (Brief), and a Challenge other than 0 makes it adversarial.
 func (s *sequels) withEpisodes(p episode.Plan, count int) episode.Plan {
 	p.Sequel, p.Brief, p.Style, p.Challenge = true, true, s.r.Uint32(), 1|s.r.Uint32()
 	return p.Extend(s.r, 0, count)
 }
 
 // findHint compares a new run with the specification, and keeps its first wrong step as a hint. It
-// ignores the run's other verdicts, because the validator takes part in that run.
+// ignores the run's other failures, because this search is meant to judge without the
+// specification.
 func (s *sequels) findHint() error {
 	p := s.withEpisodes(s.newCluster(), 2+s.r.IntN(8))
 	if s.r.IntN(2) == 0 {

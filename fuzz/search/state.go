@@ -18,10 +18,10 @@ import (
 
 // A projection hashes the abstract state of a cluster.
 type projection struct {
-	runs.Digest
-	ballots []paxos.Ballot   // all ballots of the state, sorted
-	values  []paxos.Proposal // the proposals so far, in the order of their first appearance
-	base    paxos.Slot       // the lowest slot that some node has not executed
+	runs.Digest                  // the hash so far; Add and AddFlags extend it
+	ballots     []paxos.Ballot   // all ballots of the state, sorted
+	values      []paxos.Proposal // the proposals so far, in the order of their first appearance
+	base        paxos.Slot       // the lowest slot that some node has not executed
 }
 
 // ballot adds a ballot as its position among all ballots, and its owner.
@@ -59,7 +59,7 @@ func (p *projection) project(v sim.View) uint64 {
 	p.collectBallots(v)
 	for _, a := range v.Members() {
 		n := v.Node(a)
-		p.AddFlags(n != nil, v.Disk(a).Slot != 0)
+		p.AddFlags(n != nil, v.Disk(a).Slot != 0) // whether the node runs, and whether it has a checkpoint
 		if n == nil {
 			continue
 		}
@@ -119,13 +119,13 @@ func (p *projection) replica(r *paxos.Replica) {
 	for slot := range r.Proposals.All() {
 		p.slot(slot)
 	}
-	p.Add(1 << 32) // numbers that no slot has keep the lists apart
+	p.Add(1 << 32) // a separator between lists; no slot has such a number
 	for slot := range r.Decisions.All() {
 		if slot >= p.base {
 			p.slot(slot)
 		}
 	}
-	if r.Reading != 0 {
+	if r.Reading != 0 { // a read is in flight, and Told has the responses so far
 		p.Add(1 << 34)
 		for _, t := range r.Told {
 			p.Add(uint64(t.From))
