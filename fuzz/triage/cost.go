@@ -11,8 +11,9 @@ import (
 )
 
 // This file measures what a command costs with the current protocol: messages, synced writes and
-// latency. When make try finds no harm in a changed protocol, it prints this cost beside that of
-// the unchanged one, so the user sees what the change has gained or lost.
+// latency. The command make try tests a changed protocol. If it finds no failure that clients can
+// suffer, it prints this cost beside that of the unchanged one, so the user sees what the change
+// has gained or lost.
 
 // A cost is what an average command takes in a calm cluster. That cluster has no faults, a client
 // at each node, and links with a delay of 10 ms. Its disks take no time.
@@ -49,11 +50,12 @@ func measureCost(o search.Options) (c cost, last *runs.Outcome, err error) {
 	return cost{c.messages / measuredCommands, c.syncs / measuredCommands, c.latency / measuredCommands}, last, nil
 }
 
-// warmUp is a Scheduler that holds the clients back until all nodes have long joined.
+// warmUp is a Scheduler that holds the clients back for three seconds of virtual time, by when all
+// nodes have joined. It then leaves the run to the simulator.
 type warmUp struct{}
 
 func (warmUp) Next(v sim.View) (sim.Act, bool) {
-	for rank := range min(v.Len(), 256) {
+	for rank := range min(v.Len(), 256) { // an act selects one of the first 256 pending events
 		if p := v.Pending(rank); p.Kind != sim.ClientTurn && p.Due < 3*time.Second {
 			return sim.Act{Kind: sim.Step, Which: uint8(rank)}, true
 		}

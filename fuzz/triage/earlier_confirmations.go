@@ -18,11 +18,11 @@ import (
 // firstConfirmedVersion is the oldest version of the trace for which a confirmation can exist.
 const firstConfirmedVersion = 14
 
-// isEarlierDigest reports whether confirmed is the digest of the same events under an earlier
-// version of the trace.
-func isEarlierDigest(confirmed string, again *savedrun.File) bool {
-	var whole strings.Builder // again.Trace may be truncated
-	if _, err := again.Repro.Run(&whole); err != nil {
+// isEarlierDigest reports whether confirmed is the digest that the rerun's trace would have had
+// under an earlier version of the trace format.
+func isEarlierDigest(confirmed string, rerun *savedrun.File) bool {
+	var whole strings.Builder // rerun.Trace may be truncated
+	if _, err := rerun.Repro.Run(&whole); err != nil {
 		return false
 	}
 	for version := firstConfirmedVersion; version < trace.Version; version++ {

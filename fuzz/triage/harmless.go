@@ -21,7 +21,8 @@ import (
 // now costs, whether the code differs from the specification, which rules are broken, and what to
 // do next.
 
-// comparedRuns is the number of runs that WithoutHarm validates. A changed rule shows in a few.
+// comparedRuns is the number of runs that WithoutHarm validates. A difference from the
+// specification shows within a few.
 const comparedRuns = 300
 
 // WithoutHarm reports on a search that has found no harm. If no rule is broken, the report is
@@ -35,7 +36,7 @@ func WithoutHarm(ctx context.Context, o search.Options, r search.Result) (report
 	if err != nil {
 		return "", nil, err
 	}
-	cost, calm, err := measureCost(o)
+	cost, calm, err := measureCost(o) // calm is a run without faults
 	if err != nil {
 		return "", nil, err
 	}
@@ -50,6 +51,7 @@ func WithoutHarm(ctx context.Context, o search.Options, r search.Result) (report
 	}
 	report = describeSearch(r) + labeled("a command:", []string{cost.beside(unchangedCost)})
 	rules := r.RuleNames()
+	// A wrong step either differs from the specification, or follows it and breaks an invariant.
 	if wrong := compared.Failure; wrong != nil {
 		reason := abbrev.Tokens(wrong.WrongStep().Error())
 		if broken := wrong.BrokenInvariants(); len(broken) == 0 {
@@ -68,7 +70,7 @@ func WithoutHarm(ctx context.Context, o search.Options, r search.Result) (report
 		}
 	}
 	if len(rules) == 0 {
-		if len(o.Dropped) > 0 {
+		if len(o.Dropped) > 0 { // the rules that the user has given up on purpose
 			v.invariants = "dropped: " + strings.Join(o.Dropped, ", ")
 			v.next = "search longer, with another SEED, because the dropped rules no longer warn you; then " + v.next
 		}

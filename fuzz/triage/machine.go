@@ -30,7 +30,8 @@ func isBuiltIn(r runs.Repro) bool {
 	return slices.Contains(workload.Machines, r.Simulation.Machine)
 }
 
-// CheckMachine returns a *MachineError, or nil if the state machine keeps its rules in the run.
+// CheckMachine returns a *MachineError, or nil if the state machine shows no fault of its own in
+// the run.
 func CheckMachine(o *runs.Outcome) error {
 	if err := o.CheckMachine(); err != nil {
 		return &MachineError{err}

@@ -38,9 +38,9 @@ func RegressionAdvice(path string) string {
 //
 // The saved events show that the run tests its bug if the replay repeats them up to the wrong step.
 // But a stuck call has no wrong step, a long run lacks its later events, and a fix may itself
-// change earlier events. Only the bug can then tell whether the run still finds it. So the user
-// tries that once, and stores the digest of the passing run as a confirmation, which holds until
-// the run changes.
+// change earlier events. The saved events then prove nothing. So the user
+// puts the bug back once, sees the run fail, and stores the digest of the passing run as a
+// confirmation, which holds until the run changes.
 func CheckRegression(path string) error {
 	saved, rerun, err := readAndRerun(path)
 	if err != nil {
@@ -69,18 +69,18 @@ func CheckRegression(path string) error {
 // doubtAboutReplay returns "" if the replay has come to the saved wrong step, in the same state and
 // with the same input, and has acted differently there. Otherwise it returns the reason for doubt.
 func doubtAboutReplay(saved, rerun *savedrun.File) string {
-	wrong := saved.WrongStep.Event
-	was := strings.Split(strings.TrimSpace(saved.Trace), "\n")
-	if wrong == 0 || wrong >= len(was) {
+	wrong := saved.WrongStep.Event // also its line in the trace, whose line 0 is the header
+	savedEvents := strings.Split(strings.TrimSpace(saved.Trace), "\n")
+	if wrong == 0 || wrong >= len(savedEvents) {
 		return "the file does not record a wrong step"
 	}
 	var whole strings.Builder // rerun.Trace may be truncated
 	if _, err := rerun.Repro.Run(&whole); err != nil {
 		return err.Error()
 	}
-	is := strings.Split(strings.TrimSpace(whole.String()), "\n")
-	differs := min(firstDifferentEvent(saved.Trace, whole.String()), len(is))
-	if differs < wrong || wrong >= len(is) || !haveSameCause(was[wrong], is[wrong]) {
+	newEvents := strings.Split(strings.TrimSpace(whole.String()), "\n")
+	differs := min(firstDifferentEvent(saved.Trace, whole.String()), len(newEvents))
+	if differs < wrong || wrong >= len(newEvents) || !haveSameCause(savedEvents[wrong], newEvents[wrong]) {
 		return fmt.Sprintf("event %d differs from the saved one, and the wrong step was event %d", differs, wrong)
 	}
 	if differs > wrong {

@@ -20,7 +20,7 @@ import (
 // later events. The run may then pass only because it no longer reaches the bug.
 //
 // A saved run also has the trace of the failure. Its replay counts as a pass only if it repeats
-// that trace up to the wrong step.
+// that trace up to the wrong step, the first one that the specification forbade.
 
 // Replay runs a saved run or a schedule on the protocol of this program, and reports whether it
 // fails. It returns an error if the run passes for a reason that says nothing about the bug.
@@ -40,7 +40,7 @@ func Replay(path string) (report string, failed bool, err error) {
 }
 
 // readAndRerun reads a saved run or a schedule, and records a new run of it. For a schedule, saved
-// has only the Repro.
+// has only the Repro, the choices that repeat the run.
 func readAndRerun(path string) (saved, rerun *savedrun.File, err error) {
 	saved = &savedrun.File{}
 	if filepath.Ext(path) == ".txtar" {
@@ -53,7 +53,8 @@ func readAndRerun(path string) (saved, rerun *savedrun.File, err error) {
 	}
 	rerun, err = savedrun.New(saved.Title, "", saved.Found, saved.Repro)
 	if s := saved.Repro.Schedule; err == nil && rerun.Failure == "" && s != nil && s.HarmOnly {
-		// The harm is gone. The run went past broken rules only to show it, so they count again.
+		// With HarmOnly, a run ignores broken invariants until clients suffer. Clients no longer
+		// do, so run it again with all invariants.
 		strict := *s
 		strict.HarmOnly = false
 		rerun, err = savedrun.New(saved.Title, "", saved.Found, runs.Repro{Schedule: &strict})
@@ -70,8 +71,8 @@ func describeFailure(f *savedrun.File) string {
 	return f.Verdicts + Code(f) + summarize(f)
 }
 
-// checkProbeHasMajority returns an error if the run's probe could not fail. A call need not be
-// answered at a node that cannot reach a majority.
+// checkProbeHasMajority returns an error if the run's probe, which tests that a call completes
+// under faults, could not fail. A call need not be answered at a node that cannot reach a majority.
 func checkProbeHasMajority(o *runs.Outcome) error {
 	hasProbe := o.Schedule != nil && o.Schedule.Probe != nil
 	if hasProbe && (o.Probed == nil || o.Probed.Majority == 0) {

@@ -27,8 +27,9 @@ type Output struct {
 	Title   string // replaces the title of the saved runs, unless it is ""
 }
 
-// Print is like Investigate, but saves and reports each run as soon as it exists, so that an
-// interrupt loses nothing. The verdicts come once, at the end.
+// Print shrinks the failure, and may then search for a run that shows its effect on clients. Unlike
+// Investigate, it saves and reports each run as soon as it exists, so that an interrupt loses
+// nothing. The verdicts come once, at the end.
 func (f Failure) Print(ctx context.Context, out Output) error {
 	shrunk, isFinal, err := f.shrink(ctx)
 	if broken, ok := errors.AsType[*MachineError](err); ok {
@@ -38,7 +39,7 @@ func (f Failure) Print(ctx context.Context, out Output) error {
 	if err != nil {
 		return err
 	}
-	if err := out.describe("the same bug, in a run whose events have their own numbers", shrunk); err != nil {
+	if err := out.saveAndPrint("the same bug, in a run whose events have their own numbers", shrunk); err != nil {
 		return err
 	}
 	if isFinal {
@@ -53,9 +54,9 @@ func (f Failure) Print(ctx context.Context, out Output) error {
 	fmt.Fprintf(out.Writer, "\nsearching for %s; Ctrl-C skips this, and keeps the files above\n", goal)
 	file, err := f.searchForHarm(ctx, shrunk)
 	switch {
-	case err != nil:
+	case err != nil: // returned below
 	case file != shrunk:
-		err = out.describe(heading, file)
+		err = out.saveAndPrint(heading, file)
 	case file.Note != "":
 		fmt.Fprintln(out.Writer, file.Note)
 		_, err = file.SaveFound(out.Dir) // the same files, with the note
@@ -66,8 +67,8 @@ func (f Failure) Print(ctx context.Context, out Output) error {
 	return err
 }
 
-// describe saves a run, and prints its report without the verdicts.
-func (out Output) describe(heading string, f *savedrun.File) error {
+// saveAndPrint saves a run, and prints its report without the verdicts.
+func (out Output) saveAndPrint(heading string, f *savedrun.File) error {
 	f.Title = cmp.Or(out.Title, f.Title)
 	path, err := f.SaveFound(out.Dir)
 	if err == nil {
@@ -85,7 +86,8 @@ func Report(f *savedrun.File, path, program string) string {
 	return describe(f, path, program) + verdicts(f)
 }
 
-// verdicts returns the end of a report, or "" for an injected bug, which needs no advice.
+// verdicts returns the end of a report, or "" for a bug that was injected on purpose (f.Bug), which
+// needs no advice.
 func verdicts(f *savedrun.File) string {
 	if f.Bug != "" && isBuiltIn(f.Repro) {
 		return ""

@@ -20,13 +20,16 @@ func Unshrunk(o *runs.Outcome) (string, error) {
 	return r.Text()
 }
 
-// ReproOf returns the schedule of a run, or else the random choices of its seed. A schedule always
-// ends with the recovery, even if the walk that it records has stopped before that.
+// ReproOf returns the schedule of a run, or else the random choices of its seed. A schedule, the
+// list of the simulator's choices, is always replayed with the recovery: a final period without
+// faults. That holds even if the original run has skipped the recovery.
 func ReproOf(o *runs.Outcome) (runs.Repro, error) {
 	if o.Schedule != nil {
 		return runs.Repro{Schedule: o.Schedule}, nil
 	}
 	s, seeded := o.Simulation, sim.Seeded(o.Seed)
+	// Swarm draws the faults from the seed. Fix them, so that the recorded choices are only the
+	// run's.
 	if s.Swarm {
 		s.Faults, s.Swarm = sim.Swarm(seeded), false
 	}

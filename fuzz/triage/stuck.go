@@ -16,11 +16,13 @@ import (
 // time although some faults remain.
 //
 // A probe makes the better report. It shrinks quickly, and names a call that a client waits for in
-// vain. So a failed recovery is replaced by a failed probe, if a few random walks find one.
+// vain. So a failed recovery is replaced by a failed probe, if a few walks, which are long random
+// runs, find one.
 
 // needsProbe reports whether the failure is a schedule that does not recover, and that a probe
 // would show better. A long schedule hardly shrinks, because each attempt waits for the whole
-// recovery. One without an open call does not show what a client suffers.
+// recovery. One without an open call does not show what a client suffers. isGoodStart holds for a
+// short or handwritten schedule.
 func (f Failure) needsProbe() bool {
 	if f.Schedule == nil || runs.CheckOf(f.Outcome.Cause()) != "Liveness" {
 		return false
@@ -52,8 +54,8 @@ func (f Failure) findStuckProbe() *runs.Outcome {
 	return nil
 }
 
-// investigateProbe shrinks a schedule whose probe fails. A stuck call is harm enough, so no search
-// for harm follows, and its budget goes to shrinking too.
+// investigateProbe shrinks a schedule whose probe fails. A stuck call already shows what clients
+// suffer, so the usual search for such harm is left out, and its budget goes to shrinking too.
 func (f Failure) investigateProbe(s runs.Schedule, property string) (*savedrun.File, error) {
 	budget := min(shrink.Budget, cmp.Or(f.ShrinkBudget, shrink.Budget)+cmp.Or(f.HarmBudget, search.HarmBudget))
 	small, err := withProgress(f, "shrinking", budget, func(o shrink.Options) (shrink.Result, error) {
@@ -67,9 +69,9 @@ func (f Failure) investigateProbe(s runs.Schedule, property string) (*savedrun.F
 	if err != nil {
 		return nil, err
 	}
-	if property == sim.CallsKeepBound { // only waiting tells a slow call from one that never ends
+	if property == sim.CallsKeepBound { // the call was too slow; wait longer to see if it ever ends
 		patient := *small.Repro.Schedule
-		patient.HarmOnly, patient.SkipValidation = true, true
+		patient.HarmOnly, patient.SkipValidation = true, true // go on past the time limit
 		o, err := patient.Run(nil)
 		if err != nil {
 			return nil, err

@@ -91,7 +91,7 @@ type Bar interface {
 }
 
 const (
-	shortSchedule = 1000              // acts up to which the search for harm starts from a run as it is
+	shortSchedule = 1000              // the search for harm starts from a schedule of up to this many choices
 	readableRun   = 300               // steps up to which a run with a wrong response is short enough
 	maxThirdStage = shrink.Budget / 5 // a larger budget rarely shortens a run of that search
 )
@@ -104,7 +104,7 @@ func Schedule(s runs.Schedule, o *runs.Outcome, origin string) Failure {
 // Searched returns the Failure for the result of a search.
 func Searched(o search.Options, r search.Result) Failure {
 	f := Schedule(r.Schedule, r.Failure, "found by a search")
-	// Random runs of small clusters would seldom find the failure of a plan again.
+	// Random runs of small clusters would seldom find a failure of the mixed search again.
 	f.Scripted = o.Method == search.Mixed && len(r.Schedule.Acts) <= shortSchedule
 	return f
 }
@@ -120,8 +120,9 @@ func (f *Failure) Limit(cpu time.Duration) {
 }
 
 // Investigate returns the most instructive short run that it finds: one that shows harm, or else
-// one that breaks a rule, or else the first wrong step. The result depends only on the failure and
-// the budgets. If the state machine is at fault, the error is a *MachineError.
+// one that breaks a rule (an invariant of today's design), or else the first wrong step. The result
+// depends only on the failure and the budgets. If the state machine is at fault, the error is a
+// *MachineError.
 func (f Failure) Investigate(ctx context.Context) (*savedrun.File, error) {
 	shrunk, isFinal, err := f.shrink(ctx)
 	if err != nil || isFinal {
@@ -135,6 +136,7 @@ func (f Failure) shrink(ctx context.Context) (file *savedrun.File, isFinal bool,
 	if err := CheckMachine(f.Outcome); err != nil {
 		return nil, false, err
 	}
+	// A probe tests that a call completes under faults. If one fails, it is the whole report.
 	if f.Schedule != nil && f.Schedule.Probe != nil && runs.CheckOf(f.Outcome.Property()) == sim.Progress {
 		file, err = f.investigateProbe(*f.Schedule, f.Outcome.Property())
 		return file, true, err
@@ -200,7 +202,7 @@ func (f Failure) searchForHarm(ctx context.Context, shrunk *savedrun.File) (*sav
 	file := shrunk
 	showsMore := severity(found.Failure) > severity(shrunk.Outcome())
 	endsAtWrongResponse := found.Failure != nil && found.Failure.WrongResponse() != nil
-	if showsMore || endsAtWrongResponse { // such a run shrinks well, so it may beat one that shows as much
+	if showsMore || endsAtWrongResponse { // the latter shrinks well, and may get shorter than shrunk
 		budget := max(1, min(budget/4, maxThirdStage))
 		small, err := withProgress(f, "shrinking", budget, func(o shrink.Options) (shrink.Result, error) {
 			o.Property = found.Failure.Property()
@@ -272,8 +274,8 @@ func (f Failure) record(small shrink.Result) (*savedrun.File, error) {
 	return file, nil
 }
 
-// isShorter reports whether a run is shorter than the original. A late wrong step must have moved
-// too, because nobody reads the steps after it.
+// isShorter reports whether a run is shorter than the original. If the wrong step is late, it must
+// also come earlier than in the original, because nobody reads the steps after it.
 func isShorter(o, original *runs.Outcome) bool {
 	const late = 100 // events
 	isUnmoved := o.Property() == runs.Refinement && original.WrongStep() != nil &&

@@ -28,6 +28,8 @@ func classify(f *savedrun.File) (harm, rules []string, differs bool) {
 			broken = append(broken, property)
 			continue
 		}
+		// Refinement means that the specification rejects a step: either the step breaks one of its
+		// invariants, or the code differs from it.
 		broken, differs = append(broken, f.BrokenInvariants...), len(f.BrokenInvariants) == 0
 	}
 	for _, property := range broken {
@@ -54,12 +56,12 @@ func showsWrongResponse(f *savedrun.File) bool {
 func summarize(f *savedrun.File) string {
 	harm, rules, differs := classify(f)
 	switch {
-	case len(harm) > 0:
-	case f.Eventual != "":
+	case len(harm) > 0: // the run shows harm itself
+	case f.Eventual != "": // the harm that follows the broken rule
 		harm = []string{f.Eventual + ", if the run goes on"}
-	case runs.IsHarm(f.Unshrunk):
+	case runs.IsHarm(f.Unshrunk): // the property that the original run violated
 		harm = []string{f.Unshrunk + ", but only in the run before it was shrunk"}
-	case f.SearchVerdicts != "":
+	case f.SearchVerdicts != "": // a search without harm has written the verdicts already
 		return f.SearchVerdicts
 	}
 
@@ -74,7 +76,7 @@ func summarize(f *savedrun.File) string {
 		v.harm = "found: " + strings.Join(slices.Compact(harm), ", ")
 	}
 	switch {
-	case len(f.Broken) == 0:
+	case len(f.Broken) == 0: // the run passes
 		return ""
 	case len(harm) > 0 && differs:
 		v.next = "fix the code; the same change in the specification would not make it safe"
@@ -84,7 +86,7 @@ func summarize(f *savedrun.File) string {
 		v.next = "read the Porcupine page; the specification leaves open when timers are set and when they act"
 	case len(harm) > 0:
 		v.next = "read the trace page; if the protocol is at fault, the specification may have the same mistake"
-	case len(rules) > 0 && predicate.All[rules[0]] != nil:
+	case len(rules) > 0 && predicate.All[rules[0]] != nil: // the rule is the user's own
 		v.next = "read the trace page; the specification allows this run, so your predicate may demand too much"
 	case len(rules) > 0:
 		v.next = "today's design relies on that rule; if yours does not, make try searches for harm; see " + guide
