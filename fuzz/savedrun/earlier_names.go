@@ -7,11 +7,12 @@ import (
 )
 
 // This file lets a replay match a run that an earlier release has saved under another name of its
-// failure. Today a broken rule of the design has a name of its own, apart from the harm that
-// clients can suffer. Before that, a rule had the name of the check that reports it: FallsQuiet was
-// Progress, and SlotOrder was Linearizability.
+// failure. A rule is an invariant that today's design relies on, and each now has a name of its
+// own. Earlier releases reported a broken rule under the name of the check that finds it:
+// FallsQuiet was Progress, and SlotOrder was Linearizability.
 
 // withNamesOf returns a copy of a new recording, in which a rule has the name that saved gives it.
+// Failure and Then are the first two violations of a run, each in the form "Property: detail".
 func (f *File) withNamesOf(saved *File) *File {
 	renamed := *f
 	for failure, was := range map[*string]string{&renamed.Failure: saved.Failure, &renamed.Then: saved.Then} {

@@ -12,7 +12,9 @@ import (
 // still differ, the protocol has changed since the run was saved.
 
 // RolesChanged reports whether the run was saved with an earlier version of the protocol, and the
-// same choices now give another run.
+// same choices now give another run. The roles are the protocol's code, such as Leader and
+// Acceptor. A rerun that was read from disk has no complete trace (recording), and counts as
+// changed.
 func (r Replayed) RolesChanged() bool {
 	if r.Saved.TraceVersion >= r.Rerun.TraceVersion {
 		return false

@@ -36,12 +36,13 @@ const (
 	Version = 2
 )
 
-// File is a saved run. On disk it is a txtar archive. Its Repro determines the trace and the
-// history byte for byte, so a replay records the run again and compares.
+// File is a saved run. On disk it is a txtar archive. Its Repro, the simulator's choices,
+// determines the trace and the history byte for byte, so a replay records the run again and
+// compares.
 type File struct {
 	Meta
 	Repro    runs.Repro
-	Schedule string // schedule.txt: the Repro, with the event that each act selected
+	Schedule string // schedule.txt: the Repro, with the event that each choice selected
 	Verdicts string // verdicts.txt: the checkers' verdicts
 	Ladder   string // ladder.txt: a sequence diagram
 	History  string // history.ndjson: what clients saw, see package linear
@@ -52,15 +53,16 @@ type File struct {
 	// they describe this program's source.
 	Code, Helpers, Stack []string
 
-	// Received is the message that the first wrong step handled, if any. It is saved only in the
-	// trace.
+	// Received is the message that the first wrong step, which the specification forbids, handled.
+	// It is saved only in the trace.
 	Received string
 
 	// Broken names every property that the run violates, from cause to consequence, whereas Meta
 	// has room for one invariant. It is nil if the file was read from disk.
 	Broken []string
 
-	// BrokenInvariants is what runs.Outcome.BrokenInvariants returns. It is not saved.
+	// BrokenInvariants names the invariants and predicates that the first wrong step violates. It
+	// is not saved.
 	BrokenInvariants []string
 
 	// Unshrunk is the property that the run violated last before it was shrunk, or "". It is not
@@ -73,12 +75,12 @@ type File struct {
 	// Repetition is zero unless the run is stuck. It is not saved.
 	Repetition Repetition
 
-	// Eventual is the harm that the run comes to if it goes on past its broken rule, or "". It is
-	// not saved.
+	// Eventual is the harm, a failure that clients can suffer, that the run comes to if it goes on
+	// past its broken invariant, or "". It is not saved.
 	Eventual string
 
-	// SearchVerdicts, if set, are the verdicts of a search that has found only broken rules. They
-	// are not saved.
+	// SearchVerdicts, if set, are the verdicts of a search that has found broken invariants, but no
+	// harm. They are not saved.
 	SearchVerdicts string
 
 	recording *recording // nil if the file was read from disk
@@ -141,7 +143,7 @@ func New(title, bug, found string, r runs.Repro) (*File, error) {
 	}
 	var failures []string
 	if f.Failure != "" {
-		v, err := o.Judged(f.openTrace)
+		v, err := o.Judged(f.openTrace) // a finding for each violated property, as the pages show it
 		if err != nil {
 			return nil, err
 		}
@@ -221,8 +223,8 @@ func (f *File) setLadder(recorded []byte) error {
 		return err
 	}
 	lines := strings.SplitAfter(strings.TrimSuffix(b.String(), "\n"), "\n")
-	if left := len(lines) - ladderFirst - ladderLast; left > 0 {
-		between := fmt.Sprintf("        … %s lines, which check replay --out DIR writes …\n", runs.Thousands(left))
+	if cut := len(lines) - ladderFirst - ladderLast; cut > 0 {
+		between := fmt.Sprintf("        … %s lines, which check replay --out DIR writes …\n", runs.Thousands(cut))
 		lines = append(append(lines[:ladderFirst:ladderFirst], between), lines[len(lines)-ladderLast:]...)
 	}
 	f.Ladder = strings.Join(lines, "") + "\n"

@@ -21,8 +21,9 @@ import (
 // histories/, which has one run for each known bug.
 //
 // The HTML pages of a run are large, and can be generated from it. So a gallery keeps only a few:
-// the Porcupine page of each run with a wrong response, and one trace page as an example. Its
-// .gitignore lists them, and its README.md has a table of all runs.
+// the Porcupine page, which draws the clients' calls, of each run with a wrong response
+// (File.Harm), and one trace page, which shows the nodes' steps, as an example. Its .gitignore
+// lists them, and its README.md has a table of all runs.
 
 // ReadGallery reads the saved runs of a directory, sorted by name.
 func ReadGallery(dir string) (files []*File, names []string, err error) {
@@ -41,7 +42,8 @@ func ReadGallery(dir string) (files []*File, names []string, err error) {
 	return files, names, nil
 }
 
-// showcase is the only run of the gallery whose trace page is under version control.
+// showcase is the only run of the gallery whose trace page is under version control. S1 is the ID
+// of its bug.
 const showcase = "S1"
 
 // galleryPages returns the names of the pages that the gallery keeps for a run. The others are
@@ -70,9 +72,9 @@ func IsKeptByGallery(path string) bool {
 
 const ignoreHeader = "# Written by 'check dev gallery'."
 
-// SaveToGallery is like Save, but writes only the pages that a gallery keeps. A run that
-// the gallery has already keeps its trace's version, so that a new version rewrites only the runs
-// whose events have changed.
+// SaveToGallery is like Save, but writes only the pages that a gallery keeps. If the gallery
+// already has the run with the same events, the file keeps its version of the trace format. A new
+// version thus rewrites only the runs whose events have changed.
 func (f *File) SaveToGallery(dir, name string) (path string, err error) {
 	saved, err := Read(filepath.Join(dir, name+".txtar"))
 	if err == nil && f.recording != nil && !(Replayed{Saved: saved, Rerun: f}).RolesChanged() {
@@ -85,6 +87,7 @@ func (f *File) SaveToGallery(dir, name string) (path string, err error) {
 	if f.Harm == "" {
 		return path, errors.Join(os.Remove(trace), os.Remove(history), os.RemoveAll(runs.LinkFile(path)))
 	}
+	// Draw the Porcupine page again, without a link to the trace page that is removed.
 	v, err := f.verdict(path)
 	if err != nil {
 		return path, err
@@ -121,7 +124,7 @@ var readmeTemplate string
 type row struct {
 	*File
 	Name          string
-	WrongStep     string // the action of the first wrong step, if any
+	WrongStep     string // the action of the first step that the specification forbids, if any
 	Violated      string // the property that failed, apart from a wrong step or response
 	Contradiction string // the operations that cannot be linearized
 	Pages         []string

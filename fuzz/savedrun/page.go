@@ -46,7 +46,7 @@ func (f *File) Save(dir, name string) (path string, err error) {
 }
 
 // SaveFound is like Save. It derives the name from the properties, the schedule and the bug, so it
-// overwrites no other finding.
+// overwrites no other failing run.
 func (f *File) SaveFound(dir string) (path string, err error) {
 	sum := fnv.New32a()
 	_, _ = io.WriteString(sum, f.Schedule+f.Bug)
@@ -65,6 +65,7 @@ func Pages(file string) (trace, history string) {
 // a gallery keeps them under version control.
 func (f *File) Draw(path, file string) error { return f.draw(path, file, IsKeptByGallery) }
 
+// draw is Draw, and leaves alone the link and the Porcupine page if isKept says so.
 func (f *File) draw(path, file string, isKept func(path string) bool) error {
 	v, err := f.verdict(file)
 	if err != nil {
@@ -83,13 +84,14 @@ func (f *File) draw(path, file string, isKept func(path string) bool) error {
 		}
 	}
 	run := tracepage.Run{Verdict: v, Links: tracepage.Operations(drawing)}
-	if f.recording.outcome.WrongStep() == nil { // otherwise the page opens at the wrong step
-		run.Event = f.Repetition.Event
+	if f.recording.outcome.WrongStep() == nil { // otherwise the page opens at the step that the specification forbids
+		run.Event = f.Repetition.Event // a stuck run only repeats itself after this event
 	}
 	return f.writeTracePage(path, run)
 }
 
-// drawHistory writes the Porcupine page of the run that is saved as file. tracePage may be empty.
+// drawHistory writes the Porcupine page of the run that is saved as file. It links to tracePage. If
+// that is empty, it shows the command that writes the trace page.
 func (f *File) drawHistory(v tracepage.Verdict, file, tracePage, path string) error {
 	o := f.recording.outcome
 	report := o.Report
@@ -133,9 +135,9 @@ func (f *File) openTrace() (*trace.Reader, error) {
 	return trace.Read(strings.NewReader(f.Trace), "trace.ndjson")
 }
 
-// PlaygroundLink returns the fragment of a link that opens the run in the playground, or why that
-// cannot play it. file is the path of the saved run. If f was read from there, its Trace must be
-// whole.
+// PlaygroundLink returns the fragment of a link that opens the run in the playground, or an error
+// if the playground cannot play the run. file is the path of the saved run. If f was read from
+// there, its Trace must not be truncated.
 func (f *File) PlaygroundLink(file string) (fragment string, err error) {
 	history, err := linear.Read(strings.NewReader(f.History), "history.ndjson")
 	if err != nil {
@@ -166,7 +168,7 @@ func (f *File) verdict(file string) (tracepage.Verdict, error) {
 	if !slices.Contains(workload.Machines, f.recording.outcome.Machine) {
 		v.Command = "" // only the application's own programs know its state machine
 	}
-	if f.Bug != "" { // only check can inject it
+	if f.Bug != "" { // only the program check can inject a known bug
 		v.Command = runs.ReplayPrefix + shell.Quote(filepath.ToSlash(file))
 		v.NameBug(f.Bug + ": " + f.Title)
 	}

@@ -57,7 +57,7 @@ func (p *fileParser) section(names ...string) (txtar.File, error) {
 		if slices.Contains(names, s.Name) {
 			return s, nil
 		}
-		line, found = s.Line-1, s.Name
+		line, found = s.Line-1, s.Name // Line is that of the text, after the section's header
 	} else if n := len(p.sections); n > 0 {
 		line = p.sections[n-1].Line + strings.Count(p.sections[n-1].Text, "\n") - 1
 	} else {
@@ -132,11 +132,12 @@ func (m *Meta) read(name string, s txtar.File) error {
 	return nil
 }
 
-// wrongStepInFailure matches the only record of a wrong step in a file that has no "wrong_step".
+// wrongStepInFailure finds the wrong step, the first that the specification forbids, in the text of
+// a failure. Older files lack the key "wrong_step", and record the step only there.
 var wrongStepInFailure = regexp.MustCompile(`^Refinement: event (\d{1,9}), (\w+)`)
 
 // checkCanonical rejects keys that are repeated or differ in case, which encoding/json would accept
-// silently.
+// silently. It compares the section with the text that m would be saved as.
 func (m *Meta) checkCanonical(name string, s txtar.File) error {
 	var written bytes.Buffer
 	if err := json.Indent(&written, []byte(strings.TrimSpace(s.Text)), "", "  "); err != nil {

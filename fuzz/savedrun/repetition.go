@@ -18,21 +18,21 @@ import (
 
 // A Repetition says from where a stuck run only repeats itself.
 type Repetition struct {
-	Event uint64 // the last event of a kind that is new since the cluster got stuck
+	Event uint64 // the last event whose kind (see kindOf) had not occurred since the run got stuck
 	Steps int    // the steps up to that event
 }
 
 // findRepetition returns the zero value unless the run is stuck, and ends by repeating itself. It
 // also returns the zero value if a bug has made the trace contradict itself, because an error would
 // lose the whole report.
-func (f *File) findRepetition(o *runs.Outcome) (first Repetition) {
+func (f *File) findRepetition(o *runs.Outcome) (lastNew Repetition) {
 	since, ok := stuckSince(o)
 	if !ok {
-		return first
+		return lastNew
 	}
 	r, err := f.openTrace()
 	if err != nil {
-		return first
+		return lastNew
 	}
 	defer r.Close()
 
@@ -40,18 +40,18 @@ func (f *File) findRepetition(o *runs.Outcome) (first Repetition) {
 	e, err := r.Next()
 	for ; err == nil && e.Action != trace.End; e, err = r.Next() {
 		if e.Action != trace.Crash && (!e.IsStep() || e.Action == trace.Cancel) {
-			continue // sim.Stats does not count it either
+			continue // the report's count of steps leaves these events out, too
 		}
 		steps++
 		if kind := kindOf(&e); !seen[kind] {
 			seen[kind] = e.Time > since // steps before the run got stuck do not count as seen
-			first = Repetition{e.Seq, steps}
+			lastNew = Repetition{e.Seq, steps}
 		}
 	}
-	if err != nil || first.Steps == steps {
+	if err != nil || lastNew.Steps == steps {
 		return Repetition{}
 	}
-	return first
+	return lastNew
 }
 
 // stuckSince returns the time of the stuck call, or of the end of the faults if that is later.

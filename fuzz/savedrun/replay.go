@@ -23,6 +23,7 @@ type Replayed struct {
 // Reproduced reports whether the replay violates the same properties as the saved run. A version 1
 // file names only one.
 func (r Replayed) Reproduced() bool {
+	// withNamesOf gives a property the name that it had in the release that saved the run.
 	was, is := r.Saved.Properties(), r.Rerun.withNamesOf(r.Saved).Properties()
 	if r.Saved.Version == 1 && len(was) == 1 {
 		return slices.Contains(is, was[0])
@@ -49,21 +50,21 @@ func propertiesOf(failures []string) (list []string) {
 
 // Replay runs the schedule on the protocol of this program, and compares the result with f.
 func (f *File) Replay() (Replayed, error) {
-	again, err := New(f.Title, f.Bug, f.Found, f.Repro)
+	rerun, err := New(f.Title, f.Bug, f.Found, f.Repro)
 	if err != nil {
 		return Replayed{}, err
 	}
-	again.Note = f.Note
-	r := Replayed{Saved: f, Rerun: again}
-	if f.TraceVersion >= again.TraceVersion { // Otherwise, see RolesChanged.
-		r.Differences = differences(f, again)
+	rerun.Note = f.Note
+	r := Replayed{Saved: f, Rerun: rerun}
+	if f.TraceVersion >= rerun.TraceVersion { // RolesChanged compares a run with an older trace.
+		r.Differences = differences(f, rerun)
 	}
 	return r, nil
 }
 
 // differences describes the first difference in each of the compared sections.
-func differences(saved, again *File) (list []string) {
-	was, is := saved.comparedSections(), again.withNamesOf(saved).comparedSections()
+func differences(saved, rerun *File) (list []string) {
+	was, is := saved.comparedSections(), rerun.withNamesOf(saved).comparedSections()
 	for i := range was {
 		if line, want, got := firstDifference(was[i].Text, is[i].Text); line > 0 {
 			difference := fmt.Sprintf("%s:%d: saved %q, got %q", was[i].Name, line, truncate(want), truncate(got))
@@ -89,8 +90,8 @@ func (f *File) comparedSections() []txtar.File {
 // truncate shortens a line for an error.
 func truncate(line string) string { return abbrev.Truncate(line, 120) }
 
-// firstDifference returns the first line, counted from 1, in which two texts differ, or 0. It
-// ignores trailing spaces.
+// firstDifference returns the first line, counted from 1, in which two texts differ, or 0, and that
+// line of each text. It ignores trailing spaces.
 func firstDifference(want, found string) (line int, wanted, other string) {
 	if want == found {
 		return 0, "", ""
