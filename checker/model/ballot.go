@@ -7,7 +7,11 @@ package model
 // count is the disk's incarnation. Incarnation k owns the numbers 10000+k, 20000+k and so on.
 // Incarnation 0 also owns all numbers below 10000.
 //
-// A method with the receiver today is a rule that was different in old traces; see earlier.go.
+// The argument votes is the history of the membership, which lists each member's disks. In it, disk
+// 0 stands for a removal.
+//
+// A method of the empty type today is the current form of a rule that has changed. Calls such as
+// c.nextBallot reach it through a wrapper in earlier.go, which knows the old form too.
 
 // BallotStride separates the ballot numbers of a member's disks: see BallotOwner.
 const BallotStride = 10_000

@@ -1,19 +1,22 @@
 package model
 
-// This file limits the size of a catch-up response: the Decisions, or the Welcome, with which a
-// Replica brings a lagging node up to date. The TLA+ specification lets a response cover any number
-// of slots in BatchSizes. The code counts bytes too. So to compare a trace exactly, the Go
-// specification counts the same bytes, wherever it knows the commands' inputs.
+// This file limits the size of a catch-up response: the Decisions, or the Welcome (a checkpoint and
+// the decisions after it), with which a Replica brings a lagging node up to date. The TLA+
+// specification lets a response cover any number of slots that its constant BatchSizes allows. The
+// protocol's code counts bytes too. So to compare a trace exactly, the Go specification counts the
+// same bytes, wherever it knows the commands' inputs.
 
 import "cmp"
 
 // CatchupBatch is the maximum number of Decisions in one catch-up response.
 const CatchupBatch = 64
 
-// catchupBytes is the size of the commands' inputs at which a response ends.
+// catchupBytes is the size of the commands' inputs at which a response ends. catchupLimit returns
+// it, except for old traces, which had no limit.
 const catchupBytes = 256 << 10
 
-// decisionCost is what a decision counts against Config.CatchupWindow, besides its input.
+// decisionCost is the bytes that a decision counts besides its input against Config.CatchupWindow,
+// an optional limit on the bytes of a response of Decisions.
 const decisionCost = 256
 
 // responseEnd returns the end of the range of slots, from slot on, that fits into a response of

@@ -17,6 +17,6 @@
 // crashes.
 //
 // The roles' files have only today's rules. A rule that was different in an earlier version of the
-// trace format has the receiver today. Callers reach it through a method of Config with the same
-// name, in earlier.go, which applies the old rule to an old trace.
+// trace format is a method of the empty type named today. Callers reach it through a method of
+// Config with the same name, in earlier.go, which applies the old rule to an old trace.
 package model

@@ -5,13 +5,15 @@ package model
 // at a time, which is slow if many slots were never proposed. So a second timer proposes for more
 // slots: the Replica's own earlier proposal, or else a no-op.
 //
-// A relay is a node that forwards proposals to the leader. Each rule changes the node x. A method
-// with the receiver today is a rule that was different in old traces; see earlier.go.
+// Each rule changes the node x. Its Replica executes Slot next, and knows that the slots below
+// NextSlot are in use. So are those below the slots in Told, the voters' responses to a read.
 
 // gapBatch is the most slots that one step fills.
 const gapBatch = 64
 
-// replicaAwaitBelow makes a relay wait for the slots below a proposal, which its sender needs.
+// replicaAwaitBelow makes a node that forwards a proposal for slot wait for the decisions below
+// that slot, because the proposal's sender needs them. The receiver today marks the current form of
+// a rule that has changed; earlier.go calls it unless a trace is old.
 func (t today) replicaAwaitBelow(c *Config, x *Node, slot int) {
 	x.Replica.NextSlot = max(x.Replica.NextSlot, slot)
 }
@@ -53,7 +55,8 @@ func (c *Config) replicaFillGap(x *Node) {
 	}
 }
 
-// fireReplicaFillGap is the timer of a Replica that suspects a gap.
+// fireReplicaFillGap is the timer of a Replica that suspects a gap. It yields the step, if the
+// timer can fire at the node.
 func (c *Config) fireReplicaFillGap(at *Cell, yield func(Move)) {
 	if at.Node.Replica.Running && c.replicaMayHaveGap(at.Node) {
 		yield(Move{After: after(at, c.replicaFillGap)})

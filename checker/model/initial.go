@@ -9,7 +9,8 @@ package model
 import "slices"
 
 // initWith returns the initial cells. Their inboxes hold the messages in sent, and those that the
-// nodes send when they start.
+// nodes send when they start. The nodes in joining start on empty disks, and all others in a
+// cluster of the given voters.
 func (c *Config) initWith(voters, joining []Address, sent []Message) []*Cell {
 	var cells []*Cell
 	for _, n := range c.Nodes {
@@ -83,7 +84,8 @@ func (c *Config) everyPropose() []Message {
 	return sent
 }
 
-// decidedInit has the slots up to MaxSlot decided.
+// decidedInit has a Decision in flight to every node for each slot up to MaxSlot. Slot i has
+// command i of client 1, submitted at node 1.
 func (c *Config) decidedInit() []*Cell {
 	var sent []Message
 	for _, to := range c.Nodes {

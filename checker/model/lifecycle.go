@@ -7,6 +7,9 @@ package model
 //
 // A leader addresses its Decisions and heartbeats only to members. So that a learner can keep up,
 // it may receive copies of those that a leader sends to itself.
+//
+// Replica.Votes is the history of the membership: it says which disks have had each member's vote.
+// A voter keeps its log in its Acceptor. A learner runs no Acceptor, and keeps its log in Disk.Log.
 
 import "slices"
 
@@ -62,7 +65,7 @@ func (c *Config) nodeStoreDecision(x *Node, slot int, p Proposal) {
 }
 
 // replicaAskVote requests the vote for a learner's disk. If that request is for the first missing
-// slot, ReplicaAskDecision sends it.
+// slot, ReplicaAskDecision has already sent it in this step.
 func (c *Config) replicaAskVote(x *Node) {
 	if x.Acceptor.Running {
 		return
@@ -91,10 +94,12 @@ func (c *Config) nodePromote(x *Node) {
 	x.Leader = c.startedLeader(x.Self, &d)
 }
 
-// MayLearn reports whether node n may defer its vote, and receive copies.
+// MayLearn reports whether node n may stay a learner for a while: it may put off its request for
+// the vote, and receives copies meanwhile.
 func (c *Config) MayLearn(n Address) bool { return slices.Contains(c.Learners, n) }
 
-// IsCopied reports whether the Learners get copies of m, which a leader has then sent to itself.
+// IsCopied reports whether learners get copies of m: whether it is a Decision or a heartbeat that a
+// leader has sent to itself.
 func IsCopied(m *Message) bool { return m.To == m.From && (m.Type == Decision || m.Type == Active) }
 
 // CopyReaches reports whether node n may receive a copy of m.

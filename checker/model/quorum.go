@@ -6,8 +6,8 @@ package model
 // protocol can change one.
 //
 // The Is functions compare two sets of nodes. The others first look up the members of a slot in
-// votes, the history of the membership. A member has a seat in a slot if it counts toward the size
-// of that slot's quorums.
+// votes, the history of the membership, which lists the disks with which each member has voted. A
+// member has a seat in a slot if it counts toward the size of that slot's quorums.
 
 // IsQuorum reports whether the set is a majority of the members.
 func IsQuorum(set, members Nodes) bool { return 2*set.Len() > members.Len() }
@@ -21,8 +21,8 @@ func IsPhase2Quorum(set, members Nodes) bool { return IsQuorum(set, members) }
 // IsReadQuorum reports whether the responses of the set complete a read.
 func IsReadQuorum(set, members Nodes) bool { return IsQuorum(set, members) }
 
-// Decide reports whether set is a majority of the members in slot. A node of set counts only if its
-// latest disk has the vote in that slot.
+// Decide changes nothing, despite its name. It reports whether set is a majority of the members in
+// slot. A node of set counts only if its latest disk has the vote in that slot.
 func Decide(votes Votes, set Nodes, slot int) bool { return IsQuorum(tally(votes, set, slot)) }
 
 // HasPhase1Quorum is like Decide, for IsPhase1Quorum.
@@ -42,7 +42,7 @@ func hasReadQuorum(votes Votes, set Nodes, slot int) bool {
 
 // tally returns the members in set whose latest disk votes in slot, and all members of that slot.
 func tally(votes Votes, set Nodes, slot int) (counted, seats Nodes) {
-	for _, e := range votes {
+	for _, e := range votes { // the key e.Slot is a member, and e.Value has its disks
 		disk, ok := seated(e.Value, slot)
 		if !ok {
 			continue

@@ -6,7 +6,8 @@ package model
 //
 // A message counts if it can still have an effect. That depends on its receiver x, as the step
 // leaves it, and on mayCrash, which says that the model allows another crash. For a Prepare it also
-// depends on the sender: the Prepare is open while its sender still waits for the Promise.
+// depends on the sender: the Prepare is open while its sender still waits for the Promise. The
+// callback open tells that.
 
 import "slices"
 
@@ -23,7 +24,9 @@ func ballotPrecedes(b, c Ballot) bool {
 // Welcome in response.
 func (c *Config) mayWelcome() bool { return c.Founder != Nobody || c.MaxDisks > 1 }
 
-// lowestBallot is a lower bound for the ballots of node x on its present disk.
+// lowestBallot is a lower bound for the ballots of node x on its present disk. A crash can lower
+// its ballot, because a restarted node continues from Disk.Scouted, the last ballot for which it
+// ran phase 1.
 func (c *Config) lowestBallot(x *Node, mayCrash bool) Ballot {
 	restarted := Ballot{x.Disk.Scouted.N + 1, x.Self}
 	fallsInCrash := mayCrash && ballotPrecedes(restarted, x.Leader.BallotNum)
@@ -33,8 +36,8 @@ func (c *Config) lowestBallot(x *Node, mayCrash bool) Ballot {
 	return x.Leader.BallotNum
 }
 
-// PromiseCounts reports whether a Scout waits for this Promise. No later one will: ballots are
-// scouted once.
+// PromiseCounts reports whether a Scout waits for this Promise. If not, no later Scout will either,
+// because a node runs phase 1 only once for each ballot.
 func (c *Config) PromiseCounts(x *Node, m *Message) bool {
 	return x.Scout.Running && x.Scout.BallotNum == m.BallotNum && !x.Scout.Promised.Has(m.From)
 }
@@ -99,7 +102,8 @@ func (c *Config) Counts(x *Node, m *Message, mayCrash bool, open func(prepare *M
 	return true
 }
 
-// Same clears the fields that no handler reads, so that more messages are equal.
+// Same returns m with fixed values in the fields that no handler reads, so that more messages are
+// equal.
 func (c *Config) Same(m Message) Message {
 	switch m.Type {
 	case Preempted:

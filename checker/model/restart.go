@@ -23,8 +23,9 @@ func Shelve(x *Node, d int) Table[ShelvedDisk] {
 // freshDisk returns the ID of the next empty disk of x.
 func (c *Config) freshDisk(x *Node) int { return max(x.Disk.Disk, x.Shelved.Last()) + len(c.Nodes) }
 
-// Starts yields the ways to restart x on disk d, with Acceptor a. The Founder bootstraps a cluster
-// only on its first disk.
+// Starts yields the ways to restart x on disk d, with Acceptor a. Config.Founder, the node that
+// creates the cluster, does so only on its first disk. A node that must join has one way for each
+// peer that it may ask.
 func (c *Config) Starts(x *Node, d Disk, a Acceptor, yield func(Move)) {
 	isFirstDisk := d.Disk == x.Self
 	started := c.StartedNode(x.Self, d, a, x.Self == c.Founder && isFirstDisk)
@@ -36,8 +37,9 @@ func (c *Config) Starts(x *Node, d Disk, a Acceptor, yield func(Move)) {
 	}
 }
 
-// resignChoices yields x, which has just started. A former leader has then resigned: it follows a
-// peer. With EitherRestart, it may also follow itself again.
+// resignChoices yields x, which has just started. If x was a leader, it has resigned in that start,
+// and follows a peer. With Config.EitherRestart, a second step is yielded, in which x follows
+// itself.
 func (c *Config) resignChoices(x Node, yield func(Move)) {
 	yield(Move{After: x})
 	if !c.EitherRestart || !x.Acceptor.Running {

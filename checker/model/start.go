@@ -6,8 +6,12 @@ package model
 // brings it a checkpoint. The Seed creates a new cluster, once a majority of the initial members
 // has asked to join.
 //
-// Each rule changes x, the node that takes the step, and m is the message that x receives. A method
-// with the receiver today is a rule that was different in old traces; see earlier.go.
+// Each rule changes x, the node that takes the step, and m is the message that x receives. A
+// checkpoint's Votes list the voters: each member votes with one disk, which has an ID. A node
+// whose disk is not listed is a learner, and only executes decisions.
+//
+// A method of the empty type today is the current form of a rule that has changed. Calls such as
+// c.nodePlay(x, d, a) reach it through a wrapper in earlier.go, which knows the old form too.
 
 import "slices"
 
@@ -26,18 +30,20 @@ func (c *Config) startedReplica(d *Disk, a *Acceptor) Replica {
 	return r
 }
 
-// startedLeader returns a starting Leader. Its ballot is above all that its node has scouted with.
+// startedLeader returns a starting Leader. Its ballot is above all that its node has used.
 func (c *Config) startedLeader(n Address, d *Disk) Leader {
 	return Leader{Running: true, BallotNum: c.nextBallot(d.State.Votes, n, d.Disk, d.Scouted.N)}
 }
 
 // nodePlay starts the roles of a node that has joined. It begins as a learner, and replays the
-// decisions since its checkpoint, which tell whether its disk has a vote.
+// decisions since its checkpoint, which tell whether its disk has a vote. A voter has those
+// decisions in its Acceptor a, and a learner in d.Log.
 func (t today) nodePlay(c *Config, x *Node, d *Disk, a *Acceptor) {
 	log := d.Log
 	if a.Running {
 		log = *a
 	}
+	// The node has no log during the replay, so that it does not store the decisions again.
 	x.Acceptor, x.Leader, x.Disk.Log = Acceptor{}, Leader{}, Acceptor{}
 
 	x.Replica = c.startedReplica(d, &log)
@@ -106,7 +112,8 @@ func (c *Config) bootstrapHandleWelcome(x *Node, m *Message) {
 	c.replicaHandleDecisions(x, heard)
 }
 
-// FirstVoters returns the voters of a new cluster. disks has the members that have asked to join.
+// FirstVoters returns the voters of a new cluster. disks maps each member that has asked to join to
+// its disk.
 func (c *Config) FirstVoters(disks Table[int]) (votes Votes) {
 	for _, a := range c.firstMembers() {
 		disk, _ := disks.Get(a)
@@ -116,6 +123,7 @@ func (c *Config) FirstVoters(disks Table[int]) (votes Votes) {
 }
 
 // seedFound bootstraps the cluster, with the nodes that asked to join as its first voters.
+// Seed.Disks is keyed by node, so e.Slot is an address here and in the next function.
 func (c *Config) seedFound(x *Node) {
 	welcome := Message{Type: Welcome, Slot: 1}
 	welcome.State.Votes = c.FirstVoters(x.Seed.Disks)
@@ -151,7 +159,8 @@ func (c *Config) seedHandleJoin(x *Node, m *Message) {
 func StoppedNode(n Address, d Disk) Node { return Node{Self: n, Disk: d} }
 
 // StartedNode starts a node on disk d, with the Acceptor a that is also on disk. The node resumes
-// as a member, bootstraps a cluster, or asks to join one.
+// as a member if d has a checkpoint. Otherwise it bootstraps a cluster if founds is set, or else
+// asks to join one.
 func (c *Config) StartedNode(n Address, d Disk, a Acceptor, founds bool) Node {
 	x := StoppedNode(n, d)
 	switch {

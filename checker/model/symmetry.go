@@ -48,7 +48,7 @@ func mapValues[V any](t Table[V], f func(V) V) Table[V] {
 func (to Renaming) state(s MachineState) MachineState {
 	var sessions Table[Session]
 	for _, e := range s.Sessions {
-		sessions = sessions.Put(to.client(e.Slot), e.Value)
+		sessions = sessions.Put(to.client(e.Slot), e.Value) // the key e.Slot is a client
 	}
 	s.Machine, s.Sessions = mapSlice(s.Machine, to.command), sessions
 	return s
@@ -79,7 +79,8 @@ func (to Renaming) Node(x Node) Node {
 	return x
 }
 
-// Symmetry returns every permutation of n clients except the identity.
+// Symmetry returns every permutation of n clients except the identity. It builds them by inserting
+// each client at every position of the permutations of the lower ones.
 func Symmetry(n int) []Renaming {
 	all := []Renaming{{}}
 	for id := 1; id <= n; id++ {

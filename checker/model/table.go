@@ -67,7 +67,8 @@ func (t Table[V]) Take(slot int) Table[V] {
 	return next
 }
 
-// spareCapacity returns the spare capacity behind t, unless another table has used it.
+// spareCapacity returns the spare capacity behind t, unless another table has used it. The first
+// spare entry tells: its key is still 0 if it is unused.
 func (t Table[V]) spareCapacity() Table[V] {
 	free := t[len(t):cap(t)]
 	if len(free) > 0 && free[0].Slot != 0 {

@@ -4,6 +4,9 @@ package model
 // no types, so that invariant says which values each variable may have. Go's types cover a part of
 // it. The functions here check the rest: that numbers name nodes, disks and commands of the model,
 // and that the parts of a node agree with each other.
+//
+// A role that a node x does not play has Running unset. A Table's key is always named Slot, but it
+// is a node in the tables of voters, of a Seed's disks, and of the responses to a read (Told).
 
 import "slices"
 
@@ -22,8 +25,10 @@ func (c *Config) isCommand(p Proposal) bool {
 		known(func(k Command) int { return k.Seq }, p.Seq)
 }
 
+// isDisk reports whether d is a disk ID. They count from 1, and each node has MaxDisks of them.
 func (c *Config) isDisk(d int) bool { return 1 <= d && d <= c.MaxDisks*len(c.Nodes) }
 
+// isVoterChange reports whether p gives the vote of p.Caller to p.Disk, or removes that member.
 func (c *Config) isVoterChange(p Proposal) bool {
 	return c.IsNode(p.Caller) && p.ClientID == 0 && p.Seq >= 0 && (p.Disk == 0 || c.isDisk(p.Disk))
 }
@@ -91,18 +96,18 @@ func (c *Config) bootstrapOK(x *Node) bool {
 // RolesOK says that a node either bootstraps a cluster, asks to join one, or is a member. A member
 // has all roles, or only a Replica.
 func (c *Config) RolesOK(x *Node) bool {
-	plays := 0
+	mainRoles := 0
 	for _, running := range []bool{x.Replica.Running, x.Bootstrap.Running, x.Seed.Running} {
 		if running {
-			plays++
+			mainRoles++
 		}
 	}
 	runsPhase := x.Scout.Running || len(x.Commanders) > 0
-	return plays == 1 && x.Acceptor.Running == x.Leader.Running && (x.Replica.Running || !x.Leader.Running) &&
+	return mainRoles == 1 && x.Acceptor.Running == x.Leader.Running && (x.Replica.Running || !x.Leader.Running) &&
 		(x.Leader.Running || !runsPhase)
 }
 
-// diskOK reports whether the disk holds all that a node in this state has written.
+// diskOK reports whether the disk's fields have their types, and its checkpoint is the Replica's.
 func (c *Config) diskOK(x *Node) bool {
 	slot := 0
 	if x.Replica.Running {
@@ -116,11 +121,11 @@ func (c *Config) diskOK(x *Node) bool {
 // acceptorOK reports whether the fields of an Acceptor have their types and agree.
 func (c *Config) acceptorOK(x *Node) bool {
 	a := x.Acceptor
-	wrong := slices.ContainsFunc(a.Accepted, func(e Entry[Vote]) bool {
+	hasBadEntry := slices.ContainsFunc(a.Accepted, func(e Entry[Vote]) bool {
 		return e.Slot < a.First || !c.isProposal(e.Value.Proposal)
 	})
 	return (a.BallotNum == NullBallot || c.isBallot(a.BallotNum)) && isTable(a.Accepted.From(a.Decided), c.isVote) &&
-		!wrong && 1 <= a.First && a.First <= x.Replica.First
+		!hasBadEntry && 1 <= a.First && a.First <= x.Replica.First
 }
 
 // replicaOK reports whether the fields of a Replica have their types and agree.
@@ -136,13 +141,13 @@ func (c *Config) replicaOK(x *Node) bool {
 			return false
 		}
 	}
-	below := slices.ContainsFunc(r.Decisions, func(e Entry[Proposal]) bool { return e.Slot < r.First })
+	keepsDiscarded := slices.ContainsFunc(r.Decisions, func(e Entry[Proposal]) bool { return e.Slot < r.First })
 	for _, e := range r.Told {
 		if r.Reading == 0 || !c.IsNode(e.Slot) {
 			return false
 		}
 	}
-	return !below && (r.Reading == 0 || slices.Contains(c.Reads, r.Reading)) && r.First <= r.Slot &&
+	return !keepsDiscarded && (r.Reading == 0 || slices.Contains(c.Reads, r.Reading)) && r.First <= r.Slot &&
 		r.Slot <= r.NextSlot && c.IsNode(r.Leader) && c.IsState(r.MachineState) && isTable(r.Proposals, c.isRequest) &&
 		isTable(r.Decisions, c.isProposal)
 }
