@@ -9,6 +9,10 @@ package refine
 // rely on the specification for the sizes of quorums, and for the members of a slot.
 //
 // spec/Argument.tla has a definition of the same name for each invariant.
+//
+// Each check gets a step s, with one node before and after that step. s.promises and s.told are the
+// responses that the node has received to its Prepares and its read. s.count returns the members of
+// a slot, and those of them whose response passes a test.
 
 import (
 	"cmp"
@@ -22,8 +26,8 @@ import (
 )
 
 // argument lists the invariants. If your design is safe for another reason than one of these rules,
-// make try DROP=Name gives the rule up. To merge that design, remove the rule from this list, from
-// FirstBroken in spec/Argument.tla, and from spec/models/MCArgument*.cfg and
+// the command "make try DROP=Name" turns the rule off. To merge that design, remove the rule from
+// this list, from FirstBroken in spec/Argument.tla, and from spec/models/MCArgument*.cfg and
 // spec/models/MCDetours*.cfg. Those models also check LeadersAreBacked, and one checks
 // DecisionsAreBacked: that a quorum has sent its Promise or its Accepted.
 var argument = []struct {
@@ -126,7 +130,7 @@ func leadersPromised(s *step) error {
 	if !leader.Active || alreadyChecked {
 		return nil
 	}
-	for slot := range model.Turns(replica.Votes, replica.Slot) {
+	for slot := range model.Turns(replica.Votes, replica.Slot) { // the first slot of each membership
 		promised := s.count(slot, s.promises, func(r *response) bool { return r.ballot == leader.BallotNum })
 		if !model.IsPhase1Quorum(promised.nodes, promised.members) {
 			return fmt.Errorf("%v leads in ballot %v, but has promises only from %v",
@@ -159,9 +163,10 @@ func proposalsSafe(s *step) error {
 //
 // Lamport, Paxos Made Simple, §2.2, P2c.
 func safeProposal(s *step, m *model.Message) error {
-	known := s.after.Replica.Slot + cmp.Or(s.config.Alpha, model.Alpha)
-	if m.Slot >= known && !s.config.HasFixedVoters() {
-		return fmt.Errorf("%v proposes in slot %d, but knows the members only below slot %d", s.node(), m.Slot, known)
+	firstUnknown := s.after.Replica.Slot + cmp.Or(s.config.Alpha, model.Alpha)
+	if m.Slot >= firstUnknown && !s.config.HasFixedVoters() {
+		return fmt.Errorf("%v proposes in slot %d, but knows the members only below slot %d",
+			s.node(), m.Slot, firstUnknown)
 	}
 	covers := func(r *response) bool { return r.ballot == m.BallotNum && r.slot <= m.Slot }
 	promised := s.count(m.Slot, s.promises, covers)
@@ -236,7 +241,7 @@ func sessionsNeverFall(s *step) error {
 	skippedBefore, skippedAfter := skippedBy(before), skippedBy(after)
 	removed, added := differingParts(before, after)
 	for _, changed := range []model.Table[model.Session]{removed, added} {
-		for _, e := range changed {
+		for _, e := range changed { // the key e.Slot is a client
 			if skippedAfter.upTo(e.Slot) < skippedBefore.upTo(e.Slot) {
 				return fmt.Errorf("%v would now execute a command of client %d that it had to skip before",
 					s.node(), e.Slot)

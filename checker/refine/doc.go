@@ -43,9 +43,9 @@
 //   - [Stutters] lists the events that are not steps. A test checks that they change nothing.
 //   - Where the specification has a choice, the event selects one of its alternatives: whether a
 //     Replica changes its leader when its timer fires, to which node, whom a node asks to join,
-//     whether a learner defers its vote, and the window of a checkpoint. All nodes are Learners.
-//   - A node whose storage has dropped Durable.Retained restarts as in version 7, without the slots
-//     below its checkpoint. The flag must stay dropped until the node writes its next checkpoint.
+//     whether a new node puts off its request to vote, and how many slots a checkpoint keeps.
+//   - A node whose storage has cleared Durable.Retained restarts as in version 7, without the slots
+//     below its checkpoint. The flag must stay clear until the node writes its next checkpoint.
 //   - A Cancel is a stuttering step: the command keeps its Requester, and its response is dropped.
 //   - Stalled messages are not in the specification. They only influence when a node tries to lead.
 //   - Traces of earlier versions are checked against the rules of their version.

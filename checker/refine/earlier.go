@@ -8,7 +8,8 @@ import (
 	"multipaxos/impl/trace"
 )
 
-// selectRulesOfVersion makes c apply the rules of the trace's version.
+// selectRulesOfVersion makes c apply the rules of the trace's version. Only since version 7 may a
+// node restart on a disk that it had used before its current one.
 func selectRulesOfVersion(c *model.Config, h trace.Header) {
 	c.TraceVersion = h.Version
 	c.DisksReturn = !h.Before(7)

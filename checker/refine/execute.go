@@ -1,9 +1,5 @@
 package refine
 
-// The specification says which commands a node executes, but not what they return. This file runs
-// those commands on a real state machine, to learn the outputs and snapshots that a trace must
-// have.
-
 import (
 	"fmt"
 
@@ -19,7 +15,8 @@ import (
 //
 // Here x is the specification's node after the step, and before is that node before the step. In
 // place of a state machine, such a node has the field Machine, which lists the commands that it has
-// applied. The validator consumes that list, and empties it.
+// applied. The validator consumes that list, and empties it. n.machine is the node's real state
+// machine, and n.disk.snapshot is the snapshot that its checkpoint must contain.
 
 // execute applies the commands that the model's Replica executed in this step to the real state
 // machine, and takes the snapshot for a checkpoint.
@@ -43,7 +40,7 @@ func (v *Validator) execute(n *node, before *model.Node, e *trace.Event) *Verdic
 			n.disk.snapshot = n.machine.Snapshot()
 		}
 	}
-	if before.Disk.Slot < x.Disk.Slot && x.Disk.Slot < from {
+	if before.Disk.Slot < x.Disk.Slot && x.Disk.Slot < from { // a new checkpoint that n.machine has passed
 		if failed := v.saveEarlier(n, before); failed != nil {
 			return failed
 		}
@@ -55,6 +52,7 @@ func (v *Validator) execute(n *node, before *model.Node, e *trace.Event) *Verdic
 		if !ok {
 			return violates("ExecutedAtOnce", fmt.Sprintf("slot %d", slot), "a decision that was executed", "none")
 		}
+		// A no-op, a duplicate or a membership change is not in the list.
 		applies := len(executed) > 0 && executed[0] == model.Command{ClientID: p.ClientID, Seq: p.Seq}
 		output := ""
 		if applies {
@@ -96,8 +94,9 @@ func (v *Validator) welcomeSnapshot(n *node) string {
 	return n.disk.snapshot
 }
 
-// decision returns the decision that the Replica of x executed in a slot. Up to version 7, it may
-// have discarded it in the same step, in the checkpoint that it wrote on becoming a voter.
+// decision returns the decision that the Replica of x executed in a slot. Up to trace version 7, a
+// node wrote a checkpoint on becoming a voter, and so may have discarded the decision in the same
+// step. The decision is then in the state before the step, or in the received message.
 func (v *Validator) decision(before, x *model.Node, slot int, e *trace.Event) (p model.Proposal, ok bool) {
 	if p, ok = x.Replica.Decisions.Get(slot); ok || e.Message == nil {
 		return p, ok
@@ -119,7 +118,7 @@ func (v *Validator) installedState(n *node, before *model.Node, e *trace.Event) 
 		return n.disk.State, int(n.disk.Slot), true
 	}
 	if !before.Replica.Running || e.Durable != nil {
-		before = &model.Node{}
+		before = &model.Node{} // no earlier state survives
 	}
 	if e.Message != nil {
 		if m, ok := e.Message.Message.(paxos.Welcome); ok {

@@ -4,7 +4,8 @@ package refine
 // words a verdict: the comparisons that decide are in compare.go, disk.go and same.go.
 //
 // A String method may omit the very field that differs, as that of Voters omits the disks. So this
-// file compares the values themselves, and prints only the part that differs.
+// file compares the values themselves, and prints only the part that differs. Throughout, want is
+// the specification's value, and found is the recorded one.
 
 import (
 	"cmp"
@@ -23,12 +24,13 @@ import (
 const absent = "none"
 
 // narrow returns the exact field within a difference of two structs. For example, it narrows
-// replica.sessions[1] to replica.sessions[1].seq.
+// replica.sessions[1] to replica.sessions[1].seq. It returns d itself if d is already exact, or if
+// no differing field lies within it.
 func narrow(d trace.Difference, want, found any) trace.Difference {
-	whole, _, _ := strings.Cut(d.Field, "[")
+	outerField, _, _ := strings.Cut(d.Field, "[")
 	for _, exact := range differences("", want, found) {
 		exact.Field = strings.TrimPrefix(exact.Field, ".")
-		rest, isWithin := strings.CutPrefix(exact.Field, whole)
+		rest, isWithin := strings.CutPrefix(exact.Field, outerField)
 		if exact.Field == d.Field && d.Want != d.Found {
 			break
 		}
@@ -40,6 +42,7 @@ func narrow(d trace.Difference, want, found any) trace.Difference {
 }
 
 // messageVerdict names the first field in which two messages differ, and shows both messages.
+// conjunct is the part of the step that is wrong, and place is the path of the message.
 func messageVerdict(conjunct, place string, want, found paxos.Envelope) *Verdict {
 	if reflect.TypeOf(want.Message) == reflect.TypeOf(found.Message) {
 		place += firstDifference("", want, found).Field
@@ -73,7 +76,7 @@ func firstDifference(path string, want, found any) trace.Difference {
 // differences lists the fields below path in which two values differ. Of a table or a list, it has
 // only the first entry that differs. A nil stands for an entry that does not exist.
 func differences(path string, want, found any) []trace.Difference {
-	whole := func() []trace.Difference {
+	asOneDifference := func() []trace.Difference {
 		return []trace.Difference{{Field: path, Want: textOf(want), Found: textOf(found)}}
 	}
 	a, b := reflect.Indirect(reflect.ValueOf(want)), reflect.Indirect(reflect.ValueOf(found))
@@ -81,7 +84,7 @@ func differences(path string, want, found any) []trace.Difference {
 		return nil
 	}
 	if !a.IsValid() || !b.IsValid() || a.Type() != b.Type() {
-		return whole()
+		return asOneDifference()
 	}
 
 	switch w := want.(type) {
@@ -95,7 +98,7 @@ func differences(path string, want, found any) []trace.Difference {
 		// If several fields differ, it is another proposal or vote, which no single field explains.
 		list := fieldDifferences(path, a, b)
 		if len(list) > 1 && textOf(want) != textOf(found) {
-			return whole()
+			return asOneDifference()
 		}
 		return list
 	}
@@ -105,7 +108,7 @@ func differences(path string, want, found any) []trace.Difference {
 	case a.Kind() == reflect.Struct && a.Type() != reflect.TypeFor[paxos.Ballot](): // A ballot is one value.
 		return fieldDifferences(path, a, b)
 	case !reflect.DeepEqual(want, found):
-		return whole()
+		return asOneDifference()
 	}
 	return nil
 }

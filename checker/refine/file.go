@@ -19,7 +19,8 @@ type Result struct {
 	Violation *trace.Violation // a violation of the rules that every trace must obey, or nil
 
 	// Unproved is the first event in which a disk uses a ballot of another disk of its member, or
-	// 0. Releases before 4 allowed that, and the proof does not cover the rest of such a run.
+	// 0. A member gets a new disk when it loses its old one, and releases before 4 let it then
+	// repeat a ballot. The safety proof does not cover the rest of such a run.
 	Unproved uint64
 }
 
@@ -76,11 +77,12 @@ func (v *Verdict) Write(w io.Writer, path string) error {
 // ballotUsers remembers which disk started phase 1 in each ballot, for Result.Unproved.
 type ballotUsers struct {
 	disks [paxos.MaxAddress + 1]paxos.DiskID // the current disk of each node
-	first map[paxos.Ballot]paxos.DiskID
+	first map[paxos.Ballot]paxos.DiskID      // the disk that used each ballot first
 }
 
-// reusesBallot must see each valid event. It reports whether the event's node runs phase 1 in a
-// ballot that another disk has used first.
+// reusesBallot reports whether the event's node runs phase 1 in a ballot that another disk has used
+// first. Call it for each valid event, because it learns the disks from the nodes' starts, which
+// are the events with Durable.
 func (u *ballotUsers) reusesBallot(e *trace.Event) bool {
 	if e.Durable != nil {
 		u.disks[e.Node] = e.Durable.Disk

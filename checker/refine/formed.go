@@ -7,24 +7,29 @@ import (
 )
 
 // assumeFormed lets a run begin with a cluster that already exists, so that no node bootstraps it.
-// Each voter has a disk with the state first, which precedes slot 1, and has promised nothing. The
-// specification begins in the same way if it has no founder.
+// Each voter has promised nothing, and has a checkpoint with the state initial, which precedes slot
+// 1. The specification begins in the same way if no node is to create the cluster.
 //
-// Call assumeFormed before the first event is validated. Step does so for a scenario that begins
-// with "bootstrap clean".
-func (v *Validator) assumeFormed(first paxos.State) {
+// The validator keeps two views of each node, and both are set here: n.disk is what the recorded
+// writes have stored, and n.model is the node in the Go specification.
+//
+// Call assumeFormed before the first event is validated. Validator.Step does so for a scenario that
+// begins with "bootstrap clean".
+func (v *Validator) assumeFormed(initial paxos.State) {
 	v.formed = true
-	for _, voter := range first.Voters {
+	for _, voter := range initial.Voters {
 		n := v.nodes[voter.Address]
 		n.Started, n.firstDisk = true, voter.Disk
 		v.disks[voter.Disk] = voter.Address
 
-		n.disk = disk{Disk: voter.Disk, snapshot: first.Machine}
-		n.disk.Apply(paxos.Checkpointed{Slot: 1, First: 1, State: first, Retained: true})
+		n.disk = disk{Disk: voter.Disk, snapshot: initial.Machine}
+		n.disk.Apply(paxos.Checkpointed{Slot: 1, First: 1, State: initial, Retained: true})
 
 		d := model.Disk{Disk: int(voter.Disk), Slot: 1}
-		d.State.Votes = projection.Votes(first.Voters)
+		d.State.Votes = projection.Votes(initial.Voters)
+		// The last argument says that the node does not create the cluster.
 		n.model = v.config.StartedNode(n.model.Self, d, model.FormattedAcceptor, false)
 	}
-	_ = v.past.admit(1, projection.Votes(first.Voters)) // there are no earlier voters to contradict
+	// Record the voters for the invariants. That cannot fail, as they are the first.
+	_ = v.past.admit(1, projection.Votes(initial.Voters))
 }

@@ -5,7 +5,8 @@ package refine
 // their count may be the mistake. So the validator records for itself which responses each node has
 // received (the type heard), and counts those (the methods of step).
 //
-// Here x is a node of the Go specification, and before is that node before the step.
+// Here x is a node of the Go specification, and before is that node before the step. A member votes
+// with one disk at a time, so each response names its disk.
 
 import (
 	"fmt"
@@ -16,7 +17,8 @@ import (
 	"multipaxos/impl/trace"
 )
 
-// A response is a Promise, an Accepted or a Told.
+// A response is a Promise, an Accepted or a Told. A Told responds to a read, with the first slot
+// from which an Acceptor has no votes.
 type response struct {
 	from   model.Address
 	disk   int
@@ -28,7 +30,7 @@ type response struct {
 // heard holds the responses that a node may still act on: those to its ballot, its undecided
 // proposals and its read. So it does not grow with the run.
 type heard struct {
-	prepared                 int // the slot of the last Prepare, which a Promise does not repeat
+	prepared                 int // the first slot that the last Prepare asked about; a Promise omits it
 	promises, accepted, told []response
 }
 
@@ -134,10 +136,11 @@ type step struct {
 	decided   []int // the slots that the node decides itself, as opposed to learning their decisions
 
 	config *model.Config
-	past   *past // Its voters are the most recent that any node knows.
+	past   *past // the run's decisions, and the most recent voters that any node knows
 }
 
-// checkArgument checks the invariants of argument.go.
+// checkArgument checks the invariants of argument.go. It reports all that are violated, except
+// those that the user has turned off with Validator.Dropped.
 func (v *Validator) checkArgument(n *node, before *model.Node, e *trace.Event) (failed *Verdict) {
 	n.heard.hearOwnAcceptor(before, &n.model, e)
 	s := &v.current
@@ -150,7 +153,7 @@ func (v *Validator) checkArgument(n *node, before *model.Node, e *trace.Event) (
 		}
 	}
 	n.heard.endStep(before, &n.model)
-	v.past.newlyDecided = s.decided[:0]
+	v.past.newlyDecided = s.decided[:0] // empty the list, and keep its memory for the next step
 	return failed
 }
 
@@ -201,8 +204,9 @@ func (s *step) count(slot int, responses []response, counts func(*response) bool
 // votersOfOneBallot returns the members whose votes in a slot are known to the node, in a ballot in
 // which they are a quorum. If there is no such ballot, it returns too few.
 //
-// The votes must all come from Accepteds, or all from Promises. A Commander that counts a late
-// Accepted would otherwise pass whenever a Promise happens to report the rest of that ballot.
+// The votes must all come from Accepteds, or all from Promises. A Commander that wrongly counts an
+// Accepted of an earlier ballot would otherwise pass whenever a Promise happens to report the rest
+// of that ballot.
 func (s *step) votersOfOneBallot(slot int) tally {
 	accepted := s.mostVoters(slot, s.accepted)
 	if model.IsPhase2Quorum(accepted.nodes, accepted.members) {
@@ -218,7 +222,7 @@ func (s *step) votersOfOneBallot(slot int) tally {
 // mostVoters returns the members that have cast the votes in a slot, in a ballot in which they are
 // a quorum. If there is no such ballot, it takes the one with the most votes.
 func (s *step) mostVoters(slot int, votes []response) tally {
-	most := s.count(slot, nil, nil)
+	most := s.count(slot, nil, nil) // the slot's members, and no votes yet
 	for _, vote := range votes {
 		if vote.slot != slot {
 			continue

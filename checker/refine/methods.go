@@ -22,9 +22,9 @@ type method struct {
 	code     any
 }
 
-// methods lists the handlers of each action, in the order of their calls. They are for programs
-// that do not have the protocol's source, such as the playground. Reports use package blame
-// instead.
+// methods lists the handlers of each action, in the order of their calls. The table serves programs
+// that do not have the protocol's source, such as the playground. With the source, package blame
+// finds the responsible code instead. An empty conjunct means none in particular.
 var methods = map[string][]method{
 	"ReceivePropose": {{Replica, (*paxos.Replica).HandlePropose}, {Leader, (*paxos.Leader).HandlePropose}},
 	"ReceivePrepare": {{Acceptor, (*paxos.Acceptor).HandlePrepare}, {Replica, (*paxos.Replica).HandlePrepare}},
@@ -77,7 +77,8 @@ func methodsKey(e *trace.Event) string {
 	return e.Action
 }
 
-// absentRoles names the roles that a node does not have, of those that get all messages.
+// absentRoles names the roles that a node does not run. It leaves out the short-lived ones: the
+// Scout, the Commanders and the Requesters.
 func absentRoles(x *model.Node) (names []string) {
 	for name, isRunning := range map[string]bool{
 		"Acceptor": x.Acceptor.Running, "Replica": x.Replica.Running, "Leader": x.Leader.Running,

@@ -14,7 +14,9 @@ import (
 // conflict. The validator therefore keeps one log for the whole cluster.
 //
 // Each method that records a fact first compares the fact with the earlier ones. If they contradict
-// each other, the method returns a Verdict that names the violated invariant.
+// each other, the method returns a Verdict that names the violated invariant. In the methods,
+// "voters" and the type model.Votes are the history of the membership: the disks with which each
+// member has voted.
 type past struct {
 	slots           []slotRecord // slots[i] is slot i+1
 	firstUnexecuted int          // the first slot that no node has executed
@@ -100,7 +102,7 @@ func (log *past) decide(slot int, p model.Proposal) (isFirst bool, failed *Verdi
 }
 
 // execute records that a Replica executed the decision p of a slot, with output text. changed is
-// false if the command was a duplicate.
+// false if the state machine did not apply p, as for a duplicate or a no-op.
 func (log *past) execute(slot int, p model.Proposal, changed bool, text string) *Verdict {
 	r := log.at(slot)
 	switch {
@@ -150,7 +152,7 @@ func (log *past) propose(b model.Ballot, slot int, p model.Proposal, firstNeeded
 		return nil
 	}
 	known.slots[slot] = p
-	if len(known.slots) > 256 {
+	if len(known.slots) > 256 { // prune only a large map, to save time
 		for s := range known.slots {
 			if s < firstNeeded {
 				delete(known.slots, s)
@@ -175,15 +177,15 @@ func (log *past) vote(slot int, v model.Vote) *Verdict {
 
 // admit records the voters of a Replica that has executed the slots below slot. The table of voters
 // only grows, so a later state must have all entries of an earlier one.
-func (log *past) admit(slot int, votes model.Votes) *Verdict {
-	earlier, later := log.voters, votes
+func (log *past) admit(slot int, voters model.Votes) *Verdict {
+	earlier, later := log.voters, voters
 	if slot < log.votersSlot {
-		earlier, later = votes, log.voters
+		earlier, later = voters, log.voters
 	} else {
-		log.voters, log.votersSlot = votes, slot
+		log.voters, log.votersSlot = voters, slot
 	}
 	for _, e := range earlier {
-		had, has := e.Value, model.VotesOf(later, e.Slot)
+		had, has := e.Value, model.VotesOf(later, e.Slot) // the key e.Slot is a member
 		if len(had) == 1 && had[0] == model.NoDisk && len(has) > 0 {
 			continue // an initial member that had not joined yet
 		}

@@ -13,7 +13,8 @@ import (
 )
 
 // checkPredicates returns the verdict of a predicate that the nodes violate, or nil. Of several
-// such predicates it reports the first by name, so that a run always has the same verdict.
+// such predicates it reports the first by name, so that a run always has the same verdict. It skips
+// those that the user has turned off with v.Dropped. A verdict's Conjunct is the predicate's name.
 func (v *Validator) checkPredicates() (failed *Verdict) {
 	if len(predicate.All) == 0 {
 		return nil
@@ -23,7 +24,7 @@ func (v *Validator) checkPredicates() (failed *Verdict) {
 		if slices.Contains(v.Dropped, name) {
 			continue
 		}
-		for i, a := range v.header.Nodes { // again, because a predicate may have filtered the slice
+		for i, a := range v.header.Nodes { // refill the slice, which the last predicate may have changed
 			nodes[i] = &v.nodes[a].model
 		}
 		if err := evaluate(check, nodes); err != nil && (failed == nil || name < failed.Conjunct) {

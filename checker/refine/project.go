@@ -9,9 +9,10 @@ import (
 
 // This file converts a node of the Go specification ("the model") to the types of impl/paxos. A
 // verdict needs that to show the expected value beside the recorded one. The specification omits
-// outputs and snapshots, so those come from the real state machine of execute.go.
+// outputs and snapshots, so those come from the real state machine of execute.go. Package
+// projection converts the single values: its function XOf returns the code's form of an X.
 
-// project returns the model's node as the state in a trace.
+// project returns n.model, the specification's node, as a trace would record its state.
 func (v *Validator) project(n *node) (s trace.State) {
 	x := &n.model
 	if x.Acceptor.Running {
@@ -40,6 +41,7 @@ func (v *Validator) project(n *node) (s trace.State) {
 	if d := x.Seed; d.Running {
 		s.Seed = &paxos.Seed{Disks: projection.VotersOf(d.Disks)}
 	}
+	// The model keeps waiting for a command that its client has cancelled, but the code does not.
 	for _, pending := range n.calls {
 		if !pending.cancelled {
 			s.Requesters = append(s.Requesters, pending.requester())
@@ -73,11 +75,12 @@ func (v *Validator) state(machine string, m model.MachineState) paxos.State {
 // signed and the code's are not.
 func (v *Validator) sessions(t model.Table[model.Session]) (sessions paxos.Sessions) {
 	for _, e := range t {
-		sessions.Put(v.session(e.Slot, e.Value))
+		sessions.Put(v.session(e.Slot, e.Value)) // the key e.Slot is a client
 	}
 	return sessions
 }
 
+// session converts a session, and adds the output that its slot had when it was executed.
 func (v *Validator) session(client int, s model.Session) paxos.Session {
 	return paxos.Session{ClientID: paxos.ClientID(client), Seq: uint64(s.Seq), Slot: paxos.Slot(s.Slot),
 		Output: v.past.output(s.Slot)}

@@ -17,7 +17,7 @@ var inputsOnly = projection.Projection{Proposal: projection.Proposal, State: fun
 	return m
 }}
 
-// toModelMessage converts a message for the model.
+// toModelMessage sets m to the specification's form of the message in e.
 func toModelMessage(m *model.Message, e *paxos.Envelope) {
 	*m = model.Message{From: int(e.From), To: int(e.To)}
 	inputsOnly.Message(m, e.Message)

@@ -24,19 +24,20 @@ type tableCache[M, V any] struct {
 	code  paxos.Slots[V]
 }
 
-// same compares tables from slots to values.
+// same reports whether the model's table m equals the code's table s. Like unchanged, the methods
+// Is and Shared of s compare only memory.
 func (c *tableCache[M, V]) same(m model.Table[M], s *paxos.Slots[V], equal func(*M, V) bool) bool {
 	if unchanged(m, c.model) && s.Is(&c.code) {
 		return true
 	}
-	known := min(sharedPrefix(m, c.model), s.Shared(&c.code))
-	if known > 0 {
-		// The two prefixes are the same entries only if both tables were trimmed alike.
+	knownEqual := min(sharedPrefix(m, c.model), s.Shared(&c.code))
+	if knownEqual > 0 {
+		// The two prefixes are the same entries only if both tables begin at the same slot.
 		if first, _ := s.At(0); int(first) != m[0].Slot {
 			return false
 		}
 	}
-	same := len(m) == s.Len() && containsAll(s, m[known:], equal)
+	same := len(m) == s.Len() && containsAll(s, m[knownEqual:], equal)
 	if same {
 		c.model, c.code = m, *s
 	}
@@ -103,7 +104,8 @@ func sameBits[E any](a, b []E) bool {
 		(len(a) == 0 || sameMemory(unsafe.Pointer(&a[0]), unsafe.Pointer(&b[0]), uintptr(len(a))*unsafe.Sizeof(a[0])))
 }
 
-// memory stands in for unsafe.Slice, whose checks are calls into the fuzzer under go test -fuzz.
+// memory is an array type large enough to view any value as bytes. unsafe.Slice would do that too,
+// but under go test -fuzz its checks become slow calls into the fuzzer.
 type memory [min(math.MaxInt/2, 1<<40)]byte
 
 func sameMemory(a, b unsafe.Pointer, size uintptr) bool {

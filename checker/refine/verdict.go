@@ -49,8 +49,8 @@ type Verdict struct {
 	Methods  []string      // the methods of impl/paxos that can take part in the step
 	Received string        // the message that the step handled, if any
 
-	// IsBackground says that the step stored a checkpoint whose state the driver took earlier. The
-	// driver then calls Node.Compact, and fires no timer.
+	// IsBackground says that the step stored a checkpoint whose state was copied earlier. The
+	// program that runs the node then calls Node.Compact, and fires no timer.
 	IsBackground bool
 
 	// Absent names the roles that the node did not have before the step, so their handlers have not
@@ -62,8 +62,8 @@ type Verdict struct {
 	IsPredicate bool
 
 	// IsInvariant says that the specification's own step violates the invariant Conjunct. The
-	// mistake may then lie in an earlier step. An invariant of argument.go has no Field: Expected
-	// is its rule, and Found says what was wrong.
+	// mistake may then lie in an earlier step. The invariants of argument.go, which say why Paxos
+	// is safe, have no Field: Expected is its rule, and Found says what was wrong.
 	IsInvariant bool
 
 	// AlsoBroken names the other invariants that the step violates.
@@ -128,7 +128,7 @@ func (v *Verdict) Error() string {
 	return fmt.Sprintf("event %d, %s: %s: %s", v.Seq, v.Action, v.Conjunct, problem)
 }
 
-// Line is the line of the event in a trace.
+// Line is the line of the event in a trace, whose first line is the header.
 func (v *Verdict) Line() uint64 { return v.Seq + 1 }
 
 // Report formats the verdict in full, over several lines. file is the name of the trace.
