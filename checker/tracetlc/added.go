@@ -22,7 +22,7 @@ import (
 	"multipaxos/internal/text/abbrev"
 )
 
-// addedField is the Field of a report about an added property.
+// addedField is the Verdict.Field that marks TLC's report as one about an added property.
 const addedField = "added"
 
 // firstRegister is the first of TLC's registers, as set by TLCSet, that this file uses. The lower
@@ -36,19 +36,20 @@ const onlyFields = `TraceOnlyFields(role, fields) ==
 
 // addedText returns the definitions and the settings that check the properties. Each property has a
 // register of TLC, with the segments to skip: those that lack the history which it reads, and those
-// in which it was already violated.
+// in which it was already violated. In the formulas, segment and at are the variables of
+// spec/Trace.tla for the current segment and its next event.
 func addedText(added *property.Set, segments []*segment) (module, config string) {
-	var later []string
-	for i, g := range segments {
-		if !g.isFirst() {
-			later = append(later, strconv.Itoa(i+1))
+	var withoutHistory []string
+	for i, seg := range segments {
+		if !seg.isFirst() {
+			withoutHistory = append(withoutHistory, strconv.Itoa(i+1))
 		}
 	}
 	module = added.Import() + onlyFields
 	for i, p := range added.Properties {
 		skipped := "{}"
 		if len(p.History()) > 0 {
-			skipped = list("{", later, "}")
+			skipped = list("{", withoutHistory, "}")
 		}
 		keyword, form, event := "INVARIANT", `at = 1 \/ %s`, "Events[at - 1]"
 		if p.Step {
@@ -108,7 +109,7 @@ func formatReadValues(text string) (lines []string) {
 	if err != nil {
 		return []string{text}
 	}
-	const longest = 600
+	const longest = 600 // a longer value is cut off
 	for _, row := range rows.Items {
 		label := strings.Trim(row.Items[0].Atom, `"`)
 		for _, value := range slices.Compact(texts(row.Items[1:], tlc.Value.String)) {
@@ -129,43 +130,47 @@ type propertyError struct {
 var failedProperty = regexp.MustCompile(
 	`Evaluating (?:invariant|action property) ` + property.Prefix + `(\w+) failed\. `)
 
-// runDropping is like run, but goes on without each property that TLC cannot evaluate, so that the
-// other properties get a verdict. dropped collects the errors by property.
-func (o Options) runDropping(ctx context.Context, segments []*segment, dropped map[string]string) ([]Verdict, error) {
+// runEvaluable is like run, but goes on without each property that TLC cannot evaluate, so that the
+// other properties get a verdict. unevaluable collects the errors by property.
+func (o Options) runEvaluable(ctx context.Context, segments []*segment,
+	unevaluable map[string]string) ([]Verdict, error) {
 	for {
-		for name := range dropped {
+		for name := range unevaluable {
 			o.Added = o.Added.Without(name)
 		}
 		verdicts, err := o.run(ctx, segments)
 		failed, ok := errors.AsType[propertyError](err)
-		if !ok || dropped[failed.name] != "" {
+		if !ok || unevaluable[failed.name] != "" {
 			return verdicts, err
 		}
-		dropped[failed.name] = failed.Error()
+		unevaluable[failed.name] = failed.Error()
 	}
 }
 
-// addedResults returns the results for the trace with the given number, whose verdict is v.
-func (o Options) addedResults(segments []*segment, number int, v Verdict, dropped map[string]string) *property.Results {
+// addedResults returns the results for the trace with the given number, whose verdict is v. If v
+// has a Conjunct, TLC has rejected the event v.Seq, and no later event counts. A result's Gap says
+// why some events were not checked.
+func (o Options) addedResults(segments []*segment, number int, v Verdict,
+	unevaluable map[string]string) *property.Results {
 	if len(o.Added.Properties) == 0 {
 		return nil
 	}
 	var all property.Results
 	for _, p := range o.Added.Properties {
-		r := property.Result{Name: p.Name, Definition: p.Text, Error: dropped[p.Name]}
-		for _, g := range segments {
-			if g.splitter.number != number || r.Violated || r.Error != "" {
+		r := property.Result{Name: p.Name, Definition: p.Text, Error: unevaluable[p.Name]}
+		for _, seg := range segments {
+			if seg.splitter.number != number || r.Violated || r.Error != "" {
 				continue
 			}
-			if history := p.History(); len(history) > 0 && !g.isFirst() {
+			if history := p.History(); len(history) > 0 && !seg.isFirst() {
 				r.Gap = fmt.Sprintf("it reads %s, which TLC forgets after the first segment; use --segment %d",
-					strings.Join(history, " and "), g.splitter.seq)
+					strings.Join(history, " and "), seg.splitter.seq)
 				break
 			}
-			r.Events += len(g.events)
-			if found, ok := g.violated[p.Name]; ok && (v.Conjunct == "" || found.Seq <= v.Seq) {
+			r.Events += len(seg.events)
+			if found, ok := seg.violated[p.Name]; ok && (v.Conjunct == "" || found.Seq <= v.Seq) {
 				r.Violated, r.Seq, r.Values = true, found.Seq, formatReadValues(found.Found)
-				r.Action = g.actions[found.Seq]
+				r.Action = seg.actions[found.Seq]
 			}
 		}
 		if v.Conjunct != "" && int(v.Seq) <= r.Events {

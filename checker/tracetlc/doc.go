@@ -17,11 +17,12 @@
 //
 // # Verdicts
 //
-// A verdict names the first wrong event, and the first conjunct that fails, in this order: fate,
-// action, acceptor, replica, leader, scout, commanders, requester, bootstrap, seed, disk, msgs,
-// answers, step invariants, invariants, and those of Argument.tla. The verdict also names the
-// event's action and its Go handlers. Without [Options.EveryEvent], TLC checks most invariants only
-// at the end of a segment. If an invariant fails, the segment is checked again, event by event.
+// A verdict names the first wrong event, and the first condition of the step (conjunct) that fails,
+// in this order: fate (the message was in flight), action (it is enabled), acceptor, replica,
+// leader, scout, commanders, requester, bootstrap, seed, disk, msgs, answers, step invariants,
+// invariants, and those of Argument.tla. The verdict also names the event's action and its Go
+// handlers. Without [Options.EveryEvent], TLC checks most invariants only at the end of a segment.
+// If an invariant fails, the segment is checked again, event by event.
 //
 // # Names
 //

@@ -36,7 +36,8 @@ var changedOperators = []struct {
 func overrides(h trace.Header) string {
 	var b strings.Builder
 	if !h.Before(8) {
-		// Since version 8, any learner may defer its vote, and a checkpoint may keep any window.
+		// Since version 8, a new node may put off its request to vote, and a checkpoint may keep
+		// any number of earlier slots.
 		b.WriteString("    Learners <- TraceNodes\n    Windows <- TraceWindows\n")
 	}
 	for _, changed := range changedOperators {
@@ -49,12 +50,13 @@ func overrides(h trace.Header) string {
 	return b.String()
 }
 
-// withRulesOfVersion returns s with the rules and the constants that the trace's version had.
+// withRulesOfVersion returns s with the rules and the constants that the trace's version had. A
+// shape is the set of constants for one run of TLC.
 func (s shape) withRulesOfVersion(h trace.Header) shape {
 	s.rules = overrides(h)
 	s.disksReturn = !h.Before(7)
 	if h.Before(4) {
-		s.alpha = 1 << 30 // the members never changed, so Alpha imposes no limit
+		s.alpha = 1 << 30 // the members never changed, so a leader may propose any number of slots ahead
 	}
 	return s
 }
@@ -68,7 +70,8 @@ func (s *splitter) returnableDisks(p *nodeState) []shelvedDisk {
 	return p.shelved
 }
 
-// learnersHaveLog reports whether a learner stores its decisions, as it does since version 8.
+// learnersHaveLog reports whether a learner, a node that does not vote yet, stores its decisions,
+// as it does since version 8.
 func (s *splitter) learnersHaveLog() bool { return !s.header.Before(8) }
 
 // withHeartbeatBallot gives a ballot to a heartbeat without one, as in versions 1 and 2. The old

@@ -55,7 +55,8 @@ func (x *execution) decide(slot paxos.Slot, p paxos.Proposal) {
 	}
 }
 
-// execute executes p in the next slot, unless p is no command, or its session shows it executed.
+// execute executes p in the next slot, unless p is no client's command, or the client's session
+// shows that p is a duplicate.
 func (x *execution) execute(p paxos.Proposal) {
 	if p.ClientID == 0 || x.sessions.Executed(p.ClientID, p.Seq) {
 		return
@@ -89,21 +90,21 @@ func (x *execution) commandsBelow(slot paxos.Slot) (int, bool) {
 // isSnapshot reports whether text is the machine's snapshot below a slot. The first snapshot seen
 // for slot 1 is the initial state, so the machine starts from it.
 func (x *execution) isSnapshot(slot paxos.Slot, text string) bool {
-	right, ok := x.snapshots[slot]
+	want, ok := x.snapshots[slot]
 	if !ok && (x.machine == nil || slot == 1) {
-		x.snapshots[slot], right = text, text
+		x.snapshots[slot], want = text, text
 		if x.machine != nil && x.machine.Restore(text) != nil {
-			x.machine = nil
+			x.machine = nil // go on as for an unknown state machine
 		}
 	}
-	return text == right
+	return text == want
 }
 
 // isOutput reports whether text is the output of the command in a slot.
 func (x *execution) isOutput(slot paxos.Slot, text string) bool {
-	right, ok := x.outputs[slot]
+	want, ok := x.outputs[slot]
 	if !ok && x.machine == nil {
-		x.outputs[slot], right = text, text
+		x.outputs[slot], want = text, text
 	}
-	return text == right
+	return text == want
 }

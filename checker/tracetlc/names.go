@@ -60,7 +60,7 @@ func (t *names) number(n uint64) string {
 	return strconv.FormatUint(n, 10)
 }
 
-// seq returns a small sequence number.
+// seq maps a client's sequence number to one that fits TLC's integers.
 func (t *names) seq(c paxos.ClientID, seq uint64) uint64 { return t.seqs.Small(uint64(c), seq) }
 
 // reading is a read of a node.
@@ -69,7 +69,8 @@ type reading struct {
 	number uint64
 }
 
-// beginRead records that node a begins a read. A reused number keeps its name.
+// beginRead records that node a begins a read. A read that repeats an earlier ID gets the same
+// small number again.
 func (t *names) beginRead(a paxos.Address, number uint64) {
 	if of := (reading{a, number}); t.reads[of] == 0 {
 		t.readCounts[a]++
@@ -141,7 +142,8 @@ func (t *names) command(c paxos.ClientID, seq uint64, input string) string {
 }
 
 // commandParts writes a client and a sequence number. A command whose input differs from its first
-// one gets a client that does not exist.
+// one gets a client that does not exist. The specification has no inputs, so TLC could not notice
+// the change otherwise.
 func (t *names) commandParts(c paxos.ClientID, seq uint64, input string) string {
 	q := trace.Request{Client: c, Seq: seq}
 	seq = t.seq(c, seq)

@@ -3,7 +3,8 @@ package tracetlc
 // This file lets a segment start with the whole past of its run. A segment is a part of a trace
 // that TLC checks separately, and it usually starts with only the messages in flight. But a
 // property that a user has added may read all messages ever sent, all answers, or the number of
-// crashes. For Source.Whole, this file collects those from the earlier events.
+// crashes. If Source.Whole is set, the events from Source.From to Source.To form one segment, and
+// this file collects those values from the earlier events.
 
 import (
 	"maps"
@@ -22,14 +23,14 @@ type past struct {
 	crashes           int
 }
 
-// wholeSize returns the length of the segment that begins with the event seq. There are at most
-// three: the events before From, those from From to To, and the rest.
-func (from Source) wholeSize(seq uint64) int {
+// wholeSegmentSize returns the length of the segment that begins with the event seq. There are at
+// most three segments: the events before From, those from From to To, and the rest.
+func (source Source) wholeSegmentSize(seq uint64) int {
 	switch {
-	case seq < from.From:
-		return int(from.From - seq)
-	case seq <= from.To:
-		return int(from.To - seq + 1)
+	case seq < source.From:
+		return int(source.From - seq)
+	case seq <= source.To:
+		return int(source.To - seq + 1)
 	}
 	return math.MaxInt
 }
@@ -40,7 +41,7 @@ func (s *splitter) recordPast(e *trace.Event, p *nodeState) {
 		return
 	}
 	for _, m := range e.Sent {
-		if _, stalled := m.Message.(paxos.Stalled); !stalled {
+		if _, stalled := m.Message.(paxos.Stalled); !stalled { // the specification has no Stalled
 			s.past.messages[s.writer.message(m.Envelope)] = true
 		}
 	}
@@ -52,8 +53,9 @@ func (s *splitter) recordPast(e *trace.Event, p *nodeState) {
 	}
 }
 
-// addTo adds the past, if there is one, to the start of a segment. newNode is the first state of
-// the node n, whose messages belong to the past too.
+// addTo adds the past, if there is one, to the start of a segment. newNode is a TLA+ expression for
+// the initial state of a node n. The messages that a node sends in that state belong to the past
+// too.
 func (p *past) addTo(start *record, newNode string) {
 	if p != nil {
 		sent := slices.Sorted(maps.Keys(p.messages))

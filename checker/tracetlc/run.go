@@ -25,15 +25,16 @@ import (
 	"multipaxos/internal/text/textfile"
 )
 
-// Java's launcher reads options from JavaVariable, which the command sets to JavaOptions. They
-// halve TLC's time, because its runs are too short for the optimizing compiler, and make the stack
-// deep enough for the specification's recursive operators.
+// Java's launcher reads options from the environment variable JavaVariable, which the program check
+// sets to JavaOptions. They halve TLC's time, because its runs are too short for the optimizing
+// compiler, and make the stack deep enough for the specification's recursive operators.
 const (
 	JavaVariable = "JDK_JAVA_OPTIONS"
 	JavaOptions  = "-Xss64m -XX:TieredStopAtLevel=1 -XX:ParallelGCThreads=1"
 )
 
-// run has TLC check the segments, and returns a verdict for each.
+// run has TLC check the segments, and returns a verdict for each. Reports about the properties that
+// a user has added (o.Added) go to each segment's map violated instead.
 func (o Options) run(ctx context.Context, segments []*segment) ([]Verdict, error) {
 	dir, err := os.MkdirTemp("", "tracetlc-")
 	if err != nil {
@@ -70,10 +71,10 @@ func (o Options) run(ctx context.Context, segments []*segment) ([]Verdict, error
 			return nil, propertyError{errors.New(strings.Replace(err.Error(), m[0], "", 1)), m[1]}
 		}
 		if i, taken, ok := lastPosition(result, segments); ok {
-			g := segments[i]
-			seq := min(g.seqAfter(taken)+1, g.last)
+			seg := segments[i]
+			seq := min(seg.seqAfter(taken)+1, seg.last)
 			err = fmt.Errorf("%s:%d: TLC cannot evaluate event %d: %w%s",
-				g.splitter.name, seq+1, seq, err, describeAction(g.actions[seq]))
+				seg.splitter.name, seq+1, seq, err, describeAction(seg.actions[seq]))
 		}
 		return nil, err
 	}
@@ -106,7 +107,7 @@ func (o Options) addPropertyViolation(ctx context.Context, result tlc.Result, se
 	verdicts[i] = Verdict{Seq: seq, Conjunct: cmp.Or(result.Property, "PROPERTY"), Field: stepField, Events: taken,
 		Action: segments[i].actions[seq]}
 
-	isOfSameTrace := func(g *segment) bool { return g.splitter == segments[i].splitter }
+	isOfSameTrace := func(seg *segment) bool { return seg.splitter == segments[i].splitter }
 	others := slices.DeleteFunc(slices.Clone(segments), isOfSameTrace)
 	if len(others) == 0 {
 		return verdicts, nil
@@ -115,8 +116,8 @@ func (o Options) addPropertyViolation(ctx context.Context, result tlc.Result, se
 	if err != nil {
 		return nil, err
 	}
-	for j, g := range others {
-		verdicts[slices.Index(segments, g)] = found[j]
+	for j, seg := range others {
+		verdicts[slices.Index(segments, seg)] = found[j]
 	}
 	return verdicts, nil
 }
@@ -152,11 +153,11 @@ func (o Options) writeModel(dir string, segments []*segment) (tlc.Model, error) 
 	if err != nil {
 		return m, err
 	}
-	text = append(textfile.Decode(text), "\nCONSTANTS\n"+segments[0].splitter.shape().rules...)
+	text = append(textfile.Decode(text), "\nCONSTANTS\n"+segments[0].splitter.shape().rules...) // for old traces
 	if o.EveryEvent {
 		text = append(text, "    EveryEvent = TRUE\n"...)
 	}
-	if p := segments[0].splitter.past; p != nil && p.before != 0 {
+	if p := segments[0].splitter.past; p != nil && p.before != 0 { // it starts with a long history
 		text = append(text, "    Broken = \"\"\n"...) // turns the built-in invariants off; see Source.Whole
 	}
 	definitions, settings := addedText(o.Added, segments)
@@ -170,7 +171,8 @@ var reportRegexp = regexp.MustCompile(`^("<<.*>>")  FALSE$`)
 // reportStart matches a damaged report too, but not the usual values that a property prints.
 var reportStart = regexp.MustCompile(`<< ?\\?"(passed|wrong)\\?", \d+, \d`)
 
-// parseReport reads a line of TLC's output. The index is -1 unless the line is a report.
+// parseReport reads a line of TLC's output. It returns the index of the reported segment, or -1 if
+// the line is no report. segments is their number.
 func parseReport(line string, segments int) (int, Verdict, error) {
 	match := reportRegexp.FindStringSubmatch(line)
 	if match == nil {

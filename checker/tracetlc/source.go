@@ -16,12 +16,13 @@ type Source struct {
 	Header trace.Header
 	Open   func() (next func() (trace.Event, error), err error)
 
-	// Only segments with events between From and To are validated. 0 means no limit.
+	// TLC checks a trace in segments, which are runs of consecutive events. Only segments with
+	// events between the sequence numbers From and To are validated. 0 means no limit.
 	From, To uint64
 
-	// Whole makes exactly those events one segment, which starts with the whole past of the run.
-	// The built-in invariants would take too long on that past, so they are left out unless From is
-	// 0.
+	// Whole makes exactly those events one segment, which starts with all earlier messages and
+	// answers of the run, and not only with the messages in flight. The built-in invariants would
+	// take too long on those, so they are left out unless From is 0.
 	Whole bool
 }
 

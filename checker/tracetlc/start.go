@@ -6,7 +6,11 @@ package tracetlc
 //
 // Two things keep the record short. The state machines omit the commands that all of them have
 // executed. And the decisions of the trace are written once, as its log, to which the nodes' tables
-// refer.
+// refer. The writer's fields omitted and logFrom say how many commands are left out, and at which
+// slot that log begins.
+//
+// A node is torn if a crash has cut its last step short, and wiped if it has lost its disk. A
+// shelved disk is one that its node has used earlier.
 
 import (
 	"fmt"
@@ -18,27 +22,27 @@ import (
 
 // beginSegment starts a segment at the current event.
 func (s *splitter) beginSegment() *segment {
-	if s.past == nil {
+	if s.past == nil { // otherwise the segment starts with the whole history, and omits nothing
 		// A module has the log only from its first segment's logFrom on. So logFrom never falls,
 		// although a new disk starts at a low slot.
 		s.writer.omitted, s.writer.logFrom = s.commonPrefix(), max(s.writer.logFrom, s.lowestSlot())
 	}
-	g := &segment{splitter: s, omitted: s.writer.omitted, logFrom: s.writer.logFrom, actions: map[uint64]string{},
+	seg := &segment{splitter: s, omitted: s.writer.omitted, logFrom: s.writer.logFrom, actions: map[uint64]string{},
 		violated: map[string]Verdict{}}
 	r := record{"nodes |-> " + s.perNode(s.node)}
 	var flight []string
-	var copies []uint64 // the ID of each further copy of a message
+	var duplicates []uint64 // the ID of each further copy of a message
 	last := uint64(0)
 	for id, m := range s.flight.All() {
 		if id == last {
-			copies = append(copies, id)
+			duplicates = append(duplicates, id)
 			continue
 		}
 		last = id
 		flight = append(flight, s.writer.number(id)+" :> "+s.writer.message(m))
 	}
 	r.add("flight", table(flight))
-	r.add("extra", s.writer.copies(copies))
+	r.add("extra", s.writer.copies(duplicates)) // how many further copies of each are in flight
 	r.add("lastID", s.writer.number(s.flight.Last()))
 	r.add("started", s.nodeSet(func(p *nodeState) bool { return p.Started }))
 	r.add("up", s.nodeSet(func(p *nodeState) bool { return p.Up }))
@@ -46,14 +50,14 @@ func (s *splitter) beginSegment() *segment {
 	r.add("wiped", s.nodeSet(func(p *nodeState) bool { return p.Wiped }))
 	r.add("shelved", s.perNode(s.shelved))
 	r.add("firsts", s.firstSlots())
-	r.add("reached", s.writer.slot(s.reached))
+	r.add("reached", s.writer.slot(s.reached)) // how far any node has executed
 	r.add("reads", s.perNode(s.lastRead))
 	if s.startsWithVoters {
 		r.add("formed", "FirstMembers")
 	}
 	s.past.addTo(&r, s.newNode("n"))
-	g.start = r.String()
-	return g
+	seg.start = r.String()
+	return seg
 }
 
 // shelved writes the other disks of a node.

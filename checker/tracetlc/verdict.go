@@ -25,7 +25,7 @@ type Verdict struct {
 	Alone    bool   // set by Compare if package refine does not know the state machine
 	Action   string // the action of the event Seq
 
-	Added *property.Results // the verdicts on Options.Added, and on a violated Go predicate
+	Added *property.Results // the results of the properties that a user has added, in TLA+ or Go
 
 	// Overrides has the lines of TLC's configuration that select the rules of the trace's version.
 	// Only the evaluator of added properties needs them, so it is empty without such properties.
@@ -67,7 +67,8 @@ func describeAction(action string) string {
 	return strings.Join(append([]string{"\n  in    the action " + action}, refine.Methods(action)...), "\n  Go    ")
 }
 
-// merge merges TLC's verdict on a segment into v. The earliest wrong event wins.
+// merge merges TLC's verdict on a segment, which is a part of the trace, into v. The earliest wrong
+// event wins.
 func (v *Verdict) merge(found Verdict) {
 	v.Events += found.Events
 	if !found.Passed() && (v.Passed() || found.Seq < v.Seq) {
@@ -77,7 +78,8 @@ func (v *Verdict) merge(found Verdict) {
 	}
 }
 
-// isInvariant reports whether v names an invariant, which TLC checks at the end of each segment.
+// isInvariant reports whether v names an invariant, and not a part of a step. Only the names of
+// invariants begin with a capital letter.
 func (v *Verdict) isInvariant() bool {
 	return v.Conjunct != "" && v.Conjunct[0] >= 'A' && v.Conjunct[0] <= 'Z'
 }

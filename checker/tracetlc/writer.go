@@ -1,12 +1,14 @@
 package tracetlc
 
 // This file writes each event of a trace as a TLA+ record for spec/Trace.tla: start reading at
-// writer.event. The record has the event's cause, such as a message or a timer, what the node's
-// driver has chosen, and the results: disk writes, messages, answers, and the changes of the roles.
-// TLC computes the results from the cause, and compares them.
+// writer.event. The record has the event's cause, such as a message or a timer, the choices of the
+// node's driver (the server or simulator that runs it), and the results: disk writes, messages,
+// answers, and the changes of the roles. TLC computes the results from the cause, and compares
+// them.
 //
 // A role is written in full when it is new, or at the start of a segment. Otherwise only its
-// changed fields are written.
+// changed fields are written. A segment is a part of a trace that TLC checks separately. The log is
+// the list of the trace's decisions, which the TLA+ module has once for all segments.
 
 import (
 	"fmt"
@@ -23,7 +25,7 @@ type writer struct {
 	*names
 	executed      *execution
 	trace         int           // the trace's number, as in the names Log1 and Done1 of the module
-	catchupWindow int           // as in the trace's header
+	catchupWindow int           // the most bytes in a response to a lagging node, or 0
 	node          paxos.Address // the node whose state is being written
 
 	// These keep the text of the current segment short.
@@ -59,30 +61,30 @@ func (w *writer) isLogged(slot paxos.Slot, p paxos.Proposal) bool {
 // a call that takes a range of slots from the log. Adjacent entries with the same beginning become
 // one call, such as Slots(Log1, 5, 90). Other entries are written by value.
 func compressRuns[T any](w *writer, entries paxos.Slots[T], value func(T) string,
-	short func(paxos.Slot, T) (string, bool)) string {
+	callFor func(paxos.Slot, T) (string, bool)) string {
 	var parts []string
-	var open string
+	var openCall string
 	var from, to paxos.Slot
-	end := func() {
-		if open != "" {
-			parts = append(parts, fmt.Sprintf("%s%d, %d)", open, from, to))
+	closeCall := func() {
+		if openCall != "" {
+			parts = append(parts, fmt.Sprintf("%s%d, %d)", openCall, from, to))
 		}
-		open = ""
+		openCall = ""
 	}
 	for slot, entry := range entries.All() {
-		text, ok := short(slot, entry)
-		if ok && text == open && slot == to+1 {
+		text, ok := callFor(slot, entry)
+		if ok && text == openCall && slot == to+1 {
 			to = slot
 			continue
 		}
-		end()
+		closeCall()
 		if ok {
-			open, from, to = text, slot, slot
+			openCall, from, to = text, slot, slot
 		} else {
 			parts = append(parts, w.slot(slot)+" :> "+value(entry))
 		}
 	}
-	end()
+	closeCall()
 	return table(parts)
 }
 
@@ -95,8 +97,8 @@ func (w *writer) event(e *trace.Event, before trace.State, isAltered bool) strin
 	w.cause(&r, e)
 	w.choices(&r, e)
 	if isAltered {
-		// This value equals no message. The ID of a real cluster's configuration is too wide for
-		// TLC.
+		// A pair equals no message, so TLC rejects the event. The pair shows the ID of the
+		// cluster's configuration too, cut down to fit TLC's integers.
 		config := uint64(e.Message.Config) % math.MaxInt32
 		r.add("message", "<<"+w.message(e.Message.Envelope)+", "+w.number(config)+">>")
 	}
@@ -172,7 +174,8 @@ func (w *writer) copies(ids []uint64) string {
 	return table(pairs)
 }
 
-// sent writes the messages of a step. A crash may have prevented some from being sent.
+// sent writes the messages of a step. Only the first e.Left of them have left the node; a crash
+// held back the others.
 func (w *writer) sent(r *record, e *trace.Event) {
 	if len(e.Sent) == 0 && e.Left == 0 {
 		return
@@ -223,7 +226,7 @@ func isWelcome(m trace.Message) bool {
 func catchupLength(sent []trace.Message) uint64 {
 	var first, end paxos.Slot
 	size := 0
-	tell := func(slot paxos.Slot, p paxos.Proposal) {
+	cover := func(slot paxos.Slot, p paxos.Proposal) {
 		if size < paxos.CatchupBytes {
 			end, size = slot+1, size+len(p.Input)
 		}
@@ -234,11 +237,11 @@ func catchupLength(sent []trace.Message) uint64 {
 			if first == 0 {
 				first = m.Slot
 			}
-			tell(m.Slot, m.Proposal)
+			cover(m.Slot, m.Proposal)
 		case paxos.Welcome:
 			first = m.Slot
 			for slot, p := range m.Decisions.All() {
-				tell(slot, p)
+				cover(slot, p)
 			}
 		}
 	}
