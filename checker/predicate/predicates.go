@@ -35,8 +35,8 @@ var All = map[string]func(nodes []*model.Node) error{
 }
 
 // shippedInvariants names the rows of the tables in checker/model/invariants.go. The trace
-// validator does not read those tables, so add a name only after deciding how package refine checks
-// it.
+// validator does not read those tables, but has checks of its own, in package refine. So add a name
+// only after deciding how that package checks it.
 var shippedInvariants = strings.Fields(`
 	TypeOK Agreement DecidedChosen OneValuePerBallot OneLeaderPerBallot ExecutedPrefixesAgree ExactlyOnce
 	AnswersAgree DecidedIsLogged ExecutedIsStored ExecutedAtOnce AdmittedOnce VotesWithAdmittedDisk

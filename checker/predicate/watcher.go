@@ -9,8 +9,8 @@ import (
 // time. The trace validator (package refine) shows the Watcher each valid step, and asks for its
 // verdict when the run ends.
 type Watcher interface {
-	// Step gets the node after its step, with the step's messages in Out. It must not keep the
-	// node.
+	// Step gets an event, and its node in the Go specification after that event, with the sent
+	// messages in n.Out. It must not keep the node.
 	Step(e *trace.Event, n *model.Node, log Log)
 
 	// End gets the number of events of a valid run. It returns the name of a rule and the event
@@ -24,5 +24,6 @@ type NewWatcher func(trace.Header) Watcher
 // A Log holds the decisions that some node has executed.
 type Log interface {
 	// Executed returns the decision of a slot, and whether the decision changed the state machine.
+	// ok is false if no node has executed the slot.
 	Executed(slot int) (p model.Proposal, changed, ok bool)
 }
