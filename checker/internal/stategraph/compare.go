@@ -6,7 +6,8 @@ package stategraph
 // same states.
 //
 // A state is encoded as a code, which is a short list of numbers. A worker computes the successors
-// of a code in the Go specification.
+// of a code in the Go specification. If a model treats its clients as interchangeable (symmetry),
+// all states that differ only in the clients' names share one canonical code.
 
 import (
 	"cmp"
@@ -37,7 +38,7 @@ func compareEdges(a, b edge) int { return cmp.Or(int(a.action)-int(b.action), cm
 // that only the Go specification has get higher numbers.
 type graphComparison struct {
 	w        *worker
-	g        *dotGraph
+	g        *dotGraph         // TLC's graph
 	numbers  map[string]uint32 // keyed by a state's code
 	tlcEdges [][]edge          // TLC's edges, by source state
 	parents  []uint32          // each visited state's parent plus 1, or 0 if not visited
@@ -62,7 +63,7 @@ func newGraphComparison(w *worker, g *dotGraph) (*graphComparison, error) {
 		}
 		k.tlcEdges[from] = append(k.tlcEdges[from], edge{e.action, to})
 	}
-	g.edges = nil
+	g.edges = nil // free the memory
 	for i := range k.tlcEdges {
 		slices.SortFunc(k.tlcEdges[i], compareEdges)
 		k.tlcEdges[i] = slices.Compact(k.tlcEdges[i])
@@ -100,7 +101,7 @@ func (k *graphComparison) run() *difference {
 		return &difference{Action: "Init", TLC: k.decodeStates(nil, k.g.initial),
 			Go: k.decodeStates(nil, []uint32{root})}
 	}
-	k.parents[root] = root + 1
+	k.parents[root] = root + 1 // the root is its own parent
 	k.queue = []uint32{root}
 	for at := 0; at < len(k.queue); at++ {
 		from := k.queue[at]
@@ -161,8 +162,8 @@ func (k *graphComparison) pathTo(to uint32) []TraceStep {
 	return steps
 }
 
-// decodeStates decodes states. Under symmetry it picks the client names that differ least from
-// before.
+// decodeStates decodes states. Under symmetry it names the clients so that each state differs least
+// from the state before, which may be nil.
 func (k *graphComparison) decodeStates(before *model.State, numbers []uint32) []model.State {
 	var states []model.State
 	for _, n := range numbers {

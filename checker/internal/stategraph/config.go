@@ -5,8 +5,8 @@ package stategraph
 // constant by name, and reads only plain values, such as numbers and sets of numbers.
 //
 // ReadConfig rejects all that it does not know, because the Go specification would otherwise check
-// another model. ReadFlaw and ReadExtension are lenient: they serve the replay of TLC's behaviors,
-// which needs little more than the constants.
+// another model. ReadFlaw and ReadExtension are lenient: they serve the replay of TLC's behaviors
+// (sequences of states), which needs little more than the constants.
 
 import (
 	"errors"
@@ -37,8 +37,9 @@ func ReadConfig(module, cfg string) (*model.Config, error) {
 	return r.read(cfg, filepath.Join(filepath.Dir(module), "MultiPaxos.tla"), module)
 }
 
-// ReadFlaw reads a configuration for MC.tla or Flaws.tla in a directory. others holds the constants
-// that this package does not know, and the overridden operators.
+// ReadFlaw reads a configuration for MC.tla, or for Flaws.tla, which adds known bugs. Both modules
+// are in dir. others holds the constants that this package does not know, and the overridden
+// operators.
 func ReadFlaw(dir, cfg string) (c *model.Config, others map[string]string, err error) {
 	r := configReader{others: map[string]string{}}
 	c, err = r.read(cfg, filepath.Join(dir, "MultiPaxos.tla"), filepath.Join(dir, "MC.tla"),
@@ -187,28 +188,29 @@ func (r *configReader) readProperties(keyword string, names []string) error {
 // findActions returns the actions that a definition refers to, directly or indirectly.
 func (r *configReader) findActions(name string) []string {
 	var found []string
-	asked := map[string]bool{}
-	var look func(name string)
-	look = func(name string) {
-		if asked[name] {
+	visited := map[string]bool{}
+	var visit func(name string)
+	visit = func(name string) {
+		if visited[name] {
 			return
 		}
-		asked[name] = true
+		visited[name] = true
 		if slices.ContainsFunc(model.Actions, func(a model.Action) bool { return a.Name == name }) {
 			found = append(found, name)
 			return
 		}
 		for _, part := range word.FindAllString(r.definitions[name], -1) {
-			look(part)
+			visit(part)
 		}
 	}
-	look(name)
+	visit(name)
 	return found
 }
 
 var assignment = regexp.MustCompile(`^(\w+)\s*(=|<-)\s*(\S.*)$`)
 
-// overrides are the substitutions whose definitions are not plain values.
+// overrides are the substitutions whose definitions are not plain values, each with its effect on a
+// Config.
 var overrides = map[string]func(c *model.Config){
 	"Kept <- Useful":    func(c *model.Config) { c.Reduced = true },
 	"Learners <- Nodes": func(c *model.Config) { c.Learners = c.Nodes },
@@ -343,6 +345,8 @@ func (r *configReader) finish() error {
 		}
 	}
 	c := &r.config
+	// If a leader can restart, it may then follow either a peer or itself. An override can forbid
+	// the second choice.
 	c.EitherRestart = c.Follow && c.MaxCrashes > 0 && len(c.Nodes) > 1 &&
 		(slices.Contains(c.Next, "CrashRestart") || slices.Contains(c.Next, "ReturnRestart"))
 	for _, set := range r.overrides {
@@ -364,7 +368,7 @@ func (r *configReader) finish() error {
 	if c.Founder != model.Nobody && !c.IsNode(c.Founder) {
 		return fmt.Errorf("founder %d is not among the nodes %v", c.Founder, c.Nodes)
 	}
-	// A Config leaves the defaults zero.
+	// In a Config, zero stands for the default value.
 	if slices.Equal(c.FirstMembers, c.Nodes) {
 		c.FirstMembers = nil
 	}

@@ -2,7 +2,8 @@
 // configurations and states, and compares the two graphs.
 //
 // [ReadConfig] reads a model from a TLC configuration, [Search] checks its invariants, and [Equal]
-// compares its graph with TLC's. A [Graph] serves a search that takes its steps from the role code.
+// compares its graph with TLC's. A [Graph] serves a search that takes its steps from the protocol's
+// code, in impl/paxos.
 //
 // # How it searches
 //
@@ -17,9 +18,10 @@
 //
 // # Why it does not use package space
 //
-// The explorer runs on package space, and "check dev explore --equal" verifies its count of states
-// with [Search]. If both had one search, a state that it loses would be missing from both counts.
-// The two also search different graphs. In space a step changes one node and what that node has
-// sent, whereas here the reduction removes messages from the cells of other nodes, and the symmetry
-// renames clients in all of them. And space keeps only a hash of a state that exceeds 63 bits.
+// Package space is the project's other search of states. The explorer, which searches the
+// protocol's code, runs on it, and "check dev explore --equal" verifies its count of states with
+// [Search]. If both had one search, a state that it loses would be missing from both counts. The
+// two also search different graphs. In space a step changes one node and what that node has sent,
+// whereas here a step may also remove useless messages from the cells of other nodes, and rename
+// the clients in all of them. And space keeps only a hash of a state that exceeds 63 bits.
 package stategraph

@@ -26,7 +26,8 @@ type dotEdge struct {
 	action   uint16 // an index in worker.actions
 }
 
-// readDot reads a graph. Its errors are *[tlc.InputError]s with the line.
+// readDot reads a graph. The worker w supplies the model and the numbers of the codes. The errors
+// are *[tlc.InputError]s with the line.
 func readDot(path string, w *worker) (*dotGraph, error) {
 	g := &dotGraph{numbers: map[int64]uint32{}}
 	return g, tlc.GraphReader{
@@ -40,6 +41,7 @@ func readDot(path string, w *worker) (*dotGraph, error) {
 				g.initial = append(g.initial, number)
 			}
 			g.numbers[fingerprint] = number
+			// canonical picks one of the states that differ only in the clients' names.
 			g.codes = append(g.codes, slices.Clone(w.canonical(w.code(&s))))
 			return nil
 		},
@@ -54,7 +56,8 @@ func readDot(path string, w *worker) (*dotGraph, error) {
 	}.Read(path)
 }
 
-// code encodes s in numbers.
+// code encodes s in numbers: one for each node with the messages sent to it, and a last one for the
+// clients' answers and the crashes.
 func (w *worker) code(s *model.State) code {
 	numbers := make(code, len(s.Cells)+1)
 	for i, cell := range s.Cells {

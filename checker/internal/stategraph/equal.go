@@ -25,7 +25,7 @@ import (
 // Options are the options of [Equal].
 type Options struct {
 	Dir       string   // the directory of models.json and the modules; default "spec"
-	Tier      string   // tlc.Quick, the default, or tlc.Full
+	Tier      string   // the set of models: tlc.Quick, the default, or tlc.Full
 	Names     []string // if set, these models instead of a tier
 	GraphUpTo int64    // compare whole graphs up to this many states, and counts above; default a million
 	Graphs    string   // if set, keep TLC's graphs in this directory as NAME.dot
@@ -119,18 +119,19 @@ func compareModel(ctx context.Context, o Options, e tlc.Entry) (r row, err error
 	if r.Result, err = s.run(ctx); err != nil {
 		return r, err
 	}
+	// Only a single worker makes the counterexample deterministic.
 	if r.Violated != "" && runtime.GOMAXPROCS(0) > 1 {
 		if r.Result, err = Search(ctx, c, 1); err != nil {
 			return r, err
 		}
 	}
 	r.edges, r.what, r.goCPU = "-", "counts", usage.Self().CPU-start
-	m := o.model(e)
-	m.Short = r.Generated < tlc.ShortRun
+	tlcRun := o.model(e)
+	tlcRun.Short = r.Generated < tlc.ShortRun // tune Java for a short run
 	violates := r.Violated != "" || e.Expect == tlc.ExpectViolates
 	comparesGraphs := !violates && r.Distinct <= cmp.Or(o.GraphUpTo, graphUpTo)
 	if violates || comparesGraphs {
-		m.Workers = 1
+		tlcRun.Workers = 1
 	}
 	if comparesGraphs {
 		dir, remove, err := o.graphs()
@@ -138,9 +139,9 @@ func compareModel(ctx context.Context, o Options, e tlc.Entry) (r row, err error
 			return r, err
 		}
 		defer remove()
-		m.DotFile = filepath.Join(dir, e.Name+".dot")
+		tlcRun.DotFile = filepath.Join(dir, e.Name+".dot")
 	}
-	result, err := tlc.Run(ctx, m)
+	result, err := tlc.Run(ctx, tlcRun)
 	if r.tlcCPU = result.CPU; err != nil {
 		return r, err
 	}
@@ -148,11 +149,13 @@ func compareModel(ctx context.Context, o Options, e tlc.Entry) (r row, err error
 		return r, r.sameViolation(e, result)
 	}
 	if comparesGraphs {
-		if err := r.sameGraph(e, s, m.DotFile); err != nil {
+		if err := r.sameGraph(e, s, tlcRun.DotFile); err != nil {
 			return r, err
 		}
 	}
-	isDeeperByRace := m.Workers > 1 && result.Depth > r.Depth
+	// Several workers of TLC may reach a state by a longer path first, and so report a greater
+	// depth.
+	isDeeperByRace := tlcRun.Workers > 1 && result.Depth > r.Depth
 	sameDepth := result.Depth == r.Depth || isDeeperByRace
 	if result.Distinct != r.Distinct || result.Generated != r.Generated || !sameDepth || result.Verdict != tlc.Passed {
 		return r, unequal(e, "TLC: %s, distinct %d, generated %d, depth %d\nGo: distinct %d, generated %d, depth %d",
@@ -193,21 +196,22 @@ func (r *row) sameViolation(e tlc.Entry, result tlc.Result) error {
 	return nil
 }
 
-// sameGraph compares states and labelled edges.
+// sameGraph compares states and labelled edges with TLC's graph in the file dot. It also checks
+// that the search s has visited each of those states.
 func (r *row) sameGraph(e tlc.Entry, s *search, dot string) error {
-	k, report, err := compareGraph(s.workers[0], dot)
+	comparison, report, err := compareGraph(s.workers[0], dot)
 	if err != nil {
 		return fmt.Errorf("%s: %w", e.Name, err)
 	}
 	if report != "" {
 		return unequal(e, "%s", report)
 	}
-	for _, found := range k.g.codes {
+	for _, found := range comparison.g.codes {
 		if _, missed := s.visited.add(found, noParent); missed {
 			return fmt.Errorf("%s: the parallel search missed a state of TLC's graph: %v", e.Name, found)
 		}
 	}
-	r.edges, r.what = fmt.Sprint(k.edges), "states and edges"
+	r.edges, r.what = fmt.Sprint(comparison.edges), "states and edges"
 	return nil
 }
 
@@ -222,17 +226,17 @@ func Compare(module, cfg, dot string) (report string, err error) {
 	return report, err
 }
 
-func compareGraph(w *worker, dot string) (k *graphComparison, report string, err error) {
+func compareGraph(w *worker, dot string) (comparison *graphComparison, report string, err error) {
 	g, err := readDot(dot, w)
 	if err != nil {
 		return nil, "", err
 	}
-	k, mismatch := newGraphComparison(w, g)
+	comparison, mismatch := newGraphComparison(w, g)
 	if mismatch != nil {
 		return nil, mismatch.Error(), nil
 	}
-	if d := k.run(); d != nil {
+	if d := comparison.run(); d != nil {
 		report = strings.TrimSuffix(d.format(w.c), "\n")
 	}
-	return k, report, nil
+	return comparison, report, nil
 }

@@ -15,8 +15,9 @@ import (
 )
 
 // Graph is the state graph of a model, for a search that supplies its own steps. A state is a list
-// of numbers: a cell for each node, and one number for the answers and crashes. Only Canonical
-// renames clients. A Graph is not safe for concurrent use.
+// of numbers: a cell for each node, and one number for the answers and crashes. If the model treats
+// clients as interchangeable (symmetry), only Canonical makes use of that. A Graph is not safe for
+// concurrent use.
 type Graph struct {
 	w         *worker
 	symmetric *worker // the worker that renames clients; nil if the model has no symmetry
@@ -24,11 +25,11 @@ type Graph struct {
 
 // NewGraph returns the graph of c, without its invariants.
 func NewGraph(c *model.Config) *Graph {
-	named := *c
-	named.Invariants, named.Properties, named.Symmetry = nil, nil, false
-	g := &Graph{w: newWorker(&named, newInterner())}
+	plain := *c
+	plain.Invariants, plain.Properties, plain.Symmetry = nil, nil, false
+	g := &Graph{w: newWorker(&plain, newInterner())}
 	if c.Symmetry {
-		symmetric := named
+		symmetric := plain
 		symmetric.Symmetry = true
 		g.symmetric = newWorker(&symmetric, g.w.in)
 	}
@@ -94,7 +95,7 @@ func (g *Graph) Transition(action string, node uint32, messages []uint32, answer
 }
 
 // Transitions returns the steps that the specification allows a node with m, or without a message,
-// within the model's bounds.
+// within the model's bounds on slots and ballots.
 func (g *Graph) Transitions(node uint32, m *model.Message) []Transition {
 	message := noMessage
 	if m != nil {
@@ -142,7 +143,7 @@ func (g *Graph) State(s []uint32) *model.State {
 
 // Changes describes a step's changes of the node, its messages and its answers.
 func (g *Graph) Changes(id uint32, s Step) []string {
-	from, to := g.Cell(id), g.Cell(s.unreduced)
+	from, to := g.Cell(id), g.Cell(s.unreduced) // the next cell, with all of its messages
 	after := &model.Cell{Node: to.Node, Inbox: slices.Clone(to.Inbox)}
 	for _, p := range s.sent {
 		for _, m := range g.w.in.setAt[p.set] {

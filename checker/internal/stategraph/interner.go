@@ -48,21 +48,21 @@ func newInterner() *interner {
 	return in
 }
 
-// internKey returns the number of key. If key is new, it gets the next number, and made is called
-// for the part to keep.
-func internKey[T any](numbers map[string]uint32, at *[]T, key []byte, made func() T) uint32 {
+// internKey returns the number of key. If key is new, it gets the next number, and newPart is
+// called for the part to keep.
+func internKey[T any](numbers map[string]uint32, parts *[]T, key []byte, newPart func() T) uint32 {
 	if n, ok := numbers[string(key)]; ok {
 		return n
 	}
-	n := uint32(len(*at))
+	n := uint32(len(*parts))
 	numbers[string(key)] = n
-	*at = append(*at, made())
+	*parts = append(*parts, newPart())
 	return n
 }
 
 func (in *interner) node(x *model.Node) uint32 {
 	return internKey(in.nodes, &in.nodeAt, []byte(x.Key()), func() *model.Node {
-		kept := x.Clipped()
+		kept := x.Clipped() // a copy that all workers can share
 		return &kept
 	})
 }

@@ -28,7 +28,7 @@ func parseState(c *model.Config, text string) (s model.State, err error) {
 		return model.State{}, err
 	}
 	defer recoverSyntaxError(&err)
-	if want := len(nodeVariables) + 3; len(variables) != want {
+	if want := len(nodeVariables) + 3; len(variables) != want { // with msgs, answers and crashes
 		panic(syntaxError(fmt.Sprintf("state has %d variables, but must have exactly %v, msgs, answers and crashes",
 			len(variables), nodeVariables)))
 	}
@@ -78,12 +78,12 @@ func ParseAnswer(c *model.Config, v tlc.Value) (a model.Answer, err error) {
 	return a, nil
 }
 
-// decodeNode decodes node a. at returns the node's value of a variable.
-func decodeNode(c *model.Config, a model.Address, at func(name string) value) *model.Node {
-	x := &model.Node{Self: a, Requester: setOf[model.Command](c, at("requester"), model.CompareCommands)}
+// decodeNode decodes node a. valueOf returns the node's value of a variable.
+func decodeNode(c *model.Config, a model.Address, valueOf func(name string) value) *model.Node {
+	x := &model.Node{Self: a, Requester: setOf[model.Command](c, valueOf("requester"), model.CompareCommands)}
 	for _, name := range nodeVariables {
 		if name != "requester" {
-			decodeValue(c, at(name), fieldNamed(x, name))
+			decodeValue(c, valueOf(name), fieldNamed(x, name))
 		}
 	}
 	return x
@@ -169,7 +169,7 @@ func decodeValue(c *model.Config, v value, x reflect.Value) {
 }
 
 // decodeList decodes a sequence, or a function as a Table. TLC prints a function whose keys are 1
-// to n as a sequence.
+// to n as a sequence. A Table is a slice of structs with two fields: the key, and then Value.
 func decodeList(c *model.Config, v value, x reflect.Value) {
 	entry := x.Type().Elem()
 	_, isTable := entry.FieldByName("Value")

@@ -6,6 +6,9 @@ package stategraph
 //
 // The result depends on other cells in one way. A Prepare that an Acceptor has promised is open
 // while its sender waits for the Promise, and only then is it kept.
+//
+// Cells and messages are given by their numbers. w.unreduced is the state after the step, with a
+// cell for each node. A cell's cache lists its promised Prepares.
 
 import (
 	"slices"
@@ -24,30 +27,30 @@ type promisedPrepare struct {
 // under a bit mask of the inputs from outside the cell:
 //
 //	bit 0     a node may still crash
-//	bit k+1   the sender of v.prepares[k] still waits for the Promise
+//	bit k+1   the sender of cache.prepares[k] still waits for the Promise
 func (w *worker) reduceCell(i int, mayCrash bool) uint32 {
-	v := w.cacheOf(w.unreduced[i])
+	cache := w.cacheOf(w.unreduced[i])
 	inputs := uint32(0)
 	if mayCrash {
 		inputs = 1
 	}
-	for k, a := range v.prepares {
-		if w.isOpen(w.cacheOf(w.unreduced[a.from]), a.promise) {
+	for k, p := range cache.prepares {
+		if w.isOpen(w.cacheOf(w.unreduced[p.from]), p.promise) {
 			inputs |= 2 << k
 		}
 	}
-	return intern.Memoize(&v.reduced, inputs, func() uint32 { return w.useful(v, mayCrash, inputs) })
+	return intern.Memoize(&cache.reduced, inputs, func() uint32 { return w.useful(cache, mayCrash, inputs) })
 }
 
 // useful computes the result that reduceCell caches.
-func (w *worker) useful(v *cellCache, mayCrash bool, inputs uint32) uint32 {
-	if len(v.prepares) > 30 {
+func (w *worker) useful(cache *cellCache, mayCrash bool, inputs uint32) uint32 {
+	if len(cache.prepares) > 30 {
 		panic("stategraph: more than 30 Prepares of one ballot at one node")
 	}
-	at := v.cell
+	at := cache.cell
 	open := func(m *model.Message) bool {
-		for k, a := range v.prepares {
-			if at.Inbox[slices.Index(at.inbox, a.prepare)] == m {
+		for k, p := range cache.prepares {
+			if at.Inbox[slices.Index(at.inbox, p.prepare)] == m {
 				return inputs&(2<<k) != 0
 			}
 		}
@@ -57,10 +60,11 @@ func (w *worker) useful(v *cellCache, mayCrash bool, inputs uint32) uint32 {
 	return locked(w.in, func() uint32 { return w.in.cell(at.node, w.in.inbox(kept)) })
 }
 
-// isOpen reports whether a Promise has not been sent to v, and would count there.
-func (w *worker) isOpen(v *cellCache, number uint32) bool {
-	return intern.Memoize(&v.open, number, func() bool {
-		m := locked(w.in, func() *model.Message { return w.in.messageAt[number] })
-		return !slices.Contains(v.cell.inbox, number) && w.c.PromiseCounts(v.cell.Node, m)
+// isOpen reports whether a Promise has not been sent to the sender of its Prepare, and would count
+// there.
+func (w *worker) isOpen(sender *cellCache, promise uint32) bool {
+	return intern.Memoize(&sender.open, promise, func() bool {
+		m := locked(w.in, func() *model.Message { return w.in.messageAt[promise] })
+		return !slices.Contains(sender.cell.inbox, promise) && w.c.PromiseCounts(sender.cell.Node, m)
 	})
 }

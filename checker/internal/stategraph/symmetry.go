@@ -2,8 +2,9 @@ package stategraph
 
 // This file lets a search visit only one of the states that differ in nothing but the clients'
 // names. It applies every renaming of the clients to a state, and takes the least of the resulting
-// codes as the canonical one. A code is the list of the numbers of a state's cells, and each cell
-// is renamed only once.
+// codes as the canonical one. A code is a list of numbers: one for each cell, which is a node with
+// the messages sent to it, and a last one for the clients' answers and the crashes. The interner
+// w.in assigns those numbers. Each cell is renamed only once, and the result is cached.
 
 import (
 	"slices"
@@ -26,11 +27,11 @@ func (w *worker) canonical(s code) code {
 func (w *worker) rename(s code, r int) {
 	last := len(s) - 1
 	for i, id := range s[:last] {
-		v := w.cacheOf(id)
-		if v.renamed == nil {
-			v.renamed = w.renameCell(v.cell)
+		cache := w.cacheOf(id)
+		if cache.renamed == nil {
+			cache.renamed = w.renameCell(cache.cell)
 		}
-		w.renamed[i] = v.renamed[r]
+		w.renamed[i] = cache.renamed[r]
 	}
 	w.renamed[last] = s[last]
 	if set := answersOf(s); set != 0 {

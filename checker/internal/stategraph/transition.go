@@ -5,8 +5,8 @@ package stategraph
 //
 // The search needs moves, which are the steps of a cell: a node with all the messages sent to it.
 // But a step reads at most one message. So a transition depends only on the node and that message,
-// and serves every cell that has both. Nodes, messages and sets of them are given by the interner's
-// numbers.
+// and serves every cell that has both. Nodes, messages and sets of them are given by numbers, which
+// the interner w.in assigns under its lock.
 
 import (
 	"slices"
@@ -18,7 +18,7 @@ import (
 
 // A transition is a node's step with one message, or without any.
 type transition struct {
-	move          // all fields except unreduced
+	move          // complete but for the next cell, unreduced, which appendMoves sets
 	node uint32   // the node after the step
 	own  []uint32 // the messages that it sends to itself
 }
@@ -54,7 +54,9 @@ func (w *worker) transitions(node, message uint32) []transition {
 	})
 }
 
-// transition returns a transition from its parts. messages is ascending. The caller holds the lock.
+// transition returns a transition from its parts. It notes the number of a read that the step
+// begins or resumes, and groups the messages by receiver. messages is ascending. The caller holds
+// the lock.
 func (w *worker) transition(action int, node uint32, messages []uint32, answers uint32) transition {
 	a, x := w.actions[action], w.in.nodeAt[node]
 	t := transition{node: node, move: move{action: uint16(action), crash: a.Crash, answers: answers}}

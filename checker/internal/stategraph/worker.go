@@ -2,16 +2,17 @@ package stategraph
 
 // This file computes the successors of a state: start reading at worker.successors.
 //
-// A cell is one node with the messages sent to it. Many states share a cell, so the interner gives
-// each distinct cell a number, and the search works on those numbers:
+// A cell is one node with the messages sent to it. Many states share a cell, so the interner, a
+// table that all workers share, gives each distinct cell a number. The search works on those
+// numbers:
 //
 //   - A code is a whole state: one cell number for each node, and a last word for the rest.
 //   - A move is one step of a cell: the node's next cell, and what the node sends and answers. A
 //     worker computes the moves of each cell once, and caches them.
 //
 // To take a step, a worker replaces the node's cell, and adds the sent messages to the cells of
-// their receivers. In a reduced model, reduce.go then drops the messages that can no longer have an
-// effect.
+// their receivers. If Config.Reduced is set, the reduction in reduce.go then drops the messages
+// that can no longer have an effect.
 
 import (
 	"slices"
@@ -39,13 +40,13 @@ type cellCache struct {
 	cell     *cell
 	bounded  bool              // the node is within the model's bounds
 	violated int8              // the index plus 1 of the invariant that the cell violates, or 0
-	reads    []readID          // the reads that the inbox's Asks belong to
+	reads    []readID          // the reads whose requests (Asks) are in the inbox
 	prepares []promisedPrepare // in a reduced model, the Prepares of the Acceptor's promised ballot
 
 	// Each of these is computed on first use.
 	hasMoves     bool
 	moves        []move
-	copies       map[uint32][]move // the steps that receive a copy, by message
+	copies       map[uint32][]move // the results of appendCopies, by message
 	withMessages map[uint32]uint32 // the resulting cell, by the set of messages added
 	reduced      map[uint32]uint32 // the reduced cell, by the inputs that reduceCell describes
 	open         map[uint32]bool   // whether each Promise would count and is not yet in the inbox
@@ -149,46 +150,47 @@ func (w *worker) state(s code, into *model.State) {
 // cacheOf returns the cache of the cell with the given number.
 func (w *worker) cacheOf(id uint32) *cellCache {
 	if int(id) < len(w.caches) {
-		if v := w.caches[id]; v != nil {
-			return v
+		if cache := w.caches[id]; cache != nil {
+			return cache
 		}
 	} else {
 		w.caches = append(w.caches, make([]*cellCache, int(id)+1+len(w.caches)-len(w.caches)/2)...)
 	}
-	v := w.newCellCache(id)
-	w.caches[id] = v
-	return v
+	cache := w.newCellCache(id)
+	w.caches[id] = cache
+	return cache
 }
 
 func (w *worker) newCellCache(id uint32) *cellCache {
-	v := &cellCache{cell: w.in.lookUpCell(id)}
-	v.bounded = !w.c.IsBounded || w.c.Bounded(v.cell.Node)
+	cache := &cellCache{cell: w.in.lookUpCell(id)}
+	cache.bounded = !w.c.IsBounded || w.c.Bounded(cache.cell.Node)
 	for i, inv := range w.invariants {
-		if inv.Cell != nil && !inv.Cell(w.c, &v.cell.Cell) {
-			v.violated = int8(i + 1)
+		if inv.Cell != nil && !inv.Cell(w.c, &cache.cell.Cell) {
+			cache.violated = int8(i + 1)
 			break
 		}
 	}
-	for _, m := range v.cell.Inbox {
+	for _, m := range cache.cell.Inbox {
 		if m.Type == model.Ask {
-			v.reads = append(v.reads, readID{m.From, m.Number})
+			cache.reads = append(cache.reads, readID{m.From, m.Number})
 		}
 	}
 	if !w.c.Reduced {
-		return v
+		return cache
 	}
-	for i, m := range v.cell.Inbox {
-		if m.Type == model.Prepare && m.BallotNum == v.cell.Node.Acceptor.BallotNum {
-			p := model.PromiseFor(v.cell.Node, m)
+	for i, m := range cache.cell.Inbox {
+		if m.Type == model.Prepare && m.BallotNum == cache.cell.Node.Acceptor.BallotNum {
+			p := model.PromiseFor(cache.cell.Node, m)
 			number := locked(w.in, func() uint32 { return w.in.message(&p) })
-			v.prepares = append(v.prepares, promisedPrepare{v.cell.inbox[i], number, uint32(m.From - 1)})
+			cache.prepares = append(cache.prepares, promisedPrepare{cache.cell.inbox[i], number, uint32(m.From - 1)})
 		}
 	}
-	return v
+	return cache
 }
 
-// successors yields every move from s, and the state that it leads to. That state is not yet
-// canonical, and is valid only during the call.
+// successors yields every move from s, and the state that it leads to. That state is valid only
+// during the call. It is not yet canonical, which is the one naming of the clients that the search
+// stores.
 func (w *worker) successors(s code, yield func(node int, m *move, to code)) {
 	last := len(s) - 1
 	for n, id := range s[:last] {
@@ -205,22 +207,23 @@ func (w *worker) successors(s code, yield func(node int, m *move, to code)) {
 }
 
 // moves returns the steps of a cell, in the order of the actions.
-func (w *worker) moves(v *cellCache) []move {
-	if v.hasMoves {
-		return v.moves
+func (w *worker) moves(cache *cellCache) []move {
+	if cache.hasMoves {
+		return cache.moves
 	}
-	v.hasMoves = true
-	at := v.cell
+	cache.hasMoves = true
+	at := cache.cell
 	for _, m := range at.inbox {
-		v.moves = w.appendMoves(v.moves, at, w.transitions(at.node, m))
+		cache.moves = w.appendMoves(cache.moves, at, w.transitions(at.node, m))
 	}
-	v.moves = w.appendMoves(v.moves, at, w.transitions(at.node, noMessage))
-	slices.SortStableFunc(v.moves, func(a, b move) int { return int(a.action) - int(b.action) })
-	return v.moves
+	cache.moves = w.appendMoves(cache.moves, at, w.transitions(at.node, noMessage))
+	slices.SortStableFunc(cache.moves, func(a, b move) int { return int(a.action) - int(b.action) })
+	return cache.moves
 }
 
-// appendCopies appends the steps in which a learner receives a copy of a message in s. Like TLC, it
-// counts a message that the learner has sent to itself a second time.
+// appendCopies appends the steps in which a learner receives a copy of a message in s. A learner is
+// a node that does not vote yet, and gets copies of what a leader sends to itself. If the learner
+// has sent such a message itself, it has two equal steps, as in TLC's count.
 func (w *worker) appendCopies(moves []move, learner *cellCache, s code) []move {
 	for _, id := range s[:len(s)-1] {
 		sender := w.cacheOf(id).cell
@@ -247,10 +250,10 @@ func (w *worker) violatedStepInvariant(before, after *model.Node, crash bool) in
 
 // addMessages returns the cell that results from adding a set of messages to cell id.
 func (w *worker) addMessages(id, set uint32) uint32 {
-	v := w.cacheOf(id)
-	return intern.Memoize(&v.withMessages, set, func() uint32 {
+	cache := w.cacheOf(id)
+	return intern.Memoize(&cache.withMessages, set, func() uint32 {
 		return locked(w.in, func() uint32 {
-			return w.in.cell(v.cell.node, sortedSet(slices.Concat(v.cell.inbox, w.in.setAt[set])))
+			return w.in.cell(cache.cell.node, sortedSet(slices.Concat(cache.cell.inbox, w.in.setAt[set])))
 		})
 	})
 }
@@ -294,8 +297,8 @@ func (w *worker) union(a, b uint32) uint32 {
 // violatedInvariant returns the name of an invariant that s violates, or "".
 func (w *worker) violatedInvariant(s code, into *model.State) string {
 	for _, id := range s[:len(s)-1] {
-		if b := w.cacheOf(id).violated; b != 0 {
-			return w.invariants[b-1].Name
+		if violated := w.cacheOf(id).violated; violated != 0 {
+			return w.invariants[violated-1].Name
 		}
 	}
 	w.state(s, into)
