@@ -28,10 +28,10 @@ import (
 // node n is in the extended state e, and the sender i is in the extended state f.
 
 // A comparison holds the tables that all goroutines of one search share. It also counts the
-// specification's states and edges. An edge changes the image of one node, the answers, or the
-// number of crashes.
+// specification's states and edges. An edge is a step. It changes the image of one node, the
+// answers (the responses to clients), or the number of crashes.
 type comparison struct {
-	code     *Driver
+	code     *Driver // runs the protocol's code; its lock also guards the images and pairs
 	nodes    int
 	steps    *stepComparer
 	images   []map[sentBy]uint32 // numbers the images, per node
@@ -39,17 +39,18 @@ type comparison struct {
 	pairs    map[pairKey]*pair
 	seen     *intern.Visited // the specification states compared so far
 	edges    int64           // the number of edges from those
-	counting sync.Mutex
+	counting sync.Mutex      // guards edges
 }
 
 // image is an extended state as the specification sees it.
 type image struct {
 	sentBy
-	number  uint32
+	number  uint32 // its number among the node's images
 	answers uint32 // the set of answers that this node has given
 }
 
-// sentBy is a node and the set of messages that it has sent.
+// A sentBy has the specification's numbers of a node's state, and of the set of messages that the
+// node has sent.
 type sentBy struct{ node, messages uint32 }
 
 // newComparison returns a comparison for the search of p that has the given numbers. It keeps every
@@ -69,7 +70,7 @@ func newComparison(p *protocol, numbers *space.Numbers, config *model.Config) *c
 func unreduced(c *model.Config) *model.Config {
 	all := *c
 	all.Reduced, all.Symmetry, all.Invariants, all.Properties = false, false, nil, nil
-	all.Next, all.EitherRestart = Supported(c.Next), false
+	all.Next, all.EitherRestart = Supported(c.Next), false // the code has only one kind of restart
 	return &all
 }
 
@@ -102,7 +103,7 @@ func (c *comparison) image(n int, e uint32) *image {
 	return c.imageOf[n][e]
 }
 
-// number returns the number of a node that has sent a set of messages.
+// number returns the number of an image of node n. A new image gets the next one.
 func (c *comparison) number(n int, x sentBy) uint32 {
 	id, ok := c.images[n][x]
 	if !ok {
@@ -155,12 +156,14 @@ func (c *comparison) pair(n int, e uint32, i int, f uint32) *pair {
 	return p
 }
 
+// compare computes a pair that is not in the table yet. set has the messages that node i has sent.
 func (c *comparison) compare(n int, e uint32, i int, set uint32) *pair {
 	local, _ := c.code.Extended(n, e)
 	x, p := c.image(n, e), &pair{}
 	inbox := slices.DeleteFunc(slices.Clone(c.code.Sent(i, set)), func(id uint32) bool {
 		return c.code.Message(id).To != n
 	})
+	// The steps that receive no message, such as timers, belong to the node's pair with itself.
 	if i == n {
 		inbox = append(inbox, noMessage)
 	}
@@ -170,6 +173,7 @@ func (c *comparison) compare(n int, e uint32, i int, set uint32) *pair {
 			return &pair{err: err}
 		}
 		for _, s := range steps {
+			// A node uses each read number only once.
 			if s.reads == 0 || !c.hasRead(x, s.reads) {
 				after := sentBy{s.node, c.steps.sets.Union(x.messages, s.messages)}
 				p.edges = append(p.edges, edge{s.action, c.number(n, after), s.answers, s.crash})
@@ -181,7 +185,8 @@ func (c *comparison) compare(n int, e uint32, i int, set uint32) *pair {
 	return p
 }
 
-// hasRead reports whether a node's messages show that it has read with this number before.
+// hasRead reports whether a node has begun a read with this number, which it shows by having sent
+// an Ask with it.
 func (c *comparison) hasRead(x *image, number int) bool {
 	return slices.ContainsFunc(c.steps.sets.Members[x.messages], func(id uint32) bool {
 		return c.steps.asks[id] == number

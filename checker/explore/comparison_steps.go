@@ -26,14 +26,14 @@ const noMessage = ^uint32(0)
 // step depends only on its state and on the message that it receives. So each step is executed and
 // compared once, however many states have it.
 type stepComparer struct {
-	*Driver
-	config *model.Config
-	graph  *stategraph.Graph
-	sets   *intern.Sets      // interns sets of the graph's messages
-	asks   map[uint32]int    // the read number of each Ask
-	done   map[input][]step  // the steps that are already compared
-	locals map[ofNode]uint32 // the graph's numbers of local states
-	sends  map[ofNode]sent   // the translation of each of the code's message sets
+	*Driver // runs the code; its field known has the local states that are translated
+	config  *model.Config
+	graph   *stategraph.Graph
+	sets    *intern.Sets      // interns sets of the graph's messages
+	asks    map[uint32]int    // the read number of each Ask, by the graph's message number
+	done    map[input][]step  // the steps that are already compared
+	locals  map[ofNode]uint32 // the graph's numbers of local states
+	sends   map[ofNode]sent   // the translation of each of the code's message sets
 }
 
 // input is a local state of a node, and the message that it receives, or none.
@@ -109,7 +109,7 @@ func (s *stepComparer) compareSteps(n int, local, message uint32) (list []step, 
 	var taken []space.Numbered
 	var m *model.Message
 	if message == noMessage {
-		taken = s.Choices(n, local)
+		taken = s.Choices(n, local) // restarts, clients' calls and timers
 	} else {
 		e, err := s.effect(message)
 		if err != nil {
@@ -180,7 +180,8 @@ func (s *stepComparer) number(n int, local uint32) (uint32, error) {
 	return id, nil
 }
 
-// translateSent returns a set of the code's messages of node n as the specification has it.
+// translateSent translates a set of the code's messages of node n. The code's set also holds the
+// answers to clients, which the specification keeps apart.
 func (s *stepComparer) translateSent(n int, set uint32) (x sent, err error) {
 	at := ofNode{uint32(n), set}
 	if x, known := s.sends[at]; known {
@@ -189,21 +190,22 @@ func (s *stepComparer) translateSent(n int, set uint32) (x sent, err error) {
 	var messages []uint32
 	var answers []model.Answer
 	for _, id := range s.Sent(n, set) {
-		e, err := s.effect(id)
+		translated, err := s.effect(id)
 		if err != nil {
 			return x, err
 		}
-		if e.message == nil {
-			answers = append(answers, e.answer)
+		if translated.message == nil {
+			answers = append(answers, translated.answer)
 			continue
 		}
-		if e.number == 0 {
-			e.number = s.graph.Message(e.message) + 1
-			if e.message.Type == model.Ask {
-				s.asks[e.number-1] = e.message.Number
+		// translated.number caches the graph's number plus 1, so that 0 can mean unknown.
+		if translated.number == 0 {
+			translated.number = s.graph.Message(translated.message) + 1
+			if translated.message.Type == model.Ask {
+				s.asks[translated.number-1] = translated.message.Number
 			}
 		}
-		messages = append(messages, e.number-1)
+		messages = append(messages, translated.number-1)
 	}
 	slices.Sort(messages)
 	x = sent{s.sets.ID(slices.Compact(messages)), s.graph.Answers(answers)}

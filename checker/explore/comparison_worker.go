@@ -19,18 +19,18 @@ import (
 // A worker compares states for one goroutine.
 type worker struct {
 	comparison *comparison
-	index      *intern.Cache // indexes into pairs
+	index      *intern.Cache // the index in pairs of each pair that the worker has seen
 	pairs      []*pair
-	imageOf    [][]*image
-	unions     *intern.Cache // caches unions of answer sets
-	edges      []edge
-	selfLoops  map[int]bool // actions with an edge that leads back to the state
-	numbers    []uint32     // scratch space for the numbers of images
+	imageOf    [][]*image    // by node and extended state
+	unions     *intern.Cache // caches unions of sets of answers to clients
+	edges      []edge        // scratch space for the edges (steps) of one node
+	selfLoops  map[int]bool  // actions with an edge that leads back to the state
+	numbers    []uint32      // scratch space for the numbers of images
 }
 
 // Worker returns the function with which one goroutine of the search compares its states.
-func (r *comparison) Worker() func(state []uint32, crashes uint32) error {
-	w := &worker{comparison: r, index: intern.NewCache(), imageOf: make([][]*image, r.nodes),
+func (shared *comparison) Worker() func(state []uint32, crashes uint32) error {
+	w := &worker{comparison: shared, index: intern.NewCache(), imageOf: make([][]*image, shared.nodes),
 		unions: intern.NewCache(), selfLoops: map[int]bool{}}
 	return w.visit
 }
@@ -61,8 +61,8 @@ func (w *worker) countEdges(n int, e uint32, mayCrash bool) (count int) {
 	slices.SortFunc(w.edges, compareEdges)
 	for k, edge := range w.edges {
 		switch {
-		case k > 0 && edge == w.edges[k-1]:
-		case edge.crash && !mayCrash:
+		case k > 0 && edge == w.edges[k-1]: // counted already
+		case edge.crash && !mayCrash: // the model allows no further crash
 		case edge.image == now && edge.answers == 0:
 			w.selfLoops[edge.action] = true
 		default:
@@ -72,7 +72,7 @@ func (w *worker) countEdges(n int, e uint32, mayCrash bool) (count int) {
 	return count
 }
 
-// specState returns the key of a state of the specification.
+// specState returns the key of a state of the specification: a hash that is never 0.
 func specState(images []uint32, answers, crashes uint32) uint64 {
 	key := intern.Mix(1)
 	for _, number := range images {
@@ -95,11 +95,11 @@ func (w *worker) key(state []uint32, crashes uint32) uint64 {
 
 // count adds a specification state and its edges to the totals, unless it was counted before.
 func (w *worker) count(key uint64, edges int) {
-	r := w.comparison
-	if r.seen.Add(key, 0) {
-		r.counting.Lock()
-		r.edges += int64(edges)
-		r.counting.Unlock()
+	shared := w.comparison
+	if shared.seen.Add(key, 0) {
+		shared.counting.Lock()
+		shared.edges += int64(edges)
+		shared.counting.Unlock()
 	}
 }
 

@@ -14,13 +14,13 @@ import (
 // of the Go specification. The comparison of state graphs and the replay of TLC's behaviors both
 // need that. A local state is the state of one node: its roles, its disk and its timers.
 
-// A Driver runs the role code, and translates its states and messages to those of the
+// A Driver runs the protocol's code, and translates its states and messages to those of the
 // specification. Nodes are numbered from 0. The local states of each node, the messages, and the
 // sets of messages that a node sends have numbers, too. Goroutines that share a Driver must hold
 // its lock.
 type Driver struct {
-	*space.Numbers
-	Volatile bool // the flaw under test is that promises and votes are not persisted
+	*space.Numbers      // assigns those numbers, and caches the steps
+	Volatile       bool // the flaw under test is that promises and votes are not persisted
 
 	protocol *protocol
 	config   *model.Config
@@ -33,11 +33,11 @@ type Driver struct {
 type effect struct {
 	message *model.Message // nil for an answer
 	answer  model.Answer
-	number  uint32 // the message's number in the graph plus 1, or 0 if unknown
+	number  uint32 // the message's number in a stategraph.Graph plus 1, or 0 if unknown
 }
 
-// NewDriver returns the role code for a model of the specification, with every action enabled and
-// no bounds. Joining nodes start outside of the cluster. If admitted is set, their disks are voters
+// NewDriver returns a Driver for a model of the specification, with every action enabled and no
+// bounds. Joining nodes start outside of the cluster. If admitted is set, their disks are voters
 // already.
 func NewDriver(c *model.Config, joining []model.Address, admitted bool) *Driver {
 	p := newProtocol(unbounded(c, joining), paxos.Constructors{})
@@ -45,7 +45,8 @@ func NewDriver(c *model.Config, joining []model.Address, admitted bool) *Driver 
 	return newDriver(p, p.numbers(), c)
 }
 
-// numbers returns an empty cache of the protocol's steps, which checks no invariants.
+// numbers returns an empty cache of the protocol's steps, which checks no invariants: the anonymous
+// struct hides the methods that would.
 func (p *protocol) numbers() *space.Numbers { return space.NewNumbers(struct{ space.Protocol }{p}) }
 
 // newDriver returns a Driver that takes the steps of p from numbers.
@@ -58,16 +59,16 @@ func newDriver(p *protocol, numbers *space.Numbers, c *model.Config) *Driver {
 }
 
 // After returns node n after a step, with the messages and answers that the step sends.
-func (d *Driver) After(n int, t *space.Numbered) (x model.Node, err error) {
-	if t.Err != nil {
-		return x, fmt.Errorf("the code: %w", t.Err)
+func (d *Driver) After(n int, step *space.Numbered) (x model.Node, err error) {
+	if step.Err != nil {
+		return x, fmt.Errorf("the code: %w", step.Err)
 	}
-	node, err := d.node(n, t.Local)
+	node, err := d.node(n, step.Local)
 	if err != nil {
 		return x, err
 	}
 	x = *node
-	for _, id := range d.Sent(n, t.Sent) {
+	for _, id := range d.Sent(n, step.Sent) {
 		e, err := d.effect(id)
 		if err != nil {
 			return x, err
@@ -82,20 +83,20 @@ func (d *Driver) After(n int, t *space.Numbered) (x model.Node, err error) {
 	return x, nil
 }
 
-// node translates a local state.
+// node translates a local state of node n. The error says what the specification cannot express.
 func (d *Driver) node(n int, local uint32) (*model.Node, error) {
 	if x := d.known[n][local]; x != nil {
 		return x, nil
 	}
-	p := projection.NewStrict()
-	p.Volatile, p.Config = d.Volatile, d.config
+	translator := projection.NewStrict()
+	translator.Volatile, translator.Config = d.Volatile, d.config
 	code := d.Local(n, local).(*localState)
-	x := p.Node(code.node, &code.disk, d.config.Follow)
-	x.Shelved = p.Shelved(code.node.Self, code.shelved)
-	if p.Wrong == nil {
+	x := translator.Node(code.node, &code.disk, d.config.Follow)
+	x.Shelved = translator.Shelved(code.node.Self, code.shelved)
+	if translator.Wrong == nil {
 		d.known[n][local] = &x
 	}
-	return &x, p.Wrong
+	return &x, translator.Wrong
 }
 
 // effect translates a message or an answer.
@@ -110,19 +111,19 @@ func (d *Driver) effect(id uint32) (e *effect, err error) {
 }
 
 func (d *Driver) translate(id uint32) (*effect, error) {
-	p := projection.NewStrict()
+	translator := projection.NewStrict()
 	sent := d.Message(id)
 	if a, ok := sent.Body.(paxos.Answer); ok {
-		return &effect{answer: p.Answer(a)}, p.Wrong
+		return &effect{answer: translator.Answer(a)}, translator.Wrong
 	}
 	m := model.Message{From: sent.From + 1, To: sent.To + 1}
-	p.Message(&m, sent.Body.(paxos.Message))
+	translator.Message(&m, sent.Body.(paxos.Message))
 	key := m.Key()
 	if other, known := d.ids[key]; known && other != id {
-		p.Want(false, "%v and %v are the same message in the specification", sent.Body, d.Message(other).Body)
+		translator.Want(false, "%v and %v are the same message in the specification", sent.Body, d.Message(other).Body)
 	}
 	d.ids[key] = id
-	return &effect{message: &m}, p.Wrong
+	return &effect{message: &m}, translator.Wrong
 }
 
 // Deliver has node n receive a message. ok is false if the model has no such step.
@@ -131,7 +132,8 @@ func (d *Driver) Deliver(n int, local uint32, m *model.Message) (t space.Numbere
 }
 
 // codeMessage returns the code's number for a message of the specification. It creates the message
-// if no node sent it: it may be an initial message, or a product of the message reduction.
+// if no node sent it: it may be an initial message, or one that the reduction of a model has
+// rewritten.
 func (d *Driver) codeMessage(m *model.Message) uint32 {
 	key := m.Key()
 	id, known := d.ids[key]

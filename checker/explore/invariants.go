@@ -45,8 +45,8 @@ var events = []string{valueDecided, leaderPreempted, adoptedReproposed, gapFille
 // A view holds what the invariants need of a node's state. Its lists are short, so searching one
 // is faster than a map.
 type view struct {
-	decided  []decided
-	proposed []proposed
+	decided  []decided      // the decisions that the node knows or has sent
+	proposed []proposed     // the proposals that it has voted for, or has asked votes for
 	answers  []paxos.Answer // the responses that the node has sent to clients
 	acceptor *paxos.Acceptor
 	shelved  []paxos.Durable // its disks that are out of use
@@ -67,7 +67,8 @@ type proposed struct {
 	proposal paxos.Proposal
 }
 
-// promisedBit is a leader's obligation: a majority must have promised its ballot.
+// promisedBit is the bit for a leader's obligation: a majority must have promised its ballot. Each
+// lower bit i stands for view.decided[i].
 const promisedBit = 63
 
 // Obligations has a bit for each decision, and one for an active leader.
@@ -79,6 +80,7 @@ func (v *view) Obligations() uint64 {
 	return bits
 }
 
+// Name describes the violation if no majority supports an obligation.
 func (v *view) Name(bit int) string {
 	if bit == promisedBit {
 		return fmt.Sprintf("OneLeaderPerBallot: %v leads, but was not promised by a majority", v.leader.BallotNum)
@@ -91,21 +93,23 @@ func (v *view) Waiting() bool { return v.waiting }
 // Supports returns the obligations of x that y supports: the decisions that y voted for or has
 // discarded, and x's ballot if y promised it.
 func (p *protocol) Supports(x, y space.View) (bits uint64) {
-	a, b := x.(*view), y.(*view)
-	for i, d := range a.decided {
-		if voted(d, b.acceptor.First, &b.acceptor.Accepted) ||
-			slices.ContainsFunc(b.shelved, func(s paxos.Durable) bool { return voted(d, s.First, &s.Accepted) }) {
+	own, other := x.(*view), y.(*view)
+	for i, d := range own.decided {
+		if voted(d, other.acceptor.First, &other.acceptor.Accepted) ||
+			slices.ContainsFunc(other.shelved, func(s paxos.Durable) bool { return voted(d, s.First, &s.Accepted) }) {
 			bits |= 1 << i
 		}
 	}
-	if a.leader.Active && (!b.acceptor.BallotNum.Less(a.leader.BallotNum) ||
-		slices.ContainsFunc(b.shelved, func(s paxos.Durable) bool { return !s.BallotNum.Less(a.leader.BallotNum) })) {
+	if own.leader.Active && (!other.acceptor.BallotNum.Less(own.leader.BallotNum) ||
+		slices.ContainsFunc(other.shelved,
+			func(s paxos.Durable) bool { return !s.BallotNum.Less(own.leader.BallotNum) })) {
 		bits |= 1 << promisedBit
 	}
 	return bits
 }
 
-// voted reports whether a disk has a vote for a decision, or has forgotten its slot.
+// voted reports whether a disk has a vote for a decision, or has discarded the votes of its slot.
+// Its log of votes begins at the slot first.
 func voted(d decided, first paxos.Slot, votes *paxos.Slots[paxos.Vote]) bool {
 	vote, ok := votes.Get(d.slot)
 	hasVote := ok && vote.Proposal == d.proposal
@@ -118,17 +122,17 @@ func (p *protocol) View(n int, local space.Local, sent []*space.Message) (space.
 	v := &view{acceptor: l.node.Acceptor, shelved: l.shelved, leader: l.node.Leader, slot: l.node.Replica.Slot}
 	v.executed = l.node.Replica.Machine.Snapshot()
 	var failed error
-	keep := func(err error) { failed = cmp.Or(failed, err) }
+	keepFirstError := func(err error) { failed = cmp.Or(failed, err) }
 	for slot, d := range l.node.Replica.Decisions.All() {
-		keep(v.decide(slot, d))
+		keepFirstError(v.decide(slot, d))
 	}
 	for slot, vote := range v.acceptor.Accepted.All() {
-		keep(v.propose(vote.BallotNum, slot, vote.Proposal))
+		keepFirstError(v.propose(vote.BallotNum, slot, vote.Proposal))
 	}
 	for _, r := range l.node.Roles() {
 		switch r := r.(type) {
 		case *paxos.Commander:
-			keep(v.propose(r.BallotNum, r.Slot, r.Proposal))
+			keepFirstError(v.propose(r.BallotNum, r.Slot, r.Proposal))
 		case *paxos.Requester:
 			v.waiting = true
 		}
@@ -137,10 +141,10 @@ func (p *protocol) View(n int, local space.Local, sent []*space.Message) (space.
 		v.waiting = true
 	}
 	for _, m := range sent {
-		keep(v.send(paxos.Address(n+1), m.Body))
+		keepFirstError(v.send(paxos.Address(n+1), m.Body))
 	}
 	for _, check := range []func(*localState, *view) error{durableAgrees, exactlyOnce, executedAtOnce, ballotOnDisk} {
-		keep(check(l, v))
+		keepFirstError(check(l, v))
 	}
 	p.recordEvents(l, v)
 	return v, failed
@@ -179,6 +183,7 @@ func ownBallot(self paxos.Address, b paxos.Ballot) error {
 	return nil
 }
 
+// decide records a decision, and checks it against those in the view.
 func (v *view) decide(slot paxos.Slot, p paxos.Proposal) error {
 	for _, d := range v.decided {
 		if d.slot == slot {
@@ -197,6 +202,7 @@ func checkAgreement(a, b decided) error {
 	return nil
 }
 
+// propose records a ballot's proposal for a slot, and checks it against those in the view.
 func (v *view) propose(b paxos.Ballot, slot paxos.Slot, p paxos.Proposal) error {
 	for _, q := range v.proposed {
 		if q.ballot == b && q.slot == slot {
@@ -286,7 +292,8 @@ func executedAtOnce(l *localState, _ *view) error {
 	return nil
 }
 
-// ballotOnDisk checks that a ballot is used only once it is on disk.
+// ballotOnDisk checks that a ballot is used only once it is on disk. disk.Scouted is the last
+// ballot for which the node has scouted, that is, begun phase 1.
 func ballotOnDisk(l *localState, _ *view) error {
 	r := l.node.Leader
 	if (r.Active || r.Scout != nil) && r.BallotNum != l.disk.Scouted {

@@ -30,7 +30,7 @@ func (p *protocol) Record(history string, events []space.Event) (string, error) 
 	for _, e := range events {
 		at := slices.IndexFunc(calls, func(c call) bool { return c.name == e.Name })
 		switch {
-		case e.Answer == "" && at < 0:
+		case e.Answer == "" && at < 0: // an event without an answer is a call
 			calls = append(calls, call{name: e.Name, before: completedCalls(calls)})
 		case at < 0:
 			return history, fmt.Errorf("linearizability: %s has an answer, but no call", e.Name)
@@ -82,6 +82,7 @@ func linearizable(calls []call, order []string, executed string) bool {
 	return false
 }
 
+// formatCalls returns the canonical text of a history, with a line for each call.
 func formatCalls(calls []call) string {
 	var lines []string
 	for _, c := range calls {

@@ -25,7 +25,10 @@ type (
 // can be visited.
 //
 // If About begins with the name of a model in spec/, such as MCVotes, this is the same model. But
-// it keeps the messages that can have no further effect, which TLC discards.
+// it keeps the messages that can have no further effect, which TLC discards. An About such as
+// "duel, where ..." begins with the name of another model in this table. Steps lists the enabled
+// actions, Sometimes the events that the search must reach, and States the number of states that it
+// must find.
 var Models = []Model{
 	{Name: "clients", About: "MCClients: one command is called at two nodes, again and again",
 		Nodes: 3, Commands: commands(1, 1), Callers: addresses{1, 2}, Candidates: addresses{1}, CheckpointEvery: 1,

@@ -22,17 +22,18 @@ import (
 
 // A reducedGraph is a search in progress. Local states, cells and messages go by numbers.
 type reducedGraph struct {
-	*stepComparer
-	cells   map[cellOf][]cellStep     // the steps from each cell, once they are computed
-	pairs   int                       // the number of pairs of a local state and a message compared
-	asSent  map[*model.Message]uint32 // the code's message numbers
-	reached *reachedStates
-	edges   int64
-	leaving []uint64 // the edges from the current state: an action and a state
+	*stepComparer                           // compares the steps of one node; its field graph is the specification
+	cells         map[cellOf][]cellStep     // the steps from each cell, once they are computed
+	pairs         int                       // the number of pairs of a local state and a message compared
+	asSent        map[*model.Message]uint32 // the code's number of each message of the specification
+	reached       *reachedStates
+	edges         int64    // the number of distinct edges so far
+	leaving       []uint64 // the edges from the current state: an action and a state
 }
 
 // cellOf is the local state of a node's code, and the specification's cell. inbox is the cell
-// whose messages it receives: its own or, for a learner's copies, that of a leader.
+// whose messages it receives. That is its own, or another node's if the node is a learner, which
+// does not vote but gets copies of a leader's messages.
 type cellOf struct{ node, local, cell, inbox uint32 }
 
 // cellStep is a step from a cell.
@@ -71,6 +72,7 @@ func (r *reducedGraph) explore(ctx context.Context, limit int) (depth int, compl
 	if err != nil {
 		return 0, false, fmt.Errorf("%w: after 0 steps: %w", ErrDiffers, err)
 	}
+	// In a list of local states, index 0 is reserved for the number of the specification's state.
 	r.reached.add(state, append([]uint32{0}, locals...), reachedBy{parent: -1})
 	for from := 0; from < len(r.reached.how); {
 		depth++
@@ -87,7 +89,7 @@ func (r *reducedGraph) explore(ctx context.Context, limit int) (depth int, compl
 	return depth, true, r.compareDiscarded()
 }
 
-// expand takes each step of a state.
+// expand takes each step of the state with the number at. locals[n+1] is the local state of node n.
 func (r *reducedGraph) expand(at int) error {
 	state, locals := r.reached.at(at)
 	after := make([]uint32, len(locals))
@@ -99,8 +101,8 @@ func (r *reducedGraph) expand(at int) error {
 		}
 		for i := range steps {
 			s := &steps[i]
-			to, may := r.graph.After(state, n, s.Step)
-			if !may {
+			to, isEnabled := r.graph.After(state, n, s.Step)
+			if !isEnabled {
 				continue
 			}
 			copy(after, locals)
@@ -109,6 +111,7 @@ func (r *reducedGraph) expand(at int) error {
 			r.leaving = append(r.leaving, uint64(s.common.action)<<32|uint64(id))
 		}
 	}
+	// Several states may share a state of the specification. Only the first counts its edges.
 	if r.reached.how[at].fresh {
 		slices.Sort(r.leaving)
 		r.edges += int64(len(slices.Compact(r.leaving)))
@@ -195,6 +198,7 @@ func (r *reducedGraph) stepsOf(at cellOf) (list []cellStep, err error) {
 		}
 		inbox = append(inbox, id)
 	}
+	// The steps that receive no message are listed once, with the node's own inbox.
 	if at.inbox == at.cell {
 		inbox = append(inbox, noMessage)
 	}

@@ -17,7 +17,7 @@ type reachedStates struct {
 	graph   *stategraph.Graph
 	states  *intern.Codes // the specification states
 	classes *intern.Codes // the same, counting states that differ only in the names of clients as one
-	visited *intern.Codes // the number of a state, and the local states
+	visited *intern.Codes // each is a specification state's number, and then the local states
 	how     []reachedBy   // indexed like visited
 }
 
@@ -35,7 +35,7 @@ func newReachedStates(g *stategraph.Graph, nodes int) *reachedStates {
 }
 
 // add records a specification state with the code's local states in locals[1:], and returns the
-// state's number. It overwrites locals[0].
+// specification state's number. It also stores that number in locals[0].
 func (r *reachedStates) add(state, locals []uint32, by reachedBy) uint32 {
 	id, fresh := r.states.Add(state)
 	if fresh {

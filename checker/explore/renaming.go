@@ -15,13 +15,13 @@ import (
 // differ only in those names as one.
 
 // A renaming is the symmetry of a model: it permutes clients with the same commands, and nodes that
-// are neither candidates nor callers. Other nodes are not symmetric, because ballots are ordered by
-// node ID.
+// are neither candidates for leadership nor callers (nodes that clients call). Other nodes are not
+// symmetric, because ballots are ordered by node ID.
 type renaming struct{ list []permutation }
 
 // permutation is one permutation of the nodes and the clients.
 type permutation struct {
-	node   []int
+	node   []int // the new index of each node, from 0
 	client map[paxos.ClientID]paxos.ClientID
 }
 
@@ -122,7 +122,8 @@ func (perm *permutation) votes(table paxos.Slots[paxos.Vote]) (votes paxos.Slots
 	return votes
 }
 
-// body returns a message under the new names.
+// body returns a message under the new names. trace.Alter applies a function to the message's
+// fields of that function's type.
 func (perm *permutation) body(m paxos.Message) paxos.Message {
 	if _, ok := m.(paxos.Welcome); ok {
 		panic("explore: symmetry cannot rename " + m.String())
@@ -139,6 +140,7 @@ func (perm *permutation) text(s string) string {
 	words := strings.Split(s, " ")
 	for i, w := range words {
 		for from, to := range perm.client {
+			// A command reads like "c1#2". Without the sequence number, its text names the client.
 			old, renamed := Command{from, 0}.String(), Command{to, 0}.String()
 			old, renamed = strings.TrimSuffix(old, "0"), strings.TrimSuffix(renamed, "0")
 			if after, ok := strings.CutPrefix(w, old); ok {
