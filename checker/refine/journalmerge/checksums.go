@@ -13,8 +13,8 @@ import (
 // states. But members put checksums of their states into the replicated log. This file finds those
 // reports among the decisions, and compares the reports that are about the same slot.
 
-// checksumReport begins the control entry in which a member of any release reports the checksum of
-// its state below a slot.
+// checksumReport begins the log entry in which a member of any release reports the checksum of its
+// state. The numbers are the first slot that the state does not cover, the member and the checksum.
 const checksumReport = "state %d N%d %x"
 
 // compareChecksums returns the last slot after which several members have reported a checksum, and
@@ -45,12 +45,14 @@ type checksum struct {
 	sum  uint32
 }
 
-// checksums returns the reports in the log, by the first slot that they do not cover.
+// checksums returns the reports in the log, by the first slot that they do not cover. c.decided has
+// the decision of each slot, which is usually a batch of several commands.
 func (c *clients) checksums() map[paxos.Slot][]checksum {
 	reports := map[paxos.Slot][]checksum{}
 	for _, decided := range slices.Sorted(maps.Keys(c.decided)) {
 		commands, _ := batch.Decode(c.decided[decided].Input) // only a batch can hold a report
 		for _, command := range commands {
+			// Only a mark is a report: an entry that a member has written, and not a client.
 			if command != batch.Mark(command.Input) {
 				continue
 			}

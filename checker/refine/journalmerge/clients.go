@@ -35,7 +35,7 @@ type clients struct {
 	decided map[paxos.Slot]decision
 	end     paxos.Slot // the first slot that no node has executed
 	calls   []*call
-	pending [paxos.MaxAddress + 1]map[uint64]*call // keyed by number, in the node's current journal
+	pending [paxos.MaxAddress + 1]map[uint64]*call // the open calls of each node, by their number
 }
 
 type decision struct {
@@ -78,7 +78,7 @@ func (c *clients) recordStep(n *paxos.Node, out *paxos.Out, at time.Duration) {
 func (c *clients) recordCall(node paxos.Address, r *journal.Record, at time.Duration) {
 	now := moment{max(c.end, 1), at}
 	if r.Call != nil {
-		if c.pending[node] == nil || r.Call.Number == 1 {
+		if c.pending[node] == nil || r.Call.Number == 1 { // each journal numbers its calls from 1
 			c.pending[node] = map[uint64]*call{}
 		}
 		next := &call{Call: *r.Call, node: node, called: now}
@@ -110,6 +110,7 @@ func (c *clients) replayLog(m *batch.Machine, visit func(next paxos.Slot)) (log 
 		if !ok {
 			return log, nil
 		}
+		// A no-op or a membership change has no client. A batch that is decided twice runs once.
 		if d.ClientID == 0 || sessions.Executed(d.ClientID, d.Seq) {
 			continue
 		}
@@ -144,6 +145,7 @@ type commandKey struct {
 	input        string
 }
 
+// isExecuted reports whether a status says that the state machine has run the command.
 func isExecuted(status batch.Status) bool { return status == batch.Executed || status == batch.Literal }
 
 // These are reasons why [Result.History] has no history.
@@ -165,12 +167,12 @@ func (c *clients) history(machine string, newMachine func() paxos.Machine) (*lin
 		return nil, ErrNoCalls
 	}
 	header, version := linear.Header{Machine: strings.TrimPrefix(machine, "batch ")}, uint64(0)
-	reads := newReadMatcher(c.calls)
+	queries := newReadMatcher(c.calls)
 	log, err := c.replayLog(m, func(next paxos.Slot) {
 		if next == 1 {
 			header.Initial, version = m.Inner().Snapshot(), m.Version()
 		}
-		reads.visit(next, m.Inner())
+		queries.visit(next, m.Inner())
 	})
 	if err != nil {
 		return nil, err
@@ -178,11 +180,12 @@ func (c *clients) history(machine string, newMachine func() paxos.Machine) (*lin
 	if _, ok := m.Inner().(batch.Versioned); ok {
 		header.Run = map[string]string{"machine_version": fmt.Sprint(version)}
 	}
-	h := &linear.History{Header: header, Events: historyEvents(c.operations(log, reads))}
+	h := &linear.History{Header: header, Events: historyEvents(c.operations(log, queries))}
 	if !slices.ContainsFunc(h.Events, func(e linear.Event) bool { return e.Kind == linear.Call }) {
 		return nil, ErrNoCalls // No call was executed, so none has an effect or a response.
 	}
 
+	// The snapshot of a bank whose deposits have serial numbers begins with "bank 2".
 	isBankWithSerials := header.Machine == "bank" && strings.HasPrefix(header.Initial, "bank 2 ")
 	if m.Version() != version && !isBankWithSerials { // That bank is the same under all versions.
 		if err := linear.Validate(h); errors.Is(err, linear.ErrUnknownMachine) {
@@ -194,7 +197,7 @@ func (c *clients) history(machine string, newMachine func() paxos.Machine) (*lin
 }
 
 // operations matches the calls with the log.
-func (c *clients) operations(log []entry, reads *readMatcher) (all []*operation) {
+func (c *clients) operations(log []entry, queries *readMatcher) (all []*operation) {
 	byKey := map[commandKey]*operation{}
 	for i := range log {
 		e := &log[i]
@@ -211,13 +214,13 @@ func (c *clients) operations(log []entry, reads *readMatcher) (all []*operation)
 		case r == nil || !isExecuted(batch.Status(r.Status)):
 			unanswered[call.Input] = cmp.Or(unanswered[call.Input], call)
 		case call.Query:
-			slot := cmp.Or(reads.matched[call], call.called.slot)
+			slot := cmp.Or(queries.matched[call], call.called.slot)
 			before, _ := slices.BinarySearchFunc(commands, slot, func(o *operation, slot paxos.Slot) int {
 				return cmp.Compare(o.entry.slot, slot)
 			})
 			call.responded.slot = max(call.responded.slot, slot)
 			all = append(all, &operation{call: call, answer: call, index: uint64(before + 1)})
-		case r.Session != 0:
+		case r.Session != 0: // a command that got its result
 			o := byKey[commandKey{r.Session, r.Seq, call.Input}]
 			if o == nil { // it was acknowledged but never executed
 				o = &operation{index: uint64(len(commands) + 1)}
@@ -247,16 +250,16 @@ func historyEvents(operations []*operation) []linear.Event {
 	}
 	var all []event
 	for _, o := range operations {
-		first, last := moment{slot: ^paxos.Slot(0)}, paxos.Slot(0)
+		latestCall, earliestReturn := moment{slot: ^paxos.Slot(0)}, paxos.Slot(0)
 		if e := o.entry; e != nil {
-			first, last = moment{e.slot, e.at}, e.slot+1
-			all = append(all, event{first, linear.Decided, o})
+			latestCall, earliestReturn = moment{e.slot, e.at}, e.slot+1
+			all = append(all, event{latestCall, linear.Decided, o})
 		}
 		if o.call != nil {
-			all = append(all, event{moment{min(o.called.slot, first.slot), o.called.at}, linear.Call, o})
+			all = append(all, event{moment{min(o.called.slot, latestCall.slot), o.called.at}, linear.Call, o})
 		}
 		if a := o.answer; a != nil {
-			all = append(all, event{moment{max(a.responded.slot, last), a.responded.at}, linear.Return, o})
+			all = append(all, event{moment{max(a.responded.slot, earliestReturn), a.responded.at}, linear.Return, o})
 		}
 	}
 	// Between two decisions the state is constant, so calls and responses commute there. The order
@@ -282,6 +285,8 @@ func historyEvents(operations []*operation) []linear.Event {
 		now     time.Duration
 	)
 	for _, e := range all {
+		// A client of the history has one call open at a time. So a new operation takes an idle
+		// client, or else a new one, and that client's next sequence number.
 		if e.client[0] == 0 {
 			if len(idle) == 0 {
 				clients++

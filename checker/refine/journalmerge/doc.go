@@ -10,9 +10,10 @@
 // The steps of a node keep their order, and a message is received after it was sent. Messages have
 // no IDs, so a received message is matched with the oldest one in flight that has the same sender,
 // receiver and content. Of the steps that can come next, the earliest is taken. If clock skew has a
-// node receive a message before it was sent, that node's clock is advanced. A learner's copy is
-// matched with the message that the leader sent to itself. An Accept may be received any number of
-// times, because a restarted node also takes it from the votes that its peers report.
+// node receive a message before it was sent, that node's clock is advanced. A learner, which does
+// not vote, gets copies of a leader's messages. Such a copy is matched with the message that the
+// leader sent to itself. An Accept may be received any number of times, because a restarted node
+// also takes it from the votes that its peers report.
 //
 // The last steps before a crash may not have reached the disk. The disk contents at the next start
 // show how many did. The others are dropped, and none of their messages may have been sent.

@@ -17,7 +17,8 @@ import (
 // file finds out why.
 //
 // A harmless cause, such as a journal that is still growing, makes the result partial. Otherwise
-// the message is a violation, and the report says where it may have come from.
+// the message is a violation, and the report says where it may have come from. A node's next[0] is
+// the event that it waits to take, and the event's key is a hash of the awaited message.
 
 // explainDeadEnd determines why no remaining event can come next. At most one of the awaited
 // messages is reported as the violation, because the others may be its consequences. It prefers a
@@ -25,7 +26,7 @@ import (
 func (m *merger) explainDeadEnd() error {
 	var culprit *node // the receiver of the message to report
 	var why error     // the origin of that message, if known
-	lostEnd := ""
+	lostEnd := ""     // set if the sender's journal may have lost its last steps
 	for _, a := range m.result.Header.Nodes {
 		n := m.nodes[a]
 		if n.ended != "" {
@@ -42,7 +43,7 @@ func (m *merger) explainDeadEnd() error {
 		case len(sender.next) == 0 && sender.journalIsGrowing():
 			m.result.Partial = fmt.Sprintf("%v is still running, and its journal is growing", e.From)
 			return nil
-		case slices.Contains(m.arrived[:], e.key):
+		case slices.Contains(m.arrived[:], e.key): // the same message was received recently
 			repeats := fmt.Sprintf("the network duplicates messages: %v received one from %v twice", a, e.From)
 			m.result.Partial = cmp.Or(m.result.Partial, repeats) // a journal that ended early explains it, too
 			continue
@@ -53,8 +54,8 @@ func (m *merger) explainDeadEnd() error {
 		}
 		evidence := m.explainUnsent(e)
 		if m.unsent[e.key] {
-			// This is certain. Other nodes may wait only for this one, and their causes are
-			// guesses.
+			// A crash undid the step that sent this message, so the violation is certain. Other
+			// nodes may wait only for this one, and their causes are guesses.
 			m.reportViolation(n.self, e, evidence)
 			return nil
 		}
@@ -85,8 +86,9 @@ func (m *merger) explainDeadEnd() error {
 	return nil
 }
 
-// isVoteOfOthers reports whether a node receives an Accept that another node has received, for a
-// slot in which it is no member. Only a peer that has missed the removal too reports such a vote.
+// isVoteOfOthers reports whether a removed node receives an Accept that was sent only to others.
+// That is no fault: a restarted node recovers Accepts from the votes that its peers report, and a
+// peer that has missed the removal reports them for slots in which the node is no member.
 func (m *merger) isVoteOfOthers(receiver paxos.Address, e *event) bool {
 	message, _, _ := wire.ReadMessage(e.Message) // explainUnsent reports an error
 	accept, isAccept := message.(paxos.Accept)
@@ -112,7 +114,7 @@ func (m *merger) explainUnsent(e *event) error {
 	if err != nil {
 		return err
 	}
-	for _, sent := range m.lost {
+	for _, sent := range m.lost { // the recent messages that never arrived
 		if sent.From == e.From && reflect.TypeOf(sent.Message) == reflect.TypeOf(received) &&
 			messageSubject(sent.Message) == messageSubject(received) {
 			return fmt.Errorf("the message was altered in transit: %v sent %s", e.From, excerpt(sent.Message.String()))

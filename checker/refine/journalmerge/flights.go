@@ -60,33 +60,33 @@ const lookaheadLimit = 1 << 20
 // receive.
 type lookahead struct {
 	self      paxos.Address
-	lifetimes []lifetime // the journals that are not yet opened
+	lifetimes []lifetime // the journals that are not yet opened, one for each run of the process
 	reader    *journal.Reader
 	expected  map[key]int // counts the messages that the node will receive, and that are not yet sent
 	pending   int         // the number of messages read ahead and not yet received
 }
 
 // fill reads further ahead once half of the known messages have been received.
-func (a *lookahead) fill() (err error) {
-	if a.pending > lookaheadLimit/2 {
+func (ahead *lookahead) fill() (err error) {
+	if ahead.pending > lookaheadLimit/2 {
 		return nil
 	}
-	for a.pending < lookaheadLimit {
-		if a.reader == nil {
-			if len(a.lifetimes) == 0 {
+	for ahead.pending < lookaheadLimit {
+		if ahead.reader == nil {
+			if len(ahead.lifetimes) == 0 {
 				return nil
 			}
-			if a.reader, err = journal.Open(a.lifetimes[0].path); err != nil {
+			if ahead.reader, err = journal.Open(ahead.lifetimes[0].path); err != nil {
 				return err
 			}
-			a.lifetimes = a.lifetimes[1:]
+			ahead.lifetimes = ahead.lifetimes[1:]
 		}
-		r, more, err := readRecord(a.reader)
+		r, more, err := readRecord(ahead.reader)
 		if !more {
-			err, a.reader = cmp.Or(err, a.reader.Close()), nil
+			err, ahead.reader = cmp.Or(err, ahead.reader.Close()), nil
 		} else if r.Message != nil {
-			a.expected[keyOf(r.From, a.self, r.Message)]++
-			a.pending++
+			ahead.expected[keyOf(r.From, ahead.self, r.Message)]++
+			ahead.pending++
 		}
 		if err != nil {
 			return err
@@ -97,12 +97,12 @@ func (a *lookahead) fill() (err error) {
 
 // claim reports whether a message that is sent now will be received. If so, that receipt can no
 // longer match another message.
-func (a *lookahead) claim(k key) bool {
-	n := a.expected[k]
+func (ahead *lookahead) claim(k key) bool {
+	n := ahead.expected[k]
 	if n == 1 {
-		delete(a.expected, k)
+		delete(ahead.expected, k)
 	} else if n > 1 {
-		a.expected[k] = n - 1
+		ahead.expected[k] = n - 1
 	}
 	return n > 0
 }

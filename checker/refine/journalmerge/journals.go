@@ -42,6 +42,7 @@ func sortLifetimes(lifetimes []lifetime) {
 			cmp.Compare(a.path, b.path))
 	})
 	// If the clock was set back while a disk was in use, its lifetimes stay together.
+	// So they all get the time of the first.
 	for rest := lifetimes; len(rest) > 0; {
 		n := 1
 		for n < len(rest) && rest[n].disk == rest[0].disk {
@@ -77,15 +78,15 @@ func byClock(a, b lifetime) int { return a.started.Compare(b.started) }
 
 // journals are the journals of a cluster.
 type journals struct {
-	header    journal.Header // the first header read; Node, Life, Contacts, Initial and Roles may differ
+	header    journal.Header // the first header read, without the fields that describe one node
 	lifetimes [paxos.MaxAddress + 1][]lifetime
 	files     int
 	bytes     int64
 
-	ignored    []string // see Result.Ignored
+	ignored    []string // a sentence for each file that is left out
 	unfinished string   // a journal that is still being recorded, or ""
 
-	initial map[startID]string // Header.Initial of each start that was to bootstrap the cluster
+	initial map[startID]string // the initial snapshot, for each start that was to bootstrap
 }
 
 // startID identifies the first record of a journal.
@@ -126,6 +127,8 @@ func findJournals(dir string) (*journals, error) {
 		if err != nil {
 			return nil, err
 		}
+		// These fields differ between the journals of one cluster, so they are noted here, and left
+		// out when the headers are compared. Life counts the starts from a disk.
 		node, number, contacts, initial := h.Node, h.Life, h.Contacts, h.Initial
 		if h.Node, h.Life, h.Contacts = 0, 0, nil; all.files == 0 {
 			all.header = h
@@ -194,7 +197,8 @@ func readRecord(r *journal.Reader) (record journal.Record, more bool, err error)
 	return record, err == nil, err
 }
 
-// checkSameCluster compares a journal's header with the first one.
+// checkSameCluster compares a journal's header with the first one. The initial snapshot and Roles,
+// the version of the protocol's code, may differ.
 func checkSameCluster(first, h journal.Header, firstPath, path string) error {
 	upgraded := h.Roles != first.Roles
 	h.Initial, h.Roles = first.Initial, first.Roles

@@ -17,19 +17,22 @@ const lostEndCause = "as after a power failure"
 
 // lacksWrites reports whether a journal that ends with these steps lacks writes. The evidence is
 // next, the disk at the node's next start.
-func (n *node) lacksWrites(steps []journal.Record, next *paxos.Durable) bool {
-	trial := n.clone()
-	for i := range steps {
-		if _, err := trial.step(&steps[i], new(paxos.Out)); err != nil {
+func (n *node) lacksWrites(lastSteps []journal.Record, next *paxos.Durable) bool {
+	copied := n.clone()
+	for i := range lastSteps {
+		if _, err := copied.step(&lastSteps[i], new(paxos.Out)); err != nil {
 			return false // reported when the step is taken
 		}
 	}
-	return next.Disk == trial.disk.Disk && hasNewerData(&trial.disk, next) && !hasNewerData(next, &trial.disk)
+	return next.Disk == copied.disk.Disk && hasNewerData(&copied.disk, next) && !hasNewerData(next, &copied.disk)
 }
 
 // hasNewerData reports whether disk b has a promise, a checkpoint or a log entry that came after
-// those of disk a. If each of two disks has newer data than the other, the later one has lost data.
+// those of disk a. The data may also be newer in both directions. The node has then lost data from
+// its disk, which a cut journal does not explain.
 func hasNewerData(a, b *paxos.Durable) bool {
+	// Scouted is the node's own last ballot, Slot is that of the checkpoint, and First is where the
+	// log begins.
 	if a.BallotNum.Less(b.BallotNum) || a.Scouted.Less(b.Scouted) || a.Slot < b.Slot || a.First < b.First {
 		return true
 	}
@@ -51,7 +54,8 @@ func replaces(entry, earlier paxos.Vote) bool {
 // mayHaveLostSend reports whether n may have sent the message for which receiver waits, in a step
 // that is missing from the end of a journal. That is possible if n has no events left. It is also
 // possible if the merge has passed the end of one of n's journals, and the receiver has not yet
-// heard from a later lifetime of n.
+// heard from a later lifetime of n. lifetimeIndex numbers n's current lifetime, and heardFrom has
+// the latest one whose message has reached the receiver.
 func (n *node) mayHaveLostSend(receiver *node) bool {
 	return n != receiver && (len(n.next) == 0 || n.lifetimeIndex > receiver.heardFrom[n.self])
 }

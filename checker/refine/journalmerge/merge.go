@@ -69,7 +69,8 @@ type recorded struct {
 // The history is ordered by the progress of the log. If only the wall clock shows that one call
 // came after another client's response, the history does not have that order. There is no history
 // if the journals cover only a part of the run, or if the state machine's version changed during
-// the run. A bank that began with serials is the exception, because the upgrade does not change it.
+// the run. A bank whose deposits had serial numbers from the start is the exception, because the
+// upgrade does not change it.
 func (r Result) History() (*linear.History, error) {
 	if r.recorded == nil || r.Wrong != nil {
 		return nil, ErrPartial
@@ -140,9 +141,9 @@ func StillRunning(unfinished string) string {
 type merger struct {
 	Options
 	config     paxos.Config
-	nodes      []*node      // indexed by node ID; nil for unused IDs
-	lookaheads []*lookahead // what each node will receive; indexed like nodes
-	flights    flights
+	nodes      []*node             // indexed by node ID; nil for unused IDs
+	lookaheads []*lookahead        // which messages each node will receive later; indexed like nodes
+	flights    flights             // the messages in flight, by key: a hash of sender, receiver and content
 	unsent     map[key]bool        // the messages of steps that a crash undid
 	lost       [512]paxos.Envelope // the most recent lost messages, to recognize one that arrives altered
 	arrived    [1 << 12]key        // the most recent received messages, to recognize a duplicate
@@ -153,7 +154,7 @@ type merger struct {
 	epoch      time.Time     // when the first node started
 	now        time.Duration // the time since epoch
 	events     int           // the number of events merged so far
-	clients    clients
+	clients    clients       // the clients' calls and responses
 	result     Result
 }
 
@@ -289,13 +290,14 @@ func (m *merger) mergeEvent(n *node) error {
 	e := n.next[0]
 	n.next = n.next[1:]
 	if e.end != nil {
-		m.endLifetime(n, e.end)
+		m.endLifetime(n, e.end) // the event is no step, but the end of a lifetime
 		return nil
 	}
 	var sent flight
 	if e.Message != nil {
 		sent = m.flights.receive(e.key)
 		m.arrived[m.result.Steps%len(m.arrived)] = e.key
+		// Advance the receiver's clock, so that no message arrives before it was sent.
 		n.clockCorrection = max(n.clockCorrection, sent.at-e.At.Sub(m.epoch))
 		n.heardFrom[e.From] = max(n.heardFrom[e.From], sent.lifetimeIndex)
 		m.lookaheads[n.self].pending--
@@ -305,6 +307,7 @@ func (m *merger) mergeEvent(n *node) error {
 		m.clients.recordCall(n.self, &e.Record, m.now)
 		return nil
 	}
+	// The node starts on another disk than it had before.
 	if e.Durable != nil && n.disk.Disk != 0 && e.Durable.Disk != n.disk.Disk {
 		m.trace.Wipe(m.now, n.self)
 	}
@@ -317,7 +320,7 @@ func (m *merger) mergeEvent(n *node) error {
 			return fmt.Errorf("%s: %w", n.path, err)
 		}
 		if e.Message != nil {
-			m.flights.send(e.key, sent)
+			m.flights.send(e.key, sent) // the trace ends before this step, so the message stays in flight
 		}
 		m.reportViolation(n.self, &e, err)
 		return nil
@@ -334,16 +337,16 @@ func (m *merger) mergeEvent(n *node) error {
 }
 
 // sendMessages puts the messages of a step in flight. It records as lost those that will not be
-// received.
+// received. The receiver's lookahead knows that: claim reserves a later receipt, if there is one.
 func (m *merger) sendMessages() error {
 	for i := range m.out.Messages {
 		m.lastID++
 		e := &m.out.Messages[i]
-		a := m.lookaheads[e.To]
-		if a == nil {
+		receiver := m.lookaheads[e.To]
+		if receiver == nil {
 			return fmt.Errorf("the journal of %v is missing, but %v sent messages to it", e.To, e.From)
 		}
-		if err := a.fill(); err != nil {
+		if err := receiver.fill(); err != nil {
 			return err
 		}
 		if m.result.Header.IsCopied(e) {
@@ -351,11 +354,11 @@ func (m *merger) sendMessages() error {
 				return err
 			}
 		}
-		if k := m.keyOf(e); a.claim(k) {
+		if k := m.keyOf(e); receiver.claim(k) {
 			m.flights.send(k, flight{m.lastID, m.now, m.nodes[e.From].lifetimeIndex})
 			// A restarted node repeats an Accept from the report of a peer, perhaps long after the
 			// leader has last sent it.
-			for _, isAccept := e.Message.(paxos.Accept); isAccept && a.claim(k); {
+			for _, isAccept := e.Message.(paxos.Accept); isAccept && receiver.claim(k); {
 				m.trace.Duplicate(m.now, m.lastID)
 				m.flights.send(k, flight{m.lastID, m.now, m.nodes[e.From].lifetimeIndex})
 			}
@@ -367,19 +370,19 @@ func (m *merger) sendMessages() error {
 	return nil
 }
 
-// sendCopies puts in flight the copies of the last message that learners will receive. The sender's
-// journal does not say who the learners are. So any node counts as one, unless the step sends it
-// such a message anyway.
+// sendCopies puts in flight the copies of the last message that learners (nodes that follow the log
+// without voting) will receive. The sender's journal does not say who the learners are. So any node
+// counts as one, unless the step sends it such a message anyway.
 func (m *merger) sendCopies(e paxos.Envelope) error {
 	for _, e.To = range m.result.Header.Nodes {
 		if slices.Contains(m.out.Messages, e) {
 			continue
 		}
-		a := m.lookaheads[e.To]
-		if err := a.fill(); err != nil {
+		receiver := m.lookaheads[e.To]
+		if err := receiver.fill(); err != nil {
 			return err
 		}
-		if k := m.keyOf(&e); a.claim(k) {
+		if k := m.keyOf(&e); receiver.claim(k) {
 			m.trace.Duplicate(m.now, m.lastID)
 			m.flights.send(k, flight{m.lastID, m.now, m.nodes[e.From].lifetimeIndex})
 		}
@@ -394,17 +397,17 @@ func (m *merger) keyOf(e *paxos.Envelope) key {
 
 // endLifetime crashes a node. The messages that its undone steps received are lost.
 func (m *merger) endLifetime(n *node, e *lifetimeEnd) {
-	a := m.lookaheads[n.self]
+	ahead := m.lookaheads[n.self]
 	for i := range e.lost {
 		r := &e.lost[i]
 		if r.Message == nil {
 			continue
 		}
-		a.pending--
+		ahead.pending--
 		if k := keyOf(r.From, n.self, r.Message); len(m.flights[k]) > 0 {
 			m.trace.Lose(m.now, m.flights.receive(k).id, "crashed")
 		} else {
-			a.claim(k) // the step that sends it is not merged yet
+			ahead.claim(k) // the step that sends it is not merged yet
 		}
 	}
 	for i := range e.unsent {

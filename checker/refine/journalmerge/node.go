@@ -17,14 +17,14 @@ import (
 
 // A node reads the journals of one node, and yields their events in order.
 type node struct {
-	replayer
+	replayer                        // executes the steps, and holds the node's state and disk
 	lifetimes       []lifetime      // those not yet opened
 	path            string          // the journal that was opened last
 	size            int64           // its size at that time
 	reader          *journal.Reader // nil between journals
 	start           *journal.Record // the first record of the open journal, until it is consumed
 	ended           string          // why the recording ended before the process did, or empty
-	ignored         []string        // see Result.Ignored
+	ignored         []string        // a sentence for each torn end of a journal
 	next            []event         // the next events, which are known to have happened
 	clockCorrection time.Duration   // the correction for its clock skew
 
@@ -64,6 +64,7 @@ func (n *node) fill() (more bool, err error) {
 	if n.reader == nil {
 		return n.openNextJournal()
 	}
+	// otherRoles is the journal's path if a release with another protocol has written it.
 	otherRoles := ""
 	if n.reader.Header().Roles != journal.RolesVersion {
 		otherRoles = n.path
@@ -76,6 +77,7 @@ func (n *node) fill() (more bool, err error) {
 		n.enqueue(steps, otherRoles)
 		return true, nil
 	}
+	// The journal has ended, so these steps have no fsync after them.
 	if torn := n.reader.Ignored(); torn != "" {
 		n.ignored = append(n.ignored, torn)
 	}
@@ -98,16 +100,17 @@ func (n *node) fill() (more bool, err error) {
 	}
 	happened, undone, unsent := n.splitAtCrash(steps, disk)
 	n.enqueue(happened, otherRoles)
-	lost := slices.DeleteFunc(undone, func(r journal.Record) bool { return r.IsCall() })
+	lost := slices.DeleteFunc(undone, func(r journal.Record) bool { return r.IsCall() }) // calls are no steps
 	end := &lifetimeEnd{crash: n.node != nil || len(happened) > 0, lost: lost, unsent: unsent}
 	n.next = append(n.next, event{end: end})
 	return true, nil
 }
 
-// diskAfter returns the disk that shows which of the last steps of a lifetime were durable: the
-// same disk at its next start, or else the one that replaced it. The next journal has just been
-// opened.
+// diskAfter returns the contents of the disk that shows which of the last steps of a lifetime were
+// durable: the same disk at its next start, or else the one that replaced it. The next journal has
+// just been opened.
 func (n *node) diskAfter(steps []journal.Record) (*paxos.Durable, error) {
+	// The field Disk is the disk's ID. Only the record of a start has Durable, the disk's contents.
 	disk := n.disk.Disk
 	if len(steps) > 0 && steps[0].Durable != nil {
 		disk = steps[0].Durable.Disk

@@ -25,7 +25,7 @@ type replayer struct {
 	disk   paxos.Durable  // the result of its writes so far
 	sum    journal.Summer // checksums the effects of a step
 
-	initial map[startID]string // see journals.initial
+	initial map[startID]string // the initial snapshot, for each start that was to bootstrap the cluster
 }
 
 // clone returns an independent copy.
@@ -65,7 +65,9 @@ func (p *replayer) step(r *journal.Record, out *paxos.Out) (cause trace.Cause, e
 	return cause, nil
 }
 
-// sumOf returns the checksum for the record of a step.
+// sumOf returns the checksum of a step's effects, as the node computed it for the record r. A
+// checkpoint that was written in the background has its slot in r.Written, and a checksum of its
+// own kind.
 func (p *replayer) sumOf(r *journal.Record, out *paxos.Out) uint32 {
 	if r.Written == 0 {
 		return p.sum.Sum(out)
@@ -99,7 +101,7 @@ func (p *replayer) applySetting(r *journal.Record) bool {
 // sets a field of its own.
 func (p *replayer) applyInput(r *journal.Record, out *paxos.Out) (cause trace.Cause, err error) {
 	switch {
-	case r.Durable != nil:
+	case r.Durable != nil: // a start, with the contents of the disk
 		return p.startNode(r, out)
 	case r.Message != nil:
 		m, _, err := wire.ReadMessage(r.Message)
@@ -121,7 +123,7 @@ func (p *replayer) applyInput(r *journal.Record, out *paxos.Out) (cause trace.Ca
 	case r.Removed != 0:
 		p.node.Remove(r.Removed, out)
 		return trace.Cause{Action: trace.Remove, Member: r.Removed}, nil
-	case r.Read != 0 && r.Ahead:
+	case r.Read != 0 && r.Ahead: // a read that begins while another is in progress
 		if !p.node.AskAhead(r.Read, out) {
 			err = fmt.Errorf("the node cannot ask for read %d", r.Read)
 		}
@@ -181,10 +183,10 @@ func (p *replayer) writeCheckpoint(slot paxos.Slot, window *paxos.Slot, out *pax
 	return trace.Cause{Action: "ReplicaWriteCheckpoint", Timer: &timer}, nil
 }
 
-// splitAtCrash divides the last steps of a lifetime into those that happened and those that the
-// crash undid, as the disk with which the node started next shows. It also returns the messages of
-// the undone steps. If the steps do not lead to that disk, all count as happened, and trace
-// validation reports the difference.
+// splitAtCrash divides the last steps of a run of the process into those that happened and those
+// that the crash undid, as the disk with which the node started next shows. It also returns the
+// messages of the undone steps. If the steps do not lead to that disk, all count as happened, and
+// trace validation reports the difference.
 func (p *replayer) splitAtCrash(steps []journal.Record, next *paxos.Durable) (happened, undone []journal.Record,
 	unsent []paxos.Envelope) {
 	if len(steps) == 0 {
@@ -194,22 +196,22 @@ func (p *replayer) splitAtCrash(steps []journal.Record, next *paxos.Durable) (ha
 	if durable < 0 {
 		return steps, nil, nil
 	}
-	trial := p.clone()
+	copied := p.clone()
 	var out paxos.Out
 	for i := range durable {
-		_, _ = trial.step(&steps[i], &out) // countDurable has taken this step without an error.
+		_, _ = copied.step(&steps[i], &out) // countDurable has taken this step without an error.
 		happened = append(happened, steps[i])
 	}
 
 	// Ordinarily the crash has undone all other steps, since the first of them writes. But in
-	// journals without a RolesVersion, a leader does not wait for its own votes to be synced. So
-	// the replay skips those lost votes, and goes on up to the first step that writes something
-	// else, or that depends on a lost vote.
+	// journals of early releases (those without a RolesVersion), a leader does not wait for its own
+	// votes to be synced. So the replay skips those lost votes, and goes on up to the first step
+	// that writes something else, or that depends on a lost vote.
 	stopped := false
 	for i := durable; i < len(steps); i++ {
 		r, e := &steps[i], &effects[i]
 		if !stopped && !p.isOwnVote(e) {
-			_, err := trial.step(r, &out)
+			_, err := copied.step(r, &out)
 			dependsOnLostVote := err != nil || p.receivesOwn(r, unsent)
 			stopped = len(e.Writes) > 0 || dependsOnLostVote
 			if !stopped {
@@ -235,13 +237,13 @@ func (p *replayer) countDurable(steps []journal.Record, next *paxos.Durable) (du
 	if sameDisk(before, next) {
 		durable = 0
 	}
-	trial, effects := p.clone(), make([]paxos.Out, len(steps))
+	copied, effects := p.clone(), make([]paxos.Out, len(steps))
 	for i := range steps {
-		if _, err := trial.step(&steps[i], &effects[i]); err != nil {
+		if _, err := copied.step(&steps[i], &effects[i]); err != nil {
 			return -1, nil
 		}
 		stillMatches := durable == i && len(effects[i].Writes) == 0
-		if stillMatches || sameDisk(&trial.disk, next) {
+		if stillMatches || sameDisk(&copied.disk, next) {
 			durable = i + 1
 		}
 	}

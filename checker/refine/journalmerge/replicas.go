@@ -48,7 +48,7 @@ func (all Replicas) Check() error {
 	return nil
 }
 
-// Level reports whether all have executed the same slots.
+// Level reports whether all replicas are level with each other: they have executed the same slots.
 func (all Replicas) Level() bool {
 	return !slices.ContainsFunc(all, func(r Replica) bool { return r.Slot != all[0].Slot })
 }

@@ -24,7 +24,7 @@ const (
 )
 
 // checkWrappers returns an error if the node has a command or a snapshot of a wrapper that the
-// registered state machine lacks. Call it only after the step r has differed from its record,
+// checker's state machine lacks. Call it only after the replay of r has differed from the record,
 // because a program without the wrappers may use their prefixes.
 func (p *replayer) checkWrappers(r *journal.Record) error {
 	data := append(p.commands(), headersOf(p.disk.State.Machine)...)
@@ -42,7 +42,7 @@ func (p *replayer) checkWrappers(r *journal.Record) error {
 func checkWrappersFor(data []string, newMachine func() paxos.Machine) error {
 	for _, w := range []struct{ name, prefix string }{{"named.Wrap", namesPrefix}, {"fence.Wrap", fencePrefix}} {
 		if !slices.ContainsFunc(data, func(text string) bool { return strings.HasPrefix(text, w.prefix) }) {
-			continue // The application must not get a wrapper's query without need.
+			continue // Without a sign of the wrapper, spare the application the query.
 		}
 		if machine, ok := newMachine().(*batch.Machine); ok && !hasWrapper(machine.Inner(), w.prefix) {
 			return fmt.Errorf("the run needs %s: register the state machine with the nodes' wrappers, "+
@@ -56,6 +56,7 @@ func checkWrappersFor(data []string, newMachine func() paxos.Machine) error {
 // place. It queries the wrapper's state, which also works for a program's own copy of the wrapper.
 func hasWrapper(m paxos.Machine, prefix string) bool {
 	defer func() { _ = recover() }() // The application may have no Read, or panic on the query.
+	// A wrapper responds to its bare prefix with its state, in JSON.
 	state := m.(paxos.Reader).Read(prefix)
 	if prefix == fencePrefix {
 		return strings.HasPrefix(state, `{"Token":`)
@@ -65,7 +66,8 @@ func hasWrapper(m paxos.Machine, prefix string) bool {
 		return hasNames
 	}
 
-	// The table of names must be outside the fence. Once both have a state, a snapshot shows that.
+	// named.Wrap must be the outer wrapper. Give both wrappers a state, so that each puts a header
+	// before the snapshot, and see whose comes first.
 	m.Apply(fencePrefix + "begin {}")
 	m.Apply(namesPrefix + "{}")
 	return strings.HasPrefix(m.Snapshot(), namesPrefix)
@@ -90,7 +92,9 @@ func (p *replayer) commands() (inputs []string) {
 	return inputs
 }
 
-// headersOf returns the suffixes of a node's snapshot that may begin with a wrapper's header.
+// headersOf returns the suffixes of a node's snapshot that may begin with a wrapper's header. The
+// snapshot has the sessions of package batch first, then a header line for each wrapper, and then
+// the application's state.
 func headersOf(snapshot string) []string {
 	var inner snapshotSink
 	_ = batch.New(&inner).Restore(snapshot) // An invalid snapshot leaves the text empty.
