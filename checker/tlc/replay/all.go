@@ -14,7 +14,8 @@ import (
 // This file replays the behaviors of all TLC models against the protocol's code. Of a small model,
 // it replays every edge of the state graph. Of a larger one, it replays random walks: behaviors in
 // which TLC picks each step at random. It fails if some action was never replayed, because that
-// action would be untested.
+// action would be untested. An action is a kind of step in the specification, and a model's Cover
+// lists the actions that its behaviors must take.
 
 // These models are only for random walks: nothing in them is bounded or disabled.
 var (
@@ -44,6 +45,7 @@ func replayAll(ctx context.Context, w io.Writer, specDir string, walks tlc.Simul
 	}
 	var graphs, walked []*Coverage
 	for _, e := range append(entries, Everything, Pair, membershipChanges) {
+		// e.Property is set if the model is meant to violate that property.
 		isReplayed := e.Module == "MC.tla" && e.Property == ""
 		var c *Coverage
 		switch {

@@ -15,9 +15,10 @@ import (
 // code. A flaw is a deliberate bug in the specification, kept in Flaws.tla. Its error trace shows
 // that a rule is needed, and the replay shows that the code has that rule.
 
-// findCounterexample has TLC find the error trace of a flaw in Flaws.tla. bug names the mutant of
-// fuzz/zoo that removes the same rule from the code. The unmodified code must diverge at the step
-// that the rule forbids, or must make progress in the state in which the flawed model is stuck.
+// findCounterexample has TLC find the error trace of a flaw in Flaws.tla. The Header describes the
+// behavior for a file. bug names the mutant (a planted bug) of fuzz/zoo that removes the same rule
+// from the code. The unmodified code must diverge at the step that the rule forbids, or must make
+// progress in the state in which the flawed model is stuck.
 func findCounterexample(ctx context.Context, specDir string, e tlc.Entry, bug string) (Header, *Behaviour, error) {
 	cfg := filepath.Join(specDir, e.Cfg)
 	_, m, err := readModel(specDir, e)
@@ -40,10 +41,10 @@ func findCounterexample(ctx context.Context, specDir string, e tlc.Entry, bug st
 	b.Name = "model " + e.Name
 	h := Header{Model: m, Property: e.Property, Plant: bug, Steps: len(b.Steps)}
 	violated, err := b.findViolation(&m, h.Property)
-	var refused *Mismatch
+	var mismatch *Mismatch
 	switch {
-	case errors.As(err, &refused):
-		h.Refuses = refused.Step
+	case errors.As(err, &mismatch):
+		h.Refuses = mismatch.Step // the code has the rule, and so rejects this step
 	case err != nil:
 		return h, b, err
 	case violated != "":
@@ -108,6 +109,7 @@ func parseStep(text string) (Event, error) {
 			return e, err
 		}
 	}
+	// The action's full name includes the message's type, as in ReceiveAccept.
 	if e.Action == receive {
 		kind := atomOf(mustParse(e.Message), "type")
 		e.Action += strings.Trim(kind, `"`)

@@ -43,8 +43,9 @@ type formatUpgrader struct {
 	texts map[string]string // the converted form of each message
 }
 
-// convert converts a line. Lines must come in order, because a message names the disk that its
-// sender had when it was sent.
+// convert converts the line of a step, which has the new values of variables (Becomes), and the
+// messages that are sent and discarded (Sent, Gone). Lines must come in order, because a message
+// names the disk that its sender had when it was sent.
 func (c *formatUpgrader) convert(l *line) {
 	for _, key := range slices.Sorted(maps.Keys(l.Becomes)) {
 		v := mustParse(l.Becomes[key])
@@ -92,23 +93,25 @@ func (c *formatUpgrader) value(v tlc.Value) tlc.Value {
 	return v
 }
 
-// voters gives each initial member a list of one voter, with disk 0 if it has not joined yet.
+// voters converts the table of voters. The first format maps a member to its one disk. Now a member
+// has a list of disks, each with the slot from which it votes. A member that has not joined yet
+// gets disk 0.
 func (c *formatUpgrader) voters(v tlc.Value) tlc.Value {
 	if len(v.Items) == 0 {
 		return v // the node is not part of the cluster yet
 	}
 	voters := tlc.Value{Kind: tlc.Function}
 	for _, a := range c.model.initialMembers() {
-		vote := withField(tlc.Value{Kind: tlc.Record}, "disk", tlc.Value{Atom: cmp.Or(atomOf(v, fmt.Sprint(a)), "0")})
+		voter := withField(tlc.Value{Kind: tlc.Record}, "disk", tlc.Value{Atom: cmp.Or(atomOf(v, fmt.Sprint(a)), "0")})
 		voters.Keys = append(voters.Keys, number(a))
 		voters.Items = append(voters.Items, tlc.Value{Kind: tlc.Sequence,
-			Items: []tlc.Value{withField(vote, "from", number(0))}})
+			Items: []tlc.Value{withField(voter, "from", number(0))}})
 	}
 	return voters
 }
 
 // dropStoredDecisions removes the decisions stored on disk, which schedules of the first two
-// formats lack.
+// formats lack. A stored decision is an entry of the log without a ballot.
 func dropStoredDecisions(x *model.Node) {
 	x.Acceptor.Decided = 0
 	x.Acceptor.Accepted = slices.DeleteFunc(slices.Clone(x.Acceptor.Accepted), func(e model.Entry[model.Vote]) bool {
@@ -116,7 +119,7 @@ func dropStoredDecisions(x *model.Node) {
 	})
 }
 
-// withEmptyLogs adds log |-> None to each disk in v.
+// withEmptyLogs adds log |-> None to each disk in v. Only a disk's record has the field scouted.
 func withEmptyLogs(v tlc.Value) tlc.Value {
 	if indexOf(v, "scouted") >= 0 {
 		return withField(v, "log", tlc.Value{Atom: "None"})

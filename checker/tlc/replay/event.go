@@ -28,8 +28,8 @@ type Event struct {
 }
 
 const (
-	lose    = "Lose" // an action of the network in Flaws.tla
-	receive = "Receive"
+	lose    = "Lose"    // the network loses a message; only the flawed models of Flaws.tla have this action
+	receive = "Receive" // begins the name of each action that receives a message
 )
 
 func (e Event) String() string {
@@ -55,6 +55,7 @@ var clientID = regexp.MustCompile(`clientID \|-> ([a-zA-Z]\w*)`)
 
 // formatMessageText formats a TLA+ message for humans. It returns any other text unchanged.
 func formatMessageText(text string) string {
+	// The model is not at hand, so make one up that has all nodes and the text's clients.
 	var c model.Config
 	for _, match := range clientID.FindAllStringSubmatch(text, -1) {
 		c.Clients = append(c.Clients, match[1])

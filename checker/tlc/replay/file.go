@@ -27,7 +27,7 @@ const (
 //
 // It returns Fine if the code takes every step and the header's property holds at the end. If the
 // header names a step that the code must reject, the code must instead first diverge there. It
-// returns BadInput if the file is malformed, or the roles have changed since it was written.
+// returns BadInput if the file is malformed, or the protocol has changed since it was written.
 // Everything else is a Violation.
 func File(ctx context.Context, w io.Writer, path string) Outcome {
 	result, err := Run(path)
@@ -72,15 +72,18 @@ func replaySchedule(h Header, b *Behaviour) Result {
 		return Result{Outcome: outcome, Text: fmt.Sprintf(format, args...)}
 	}
 	violated, err := b.findViolation(&h.Model, h.Property)
-	m, diverged := errors.AsType[*Mismatch](err)
+	mismatch, diverged := errors.AsType[*Mismatch](err)
+	// h.Refuses is the step that correct code must reject, or 0. h.Plant names the planted bug with
+	// which the code would follow a flawed specification.
 	switch {
-	case diverged && h.Refuses > 0 && m.Step == h.Refuses: // Refuses 0 does not mean the initial state
-		return result(Fine, "the code rejects step %d of %d, as expected\n%v", m.Step, h.Steps, err)
+	case diverged && h.Refuses > 0 && mismatch.Step == h.Refuses:
+		return result(Fine, "the code rejects step %d of %d, as expected\n%v", mismatch.Step, h.Steps, err)
 	case diverged && h.Model.hasEarlierRoles:
 		return result(BadInput,
-			"the schedule was written by an earlier release, whose roles took step %d differently\n%v", m.Step, err)
+			"the schedule was written by an earlier release, whose roles took step %d differently\n%v",
+			mismatch.Step, err)
 	case diverged:
-		return Result{Outcome: Violation, Text: err.Error(), Cause: m.Action}
+		return Result{Outcome: Violation, Text: err.Error(), Cause: mismatch.Action}
 	case err != nil:
 		return result(BadInput, "%v", err)
 	case violated != "":
@@ -101,7 +104,7 @@ func (b *Behaviour) findViolation(m *Model, property string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	before := p.world
+	before := p.world // the cluster's state before the last step, for a property of steps
 	for i := range b.Steps {
 		before = p.world
 		if _, err := p.play(b.Steps[i].Event, &b.Steps[i].State); err != nil {

@@ -11,8 +11,9 @@ import (
 
 // This file replays the whole state graph of a small model against the protocol's code. TLC writes
 // the graph to a file. A breadth-first search then has the code take each edge, from the state in
-// which the code first reached the edge's source. An edge names only its action, so each event of
-// that action is tried, and one must lead to the edge's target.
+// which the code first reached the edge's source. An edge names only its action, and not the event,
+// which is the action with its node and other parameters. So each event of that action is tried,
+// and one must lead to the edge's target.
 
 // A graph is a state graph that TLC dumped. It has an edge for each way to take an action, such as
 // one for each message.
@@ -29,13 +30,13 @@ type edge struct {
 }
 
 func readGraph(path string, nodes int) (*graph, error) {
-	g, firsts := &graph{states: map[int64]*State{}, edges: map[int64][]edge{}}, 0
+	g, initialStates := &graph{states: map[int64]*State{}, edges: map[int64][]edge{}}, 0
 	err := tlc.GraphReader{
 		State: func(id int64, text string, initial bool) error {
 			state, err := parseState(tlc.ParseState(text), nodes)
 			if initial {
 				g.first = id
-				firsts++
+				initialStates++
 			}
 			g.states[id] = &state
 			return err
@@ -46,8 +47,8 @@ func readGraph(path string, nodes int) (*graph, error) {
 			return nil
 		},
 	}.Read(path)
-	if err == nil && firsts != 1 {
-		err = fmt.Errorf("TLC's state graph has %d initial states instead of one", firsts)
+	if err == nil && initialStates != 1 {
+		err = fmt.Errorf("TLC's state graph has %d initial states instead of one", initialStates)
 	}
 	return g, err
 }
@@ -85,6 +86,7 @@ func (g *graph) replay(ctx context.Context, m *Model, c *Coverage) error {
 	if err != nil {
 		return err
 	}
+	// A player holds the code's state (its world), and the events that have led to it.
 	reached := map[int64]*player{g.first: first}
 	for queue := []int64{g.first}; len(queue) > 0; queue = queue[1:] {
 		from := queue[0]
@@ -101,34 +103,34 @@ func (g *graph) replay(ctx context.Context, m *Model, c *Coverage) error {
 	if c.Total() != g.count {
 		return fmt.Errorf("graph of %s: replayed only %d of %d edges", c.Model, c.Total(), g.count)
 	}
-	c.Walks = 1
+	c.Walks = 1 // the whole graph counts as one behavior
 	return nil
 }
 
 // replayFrom replays the edges that leave one state, and returns the newly reached states.
 func (g *graph) replayFrom(from int64, reached map[int64]*player, c *Coverage) (found []int64, err error) {
 	p := reached[from]
-	outcomes := map[string][]outcome{}
+	outcomes := map[string][]outcome{} // for each action, the results of the events that no edge has used
 	for _, e := range g.edges[from] {
-		list, ok := outcomes[e.action]
+		unused, ok := outcomes[e.action]
 		if !ok {
-			list = p.world.outcomes(p.cluster, Event{Action: e.action})
+			unused = p.world.outcomes(p.cluster, Event{Action: e.action})
 		}
-		after, err := p.parseState(g.states[e.to])
+		want, err := p.parseState(g.states[e.to])
 		if err != nil {
 			return nil, err
 		}
-		at := slices.IndexFunc(list, func(o outcome) bool { return o.leadsTo(p.cluster, after) })
+		at := slices.IndexFunc(unused, func(o outcome) bool { return o.leadsTo(p.cluster, want) })
 		if at < 0 {
-			return nil, p.mismatch(Event{Action: e.action}, p.world.outcomes(p.cluster, Event{Action: e.action}), after)
+			return nil, p.mismatch(Event{Action: e.action}, p.world.outcomes(p.cluster, Event{Action: e.action}), want)
 		}
 		c.count(e.action, e.to != from)
 		if _, ok := reached[e.to]; !ok {
-			events := append(slices.Clip(p.events), list[at].event)
-			reached[e.to] = &player{p.cluster, list[at].world, p.name, events}
+			events := append(slices.Clip(p.events), unused[at].event)
+			reached[e.to] = &player{p.cluster, unused[at].world, p.name, events}
 			found = append(found, e.to)
 		}
-		outcomes[e.action] = slices.Delete(list, at, at+1) // each edge needs its own event
+		outcomes[e.action] = slices.Delete(unused, at, at+1) // each edge needs its own event
 	}
 	return found, nil
 }

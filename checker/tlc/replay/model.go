@@ -35,14 +35,14 @@ type Model struct {
 	MaxCrashes      uint64   `json:"max_crashes"`
 	MaxDisks        uint64   `json:"max_disks"`
 	DisksReturn     bool     `json:"disks_return,omitempty"`
-	Founder         uint64   `json:"founder"` // the node that bootstraps the cluster, or 0
-	Reduced         bool     `json:"reduced"`
+	Founder         uint64   `json:"founder"`           // the node that bootstraps the cluster, or 0
+	Reduced         bool     `json:"reduced"`           // useless messages are discarded
 	Voters          []uint64 `json:"voters,omitempty"`  // those of a bootstrapped cluster; default all nodes
 	Joining         []uint64 `json:"joining,omitempty"` // the nodes that have yet to join such a cluster
 
 	// The following constants default to their values in MultiPaxos.tla.
 	FirstMembers []uint64 `json:"first_members,omitempty"` // default all nodes
-	Alpha        uint64   `json:"alpha,omitempty"`
+	Alpha        uint64   `json:"alpha,omitempty"`         // a membership change's delay in slots
 	Removable    []uint64 `json:"removable,omitempty"`
 	MaxSessions  uint64   `json:"max_sessions,omitempty"`
 	Reads        []uint64 `json:"reads,omitempty"` // the numbers with which each node reads
@@ -56,8 +56,9 @@ type Model struct {
 	Kept     string   `json:"kept,omitempty"`     // the operator that selects the messages to keep
 	Volatile bool     `json:"volatile,omitempty"` // the flaw is that promises and votes are not persisted
 
-	hasFreeChoices bool // the model lets a node choose its peer or its batch, which the code does by a rule
+	hasFreeChoices bool // the model lets a node choose any peer or batch, but the code has a rule
 
+	// These describe a schedule (a stored behavior) of an earlier release.
 	predatesStoredDecisions bool // the schedule predates decisions on disk
 	predatesLearnerLogs     bool // the schedule predates disk.log
 	hasEarlierRoles         bool // the protocol has changed since the schedule was written
@@ -100,7 +101,7 @@ func newModel(path string, c *model.Config, others map[string]string) (Model, er
 		hasFreeChoices: c.AnyPeer || others["BatchSizes"] != "",
 	}
 	switch c.Start {
-	case "AdmitInit":
+	case "AdmitInit": // the initial predicate in which the last node has yet to join
 		last := len(m.Nodes) - 1
 		m.Voters, m.Joining = m.Nodes[:last], m.Nodes[last:]
 	case "MembersInit":
@@ -118,16 +119,18 @@ func newModel(path string, c *model.Config, others map[string]string) (Model, er
 // addFlawConstants adds the constants of Flaws.tla, and the clients that the initial messages name.
 func (m *Model) addFlawConstants(others map[string]string) (err error) {
 	for _, name := range slices.Sorted(maps.Keys(others)) {
+		// A constant that is its own value is a model value, and these stand for clients.
 		if others[name] == name && !slices.Contains(m.Clients, name) {
 			m.Clients = append(m.Clients, name)
 		}
 	}
+	// Only the models of Flaws.tla have Steps.
 	if others["Steps"] == "" {
 		return nil
 	}
 	set := func(name string) (members []string) {
-		v, wrong := tlc.ParseValue(others[name])
-		err = cmp.Or(err, wrong)
+		v, parseErr := tlc.ParseValue(others[name])
+		err = cmp.Or(err, parseErr)
 		for _, item := range v.Items {
 			members = append(members, strings.Trim(item.Atom, `"`))
 		}
@@ -138,14 +141,15 @@ func (m *Model) addFlawConstants(others map[string]string) (err error) {
 	}
 	numbers := func(name string) (list []uint64) {
 		for _, text := range set(name) {
-			n, wrong := strconv.ParseUint(text, 10, 8)
-			err = cmp.Or(err, wrong)
+			n, parseErr := strconv.ParseUint(text, 10, 8)
+			err = cmp.Or(err, parseErr)
 			list = append(list, n)
 		}
 		return list
 	}
 	m.Steps, m.Up, m.Joining, m.Links, m.Kept = set("Steps"), numbers("Up"), numbers("Joining"),
 		others["Links"], others["Kept"]
+	// A model that overrides one of these operators has the flaw that a restart forgets.
 	m.Volatile = others["CrashRestart"] != "" || others["StartedNode"] != ""
 	return err
 }

@@ -10,7 +10,7 @@ import (
 // of a step, and not its node or message. So the player tries each event that fits, and looks for
 // one with which the code reaches the same state as TLC. If there is none, it reports the closest.
 // A world is a state of the whole cluster, and an outcome is the world after an event; see
-// world.go.
+// world.go. An event is an action with its node and other parameters.
 
 // Step is a step of a behavior, as TLC reports it.
 type Step struct {
@@ -62,7 +62,8 @@ func (m *Mismatch) Error() string {
 }
 
 // isOtherRestart reports whether the step is a restart after which a leader follows itself. The
-// specification allows that (see ResignChoices), but the code never does it.
+// specification allows that unless a model sets ResignChoices (see alwaysResigns), but the code
+// never does it.
 func (m *Mismatch) isOtherRestart() bool {
 	if !strings.HasSuffix(m.Action, "Restart") || len(m.Differences) != 1 {
 		return false
@@ -74,10 +75,10 @@ func (m *Mismatch) isOtherRestart() bool {
 
 // A player replays a behavior, and records the events so far.
 type player struct {
-	*cluster
-	world  *world
-	name   string
-	events []Event
+	*cluster        // the model's constants and the protocol's code
+	world    *world // the code's current state
+	name     string
+	events   []Event
 }
 
 // newPlayer starts a cluster in the first state of a behavior.

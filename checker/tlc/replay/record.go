@@ -12,7 +12,8 @@ import (
 
 // Record has TLC generate random walks through a model, and replays them against the protocol's
 // code. It stores each walk in dir as a schedule, which is a file that [File] can replay later
-// without TLC. Few walks take every action, so only ReceivePropose is required.
+// without TLC. e.Cover, the actions that some walk must take, is reduced to ReceivePropose, because
+// a few walks rarely take them all.
 func Record(ctx context.Context, dir, specDir string, e tlc.Entry, s tlc.Simulation) (files []string, err error) {
 	e.Cover = []string{"ReceivePropose"}
 	_, err = Simulate(ctx, specDir, e, s, func(h Header, b *Behaviour) error {

@@ -29,13 +29,14 @@ type Header struct {
 	Model    Model  `json:"model"`
 	Steps    int    `json:"steps"`
 	Property string `json:"property,omitempty"` // the property that the last state or step violates
-	Plant    string `json:"plant,omitempty"`    // the mutant of fuzz/zoo that takes all steps
+	Plant    string `json:"plant,omitempty"`    // the planted bug with which the code takes all steps
 	Refuses  int    `json:"refuses,omitempty"`  // the first step that the unmodified code rejects
 	// If Refuses is 0, the unmodified code also takes all steps, and the property holds: the flaw
 	// is a missing next step.
 }
 
-// A line holds the changes from one state to the next. The keys of Becomes look like "replica[2]".
+// A line holds a step, and the changes from one state to the next. Becomes has the new value of
+// each changed variable, under a key like "replica[2]". Answers are the responses to clients.
 type line struct {
 	Step int `json:"step"`
 	Event
@@ -144,7 +145,7 @@ func WriteSchedule(w io.Writer, h Header, b *Behaviour) error {
 }
 
 const (
-	maxLine  = 1 << 20
+	maxLine  = 1 << 20 // bytes
 	maxSteps = 1 << 16
 )
 
@@ -171,6 +172,7 @@ func (s *scheduleReader) read() error {
 		return err
 	}
 	h := &s.header
+	// Each earlier format also lacks all that the formats after it lack. See earlier.go.
 	switch h.Format {
 	case firstFormat:
 		s.earlier = &formatUpgrader{&h.Model, map[string]string{}, map[string]string{}}

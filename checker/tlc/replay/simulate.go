@@ -98,25 +98,25 @@ func printCoverage(w io.Writer, all []*Coverage) {
 // Simulate has TLC generate random walks through a model, and replays them. The error is a
 // *[Mismatch], an error of TLC, or a *[CoverageError] if no walk took a required action. If keep is
 // not nil, it is called with each behavior, whose events then have all parameters.
-func Simulate(ctx context.Context, specDir string, e tlc.Entry, s tlc.Simulation,
+func Simulate(ctx context.Context, specDir string, entry tlc.Entry, walks tlc.Simulation,
 	keep func(Header, *Behaviour) error) (*Coverage, error) {
-	p, err := prepare(specDir, e, true)
+	p, err := prepare(specDir, entry, true) // a temporary copy, which records each step's action
 	if err != nil {
 		return nil, err
 	}
 	defer p.remove()
-	c := newCoverage(e.Name, p.actions)
-	s.File = filepath.Join(p.dir, "walk")
-	p.run.Simulate, p.run.Short = &s, s.Traces*s.Depth <= 1000 // TLC generates these in seconds
+	c := newCoverage(entry.Name, p.actions)
+	walks.File = filepath.Join(p.dir, "walk")
+	p.run.Simulate, p.run.Short = &walks, walks.Traces*walks.Depth <= 1000 // TLC generates these in seconds
 	if _, err := tlc.Run(ctx, p.run); err != nil {
 		return c, err
 	}
-	for i := range s.Traces {
-		b, err := readWalk(fmt.Sprintf("%s_0_%d", s.File, i), &p.model)
+	for i := range walks.Traces {
+		b, err := readWalk(fmt.Sprintf("%s_0_%d", walks.File, i), &p.model)
 		if err != nil {
 			return c, err
 		}
-		b.Name = fmt.Sprintf("model %s, seed %d, walk %d", e.Name, s.Seed, i)
+		b.Name = fmt.Sprintf("model %s, seed %d, walk %d", entry.Name, walks.Seed, i)
 		err = c.replay(&p.model, b)
 		if err == nil && keep != nil {
 			err = keep(Header{Model: p.model}, b)
@@ -125,7 +125,7 @@ func Simulate(ctx context.Context, specDir string, e tlc.Entry, s tlc.Simulation
 			return c, err
 		}
 	}
-	return c, c.checkCovers(e)
+	return c, c.checkCovers(entry)
 }
 
 // replay replays a behavior and counts its steps.
@@ -168,7 +168,7 @@ func readWalk(path string, m *Model) (*Behaviour, error) {
 	return b, nil
 }
 
-// actionOf returns the variable "action", which module Walk adds.
+// actionOf returns the variable "action", which prepare adds to the model to name each step.
 func actionOf(vars []tlc.Variable) string {
 	for _, v := range vars {
 		if v.Name == "action" {

@@ -18,8 +18,8 @@ import (
 // protocol's code. It copies the specification to a temporary directory, and removes the checks
 // from the configuration. For random walks, it adds a module that records the action of each step.
 
-// droppedKeywords are the configuration keywords that are dropped. Properties are not needed to
-// generate behaviors, and symmetry would rename the clients between two steps.
+// droppedKeywords begin the settings that the copy of a configuration leaves out. Properties are
+// not needed to generate behaviors, and symmetry would rename the clients between two steps.
 var droppedKeywords = []string{"SYMMETRY", "INVARIANT", "INVARIANTS", "PROPERTY", "PROPERTIES"}
 
 // prepared is a temporary copy of a model.
@@ -30,9 +30,9 @@ type prepared struct {
 	run     tlc.Model
 }
 
-// prepare copies the modules of a model, and its configuration without the checks. With walk, it
-// adds a variable that names the action of each step, which TLC's walk files omit.
-func prepare(specDir string, e tlc.Entry, walk bool) (*prepared, error) {
+// prepare copies the modules of a model, and its configuration without the checks. With forWalks,
+// it adds a variable that names the action of each step, which TLC's walk files omit.
+func prepare(specDir string, e tlc.Entry, forWalks bool) (*prepared, error) {
 	path := filepath.Join(specDir, e.Cfg)
 	c, m, err := readModel(specDir, e)
 	if err != nil {
@@ -43,7 +43,7 @@ func prepare(specDir string, e tlc.Entry, walk bool) (*prepared, error) {
 		return nil, err
 	}
 	if err = p.copyModules(specDir); err == nil {
-		err = p.configure(e, path, c, walk)
+		err = p.configure(e, path, c, forWalks)
 	}
 	if err != nil {
 		p.remove()
@@ -58,14 +58,14 @@ func (p *prepared) remove() { _ = os.RemoveAll(p.dir) }
 func (p *prepared) copyModules(specDir string) error {
 	files, err := ospath.Glob(specDir, "*.tla")
 	for _, file := range files {
-		text, wrong := os.ReadFile(file)
-		err = cmp.Or(err, wrong, os.WriteFile(filepath.Join(p.dir, filepath.Base(file)), text, 0o600))
+		text, readErr := os.ReadFile(file)
+		err = cmp.Or(err, readErr, os.WriteFile(filepath.Join(p.dir, filepath.Base(file)), text, 0o600))
 	}
 	return err
 }
 
-// configure writes the configuration and, with walk, a module Walk that extends the model's.
-func (p *prepared) configure(e tlc.Entry, path string, c *model.Config, walk bool) error {
+// configure writes the configuration and, with forWalks, a module Walk that extends the model's.
+func (p *prepared) configure(e tlc.Entry, path string, c *model.Config, forWalks bool) error {
 	settings, err := tlc.ReadConfig(path)
 	if err != nil {
 		return err
@@ -74,7 +74,7 @@ func (p *prepared) configure(e tlc.Entry, path string, c *model.Config, walk boo
 		Workers: 1, HeapMB: max(e.HeapMB, 1024)}
 	var cfg strings.Builder
 	for _, s := range settings {
-		isReplaced := walk && (s.Keyword == "INIT" || s.Keyword == "NEXT")
+		isReplaced := forWalks && (s.Keyword == "INIT" || s.Keyword == "NEXT")
 		if !isReplaced && !slices.Contains(droppedKeywords, s.Keyword) {
 			fmt.Fprintln(&cfg, s.Keyword, s.Text)
 		}
@@ -82,7 +82,7 @@ func (p *prepared) configure(e tlc.Entry, path string, c *model.Config, walk boo
 	if c.EitherRestart && definesAlwaysResigns(p.run.Module) { // the code has only one kind of restart
 		cfg.WriteString("CONSTANT " + alwaysResigns + "\n")
 	}
-	if walk {
+	if forWalks {
 		cfg.WriteString("INIT WalkInit\nNEXT WalkNext\n")
 		p.run.Module = filepath.Join(p.dir, "Walk.tla")
 		extends := strings.TrimSuffix(e.Module, ".tla")
@@ -93,7 +93,8 @@ func (p *prepared) configure(e tlc.Entry, path string, c *model.Config, walk boo
 	return os.WriteFile(p.run.Config, []byte(cfg.String()), 0o600)
 }
 
-// alwaysResigns is the setting that limits a model to the restart of the code.
+// alwaysResigns is the setting that limits a model to the restart of the code. The specification
+// also lets a restarted leader go on following itself (Config.EitherRestart), but the code resigns.
 const alwaysResigns = "ResignChoices <- AlwaysResigns"
 
 // definesAlwaysResigns is false for a user's copy of an earlier specification.
@@ -105,10 +106,10 @@ func definesAlwaysResigns(module string) bool {
 // walkModule returns a module with the behaviors of Next, and the action's name beside each state.
 // Only every eighth step may leave the state as it is. Otherwise most steps would deliver old
 // messages.
-func walkModule(extends, first string, actions []string) string {
+func walkModule(extends, initial string, actions []string) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "---- MODULE Walk ----\nEXTENDS %s\nVARIABLE action\n", extends)
-	fmt.Fprintf(&b, "WalkInit == %s /\\ action = \"Init\"\nWalkStep ==\n  \\E n \\in Nodes :\n", first)
+	fmt.Fprintf(&b, "WalkInit == %s /\\ action = \"Init\"\nWalkStep ==\n  \\E n \\in Nodes :\n", initial)
 	for _, a := range actions {
 		fmt.Fprintf(&b, "    \\/ %s(n) /\\ action' = %q\n", a, a)
 	}

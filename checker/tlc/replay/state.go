@@ -29,11 +29,11 @@ type State struct {
 var nodeVars = [...]string{"acceptor", "replica", "leader", "scout", "commanders", "requester",
 	"bootstrap", "seed", "disk", "shelved"}
 
-// nodeTexts holds the values of nodeVars at one node. An empty shelved is "", as in schedules that
-// predate returning disks.
+// nodeTexts holds the values of nodeVars at one node. shelved has the disks that the node has used
+// earlier. An empty one is "", as in schedules that predate returning disks.
 type nodeTexts [len(nodeVars)]string
 
-// historyVariables lists the history variables, which no action reads.
+// historyVariables lists the variables that only record the past of a run. No action reads them.
 var historyVariables = []string{"action", "step", "lost", "reached", "began", "everProposed", "everVoted"}
 
 // parseState reads a state that TLC wrote: exactly the variables of MultiPaxos.tla, and perhaps
@@ -68,7 +68,7 @@ func (s *State) set(name string, v tlc.Value) (err error) {
 	default:
 		i := slices.Index(nodeVars[:], name)
 		switch {
-		case i < 0 && slices.Contains(historyVariables, name):
+		case i < 0 && slices.Contains(historyVariables, name): // ignored
 		case i < 0:
 			return errors.New("not a variable of MultiPaxos.tla")
 		case v.Kind != tlc.Sequence || len(v.Items) != len(s.Nodes):
@@ -132,7 +132,8 @@ func canonicalMembers(v tlc.Value) []string {
 	return list
 }
 
-// parseState converts a state from TLA+ text.
+// parseState converts a state from TLA+ text to a world. The cluster caches the parsed nodes and
+// messages. An item is a value with its canonical key.
 func (c *cluster) parseState(s *State) (*world, error) {
 	w := &world{crashes: int(s.Crashes)}
 	for n, texts := range s.Nodes {

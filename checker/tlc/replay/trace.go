@@ -17,9 +17,12 @@ import (
 // takes the same steps, and violates the same property if this package can check it. An error says
 // why the counterexample has no counterpart in the code.
 func FromTrace(specDir string, c tlc.Check) (Header, *Behaviour, error) {
+	// A counterexample to liveness ends in a loop, or stays in its last state forever.
 	if c.Result.BackTo > 0 || c.Result.Stutters {
 		return Header{}, nil, errors.New("it is an endless run, and a schedule has an end")
 	}
+	// If a model has actions of its own, c.Retraced has its counterexample in those of
+	// MultiPaxos.tla.
 	trace, err := replayableTrace(c)
 	if err != nil {
 		return Header{}, nil, err
@@ -28,7 +31,8 @@ func FromTrace(specDir string, c tlc.Check) (Header, *Behaviour, error) {
 	if err != nil {
 		return Header{}, nil, err
 	}
-	if c.Retraced != nil { // These steps drop no message, and a model's own action may call at any node.
+	// The retraced steps drop no message, and a model's own action may call at any node.
+	if c.Retraced != nil {
 		m.Reduced, m.Kept, m.Callers = false, "", m.Nodes
 	}
 	b, err := fromTrace(trace, &m)
@@ -39,6 +43,7 @@ func FromTrace(specDir string, c tlc.Check) (Header, *Behaviour, error) {
 	if err := m.startAs(&b.First); err != nil {
 		return Header{}, nil, err
 	}
+	// The model allows more than the code does, so a mismatch is no fault of the code.
 	if m.hasFreeChoices {
 		_, err := b.findViolation(&m, "")
 		if step, ok := errors.AsType[*Mismatch](err); ok {
@@ -63,9 +68,9 @@ func replayableTrace(c tlc.Check) (trace []tlc.State, err error) {
 		states = c.Retraced
 	}
 	kept := slices.Concat(nodeVars[:], []string{"msgs", "answers", "crashes", "step"})
-	isOwn := func(v tlc.Variable) bool { return !slices.Contains(kept, v.Name) }
+	isModelOnly := func(v tlc.Variable) bool { return !slices.Contains(kept, v.Name) }
 	for i, s := range states {
-		s.Vars = slices.DeleteFunc(slices.Clone(s.Vars), isOwn)
+		s.Vars = slices.DeleteFunc(slices.Clone(s.Vars), isModelOnly)
 		e, err := eventAt(s)
 		canReplay := err == nil && isReplayable(e.Action)
 		switch {
@@ -92,7 +97,7 @@ func (m *Model) startAs(first *State) error {
 			voters = append(voters, n)
 		}
 	}
-	isFlaw := m.Steps != nil // Flaws.tla has the constant Joining.
+	isFlaw := m.Steps != nil // A model of Flaws.tla sets Joining itself.
 	if !isFlaw && voters != nil && (joining != nil || m.Founder != 0) {
 		m.Voters, m.Joining = voters, joining
 	}

@@ -20,8 +20,9 @@ var invariants = []string{"Agreement", "OneValuePerBallot", "OneLeaderPerBallot"
 	"ExactlyOnce", "AnswersAgree", "DecidedChosen", "PromisesNeverFall", "BallotsNeverFall", "AdmittedOnce",
 	"VotesWithAdmittedDisk"}
 
-// progressProperties are the progress properties that only Flaws.tla has. Each describes what is
-// waiting. Except for the last, that is a violation only if the system is quiescent.
+// progressProperties are the progress properties that only Flaws.tla, the specification with
+// deliberate bugs, has. Each function describes what is waiting, or returns "". Except for
+// WaitingIsProposed, that is a violation only if the system is quiescent.
 var progressProperties = map[string]func(c *cluster, s *model.State) string{
 	"NoCallStuck": callWaits, "NoNodeStuck": nodeBehind, "NoSlotStuck": slotUndecided, waitingIsProposed: notProposed,
 }
@@ -36,8 +37,8 @@ func isCheckable(property string) bool {
 // describeViolation describes how w, or the step from before to w, violates a property.
 func (w *world) describeViolation(c *cluster, property string, before *world) string {
 	s := w.state()
-	if who := progressProperties[property]; who != nil {
-		text := who(c, s)
+	if describeWaiting := progressProperties[property]; describeWaiting != nil {
+		text := describeWaiting(c, s)
 		switch {
 		case text == "", property == waitingIsProposed:
 			return text
@@ -74,7 +75,7 @@ func (w *world) isQuiescent(c *cluster) bool {
 }
 
 // isIdle reports whether a step changes nothing, either directly or through the messages it sends.
-// That includes a step that is not enabled.
+// That includes a step that is not enabled. Only the nodes in c.Up take steps.
 func (w *world) isIdle(c *cluster, e Event) bool {
 	for _, o := range w.outcomes(c, e) {
 		if o.err != nil || !slices.Contains(c.Up, o.event.Node) {
@@ -105,18 +106,18 @@ func callWaits(_ *cluster, s *model.State) string {
 }
 
 func nodeBehind(c *cluster, s *model.State) string {
-	last := 0
+	lastDecided := 0
 	for slot := range decidedSlots(s) {
-		last = max(last, slot)
+		lastDecided = max(lastDecided, slot)
 	}
 	for _, cell := range s.Cells {
 		switch x := cell.Node; {
-		case !slices.Contains(c.Up, uint64(x.Self)):
-		case !x.Replica.Running && last > 0:
-			return fmt.Sprintf("N%d is not part of the cluster, and slot %d is decided", x.Self, last)
-		case x.Replica.Running && x.Replica.Slot <= last:
+		case !slices.Contains(c.Up, uint64(x.Self)): // a node that is down may stay behind
+		case !x.Replica.Running && lastDecided > 0:
+			return fmt.Sprintf("N%d is not part of the cluster, and slot %d is decided", x.Self, lastDecided)
+		case x.Replica.Running && x.Replica.Slot <= lastDecided:
 			return fmt.Sprintf("N%d has executed the slots below %d, and slot %d is decided",
-				x.Self, x.Replica.Slot, last)
+				x.Self, x.Replica.Slot, lastDecided)
 		}
 	}
 	return ""
@@ -157,9 +158,9 @@ func notProposed(_ *cluster, s *model.State) string {
 		x := cell.Node
 		for _, k := range x.Requester {
 			mine := model.CommandProposal(x.Self, k)
-			is := func(e model.Entry[model.Proposal]) bool { return e.Value == mine }
+			isMine := func(e model.Entry[model.Proposal]) bool { return e.Value == mine }
 			if last, _ := x.Replica.Sessions.Get(k.ClientID); x.Replica.Running && last.Seq < k.Seq &&
-				!slices.ContainsFunc(x.Replica.Proposals, is) && !slices.ContainsFunc(x.Replica.Decisions, is) {
+				!slices.ContainsFunc(x.Replica.Proposals, isMine) && !slices.ContainsFunc(x.Replica.Decisions, isMine) {
 				return fmt.Sprintf("a client of N%d waits for c%d#%d, which is proposed for no slot",
 					x.Self, k.ClientID, k.Seq)
 			}

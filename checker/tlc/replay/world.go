@@ -14,7 +14,8 @@ import (
 // This file runs the role code in the states of a replayed behavior. Three forms of a state meet
 // here: TLC prints it as text, the role code keeps its own structs, and both are converted to the
 // types of the Go specification, in which they are compared. A world is such a converted state. TLC
-// may name only the action of a step, so outcomes tries every event that fits.
+// may name only the action of a step, so outcomes tries every event that fits. An event is an
+// action with its node and other parameters.
 
 // cluster holds the data that all states of a behavior share.
 type cluster struct {
@@ -63,7 +64,7 @@ type world struct {
 	answers []*item[model.Answer]  // sorted by key
 	crashes int
 
-	locals []uint32 // the local states of the role code; nil in a state from TLC
+	locals []uint32 // the code's number for each node's state; nil in a state from TLC
 }
 
 func (w *world) equal(s *world) bool {
@@ -107,7 +108,7 @@ func newWorld(c *cluster, first *world) (*world, error) {
 	w := &world{nodes: make([]*item[model.Node], len(c.Nodes)), locals: make([]uint32, len(c.Nodes))}
 	for _, m := range first.msgs {
 		switch m.value.Type {
-		case model.Join:
+		case model.Join: // Start sends it below
 		case model.Propose, model.Prepare, model.Decision:
 			w.msgs = append(w.msgs, m)
 		default:
@@ -124,8 +125,8 @@ func newWorld(c *cluster, first *world) (*world, error) {
 }
 
 // applyStep applies a step of node n.
-func (w *world) applyStep(c *cluster, n int, t *space.Numbered) error {
-	x, err := c.code.After(n, t)
+func (w *world) applyStep(c *cluster, n int, step *space.Numbered) error {
+	x, err := c.code.After(n, step)
 	if err != nil {
 		return err
 	}
@@ -136,13 +137,14 @@ func (w *world) applyStep(c *cluster, n int, t *space.Numbered) error {
 		w.answers = insertSorted(w.answers, &item[model.Answer]{a.Key(), &a})
 	}
 	x.Out, x.Answers = nil, nil
+	// A behavior that an earlier release has stored lacks some fields, so they are not compared.
 	if c.predatesStoredDecisions {
 		dropStoredDecisions(&x)
 	}
 	if c.predatesLearnerLogs {
 		x.Disk.Log = model.Acceptor{}
 	}
-	w.locals[n], w.nodes[n] = t.Local, &item[model.Node]{x.Key(), &x}
+	w.locals[n], w.nodes[n] = step.Local, &item[model.Node]{x.Key(), &x}
 	return nil
 }
 
@@ -181,7 +183,8 @@ func (w *world) outcomes(c *cluster, want Event) (list []outcome) {
 	return list
 }
 
-// deliveries returns the result of receiving m, or a copy of it, at each node that matches want.
+// deliveries returns the result of receiving m at each node that matches want. Besides its
+// addressee, a learner (a node that does not vote) may receive a copy.
 func (w *world) deliveries(c *cluster, e, want Event, m *model.Message) (list []outcome) {
 	for n, local := range w.locals {
 		if e.Node = uint64(n + 1); !c.config.Reaches(m, n+1) || !e.matches(want) {
@@ -202,13 +205,13 @@ func (w *world) deliveries(c *cluster, e, want Event, m *model.Message) (list []
 }
 
 // outcomeOf returns the outcome of a step of the code.
-func (w *world) outcomeOf(c *cluster, e Event, t *space.Numbered) outcome {
+func (w *world) outcomeOf(c *cluster, e Event, step *space.Numbered) outcome {
 	next := *w
 	next.nodes, next.locals = slices.Clone(w.nodes), slices.Clone(w.locals)
 	if model.Crashes(e.Action) {
 		next.crashes++
 	}
-	err := next.applyStep(c, int(e.Node)-1, t)
+	err := next.applyStep(c, int(e.Node)-1, step)
 	return outcome{e, &next, err}
 }
 
