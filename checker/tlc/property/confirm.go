@@ -33,18 +33,21 @@ type file struct {
 }
 
 // Confirm returns an error if TLC has a definition that [Find] has missed. It also corrects the
-// kinds of the properties, which tokens do not always show: the prime in ENABLED A does not make a
-// formula one of steps, and the operators of an instance are unknown.
+// kinds of the properties (about states, about steps, or temporal), which tokens do not always
+// show: a prime inside ENABLED does not make a formula one of steps, and the operators of an
+// instance are unknown.
 func (s *Set) Confirm(list []Definition) error {
-	levels := map[string]int{}
+	levels := map[string]int{} // the Level of each definition in the user's modules and the specification
 	for _, d := range list {
 		f, known := s.files[d.Module]
-		if !known && d.Level > 0 { // Find may have missed a whole module.
+		// A module that Find has missed counts too, if its file lies beside the root module.
+		if !known && d.Level > 0 {
 			f.path = filepath.Join(filepath.Dir(s.Root), d.Module+".tla")
 			_, err := os.Stat(f.path)
 			known = err == nil
 		}
-		// TLC also lists the standard modules, and what each INSTANCE imports.
+		// TLC also lists the standard modules, and what each INSTANCE imports, under its own name
+		// or as Instance!Name.
 		isImported := !f.names[d.Name] && slices.Contains(f.instances, d.Line)
 		if !known || strings.Contains(d.Name, "!") || isImported {
 			continue

@@ -7,7 +7,8 @@ package property
 //
 // There is no syntax tree: an expression is a position in a list of tokens, which is called e. The
 // analysis knows only the few kinds of values that unreliable.go asks about, and returns nothing
-// for all others.
+// for all others. at(e, i) is token i or "", and skip(e, i) is the index after that token, or after
+// the brackets that it opens.
 
 import (
 	"maps"
@@ -75,19 +76,19 @@ func (f *flow) readName(d *definition, i int) {
 	e, bindings := d.tokens, f.bindings[d]
 	bind := func(b binding) { bindings[e[b.at]] = append(bindings[e[b.at]], b) }
 	switch next := at(e, i+1); {
-	case next == "==":
+	case next == "==": // LET x == ...
 		bind(binding{at: i, value: i + 2})
 	case isBound(e, i), next == `\in` && at(e, i-1) == ":" && bindings[e[i]] == nil: // {F(x) : x \in S}
 		bind(binding{at: i, value: i + 2, isElement: true})
 		for j := i - 2; at(e, j+1) == "," && isName(at(e, j)) && startsBound(at(e, j-1)); j -= 2 { // x, y \in S
 			bind(binding{at: j, value: i + 2, isElement: true})
 		}
-	case next == "(" && at(e, skip(e, i+1)) == "==":
+	case next == "(" && at(e, skip(e, i+1)) == "==": // LET F(x, y) == ...
 		bind(binding{at: i, value: skip(e, i+1) + 1})
 		for n, parameter := range items(d, i+1) {
 			bind(binding{at: parameter.at, operator: e[i], parameter: n})
 		}
-	case next == "(":
+	case next == "(": // a call
 		f.calls[e[i]] = append(f.calls[e[i]], items(d, i+1))
 	}
 }
@@ -149,6 +150,7 @@ func (f *flow) meaningOf(o operand) meaning {
 			maps.Copy(m, f.meaningOf(other))
 		}
 	}
+	// The selectors are the fields, indexes and arguments that follow the operand's first part.
 	selectors := slices.DeleteFunc(slices.Clone(e[skip(e, o.at):end]), func(t string) bool { return t == "'" })
 	switch first := e[o.at]; {
 	case first == "IF":
@@ -156,15 +158,15 @@ func (f *flow) meaningOf(o operand) meaning {
 	case first == "LET":
 		add(operand{o.in, skip(e, o.at)})
 	case slices.Contains(concatenations, at(e, end)):
-		// the beginning of a longer string
+		// The operand is only the beginning of a longer string, so its value says nothing.
 	case hasSuffix(selectors, ".", "type"), hasSuffix(selectors, "[", `"type"`, "]"):
 		m[messageType] = true
 	case len(selectors) > 0 && (selectors[0] != "(" || skip(selectors, 0) < len(selectors)):
-		// some other part of a value
+		// The operand selects some other part of a value, which the analysis does not follow.
 	case first == "(":
 		add(operand{o.in, o.at + 1})
 	case first == "{":
-		add(items(o.in, o.at)...)
+		add(items(o.in, o.at)...) // a set means its elements, but is itself not [S -> T]
 		delete(m, functionSet)
 	case first == "[":
 		f.addBrackets(m, o)
@@ -218,7 +220,8 @@ func (f *flow) addName(m meaning, o operand) {
 		return
 	}
 
-	// A definition may bind a name several times, but never within the scope of the same name.
+	// A definition may bind a name several times, but never within the scope of the same name. So
+	// the last binding before the operand applies.
 	after, _ := slices.BinarySearchFunc(bindings, o.at+1, func(b binding, at int) int { return b.at - at })
 	b := bindings[max(after-1, 0)]
 	if b.operator == "" {

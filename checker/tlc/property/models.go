@@ -36,6 +36,8 @@ func usesInModels(dir string) map[string]string {
 		uses[t.Text] = "it is a helper of MC.tla"
 	}
 	for _, m := range models {
+		// The other models are not of the correct protocol. A "sometimes-" model shows that a state
+		// is reachable, by violating the formula that denies it.
 		if m.Module != "MC.tla" && m.Module != "MultiPaxos.tla" && !strings.HasPrefix(m.Name, "sometimes-") {
 			continue
 		}

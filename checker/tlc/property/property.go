@@ -17,7 +17,8 @@ import (
 // This file finds the definitions that a user has added to the TLA+ specification, and sorts them.
 // A property is a formula that TLC must check on each state or step. A helper is a definition that
 // only serves other definitions. A definition that is neither checked nor an evident helper is
-// reported as skipped, so that nothing passes silently. Start reading at Find.
+// reported as skipped, so that nothing passes silently. Start reading at Find. A definition is
+// shipped, or built in, if it comes with the specification.
 
 // A Property is an added definition that TLC can evaluate in a state or a step.
 type Property struct {
@@ -153,19 +154,22 @@ func Find(dir, path string) (s Set, err error) {
 	if s.Dir, err = filepath.Abs(dir); err != nil {
 		return s, err
 	}
-	all, known := scope{}, map[string]bool{} // all definitions, and the tokens of the shipped ones
-	signs := 0                               // the == in Invariants.tla that belong to no built-in definition
+	all, shippedTokens := scope{}, map[string]bool{} // all definitions, by name
+	addedSigns := 0                                  // counts each == of an added definition
 	s.files = map[string]file{}
 	var added, shipped []*definition
 	for _, m := range modules {
 		list := all.read(dir, m, s.files)
 		if m.File == "Invariants.tla" {
-			added, signs = list, len(definitionSign.FindAllString(m.Text, -1))
+			added, addedSigns = list, len(definitionSign.FindAllString(m.Text, -1))
 		} else if m.File != "Trace.tla" {
 			shipped = append(shipped, list...)
 		}
 	}
+	// Broken and BrokenStep, in Trace.tla, evaluate the built-in properties of states and of steps.
+	// So a definition is built in if they, Next or a negated one use it.
 	builtIn := all.mentions(append([]string{"Broken", "BrokenStep", "Next"}, negated...)...)
+	// An old Trace.tla has Agreement only as the name of a field.
 	if all.mentions("Broken")[".Agreement"] && !builtIn["Agreement"] {
 		return s, fmt.Errorf("%s evaluates its own copies of the invariants, and not those of Invariants.tla: "+
 			"copy the directory spec again, and repeat your edits there", filepath.Join(dir, "Trace.tla"))
@@ -173,16 +177,16 @@ func Find(dir, path string) (s Set, err error) {
 	added = slices.DeleteFunc(added, func(d *definition) bool {
 		if builtIn[d.name] {
 			shipped = append(shipped, d)
-			signs -= 1 + strings.Count(joined(d.body), " == ")
+			addedSigns -= 1 + strings.Count(joined(d.body), " == ")
 		}
 		return builtIn[d.name]
 	})
-	if signs != 0 { // The count also notices an added definition that is missing from added.
+	if addedSigns != 0 { // The count also notices an added definition that is missing from added.
 		s.Root = filepath.Join(s.Dir, "Invariants.tla")
 	}
 	for _, d := range shipped {
 		for _, t := range d.body {
-			known[t] = true
+			shippedTokens[t] = true
 		}
 	}
 	for _, d := range added {
@@ -210,7 +214,7 @@ func Find(dir, path string) (s Set, err error) {
 		}
 		s.Root = s.Module
 	}
-	s.Warnings = typos(added, known)
+	s.Warnings = typos(added, shippedTokens)
 	s.classify(all, added, usesInModels(dir), messageTypes(shipped))
 	if path != "" && s.Properties == nil && s.Skipped == nil {
 		return s, fmt.Errorf("%s defines no property: write a formula without parameters, as in Name == TRUE", path)
@@ -243,7 +247,8 @@ func readOwn(dir, path string) ([]tlamodule.Module, error) {
 const unsupportedForm = "a temporal formula must have the form []P or [][A]_vars"
 
 // dependents maps each name to an added definition that uses the name. A mere conjunction such as
-// "Safety == A /\ B" does not count, so that A and B each get a verdict.
+// "Safety == A /\ B" does not count, so that A and B each get a verdict. parts has the definitions
+// that such a conjunction may join.
 func dependents(all scope, added []*definition, parts map[string]bool) map[string]string {
 	usedBy := map[string]string{}
 	for _, d := range added {
@@ -271,7 +276,8 @@ func dependents(all scope, added []*definition, parts map[string]bool) map[strin
 	return usedBy
 }
 
-// classify sorts the added definitions into properties and skipped ones.
+// classify sorts the added definitions into properties and skipped ones. inModels says for a name
+// how a model of TLC uses it, and types has the valid types of messages.
 func (s *Set) classify(all scope, added []*definition, inModels map[string]string, types map[string]bool) {
 	parts := map[string]bool{}
 	for _, d := range added {
@@ -283,7 +289,7 @@ func (s *Set) classify(all scope, added []*definition, inModels map[string]strin
 		skipped := Skipped{Name: d.name}
 		lacksVerdict := func(part string) bool { return isName(part) && !hasVerdict[part] }
 		switch {
-		case d.hidden != "" && all.isFormula(d.body):
+		case d.hidden != "" && all.isFormula(d.body): // it is LOCAL, or in a nested module
 			s.Warnings += fmt.Sprintf("note: %s is no property, because %s\n", d.name, d.hidden)
 			continue
 		case d.helper, usedBy[d.name] != "" && !all.isFormula(d.body):
@@ -299,7 +305,7 @@ func (s *Set) classify(all scope, added []*definition, inModels map[string]strin
 		case inModels[d.name] != "" && d.instance == "":
 			skipped.Reason = inModels[d.name]
 		default:
-			hasVerdict[d.name] = true // An unsupported form prevents a pass.
+			hasVerdict[d.name] = true // Even an unsupported form counts: it is reported, and prevents a pass.
 			p, ok := all.property(d)
 			if !ok {
 				skipped.Reason = unsupportedForm

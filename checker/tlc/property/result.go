@@ -59,8 +59,9 @@ func (all *Results) Violated() bool {
 	return slices.ContainsFunc(all.All(), func(r Result) bool { return r.Violated })
 }
 
-// History returns what p reads of the whole past of a run. A part of a trace cannot decide such a
-// property, unless the part begins with the first event.
+// History returns the variables and fields that p reads and that describe the whole past of a run,
+// such as msgs, the set of all messages ever sent. A part of a trace cannot decide such a property,
+// unless the part begins with the first event.
 func (p Property) History() []string { return p.Mentions("msgs", "answers", "crashes", ".machine") }
 
 // Without returns a copy of s that lacks the named property.

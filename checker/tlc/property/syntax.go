@@ -55,6 +55,8 @@ var (
 // read adds the definitions of the module m in dir to s, and returns them in order.
 func (s scope) read(dir string, m tlamodule.Module, files map[string]file) (list []*definition) {
 	f := file{path: filepath.Join(dir, m.File), names: map[string]bool{}}
+	// An INSTANCE of these modules hides nothing that a property could depend on. Any other is
+	// noted in s; see the constant instance.
 	harmless := strings.Fields("Naturals Integers Sequences FiniteSets Bags TLC")
 	if m.File == "Trace.tla" { // no added property can use its instance
 		harmless = append(harmless, "Argument")
@@ -136,7 +138,7 @@ func (s scope) mentions(names ...string) map[string]bool {
 		if seen[names[i]] = true; known || d == nil {
 			continue
 		}
-		body := strings.Fields(restartTest.ReplaceAllString(joined(d.body), "' "))
+		body := strings.Fields(restartTest.ReplaceAllString(joined(d.body), "' ")) // keeps only the prime
 		for j, t := range body {
 			if at(body, j-1) == "." || at(body, j+1) == "|->" || t[0] == '"' {
 				t = "." + strings.Trim(t, `"`)
@@ -204,8 +206,9 @@ func isCompound(e []string) bool {
 // isAlways reports whether e is []F. In []F /\ G, the [] applies only to F.
 func isAlways(e []string) bool { return at(e, 0) == "[]" && !isCompound(e[1:]) }
 
-// misreadStep returns a property F that BrokenStep evaluates as F!1 although F is not [][A]_v, or
-// "". If F is a conjunction, then F!1 silently leaves out all conjuncts but the first.
+// misreadStep returns a property F that is evaluated as F!1 although F is not [][A]_v, or "".
+// BrokenStep is the definition in Trace.tla that evaluates the properties of steps in that way. If
+// F is a conjunction, then F!1 silently leaves out all conjuncts but the first.
 func (s scope) misreadStep() string {
 	body := cmp.Or(s["BrokenStep"], &definition{}).body
 	for i, name := range body {
@@ -222,7 +225,7 @@ func (s scope) property(d *definition) (p Property, ok bool) {
 	p = Property{Name: d.name, Text: d.text, Place: d.place, Formula: d.instance + d.name, mentions: s.mentions(d.name)}
 	// ENABLED A is about a state. If there are further primes, Set.Confirm corrects Step.
 	p.Step = (p.mentions["'"] || p.mentions["UNCHANGED"]) && !p.mentions["ENABLED"]
-	if s[instance] != nil { // The scope lacks the definitions of an instance, which may read the past.
+	if s[instance] != nil { // The scope lacks the definitions of an instance, which may read msgs.
 		p.mentions["msgs"] = true
 	}
 	body := d.body
@@ -243,8 +246,9 @@ func (s scope) property(d *definition) (p Property, ok bool) {
 	return p, !temporal.MatchString(joined(body))
 }
 
-// witness returns [Property.Witness] for a formula with the tokens e. If F is \A x \in S : P,
-// then F!1 is S, and F!(v) is P with v in place of x.
+// witness returns a TLA+ record with values of each leading \A for which a formula is false, or "".
+// The formula has the tokens e. If F is \A x \in S : P, then F!1 is S, and F!(v) is P with v in
+// place of x.
 func witness(formula string, e []string) string {
 	colon := index(e, ":")
 	if at(e, 0) != `\A` || colon < 0 {

@@ -12,7 +12,8 @@ import (
 )
 
 // typos returns a warning for each string in the added definitions that the specification lacks.
-// known holds the tokens of the specification.
+// known holds the tokens of the specification, and typos adds the user's own strings to it. d.body
+// has the tokens of a definition, and at returns one of them, or "" beyond either end.
 func typos(added []*definition, known map[string]bool) (warnings string) {
 	for _, d := range added { // A user's own values and records may have any strings and fields.
 		for i, t := range d.body {
@@ -27,7 +28,7 @@ func typos(added []*definition, known map[string]bool) (warnings string) {
 			isCompared := slices.Contains([]string{"=", "#", "/="}, at(d.body, i-1))
 			switch {
 			case slices.Contains([]string{"Print", "PrintT", "Assert", "TLCGet", "TLCSet"}, t):
-				i = skip(d.body, i+1) - 1
+				i = skip(d.body, i+1) - 1 // Their arguments are labels and messages, so any string is fine.
 			case t[0] == '"' && !known[t] && (isCompared || !known[strings.Trim(t, `"`)]): // r["slot"] is r.slot
 				warnings += fmt.Sprintf("warning: %s has the string %s, which the specification never uses\n",
 					d.name, t)

@@ -6,8 +6,12 @@ package property
 // how to rewrite it. Each rule is narrow, because it also takes the verdict from a true property
 // that it matches.
 //
-// The rules read tokens. A meaning (see flow.go) is the set of values that an operand may stand
-// for.
+// The rules read tokens: at(e, i) is token i or "", and skip(e, i) is the index after that token,
+// or after the brackets that it opens. A meaning (see flow.go) is the set of values that an operand
+// may stand for. Its keys are literals with their quotes, and marks for a kind of value:
+// messageType is the field type of a record, allMessages is the variable msgs, functionSet is a set
+// of all functions from S to T, and merged is a function built with :> or @@. A record that is
+// written out is recordOf followed by its type.
 
 import (
 	"cmp"
@@ -66,7 +70,7 @@ type formCheck struct {
 	*flow
 	types    map[string]bool // the types of the specification's messages
 	ownTypes meaning         // the types of the records that the definitions write out
-	counts   map[string]int  // of the tokens in all the definitions
+	counts   map[string]int  // how often each token occurs in all the definitions
 }
 
 // comparisons looks for an unknown type of message, and for an equality of two sets of functions.
@@ -89,19 +93,19 @@ func (c formCheck) comparisons(d *definition) string {
 	return ""
 }
 
-// unknownType returns a string in b that is compared with a type in a, but is no type. It may be
-// "".
+// unknownType returns a string in b that is compared with a type in a, but is no type. It returns
+// "" if there is none.
 func (c formCheck) unknownType(a, b meaning) string {
 	if !a[messageType] && !a[allMessages] {
 		return ""
 	}
-	for mark := range a {
-		if mark[0] == '"' && !c.types[mark] { // An operand that may be "none" is not always a type.
+	for value := range a {
+		if value[0] == '"' && !c.types[value] { // An operand that may be "none" is not always a type.
 			return ""
 		}
 	}
-	for _, mark := range slices.Sorted(maps.Keys(b)) {
-		literal, isRecord := strings.CutPrefix(mark, recordOf)
+	for _, value := range slices.Sorted(maps.Keys(b)) {
+		literal, isRecord := strings.CutPrefix(value, recordOf)
 		isCompared := a[messageType] && !c.ownTypes[literal]
 		if isRecord {
 			isCompared = a[allMessages]
@@ -181,8 +185,8 @@ func mayBeEnumerated(e []string, i int) bool {
 	return !isSmall && !isTest
 }
 
-// oldValues looks for the @ of an EXCEPT within an operator that has parameters. If another EXCEPT
-// calls that operator, TLC takes the other's @.
+// oldValues looks for @, the old value in an EXCEPT, within an operator that has parameters. If
+// another EXCEPT calls that operator, TLC takes the other's @.
 func (c formCheck) oldValues(d *definition) string {
 	inOperator := []bool{false} // for each open bracket or LET
 	for i, t := range d.body {
