@@ -15,7 +15,8 @@ import (
 )
 
 // This file checks a stored run for its trace page. It validates the trace, and tests that the
-// clients' history is linearizable. Each failure becomes a [Finding], which the page shows at the
+// clients' history is linearizable. Validation compares each step with the specification; that
+// property is called Refinement. Each failure becomes a [Finding], which the page shows at the
 // event that caused it.
 
 // AllWell is the title of a run that passed every check.
@@ -31,11 +32,14 @@ func Judge(path, history string) (Verdict, error) {
 	if result.Verdict != nil {
 		v.Findings = append(v.Findings, WrongStep(result.Verdict))
 	}
-	if x := result.Violation; x != nil && x.Failure != "" {
-		property, text, _ := strings.Cut(x.Failure, ": ")
-		v.Findings = append(v.Findings, Finding{Property: property, Event: x.Event, Text: text})
-	} else if x != nil {
-		v.Findings = append(v.Findings, Finding{Property: contradiction, Event: x.Event, Text: x.Error()})
+	// result.Verdict is a wrong step. result.Violation is a failure that the run itself has
+	// recorded, or else a contradiction within the trace.
+	if violation := result.Violation; violation != nil && violation.Failure != "" {
+		property, text, _ := strings.Cut(violation.Failure, ": ")
+		v.Findings = append(v.Findings, Finding{Property: property, Event: violation.Event, Text: text})
+	} else if violation != nil {
+		v.Findings = append(v.Findings,
+			Finding{Property: contradiction, Event: violation.Event, Text: violation.Error()})
 	}
 	if history == "" {
 		v.finish()
@@ -56,24 +60,25 @@ func Judge(path, history string) (Verdict, error) {
 // WrongStep returns the finding for a step that the specification forbids. If the protocol's source
 // is available, the finding names the functions that are likely at fault. Otherwise it lists the
 // handlers of the action.
-func WrongStep(v *refine.Verdict) Finding {
-	f := Finding{Property: Refinement, Event: v.Seq, Time: v.Time, Text: v.Event, Field: v.Path(),
-		Expected: v.Expected, Found: v.Found, Code: v.Methods, Received: v.Received}
-	step := suspect.Step{Action: v.Action, Conjunct: v.Conjunct, Field: v.Field, Expected: v.Expected, Found: v.Found,
-		IsBackground: v.IsBackground, Absent: v.Absent}
+func WrongStep(wrong *refine.Verdict) Finding {
+	f := Finding{Property: Refinement, Event: wrong.Seq, Time: wrong.Time, Text: wrong.Event, Field: wrong.Path(),
+		Expected: wrong.Expected, Found: wrong.Found, Code: wrong.Methods, Received: wrong.Received}
+	step := suspect.Step{Action: wrong.Action, Conjunct: wrong.Conjunct, Field: wrong.Field,
+		Expected: wrong.Expected, Found: wrong.Found,
+		IsBackground: wrong.IsBackground, Absent: wrong.Absent}
 	f.Suspects = suspect.Find(step)
 	f.Helpers = suspect.Helpers(f.Suspects)
 	if code := suspect.Code(f.Suspects); code != nil {
 		f.Code = code
 	}
-	if v.IsPredicate {
-		f.Predicate = v.Conjunct
+	if wrong.IsPredicate { // the step violates a predicate that the user has added
+		f.Predicate = wrong.Conjunct
 	}
-	if v.IsInvariant {
-		f.Invariant = v.Conjunct
+	if wrong.IsInvariant { // the specification takes the step too, but it violates an invariant
+		f.Invariant = wrong.Conjunct
 	}
-	if v.Node != 0 {
-		f.Node = v.Node.String()
+	if wrong.Node != 0 {
+		f.Node = wrong.Node.String()
 	}
 	return f
 }
@@ -142,18 +147,19 @@ func headline(findings []Finding) string {
 // linearizabilityFinding describes a history that is not linearizable. If the counterexample is a
 // response, it searches the trace for the event that gave that response.
 func linearizabilityFinding(report *linear.Report, open func() (*trace.Reader, error)) (Finding, error) {
-	f, bad := Finding{Property: "Linearizability", Text: report.Reason}, report.Counterexample
-	if bad == nil {
+	f, example := Finding{Property: "Linearizability", Text: report.Reason}, report.Counterexample
+	if example == nil {
 		return f, nil
 	}
-	if f.Field = "response"; bad.Rule != linear.RuleOrder && bad.Slot != 0 {
-		f.Field = fmt.Sprintf("slot %d", bad.Slot)
+	if f.Field = "response"; example.Rule != linear.RuleOrder && example.Slot != 0 {
+		f.Field = fmt.Sprintf("slot %d", example.Slot)
 	}
-	f.Found, f.Expected = bad.Contrast()
-	if bad.Operation == nil {
+	f.Found, f.Expected = example.Contrast()
+	if example.Operation == nil {
 		return f, nil
 	}
-	f.Text = fmt.Sprintf("%s: c%d#%d %q", report.Reason, bad.Operation.Client, bad.Operation.Seq, bad.Operation.Input)
+	f.Text = fmt.Sprintf("%s: c%d#%d %q", report.Reason,
+		example.Operation.Client, example.Operation.Seq, example.Operation.Input)
 	events, err := open()
 	if err != nil {
 		return f, err
@@ -165,7 +171,7 @@ func linearizabilityFinding(report *linear.Report, open func() (*trace.Reader, e
 			return f, nil // The trace does not contain the response.
 		}
 		if slices.ContainsFunc(e.Answers, func(a paxos.Answer) bool {
-			return uint64(a.ClientID) == bad.Operation.Client && a.Seq == bad.Operation.Seq
+			return uint64(a.ClientID) == example.Operation.Client && a.Seq == example.Operation.Seq
 		}) {
 			f.Event, f.Time, f.Node = e.Seq, e.Time, e.Node.String()
 			return f, nil

@@ -25,9 +25,9 @@ func (w *window) conflictingDecisions(path string) ([]decision, error) {
 	}
 	defer r.Close()
 
-	var run ballots.Run
+	var run ballots.Run // counts the votes; Follow returns the slots that an event decides
 	decisions := map[paxos.Slot][]decision{}
-	for seq := 1; seq < w.to; seq++ {
+	for seq := 1; seq < w.to; seq++ { // w.to is the first event after the window
 		e, err := r.Next()
 		if err != nil {
 			break // The page reports malformed lines.

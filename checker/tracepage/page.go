@@ -28,7 +28,7 @@ type Run struct {
 	// IsTraceTemporary is set if the trace's file will be deleted, so that the page cannot cite it.
 	IsTraceTemporary bool
 
-	limit int // limit overrides maxEvents in tests.
+	limit int // limit overrides the maximum number of events on a page, in tests.
 }
 
 // A Link refers to a file in the page's directory.
@@ -75,7 +75,7 @@ type content struct {
 	Policy  string // Policy is the content security policy.
 	Style   template.CSS
 	Verdict any
-	Start   *start        // Start is nil if the page begins at the first event.
+	Start   *start        // Start is the cluster's state before the first shown event, or nil.
 	Trace   template.HTML // Trace is gzipped and base64-encoded, so it needs no escaping.
 	History template.HTML
 	Words   template.HTML // Words has a sentence for each event.
@@ -89,19 +89,20 @@ func (r Run) build(dir string) (*content, error) {
 	for _, name := range scripts {
 		c.Scripts = append(c.Scripts, template.JS(asset(name)))
 	}
-	w, err := r.readWindow()
+	// The window is the part of the trace that fits on a page.
+	window, err := r.readWindow()
 	if err != nil {
 		return nil, err
 	}
-	c.Start, c.Trace = w.start, webpage.Pack(w.lines)
-	sentences, err := w.sentences(r.Trace)
+	c.Start, c.Trace = window.start, webpage.Pack(window.lines)
+	sentences, err := window.sentences(r.Trace)
 	if err != nil {
 		return nil, err
 	}
 	c.Words = webpage.Pack(sentences)
-	var conflict []decision
+	var conflict []decision // the decisions of a slot that was decided twice
 	if r.Verdict.Outcome == Failed {
-		if conflict, err = w.conflictingDecisions(r.Trace); err != nil {
+		if conflict, err = window.conflictingDecisions(r.Trace); err != nil {
 			return nil, err
 		}
 	}
@@ -112,9 +113,9 @@ func (r Run) build(dir string) (*content, error) {
 		Links    []Link     `json:"links,omitempty"`
 		Trace    string     `json:"trace,omitempty"`
 		Conflict []decision `json:"conflict,omitempty"`
-	}{r.Verdict, w.events, r.Event, r.Links, r.traceName(dir), conflict}
+	}{r.Verdict, window.events, r.Event, r.Links, r.traceName(dir), conflict}
 	if r.History != "" {
-		calls, err := w.calls(r.History)
+		calls, err := window.calls(r.History)
 		if err != nil {
 			return nil, err
 		}

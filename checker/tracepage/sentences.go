@@ -28,7 +28,7 @@ func (w *window) sentences(path string) ([]byte, error) {
 		if err != nil {
 			break
 		}
-		if text := narrator.Describe(&e); seq >= w.from {
+		if text := narrator.Describe(&e); seq >= w.from { // the window is from w.from to before w.to
 			lines.WriteString(strings.ReplaceAll(text, "\n", " ") + "\n")
 		}
 	}

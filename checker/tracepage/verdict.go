@@ -67,13 +67,13 @@ type Finding struct {
 	// Without a Field, Expected is the invariant's rule, and Found says what was wrong.
 	Invariant string `json:"invariant,omitempty"`
 
-	// Values has the witnesses and the values that make a user's TLA+ property false, as lines.
+	// Values has the values of the variables that make a user's TLA+ property false, as lines.
 	Values []string `json:"values,omitempty"`
 
 	Helpers []string `json:"helpers,omitempty"` // Helpers names functions that those of Code rely on.
 	Stack   []string `json:"stack,omitempty"`   // Stack has the calls of a panic, the innermost first.
 
-	// Suspects has the source of those functions, for Porcupine's page.
+	// Suspects has the source of those functions, for the page that draws the clients' history.
 	Suspects []suspect.Suspect `json:"-"`
 }
 
@@ -131,8 +131,9 @@ func (v *Verdict) NameBug(bug string) {
 	v.Title += " (injected bug " + bug + ")"
 }
 
-// Story returns the banner of the Porcupine page, which links to the given trace page. Its headline
-// is the last finding, because clients see only the consequences of a wrong step.
+// Story returns the banner of the page on which Porcupine, the checker of linearizability, draws
+// the clients' history. The banner links to the given trace page. Its headline is the last finding,
+// because clients see only the consequences of a wrong step.
 func (v Verdict) Story(page string) linear.Story {
 	s := linear.Story{Command: v.Command, Page: filepath.Base(page)}
 	var causes []string

@@ -120,19 +120,20 @@ func lineEnds(file *os.File) (ends []int64, err error) {
 // eventRange returns the first event of the page, and the one after the last. The argument is the
 // result of lineEnds.
 func (r *Run) eventRange(ends []int64) (from, to int) {
-	most, last := cmp.Or(r.limit, maxEvents), len(ends)-1
-	if last <= most && ends[last] <= maxBytes {
+	limit, last := cmp.Or(r.limit, maxEvents), len(ends)-1
+	if last <= limit && ends[last] <= maxBytes {
 		return 1, last + 1
 	}
+	// The event of interest is the requested one, or else that of the first finding that has one.
 	focus := int(r.Event)
 	for _, f := range r.Verdict.Findings {
 		focus = cmp.Or(focus, int(f.Event))
 	}
 	focus = min(max(focus, 1), last)
-	before := ends[focus] - maxBytes*3/4
-	from = max(1, focus-most*3/4, 1+sort.Search(focus-1, func(i int) bool { return ends[i] >= before }))
-	after := ends[from-1] + maxBytes
-	to = min(last+1, from+most, sort.Search(last+1, func(i int) bool { return ends[i] > after }))
+	firstByte := ends[focus] - maxBytes*3/4
+	from = max(1, focus-limit*3/4, 1+sort.Search(focus-1, func(i int) bool { return ends[i] >= firstByte }))
+	lastByte := ends[from-1] + maxBytes
+	to = min(last+1, from+limit, sort.Search(last+1, func(i int) bool { return ends[i] > lastByte }))
 	return from, max(to, focus+1)
 }
 
@@ -143,7 +144,7 @@ func startOf(path string, first uint64) (*start, error) {
 		return nil, err
 	}
 	defer r.Close()
-	nodes, flying, cut := map[paxos.Address]node{}, trace.Ledger[flight]{}, [][2]paxos.Address{}
+	nodes, ledger, cut := map[paxos.Address]node{}, trace.Ledger[flight]{}, [][2]paxos.Address{}
 	for {
 		e, err := r.Next()
 		if err != nil {
@@ -151,7 +152,7 @@ func startOf(path string, first uint64) (*start, error) {
 		}
 		if e.Seq == first {
 			var inFlight []flight
-			for _, m := range flying.All() {
+			for _, m := range ledger.All() {
 				inFlight = append(inFlight, m)
 			}
 			byAddress := slices.SortedFunc(maps.Values(nodes), func(a, b node) int {
@@ -165,15 +166,16 @@ func startOf(path string, first uint64) (*start, error) {
 			nodes[e.Node] = node{e.Node, trace.Start, &e.State}
 		case e.Action == trace.Crash:
 			nodes[e.Node] = node{e.Node, trace.Crash, nil}
-		case e.Change.Cut != nil:
+		case e.Change.Cut != nil: // the event lists all links that are down from now on
 			cut = cut[:0]
 			for _, link := range *e.Change.Cut {
 				cut = append(cut, [2]paxos.Address{link.From, link.To})
 			}
 		}
-		_, _ = flying.Fate(&e) // The Reader has validated the event.
+		_, _ = ledger.Fate(&e) // Fate applies a delivery, loss or duplication. The Reader has validated it.
+		// Only the first e.Left messages have left the node.
 		for i, m := range e.Sent {
-			_ = flying.Send(m.ID, flight{m.ID, m.From, m.To,
+			_ = ledger.Send(m.ID, flight{m.ID, m.From, m.To,
 				strings.TrimPrefix(trace.ReceiveAction(m.Message), "Receive")}, i < e.Left)
 		}
 	}
@@ -190,10 +192,10 @@ func (w *window) calls(path string) (kept []byte, err error) {
 	lines.Buffer(nil, trace.MaxLine)
 	for isHeader := true; lines.Scan(); isHeader = false {
 		line := lines.Bytes()
-		event := bytes.HasPrefix(line, []byte(`{"event":"call"`)) ||
+		isCallEvent := bytes.HasPrefix(line, []byte(`{"event":"call"`)) ||
 			bytes.HasPrefix(line, []byte(`{"event":"return"`)) || bytes.HasPrefix(line, []byte(`{"event":"abandon"`))
 		at := timeOf(line)
-		inWindow := event && w.begin <= at && at <= w.end
+		inWindow := isCallEvent && w.begin <= at && at <= w.end
 		if isHeader || inWindow {
 			kept = append(append(kept, line...), '\n')
 		}

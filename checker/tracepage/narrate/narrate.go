@@ -20,14 +20,16 @@ type Narrator struct {
 	// trace has no queries.
 	ReadOutput func(e *trace.Event) string
 
-	messages trace.Ledger[paxos.Envelope]
-	nodes    [paxos.MaxAddress + 1]nodeSummary
-	last     nodeStep
+	messages trace.Ledger[paxos.Envelope]      // the messages in flight
+	nodes    [paxos.MaxAddress + 1]nodeSummary // each node after its latest step
+	last     nodeStep                          // the event described last, if it was a step
 }
 
 // Describe returns the sentence for the next event.
 func (n *Narrator) Describe(e *trace.Event) string {
-	// Whether the trace accounts for its messages is for the validator to say.
+	// The validator checks that the trace accounts for its messages. So errors are ignored here.
+	// Fate returns the message that the event delivers, loses or duplicates. Of the sent messages,
+	// only the first e.Left have left the node.
 	message, _ := n.messages.Fate(e)
 	for i, m := range e.Sent {
 		_ = n.messages.Send(m.ID, m.Envelope, i < e.Left)
@@ -57,6 +59,7 @@ func (n *Narrator) Describe(e *trace.Event) string {
 	n.last = nodeStep{e: e, was: n.nodes[e.Node], is: summarize(&e.State)}
 	n.nodes[e.Node] = n.last.is
 	text := e.Node.String() + " " + n.last.verbPhrase()
+	// An answer without a client is that of a read.
 	for _, a := range e.Answers {
 		switch {
 		case a.ClientID != 0 && a.Slot == 0:

@@ -22,7 +22,7 @@ type nodeSummary struct {
 	campaigns bool            // it runs phase 1
 	slot      paxos.Slot      // the first slot that it has not executed
 	follows   paxos.Address   // the node that it takes for the leader
-	promises  paxos.Addresses // those who have promised its ballot
+	promises  paxos.Addresses // the nodes that have promised its ballot
 	ballot    paxos.Ballot    // its Leader's ballot
 }
 
@@ -179,8 +179,8 @@ func (n nodeStep) hasVoted(m paxos.Accept) bool {
 	return vote == paxos.Vote{BallotNum: m.BallotNum, Proposal: m.Proposal}
 }
 
-// isSkipped reports whether an earlier slot has executed the command of m, or a later one of its
-// client.
+// isSkipped reports whether the node skips the command of m, because an earlier slot has executed
+// that command, or a later command of the same client.
 func (n nodeStep) isSkipped(m paxos.Decision) bool {
 	session := n.e.State.Replica.Sessions.Of(m.Proposal.ClientID)
 	return session.Slot != 0 && session.Slot < m.Slot && session.Seq >= m.Proposal.Seq
@@ -284,7 +284,7 @@ func (n nodeStep) accepted(from paxos.Address, m paxos.Accepted) string {
 func (n nodeStep) decision(m paxos.Decision) string {
 	text := fmt.Sprintf("learns that slot %d is %s", m.Slot, Value(m.Proposal))
 	switch {
-	case !n.is.member:
+	case !n.is.member: // a node outside the cluster executes nothing
 	case m.Slot < n.was.slot:
 		return fmt.Sprintf("has already executed slot %d", m.Slot)
 	case n.is.slot == n.was.slot:
@@ -379,7 +379,8 @@ func (n nodeStep) handlers() (names []string) {
 
 var withoutPointer = strings.NewReplacer("(*", "", ")", "")
 
-// hasRun rules out the handlers of an action that the step has not reached.
+// hasRun reports whether the step may have run a handler, such as "Leader.HandleAdopted". An action
+// lists all handlers that it can reach, and the step's effects rule some of them out.
 func (n nodeStep) hasRun(name string) bool {
 	role, method, _ := strings.Cut(name, ".")
 	switch {

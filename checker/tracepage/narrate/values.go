@@ -40,7 +40,8 @@ func QuoteBoth(a, b string) (string, string) {
 	return "“" + a + "”", "“" + b + "”"
 }
 
-// printedCommand matches a command as the tools print it, with or without its request.
+// printedCommand matches a command as the tools print it: its text in quotes, perhaps after the ID
+// of its request, as in c1#2@N3 (client, sequence number and node).
 var printedCommand = regexp.MustCompile(`(?:(c\d+#\d+@N\d+) )?"([^"]*)"`)
 
 // Plain rewrites a checker's text in the notation of the sentences. Commands that would then read
@@ -52,10 +53,10 @@ func Plain(text string) string {
 		label, suffix := Shorten(match[2]), ""
 		for _, other := range all {
 			switch {
-			case other[0] == command || Shorten(other[2]) != Shorten(match[2]):
-			case other[1] != match[1] && match[1] != "":
+			case other[0] == command || Shorten(other[2]) != Shorten(match[2]): // no confusion is possible
+			case other[1] != match[1] && match[1] != "": // the IDs of the requests differ
 				suffix = " (" + match[1] + ")"
-			case other[2] != match[2]:
+			case other[2] != match[2]: // the texts differ in the part that Shorten cuts
 				label, _ = abbrev.Contrast(match[2], other[2], maxLabel)
 			}
 		}
@@ -64,7 +65,8 @@ func Plain(text string) string {
 	return abbrev.Tokens(strings.ReplaceAll(text, "(-)", "no ballot"))
 }
 
-// Difference says how a field differs from the specification. field is a refine.Verdict's Path.
+// Difference says how a field differs from the specification. field is a path such as
+// "leader.ballot_num", and "(-)" is how the tools print the null ballot.
 func Difference(field, expected, found string) string {
 	if role, isBallot := strings.CutSuffix(field, ".ballot_num"); isBallot && expected == "none" && found == "(-)" {
 		return fmt.Sprintf("The specification has no %s here, but the code has one, so far without a ballot.", role)
@@ -86,7 +88,8 @@ func Violation(field, expected, found string) string {
 	return abbrev.Tokens(text) + " The specification takes this step too, and the mistake may lie in an earlier step."
 }
 
-// Label names a proposal in a table.
+// Label names a proposal in a table. One without a client is a no-op, or a membership change: it
+// admits the node p.Caller with a disk, or removes it.
 func Label(p paxos.Proposal) string {
 	switch {
 	case p.ClientID != 0:
@@ -121,7 +124,7 @@ func (r Rivals) Value(p paxos.Proposal) string { return Value(p) + r.distinction
 func (r Rivals) distinction(p paxos.Proposal) (text string) {
 	for _, other := range r {
 		switch {
-		case other == p || Label(other) != Label(p):
+		case other == p || Label(other) != Label(p): // no confusion is possible
 		case p.ClientID == 0:
 			text = fmt.Sprintf(" (disk %x)", uint64(p.Disk))
 		case other.ClientID == p.ClientID && other.Seq == p.Seq && other.Caller == p.Caller:

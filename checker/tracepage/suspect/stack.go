@@ -39,6 +39,7 @@ func Frames(stack string) (frames []Frame) {
 		if dir == "impl/sim" && len(frames) > 0 {
 			break
 		}
+		// panicf is only the helper that formats the protocol's panics.
 		if dir != "runtime" && function != "panicf" {
 			line, _ := strconv.Atoi(m[4])
 			frames = append(frames, Frame{function, path.Join(dir, path.Base(m[3])), line})

@@ -25,15 +25,17 @@ type Stuck struct {
 	HasHeartbeats bool // some node keeps announcing that it leads
 }
 
-// A Timer is a kind of timer of a role; see probe.LostTimer.
+// A Timer is a kind of timer that a role needs, but that is no longer set; see probe.LostTimer.
 type Timer struct{ Role, Kind, Flag string }
 
-// A Step is the validator's verdict on a wrong step; see refine.Verdict.
+// A Step is a step that the specification forbids. Action is its kind, and Conjunct the part of the
+// specification that it fails. Field is the wrong field of the node, with the value that the
+// specification expects and the one found. See refine.Verdict.
 type Step struct {
 	Action, Conjunct, Field string
 	Expected, Found         string
 
-	IsBackground bool     // the driver has called Node.Compact with a state that it took earlier
+	IsBackground bool     // the step writes a checkpoint of an earlier state, by Node.Compact
 	Absent       []string // the roles that the node did not have before the step, such as "Seed"
 }
 
@@ -42,14 +44,14 @@ type Suspect struct {
 	Go   []Excerpt // the function, and those of its helpers that matter
 	Spec []Excerpt // likewise its operator; empty if it has none
 
-	// IsBystander is set for a handler of the step that does not lead to the field.
+	// IsBystander is set for a handler that ran in the step, but has no path to the wrong field.
 	IsBystander bool
 
 	// IsHelper is set for a function that the other suspects only rely on.
 	IsHelper bool
 
-	// LacksAssignment is set if the operator assigns the field, but neither the function nor any
-	// that it calls.
+	// LacksAssignment is set if the operator assigns the wrong field, but neither the function nor
+	// any that it calls.
 	LacksAssignment bool
 }
 
@@ -67,7 +69,7 @@ func (e Excerpt) String() string { return fmt.Sprintf("%s (%s:%d)", e.Name, e.Fi
 type Line struct {
 	Number  int
 	Text    string
-	Assigns bool // it assigns the field, panics, or sets the timer
+	Assigns bool // it assigns the wrong field, panics, or sets the lost timer
 	Leads   bool // it calls another excerpt
 }
 
