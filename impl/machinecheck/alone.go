@@ -6,7 +6,8 @@ import "slices"
 //
 // Each is an experiment: it runs a list of steps, such as commands and queries, on a new instance
 // of the user's state machine, and returns the first broken rule. session.run provides the trial t,
-// through which all calls to the machine go; see trial.go.
+// which makes all calls to the machine, and records the steps in t.report. Its expect methods take
+// a rule, such as pureRead, and end the experiment if that rule is broken.
 
 // checkAlone checks that Read changes nothing, that a step does not change another machine, and
 // that Snapshot returns the same bytes each time.
@@ -25,7 +26,7 @@ func (s *session) checkAlone(steps []Step) *Violation {
 			}
 			t.expectState(separateStates, unused, initial, t.snapshot(unused))
 		}
-		t.expectStable(m, quickAttempts) // so that shrinking need not rely on one comparison
+		t.expectStable(m, quickAttempts) // repeated, because a random Snapshot may agree by chance
 	})
 }
 
@@ -59,9 +60,10 @@ func (s *session) checkModel(steps []Step) *Violation {
 			}
 		}
 
+		// calling names the running code for the report of a panic or a hang.
 		t.calling("the Model", "")
-		if wrong := t.Model(t.report.Steps[upgrades:]); wrong >= 0 {
-			t.report.Steps, t.report.WrongResponse = slices.Clip(t.report.Steps[:upgrades+wrong+1]), true
+		if wrongIndex := t.Model(t.report.Steps[upgrades:]); wrongIndex >= 0 {
+			t.report.Steps, t.report.WrongResponse = slices.Clip(t.report.Steps[:upgrades+wrongIndex+1]), true
 			t.fail(rule{text: RuleModel}, "the Model rejects the last response of "+t.last().method())
 		}
 	})

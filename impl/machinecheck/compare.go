@@ -20,7 +20,7 @@ import (
 type Script struct {
 	Version uint64  // the version in which it begins; 0 means the lowest
 	Initial *string // the snapshot from which it begins; nil means that of a new machine
-	Steps   []Step  // its steps, of the kinds Apply, Read, Upgrade and Restore
+	Steps   []Step  // its commands (Apply), queries (Read), upgrades and restores
 }
 
 // A Transcript is the result of replaying a Script.
@@ -48,13 +48,14 @@ func (c Checker) Replay(script Script) (Transcript, error) {
 	return transcript, nil
 }
 
-// ReplayUnwatched is like Replay, for a caller that watches the progress itself. It calls pause
-// before each step.
-func (c Checker) ReplayUnwatched(script Script, p *Progress, pause func()) Transcript {
-	return (&session{Checker: c, progress: p}).replay(script, pause)
+// ReplayUnwatched is like Replay, for a caller that watches the progress itself. It calls
+// beforeStep before each step.
+func (c Checker) ReplayUnwatched(script Script, p *Progress, beforeStep func()) Transcript {
+	return (&session{Checker: c, progress: p}).replay(script, beforeStep)
 }
 
-func (s *session) replay(script Script, pause func()) (transcript Transcript) {
+// replay runs a script on a new machine. The trial t makes and records the calls; see trial.go.
+func (s *session) replay(script Script, beforeStep func()) (transcript Transcript) {
 	v := s.run(func(t *trial) {
 		m := t.create()
 		transcript.Machine = t.report.Machine
@@ -69,7 +70,7 @@ func (s *session) replay(script Script, pause func()) (transcript Transcript) {
 
 		for _, step := range script.Steps {
 			var output string
-			if pause(); step.Kind == Restore {
+			if beforeStep(); step.Kind == Restore {
 				t.close(m)
 				m = t.restored(Restore, m.version, state)
 			} else if m.supports(step) {
@@ -131,7 +132,9 @@ func (c Comparison) Compare(steps []Step) (*Violation, error) {
 
 // Shrink removes the steps that are not needed for v, which is a result of comparison.Compare.
 func (c Checker) Shrink(comparison Comparison, v *Violation) *Violation {
-	const roundTrip, callsPerStep = 100, 4 // in calls, for both replicas
+	// Shrinking ends when s.cost, which counts calls to the machine, exceeds shrinkBudget. A replay
+	// in another process is charged as so many calls, for both replicas.
+	const roundTrip, callsPerStep = 100, 4
 	s, first := &session{Checker: c, original: v.Steps}, comparison.First
 	comparison.First = func(script Script) (Transcript, error) {
 		transcript, err := first(script)
@@ -144,7 +147,7 @@ func (c Checker) Shrink(comparison Comparison, v *Violation) *Violation {
 	return s.shrink(func(steps []Step) *Violation {
 		shorter, err := comparison.Compare(steps)
 		if err != nil && !errors.Is(err, ErrNoReference) {
-			s.cost += shrinkBudget // a replica is gone
+			s.cost += shrinkBudget // a replica is gone, so use up the budget to stop shrinking
 		}
 		return shorter
 	}, v)
@@ -167,7 +170,9 @@ func (c Cause) firstDifference(steps []Step, first, second Transcript) *Violatio
 			v.Detail = difference("outputs", c.Labels, want.Output, second.Results[i].Output)
 		case want.State != second.Results[i].State:
 			v.Detail = difference("snapshots", c.Labels, want.State, second.Results[i].State)
-			if c != Clock && i > 0 { // a Snapshot that reads the clock differs from the beginning
+			// Snapshot may be at fault too. But if it read the clock, the first results would
+			// differ.
+			if c != Clock && i > 0 {
 				method += " and Snapshot"
 			}
 		default:

@@ -37,6 +37,7 @@ func (s *session) disturb(steps []Step) [][]Step {
 	if streams {
 		all = append(all, every(1, steps, restoreFrom))
 	}
+	// Reused says that Restore is also called on a machine that is in use.
 	if s.Reused {
 		all = append(all, withLags(steps, catchUp), every(stride, steps, rewind))
 	}
@@ -65,8 +66,8 @@ func ThenRestore(steps []Step) []Step {
 	return slices.Concat(steps, []Step{{Kind: Restore}}, steps[max(0, len(steps)-stride):])
 }
 
-// withLags makes one machine miss half of the steps. The queries around each gap find a cache that
-// Restore has kept.
+// withLags makes the subject miss the second half of every few steps, and then catch up by a step
+// of the kind end. The queries around each gap find a cache that Restore has kept.
 func withLags(steps []Step, end Kind) (disturbed []Step) {
 	for part := range slices.Chunk(steps, stride) {
 		queries := slices.DeleteFunc(slices.Clone(part), func(s Step) bool { return s.Kind != Read })
@@ -93,7 +94,7 @@ func withExtraReads(steps []Step) (disturbed []Step) {
 
 // A pair is two machines that must stay equal, although the subject is disturbed.
 type pair struct {
-	*trial
+	*trial           // makes and records the calls; its views are the subject's frozen states
 	control, subject *machine
 
 	state, firstState string // the control's snapshot now, and when its version began
@@ -102,7 +103,7 @@ type pair struct {
 	skipsSnapshots    bool   // only the subject's last state is compared
 }
 
-// sideBySide is the experiment that runs a pair.
+// sideBySide runs the steps on a pair, and returns the first broken rule, or nil.
 func (s *session) sideBySide(steps []Step) *Violation {
 	return s.run(func(t *trial) {
 		p := &pair{trial: t, control: t.start(), subject: t.start()}
@@ -110,7 +111,7 @@ func (s *session) sideBySide(steps []Step) *Violation {
 		p.firstState = p.state
 		for _, step := range steps {
 			switch {
-			case !p.control.supports(step):
+			case !p.control.supports(step): // the machine has no Read, or no further version
 			case !step.isDisturbance():
 				p.stepBoth(step)
 			default:
@@ -120,7 +121,7 @@ func (s *session) sideBySide(steps []Step) *Violation {
 		if p.suspect != nil && !p.paused {
 			p.compareStates(*p.suspect)
 		}
-		p.checkFrozen(0)
+		p.checkFrozen(0) // all that remain
 	})
 }
 
@@ -168,12 +169,12 @@ func (p *pair) disturbSubject(step Step) {
 		p.compareStates(*p.suspect)
 	case pause:
 		p.paused = true
-	case rewind:
+	case rewind: // back to an earlier state, and forward again
 		p.replaceState(Restore, p.firstState)
 		p.replaceState(Restore, p.state)
 	case catchUp:
 		p.replaceState(Restore, p.state)
-	case catchUpFrom:
+	case catchUpFrom: // like catchUp, but from a reader
 		p.replaceState(restoreFrom, p.state)
 	case freeze:
 		p.suspect = new(pureFreeze(p.report.freezer))
@@ -206,9 +207,9 @@ type frozen struct {
 	want string
 }
 
-// checkFrozen checks and closes the oldest frozen states, until only left of them remain.
-func (p *pair) checkFrozen(left int) {
-	for len(p.views) > left {
+// checkFrozen checks and closes the oldest frozen states, until only the given number remain.
+func (p *pair) checkFrozen(remaining int) {
+	for len(p.views) > remaining {
 		f, r := p.views[0], frozenState(p.report.freezer)
 		p.views = p.views[1:]
 		p.calling("the result of "+p.report.freezer, "")

@@ -24,7 +24,8 @@ func (c Checker) Draw(n int, next func(paxos.Machine) Step) ([]Step, error) {
 	const generator = "the generator"
 	var steps []Step
 	err := Watch(func(p *Progress) error {
-		inGenerator := false
+		inGenerator := false // still true after the run if the generator has panicked
+		// The trial t makes the calls to the machine, and turns a panic into the violation v.
 		v := (&session{Checker: c, progress: p}).run(func(t *trial) {
 			m := t.start()
 			lowest, highest := batch.VersionsOf(m.Machine)
@@ -32,12 +33,12 @@ func (c Checker) Draw(n int, next func(paxos.Machine) Step) ([]Step, error) {
 				if bytes >= maxStateBytes && len(steps) >= minSteps {
 					break
 				}
-				// done is the finished fraction of the sequence, by the limit that ends it first.
+				// fraction is the finished part of the sequence, by the limit that ends it first.
 				// The version that is due rises with it, and is the highest by the middle.
 				count := float64(len(steps))
-				done := max(count/float64(n), min(float64(bytes)/maxStateBytes, count/minSteps))
+				fraction := max(count/float64(n), min(float64(bytes)/maxStateBytes, count/minSteps))
 				step := Step{Kind: Upgrade}
-				if due := lowest + uint64(2*done*float64(highest-lowest+1)); m.version >= min(due, highest) {
+				if due := lowest + uint64(2*fraction*float64(highest-lowest+1)); m.version >= min(due, highest) {
 					t.calling(generator, "")
 					inGenerator = true
 					step = next(m.Machine)

@@ -7,7 +7,10 @@ import "fmt"
 // The Invariant judges each command by the states before and after it. So two machines execute the
 // same steps, one of them a command behind the other. To find what only a restore breaks, such as
 // an index that Restore does not rebuild, further runs replace both machines from their snapshot
-// every few steps. A trial makes the calls to the machines; see trial.go.
+// every few steps. A trial makes the calls to the machines; see trial.go. Such a replacement is a
+// disturbance: a step that must make no difference. Restore and restoreFrom (from a reader) fill
+// new machines, catchUp and catchUpFrom fill machines that have an older state, and reopen restarts
+// a machine from its disk.
 
 var (
 	applyKeepsInvariant   = rule{text: "Apply must keep the Invariant"}
@@ -18,8 +21,8 @@ var (
 		hint: "an index or a field that Open does not rebuild"}
 )
 
-// CheckInvariant checks only the Invariant, and does not shrink. It takes no snapshot of each state,
-// so it is cheap enough for every simulated run.
+// CheckInvariant checks only the Invariant, and does not minimize the failing steps. It takes no
+// snapshot of each state, so it is cheap enough for every simulated run.
 func (c Checker) CheckInvariant(steps []Step) *Violation {
 	return (&session{Checker: c, progress: new(Progress)}).checkInvariant(steps)
 }
@@ -62,7 +65,7 @@ func (s *session) checkInvariant(steps []Step) *Violation {
 		suspect := applyKeepsInvariant // the rule to blame if the Invariant fails
 		for _, step := range steps {
 			switch {
-			case step.Kind == Read || !after.supports(step):
+			case step.Kind == Read || !after.supports(step): // the Invariant judges only commands
 			case !step.isDisturbance():
 				if output := t.step(after, step); step.Kind == Apply {
 					t.expectInvariant(suspect, before, after, step.Input, output)
@@ -76,17 +79,17 @@ func (s *session) checkInvariant(steps []Step) *Violation {
 				suspect = reopenKeepsInvariant
 			default:
 				t.record(step)
-				state, version, next := t.snapshot(after), after.version, laggards
+				state, version, targets := t.snapshot(after), after.version, laggards
 				if step.Kind == catchUp || step.Kind == catchUpFrom {
 					laggards = []*machine{before, after}
 				} else {
 					t.close(before)
 					t.close(after)
 				}
-				if next == nil {
-					next = []*machine{t.create(), t.create()}
+				if targets == nil {
+					targets = []*machine{t.create(), t.create()}
 				}
-				before, after, suspect = next[0], next[1], restoreKeepsInvariant
+				before, after, suspect = targets[0], targets[1], restoreKeepsInvariant
 				t.restore(before, step.Kind, version, state)
 				t.restore(after, step.Kind, version, state)
 			}

@@ -15,7 +15,8 @@ import (
 // machine, the control, runs many steps, and only a few of its states are restored. Each is
 // restored into two new machines, the subject and its twin, which then follow the control for some
 // steps. If those two disagree with each other, the machine is not deterministic. If they only
-// disagree with the control, the snapshot is incomplete.
+// disagree with the control, the snapshot is incomplete. A trial t makes and records the calls, and
+// t.expect reports a rule as broken unless two texts are equal.
 
 // These constants limit the run that fills a large state.
 const (
@@ -35,11 +36,12 @@ const (
 type Size struct{ Steps, SnapshotBytes int }
 
 // CheckLarge builds a large state in the machine's highest version, and checks that it can be
-// restored. next draws a step, as for Draw. The state stops growing early if spent returns true.
-func (c Checker) CheckLarge(next func(paxos.Machine) Step, spent func() bool) (Size, error) {
+// restored. next draws a step, as for Draw. The state stops growing early if outOfTime returns
+// true.
+func (c Checker) CheckLarge(next func(paxos.Machine) Step, outOfTime func() bool) (Size, error) {
 	var size Size
 	err := c.watch(func(s *session, _ []Step) *Violation {
-		steps, broken := s.drawLarge(next, spent)
+		steps, broken := s.drawLarge(next, outOfTime) // broken is a violation during the drawing
 		try := func(steps []Step) *Violation { return s.restoreLarge(steps, &size) }
 		if v := s.tryAndShrink(try, steps); v != nil {
 			return v
@@ -53,14 +55,14 @@ func (c Checker) CheckLarge(next func(paxos.Machine) Step, spent func() bool) (S
 }
 
 // drawLarge draws the steps that build a large state, with a Restore at a few places among them.
-func (s *session) drawLarge(next func(paxos.Machine) Step, spent func() bool) (steps []Step, v *Violation) {
-	const lookEvery = 64 // steps; spent may make a system call
+func (s *session) drawLarge(next func(paxos.Machine) Step, outOfTime func() bool) (steps []Step, v *Violation) {
+	const lookEvery = 64 // steps; outOfTime may make a system call
 	v = s.run(func(t *trial) {
 		m := t.start()
 		for upgrade := (Step{Kind: Upgrade}); m.supports(upgrade); {
 			t.step(m, upgrade)
 		}
-		for n, bytes, due := 1, 0, minLargeSteps; n <= maxLargeSteps && bytes < maxLargeBytes; n++ {
+		for n, bytes, nextRestore := 1, 0, minLargeSteps; n <= maxLargeSteps && bytes < maxLargeBytes; n++ {
 			step, ok := t.tryToDraw(next, m)
 			if !ok {
 				break
@@ -68,11 +70,11 @@ func (s *session) drawLarge(next func(paxos.Machine) Step, spent func() bool) (s
 			bytes += len(step.Input)
 			t.step(m, step)
 			t.last().Output = "" // the outputs of all steps might not fit in memory
-			if n >= minLargeSteps && n%lookEvery == 0 && spent() {
+			if n >= minLargeSteps && n%lookEvery == 0 && outOfTime() {
 				break
 			}
-			if n == due {
-				if due *= largeGrowth; len(t.snapshot(m)) > maxLargeBytes {
+			if n == nextRestore {
+				if nextRestore *= largeGrowth; len(t.snapshot(m)) > maxLargeBytes {
 					break
 				}
 				t.record(Step{Kind: Restore})
@@ -99,20 +101,20 @@ func (t *trial) tryToDraw(next func(paxos.Machine) Step, m *machine) (step Step,
 // two disagree, the snapshot is not to blame.
 func (s *session) restoreLarge(steps []Step, size *Size) *Violation {
 	const limits = "a limit that only a large state or a long value reaches: a buffer, a chunk, or a narrow integer"
-	complete := completeSnapshot("Restore")
-	complete.hint = limits
+	completeRule := completeSnapshot("Restore")
+	completeRule.hint = limits
 	v := s.run(func(t *trial) {
 		t.report.Steps = make([]Step, 0, len(steps))
 		p := &pair{trial: t, control: t.start()}
-		var twin *machine        // nil unless restored machines are following the control
-		left, judged := 0, false // the steps that they have yet to follow; whether the Invariant has run
-		finish := func() {       // compares their last states, and closes them
+		var twin *machine                    // nil unless restored machines are following the control
+		stepsLeft, skipInvariant := 0, false // the Invariant runs at most once after each restore
+		finish := func() {                   // compares their last states, and closes them
 			if twin == nil {
 				return
 			}
 			if want, got := t.snapshot(p.control), t.snapshot(p.subject); want != got {
 				t.expect(deterministic("Apply"), "snapshots", t.snapshot(twin), got)
-				t.expect(complete, "snapshots", want, got)
+				t.expect(completeRule, "snapshots", want, got)
 			}
 			p.checkFrozen(0)
 			t.close(p.subject)
@@ -124,15 +126,16 @@ func (s *session) restoreLarge(steps []Step, size *Size) *Violation {
 			if step.Kind == Restore {
 				finish()
 				t.record(step)
-				p.state, left, judged = t.snapshot(p.control), followedSteps, !t.RestoredInvariant || t.Invariant == nil
+				p.state, stepsLeft, skipInvariant = t.snapshot(p.control), followedSteps,
+					!t.RestoredInvariant || t.Invariant == nil
 				*size = Size{len(steps), len(p.state)}
 				twin = t.restored(Restore, p.control.version, p.state)
 				p.subject = t.restored(restoreFrom, p.control.version, p.state)
 				if got := t.snapshot(p.subject); got != p.state {
 					t.expectStable(p.control, 1)
-					t.expect(complete, "snapshots", p.state, got)
+					t.expect(completeRule, "snapshots", p.state, got)
 				}
-				p.freezeSubject()
+				p.freezeSubject() // captures its state, as for a checkpoint; checkFrozen later writes it
 				continue
 			}
 
@@ -144,14 +147,14 @@ func (s *session) restoreLarge(steps []Step, size *Size) *Violation {
 				continue
 			}
 			got := t.execute(p.subject, step)
-			if step.Kind == Apply && !judged && got == want {
+			if step.Kind == Apply && !skipInvariant && got == want {
 				t.expectInvariant(rule{text: "a large state must keep the Invariant, also once it is restored"},
 					twin, p.subject, step.Input, got)
-				judged = true
+				skipInvariant = true
 			}
 			t.expect(deterministic(step.method()), "outputs", t.execute(twin, step), got)
-			t.expect(complete, "outputs", want, got)
-			if left--; left == 0 {
+			t.expect(completeRule, "outputs", want, got)
+			if stepsLeft--; stepsLeft == 0 {
 				finish()
 			}
 		}

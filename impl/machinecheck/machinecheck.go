@@ -3,7 +3,8 @@
 // A cluster shows a broken rule only by chance, and then as a wrong step of the protocol. Here, two
 // machines execute the same commands side by side. One of them is also disturbed in one way that
 // must make no difference: it answers more queries, say, or is restored from its snapshot. If the
-// two differ, the steps are shrunk, and the disturbance that remains names the rule.
+// two differ, the steps are shrunk to the few that are needed, and the disturbance that remains
+// names the rule.
 //
 // Only snapshots and outputs are compared, so a machine may keep caches. No verdict depends on
 // speed, apart from that on a call that does not return.
@@ -32,8 +33,8 @@ type Checker struct {
 	RestoredInvariant bool
 	Reopen            func(paxos.Machine)
 
-	// WaitForClock lets Check sleep for up to a second, to find a clock of seconds. Package replicas
-	// finds more, on fake clocks.
+	// WaitForClock lets Check sleep for up to a second, to find a machine that reads the time in
+	// whole seconds. Package replicas finds more, on fake clocks.
 	WaitForClock bool
 
 	Name string // Name replaces the machine's type in a report.
@@ -91,7 +92,7 @@ func (c Checker) watch(check func(*session, []Step) *Violation, steps []Step) er
 	})
 }
 
-// A session is one call of Check.
+// A session is one call of Check. Its cost limits how long shrinking goes on.
 type session struct {
 	Checker
 	progress *Progress
@@ -111,6 +112,7 @@ func (s *session) check(steps []Step) *Violation {
 	if v := s.checkClock(steps); v != nil {
 		return v
 	}
+	// disturb returns a list of steps for each kind of disturbance.
 	for _, disturbed := range s.disturb(steps) {
 		if v := s.sideBySide(disturbed); v != nil {
 			return s.explain(v)
@@ -138,6 +140,7 @@ const (
 // explain shrinks a difference between two machines. A machine that is not deterministic can fail in
 // any experiment, so it rules that out before it blames a disturbance.
 func (s *session) explain(v *Violation) *Violation {
+	// The thorough test for randomness is costly, so it runs on steps that are already shrunk.
 	for _, attempts := range []int{quickAttempts, thoroughAttempts} {
 		plain := undisturbed(v.Steps)
 		if random := repeated(s.sideBySide, attempts)(plain); random != nil {

@@ -30,6 +30,7 @@ var (
 		[2]string{"with a Snapshot after each step", "without"}}
 )
 
+// replacedState is the rule for restoring into a machine that is in use.
 func replacedState(restorer string) rule {
 	return rule{restorer + " must discard the old state",
 		"a map, slice or cache that it does not reset: json.Unmarshal keeps what the snapshot does not mention",

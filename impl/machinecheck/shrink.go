@@ -15,14 +15,15 @@ import (
 // to remove two steps that lie apart. The work is limited by its cost in calls and not by time, so
 // the result does not depend on the computer's speed.
 
-// shrinkBudget limits the cost of shrinking. It is about a second for a small state in JSON.
+// shrinkBudget limits the cost of shrinking, which session.cost counts: one for each call to the
+// machine, and one for each kB of a snapshot. It is about a second for a small state in JSON.
 const shrinkBudget = 300_000
 
 // shrink removes steps until each is needed to break the rule, or the budget is spent.
 func (s *session) shrink(try experiment, v *Violation) *Violation {
 	limit := s.cost + shrinkBudget
-	more := func() bool { return s.cost < limit }
-	keep := func(steps []Step) ([]Step, bool) {
+	hasBudget := func() bool { return s.cost < limit }
+	keepIfFailing := func(steps []Step) ([]Step, bool) {
 		shorter := try(steps)
 		if shorter == nil || shorter.Rule != v.Rule || len(shorter.Steps) >= len(v.Steps) {
 			return nil, false
@@ -31,14 +32,14 @@ func (s *session) shrink(try experiment, v *Violation) *Violation {
 		return v.Steps, true
 	}
 
-	for before := -1; before != len(v.Steps); {
-		before = len(v.Steps)
-		ddmin.Reduce(v.Steps, more, keep)
+	for lengthBefore := -1; lengthBefore != len(v.Steps); {
+		lengthBefore = len(v.Steps)
+		ddmin.Reduce(v.Steps, hasBudget, keepIfFailing)
 		for candidate := range s.shortcuts(v.Steps) {
-			if len(v.Steps) < before || !more() {
+			if len(v.Steps) < lengthBefore || !hasBudget() {
 				break
 			}
-			keep(candidate)
+			keepIfFailing(candidate)
 		}
 	}
 	return v
@@ -53,7 +54,7 @@ const substitutes = 20
 func (s *session) shortcuts(steps []Step) iter.Seq[[]Step] {
 	return func(yield func([]Step) bool) {
 		for n := range min(len(s.original), substitutes) + 1 {
-			substitute := s.original[max(0, n-1):n]
+			substitute := s.original[max(0, n-1):n] // empty for n == 0
 			for j := range steps {
 				for i := range j {
 					if !yield(slices.Concat(steps[:i], steps[i+1:j], substitute, steps[j+1:])) {

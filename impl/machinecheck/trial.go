@@ -21,7 +21,8 @@ import (
 // the report, and a panic becomes a violation that names the method.
 
 // A trial is one run of an experiment. It makes all calls to the user's machines, in an order that a
-// member could, and records the steps. A violation ends it by a panic, which session.run recovers.
+// node of a real cluster could, and records the steps. A violation ends it by a panic, which
+// session.run recovers.
 type trial struct {
 	*session
 	report   Violation  // the steps so far, and in the end the broken rule
@@ -116,7 +117,7 @@ func (t *trial) expectStable(m *machine, attempts int) {
 
 // calling announces a call to the user's code.
 func (t *trial) calling(method, input string) {
-	if t.progress.abandoned.Load() {
+	if t.progress.abandoned.Load() { // the watchdog has given up on an earlier call
 		runtime.Goexit()
 	}
 	t.method = method
@@ -127,7 +128,7 @@ func (t *trial) calling(method, input string) {
 func (t *trial) record(s Step) { t.report.Steps = append(t.report.Steps, s) }
 func (t *trial) last() *Step   { return &t.report.Steps[len(t.report.Steps)-1] }
 
-// create returns a machine as a member has it before its first snapshot.
+// create returns a new machine that has begun its lowest version, and has restored no snapshot.
 func (t *trial) create() *machine {
 	t.calling("the constructor", "")
 	m := &machine{Machine: t.New()}
@@ -161,6 +162,7 @@ func (t *trial) close(m *machine) {
 	}
 }
 
+// begin moves a machine to a version of its behavior, as an upgrade of the cluster does.
 func (t *trial) begin(m *machine, version uint64) {
 	m.version = version
 	if v, ok := m.Machine.(batch.Versioned); ok {
@@ -176,6 +178,7 @@ func (t *trial) snapshot(m *machine) string {
 	return snapshot
 }
 
+// costOf returns the cost of a snapshot, counted in calls. The total cost limits shrinking.
 func (c Checker) costOf(snapshot string) int { return c.SnapshotCost + len(snapshot)/1000 }
 
 // A shortReader returns less than it is asked for, as a connection may.
@@ -238,7 +241,7 @@ func (t *trial) execute(m *machine, s Step) (output string) {
 		return ""
 	}
 
-	t.last().Output = paxos.MachineFailed // unless it returns
+	t.last().Output = paxos.MachineFailed // what the report shows if the call panics
 	output = t.call(m, s)
 	t.last().Output = strings.Clone(output)
 	t.expect(stableOutput, "outputs", m.outputCopy, m.output)
@@ -259,7 +262,8 @@ func (t *trial) call(m *machine, s Step) (output string) {
 	return m.Machine.(paxos.Reader).Read(s.Input)
 }
 
-// freezerOf returns the name of the method that batch.Freeze calls, or "".
+// freezerOf returns the name of the method by which batch.Freeze captures the machine's state for
+// writing in the background, or "".
 func freezerOf(m paxos.Machine) string {
 	switch m.(type) {
 	case batch.Viewer:

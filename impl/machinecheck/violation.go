@@ -18,7 +18,7 @@ type Violation struct {
 	Hint    string // the usual causes, or ""
 
 	// WrongResponse says that the output of the last step is wrong. Want is the right one, unless
-	// the Model has rejected it.
+	// the Model, the user's own judge of outputs, has rejected it.
 	WrongResponse bool
 	Want          string
 
@@ -66,7 +66,8 @@ func (s Step) method() string {
 	return "Read"
 }
 
-// Describe returns one of the Steps as a line of the report.
+// Describe returns one of the Steps as a line of the report. Besides commands, queries and
+// upgrades, a step may be something that must not change the results, such as a restore.
 func (v *Violation) Describe(s Step) string {
 	switch s.Kind {
 	case Upgrade:

@@ -31,7 +31,7 @@ type Progress struct {
 
 	mu                 sync.Mutex
 	method             string // the method that was called last
-	inputMethod, input string // the last call with an input, which may have kept a lock
+	inputMethod, input string // the last call with an input; a lock that it kept may block a later call
 }
 
 // Call notes a call to the state machine, before it is made.
@@ -64,14 +64,14 @@ func Watch(work func(*Progress) error) error {
 	looks := time.NewTicker(lookPeriod)
 	defer looks.Stop()
 	var seen uint64
-	for still := 0; still < blockedLooks; still++ {
+	for idleLooks := 0; idleLooks < blockedLooks; idleLooks++ {
 		select {
 		case err := <-result:
 			return err
 		case <-looks.C:
 		}
 		if steps := p.steps.Load(); steps != seen {
-			seen, still = steps, -1
+			seen, idleLooks = steps, -1 // the loop's increment makes it 0
 		}
 	}
 

@@ -29,7 +29,7 @@ import (
 
 // A launch says how a child differs from this process.
 type launch struct {
-	job
+	job              // which test it serves, and whether it has a fake clock
 	program string   // "" means this one
 	env     []string // further environment variables
 	bare    bool     // it gets no copy of testdata
@@ -37,7 +37,7 @@ type launch struct {
 
 // A child is a test binary that has run the test up to its call of Open.
 type child struct {
-	greeting
+	greeting            // its first message
 	cmd                 *exec.Cmd
 	dir                 string   // the directory with its output and its temporary files
 	requests, responses *os.File // the parent's ends of the two pipes
@@ -53,17 +53,18 @@ var (
 
 // start starts a child, which the caller must close.
 func (s *Set) start(l launch) (*child, error) {
+	// If this binary has failed as a child before, it would fail again.
 	if l.program == "" && s.cannotStart != nil {
 		return nil, s.cannotStart
 	}
 	c := new(child)
 	err := s.spawn(c, l)
-	patience := defaultPatience
+	timeout := defaultPatience
 	if s.Strict || l.program != "" {
-		patience = strictPatience
+		timeout = strictPatience
 	}
 	if err == nil {
-		err = c.awaitGreeting(patience)
+		err = c.awaitGreeting(timeout)
 	}
 	if err != nil {
 		_, statErr := os.Lstat(filepath.Join(c.dir, "testdata"))
@@ -106,7 +107,7 @@ func (s *Set) spawn(c *child, l launch) (err error) {
 	var ctx context.Context
 	ctx, c.kill = context.WithCancel(s.ctx)
 	c.cmd = exec.CommandContext(ctx, program, args...)
-	c.cmd.Env = slices.Concat(firstEnvironment, l.env,
+	c.cmd.Env = slices.Concat(firstEnvironment, l.env, // the environment with which this process began
 		[]string{childVariable + "=" + string(encoded), "TMPDIR=" + c.dir, "GOTMPDIR=" + c.dir})
 	start := (*exec.Cmd).Start
 	if c.cmd.Dir = firstDirectory; !s.Strict && l.program == "" {
@@ -120,7 +121,7 @@ func (s *Set) spawn(c *child, l launch) (err error) {
 			s.notChecked("child processes with all of testdata", omitted[0]+" was not copied; set Strict")
 		}
 	}
-	leadGroup(c.cmd)
+	leadGroup(c.cmd) // so that the processes that it starts end with it
 
 	output, err := os.Create(c.outputPath())
 	if err != nil {
@@ -187,13 +188,13 @@ func RunPattern(name string) string {
 
 func (c *child) outputPath() string { return filepath.Join(c.dir, "replica-output") }
 
-func (c *child) awaitGreeting(patience time.Duration) error {
-	if err := c.responses.SetReadDeadline(time.Now().Add(patience)); err != nil {
+func (c *child) awaitGreeting(timeout time.Duration) error {
+	if err := c.responses.SetReadDeadline(time.Now().Add(timeout)); err != nil {
 		return err
 	}
 	switch err := c.decoder.Decode(&c.greeting); {
 	case errors.Is(err, os.ErrDeadlineExceeded):
-		return fmt.Errorf("%w within %v: %w", errNotReached, patience, os.ErrDeadlineExceeded)
+		return fmt.Errorf("%w within %v: %w", errNotReached, timeout, os.ErrDeadlineExceeded)
 	case err != nil:
 		return fmt.Errorf("%w: %s", errNotReached, c.lastWords())
 	case c.Format != format:
@@ -258,6 +259,7 @@ func (c *child) on(clock clock) machinecheck.Replica {
 	}
 }
 
+// replay is the child as a replica whose clock is left alone.
 func (c *child) replay(script machinecheck.Script) (machinecheck.Transcript, error) {
 	return c.on(clock{})(script)
 }

@@ -33,7 +33,7 @@ const stepsPerChild = 500_000
 type fakeClocks struct {
 	early, late *child
 	steps       int  // the number of steps that they have replayed
-	tick        int  // an index in ticks
+	tick        int  // the index in ticks of the one in use
 	failed      bool // fake clocks do not work for this test
 }
 
@@ -48,6 +48,7 @@ func (f *fakeClocks) close() {
 func (s *Set) CheckClocks(steps []machinecheck.Step) (checked bool, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	// Each failed attempt ends its children, so that the next one starts afresh.
 	for f := &s.clocks; !f.failed; f.close() {
 		switch v, err := s.compareClocks(machinecheck.ThenRestore(steps)); {
 		case v != nil:
@@ -79,8 +80,8 @@ func (s *Set) compareClocks(steps []machinecheck.Step) (v *machinecheck.Violatio
 		}
 	}
 	late := clock{Late: true, Tick: ticks[f.tick]}
-	clocks := machinecheck.Comparison{Cause: machinecheck.Clock, First: f.early.replay, Second: f.late.on(late)}
-	if v, err = clocks.Compare(steps); v == nil {
+	earlyAndLate := machinecheck.Comparison{Cause: machinecheck.Clock, First: f.early.replay, Second: f.late.on(late)}
+	if v, err = earlyAndLate.Compare(steps); v == nil {
 		return nil, err
 	}
 
@@ -99,16 +100,17 @@ func (s *Set) compareClocks(steps []machinecheck.Step) (v *machinecheck.Violatio
 		return nil, cmp.Or(err, otherCause)
 	}
 	// The late clock has moved on, so the difference need not recur each time.
-	if never, err := alwaysAgree(clocks, steps); never || err != nil {
+	if notRecurred, err := alwaysAgree(earlyAndLate, steps); notRecurred || err != nil {
 		return nil, cmp.Or(err, errors.New("a difference between the clocks has not recurred"))
 	}
 	if !s.Strict {
-		// Each child may have another machine, as when a test ranges over a map of them. So one process
-		// must show the difference by itself.
+		// Without Strict, the user has not promised that the test builds the same machine in each
+		// process. So each child may have another one, as when a test ranges over a map of them. So
+		// one process must show the difference by itself.
 		oneProcess := machinecheck.Comparison{First: control.replay, Second: control.on(late)}
 		if differs, err := oneProcess.Compare(steps); differs == nil {
 			return nil, cmp.Or(err, otherCause)
 		}
 	}
-	return s.Checker.Shrink(clocks, v), nil
+	return s.Checker.Shrink(earlyAndLate, v), nil
 }

@@ -14,8 +14,8 @@ import (
 // set Config.Strict, nobody has agreed to that. So the child is confined with Landlock, a sandbox
 // of Linux that needs no privileges. It cannot write or delete files outside its directory, and
 // from Linux 6.7 on it cannot connect by TCP. From Linux 6.2 on it cannot truncate files either, so
-// symbolic links can safely replace the copies of testdata beyond testdataBudget. Elsewhere those
-// files are missing.
+// a child can safely get symbolic links to the files of testdata that are too many to copy. On
+// earlier kernels, those files are missing.
 
 // These are from linux/landlock.h and linux/prctl.h. Package syscall lacks them, and x/sys would be
 // a new import for each user.
@@ -29,10 +29,10 @@ const (
 	setNoNewPrivs   = 38
 
 	writeFile    = 1 << 1
-	removeOrMake = 1<<13 - 1<<4 // one bit for each kind of file
+	removeOrMake = 1<<13 - 1<<4 // bits 4 to 12: removing or making each kind of file
 	moveFile     = 1 << 13
 	truncateFile = 1 << 14
-	connectTCP   = 1 << 1
+	connectTCP   = 1 << 1 // a right of the network, so its bit is counted apart
 
 	versionWithTruncate = 3
 	versionWithTCP      = 4

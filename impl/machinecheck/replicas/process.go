@@ -49,8 +49,9 @@ func otherProcessors() string { return fmt.Sprint("GOMAXPROCS=", runtime.GOMAXPR
 // CheckProcesses checks that the steps have the same results in a process with another time zone and
 // another past. It needs a machine that is deterministic within this process.
 //
-// With Strict, any difference is an error, and so is a child that fails. Otherwise the test's setup
-// may be to blame for both, so only a difference with a proven cause is an error.
+// Strict is the user's promise that the test's setup gives the same machine in each process. With
+// Strict, any difference is an error, and so is a child that fails. Otherwise the test's setup may
+// be to blame for both, so only a difference with a proven cause is an error.
 func (s *Set) CheckProcesses(steps []machinecheck.Step) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -120,17 +121,18 @@ func (s *Set) nameDifference(steps []machinecheck.Step) *machinecheck.Violation 
 		return v, err
 	}
 
-	// recurs reports whether each of n new children agrees with the plain one, or each differs.
-	recurs := func(n int, l launch, differs bool) bool {
+	// recurs reports whether each of n new children differs from the plain one (if wantDifferent),
+	// or agrees with it (if not).
+	recurs := func(n int, l launch, wantDifferent bool) bool {
 		for range n {
-			if v, err := compare(anyProcess, l); err != nil || (v != nil) != differs {
+			if v, err := compare(anyProcess, l); err != nil || (v != nil) != wantDifferent {
 				return false
 			}
 		}
 		return true
 	}
 
-	const controls = 4 // two processes with random seeds may agree by chance
+	const controls = 4 // the number of unchanged children; two with random seeds may agree by chance
 	if !recurs(controls, launch{}, false) {
 		return nil
 	}

@@ -25,13 +25,14 @@ const (
 	responseDescriptor = 4
 )
 
-// A job tells a child which call of Open it is for, and how it differs from its parent.
+// A job tells a child at which call of Open it stops running the test and begins to serve, and how
+// it differs from its parent.
 type job struct {
 	Test string `json:"test"`
 	Call int    `json:"call"` // the number of the call of Open within that test, from 1
 
 	FakeClock bool `json:"fake_clock,omitzero"` // it runs on the clock of testing/synctest
-	OtherPast bool `json:"other_past,omitzero"` // it first uses encoding/gob; see useGobNumbers
+	OtherPast bool `json:"other_past,omitzero"` // it first uses encoding/gob, which changes gob's output
 }
 
 // A greeting says that the child has reached its call of Open.
@@ -56,7 +57,7 @@ type replayRequest struct {
 
 // A clock says how a fake clock moves. The zero value leaves it alone.
 type clock struct {
-	Late bool          `json:"late,omitzero"`    // it first advances to lateTime
+	Late bool          `json:"late,omitzero"`    // it first advances by a century, to lateTime
 	Tick time.Duration `json:"tick_ns,omitzero"` // it advances by this much before each step
 }
 

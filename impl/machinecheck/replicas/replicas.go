@@ -48,12 +48,12 @@ type Set struct {
 	ctx    context.Context
 	cancel context.CancelFunc
 
-	mu          sync.Mutex // held during a check, which in a fuzz worker may outlast the test
-	cannotStart error      // why this binary is of no use as a child
-	gaps        []string   // a line for each check that could not run
-	clocks      fakeClocks
-	other       *child // the child of CheckProcesses
-	previous    previousRelease
+	mu          sync.Mutex      // held during a check, which in a fuzz worker may outlast the test
+	cannotStart error           // why this binary is of no use as a child
+	gaps        []string        // a line for each check that could not run
+	clocks      fakeClocks      // the children of CheckClocks
+	other       *child          // the child of CheckProcesses
+	previous    previousRelease // the child of CheckUpgrade
 
 	processesFailed bool // CheckProcesses has given up
 }
@@ -78,7 +78,7 @@ var setupBlocks atomic.Bool
 func Open(t testing.TB, c Config) *Set {
 	c.Checker.NoPanics = false // replicas need only agree, and an earlier release cannot be fixed
 	call := countCall(t)
-	if ownJob != nil {
+	if ownJob != nil { // this process is a child
 		if ownJob.Test == t.Name() && ownJob.Call == call {
 			serve(c)
 		}
@@ -88,7 +88,7 @@ func Open(t testing.TB, c Config) *Set {
 	s := &Set{Config: c, test: t.Name(), call: call}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	switch {
-	case c.Strict:
+	case c.Strict: // the user allows children
 	case !c.RepeatsTestMain && hasTestMain():
 		s.cannotStart = errors.New("a child process would run TestMain again; set Strict if it may")
 	case setupBlocks.Load():
@@ -131,7 +131,8 @@ func countCall(t testing.TB) int {
 	return int(count.(*atomic.Int64).Add(1))
 }
 
-// hasTestMain is false only if the main function that go test generates has called M.Run itself.
+// hasTestMain reports whether the test binary may have a TestMain. It searches the stacks for the
+// caller of M.Run, which without a TestMain is the main function that go test generates.
 var hasTestMain = sync.OnceValue(func() bool {
 	var stacks []runtime.StackRecord
 	for n, ok := runtime.NumGoroutine(), false; !ok; n, ok = runtime.GoroutineProfile(stacks) {

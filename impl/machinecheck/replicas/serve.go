@@ -102,7 +102,7 @@ func (s *server) respond(r request) (response response) {
 	case r.Versions:
 		response.Lowest, response.Highest = s.Checker.Versions()
 	case r.Draw != nil && s.Draw != nil:
-		s.busy.Store(false) // a draw watches itself
+		s.busy.Store(false) // Draw has its own watchdog, so watch must not time it
 		var steps []machinecheck.Step
 		steps, err = s.Draw(*r.Draw)
 		response.Steps = encodeSteps(steps)
@@ -125,7 +125,7 @@ func (s *server) replay(r *replayRequest) (response response, err error) {
 	if r.Initial != nil {
 		script.Initial = new(string(*r.Initial))
 	}
-	if r.Late {
+	if r.Late { // advance the fake clock by a century first
 		s.pause(time.Until(lateTime))
 	}
 	transcript := s.Checker.ReplayUnwatched(script, &s.progress, func() { s.pause(r.Tick) })
@@ -152,14 +152,15 @@ func (s *server) watch() {
 	const (
 		lookPeriod   = 100 * time.Millisecond
 		blockedLooks = 300
-		// Pauses may take freeLooks, and pauseRatio times as long as the machine's own work.
+		// Waiting for the fake clock may take freeLooks looks, plus pauseRatio times as many as the
+		// machine's own work has taken.
 		freeLooks, pauseRatio = 10, 3
 	)
 	var seen uint64
-	var still, pausing, working int
+	var idleLooks, pausing, working int // the looks since the last progress, during pauses, and during work
 	for range time.Tick(lookPeriod) {
 		if steps := s.progress.Steps(); steps != seen || !s.busy.Load() {
-			seen, still = steps, 0
+			seen, idleLooks = steps, 0
 		}
 		if s.pausing.Load() {
 			pausing++
@@ -169,7 +170,7 @@ func (s *server) watch() {
 		if pausing > freeLooks+pauseRatio*working {
 			os.Exit(exitSlowClock)
 		}
-		if still++; still > blockedLooks {
+		if idleLooks++; idleLooks > blockedLooks {
 			fmt.Fprintf(os.Stderr, "\nfatal error: the state machine has stood still for %v\n", blockedLooks*lookPeriod)
 			os.Exit(1)
 		}

@@ -12,7 +12,9 @@ import (
 //
 // A machine may change its behavior only when the cluster begins a new version of it. So in the
 // versions that both releases support, the same commands must give the same outputs and snapshots.
-// The previous release runs in a child process, from a test binary that the user has kept.
+// The previous release runs in a child process, from a test binary that the user has kept. A
+// release has dropped a version if it no longer supports it. To draw steps is to generate random
+// commands from a seed.
 
 // previousRelease is the child that runs the earlier release.
 type previousRelease struct {
@@ -57,20 +59,22 @@ func (s *Set) DropsVersions() bool { return s.previous.oldest < s.previous.lowes
 // CheckUpgrade checks that both releases agree on the commands of a seed. Each draws its own, because
 // a changed encoding of commands changes the generator too, while the log still holds old commands.
 //
-// Their snapshots must be equal, so each reads the other's when it restores its own.
+// Their snapshots must be equal. So a release that restores its own snapshot thereby shows that it
+// can read the other's.
 //
 // With oldRecords, the releases are also compared on a state from the versions that this one has
-// dropped. Only the user knows if commands have rewritten all such records.
+// dropped. Such a state may hold records in an old format, and only the user knows if commands have
+// since rewritten them all.
 func (s *Set) CheckUpgrade(seed uint64, oldRecords bool) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	p := &s.previous
+	previous := &s.previous
 	ours, err := s.Draw(seed)
 	if err != nil {
 		return err
 	}
 	var theirs []machinecheck.Step
-	response, err := p.child.ask(request{Draw: &seed})
+	response, err := previous.child.ask(request{Draw: &seed})
 	if err == nil {
 		theirs, err = decodeSteps(response.Steps)
 	}
@@ -78,22 +82,22 @@ func (s *Set) CheckUpgrade(seed uint64, oldRecords bool) error {
 		return fmt.Errorf("the previous release has drawn no commands: %w", err)
 	}
 
-	releases := machinecheck.Comparison{Cause: unversioned, First: p.child.replay, Second: s.Checker.Replay,
-		Version: p.lowest}
+	releases := machinecheck.Comparison{Cause: unversioned, First: previous.child.replay, Second: s.Checker.Replay,
+		Version: previous.lowest}
 	if err := s.compareReleases(releases, theirs, ours); err != nil || !oldRecords || !s.DropsVersions() {
 		return err
 	}
 
-	inherited, err := p.inheritedState(theirs)
+	inherited, err := previous.inheritedState(theirs)
 	if err != nil {
-		return fmt.Errorf("the previous release has not reached version %d: %w", p.lowest, err)
+		return fmt.Errorf("the previous release has not reached version %d: %w", previous.lowest, err)
 	}
 	releases.Hint = fmt.Sprintf("deleted code that records from before version %d still need: "+
 		"this run begins by restoring such records;\n"+
-		"if commands have rewritten all of them in every cluster, set SERVICETEST_OLD_RECORDS=0", p.lowest)
+		"if commands have rewritten all of them in every cluster, set SERVICETEST_OLD_RECORDS=0", previous.lowest)
 	releases.First = func(script machinecheck.Script) (machinecheck.Transcript, error) {
 		script.Initial = &inherited
-		return p.child.replay(script)
+		return previous.child.replay(script)
 	}
 	return s.compareReleases(releases, theirs, ours)
 }
