@@ -6,8 +6,9 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// This file derives how long a call at a connected majority may take, from the timers of package
-// paxos. It is an argument that the probes test, not a proof. It uses these words:
+// This file derives the bound of a call: how long a call at a connected majority may take, from the
+// timers of package paxos. It is an argument that the probes test, not a proof. A probe makes one
+// call while some faults stay. The argument uses these words:
 //
 //   - T is the leader timeout, and d the longest one-way delay.
 //   - A trial is the time that the nodes give a new ballot to decide something.
@@ -45,11 +46,13 @@ import (
 // links, trials must first grow. Calls still end up to maxDelay, where eight delays fill the
 // longest trial, but who wins an election depends on the timers' phases.
 //
-// In a plain failover, nodes of a settled cluster stop, and nothing else happens. That leaves the
-// election and one round. One route's timeout is added, which also covers a repeated message.
+// In a plain failover, nodes of an idle cluster with one leader stop, and nothing else happens.
+// That leaves the election and one round. One route's timeout is added, which also covers a
+// repeated message.
 //
-// There is no bound while a node flaps, since it can be a rival each time that it returns. Nor is
-// there one at a learner, which gets no heartbeats, and has to ask for every decision.
+// There is no bound while a node flaps (fails and returns without end), since it can be a rival
+// each time that it returns. Nor is there one at a learner, which gets no heartbeats, and has to
+// ask for every decision.
 
 // BoundedDelay is the longest one-way delay at which calls have a bound.
 const BoundedDelay = paxos.LeaderTimeout / 10
@@ -87,7 +90,7 @@ type Situation struct {
 // isBounded reports whether Limit is a bound that follows from the timers.
 func (s Situation) isBounded() bool { return s.Delay <= BoundedDelay && !s.Flaps && !s.AtLearner }
 
-// Limit returns the time within which the call must end.
+// Limit returns the time within which the call must end: its bound, or Patience if it has none.
 func (s Situation) Limit() time.Duration {
 	if !s.isBounded() {
 		return s.Patience()
@@ -102,12 +105,12 @@ func (s Situation) Limit() time.Duration {
 	}
 
 	trial := min(s.Trial, longestTrial)
-	leader := 2*trial + times(routes, routeTimeout) + election
-	for range s.Rivals {
+	findLeader := 2*trial + times(routes, routeTimeout) + election // steps 1, 2 and 4
+	for range s.Rivals {                                           // step 3
 		trial = min(2*trial, longestTrial)
-		leader += election + trial
+		findLeader += election + trial
 	}
-	return times(1+s.Changes, leader) + 3*gapTimeout + times(1+s.Rounds, 6*s.Delay)
+	return times(1+s.Changes, findLeader) + 3*gapTimeout + times(1+s.Rounds, 6*s.Delay) // with steps 5 and 6
 }
 
 // Patience returns the time after which something without a bound counts as stuck. On slow links,

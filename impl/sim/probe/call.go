@@ -6,22 +6,24 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// A Call is the client's call that a probe makes in its last stage, and that must end. How long it
-// may take depends on the cluster: which majority can serve it, how much work is ahead of it, and
-// whether the voters change. NewCall reads that Situation from the nodes when the call is made, and
-// Update keeps it current while the call is open.
+// A Call is the client's call that a probe, the check of progress, makes in its last stage. The
+// call must end although the faults of that stage stay. How long it may take depends on the
+// cluster: which majority can serve it, how much work is ahead of it, and whether the voters
+// change. NewCall reads that Situation from the nodes when the call is made, and Update keeps it
+// current while the call is open.
 type Call struct {
 	Situation
 	Majority paxos.Addresses // empty if the caller has no connected majority, or has lost it
 
 	caller  paxos.NodeID // the node at which the client calls
-	learner paxos.NodeID // see Stage.Learner
+	learner paxos.NodeID // the node that does not ask for a vote, or 0
 	lowest  paxos.Slot   // the first slot that some node of the majority had not executed at the call
 	joining int          // voters of the majority that did not know of their vote then
 }
 
 // NewCall describes the call that the stage s has just made in c. wasSettled says whether the
-// cluster was settled until that stage, and had been quiet for a leader timeout.
+// cluster was settled (idle under one leader) until that stage, and had been quiet for a leader
+// timeout.
 func NewCall(c Cluster, s *Stage, wasSettled bool) Call {
 	call := Call{Delay: s.Delay, Nodes: len(c) - 1, Majority: c.Majority(s), caller: s.Caller()}
 	if call.Majority == 0 {
@@ -33,7 +35,8 @@ func NewCall(c Cluster, s *Stage, wasSettled bool) Call {
 	call.Failover = wasSettled && len(s.Cut) == 0 && s.Writer == 0 && s.Campaign == 0 && s.Burst == 0
 	call.Cut, call.Rivals = len(s.Cut) > 0, (c.running() &^ call.Majority).Len()
 
-	// The work ahead of the call is the slots below used, and the proposals that still need a slot.
+	// used is the first slot that no node has used. The work ahead of the call is the slots from
+	// executed up to used, and the proposals that still need a slot.
 	executed, voters := c.furthest(call.Majority).Slot, c.Voters(call.Majority)
 	used, proposals := executed, 0
 	call.lowest = executed
@@ -57,7 +60,7 @@ func NewCall(c Cluster, s *Stage, wasSettled bool) Call {
 			}
 		}
 	}
-	if s.Writer != 0 {
+	if s.Writer != 0 { // each client that writes steadily may have a call open
 		proposals += Writers
 	}
 
@@ -79,7 +82,7 @@ func (call *Call) Update(c Cluster) {
 	}
 	call.Outside, call.Changes = max(call.Outside, call.Nodes-voters.Len()), call.joining
 	for _, v := range c.furthest(call.Majority).Voters {
-		if v.From > call.lowest {
+		if v.From > call.lowest { // the change takes effect in a slot that some member had not reached
 			call.Changes++
 		}
 	}

@@ -7,8 +7,9 @@ import (
 )
 
 // A Cluster is a probe's view of the nodes of a run. It answers what no single node knows: who
-// leads, which nodes form a majority that can serve a call, and whether all are at rest. A probe
-// needs that to aim its faults, and to tell whether its call must end.
+// leads, which nodes form a majority that can serve a call, and whether all are at rest. A probe,
+// which makes one call while some faults stay, needs that to aim its faults, and to tell whether
+// its call must end.
 //
 // The nodes are indexed by their IDs. Element 0 is nil, and so is a node that is down.
 type Cluster []*paxos.Node
@@ -76,12 +77,12 @@ func (c Cluster) Voters(set paxos.Addresses) (voters paxos.Addresses) {
 	return voters
 }
 
-// Majority returns the largest set of running nodes that all reach each other in a last stage, and
-// that can serve its caller. Nodes that flap are left out. It returns the empty set if there is
-// none.
+// Majority returns the largest set of running nodes that all reach each other under the faults of
+// s, the probe's last stage, and that can serve its caller. Nodes that flap (fail and return
+// without end) are left out. It returns the empty set if there is none.
 func (c Cluster) Majority(s *Stage) (largest paxos.Addresses) {
 	running := c.running() &^ s.Flapping()
-	for set := running; set != 0; set = (set - 1) & running {
+	for set := running; set != 0; set = (set - 1) & running { // each subset of running
 		isInside := func(l Link) bool { return set.Has(l.From) && set.Has(l.To) }
 		if set.Len() > largest.Len() && !slices.ContainsFunc(s.Cut, isInside) && c.serves(set, s.Caller(), s.Learner) {
 			largest = set
@@ -119,5 +120,5 @@ func (c Cluster) IsSettled() bool {
 }
 
 // OnlyVotersRun reports whether every running node is a voter. Others get no heartbeats, and so
-// keep asking for no-ops.
+// keep proposing no-ops to learn what has been decided.
 func (c Cluster) OnlyVotersRun() bool { return c.Voters(c.running()) == c.running() }

@@ -6,11 +6,12 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// This file draws the faults for a stage of a probe. It first chooses the spared nodes, which stay
-// connected to each other, and then breaks each other node in some way. Nodes that are simply dead
-// are the easy case. The hard one is a leader that works for some nodes and not for others, or that
-// seems alive and does not work. So the faults often aim at the links between the leader and the
-// focus, which is the node at which the probe is likely to call.
+// This file draws the faults for a stage of a probe, which checks that a call ends while some
+// faults stay. It first chooses the spared nodes, which stay connected to each other, and then
+// breaks each other node in some way. Nodes that are simply dead are the easy case. The hard one is
+// a leader that works for some nodes and not for others, or that seems alive and does not work. So
+// the faults often aim at the links between the leader and the focus, which is the node at which
+// the probe is likely to call.
 
 // drawLastFaults draws the faults under which the probe's call must end.
 func (p *Planner) drawLastFaults(c Cluster, s *Stage) { p.drawFaults(c, s, true) }
@@ -20,9 +21,9 @@ func (p *Planner) drawLastFaults(c Cluster, s *Stage) { p.drawFaults(c, s, true)
 func (p *Planner) drawFaults(c Cluster, s *Stage, areLast bool) {
 	switch {
 	case p.oneIn(6):
-		p.spared = c.all()
+		p.spared = c.all() // no faults
 	case !areLast && p.oneIn(4):
-		p.spared = paxos.Addresses(p.random.Uint32()) & c.all()
+		p.spared = paxos.Addresses(p.random.Uint32()) & c.all() // any set, perhaps no majority
 	default:
 		p.spared = p.drawMajority(c)
 	}
@@ -30,13 +31,15 @@ func (p *Planner) drawFaults(c Cluster, s *Stage, areLast bool) {
 		p.focus = oneOf(p, voters.List()...)
 	}
 
+	// Most nodes break in the usual way. s.cut takes the nodes that a cannot reach, and then those
+	// that cannot reach a. oneOf draws one of its arguments, so a repeated one is more likely.
 	focus, usual := paxos.AddressesOf(p.focus), p.drawBreakage()
 	aimsAtLeader := areLast && p.oneIn(2)
 	for _, a := range (c.all() &^ p.spared).List() {
 		switch {
-		case aimsAtLeader && a == c.leader(): // the others keep their leader, and the focus needs a relay
+		case aimsAtLeader && a == c.leader(): // only the focus loses the leader
 			s.cut(a, oneOf(p, focus, 0), oneOf(p, focus, focus, focus, 0))
-		case aimsAtLeader && c.isActive(a): // it never learns that it is deposed
+		case aimsAtLeader && c.isActive(a): // a former leader never learns that it is deposed
 			s.cut(a, 0, c.all())
 		default:
 			p.breakNode(oneOf(p, usual, usual, p.drawBreakage()), c, s, a)
@@ -72,7 +75,7 @@ func (p *Planner) breakNode(how breakage, c Cluster, s *Stage, a paxos.NodeID) {
 		s.cut(a, most, 0)
 	case cutBothWays:
 		peers := some()
-		peers |= some()
+		peers |= some() // three quarters of the nodes, on average
 		s.cut(a, peers, peers)
 	case cutOneWay:
 		s.cut(a, some(), some())
@@ -99,7 +102,7 @@ func (p *Planner) drawMajority(c Cluster) paxos.Addresses {
 	p.random.Shuffle(len(order), func(i, j int) { order[i], order[j] = order[j], order[i] })
 	if !p.oneIn(4) {
 		active := slices.DeleteFunc(slices.Clone(order), func(a paxos.NodeID) bool { return !c.isActive(a) })
-		order = slices.Concat([]paxos.NodeID{c.leader()}, active, order)
+		order = slices.Concat([]paxos.NodeID{c.leader()}, active, order) // the first nodes are left out first
 	}
 	return p.majorityWithout(c, order)
 }

@@ -10,9 +10,9 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// A Flap is a fault of a probe that comes and goes: its node is broken for Off, works for On, and
-// so on. Such a node can do more harm than a dead one, because each time that it returns, it may
-// restart the timeouts of the others.
+// A Flap is a fault that comes and goes, in a stage of a probe: its node is broken for the time
+// Off, works for the time On, and so on. Such a node can do more harm than a dead one, because each
+// time that it returns, it may restart the timeouts of the others.
 type Flap struct {
 	Node    paxos.NodeID
 	Kind    FlapKind
@@ -33,10 +33,11 @@ const (
 
 var flapKinds = []FlapKind{Down, Paused, Isolated, Deaf, Mute}
 
-// minFlapTime keeps a flap from taking most of a probe's steps.
+// minFlapTime keeps a flap from using up the steps that a probe may take. It is a fiftieth of the
+// leader timeout.
 const minFlapTime = timeout / 50
 
-// Cuts reports whether the flap cuts a link while it is off.
+// Cuts reports whether the flap cuts a link while its node is broken.
 func (f Flap) Cuts(l Link) bool {
 	hears, isHeard := f.Kind != Isolated && f.Kind != Deaf, f.Kind != Isolated && f.Kind != Mute
 	switch {
@@ -48,7 +49,7 @@ func (f Flap) Cuts(l Link) bool {
 	return l.From == f.Node && !isHeard
 }
 
-// String returns the form that a schedule has, as in "N1:down:100ms:300ms".
+// String returns the form that a saved run has, as in "N1:down:100ms:300ms".
 func (f Flap) String() string { return fmt.Sprintf("%v:%s:%v:%v", f.Node, f.Kind, f.Off, f.On) }
 
 // Describe says in words what the flap does.

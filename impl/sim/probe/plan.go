@@ -8,8 +8,8 @@
 // [Situation.Limit] says how long that call may take.
 //
 // A [Planner] draws the [Plan] of a probe, and package sim carries it out. Copies are not traced,
-// so that they are cheap. If one fails, its plan is run again at the end of a schedule, with all
-// checks, and is shrunk and saved with it.
+// so that they are cheap. If one fails, its plan is run again at the end of the schedule, the list
+// of events that led to that state, with all checks, and is shrunk and saved with it.
 //
 // Some probes test elections, on up to seven nodes; check soak does not run those. They make their
 // call after a long outage, at a learner, or while a minority flaps. No time limit is guaranteed at
@@ -36,7 +36,7 @@ import (
 
 // A Plan continues a run. Its last stage makes the call that must end, and lasts until then.
 type Plan struct {
-	Seed   uint16 // draws the phases of the timers and the delays of the links; 0 draws nothing
+	Seed   uint16 // draws when the timers first fire, and the links' delays; 0 draws nothing
 	Stages []Stage
 }
 
@@ -44,12 +44,13 @@ type Plan struct {
 func (p *Plan) Learner() paxos.NodeID { return p.Stages[len(p.Stages)-1].Learner }
 
 // A Stage is a period in which the faults stay the same. When it begins, the clients of earlier
-// calls give up, since their retries could rescue the cluster. Only steady writers go on.
+// calls give up, since their retries could rescue the cluster. Only the steady writers, the clients
+// at Writer, go on.
 type Stage struct {
 	Delay   time.Duration   // the longest one-way delay
 	Down    paxos.Addresses // these nodes crash or stay down, and all others run
 	Cut     []Link          // these links lose every message
-	Flaps   []Flap          // they keep their rhythm if the stage before had the same
+	Flaps   []Flap          // faults that come and go; equal flaps of the stage before just go on
 	Learner paxos.NodeID    // this node does not ask for a vote, unless it is 0
 	Writer  paxos.NodeID    // clients of this node write steadily, unless it is 0
 
@@ -81,14 +82,15 @@ const (
 )
 
 // Pace returns the time between two steady writes. It is shorter than the delay, so that the log
-// moves on while any message travels. On short links that would take too many steps.
+// moves on while any message travels. On fast links that would take too many steps, so it has a
+// minimum.
 func (s *Stage) Pace() time.Duration { return max(s.Delay*7/8, paxos.LeaderTimeout/20) }
 
 // Caller returns the node at which a last stage calls.
 func (s *Stage) Caller() paxos.NodeID { return max(s.Write, s.Read) }
 
-// canFallQuiet reports whether the faults let all nodes come to rest. One that reaches the leader
-// without hearing it keeps asking for no-ops, and so may one that flaps.
+// canFallQuiet reports whether the faults let all nodes come to rest. A node that reaches the
+// leader without hearing it keeps proposing no-ops, and so may one that flaps.
 func (s *Stage) canFallQuiet() bool {
 	isOneWay := func(l Link) bool { return !slices.Contains(s.Cut, Link{l.To, l.From}) }
 	return len(s.Flaps) == 0 && !slices.ContainsFunc(s.Cut, isOneWay)

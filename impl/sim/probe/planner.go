@@ -13,21 +13,21 @@ import (
 // end. It draws one stage at a time while the probe runs, because a good fault depends on who leads
 // and votes by then.
 //
-// A probe begins in a state that a scheduler has reached. A scheduler ignores the clock, so such a
-// state seldom has a leader that all trust, or a timeout that is half over. The opening, a few
-// stages at the start, lets such things develop. Then the last faults begin, which stay to the end.
-// The call comes at once, or up to two stages later.
+// A probe begins in a state that a scheduler has reached, by picking the events of a simulated run.
+// A scheduler ignores the clock, so such a state seldom has a leader that all trust, or a timeout
+// that is half over. The opening, a few stages at the start, lets such things develop. Then the
+// last faults begin, which stay to the end. The call comes at once, or up to two stages later.
 type Planner struct {
 	Plan // the stages so far
 
-	random  *rand.Rand
-	opening []func(Cluster, *Stage) // each function fills in one stage
-	waits   int                     // stages with the last faults, before the one that calls
-	delay   time.Duration           // the usual Stage.Delay
-	busy    bool                    // the stages have steady writers
-	reads   bool                    // the cluster serves quorum reads
-	spared  paxos.Addresses         // these nodes stay connected under the current faults
-	focus   paxos.NodeID            // the node of many calls and faults, so that they affect each other
+	random        *rand.Rand
+	opening       []func(Cluster, *Stage) // each function fills in one stage
+	waitingStages int                     // stages between the opening and the one that calls
+	delay         time.Duration           // the usual longest delay of a message
+	hasWriters    bool                    // some clients write steadily in all stages
+	reads         bool                    // the cluster serves quorum reads
+	spared        paxos.Addresses         // the nodes that the current faults leave connected
+	focus         paxos.NodeID            // the target of many calls and faults, so that they interact
 
 	lastFaults   func(Cluster, *Stage) // draws the last faults
 	wantsLearner bool                  // a learner should make the last call, if there is one
@@ -38,7 +38,7 @@ type Planner struct {
 func NewPlanner(seed uint64, reads bool) *Planner {
 	p := &Planner{random: rand.New(rand.NewPCG(seed, 0)), reads: reads}
 	p.Seed, p.lastFaults = uint16(p.random.Uint32()), p.drawLastFaults
-	p.delay, p.busy, p.waits = p.drawDelay(), p.oneIn(4), oneOf(p, 0, 0, 1, 1, 2)
+	p.delay, p.hasWriters, p.waitingStages = p.drawDelay(), p.oneIn(4), oneOf(p, 0, 0, 1, 1, 2)
 	p.opening = oneOf(p, [][]func(Cluster, *Stage){
 		{}, {}, {p.calm}, {p.calm}, {p.calm},
 		{p.disturb}, {p.calm, p.disturb}, {p.disturb, p.disturb, p.disturb},
@@ -60,7 +60,7 @@ func (p *Planner) Next(c Cluster) (s Stage, isLast bool) {
 		s.Writer = p.previous().Writer
 	}
 	s.Learner = p.learner
-	if p.busy {
+	if p.hasWriters {
 		if i == 0 || p.oneIn(8) {
 			s.Writer = p.anyNode(c)
 		}
@@ -74,7 +74,7 @@ func (p *Planner) Next(c Cluster) (s Stage, isLast bool) {
 	default:
 		s.Down, s.Cut, s.Flaps = p.previous().Down, p.previous().Cut, p.previous().Flaps
 	}
-	if isLast = i == len(p.opening)+p.waits; isLast {
+	if isLast = i == len(p.opening)+p.waitingStages; isLast {
 		p.drawCall(c, &s)
 	} else if i >= len(p.opening) {
 		p.drawEvents(c, &s)
@@ -86,7 +86,7 @@ func (p *Planner) Next(c Cluster) (s Stage, isLast bool) {
 // Complete returns the plan so far. If the probe has failed before its last stage, it adds one.
 func (p *Planner) Complete() Plan {
 	plan := p.Plan
-	if len(plan.Stages) <= len(p.opening)+p.waits {
+	if len(plan.Stages) <= len(p.opening)+p.waitingStages {
 		plan.Stages = append(plan.Stages, Stage{Delay: p.delay, Write: 1})
 	}
 	return plan
@@ -96,6 +96,7 @@ func (p *Planner) previous() *Stage { return &p.Stages[len(p.Stages)-1] }
 
 func (p *Planner) oneIn(n int) bool { return p.random.IntN(n) == 0 }
 
+// oneOf draws an element of the list. Callers repeat an element to make it more likely.
 func oneOf[T any](p *Planner, list ...T) T { return list[p.random.IntN(len(list))] }
 
 // upTo returns a whole number of milliseconds below d.
@@ -103,6 +104,8 @@ func (p *Planner) upTo(d time.Duration) time.Duration {
 	return time.Duration(p.random.Int64N(int64(d))).Truncate(time.Millisecond)
 }
 
+// drawDelay draws the longest delay of a message. It is usually at most BoundedDelay, up to which
+// the time of a call has a bound.
 func (p *Planner) drawDelay() time.Duration {
 	d := oneOf(p, BoundedDelay/10, BoundedDelay, BoundedDelay, BoundedDelay, BoundedDelay, maxDelay/2, maxDelay)
 	return d - oneOf(p, 0, p.upTo(d*4/5))
@@ -115,7 +118,7 @@ func (p *Planner) drawNode(c Cluster) paxos.NodeID {
 	return cmp.Or(oneOf(p, p.focus, c.leader(), 0), p.anyNode(c))
 }
 
-// calm lets the nodes agree on a leader, over links that may be shorter than later.
+// calm lets the nodes agree on a leader, over links that may be faster than in later stages.
 func (p *Planner) calm(c Cluster, s *Stage) {
 	s.Delay = min(s.Delay, BoundedDelay)
 	s.Write, s.For = p.drawNode(c), timeout+p.upTo(timeout)
@@ -126,12 +129,12 @@ func (p *Planner) disturb(c Cluster, s *Stage) {
 	if p.oneIn(8) {
 		s.Delay = p.drawDelay()
 	}
-	p.drawFaults(c, s, false)
+	p.drawFaults(c, s, false) // not the last faults, so no majority need remain
 	p.drawEvents(c, s)
 }
 
 // isolate cuts off the leader, the focus or both, for about as long as a failover takes. What they
-// propose meanwhile leaves votes and gaps that the others do not know.
+// propose meanwhile leaves votes and undecided slots that the others do not know.
 func (p *Planner) isolate(c Cluster, s *Stage) {
 	leader := cmp.Or(c.leader(), p.focus)
 	nodes := oneOf(p, []paxos.NodeID{leader}, []paxos.NodeID{p.focus})
@@ -149,7 +152,7 @@ func (p *Planner) isolate(c Cluster, s *Stage) {
 		return
 	}
 	s.Write, s.Burst = oneOf(p, nodes...), p.random.IntN(8)
-	if s.Delay == BoundedDelay && p.oneIn(4) { // where round trips count most against the bound
+	if s.Delay == BoundedDelay && p.oneIn(4) { // many calls, where round trips cost most of the allowed time
 		s.Burst = p.random.IntN(maxBurst)
 	}
 }
@@ -160,7 +163,7 @@ func (p *Planner) crash(c Cluster, s *Stage) {
 	s.For = p.upTo(timeout)
 }
 
-// restart starts all nodes, so that the last faults can spare any of them.
+// restart sets no faults, so all nodes start. The last faults can then spare any of them.
 func (p *Planner) restart(_ Cluster, s *Stage) { s.For = p.upTo(timeout) }
 
 // drawEvents draws the calls, the campaign and the length of a stage other than the last.
@@ -193,13 +196,13 @@ func (p *Planner) drawCall(c Cluster, s *Stage) {
 	if c.isLearner(p.learner) {
 		s.Write = p.learner
 	}
-	if p.busy && p.oneIn(3) {
-		s.Campaign = s.Write // a transfer to a node that may be behind
+	if p.hasWriters && p.oneIn(3) {
+		s.Campaign = s.Write // the caller is asked to lead, although it may be behind
 	}
 	if p.reads && p.oneIn(2) {
 		s.Write, s.Read = 0, s.Write
 	}
 	if s.Delay <= BoundedDelay && s.canFallQuiet() && p.oneIn(16) {
-		s.For = times(len(c), routeTimeout) // every node can try every route
+		s.For = times(len(c), routeTimeout) // the cluster must then stay quiet for this long
 	}
 }

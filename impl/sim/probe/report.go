@@ -11,7 +11,7 @@ import (
 	"multipaxos/internal/text/abbrev"
 )
 
-// A Report describes a cluster that is stuck, whether a probe or another check has found that. Such
+// A Report describes a cluster that is stuck, whichever check of the simulator has found that. Such
 // a run has no single wrong step to show, and its trace is long. So the report has the state in
 // which each node ends, the messages that the nodes keep repeating, and the timers that they lack.
 type Report struct {
@@ -56,8 +56,8 @@ func (r Repeat) Receivers() string {
 	return strings.Join(names, ", ")
 }
 
-// NewReport describes a cluster that has the faults of s now. The messages that its nodes have sent
-// since the given time show what repeats.
+// NewReport describes a cluster that has the faults of s now. Of the messages in sent, those since
+// the given time show what repeats.
 func NewReport(c Cluster, s *Stage, sent []Sent, since, now time.Duration) *Report {
 	r := &Report{Faults: s.Describe(), Span: (now - since).Round(time.Millisecond)}
 	for _, a := range c.running().List() {
@@ -82,7 +82,7 @@ func (r *Report) add(m Sent, isLost bool) {
 		i, r.Repeats = len(r.Repeats), append(r.Repeats, Repeat{})
 	}
 	x := &r.Repeats[i]
-	if x.At != m.At || x.Event != m.Event {
+	if x.At != m.At || x.Event != m.Event { // the messages of one step count once
 		x.Count++
 	}
 	x.Sent = m
@@ -100,7 +100,7 @@ func describeNode(n *paxos.Node) string {
 	}
 	var role string
 	switch l := n.Leader; {
-	case l == nil:
+	case l == nil: // only a voter has the role Leader
 		role = "is a learner"
 	case l.Leads():
 		role = fmt.Sprintf("leads in %v", l.BallotNum)

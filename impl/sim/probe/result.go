@@ -10,9 +10,11 @@ import (
 
 // This file has the outcome of one probe, and the sums over many. A probe makes one call while some
 // faults stay. It passes if the call ends in time, and shows nothing if the caller has no connected
-// majority. A link counts as short if its delay is at most BoundedDelay.
+// majority. A link counts as short if its delay is at most BoundedDelay. Only on short links can a
+// call have a bound, a time limit that follows from the protocol's timers.
 
 // ErrDiverged reports that a probe has failed in a copy of a run, but passes in the run itself.
+// Probes first run in a copy, and only one that fails is repeated in the run.
 var ErrDiverged = errors.New("a probe fails only in a copy of the run; does paxos.Node.Clone copy every field?")
 
 // A Result is the outcome of a probe.
@@ -20,13 +22,14 @@ type Result struct {
 	Call
 	Plan    Plan          // the stages that repeat the probe
 	Event   uint64        // the last event of the trace before the probe
-	Took    time.Duration // until the call ended, or the probe did
+	Took    time.Duration // how long the call took, or waited until the probe ended
 	Steps   int           // the steps that the nodes took
 	Failure string        // the violation, or ""
-	Rules   []string      // the first breach of each rule that the run drops, in the form of Failure
+	Rules   []string      // the first breach of each rule that the run tolerates, worded like Failure
 
-	// Outbid marks the failure as a known defect: a flapping node still campaigns after the call's
-	// limit, each time because a quorum is stalled. A search counts that, and goes on.
+	// Outbid marks the failure as a known defect: a node that keeps failing and returning still
+	// campaigns after the call's time limit, each time because a quorum sees no progress. A search
+	// counts that, and goes on.
 	Outbid bool
 }
 
@@ -83,6 +86,7 @@ func (t *Tally) Add(u Tally) {
 	t.Longest, t.LongestBounded = max(t.Longest, u.Longest), max(t.LongestBounded, u.LongestBounded)
 }
 
+// String sums up the probes. "Without a repair" means that the faults stayed while the call waited.
 func (t Tally) String() string {
 	text := fmt.Sprintf("%d calls ended without a repair, within %.1f leader timeouts; "+
 		"the %d on short links that had a bound kept it, and took %.1f at most; %d more had no majority",

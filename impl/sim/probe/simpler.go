@@ -7,11 +7,13 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// This file helps to shrink the plan of a probe that has failed. A random plan has many faults and
-// calls that play no part in the failure. Package shrink tries the simpler plans that this file
-// proposes, and keeps one if the probe still fails.
+// This file helps to shrink the plan of a probe that has failed. A probe checks that a call ends
+// under faults, and its plan is a list of stages, each with its faults and calls. A random plan has
+// many faults and calls that play no part in the failure. Package shrink tries the simpler plans
+// that this file proposes, and keeps one if the probe still fails.
 
-// Size estimates how much there is to read of a plan and its run, in steps. A nil plan has size 0.
+// Size estimates how much there is to read of a plan and its run. It adds a rough number of steps
+// to the length of the plan's text, and serves only to compare plans. A nil plan has size 0.
 func (p *Plan) Size() (size int) {
 	if p == nil {
 		return 0
@@ -59,7 +61,7 @@ func (s Stage) simplifications() []func(*Stage) {
 		func(s *Stage) { s.Writer = 0 },
 		func(s *Stage) { s.Cut = nil },
 		func(s *Stage) { s.Learner = 0 },
-		func(s *Stage) { s.Down, s.Flaps = s.Down|s.Flapping(), nil },
+		func(s *Stage) { s.Down, s.Flaps = s.Down|s.Flapping(), nil }, // flapping nodes just stay down
 		func(s *Stage) { s.Campaign = 0 },
 		func(s *Stage) { s.Write, s.Burst = 0, 0 },
 		func(s *Stage) { s.Read = 0 },
@@ -81,8 +83,8 @@ func (s Stage) simplifications() []func(*Stage) {
 	return list
 }
 
-// AfterBootstrap returns the plan for a run without acts. Its first stages let the cluster form,
-// and then ask the given node to lead.
+// AfterBootstrap returns the plan for a run in which nothing happens before the probe. Its first
+// stages let the cluster form, and then ask the given node to lead.
 func (p *Plan) AfterBootstrap(leader paxos.NodeID) *Plan {
 	const delay = BoundedDelay / 10
 	first := []Stage{{Delay: delay, For: 3 * timeout}, {Delay: delay, Campaign: leader, For: timeout}}
@@ -105,24 +107,24 @@ func (p *Plan) Without(gone paxos.NodeID) *Plan {
 	}
 	q := &Plan{Seed: p.Seed}
 	for _, s := range p.Stages {
-		t := Stage{
+		renamed := Stage{
 			Delay: s.Delay, Burst: s.Burst, For: s.For, Learner: rename(s.Learner),
 			Writer: rename(s.Writer), Campaign: rename(s.Campaign), Write: rename(s.Write), Read: rename(s.Read),
 		}
 		for _, a := range (s.Down &^ paxos.AddressesOf(gone)).List() {
-			t.Down = t.Down.With(rename(a))
+			renamed.Down = renamed.Down.With(rename(a))
 		}
 		for _, f := range s.Flaps {
 			if f.Node = rename(f.Node); f.Node != 0 {
-				t.Flaps = append(t.Flaps, f)
+				renamed.Flaps = append(renamed.Flaps, f)
 			}
 		}
 		for _, l := range s.Cut {
 			if l.From != gone && l.To != gone {
-				t.Cut = append(t.Cut, Link{rename(l.From), rename(l.To)})
+				renamed.Cut = append(renamed.Cut, Link{rename(l.From), rename(l.To)})
 			}
 		}
-		q.Stages = append(q.Stages, t)
+		q.Stages = append(q.Stages, renamed)
 	}
 	return q
 }

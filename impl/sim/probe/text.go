@@ -11,9 +11,10 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// This file has the two texts of a probe's plan. A saved schedule has a line of name=value pairs
-// for each stage, which String writes and ParseStage reads. A report has sentences, which Describe
-// and Narrate write.
+// This file has the two texts of a probe's plan. A probe checks that a call ends under faults, and
+// its plan is a list of stages, each with its faults and calls. A saved run, or schedule, has a
+// line of name=value pairs for each stage, which String writes and ParseStage reads. A report has
+// sentences, which Describe and Narrate write.
 
 // String returns the lines that the plan has in a schedule.
 func (p *Plan) String() string {

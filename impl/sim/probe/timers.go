@@ -20,7 +20,8 @@ type LostTimer struct {
 	Role, Kind string // as the source names them
 	Nodes      paxos.Addresses
 
-	// Flag is the field that claims that a one-shot timer is pending. It is empty for a periodic one.
+	// Flag names the role's field that wrongly says that the timer is pending, and so keeps the
+	// role from setting it again. It is empty for a periodic timer.
 	Flag string
 }
 
@@ -37,7 +38,7 @@ func (c Cluster) LostTimers(isPending func(paxos.NodeID, paxos.Timer) bool) (los
 			}
 			kind := need.Kind.String()
 			if need.Kind == paxos.EarlyRetransmit {
-				kind = "EarlyRetransmit" // String has the older name
+				kind = "EarlyRetransmit" // String returns another name than the source has
 			}
 			i := slices.IndexFunc(lost, func(t LostTimer) bool { return t.Role == need.role && t.Kind == kind })
 			if i < 0 {
@@ -76,7 +77,7 @@ func neededTimers(n *paxos.Node) (list []neededTimer) {
 	for _, kind := range []paxos.TimerKind{paxos.FollowTimeout, paxos.CatchupTimeout, paxos.CheckpointTimeout} {
 		need(r, "Replica", kind, "")
 	}
-	if r.Reading != 0 {
+	if r.Reading != 0 { // a read is in flight
 		need(r, "Replica", paxos.Retransmit, "readTimerSet")
 	}
 	for _, t := range oneShotTimers {
@@ -93,7 +94,7 @@ func neededTimers(n *paxos.Node) (list []neededTimer) {
 		need(l.Scout, "Scout", paxos.Retransmit, "")
 	}
 	for slot, c := range l.Commanders.All() {
-		if slot < r.Slot+cmp.Or(n.Config.Alpha, paxos.DefaultWindow) { // later ones wait for their voters
+		if slot < r.Slot+cmp.Or(n.Config.Alpha, paxos.DefaultWindow) { // the voters of later slots are unknown
 			need(c, "Commander", paxos.Retransmit, "")
 		}
 	}
@@ -104,7 +105,7 @@ func neededTimers(n *paxos.Node) (list []neededTimer) {
 // are pending. So once such a timer is lost, it is never set again.
 var oneShotTimers = []struct {
 	kind paxos.TimerKind
-	flag []string // the path to the field
+	flag []string // the field, as a path of names from the Replica
 }{
 	{paxos.ElectionTimeout, []string{"election", "plan"}},
 	{paxos.GapTimeout, []string{"gapPending"}},
