@@ -24,7 +24,8 @@ type Act struct {
 type ActKind uint8
 
 // The kinds of acts. The first six trigger a pending event, and advance the clock to its due time
-// unless that has passed.
+// unless that has passed. For Deliver, Fire, Turn and the faults of messages, the rank counts only
+// the events that the kind can select.
 const (
 	Step    ActKind = iota // trigger the pending event of rank Which; the zero Act triggers the earliest
 	Deliver                // deliver the message of rank Which
@@ -44,7 +45,7 @@ const (
 	Skew      // scale the Which-th node's timeouts by 0.8 (How = 0) to 1.2 (How = 255)
 	Retry     // the Which-th waiting client retries at the How-th node
 	Abandon   // the Which-th waiting client gives up and continues in a new session
-	Return    // restart the Which-th node that has other disks on its How-th, if the cluster survives that
+	Return    // of the nodes with earlier disks, restart the Which-th on its How-th, if that is safe
 	Campaign  // the Which-th node tries to lead, as if its driver had asked it to
 	Remove    // the How-th node proposes to remove the Which-th, if the cluster survives that
 

@@ -7,19 +7,20 @@ import (
 )
 
 // This file carries out the acts of a Scheduler; act.go lists their kinds. An act triggers a
-// pending event or injects a fault. An act that is impossible triggers the earliest event instead,
-// so every list of acts is a valid schedule.
+// pending event or injects a fault. Its field Which selects the event, node or client, and How is a
+// second argument. The rank of an event is its position by due time. An act that is impossible
+// triggers the earliest event instead, so every list of acts is a valid schedule.
 
 // runNextAct carries out the next act of the Scheduler.
 func (w *world) runNextAct() {
-	a, ok := w.Scheduler.Next(View{w})
+	a, hasAct := w.Scheduler.Next(View{w})
 	w.acts++
 	w.schedule.impossible = false
 	switch {
-	case w.verdict.halted:
-	case !ok && w.Probe != nil:
+	case w.verdict.halted: // the Scheduler has stopped the run
+	case !hasAct && w.Probe != nil:
 		w.runFinalProbe()
-	case !ok:
+	case !hasAct:
 		w.endSchedule()
 	case a == Act{}:
 		w.triggerEarliest()
@@ -56,12 +57,13 @@ func (w *world) applyAct(a Act) {
 		w.queue.moveToFront((int(a.Which)<<8 | int(a.How)) % w.queue.len())
 	case a.Kind == Torn || a.Kind == Cut:
 		crashes := w.stats.Crashes
+		// Both kinds crash the node within the event's step; finishStep reads stepCrash.
 		w.schedule.stepCrash = stepCrash{a.Kind, int(a.How)}
 		w.trigger(i)
 		w.schedule.impossible = w.stats.Crashes == crashes // the event caused no step
 	case hasTarget && triggers:
 		w.trigger(i)
-	case hasTarget:
+	case hasTarget: // Drop, Duplicate or Delay
 		w.schedule.injectMessageFault(a, i)
 	case !w.injectFault(a):
 		w.schedule.impossible = true
@@ -82,24 +84,24 @@ func (w *world) injectFault(a Act) bool {
 		if n == nil {
 			return false
 		}
-		w.downtime = how * 50 * time.Millisecond
+		w.extraDowntime = how * 50 * time.Millisecond
 		w.crash(n, "between steps")
 	case Wipe:
 		n := w.nodes.pick(a.Which, w.membership.mayWipe)
 		if n == nil {
 			return false
 		}
-		w.downtime = how * 50 * time.Millisecond
+		w.extraDowntime = how * 50 * time.Millisecond
 		w.wipe(n)
 	case Return:
 		n := w.nodes.pick(a.Which, w.membership.maySwapDisk)
 		if n == nil {
 			return false
 		}
-		w.swapDisk(n, int(a.How)%len(n.shelved))
+		w.swapDisk(n, int(a.How)%len(n.shelved)) // shelved has the node's other disks
 	case Skew:
 		n := w.nodes.nth(int(a.Which))
-		w.skew(n, 800+how*400/255)
+		w.skew(n, 800+how*400/255) // from 800 to 1200 thousandths
 	case Retry, Abandon:
 		return w.retryOrAbandon(a)
 	case Campaign:
@@ -133,13 +135,14 @@ func (w *world) retryOrAbandon(a Act) bool {
 	return true
 }
 
-// endSchedule ends the schedule and its faults. Clients have HealBound to finish their operations.
+// endSchedule ends the schedule and its faults. Clients have the time HealBound to finish their
+// operations.
 func (w *world) endSchedule() {
 	w.phase = draining
 	w.Limit = min(w.Limit, w.now+HealBound)
 	w.healPartitions()
 	for _, n := range w.nodes[1:] {
 		n.rate = normalRate
-		w.restoreNewest(n)
+		w.restoreNewest(n) // undo the act Return
 	}
 }

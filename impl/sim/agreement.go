@@ -2,14 +2,17 @@ package sim
 
 import "multipaxos/impl/paxos"
 
-// This file checks that all nodes execute the same values. The ledger's log has, for each slot, the
-// value of the first node that executed the slot. After each step, the ledger reads from the node's
-// Replica what the step has executed, and compares that with the log.
+// This file checks that all nodes execute the same values. The ledger is the simulator's own record
+// of the run. Its log has, for each slot, the value of the first node that executed the slot. After
+// each step, the ledger reads from the node's Replica what the step has executed, and compares that
+// with the log.
 //
-// A changed protocol that drops the rule DecisionsOutliveStep may have discarded a value by the end
-// of the step. The ledger then takes the value from the message that announced it to the node. If
-// there was no such message, the value is unseen, and from then on the ledger also compares the
-// nodes' states. So a hole in the log never escapes the comparison.
+// Today's protocol keeps a value beyond the step that executes it, which is the rule
+// DecisionsOutliveStep. A run of a changed protocol may switch that rule off (ledger.mayDiscard),
+// and a node may then have discarded a value by the end of the step. The ledger then takes the
+// value from the message that announced it to the node. If there was no such message, the value is
+// unseen, and from then on the ledger also compares the nodes' states. So a hole in the log never
+// escapes the comparison.
 
 // announcements is what messages have told a node about the slots that it has yet to execute.
 type announcements struct {
@@ -36,7 +39,8 @@ func (l *ledger) noteAnnouncement(n *node, m paxos.Message) {
 }
 
 // compareExecuted compares the slots that a node has just executed with the log, and adds the new
-// ones to it. It reports false if the run has failed because a value is missing.
+// ones to it. They are the slots from n.executed to just below r.Slot. It reports false if the run
+// has failed because a value is missing.
 func (l *ledger) compareExecuted(n *node, r *paxos.Replica) bool {
 	if n.executed >= r.Slot {
 		return true
@@ -45,7 +49,7 @@ func (l *ledger) compareExecuted(n *node, r *paxos.Replica) bool {
 		p, known := r.Decisions.Get(n.executed)
 		isFirst := int(n.executed) > len(l.log)
 		switch {
-		case known:
+		case known: // the Replica still has the value
 		case isFirst:
 			l.verdict.violate("DecisionsOutliveStep", "%v executed slot %d, but no node has its decision",
 				n.address, n.executed)
@@ -61,7 +65,7 @@ func (l *ledger) compareExecuted(n *node, r *paxos.Replica) bool {
 		l.compareValue(n, p)
 	}
 	n.announced.decisions.TrimBelow(r.Slot)
-	if l.states != nil {
+	if l.states != nil { // some value has been unseen
 		l.compareState(n, l.states)
 	}
 	return true
@@ -85,10 +89,10 @@ func (l *ledger) compareValue(n *node, p paxos.Proposal) {
 		return
 	}
 	switch first := &l.log[n.executed-1]; {
-	case p == *first || p == unseen:
+	case p == *first || p == unseen: // the values agree, or cannot be compared
 	case *first != unseen:
 		l.verdict.violate("Agreement", "%v executed %v in slot %d, others %v", n.address, p, n.executed, *first)
-	case !l.isCopy: // a copy shares the log with its run
+	case !l.isCopy: // a probe's copy of the run must not change the log, which it shares
 		*first = p
 	}
 }

@@ -13,7 +13,7 @@ type bootstrapPhase struct {
 	joined [paxos.MaxAddress + 1]paxos.DiskID // the disk in each member's last Join to the Seed
 }
 
-// beginBootstrap starts the Seed's node and the early members.
+// beginBootstrap starts the Seed's node and the early members. Up to three disks will be lost.
 func (w *world) beginBootstrap() {
 	w.bootstrap = &bootstrapPhase{losses: w.choose(4), early: w.nodes[2:max(2, w.config.Quorum())]}
 	w.startNode(w.nodes[1])
@@ -22,20 +22,21 @@ func (w *world) beginBootstrap() {
 	}
 }
 
-// advanceBootstrap wipes a member's disk, or starts the other members once no more will be lost.
+// advanceBootstrap wipes an early member's disk, or starts the other members once no more disks
+// will be lost. It first waits until the Seed knows the current disks.
 func (w *world) advanceBootstrap() {
-	f := w.bootstrap
-	if !f.seedKnowsAllDisks(w.nodes, w.queue.events) {
+	b := w.bootstrap
+	if !b.seedKnowsAllDisks(w.nodes, w.queue.events) {
 		return
 	}
-	if f.losses > 0 && len(f.early) > 0 {
-		f.losses--
-		w.wipe(f.early[w.choose(len(f.early))])
+	if b.losses > 0 && len(b.early) > 0 {
+		b.losses--
+		w.wipe(b.early[w.choose(len(b.early))])
 		return
 	}
 	w.bootstrap = nil
 	for _, n := range w.nodes[1:] {
-		if !n.up && n.boots == 0 {
+		if !n.up && n.boots == 0 { // it has never started
 			w.startNode(n)
 		}
 	}
@@ -43,9 +44,9 @@ func (w *world) advanceBootstrap() {
 
 // seedKnowsAllDisks reports whether the Seed knows the disks of all early members, and no Join with
 // an older disk is in flight.
-func (f *bootstrapPhase) seedKnowsAllDisks(nodes nodeList, pending []event) bool {
-	for _, n := range f.early {
-		if !n.up || f.joined[n.address] != n.disk.Disk {
+func (b *bootstrapPhase) seedKnowsAllDisks(nodes nodeList, pending []event) bool {
+	for _, n := range b.early {
+		if !n.up || b.joined[n.address] != n.disk.Disk {
 			return false
 		}
 	}
@@ -59,12 +60,12 @@ func (f *bootstrapPhase) seedKnowsAllDisks(nodes nodeList, pending []event) bool
 	return true
 }
 
-// observeJoin records the disk in a Join to the Seed.
-func (f *bootstrapPhase) observeJoin(e *paxos.Envelope) {
-	if f == nil || e.To != 1 {
+// observeJoin records the disk in a Join to the Seed. b is nil outside this phase.
+func (b *bootstrapPhase) observeJoin(e *paxos.Envelope) {
+	if b == nil || e.To != 1 {
 		return
 	}
 	if m, ok := e.Message.(paxos.Join); ok {
-		f.joined[e.From] = m.Disk
+		b.joined[e.From] = m.Disk
 	}
 }

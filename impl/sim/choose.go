@@ -51,7 +51,7 @@ func (r *Recording) Choose(n int) int {
 	return c
 }
 
-// dice make the simulator's own random choices: faults, delays and think times.
+// dice wraps a Chooser for the simulator's own random choices: faults, delays and think times.
 type dice struct{ chooser Chooser }
 
 // choose draws a number in [0,n).

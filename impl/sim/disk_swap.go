@@ -20,12 +20,13 @@ type shelvedDisk struct {
 // shelve keeps the current disk of a stopped node, so that the node can get it back.
 func (n *node) shelve() { n.shelved = append(n.shelved, shelvedDisk{n.store, *n.durable()}) }
 
-// stale reports whether the node runs on another disk than its newest. The log may give the vote to
-// the newest at any time, so the cluster's survival must not depend on such a node.
-func (n *node) stale() bool { return n.disk.Disk != n.newest }
+// usesOldDisk reports whether the node runs on another disk than its newest. A node votes with one
+// particular disk, and a membership change may name the newest at any time, so the cluster's
+// survival must not depend on such a node.
+func (n *node) usesOldDisk() bool { return n.disk.Disk != n.newest }
 
-// injectReturn restarts a node on another of its disks. If no node has one, it wipes a node
-// instead.
+// injectReturn restarts a node on another of its disks. If no node has one that it can safely swap
+// in, it wipes a node instead, which puts a disk on the shelf.
 func (w *world) injectReturn() {
 	if n := w.nodes.pick(uint8(w.choose(w.Nodes)), w.membership.maySwapDisk); n != nil {
 		w.swapDisk(n, len(n.shelved)-1-w.choose(len(n.shelved)))
@@ -50,7 +51,7 @@ func (w *world) swapDisk(n *node, i int) {
 
 // restoreNewest gives a node its newest disk back.
 func (w *world) restoreNewest(n *node) {
-	if n.stale() {
+	if n.usesOldDisk() {
 		w.swapDisk(n, slices.IndexFunc(n.shelved, func(s shelvedDisk) bool { return s.disk.Disk == n.newest }))
 	}
 }

@@ -13,7 +13,7 @@ import (
 // clients while links stay cut or slow. Options.Lasting gives such faults fixed times, and the
 // inject methods below start them at random.
 
-// Lasting is a long fault, in effect between two points of virtual time.
+// A Lasting is a long fault, in effect between two points of virtual time.
 type Lasting struct {
 	From, Until time.Duration
 
@@ -65,7 +65,8 @@ func (w *world) scheduleLongFault(l Lasting, text string) {
 	*w.queue.push(l.From) = event{kind: longFaultEvent, owner: len(w.links.longFaults) - 1}
 }
 
-// advanceLongFault begins a long fault, toggles its links, or ends it.
+// advanceLongFault begins a long fault, toggles its links, or ends it. It queues the fault's event
+// e again for the next such change.
 func (w *world) advanceLongFault(l *longFault, e *event) {
 	switch {
 	case !l.isActive:
@@ -85,29 +86,30 @@ func (w *world) advanceLongFault(l *longFault, e *event) {
 	}
 }
 
-// applyLongFault sets links and delays as a fault wants them now.
-func (w *world) applyLongFault(l *longFault, kind, text string) {
+// applyLongFault sets links and delays as a fault wants them now. noteKind is the kind of the note
+// for the Observer. It is "" if the fault neither begins nor ends, but only toggles its links.
+func (w *world) applyLongFault(l *longFault, noteKind, text string) {
 	cut, _ := l.cutsAt(w.now)
 	l.isCutting = l.isActive && cut && len(l.Cut) > 0
-	w.updateLinks(kind, text)
-	if kind == "" || len(l.Far) == 0 {
+	w.updateLinks(noteKind, text)
+	if noteKind == "" || len(l.Far) == 0 {
 		return
 	}
-	by := l.By
+	delay := l.By
 	if !l.isActive {
-		by = -by
+		delay = -delay // the fault is over, so take its delay back
 	}
 	for _, a := range l.Far {
-		w.nodes[a].extraDelay += by
+		w.nodes[a].extraDelay += delay
 	}
-	w.recordFault(0, NoteSlow, text, trace.Change{})
+	w.recordFault(0, NoteSlow, text, trace.Change{}) // 0 stands for the whole cluster
 }
 
 // takeDown crashes the nodes that a fault keeps down.
 func (w *world) takeDown(l *longFault) {
 	for _, a := range l.Down {
 		if n := w.nodes[a]; n.up {
-			w.downtime = l.Until - w.now
+			w.extraDowntime = l.Until - w.now
 			w.crash(n, "for long")
 		}
 	}
@@ -160,10 +162,10 @@ func (w *world) injectFlap() {
 // nodes.
 func (w *world) injectFar() {
 	n := w.pickNode()
-	by := time.Duration(1+w.choose(10)) * 10 * time.Millisecond
+	delay := time.Duration(1+w.choose(10)) * 10 * time.Millisecond
 	if n.extraDelay == 0 {
-		w.startLongFault(Lasting{Far: []paxos.NodeID{n.address}, By: by},
-			"messages from and to %v take %v longer", n.address, by)
+		w.startLongFault(Lasting{Far: []paxos.NodeID{n.address}, By: delay},
+			"messages from and to %v take %v longer", n.address, delay)
 	}
 }
 
@@ -179,7 +181,7 @@ func (w *world) startLongFault(l Lasting, format string, args ...any) {
 // leavesQuorum reports whether some node keeps links in both directions to a majority, if these
 // links are cut in addition to those that a long fault cuts at any time.
 func (w *world) leavesQuorum(links []Link) bool {
-	cut := w.links.threatened()
+	cut := w.links.cutByLongFaults()
 	cut.add(links)
 	for _, n := range w.nodes[1:] {
 		var connected paxos.Addresses

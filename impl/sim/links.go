@@ -72,8 +72,8 @@ func (l *links) wanted() cutSet {
 	return cut
 }
 
-// threatened returns the links that a current or future long fault cuts at any time.
-func (l *links) threatened() cutSet {
+// cutByLongFaults returns the links that a current or future long fault cuts at any time.
+func (l *links) cutByLongFaults() cutSet {
 	cut := make(cutSet, len(l.cut))
 	for i := range l.longFaults {
 		if f := &l.longFaults[i]; f.isActive || f.From >= l.now {
@@ -88,19 +88,20 @@ func (l *links) hasLongFault() bool {
 	return slices.ContainsFunc(l.longFaults, func(f longFault) bool { return f.isActive })
 }
 
-// change cuts exactly the given links, and records the change with its reason. If kind is "", the
-// Observer is not notified.
-func (l *links) change(cut cutSet, kind, text string) {
+// change cuts exactly the given links, and records the change with text as its reason. noteKind is
+// the kind of the note for the Observer, or "" for no note. NoteMend says that all links work
+// again, so it is withheld while some stay cut.
+func (l *links) change(cut cutSet, noteKind, text string) {
 	l.noteRestored(cut)
 	l.cut = cut
 	list := l.listCut()
-	if kind == NoteMend && len(list) > 0 {
-		kind, text = "", text+", but some stay cut"
+	if noteKind == NoteMend && len(list) > 0 {
+		noteKind, text = "", text+", but some stay cut"
 	}
-	if kind == NotePartition {
+	if noteKind == NotePartition {
 		l.stats.Partitions++
 	}
-	l.recordFault(0, kind, text, trace.Change{Cut: &list})
+	l.recordFault(0, noteKind, text, trace.Change{Cut: &list}) // 0 stands for the whole cluster
 }
 
 // noteRestored records which nodes are connected again when only the links in cut remain cut.
@@ -143,9 +144,9 @@ func (l *links) listCut() []trace.Link {
 
 // checkCut checks that a fault has cut all its links. Readers of the trace check that no message
 // crosses a cut link.
-func (l *links) checkCut(text string, wanted []Link) {
+func (l *links) checkCut(text string, links []Link) {
 	cut := l.listCut()
-	for _, link := range wanted {
+	for _, link := range links {
 		if !slices.Contains(cut, trace.Link(link)) {
 			l.verdict.violate("Partition", "%s, but %v hears %v", text, link.To, link.From)
 		}

@@ -97,7 +97,7 @@ func newReconfigured(t *testing.T, nodes int, f Faults, seed uint64) *reconfigur
 
 // stop crashes a node until the test, or the end of the faults, restarts it.
 func (r *reconfigured) stop(n *node) {
-	r.downtime = time.Hour
+	r.extraDowntime = time.Hour
 	r.crash(n, "for long")
 }
 

@@ -65,7 +65,8 @@ func (r *recorder) note(a paxos.NodeID, kind, text string) {
 	}
 }
 
-// recordFault records a fault that changes no node's state. If kind is "", only the trace gets it.
+// recordFault records a fault that changes no node's state, such as a cut link. kind is the kind of
+// the note for the Observer. If it is "", only the trace gets the fault.
 func (r *recorder) recordFault(a paxos.NodeID, kind, text string, change trace.Change) {
 	if r.tracer != nil {
 		r.tracer.Disturb(r.clock.now, a, text, change)

@@ -43,8 +43,10 @@ type Shape struct {
 	Roles paxos.Constructors
 }
 
-// DroppedRules selects the rules that do not fail a run; see [Properties] for what a rule is. The
-// run goes on past such a rule, and Result.Rules lists those that it broke.
+// DroppedRules selects the rules that do not fail a run; a rule is a property that today's design
+// keeps, but that another safe design might break. Harm is the opposite: a failure in any design;
+// see [Properties]. The run goes on past a dropped rule, and Result.Rules lists those that it
+// broke.
 type DroppedRules struct {
 	Dropped  []string // the names of single rules
 	HarmOnly bool     // drops every rule, apart from those of trace validation
@@ -71,16 +73,17 @@ type Options struct {
 	Lasting    []Lasting     // long faults at fixed times
 	Busy       bool          // clients have no think time between calls
 	Limit      time.Duration // virtual time after which faults end at the latest; 0 means 30 minutes
-	MaxSteps   int           // bound on steps and acts, for the property Budget; 0 means none
-	MaxSilence time.Duration // bound on Stats.Silence, for the property Progress; 0 means none
+	MaxSteps   int           // steps and Scheduler choices after which Budget fails; 0 means no limit
+	MaxSilence time.Duration // time without a response after which Progress fails; 0 means no limit
 
 	// Scheduler, if not nil, decides what happens next until its schedule is over. Faults must then
 	// be zero. Messages take the shortest delay, clients wait the shortest time, and the Chooser
 	// chooses only operations.
 	Scheduler Scheduler
 
-	// Probe, if not nil, checks progress between the end of the schedule and that of the faults.
-	// The clients of all probes call ProbeWrite and ProbeRead.
+	// Probe, if not nil, is the plan of a probe, which checks that one call ends while some faults
+	// stay. It runs after the schedule, and before the faults end. ProbeWrite and ProbeRead are the
+	// operations that the clients of all probes submit.
 	Probe                 *probe.Plan
 	ProbeWrite, ProbeRead string
 

@@ -9,8 +9,8 @@ import (
 )
 
 // This file has the partitions: faults that cut links in one direction or in both. A random
-// partition lasts for a few seconds, and one of a Scheduler until the act Mend. Partitions add up,
-// and the end of one is the end of all.
+// partition lasts for a few seconds, and one that a Scheduler has chosen lasts until the Scheduler
+// chooses Mend. Partitions add up, and the end of one is the end of all.
 
 // injectPartition cuts all links between two groups of nodes.
 func (w *world) injectPartition() {
@@ -50,17 +50,18 @@ func (w *world) partitionBriefly(text string, links []Link) {
 	*w.queue.push(w.now + duration) = event{kind: healEvent}
 }
 
-// cutOff cuts links between the set and the other nodes: both ways, only outgoing, or only
-// incoming. It reports whether there are any such links.
-func (w *world) cutOff(set paxos.Addresses, how int) bool {
+// cutOff cuts links between the set and the other nodes: both ways if direction is 0, only outgoing
+// if it is 1, and only incoming if it is 2. It reports whether there are any such links.
+func (w *world) cutOff(set paxos.Addresses, direction int) bool {
 	others := w.others(set)
-	inside := w.others(others)
+	inside := w.others(others) // set, without the nodes that do not exist
 	if inside == 0 || others == 0 {
 		return false
 	}
-	links := [...][]Link{linksBothWays(inside, others), linksBetween(inside, others), linksBetween(others, inside)}[how]
+	links := [...][]Link{linksBothWays(inside, others), linksBetween(inside, others),
+		linksBetween(others, inside)}[direction]
 	text := [...]string{"%v are cut off from the others", "%v are not heard by the others",
-		"%v do not hear the others"}[how]
+		"%v do not hear the others"}[direction]
 	w.cutLinks(fmt.Sprintf(text, set), links)
 	return true
 }
@@ -79,10 +80,10 @@ func (w *world) healPartitions() {
 }
 
 // updateLinks cuts exactly the links that partitions and long faults cut now, and records any
-// change with its reason. If kind is "", the Observer is not notified.
-func (w *world) updateLinks(kind, text string) {
+// change with its reason. noteKind is the kind of the note for the Observer, or "" for no note.
+func (w *world) updateLinks(noteKind, text string) {
 	if cut := w.links.wanted(); !slices.Equal(cut, w.links.cut) {
-		w.progress.measureSilence(w.clients.list) // the wait so far counts under the old links
-		w.links.change(cut, kind, text)
+		w.progress.measureSilence(w.clients.list) // clients' waits so far count under the old links
+		w.links.change(cut, noteKind, text)
 	}
 }

@@ -11,9 +11,9 @@ import (
 // probe has an event loop of its own. It follows a plan of stages, each of which sets the faults
 // and makes some calls. The prober keeps the state, and probe_checks.go judges the last stage.
 //
-// The same code runs in a copy of a world and at the end of a schedule, and must take the same
-// steps in both. So it must not depend on what a copy lacks, nor on whether a Scheduler has looked
-// at the pending events.
+// The same code runs in a copy of a world, which is the state of a run, and in the run itself when
+// its Scheduler has ended. It must take the same steps in both. So it must not depend on what a
+// copy lacks, nor on whether a Scheduler has looked at the pending events.
 
 // runFinalProbe runs Options.Probe at the end of the schedule, and then lets the cluster recover.
 func (w *world) runFinalProbe() {
@@ -25,18 +25,18 @@ func (w *world) runFinalProbe() {
 	p := w.prober
 	p.result.Plan, p.result.Steps = *w.Probe, w.stats.Steps-steps
 	if w.MaxSteps > 0 {
-		w.MaxSteps += p.result.Steps
+		w.MaxSteps += p.result.Steps // a probe has its own limit
 	}
 	if !w.verdict.halted {
-		p.dismissClients(0)
-		p.deferVoteOf(0)
+		p.dismissClients(0) // all clients give up
+		p.deferVoteOf(0)    // every learner may ask for its vote
 		w.queue.sortHeap()
 		w.queue.remove(func(e *event) bool { return e.kind == clientEvent || e.kind == flapEvent })
 		w.heal()
 	}
 }
 
-// runProbe replaces the pending events, and runs the stages that next returns.
+// runProbe replaces the queue's events by pending, and runs the stages that next returns.
 func (w *world) runProbe(seed uint16, pending []timedEvent, next func(probe.Cluster) (probe.Stage, bool)) {
 	p := &prober{
 		timeline: &w.timeline, nodes: w.nodes, network: &w.network, clients: &w.clients,
@@ -53,7 +53,7 @@ func (w *world) runProbe(seed uint16, pending []timedEvent, next func(probe.Clus
 
 	for !w.verdict.interrupted() {
 		s, isLast := next(p.cluster())
-		wasSettled := isLast && p.isSettled()
+		wasSettled := isLast && p.isSettled() // the cluster has been idle under one leader
 		w.beginStage(s)
 		if isLast {
 			w.awaitCall(wasSettled)
@@ -64,7 +64,8 @@ func (w *world) runProbe(seed uint16, pending []timedEvent, next func(probe.Clus
 	}
 }
 
-// beginStage sets the faults of a stage, and makes its calls.
+// beginStage sets the faults of a stage, and makes its calls. Only the call at s.Read may be a
+// quorum read, which the last argument of w.call selects.
 func (w *world) beginStage(s probe.Stage) {
 	p := w.prober
 	p.enterStage(s)
@@ -86,6 +87,7 @@ func (w *world) beginStage(s probe.Stage) {
 	}
 	if s.Write != 0 {
 		p.caller = w.clients.add(w.nodes[s.Write])
+		// A burst leaves commands in the cluster for which nobody waits.
 		for range s.Burst {
 			w.call(p.caller, w.ProbeWrite, false)
 			w.clients.giveUp(p.caller)
@@ -118,9 +120,10 @@ func (w *world) setProbeLinks() {
 // If c is not nil, it also stops once that client's call has ended.
 func (w *world) runUntil(end time.Duration, c *client) {
 	p := w.prober
-	p.pauses++
-	w.iterations.Add(1)
-	*w.queue.push(end) = event{kind: pauseEvent, id: p.pauses}
+	// An earlier call may have left its deadlineEvent in the queue, so each has a number.
+	p.deadlines++
+	w.iterations.Add(1) // show Run's watchdog that the run is not hanging
+	*w.queue.push(end) = event{kind: deadlineEvent, id: p.deadlines}
 	var e event
 	for !w.verdict.interrupted() {
 		if c != nil && !c.open {
@@ -128,9 +131,9 @@ func (w *world) runUntil(end time.Duration, c *client) {
 		}
 		w.now = w.queue.popHeap(&e)
 		switch {
-		case e.kind == pauseEvent && e.id == p.pauses:
+		case e.kind == deadlineEvent && e.id == p.deadlines:
 			return
-		case e.kind == clientEvent:
+		case e.kind == clientEvent: // the turn of the clients that write steadily
 			if writer := p.nextWriter(&e); writer != nil {
 				w.call(writer, w.ProbeWrite, false)
 			}
@@ -139,7 +142,7 @@ func (w *world) runUntil(end time.Duration, c *client) {
 				w.applyFlap(f)
 			}
 		case e.kind == restartEvent: // only a stage or a flap starts a node
-		case !p.postpone(&e):
+		case !p.postpone(&e): // the event's node is not paused
 			p.flaps.isElecting = p.isFlapperElection(&e)
 			w.handle(&e)
 			p.flaps.isElecting = false
@@ -150,7 +153,8 @@ func (w *world) runUntil(end time.Duration, c *client) {
 	}
 }
 
-// applyFlap breaks or repairs the node of a flap that has just been toggled.
+// applyFlap breaks or repairs the node of a flap that has just been toggled. A flap is a fault that
+// comes and goes.
 func (w *world) applyFlap(f probe.Flap) {
 	p, n := w.prober, w.nodes[f.Node]
 	switch {

@@ -6,15 +6,19 @@ import (
 )
 
 // This file has the checks of a probe, whose last stage makes one call while its faults stay. If
-// the caller is connected to a majority, the call must end. A call that does not is harm, and fails
-// Progress. The other checks are rules of today's design: the call ends within its bound, the
-// cluster then falls quiet, and a leader that serves sends heartbeats.
+// the caller is connected to a majority, the call must end. A call that does not end fails
+// Progress, in any design of the protocol. The other checks are rules of today's design, which a
+// run may switch off (drop): the call ends within the time that the timers allow, the cluster then
+// falls quiet, and a leader that serves sends heartbeats.
 
-// awaitCall runs until the call of the last stage has ended, or has no majority.
+// awaitCall runs until the call of the last stage has ended, or has no majority. The call has two
+// time limits. After Limit, it breaks the rule CallsKeepBound, and after the longer Patience it
+// fails Progress. wasSettled says that the cluster was idle under one leader before the stage.
 //
-// A flapping node may take part in an election like any other, and then fail. So its campaign
-// starts the call's time again. A ballot that it starts in another way, as by restarting, is no
-// excuse.
+// A flapping node, which fails and returns without end, may take part in an election like any
+// other, and then fail. So its campaign starts the call's time again. A ballot that it starts in
+// another way, as by restarting, does not. If it still campaigns after the limit, the call fails as
+// Outbid.
 func (w *world) awaitCall(wasSettled bool) {
 	p, r := w.prober, w.prober.result
 	r.Call = probe.NewCall(p.cluster(), &p.stage, wasSettled)
@@ -55,14 +59,14 @@ func (w *world) failCall(property string) {
 }
 
 // awaitQuiet runs without clients until no node has written a vote or a ballot for as long as the
-// last stage asks. Nodes first finish what they have proposed, which has no bound outside the
-// majority.
+// last stage asks. Nodes first finish what they have proposed. For nodes outside the majority, the
+// timers set no limit on that, so the check allows the time Patience.
 func (w *world) awaitQuiet() {
 	p, call := w.prober, w.prober.result.Call
 	if w.verdict.halted || p.stage.For == 0 {
 		return
 	}
-	p.dismissClients(0)
+	p.dismissClients(0) // all clients give up
 	p.stage.Writer, p.lastWork = 0, w.now
 	for start := w.now; !w.verdict.halted && w.now < p.lastWork+p.stage.For; {
 		if call.Update(p.cluster()); call.Majority == 0 || !p.cluster().OnlyVotersRun() {

@@ -8,9 +8,10 @@ import (
 	"multipaxos/impl/sim/probe"
 )
 
-// This file has the flaps of a probe. A flap is a fault that comes and goes: it breaks one node for
-// a while, lets the node work for a while, and so on; see probe.Flap. Each flap has one event in
-// the queue, which toggles it. A broken node is down, or paused, or has lost links.
+// This file has the flaps of a probe, which checks progress in stages that each have their own
+// faults. A flap is a fault that comes and goes: it breaks one node for a while, lets the node work
+// for a while, and so on; see probe.Flap. Each flap has one event in the queue, which toggles it. A
+// broken node is down, or paused, or has lost links.
 
 // flapState is the state of the current stage's flaps.
 type flapState struct {
@@ -38,17 +39,17 @@ func (p *prober) toggleFlap(e *event) (probe.Flap, bool) {
 	if e.id != p.flaps.generation {
 		return probe.Flap{}, false
 	}
-	f := p.stage.Flaps[e.owner]
+	f := p.stage.Flaps[e.owner] // owner is the index of the flap
 	p.flaps.broken ^= paxos.AddressesOf(f.Node)
-	isBroken, lasts := p.flaps.broken.Has(f.Node), f.On
+	isBroken, duration := p.flaps.broken.Has(f.Node), f.On
 	if isBroken {
-		lasts = f.Off
+		duration = f.Off
 	}
-	*p.queue.push(p.now + lasts) = *e
+	*p.queue.push(p.now + duration) = *e
 
 	switch {
 	case f.Kind == probe.Paused && isBroken:
-		p.flaps.resumeAt[f.Node] = p.now + lasts
+		p.flaps.resumeAt[f.Node] = p.now + duration
 	case f.Kind == probe.Down && !isBroken:
 		for _, c := range p.writers {
 			if c.home == p.nodes[f.Node] {

@@ -18,20 +18,20 @@ type prober struct {
 	network *network
 	clients *clients
 
-	seed     uint16 // see probe.Plan.Seed
+	seed     uint16 // draws the times of the first events, and the links' delays
 	maxSteps int    // the value of Stats.Steps above which the probe fails
 	result   *probe.Result
 
 	stage   probe.Stage
 	began   time.Duration // when the stage began
-	flaps   flapState
-	writers []*client // the steady writers, or nil
-	caller  *client   // the client of the stage's last call, or nil
+	flaps   flapState     // the faults that come and go
+	writers []*client     // the steady writers, or nil
+	caller  *client       // the client of the stage's last call, or nil
 
-	leaders  []leaderWatch // by node
-	lastWork time.Duration // when a node last wrote a vote or a ballot
-	pauses   uint64        // the generation of the pauseEvent; earlier ones are ignored
-	roles    probe.Cluster // the buffer of cluster
+	leaders       []leaderWatch // by node
+	lastWork      time.Duration // when a node last wrote a vote or a ballot
+	deadlines     uint64        // the generation of the deadlineEvent; earlier ones are ignored
+	clusterBuffer probe.Cluster // reused by the method cluster
 }
 
 // maxProbeSteps ends a probe whose messages or timers multiply.
@@ -39,8 +39,8 @@ const maxProbeSteps = 500_000
 
 // cluster returns the nodes as they are now. The next call overwrites the result.
 func (p *prober) cluster() probe.Cluster {
-	p.roles = p.nodes.cluster(p.roles)
-	return p.roles
+	p.clusterBuffer = p.nodes.cluster(p.clusterBuffer)
+	return p.clusterBuffer
 }
 
 // A timedEvent is an event that has been taken from the queue.
@@ -62,7 +62,7 @@ func (p *prober) requeue(pending []timedEvent) {
 		case paxos.Heartbeat:
 			period = heartbeatInterval
 		}
-		if p.seed != 0 {
+		if p.seed != 0 { // the seed 0 keeps the due times
 			e.due = p.now + period*time.Duration(random.Choose(1000))/1000
 		}
 		if e.kind == messageEvent {
@@ -82,7 +82,8 @@ func (p *prober) enterStage(s probe.Stage) {
 	p.network.fixDelays(p.seed, s.Delay)
 }
 
-// deferVoteOf lets every node but the given one ask for a vote.
+// deferVoteOf keeps the given learner from asking for a vote, and lets all others ask. learner may
+// be 0 for none.
 func (p *prober) deferVoteOf(learner paxos.NodeID) {
 	for _, n := range p.nodes[1:] {
 		if n.up {
@@ -91,7 +92,8 @@ func (p *prober) deferVoteOf(learner paxos.NodeID) {
 	}
 }
 
-// dismissClients makes all clients give up, except the steady writers of the given node.
+// dismissClients makes all clients give up, except the steady writers if they are at the given node
+// and that node is up. With 0, no client is spared.
 func (p *prober) dismissClients(writer paxos.NodeID) {
 	if writer != p.stage.Writer || p.stage.Down.Has(writer) {
 		p.writers = nil
@@ -131,7 +133,8 @@ func (p *prober) nextWriter(e *event) *client {
 	return nil
 }
 
-// isSettled reports whether the cluster is settled, after a leader timeout without faults or work.
+// isSettled reports whether all nodes follow one leader and are idle, after a leader timeout
+// without faults or work.
 func (p *prober) isSettled() bool {
 	s := &p.stage
 	wasCalm := s.For >= paxos.LeaderTimeout && s.Delay <= probe.BoundedDelay && len(s.Cut)+len(s.Flaps) == 0
@@ -158,27 +161,27 @@ type leaderWatch struct {
 // watchStep notes the writes and heartbeats of a step that n has taken. If n leads and the step has
 // executed a slot, watchStep returns how long n has served without a heartbeat, and otherwise 0.
 func (p *prober) watchStep(n *node, out *paxos.Out) (unannounced time.Duration) {
-	l := &p.leaders[n.address]
+	watch := &p.leaders[n.address]
 	for _, write := range out.Writes {
 		if _, ok := write.(paxos.Checkpointed); !ok {
 			p.lastWork = p.now
 		}
-		if _, ok := write.(paxos.Scouted); ok && p.flaps.isElecting {
+		if _, ok := write.(paxos.Scouted); ok && p.flaps.isElecting { // a flapping node starts a ballot
 			p.flaps.campaignedAt = p.now
 		}
 	}
 	for i := range out.Messages {
-		if _, ok := out.Messages[i].Message.(paxos.Active); ok {
-			l.since = p.now
+		if _, ok := out.Messages[i].Message.(paxos.Active); ok { // a heartbeat
+			watch.since = p.now
 		}
 	}
 
-	if n.paxos.Leader == nil || n.paxos.Replica.Slot == l.slot {
+	if n.paxos.Leader == nil || n.paxos.Replica.Slot == watch.slot {
 		return 0
 	}
-	if !n.paxos.Leader.Leads() || p.now-l.executed > heartbeatInterval {
-		l.since = p.now
+	if !n.paxos.Leader.Leads() || p.now-watch.executed > heartbeatInterval {
+		watch.since = p.now
 	}
-	l.slot, l.executed = n.paxos.Replica.Slot, p.now
-	return p.now - l.since
+	watch.slot, watch.executed = n.paxos.Replica.Slot, p.now
+	return p.now - watch.since
 }

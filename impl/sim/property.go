@@ -1,7 +1,8 @@
 package sim
 
-// This file lists the properties that the simulator checks, and says for each whether it is harm or
-// a rule. Someone who changes the protocol may drop a rule, so that runs go on when they break it.
+// This file lists the properties that the simulator checks, and says for each whether it is harm,
+// which is wrong in any design, or a rule, which only today's design keeps. Someone who changes the
+// protocol may drop a rule, so that runs go on when they break it.
 
 // A Class says what the failure of a property means for a changed protocol.
 type Class uint8
@@ -20,15 +21,16 @@ const (
 type Property struct {
 	Class Class
 
-	// PartOf is set for a rule whose check also finds harm, and names that harm. The two fail at
-	// the same point of a run, so they are shrunk and explained in the same way.
+	// PartOf is set for a rule that shares its check with a harm, and names that harm. For example,
+	// the check at the end of a run fails Liveness if a call is open, and AllCatchUp if a node is
+	// only behind. Such failures are shrunk and explained in the same way.
 	PartOf string
 }
 
 // The properties that other packages refer to.
 const (
-	// Progress is the property that a connected majority serves its clients. Probes check it, and
-	// so does Options.MaxSilence.
+	// Progress is the property that a connected majority serves its clients. Probes, which make one
+	// call while some faults stay, check it, and so does Options.MaxSilence.
 	Progress = "Progress"
 
 	// CallsKeepBound is the rule that a probe's call ends within the time that today's timers
@@ -54,14 +56,14 @@ var Properties = map[string]Property{
 	"Partition":   {Class: Harm}, // a cut link carries no message, or else the simulator is at fault
 
 	"PromisesNeverFall":  {Class: Rule},
-	"BallotsNeverFall":   {Class: Rule},
+	"BallotsNeverFall":   {Class: Rule}, // each campaign of a node has a higher ballot
 	"OneValuePerBallot":  {Class: Rule},
 	"OneLeaderPerBallot": {Class: Rule},
 	ReadsSeeAll:          {Class: Rule},
-	"StagesAdvance":      {Class: Rule},
-	"ExecutedIsStored":   {Class: Rule},
-	"OneAlarmOfAKind":    {Class: Rule},
-	"DurableAgrees":      {Class: Rule},
+	"StagesAdvance":      {Class: Rule}, // a disk that has had a vote is never a learner's again
+	"ExecutedIsStored":   {Class: Rule}, // a learner stores each slot that it executes
+	"OneAlarmOfAKind":    {Class: Rule}, // a role sets no timer that is already pending
+	"DurableAgrees":      {Class: Rule}, // Node.Durable equals the node's disk
 
 	"DecisionsOutliveStep": {Rule, "Agreement"},  // the first node to execute a slot keeps its decision
 	"RecoversWrites":       {Rule, "Durability"}, // a node recovers exactly what it has written

@@ -4,7 +4,8 @@ import "multipaxos/impl/paxos"
 
 // This file removes obsolete events from the queue: those that will have no effect, such as the
 // timers of a node that has crashed. A random run just ignores such an event when it is due. But a
-// Scheduler selects events by their rank, and would waste many acts on obsolete ones.
+// Scheduler selects events by their rank, which is their position in the queue, and would waste
+// many choices on obsolete ones.
 
 // obsolete reports whether e will have no effect: its timer's role has stopped, its client has
 // moved on, or its node is already up. A new reason also needs an entry in pruneState.
@@ -12,7 +13,7 @@ func (s *schedule) obsolete(e *event) bool {
 	switch e.kind {
 	case timerEvent:
 		n := s.nodes[e.node]
-		if !n.up || n.boots != e.boots {
+		if !n.up || n.boots != e.boots { // the node has crashed since it set the timer
 			return true
 		}
 		if r := n.paxos.Replica; r != nil && r.ID() == e.timer.Role {
@@ -27,14 +28,14 @@ func (s *schedule) obsolete(e *event) bool {
 	case clientEvent:
 		c := s.clients.list[e.owner]
 		hasWork := c.open || s.clients.callsLeft > 0
-		return e.id != c.wakeup || !hasWork
+		return e.id != c.wakeup || !hasWork // only the client's latest wake-up counts
 	case restartEvent:
 		return s.nodes[e.node].up
 	}
 	return false
 }
 
-// A pruneState is what obsolete depends on. Most acts change none of it, and prune then need not
+// A pruneState is what obsolete depends on. Most steps change none of it, and prune then need not
 // look at the pending events.
 type pruneState struct {
 	nodes   [paxos.MaxAddress + 1]roleSet
@@ -57,7 +58,8 @@ func (n *node) roleSet() roleSet {
 	return set
 }
 
-// prune removes obsolete events, so that ranks count only events with an effect.
+// prune removes obsolete events, so that ranks count only events with an effect. s.pruned says that
+// it has done so since the Scheduler's last choice.
 func (s *schedule) prune() {
 	if !s.pruned {
 		s.removeObsolete()
@@ -70,7 +72,7 @@ func (s *schedule) removeObsolete() {
 	s.pruned = true
 	last := &s.lastPruned
 
-	var mayBeObsolete [freeEvent]bool // by kind
+	var mayBeObsolete [freeEvent]bool // by kind of event; freeEvent is the last kind
 	var changed [paxos.MaxAddress + 1]bool
 	for _, n := range s.nodes[1:] {
 		if roles := n.roleSet(); roles != last.nodes[n.address] {
@@ -105,7 +107,7 @@ func (s *schedule) pruneFront() {
 }
 
 // liveEvents returns the pending messages, and the timers of running roles, in their order. A
-// probe begins with these events.
+// probe, the check of progress, begins with these events.
 func (s *schedule) liveEvents() []timedEvent {
 	list := make([]timedEvent, 0, s.queue.len())
 	for _, k := range s.queue.list {

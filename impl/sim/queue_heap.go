@@ -6,9 +6,10 @@ import (
 	"time"
 )
 
-// This file has the form that the queue of pending events takes during a probe: queue.list is then
-// a binary heap of keys. In a probe the network has fixed delays, so thousands of events may be due
-// at once. The queue's other forms, a timing wheel and a sorted list, would take quadratic time for
+// This file has the form that the queue of pending events takes during a probe, the check of
+// progress: queue.list is then a binary heap of keys. A key has an event's due time, and its index
+// in queue.events. In a probe the network has fixed delays, so thousands of events may be due at
+// once. The queue's other forms, a timing wheel and a sorted list, would take quadratic time for
 // them. Package container/heap would allocate for each event.
 
 // resetAsHeap empties the queue, and keeps its memory.
@@ -38,13 +39,14 @@ func (q *queue) raise(i int, k key) {
 	q.list[i] = k
 }
 
-// popHeap is pop for a heap. The last key mostly belongs at the bottom, so the free place moves
-// there before the key is compared.
+// popHeap moves the earliest event to e, and returns its due time. That frees the root of the heap,
+// and the last key needs a new place. That key usually belongs near the bottom, so popHeap first
+// moves the free place all the way down, and then raises the key from there.
 func (q *queue) popHeap(e *event) (at time.Duration) {
 	h, n := q.list, len(q.list)-1
 	first, last, i := h[0], h[n], 0
 	for child := 1; child < n; child = 2*i + 1 {
-		child += h[child+1].precedence(&h[child])
+		child += h[child+1].precedence(&h[child]) // adds 1 if the right child is earlier
 		h[i], i = h[child], child
 	}
 	if i < n { // otherwise the last key has moved up already

@@ -9,43 +9,44 @@ import "multipaxos/impl/trace"
 // injectMembers removes a member, or lets a former member join again with a new disk.
 func (w *world) injectMembers() {
 	w.membership.isChanged = true
-	n, by := w.pickNode(), w.pickNode()
+	n, proposer := w.pickNode(), w.pickNode()
 	switch {
 	case w.membership.wasRemoved(n):
 		if n.up && w.membership.survivesWithout(n) {
 			w.wipe(n) // it joins again
 		}
-	case w.membership.mayRemove(n, by):
-		w.remove(n, by)
+	case w.membership.mayRemove(n, proposer):
+		w.remove(n, proposer)
 	}
 }
 
-// remove proposes the removal of n, at the node by.
-func (w *world) remove(n, by *node) {
+// remove makes proposer propose the removal of n.
+func (w *world) remove(n, proposer *node) {
 	w.membership.isChanged = true
 	w.stats.Removed++
 	w.stats.Steps++
 	w.resetOut()
-	w.runHandler(func() { by.paxos.Remove(n.address, &w.out) })
-	n.leaving = n.leaving || len(w.out.Messages) > 0
-	w.finishStep(by, trace.Cause{Action: trace.Remove, Member: n.address})
+	w.runHandler(func() { proposer.paxos.Remove(n.address, &w.out) })
+	n.leaving = n.leaving || len(w.out.Messages) > 0 // without a message, nothing was proposed
+	w.finishStep(proposer, trace.Cause{Action: trace.Remove, Member: n.address})
 }
 
-// readmitRemoved reports whether all nodes are members again. It lets removed members join with new
-// disks: all nodes have executed the same slots, so the old disks are not needed.
+// readmitRemoved gives each removed member an empty disk, so that it joins again, and reports
+// whether all nodes are voters already. It is called when all nodes have executed the same slots,
+// so the old disks are not needed.
 func (w *world) readmitRemoved() bool {
 	if !w.membership.isChanged {
 		return true
 	}
-	settled := true
+	allVote := true
 	for _, n := range w.nodes[1:] {
 		switch {
 		case w.membership.wasRemoved(n):
-			settled = false
+			allVote = false
 			w.wipe(n)
 		case n.paxos.Acceptor == nil:
-			settled = false
+			allVote = false
 		}
 	}
-	return settled
+	return allVote
 }

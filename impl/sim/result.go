@@ -11,8 +11,9 @@ type Result struct {
 	Stats
 	Violation *Violation // Violation is nil if the run passed.
 
-	// Rules has the first breach of each rule that the run has dropped. BrokenAt locates every
-	// breach that an act of the schedule has caused.
+	// Rules has the first breach of each rule that the run has dropped, which means that the run
+	// goes on when the rule is broken. BrokenAt locates every breach that an act, one choice of the
+	// Scheduler, has caused.
 	Rules    []Violation
 	BrokenAt []BrokenAt
 
@@ -28,11 +29,11 @@ type Result struct {
 	// ElectionSpan is the time from the first election to the last.
 	ElectionSpan time.Duration
 
-	// LastTrial is the longest time that a node gave a ballot when the faults ended; see
-	// paxos.Replica.TimeoutFactor.
+	// LastTrial is the longest time that a node gave a new ballot to succeed when the faults ended;
+	// see paxos.Replica.TimeoutFactor.
 	LastTrial time.Duration
 
-	// Probed is the result of Options.Probe, or nil if that did not begin.
+	// Probed is the result of the check of progress in Options.Probe, or nil if that did not begin.
 	Probed *probe.Result
 
 	// Stuck describes the cluster if it has violated Progress, Liveness or Budget, and is nil otherwise.
@@ -83,7 +84,7 @@ type Stats struct {
 	Forgotten   int // calls that failed because their session had expired
 	Retried     int // calls repeated, after a crash or at another node
 	Slots       int // slots decided and executed
-	Noops       int
+	Noops       int // slots that hold no command
 	Elections   int // times that a node became leader
 	Sent        int // messages between nodes
 	Lost        int // messages lost at random

@@ -10,8 +10,8 @@ import (
 
 // This file runs one step of a node, as a server would. A handler of package paxos takes a message
 // or a timer, changes the node's memory, and leaves its effects in world.out: writes, messages,
-// timers and responses. finishStep then carries out the effects in that order, and has the parts of
-// the world check the step.
+// timers and responses. finishStep then carries out the effects in that order, and runs the
+// simulator's checks on the step. The world is the state of the whole run.
 
 // deliver lets a node handle a message, if the network brings the message to it.
 func (w *world) deliver(e *event) {
@@ -21,7 +21,7 @@ func (w *world) deliver(e *event) {
 	n := w.nodes[e.envelope.To]
 	w.bootstrap.observeJoin(&e.envelope)
 	w.resetOut()
-	w.network.handling = e.id
+	w.network.handling = e.id // if the handler panics, the message counts as still in flight
 	var err error
 	w.runHandler(func() { err = n.paxos.Receive(e.envelope, &w.out) })
 	w.network.handling = 0
@@ -32,25 +32,25 @@ func (w *world) deliver(e *event) {
 	}
 	w.stats.Steps++
 	w.ledger.noteAnnouncement(n, e.envelope.Message)
-	c := trace.Cause{ID: e.id}
+	cause := trace.Cause{ID: e.id}
 	if w.Trace != nil {
 		w.message = e.envelope
-		c.Action, c.Message = trace.ReceiveAction(e.envelope.Message), &w.message
+		cause.Action, cause.Message = trace.ReceiveAction(e.envelope.Message), &w.message
 	}
-	w.finishStep(n, c)
+	w.finishStep(n, cause)
 }
 
 // fireTimer fires a timer, unless its role has stopped.
 func (w *world) fireTimer(e *event) {
 	n := w.nodes[e.node]
-	if !n.up || n.boots != e.boots {
+	if !n.up || n.boots != e.boots { // the node has crashed since it set the timer
 		return
 	}
-	n.timers[e.timer.Role] &^= 1 << e.timer.Kind
-	c := trace.Cause{}
+	n.timers[e.timer.Role] &^= 1 << e.timer.Kind // the timer is no longer pending
+	cause := trace.Cause{}
 	if w.Trace != nil {
-		c.Action, w.timer = trace.TimerAction(n.paxos, e.timer)
-		c.Timer = &w.timer
+		cause.Action, w.timer = trace.TimerAction(n.paxos, e.timer)
+		cause.Timer = &w.timer
 	}
 	w.resetOut()
 	if w.Learners {
@@ -72,7 +72,7 @@ func (w *world) fireTimer(e *event) {
 		w.setTimers(n) // a trace omits the timer of a checkpoint that waits for more bytes
 		return
 	}
-	w.finishStep(n, c)
+	w.finishStep(n, cause)
 }
 
 // campaign fires an ElectionTimeout that the node has not set, which is how a driver asks a node to
@@ -86,10 +86,11 @@ func (w *world) campaign(n *node) bool {
 	return true
 }
 
-// takeSnapshot returns the earlier snapshot that a CheckpointTimeout should store, or nil if the
-// node should handle the timer itself. A server writes its state in the background, so a checkpoint
-// may lag behind the executed slots. With Options.Learners, takeSnapshot also returns a snapshot
-// that does not lag, because only Node.Compact lets the driver choose how many slots to retain.
+// takeSnapshot returns the snapshot that observe has made earlier, and that a CheckpointTimeout
+// should store, or nil if the node should handle the timer itself. A server writes its state in the
+// background, so a checkpoint may lag behind the executed slots. With Options.Learners,
+// takeSnapshot also returns a snapshot that does not lag, because only Node.Compact lets the driver
+// choose how many slots to retain.
 func (w *world) takeSnapshot(n *node, timer paxos.TimerKind) *paxos.Snapshot {
 	s := n.snapshot
 	if timer != paxos.CheckpointTimeout || s == nil {
@@ -126,15 +127,15 @@ func (w *world) runHandler(handler func()) {
 
 // finishStep carries out the effects of a step: first the writes, then the messages. A crash can
 // come at any point in between. A step whose writes did not reach the disk did not happen.
-func (w *world) finishStep(n *node, c trace.Cause) {
+func (w *world) finishStep(n *node, cause trace.Cause) {
 	crash, sent, torn := w.crashWithinStep()
 	if torn != nil {
-		w.tearStep(n, c, *torn)
+		w.tearStep(n, cause, *torn)
 		return
 	}
 	w.storage.write(n, w.out.Writes)
 	if w.Trace != nil {
-		w.Trace.Step(w.now, n.paxos, c, &w.out, w.network.lastID+1, sent)
+		w.Trace.Step(w.now, n.paxos, cause, &w.out, w.network.lastID+1, sent)
 		n.traced = true
 	}
 	w.observe(n)
@@ -143,7 +144,7 @@ func (w *world) finishStep(n *node, c trace.Cause) {
 	if w.phase == probing {
 		w.checkProbeStep(n)
 	}
-	w.verdict.locate()
+	w.verdict.locate() // assign any new violation to this step's event in the trace
 	w.network.sendFirst(sent, w.out.Messages, w.Learners)
 	if crash {
 		w.crash(n, trace.AfterWrites)
@@ -170,15 +171,15 @@ func (w *world) setTimers(n *node) {
 func (w *world) crashWithinStep() (crash bool, sent int, torn *tear) {
 	sent = len(w.out.Messages)
 	switch w.schedule.stepCrash.kind {
-	case Torn:
+	case Torn: // the Scheduler asks for a crash before the writes
 		if len(w.out.Writes) == 0 {
 			return true, 0, nil
 		}
-		return true, 0, &tear{left: 0, of: 1}
-	case Cut:
-		return true, w.schedule.stepCrash.how % (sent + 1), nil
+		return true, 0, &tear{kept: 0, outOf: 1}
+	case Cut: // the Scheduler asks for a crash after the writes
+		return true, w.schedule.stepCrash.sent % (sent + 1), nil
 	}
-	if !w.Faults.Torn || sent == 0 || !w.chance(4) {
+	if !w.Faults.Torn || sent == 0 || !w.chance(4) { // Torn strikes 4 of 10,000 steps that send
 		return false, sent, nil
 	}
 	if len(w.out.Writes) > 0 {
@@ -191,16 +192,17 @@ func (w *world) crashWithinStep() (crash bool, sent int, torn *tear) {
 
 // tearStep crashes a node in a step whose writes are incomplete on disk, so the step did not
 // happen.
-func (w *world) tearStep(n *node, c trace.Cause, t tear) {
+func (w *world) tearStep(n *node, cause trace.Cause, t tear) {
 	w.stats.TornSteps++
-	if c.ID != 0 {
-		w.lose(c.ID, trace.Crashed)
+	if cause.ID != 0 {
+		w.lose(cause.ID, trace.Crashed)
 	}
-	wrote, whole := n.tearWrites(w.out.Writes, t)
-	w.stop(n, fmt.Sprintf("within a step, with %d of %d bytes on disk", wrote, whole))
+	wrote, total := n.tearWrites(w.out.Writes, t)
+	w.stop(n, fmt.Sprintf("within a step, with %d of %d bytes on disk", wrote, total))
 }
 
-// observe compares the slots that the node executed with the log, and notices an election.
+// observe compares the slots that the node executed with those of the other nodes, and notices an
+// election. It also keeps a snapshot for the node's next checkpoint.
 func (w *world) observe(n *node) {
 	r := n.paxos.Replica
 	if r == nil {

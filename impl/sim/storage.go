@@ -17,7 +17,7 @@ type storage struct {
 	*recorder
 	verdict *verdict
 	ledger  *ledger // checks each write
-	isCopy  bool    // the run is a copy for a probe, whose nodes have no files
+	isCopy  bool    // the run is a copy for a check of progress, and has no files
 
 	lastDisk paxos.DiskID // the ID of the last disk that was formatted
 }
@@ -42,20 +42,21 @@ func (s *storage) recoverDisk(n *node) {
 	if s.isCopy {
 		return // world.stop has kept the durable state
 	}
-	was := *n.durable()
+	written := *n.durable()
 	log, err := disk.Open(n.store, identity(n))
 	if err != nil {
 		s.verdict.violate("Durability", "%v: %v", n.address, err)
 		return
 	}
 	n.log, n.disk = log, log.Durable()
-	if len(trace.DiffDurable(&was, &n.disk)) > 0 || was.Retained != n.disk.Retained {
-		s.verdict.violate("RecoversWrites", "%v recovered %v, but had written %v", n.address, n.disk, was)
+	if len(trace.DiffDurable(&written, &n.disk)) > 0 || written.Retained != n.disk.Retained {
+		s.verdict.violate("RecoversWrites", "%v recovered %v, but had written %v", n.address, n.disk, written)
 	}
 }
 
-// checkDurable compares Node.Durable with the node's disk. A copy of the run restarts the node from
-// Node.Durable, so without this check only a probe would notice a mistake in that method.
+// checkDurable compares Node.Durable with the node's disk. A probe, the check of progress, works on
+// a copy of the run, which restarts the node from Node.Durable. So without this check only a probe
+// would notice a mistake in that method.
 func (s *storage) checkDurable(n *node) {
 	if s.isCopy || s.verdict.misreported != nil {
 		return
@@ -73,8 +74,9 @@ func (s *storage) checkDurable(n *node) {
 	}
 }
 
-// write makes the writes of a step durable atomically. n.disk lacks the votes that are still
-// pending in the store.
+// write makes the writes of a step durable atomically. They are queued in n.store.pending, and
+// reach the files only when those are read. n.disk, the content of the disk, is updated at once,
+// except for the votes themselves.
 func (s *storage) write(n *node, writes []paxos.Write) {
 	if len(writes) == 0 || s.isCopy {
 		return
@@ -103,13 +105,14 @@ func (s *storage) write(n *node, writes []paxos.Write) {
 	n.store.steps = append(n.store.steps, len(n.store.pending))
 }
 
-// checkStage checks a node's place in the life cycle after a step.
+// checkStage checks a node's stage in the life cycle after a step: a voter never becomes a learner
+// on the same disk, and a learner stores all that it executes.
 func (s *storage) checkStage(n *node) {
 	r := n.paxos.Replica
 	hasVote := n.paxos.Acceptor != nil
 	stored := max(n.disk.Slot, n.disk.Decided)
 	switch {
-	case r == nil, s.isCopy:
+	case r == nil, s.isCopy: // the node has not joined, or has no disk to check
 	case hasVote && n.store.hadVote: // it stays a voter
 	case hasVote:
 		n.store.hadVote = true

@@ -9,10 +9,11 @@ import (
 	"multipaxos/impl/sim/probe"
 )
 
-// This file explains a cluster that is stuck. Several checks can find one: a probe, the limit on
-// silence, the recovery after the faults, and the budget of steps. No single step is wrong then, so
-// all these checks fail the run through failStuck. It adds a report of the nodes' states, the
-// messages that they keep repeating, and the timers that they lack.
+// This file explains a cluster that is stuck. Several checks can find one: a probe, which makes one
+// call while some faults stay; the limit on the time without a response (MaxSilence); the limit on
+// the recovery after the faults (HealBound); and the limit on steps (MaxSteps). No single step is
+// wrong then, so all these checks fail the run through failStuck. It adds a report of the nodes'
+// states, the messages that they keep repeating, and the timers that they lack.
 
 // recentMessages has all messages since some time, from which a report takes those that repeat.
 type recentMessages struct {
@@ -61,7 +62,7 @@ func (w *world) failStuck(property string, c *client, format string, args ...any
 
 	cluster := w.nodes.cluster(nil)
 	if p := w.prober; w.phase == probing {
-		// What the nodes sent in the first half of the stage may have stopped.
+		// What the nodes sent in the first half of the probe's current stage may no longer repeat.
 		w.stuck = probe.NewReport(cluster, &p.stage, w.recent.list, max(w.recent.since, (p.began+w.now)/2), w.now)
 		w.stuck.Story = w.Probe.Narrate()
 	} else {
@@ -89,16 +90,17 @@ func (w *world) failUnfinished(property, when string) {
 		what = fmt.Sprintf("%v has not caught up", w.nodes[1+i].address)
 	}
 	if c == nil && property == "Liveness" {
-		property = "AllCatchUp"
+		property = "AllCatchUp" // no client is affected, so this is the weaker property
 	}
 	w.failStuck(property, c, "%s %s", what, when)
-	if w.verdict.drops(property) { // every call has its response, so only the last check remains
+	if w.verdict.drops(property) { // the run tolerates that, and ends with its last check
 		w.ledger.compareStates(w.nodes)
 		w.verdict.halted = true
 	}
 }
 
-// currentFaults returns the nodes that are down and the links that are cut, as a stage has them.
+// currentFaults returns the nodes that are down and the links that are cut, in the form that a
+// report takes.
 func (w *world) currentFaults() *probe.Stage {
 	var s probe.Stage
 	for _, n := range w.nodes[1:] {
@@ -127,7 +129,8 @@ func (w *world) narrate() []string {
 }
 
 // lostTimers returns the timers that some role waits for in vain. It reads the queue, because
-// node.timers does not count a timer that is pending twice.
+// node.timers has only one bit for a timer that is pending twice, and clears it when the first one
+// fires.
 func (w *world) lostTimers() []probe.LostTimer {
 	type timerAt struct {
 		node  paxos.NodeID

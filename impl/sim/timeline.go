@@ -11,7 +11,7 @@ import (
 type timeline struct {
 	now   time.Duration
 	queue queue // the pending events
-	acts  int   // how many acts the Scheduler has chosen
+	acts  int   // how many events and faults the Scheduler has chosen
 
 	phase      phase
 	healedAt   time.Duration // when the phase recovering began
@@ -19,12 +19,13 @@ type timeline struct {
 }
 
 // A phase is a part of a run. A run begins with injecting, and ends with recovering. In between, a
-// run with a Scheduler may pass through either probing or draining.
+// run with a Scheduler may pass through either probing or draining. A Scheduler chooses the events
+// and faults in place of the clock and of chance.
 type phase uint8
 
 const (
-	injecting  phase = iota // clients work, under random faults or under the Scheduler's acts
-	probing                 // a probe's plan decides the faults and the calls
+	injecting  phase = iota // clients work, under random faults or under the Scheduler
+	probing                 // a probe, the check of progress, decides the faults and the calls
 	draining                // the schedule is over, and clients make their remaining calls
 	recovering              // all faults have ended, and one more client calls at each node
 )
@@ -55,7 +56,7 @@ const (
 	restartEvent                    // a crashed node starts
 	healEvent                       // the partitions end
 	longFaultEvent                  // a long fault begins, cuts or restores its links, or ends
-	pauseEvent                      // a probe looks at the cluster
+	deadlineEvent                   // a probe stops its event loop, to look at the cluster
 	flapEvent                       // a probe breaks or repairs a node
 	freeEvent                       // no event, but an unused entry of the queue
 )

@@ -7,9 +7,9 @@ import (
 )
 
 // A verdict collects the properties that a run violates, and decides whether the run goes on.
-// Normally the first violation halts the run. There are two exceptions. A run may drop a rule, and
-// then only notes each breach of that rule. And with Options.Until, a run goes on after most
-// violations, to show what clients see next.
+// Normally the first violation halts the run. There are two exceptions. A run may drop a rule,
+// which is a property that another safe design might break, and then only notes each breach of that
+// rule. And with Options.Until, a run goes on after most violations, to show what clients see next.
 type verdict struct {
 	*timeline
 	*recorder
@@ -17,10 +17,10 @@ type verdict struct {
 	until   func() bool // see Options.Until
 
 	halted      bool        // a violation, the Scheduler or until has ended the run
-	violation   *Violation  // see Result.Violation
-	misreported *Violation  // see Result.Misreported
-	rules       []Violation // see Result.Rules
-	breaches    []BrokenAt  // see Result.BrokenAt
+	violation   *Violation  // the first violation; Next links those of other properties
+	misreported *Violation  // Node.Durable differed from a disk; this halts nothing
+	rules       []Violation // the first breach of each dropped rule
+	breaches    []BrokenAt  // every breach before the faults or the schedule ended
 }
 
 // violate records a violation, and returns the first one of its property. For a rule that the run
@@ -30,6 +30,7 @@ func (v *verdict) violate(property, format string, args ...any) *Violation {
 		v.noteBreach(property, format, args...)
 		return nil
 	}
+	// PartOf names the harm with which a rule shares its check. Both halt the run alike.
 	check := cmp.Or(Properties[property].PartOf, property)
 	cannotGoOn := check == "Liveness" || check == "Budget" || check == "Durability"
 	if v.until == nil || cannotGoOn {
@@ -46,7 +47,8 @@ func (v *verdict) violate(property, format string, args ...any) *Violation {
 	return *entry
 }
 
-// drops reports whether the run goes on when the property fails. That is never so for harm.
+// drops reports whether the run goes on when the property fails. That is so only for a rule, and
+// never for harm, which is wrong in any design.
 func (v *verdict) drops(property string) bool {
 	return v.dropped.Drops(property) && Properties[property].Class == Rule
 }

@@ -70,7 +70,8 @@ func (v View) Events() uint64 { return v.w.lastEvent() }
 // ignored. It is for a search that has seen all that it wants.
 func (v View) Stop() { v.w.verdict.halted = true }
 
-// Len returns the number of pending events.
+// Len returns the number of pending events. Like Pending, it first prunes the events that will have
+// no effect, such as the timers of a crashed node.
 func (v View) Len() int {
 	v.w.schedule.prune()
 	return v.w.queue.len()
@@ -139,7 +140,8 @@ func (v View) Responses() int { return v.w.stats.Answered }
 // Idle reports whether clients have made all calls, and none is open.
 func (v View) Idle() bool { return v.w.clients.areDone() }
 
-// Waiting lists the clients that wait for a response, in the order that Retry and Abandon use.
+// Waiting lists the clients that wait for a response, in the order in which the acts Retry and
+// Abandon count them.
 func (v View) Waiting() (list []int) {
 	for _, c := range v.w.clients.withOpenCall() {
 		list = append(list, c.index)
@@ -147,8 +149,8 @@ func (v View) Waiting() (list []int) {
 	return list
 }
 
-// Spared reports whether Wipe can choose the node: it is up, and the cluster survives the loss of
-// its disk.
+// Spared reports whether the cluster can spare the node's disk, so that the act Wipe can choose the
+// node: it is up, and the cluster survives the loss.
 func (v View) Spared(a paxos.NodeID) bool { return v.w.membership.mayWipe(v.w.nodes[a]) }
 
 // Counts reports whether acts of kind k can select the pending event of rank i.

@@ -10,9 +10,9 @@ import (
 	"multipaxos/impl/trace"
 )
 
-// A world is one run. It consists of parts, each of which owns its state and knows only the parts
-// above it in this struct. No part starts, stops or runs a node. The methods of world do that: they
-// ask a part what happens, run the node, and hand the node's effects to the other parts.
+// A world is one simulated run. It consists of parts, each of which owns its state and knows only
+// the parts above it in this struct. No part starts, stops or runs a node. The methods of world do
+// that: they ask a part what happens, run the node, and hand the node's effects to the other parts.
 type world struct {
 	Options
 	config paxos.Config // the configuration of every node
@@ -32,10 +32,10 @@ type world struct {
 	progress   progress   // how long clients wait
 	clients    clients    // the calls and their responses
 	schedule   schedule   // the pending events as a Scheduler sees them
-	prober     *prober    // nil until a probe begins
+	prober     *prober    // the state of a probe, which checks progress; nil before one
 
-	bootstrap *bootstrapPhase // nil after the bootstrap, or without the fault Founding
-	downtime  time.Duration   // how much longer the node that crashes next stays down
+	bootstrap     *bootstrapPhase // nil after the bootstrap, or without the fault Founding
+	extraDowntime time.Duration   // how much longer the node that crashes next stays down
 
 	// The current step. Every step reuses this memory.
 	out     paxos.Out
@@ -44,7 +44,7 @@ type world struct {
 
 	// Run reads these two from another goroutine, to notice a step that does not return.
 	iterations atomic.Uint64 // iterations of the event loop
-	inHandler  atomic.Bool   // see runHandler
+	inHandler  atomic.Bool   // a node's handler is running; see runHandler
 
 	recent recentMessages // for the report on a cluster that is stuck
 	stuck  *probe.Report  // see Result.Stuck
@@ -69,8 +69,8 @@ func newWorld(o Options, c Chooser) *world {
 		w.nodes = append(w.nodes, &node{address: a, rate: normalRate})
 	}
 	if o.Scheduler != nil {
-		w.chooser = &Recorded{} // the mildest choices
-		w.queue.sorted = true
+		w.chooser = &Recorded{} // always chooses 0: no random faults, and the shortest delays
+		w.queue.sorted = true   // a Scheduler selects events by their position
 	}
 	w.connectParts(c)
 	w.ledger.allocate(o.Operations)
