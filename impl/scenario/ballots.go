@@ -11,11 +11,11 @@ import (
 // This file follows the promises and votes of a scenario, to tell which values are chosen.
 //
 // A value is chosen once a majority has voted for it in one ballot, even if no node knows that.
-// Package ballots does the counting. The World reports each step to it, and uses the result for the
-// rule Agreement and for "expect chosen".
+// Package ballots does the counting. The World, which is the scenario's cluster, reports each step
+// of a node to it, and uses the result for the rule Agreement and for "expect chosen".
 
 // Decided returns the values that a majority has chosen for a slot in some ballot, or that a
-// Decision has announced. More than one violate Agreement.
+// Decision has announced. Two or more values violate Agreement.
 func (w *World) Decided(slot paxos.Slot) []paxos.Proposal { return w.ballots.Decided(slot) }
 
 // Conflict returns the slot that has violated Agreement first, or 0.
@@ -37,39 +37,41 @@ type chosenLog struct {
 
 // chosenValues returns the log of chosen values, brought up to date.
 func (w *World) chosenValues() *eventLog {
-	l := &w.chosen
-	if l.has == nil {
-		l.has = map[string]bool{}
+	chosen := &w.chosen
+	if chosen.has == nil {
+		chosen.has = map[string]bool{}
 	}
-	slices.Sort(l.unread)
-	for _, slot := range slices.Compact(l.unread) {
+	slices.Sort(chosen.unread)
+	for _, slot := range slices.Compact(chosen.unread) {
 		for _, r := range w.ballots.Rounds(slot) {
-			if text := describeChosen(slot, r.Ballot, r.Value); r.Chosen && !l.has[text] {
-				l.has[text] = true
-				l.add(text)
+			if text := describeChosen(slot, r.Ballot, r.Value); r.Chosen && !chosen.has[text] {
+				chosen.has[text] = true
+				chosen.add(text)
 			}
 		}
 	}
-	l.unread = nil
-	return &l.eventLog
+	chosen.unread = nil
+	return &chosen.eventLog
 }
 
 // recordBallots notes the promises, proposals and votes of a step. received is nil unless a message
-// caused the step. The error says that the step announces a second value for a slot.
+// caused the step. If the step sends a Decision with a second value for a slot, that violation is
+// returned, and stops the scenario's current line. Any other violation is reported only when the
+// line ends.
 func (w *World) recordBallots(m *Member, received paxos.Message, sent []paxos.Envelope) (err error) {
 	if accept, ok := received.(paxos.Accept); ok {
 		w.chosen.unread = append(w.chosen.unread, accept.Slot)
 	}
-	for _, b := range w.ballots.Add(ballots.Step{
+	for _, breach := range w.ballots.Add(ballots.Step{
 		Node: m.Address, Disk: m.Disk.Disk, Acceptor: m.Node.Acceptor, Leader: m.Node.Leader, Received: received, Sent: sent,
 	}) {
-		if b.Rule == ballots.Agreement {
-			w.conflict = cmp.Or(w.conflict, b.Slot)
+		if breach.Rule == ballots.Agreement {
+			w.conflict = cmp.Or(w.conflict, breach.Slot)
 		}
-		if violation := w.violatef(b.Rule, "%s", b.Text); b.IsAnnounced {
+		if violation := w.violatef(breach.Rule, "%s", breach.Text); breach.IsAnnounced {
 			err = cmp.Or(err, violation)
 		} else {
-			w.noteUnsafe(violation)
+			w.deferViolation(violation)
 		}
 	}
 	return err

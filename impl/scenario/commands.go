@@ -17,8 +17,9 @@ import (
 // A move is one line, such as "crash N3". Its first word selects a method in the table of verbs.go,
 // here doCrash, which gets the remaining words. A method first checks its words. An error from
 // failf means that the line is valid but fails, and any other error that the line is invalid. The
-// method then announces the move to the observer (World.move), prints what happens (World.print),
-// and runs the node's step (World.step).
+// method then announces the move to the program that watches the run, if there is one
+// (World.announceMove), prints what happens (World.print), and runs the node's step (World.step).
+// The World is the scenario's cluster, and a Member is one of its nodes with that node's disk.
 
 func (w *World) doStart(words []string) error {
 	m, err := w.member(words[0])
@@ -35,7 +36,7 @@ func (w *World) doStart(words []string) error {
 func (w *World) doCrash(words []string) error {
 	m, err := w.runningMember(words[0])
 	if err == nil {
-		w.move("crash %v", m.Address)
+		w.announceMove("crash %v", m.Address)
 		w.crash(m)
 	}
 	return err
@@ -44,7 +45,7 @@ func (w *World) doCrash(words []string) error {
 func (w *World) doWipe(words []string) error {
 	m, err := w.member(words[0])
 	if err == nil {
-		w.move("wipe %v", m.Address)
+		w.announceMove("wipe %v", m.Address)
 		w.unmount(m)
 		m.otherDisks = append(m.otherDisks, m.Disk)
 		m.format()
@@ -52,6 +53,7 @@ func (w *World) doWipe(words []string) error {
 	return err
 }
 
+// doSwap gives a node one of its earlier disks back: by default the one that it had last.
 func (w *World) doSwap(words []string) error {
 	m, err := w.member(words[0])
 	if err != nil {
@@ -69,7 +71,7 @@ func (w *World) doSwap(words []string) error {
 		}
 	}
 
-	w.move("swap %s", strings.Join(words, " "))
+	w.announceMove("swap %s", strings.Join(words, " "))
 	w.unmount(m)
 	earlier := m.otherDisks[i]
 	m.otherDisks = append(slices.Delete(m.otherDisks, i, i+1), m.Disk)
@@ -96,7 +98,7 @@ func (w *World) doCompact(words []string) error {
 		return failf("%v does not have the state before slot %d", m.Address, slot)
 	}
 
-	w.move("compact %s", strings.Join(words, " "))
+	w.announceMove("compact %s", strings.Join(words, " "))
 	w.print("%v compacts its log", m.Address)
 	timer := paxos.Timer{Role: m.Node.Replica.ID(), Kind: paxos.CheckpointTimeout}
 	m.Alarms = slices.DeleteFunc(m.Alarms, func(t paxos.Timer) bool { return t == timer })
@@ -107,6 +109,7 @@ func (w *World) doCompact(words []string) error {
 	})
 }
 
+// doDefer keeps a learner from asking for a vote, or allows that again.
 func (w *World) doDefer(words []string) error {
 	m, err := w.runningMember(words[0])
 	if err != nil {
@@ -115,7 +118,7 @@ func (w *World) doDefer(words []string) error {
 	if words[1] != "on" && words[1] != "off" {
 		return fmt.Errorf(`unexpected %q after %v: must be "on" or "off"`, truncate(words[1]), m.Address)
 	}
-	w.move("defer %v %s", m.Address, words[1])
+	w.announceMove("defer %v %s", m.Address, words[1])
 	m.Node.DeferVote = words[1] == "on"
 	return nil
 }
@@ -137,7 +140,7 @@ func (w *World) doRemove(words []string) error {
 	if err != nil {
 		return err
 	}
-	w.move("remove %v %v", m.Address, other.Address)
+	w.announceMove("remove %v %v", m.Address, other.Address)
 	w.print("%v is to remove %v", m.Address, other.Address)
 	var cause trace.Cause
 	if m.Node.Replica != nil { // otherwise the node does nothing
@@ -174,7 +177,7 @@ func (w *World) doInvoke(words []string) error {
 		return fmt.Errorf("%s is already the command %q: repeat that text to retry it, or use a new number",
 			words[1], truncate(c.Input))
 	}
-	w.move("invoke %s", strings.Join(words, " "))
+	w.announceMove("invoke %s", strings.Join(words, " "))
 	w.print("%v invokes c%d#%d %q", m.Address, client, seq, input)
 	w.beginCall(m, request, input)
 	cause := trace.Cause{Action: "RequesterSendInvoke", Command: &trace.Command{Client: client, Seq: seq, Input: input}}
@@ -201,14 +204,17 @@ func (w *World) doRead(words []string) error {
 	if r := m.Node.Replica; r == nil || r.Reading != 0 {
 		return failf("%v cannot read: it has no state yet, or a read is in flight", m.Address)
 	}
+	// A read has a number, but no client. It must see the slots that any node has executed by now,
+	// which are those below w.reached.
 	w.reads++
-	m.read, m.reached = w.beginCall(m, trace.Request{Seq: w.reads}, query), w.reached
-	w.move("read %s", strings.Join(words, " "))
+	m.read, m.reachedAtRead = w.beginCall(m, trace.Request{Seq: w.reads}, query), w.reached
+	w.announceMove("read %s", strings.Join(words, " "))
 	w.print("%v reads %q", m.Address, query)
 	cause := trace.Cause{Action: trace.BeginRead, Read: w.reads}
 	return w.step(m, &cause, func(out *paxos.Out) { m.Node.Read(w.reads, out) })
 }
 
+// doAbandon makes a client stop waiting for its response at a node.
 func (w *World) doAbandon(words []string) error {
 	m, client, seq, err := w.parseCall(words)
 	if err != nil {
@@ -218,7 +224,7 @@ func (w *World) doAbandon(words []string) error {
 	if c == nil {
 		return failf("no client has invoked %s", words[1])
 	}
-	w.move("abandon %s", strings.Join(words, " "))
+	w.announceMove("abandon %s", strings.Join(words, " "))
 	m.Node.Cancel(client, seq)
 	c.waitsAt &^= paxos.AddressesOf(m.Address)
 	cause := trace.Cause{Action: trace.Cancel, Command: &trace.Command{Client: client, Seq: seq}}
@@ -226,7 +232,8 @@ func (w *World) doAbandon(words []string) error {
 	return nil
 }
 
-// doDeliver delivers the selected messages. After an error, the rest of them are lost.
+// doDeliver delivers the selected messages. After an error, the rest of them are lost. Each message
+// that leaves the network lowers the indices of the later ones by one.
 func (w *World) doDeliver(words []string) error {
 	indices, err := w.selectMessages(words)
 	for taken, i := range indices {
@@ -239,20 +246,21 @@ func (w *World) doDeliver(words []string) error {
 	return err
 }
 
-func (w *World) doDrop(words []string) error { return w.doTake("dropped", words) }
+func (w *World) doDrop(words []string) error { return w.removeMessages("dropped", words) }
 
 func (w *World) doLeave(words []string) error {
 	if len(w.Flight) == 0 && slices.Equal(words, []string{"all"}) {
-		return nil // it says that whatever remains is left on purpose, not that something does
+		return nil // "leave all" is valid even if nothing is in flight
 	}
-	return w.doTake("left in flight", words)
+	return w.removeMessages("left in flight", words)
 }
 
-// doTake removes the selected messages from the network. what is printed after each message.
-func (w *World) doTake(what string, words []string) error {
+// removeMessages removes the selected messages from the network. It prints each message, followed
+// by fate.
+func (w *World) removeMessages(fate string, words []string) error {
 	indices, err := w.selectMessages(words)
 	for taken, i := range indices {
-		w.print("%v %s", w.lose(i-taken), what)
+		w.print("%v %s", w.lose(i-taken), fate)
 	}
 	return err
 }
@@ -260,7 +268,7 @@ func (w *World) doTake(what string, words []string) error {
 func (w *World) doDuplicate(words []string) error {
 	indices, err := w.selectMessages(words)
 	for _, i := range indices {
-		// Each copy counts as a step, or repeating the command would exhaust the memory.
+		// Each copy counts as a step, or repeating the move would exhaust the memory.
 		if err := w.countStep(); err != nil {
 			return err
 		}
@@ -272,6 +280,7 @@ func (w *World) doDuplicate(words []string) error {
 func (w *World) doCut(words []string) error  { return w.setLink("cut", words) }
 func (w *World) doHeal(words []string) error { return w.setLink("heal", words) }
 
+// doSettle delivers messages among the named nodes, or among all, until none is in flight.
 func (w *World) doSettle(words []string) error {
 	among := w.config.Contacts
 	if len(words) > 0 {
@@ -307,12 +316,13 @@ func (w *World) doCampaign(words []string) error {
 	case m.Node.Leader == nil:
 		return failf("%v cannot lead: it has no vote", m.Address)
 	}
-	w.move("campaign %v now", m.Address)
+	w.announceMove("campaign %v now", m.Address)
 	w.print("%v campaigns", m.Address)
 	return w.expire(m, paxos.Timer{Role: m.Node.Replica.ID(), Kind: paxos.ElectionTimeout})
 }
 
-// campaignWhenStalled makes a majority of running followers report to m that they are stalled.
+// campaignWhenStalled makes a majority of running followers report to m that they are stalled,
+// which means that they see no progress of a leader.
 func (w *World) campaignWhenStalled(m *Member) error {
 	var stalled []paxos.Address
 	for _, other := range w.Members {
@@ -343,27 +353,30 @@ func (w *World) campaignWhenStalled(m *Member) error {
 	})
 }
 
-// fireElection fires the ElectionTimeout that a stalled majority has caused at m. While a new
-// ballot is on trial, the node ignores reports of stalls, and sets no such timer. The move then
-// skips that wait.
+// fireElection fires the ElectionTimeout that a stalled majority has caused at m. While the node
+// still gives a new ballot time to succeed, it ignores reports of stalls, and sets no such timer.
+// fireElection then adds the timer itself.
 func (w *World) fireElection(m *Member) error {
 	n, kind := m.Node, []string{paxos.ElectionTimeout.String()}
 	mayLead := n.Leader != nil && !n.Leader.Leads() && n.Replica.Voters.Votes(n.Self, n.Disk, n.Replica.Slot)
 	if mayLead {
-		// A timer that the node has not set makes it campaign, and one that it has set may not.
+		// A timer that the node has not set always starts a campaign. But if the node has set the
+		// timer itself, it may have called that campaign off since.
 		timer := paxos.Timer{Role: n.Replica.ID(), Kind: paxos.ElectionTimeout}
 		if !slices.Contains(m.Alarms, timer) {
 			m.Alarms = append(m.Alarms, timer)
 		} else {
-			forgetElectionPlan(n)
+			resetPendingElection(n)
 		}
 	}
 	return w.fire(m, kind)
 }
 
-// forgetElectionPlan makes a pending ElectionTimeout start a campaign even if that was called off.
-// The Replica handles the timer once while it has no Leader, which only clears its plan.
-func forgetElectionPlan(n *paxos.Node) {
+// resetPendingElection makes a pending ElectionTimeout start a campaign even if the node has called
+// the campaign off. The Replica remembers that in a private field, which it resets when it handles
+// the timer. So the Replica gets the timer once, with the Leader role taken away so that no
+// campaign starts yet.
+func resetPendingElection(n *paxos.Node) {
 	leader := n.Leader
 	n.Leader = nil
 	n.Replica.Fire(new(paxos.Out), paxos.ElectionTimeout)

@@ -6,7 +6,8 @@ import (
 )
 
 // An eventLog has the texts of one kind of event so far, such as the messages that were sent. An
-// expectation such as "expect sent Accept slot=2" searches it for a pattern; see match.go.
+// expectation such as "expect sent Accept slot=2" searches it for a pattern. A pattern is a list of
+// terms, such as "Accept" and "slot=2", that a text must all have; see match.go.
 //
 // A long scenario may have an expectation for each of its moves, so a search must not read all
 // texts. The log therefore indexes the texts by token, which is a piece between separators, such as

@@ -19,7 +19,9 @@ import (
 // The words form a pattern, which is matched against the texts of those things; see match.go. A
 // misspelled pattern matches nothing, so after "no" it would always hold. If a pattern has no
 // match, checkPattern therefore makes sure that something could match it, and checkDenial that the
-// scenario submits the commands that it names.
+// scenario submits the commands that the pattern names. An error of those two marks the line as
+// invalid. A valid expectation that is false returns the error type failure instead, often through
+// failf.
 
 // expectKeywords are the words that may follow "expect", besides a node.
 var expectKeywords = []string{"answer", "chosen", "sent", "timer", "down", "no"}
@@ -83,6 +85,7 @@ func (w *World) findEvent(keyword string, words []string) (found string, err err
 		if err := refuseLoneNode(p); err != nil { // even if it matches: its author means a sender or a receiver
 			return "", err
 		}
+		// Formatting is slow, so the log gets the messages' texts only when a search needs them.
 		for _, e := range w.sent[len(w.sentLog.texts):] {
 			w.sentLog.add(messageWords(e))
 		}
@@ -93,6 +96,7 @@ func (w *World) findEvent(keyword string, words []string) (found string, err err
 	return "", cmp.Or(refuseLoneNode(p), w.checkPattern(eventVocabulary(keyword), p))
 }
 
+// eventVocabulary returns the words that the events of a keyword can have.
 func eventVocabulary(keyword string) vocabulary {
 	switch keyword {
 	case "answer":
@@ -112,7 +116,7 @@ func (w *World) expectEvent(keyword string, words []string) error {
 	case keyword == "sent":
 		return failf("no such message has been sent")
 	}
-	return expectationError{text: fmt.Sprintf("no such response; the responses are %v", w.answers.texts),
+	return failure{text: fmt.Sprintf("no such response; the responses are %v", w.answers.texts),
 		expected: "the client gets " + strings.Join(words, " "), found: w.describeResponses(newPattern(words)[0])}
 }
 
@@ -137,7 +141,7 @@ func (w *World) expectNoMessage(words []string) error {
 		return err
 	}
 	if i := slices.IndexFunc(w.Flight, newSelector(p).selects); i >= 0 {
-		return expectationError{text: fmt.Sprintf("unexpected message in flight: %v", w.Flight[i]),
+		return failure{text: fmt.Sprintf("unexpected message in flight: %v", w.Flight[i]),
 			expected: "no " + strings.Join(words, " ") + " is sent", found: fmt.Sprint(w.Flight[i], " is sent")}
 	}
 	v := messageVocabulary()
@@ -145,13 +149,14 @@ func (w *World) expectNoMessage(words []string) error {
 	return cmp.Or(w.checkPattern(v, p), w.checkDenial(v, p))
 }
 
-// vocabulary has the words of the roles and timers of m.
+// vocabulary returns the words that the roles and timers of m can have.
 func (m *Member) vocabulary() vocabulary {
 	forms := slices.Concat(roleForms(), m.timerForms())
 	return vocabulary{noun: "role or timer", forms: forms, keywords: []string{"no"}}
 }
 
-// expectTimer checks the time of a pending timer. Scenarios have no clock, so no step shows it.
+// expectTimer checks the duration to which a pending timer was set. Scenarios have no clock, so no
+// step shows it.
 func (w *World) expectTimer(words []string) error {
 	want, err := time.ParseDuration(words[len(words)-1])
 	if len(words) != 3 || err != nil {
@@ -161,14 +166,16 @@ func (w *World) expectTimer(words []string) error {
 	if err != nil {
 		return err
 	}
-	due := m.matchingTimers(words[1:2])
-	if len(due) == 0 {
+	pending := m.matchingTimers(words[1:2])
+	if len(pending) == 0 {
 		return cmp.Or(w.checkTimer(m, words[1:2]),
 			failf("%v has no such timer; it has %s", m.Address, m.describeTimers()))
 	}
-	if got := m.delays[due[0].Kind]; got != want {
-		describe := func(d time.Duration) string { return fmt.Sprintf("%v sets its %v to %v", m.Address, due[0].Kind, d) }
-		return expectationError{text: describe(got), expected: describe(want), found: describe(got)}
+	if got := m.delays[pending[0].Kind]; got != want {
+		describe := func(d time.Duration) string {
+			return fmt.Sprintf("%v sets its %v to %v", m.Address, pending[0].Kind, d)
+		}
+		return failure{text: describe(got), expected: describe(want), found: describe(got)}
 	}
 	return nil
 }
@@ -187,13 +194,13 @@ func (m *Member) expectNone(words []string) error {
 	expected := fmt.Sprintf("%v has no %s", m.Address, strings.Join(words, " "))
 	for _, r := range m.Node.Roles() {
 		if hasAll(Describe(r), words) {
-			return expectationError{text: fmt.Sprintf("unexpected role: %v %s", m.Address, Describe(r)),
+			return failure{text: fmt.Sprintf("unexpected role: %v %s", m.Address, Describe(r)),
 				expected: expected, found: fmt.Sprintf("%v has %s", m.Address, Describe(r))}
 		}
 	}
-	if due := m.matchingTimers(words); len(due) > 0 {
-		return expectationError{text: fmt.Sprintf("unexpected timer at %v: %v", m.Address, due[0].Kind),
-			expected: expected, found: fmt.Sprintf("%v has the timer %v", m.Address, due[0].Kind)}
+	if pending := m.matchingTimers(words); len(pending) > 0 {
+		return failure{text: fmt.Sprintf("unexpected timer at %v: %v", m.Address, pending[0].Kind),
+			expected: expected, found: fmt.Sprintf("%v has the timer %v", m.Address, pending[0].Kind)}
 	}
 	return nil
 }
@@ -209,7 +216,7 @@ func (m *Member) expectSome(words []string) error {
 		return nil
 	}
 	roles := m.describeRoles(words[:1])
-	return expectationError{text: "no role matches; the node has " + roles,
+	return failure{text: "no role matches; the node has " + roles,
 		expected: fmt.Sprintf("%v has %s", m.Address, strings.Join(words, " ")),
 		found:    fmt.Sprintf("%v has %s", m.Address, m.describeLike(words))}
 }

@@ -21,7 +21,8 @@ import (
 // a text is the text with all its values made equal: bal=(2,N1) and bal=(7,N3) have the same shape.
 // A term of a pattern, which is usually one word, is possible if some sample has its shape.
 
-// A form describes the texts of one type of message, role or the like.
+// A form describes the texts of one type of message, role or the like. newForm builds it from a
+// function that prints one variant of a sample.
 type form struct {
 	name    string   // the word that selects the type; may be empty
 	example string   // a sample to show in errors
@@ -67,6 +68,7 @@ func (f form) allowsSeveral(shape string) bool {
 	return slices.ContainsFunc(f.shapes, func(sample string) bool { return strings.Count(sample, shape) > 1 })
 }
 
+// messageForms has a form for each type of message.
 var messageForms = sync.OnceValue(func() []form { return formsOfMessages(trace.Messages()) })
 
 func formsOfMessages(messages map[string]paxos.Message) (forms []form) {
@@ -88,6 +90,7 @@ var (
 	roleNameForms = sync.OnceValue(func() []form { return formsOfRoles(roleName) })
 )
 
+// formsOfRoles returns a form for each role. paxos.Constructors has a field for each, by its name.
 func formsOfRoles(describe func(paxos.Role) string) (forms []form) {
 	for field := range reflect.TypeFor[paxos.Constructors]().Fields() {
 		forms = append(forms, newForm(field.Name, func(variant int) string {
@@ -133,6 +136,7 @@ func timerKinds() (kinds []paxos.TimerKind) {
 	return kinds
 }
 
+// responseForms has the forms of the responses to a command and to a read, whose client is 0.
 var responseForms = sync.OnceValue(func() []form {
 	response := func(client paxos.ClientID) func(int) string {
 		return func(int) string {
@@ -148,7 +152,8 @@ var chosenForms = sync.OnceValue(func() []form {
 	})}
 })
 
-// The variants of a sample combine each kind of proposal or voter with each length of a list.
+// The variants of a sample combine each of the four kinds of proposal or voter with each of the
+// three lengths of a list.
 const (
 	variants       = 12
 	exampleVariant = 4      // a command, and lists of one item
@@ -199,6 +204,7 @@ func fillSlots[T any](slots *paxos.Slots[T], value T, length int) {
 	}
 }
 
+// fillByKind is fill for the types that need no particular sample.
 func fillByKind(v reflect.Value, variant, length int) {
 	switch {
 	case v.CanUint():

@@ -25,17 +25,17 @@ import (
 // A Call is a client's command, with all its retries, or a read.
 type Call struct {
 	Request  trace.Request // Request has no client in a read, and the read's number as Seq.
-	Node     paxos.Address // Node is that of the last attempt.
+	Node     paxos.Address // Node is the node of the last attempt.
 	Input    string
 	Output   string
 	Answered bool
 
-	Slot             paxos.Slot    // Slot is that of the response.
+	Slot             paxos.Slot    // Slot is the slot that the response names.
 	Called, Returned time.Duration // Called and Returned are times in the trace; see World.now.
 
 	Unexplained bool // Unexplained marks the response that made the history non-linearizable.
 
-	began, ended int64           // times on the history's clock
+	began, ended int64           // values of history.clock
 	witnessed    []string        // the outputs that the witness gave while the call was open
 	waitsAt      paxos.Addresses // the nodes to which the client is still connected
 }
@@ -69,10 +69,10 @@ func (c *Call) applyTo(m paxos.Machine) (output string) {
 type Execution struct {
 	Slot paxos.Slot
 	Call *Call         // Call is nil unless the slot has changed the state machine.
-	Time time.Duration // Time is that of the step's event.
+	Time time.Duration // Time is when the step appears in the trace.
 }
 
-// history is the part of a World that records its calls.
+// history records the calls. It is embedded in the World, which is the scenario's cluster.
 type history struct {
 	calls     []*Call
 	byRequest map[trace.Request]*Call
@@ -80,18 +80,19 @@ type history struct {
 
 	witness  paxos.Machine
 	sessions paxos.Sessions // the witness skips the commands that the nodes skip
-	log      []Execution
-	deviates bool // some response has differed from the witness's
+	log      []Execution    // the slots that the witness has executed
+	deviates bool           // some response has differed from the witness's
 
-	failed  bool   // a history that is not linearizable stays so
-	unknown string // why there is no verdict, if so
+	failed  bool   // the history is not linearizable, which no later call can change
+	unknown string // why linearizability cannot be judged, or ""
 }
 
 // Calls returns the calls in the order in which they began. If their linearizability cannot be
 // judged, unknown says why.
 func (w *World) Calls() (calls []*Call, unknown string) { return w.calls, w.unknown }
 
-// Log returns the executed slots, if their order explains every response, and else nil.
+// Log returns the executed slots, if their order explains every response, and else nil. It is also
+// nil if the witness has missed one of the slots below w.reached, which some node has executed.
 func (w *World) Log() []Execution {
 	if w.deviates || w.unknown != "" || len(w.log) != int(w.reached)-1 {
 		return nil
@@ -129,7 +130,8 @@ func (w *World) noteCall(m *Member, request trace.Request, input string) *Call {
 
 // witnessDecision executes the decision of a slot that no node had executed before.
 func (w *World) witnessDecision(slot paxos.Slot, p paxos.Proposal) {
-	w.log = append(w.log, Execution{Slot: slot, Time: w.now() - time.Millisecond}) // the step is already recorded
+	// Each event of the trace takes a millisecond, and w.now is the time of the next one.
+	w.log = append(w.log, Execution{Slot: slot, Time: w.now() - time.Millisecond})
 	c := w.byRequest[trace.Request{Client: p.ClientID, Seq: p.Seq}]
 	if c == nil || c.IsRead() || c.witnessed != nil || w.sessions.Executed(p.ClientID, p.Seq) {
 		return
@@ -139,6 +141,7 @@ func (w *World) witnessDecision(slot paxos.Slot, p paxos.Proposal) {
 	w.sessions.Keep(cmp.Or(w.config.Sessions, paxos.DefaultSessions))
 
 	c.witnessed = []string{c.applyTo(w.witness)}
+	// An open read may see any state between its call and its response.
 	for _, m := range w.Members {
 		if read := m.read; read != nil && !read.Answered {
 			read.witnessed = append(read.witnessed, read.applyTo(w.witness))
@@ -164,7 +167,7 @@ func (w *World) endCall(a paxos.Answer) error {
 
 	w.clock++
 	c.Output, c.Answered, c.ended = a.Output, true, w.clock
-	c.Slot, c.Returned = a.Slot, w.now()-time.Millisecond // the step is already recorded
+	c.Slot, c.Returned = a.Slot, w.now()-time.Millisecond // the time of the last event
 	w.deviates = w.deviates || !slices.Contains(c.witnessed, c.Output)
 	if !w.deviates || w.failed || w.unknown != "" {
 		return nil
@@ -181,8 +184,8 @@ func (w *World) endCall(a paxos.Answer) error {
 	return nil
 }
 
-// searchBudget limits the steps of one search. Porcupine's own timeout needs a second thread, which
-// WebAssembly lacks.
+// searchBudget limits how many calls one search may apply to the state machine. Porcupine's own
+// timeout needs a second thread, which WebAssembly lacks.
 const searchBudget = 50_000
 
 // linearize runs Porcupine, with the cluster's state machine as its model.

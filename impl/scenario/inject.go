@@ -13,8 +13,8 @@ import (
 // one.
 //
 // The clients' responses are still checked for linearizability. So the history of calls must
-// account for what the message carries: a command becomes a call, and a snapshot ends the check
-// without a verdict.
+// account for what the message carries: a command becomes a call, and the snapshot in a Welcome
+// ends the check without a verdict.
 func (w *World) doInject(words []string) error {
 	e, err := parseEnvelope(words)
 	if err != nil {
@@ -25,7 +25,8 @@ func (w *World) doInject(words []string) error {
 		return err
 	}
 	line := strings.Join(words, " ")
-	w.move("inject %s", line)
+	w.announceMove("inject %s", line)
+	// Later lines may name the message's nodes, even those that are not in the cluster.
 	if w.injectedNodes == nil {
 		w.injectedNodes = map[string]bool{}
 	}
@@ -34,6 +35,7 @@ func (w *World) doInject(words []string) error {
 	}
 
 	// A command in the message is a call for which no client waits. It may take effect, or never.
+	// Alter serves only to visit the message's proposals.
 	trace.Alter(e.Message, func(p paxos.Proposal) paxos.Proposal {
 		if p.ClientID != 0 {
 			w.noteCall(m, trace.Request{Client: p.ClientID, Seq: p.Seq}, p.Input)

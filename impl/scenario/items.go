@@ -23,6 +23,7 @@ func splitItems(text string) (items []string, rest string) {
 	var others strings.Builder
 	end := 0
 	for _, at := range slotItem.FindAllStringSubmatchIndex(text, -1) {
+		// at[2] and at[3] delimit the item, and are negative for a quoted text outside a list.
 		if at[2] >= 0 {
 			others.WriteString(text[end:at[2]])
 			items, end = append(items, text[at[2]:at[3]]), at[3]

@@ -23,7 +23,7 @@ var (
 	listItem = regexp.MustCompile(listItemPattern)
 	digits   = regexp.MustCompile(`\d+`)
 
-	// plainList matches a term such as voters=[N1 N2], and has its key and its items.
+	// plainList matches a term such as voters=[N1 N2], and captures its key and its items.
 	plainList = regexp.MustCompile(`^(\w+=)\[(` + listItemPattern + `(?: ` + listItemPattern + `)+)\]$`)
 
 	// slotOfItem matches the slot of an item in a term such as accepted={2:(1,N1) noop}.
@@ -48,6 +48,7 @@ func sortList(term string) string {
 // compareNumbers orders two texts by the numbers in them.
 func compareNumbers(a, b string) int {
 	return slices.CompareFunc(digits.FindAllString(a, -1), digits.FindAllString(b, -1), func(x, y string) int {
+		// A number with fewer digits is smaller.
 		return cmp.Or(cmp.Compare(len(x), len(y)), cmp.Compare(x, y))
 	})
 }

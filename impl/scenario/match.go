@@ -46,6 +46,7 @@ type pattern []string
 // wordPair matches two words of which the second is the argument of the first.
 var wordPair = regexp.MustCompile(`^((admit|remove) N\d+|(read|disk) [0-9a-f]+)$`)
 
+// newPattern groups words into terms. A list in brackets is one term, and so is a wordPair.
 func newPattern(words []string) (p pattern) {
 	for len(words) > 0 {
 		n := wordsInBrackets(words)
@@ -97,6 +98,7 @@ var (
 
 func (p pattern) matches(text string) bool { return p.matchesWithin(itemBoundary, text) }
 
+// matchesWithin reports whether the text has all terms, each between the characters of b.
 func (p pattern) matchesWithin(b boundary, text string) bool {
 	lacksTerm := slices.ContainsFunc(p, func(term string) bool {
 		// A list of votes may omit its requests, as in accepted={2:(1,N1) "add x 5"}.
@@ -144,7 +146,7 @@ func Matches(e paxos.Envelope, words []string) bool {
 type selector struct {
 	pattern
 	from, to paxos.Address // 0 unless the pattern has a link such as N1->N2
-	kind     reflect.Type  // nil unless the pattern names a type
+	kind     reflect.Type  // nil unless the pattern names a type of message
 }
 
 var messagesByName = sync.OnceValue(trace.Messages)

@@ -15,10 +15,11 @@ import (
 //
 // Nothing arrives by itself. A message stays in World.Flight until a move of the scenario, such as
 // "deliver Accept N1->N2", selects it by the words of its text; see match.go. A cut link loses a
-// message only when it is delivered. Each operation also announces itself to the observer as a
-// move, and is recorded in the trace; see observe.go.
+// message only when it is delivered. If a program watches the run, each operation is also announced
+// to that observer as a move, and recorded in the trace. Only then does World.ids hold the trace's
+// ID of each message in flight; see observe.go.
 
-// putInFlight puts a message in flight.
+// putInFlight adds a message to the network, with its ID in the trace.
 func (w *World) putInFlight(e paxos.Envelope, id uint64) {
 	w.Flight = append(w.Flight, e)
 	if w.observer != nil {
@@ -30,7 +31,7 @@ func (w *World) putInFlight(e paxos.Envelope, id uint64) {
 // verb. It also returns the message's ID in the trace.
 func (w *World) take(verb string, i int) (e paxos.Envelope, id uint64) {
 	if w.reportsMoves() {
-		w.move("%s %s", verb, w.selectMessageAt(i))
+		w.announceMove("%s %s", verb, w.selectMessageAt(i))
 	}
 	e = w.Flight[i]
 	w.Flight = slices.Delete(w.Flight, i, i+1)
@@ -41,7 +42,7 @@ func (w *World) take(verb string, i int) (e paxos.Envelope, id uint64) {
 	return e, id
 }
 
-// lose removes the message at index i, and returns it.
+// lose removes the message at index i, records why it is lost, and returns it.
 func (w *World) lose(i int) paxos.Envelope {
 	e, id := w.take("drop", i)
 	reason := trace.Lost
@@ -81,7 +82,7 @@ func (w *World) receive(e paxos.Envelope, cause trace.Cause) error {
 		if err := m.Node.Receive(e, out); err != nil {
 			w.print("  refused: %v", err)
 			w.record(func(r *trace.Recorder) { r.Lose(w.now(), cause.ID, trace.Refused) })
-			cause.Action = ""
+			cause.Action = "" // the trace then gets no step
 		}
 	})
 }
@@ -89,7 +90,7 @@ func (w *World) receive(e paxos.Envelope, cause trace.Cause) error {
 // duplicate adds a copy of the message at index i.
 func (w *World) duplicate(i int) {
 	if w.reportsMoves() {
-		w.move("duplicate %s", w.selectMessageAt(i))
+		w.announceMove("duplicate %s", w.selectMessageAt(i))
 	}
 	var id uint64
 	if w.observer != nil {
@@ -130,8 +131,8 @@ func (w *World) matchingMessages(words []string, limit int) (indices []int) {
 	return indices
 }
 
-// selectMessages returns the indices of the messages that a command selects. It is an error if
-// there are none.
+// selectMessages returns the indices of the messages that a move selects. It is an error if there
+// are none.
 func (w *World) selectMessages(words []string) ([]int, error) {
 	words, nth, err := cutNth(words)
 	if err != nil {
@@ -174,6 +175,7 @@ func selectNth[T any](matches []T, nth int) []T {
 	return matches[nth-1 : nth]
 }
 
+// inFlight lists the messages in flight, one per line.
 func (w *World) inFlight() string {
 	var lines []string
 	for _, e := range w.Flight {
@@ -211,7 +213,7 @@ func (w *World) setLink(verb string, names []string) error {
 	default:
 		return failf("the link is not cut")
 	}
-	w.move("%s %v %v", verb, link.From, link.To)
+	w.announceMove("%s %v %v", verb, link.From, link.To)
 	if w.TraceTo != nil { // a file must account for each message that a cut link loses
 		cut := []trace.Link{}
 		for _, from := range w.config.Contacts {

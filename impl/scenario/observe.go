@@ -15,8 +15,9 @@ import (
 // This file lets a program, such as the playground, watch a scenario while it is played.
 //
 // A World is the cluster of a scenario. If it has an Observer, it records its run as a trace, and
-// passes each event on. It can also report each line, or command, as single moves, such as the
-// delivery of one message. Playing those moves repeats the run exactly.
+// passes each event on. A line of a scenario is a move, and one move may deliver many messages. The
+// World can also report the run as single moves, such as the delivery of one message. Playing those
+// moves repeats the run exactly.
 
 // An Observer follows a World. It sees the run as the events of a trace.
 type Observer interface {
@@ -30,19 +31,19 @@ type Observer interface {
 	Violation(rule, text string)
 }
 
-// A MoveObserver also sees each command as a series of moves. That costs more, because a move must
-// tell its message from all others in flight.
+// A MoveObserver also sees each line as a series of single moves. That costs more, because a move
+// must tell its message from all others in flight.
 type MoveObserver interface {
 	Observer
 
-	// Move is called before a move, with a command that makes this move and no other. The command
-	// "settle", for example, makes one move for each message that it delivers.
-	Move(command string)
+	// Move is called before a single move, with a line that makes this move and no other. The line
+	// "settle", for example, makes a single move for each message that it delivers.
+	Move(line string)
 }
 
 // observation is the state of a World that only an Observer needs.
 type observation struct {
-	// TraceTo, if it is set before the first command, receives the text of an observed run's trace.
+	// TraceTo, if it is set before the first move, receives the text of an observed run's trace.
 	// The caller must end and close the Recorder.
 	TraceTo  io.Writer
 	Recorder *trace.Recorder
@@ -55,15 +56,15 @@ type observation struct {
 	compound bool          // the current move consists of several steps
 }
 
-// Observe sets the Observer of a new World. Only its commands may change the World from then on.
+// Observe sets the Observer of a new World. Only moves may change the World from then on.
 func (w *World) Observe(o Observer) {
 	w.observer = o
 	w.mover, _ = o.(MoveObserver)
 }
 
-// SelectMessage returns the words by which a command selects the message in flight with the given
-// ID, and no other. They leave out what the message carries, so that they also apply to a run in
-// which a bug has changed that. The result is empty if there is no such message.
+// SelectMessage returns the words by which a move selects the message in flight with the given ID,
+// and no other. They leave out what the message carries, so that they also apply to a run in which
+// a bug has changed that. The result is empty if there is no such message.
 func (w *World) SelectMessage(id uint64) string {
 	if i := slices.Index(w.ids, id); i >= 0 {
 		return w.selectMessageAt(i)
@@ -71,6 +72,7 @@ func (w *World) SelectMessage(id uint64) string {
 	return ""
 }
 
+// selectMessageAt is SelectMessage for the message at index i of World.Flight.
 func (w *World) selectMessageAt(i int) string {
 	words := strings.Fields(w.Flight[i].String())
 	end := 2 // the link and the type
@@ -97,7 +99,7 @@ func (w *World) SelectTimer(m *Member, t paxos.Timer) string {
 	role, _ := m.roleName(t.Role)
 	words := fmt.Sprintf("%s %v", role, t.Kind)
 	if len(m.matchingTimers(strings.Fields(words))) > 1 {
-		words += " nth=1" // they are equal
+		words += " nth=1" // the matching timers are equal, so any of them will do
 	}
 	return fmt.Sprintf("%v %s", m.Address, words)
 }
@@ -105,16 +107,16 @@ func (w *World) SelectTimer(m *Member, t paxos.Timer) string {
 // reportsMoves reports whether the next step is a move of its own, and somebody wants to know.
 func (w *World) reportsMoves() bool { return w.mover != nil && !w.compound }
 
-// move announces a move to the MoveObserver, unless it is part of a compound move.
-func (w *World) move(format string, args ...any) {
+// announceMove announces a move to the MoveObserver, unless it is part of a compound move.
+func (w *World) announceMove(format string, args ...any) {
 	if w.reportsMoves() {
 		w.mover.Move(fmt.Sprintf(format, args...))
 	}
 }
 
-// compoundMove runs several steps as one move.
-func (w *World) compoundMove(command string, steps func() error) error {
-	w.move("%s", command)
+// compoundMove runs several steps, and announces only the given line for all of them.
+func (w *World) compoundMove(line string, steps func() error) error {
+	w.announceMove("%s", line)
 	w.compound = true
 	defer func() { w.compound = false }()
 	return steps()
@@ -152,7 +154,8 @@ func (w *World) record(event func(r *trace.Recorder)) {
 	}
 }
 
-// recordStep records a step of m, unless it has no action.
+// recordStep records a step of m, unless its cause names no action. The messages of the step get
+// the IDs after w.lastID.
 func (w *World) recordStep(m *Member, cause trace.Cause, out *paxos.Out) {
 	if w.Recorder == nil || cause.Action == "" {
 		return
@@ -164,7 +167,7 @@ func (w *World) recordStep(m *Member, cause trace.Cause, out *paxos.Out) {
 
 // violatef returns the error of a broken safety rule, and tells the Observer.
 func (w *World) violatef(rule, format string, args ...any) error {
-	err := expectationError{text: fmt.Sprintf(format, args...), rule: rule}
+	err := failure{text: fmt.Sprintf(format, args...), rule: rule}
 	if w.observer != nil {
 		w.observer.Violation(rule, err.Error())
 	}

@@ -46,6 +46,7 @@ func parseFields(words []string, keys ...string) (f *fields, rest []string) {
 	return f, rest
 }
 
+// fail records an error, unless there is an earlier one.
 func (f *fields) fail(format string, args ...any) {
 	f.err = cmp.Or(f.err, fmt.Errorf(format, args...))
 }
@@ -78,7 +79,8 @@ func (f *fields) ballot(key string) (b paxos.Ballot) {
 	return b
 }
 
-// parseEnvelope reads the parts of Envelope.String that scenarios need, and config=2.
+// parseEnvelope parses a message in the format of Envelope.String. An extra word such as config=2
+// sets the ID of the sender's cluster, which is 1 otherwise.
 func parseEnvelope(words []string) (e paxos.Envelope, err error) {
 	from, to, ok := strings.Cut(words[0], "->")
 	if !ok {
@@ -127,7 +129,7 @@ func keyOf(field reflect.StructField) string {
 
 var shortKeys = map[string]string{"ballot_num": "bal", "preempted_by": "by", "state": "machine"}
 
-// messageKeys returns the keys of a message, and that of the envelope.
+// messageKeys returns the keys of a message's fields, and the envelope's key "config".
 func messageKeys(m paxos.Message) (keys []string) {
 	for field := range reflect.TypeOf(m).Fields() {
 		if key := keyOf(field); key != "" {

@@ -1,8 +1,8 @@
 // Package scenario defines and interprets scenarios: scripts that show the protocol message by
 // message. Tests, the playground and check play all use this interpreter.
 //
-// A scenario has comments (lines that start with #) and blocks. A block is commands, a line of
-// dashes, and their output:
+// A scenario has comments (lines that start with #) and blocks. A block is moves, a line of dashes,
+// and their output:
 //
 //	# A client of N2 adds 5 to x.
 //
@@ -11,11 +11,10 @@
 //	N2 invokes c1#1 "add x 5"
 //	  N2->N1 Propose slot=2 c1#1@N2 "add x 5"
 //
-// The lines below a step are its effects: durable writes, messages and responses. The manual calls
-// a scenario's commands moves, to tell them from the commands of clients. [Verbs] lists them, and
-// each may end with a comment. A line is invalid if it has a word that no message, role or response
-// can have. So is an invoke that repeats a request, such as c1#1, with another text. Numbers,
-// outputs and states may have any value.
+// The lines below a step are its effects: durable writes, messages and responses. [Verbs] lists the
+// moves, and each may end with a comment. A line is invalid if it has a word that no message, role
+// or response can have. So is an invoke that repeats a request, such as c1#1, with another text.
+// Numbers, outputs and states may have any value.
 //
 // A scenario fails if it leaves messages in flight, if a node panics, or if it violates safety: two
 // values are chosen or announced for a slot, two nodes execute the same slots with different
@@ -32,13 +31,13 @@
 // # Injected messages
 //
 // The specification has no counterpart of the move inject. A scenario with that move gets a history
-// and a Porcupine page, but no trace. A command that needs the trace names the move's line, and
-// exits with 2. The commands check play, replay and verify say that the run is not validated, and
-// apply all other checks.
+// and a Porcupine page, but no trace. A subcommand of check that needs the trace names the move's
+// line, and exits with 2. The commands check play, replay and verify say that the run is not
+// validated, and apply all other checks.
 //
 // The responses are still checked: a command in the injected message counts as a call that may take
 // effect, or never. They cannot be judged if an injection gives a request a second text, or if a
-// node takes its state from an injected Welcome. A command then prints "no verdict on the
+// node takes its state from an injected Welcome. The program check then prints "no verdict on the
 // responses" with the reason, and the other checks decide the exit code of check play and replay.
 // The commands check history and verify exit with 2, unless they find a violation.
 //
@@ -61,7 +60,7 @@ import (
 // A Problem is a failure at one line of a scenario.
 type Problem struct {
 	Line    int
-	Command string // Command is empty if the problem is in the scenario's structure.
+	Command string // Command is the move, or empty if the scenario's structure is wrong.
 	Err     error
 }
 
@@ -80,29 +79,29 @@ func truncate(line string) string { return abbrev.Truncate(line, 200) }
 
 // Misread reports whether the line has a syntax error. Otherwise, the line is valid but its
 // expectation fails.
-func (p Problem) Misread() bool { return !errors.As(p.Err, new(expectationError)) }
+func (p Problem) Misread() bool { return !errors.As(p.Err, new(failure)) }
 
 // Rule returns the name of the rule that the line violates, such as "Agreement", or else "".
 func (p Problem) Rule() string {
-	e, _ := errors.AsType[expectationError](p.Err)
+	e, _ := errors.AsType[failure](p.Err)
 	return e.rule
 }
 
-// expectationError is the error of a valid line that fails. Any other error means that the line is
+// failure is the error of a valid line that fails. Any other error means that the line is
 // invalid.
-type expectationError struct {
+type failure struct {
 	text string
 	rule string // the safety rule that is broken, or ""
 
-	// For an expect command, what it asks for and what there is instead.
+	// For the move expect, what it asks for and what there is instead.
 	expected, found string
 }
 
-func (e expectationError) Error() string { return e.text }
+func (e failure) Error() string { return e.text }
 
 // failf returns the error of a valid line that fails.
 func failf(format string, args ...any) error {
-	return expectationError{text: fmt.Sprintf(format, args...)}
+	return failure{text: fmt.Sprintf(format, args...)}
 }
 
 // Play runs a scenario and returns it with the actual output in each block. It continues after a
@@ -112,9 +111,11 @@ func Play(scenario string) (played string, problems []Problem) {
 }
 
 // Play is like the function [Play], for a new World that may have an Observer. It calls done after
-// each valid command.
+// each valid move.
 func (w *World) Play(scenario string, done func(line int, command string)) (played string, problems []Problem) {
 	w.submitted = findSubmitted(scenario)
+	// text receives the scenario with its new output. w.printed collects that output, and is nil
+	// unless a block has moves whose dashes are still to come.
 	var text strings.Builder
 	lines := strings.Split(strings.TrimSuffix(scenario, "\n"), "\n")
 	syntaxError := func(i int, command, format string, args ...any) (string, []Problem) {
@@ -134,7 +135,7 @@ func (w *World) Play(scenario string, done func(line int, command string)) (play
 		}
 		text.WriteString(lines[i] + "\n")
 		switch {
-		case line == "", strings.HasPrefix(line, "#"):
+		case line == "", strings.HasPrefix(line, "#"): // only copied
 		case line == "----":
 			text.WriteString(w.Output())
 			var err error
@@ -162,12 +163,12 @@ func (w *World) Play(scenario string, done func(line int, command string)) (play
 	return text.String(), problems
 }
 
-// SkipOutput returns the index of the last line of the old output that follows line i. A command
-// among that output would never be played, so SkipOutput returns its index and an error.
+// SkipOutput returns the index of the last line of the old output that follows line i. A move among
+// that output would never be played, so SkipOutput returns its index and an error.
 func SkipOutput(lines []string, i int) (int, error) {
 	for i+1 < len(lines) && strings.TrimSpace(lines[i+1]) != "" {
 		i++
-		if words := strings.Fields(lines[i]); words[0] == "----" || isCommand(words) {
+		if words := strings.Fields(lines[i]); words[0] == "----" || isMove(words) {
 			return i, errors.New("missing empty line between the previous block's output and this block")
 		}
 		if hasDashes(lines[i]) && !slices.ContainsFunc(lines[:i], quotesDashes) {
@@ -182,8 +183,8 @@ func hasDashes(line string) bool {
 	return strings.Contains(strings.ReplaceAll(line, "\x00", ""), "----")
 }
 
-// quotesDashes reports whether a command has dashes in its text, which the output may repeat.
-func quotesDashes(line string) bool { return hasDashes(line) && isCommand(strings.Fields(line)) }
+// quotesDashes reports whether a move has dashes in its text, which the output may repeat.
+func quotesDashes(line string) bool { return hasDashes(line) && isMove(strings.Fields(line)) }
 
 var verbNames = sync.OnceValue(func() (names []string) {
 	for _, v := range Verbs() {
@@ -192,10 +193,10 @@ var verbNames = sync.OnceValue(func() (names []string) {
 	return slices.Compact(names)
 })
 
-// isCommand reports whether a line looks like a command, and not like output.
-func isCommand(words []string) bool {
+// isMove reports whether a line looks like a move, and not like output.
+func isMove(words []string) bool {
 	isRepeated := len(words) > 1 && words[1] == "times"
-	// A misspelled command would be lost too. No line of output begins with a word that is so close.
+	// A misspelled move would be lost too. No line of output begins with a word that is so close.
 	isVerb := slices.ContainsFunc(verbNames(), func(name string) bool {
 		return len(words[0]) <= len(name)+1 && spelling.Distance(words[0], name) <= 1
 	})

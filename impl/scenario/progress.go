@@ -9,6 +9,9 @@ import (
 )
 
 // This file defines the rule Progress: once the faults end, every waiting client gets a response.
+// The move "recover" of a scenario checks it. That move heals all links, starts all nodes, and then
+// works in rounds. Each round fires the pending timers, and settles the network: it delivers
+// messages until none is in flight.
 
 // recoveryRounds is how often each timer may fire before a client counts as stuck. An election
 // takes about five rounds.
@@ -25,7 +28,7 @@ func (w *World) doRecover([]string) error {
 		if m.Node != nil {
 			continue
 		}
-		if err := w.start(m, false); err != nil {
+		if err := w.start(m, false); err != nil { // not as the seed of a new cluster
 			return err
 		}
 	}
@@ -34,7 +37,7 @@ func (w *World) doRecover([]string) error {
 	}
 
 	for round := 0; round < recoveryRounds && w.waitingCall() != nil; round++ {
-		w.steps = 0 // the limit is for messages that never settle
+		w.steps = 0 // each round may take maxSteps steps
 		if err := w.fireAllTimers(); err != nil {
 			return err
 		}
@@ -54,10 +57,10 @@ func (w *World) doRecover([]string) error {
 func (w *World) fireAllTimers() error {
 	for _, m := range w.Members {
 		for _, t := range slices.Clone(m.Alarms) {
-			if !slices.Contains(m.Alarms, t) || m.isVoid(t) || w.waitingCall() == nil {
+			if !slices.Contains(m.Alarms, t) || m.hasStoppedRole(t) || w.waitingCall() == nil {
 				continue
 			}
-			words := strings.Fields(w.SelectTimer(m, t))[1:]
+			words := strings.Fields(w.SelectTimer(m, t))[1:] // without the node's name
 			if err := cmp.Or(w.fire(m, words), w.settle(w.config.Contacts)); err != nil {
 				return err
 			}
@@ -73,7 +76,7 @@ func (w *World) waitingCall() *Call {
 	for _, c := range w.calls {
 		latest[c.Request.Client] = max(latest[c.Request.Client], c.Request.Seq)
 	}
-	members := w.ballots.Voters.Members(w.reached)
+	members := w.ballots.Voters.Members(w.reached) // as of the first slot that no node has executed
 	for _, c := range w.calls {
 		isCurrent := c.IsRead() || c.Request.Seq == latest[c.Request.Client]
 		if isCurrent && c.waitsAt&members != 0 {
@@ -83,6 +86,7 @@ func (w *World) waitingCall() *Call {
 	return nil
 }
 
+// hasVotingMajority reports whether a majority still has the disks on which it got its votes.
 func (w *World) hasVotingMajority() bool {
 	var intact paxos.Addresses
 	for _, m := range w.Members {

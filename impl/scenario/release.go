@@ -29,8 +29,8 @@ func (f *fields) release() int {
 
 // Misfit plays a scenario that names a release with other rules. It returns the first line that
 // fails, or whose output differs from the recorded one. Such a line says nothing about today's
-// protocol, so the problem is [Problem.Misread]. The result is nil for any other scenario, and
-// leaves syntax errors to Play.
+// protocol, so the problem counts as an invalid line ([Problem.Misread]), and not as a failure. The
+// result is nil for any other scenario, and for a syntax error, which Play reports.
 func Misfit(scenario string) *Problem {
 	var w World
 	misfit := func(line int, reason string) *Problem {
@@ -39,24 +39,26 @@ func Misfit(scenario string) *Problem {
 			"the program check of commit c3de2df7 can play it", w.release, reason)}
 	}
 
-	last := 0
+	last := 0 // the line of the last move
 	for _, b := range splitBlocks(scenario) {
-		for _, c := range b.commands {
+		for _, c := range b.moves {
 			p := Problem{c.line, c.text, w.Command(c.text)}
+			// version.Rules is the last release that changed what moves do.
 			hasTodaysRules := w.release == 0 || w.release >= version.Rules
 			isInvalid := p.Err != nil && p.Misread()
 			switch {
 			case hasTodaysRules || isInvalid:
 				return nil
-			case p.Err != nil && p.Rule() == "":
+			case p.Err != nil && p.Rule() == "": // a violation of safety is left to Play
 				return misfit(c.line, p.Text())
 			}
 			last = c.line
 		}
-		// The output "ok" says nothing, because a command that did not apply has printed that too.
+		// A recorded "ok" is not compared, because a move that failed and printed nothing also has
+		// that output.
 		recorded, output := strings.Join(b.output, "\n"), w.Output()
-		if b.commands != nil && recorded != "" && recorded != "ok" && recorded+"\n" != output {
-			return misfit(b.commands[0].line, "the recorded output differs")
+		if b.moves != nil && recorded != "" && recorded != "ok" && recorded+"\n" != output {
+			return misfit(b.moves[0].line, "the recorded output differs")
 		}
 	}
 	if len(w.Flight) > 0 {

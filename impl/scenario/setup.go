@@ -53,7 +53,7 @@ func (w *World) doCluster(words []string) error {
 	if err := w.createCluster(n, int(founders)); err != nil {
 		return err
 	}
-	w.move("cluster %s", strings.Join(words, " "))
+	w.announceMove("cluster %s", strings.Join(words, " "))
 	w.beginTrace()
 	return nil
 }
@@ -72,6 +72,7 @@ func (w *World) doBootstrap(words []string) error {
 	if first.Node != nil {
 		return failf("N1 is already running")
 	}
+	// The many steps of a bootstrap are not printed, only the roles that result.
 	quiet := w.quiet
 	w.quiet = true
 	err = w.compoundMove("bootstrap", w.bootstrap)
@@ -99,7 +100,7 @@ func (w *World) startClean() error {
 	return w.compoundMove("bootstrap clean", func() error {
 		for _, m := range w.initialMembers() {
 			m.Disk.Apply(paxos.Checkpointed{Slot: 1, First: 1, State: state, Retained: true})
-			if err := w.start(m, false); err != nil {
+			if err := w.start(m, false); err != nil { // no node needs to be the seed
 				return err
 			}
 		}
@@ -120,10 +121,11 @@ func (w *World) requireUnstarted() error {
 // verifier spares the nodes from verifying one deposit again and again.
 var verifier = bank.NewVerifier(1 << 8)
 
+// machines creates the state machines that a scenario can select, by name.
 var machines = map[string]func() paxos.Machine{
 	"registers": func() paxos.Machine { return registers.Registers{} },
 	"kv":        func() paxos.Machine { return kv.New() },
-	"bank": func() paxos.Machine { // the snapshot names the teller
+	"bank": func() paxos.Machine { // the snapshot replaces this key of zeros
 		return bank.New(make(ed25519.PublicKey, ed25519.PublicKeySize), bank.WithVerifier(verifier))
 	},
 }
@@ -144,7 +146,7 @@ func (w *World) doMachine(words []string) error {
 		return err
 	}
 
-	w.move("machine %s", strings.Join(words, " "))
+	w.announceMove("machine %s", strings.Join(words, " "))
 	w.machine = words[0]
 	w.config.NewMachine = func() paxos.Machine {
 		m := create()
@@ -163,15 +165,16 @@ func (w *World) NewMachine() paxos.Machine { return w.config.NewMachine() }
 // initialMembers returns the members that bootstrap the cluster.
 func (w *World) initialMembers() []*Member { return w.Members[:len(w.config.Members)] }
 
-// bootstrap starts a cluster without faults, with N1 as its seed. It runs the cluster until all
-// members vote, and writes the checkpoints that are due.
+// bootstrap starts a cluster without faults, with N1 as its seed, the node that creates the cluster
+// once a majority has asked to join. It runs the cluster until all members vote, and writes the
+// checkpoints that are due.
 func (w *World) bootstrap() error {
 	for _, m := range w.initialMembers() {
 		if err := w.start(m, m.Address == 1); err != nil {
 			return err
 		}
 	}
-	for last := -1; ; {
+	for last := -1; ; { // last is the index of the member that asked to join last
 		if err := w.settle(w.config.Members); err != nil {
 			return err
 		}
@@ -180,7 +183,7 @@ func (w *World) bootstrap() error {
 			break
 		}
 		if joining != last {
-			last, w.steps = joining, 0 // the limit is for a node that never joins, not for a large cluster
+			last, w.steps = joining, 0 // each member may take maxSteps steps to join
 		}
 		if err := w.fire(w.Members[joining], []string{"Bootstrap"}); err != nil {
 			return err

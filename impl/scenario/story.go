@@ -15,17 +15,18 @@ import (
 // marked.
 
 // Story plays a scenario with roles that have a bug, and tells the run up to the violation: the
-// first problem whose text contains shows. The scenario must have the output of the correct roles.
+// first problem whose text contains symptom. The scenario must have the output of the correct
+// roles.
 //
 // The story is the scenario itself until the two runs diverge. There it marks the difference. After
-// that, it omits the commands that apply only to the correct run, such as one that drops a message
+// that, it omits the moves that apply only to the correct run, such as one that drops a message
 // that was not sent. It also omits the comments, which describe that run.
 //
 // If the scenario has no such problem, ok is false.
-func Story(scenario, shows string) (story string, violation Problem, ok bool) {
+func Story(scenario, symptom string) (story string, violation Problem, ok bool) {
 	_, problems := Play(scenario)
 	i := slices.IndexFunc(problems, func(p Problem) bool {
-		return p.Command != "" && !p.Misread() && strings.Contains(p.Text(), shows)
+		return p.Command != "" && !p.Misread() && strings.Contains(p.Text(), symptom)
 	})
 	if i < 0 {
 		return "", Problem{}, false
@@ -36,7 +37,7 @@ func Story(scenario, shows string) (story string, violation Problem, ok bool) {
 			break
 		}
 	}
-	if e, _ := errors.AsType[expectationError](t.violation.Err); e.expected != "" {
+	if e, _ := errors.AsType[failure](t.violation.Err); e.expected != "" {
 		fmt.Fprintf(&t.text, "VIOLATION: %s.\nWithout the bug, %s.\n", e.found, e.expected)
 	} else {
 		fmt.Fprintf(&t.text, "VIOLATION: %v.\n", e)
@@ -46,12 +47,13 @@ func Story(scenario, shows string) (story string, violation Problem, ok bool) {
 
 // A block is a part of a scenario, up to the end of the next output.
 type block struct {
-	prose    []string // comments and empty lines
-	commands []command
-	output   []string
+	prose  []string // comments and empty lines
+	moves  []moveLine
+	output []string // the output of the correct protocol
 }
 
-type command struct {
+// A moveLine is a line of a scenario that does something, such as "crash N3".
+type moveLine struct {
 	line int
 	text string
 }
@@ -69,7 +71,7 @@ func splitBlocks(scenario string) (blocks []block) {
 		case line == "" || strings.HasPrefix(line, "#"):
 			b.prose = append(b.prose, line)
 		default:
-			b.commands = append(b.commands, command{i + 1, line})
+			b.moves = append(b.moves, moveLine{i + 1, line})
 		}
 	}
 	return blocks
@@ -85,22 +87,24 @@ type narrator struct {
 
 // tell plays and writes a block, and reports whether the story has reached the violation.
 func (t *narrator) tell(b block) (ended bool) {
-	var commands, notes []string
-	for _, c := range b.commands {
+	var moves, notes []string
+	for _, c := range b.moves {
 		if ended = c.line == t.violation.Line; ended {
 			c.text = strings.TrimPrefix(c.text, "quietly ") // show the steps that lead to the violation
 		}
 		before := t.world.printedBytes()
 		err := t.world.Command(c.text)
-		e, _ := errors.AsType[expectationError](err)
+		e, _ := errors.AsType[failure](err)
 		isExpect := strings.HasPrefix(c.text, "expect ")
+		// A move that has failed without any output applies only to the correct run.
 		hasApplied := err == nil || ended || t.world.printedBytes() > before
 		if !isExpect && hasApplied {
-			commands = append(commands, c.text)
+			moves = append(moves, c.text)
 		}
 		if ended {
 			break
 		}
+		// Only a failed "expect" sets e.expected. The first one of the block is explained.
 		if e.expected != "" && len(notes) == 0 {
 			notes = append(notes, fmt.Sprintf("With the bug, %s.", e.found), fmt.Sprintf("Without it, %s.", e.expected))
 		}
@@ -108,10 +112,10 @@ func (t *narrator) tell(b block) (ended bool) {
 	output := strings.Split(strings.TrimSuffix(t.world.Output(), "\n"), "\n")
 	if !t.diverged {
 		output = t.compare(b, output, notes, ended)
-	} else if len(commands) == 0 {
+	} else if len(moves) == 0 {
 		return ended
 	}
-	t.writeLines(commands)
+	t.writeLines(moves)
 	t.writeLines([]string{"----"})
 	t.writeLines(abridge(output))
 	t.text.WriteString("\n")
@@ -119,14 +123,16 @@ func (t *narrator) tell(b block) (ended bool) {
 }
 
 // compare writes the prose of a block, and marks where its output first differs from the correct
-// one.
+// one. It returns the marked output, followed by the notes. ended says that the block has the
+// violation. The output "ok" stands for no output.
 func (t *narrator) compare(b block, output, notes []string, ended bool) []string {
 	same := 0
 	for same < len(output) && same < len(b.output) && output[same] == b.output[same] {
 		same++
 	}
-	if !quietAtEnd(b, t.violation.Line) {
-		// At the end of the story, the rest of the correct output is missing for another reason.
+	if !isQuietMove(b, t.violation.Line) {
+		// The story stops at the violation, so correct output after that is not missing because of
+		// the bug.
 		cutShort := ended && same == len(output)
 		lacksLine := same < len(b.output) && b.output[same] != "ok" && !slices.Contains(output[same:], b.output[same])
 		if lacksLine && !cutShort {
@@ -150,9 +156,10 @@ func (t *narrator) compare(b block, output, notes []string, ended bool) []string
 	return output
 }
 
-// quietAtEnd reports whether the correct output of b omits the command in the given line.
-func quietAtEnd(b block, line int) bool {
-	return slices.ContainsFunc(b.commands, func(c command) bool {
+// isQuietMove reports whether the correct output of b omits the effects of the move in the given
+// line, because that move begins with "quietly".
+func isQuietMove(b block, line int) bool {
+	return slices.ContainsFunc(b.moves, func(c moveLine) bool {
 		return c.line == line && strings.HasPrefix(c.text, "quietly ")
 	})
 }

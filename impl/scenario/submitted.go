@@ -36,19 +36,19 @@ var (
 func findSubmitted(scenario string) *submitted {
 	s := &submitted{requests: map[string]bool{}, commands: map[string]bool{}, calls: map[[2]string]bool{},
 		queries: map[string]bool{}}
-	for _, b := range splitBlocks(scenario + "\n\n----") {
-		for _, c := range b.commands {
+	for _, b := range splitBlocks(scenario + "\n\n----") { // the dashes end an unfinished last block
+		for _, c := range b.moves {
 			s.add(splitWords(c.text), 1)
 		}
 	}
 	return s
 }
 
-// add notes a command that is played the given number of times.
+// add notes what a line submits if it is played the given number of times.
 func (s *submitted) add(words []string, times int) {
-	texts := s.commands
+	texts := s.commands // where the line's quoted texts belong
 	switch {
-	case len(words) < 3:
+	case len(words) < 3: // too short to submit anything
 		return
 	case words[0] == "quietly":
 		s.add(words[1:], times)
@@ -84,8 +84,9 @@ func (s *submitted) add(words []string, times int) {
 }
 
 // checkDenial returns an error if p, which has no match, names a command or a read that the
-// scenario never submits, or gives the input of a call as a response. It needs a World that plays a
-// whole scenario.
+// scenario never submits, or gives the input of a call as a response. p is the pattern of a denial,
+// and v says what it is about, such as messages or responses. The check is skipped unless the World
+// plays a whole scenario.
 func (w *World) checkDenial(v vocabulary, p pattern) error {
 	if w.submitted == nil || w.Members == nil {
 		return nil
@@ -118,7 +119,8 @@ func (w *World) checkDenial(v vocabulary, p pattern) error {
 
 // checkCalls returns an error if the words give a request the command of another one.
 func (s *submitted) checkCalls(words []string) error {
-	words = slices.DeleteFunc(words, func(word string) bool { // a state, or an output
+	// Ignore the quoted texts that are no commands: states and outputs.
+	words = slices.DeleteFunc(words, func(word string) bool {
 		text := quotedText.FindString(word)
 		isCommand := s.commands[text] && strings.HasPrefix(word, text)
 		return text != "" && !isCommand

@@ -16,23 +16,24 @@ import (
 // "fire N3 Replica CatchupTimeout" selects it, by the name of its role or by its kind. So a scenario
 // can fire timers in any order, whatever their durations.
 
-// fire fires the pending timers of m that have all words.
+// fire fires the pending timers of m that have all words. A last word such as nth=2 selects one of
+// them.
 func (w *World) fire(m *Member, words []string) error {
 	words, nth, err := cutNth(words)
 	if err != nil {
 		return err
 	}
-	due := selectNth(m.matchingTimers(words), nth)
-	if len(due) == 0 {
+	selected := selectNth(m.matchingTimers(words), nth)
+	if len(selected) == 0 {
 		return cmp.Or(w.checkTimer(m, words), failf("no timer matches; pending are %s", m.describeTimers()))
 	}
-	for _, timer := range due {
+	for _, timer := range selected {
 		role, ok := m.roleName(timer.Role)
 		if !ok {
 			continue // its role has stopped since
 		}
 		if w.reportsMoves() {
-			w.move("fire %s", w.SelectTimer(m, timer))
+			w.announceMove("fire %s", w.SelectTimer(m, timer))
 		}
 		i := slices.Index(m.Alarms, timer)
 		m.Alarms = slices.Delete(m.Alarms, i, i+1)
@@ -50,21 +51,22 @@ func (w *World) expire(m *Member, timer paxos.Timer) error {
 	return w.step(m, &trace.Cause{Action: action, Timer: &fired}, func(out *paxos.Out) { m.Node.Fire(timer, out) })
 }
 
-// isVoid reports whether the role of a timer has stopped.
-func (m *Member) isVoid(t paxos.Timer) bool {
+// hasStoppedRole reports whether the role that set a timer has stopped, so that the timer has no
+// effect.
+func (m *Member) hasStoppedRole(t paxos.Timer) bool {
 	return !slices.ContainsFunc(m.Node.Roles(), func(r paxos.Role) bool { return r.ID() == t.Role })
 }
 
 // matchingTimers returns the pending timers of m that have all words, in the role's name or as the
 // kind.
-func (m *Member) matchingTimers(words []string) (due []paxos.Timer) {
+func (m *Member) matchingTimers(words []string) (selected []paxos.Timer) {
 	p := newPattern(words)
 	for _, timer := range m.Alarms {
 		if role, ok := m.roleName(timer.Role); ok && p.matches(role+" "+timer.Kind.String()) {
-			due = append(due, timer)
+			selected = append(selected, timer)
 		}
 	}
-	return due
+	return selected
 }
 
 // checkTimer returns an error if no timer of m can have all words.

@@ -19,14 +19,14 @@ import (
 // is the term without its particular values, so slot=2 and slot=7 have the same shape (forms.go). A
 // pattern is possible if one form allows the shapes of all its terms.
 //
-// The commands call checkPattern only if a pattern has no match, so a gap in the forms cannot refuse
-// a pattern that has one.
+// A move calls checkPattern only if its pattern has no match. So a pattern that matches is never
+// refused, even if the forms are incomplete.
 
-// A vocabulary has the forms of all things among which a command selects.
+// A vocabulary has the forms of all things among which a move selects.
 type vocabulary struct {
 	noun     string // what the things are, such as "message"
 	forms    []form
-	keywords []string // other words that the command takes in this place, for suggestions
+	keywords []string // other words that the move takes in this place, for suggestions
 
 	hasOutputs bool // its quoted texts are outputs, and not commands
 }
@@ -44,21 +44,22 @@ var (
 
 // checkPattern returns an error if nothing in the vocabulary can match p, in any run of the cluster.
 func (w *World) checkPattern(v vocabulary, p pattern) error {
-	forms := v.forms
+	forms := v.forms               // the forms that allow all terms so far
 	earlier := map[string]string{} // the last term with each shape
 	for _, term := range p {
 		if err := cmp.Or(w.checkNodes(term), checkList(term)); err != nil {
 			return err
 		}
 		shape := shapeOf(term)
-		if shape == "0" { // it could only be some part of a list, and not the slot that its author means
+		// A bare number could match only a part of a list, but its author probably means a slot.
+		if shape == "0" {
 			return v.unknownWord(term, p)
 		}
 		if !v.allows(shape) {
 			if !w.isPartOfText(shape) {
 				return v.unknownWord(term, p)
 			}
-			shape = `""`
+			shape = `""` // the shape of every quoted text
 		}
 
 		other, isRepeated := earlier[shape]

@@ -32,7 +32,7 @@ func shippedScenarios(t *testing.T) map[string][]string {
 			text, err := os.ReadFile(path)
 			require.NoError(t, err)
 			for _, b := range splitBlocks(string(text)) {
-				for _, c := range b.commands {
+				for _, c := range b.moves {
 					scenarios[path] = append(scenarios[path], c.text)
 				}
 			}

@@ -27,52 +27,52 @@ type World struct {
 	Members []*Member        // Members are in the order of their IDs, from N1.
 	Flight  []paxos.Envelope // Flight holds the messages in flight, in the order in which they were sent.
 
-	config    paxos.Config
-	release   int                           // the release that has stored the scenario, or 0; see release.go
-	machine   string                        // the name of the state machine
-	submitted *submitted                    // nil unless the World plays a whole scenario
-	sent      []paxos.Envelope              // all messages so far
-	sentLog   eventLog                      // their texts, up to the last expectation about them
-	states    map[paxos.Slot]string         // the last snapshot seen of the state before each slot
-	promises  map[paxos.DiskID]paxos.Ballot // the promise of each disk after its last step
-	answers   eventLog                      // responses so far, such as `c1#1 slot=2 "x=1"`
-	printed   *strings.Builder              // output of the current block; nil between blocks
-	unsafe    error                         // the first violation that has not interrupted the current command
-	quiet     bool                          // nothing is printed
-	started   bool                          // some node has run
-	steps     int                           // the steps of the current line so far
-	isLight   bool                          // the current line has too little work to reach maxSteps
-	reads     uint64                        // the number of the last read
-	reached   paxos.Slot                    // some node has executed all slots below this one
-	watch     stall.Watch                   // how long a step may take
-	cuts      []trace.Link                  // the links that are cut, each from its lower node
-	ballots   ballots.Record                // all promises and votes so far
-	conflict  paxos.Slot                    // the first slot with two values, or 0
-	chosen    chosenLog
+	config      paxos.Config                  // the configuration of every node
+	release     int                           // the release that has stored the scenario, or 0; see release.go
+	machine     string                        // the name of the state machine
+	submitted   *submitted                    // nil unless the World plays a whole scenario
+	sent        []paxos.Envelope              // all messages so far
+	sentLog     eventLog                      // their texts, up to the last expectation about them
+	states      map[paxos.Slot]string         // the last snapshot seen of the state before each slot
+	promises    map[paxos.DiskID]paxos.Ballot // the promise of each disk after its last step
+	answers     eventLog                      // responses so far, such as `c1#1 slot=2 "x=1"`
+	printed     *strings.Builder              // output of the current block; nil between blocks
+	deferred    error                         // see deferViolation
+	quiet       bool                          // nothing is printed
+	started     bool                          // some node has run
+	steps       int                           // the steps of the current line so far
+	isSmallLine bool                          // the current line has too little work to reach maxSteps
+	reads       uint64                        // the number of the last read
+	reached     paxos.Slot                    // some node has executed all slots below this one
+	watch       stall.Watch                   // how long a step may take
+	cuts        []trace.Link                  // the links that are cut, each from its lower node
+	ballots     ballots.Record                // all promises and votes so far
+	conflict    paxos.Slot                    // the first slot with two values, or 0
+	chosen      chosenLog                     // the values that a majority has voted for
 
 	injectedNodes map[string]bool // the nodes that injected messages name, which the cluster may lack
 
-	history
-	observation
+	history     // the clients' calls; see history.go
+	observation // the trace, and the program that watches the run; see observe.go
 }
 
-// Member is a member's disk, and its node while that is up.
+// A Member is one machine of the cluster: its disk, and its node while that is up.
 type Member struct {
 	Address paxos.Address
 	Disk    paxos.Durable
 	Node    *paxos.Node   // Node is nil while the member is down.
 	Alarms  []paxos.Timer // Alarms are its pending timers.
 
-	otherDisks []paxos.Durable // its other disks; the one that it had last is at the end
-	disks      int             // number of disks that the member has had
-	started    bool            // it has run before
-	read       *Call           // its last read
-	reached    paxos.Slot      // World.reached when that read began
+	otherDisks    []paxos.Durable // its other disks; the one that it had last is at the end
+	disks         int             // number of disks that the member has had
+	started       bool            // it has run before
+	read          *Call           // its last read
+	reachedAtRead paxos.Slot      // World.reached when that read began
 
 	delays map[paxos.TimerKind]time.Duration // the time to which it has last set each kind of timer
 }
 
-// maxSteps limits each line of a scenario, in case its messages never settle.
+// maxSteps limits the steps of each line of a scenario, in case its messages never stop.
 const maxSteps = 5000
 
 func (w *World) print(format string, args ...any) {
@@ -81,7 +81,7 @@ func (w *World) print(format string, args ...any) {
 	}
 }
 
-// Output ends a block and returns its output.
+// Output ends a block, which is a group of lines in a scenario, and returns what they have printed.
 func (w *World) Output() string {
 	defer func() { w.printed = nil }()
 	if w.printed == nil || w.printed.Len() == 0 {
@@ -109,7 +109,7 @@ func (w *World) member(name string) (*Member, error) {
 	return nil, fmt.Errorf("unknown node %q: must be one of %v", name, w.config.Contacts)
 }
 
-// runningMember returns a running member.
+// runningMember is like member, but fails if the member is down.
 func (w *World) runningMember(name string) (*Member, error) {
 	m, err := w.member(name)
 	if err == nil && m.Node == nil {
@@ -125,7 +125,7 @@ func (w *World) countStep() error {
 	switch w.steps++; {
 	case w.steps <= maxSteps:
 		return nil
-	case w.isLight:
+	case w.isSmallLine:
 		return failf("the line exceeds the limit of %d steps", maxSteps)
 	}
 	return fmt.Errorf("the line exceeds the limit of %d steps: spread its work over several lines", maxSteps)
@@ -158,7 +158,7 @@ func (w *World) step(m *Member, cause *trace.Cause, run func(out *paxos.Out)) er
 		m.Disk.Apply(write)
 		w.print("  write %v", write)
 	}
-	m.Alarms = slices.DeleteFunc(m.Alarms, m.isVoid)
+	m.Alarms = slices.DeleteFunc(m.Alarms, m.hasStoppedRole)
 	for _, a := range out.Alarms {
 		m.Alarms = append(m.Alarms, a.Timer)
 		m.delays[a.Timer.Kind] = a.After
@@ -169,17 +169,17 @@ func (w *World) step(m *Member, cause *trace.Cause, run func(out *paxos.Out)) er
 	if cause.Message != nil {
 		received = cause.Message.Message
 	}
-	w.noteUnsafe(w.checkState(m))
-	w.noteUnsafe(w.checkPromise(m))
+	w.deferViolation(w.checkState(m))
+	w.deferViolation(w.checkPromise(m))
 	conflict := w.recordBallots(m, received, out.Messages)
-	stale := w.respond(m, out.Answers)
+	staleRead := w.respond(m, out.Answers)
 	w.send(out.Messages)
-	return cmp.Or(stale, conflict)
+	return cmp.Or(staleRead, conflict)
 }
 
-// noteUnsafe keeps a violation for the end of the command, so that a scenario can go on to show the
-// consequences.
-func (w *World) noteUnsafe(err error) { w.unsafe = cmp.Or(w.unsafe, err) }
+// deferViolation keeps a violation for the end of the move, so that a scenario can go on to show
+// the consequences.
+func (w *World) deferViolation(err error) { w.deferred = cmp.Or(w.deferred, err) }
 
 // noteExecuted notes the slots that m is the first node to execute, and the voters that result.
 func (w *World) noteExecuted(m *Member) {
@@ -207,12 +207,12 @@ func (w *World) respond(m *Member, answers []paxos.Answer) (err error) {
 		}
 		w.print("  answer %s", answer)
 		w.answers.add(answer)
-		if a.ClientID == 0 && a.Slot < m.reached {
+		if a.ClientID == 0 && a.Slot < m.reachedAtRead {
 			err = w.violatef("ReadsSeeAll",
 				"%v reads the state before slot %d, though slot %d was executed before the read began",
-				m.Address, a.Slot, m.reached-1)
+				m.Address, a.Slot, m.reachedAtRead-1)
 		}
-		w.noteUnsafe(w.endCall(a))
+		w.deferViolation(w.endCall(a))
 	}
 	return err
 }
@@ -257,6 +257,7 @@ func (w *World) checkPromise(m *Member) error {
 // runGuarded runs a step. A step that panics or does not return crashes the node.
 func (w *World) runGuarded(m *Member, run func(out *paxos.Out), out *paxos.Out) error {
 	var panicked any
+	// Do gives up if its counter of progress stands still for too long, and this one never moves.
 	err := w.watch.Do(new(atomic.Uint64), func() {
 		defer func() { panicked = recover() }()
 		run(out)
@@ -294,14 +295,15 @@ func (w *World) send(messages []paxos.Envelope) {
 	}
 }
 
+// start starts m from its disk. With seed, a node that has never been in a cluster creates one.
 func (w *World) start(m *Member, seed bool) error {
 	if m.Node != nil {
 		return failf("%v is already running", m.Address)
 	}
 	if seed {
-		w.move("start %v seed", m.Address)
+		w.announceMove("start %v seed", m.Address)
 	} else {
-		w.move("start %v", m.Address)
+		w.announceMove("start %v", m.Address)
 	}
 	w.started, m.started = true, true
 	w.print("%v starts", m.Address)
