@@ -20,11 +20,11 @@ import (
 // balances or values, and can draw commands close to them.
 type Generator struct {
 	random  *rand.Rand
-	teller  uint64     // the seed of the key that signs deposits
+	teller  uint64     // the seed of the teller's key, which signs deposits
 	bank    *bank.Bank // nil if the machine is a store
 	store   *kv.Store  // nil if the machine is a bank
 	deposit string     // the last deposit that the teller has signed
-	serial  uint64     // the highest serial that has been drawn
+	serial  uint64     // the highest serial drawn; a serial numbers a deposit, against replays
 }
 
 // New returns a generator for a machine that starts with a snapshot. A bank's teller has the key
@@ -49,7 +49,7 @@ func (g *Generator) Next() string {
 	for g.oneIn(4) {
 		command = g.Damage(command)
 	}
-	if g.oneIn(50) {
+	if g.oneIn(50) { // pad the command to the longest allowed size, or one byte more
 		command += strings.Repeat("x", max(0, limit+g.random.IntN(2)-len(command)))
 	}
 	apply(command)
@@ -89,9 +89,10 @@ func (g *Generator) bankCommand() string {
 		return g.deposit
 	}
 
-	// A bank may have cached the last deposit, so repeat it with at most one part changed.
+	// A bank may have cached that the last deposit's signature is valid, so repeat it with at most
+	// one part changed.
 	words := strings.Split(g.deposit, " ")
-	forged := strings.Split(g.sign(g.teller+1, to, amount), " ")
+	forged := strings.Split(g.sign(g.teller+1, to, amount), " ") // signed with a wrong key
 	i := g.random.IntN(len(words))
 	words[i] = forged[i]
 	if g.oneIn(4) {
@@ -141,6 +142,7 @@ func (g *Generator) Damage(text string) string {
 			"18446744073709551617")
 	default:
 		at := pick(g, 0, g.random.IntN(len(word)+1), max(0, len(word)-1), len(word))
+		// Insert or substitute a character that is just outside some allowed range.
 		nextToAllowed := strings.Split("\x00\t\n\r\x1f \x7f\xffé,/:=@[^`{~B", "")
 		words[i] = word[:at] + pick(g, nextToAllowed...) + word[min(len(word), at+g.random.IntN(2)):]
 	}
