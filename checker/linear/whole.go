@@ -15,14 +15,16 @@ import (
 	"multipaxos/checker/linear/linearize"
 )
 
+// This file gets Porcupine's second opinion on a whole history. For a history with slots, the first
+// opinion is that of [Certificate], which replays the slots; its verdict is called certificate
+// below. For a history without slots, [Options.CrossCheck] asks for the second opinion.
+//
 // Porcupine is the only checker here that others have written, so it sees all of a cluster's
-// history, even if another checker has a verdict. It first searches for an order by itself. If that
-// takes too many steps, it only confirms the order of the slots, which takes linear time.
+// history. It first searches for an order by itself. If that takes too many steps, it only confirms
+// the order of the slots, which takes linear time.
 //
-// For a history without slots, [Options.CrossCheck] asks for such a second opinion.
-//
-// The parameter certificate is the verdict of [Certificate], which replays the slots. A step is a
-// unit of work, which limits a search in place of time. A partition has the operations on one key.
+// A step is a unit of work, which limits a search in place of time. A partition has the operations
+// on one key.
 
 // Porcupine returns Porcupine's judgement of the whole history. The verdict is Unknown if Porcupine
 // gave up, or did not run.

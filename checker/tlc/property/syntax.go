@@ -1,7 +1,10 @@
 package property
 
-// This file recognizes the forms of TLA+ definitions: whether a definition is a formula or a value,
-// whether it is about a state or a step, and what it mentions. There is no syntax tree. An
+// A user adds a property by writing a definition in TLA+. To check it, this package generates a
+// module that evaluates the definition on each state or step of a run, and so must know its form.
+//
+// This file reads the definitions, and recognizes their forms: whether a definition is a formula or
+// a value, whether it is about a state or a step, and what it mentions. There is no syntax tree. An
 // expression is a list of tokens, which is called e, and the functions at, skip and index move
 // through that list. Any text is accepted, because TLC reports syntax errors with their places.
 //

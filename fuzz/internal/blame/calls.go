@@ -86,8 +86,8 @@ func (s *Source) handlers(step suspect.Step) []*function {
 	return s.named("Node." + step.Action)
 }
 
-// sourcesOf returns the function that has computed the wrong value t before the step. Only a
-// checkpoint that is written in the background has one.
+// sourcesOf returns the function that has computed a wrong value before the step; t names the field
+// with that value. Only a checkpoint that is written in the background has such a function.
 func (s *Source) sourcesOf(step suspect.Step, t target) []*function {
 	if !step.IsBackground || !t.isOnDisk || t.field != "state" {
 		return nil
@@ -164,7 +164,7 @@ func (s *Source) startOf(role string) []*function {
 }
 
 // inputs returns the functions that compute the values on these lines of f, and the conditions
-// around them. It leaves out those without an operator, a counterpart in TLA+, which are mostly
+// around them. It leaves out the functions that have no counterpart in TLA+, which are mostly
 // methods of containers.
 func (s *Source) inputs(f *function, lines []int) (list []*function) {
 	calls := slices.DeleteFunc(slices.Clone(f.calls), func(c call) bool { return !slices.Contains(lines, c.line) })
