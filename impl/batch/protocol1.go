@@ -57,5 +57,5 @@ func (r *reader) protocol1Session() *session {
 }
 
 func (r *reader) protocol1Response() response {
-	return response{seq: r.number(), Output: r.text()}
+	return response{seq: r.number(), Answer: Answer{Output: r.text()}}
 }
