@@ -67,7 +67,8 @@ func TestMembersInterruptions(t *testing.T) {
 		{append(run, closesLeader, "--interruptions", "1"), 2, "cannot be combined"},
 		{append(run, `{"nodes":1,"interruption":{"kind":"close","when":"fetching"}}`), 2,
 			`offers no close in the situation "fetching"` + "\n"},
-		{append(run, `{"nodes":1,"commands":5,"interruption":{"kind":"file-error","when":"disk.Gone > env.file.Sync"}}`), 2,
+		{append(run, `{"nodes":1,"commands":5,`+
+			`"interruption":{"kind":"file-error","when":"disk.Gone > env.file.Sync"}}`), 2,
 			`"disk.Gone > env.file.Sync": like a seed, a call path belongs to one build`},
 		{[]string{"run", "--interruptions", "1"}, 2, "--interruptions needs --members"},
 		{[]string{"soak", "--interruptions", "1"}, 2, "--interruptions needs --members"},

@@ -50,7 +50,8 @@ func (b banner) Names() []string {
 // Wrong describes the wrong response, unless a Figure (diagrams from the run's trace) explains it.
 func (b banner) Wrong() string {
 	bad := b.Report.Counterexample
-	if b.Figure != nil || b.Report.Verdict != Violation || bad == nil || bad.Operation == nil || bad.Operation.Pending() {
+	hasWrongResponse := bad != nil && bad.Operation != nil && !bad.Operation.Pending()
+	if b.Figure != nil || b.Report.Verdict != Violation || !hasWrongResponse {
 		return ""
 	}
 	const length = 300 // A longer headline would push the drawing off the screen.

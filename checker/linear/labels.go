@@ -40,7 +40,9 @@ func (h *History) withLabels(m porcupine.Model, e excerpt, subhistory *Smallest)
 		}
 		return input + " -> " + output
 	}
-	m.DescribeOperationMetadata = func(o any) string { return html.EscapeString(h.tooltip(*o.(*Operation), subhistory)) }
+	m.DescribeOperationMetadata = func(o any) string {
+		return html.EscapeString(h.tooltip(*o.(*Operation), subhistory))
+	}
 	return m
 }
 

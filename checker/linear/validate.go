@@ -43,7 +43,8 @@ func Validate(h *History) error {
 		err := h.validate(i, clients, nodes)
 		if e := &h.Events[i]; err == nil && e.Kind == Return && lacksSlot(*e) != lacksSlot(h.Events[firstReturn]) {
 			err = fmt.Errorf(
-				"return of client %d seq %d names slot %d, the one at %s names %d: either all returns name a slot or none does",
+				"return of client %d seq %d names slot %d, the one at %s names %d: "+
+					"either all returns name a slot or none does",
 				e.Client, e.Seq, e.Slot, h.Where(firstReturn), h.Events[firstReturn].Slot)
 		}
 		if e := &h.Events[i]; err == nil && e.Kind == Call && isSupported != nil && !isSupported(e.Input) {
@@ -133,7 +134,8 @@ func validateDecided(e *Event) error {
 	isCommand := e.Client != 0 && e.Seq != 0
 	if !isNoOp && !isCommand {
 		return fmt.Errorf(
-			"slot %d decided as client %d seq %d %q: a command needs a client and seq of at least 1, and a no-op has no client, seq or input",
+			"slot %d decided as client %d seq %d %q: a command needs a client and seq of at least 1, "+
+				"and a no-op has no client, seq or input",
 			e.Slot, e.Client, e.Seq, e.Input)
 	}
 	return nil

@@ -114,9 +114,9 @@ func (p *player) nodeOf(s side) paxos.Address {
 	return oneOf(p, (s.nodes & paxos.AddressesOf(p.nodes...)).List()...)
 }
 
-// leakTo picks one node of a side, and delivers its withheld messages of one kind. It draws the kind
-// from those that the other side has sent to the node since the partition began, that is, with an
-// ID above beganAtID. All kinds are equally likely, however many messages each has.
+// leakTo picks one node of a side, and delivers its withheld messages of one kind. It draws the
+// kind from those that the other side has sent to the node since the partition began, that is, with
+// an ID above beganAtID. All kinds are equally likely, however many messages each has.
 func (p *player) leakTo(s side, beganAtID uint64) {
 	to := oneOf(p, s.leader, p.nodeOf(s))
 	var waiting []kind

@@ -13,8 +13,8 @@ import (
 // This file fires the timers of a scenario's nodes.
 //
 // A scenario has no clock. A timer that a node sets stays in Member.Alarms until a move such as
-// "fire N3 Replica CatchupTimeout" selects it, by the name of its role or by its kind. So a scenario
-// can fire timers in any order, whatever their durations.
+// "fire N3 Replica CatchupTimeout" selects it, by the name of its role or by its kind. So a
+// scenario can fire timers in any order, whatever their durations.
 
 // fire fires the pending timers of m that have all words. A last word such as nth=2 selects one of
 // them.

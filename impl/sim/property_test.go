@@ -56,7 +56,8 @@ func executeAndDiscard(w *world, a paxos.NodeID, input string, isAnnounced bool)
 	n.paxos = &paxos.Node{Replica: &paxos.Replica{Slot: 2, Machine: machine}}
 	n.up, n.snapshot, n.executed = true, &paxos.Snapshot{}, 1
 	if isAnnounced {
-		w.ledger.noteAnnouncement(n, paxos.Decision{Slot: 1, Proposal: paxos.Proposal{ClientID: 1, Seq: 1, Input: input}})
+		proposal := paxos.Proposal{ClientID: 1, Seq: 1, Input: input}
+		w.ledger.noteAnnouncement(n, paxos.Decision{Slot: 1, Proposal: proposal})
 	}
 	w.observe(n)
 }

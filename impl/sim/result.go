@@ -36,7 +36,8 @@ type Result struct {
 	// Probed is the result of the check of progress in Options.Probe, or nil if that did not begin.
 	Probed *probe.Result
 
-	// Stuck describes the cluster if it has violated Progress, Liveness or Budget, and is nil otherwise.
+	// Stuck describes the cluster if it has violated Progress, Liveness or Budget, and is nil
+	// otherwise.
 	Stuck *probe.Report
 }
 

@@ -165,7 +165,8 @@ func (r *recorder) writeHistory() error {
 			h.Events = append(h.Events, e)
 		}
 	}
-	unanswered := slices.DeleteFunc(slices.Clone(calls), func(c *scenario.Call) bool { return c.Answered || c.IsRead() })
+	unanswered := slices.DeleteFunc(slices.Clone(calls),
+		func(c *scenario.Call) bool { return c.Answered || c.IsRead() })
 	if len(unanswered) > fewOpenCalls {
 		h.Events = append(h.Events, decisions(r.world.Log(), clients)...)
 	}

@@ -19,7 +19,8 @@ type Figure struct {
 // a decision.
 const Scale = 1000
 
-// A Bar is an annotation in the drawing, which lasts from one moment to another. Its texts are plain.
+// A Bar is an annotation in the drawing, which lasts from one moment to another. Its texts are
+// plain.
 type Bar struct {
 	Row        string // the name of its row
 	Text       string // its label

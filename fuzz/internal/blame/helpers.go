@@ -78,7 +78,8 @@ func (s *Source) withHelpers(suspects []suspect.Suspect, leads []lead) []suspect
 func (l lead) reliesOn(c call) float64 {
 	f := c.callee
 	switch onLeadLine := slices.Contains(l.lines, c.line); {
-	case strings.HasPrefix(f.name, "Out."), strings.Contains(f.name, ".Handle"), f.name == "panicf": // no result is used
+	case strings.HasPrefix(f.name, "Out."), strings.Contains(f.name, ".Handle"), f.name == "panicf":
+		// No result is used.
 		return 0
 	case len(l.lines) > 0 && c.line > slices.Max(l.lines):
 		return 0.3 // it runs afterwards, except in a loop

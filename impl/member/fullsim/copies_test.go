@@ -32,7 +32,8 @@ func TestOldCopiesLoseNoWriteThatAPeerHas(t *testing.T) {
 }
 
 // Only a random offset separates the request IDs of a copy from those of a later process of its
-// original. The lowered limit of IDs would leave 16 offsets, so a run with a copy must not lower it.
+// original. The lowered limit of IDs would leave 16 offsets, so a run with a copy must not lower
+// it.
 func TestOldCopiesRepeatNoReadID(t *testing.T) {
 	for seed := range uint64(4) {
 		requirePasses(t, Options{Seed: seed, Nodes: 3, Commands: 200, Pause: 10 * ms, LowLimits: true, Faults: []Fault{

@@ -77,7 +77,7 @@ func TestRunnerExitCodes(t *testing.T) {
 			code: 1, want: "a: hello", forbid: "all passed"},
 		"isGate failure stops later parts": {parts: []part{{name: "b", script: "false", isGate: true}, ok},
 			code: 1, want: "SKIPPED: b failed", forbid: "hello"},
-		"runsAlone failure does not stop later parts": {parts: []part{{name: "b", script: "false", runsAlone: true}, ok},
+		"a lone part's failure stops no later part": {parts: []part{{name: "b", script: "false", runsAlone: true}, ok},
 			code: 1, want: "a: hello", forbid: "SKIPPED"},
 		"covered tests": {parts: []part{{name: "b", script: "echo $COVERED"}, {name: "c", covers: true},
 			{name: "d", covers: true, needs: optional}}, want: "b: c\n", forbid: "FAILED"},

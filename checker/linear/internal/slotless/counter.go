@@ -235,7 +235,8 @@ func (c *counter) findUnexplainedGap() *Impossibility {
 	var needed int64
 	for _, g := range c.gaps() {
 		if needed += g.size; needed > available.before(g.deadline.Return) {
-			want := fmt.Sprintf("a lower value: no increments account for the rise to %d", c.observations[g.next].before)
+			want := fmt.Sprintf("a lower value: no increments account for the rise to %d",
+				c.observations[g.next].before)
 			return &Impossibility{Operation: g.deadline, Want: want}
 		}
 	}
@@ -301,7 +302,8 @@ func (f *gapFiller) fillFrom(g int) bool {
 	return false
 }
 
-// fill fills the rest of a gap with count increments of at most limit each, and then the later gaps.
+// fill fills the rest of a gap with count increments of at most limit each, and then the later
+// gaps.
 func (f *gapFiller) fill(g int, rest, count, limit int64) bool {
 	if count == 0 {
 		return f.fillFrom(g + 1)
