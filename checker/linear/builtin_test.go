@@ -13,9 +13,9 @@ import (
 )
 
 func TestCheckersCallNoMachine(t *testing.T) {
-	top, err := filepath.Glob("*.go")
+	top, err := filepath.Glob("[^.]*.go")
 	require.NoError(t, err)
-	below, err := filepath.Glob("internal/*/*.go")
+	below, err := filepath.Glob("internal/*/[^.]*.go")
 	require.NoError(t, err)
 	require.NotEmpty(t, below)
 	var used []string
