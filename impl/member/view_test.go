@@ -162,6 +162,36 @@ func TestViewIsClosedIfItsCallerHasLeft(t *testing.T) {
 	})
 }
 
+// Only the function of a Streamer can release its resources, and that function may take long.
+func TestStreamWhoseCallerHasLeftDelaysNoCommand(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var stats databaseStats
+		var d *database
+		c := newCluster(t, 1, func(o *Options) {
+			o.Machine = func() paxos.StateMachine {
+				d = stats.newDatabase(t)
+				return streamedDatabase{d.StateMachine, d}
+			}
+			o.CompareEvery = -1
+		})
+		m := c.start(1)
+		c.invoke(1, "anne")
+		time.Sleep(time.Second)
+
+		stats.viewTime.Store(int64(time.Second))
+		stats.passTime.Store(int64(1000 * time.Second)) // the first write comes after 10 s
+		require.ErrorIs(t, m.Backup(withinTimeouts(t, 1), io.Discard), context.DeadlineExceeded)
+		time.Sleep(2 * time.Second)
+		stats.viewTime.Store(0)
+		_, err := m.Invoke(withinTimeouts(t, 5), "anne")
+		assert.NoError(t, err)
+
+		stats.passTime.Store(0)
+		time.Sleep(10 * time.Second)
+		require.Zero(t, d.views.Load())
+	})
+}
+
 func TestPassesOverTheStateCanBeInterrupted(t *testing.T) {
 	for _, adapt := range []func(*database) paxos.StateMachine{
 		func(d *database) paxos.StateMachine { return d },
