@@ -115,6 +115,11 @@ func (h *History) Reject(c *Command, why error) {
 // Rewind ends the log at a backup, for a cluster that is restored from it.
 func (h *History) Rewind(b *env.Backup) {
 	count := b.State.Count
+	if h.isBeyond(count) { // only now do the unsynced commands of a salvage become final
+		if h.commit(b.State, propertySalvage, certainState); h.isBeyond(count) {
+			return
+		}
+	}
 	for _, lost := range h.log[count+1:] {
 		h.commands[lost.Name].committed = false
 	}
