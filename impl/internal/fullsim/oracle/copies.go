@@ -173,7 +173,9 @@ func (o *copies) meetsConditions(c *oldCopy, peer *env.Node) bool {
 
 	isIntact := c.peers[peer.ID] == peer.Server && peer.Up() && !peer.Server.Status.Quarantined
 	isReachable := n.IsLinkedTo(peer) && !peer.HasHostFault() && !n.HasHostFault()
-	isLate := !c.answered.Has(peer.ID) && waited > o.shortestWait() && o.health.slowSince(c.beganAt)
+	// A restarted member reports that it has joined only after it has replayed its log.
+	mayBeSlow := o.health.slowSince(c.beganAt) || !c.peers[peer.ID].Status.Joined
+	isLate := !c.answered.Has(peer.ID) && waited > o.shortestWait() && mayBeSlow
 	return c.known.Has(peer.ID) && isIntact && isReachable && !isLate
 }
 
