@@ -1,7 +1,3 @@
-// Package layers has only tests, of which packages may import which. The rule is:
-//
-//	internal knows nothing of Paxos. impl stands on it, checker on impl, and fuzz on checker.
-//	Only the program check imports upward.
 package layers
 
 import (
