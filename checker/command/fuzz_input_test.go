@@ -1,8 +1,10 @@
 package command
 
 import (
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -10,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/checker/command/internal/filekind"
+	"multipaxos/fuzz/runs"
 	"multipaxos/internal/testutil/testenv"
 )
 
@@ -33,8 +36,26 @@ func TestReplayRunsAnInputOfFuzzSchedule(t *testing.T) {
 }
 
 // The same bytes mean another run to another target.
-func TestReplayRefusesAnInputOfAnotherTarget(t *testing.T) {
-	inputs, err := filepath.Glob(testenv.Path("fuzz/testdata/fuzz/FuzzKV/[^.]*"))
+func TestReplayReadsAnInputAsItsTargetDoes(t *testing.T) {
+	require.Equal(t, slices.Sorted(maps.Keys(runs.Palettes)), filekind.ScheduleTargets)
+	seen := map[string]string{}
+	for _, target := range filekind.ScheduleTargets {
+		path := filepath.Join(t.TempDir(), target, "input")
+		require.NoError(t, os.Mkdir(filepath.Dir(path), 0o755))
+		putFile(t, path, "go test fuzz v1\n[]byte(\"bbbbcdefghijklmnopqrs\")\n")
+
+		code, stdout, stderr := check(t, "replay", "--explain", path)
+		require.Zero(t, code, stderr)
+		heading, run, _ := strings.Cut(stdout, "\n")
+		assert.Contains(t, heading, "is, for "+target+", a list of acts")
+		run = strings.ReplaceAll(strings.ReplaceAll(run, path, ""), target, "")
+		assert.Empty(t, seen[run], "%s has the run of another target", target)
+		seen[run] = target
+	}
+}
+
+func TestReplayRefusesAnInputOfATargetWithoutASchedule(t *testing.T) {
+	inputs, err := filepath.Glob(testenv.Path("fuzz/testdata/fuzz/FuzzRoles/[^.]*"))
 	require.NoError(t, err)
 	code, _, stderr := check(t, "replay", inputs[0])
 	assert.Equal(t, 2, code)
@@ -43,7 +64,7 @@ func TestReplayRefusesAnInputOfAnotherTarget(t *testing.T) {
 
 func TestOnlyTheNameOfATargetMakesADirectoryItsCorpus(t *testing.T) {
 	for dir, want := range map[string]filekind.Kind{
-		"Fuzzing": filekind.FuzzInput, "Fuzz inputs": filekind.FuzzInput, "FuzzKV": filekind.OtherFuzzInput,
+		"Fuzzing": filekind.FuzzInput, "Fuzz inputs": filekind.FuzzInput, "FuzzRoles": filekind.OtherFuzzInput,
 	} {
 		path := filepath.Join(t.TempDir(), dir, "input")
 		require.NoError(t, os.Mkdir(filepath.Dir(path), 0o755))

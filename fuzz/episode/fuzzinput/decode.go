@@ -28,7 +28,11 @@ type Case struct {
 	Plan *episode.Plan
 	Walk *episode.Walk
 	Soak *runs.Simulation
+
+	triesReturns bool // Acts may run a second time; see withReturns
 }
+
+const listOfActs = "a list of acts"
 
 // A kind is a way to read the bytes after a tag.
 type kind struct {
@@ -86,7 +90,7 @@ func Decode(input []byte) Case {
 	}
 	s := runs.AllActs.Schedule(input)
 	s.Machine = "bank"
-	return Case{Kind: "a list of acts", Acts: &s}
+	return Case{Kind: listOfActs, Acts: &s, triesReturns: true}
 }
 
 // Run runs the case with every check, and passes each outcome to judge. A list of acts that loses
@@ -108,7 +112,7 @@ func (c Case) Run(judge func(*runs.Outcome)) (err error) {
 		s.SearchTimeout = 100 * time.Millisecond // as for schedules; Go kills a target after 10 s
 		o, err = s.Run(nil, nil)
 	default:
-		if o, err = c.Acts.Run(nil); err != nil || o.Wiped == 0 {
+		if o, err = c.Acts.Run(nil); err != nil || o.Wiped == 0 || !c.triesReturns {
 			break
 		}
 		if again := withReturns(*c.Acts); !slices.Equal(again.Acts, c.Acts.Acts) {

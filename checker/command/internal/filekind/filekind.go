@@ -49,7 +49,7 @@ const (
 
 // The inputs of Go's fuzzer. Only [Identify] tells them, because their directory names the target.
 const (
-	FuzzInput      Kind = "an input of the fuzzer" // for [FuzzSchedule]
+	FuzzInput      Kind = "an input of the fuzzer" // for one of [ScheduleTargets]
 	OtherFuzzInput Kind = "an input of another fuzz target"
 )
 

@@ -28,14 +28,14 @@ type Input struct {
 
 // Identify finds the kind of a file or directory.
 func Identify(path string) (Input, error) {
-	switch fuzzTarget(path) {
-	case "":
+	switch target := FuzzTarget(path); {
+	case target == "":
 		kind, err := Path(path)
 		if err == nil && kind.IsDir() {
 			err = noteBrokenLinks(path)
 		}
 		return Input{path, kind}, err
-	case FuzzSchedule:
+	case slices.Contains(ScheduleTargets, target):
 		return Input{path, FuzzInput}, nil
 	}
 	return Input{path, OtherFuzzInput}, nil
@@ -121,13 +121,13 @@ func (in Input) WrongKind() error {
 // targetName matches the names that Go takes for fuzz targets, which "Fuzzing" is not.
 var targetName = regexp.MustCompile(`^Fuzz([\p{Lu}\d_][\pL\d_]*)?$`)
 
-// FuzzSchedule is the only fuzz target whose inputs check can replay.
-const FuzzSchedule = "FuzzSchedule"
+// ScheduleTargets are the fuzz targets that run a schedule, so that check can replay their inputs.
+var ScheduleTargets = []string{"FuzzFive", "FuzzJoin", "FuzzKV", "FuzzRestart", "FuzzSchedule", "FuzzThirty"}
 
-// fuzzTarget returns the target for which a file is an input of Go's fuzzer, or "" for any other
+// FuzzTarget returns the target for which a file is an input of Go's fuzzer, or "" for any other
 // file. The bytes have a meaning only for their target, which the directory names. Elsewhere, an
 // input is taken for one of FuzzSchedule.
-func fuzzTarget(path string) string {
+func FuzzTarget(path string) string {
 	if string(bytes.TrimSpace(FirstLine(path))) != "go test fuzz v1" {
 		return ""
 	}
@@ -135,10 +135,10 @@ func fuzzTarget(path string) string {
 	if dir := filepath.Base(filepath.Dir(absolute)); targetName.MatchString(dir) {
 		return dir
 	}
-	return FuzzSchedule
+	return "FuzzSchedule"
 }
 
-// otherTargetError has the command that runs an input of another target than FuzzSchedule.
+// otherTargetError has the command that runs an input of a target without a schedule.
 func otherTargetError(path string) error {
 	name := regexp.QuoteMeta(filepath.Base(path)) + "$"
 	absolute, _ := filepath.Abs(path)

@@ -100,19 +100,23 @@ func (p Replay) report(ctx context.Context, r runs.Repro, outcome *runs.Outcome)
 	return ReportFailure(ctx, triage.Schedule(*r.Schedule, outcome, "found by a search"))
 }
 
-// FuzzInput runs an input of FuzzSchedule, up to the first of its runs that fails.
+// FuzzInput runs an input of a fuzz target, up to the first of its runs that fails.
 func (p Replay) FuzzInput(ctx context.Context, path string) error {
 	input, err := runs.ReadInput(path)
 	if err != nil {
 		return err
 	}
+	target := filekind.FuzzTarget(path)
+	cases, err := fuzzinput.Cases(target, input)
+	if err != nil {
+		return fmt.Errorf("%s: %w", path, err)
+	}
 	var r runs.Repro
 	var verdict error
-	for _, single := range fuzzinput.Expand(input) {
-		decoded := fuzzinput.Decode(single)
+	for _, decoded := range cases {
 		err := decoded.Run(func(o *runs.Outcome) {
 			if verdict == nil {
-				console.Printf("# %s is, for %s, %s\n", path, filekind.FuzzSchedule, decoded.Kind)
+				console.Printf("# %s is, for %s, %s\n", path, target, decoded.Kind)
 				r, verdict = p.reportFuzzRun(ctx, o)
 			}
 		})
