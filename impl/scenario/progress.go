@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"multipaxos/impl/internal/seats"
 	"multipaxos/impl/paxos"
 )
 
@@ -76,7 +77,7 @@ func (w *World) waitingCall() *Call {
 	for _, c := range w.calls {
 		latest[c.Request.Client] = max(latest[c.Request.Client], c.Request.Seq)
 	}
-	members := w.ballots.Voters.Members(w.reached) // as of the first slot that no node has executed
+	members := seats.Members(w.ballots.Voters, w.reached) // as of the first slot that no node has executed
 	for _, c := range w.calls {
 		isCurrent := c.IsRead() || c.Request.Seq == latest[c.Request.Client]
 		if isCurrent && c.waitsAt&members != 0 {
@@ -90,9 +91,9 @@ func (w *World) waitingCall() *Call {
 func (w *World) hasVotingMajority() bool {
 	var intact paxos.Addresses
 	for _, m := range w.Members {
-		if w.ballots.Voters.DiskOf(m.Address) == m.Disk.Disk {
+		if seats.LatestDisk(w.ballots.Voters, m.Address) == m.Disk.Disk {
 			intact = intact.With(m.Address)
 		}
 	}
-	return w.ballots.Voters.IsQuorumFrom(intact, w.reached)
+	return seats.IsMajorityFrom(w.ballots.Voters, intact, w.reached)
 }

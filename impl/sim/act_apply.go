@@ -138,8 +138,8 @@ func (w *world) retryOrAbandon(a Act) bool {
 // endSchedule ends the schedule and its faults. Clients have the time HealBound to finish their
 // operations.
 func (w *world) endSchedule() {
-	w.phase = draining
-	w.Limit = min(w.Limit, w.now+HealBound)
+	w.phase, w.scheduleEnd = draining, w.lastEvent()
+	w.Limit = min(w.Limit, w.now+w.healBound())
 	w.healPartitions()
 	for _, n := range w.nodes[1:] {
 		n.rate = normalRate

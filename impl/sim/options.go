@@ -74,6 +74,7 @@ type Options struct {
 	Busy       bool          // clients have no think time between calls
 	Limit      time.Duration // virtual time after which faults end at the latest; 0 means 30 minutes
 	MaxSteps   int           // steps and Scheduler choices after which Budget fails; 0 means no limit
+	HealWithin time.Duration // replaces HealBound, unless it is 0
 	MaxSilence time.Duration // time without a response after which Progress fails; 0 means no limit
 
 	// Scheduler, if not nil, decides what happens next until its schedule is over. Faults must then
@@ -106,6 +107,10 @@ type Options struct {
 	Observer Observer        // gets the calls and responses; may be nil
 	Trace    *trace.Recorder // gets every step; may be nil
 	Watch    stall.Watch     // limits the real time of a step
+
+	// BrokenRules, if not nil, adds the caller's own rules to those of the simulator. It is called
+	// after each step that Trace has recorded, and returns the rules that the step has broken.
+	BrokenRules func() []Violation
 }
 
 // Validate returns an error for invalid options.

@@ -10,6 +10,9 @@ import (
 // Progress, in any design of the protocol. The other checks are rules of today's design, which a
 // run may switch off (drop): the call ends within the time that the timers allow, the cluster then
 // falls quiet, and a leader that serves sends heartbeats.
+//
+// The probe counts the majority by itself. Only after a check has failed does it ask the protocol
+// whether that majority is a quorum. If not, the run breaks the rule ToleratesMinority instead.
 
 // awaitCall runs until the call of the last stage has ended, or has no majority. The call has two
 // time limits. After Limit, it breaks the rule CallsKeepBound, and after the longer Patience it
@@ -26,7 +29,7 @@ func (w *world) awaitCall(wasSettled bool) {
 	for r.Majority != 0 && p.caller.open && !w.verdict.halted {
 		limit := r.Limit()
 		if limit < r.Patience() && w.now >= start+limit {
-			if w.failCall(CallsKeepBound); w.verdict.halted {
+			if w.failCall(CallsKeepBound); w.verdict.halted || r.LacksQuorum {
 				return
 			}
 			limit = r.Patience()
@@ -50,7 +53,9 @@ func (w *world) failCall(property string) {
 	if c.isRead {
 		call = "read"
 	}
-	if r.Outbid {
+	if r.LacksQuorum = p.cluster().LacksQuorum(r.Majority); r.LacksQuorum {
+		property, cause, r.Outbid = ToleratesMinority, wantsMore, false
+	} else if r.Outbid {
 		cause = "; a failing node keeps campaigning, which is a known defect"
 	}
 	w.failProbe(property, c, "the %s of client %d at %v has no response after %.1f leader timeouts, "+
@@ -63,7 +68,7 @@ func (w *world) failCall(property string) {
 // timers set no limit on that, so the check allows the time Patience.
 func (w *world) awaitQuiet() {
 	p, call := w.prober, w.prober.result.Call
-	if w.verdict.halted || p.stage.For == 0 {
+	if w.verdict.halted || p.stage.For == 0 || p.result.LacksQuorum {
 		return
 	}
 	p.dismissClients(0) // all clients give up
@@ -73,9 +78,10 @@ func (w *world) awaitQuiet() {
 			return
 		}
 		if p.lastWork-start > call.Patience() {
-			w.failProbe("FallsQuiet", nil,
-				"the cluster still votes or campaigns %.1f leader timeouts after the last call has ended",
-				probe.Timeouts(p.lastWork-start))
+			property, cause := w.classifyStall("FallsQuiet", call.Majority)
+			w.failProbe(property, nil,
+				"the cluster still votes or campaigns %.1f leader timeouts after the last call has ended%s",
+				probe.Timeouts(p.lastWork-start), cause)
 			return
 		}
 		w.runUntil(p.lastWork+p.stage.For, nil)

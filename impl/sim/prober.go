@@ -179,7 +179,10 @@ func (p *prober) watchStep(n *node, out *paxos.Out) (unannounced time.Duration) 
 	if n.paxos.Leader == nil || n.paxos.Replica.Slot == watch.slot {
 		return 0
 	}
-	if !n.paxos.Leader.Leads() || p.now-watch.executed > heartbeatInterval {
+	// Leader.Leads decides whether the node sends heartbeats, so the check must not ask it.
+	l := n.paxos.Leader
+	leads := l.Active && !l.BallotNum.Less(n.paxos.Acceptor.BallotNum)
+	if !leads || p.now-watch.executed > heartbeatInterval {
 		watch.since = p.now
 	}
 	watch.slot, watch.executed = n.paxos.Replica.Slot, p.now

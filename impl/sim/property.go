@@ -37,6 +37,11 @@ const (
 	// allow.
 	CallsKeepBound = "CallsKeepBound"
 
+	// ToleratesMinority is the rule that the cluster tolerates the failure of any minority. It
+	// fails in place of Progress or Liveness if the majority that is stuck is too small for one of
+	// the protocol's quorums. A design with larger quorums drops it.
+	ToleratesMinority = "ToleratesMinority"
+
 	// ReadsSeeAll is the rule that a read sees the effects of all slots that any node executed
 	// before the read began.
 	ReadsSeeAll = "ReadsSeeAll"
@@ -69,6 +74,7 @@ var Properties = map[string]Property{
 	"RecoversWrites":       {Rule, "Durability"}, // a node recovers exactly what it has written
 	"AllCatchUp":           {Rule, "Liveness"},   // a node catches up even if no client calls there
 	CallsKeepBound:         {Rule, Progress},
+	ToleratesMinority:      {Rule, Progress},
 	"FallsQuiet":           {Rule, Progress}, // a cluster without clients stops voting
 	"SendsHeartbeats":      {Rule, Progress},
 }

@@ -33,6 +33,10 @@ type Result struct {
 	// see paxos.Replica.TimeoutFactor.
 	LastTrial time.Duration
 
+	// ScheduleEnd is the last event of the trace before the Scheduler ran out of acts. It is 0 if
+	// the run has no trace, or did not go on from there by itself.
+	ScheduleEnd uint64
+
 	// Probed is the result of the check of progress in Options.Probe, or nil if that did not begin.
 	Probed *probe.Result
 
@@ -48,7 +52,7 @@ func (w *world) result() Result {
 		Stats: w.stats, Violation: v.violation, Misreported: v.misreported, Rules: v.rules, BrokenAt: v.breaches,
 		LongestCall: p.longestCall, ElectionSpan: p.electionSpan, LastTrial: p.lastTrial, Stuck: w.stuck,
 	}
-	r.Virtual = w.now
+	r.Virtual, r.ScheduleEnd = w.now, w.scheduleEnd
 	if w.prober != nil {
 		r.Probed = w.prober.result
 	}

@@ -137,6 +137,7 @@ func (w *world) finishStep(n *node, cause trace.Cause) {
 	if w.Trace != nil {
 		w.Trace.Step(w.now, n.paxos, cause, &w.out, w.network.lastID+1, sent)
 		n.traced = true
+		w.checkCallersRules()
 	}
 	w.observe(n)
 	w.storage.checkStage(n)
@@ -155,6 +156,20 @@ func (w *world) finishStep(n *node, cause trace.Cause) {
 		w.clients.handleResponse(n, a)
 	}
 	w.beginRead(n)
+}
+
+// checkCallersRules fails the run by the rules of Options.BrokenRules, unless it drops them.
+func (w *world) checkCallersRules() {
+	if w.BrokenRules == nil {
+		return
+	}
+	for _, v := range w.BrokenRules() {
+		if w.Drops(v.Property) {
+			w.verdict.noteBreach(v.Property, "%s", v.Detail)
+		} else {
+			w.verdict.violate(v.Property, "%s", v.Detail)
+		}
+	}
 }
 
 // setTimers queues the timers that the current step has set.

@@ -49,7 +49,7 @@ func (w *world) mayBeStuck() bool {
 	case w.phase == probing, isBudgetLow:
 		return true
 	case w.isHealed():
-		return w.now-w.healedAt > HealBound/2
+		return w.now-w.healedAt > w.healBound()/2
 	}
 	return w.MaxSilence > 0 && w.now-w.progress.lastResponse > w.MaxSilence/2
 }
@@ -67,7 +67,7 @@ func (w *world) failStuck(property string, c *client, format string, args ...any
 		w.stuck.Story = w.Probe.Narrate()
 	} else {
 		since := w.recent.since
-		if property == Progress {
+		if property == Progress || property == ToleratesMinority && !w.isHealed() {
 			since = max(since, w.now-w.MaxSilence/2) // earlier, there may have been no majority
 		}
 		w.stuck = probe.NewReport(cluster, w.currentFaults(), w.recent.list, since, w.now)
@@ -81,6 +81,18 @@ func (w *world) failStuck(property string, c *client, format string, args ...any
 	}
 }
 
+// wantsMore ends the text of a breach of ToleratesMinority.
+const wantsMore = "; the code needs more than a majority for a quorum"
+
+// classifyStall returns the property that a stuck set of nodes violates, and a text to append to
+// the failure. That is the given property, unless the protocol's quorums explain the stall.
+func (w *world) classifyStall(property string, set paxos.Addresses) (violated, cause string) {
+	if w.nodes.cluster(nil).LacksQuorum(set) {
+		return ToleratesMinority, wantsMore
+	}
+	return property, ""
+}
+
 // failUnfinished fails a run that should have ended by now. when completes the sentence.
 func (w *world) failUnfinished(property, when string) {
 	c, what := w.progress.longestWaiting(w.clients.list), "the run has not ended"
@@ -89,14 +101,18 @@ func (w *world) failUnfinished(property, when string) {
 	} else if i := slices.IndexFunc(w.nodes[1:], w.ledger.isBehind); i >= 0 {
 		what = fmt.Sprintf("%v has not caught up", w.nodes[1+i].address)
 	}
-	if c == nil && property == "Liveness" {
-		property = "AllCatchUp" // no client is affected, so this is the weaker property
+	cause := ""
+	if property == "Liveness" {
+		if c == nil {
+			property = "AllCatchUp" // no client is affected, so this is the weaker property
+		}
+		property, cause = w.classifyStall(property, ^paxos.Addresses(0))
 	}
-	w.failStuck(property, c, "%s %s", what, when)
+	w.failStuck(property, c, "%s %s%s", what, when, cause)
 	if w.verdict.drops(property) { // the run tolerates that, and ends with its last check
 		w.ledger.compareStates(w.nodes)
-		w.verdict.halted = true
 	}
+	w.verdict.halted = true
 }
 
 // currentFaults returns the nodes that are down and the links that are cut, in the form that a

@@ -16,6 +16,8 @@ type timeline struct {
 	phase      phase
 	healedAt   time.Duration // when the phase recovering began
 	healedStep int           // Stats.Steps at that time
+
+	scheduleEnd uint64 // see Result.ScheduleEnd
 }
 
 // A phase is a part of a run. A run begins with injecting, and ends with recovering. In between, a

@@ -29,6 +29,7 @@ var classes = map[string]Class{
 	"impl/kv":                     Reference,
 	"impl/sim/...":                Reference,
 	"impl/workload/...":           Reference,
+	"impl/internal/seats":         Reference,
 	"impl/trace/...":              Reference,
 	"checker/model/...":           Reference,
 	"checker/refine/...":          Reference,

@@ -3,6 +3,7 @@ package probe
 import (
 	"slices"
 
+	"multipaxos/impl/internal/seats"
 	"multipaxos/impl/paxos"
 )
 
@@ -55,8 +56,9 @@ func (c Cluster) leader() paxos.NodeID {
 	return highest.Leader
 }
 
-// Voters returns the members in a set that run on their latest disks, if they are a quorum of every
-// slot that none of them has executed. Otherwise it returns the empty set.
+// Voters returns the members in a set that run on their latest disks, if they are a majority of
+// every slot that none of them has executed. Otherwise it returns the empty set. It counts by
+// itself, because the protocol's own count may be the reason for a stuck call.
 //
 // It goes by what these members know. Other nodes may have executed more, but if they cannot be
 // reached, their slots must be decided again, each by the voters that it had.
@@ -65,16 +67,39 @@ func (c Cluster) Voters(set paxos.Addresses) (voters paxos.Addresses) {
 	if r == nil {
 		return 0
 	}
-	members := set & r.Voters.MembersFrom(r.Slot)
+	members := set & seats.MembersFrom(r.Voters, r.Slot)
 	for _, n := range c {
-		if n != nil && members.Has(n.Self) && r.Voters.DiskOf(n.Self) == n.Disk {
+		if n != nil && members.Has(n.Self) && seats.LatestDisk(r.Voters, n.Self) == n.Disk {
 			voters = voters.With(n.Self)
 		}
 	}
-	if !r.Voters.IsQuorumFrom(voters, r.Slot) {
+	if !seats.IsMajorityFrom(r.Voters, voters, r.Slot) {
 		return 0
 	}
 	return voters
+}
+
+// LacksQuorum reports whether the voters of a set are a majority, but the protocol wants more of
+// the members for some kind of quorum. That explains why the set is stuck, and does not excuse it.
+// If no member is missing, the protocol's quorums explain nothing, and the result is false.
+func (c Cluster) LacksQuorum(set paxos.Addresses) bool {
+	voters := c.Voters(set)
+	if voters == 0 {
+		return false
+	}
+	r := c.furthest(set)
+	return !seats.AreAllFrom(r.Voters, voters, r.Slot) && !HasQuorumsFrom(r.Voters, voters, r.Slot)
+}
+
+// HasQuorumsFrom reports whether the protocol takes a set for a quorum of every kind, in slot and
+// in each later one.
+func HasQuorumsFrom(v paxos.Voters, set paxos.Addresses, slot paxos.Slot) bool {
+	for turn := range seats.Turns(v, slot) {
+		if !v.IsQuorum(set, turn) || !v.HasQuorums(set, turn) {
+			return false
+		}
+	}
+	return true
 }
 
 // Majority returns the largest set of running nodes that all reach each other under the faults of
@@ -91,7 +116,7 @@ func (c Cluster) Majority(s *Stage) (largest paxos.Addresses) {
 	return largest
 }
 
-// serves reports whether a set has a quorum and the caller, as a voter or as the given learner.
+// serves reports whether a set has a majority and the caller, as a voter or as the given learner.
 func (c Cluster) serves(set paxos.Addresses, caller, learner paxos.NodeID) bool {
 	voters := c.Voters(set)
 	if voters.Has(caller) {

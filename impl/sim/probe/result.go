@@ -31,12 +31,19 @@ type Result struct {
 	// campaigns after the call's time limit, each time because a quorum sees no progress. A search
 	// counts that, and goes on.
 	Outbid bool
+
+	// LacksQuorum says that the call is overdue, and that its majority is too small for one of the
+	// protocol's quorums.
+	LacksQuorum bool
 }
 
 // Summary describes a probe that has not failed.
 func (r *Result) Summary() string {
 	if r.Majority == 0 {
 		return "the probe's caller has no connected majority"
+	}
+	if r.LacksQuorum {
+		return "the probe's caller has a connected majority, but no quorum"
 	}
 	return fmt.Sprintf("the probe's call ended after %.1f of at most %.1f leader timeouts",
 		Timeouts(r.Took), Timeouts(r.Limit()))
@@ -49,6 +56,7 @@ type Tally struct {
 	Bounded  int // those that had a bound
 	Changing int // those that met a change of the voters
 	Excused  int // probes that had no such majority, and show nothing
+	NoQuorum int // calls that stayed open at such a majority; see Result.LacksQuorum
 	Steps    int // the steps of all probes
 
 	Outbid, OutbidShort int // calls that did not end, and those of them on short links; see Result.Outbid
@@ -65,6 +73,8 @@ func (t *Tally) Count(r Result) {
 	switch {
 	case r.Outbid:
 		one = Tally{Outbid: 1, OutbidShort: one.Short, Steps: r.Steps}
+	case r.LacksQuorum:
+		one = Tally{NoQuorum: 1, Steps: r.Steps}
 	case r.Majority == 0:
 		one = Tally{Excused: 1, Steps: r.Steps}
 	case r.isBounded():
@@ -82,6 +92,7 @@ func (t *Tally) Add(u Tally) {
 	t.Bounded += u.Bounded
 	t.Changing += u.Changing
 	t.Excused += u.Excused
+	t.NoQuorum += u.NoQuorum
 	t.Steps += u.Steps
 	t.Longest, t.LongestBounded = max(t.Longest, u.Longest), max(t.LongestBounded, u.LongestBounded)
 }
@@ -91,6 +102,9 @@ func (t Tally) String() string {
 	text := fmt.Sprintf("%d calls ended without a repair, within %.1f leader timeouts; "+
 		"the %d on short links that had a bound kept it, and took %.1f at most; %d more had no majority",
 		t.Ended, Timeouts(t.Longest), t.Bounded, Timeouts(t.LongestBounded), t.Excused)
+	if t.NoQuorum > 0 {
+		text += fmt.Sprintf("; %d stayed open at a majority that was no quorum", t.NoQuorum)
+	}
 	if t.Outbid > 0 {
 		text += fmt.Sprintf("; %d stayed open while a failing node kept campaigning, a known defect", t.Outbid)
 	}

@@ -16,6 +16,7 @@ import (
 	"fmt"
 	"slices"
 
+	"multipaxos/impl/internal/seats"
 	"multipaxos/impl/paxos"
 )
 
@@ -86,7 +87,7 @@ type Breach struct {
 func (c *Record) Decided(slot paxos.Slot) []paxos.Proposal { return c.decided[slot] }
 
 // Majority returns the number of votes that choose a value for a slot.
-func (c *Record) Majority(slot paxos.Slot) int { return c.Voters.Members(slot).Len()/2 + 1 }
+func (c *Record) Majority(slot paxos.Slot) int { return seats.Members(c.Voters, slot).Len()/2 + 1 }
 
 // Rounds returns the ballots that have a promise or a proposal for a slot, in ascending order.
 func (c *Record) Rounds(slot paxos.Slot) (rounds []Round) {
@@ -194,7 +195,7 @@ func (c *Record) recordVote(s Step, accept paxos.Accept) {
 	r := c.roundOf(accept)
 	isNew := !r.Voted.Has(s.Node)
 	r.Voted = r.Voted.With(s.Node)
-	if c.Voters.Votes(s.Node, s.Disk, accept.Slot) {
+	if seats.Holds(c.Voters, s.Node, s.Disk, accept.Slot) {
 		r.Counted = r.Counted.With(s.Node)
 	}
 	if !r.Chosen && r.Counted.Len() >= c.Majority(accept.Slot) {
