@@ -4,9 +4,14 @@ package refine
 // argument has two halves: an Acceptor tells the truth and keeps its word, and a node acts only on
 // the word of a quorum. heard.go remembers what each node was told.
 //
-// No check here calls a handler of the specification. So the checks also find a mistake that the
-// code and the specification share, as soon as the mistake leads to an unjustified step. They do
-// rely on the specification for the sizes of quorums, and for the members of a slot.
+// No check here calls a handler of the specification or of the code. So the checks have two uses:
+//
+//   - A Validator finds a mistake that the code and the specification share, as soon as the mistake
+//     leads to an unjustified step. The specification says which sets are quorums.
+//   - An ArgumentChecker (recorded.go) checks code that differs from the specification. It assumes
+//     no size of a quorum, and requires that the sets on which the code acts intersect.
+//
+// quorums.go has that difference: s.mayLead, s.mayDecide and s.mayRead.
 //
 // spec/Argument.tla has a definition of the same name for each invariant.
 //
@@ -15,7 +20,6 @@ package refine
 // a slot, and those of them whose response passes a test.
 
 import (
-	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -31,17 +35,25 @@ import (
 // spec/models/MCDetours*.cfg. Those models also check LeadersAreBacked, and one checks
 // DecisionsAreBacked: that a quorum has sent its Promise or its Accepted.
 var argument = []struct {
-	name  string
-	check func(*step) error
-	rule  string
+	name    string
+	check   func(*step) error
+	applies func(*step) bool // reports whether the step gives the check anything to look at
+	rule    string
 }{
-	{"AcceptorsTellTruth", acceptorsTellTruth, "An Acceptor reports its votes truthfully, and keeps its promise."},
-	{"LeadersPromised", leadersPromised, "A node leads only with the promises of a quorum of each membership ahead."},
-	{"ProposalsSafe", proposalsSafe, "A leader proposes the value of the highest vote that a quorum has reported."},
-	{"ChosenInOneBallot", chosenInOneBallot, "A slot is decided only by the votes of a quorum in one ballot."},
-	{"QuorumsIntersect", quorumsIntersect, "A quorum that decides a slot has a member in every other quorum."},
-	{"ReadsConfirmed", readsConfirmed, "A read is answered only at a slot in which a quorum has reported no vote."},
-	{"SessionsNeverFall", sessionsNeverFall, "A command that was executed or has expired never becomes new again."},
+	{"AcceptorsTellTruth", acceptorsTellTruth, (*step).responds,
+		"An Acceptor reports its votes truthfully, and keeps its promise."},
+	{"LeadersPromised", leadersPromised, (*step).leads,
+		"A node leads only with the promises of a quorum of each membership ahead."},
+	{"ProposalsSafe", proposalsSafe, (*step).proposes,
+		"A leader proposes the value of the highest vote that a quorum has reported."},
+	{"ChosenInOneBallot", chosenInOneBallot, (*step).decides,
+		"A slot is decided only by the votes of a quorum in one ballot."},
+	{"QuorumsIntersect", quorumsIntersect, (*step).decides,
+		"A quorum that decides a slot has a member in every other quorum."},
+	{"ReadsConfirmed", readsConfirmed, (*step).answersRead,
+		"A read is answered only at a slot in which a quorum has reported no vote."},
+	{"SessionsNeverFall", sessionsNeverFall, (*step).changesSessions,
+		"A command that was executed or has expired never becomes new again."},
 }
 
 // acceptorsTellTruth checks each response that the node's Acceptor sends.
@@ -132,7 +144,7 @@ func leadersPromised(s *step) error {
 	}
 	for slot := range model.Turns(replica.Votes, replica.Slot) { // the first slot of each membership
 		promised := s.count(slot, s.promises, func(r *response) bool { return r.ballot == leader.BallotNum })
-		if !model.IsPhase1Quorum(promised.nodes, promised.members) {
+		if !s.mayLead(leader.BallotNum, promised) {
 			return fmt.Errorf("%v leads in ballot %v, but has promises only from %v",
 				s.node(), projection.BallotOf(leader.BallotNum), promised)
 		}
@@ -163,14 +175,13 @@ func proposalsSafe(s *step) error {
 //
 // Lamport, Paxos Made Simple, §2.2, P2c.
 func safeProposal(s *step, m *model.Message) error {
-	firstUnknown := s.after.Replica.Slot + cmp.Or(s.config.Alpha, model.Alpha)
-	if m.Slot >= firstUnknown && !s.config.HasFixedVoters() {
+	if firstUnknown := s.firstUnknownMembers(); m.Slot >= firstUnknown {
 		return fmt.Errorf("%v proposes in slot %d, but knows the members only below slot %d",
 			s.node(), m.Slot, firstUnknown)
 	}
 	covers := func(r *response) bool { return r.ballot == m.BallotNum && r.slot <= m.Slot }
 	promised := s.count(m.Slot, s.promises, covers)
-	if !model.IsPhase1Quorum(promised.nodes, promised.members) {
+	if !s.mayLead(m.BallotNum, promised) {
 		return fmt.Errorf("%v proposes in ballot %v, but has promises that cover the slot only from %v",
 			s.node(), projection.BallotOf(m.BallotNum), promised)
 	}
@@ -182,7 +193,7 @@ func safeProposal(s *step, m *model.Message) error {
 		vote, _ := r.votes.Get(m.Slot)
 		return covers(r) && !model.Less(support, vote.BallotNum)
 	})
-	if !model.IsPhase1Quorum(allowing.nodes, allowing.members) {
+	if !s.mayLead(m.BallotNum, allowing) {
 		return fmt.Errorf("%v proposes %v in slot %d, although the highest reported vote there is %v",
 			s.node(), projection.ProposalOf(m.Proposal), m.Slot, projection.VoteOf(highest))
 	}
@@ -194,8 +205,9 @@ func safeProposal(s *step, m *model.Message) error {
 // the votes from Accepteds, or from Promises.
 func chosenInOneBallot(s *step) error {
 	for _, slot := range s.decided {
-		if voted := s.votersOfOneBallot(slot); !model.IsPhase2Quorum(voted.nodes, voted.members) {
-			return fmt.Errorf("%v decides a slot, but has votes of one ballot only from %v", s.node(), voted)
+		if ballots := s.votesByBallot(slot); !s.mayDecide(ballots) {
+			return fmt.Errorf("%v decides a slot, but has votes of one ballot only from %v",
+				s.node(), deciding(ballots))
 		}
 	}
 	return nil
@@ -204,8 +216,11 @@ func chosenInOneBallot(s *step) error {
 // quorumsIntersect checks that neither a later leader nor a read can overlook a decision. Those who
 // have not voted for the decision must be too few for an election, and too few for a read.
 func quorumsIntersect(s *step) error {
+	if s.noted != nil {
+		return nil // no set is known to be too few, so s.noted compares those that the code has used
+	}
 	for _, slot := range s.decided {
-		voted := s.votersOfOneBallot(slot)
+		voted := deciding(s.votesByBallot(slot))
 		others := voted.members &^ voted.nodes
 		if model.IsPhase1Quorum(others, voted.members) || model.IsReadQuorum(others, voted.members) {
 			return fmt.Errorf("%v decides slot %d with the votes of %v, but %v can elect a leader or confirm a read",
@@ -223,7 +238,7 @@ func readsConfirmed(s *step) error {
 			continue // the response to a command
 		}
 		unused := s.count(answer.Slot, s.told, func(r *response) bool { return r.slot <= answer.Slot })
-		if !model.IsReadQuorum(unused.nodes, unused.members) {
+		if !s.mayRead(unused) {
 			return fmt.Errorf("%v answers a read, but was told that its next slot is unused only by %v",
 				s.node(), unused)
 		}
@@ -235,7 +250,7 @@ func readsConfirmed(s *step) error {
 // client up to some sequence number, and that number never falls.
 func sessionsNeverFall(s *step) error {
 	before, after := s.before.Replica.Sessions, s.after.Replica.Sessions
-	if s.isRestart || unchanged(before, after) {
+	if !s.changesSessions() {
 		return nil
 	}
 	skippedBefore, skippedAfter := skippedBy(before), skippedBy(after)

@@ -35,6 +35,12 @@
 // With "check trace --tlc", TLC validates the trace too. Only TLC evaluates the invariant
 // DecidedIsLogged. TLC rejects slots and ballots above 2³¹−1.
 //
+// # Edited code
+//
+// A Validator stops at the first step that differs from the specification. An [ArgumentChecker]
+// checks only the invariants of argument.go, on the recorded states and messages, so it also serves
+// code that differs on purpose.
+//
 // # Where traces and the specification differ
 //
 //   - A node's first Start is its initial state. A crash and the next Start are one step:

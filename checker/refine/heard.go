@@ -5,8 +5,8 @@ package refine
 // their count may be the mistake. So the validator records for itself which responses each node has
 // received (the type heard), and counts those (the methods of step).
 //
-// Here x is a node of the Go specification, and before is that node before the step. A member votes
-// with one disk at a time, so each response names its disk.
+// Here x is a node in the form of the Go specification, and before is that node before the step. A
+// member votes with one disk at a time, so each response names its disk.
 
 import (
 	"fmt"
@@ -137,37 +137,72 @@ type step struct {
 
 	config *model.Config
 	past   *past // the run's decisions, and the most recent voters that any node knows
+
+	noted *notedQuorums // nil if the specification says which sets are quorums
+	rule  string        // the name of the invariant that is being checked
+
+	votes   []response // scratch space for votesByBallot
+	ballots []tally    // the same
 }
 
 // checkArgument checks the invariants of argument.go. It reports all that are violated, except
 // those that the user has turned off with Validator.Dropped.
 func (v *Validator) checkArgument(n *node, before *model.Node, e *trace.Event) (failed *Verdict) {
-	n.heard.hearOwnAcceptor(before, &n.model, e)
 	s := &v.current
 	s.heard, s.before, s.after, s.received = &n.heard, *before, &n.model, &v.received
-	s.isRestart, s.decided = e.Durable != nil, v.decidedSlots(&n.model, e)
 	s.config, s.past = v.config, &v.past
-	for i := range argument {
-		if err := argument[i].check(s); err != nil {
-			failed = failed.and(v.unlessDropped(violates(argument[i].name, "", argument[i].rule, err)))
-		}
-	}
-	n.heard.endStep(before, &n.model)
-	v.past.newlyDecided = s.decided[:0] // empty the list, and keep its memory for the next step
+	s.check(e, func(i int, err error) {
+		failed = failed.and(v.unlessDropped(violates(argument[i].name, "", argument[i].rule, err)))
+	})
 	return failed
 }
 
-// decidedSlots returns the slots that get their first decision in this step, and the slot that x
-// decides again because of an Accepted.
-func (v *Validator) decidedSlots(x *model.Node, e *trace.Event) []int {
-	slots, slot := v.past.newlyDecided, v.received.Slot
-	if e.Message == nil || v.received.Type != model.Accepted {
+// check checks the step of the event, and passes each violation to report, with the invariant's
+// index in argument. The step's decisions must be in s.past by now.
+func (s *step) check(e *trace.Event, report func(i int, err error)) {
+	s.hearOwnAcceptor(&s.before, s.after, e)
+	s.isRestart, s.decided = e.Durable != nil, s.decidedSlots(e)
+	for i := range argument {
+		s.rule = argument[i].name
+		if err := argument[i].check(s); err != nil {
+			report(i, err)
+		}
+	}
+	s.endStep(&s.before, s.after)
+	s.past.newlyDecided = s.decided[:0] // empty the list, and keep its memory for the next step
+}
+
+// decidedSlots returns the slots that get their first decision in this step, and the slot that the
+// node decides again because of an Accepted.
+func (s *step) decidedSlots(e *trace.Event) []int {
+	slots, slot := s.past.newlyDecided, s.received.Slot
+	if e.Message == nil || s.received.Type != model.Accepted || slices.Contains(slots, slot) {
 		return slots
 	}
-	if slices.ContainsFunc(x.Out, func(m model.Message) bool { return m.Type == model.Decision && m.Slot == slot }) {
+	announces := func(m model.Message) bool { return m.Type == model.Decision && m.Slot == slot }
+	if slices.ContainsFunc(s.after.Out, announces) {
 		return append(slots, slot)
 	}
 	return slots
+}
+
+func (s *step) sends(types ...model.MessageType) bool {
+	for i := range s.after.Out {
+		if slices.Contains(types, s.after.Out[i].Type) {
+			return true
+		}
+	}
+	return false
+}
+
+func (s *step) responds() bool    { return s.sends(model.Promise, model.Accepted, model.Told) }
+func (s *step) leads() bool       { return s.after.Leader.Active }
+func (s *step) proposes() bool    { return s.sends(model.Accept) }
+func (s *step) decides() bool     { return len(s.decided) > 0 }
+func (s *step) answersRead() bool { return slices.ContainsFunc(s.after.Answers, isRead) }
+
+func (s *step) changesSessions() bool {
+	return !s.isRestart && !unchanged(s.before.Replica.Sessions, s.after.Replica.Sessions)
 }
 
 func (s *step) node() paxos.Address { return paxos.Address(s.after.Self) }
@@ -176,6 +211,8 @@ func (s *step) node() paxos.Address { return paxos.Address(s.after.Self) }
 type tally struct {
 	slot           int
 	nodes, members model.Nodes
+	rejected       model.Nodes  // the other members that have responded, but not in a way that counts
+	ballot         model.Ballot // of the votes or promises, where that matters
 }
 
 func (t tally) String() string {
@@ -190,7 +227,10 @@ func (s *step) count(slot int, responses []response, counts func(*response) bool
 	t := tally{slot: slot, members: model.Seats(s.past.voters, slot)}
 	for i := range responses {
 		r := &responses[i]
-		if !t.members.Has(r.from) || !counts(r) {
+		if !t.members.Has(r.from) {
+			continue
+		}
+		if t.rejected = t.rejected.With(r.from); !counts(r) {
 			continue
 		}
 		disks := model.VotesOf(s.past.voters, r.from)
@@ -198,40 +238,52 @@ func (s *step) count(slot int, responses []response, counts func(*response) bool
 			t.nodes = t.nodes.With(r.from)
 		}
 	}
+	t.rejected &^= t.nodes
 	return t
 }
 
-// votersOfOneBallot returns the members whose votes in a slot are known to the node, in a ballot in
-// which they are a quorum. If there is no such ballot, it returns too few.
+// votesByBallot returns the members whose votes in a slot are known to the node, with a tally for
+// each ballot. If it knows of no vote, there is one empty tally. The result is valid until the next
+// call.
 //
-// The votes must all come from Accepteds, or all from Promises. A Commander that wrongly counts an
-// Accepted of an earlier ballot would otherwise pass whenever a Promise happens to report the rest
-// of that ballot.
-func (s *step) votersOfOneBallot(slot int) tally {
-	accepted := s.mostVoters(slot, s.accepted)
-	if model.IsPhase2Quorum(accepted.nodes, accepted.members) {
-		return accepted
+// The votes of a tally all come from Accepteds, or all from Promises. A Commander that wrongly
+// counts an Accepted of an earlier ballot would otherwise pass whenever a Promise happens to report
+// the rest of that ballot.
+func (s *step) votesByBallot(slot int) []tally {
+	s.ballots, s.votes = s.ballots[:0], s.votes[:0]
+	for _, vote := range s.accepted {
+		if vote.slot == slot {
+			s.votes = append(s.votes, vote)
+		}
 	}
-	reported := s.mostVoters(slot, s.reportedVotes(slot))
-	if model.IsPhase2Quorum(reported.nodes, reported.members) || accepted.nodes == 0 {
-		return reported
+	s.countBallots(slot, s.votes)
+	s.countBallots(slot, s.reportedVotes(slot))
+	if len(s.ballots) == 0 {
+		s.ballots = append(s.ballots, s.count(slot, nil, nil))
 	}
-	return accepted
+	return s.ballots
 }
 
-// mostVoters returns the members that have cast the votes in a slot, in a ballot in which they are
-// a quorum. If there is no such ballot, it takes the one with the most votes.
-func (s *step) mostVoters(slot int, votes []response) tally {
-	most := s.count(slot, nil, nil) // the slot's members, and no votes yet
-	for _, vote := range votes {
-		if vote.slot != slot {
+// countBallots adds a tally to s.ballots for each ballot of the votes, which are all in one slot.
+func (s *step) countBallots(slot int, votes []response) {
+	for i, vote := range votes {
+		if slices.ContainsFunc(votes[:i], func(r response) bool { return r.ballot == vote.ballot }) {
 			continue
 		}
-		t := s.count(slot, votes, func(r *response) bool { return r.slot == slot && r.ballot == vote.ballot })
+		t := s.count(slot, votes, func(r *response) bool { return r.ballot == vote.ballot })
+		t.ballot = vote.ballot
+		s.ballots = append(s.ballots, t)
+	}
+}
+
+// deciding returns the first of the ballots in which a quorum of the specification has voted, or
+// else the one with the most votes.
+func deciding(ballots []tally) (most tally) {
+	for i, t := range ballots {
 		if model.IsPhase2Quorum(t.nodes, t.members) {
 			return t
 		}
-		if t.nodes.Len() > most.nodes.Len() {
+		if i == 0 || t.nodes.Len() > most.nodes.Len() {
 			most = t
 		}
 	}
