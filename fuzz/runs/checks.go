@@ -2,6 +2,7 @@ package runs
 
 import (
 	"cmp"
+	"time"
 
 	"multipaxos/checker/linear"
 	"multipaxos/checker/predicate"
@@ -39,6 +40,10 @@ type Checks struct {
 	// The simulator's own invariants are always checked.
 	SkipValidation bool
 
+	// CheckArgument checks the argument for why Paxos is safe on the code's own steps, whether or
+	// not the specification allows them; see refine.ArgumentChecker. Its invariants are rules.
+	CheckArgument bool
+
 	// ExtraCheck, unless it is nil, adds a check to trace validation, such as a user's property.
 	ExtraCheck predicate.NewWatcher
 
@@ -49,6 +54,10 @@ type Checks struct {
 	// StopAfterEvent, unless it is 0, ends the run after this event of its trace. A run that is
 	// neither traced nor validated does not number its events, and ignores it.
 	StopAfterEvent uint64
+
+	// HealWithin, unless it is 0, replaces sim.HealBound. A shorter time makes a stuck run cheaper,
+	// but may also fail one that is only slow.
+	HealWithin time.Duration
 
 	// Watchdog limits the CPU time of one step, so that an endless loop ends the run with a
 	// *Stalled. The zero value has the default limit.
@@ -67,12 +76,15 @@ type checkers struct {
 	cuts       trace.Cuts        // the links that are cut at present
 	crossedCut *sim.Violation    // the first message that crossed a cut link
 
+	argument *refine.ArgumentChecker // nil without CheckArgument
+	broken   []sim.Violation         // the rules of the argument that the last event has broken
+
 	responses *responseChecker // nil without KeepGoing
 }
 
-// validateSteps starts to check each event that the recorder gets: the specification must allow the
-// step, and no message may cross a partition. extra may be nil.
-func (c *checkers) validateSteps(recorder *trace.Recorder, header trace.Header, extra predicate.NewWatcher) error {
+// validateSteps makes checkStep validate each event: the specification must allow the step, and no
+// message may cross a partition. extra may be nil.
+func (c *checkers) validateSteps(header trace.Header, extra predicate.NewWatcher) error {
 	// The workload's machines share a cache of verified signatures, which the validator's machines
 	// then use too.
 	validator, err := refine.NewWith(header, c.workload.NewMachine)
@@ -83,11 +95,25 @@ func (c *checkers) validateSteps(recorder *trace.Recorder, header trace.Header, 
 		validator.Watcher = extra(header)
 	}
 	c.validator = validator
-	recorder.Observe(c.checkStep)
 	return nil
 }
 
+// brokenRules implements sim.Options.BrokenRules.
+func (c *checkers) brokenRules() []sim.Violation {
+	broken := c.broken
+	c.broken = c.broken[:0]
+	return broken
+}
+
 func (c *checkers) checkStep(e *trace.Event) {
+	if c.argument != nil {
+		for _, b := range c.argument.Step(e) {
+			c.broken = append(c.broken, sim.Violation{Property: b.Rule, Detail: b.Text})
+		}
+	}
+	if c.validator == nil {
+		return
+	}
 	c.validator.Step(e)
 	if err := c.cuts.Step(e); err != nil && c.crossedCut == nil {
 		c.crossedCut = &sim.Violation{Property: "Partition", Detail: err.Error(), Event: e.Seq}
@@ -113,6 +139,9 @@ func (c *checkers) finish(o *Outcome, options sim.Options) (err error) {
 		if step := c.validator.End(); step != nil {
 			o.Failures = append(o.Failures, StepFailure(step))
 		}
+	}
+	if c.argument != nil {
+		o.Argument = c.argument.Coverage
 	}
 	o.addFailure(KindViolation, cmp.Or(o.Result.Violation, c.crossedCut))
 	if c.responses != nil {

@@ -24,7 +24,7 @@ func TestOnlyKnownRulesCanBeDropped(t *testing.T) {
 }
 
 func TestScheduleKeepsItsDroppedRules(t *testing.T) {
-	s := Schedule{Machine: "kv", Nodes: 3, Clients: 1, Operations: 1, HarmOnly: true,
+	s := Schedule{Machine: "kv", Nodes: 3, Clients: 1, Operations: 1, HarmOnly: true, CheckArgument: true,
 		Dropped: []string{SlotOrder, sim.ReadsSeeAll}}
 	again, err := ParseSchedule("s", s.String())
 	require.NoError(t, err)
@@ -32,7 +32,7 @@ func TestScheduleKeepsItsDroppedRules(t *testing.T) {
 
 	s.Dropped = []string{"Agreement"}
 	_, err = ParseSchedule("s", s.String())
-	assert.ErrorContains(t, err, "s:10: cannot drop Agreement")
+	assert.ErrorContains(t, err, "s:11: cannot drop Agreement")
 }
 
 // putAndGet returns a run in which a put and a get overlap, and are decided in that order.

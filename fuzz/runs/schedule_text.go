@@ -46,6 +46,9 @@ func (s Schedule) text(comments map[int]string) string {
 	if s.KeepGoing {
 		b.WriteString("keep-going\n")
 	}
+	if s.CheckArgument {
+		b.WriteString("check-argument\n")
+	}
 	if s.HarmOnly {
 		b.WriteString("harm-only\n")
 	}
@@ -90,6 +93,7 @@ func (s Schedule) text(comments map[int]string) string {
 //	ask-ahead            # optional: see sim.Options.AskAhead
 //	seed 7
 //	keep-going           # optional: see Checks.KeepGoing
+//	check-argument       # optional: see Checks.CheckArgument
 //	harm-only            # optional: see sim.DroppedRules
 //	drop-rules SlotOrder # optional: see sim.DroppedRules
 //	calls deposit read   # optional, a line for each client: see Schedule.Calls
@@ -160,6 +164,7 @@ func (p *scheduleParser) parse() {
 	p.s.AskAhead = p.accept("ask-ahead")
 	p.s.Seed = p.parseSeed(p.parseValue("seed"))
 	p.s.KeepGoing = p.accept("keep-going")
+	p.s.CheckArgument = p.accept("check-argument")
 	p.s.HarmOnly = p.accept("harm-only")
 	p.s.Dropped, _ = p.acceptList("drop-rules")
 	if err := ValidateDropped(p.s.Dropped); err != nil {

@@ -15,10 +15,16 @@ import (
 // A run is only known to be stuck after a minute of virtual time, which the nodes fill with
 // heartbeats and retries. A saved run keeps those steps, because its replay needs them for the
 // verdict. But a reader needs only their first round, so the report and the pages end there.
+//
+// Even a stuck cluster does something new now and then: it writes a checkpoint, or tries another
+// route. If each such step counted, one late in the wait would keep all of it.
+
+// rareSteps says that up to one in so many steps of the wait may be of kinds that are not shown.
+const rareSteps = 10
 
 // A Repetition says from where a stuck run only repeats itself.
 type Repetition struct {
-	Event uint64 // the last event whose kind (see kindOf) had not occurred since the run got stuck
+	Event uint64 // by this event, each common kind of step (see kindOf) of the wait has occurred
 	Steps int    // the steps up to that event
 }
 
@@ -36,22 +42,46 @@ func (f *File) findRepetition(o *runs.Outcome) (lastNew Repetition) {
 	}
 	defer r.Close()
 
-	seen, steps := map[string]bool{}, 0
+	var kinds []*kindOfStep // those of the wait, in the order of their first steps
+	byName, steps, waiting := map[string]*kindOfStep{}, 0, 0
 	e, err := r.Next()
 	for ; err == nil && e.Action != trace.End; e, err = r.Next() {
 		if e.Action != trace.Crash && (!e.IsStep() || e.Action == trace.Cancel) {
 			continue // the report's count of steps leaves these events out, too
 		}
-		steps++
-		if kind := kindOf(&e); !seen[kind] {
-			seen[kind] = e.Time > since // steps before the run got stuck do not count as seen
-			lastNew = Repetition{e.Seq, steps}
+		if steps++; e.Time <= since {
+			continue
 		}
+		name := kindOf(&e)
+		if byName[name] == nil {
+			byName[name] = &kindOfStep{first: Repetition{e.Seq, steps}}
+			kinds = append(kinds, byName[name])
+		}
+		byName[name].count++
+		waiting++
 	}
-	if err != nil || lastNew.Steps == steps {
+	if lastNew = firstRound(kinds, waiting); err != nil || lastNew.Steps == steps {
 		return Repetition{}
 	}
 	return lastNew
+}
+
+// A kindOfStep counts the steps of one kind during the wait.
+type kindOfStep struct {
+	first Repetition
+	count int
+}
+
+// firstRound returns the first step of the last kind that matters: the kinds that begin later have
+// only a rare part of all steps.
+func firstRound(kinds []*kindOfStep, steps int) Repetition {
+	later := 0
+	for _, k := range slices.Backward(kinds) {
+		if later += k.count; later > steps/rareSteps {
+			return k.first
+		}
+	}
+	return Repetition{}
 }
 
 // stuckSince returns the time of the stuck call, or of the end of the faults if that is later.

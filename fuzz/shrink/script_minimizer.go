@@ -114,6 +114,9 @@ func (m *minimizer) currentScript() ([]event, error) {
 	if m.property == runs.Refinement && o.WrongStep() != nil {
 		last = o.WrongStep().Seq // what follows a step that the specification forbids does not matter
 	}
+	if m.check() == "Liveness" && o.ScheduleEnd != 0 {
+		last = o.ScheduleEnd // the simulator adds the long wait that follows by itself
+	}
 	if o.Probed != nil {
 		last = min(last, o.Probed.Event) // the schedule itself describes the test of progress that follows
 	}

@@ -1,0 +1,45 @@
+package shrink
+
+import (
+	"time"
+
+	"multipaxos/fuzz/runs"
+)
+
+// This file makes it affordable to shrink a run that does not recover from its faults.
+//
+// Such a run fails only after sim.HealBound, which the nodes fill with thousands of heartbeats and
+// retries. Each candidate that still fails costs as much, however short its script is, so the
+// budget would last for only a few hundred improvements. The shrinker therefore first takes a much
+// shorter wait for a failure. That may lead it to a run that is only slow, so it keeps the result
+// only if that also fails after the full wait.
+
+// shortWaits are the times after which a candidate counts as stuck, in the order of the attempts.
+var shortWaits = []time.Duration{5 * time.Second, 15 * time.Second}
+
+// minimizeImpatiently replaces the smallest run, which does not recover, by a smaller one that does
+// not either. Each attempt spends at most two thirds of what is left of the budget.
+func (m *minimizer) minimizeImpatiently() {
+	for _, wait := range shortWaits {
+		s := *m.Repro.Schedule
+		s.HealWithin = wait
+		o := Options{Budget: max(1, (m.Budget-m.Spent)*2/3), Property: m.property}
+		if m.progress != nil {
+			o.Progress = func(r Result) {
+				r.Spent, r.Budget = m.Spent+r.Spent, m.Budget
+				m.progress(r)
+			}
+		}
+		small, err := Schedule(s, o)
+		if err != nil {
+			continue // with this wait, the run fails in another way
+		}
+		m.Runs, m.Spent = m.Runs+small.Runs, m.Spent+small.Spent
+
+		s = *small.Repro.Schedule
+		s.HealWithin = 0
+		if outcome, err := s.Run(nil); err == nil && m.offer(outcome, runs.Repro{Schedule: &s}, nil) {
+			return
+		}
+	}
+}
