@@ -60,6 +60,8 @@ func (p *player) play(yield func(sim.Act) bool) {
 		playEpisode = p.playAdversary
 		if p.plan.Sequel {
 			playEpisode = p.chooseSequel() // the same, with fewer assumptions about the protocol
+		} else if p.plan.Turnover {
+			playEpisode = p.playTurnover // the same, while the members change
 		}
 	}
 	for i, seed := range p.plan.Episodes {

@@ -52,6 +52,9 @@ type Plan struct {
 	// Sequel gives an adversarial plan the episodes of sequel.go, which assume less about the
 	// design.
 	Sequel bool
+
+	// Turnover gives an adversarial plan the episodes of turnover.go, which change the membership.
+	Turnover bool
 }
 
 // maxEpisodes is the length of the longest plan.

@@ -18,7 +18,7 @@ import (
 // The kinds of runs come from package episode. A plan is a sequence of episodes, such as elections
 // and restarts. An adversarial plan tries to get a slot decided twice, and a split plan partitions
 // the cluster. In a walk, all kinds of events overlap, and its probes test that calls complete.
-// Sequels continue earlier runs; see sequels.go.
+// Sequels continue earlier runs (see sequels.go), and turnovers change the members (turnovers.go).
 
 // Mixed is the method for a search without trace validation. A step that the specification forbids
 // then goes unnoticed, so a run must go on until clients suffer from it. No single kind of run gets
@@ -43,6 +43,8 @@ type mixed struct {
 	probed     uint64 // walks with probes so far
 	sequels    *sequels
 
+	checksArgument bool // the search's Options.CheckArgument; options has that of the current run
+
 	// These keep an adversarial plan for each state of a slot that was reached: unsafe for the
 	// states that seem to put a decision at risk, and reached for the others. That guess assumes
 	// majorities, but only guides the search, and fails no run.
@@ -50,8 +52,9 @@ type mixed struct {
 }
 
 func newMixed(o Options, r *rand.Rand) *mixed {
-	m := &mixed{options: o, r: r}
+	m := &mixed{options: o, r: r, checksArgument: o.CheckArgument}
 	m.sequels = &sequels{mixed: m, r: rand.New(rand.NewPCG(o.Seed, 1))}
+	changes := &turnovers{mixed: m, r: rand.New(rand.NewPCG(o.Seed, 2))}
 	sampler := newMethod("pos", r)
 	m.strategies = []*strategy{
 		{name: "adversarial plans", share: 5, run: m.newAdversary},
@@ -59,16 +62,23 @@ func newMixed(o Options, r *rand.Rand) *mixed {
 		{name: "plans", share: 1, run: m.plan},
 		{name: "split plans", share: 5, run: m.splitPlan},
 		{name: "walks", share: 4, run: m.walk},
-		{name: "random schedules", share: 1, run: func() (*runs.Outcome, error) { return o.runNext(sampler) }},
+		{name: "random schedules", share: 1, run: func() (*runs.Outcome, error) { return m.options.runNext(sampler) }},
 		{name: "sequels", share: 18, run: m.sequels.run},
-		{name: "walks with probes", share: 20, run: m.probedWalk, steps: probesWait},
+		{name: "membership changes", share: 6, run: changes.run},
+		{name: "such changes with probes", share: 2, run: changes.runWithProbes},
+		{name: "walks with probes", share: 18, run: m.probedWalk, steps: probesWait},
 	}
 	return m
 }
 
+// argueEvery says that one in so many runs of each strategy is checked against the argument for
+// safety. That makes a run a quarter slower, and a broken rule is far more common than its harm.
+const argueEvery = 6
+
 // runNext runs the strategy that is furthest behind its share.
 func (m *mixed) runNext() (*runs.Outcome, error) {
 	s := slices.MinFunc(m.strategies, func(a, b *strategy) int { return cmp.Compare(a.steps*b.share, b.steps*a.share) })
+	m.options.CheckArgument = m.checksArgument && s.runs%argueEvery == 0
 	o, err := s.run()
 	if err != nil {
 		return nil, err
@@ -174,7 +184,8 @@ func (m *mixed) runAdversary(p episode.Plan) (*runs.Outcome, error) {
 
 // runBrief runs a plan that ends without a recovery.
 func (m *mixed) runBrief(p episode.Plan) (*episode.Run, error) {
-	p.Cluster.SkipLinearizability = true // the run may have no response, and its history no verdict
+	p.Cluster.SkipLinearizability = true              // the run may have no response, and its history no verdict
+	p.Cluster.CheckArgument = m.options.CheckArgument // a plan of a population has an earlier run's
 	r, err := p.Run()
 	if err != nil || r.Failure() != "" || m.options.skipsHistory() {
 		return r, err

@@ -49,7 +49,7 @@ func WithoutHarm(ctx context.Context, o search.Options, r search.Result) (report
 		harm:          fmt.Sprintf("none found in %s steps", runs.Thousands(r.Steps)),
 		next:          "make proof; a search can miss harm, and only the proof can say that the code is safe",
 	}
-	report = describeSearch(r) + labeled("a command:", []string{cost.beside(unchangedCost)})
+	report = describeSearch(o, r) + labeled("a command:", []string{cost.beside(unchangedCost)})
 	rules := r.RuleNames()
 	// A wrong step either differs from the specification, or follows it and breaks an invariant.
 	if wrong := compared.Failure; wrong != nil {
@@ -74,6 +74,9 @@ func WithoutHarm(ctx context.Context, o search.Options, r search.Result) (report
 			v.invariants = "dropped: " + strings.Join(o.Dropped, ", ")
 			v.next = "search longer, with another SEED, because the dropped rules no longer warn you; then " + v.next
 		}
+		if o.CheckArgument && len(r.Argument.Gaps(o.Dropped)) > 0 {
+			v.invariants = strings.TrimPrefix(v.invariants+"; some were not evaluated, as listed above", "; ")
+		}
 		return report + v.String(), nil, nil
 	}
 
@@ -91,14 +94,14 @@ func WithoutHarm(ctx context.Context, o search.Options, r search.Result) (report
 
 // compare repeats the first runs of a search with trace validation, up to the first wrong step.
 func compare(ctx context.Context, o search.Options, r search.Result) (search.Result, error) {
-	o.ValidateSteps, o.Properties = true, []string{runs.Refinement}
+	o.ValidateSteps, o.CheckArgument, o.Properties = true, false, []string{runs.Refinement}
 	o.Dropped = slices.Concat(o.Dropped, r.RuleNames()) // the validator has some of the simulator's rules too
 	o.Runs, o.Limit, o.Progress = max(1, min(r.Runs, comparedRuns)), 0, nil
 	return search.Search(ctx, o)
 }
 
 // describeSearch says what a search has covered, and lists each broken rule once.
-func describeSearch(r search.Result) string {
+func describeSearch(o search.Options, r search.Result) string {
 	text := "searched for:   two values in a slot, a wrong response, a lost write, a panic, a call that never ends\n"
 	if r.Kinds != "" {
 		text += labeled("in:", []string{r.Kinds})
@@ -108,6 +111,11 @@ func describeSearch(r search.Result) string {
 	}
 	text += labeled("no verdict:", []string{fmt.Sprintf("on %s of %s histories", runs.Thousands(r.Unjudged),
 		runs.Thousands(r.Runs))})
+	if o.CheckArgument {
+		text += labeled("argument:", []string{fmt.Sprintf("checked on the code's own steps in %s runs",
+			runs.Thousands(r.Argued))})
+		text += labeled("not evaluated:", r.Argument.Gaps(o.Dropped))
+	}
 	var rules []string
 	for _, rule := range r.Rules {
 		rules = append(rules, abbrev.Tokens(rule.Error()))

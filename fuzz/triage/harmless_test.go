@@ -89,6 +89,48 @@ func TestBrokenRuleFailsWithoutHarm(t *testing.T) {
 	}
 }
 
+func TestReportNamesTheRulesThatWereNotEvaluated(t *testing.T) {
+	report, f := searchWithoutHarm(t, search.Options{CheckArgument: true}, 100)
+	assert.Nil(t, f)
+	assert.Regexp(t, `\nargument: +checked on the code's own steps in \d+ runs\n`, report)
+	assert.NotContains(t, report, "not evaluated")
+
+	o := search.Options{Method: search.Mixed, HarmOnly: true, CheckArgument: true}
+	report, _, err := WithoutHarm(t.Context(), o, search.Result{Runs: 1})
+	require.NoError(t, err)
+	assert.Regexp(t, `\nnot evaluated: +AcceptorsTellTruth: (?s:.*)\ninvariants: +some were not evaluated`, report)
+}
+
+// eager is an Acceptor that confirms an Accept without voting if it knows that the value is
+// decided. That is safe, but not by the usual argument.
+type eager struct {
+	*paxos.Acceptor
+	node *paxos.Node
+}
+
+func (e eager) Deliver(out *paxos.Out, from paxos.Address, m paxos.Message) {
+	if accept, ok := m.(paxos.Accept); ok {
+		if decided, ok := e.node.Replica.Decisions.Get(accept.Slot); ok && decided == accept.Proposal {
+			out.Send(from, paxos.Accepted{Slot: accept.Slot, BallotNum: accept.BallotNum, Disk: e.node.Disk})
+			return
+		}
+	}
+	e.Acceptor.Deliver(out, from, m)
+}
+
+func TestCodeThatDiffersIsHeldToTheArgument(t *testing.T) {
+	o := search.Options{CheckArgument: true, Roles: paxos.DefaultRoles()}
+	o.Roles.Acceptor = func(n *paxos.Node, d *paxos.Durable) paxos.Role { return eager{paxos.NewAcceptor(n, d), n} }
+	_, f := searchWithoutHarm(t, o, 100)
+	require.NotNil(t, f)
+	report, _ := investigateBriefly(t, *f)
+	assert.Regexp(t, `the code differs from it.*\ninvariants: +broken: AcceptorsTellTruth\nharm: +none`, report)
+
+	o.Dropped = []string{"AcceptorsTellTruth"}
+	_, f = searchWithoutHarm(t, o, 100)
+	assert.Nil(t, f)
+}
+
 func TestDroppedRulePasses(t *testing.T) {
 	report, f := searchWithoutHarm(t, search.Options{Roles: waveringRoles(), Dropped: []string{"PromisesNeverFall"}}, 20)
 	assert.Nil(t, f)

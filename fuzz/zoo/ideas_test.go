@@ -25,7 +25,8 @@ import (
 //	idea    what the edit does
 //	safe    why clients cannot see it; a model has written that argument, and nobody has proved it
 //	unsafe  in place of safe: how the edit, which is the twin of a safe one, does harm
-//	breaks  optional: a rule of today's design that a safe edit gives up
+//	breaks  optional: a rule of today's design that a safe edit gives up. For an unsafe edit whose
+//	        harm is too rare for the search, it is the rule that exposes the edit.
 
 var seeds = flag.Int("seeds", 0, "run TestHarmOfUnsafeIdeas, with this many searches for each idea")
 
@@ -54,18 +55,14 @@ func TestIdeasGetTheirVerdicts(t *testing.T) {
 	ideas, try := buildIdeas(t, "safe", "unsafe")
 	for _, idea := range ideas {
 		t.Run(idea.ID, func(t *testing.T) {
-			isSafe, runs := idea.Header["safe"] != "", fullSearch
-			if !isSafe {
+			isSafe, rule, runs := idea.Header["safe"] != "", idea.Header["breaks"], fullSearch
+			if !isSafe && rule == "" {
 				runs *= 5 // so that the test does not depend on a lucky seed
 			}
-			cmd, err := try.Command(t.Context(), idea.ID, "-limit=0", "-runs="+strconv.Itoa(runs))
-			require.NoError(t, err)
-			cmd.Dir = t.TempDir()
-			output, _ := cmd.Output()
-			report, code := string(output), cmd.ProcessState.ExitCode()
-			t.Log(report)
-
-			switch rule := idea.Header["breaks"]; {
+			switch report, code := tryIdea(t, try, idea.ID, runs); {
+			case !isSafe && rule != "":
+				assert.Regexp(t, `\nbroken: (?s:.*)`+rule+`: |\nharm: +found: `, report)
+				assert.Equal(t, 1, code)
 			case !isSafe:
 				assert.Regexp(t, `\nharm: +found: [\w, ]+\n`, report)
 				assert.NotContains(t, report, "before it was shrunk")
@@ -75,12 +72,47 @@ func TestIdeasGetTheirVerdicts(t *testing.T) {
 				assert.Equal(t, 1, code)
 			default:
 				assert.Regexp(t, `\nharm: +none found in `, report)
+				assert.NotContains(t, report, "not evaluated")
 				assert.Equal(t, 0, code)
+				if idea.ID == "thrifty" {
+					edited, unchanged := messagesPerCommand(t, report)
+					assert.Less(t, edited, unchanged)
+				}
 			}
-			if idea.ID == "thrifty" {
-				edited, unchanged := messagesPerCommand(t, report)
-				assert.Less(t, edited, unchanged)
-			}
+		})
+	}
+}
+
+// tryIdea runs the program of make try for this many runs, and returns its report and exit code.
+func tryIdea(t *testing.T, try *mutant.Binary, id string, runs int, flags ...string) (report string, code int) {
+	cmd, err := try.Command(t.Context(), id, append(flags, "-limit=0", "-runs="+strconv.Itoa(runs))...)
+	require.NoError(t, err)
+	cmd.Dir = t.TempDir()
+	output, _ := cmd.Output()
+	t.Log(string(output))
+	return string(output), cmd.ProcessState.ExitCode()
+}
+
+// Only an edit of package paxos can give the code other quorums than the checks count. These edits
+// share one program, and a short search is enough for each.
+func TestIdeasAboutQuorumsAndMembers(t *testing.T) {
+	testenv.Need(t, testenv.CI)
+	_, try := buildIdeas(t, "safe", "unsafe")
+	const noHarm = `\nharm: +none found`
+	for _, c := range []struct {
+		idea, drop, want string
+		runs, code       int
+	}{
+		{"removed-count", "", `\ninvariants: +broken: ToleratesMinority` + noHarm, 4000, 1},
+		{"large-quorums", "ToleratesMinority", `was no quorum(?s:.*)dropped: ToleratesMinority` + noHarm, 4000, 0},
+		{"keeps-four", "", `\nspecification: .*` + noHarm, 1500, 0},
+		{"leaving-leader", "", `\nharm: +found: `, fullSearch, 1},
+		{"replaced-promise", "", `\nharm: +found: `, fullSearch, 1},
+	} {
+		t.Run(c.idea, func(t *testing.T) {
+			report, code := tryIdea(t, try, c.idea, c.runs, "-drop="+c.drop)
+			assert.Regexp(t, c.want, report)
+			assert.Equal(t, c.code, code)
 		})
 	}
 }
@@ -101,6 +133,9 @@ func TestHarmOfUnsafeIdeas(t *testing.T) {
 	}
 	ideas, try := buildIdeas(t, "unsafe")
 	for _, idea := range ideas {
+		if idea.Header["breaks"] != "" {
+			continue // the search is only expected to find that rule
+		}
 		found := 0
 		for seed := 1; seed <= *seeds; seed++ {
 			if findsHarm(t, try, idea.ID, seed) {

@@ -29,7 +29,7 @@ import (
 const investigationLimit = 20 * time.Second
 
 func main() {
-	o := search.Options{Method: search.Mixed, HarmOnly: true}
+	o := search.Options{Method: search.Mixed, HarmOnly: true, CheckArgument: true}
 	flag.DurationVar(&o.Limit, "limit", 10*time.Second, "CPU time after which to give up; 0: never")
 	flag.IntVar(&o.Runs, "runs", 0, "runs after which to give up; 0: never")
 	flag.Uint64Var(&o.Seed, "seed", 1, "seed of all random choices")

@@ -1,0 +1,167 @@
+package episode
+
+import (
+	"slices"
+
+	"multipaxos/impl/paxos"
+	"multipaxos/impl/sim"
+)
+
+// This file has the episodes of a turnover: an adversarial plan (see adversary.go) that changes the
+// membership about as often as it restarts nodes. An episode is one scene of a simulated run.
+//
+// Other plans seldom change the members, and mostly let a change complete before anything else
+// happens. But a change is dangerous while other work spans it: the promises and votes that a node
+// has collected may be those of a member that leaves or loses its disk, and one leader proposes for
+// slots of both memberships. So each episode here begins an election, disturbs the cluster, and
+// then lets leaders go on while some node has not yet seen the change take effect.
+//
+// p.leader is the node that acts, and need not lead. An ignorant node learns no decisions, and the
+// laggard becomes ignorant at the slot lagsFrom. beginExchange makes the messages in flight late.
+
+// playTurnover plays one episode.
+func (p *player) playTurnover() {
+	p.restartAll()
+	a := p.adversary
+	a.victim, a.laggard = 0, 0
+	var involved []paxos.Address   // the nodes that some unfinished work depends on
+	restartsAt := p.random.IntN(4) // a node restarts before, during or after the leaders' work
+	if p.oneIn(2) {
+		involved, restartsAt = p.strandCandidate(), -1 // the candidate's restarts take its place
+	}
+
+	p.leader = p.chooseIncumbent()
+	if len(involved) == 0 || p.oneIn(4) {
+		involved = []paxos.Address{p.leader, oneOf(p, p.nodes...)}
+	}
+	p.changeSeat(oneOf(p, involved...))
+	for i := range 3 {
+		if i == restartsAt {
+			p.restartOne()
+		}
+		if i == 0 || p.oneIn(2) {
+			oneOf(p, p.proposeAhead, p.proposeAhead, p.proposeAhead, p.proposeAhead, p.playAdversary)()
+		}
+	}
+	if restartsAt == 3 {
+		p.restartOne()
+	}
+}
+
+// strandCandidate lets a node that does not lead begin phase 1 with too few nodes, and returns the
+// others that have promised. The node first fails a few times, as one that is cut off does, so its
+// ballot stays above the next ones of the leader.
+func (p *player) strandCandidate() []paxos.Address {
+	p.leader = p.chooseCandidate()
+	self := paxos.AddressesOf(p.leader)
+	p.adversary.ignorant = 0
+	for range p.random.IntN(5) {
+		p.beginExchange(0)
+		p.campaign()
+		p.restart(p.leader)
+	}
+
+	members := p.membersAt(p.leader)
+	order := withLast(p.shuffled(members.List()), paxos.AddressesOf(p.chooseIncumbent())|oneOf(p, 0, self))
+	promisers := paxos.AddressesOf(order[:members.Len()/2]...)
+	p.beginExchange(promisers | self)
+	p.blocked[prepare], p.lateKinds = ^promisers, 0
+	p.campaign()
+	return (promisers &^ self).List()
+}
+
+// chooseIncumbent returns a node that leads, or else one that has executed most.
+func (p *player) chooseIncumbent() paxos.Address {
+	for _, a := range p.shuffled(p.nodes) {
+		if l := p.leaderRole(a); l != nil && l.Leads() {
+			return a
+		}
+	}
+	return p.chooseInformed()
+}
+
+// beginUnopposed begins an exchange among all nodes, in which p.leader asks none that has promised
+// a higher ballot. Now and then it does, so that an election follows.
+func (p *player) beginUnopposed() {
+	p.beginExchange(everyone)
+	p.stepsLeft = 200
+	l := p.leaderRole(p.leader)
+	if l == nil || p.oneIn(8) {
+		return
+	}
+	p.lateKinds &^= 1<<prepare | 1<<preempted
+	for _, a := range p.nodes {
+		if n := p.view.Node(a); n != nil && n.Acceptor != nil && l.BallotNum.Less(n.Acceptor.BallotNum) {
+			p.blocked[prepare], p.blocked[accept] = p.blocked[prepare].With(a), p.blocked[accept].With(a)
+		}
+	}
+}
+
+// changeSeat has p.leader remove a member, or admit a new disk. That is the node's own, after it
+// has lost the old one, or that of a node that waits to join. In half of the changes, one node stops
+// learning before the change takes effect.
+func (p *player) changeSeat(node paxos.Address) {
+	a := p.adversary
+	joiner := p.nonvoter()
+	switch isMember := p.membersAt(p.leader).Has(node); {
+	case joiner != 0 && !p.oneIn(4):
+	case isMember && p.oneIn(2), !p.loseDisk(node):
+		joiner = 0
+	default:
+		joiner, p.leader = node, p.chooseIncumbent()
+	}
+
+	a.ignorant = 0
+	p.beginUnopposed()
+	p.campaign()
+	if p.oneIn(2) {
+		a.laggard = oneOf(p, p.leader, oneOf(p, p.nodes...))
+		a.lagsFrom = paxos.Slot(p.view.Slots() + 2 + p.random.IntN(max(1, p.plan.Cluster.Alpha-1)))
+	}
+	p.beginUnopposed()
+	if joiner == 0 {
+		p.do(sim.Act{Kind: sim.Remove, Which: uint8(node - 1), How: uint8(p.leader - 1)})
+		p.deliverAll()
+		return
+	}
+	for i := 0; i < 4 && p.leaderRole(joiner) == nil; i++ {
+		p.fire(joiner, paxos.Retransmit) // it asks to join
+		p.fire(p.leader, paxos.Heartbeat)
+		p.fire(joiner, paxos.CatchupTimeout) // it asks for what it has missed, and for its vote
+	}
+}
+
+// loseDisk is eraseDisk, but tries harder. The simulator spares a disk only if the other nodes'
+// checkpoints show that they are a quorum, and in a short run most checkpoints are too old for that.
+func (p *player) loseDisk(node paxos.Address) bool {
+	for _, a := range slices.Repeat(p.nodes, 2) { // a node's first checkpoint may be of an earlier state
+		if p.view.Spared(node) {
+			break
+		}
+		p.trigger(func(e sim.Pending) bool {
+			return e.Kind == sim.Alarm && e.Node == a && e.Timer.Kind == paxos.CheckpointTimeout
+		})
+	}
+	return p.eraseDisk(node)
+}
+
+// proposeAhead lets a client call at a leader, even if that still waits for earlier slots, and
+// hides the decision. The adversary grants no more votes than the leader takes for enough.
+func (p *player) proposeAhead() {
+	if l := p.leaderRole(p.leader); l == nil || !l.Active || p.oneIn(4) {
+		p.leader = p.chooseIncumbent()
+	}
+	p.adversary.ignorant = 0
+	p.beginUnopposed()
+	p.campaign()
+	p.retransmit() // the slots whose members it has only just learned
+
+	p.adversary.ignorant = oneOf(p, everyone, everyone, allBut(p.leader))
+	p.beginUnopposed()
+	p.reorder = true
+	if p.plan.Cluster.Reads && p.oneIn(4) {
+		p.call(oneOf(p, slices.Concat(p.nodes, p.lagging().List())...), true) // a read
+	}
+	p.call(p.leader, false)
+	p.deliverAll()
+}

@@ -1,0 +1,71 @@
+package search
+
+import (
+	"math/rand/v2"
+
+	"multipaxos/fuzz/episode"
+	"multipaxos/fuzz/runs"
+)
+
+// This file has the strategies of the mixed search (see mixed.go) that change the membership. They
+// play turnovers: short adversarial plans in which elections and proposals span a removal, a join
+// or the replacement of a disk. See episode.Plan.Turnover.
+
+// turnovers has its own random numbers, so that it does not change the other runs of a search.
+type turnovers struct {
+	*mixed
+	r *rand.Rand
+
+	promising population // the turnovers that have broken a rule, or have put a decision at risk
+}
+
+// turnoverProbeEvery is the number of acts between two probes of a turnover. That gives about one
+// during each change, and one after it.
+const turnoverProbeEvery = 60
+
+// run tries to get a slot decided twice, or a stale read. Once some turnover has come close, every
+// other one is a variation of such a plan. Turnovers are few, so each is checked against the
+// argument if the search does that at all.
+func (t *turnovers) run() (*runs.Outcome, error) {
+	p := t.newPlan()
+	if len(t.promising.niches) > 0 && t.r.IntN(2) == 0 {
+		p = t.promising.pick(t.r).mutate(t.r)
+	}
+	t.options.CheckArgument = t.checksArgument
+	r, err := t.runBrief(p)
+	if err != nil {
+		return nil, err
+	}
+	for at, end := range r.Ends[:min(len(r.Ends), harmEpisodes)] {
+		hint := ""
+		if len(r.BrokenAt) > 0 && r.BrokenAt[0].Acts <= end.Acts {
+			hint = r.BrokenAt[0].Rule
+		}
+		for _, state := range end.Slots {
+			if hint != "" || state.Unsafe() || end.Unpromised {
+				t.promising.add(t.r, state, niche{plan: p, at: at, hint: hint, events: uint64(1 + at)})
+			}
+		}
+	}
+	return r.Outcome, nil
+}
+
+// runWithProbes also tests that calls complete while a minority of the current members fails.
+func (t *turnovers) runWithProbes() (*runs.Outcome, error) {
+	p := t.newPlan()
+	p.Cluster.ProbeEvery, p.Cluster.ProbeEndless = turnoverProbeEvery, t.r.IntN(4) == 0
+	p.SkipEnds = true
+	r, err := t.runBrief(p)
+	if err != nil {
+		return nil, err
+	}
+	return r.Outcome, nil
+}
+
+// newPlan returns a turnover of a cluster that has a member to spare.
+func (t *turnovers) newPlan() episode.Plan {
+	p := episode.New(t.r.Uint32())
+	p.Cluster = episode.Resize(p.Cluster, [...]int{3, 3, 4, 4, 5, 5}[t.r.IntN(6)])
+	p.Turnover, p.Brief, p.Challenge = true, true, 1|t.r.Uint32()
+	return t.adaptPlan(p).Extend(t.r, 0, [...]int{1, 1, 2, 3}[t.r.IntN(4)])
+}
