@@ -163,7 +163,7 @@ func TestEachKindOfInputHasAFailingOne(t *testing.T) {
 }
 
 func TestDamagedFailingInputDoesNotPass(t *testing.T) {
-	tries := 4
+	tries := 2
 	if testenv.AtLeast(testenv.CI) {
 		tries = 16
 	}

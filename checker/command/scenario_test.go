@@ -201,7 +201,11 @@ func randomScenario(seed uint64) string {
 }
 
 func TestRandomScenariosPassEveryCheck(t *testing.T) {
-	for seed := range uint64(25) {
+	count := 3
+	if testenv.AtLeast(testenv.CI) {
+		count = 25
+	}
+	for seed := range uint64(count) {
 		inScenario(t, randomScenario(seed))
 		code, _, stderr := check(t, "verify", "mine.txt")
 		assert.Zero(t, code, "seed %d: %s", seed, stderr)

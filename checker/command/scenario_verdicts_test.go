@@ -56,7 +56,11 @@ var endings = []string{
 
 func TestCommandsAgreeOnGeneratedScenarios(t *testing.T) {
 	verdicts := map[int]int{}
-	for seed := range uint64(8) {
+	count := len(endings)
+	if testenv.AtLeast(testenv.CI) {
+		count = 8
+	}
+	for seed := range uint64(count) {
 		inScenario(t, randomScenario(seed)+endings[int(seed)%len(endings)])
 		verdicts[verdictOfAllCommands(t, nil)]++
 	}

@@ -12,9 +12,17 @@ import (
 	"multipaxos/impl/bank"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/workload"
+	"multipaxos/internal/testutil/testenv"
 )
 
-func TestBank(t *testing.T) { servicetest.Test(t, bankService(t)) }
+func TestBank(t *testing.T) {
+	s := bankService(t)
+	if !testenv.AtLeast(testenv.CI) {
+		s.Seeds = 1
+	}
+	servicetest.Test(t, s)
+}
+
 func FuzzBank(f *testing.F) { servicetest.Fuzz(f, bankService(f)) }
 
 func FuzzBankCommands(f *testing.F) {

@@ -20,6 +20,7 @@ import (
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/sim"
 	"multipaxos/impl/workload"
+	"multipaxos/internal/testutil/testenv"
 )
 
 // These tests give this package's awkward machines to the checkers that runs.Register serves.
@@ -66,7 +67,11 @@ func TestSimulatedRunsOfAnyMachine(t *testing.T) {
 		r.Issued = rand.IntN(1 << 30) // a cluster starts from the state of one machine
 		return r
 	})
-	for seed := range uint64(8) {
+	count := 2
+	if testenv.AtLeast(testenv.CI) {
+		count = 8
+	}
+	for seed := range uint64(count) {
 		s := runs.Simulation{Machine: "registry", Nodes: 3, Clients: 3, Operations: 4 + 4*int(seed), Reads: seed%2 == 0,
 			Faults: sim.AllFaults(), Checkpoint: 2, Seed: seed}
 		o, err := s.Run(nil, nil)

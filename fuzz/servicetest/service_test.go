@@ -18,6 +18,7 @@ import (
 	"multipaxos/impl/machinecheck"
 	"multipaxos/impl/member/fullsim"
 	"multipaxos/impl/paxos"
+	"multipaxos/internal/testutil/testenv"
 )
 
 // A failing test records its failure.
@@ -247,6 +248,9 @@ func TestServersBlameBegin(t *testing.T) {
 		if _, err := fullsim.OnServers(checker, steps, seed); err != nil {
 			require.ErrorContains(t, err, "Begin must depend only", "seed %d", seed)
 			noticed++
+		}
+		if noticed > 0 && !testenv.AtLeast(testenv.CI) {
+			break
 		}
 	}
 	require.NotZero(t, noticed)

@@ -21,6 +21,7 @@ import (
 	"multipaxos/impl/internal/server/layer"
 	"multipaxos/impl/paxos"
 	"multipaxos/internal/testutil/await"
+	"multipaxos/internal/testutil/testenv"
 )
 
 // TestSalvageFromMinority destroys a majority of the disks of random clusters while clients use
@@ -76,6 +77,9 @@ func TestSalvageFromMinority(t *testing.T) {
 				assert.GreaterOrEqual(t, s.Slot, from.Known)
 			}
 			perhaps += len(s.Perhaps)
+			if perhaps > 0 && !testenv.AtLeast(testenv.CI) {
+				break
+			}
 		}
 		assert.NotZero(t, perhaps)
 	})

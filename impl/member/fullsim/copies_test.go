@@ -35,7 +35,11 @@ func TestOldCopiesLoseNoWriteThatAPeerHas(t *testing.T) {
 // original. The lowered limit of IDs would leave 16 offsets, so a run with a copy must not lower
 // it.
 func TestOldCopiesRepeatNoReadID(t *testing.T) {
-	for seed := range uint64(4) {
+	count := 1
+	if testenv.AtLeast(testenv.CI) {
+		count = 4
+	}
+	for seed := range uint64(count) {
 		requirePasses(t, Options{Seed: seed, Nodes: 3, Commands: 200, Pause: 10 * ms, LowLimits: true, Faults: []Fault{
 			{At: time.Second, Kind: plan.OldCopy, Node: 1, For: 1500 * ms},
 			{At: 1100 * ms, Kind: plan.Kill, Node: 1, For: 10 * ms},

@@ -79,7 +79,7 @@ func TestSeeds(t *testing.T) {
 	var judged, unjudged int
 	count := *seeds
 	if !testenv.AtLeast(testenv.CI) {
-		count = min(count, 15)
+		count = min(count, 5)
 	}
 	draw := Random
 	if *options != "" {

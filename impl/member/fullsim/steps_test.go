@@ -21,7 +21,7 @@ func TestPairsOfSteps(t *testing.T) {
 	case *pairs > 0:
 		runs = runs[:min(*pairs, len(runs))]
 	case *pairs == 0 && !testenv.AtLeast(testenv.CI):
-		runs = runs[:10]
+		runs = runs[:3]
 	case *pairs == 0:
 		runs = runs[:100]
 	}

@@ -29,7 +29,7 @@ import (
 func TestQuietClusterWaitsForNoTimer(t *testing.T) {
 	count := *seeds
 	if !testenv.AtLeast(testenv.CI) {
-		count = min(count, 8)
+		count = min(count, 3)
 	}
 	var failovers, neverQuiet atomic.Int64
 	// A run whose state machines or stores are very slow may have no quiet moment.
@@ -60,7 +60,11 @@ func dropsDecisions(o Options) bool { return o.LowLimits && o.Largest > 4000 }
 
 // Without a transfer, the others would have to wait for their leader timeout.
 func TestLeaderHandsOverBeforeItsRemoval(t *testing.T) {
-	for seed := range uint64(5) {
+	count := 1
+	if testenv.AtLeast(testenv.CI) {
+		count = 5
+	}
+	for seed := range uint64(count) {
 		leave := Fault{At: 3 * time.Second, Kind: plan.Leave, Node: 1, When: plan.Leading, Follow: true}
 		watch := requireNoTimer(t, Options{Seed: seed, Commands: 10, Faults: []Fault{leave}})
 		assert.Positive(t, watch.judged, "no call has met a quiet cluster")

@@ -18,7 +18,7 @@ var workloads = flag.Int("workloads", 0, "how many seeds TestNoHarm runs, if not
 func TestNoHarm(t *testing.T) {
 	count := *workloads
 	if count == 0 && !testenv.AtLeast(testenv.CI) {
-		count = 6
+		count = 3
 	} else if count == 0 {
 		count = 30
 	}
