@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -74,6 +75,25 @@ func Extended(path, text string) (paths []string) {
 		}
 	}
 	return paths
+}
+
+var importKeyword = regexp.MustCompile(`EXTENDS|INSTANCE`)
+
+// Imports returns the names that follow EXTENDS or INSTANCE anywhere in a file. It takes no part of
+// the file for a comment or a string, so it may return too many names, but misses no module.
+func Imports(text string) (names []string) {
+	for _, at := range importKeyword.FindAllStringIndex(text, -1) {
+		l := lexer{text: text[at[1]:]}
+		for l.next() {
+			if n := len(l.tokens); n > 0 && n%2 == 0 && l.tokens[n-1].Text != "," {
+				break // The list of names has ended.
+			}
+		}
+		for i := 0; i < len(l.tokens); i += 2 {
+			names = append(names, l.tokens[i].Text)
+		}
+	}
+	return names
 }
 
 // Text returns the concatenated text of the modules that [Read] returns.
