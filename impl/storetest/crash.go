@@ -157,7 +157,7 @@ func (p progress) finished() int  { return int(p) / 2 }
 type child struct {
 	script  script
 	output  string // the file with its standard output and error
-	pauser  *pauser
+	pauser  pauser
 	process *os.Process
 	pauses  int
 	exited  bool
@@ -221,7 +221,7 @@ func (p *child) awaitPause(timeout time.Duration) (paused bool, err error) {
 		return false, err
 	case isLate:
 		return false, errors.New("the child process has made no progress within Options.Timeout")
-	case status.Stopped():
+	case isPaused(status):
 		p.pauses++
 		return true, nil
 	case p.progress().finished() < crashCommits:
@@ -237,7 +237,7 @@ func (p *child) awaitPause(timeout time.Duration) (paused bool, err error) {
 func (p *child) wait(options int) (status syscall.WaitStatus, err error) {
 	for {
 		if _, err = syscall.Wait4(p.process.Pid, &status, options, nil); err != syscall.EINTR {
-			p.exited = err != nil || !status.Stopped()
+			p.exited = err != nil || !isPaused(status)
 			return status, err
 		}
 	}

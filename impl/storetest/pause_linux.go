@@ -10,23 +10,24 @@ import (
 	"unsafe"
 )
 
-// A pauser stops the child process after each change to a file. It is an inotify instance that both
-// processes share, and whose signal is SIGSTOP. The kernel sends that within the system call that
-// makes the change, to the thread that calls Commit, so the pauses do not depend on timing.
-type pauser struct {
+// An inotifyPauser stops the child process after each change to a file. It is an inotify instance
+// that both processes share, and whose signal is SIGSTOP. The kernel sends that within the system
+// call that makes the change, to the thread that calls Commit, so the pauses do not depend on
+// timing.
+type inotifyPauser struct {
 	events *os.File
 	script script
 }
 
-// eventsDescriptor is the number of pauser.events in the child.
+// eventsDescriptor is the number of inotifyPauser.events in the child.
 const eventsDescriptor = 3
 
-func newPauser(s script) (*pauser, error) {
+func newPauser(s script) (pauser, error) {
 	fd, err := syscall.InotifyInit1(syscall.IN_CLOEXEC)
 	if err != nil {
 		return nil, fmt.Errorf("inotify: %w", err)
 	}
-	p := &pauser{os.NewFile(uintptr(fd), "inotify"), s}
+	p := &inotifyPauser{os.NewFile(uintptr(fd), "inotify"), s}
 	if err := p.rearm(); err != nil {
 		p.close()
 		return nil, err
@@ -34,16 +35,16 @@ func newPauser(s script) (*pauser, error) {
 	return p, nil
 }
 
-func (p *pauser) configure(child *os.ProcAttr) {
+func (p *inotifyPauser) configure(child *os.ProcAttr) {
 	child.Files = append(child.Files[:eventsDescriptor], p.events)
 	child.Sys = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL} // Nobody else would resume it.
 }
 
-func (p *pauser) requestPause(*os.Process) {}
+func (p *inotifyPauser) requestPause(*os.Process) {}
 
 // rearm watches new directories, and empties the queue, because an event that repeats the last one
 // in the queue raises no signal.
-func (p *pauser) rearm() error {
+func (p *inotifyPauser) rearm() error {
 	const changes = syscall.IN_MODIFY | syscall.IN_CREATE | syscall.IN_DELETE | syscall.IN_MOVE
 	fd := int(p.events.Fd())
 	if _, err := syscall.InotifyAddWatch(fd, p.script.Progress, changes); err != nil {
@@ -69,7 +70,7 @@ func (p *pauser) rearm() error {
 	return nil
 }
 
-func (p *pauser) close() { _ = p.events.Close() }
+func (p *inotifyPauser) close() { _ = p.events.Close() }
 
 // acceptPauses directs the pauser's signal to the calling goroutine of the child.
 func acceptPauses() error {
