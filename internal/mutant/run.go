@@ -3,8 +3,13 @@ package mutant
 import (
 	"context"
 	"errors"
+	"fmt"
+	"io"
 	"os"
 	"os/exec"
+	"runtime"
+	"strconv"
+	"strings"
 	"time"
 
 	"multipaxos/internal/system/bounded"
@@ -17,9 +22,13 @@ type Outcome struct {
 	Output           []byte // the beginning of standard output and standard error
 }
 
-// limited is a shell script that runs its arguments with at most 3 GiB of memory and files of 2
-// GiB.
-const limited = `ulimit -d 3145728; ulimit -f 4194304; exec "$@"`
+// maxMemory is the memory that a test may take, in KiB.
+const maxMemory = 3 << 20
+
+// limited is a shell script that runs its arguments with at most maxMemory, and files of 2 GiB. It
+// goes on if the system rejects a limit, as macOS does for the memory: otherwise every mutant would
+// count as killed.
+var limited = fmt.Sprintf(`ulimit -d %d 2>/dev/null; ulimit -f 4194304 2>/dev/null; exec "$@"`, maxMemory)
 
 // maxOutput is the number of bytes that an Outcome keeps.
 const maxOutput = 4 << 20
@@ -28,6 +37,14 @@ const maxOutput = 4 << 20
 // endless loop, so all three are limited, and temporary files are removed. A timeout of 0 means
 // none. A test that fails or times out is an Outcome; an error means that there is no verdict.
 func RunTest(ctx context.Context, test *exec.Cmd, dir string, timeout time.Duration) (Outcome, error) {
+	return runTest(ctx, test, dir, timeout, runtime.GOOS)
+}
+
+func runTest(ctx context.Context, test *exec.Cmd, dir string, timeout time.Duration, system string) (Outcome, error) {
+	mustWatch := system != "linux" // Only Linux applies ulimit -d to the memory that Go maps.
+	if _, err := exec.LookPath("ps"); err != nil && mustWatch {
+		return Outcome{}, fmt.Errorf("cannot limit the memory of a mutant: %w", err)
+	}
 	tmp, err := os.MkdirTemp("", "mutant-")
 	if err != nil {
 		return Outcome{}, err
@@ -45,7 +62,11 @@ func RunTest(ctx context.Context, test *exec.Cmd, dir string, timeout time.Durat
 	cmd.Env = append(test.Environ(), "TMPDIR="+tmp, "GOMEMLIMIT=1GiB")
 	cmd.Stdout, cmd.Stderr = &output, &output
 	start := time.Now()
-	err = cmd.Run()
+	if err = cmd.Start(); err == nil && mustWatch {
+		err = waitWithinMemory(cmd, &output)
+	} else if err == nil {
+		err = cmd.Wait()
+	}
 	o := Outcome{Passed: err == nil, TimedOut: running.Err() != nil, Took: time.Since(start), Output: output.Data}
 	if cmd.ProcessState != nil {
 		o.CPU = cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
@@ -54,4 +75,28 @@ func RunTest(ctx context.Context, test *exec.Cmd, dir string, timeout time.Durat
 		err = ctx.Err() // a test that was interrupted has not killed the mutant
 	}
 	return o, err
+}
+
+// waitWithinMemory is cmd.Wait, but kills a process that exceeds maxMemory, and says so in output.
+func waitWithinMemory(cmd *exec.Cmd, output io.Writer) error {
+	ended := make(chan error, 1)
+	go func() { ended <- cmd.Wait() }()
+	for residentMemory(cmd.Process.Pid) <= maxMemory {
+		select {
+		case err := <-ended:
+			return err
+		case <-time.After(200 * time.Millisecond):
+		}
+	}
+	_ = cmd.Process.Kill() // It may have exited.
+	err := <-ended
+	fmt.Fprintf(output, "\nkilled: the test took more than %d GiB of memory\n", maxMemory>>20)
+	return err
+}
+
+// residentMemory returns the memory of a process in KiB, or 0 if the process has exited.
+func residentMemory(pid int) int {
+	text, _ := exec.Command("ps", "-o", "rss=", "-p", strconv.Itoa(pid)).Output()
+	size, _ := strconv.Atoi(strings.TrimSpace(string(text)))
+	return size
 }
