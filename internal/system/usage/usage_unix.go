@@ -19,9 +19,13 @@ func of(who int) Usage {
 	if err := syscall.Getrusage(who, &u); err != nil {
 		panic(err) // it fails only for another who, or a bad address
 	}
-	peak := int64(u.Maxrss) >> 10 // from kB, in 32 bits on some machines
-	if runtime.GOOS == "darwin" {
-		peak >>= 10 // from bytes
+	return Usage{time.Duration(u.Utime.Nano() + u.Stime.Nano()), peakMB(int64(u.Maxrss), runtime.GOOS)}
+}
+
+// peakMB converts the field Maxrss, which macOS gives in bytes and other systems in kB.
+func peakMB(maxRSS int64, system string) int64 {
+	if system == "darwin" {
+		return maxRSS >> 20
 	}
-	return Usage{time.Duration(u.Utime.Nano() + u.Stime.Nano()), peak}
+	return maxRSS >> 10
 }
