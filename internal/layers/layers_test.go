@@ -47,7 +47,10 @@ func TestProtocolImportsNothingOfOurs(t *testing.T) {
 // These would otherwise be compiled again after each edit of the protocol.
 func TestSpecificationAndProverDoNotImportProtocol(t *testing.T) {
 	graph := importGraph(t)
-	for _, pkg := range []string{"checker/model", "checker/tlc", "checker/internal/cmd/prove"} {
+	for _, pkg := range []string{
+		"checker/model", "checker/tlc", "checker/internal/cmd/prove", "checker/internal/cmd/modelcheck",
+		"checker/internal/cmd/suite",
+	} {
 		assert.NotContains(t, graph.dependencies(t, pkg), "impl/paxos", pkg)
 	}
 }

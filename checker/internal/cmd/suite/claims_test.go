@@ -91,6 +91,8 @@ func TestSummarySaysWhatWasEstablished(t *testing.T) {
 			want:  "16,966 recorded events.", forbid: "TLC"},
 		"packages left out": {parts: []part{{name: "test", script: "true", level: testenv.Commit}},
 			want: "all tests of " + packagesLeftToCI, forbid: "Not "},
+		"unchanged packages": {parts: []part{{name: "test", script: "true", level: testenv.Commit, leftOut: 120}},
+			want: "\nLeft out: the tests of 120 unchanged packages. To run them: make check ALL=1\n", forbid: "all passed"},
 		"one of two fails": {parts: []part{spec, failing}, code: 1,
 			want: "Not model-checked: the part service failed.", forbid: "Model-checked"},
 		"blocked": {parts: []part{{name: "build", script: "false", isGate: true}, spec}, code: 1,

@@ -8,7 +8,7 @@ import (
 
 // An interimSummary tells the user of make check what has been established so far. make check runs
 // a list of scripts, called parts. Some parts have a claim, such as "proved" (see claims.go), and
-// those end minutes before the Go tests do. The summary states the claims at that moment.
+// those may end long before the Go tests do. The summary states the claims at that moment.
 //
 // Its sentences begin with a dash, so that a search for a line that begins with "Proved:" finds
 // only the final summary.

@@ -6,6 +6,9 @@
 //	go run ./checker/internal/cmd/suite vet race
 //	go run ./checker/internal/cmd/suite -list
 //
+// The suite check, if it is named alone, tests only the reference and what has changed (see
+// plan.go). With -all, or if the environment variable CI is set, it tests all packages.
+//
 // It installs all required tools first, runs two parts at a time, and ends with a summary of what
 // failed, what was skipped and what has been established. The output of a suite's parts goes to a
 // log in .bin. The exit code is 1 if a part failed, and 2 if a name is unknown or a required tool
@@ -29,6 +32,7 @@ import (
 
 func main() {
 	list := flag.Bool("list", false, "list the parts of each suite")
+	all := flag.Bool("all", false, "also test the packages that have not changed")
 	flag.Parse()
 	if *list {
 		printParts(os.Stdout, parts)
@@ -41,6 +45,9 @@ func main() {
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "check:", err)
 		os.Exit(2)
+	}
+	if reason := planTests(selected, *all || !isPlainCheck(flag.Args())); reason != nil {
+		fmt.Printf("check: testing all packages, because %v\n", reason)
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	toolcache.Use()

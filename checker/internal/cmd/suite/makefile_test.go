@@ -35,6 +35,8 @@ func TestMakePassesItsVariablesOn(t *testing.T) {
 		`spec-distributed WORKERS=3`:           "check spec --tier quick --distributed 3\n",
 		`proof`:                                "run ./checker/internal/cmd/prove\n", // the same proofs as check proof
 		`check`:                                "suite check\n",
+		`check ALL=1`:                          "suite -all check\n",
+		`check PARTS='paxos spec service'`:     "suite paxos spec service\n",
 		`check PARTS='vet test'`:               "suite build vet test\n",
 		`check-deep`:                           "suite build check-deep\n",
 		`check-long LONG='full members'`:       "suite check check-deep full members\n",

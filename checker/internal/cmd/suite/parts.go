@@ -29,6 +29,7 @@ type part struct {
 	runsAlone bool    // later parts wait for it, so that its verdict comes soon
 	claim     *claim  // what the summary says if it passes
 	covers    bool    // it does the job of the test group of its name, so allTests omits that group
+	leftOut   int     // the number of packages that it does not test because they have not changed
 
 	// level is set if the part runs the Go tests of a level: commit, CI or release, each of which
 	// includes those before it. It then replaces such parts of earlier levels.
@@ -44,12 +45,17 @@ const (
 		`SnapshotMovesAtTheSpeedOfTheLink|FlippedBitsAreDetected|PowerLossAtEveryOperation)$`
 
 	// packagesLeftToCI lists the explorer, the replay of TLC's behaviors, examples, tools and
-	// packages with only slow tests. make check omits them, because linking a package's tests costs
-	// more than running most of them.
+	// packages with only slow tests. Even make check ALL=1 omits them unless a change reaches them,
+	// because linking a package's tests costs more than running most of them.
 	packagesLeftToCI = "./checker/explore ./checker/command/internal/specmutants ./checker/tlc/replay " +
 		"./internal/cmd/module ./checker/nodes/examples/... ./impl/cmd/kvstore ./fuzz/internal/cmd/fuzzall " +
 		"./impl/internal/cmd/mutation/... ./checker/playground/... " +
 		"./impl/internal/loadtest ./impl/internal/server/simhook"
+
+	// These scripts run TLC with the arguments "$@". Only checkSpec knows the IDs of bugs, and draws
+	// counterexamples. So checkTier runs it after a failure, whose result is then in TLC's cache.
+	checkSpec = `go run ./checker/cmd/check spec "$@"`
+	checkTier = `go run ./checker/internal/cmd/modelcheck "$@" || { ` + checkSpec + `; exit 1; }`
 
 	// go test's cache does not see what a child process reads, and many tests start one.
 	uncachedTest = "go test -json -vet=off -count=1 -timeout 3h "
@@ -73,7 +79,7 @@ const (
 var overlap = fmt.Sprintf(`export GOFLAGS="-p=%d $(go env GOFLAGS)"; `, runtime.GOMAXPROCS(0)+1)
 
 // parts lists all parts. Within a suite, those that report a mistake soonest come first. The
-// simulation and the proof need few packages, which build then finds compiled.
+// parts before build do not need the program check, which takes long to compile.
 //
 // To add a part, add a line with its name, suite and script, and try it with make check PARTS=NAME.
 // List its tools in needs. If the script uses the constant goTest, set the field goTest too. An
@@ -82,19 +88,23 @@ var overlap = fmt.Sprintf(`export GOFLAGS="-p=%d $(go env GOFLAGS)"; `, runtime.
 // The sentences that end make check are in claims.go. The parts pass their counts through package
 // evidence.
 var parts = []part{
+	{name: "paxos", suite: "check", goTest: true, level: testenv.Commit,
+		script: allTests(testenv.Commit, "./impl/paxos")},
 	{name: "simulation", suite: "check", runsAlone: true, claim: simulated,
 		script: "go run ./fuzz/internal/cmd/demo --out histories/out/simulation"},
 	{name: "proof", suite: "check", needs: []*tool{z3}, claim: proved, covers: true,
 		script: "go run ./checker/internal/cmd/prove -mutants=false"},
-	{name: "build", suite: "check", isGate: true, script: "make -s build"},
 	{name: "progress", suite: "check", claim: probed, covers: true,
 		script: "go test -vet=off -count=1 -v -run '^TestProgress$' ./fuzz"},
 	{name: "spec", suite: "check", needs: []*tool{java}, claim: modelChecked,
-		script: `.bin/check spec --tier "${TIER:-smoke}" $MODEL`},
+		script: `set -- --tier "${TIER:-smoke}" $MODEL; ` +
+			`if [ -n "$MODEL" ]; then ` + checkSpec + `; else ` + checkTier + `; fi`},
 	{name: "service", suite: "check", needs: []*tool{java}, claim: modelChecked,
-		script: ".bin/check spec --dir spec/service --tier smoke"},
+		script: "set -- --dir spec/service --tier smoke; " + checkTier},
+	{name: "build", suite: "check", isGate: true, script: "make -s build"},
 	{name: "cluster", suite: "check", uses: []*tool{java}, claim: runForReal,
 		script: ".bin/check cluster --tlc", fallback: ".bin/check cluster"},
+	// planTests replaces this list of packages, unless it cannot read the module.
 	{name: "test", suite: "check", uses: []*tool{java, z3, chromium, systemd, haproxy, strace}, goTest: true,
 		level:  testenv.Commit,
 		script: overlap + allTests(testenv.Commit, `$(go list ./... | grep -vxF "$(go list `+packagesLeftToCI+`)")`)},

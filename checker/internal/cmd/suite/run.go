@@ -258,6 +258,7 @@ func (r *runner) summarize(results []result, elapsed time.Duration) int {
 			r.printf("%s", wrap(sentence))
 		}
 	}
+	isNarrow := false
 	for _, res := range results {
 		for _, line := range res.output {
 			// check spec names the user's properties that its verdict does not cover.
@@ -265,9 +266,14 @@ func (r *runner) summarize(results []result, elapsed time.Duration) int {
 				r.printf("%s", wrap(line))
 			}
 		}
-		if res.part.level == testenv.Commit {
-			r.printf("%s", wrap("Left to make check-deep: the tests of the CI level, and all tests of "+
-				packagesLeftToCI))
+		if res.part.leftOut > 0 {
+			isNarrow = true
+			r.printf("Left out: the tests of %s. To run them: make check ALL=1",
+				count(res.part.leftOut).of("unchanged package"))
+		}
+		if res.part.name == "test" {
+			r.printf("%s", wrap("Left to make check-deep: the tests of the CI level, and, unless a change "+
+				"reaches them, all tests of "+packagesLeftToCI))
 		} else if res.part.level == testenv.CI && res.tests.deferred > 0 {
 			r.printf("Left to the part release-tests: %d long tests.", res.tests.deferred)
 		}
@@ -289,6 +295,8 @@ func (r *runner) summarize(results []result, elapsed time.Duration) int {
 	case len(skipped) > 0 || skippedTests > 0:
 		r.printf("check: no failures in %.0f s; skipped parts: %d, skipped tests: %d",
 			seconds, len(skipped), skippedTests)
+	case isNarrow:
+		r.printf("check: the reference and your changes passed in %.0f s", seconds)
 	default:
 		r.printf("check: all passed in %.0f s", seconds)
 	}

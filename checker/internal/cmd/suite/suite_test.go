@@ -187,6 +187,7 @@ func TestToolsShowErrorOfZ3ThatCannotStart(t *testing.T) {
 func TestFirstProgramsAreSmall(t *testing.T) {
 	for _, program := range []string{
 		"checker/internal/cmd/suite", "checker/internal/cmd/prove", "checker/playground", "fuzz/internal/cmd/demo",
+		"checker/internal/cmd/modelcheck",
 	} {
 		list, err := exec.Command("go", "list", "-deps", testenv.Path(program)).Output()
 		require.NoError(t, err)
