@@ -31,7 +31,7 @@ func TestFilesOnlyForMacOSHaveNoLogic(t *testing.T) {
 		}
 		checked++
 		for _, declaration := range parse(t, f.name).Decls {
-			if function, ok := declaration.(*ast.FuncDecl); ok && len(function.Body.List) > 0 {
+			if function, ok := declaration.(*ast.FuncDecl); ok && function.Body != nil && len(function.Body.List) > 0 {
 				_, onlyReturns := function.Body.List[0].(*ast.ReturnStmt)
 				assert.True(t, onlyReturns, "%s: %s must be a single return", f.name, function.Name)
 			}

@@ -13,7 +13,7 @@ import (
 )
 
 // The README of each tree has a line for every directory of code at the tree's top. The test waits
-// for CI, so that make check still passes for a user who adds a package of their own.
+// for CI, so that a user who tries out a package of their own need not document it.
 func TestReadmesDescribeTheirDirectories(t *testing.T) {
 	testenv.Need(t, testenv.CI)
 	dirs := map[string]map[string]bool{"impl": {}, "checker": {}, "fuzz": {}, "internal": {}}

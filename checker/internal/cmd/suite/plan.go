@@ -28,10 +28,11 @@ var (
 	// protocolFile matches the protocol and its specification. Nearly all packages depend on these
 	// files, and the checks of the reference judge them, so a change of them selects no package.
 	// spec/service is not among them, because it specifies the server.
-	protocolFile = regexp.MustCompile(`^(impl/paxos/[^/]+\.go|spec/((models|flaws|reads|proof)/)?[^/]+\.(tla|cfg|proof))$`)
+	protocolFile = regexp.MustCompile(
+		`^(impl/paxos/[^/]+\.go|spec/((models|flaws|reads|proof)/)?[^/]+\.(tla|cfg|proof))$`)
 
 	// buildFile matches the files that can change the result of any test.
-	buildFile = regexp.MustCompile(`^(go\.(mod|sum|work)|Makefile|internal/make/.*)$`)
+	buildFile = regexp.MustCompile(`^(go\.(mod|sum|work)|Makefile)$|^internal/make/`)
 )
 
 // isPlainCheck reports whether the arguments allow leaving out the unchanged packages.
