@@ -196,7 +196,8 @@ func (m module) namedInText(text, dir string) (patterns []string) {
 	return patterns
 }
 
-// patternFor returns a pattern for the paths that an expression may yield. "docs/"+name gives docs/*.
+// patternFor returns a pattern for the paths that an expression may yield, such as docs/* for
+// "docs/"+name.
 func patternFor(e ast.Expr) string {
 	switch e := e.(type) {
 	case *ast.BasicLit:

@@ -45,8 +45,8 @@ const (
 		`SnapshotMovesAtTheSpeedOfTheLink|FlippedBitsAreDetected|PowerLossAtEveryOperation)$`
 
 	// packagesLeftToCI lists the explorer, the replay of TLC's behaviors, examples, tools and
-	// packages with only slow tests. Even make check ALL=1 omits them unless a change reaches them,
-	// because linking a package's tests costs more than running most of them.
+	// packages with only slow tests. Even make check ALL=1 omits them unless a change reaches
+	// them, because linking a package's tests costs more than running most of them.
 	packagesLeftToCI = "./checker/explore ./checker/command/internal/specmutants ./checker/tlc/replay " +
 		"./internal/cmd/module ./checker/nodes/examples/... ./impl/cmd/kvstore ./fuzz/internal/cmd/fuzzall " +
 		"./impl/internal/cmd/mutation/... ./checker/playground/... " +

@@ -99,7 +99,7 @@ func isLeftToCI(dir string) bool {
 // changedFiles lists the files that differ from the merge base with mainBranch, whether they are
 // committed, uncommitted or untracked. It lists a moved file under both names.
 func changedFiles() ([]string, error) {
-	// Without cat-file, a copy of the project that an enclosing repository ignores would never change.
+	// Without cat-file, a copy that an enclosing repository ignores would never seem to change.
 	const script = `base=$(git merge-base HEAD refs/remotes/` + mainBranch + `)
 		git cat-file -e "$base:./go.mod"
 		git diff -z --name-only --no-renames --relative "$base" --

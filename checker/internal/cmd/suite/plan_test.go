@@ -87,9 +87,9 @@ func TestPlanFollowsGit(t *testing.T) {
 		"rm impl/member/testdata/*":  {server, 1, ""},
 		"touch checker/explore/data": {"checker/explore " + reference, 2, ""},
 
-		"echo >> impl/member/a.go; git commit -qam edit":                                                {server, 1, ""},
-		"git mv impl/member/testdata checker/nodes":                                                     {all, 0, ""},
-		"git checkout -qb b; git rm -qr impl/member/testdata; git commit -qm edit; git branch -qu main": {server, 1, ""},
+		"echo >> impl/member/a.go; git commit -qam edit":                                {server, 1, ""},
+		"git mv impl/member/testdata checker/nodes":                                     {all, 0, ""},
+		"git checkout -q -t -b b; git rm -qr impl/member/testdata; git commit -qm edit": {server, 1, ""},
 		// Only the remote has changed.
 		"echo >> impl/member/a.go; git commit -qam edit; git update-ref refs/remotes/origin/main HEAD; " +
 			"git reset -q --hard HEAD~": {reference, 2, ""},
@@ -162,7 +162,8 @@ func TestChangesOfThisProjectSelectTheirTests(t *testing.T) {
 	assert.NotContains(t, always, "impl/member")
 	assert.Positive(t, leftOut)
 
-	dirs, _ := m.choose(strings.Fields("impl/paxos/acceptor.go spec/Paxos.tla spec/models/a.cfg spec/proof/a.proof"), false)
+	protocol := strings.Fields("impl/paxos/acceptor.go spec/Paxos.tla spec/models/a.cfg spec/proof/a.proof")
+	dirs, _ := m.choose(protocol, false)
 	assert.Equal(t, always, dirs)
 
 	for file, want := range map[string]string{
