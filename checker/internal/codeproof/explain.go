@@ -185,15 +185,20 @@ func (e *explanation) taken() (list []event) {
 		if ev.progress && !e.failed.progress {
 			continue
 		}
-		onPath := true
-		for _, cond := range ev.path {
-			onPath = e.valueOf(cond) != "false" && onPath
-		}
-		if onPath {
+		if e.isTaken(ev.path) {
 			list = append(list, ev)
 		}
 	}
 	return list
+}
+
+// isTaken reports whether the model may take a path. It asks for the value of every condition.
+func (e *explanation) isTaken(path []*term) bool {
+	isTaken := true
+	for _, cond := range path {
+		isTaken = e.valueOf(cond) != "false" && isTaken
+	}
+	return isTaken
 }
 
 // isPlumbing reports whether a function only passes messages and effects on.
@@ -279,7 +284,7 @@ func (e *explanation) describe(verdict string) string {
 	if len(steps) > 0 {
 		fmt.Fprintf(&b, "  the path to it ends with:\n%s\n", strings.Join(steps[max(0, len(steps)-shownSteps):], "\n"))
 	}
-	return b.String() + e.describeOperands()
+	return b.String() + e.describeOperands() + e.describeLoops()
 }
 
 // explain describes an obligation that was not proved, and reports whether z3 has refuted it.
@@ -301,8 +306,8 @@ func (p *program) explain(ctx context.Context, z3 *solver, r *run, o *obligation
 		}
 	}
 	if e.model = candidate; candidate == nil {
-		return fmt.Sprintf("FAIL %s: theorem %s\n\n  %s\n\n  z3 found neither a proof nor a counterexample.\n",
-			e.where(e.blame(nil).pos), r.name(), o.rule), false, nil
+		return fmt.Sprintf("FAIL %s: theorem %s\n\n  %s\n\n  z3 found neither a proof nor a counterexample.\n%s",
+			e.where(e.blame(nil).pos), r.name(), o.rule, e.describeLoops()), false, nil
 	}
 	return e.describe("z3 found no proof. It suggests this counterexample, but cannot confirm it:"), false, nil
 }

@@ -2,7 +2,6 @@ package codeproof
 
 import (
 	"fmt"
-	"go/token"
 	"maps"
 	"slices"
 	"strings"
@@ -10,14 +9,6 @@ import (
 
 // This file tells unsafe code from a proof that no longer fits the code. In both cases z3 finds a
 // counterexample, but in the second it shows only what the proof does not know.
-
-// A bareLoop is a loop without an invariant of safety. It has made the symbols from first to last
-// arbitrary.
-type bareLoop struct {
-	pos         token.Pos
-	first, last int
-	progress    bool // it has an invariant of progress
-}
 
 // gaps returns the reasons why a counterexample to o need not be the code's fault.
 func (p *program) gaps(r *run, o *obligation) (list []string) {
@@ -31,11 +22,10 @@ func (p *program) gaps(r *run, o *obligation) (list []string) {
 	if o.rule == loopRule {
 		list = append(list, "If it does, name its counter and its bound in a function with //proof:ends.")
 	}
-	for _, loop := range o.bareLoops {
-		hasInvariant := o.progress && loop.progress
-		if !hasInvariant && loop.affects(o.query, maps.Clone(r.summarized)) {
-			list = append(list, fmt.Sprintf("%s: nothing is known of what this loop changes. "+
-				"If it is right, it needs a new invariant.", p.where(loop.pos)))
+	for _, loop := range o.loops {
+		if names := loop.namesIn(o.query, r.summarized); len(names) > 0 && len(p.invariantsFor(loop, o)) == 0 {
+			list = append(list, fmt.Sprintf("%s: nothing is known of what this loop changes, such as %s. "+
+				"If it is right, it needs a new invariant.", p.where(loop.pos), strings.Join(names, ", ")))
 		}
 	}
 
@@ -53,15 +43,4 @@ func (p *program) gaps(r *run, o *obligation) (list []string) {
 	}
 	slices.Sort(list)
 	return slices.Compact(list)
-}
-
-// affects reports whether t contains one of the loop's symbols, other than the visited terms.
-func (l bareLoop) affects(t *term, visited map[*term]bool) bool {
-	if t.newest < l.first || visited[t] {
-		return false
-	}
-	visited[t] = true
-	isOwn := t.kind == symbolTerm && t.newest <= l.last &&
-		all(t.args, func(a *term) bool { return a.newest < t.newest })
-	return isOwn || slices.ContainsFunc(t.args, func(a *term) bool { return l.affects(a, visited) })
 }
