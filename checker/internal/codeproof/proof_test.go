@@ -58,6 +58,7 @@ func TestContracts(t *testing.T) {
 	out, err := cmd.CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	require.Contains(t, string(out), "--- PASS: TestContractsOfSlots")
+	require.Contains(t, string(out), "--- PASS: TestContractsOfAddresses")
 	require.Contains(t, string(out), "--- PASS: TestContractsOfSessionList")
 	require.Contains(t, string(out), "--- PASS: TestContractsOfProgress")
 }
