@@ -28,11 +28,6 @@ func (to Renaming) Answer(a Answer) Answer {
 	return Answer{to.client(a.ClientID), a.Seq, a.Slot}
 }
 
-func (to Renaming) commander(c Commander) Commander {
-	c.Proposal = to.proposal(c.Proposal)
-	return c
-}
-
 func mapSlice[V any](t []V, f func(V) V) []V {
 	next := slices.Clone(t)
 	for i := range next {
@@ -55,25 +50,20 @@ func (to Renaming) state(s MachineState) MachineState {
 }
 
 func (to Renaming) disk(d Disk) Disk {
-	d.State, d.Log.Accepted = to.state(d.State), mapValues(d.Log.Accepted, to.vote)
+	d.State, d.Log = to.state(d.State), to.acceptor(d.Log)
 	return d
 }
 
 // Node returns x with its clients renamed.
 func (to Renaming) Node(x Node) Node {
-	x.Acceptor.Accepted = mapValues(x.Acceptor.Accepted, to.vote)
-	x.Replica.Proposals = mapValues(x.Replica.Proposals, to.proposal)
-	x.Replica.Decisions = mapValues(x.Replica.Decisions, to.proposal)
-	x.Replica.MachineState = to.state(x.Replica.MachineState)
-	x.Leader.Proposals = mapValues(x.Leader.Proposals, to.proposal)
-	x.Scout.AcceptedProposals = mapValues(x.Scout.AcceptedProposals, to.vote)
+	x.Acceptor, x.Replica, x.Leader = to.acceptor(x.Acceptor), to.replica(x.Replica), to.leader(x.Leader)
+	x.Scout, x.Bootstrap, x.Seed = to.scout(x.Scout), to.bootstrap(x.Bootstrap), to.seed(x.Seed)
 	x.Commanders = mapValues(x.Commanders, to.commander)
-	x.Bootstrap.Decisions = mapValues(x.Bootstrap.Decisions, to.proposal)
 	x.Requester = mapSlice(x.Requester, to.command)
 	slices.SortFunc(x.Requester, CompareCommands)
 	x.Disk = to.disk(x.Disk)
 	x.Shelved = mapValues(x.Shelved, func(s ShelvedDisk) ShelvedDisk {
-		s.Disk, s.Acceptor.Accepted = to.disk(s.Disk), mapValues(s.Acceptor.Accepted, to.vote)
+		s.Disk, s.Acceptor = to.disk(s.Disk), to.acceptor(s.Acceptor)
 		return s
 	})
 	return x

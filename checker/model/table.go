@@ -136,18 +136,10 @@ func with[T any](set []T, item T, compare func(a, b T) int) []T {
 // Clipped returns n without its output, and without spare capacity in its tables. Goroutines that
 // share the result may each extend those tables.
 func (n Node) Clipped() Node {
-	n.Acceptor.Accepted = slices.Clip(n.Acceptor.Accepted)
-	n.Replica.Proposals = slices.Clip(n.Replica.Proposals)
-	n.Replica.Decisions = slices.Clip(n.Replica.Decisions)
-	n.Replica.MachineState = n.Replica.MachineState.clipped()
-	n.Replica.Told = slices.Clip(n.Replica.Told)
-	n.Leader.Proposals = slices.Clip(n.Leader.Proposals)
-	n.Scout.AcceptedProposals = slices.Clip(n.Scout.AcceptedProposals)
+	n.Acceptor, n.Replica, n.Leader = n.Acceptor.clipped(), n.Replica.clipped(), n.Leader.clipped()
+	n.Scout, n.Bootstrap, n.Seed = n.Scout.clipped(), n.Bootstrap.clipped(), n.Seed.clipped()
 	n.Commanders = slices.Clip(n.Commanders)
-	n.Bootstrap.Decisions = slices.Clip(n.Bootstrap.Decisions)
-	n.Seed.Disks = slices.Clip(n.Seed.Disks)
-	n.Disk.State = n.Disk.State.clipped()
-	n.Disk.Log.Accepted = slices.Clip(n.Disk.Log.Accepted)
+	n.Disk.State, n.Disk.Log = n.Disk.State.clipped(), n.Disk.Log.clipped()
 	n.Out, n.Answers = nil, nil
 	return n
 }

@@ -8,7 +8,7 @@ import (
 )
 
 // These types describe a line to encoding/json. README.md is generated from them, and tests check
-// that each line of the codec has their form.
+// that each line of the codec has their form. The types of the roles are in roles_gen_test.go.
 
 // line is an event as on disk.
 type line struct {
@@ -114,50 +114,6 @@ type delta struct {
 	Seed       *seedDelta                     `json:"seed,omitempty"`
 	Requesters *listDelta[Request, Requester] `json:"requesters,omitempty"`
 }
-
-type (
-	acceptorDelta struct {
-		BallotNum *paxos.Ballot           `json:"ballot_num,omitempty"`
-		Accepted  *slotsDelta[paxos.Vote] `json:"accepted,omitempty"`
-		First     *paxos.Slot             `json:"first,omitempty"`
-		Decided   *paxos.Slot             `json:"decided,omitempty"`
-	}
-	replicaDelta struct {
-		Slot      *paxos.Slot                               `json:"slot,omitempty"`
-		NextSlot  *paxos.Slot                               `json:"next_slot,omitempty"`
-		Proposals *slotsDelta[paxos.Proposal]               `json:"proposals,omitempty"`
-		Decisions *slotsDelta[paxos.Proposal]               `json:"decisions,omitempty"`
-		First     *paxos.Slot                               `json:"first,omitempty"`
-		Sessions  *listDelta[paxos.ClientID, paxos.Session] `json:"sessions,omitempty"`
-		Voters    *listDelta[voterKey, paxos.Voter]         `json:"voters,omitempty"`
-		Leader    *paxos.Address                            `json:"leader,omitempty"`
-		Reading   *uint64                                   `json:"reading,omitempty"`
-		Told      *listDelta[paxos.Address, paxos.Open]     `json:"told,omitempty"`
-	}
-	leaderDelta struct {
-		BallotNum *paxos.Ballot               `json:"ballot_num,omitempty"`
-		Active    *bool                       `json:"active,omitempty"`
-		Proposals *slotsDelta[paxos.Proposal] `json:"proposals,omitempty"`
-	}
-	scoutDelta struct {
-		BallotNum         *paxos.Ballot           `json:"ballot_num,omitempty"`
-		Promised          *addresses              `json:"promised,omitempty"`
-		AcceptedProposals *slotsDelta[paxos.Vote] `json:"accepted_proposals,omitempty"`
-	}
-	bootstrapDelta struct {
-		Peer      *paxos.Address              `json:"peer,omitempty"`
-		Decisions *slotsDelta[paxos.Proposal] `json:"decisions,omitempty"`
-	}
-	seedDelta struct {
-		Disks *listDelta[paxos.Address, paxos.Voter] `json:"disks,omitempty"`
-	}
-	commanderJSON struct {
-		BallotNum paxos.Ballot   `json:"ballot_num"`
-		Slot      paxos.Slot     `json:"slot"`
-		Proposal  paxos.Proposal `json:"proposal"`
-		Accepted  addresses      `json:"accepted"`
-	}
-)
 
 // slotsDelta changes a table by slot: first the slots in the ranges of Drop, both ends included,
 // lose their values, then those in Put get theirs.

@@ -25,12 +25,6 @@ func VoteOf(v model.Vote) paxos.Vote {
 	return paxos.Vote{BallotNum: BallotOf(v.BallotNum), Proposal: ProposalOf(v.Proposal)}
 }
 
-// CommanderOf converts a Commander.
-func CommanderOf(c model.Commander) *paxos.Commander {
-	return &paxos.Commander{BallotNum: BallotOf(c.BallotNum), Slot: paxos.Slot(c.Slot),
-		Proposal: ProposalOf(c.Proposal), Accepted: paxos.Addresses(c.Accepted)}
-}
-
 // SlotsOf converts a table by slot.
 func SlotsOf[V, W any](t model.Table[V], of func(V) W) (s paxos.Slots[W]) {
 	for _, e := range t {

@@ -1,8 +1,10 @@
 package main
 
 import (
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -19,28 +21,37 @@ func read(t *testing.T, name string) string {
 	return string(text)
 }
 
+// edited returns a reader of the project in which some files have another text.
+func edited(texts map[string]string) reader {
+	return func(name string) ([]byte, error) {
+		if text, ok := texts[name]; ok {
+			return []byte(text), nil
+		}
+		return os.ReadFile(filepath.Join(root, name))
+	}
+}
+
 func TestGeneratedFilesAreCurrent(t *testing.T) {
-	files, err := generate(root, []byte(read(t, schemaFile)))
+	files, err := generate(edited(nil))
 	require.NoError(t, err)
 	for name, text := range files {
 		require.Equal(t, string(text), read(t, name), "%s is stale: run go generate ./impl/paxos", name)
 	}
 }
 
-// withField returns the schema's source with one more field in the last message.
-func withField(t *testing.T, field string) []byte {
+// withField returns the project with one more field in the last message.
+func withField(t *testing.T, field string) reader {
 	source := read(t, schemaFile)
 	end := strings.Index(source, "\t}\n)\n")
 	require.Positive(t, end)
-	return []byte(source[:end] + field + "\n" + source[end:])
+	return edited(map[string]string{schemaFile: source[:end] + field + "\n" + source[end:]})
 }
 
 func TestNewFieldReachesEveryFile(t *testing.T) {
-	files, err := generate(root, withField(t, "Oldest Slot `json:\"oldest\" since:\"99\"`"))
+	files, err := generate(withField(t, "Oldest Slot `json:\"oldest\" since:\"99\"`"))
 	require.NoError(t, err)
-	require.Len(t, files, 7)
-	for name, text := range files {
-		require.Regexp(t, `[Oo]ldest`, string(text), name)
+	for _, name := range append(slices.Collect(maps.Keys(messageWriters)), traceModule) {
+		require.Regexp(t, `[Oo]ldest`, string(files[name]), name)
 	}
 	require.Contains(t, string(files["checker/internal/evaluator/messages_gen.go"]), "w.ints(m.Oldest)")
 	require.Contains(t, string(files["impl/trace/messages_gen.go"]), "if !c.header.Before(99) {")
@@ -57,7 +68,7 @@ func TestInvalidFields(t *testing.T) {
 		"Other Slot `json:\"o\" model:\"Slot\"`": "share the model's field Slot",
 		"Other DiskID `json:\"o,omitzero\"`":     "only a Slot can have omitzero",
 	} {
-		_, err := generate(root, withField(t, field))
+		_, err := generate(withField(t, field))
 		require.ErrorContains(t, err, want)
 		require.Regexp(t, `^impl/paxos/message.go:\d+:\d+: `, err.Error())
 	}

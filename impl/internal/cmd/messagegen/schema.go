@@ -128,15 +128,13 @@ func parseField(decl *ast.Field) (f field, err error) {
 	if f.key, f.omitZero = strings.CutSuffix(tag.Get("json"), ",omitzero"); f.key == "" {
 		return f, fmt.Errorf("%s needs a json tag", f.name)
 	}
-	if since := tag.Get("since"); since != "" {
-		if f.since, err = strconv.Atoi(since); err != nil {
-			return f, fmt.Errorf("%s: since must be a trace version, not %q", f.name, since)
-		}
+	if f.since, err = parseSince(f.name, tag); err != nil {
+		return f, err
 	}
 	goType := types.ExprString(decl.Type)
 	i := slices.IndexFunc(kinds, func(k *kind) bool { return k.goType == goType })
 	if i < 0 {
-		return f, fmt.Errorf("%s has the type %s: add it to impl/internal/cmd/messagegen/kinds.go", f.name, goType)
+		return f, fmt.Errorf("%s has the type %s: add it to %s/kinds.go", f.name, goType, generatorDir)
 	}
 	f.kind = kinds[i]
 	if f.kind == readKind && f.reader != "From" && f.reader != "To" {
@@ -146,4 +144,14 @@ func parseField(decl *ast.Field) (f field, err error) {
 		return f, fmt.Errorf("%s: only a Slot can have omitzero", f.name)
 	}
 	return f, nil
+}
+
+// parseSince returns the version in a field's tag since, or 0 if it has none.
+func parseSince(name string, tag reflect.StructTag) (int, error) {
+	text := cmp.Or(tag.Get("since"), "0")
+	since, err := strconv.Atoi(text)
+	if err != nil {
+		return 0, fmt.Errorf("%s: since must be a trace version, not %q", name, text)
+	}
+	return since, nil
 }

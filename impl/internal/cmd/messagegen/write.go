@@ -36,7 +36,7 @@ func (f field) inModel(code string) string {
 }
 
 // each returns the non-empty texts of the fields.
-func each(fields []field, text func(field) string) (texts []string) {
+func each[F any](fields []F, text func(F) string) (texts []string) {
 	for _, f := range fields {
 		if t := text(f); t != "" {
 			texts = append(texts, t)
