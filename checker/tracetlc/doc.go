@@ -21,8 +21,9 @@
 // in this order: fate (the message was in flight), action (it is enabled), acceptor, replica,
 // leader, scout, commanders, requester, bootstrap, seed, disk, msgs, answers, step invariants,
 // invariants, and those of Argument.tla. The verdict also names the event's action and its Go
-// handlers. Without [Options.EveryEvent], TLC checks most invariants only at the end of a segment.
-// If an invariant fails, the segment is checked again, event by event.
+// handlers. Of msgs and answers, it shows only the elements that one side lacks. Without
+// [Options.EveryEvent], TLC checks most invariants only at the end of a segment. If an invariant
+// fails, the segment is checked again, event by event.
 //
 // # Names
 //

@@ -55,6 +55,10 @@ func (v Verdict) describeEvents() string {
 		return fmt.Sprintf("%s:%d: %s: event %d: %s is violated%s",
 			v.Name, v.Seq+1, who, v.Seq, v.Conjunct, describeAction(v.Action))
 	}
+	if v.Field == differenceField {
+		return fmt.Sprintf("%s:%d: %s: event %d: %s\n  only in the specification  %s\n  only in the trace          %s%s",
+			v.Name, v.Seq+1, who, v.Seq, v.Conjunct, v.Expected, v.Found, describeAction(v.Action))
+	}
 	return fmt.Sprintf("%s:%d: %s: event %d: %s %s\n  want  %s\n  found %s%s",
 		v.Name, v.Seq+1, who, v.Seq, v.Conjunct, v.Field, v.Expected, v.Found, describeAction(v.Action))
 }
@@ -86,3 +90,7 @@ func (v *Verdict) isInvariant() bool {
 
 // stepField is the Field of a violated step invariant.
 const stepField = "step"
+
+// differenceField is the Field of a verdict on two sets, such as the messages of a step. Expected
+// and Found then have only the elements that the other set lacks.
+const differenceField = "difference"
