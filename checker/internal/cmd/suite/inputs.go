@@ -32,14 +32,18 @@ const everyFile = "*"
 // A module has the packages below the working directory.
 type module struct {
 	path     string
-	dirs     []string // of the packages, sorted
-	packages map[string]*goPackage
+	dirs     []string              // of the packages in ./...
+	packages map[string]*goPackage // by directory; also the packages in testdata that code imports
 }
 
 // A goPackage is a package as go list describes it.
 type goPackage struct {
-	ImportPath                         string
-	Module                             struct{ Path string }
+	ImportPath string
+	Module     struct {
+		Path string
+		Main bool
+	}
+	DepOnly                            bool // the package is not in ./...
 	Imports, TestImports, XTestImports []string
 	GoFiles, TestGoFiles, XTestGoFiles []string
 	EmbedPatterns                      []string
@@ -48,8 +52,8 @@ type goPackage struct {
 func (p *goPackage) testFiles() []string { return slices.Concat(p.TestGoFiles, p.XTestGoFiles) }
 
 func loadModule() (module, error) {
-	output, err := exec.Command("go", "list", "-json=ImportPath,Module,Imports,TestImports,XTestImports,"+
-		"GoFiles,TestGoFiles,XTestGoFiles,EmbedPatterns", "./...").Output()
+	output, err := exec.Command("go", "list", "-deps", "-json=ImportPath,Module,DepOnly,Imports,TestImports,"+
+		"XTestImports,GoFiles,TestGoFiles,XTestGoFiles,EmbedPatterns", "./...").Output()
 	if err != nil {
 		return module{}, errors.New("go list ./... fails")
 	}
@@ -59,10 +63,17 @@ func loadModule() (module, error) {
 		if err := decoder.Decode(p); err != nil {
 			return module{}, fmt.Errorf("the output of go list is unreadable: %w", err)
 		}
+		if !p.Module.Main {
+			continue
+		}
 		m.path = p.Module.Path
 		dir := path.Join(".", strings.TrimPrefix(p.ImportPath, m.path))
-		m.dirs, m.packages[dir] = append(m.dirs, dir), p
+		m.packages[dir] = p
+		if !p.DepOnly {
+			m.dirs = append(m.dirs, dir)
+		}
 	}
+	slices.Sort(m.dirs)
 	return m, nil
 }
 
@@ -85,7 +96,8 @@ func (m module) reaches(files []string, dir string) bool {
 	}
 	code, patterns := m.inputs(dir)
 	return slices.ContainsFunc(files, func(file string) bool {
-		return covers(patterns, file) || code[m.owner(file)] && !onlyForItsPackage.MatchString(file)
+		owner := m.owner(file)
+		return covers(patterns, file) || code[owner] && !onlyForItsPackage.MatchString(strings.TrimPrefix(file, owner))
 	})
 }
 
@@ -118,7 +130,7 @@ func (m module) inputs(dir string) (code map[string]bool, patterns []string) {
 		}
 		code[used] = true
 		q := m.packages[used]
-		if q == nil { // The package has been deleted, so these tests no longer compile.
+		if q == nil { // The package has been deleted, or lies in testdata and only tests import it.
 			return code, []string{everyFile}
 		}
 		imports = append(imports, q.Imports...)

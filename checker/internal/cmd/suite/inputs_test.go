@@ -19,6 +19,7 @@ func TestChangeReachesTestsThatDependOnIt(t *testing.T) {
 		{`import _ "m/program"`, "lib/deleted.go", "lib/testdata/a"},
 		{`import _ "m/program"`, "lib/data/a.cfg", "lib/README.md"},
 		{`import _ "m/program"`, "lib/testdata/deleted.txt", "lib/sub/a.go"}, // embedded
+		{`import _ "m/embedder"`, "other/testdata/a.go", "pages/a.md"},
 		{`import _ "m/deleted"`, "deleted/a.go", ""},
 		{`import _ "m/helper"`, "pages/helper.md", "pages/a.md"},
 
@@ -52,6 +53,8 @@ func TestChangeReachesTestsThatDependOnIt(t *testing.T) {
 		"program/a.go":                   `import _ "m/lib"`,
 		"lib/a.go":                       "import _ \"embed\"\n//go:embed testdata/*.txt\nvar text string",
 		"lib/testdata/a.txt":             "",
+		"embedder/a.go":                  `import _ "m/other/testdata"`,
+		"other/testdata/a.go":            "",
 		"lib/sub/a.go":                   "",
 		"builder/a_test.go":              "",
 		"builder/testdata/main.go":       `import _ "m/program"`,
