@@ -27,7 +27,7 @@ func TestEveryFieldOfARoleIsWritten(t *testing.T) {
 		r.Scout.Running, r.Bootstrap.Running, r.Seed.Running = true, true, true
 		n := &model.Node{Self: 1, Acceptor: r.Acceptor, Replica: r.Replica, Leader: r.Leader, Scout: r.Scout,
 			Commanders: model.Table[model.Commander]{{Slot: 1, Value: r.Commander}},
-			Bootstrap: r.Bootstrap, Seed: r.Seed}
+			Bootstrap:  r.Bootstrap, Seed: r.Seed}
 		w := NewRun(trace.Header{Nodes: []paxos.Address{1, 2}})
 		w.executedBelow, w.reads[[2]int{1, 2}], w.disks[2] = []int{0, 0, 0}, 1, 1
 		for _, name := range variables[:msgs] {
