@@ -65,22 +65,27 @@ func TestLongFuzzerShrinksAndDrawsViolatedPredicate(t *testing.T) {
 
 	find(`not evaluated: OnlyInTLA`)
 	find(`next: .*your predicate`)
-	const failure = `\nFAILED Refinement: event (\d+), \w+: AtMostTwoSlots: N\d is at slot \d+\n`
-	found, _ := strconv.Atoi(find(failure))
-	shrunk, _ := strconv.Atoi(find(`the same bug, in a run.*` + failure))
+	const failure = `Refinement: event (\d+), \w+: AtMostTwoSlots: N\d is at slot \d+\n`
+	found, _ := strconv.Atoi(find(`\nfound: +` + failure))
+	shrunk, _ := strconv.Atoi(find(`\nFAILED ` + failure))
 	if shrunk >= found {
 		t.Errorf("the run fails at event %d after shrinking, and at event %d before", shrunk, found)
 	}
 	if strings.Contains(string(output), "No non-linearizable history") {
 		t.Error("the fuzzer searched for harm, although the specification allows the run")
 	}
-	for label, want := range map[string]string{
-		"trace page": "violates AtMostTwoSlots", "Porcupine page": "AtMostTwoSlots is broken",
+	if strings.Contains(string(output), "Porcupine page") {
+		t.Error("the report names the page of a linearizable history")
+	}
+	tracePage := find(`\nopen: +(.+)`)
+	for page, want := range map[string]string{
+		tracePage: "violates AtMostTwoSlots",
+		strings.TrimSuffix(tracePage, "html") + "history.html": "AtMostTwoSlots is broken",
 	} {
-		html, err := textfile.Read(find(label + `: +(.+)`))
+		html, err := textfile.Read(page)
 		must(t, err)
 		if !strings.Contains(html, want) {
-			t.Errorf("the %s does not say %q", label, want)
+			t.Errorf("%s does not say %q", page, want)
 		}
 	}
 }

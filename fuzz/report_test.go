@@ -113,7 +113,7 @@ func TestFirstReportSavesTheRun(t *testing.T) {
 	must(t, err)
 
 	report := firstReport(o)
-	wantMatch(t, report, `(?s)^FAILED Refinement: .*\nreceived: +N\d->N\d \w+ [^\n]*bal=[^\n]*\ncode: +\(\*Acceptor\)`)
+	wantMatch(t, report, `(?s)^found: +Refinement: .*\nreceived: +N\d->N\d \w+ [^\n]*bal=[^\n]*\ncode: +\(\*Acceptor\)`)
 	files, err := filepath.Glob(filepath.Join(root, "histories", "out", "*"))
 	if err != nil || len(files) != 1 {
 		t.Fatalf("saved %v (error: %v), want one file", files, err)

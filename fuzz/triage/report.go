@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"multipaxos/fuzz/runs"
@@ -14,10 +15,10 @@ import (
 	"multipaxos/internal/text/shell"
 )
 
-// This file prints the report on a failure. For each saved run, the report has what failed, the
-// run's length, the code at fault, the paths of its pages, and the commands that repeat it. It ends
-// with the verdicts of verdicts.go: whether the code differs from the specification, whether
-// clients suffer harm, and what to do next.
+// This file prints the report on a failure. The report has what failed, the run's length, the code
+// at fault, the paths of its pages, and the commands that repeat it. It ends with the verdicts of
+// verdicts.go: whether the code differs from the specification, whether clients suffer harm, and
+// what to do next.
 
 // An Output says where Print puts its results.
 type Output struct {
@@ -27,9 +28,9 @@ type Output struct {
 	Title   string // replaces the title of the saved runs, unless it is ""
 }
 
-// Print shrinks the failure, and may then search for a run that shows its effect on clients. Unlike
-// Investigate, it saves and reports each run as soon as it exists, so that an interrupt loses
-// nothing. The verdicts come once, at the end.
+// Print shrinks the failure, and may then search for a run that shows its effect on clients. Before
+// that search it saves the shrunk run and prints a few lines, so that an interrupt loses nothing.
+// The report comes once, at the end, and its last line names the page to open.
 func (f Failure) Print(ctx context.Context, out Output) error {
 	shrunk, isFinal, err := f.shrink(ctx)
 	if broken, ok := errors.AsType[*MachineError](err); ok {
@@ -39,42 +40,75 @@ func (f Failure) Print(ctx context.Context, out Output) error {
 	if err != nil {
 		return err
 	}
-	if err := out.saveAndPrint("the same bug, in a run whose events have their own numbers", shrunk); err != nil {
+	if isFinal {
+		return out.printReport(shrunk)
+	}
+
+	path, err := out.save(shrunk)
+	if err != nil {
 		return err
 	}
-	if isFinal {
-		fmt.Fprint(out.Writer, verdicts(shrunk))
-		return nil
-	}
-
-	goal, heading := "the effect on clients", "the same bug, in a run that shows more of its effect"
+	goal := "the effect on clients"
 	if isLongWrongResponse(shrunk) {
-		goal, heading = "a shorter run", "the same bug, in a shorter run"
+		goal = "a shorter run"
 	}
-	fmt.Fprintf(out.Writer, "\nsearching for %s; Ctrl-C skips this, and keeps the files above\n", goal)
+	fmt.Fprintf(out.Writer, "\n%s\nsearching for %s; Ctrl-C skips this, and keeps the files above\n",
+		describeBriefly(shrunk, path, out.Program), goal)
 	file, err := f.searchForHarm(ctx, shrunk)
-	switch {
-	case err != nil: // returned below
-	case file != shrunk:
-		err = out.saveAndPrint(heading, file)
-	case file.Note != "":
-		fmt.Fprintln(out.Writer, file.Note)
-		_, err = file.SaveFound(out.Dir) // the same files, with the note
+	if err != nil {
+		return err
 	}
-	if err == nil {
-		fmt.Fprint(out.Writer, verdicts(file))
-	}
-	return err
+	return out.printReport(file)
 }
 
-// saveAndPrint saves a run, and prints its report without the verdicts.
-func (out Output) saveAndPrint(heading string, f *savedrun.File) error {
+func (out Output) save(f *savedrun.File) (path string, err error) {
 	f.Title = cmp.Or(out.Title, f.Title)
-	path, err := f.SaveFound(out.Dir)
-	if err == nil {
-		fmt.Fprintf(out.Writer, "\n%s:\n%s", heading, describe(f, path, out.Program))
+	return f.SaveFound(out.Dir)
+}
+
+// printReport saves a run, and prints its report.
+func (out Output) printReport(f *savedrun.File) error {
+	path, err := out.save(f)
+	if err != nil {
+		return err
 	}
-	return err
+	page, history := savedrun.Pages(path)
+	if isInHistory(f) {
+		page = history
+	}
+	// A page of a linearizable history would suggest a violation that it does not show. It is named
+	// only beside the note that the search has found none.
+	fmt.Fprintf(out.Writer, "\n%s%sopen:           %s\n",
+		describe(f, path, out.Program, isInHistory(f) || f.Note != ""), verdicts(f), page)
+	return nil
+}
+
+// isInHistory reports whether the Porcupine page shows the failure: a wrong response, a call that
+// is stuck, or the code of a panic.
+func isInHistory(f *savedrun.File) bool {
+	return showsWrongResponse(f) || slices.ContainsFunc(f.Broken, isAboutTime) || slices.Contains(f.Broken, "NoPanic")
+}
+
+// describeBriefly returns what a user needs of a run if the search for a better one is interrupted.
+func describeBriefly(f *savedrun.File, path, program string) string {
+	trace, history := savedrun.Pages(path)
+	text := describeLength(f) + "\n" + labeled("so far:", []string{f.Failure}) + Code(f) +
+		labeled("trace page:", []string{trace})
+	if showsWrongResponse(f) {
+		text += labeled("Porcupine page:", []string{history})
+	}
+	return text + describeReplay(f, path, program)
+}
+
+// describeReplay says how to repeat a saved run, if a command can.
+func describeReplay(f *savedrun.File, path, program string) string {
+	switch {
+	case program != WithoutCheck:
+		return fmt.Sprintf("reproduce it with\n  %s replay %s\n", program, shell.Quote(path))
+	case isBuiltIn(f.Repro):
+		return fmt.Sprintf("reproduce it with\n  %s\n", runs.CommandToReplay(path))
+	}
+	return ""
 }
 
 // WithoutCheck makes Report print commands that do not need the program check.
@@ -83,7 +117,7 @@ const WithoutCheck = ""
 // Report describes a saved run, and names the code at fault, the pages, and the command that
 // reproduces it. path is where the run was saved, and program is how to call the check command.
 func Report(f *savedrun.File, path, program string) string {
-	return describe(f, path, program) + verdicts(f)
+	return describe(f, path, program, true) + verdicts(f)
 }
 
 // verdicts returns the end of a report, or "" for a bug that was injected on purpose (f.Bug), which
@@ -96,7 +130,7 @@ func verdicts(f *savedrun.File) string {
 }
 
 // describe returns a report without its verdicts.
-func describe(f *savedrun.File, path, program string) string {
+func describe(f *savedrun.File, path, program string, withPorcupine bool) string {
 	var b strings.Builder
 	b.WriteString(f.Verdicts)
 	if f.Note != "" {
@@ -106,24 +140,22 @@ func describe(f *savedrun.File, path, program string) string {
 	fmt.Fprintf(&b, "\n%s\n", describeLength(f))
 	b.WriteString(Code(f))
 	fmt.Fprintf(&b, "trace page:     %s\n", trace)
-	fmt.Fprintf(&b, "Porcupine page: %s\n", history)
+	if withPorcupine {
+		fmt.Fprintf(&b, "Porcupine page: %s\n", history)
+	}
 
 	if !isBuiltIn(f.Repro) { // this project's commands cannot run an application's state machine
-		if program != WithoutCheck {
-			fmt.Fprintf(&b, "reproduce it with\n  %s replay %s\n", program, shell.Quote(path))
-		}
-		return b.String()
+		return b.String() + describeReplay(f, path, program)
 	}
-	play, replay, check := runs.CommandToWritePlayground(path), runs.CommandToReplay(path), "go run ./checker/cmd/check"
+	play, check := runs.CommandToWritePlayground(path), "go run ./checker/cmd/check"
 	if program != WithoutCheck {
-		check = program
-		play, replay = program+" playground "+shell.Quote(path), program+" replay "+shell.Quote(path)
+		play, check = program+" playground "+shell.Quote(path), program
 	}
 	fmt.Fprintf(&b, "scenario:       %s\n", runs.CommandToWriteScenario(check, path))
 	if _, err := f.PlaygroundLink(path); err == nil {
 		fmt.Fprintf(&b, "playground:     %s\n", play)
 	}
-	fmt.Fprintf(&b, "reproduce it with\n  %s\n", replay)
+	b.WriteString(describeReplay(f, path, program))
 	if f.Bug == "" { // an injected bug needs no advice
 		b.WriteString(RegressionAdvice(path))
 	}

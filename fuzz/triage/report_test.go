@@ -69,8 +69,9 @@ func TestInterruptedSearchKeepsTheShrunkRun(t *testing.T) {
 		interrupt()
 	})
 	require.ErrorIs(t, f.Print(ctx, Output{Writer: &output, Dir: t.TempDir()}), context.Canceled)
-	assert.Regexp(t, `(?s)\nFAILED Refinement: .*\nshrunk to \d+ steps\n.*\ncode: .*make try REPLAY=`, before)
-	assert.Contains(t, pageOf(t, before), "</html>")
+	assert.Regexp(t, `(?s)\nshrunk to \d+ steps\nso far: +Refinement: .*\ncode: .*make try REPLAY=`, before)
+	assert.FileExists(t, regexp.MustCompile(`\ntrace page: +(.*)`).FindStringSubmatch(before)[1])
+	assert.NotContains(t, before, "Porcupine", "the history is linearizable, and the search has not given up")
 	assert.NotContains(t, output.String(), "\nharm:", "an interrupted search has no verdict")
 }
 
@@ -84,7 +85,8 @@ func TestSearchWithoutResultAddsOnlyANoteAndTheVerdicts(t *testing.T) {
 	require.NoError(t, f.Print(t.Context(), Output{Writer: &output, Dir: t.TempDir()}))
 	report := output.String()
 	assert.Equal(t, 1, strings.Count(report, "FAILED"), report)
-	assert.Regexp(t, `Ctrl-C.*\nNo non-linearizable history .*\n\nspecification: .*\nharm: +none`, report)
+	assert.Regexp(t, `(?s)Ctrl-C.*\nNo non-linearizable history .*\n\nspecification: .*\nharm: +none`, report)
+	assert.Regexp(t, `\nopen: +\S+-\w+\.html\n$`, report, "the trace page shows the wrong step")
 	assert.Contains(t, pageOf(t, report), "No non-linearizable history")
 }
 
@@ -154,6 +156,9 @@ func TestLongRunWithAWrongResponseIsFollowedByAShortOne(t *testing.T) {
 	require.NoError(t, f.Print(t.Context(), Output{Writer: &output, Dir: t.TempDir()}))
 	_, second, _ := strings.Cut(output.String(), "\nsearching for a shorter run;")
 	assert.Regexp(t, `(?s)\nshrunk to 1?\d\d steps\n.*\nharm: +found: Linearizability\n`, second)
+	assert.Equal(t, 1, strings.Count(output.String(), "FAILED"), output.String())
+	page := regexp.MustCompile(`\nPorcupine page: (.*)`).FindStringSubmatch(second)[1]
+	assert.True(t, strings.HasSuffix(second, "\nopen:           "+page+"\n"), second)
 }
 
 func TestReportSaysShrunkOnlyOfAShorterRun(t *testing.T) {

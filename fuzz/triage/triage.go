@@ -11,9 +11,9 @@
 //     (package search). Also search if it shows a wrong response, but is still too long to read.
 //  3. Shrink the run that was found, with few operations as the first aim (package shrink).
 //
-// Stage 2 may take minutes and find nothing. So [Failure.Print] saves and reports the run of stage
-// 1 at once, with a trace page and a Porcupine page (package savedrun). A cluster that is stuck
-// takes another way: see stuck.go.
+// Stage 2 may take minutes and find nothing. So [Failure.Print] saves the run of stage 1 at once
+// (package savedrun), and names its trace page. A cluster that is stuck takes another way: see
+// stuck.go.
 //
 // The budgets count runs and steps, not seconds, so a failure gives the same report on every
 // machine, unless [Failure.Limit] lowers them. The fuzzer's instrumentation makes the same budget

@@ -16,8 +16,8 @@ import (
 )
 
 // With a bug in the protocol, many seeds of the fuzz targets fail. The test binary reports one
-// failure: first the shrunk run with two values in a slot, and then a short history that is not
-// linearizable.
+// failure, with a short history that is not linearizable. It also saves the shrunk run from which
+// the search for that history began.
 func TestMutantsGiveOneReport(t *testing.T) {
 	testenv.Need(t, testenv.CI)
 	binary, err := BuildTestTogether(t.Context(), testenv.Root(), t.TempDir(), "./fuzz")
@@ -32,8 +32,9 @@ func TestMutantsGiveOneReport(t *testing.T) {
 	require.Error(t, err)
 	assert.Greater(t, strings.Count(string(output), "    --- FAIL: "), 1, "%s", output)
 	assert.Equal(t, 1, strings.Count(string(output), "fuzz: shrinking the failure"), "%s", output)
-	assert.Equal(t, 2, strings.Count(string(output), "Porcupine page: "), "%s", output)
-	assert.Regexp(t, `(?s)\nFAILED Refinement: .*REPLAY=\S+unshrunk-\w+\.txt\nfuzz: shrinking`, string(output),
+	assert.Equal(t, 1, strings.Count(string(output), "Porcupine page: "), "%s", output)
+	assert.Equal(t, 1, strings.Count(string(output), "\nFAILED "), "%s", output)
+	assert.Regexp(t, `(?s)\nfound: +Refinement: .*REPLAY=\S+unshrunk-\w+\.txt\nfuzz: shrinking`, string(output),
 		"the failure is reported before it is shrunk")
 
 	saved, _, err := savedrun.ReadGallery(filepath.Join(root, "histories", "out"))

@@ -119,8 +119,11 @@ func TestLongReadmeExerciseGivesItsReport(t *testing.T) {
 	output, err = run.CombinedOutput()
 	require.EqualError(t, err, "exit status 1", "%s", output)
 
-	_, report, isShrunk := strings.Cut(string(output), "\nthe same bug, in a run that shows more")
+	_, report, isShrunk := strings.Cut(string(output), "\nFAILED ")
 	require.True(t, isShrunk, "%s", output)
+	require.NotContains(t, report, "\nFAILED ", "one failure has one report")
+	require.Equal(t, 1, strings.Count(string(output), "Porcupine page: "), "%s", output)
+	require.Regexp(t, `\nopen: +.+\.history\.html\n$`, report)
 	require.Regexp(t, `(?s)\nthen PromisesNeverFall: .*\nthen Agreement: .*\nthen Linearizability: `, report)
 	// The program check takes minutes to compile, so only the optional scenario may need it.
 	scenario := regexp.MustCompile(`\nscenario: .* replay --out .*`)
