@@ -54,7 +54,7 @@ func TestAddedClassesExtendTheCorpus(t *testing.T) {
 		want, err := runs.WithNewFault(runs.SoakSimulation(1), class).Run(nil, nil)
 		must(t, err)
 		before := ran.Steps
-		checkInput(t, fuzzinput.Expand(added[i])[0])
+		checkInput(t, added[i])
 		if got := ran.Steps - before; got != want.Steps {
 			t.Errorf("the first input of %s takes %d steps, want %d", class, got, want.Steps)
 		}

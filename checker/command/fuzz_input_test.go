@@ -35,6 +35,25 @@ func TestReplayRunsAnInputOfFuzzSchedule(t *testing.T) {
 	}
 }
 
+func TestReplayExplainsEachMove(t *testing.T) {
+	t.Chdir(t.TempDir())
+	putFile(t, "input", "go test fuzz v1\n[]byte(\"MOVES3b00 b 13o 2w 3w\")\n")
+	code, stdout, stderr := check(t, "replay", "--explain", "input")
+	require.Zero(t, code, stderr)
+	assert.Regexp(t, `^# input is, for FuzzSchedule, a schedule for a cluster of 3 with the bank
+# after event \d+ +b  N1 becomes the leader.*
+# after event \d+ +o  the link from N1 to N3 is cut one way
+# after event \d+ +w  the disk of N2 is wiped, if the cluster can spare it
+# after event \d+ +w  the disk of N3 is wiped, if the cluster can spare it \(no effect here\)
+# after event \d+ +a random walk continues the run
+`, stdout)
+
+	putFile(t, "input", "go test fuzz v1\n[]byte(\"MOVES3b00 b 2E\")\n")
+	code, _, stderr = check(t, "replay", "input")
+	assert.Equal(t, 2, code)
+	assert.Contains(t, stderr, `input: "E" is no move, after " b 2"`)
+}
+
 // The same bytes mean another run to another target.
 func TestReplayReadsAnInputAsItsTargetDoes(t *testing.T) {
 	require.Equal(t, slices.Sorted(maps.Keys(runs.Palettes)), filekind.ScheduleTargets)

@@ -18,7 +18,8 @@
 // A plan plays one episode after another, so a read, a snapshot, a membership change and an
 // election seldom overlap. Some bugs need that: a node may mishandle a late Promise only while it
 // serves a read during a membership change. A [Walk] has no episodes, and makes such things overlap
-// all the time.
+// all the time. [Moves] begins a walk with a list of moves, which a person can write and a fuzzer
+// can mutate.
 package episode
 
 import (

@@ -1,6 +1,7 @@
 package episode
 
 import (
+	"cmp"
 	"math/rand/v2"
 	"slices"
 
@@ -45,12 +46,19 @@ type Walk struct {
 	Adapt func(runs.Schedule) runs.Schedule // changes the cluster that the seed gives; may be nil
 
 	minMembers int // the cluster has at least this many nodes, and removals stop there
+	size       int // the number of nodes; 0 leaves it to Seed
 }
 
 // Run runs and checks the walk. The outcome's Schedule repeats it without the Walk. A run usually
 // ends with a recovery, in which the faults stop and the cluster must catch up. That takes long and
 // has few rare states, so seven walks in eight skip it.
 func (w Walk) Run() (*runs.Outcome, error) {
+	walker, cluster := w.newWalker()
+	return cluster.Record(walker)
+}
+
+// newWalker returns the Scheduler of the walk, and its cluster.
+func (w Walk) newWalker() (*walker, runs.Schedule) {
 	walker := &walker{walk: w}
 	walker.copies = map[uint64]bool{}
 	walker.source.Seed(w.Seed, 0)
@@ -60,7 +68,7 @@ func (w Walk) Run() (*runs.Outcome, error) {
 	if w.Adapt != nil {
 		cluster = w.Adapt(cluster)
 	}
-	return cluster.Record(walker)
+	return walker, cluster
 }
 
 // WithByteLimits returns a walk whose cluster has a server's two limits in bytes: the one that
@@ -153,7 +161,7 @@ type interruption func(paxos.Address)
 
 func (w *walker) chooseCluster() runs.Schedule {
 	s := New(w.random.Uint32()).Cluster
-	s = Resize(s, max(s.Nodes, 3, w.walk.minMembers))
+	s = Resize(s, cmp.Or(w.walk.size, max(s.Nodes, 3, w.walk.minMembers)))
 	s.Operations = runs.MaxOperations
 	s.Reads = !w.oneIn(8)
 	s.Learners = w.oneIn(3)
@@ -163,12 +171,17 @@ func (w *walker) chooseCluster() runs.Schedule {
 	// decisions, and a membership change lasts long enough to be interrupted.
 	s.Alpha = oneOf(&w.player, 1, 2, 4, 8, 8, 8, 15, 15, 15, 15)
 
-	for client := range s.Calls {
-		s.Calls[client] = slices.Repeat(Calls(s, client), 8)
-	}
-
+	s = withManyCalls(s)
 	if machine := w.walk.Machine; machine != "" && machine != s.Machine {
 		s.Machine, s.Calls, s.Seed = machine, nil, uint16(w.walk.Seed)
+	}
+	return s
+}
+
+// withManyCalls gives the clients of a bank enough calls for a walk.
+func withManyCalls(s runs.Schedule) runs.Schedule {
+	for client := range s.Calls {
+		s.Calls[client] = slices.Repeat(Calls(s, client), 8)
 	}
 	return s
 }
@@ -207,6 +220,9 @@ func (w *walker) Next(v sim.View) (sim.Act, bool) {
 	w.taken++
 	return w.acts[w.taken-1], true
 }
+
+// isBetweenSteps reports whether Next has returned all acts of the last step, and all nodes run.
+func (w *walker) isBetweenSteps() bool { return w.taken == len(w.acts) && !w.mustRestart }
 
 // do adds an act to those that Next returns. The view shows its effect only after all of them.
 func (w *walker) do(a sim.Act) { w.acts = append(w.acts, a) }
@@ -309,16 +325,17 @@ func (w *walker) wipeSparedDisk(node paxos.Address) {
 	}
 }
 
-// removeMember lets the node propose a removal, if it knows of enough members.
+// removeMember lets the node propose the removal of a random member.
 func (w *walker) removeMember(node paxos.Address) {
-	n := w.view.Node(node)
-	if n == nil || n.Replica == nil {
-		return
-	}
-	upcoming := n.Replica.Voters.Members(n.Replica.Slot + n.Config.Alpha)
-	if upcoming.Len() > w.minMembers {
+	if w.mayProposeRemoval(node) {
 		w.actOnAny(sim.Remove)(node)
 	}
+}
+
+// mayProposeRemoval reports whether the node knows of enough members.
+func (w *walker) mayProposeRemoval(node paxos.Address) bool {
+	n := w.view.Node(node)
+	return n != nil && n.Replica != nil && n.Replica.Voters.Members(n.Replica.Slot+n.Config.Alpha).Len() > w.minMembers
 }
 
 // doAndRestart is do for an act that may stop a node, which Next then starts.

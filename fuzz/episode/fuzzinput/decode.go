@@ -1,10 +1,10 @@
-// Package fuzzinput says what the bytes of an input of FuzzSchedule mean, and generates the
-// target's starting inputs. The target and check replay both use it.
+// Package fuzzinput says what the bytes of a fuzz input mean, and generates starting inputs. The
+// fuzz targets and check replay both use it.
 //
-// An input that contains a tag, such as WALK, selects a generated run: a plan (a sequence of
-// episodes, such as elections), a walk (a long run in which such events overlap), or a simulation
-// with random faults, as the command check soak runs them. Any other input is a list of acts, which
-// spells out each choice of the simulator.
+// An input of FuzzSchedule is usually a schedule that a person can read, such as
+// "MOVES3b00 b 1p 2e ." (schedule.go). An input with a tag, such as SOAK, is the seed of a
+// generated run (tags.go). Any other input is a list of acts, which spells out each choice of the
+// simulator, as do the inputs of the other targets (targets.go).
 //
 // Users keep inputs, so an input must keep its meaning from release to release.
 package fuzzinput
@@ -16,81 +16,48 @@ import (
 
 	"multipaxos/fuzz/episode"
 	"multipaxos/fuzz/runs"
-	"multipaxos/fuzz/runs/faultyroles"
 	"multipaxos/impl/sim"
 )
 
-// A Case is a decoded input. Exactly one of its pointers is set.
+// A Case is a decoded input. Exactly one of its pointers is set, unless Err is.
 type Case struct {
 	Kind string // Kind describes the input, as in "a walk".
+	Err  error  // Err says why the input is no valid schedule.
 
-	Acts *runs.Schedule
-	Plan *episode.Plan
-	Walk *episode.Walk
-	Soak *runs.Simulation
+	Moves *episode.Moves
+	Acts  *runs.Schedule
+	Plan  *episode.Plan
+	Walk  *episode.Walk
+	Soak  *runs.Simulation
 
 	triesReturns bool // Acts may run a second time; see withReturns
 }
 
 const listOfActs = "a list of acts"
 
-// A kind is a way to read the bytes after a tag.
-type kind struct {
-	tag, name string
-	decode    func(rest []byte) Case
-}
-
-// kinds lists the inputs that are not lists of acts. A tag counts anywhere in an input, so that it
-// survives insertions before it. If there are several, the first of this table counts, so new kinds
-// belong at its end.
-var kinds = []kind{
-	{"PLAN", "a plan", func(b []byte) Case { return Case{Plan: new(episode.Decode(b))} }},
-	{"SOAK", "a seed of check soak", func(b []byte) Case { return Case{Soak: new(runs.SoakSimulation(seedOf(b)))} }},
-	{"RANDOM", "a random plan", func(b []byte) Case { return Case{Plan: new(randomPlan(seedOf(b)))} }},
-	{"LEARNERS", "a random plan with learners", func(b []byte) Case {
-		return Case{Plan: new(learnersPlan(seedOf(b)))}
-	}},
-	{"WALK", "a walk", func(b []byte) Case { return Case{Walk: new(decodeWalk(b))} }},
-	{batchTag, "a batch", nil}, // it stands for other inputs: see Expand
-	{"SPLIT", "a split plan", func(b []byte) Case { return Case{Plan: new(episode.NewSplit(seedOf(b), partitions))} }},
-	{"LIMITS", "a walk with a server's limits", func(b []byte) Case { return Case{Walk: new(walkWithLimits(b))} }},
-	{"PROBES", "a walk that checks progress", func(b []byte) Case {
-		return Case{Walk: new(walkForProbes(seedOf(b)).WithProbes())}
-	}},
-	{"ENDLESS", "a walk with faults that never end", func(b []byte) Case {
-		return Case{Walk: new(walkForProbes(seedOf(b)).WithEndlessFaults())}
-	}},
-}
-
-const (
-	batchTag   = "BATCH"
-	partitions = 6 // the number of partitions in a split plan
-)
-
-// faultTag returns the tag for a class of faults that a user has added to sim.Faults. Such a tag
-// counts only if the input has none from the table kinds. It has the name of the class, and not a
-// number, so that it keeps its meaning when another class is added.
-func faultTag(class string) string { return "FAULT" + class + ":" }
-
-// Decode returns the meaning of an input. A batch, which stands for several inputs, must go through
-// Expand first.
+// Decode returns the meaning of an input of FuzzSchedule.
 func Decode(input []byte) Case {
-	for _, k := range kinds {
-		if _, rest, ok := bytes.Cut(input, []byte(k.tag)); ok && k.decode != nil {
-			c := k.decode(rest)
-			c.Kind = k.name
-			return c
-		}
+	if rest, ok := bytes.CutPrefix(input, []byte(movesPrefix)); ok {
+		return decodeSchedule(string(rest))
 	}
-	for _, class := range runs.NewFaultClasses {
-		if _, rest, ok := bytes.Cut(input, []byte(faultTag(class))); ok {
-			s := runs.WithNewFault(runs.SoakSimulation(seedOf(rest)), class)
-			return Case{Kind: "a seed of check soak with the fault " + class, Soak: &s}
-		}
+	if c, ok := decodeTagged(input); ok {
+		return c
 	}
 	s := runs.AllActs.Schedule(input)
 	s.Machine = "bank"
 	return Case{Kind: listOfActs, Acts: &s, triesReturns: true}
+}
+
+// IsStray reports whether a mutation has left neither a valid schedule nor a tag at the start of an
+// input. Without its prefix, a schedule reads as a list of acts. Such lists reach few rare states,
+// but are so quick to run that their mutants would take over the corpus.
+//
+// IsStray has few branches, because Go keeps even a skipped mutant if it takes a new one.
+func IsStray(input []byte) bool {
+	if rest, ok := bytes.CutPrefix(input, []byte(movesPrefix)); ok {
+		return decodeSchedule(string(rest)).Err != nil
+	}
+	return !startsWithTag(input)
 }
 
 // Run runs the case with every check, and passes each outcome to judge. A list of acts that loses
@@ -98,6 +65,10 @@ func Decode(input []byte) Case {
 func (c Case) Run(judge func(*runs.Outcome)) (err error) {
 	var o *runs.Outcome
 	switch {
+	case c.Err != nil:
+		return c.Err
+	case c.Moves != nil:
+		o, err = c.Moves.Run()
 	case c.Plan != nil:
 		plan := *c.Plan
 		plan.SkipEnds = true // only a guided search needs the state after each episode
@@ -138,48 +109,4 @@ func withReturns(s runs.Schedule) runs.Schedule {
 		}
 	}
 	return s
-}
-
-// randomPlan returns a plan with 6 to 25 episodes.
-func randomPlan(seed uint64) episode.Plan {
-	episodes := 6 + int(seed%20)
-	return episode.Decode(faultyroles.RandomBytes(seed, 4*(1+episodes)))
-}
-
-// learnersPlan returns a random plan in which nodes join as learners before they get a vote.
-func learnersPlan(seed uint64) episode.Plan {
-	p := randomPlan(seed)
-	s := &p.Cluster
-	s.Learners = true
-	s.Joiners = min(max(s.Joiners, 1), s.Nodes-1)
-	return p
-}
-
-// decodeWalk takes a byte for each phase, or part, of the walk, and the seed from the rest. A
-// mutation of a phase keeps the run up to that phase. Repeating those steps finds nothing new, so
-// in the corpus most bytes belong to the seed.
-func decodeWalk(input []byte) (w episode.Walk) {
-	phases := copy(w.Phases[:], input)
-	w.Seed = seedOf(input[phases:])
-	return w
-}
-
-// walkWithLimits is decodeWalk for a cluster with a server's limits in bytes.
-func walkWithLimits(input []byte) episode.Walk { return decodeWalk(input).WithByteLimits() }
-
-// walkForProbes returns a walk with half of the usual probes, which test that a call completes
-// under faults. The walk then stays well within the time that Go gives an input.
-func walkForProbes(seed uint64) episode.Walk {
-	return episode.Walk{Seed: seed, Adapt: func(s runs.Schedule) runs.Schedule {
-		s.ProbeEvery *= 2
-		return s
-	}}
-}
-
-// seedOf folds bytes into a number, starting with its lowest byte.
-func seedOf(input []byte) (seed uint64) {
-	for i, b := range input {
-		seed ^= uint64(b) << (8 * (i % 4))
-	}
-	return seed
 }

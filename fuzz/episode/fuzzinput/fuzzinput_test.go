@@ -1,7 +1,6 @@
 package fuzzinput
 
 import (
-	"bytes"
 	"fmt"
 	"hash/crc32"
 	"maps"
@@ -17,49 +16,6 @@ import (
 	"multipaxos/fuzz/triage"
 	"multipaxos/internal/testutil/testenv"
 )
-
-// The corpus finds the known bugs with these seeds, so the batches must not lose one.
-func TestBatchesHaveEachSeedOnce(t *testing.T) {
-	count := map[string]int{}
-	for _, batch := range Corpus()[:corpusBatches] {
-		for _, input := range Expand(batch) {
-			count[string(input)]++
-		}
-	}
-	for _, want := range []struct {
-		tag         string
-		first, last uint32
-	}{{"RANDOM", 0, 299}, {"LEARNERS", 300, 339}, {"SOAK", 1, 90}} {
-		for seed := want.first; seed <= want.last; seed++ {
-			if n := count[string(seedInput(want.tag, seed))]; n != 1 {
-				t.Errorf("%s %d runs %d times", want.tag, seed, n)
-			}
-		}
-	}
-}
-
-// A failing input that Go has saved is often a mutated batch, so these must keep their runs.
-func TestMutatedBatchIsOneNewRun(t *testing.T) {
-	var all []byte
-	for at := range 200 {
-		input := seedInput(batchTag, 3)
-		input[len(batchTag)+at] ^= 1
-		inputs := Expand(input)
-		if len(inputs) != 1 || bytes.Contains(all, inputs[0]) {
-			t.Fatalf("a change of byte %d gives %q, want one new input", at, inputs)
-		}
-		all = append(all, inputs[0]...)
-	}
-	for _, tag := range []string{"WALK", "RANDOM", "LEARNERS", "SOAK"} {
-		if !bytes.Contains(all, []byte(tag)) {
-			t.Errorf("no mutated batch stands for %s", tag)
-		}
-	}
-	testenv.Compatibility(t)
-	if got, want := crc32.ChecksumIEEE(all), uint32(0xb449aba); got != want {
-		t.Errorf("mutated batches have changed their meaning: the checksum is %#x, want %#x", got, want)
-	}
-}
 
 // Saved inputs name their walks by these bytes.
 func TestDecodeWalk(t *testing.T) {
@@ -79,25 +35,22 @@ func TestDecodeWalk(t *testing.T) {
 }
 
 // describe returns all that determines the runs of an input.
-func describe(input []byte) (text string) {
-	for _, single := range Expand(input) {
-		switch c := Decode(single); {
-		case c.Acts != nil:
-			text += fmt.Sprintln("acts", c.Acts, withReturns(*c.Acts))
-		case c.Plan != nil:
-			text += fmt.Sprintln("plan", c.Plan.Cluster, c.Plan.Style, c.Plan.Episodes, c.Plan.Split)
-		case c.Soak != nil:
-			text += fmt.Sprintln("soak", c.Soak.Command())
-		default:
-			s := runs.Schedule{Nodes: 5, Alpha: 2}
-			if c.Walk.Adapt != nil {
-				s = c.Walk.Adapt(s)
-			}
-			text += fmt.Sprintln("walk", c.Walk.Seed, c.Walk.Phases, s, s.ProbeEvery, s.ProbeEndless,
-				reflect.ValueOf(*c.Walk).FieldByName("minMembers"))
-		}
+func describe(input []byte) string {
+	c := Decode(input)
+	switch {
+	case c.Acts != nil:
+		return fmt.Sprintln("acts", c.Acts, withReturns(*c.Acts))
+	case c.Plan != nil:
+		return fmt.Sprintln("plan", c.Plan.Cluster, c.Plan.Style, c.Plan.Episodes, c.Plan.Split)
+	case c.Soak != nil:
+		return fmt.Sprintln("soak", c.Soak.Command())
 	}
-	return text
+	s := runs.Schedule{Nodes: 5, Alpha: 2}
+	if c.Walk.Adapt != nil {
+		s = c.Walk.Adapt(s)
+	}
+	return fmt.Sprintln("walk", c.Walk.Seed, c.Walk.Phases, s, s.ProbeEvery, s.ProbeEndless,
+		reflect.ValueOf(*c.Walk).FieldByName("minMembers"))
 }
 
 // The checksums are those of release 14. Inputs with two tags show which of them counts.
@@ -112,9 +65,6 @@ func TestInputsKeepTheirMeaning(t *testing.T) {
 	add := func(name string, input []byte) {
 		sums[name] = crc32.Update(sums[name], crc32.IEEETable, []byte(describe(input)))
 	}
-	for _, input := range Corpus() {
-		add("corpus", input)
-	}
 	for i, tag := range tags {
 		for n := range 1000 {
 			b, other := faultyroles.RandomBytes(uint64(1000*i+n), 3+n%300), []byte(tags[n%len(tags)])
@@ -125,7 +75,7 @@ func TestInputsKeepTheirMeaning(t *testing.T) {
 	want := map[string]uint32{
 		"": 0xc6adcb70, "BATCH": 0x4451309e, "ENDLESS": 0x9ee6ddf6, "FAULTFar:": 0x1c33ecfb, "LEARNERS": 0x70a1c509,
 		"LIMITS": 0x1eb4b357, "PLAN": 0xe952eecf, "PROBES": 0xb49a79fb, "RANDOM": 0x44963f0a, "SOAK": 0x776d485,
-		"SPLIT": 0x1363831, "WALK": 0x394de7b8, "corpus": 0x20528d0f, "two tags": 0xdbaed918,
+		"SPLIT": 0x1363831, "WALK": 0x394de7b8, "two tags": 0xdbaed918,
 	}
 	if !maps.Equal(sums, want) {
 		t.Errorf("inputs have changed their meaning: the checksums are\n%#v, want\n%#v", sums, want)
@@ -135,7 +85,7 @@ func TestInputsKeepTheirMeaning(t *testing.T) {
 func TestReproRepeatsEachKind(t *testing.T) {
 	for _, k := range append(kinds, kind{tag: "acts"}) {
 		for seed := range uint32(2) {
-			err := Decode(Expand(seedInput(k.tag, seed))[0]).Run(func(o *runs.Outcome) {
+			err := Decode(Seeded(k.tag, seed)).Run(func(o *runs.Outcome) {
 				r, err := triage.ReproOf(o)
 				require.NoError(t, err)
 				again, err := r.Run(nil)

@@ -19,12 +19,10 @@ const FiveActs, ThirtyActs = 60, 200
 const Shifts = 8
 
 // Cases returns what a target runs for an input, in order. The target must be in runs.Palettes.
-func Cases(target string, input []byte) (cases []Case, err error) {
+func Cases(target string, input []byte) ([]Case, error) {
 	if target == "FuzzSchedule" {
-		for _, single := range Expand(input) {
-			cases = append(cases, Decode(single))
-		}
-		return cases, nil
+		c := Decode(input)
+		return []Case{c}, c.Err
 	}
 	palette, ok := runs.Palettes[target]
 	if !ok {

@@ -114,9 +114,13 @@ func (p Replay) FuzzInput(ctx context.Context, path string) error {
 	var r runs.Repro
 	var verdict error
 	for _, decoded := range cases {
+		var moves strings.Builder
+		if p.Explain && decoded.Moves != nil {
+			decoded.Moves.Narrate = func(line string) { fmt.Fprintf(&moves, "# %s\n", line) }
+		}
 		err := decoded.Run(func(o *runs.Outcome) {
 			if verdict == nil {
-				console.Printf("# %s is, for %s, %s\n", path, target, decoded.Kind)
+				console.Printf("# %s is, for %s, %s\n%s", path, target, decoded.Kind, &moves)
 				r, verdict = p.reportFuzzRun(ctx, o)
 			}
 		})

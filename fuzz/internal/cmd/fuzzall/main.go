@@ -30,7 +30,8 @@ var protocolTargets = []string{
 	"FuzzSchedule", "FuzzKV", "FuzzFive", "FuzzThirty", "FuzzRestart", "FuzzJoin", "FuzzRoles",
 }
 
-// unguidedTarget does not use coverage to choose its inputs. It needs no instrumentation, and so
+// unguidedTarget runs without coverage, so Go mutates only its starting inputs. Each mutant ends in
+// a new random walk, so speed matters more than guidance. Without instrumentation, the target also
 // reuses the packages that an ordinary build has compiled.
 const unguidedTarget = "FuzzSchedule"
 
@@ -76,7 +77,7 @@ func run(limit, pattern string) error {
 	for i, t := range targets {
 		fmt.Printf("== %d of %d: %s %s\n", i+1, len(targets), t.dir, t.name)
 		if t.name == unguidedTarget {
-			fmt.Println("fuzzall: this target uses no coverage, so ignore Go's warning about that")
+			fmt.Println("fuzzall: this target is faster without coverage, so ignore Go's warning about that")
 		}
 		if err := t.fuzz(limit, strings.TrimSpace(string(cache))); err != nil {
 			return err
