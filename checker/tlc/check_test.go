@@ -171,3 +171,22 @@ func TestWarningsAreShown(t *testing.T) {
 		require.Equal(t, doubtful, verdictFailures(Entry{Expect: ExpectPass}, p.result) != nil, code)
 	}
 }
+
+func TestViolationOfLivenessUnderSymmetryHasNoVerdict(t *testing.T) {
+	for _, test := range []struct {
+		warning, violation int
+		want               Verdict
+	}{
+		{codeLivenessSymmetry, codeTemporalViolated, NoVerdict},
+		{codeLivenessSymmetry, codeInvariantViolated, InvariantViolated},
+		{codeLivenessSymmetry, codeActionPropertyInvalid, PropertyViolated},
+		{codeLivenessConstraints, codeTemporalViolated, PropertyViolated},
+	} {
+		var p parser
+		p.handle(message{code: test.warning, severity: severityWarning})
+		p.handle(message{code: test.violation, severity: severityError})
+		result, err := p.verdict(Model{}, 13)
+		require.Equal(t, test.want, result.Verdict, test)
+		require.Equal(t, test.want == NoVerdict, err != nil, "%v: %v", test, err)
+	}
+}

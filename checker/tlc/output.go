@@ -128,6 +128,9 @@ type parser struct {
 	hasStats bool
 	problem  problem // problem is the first error that is not a verdict.
 	sany     sanyLog
+
+	violatesLiveness bool // the counterexample is one of liveness
+	hasSymmetry      bool // TLC has warned that it checks liveness under symmetry
 }
 
 // problem is an error TLC reported about its input or itself.
@@ -175,6 +178,7 @@ func (p *parser) handleVerdict(m message) {
 	case codePropertyInitial:
 		p.violated(PropertyViolated, wordAfter(m.text, "Property "))
 	case codeTemporalViolated:
+		p.violatesLiveness = p.result.Verdict == NoVerdict
 		p.violated(PropertyViolated, "")
 	case codeDeadlock:
 		p.violated(Deadlocked, "Deadlock")
@@ -214,6 +218,7 @@ func (p *parser) handleProblem(m message) {
 	case m.severity == severityWarning:
 		p.result.Warnings = append(p.result.Warnings, oneLine(m.text))
 		p.result.Doubtful = p.result.Doubtful || invalidatesPass(m.code)
+		p.hasSymmetry = p.hasSymmetry || m.code == codeLivenessSymmetry
 	case m.severity == severityError || m.severity == severityTLCBug || nested:
 		if p.problem.code == 0 {
 			p.problem.code, p.problem.text = m.code, m.text
