@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -31,21 +30,16 @@ func readInput(path string) ([]byte, error) {
 	return text, nil
 }
 
-// checkEncoding rejects the files of a model that TLC cannot decode. It reads no UTF-16, and takes
-// a byte-order mark for the end of a configuration. In a module it skips the mark, like all text
-// before the header.
+// checkEncoding rejects the files of a model that TLC would misread. TLC reports unreadable files.
 func (m Model) checkEncoding() error {
-	if raw, text := startOf(m.Config); !bytes.Equal(raw, text) {
-		return &InputError{File: m.Config, Line: 1,
-			Msg: "TLC cannot read a byte-order mark or UTF-16: save the file as UTF-8 without the mark"}
-	}
-	config, _ := os.ReadFile(m.Config)
-	if err := textfile.CheckLineEnds(string(config)); err != nil { // Its settings would be misread here.
-		return &InputError{File: m.Config, Line: 1, Msg: err.Error()}
-	}
-	for _, path := range m.modules() {
-		if raw, text := startOf(path); !bytes.HasSuffix(raw, text) {
-			return &InputError{File: path, Line: 1, Msg: "TLC cannot read UTF-16: save the file as UTF-8"}
+	for _, path := range append(m.modules(), m.Config) {
+		raw, _ := bounded.ReadFile(path, maxInput)
+		if bytes.Contains(raw, []byte{0}) {
+			return &InputError{File: path, Line: 1,
+				Msg: "TLC cannot read zero bytes, as in UTF-16: save the file as UTF-8"}
+		}
+		if err := textfile.CheckLineEnds(string(raw)); err != nil && path == m.Config {
+			return &InputError{File: path, Line: 1, Msg: err.Error()}
 		}
 	}
 	return nil
@@ -61,10 +55,4 @@ func (m Model) modules() []string {
 	}
 	_ = in.readModule(m.Module) // TLC reports a module that it cannot read.
 	return slices.Sorted(maps.Keys(in.read))
-}
-
-// startOf returns the first bytes of a file, and their decoded text. TLC reports unreadable files.
-func startOf(path string) (raw, text []byte) {
-	raw, _ = bounded.ReadFile(path, 15)
-	return raw, textfile.Decode(raw)
 }

@@ -48,7 +48,8 @@ func TestFilesThatTLCCannotDecodeAreNamed(t *testing.T) {
 			require.NoError(t, textfile.Write(path, saved))
 			if path != unused && strings.Contains(name, "UTF-16") || path == m.Config && name == "byte-order mark" {
 				_, err := Run(t.Context(), m)
-				assert.ErrorContains(t, err, path+":1: TLC cannot read", name)
+				assert.ErrorContains(t, err, path+":1: TLC ", name)
+				assert.ErrorContains(t, err, "save the file as UTF-8", name)
 			} else {
 				assert.NoError(t, m.checkEncoding(), "%s: %s", path, name)
 			}
