@@ -207,10 +207,13 @@ func (r *Report) conclude(h *History, outcomes []slotless.Outcome, brute Verdict
 // whyUnknown describes the largest partition without a verdict, and suggests remedies.
 func (r *Report) whyUnknown(h *History, outcomes []slotless.Outcome) string {
 	var hardest *slotless.Outcome
-	unknown, pending := 0, 0
+	unknown, pending, remedy := 0, 0, "More time may help (--timeout), or"
 	for i := range outcomes {
 		if o := &outcomes[i]; o.Verdict == slotless.Unknown {
 			unknown++
+			if o.IsTooWide {
+				remedy = "That is more than a search can hold. Try"
+			}
 			if hardest == nil || len(o.Operations) > len(hardest.Operations) {
 				hardest = o
 			}
@@ -230,6 +233,6 @@ func (r *Report) whyUnknown(h *History, outcomes []slotless.Outcome) string {
 		where = fmt.Sprintf(" on %s, the longest of them %s", r.countParts(unknown), longest)
 	}
 	return fmt.Sprintf("the searches gave up%s: up to %d operations are open at once, %d are never answered. "+
-		"More time may help (--timeout), or fewer clients for a key, a shorter run, fewer lost responses", where,
-		widthWithPending(h.fromSlotless(hardest.Operations)), pending)
+		"%s fewer clients for a key, a shorter run, fewer lost responses", where,
+		widthWithPending(h.fromSlotless(hardest.Operations)), pending, remedy)
 }

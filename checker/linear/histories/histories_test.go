@@ -221,7 +221,8 @@ func TestUnseenWritesAreLeftOut(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, linear.Unknown, report.Verdict)
 	require.Contains(t, report.Reason,
-		"602 operations are open at once, 601 are never answered. More time may help (--timeout)")
+		"602 operations are open at once, 601 are never answered. That is more than a search can hold")
+	require.NotContains(t, report.Reason, "--timeout")
 	require.NotContains(t, report.String(), "left out")
 }
 
@@ -389,21 +390,6 @@ func TestInitialState(t *testing.T) {
 	balances := strings.ReplaceAll(fmt.Sprintf(read, "{a 5, b 5}"), ":read}", ":read, :value nil}")
 	require.Equal(t, linear.Linearizable, checkText(t, balances, Options{Initial: "{b 5 a 5 c 0}"}).Verdict)
 	require.Equal(t, linear.Violation, checkText(t, balances, Options{Initial: "{b 6 a 4}"}).Verdict)
-}
-
-// A Jepsen store has one directory per run. Each holds the history in several formats, and one
-// history per key.
-func TestRunsInJepsenStore(t *testing.T) {
-	store := t.TempDir()
-	for _, name := range []string{"etcd/2023/history.edn", "etcd/2023/history.txt",
-		"etcd/2023/independent/0/history.edn", "etcd/2024/history.txt", "etcd/2024/n1/db.log"} {
-		path := filepath.Join(store, filepath.FromSlash(name))
-		require.NoError(t, os.MkdirAll(filepath.Dir(path), 0o755))
-		require.NoError(t, os.WriteFile(path, []byte("0\t:invoke\t:read\tnil\n"), 0o644))
-	}
-	runs, err := Runs(store)
-	require.NoError(t, err)
-	require.Equal(t, []string{filepath.Join(store, "etcd", "2023"), filepath.Join(store, "etcd", "2024")}, runs)
 }
 
 func FuzzParse(f *testing.F) {

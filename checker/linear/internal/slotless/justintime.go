@@ -209,6 +209,9 @@ func (f *justInTime) run(observe func(position int64) (more bool)) (Verdict, int
 
 // call opens an operation. It reports false if too many operations are open.
 func (f *justInTime) call(o int32) bool {
+	if f.optimistic && f.free == (bitSet{}) {
+		f.abandonOldest()
+	}
 	bit, ok := f.free.take()
 	if !ok {
 		return false
@@ -224,6 +227,21 @@ func (f *justInTime) call(o int32) bool {
 		}
 	}
 	return true
+}
+
+// abandonOldest frees the bit of the oldest pending operation, which then never takes effect unless
+// it already has. That loses orders, so only an optimistic search may do it.
+func (f *justInTime) abandonOldest() {
+	i := slices.IndexFunc(f.open, func(o int32) bool { return f.operations[o].Pending() })
+	if i < 0 {
+		return
+	}
+	bit := f.bitOf[f.open[i]]
+	f.pending.drop(bit)
+	for j := range f.now.items {
+		f.now.items[j].done.drop(bit)
+	}
+	f.closeOperation(f.open[i])
 }
 
 // applyIfFits linearizes a read or a refusal if the state gives its response. It changes nothing,

@@ -54,6 +54,25 @@ func TestRelatedKeysAreTransitive(t *testing.T) {
 	require.Equal(t, Linearizable, verdict, "%d", at)
 }
 
+func TestOnlyTheOptimisticSearchAbandonsPendingOperations(t *testing.T) {
+	model, initial := restore(t, "counter", "0")
+	for sum, want := range map[string]Verdict{"0": Linearizable, "2": Linearizable, "1": Violation} {
+		operations := []Operation{{Input: "add 1", Return: Never}} // This one is abandoned.
+		for i := range int64(300) {
+			operations = append(operations, Operation{Input: "add 2", Call: i + 1, Return: Never})
+		}
+		operations = append(operations, Operation{Input: "read", Output: sum, Call: 400, Return: 401})
+		search := newJustInTime(model, initial, operations, &work.Allowance{Steps: 1 << 20})
+		verdict, _ := search.run(nil)
+		require.Equal(t, Unknown, verdict, sum)
+
+		search = newJustInTime(model, initial, operations, &work.Allowance{Steps: 1 << 20})
+		search.optimistic = true
+		verdict, _ = search.run(nil)
+		require.Equal(t, want, verdict, sum)
+	}
+}
+
 // A search must not retain every state of a long history.
 func TestStateCacheIsBounded(t *testing.T) {
 	model, initial := restore(t, "counter", "0")

@@ -69,6 +69,7 @@ type Outcome struct {
 
 	Impossible *Impossibility // Impossible is set if a rule explains the violation, instead of a search.
 	IsDisputed bool           // IsDisputed says that a search found an order although a rule is broken.
+	IsTooWide  bool           // IsTooWide says that the last search has run out of memory or bits, not of time.
 }
 
 // VisibleAt returns the event at which the violation becomes visible, or Never if that is unknown.
@@ -183,4 +184,5 @@ func (c *Checker) askPorcupine(o *Outcome, initial semantics.State) {
 func (c *Checker) searchUntilTimeout(o *Outcome, initial semantics.State) {
 	left := c.Budget.Allow(work.StepsIn(c.Timeout))
 	o.Verdict, o.StuckAt = newJustInTime(c.Model, initial, o.Operations, left).run(nil)
+	o.IsTooWide = o.Verdict == Unknown && !left.Exhausted()
 }
