@@ -129,9 +129,10 @@ var treeDamage = map[string]func(t *testing.T, path string){
 
 func withoutExtension(path string) string { return strings.TrimSuffix(path, filepath.Ext(path)) }
 
-// compressAs replaces a file or a directory with an archive, whose content no check reads.
+// compressAs replaces a file or a directory with an archive. No check opens that of a directory.
 func compressAs(t *testing.T, path, archive string) {
-	putFile(t, archive, compressed(path))
+	content, _ := os.ReadFile(path)
+	putFile(t, archive, compressed(string(content)))
 	require.NoError(t, os.RemoveAll(path))
 }
 
@@ -154,7 +155,9 @@ func TestEachKindOfInputHasAFailingOne(t *testing.T) {
 	formats := map[historyformat.Format]bool{}
 	for _, in := range inputs {
 		if in.kind == filekind.OtherHistory {
-			formats[historyformat.Detect(textOf(t, in.write(t)[0]))] = true
+			text := textOf(t, in.write(t)[0])
+			formats[historyformat.Detect(text)] = true
+			assert.True(t, historyformat.HasMark(text), "add a mark of %s to historyformat.HasMark", in.name)
 		}
 	}
 	for format := historyformat.Unknown + 1; format < historyformat.Binary; format++ {
@@ -174,7 +177,7 @@ func TestDamagedFailingInputDoesNotPass(t *testing.T) {
 			files := in.write(t)
 			require.NoError(t, os.CopyFS("whole", os.DirFS("in")))
 			d := damager{failingInput: in, path: files[0]}
-			if in.kind.IsDir() {
+			if strings.Contains(string(in.kind), "directory") {
 				d.path = "in"
 			}
 			found, err := filekind.Identify(d.path)

@@ -135,11 +135,8 @@ func verifyHistory(ctx context.Context, c *cli.Command, in filekind.Input) error
 			return historyRequest(c).VerifyFiles(run.Files.History)
 		})
 	}
-	if kind == filekind.Histories && c.String("layout") != "clients" {
-		if c.String("html") != "" {
-			return fmt.Errorf("history: --html takes one run, but %s has several", path)
-		}
-		return historyRequest(c).VerifyRuns(path)
+	if in.Dir != nil {
+		return historyRequest(c).VerifyDir(in)
 	}
 	return historyRequest(c).VerifyFiles(path)
 }

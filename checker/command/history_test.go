@@ -101,26 +101,3 @@ func TestHistoryOfSeveralFiles(t *testing.T) {
 	assert.Equal(t, 2, code)
 	assert.Contains(t, stderr, "would overwrite the history")
 }
-
-// Each client's directory passes on its own, and none may be reported so.
-func TestHistoryAsksWhetherDirectoriesAreClients(t *testing.T) {
-	run := t.TempDir()
-	for client, operation := range []string{
-		`{"f":"write","value":1,"call":1,"return":2}`, `{"f":"read","result":null,"call":3,"return":4}`,
-	} {
-		dir := filepath.Join(run, fmt.Sprint(client))
-		require.NoError(t, os.Mkdir(dir, 0o755))
-		require.NoError(t, os.WriteFile(filepath.Join(dir, "history.json"), []byte(operation), 0o644))
-	}
-
-	code, stdout, stderr := check(t, "history", run)
-	assert.Equal(t, 2, code)
-	assert.Empty(t, stdout)
-	assert.Contains(t, stderr, "pass --layout clients")
-	code, stdout, _ = check(t, "verify", "--layout", "clients", run)
-	assert.Equal(t, 1, code)
-	assert.Contains(t, stdout, "history.html --layout clients ")
-	code, stdout, _ = check(t, "history", "--layout", "runs", run)
-	assert.Equal(t, 0, code)
-	assert.Contains(t, stdout, "2 runs: 2 linearizable")
-}

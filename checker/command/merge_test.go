@@ -23,6 +23,7 @@ func TestOutdatedJournalsKeepTheirTrace(t *testing.T) {
 	outdated, err := os.ReadFile(testenv.Path("impl/journal/testdata/v2.journal"))
 	require.NoError(t, err)
 	dir := recordRun(t)
+	require.NoError(t, os.Remove(filepath.Join(dir, "verdict.json"))) // A real cluster has none.
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "N1.journal"), outdated, 0o644))
 	path := filepath.Join(dir, "trace.ndjson")
 	before, err := os.ReadFile(path)

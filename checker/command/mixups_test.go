@@ -3,13 +3,7 @@ package command
 // This file has the mix-ups of a harness or a user that damage_test.go cannot generate, because
 // each needs the knowledge of one format.
 
-import (
-	"os"
-	"strings"
-	"testing"
-
-	"github.com/stretchr/testify/require"
-)
+import "testing"
 
 func TestMixUpInAHistoryDoesNotPass(t *testing.T) {
 	t.Chdir(t.TempDir())
@@ -17,6 +11,9 @@ func TestMixUpInAHistoryDoesNotPass(t *testing.T) {
 	for want, text := range map[string]string{
 		"an error that may mean success": timedWriter +
 			`{"f": "read", "result": 777, "error": "<nil>", "call": 5, "return": 6}`,
+		"mean success .*Success": timedWriter + `{"f": "read", "error": "Success", "call": 5, "return": 6}`,
+		"both a result and an error": timedWriter +
+			`{"f": "read", "result": 7, "error": "fine", "call": 5, "return": 6}`,
 		"all calls and returns have the time zero": `{"f": "write", "value": 1, "call": 0, "return": 0}
 			{"f": "write", "value": 2, "call": 0, "return": 0} {"f": "read", "result": 1, "call": 0, "return": 0}`,
 		"a second operation on the same line": events(textEvent, rightValues) +
@@ -24,6 +21,11 @@ func TestMixUpInAHistoryDoesNotPass(t *testing.T) {
 	} {
 		expect(t, 2, "history "+putFile(t, "history", text), want)
 	}
+}
+
+func TestZeroBesideAnErrorIsNoResult(t *testing.T) {
+	t.Chdir(t.TempDir())
+	expect(t, 0, "history "+putFile(t, "h", timedWriter+`{"f": "read", "result": 0, "error": "EOF", "call": 5}`))
 }
 
 func TestInitialStateMayBeAddedAtTimeZero(t *testing.T) {
@@ -43,19 +45,4 @@ func TestJoinedSavedRunsDoNotPass(t *testing.T) {
 	passing := projectFile(t, "histories/L1.txtar")
 	t.Chdir(t.TempDir())
 	expect(t, 2, "history "+putFile(t, "both.txtar", passing+failing), "second history")
-}
-
-func TestHistoryOfTheClientsIsNotOverlookedBelowJournals(t *testing.T) {
-	t.Chdir(t.TempDir())
-	runStore(t, "run/nodes", func() {})
-	expect(t, 0, "verify run/nodes")
-	putFile(t, "run/nodes.zip", compressed("journals"))
-	first := "run/nodes/" + namesIn(t, "run/nodes")[0]
-	putFile(t, strings.TrimSuffix(first, ".journal")+".zip", compressed("a copy"))
-	expect(t, 0, "verify run")
-
-	putBelow(t, "run/clients/history.ndjson", textOf(t, "run/recorded-history.ndjson"))
-	expect(t, 2, "verify run", "run/clients/history.ndjson is a history")
-	require.NoError(t, os.Rename("run/clients/history.ndjson", "run/history.ndjson"))
-	expect(t, 0, "verify run")
 }

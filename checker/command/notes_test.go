@@ -12,7 +12,6 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/checker/command/internal/filekind"
 	"multipaxos/fuzz/runs"
 	"multipaxos/fuzz/savedrun"
 	"multipaxos/impl/sim"
@@ -235,17 +234,6 @@ func TestHistoryWithoutSeedGetsNoNote(t *testing.T) {
 	putFile(t, "run/history.ndjson", strings.Replace(string(history), `"seed":1`, `"seed":0`, 1))
 	code, _, stderr := check(t, "verify", "run")
 	assert.Zero(t, code)
-	assert.NotContains(t, stderr, "note:")
-}
-
-func TestLayoutThatFindsHistoryGetsNoNote(t *testing.T) {
-	dir := t.TempDir()
-	require.NoError(t, os.Mkdir(dir+"/client", 0o755))
-	putFile(t, dir+"/client/history.ndjson", projectFile(t, filekind.BankHistory))
-	code, _, _ := check(t, "history", dir)
-	assert.Equal(t, 2, code)
-	code, _, stderr := check(t, "history", "--layout", "clients", dir)
-	assert.Equal(t, 1, code)
 	assert.NotContains(t, stderr, "note:")
 }
 

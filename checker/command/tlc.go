@@ -148,7 +148,7 @@ or the directory of a run or of a cluster's journals.`,
 			if c.NArg() > 2 {
 				return fmt.Errorf("%s: expected at most a module and a run, got %d arguments", c.FullName(), c.NArg())
 			} else if filepath.Ext(module) != ".tla" && run == "" {
-				if kind, err := filekind.Path(module); err == nil && kind.HasCommand() {
+				if in, err := filekind.Identify(module); err == nil && in.Kind.HasCommand() {
 					module, run = "", module
 				}
 			}

@@ -22,7 +22,7 @@ import (
 	"multipaxos/checker/command/internal/twoversions"
 	"multipaxos/checker/refine/journalmerge"
 	"multipaxos/fuzz/savedrun"
-	"multipaxos/internal/system/listing"
+	"multipaxos/internal/system/ospath"
 	"multipaxos/internal/text/shell"
 )
 
@@ -98,10 +98,10 @@ func verifyAny(ctx context.Context, c *cli.Command, in filekind.Input) error {
 	if err := onlyFlags(c, flags, "on "+string(in.Kind)); err != nil {
 		return err
 	}
-	if err := verify(ctx, c, in); err != nil || !in.Kind.IsDir() {
-		return err
+	if in.Kind == filekind.Run || in.Kind == filekind.Journals {
+		return in.Conclude(verify(ctx, c, in))
 	}
-	return in.RequireUsualNames()
+	return verify(ctx, c, in)
 }
 
 var tlcFlagNames = []string{"tlc", "dir", "workers", "properties", "segment"}
@@ -123,11 +123,7 @@ func verifyJournals(ctx context.Context, c *cli.Command, in filekind.Input) erro
 
 // verifyRun verifies the trace in a directory, and the history beside it.
 func verifyRun(ctx context.Context, c *cli.Command, in filekind.Input) error {
-	dir := in.Path
-	path, err := listing.File(dir, "trace.ndjson")
-	if err != nil {
-		return err
-	}
+	dir, path := in.Path, ospath.Join(in.Path, "trace.ndjson")
 	runfiles.NoteOtherRun(path, filepath.Join(dir, "history.ndjson"))
 	return console.RunChecks(
 		func() error {
@@ -236,8 +232,8 @@ func verifyHistories(ctx context.Context, c *cli.Command, in filekind.Input) err
 	if in.Kind != filekind.HistoryFolder || !runfiles.IsOfScenario(in.Path) {
 		return console.UntilCanceled(ctx, c.Name, func() error {
 			err := verifyHistory(ctx, c, in)
-			if err == nil && in.Kind.IsDir() {
-				return runfiles.RequireNoRuns(in.Path)
+			if err == nil && in.Dir != nil {
+				return runfiles.RequireNoRuns(in.Dir)
 			}
 			return err
 		})
@@ -245,5 +241,5 @@ func verifyHistories(ctx context.Context, c *cli.Command, in filekind.Input) err
 	if err := onlyFlags(c, []string{"timeout"}, "on the run of a scenario"); err != nil {
 		return err
 	}
-	return runfiles.VerifyScenarioDir(in.Path, historyTimeout(c))
+	return in.Conclude(runfiles.VerifyScenarioDir(in.Path, historyTimeout(c)))
 }

@@ -1,7 +1,6 @@
 package command
 
-// This file has the cases of a whole input that damage_test.go cannot generate, and the right
-// inputs that a careless search of directories would refuse.
+// This file has the cases of a whole input that damage_test.go cannot generate.
 
 import (
 	"errors"
@@ -26,26 +25,9 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-func TestEveryRunOfAStoreIsCountedOnce(t *testing.T) {
+func TestRunOfThisProjectInAStoreDoesNotPass(t *testing.T) {
 	t.Chdir(t.TempDir())
-	right := events(ednEvent, rightValues)
-	for _, run := range []string{"store/test/1/", "store/test/2/"} {
-		putBelow(t, run+"history.edn", right)
-		putFile(t, run+"history.edn.gz", compressed(right))
-		putFile(t, run+"jepsen.log.gz", compressed("a log"))
-		putBelow(t, run+"n1/db.journal.gz", compressed("a log"))
-	}
-	for link, target := range map[string]string{"latest": "test/2", "test/up": "..", "current": "test/deleted"} {
-		require.NoError(t, os.Symlink(target, "store/"+link))
-	}
-	expect(t, 0, "verify store", "2 runs: 2 linearizable", "store/current: note: this link is broken")
-
-	for name, text := range map[string]string{"history.edn": "", "results.edn": "{}", "history.edn.xz": "\xfd7zXZ\x00"} {
-		putBelow(t, "store/test/3/"+name, text)
-		expect(t, 2, "verify store", "NO VERDICT +store/test/3", "3 runs: 2 linearizable")
-		require.NoError(t, os.RemoveAll("store/test/3"))
-	}
-
+	putBelow(t, "store/test/history.edn", events(ednEvent, rightValues))
 	writeWrongResponse(t)
 	require.NoError(t, os.Rename("in", "store/ours"))
 	expect(t, 1, "verify store", "VIOLATION +store/ours")
@@ -70,7 +52,7 @@ func TestTraceAloneSaysThatResponsesAreNotChecked(t *testing.T) {
 	}
 
 	putFile(t, "in/history.edn", events(ednEvent, wrongValues))
-	expect(t, 2, "verify in", "in/history.edn: no verdict")
+	expect(t, 2, "verify in", "in/history.edn has operations that are not checked")
 }
 
 func TestWhyJournalsHaveNoHistoryDecidesTheVerdict(t *testing.T) {

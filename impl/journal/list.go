@@ -7,13 +7,12 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 
+	"multipaxos/internal/system/bounded"
 	"multipaxos/internal/system/filelock"
 	"multipaxos/internal/system/listing"
-	"multipaxos/internal/system/ospath"
 )
 
 // A Listing has the journals of a run.
@@ -26,35 +25,17 @@ type Listing struct {
 	Unfinished string
 }
 
-// HasName reports whether a file is named like a journal.
-func HasName(name string) bool { return strings.HasSuffix(name, Suffix) }
+// Prefix is the beginning of a journal of any version.
+const Prefix = "multipaxos journal "
 
-// Renamed returns the paths of the journals in a directory that have lost their suffix: the files
-// that begin like a journal, and the archives that are named like one. A file that cannot be read
-// is not among them, because it may be a node's key.
-func Renamed(d *listing.Dir) []string {
-	paths := d.PackedLike("N1-20060102T150405.000000000Z" + Suffix)
-	for _, name := range d.Files {
-		if isRenamed(d.Join(name)) {
-			paths = append(paths, d.Join(name))
-		}
-	}
-	return paths
-}
+// Is reports whether [List] takes a regular file for a journal, by its name or its beginning.
+func Is(path string) bool { return strings.HasSuffix(path, Suffix) || Begins(path) }
 
-// isRenamed reports whether a file begins like a journal, although its name lacks the suffix.
-func isRenamed(path string) bool {
-	if strings.Contains(filepath.Base(path), Suffix) {
-		return false
-	}
-	file, err := os.Open(path)
-	if err != nil {
-		return false
-	}
-	defer file.Close()
-	start := make([]byte, len(magic))
-	_, err = io.ReadFull(file, start)
-	return err == nil && string(start) == magic
+// Begins reports whether a regular file begins like a journal. A file that cannot be read does not,
+// because it may be a node's key.
+func Begins(path string) bool {
+	start, _ := bounded.ReadFile(path, int64(len(Prefix)))
+	return bytes.HasPrefix(start, []byte(Prefix))
 }
 
 // List finds the journals in a directory and its subdirectories, and fails if there are none.
@@ -110,27 +91,19 @@ type listedFile struct {
 // findFiles returns the files that may be journals. The largest come first, so that a copy that was
 // taken during the run follows its original.
 func findFiles(dir string) (files []listedFile, err error) {
-	var dirs []string
 	err = listing.Walk(dir, func(d *listing.Dir) error {
-		for _, path := range append(d.Find(HasName), Renamed(d)...) {
-			info, err := os.Stat(path)
-			if err != nil || !info.Mode().IsRegular() || !HasName(path) && !isRenamed(path) {
-				return listing.UnreadError(path)
+		for _, name := range slices.Concat(d.Files, d.Unreadable) {
+			path := d.Join(name)
+			if info, err := os.Stat(path); err == nil && info.Mode().IsRegular() {
+				if Is(path) {
+					files = append(files, listedFile{path, info.Size()})
+				}
+			} else if strings.HasSuffix(name, Suffix) {
+				return fmt.Errorf("%s is not a regular file: replace it with the journal", path)
 			}
-			files, dirs = append(files, listedFile{path, info.Size()}), append(dirs, ospath.Dir(path))
 		}
 		return nil
 	})
-	if err != nil {
-		return nil, err
-	}
-	if len(dirs) == 0 { // The directories of all nodes may be packed.
-		dirs = []string{ospath.Join(dir, "N1")}
-	}
-	lost, err := listing.LostBeside(dir, dirs)
-	if len(lost) > 0 {
-		return nil, listing.UnreadError(lost[0])
-	}
 	slices.SortStableFunc(files, func(a, b listedFile) int { return cmp.Compare(b.size, a.size) })
 	return files, err
 }

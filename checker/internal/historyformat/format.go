@@ -16,7 +16,8 @@ import (
 //     reader.lines does. Select that method in parse.
 //  2. Select the method in pairByTime too, or reject the format there if it has no times. Otherwise
 //     "--order time" reads the file as EDN.
-//  3. Add the file's usual name to historyNames, so that the file is found in a directory.
+//  3. Unless each such file has a mark already, add one to [HasMark], so that the file is found in
+//     a directory.
 //  4. In the tests, add a writer to object.writers, and a sample to testdata/violation. No test
 //     reads the format until you do. The flags -histories and -seed select more and other cases.
 //

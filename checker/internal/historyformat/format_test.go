@@ -20,3 +20,13 @@ func TestStrayZeroByteIsNoSignOfABinaryFile(t *testing.T) {
 		assert.Equal(t, want, Detect(text), "%.40q", text)
 	}
 }
+
+func TestMarksAreExact(t *testing.T) {
+	for text, want := range map[string]bool{
+		`{"Call" : 1}`: true, "{:call 1}": true, `"invoke"`: true, "0\t:invoke\t:read": true, `"Responses": []`: true,
+		`"multipaxos-history"`: true, `"multipaxos-trace"`: true, `"multipaxos-verdict"`: true,
+		`{"event": "call"}`: false, "rpc::invoke()": false, ":invoked :caller": false, `"responses": {}`: false,
+	} {
+		assert.Equal(t, want, HasMark("a call to invoke\n"+text), text)
+	}
+}

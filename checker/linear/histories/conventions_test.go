@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/checker/internal/inputs"
 	"multipaxos/checker/linear"
 )
 
@@ -218,12 +219,11 @@ func (h harness) lookalikes(g *generator, wrong linear.Verdict) (assumptions []s
 	}
 	passes := wrong == linear.Linearizable
 	for assumption, applies := range map[string]bool{
-		"Op ":                           h.format == "dump" && some(isRenumbered) && !some(misfits),
-		"the initial state is":          h.zero == 100 || h.zero == 1 && h.returns != "",
-		"the unchecked errors":          passes && h.missing == opaqueError,
-		"a conditional write":           h.omitsZeros && h.refusal == "" && some(isNeverGranted),
-		"an absent value":               passes && h.hidesZero(),
-		"the directory is a run of its": passes && h.perFile == 2,
+		"Op ":                  h.format == "dump" && some(isRenumbered) && !some(misfits),
+		"the initial state is": h.zero == 100 || h.zero == 1 && h.returns != "",
+		"the unchecked errors": passes && h.missing == opaqueError,
+		"a conditional write":  h.omitsZeros && h.refusal == "" && some(isNeverGranted),
+		"an absent value":      passes && h.hidesZero(),
 	} {
 		if applies {
 			assumptions = append(assumptions, assumption)
@@ -234,30 +234,27 @@ func (h harness) lookalikes(g *generator, wrong linear.Verdict) (assumptions []s
 
 // judgeTree checks a directory as the command does. It returns the reports, or the error.
 func judgeTree(dir string, o Options) (verdict linear.Verdict, output string) {
-	judge := func(dir string, o Options) (*File, *linear.Report, error) {
-		file, err := Read(dir, o)
-		if err != nil {
-			return nil, nil, err
-		}
-		report, err := file.Judge(linear.Options{})
-		return file, report, err
+	d, err := inputs.Sort(dir)
+	if err != nil {
+		return linear.Unknown, err.Error()
+	}
+	runs, _, err := Runs(d, o)
+	if err != nil {
+		return linear.Unknown, err.Error()
 	}
 	verdict = linear.Linearizable
-	add := func(run RunResult) {
-		report := run.Report
-		if run.Err != nil {
-			report = &linear.Report{Verdict: linear.Unknown, Reason: run.Err.Error()}
+	for _, run := range runs {
+		var report *linear.Report
+		file, err := run.Read()
+		if err == nil {
+			report, err = file.Judge(linear.Options{})
+		}
+		if err != nil {
+			report = &linear.Report{Verdict: linear.Unknown, Reason: err.Error()}
 		}
 		if output += report.String() + "\n"; verdict != linear.Violation && !report.Passed() {
 			verdict = report.Verdict
 		}
-	}
-
-	if runs, _ := Runs(dir); len(runs) == 0 || runs[0] == dir || o.Layout == "clients" {
-		_, report, err := judge(dir, o)
-		add(RunResult{Report: report, Err: err})
-	} else if err := JudgeRuns(dir, o, judge, add); err != nil {
-		add(RunResult{Err: err})
 	}
 	return verdict, output
 }

@@ -117,7 +117,6 @@ func (o obstacle) reason(ignored linear.Verdict) string {
 func (in *intake) applyTo(f *File, o Options) *File {
 	f.History.Notes = slices.Concat(f.History.Notes, in.notes, in.clients.note(), in.errors.note())
 	f.assumptions, f.alternatives = in.assumptions, in.alternatives
-	f.clients = in.clients.numbers
 	f.partial, f.hasUncheckedErrors = o.Partial, in.errors.undecided
 	if len(in.ignored) == 0 {
 		return f

@@ -123,6 +123,9 @@ func (t *timedReader) readPorcupine(v value) {
 		failure = errorText(err)
 	}
 	t.add(o, call, end, failure)
+	if failure != "" {
+		t.doubtError()
+	}
 }
 
 // setValues sets the argument and the response of a read or a write. Zero values in unused fields

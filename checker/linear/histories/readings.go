@@ -31,9 +31,10 @@ import (
 //   - --order: the events' times contradict the file's order, and lead to another verdict. Times
 //     by which a value is read before it is written are normally disregarded, because they must
 //     come from different clocks.
-//   - --layout: further files have operations, and including them changes the verdict.
+//   - --layout: several directories have operations, and no known tool has written them.
 //
 // No flag decides for a history that writes two values which differ only in type: see merged.go.
+// Neither does one for files that repeat each other's operations: see copies.go.
 //
 // Where no file could show the difference, the report states an assumption below its verdict:
 //
@@ -57,9 +58,6 @@ import (
 //     harness never sets the value, although the harness may really add 0 to a faulty counter.
 //   - A read has no result. The checker assumes that the key was missing, although the read may
 //     have returned a 0 that the harness omits.
-//   - Each directory has clients 0, 1 and so on. The checker assumes that each directory is a
-//     separate run, although each may be one host of the same run. It does so only if each
-//     directory has several clients and no violation, and otherwise tries both layouts.
 //   - There are several files. The checker assumes that they are of one run and share a clock,
 //     although each file may have its own run or its own clock.
 //   - The last line of a Jepsen text has no newline. The checker assumes that the line is complete,
@@ -98,12 +96,16 @@ func (in *intake) assume(clause string) { in.assumptions = append(in.assumptions
 // not understand. The report's reason then names the flag that decides, and its Counterexample is
 // the one that holds without the assumption or the field. If failed operations leave a history
 // without a read that follows a write, it cannot pass either, unless Options.Partial is set.
+// Judge fails in place of a pass if the history's directory has an entry that is not checked.
 func (f *File) Judge(options linear.Options) (*linear.Report, error) {
 	report, err := f.judgeReadings(options)
 	if err != nil {
 		return nil, err
 	}
 	f.requireEvidence(report)
+	if report.Passed() && f.unchecked != nil {
+		return nil, f.unchecked
+	}
 	if report.Verdict == linear.Unknown {
 		// No verdict rests on them, but they still say how the file was read.
 		for _, assumption := range report.Assumptions {

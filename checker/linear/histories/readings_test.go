@@ -95,34 +95,6 @@ func TestDumpOfAnotherModelIsRefused(t *testing.T) {
 	}
 }
 
-func TestDirectoriesOfRunsAndClients(t *testing.T) {
-	run := func(value int) string {
-		return inTurn(fmt.Sprintf(":process 0 :f write :value %d; :process 1 :f read :result %[1]d", value))
-	}
-	const staleRead = "{:process 2 :f read :result nil :call 8 :return 9}"
-	for _, test := range []struct {
-		files map[string]string
-		want  linear.Verdict
-	}{
-		{map[string]string{"a/history.edn": run(1), "b/history.edn": run(2)}, linear.Linearizable},
-		{map[string]string{"a/history.edn": run(1), "b/history.edn": staleRead}, linear.Unknown},
-		{map[string]string{"a/history.edn": run(1), "b/reads.edn": staleRead}, linear.Unknown},
-		{map[string]string{"a/history.edn": run(1), "final.edn": staleRead}, linear.Unknown},
-		{map[string]string{"writer.edn": run(1), "b/c/reads.edn": staleRead}, linear.Unknown},
-		{map[string]string{"client-0/operations.json": run(1), "client-0/more.json": staleRead}, linear.Unknown},
-	} {
-		dir := t.TempDir()
-		writeFiles(t, dir, test.files)
-		for layout, want := range map[string]linear.Verdict{
-			"": test.want, "runs": linear.Linearizable, "clients": linear.Violation,
-		} {
-			got, output := judgeTree(dir, Options{Layout: layout})
-			assert.Equal(t, want, got, "%q %v\n%s", layout, test.files, output)
-			assert.Equal(t, want == linear.Unknown, strings.Contains(output, chooseLayout), output)
-		}
-	}
-}
-
 // A versionedLoad describes the clients of a register whose writes return versions.
 type versionedLoad struct {
 	clients, values int

@@ -1,6 +1,7 @@
 package histories
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 
@@ -34,10 +35,15 @@ func readTimed(name string, readers []*reader, o Options) (*pairing, Options) {
 	}
 	t := timedReader{pairing: &pairing{resultsAreExplicit: true}, meanings: parseReturns(o.Returns)}
 	t.numbering = parseNumbering(o.Ops)
+	var ends []int
 	t.reader = inSequence(name, readers, func(r *reader) {
 		t.reader = r
 		r.maps(t.read)
+		ends = append(ends, len(t.operations))
 	})
+	if len(readers) > 1 {
+		t.doubtCopies(ends)
+	}
 	if o.dump = t.porcupine; o.dump != nil {
 		t.finishDump(o)
 	}
@@ -118,10 +124,27 @@ func (t *timedReader) readOperation(v value) {
 		o.answer, o.saidOK = value{}, true
 	}
 	t.add(o, call, end, errorText(v.path("error")))
+	if stated := v.path("type"); stated.isZero() && !v.path("error").isZero() {
+		t.doubtError()
+	}
 }
 
-// noErrorTexts are what a harness records if it prints the error of a call that has none.
-var noErrorTexts = []string{"<nil>", "None", "null", "OK", "ok"}
+// doubtError prevents a verdict if the latest operation, which has an error, is a read with a
+// result. The error may then mean success in any words. Clients return zero beside a real error.
+func (t *timedReader) doubtError() {
+	o := &t.operations[len(t.operations)-1]
+	result := o.answer
+	if result.kind == nothing && !slices.ContainsFunc(o.value.items, value.isZero) { // [key nil] is a request.
+		result = o.value
+	}
+	if o.observes() && o.outcome == "info" && o.failure == nil && !result.isZero() {
+		t.ignore(o.line, "a read with both a result and an error")
+	}
+}
+
+// noError matches what a harness records if it prints the status of a call that has succeeded.
+var noError = regexp.MustCompile(`(?i)^(<nil>|nil|none|null|undefined|ok|success(ful)?|succeeded|no.?error|` +
+	`(http )?20[0-4]( ok| created| no content)?)$`)
 
 // outcome returns the type of an operation. An error leaves it unknown whether a write happened.
 func (t *timedReader) outcome(v value, returned bool) string {
@@ -136,7 +159,7 @@ func (t *timedReader) outcome(v value, returned bool) string {
 		t.fail(v.line, "the operation has a response, but no return time")
 	case stated.text == "ok" && hasError:
 		t.ignore(v.line, "the error of an operation that is ok")
-	case returned && slices.Contains(noErrorTexts, failure.text):
+	case returned && hasError && noError.MatchString(failure.text):
 		t.ignore(v.line, "an error that may mean success (%v)", failure)
 		return "info"
 	case hasError || !returned:

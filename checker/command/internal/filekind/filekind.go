@@ -4,7 +4,6 @@ package filekind
 
 import (
 	"bytes"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -13,12 +12,12 @@ import (
 	"strings"
 
 	"multipaxos/checker/internal/historyformat"
+	"multipaxos/checker/internal/inputs"
 	"multipaxos/checker/linear"
-	"multipaxos/checker/linear/histories"
 	"multipaxos/impl/journal"
 	"multipaxos/impl/trace"
+	"multipaxos/internal/system/bounded"
 	"multipaxos/internal/system/listing"
-	"multipaxos/internal/system/ospath"
 	"multipaxos/internal/text/textfile"
 	"multipaxos/internal/text/txtar"
 )
@@ -47,7 +46,7 @@ const (
 	Unknown      Kind = "a file of an unknown kind"
 )
 
-// The inputs of Go's fuzzer. Only [Identify] tells them, because their directory names the target.
+// The inputs of Go's fuzzer. [Content] cannot tell them, because their directory names the target.
 const (
 	FuzzInput      Kind = "an input of the fuzzer" // for one of [ScheduleTargets]
 	OtherFuzzInput Kind = "an input of another fuzz target"
@@ -63,39 +62,17 @@ const (
 	UnknownFolder Kind = "a directory without traces, histories, journals or saved runs"
 )
 
-// These are the numbers of bytes that are examined. A saved run has some lines of text before its
-// first section, and a log may have many before its first operation.
-const (
-	sniffLen    = 64 << 10
-	logSniffLen = 64 << 20
-)
-
-// Path identifies a file or a directory. A pipe is Unknown, because reading would consume its
-// start.
-func Path(path string) (Kind, error) {
+// identify judges a file by its beginning. A pipe is Unknown, because reading would consume that.
+func identify(path string) (Input, error) {
 	switch info, err := os.Stat(path); {
-	case err != nil: // Open reports it.
+	case err != nil: // ReadFile reports it.
 	case info.IsDir():
-		return kindOfDir(path)
+		return identifyDir(path)
 	case info.Mode()&fs.ModeNamedPipe != 0:
-		return Unknown, nil
+		return Input{Path: path, Kind: Unknown}, nil
 	}
-
-	file, err := os.Open(path)
-	if err != nil {
-		return "", err
-	}
-	defer file.Close()
-	start, err := io.ReadAll(io.LimitReader(file, sniffLen))
-	kind := Content(start)
-	if mayBeLog := kind == Unknown || kind == OddLineEnds; !mayBeLog || err != nil {
-		return kind, err
-	}
-	more, err := io.ReadAll(io.LimitReader(file, logSniffLen))
-	if historyformat.Detect(string(textfile.Decode(append(start, more...)))) == historyformat.Log {
-		return OtherHistory, err
-	}
-	return kind, err
+	start, err := bounded.ReadFile(path, inputs.StartLength)
+	return Input{Path: path, Kind: Content(start)}, err
 }
 
 var (
@@ -122,7 +99,7 @@ func Content(start []byte) Kind {
 		return Empty
 	case foreign == historyformat.JepsenBinary:
 		return JepsenTest
-	case bytes.HasPrefix(start, []byte("multipaxos journal ")):
+	case bytes.HasPrefix(start, []byte(journal.Prefix)):
 		return Journal
 	case foreign == historyformat.Binary:
 		return Binary
@@ -165,58 +142,41 @@ func kindOfFormat(name string, changed bool) Kind {
 	return Unknown
 }
 
-// kindOfDir identifies a directory. One with journals may also contain their trace. An input counts
-// even if it cannot be read: otherwise a check would pass on the files that remain.
-func kindOfDir(dir string) (Kind, error) {
-	top, err := listing.List(dir)
-	if err != nil {
-		return "", err
-	}
+// identifyDir sorts the entries of a directory.
+func identifyDir(dir string) (in Input, err error) {
+	in.Path = dir
 	// This test comes first, because commands write journals below a directory of saved runs.
-	if len(SavedRunsIn(top)) > 0 {
-		return SavedRuns, nil
+	if saved, err := SavedRunsIn(dir); err != nil || len(saved) > 0 {
+		return Input{Path: dir, Kind: SavedRuns}, err
 	}
-	if found, err := hasJournals(dir); found || err != nil {
-		return Journals, err
+	if in.Dir, err = inputs.Sort(dir); err != nil {
+		return in, err
 	}
-	switch {
-	case top.Has("trace.ndjson") && len(top.LostDirs("N")) > 0:
-		return Journals, nil // The trace was merged from the nodes' directories, and may be out of date.
-	case top.Has("trace.ndjson"):
-		return Run, nil
-	case len(top.Find(func(name string) bool { return strings.HasPrefix(name, "history.") })) > 0:
-		return HistoryFolder, nil
+	switch only, isOne := in.Dir.Only(); {
+	case len(in.Dir.Inputs) == 0:
+		in.Kind, err = UnknownFolder, in.Dir.Refusal()
+	case !isOne:
+		in.Kind = Histories
+	case only.Layout == inputs.Cluster:
+		in.Kind, err = Journals, in.Dir.Incomplete(only)
+	case only.Layout == inputs.Run && only.File("trace.ndjson") != "":
+		in.Kind = Run
+	default:
+		in.Kind = HistoryFolder
 	}
-	switch runs, err := histories.Runs(dir); {
-	case len(runs) > 0 && runs[0] == ospath.Join(dir):
-		return HistoryFolder, err
-	case len(runs) > 0 || err != nil:
-		return Histories, err
-	}
-	if files, _, err := historyformat.OperationFiles(dir); err != nil || len(files) > 0 {
-		return HistoryFolder, err
-	}
-	return UnknownFolder, nil
+	return in, err
 }
 
 // SavedRunsIn returns the paths of the saved runs in a directory.
-func SavedRunsIn(d *listing.Dir) []string {
-	return d.Find(func(name string) bool { return filepath.Ext(name) == ".txtar" })
-}
-
-// recordedName matches the names that nodes give their journals.
-var recordedName = regexp.MustCompile(`^N\d+-.*` + regexp.QuoteMeta(journal.Suffix) + `$`)
-
-// hasJournals reports whether there are journals in or below a directory. A longer name counts only
-// if it begins like a node's, because another system's run may have a log such as db.journal.gz.
-func hasJournals(dir string) (found bool, err error) {
-	err = listing.Walk(dir, func(d *listing.Dir) error {
-		found = slices.ContainsFunc(d.Find(journal.HasName), journal.HasName) ||
-			len(d.Find(recordedName.MatchString)) > 0 || len(journal.Renamed(d)) > 0
-		if found {
-			return fs.SkipAll
+func SavedRunsIn(dir string) (paths []string, err error) {
+	d, err := listing.List(dir)
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range slices.Concat(d.Files, d.Unreadable) {
+		if filepath.Ext(name) == ".txtar" {
+			paths = append(paths, d.Join(name))
 		}
-		return nil
-	})
-	return found, err
+	}
+	return paths, nil
 }

@@ -78,43 +78,44 @@ func TestKindIsDetectedFromPath(t *testing.T) {
 		"impl/paxos/testdata/S1.txt":                                 Scenario,
 		"go.mod":                                                     Unknown,
 	} {
-		found, err := Path(filepath.Join(root, filepath.FromSlash(path)))
+		found, err := Identify(filepath.Join(root, filepath.FromSlash(path)))
 		require.NoError(t, err)
-		assert.Equal(t, want, found, path)
+		assert.Equal(t, want, found.Kind, path)
 	}
 	behaviors, err := filepath.Glob(testenv.Path("checker/tlc/replay/testdata/flaws/[^.]*"))
 	require.NoError(t, err)
 	require.NotEmpty(t, behaviors)
-	found, err := Path(behaviors[0])
+	found, err := Identify(behaviors[0])
 	require.NoError(t, err)
-	assert.Equal(t, Behaviour, found)
+	assert.Equal(t, Behaviour, found.Kind)
 
 	dir := t.TempDir()
 	log := filepath.Join(dir, "long.log")
 	for _, message := range []string{"x\n", "10%\r"} { // A progress bar redraws its line.
-		text := strings.Repeat(message, sniffLen) + "\nops: 0 :invoke :read nil"
+		text := strings.Repeat(message, 1<<16) + "\nops: 0 :invoke :read nil"
 		require.NoError(t, os.WriteFile(log, []byte(text), 0o644))
-		found, err = Path(log)
+		found, err = Identify(log)
 		require.NoError(t, err)
-		assert.Equal(t, OtherHistory, found, "%q", message)
+		assert.Equal(t, OtherHistory, found.Kind, "%q", message)
 	}
 
+	dir = t.TempDir()
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "trace.ndjson"), []byte(traceLine), 0o644))
-	found, err = Path(dir)
+	found, err = Identify(dir)
 	require.NoError(t, err)
-	assert.Equal(t, Run, found)
+	assert.Equal(t, Run, found.Kind)
 	r, err := journal.Create(filepath.Join(dir, "n1"), journal.Header{Node: 1}, 0)
 	require.NoError(t, err)
 	require.NoError(t, r.Close())
-	found, err = Path(dir)
+	found, err = Identify(dir)
 	require.NoError(t, err)
-	assert.Equal(t, Journals, found, "journals take precedence over the trace merged from them")
+	assert.Equal(t, Journals, found.Kind, "journals take precedence over the trace merged from them")
 	journals, err := filepath.Glob(filepath.Join(dir, "n1", "*"))
 	require.NoError(t, err)
-	found, err = Path(journals[0])
+	found, err = Identify(journals[0])
 	require.NoError(t, err)
-	assert.Equal(t, Journal, found)
+	assert.Equal(t, Journal, found.Kind)
 
-	_, err = Path(filepath.Join(dir, "none"))
+	_, err = Identify(filepath.Join(dir, "none"))
 	assert.ErrorIs(t, err, os.ErrNotExist)
 }

@@ -13,9 +13,8 @@ import (
 	"strings"
 
 	"multipaxos/checker/command/internal/console"
-	"multipaxos/checker/internal/optext"
+	"multipaxos/checker/internal/inputs"
 	"multipaxos/checker/linear"
-	"multipaxos/internal/system/listing"
 	"multipaxos/internal/text/shell"
 )
 
@@ -24,33 +23,34 @@ import (
 type Input struct {
 	Path string
 	Kind Kind
+	Dir  *inputs.Directory // Dir is nil for a file.
 }
 
 // Identify finds the kind of a file or directory.
 func Identify(path string) (Input, error) {
 	switch target := FuzzTarget(path); {
 	case target == "":
-		kind, err := Path(path)
-		if err == nil && kind.IsDir() {
-			err = noteBrokenLinks(path)
-		}
-		return Input{path, kind}, err
+		return identify(path)
 	case slices.Contains(ScheduleTargets, target):
-		return Input{path, FuzzInput}, nil
+		return Input{Path: path, Kind: FuzzInput}, nil
 	}
-	return Input{path, OtherFuzzInput}, nil
+	return Input{Path: path, Kind: OtherFuzzInput}, nil
 }
 
-// noteBrokenLinks names the broken links below a directory, each of which may have led to a part of
-// the input. They are no error, because Jepsen's link "latest" breaks when its run is deleted.
-func noteBrokenLinks(dir string) error {
-	return listing.Walk(dir, func(d *listing.Dir) error {
-		for _, path := range d.BrokenLinks() {
-			fmt.Fprintf(os.Stderr, "%s: note: this link is broken, so its target is not checked\n",
-				optext.Printable(path))
-		}
-		return nil
-	})
+// NoteUnread names the harmless entries of a directory.
+func (in Input) NoteUnread() {
+	for _, note := range in.Dir.Notes() {
+		console.Println(note)
+	}
+}
+
+// Conclude completes the verdict on a directory, given the result of checking its inputs.
+func (in Input) Conclude(result error) error {
+	if result != nil {
+		return result
+	}
+	in.NoteUnread()
+	return in.Dir.Refusal()
 }
 
 // Require is [Identify] followed by [Input.Require].
@@ -81,9 +81,6 @@ var verbs = map[Kind]string{
 // HasCommand reports whether some command, and thus check verify, accepts the kind.
 func (k Kind) HasCommand() bool { return verbs[k] != "" }
 
-// IsDir reports whether the kind is one of the directories that a command accepts.
-func (k Kind) IsDir() bool { return k == Journals || k == Run || k == HistoryFolder || k == Histories }
-
 // KindsWithCommand returns the kinds that check verify accepts.
 func KindsWithCommand() []Kind { return slices.Sorted(maps.Keys(verbs)) }
 
@@ -112,7 +109,10 @@ func (in Input) WrongKind() error {
 		return otherTargetError(in.Path)
 	}
 	err := fmt.Errorf("%s is %s: %s", in.Path, in.Kind, advice[in.Kind])
-	if in.Kind == Unknown {
+	if info, statErr := os.Stat(in.Path); in.Kind == Unknown && statErr == nil && info.Size() > inputs.StartLength {
+		return fmt.Errorf("%w; only its first %d MiB are examined, so give a long log to '%s history'", err,
+			inputs.StartLength>>20, console.Program())
+	} else if in.Kind == Unknown {
 		return WithBankAdvice(err, in.Path, BankHistory+" or "+BankScenario)
 	}
 	return err

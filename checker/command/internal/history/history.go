@@ -3,6 +3,7 @@
 package history
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -66,6 +67,11 @@ type Request struct {
 
 // VerifyFiles verifies the one history that the files hold together.
 func (r Request) VerifyFiles(paths ...string) error {
+	return r.verify(func() (*histories.File, error) { return histories.ReadFiles(paths, r.Options) }, paths...)
+}
+
+// verify verifies one history, and prints its report. The paths are the command's arguments.
+func (r Request) verify(read func() (*histories.File, error), paths ...string) error {
 	html := r.HTML
 	var arguments []string
 	for _, path := range paths {
@@ -75,9 +81,7 @@ func (r Request) VerifyFiles(paths ...string) error {
 		arguments = append(arguments, shell.Quote(path))
 	}
 
-	searching, cancel := r.Timeout.after(searchGrace)
-	defer cancel()
-	file, report, err := r.readAndJudge(searching, r.Options, paths...)
+	file, report, err := r.readAndJudge(paths[0], read)
 	if err != nil {
 		return filekind.WithBankAdvice(err, paths[0], filekind.BankHistory)
 	}
@@ -112,22 +116,28 @@ func (r Request) VerifyFiles(paths ...string) error {
 	return console.ErrViolated
 }
 
-// VerifyRuns verifies each run in a directory of runs, and prints a line for each.
-func (r Request) VerifyRuns(store string) error {
-	judge := func(dir string, o histories.Options) (*histories.File, *linear.Report, error) {
-		searching, cancel := r.Timeout.after(searchGrace)
-		defer cancel()
-		return r.readAndJudge(searching, o, dir)
+// VerifyDir verifies the history of a directory. If the directory holds several runs, it verifies
+// each of them, and prints a line for each.
+func (r Request) VerifyDir(in filekind.Input) error {
+	store := in.Path
+	runs, isOne, err := histories.Runs(in.Dir, r.Options)
+	switch {
+	case err != nil:
+		return err
+	case isOne:
+		return r.verify(runs[0].Read, store)
+	case r.HTML != "":
+		return fmt.Errorf("history: --html takes one run, but %s has several", store)
 	}
-	runs, verdicts := 0, map[linear.Verdict]int{}
-	err := histories.JudgeRuns(store, r.Options, judge, func(run histories.RunResult) {
-		runs++
-		if run.Err != nil {
+
+	verdicts := map[linear.Verdict]int{}
+	for _, run := range runs {
+		_, report, err := r.readAndJudge(run.Dir, run.Read)
+		if err != nil {
 			verdicts[linear.Unknown]++
-			console.Printf("%-12s  %v\n", "NO VERDICT", run.Err)
-			return
+			console.Printf("%-12s  %v\n", "NO VERDICT", err)
+			continue
 		}
-		report := run.Report
 		verdicts[report.Verdict]++
 		reason := report.Reason
 		if len(report.Assumptions) > 0 {
@@ -135,32 +145,32 @@ func (r Request) VerifyRuns(store string) error {
 		}
 		console.Printf("%-12s  %s: %s\n", strings.ToUpper(report.Verdict.String()), run.Dir,
 			optext.Printable(reason))
-	})
-	if err != nil {
-		return err
 	}
 
-	console.Printf("%d runs: %d linearizable, %d violations, %d without a verdict\n", runs,
+	in.NoteUnread()
+	console.Printf("%d runs: %d linearizable, %d violations, %d without a verdict\n", len(runs),
 		verdicts[linear.Linearizable], verdicts[linear.Violation], verdicts[linear.Unknown])
 	switch {
 	case verdicts[linear.Violation] > 0:
 		console.Printf("to see why: %s history DIR, with the directory of one run\n", console.Program())
 		return console.ErrViolated
 	case verdicts[linear.Unknown] > 0:
-		return fmt.Errorf("%s: %d of %d runs have no verdict", store, verdicts[linear.Unknown], runs)
+		return cmp.Or(in.Dir.Refusal(),
+			fmt.Errorf("%s: %d of %d runs have no verdict", store, verdicts[linear.Unknown], len(runs)))
 	}
-	return nil
+	return in.Dir.Refusal()
 }
 
-// readAndJudge checks one history within the time limit. Its searches end with the context.
-func (r Request) readAndJudge(searching context.Context, options histories.Options,
-	paths ...string) (*histories.File, *linear.Report, error) {
+// readAndJudge checks one history within the time limit.
+func (r Request) readAndJudge(path string,
+	read func() (*histories.File, error)) (*histories.File, *linear.Report, error) {
 	// The readers' estimate of memory leaves room for garbage only if it is collected in time.
 	memoryLimit := debug.SetMemoryLimit(-1) // -1 only reads the limit.
 	debug.SetMemoryLimit(min(memoryLimit, softMemoryLimit))
 	defer debug.SetMemoryLimit(memoryLimit)
 
-	path := paths[0]
+	searching, stop := r.Timeout.after(searchGrace)
+	defer stop()
 	limit, given := r.Timeout()
 	budget := linear.Options{Limit: limit, Cancel: searching.Done()}
 	if given {
@@ -172,7 +182,7 @@ func (r Request) readAndJudge(searching context.Context, options histories.Optio
 	var file *histories.File
 	var report *linear.Report
 	err := console.UntilCanceled(reading, path, func() (err error) {
-		if file, err = histories.ReadFiles(paths, options); err == nil {
+		if file, err = read(); err == nil {
 			report, err = verifyWithProgress(file, budget)
 		}
 		return err

@@ -18,13 +18,12 @@ import (
 	"time"
 
 	"multipaxos/checker/command/internal/console"
+	"multipaxos/checker/command/internal/filekind"
 	"multipaxos/checker/internal/optext"
 	"multipaxos/checker/internal/playback"
 	"multipaxos/checker/linear"
-	"multipaxos/checker/linear/histories"
 	"multipaxos/checker/refine/journalmerge"
 	"multipaxos/internal/evidence"
-	"multipaxos/internal/system/listing"
 	"multipaxos/internal/text/shell"
 )
 
@@ -43,13 +42,10 @@ const (
 // VerifyResponses checks the histories of a run that has journals. If those cover only a part of
 // the run, the caller must not let the run pass.
 func VerifyResponses(timeout Timeout, dir string, recorded Recorded) error {
-	path, unread := listing.File(dir, clientsFile)
+	path := filepath.Join(dir, clientsFile)
 	h, why := validHistory(recorded)
-	if path == "" {
-		return console.RunChecks(
-			func() error { return verifyRecordedAlone(timeout, dir, h, why) },
-			func() error { return cmp.Or(unread, rejectOtherHistory(dir)) },
-		)
+	if !filekind.IsFile(path) {
+		return verifyRecordedAlone(timeout, dir, h, why)
 	}
 
 	if why != nil {
@@ -81,33 +77,12 @@ func VerifyResponses(timeout Timeout, dir string, recorded Recorded) error {
 // that an earlier check has taken from the journals.
 func VerifyWithoutJournals(timeout Timeout, dir string) error {
 	for _, name := range []string{clientsFile, recordedFile} {
-		path, err := listing.File(dir, name)
-		if err != nil {
-			return err
+		if path := filepath.Join(dir, name); filekind.IsFile(path) {
+			return verifyFile(timeout, dir, path)
 		}
-		if path != "" {
-			return console.RunChecks(
-				func() error { return verifyFile(timeout, dir, path) },
-				func() error { return rejectOtherHistory(dir) },
-			)
-		}
-	}
-	if err := rejectOtherHistory(dir); err != nil {
-		return err
 	}
 	noteUnchecked(dir, errors.New("there are no journals"))
 	return nil
-}
-
-// rejectOtherHistory fails if the history of a run's directory is in another system's format. Such
-// a history may need flags that check verify does not take for a run.
-func rejectOtherHistory(dir string) error {
-	path, err := histories.HistoryIn(dir)
-	if path == "" || filepath.Base(path) == clientsFile {
-		return err
-	}
-	return fmt.Errorf("%s: no verdict: only %s is read beside a trace or journals: move this file away, and "+
-		"check it with '%s history'", path, clientsFile, console.Program())
 }
 
 // isExcused reports whether the reason why the nodes recorded no history is no fault. After

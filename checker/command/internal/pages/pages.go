@@ -24,7 +24,6 @@ import (
 	"multipaxos/fuzz/runs"
 	"multipaxos/fuzz/savedrun"
 	"multipaxos/internal/system/childproc"
-	"multipaxos/internal/system/listing"
 	"multipaxos/internal/text/shell"
 	"multipaxos/internal/text/textfile"
 )
@@ -41,11 +40,10 @@ func RunsAt(path string) ([]string, error) {
 	if file := filepath.Join(path, "trace.ndjson"); filekind.IsFile(file) {
 		return []string{file}, nil
 	}
-	d, err := listing.List(path)
+	runs, err := filekind.SavedRunsIn(path)
 	if err != nil {
 		return nil, err
 	}
-	runs := filekind.SavedRunsIn(d)
 	if len(runs) == 0 {
 		return nil, fmt.Errorf("%s has neither a trace.ndjson nor saved runs (.txtar)", path)
 	}

@@ -19,6 +19,7 @@ import (
 	"multipaxos/checker/command/internal/journals"
 	"multipaxos/checker/command/internal/scenarios"
 	"multipaxos/checker/command/internal/schedules"
+	"multipaxos/checker/internal/inputs"
 	"multipaxos/checker/internal/optext"
 	"multipaxos/checker/internal/playback"
 	"multipaxos/checker/linear"
@@ -26,7 +27,7 @@ import (
 	"multipaxos/fuzz/runs"
 	"multipaxos/fuzz/savedrun"
 	"multipaxos/impl/trace"
-	"multipaxos/internal/system/listing"
+	"multipaxos/internal/system/ospath"
 	"multipaxos/internal/text/shell"
 	"multipaxos/internal/text/textfile"
 )
@@ -34,7 +35,7 @@ import (
 // A Loader finds the trace of a run. For a scenario, a schedule, a saved run or journals, it first
 // writes the trace to a file. It remembers what must keep a check of those runs from passing.
 type Loader struct {
-	partial   error    // set if journals cover only a part of their run
+	partial   error    // set if a check covers only a part of a directory or of its run
 	temporary []string // directories
 	replayed  bool     // an earlier schedule's files occupy the directory "replay"
 	verdict   error    // console.ErrViolated if a scenario has failed
@@ -88,9 +89,13 @@ func (l *Loader) tempDir(path string) (string, error) {
 func (l *Loader) Trace(ctx context.Context, path string) (string, error) {
 	in, err := filekind.Require(path, filekind.Trace, filekind.Run, filekind.Journals, filekind.Scenario,
 		filekind.Schedule, filekind.SavedRun)
+	if err != nil {
+		return "", err
+	}
 	switch in.Kind {
 	case filekind.Run:
-		return listing.File(path, "trace.ndjson")
+		l.partial = cmp.Or(l.partial, in.Dir.Refusal())
+		return ospath.Join(path, "trace.ndjson"), nil
 	case filekind.Journals:
 		inside := filepath.Join(path, "trace.ndjson")
 		merged, err := journals.Merge(path, inside)
@@ -107,7 +112,7 @@ func (l *Loader) Trace(ctx context.Context, path string) (string, error) {
 	case filekind.SavedRun:
 		return l.savedTrace(path)
 	}
-	return path, err
+	return path, nil
 }
 
 // Scenario plays a scenario without printing it, and writes its trace and history.
@@ -173,9 +178,9 @@ func (l *Loader) savedTrace(path string) (string, error) {
 // ReportSavedFailure reports the failure in the verdict of a run's directory, if it has one. Only
 // the simulator sees some failures, such as a stuck call.
 func ReportSavedFailure(dir string) error {
-	verdictPath, err := listing.File(dir, "verdict.json")
-	if verdictPath == "" {
-		return err
+	verdictPath := ospath.Join(dir, "verdict.json")
+	if !filekind.IsFile(verdictPath) {
+		return nil
 	}
 	v, err := tracepage.ReadVerdict(verdictPath)
 	if err != nil {
@@ -238,19 +243,19 @@ func IsOfScenario(dir string) bool {
 
 // RequireNoRuns fails if a directory of histories has the files of a run, which a check of the
 // histories would ignore: a failed verdict without its trace, or a whole run in a subdirectory.
-func RequireNoRuns(dir string) error {
-	if _, err := tracepage.ReadVerdict(filepath.Join(dir, "verdict.json")); err == nil {
-		if err := ReportSavedFailure(dir); err != nil {
-			return err
+func RequireNoRuns(d *inputs.Directory) error {
+	for _, in := range d.Inputs {
+		if in.File("trace.ndjson") != "" || IsOfScenario(in.Dir) {
+			return fmt.Errorf("%s: no verdict: %s has more than a history: verify that directory on its own, "+
+				"and check the histories with '%s history'", d.Path, in.Dir, console.Program())
+		}
+		if in.File("verdict.json") != "" {
+			if err := ReportSavedFailure(in.Dir); err != nil {
+				return err
+			}
 		}
 	}
-	return listing.Walk(dir, func(d *listing.Dir) error {
-		if d.Has("trace.ndjson") || IsOfScenario(d.Path) {
-			return fmt.Errorf("%s: no verdict: %s has more than a history: verify that directory on its own, "+
-				"and check the histories with '%s history'", dir, d.Path, console.Program())
-		}
-		return nil
-	})
+	return nil
 }
 
 // UnjudgedError keeps check verify from passing a scenario whose responses could not be checked.
