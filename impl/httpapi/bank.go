@@ -9,7 +9,7 @@ import (
 )
 
 func (h *handler) balance(r *http.Request) (any, error) {
-	return callBank(r, h.query, bank.GetBalance(r.PathValue("account")), "balance")
+	return h.callBank(r, h.query, bank.GetBalance(r.PathValue("account")), "balance")
 }
 
 func (h *handler) transfer(r *http.Request) (any, error) {
@@ -19,7 +19,7 @@ func (h *handler) transfer(r *http.Request) (any, error) {
 		map[string]any{"from": &from, "to": &to, "amount": &amount}); err != nil {
 		return nil, err
 	}
-	return callBank(r, h.execute, bank.Transfer(from, to, amount), "from_balance", "to_balance")
+	return h.callBank(r, h.execute, bank.Transfer(from, to, amount), "from_balance", "to_balance")
 }
 
 func (h *handler) deposit(r *http.Request) (any, error) {
@@ -32,14 +32,17 @@ func (h *handler) deposit(r *http.Request) (any, error) {
 		return nil, errorf(http.StatusBadRequest, "%w; a deposit has an account, an amount and a signature, "+
 			"which is the last word that 'cluster sign --key keys/teller.key ACCOUNT AMOUNT' prints", err)
 	}
-	return callBank(r, h.execute, op.String(), "balance")
+	return h.callBank(r, h.execute, op.String(), "balance")
 }
 
 // callBank runs an operation of the bank and returns the balances in its output under the given
 // names. It turns a refusal into an error.
-func callBank(r *http.Request, run operation, input string, names ...string) (any, error) {
+func (h *handler) callBank(r *http.Request, run operation, input string, names ...string) (any, error) {
 	if _, err := bank.Parse(input); err != nil {
 		return nil, statusError{http.StatusBadRequest, err}
+	}
+	if err := h.requireBank(r.Context()); err != nil {
+		return nil, err
 	}
 	output, err := run(r, input)
 	switch remedy := bank.Remedy(input, output); {

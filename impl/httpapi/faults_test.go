@@ -248,7 +248,7 @@ func (c *faultCluster) start(n *faultNode, changes ...func(*member.Options)) {
 		}
 		clients, err := c.Listen(n.host() + ":8000")
 		require.NoError(c.t, err)
-		n.server, err = Open(Options{Listener: clients, TLS: n.tls, Log: o.Log}, n.member)
+		n.server, err = Open(Options{Listener: clients, TLS: n.tls, Machine: "bank", Log: o.Log}, n.member)
 		require.NoError(c.t, err)
 	}
 }

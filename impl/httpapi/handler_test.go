@@ -124,7 +124,7 @@ func TestOtherMachinesHaveNoBankRoutes(t *testing.T) {
 		}
 		e.do(url, "GET /snapshot").expect(t, 200, "untouched")
 
-		got := e.do(e.serve(m), transferRequest)
+		got := e.do("http://"+e.open(Options{Machine: "bank"}, m).Addr().String(), transferRequest)
 		got.expect(t, 500, "the state machine is not a bank")
 		assert.Empty(t, got.header.Get(executedHeader))
 	})
@@ -370,8 +370,9 @@ func TestInterruptedBodyIsRetryable(t *testing.T) {
 }
 
 func TestBankRoutesRejectOutputThatIsNotABalance(t *testing.T) {
+	h := newHandler(Options{Machine: "bank"}, newBank())
 	for _, output := range []string{"ok many 5", "ok 5 many", "ok 5", "no 5 5"} {
-		_, err := callBank(nil, func(*http.Request, string) (string, error) { return output, nil },
+		_, err := h.callBank(new(http.Request), func(*http.Request, string) (string, error) { return output, nil },
 			bank.Transfer("alice", "bob", 5), "from", "to")
 		assert.Equal(t, 500, statusCode(err), output)
 	}

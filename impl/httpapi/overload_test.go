@@ -174,7 +174,7 @@ func TestDownloadWithOneConnectionIsNotRepeated(t *testing.T) {
 func TestHangUpCancelsTheCallOfEveryRoute(t *testing.T) {
 	withEnv(t, func(t *testing.T, e *env) {
 		m := newBusy(time.Hour, serving)
-		server := e.open(Options{}, m)
+		server := e.open(Options{Machine: "bank"}, m)
 		bodies := map[string]map[string]any{
 			"/transfers": {"from": "a", "to": "b", "amount": 1},
 			"/deposits":  {"account": "a", "amount": 1, "signature": strings.Fields(bank.Deposit(teller, "a", 1))[3]},

@@ -105,7 +105,7 @@ func newServerTest(e *env, r *seeded.Run) *serverTest {
 	require.NoError(e.t, err)
 	s.options = Options{Listener: listener, Log: slog.New(auditHandler{s: s})}
 	if !s.embedded {
-		s.options.Open, s.options.Machine = r.IntN(4) == 0, pick(r, "", "bank", "bank", "ledger")
+		s.options.Open, s.options.Machine = r.IntN(4) == 0, pick(r, "bank", "bank", "bank", "ledger")
 	}
 	s.url = "http://" + s.options.Listener.Addr().String()
 	s.callers = []*caller{{client: e.http, name: "anonymous"}, {client: e.http, name: "anonymous"},
@@ -182,7 +182,9 @@ func (s *serverTest) serveEmbedded(m Member) {
 		config.ClientCAs, config.ClientAuth = config.RootCAs, tls.VerifyClientCertIfGiven
 		listener = tls.NewListener(listener, config)
 	}
-	server := &http.Server{Handler: Handler(m, s.options.Log), ErrorLog: slog.NewLogLogger(slog.DiscardHandler, 0)}
+	h := Handler(m, s.options.Log).(*handler)
+	h.bank.isBank.Store(new(true)) // The scripted member expects only the call of each request.
+	server := &http.Server{Handler: h, ErrorLog: slog.NewLogLogger(slog.DiscardHandler, 0)}
 	go server.Serve(listener)
 	s.t.Cleanup(func() { server.Close() })
 }
