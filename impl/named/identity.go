@@ -26,6 +26,9 @@ const (
 	identityFile = "name.json" // in the data directory, so that both are lost together
 	joinTimeout  = 5 * time.Second
 	joinPause    = 500 * time.Millisecond
+	// probeTimeout is short, because the first node's join URL may lead to its own listener, which
+	// nobody serves yet.
+	probeTimeout = 3 * time.Second
 
 	maxRequestBytes = 4 << 10
 	maxGrantBytes   = 64 << 10
@@ -53,7 +56,7 @@ type grant struct {
 }
 
 // identify returns the identity in o.Dir. If there is none yet, it asks c.JoinURL until ctx ends.
-// With o.Bootstrap it asks nobody, and the node is going to create the cluster.
+// With o.Bootstrap it asks for no ID, and the node is going to create the cluster.
 //
 // A node that has an ID never asks again, not even for addresses: the URL may lead to another
 // cluster by then, where the node would get a vote under an ID that nobody there has granted.
@@ -79,9 +82,14 @@ func identify(ctx context.Context, o member.Options, c Config) (id identity, err
 		return id, fmt.Errorf("cannot tell whose data %s holds: %s: %w", o.Dir, identityFile, err)
 	case id.Name != c.Name && id.ID != 0:
 		return id, fmt.Errorf("%s belongs to %q, not to %q", o.Dir, id.Name, c.Name)
+	case id.Creator && o.Bootstrap && len(logs) == 0: // The node has an ID, but no cluster.
+		return id, requireNoCluster(ctx, o, c)
 	case id.ID != 0:
 		return id, nil
 	case o.Bootstrap:
+		if err := requireNoCluster(ctx, o, c); err != nil {
+			return id, err
+		}
 		id.Name, id.ID, id.Creator = c.Name, creatorID, true
 		return id, id.save(dir)
 	case c.JoinURL == "":
@@ -110,30 +118,81 @@ func identify(ctx context.Context, o member.Options, c Config) (id identity, err
 	}
 }
 
+// requireNoCluster fails if a member of o.Cluster answers at c.JoinURL. It asks only once, because
+// all nodes may share one URL, which leads nowhere until the first node runs.
+//
+// An ordinary request to join would reserve an ID, and needs a majority. So this request names no
+// valid cluster. Members of all releases refuse it at once, and name their own cluster.
+func requireNoCluster(ctx context.Context, o member.Options, c Config) error {
+	if c.JoinURL == "" {
+		return nil
+	}
+	probeCtx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	probe := joinRequest{identity{Name: c.Name, Ticket: "probe"}, "(probe)"}
+	_, err := c.post(probeCtx, layer.JSON(probe))
+	refused, ok := errors.AsType[*refusal](err)
+	switch {
+	case ok && refused.code == http.StatusConflict && refused.text == wrongCluster(o.Cluster, probe.Cluster)+"\n":
+		return fmt.Errorf("%w: a member of the cluster %s answers at %s; to join it, start without Options.Bootstrap",
+			member.ErrClusterExists, o.Cluster, refused.url)
+	case ctx.Err() != nil:
+		return fmt.Errorf("cannot tell whether the cluster exists: %w", context.Cause(ctx))
+	}
+	cmp.Or(o.Log, slog.Default()).Info("creating the cluster, because no member answers at the join URL", "reason", err)
+	return nil
+}
+
+// wrongCluster returns the refusal of a request for another cluster. All releases must agree on
+// this text, because requireNoCluster recognizes a member by it.
+func wrongCluster(own, requested string) string {
+	return fmt.Sprintf("this is the cluster %s, not %.80s", own, requested)
+}
+
 // ask makes one attempt to get the grant.
 func (id *identity) ask(ctx context.Context, c Config, body string) (retry bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*joinTimeout)
 	defer cancel()
+	g, err := c.post(ctx, body)
+	if refused, ok := errors.AsType[*refusal](err); ok {
+		return refused.code/100 != 4, err
+	} else if err != nil {
+		return err != errInvalidURL, err
+	}
+	id.grant = g
+	return false, nil
+}
+
+var errInvalidURL = errors.New("invalid Config.JoinURL: it must have the form http://HOST:PORT/PATH")
+
+// A refusal is a response without a grant.
+type refusal struct {
+	url          string // without its password
+	code         int
+	status, text string
+}
+
+func (r *refusal) Error() string { return fmt.Sprintf("%s: %s: %.200q", r.url, r.status, r.text) }
+
+// post sends one request to c.JoinURL.
+func (c Config) post(ctx context.Context, body string) (g grant, err error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, c.JoinURL, strings.NewReader(body))
 	if err != nil || request.URL.Host == "" {
-		return false, errors.New("invalid Config.JoinURL: it must have the form http://HOST:PORT/PATH")
+		return g, errInvalidURL
 	}
 	response, err := cmp.Or(c.Client, http.DefaultClient).Do(request)
 	if err != nil {
-		return true, err
+		return g, err
 	}
 	defer response.Body.Close()
 	text, err := io.ReadAll(io.LimitReader(response.Body, maxGrantBytes))
 	if err != nil {
-		return true, err
+		return g, err
 	}
-
-	var g grant
 	if response.StatusCode != http.StatusOK || json.Unmarshal(text, &g) != nil || g.ID == 0 {
-		return response.StatusCode/100 != 4, fmt.Errorf("%s: %s: %.200q", request.URL.Redacted(), response.Status, text)
+		return g, &refusal{request.URL.Redacted(), response.StatusCode, response.Status, string(text)}
 	}
-	id.grant = g
-	return false, nil
+	return g, nil
 }
 
 func (id *identity) save(dir disk.Dir) error {

@@ -111,11 +111,18 @@ func TestExistingStateOverridesCreation(t *testing.T) {
 }
 
 func TestJoinThroughPortZeroIsRefused(t *testing.T) {
-	server := httptest.NewServer(http.HandlerFunc((&Node{address: "127.0.0.1:0"}).ServeJoin))
-	defer server.Close()
 	o, c := alone(t)
-	o.Bootstrap, c.JoinURL = false, server.URL
-	_, err := Start(t.Context(), o, c)
+	first, err := Start(t.Context(), o, c)
+	require.NoError(t, err)
+	defer first.Close()
+	server := httptest.NewServer(http.HandlerFunc(first.ServeJoin))
+	defer server.Close()
+
+	o.Dir, c.Name, c.JoinURL = t.TempDir(), "second", server.URL
+	_, err = Start(t.Context(), o, c)
+	require.ErrorIs(t, err, member.ErrClusterExists)
+	o.Bootstrap = false
+	_, err = Start(t.Context(), o, c)
 	require.ErrorContains(t, err, "give it a fixed port")
 }
 

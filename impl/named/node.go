@@ -89,14 +89,16 @@ func (n *Node) ServeJoin(w http.ResponseWriter, r *http.Request) {
 			http.StatusConflict)
 		return
 	}
+	s := n.Status()
+	if id.Cluster != s.Cluster { // This check comes before the others, for requireNoCluster.
+		http.Error(w, wrongCluster(s.Cluster, id.Cluster), http.StatusConflict)
+		return
+	}
 	if strings.HasSuffix(n.address, ":0") { // The new node would dial that port forever.
 		http.Error(w, "this member's peer address has port 0: give it a fixed port", http.StatusConflict)
 		return
 	}
-	if s := n.Status(); id.Cluster != s.Cluster {
-		http.Error(w, fmt.Sprintf("this is the cluster %s, not %.80s", s.Cluster, id.Cluster), http.StatusConflict)
-		return
-	} else if id.Name == n.identity.Name && len(s.Members) == 1 && (s.Votes || n.identity.Creator) {
+	if id.Name == n.identity.Name && len(s.Members) == 1 && (s.Votes || n.identity.Creator) {
 		// The node would be a replacement, which only other members can admit. While this node is
 		// joining, its status lists only the initial member, however large the cluster is.
 		http.Error(w, "the only member has that name: use another name", http.StatusConflict)
@@ -117,7 +119,7 @@ func (n *Node) ServeJoin(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, fmt.Sprintf("the ID %v is in Options.Removed: use another name", result.ID), http.StatusConflict)
 		return
 	}
-	s := n.Status()
+	s = n.Status()
 	g := grant{result.ID, map[string]paxos.NodeID{n.address: s.Self}}
 	for _, p := range s.Peers {
 		if p.Connected && slices.Contains(s.Members, p.Address) {

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -230,6 +231,9 @@ func (w *world) identify(ctx context.Context, h *host, transport roundTripper) (
 
 func (w *world) join(h *host) {
 	require.NoError(w.t, w.identify(w.ctx(), h, func(body string) (*http.Response, error) {
+		if len(w.voters) == 0 {
+			return nil, syscall.ECONNREFUSED
+		}
 		return w.voter().serve(body)
 	}))
 	require.NoError(w.t, w.start(h))
