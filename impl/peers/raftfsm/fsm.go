@@ -4,6 +4,7 @@
 package raftfsm
 
 import (
+	"bufio"
 	"context"
 	"encoding/json"
 	"errors"
@@ -38,7 +39,23 @@ import (
 //   - The sink's ID is empty. Files that Persist writes elsewhere reach no peer and no backup.
 //   - Release is called once for each snapshot, also if Persist never was.
 //   - If Restore fails, the member stops, or does not start.
-type fsmMachine struct{ fsm raft.FSM }
+//
+// Log.Index counts the commands, from baseIndex on. Term and AppendedAt stay zero.
+type fsmMachine struct {
+	fsm     raft.FSM
+	applied uint64 // the number of commands; it is part of the state, so that all members agree on it
+}
+
+// baseIndex is above the indexes of hashicorp/raft. An FSM that was imported from there may
+// remember its last index, and would skip each command with a lower one.
+const baseIndex = 1 << 48
+
+// A snapshot begins with a line that has fsmMachine.applied, and continues with the FSM's bytes. A
+// snapshot of hashicorp/raft lacks that line.
+const (
+	headerPrefix = "\x00raftfsm:applied "
+	headerFormat = headerPrefix + "%d\n"
+)
 
 // sentinels are the FSM's errors for which callers use errors.Is. All nodes need the same list.
 var sentinels = []error{}
@@ -50,9 +67,9 @@ type result struct {
 	Is    []int   `json:",omitempty"` // indexes in sentinels
 }
 
-func (m fsmMachine) Apply(input string) string {
+func (m *fsmMachine) Apply(input string) string {
 	var r result
-	response := m.applyLog(&raft.Log{Type: raft.LogCommand, Data: []byte(input)})
+	response := m.applyLog(m.nextLog(input))
 	switch err, failed := response.(error); {
 	case failed:
 		r.Error = new(err.Error())
@@ -70,7 +87,12 @@ func (m fsmMachine) Apply(input string) string {
 	return string(output)
 }
 
-func (m fsmMachine) applyLog(entry *raft.Log) any {
+func (m *fsmMachine) nextLog(command string) *raft.Log {
+	m.applied++
+	return &raft.Log{Type: raft.LogCommand, Index: baseIndex + m.applied, Data: []byte(command)}
+}
+
+func (m *fsmMachine) applyLog(entry *raft.Log) any {
 	defer func() {
 		if reason := recover(); reason != nil { // An FSM has no other way to say that it cannot go on.
 			member.Halt(fmt.Errorf("the FSM panicked: %v\n%s", reason, debug.Stack()))
@@ -95,16 +117,32 @@ func survivesJSON(value any) bool {
 		reflect.DeepEqual(decoded.Elem().Interface(), value)
 }
 
-func (m fsmMachine) View() (batch.View, error) {
+func (m *fsmMachine) View() (batch.View, error) {
 	snapshot, err := m.fsm.Snapshot()
-	return fsmView{snapshot}, err
+	return fsmView{snapshot, m.applied}, err
 }
 
-func (m fsmMachine) RestoreFrom(r io.Reader) error { return m.fsm.Restore(io.NopCloser(r)) }
-func (m fsmMachine) Restore(snapshot string) error { return m.RestoreFrom(strings.NewReader(snapshot)) }
+func (m *fsmMachine) RestoreFrom(r io.Reader) error {
+	snapshot := bufio.NewReader(r)
+	start, err := snapshot.Peek(len(headerPrefix))
+	if err != nil && err != io.EOF {
+		return err
+	}
+	m.applied = 0
+	if string(start) == headerPrefix {
+		if _, err := fmt.Fscanf(snapshot, headerFormat, &m.applied); err != nil {
+			return fmt.Errorf("invalid first line of the snapshot: %w", err)
+		}
+	}
+	return m.fsm.Restore(io.NopCloser(snapshot))
+}
+
+func (m *fsmMachine) Restore(snapshot string) error {
+	return m.RestoreFrom(strings.NewReader(snapshot))
+}
 
 // Snapshot is for tests and tools. A member uses View.
-func (m fsmMachine) Snapshot() string {
+func (m *fsmMachine) Snapshot() string {
 	view, err := m.View()
 	if err != nil {
 		panic(err)
@@ -117,11 +155,17 @@ func (m fsmMachine) Snapshot() string {
 	return text.String()
 }
 
-type fsmView struct{ snapshot raft.FSMSnapshot }
+type fsmView struct {
+	snapshot raft.FSMSnapshot
+	applied  uint64
+}
 
 func (v fsmView) Close() error { v.snapshot.Release(); return nil }
 
 func (v fsmView) WriteSnapshot(w io.Writer) error {
+	if _, err := fmt.Fprintf(w, headerFormat, v.applied); err != nil {
+		return err
+	}
 	s := &sink{w: w}
 	if err := v.snapshot.Persist(s); err != nil {
 		return err
@@ -170,9 +214,10 @@ func fsmOptions(fsm raft.FSM, dir string) (member.Options, error) {
 	if _, ok := fsm.(raft.ConfigurationStore); ok {
 		return member.Options{}, errors.New("StoreConfiguration would never be called: remove it, and use Member.Watch")
 	}
+	machine := &fsmMachine{fsm: fsm} // There is one FSM, so there must be one count of its commands.
 	return member.Options{
 		Cluster: "store", Dir: dir, Log: slog.Default(),
-		Machine: func() paxos.StateMachine { return fsmMachine{fsm} },
+		Machine: func() paxos.StateMachine { return machine },
 	}, nil
 }
 
@@ -232,13 +277,15 @@ func read(ctx context.Context, m *member.Member, get func()) error {
 }
 
 // checkUsesOnlyData returns an error if an FSM depends on a field of raft.Log that stays zero here.
+// The FSM may use Data and Index.
 func checkUsesOnlyData(newFSM func() raft.FSM, commands ...string) error {
-	here, there := fsmMachine{newFSM()}, fsmMachine{newFSM()}
-	for i, command := range commands {
-		got := here.applyLog(&raft.Log{Data: []byte(command)})
-		want := there.applyLog(&raft.Log{Data: []byte(command), Index: uint64(i + 1), Term: 1, AppendedAt: time.Now()})
+	here, there := &fsmMachine{fsm: newFSM()}, &fsmMachine{fsm: newFSM()}
+	for _, command := range commands {
+		complete := there.nextLog(command)
+		complete.Term, complete.AppendedAt = 1, time.Now()
+		got, want := here.applyLog(here.nextLog(command)), there.applyLog(complete)
 		if !reflect.DeepEqual(got, want) || here.Snapshot() != there.Snapshot() {
-			return fmt.Errorf("the FSM uses Index, Term or AppendedAt for the command %q", command)
+			return fmt.Errorf("the FSM uses Term or AppendedAt for the command %q", command)
 		}
 	}
 	return nil

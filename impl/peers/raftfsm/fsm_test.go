@@ -9,8 +9,10 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync"
 	"testing"
+	"testing/iotest"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -129,7 +131,7 @@ func TestMove(t *testing.T) {
 	m, err := member.Start(member.Options{
 		Cluster: "store", Self: 1, Members: map[paxos.NodeID]string{1: address}, Dir: t.TempDir(),
 		Bootstrap: true, RestoreFrom: state,
-		Machine: func() paxos.StateMachine { return fsmMachine{fsm} },
+		Machine: func() paxos.StateMachine { return &fsmMachine{fsm: fsm} },
 	})
 	require.NoError(t, err)
 	defer m.Close()
@@ -162,7 +164,7 @@ func TestRaftSnapshotOpensWithFenceAndNamesAndAcceptsFencedWrites(t *testing.T) 
 
 func TestSimulated(t *testing.T) {
 	require.NoError(t, fullsim.Check(workload.Workload{
-		NewMachine:  func() paxos.StateMachine { return fsmMachine{newCounters()} },
+		NewMachine:  func() paxos.StateMachine { return &fsmMachine{fsm: newCounters()} },
 		Next:        func(c sim.Chooser, _ int) string { return fmt.Sprint("name", c.Choose(5)) },
 		SharedState: true,
 	}, 3))
@@ -213,10 +215,17 @@ type persistFunc func(raft.SnapshotSink) error
 func (f persistFunc) Persist(s raft.SnapshotSink) error { return f(s) }
 func (persistFunc) Release()                            {}
 
+type fullAfterHeader struct{}
+
+func (fullAfterHeader) Write(p []byte) (int, error) {
+	if !strings.HasPrefix(string(p), headerPrefix) {
+		return 0, io.ErrShortWrite
+	}
+	return len(p), nil
+}
+
 func TestIncompleteSnapshotFails(t *testing.T) {
-	_, closed := io.Pipe()
-	closed.Close()
-	persist := func(f persistFunc) error { return fsmView{f}.WriteSnapshot(closed) }
+	persist := func(f persistFunc) error { return fsmView{snapshot: f}.WriteSnapshot(new(fullAfterHeader)) }
 	require.Error(t, persist(raft.SnapshotSink.Cancel))
 	require.Error(t, persist(func(s raft.SnapshotSink) error { fmt.Fprint(s, "state"); return nil }))
 	require.NoError(t, persist(func(s raft.SnapshotSink) error { defer s.Cancel(); return s.Close() }))
@@ -228,13 +237,75 @@ func (extended) ApplyBatch([]*raft.Log) []any                  { return []any{"b
 func (extended) StoreConfiguration(uint64, raft.Configuration) {}
 
 func TestOptionalInterfaces(t *testing.T) {
-	require.Equal(t, `{"Value":"batched"}`, fsmMachine{extended{}}.Apply("a"))
+	require.Equal(t, `{"Value":"batched"}`, (&fsmMachine{fsm: extended{}}).Apply("a"))
 	_, err := start(extended{}, 1, nil, t.TempDir())
 	require.ErrorContains(t, err, "StoreConfiguration")
 }
 
-func TestUseOfTheIndexIsFound(t *testing.T) {
-	require.NoError(t, checkUsesOnlyData(func() raft.FSM { return newCounters() }, "a", "", "a"))
-	fencing := scripted{newCounters(), func(l *raft.Log) any { return l.Index }}
-	require.Error(t, checkUsesOnlyData(func() raft.FSM { return fencing }, "a"))
+func TestUseOfTheTermOrTheTimeIsFound(t *testing.T) {
+	check := func(apply func(*raft.Log) any) error {
+		return checkUsesOnlyData(func() raft.FSM { return scripted{newCounters(), apply} }, "a", "", "a")
+	}
+	require.NoError(t, check(func(l *raft.Log) any { return l.Index }))
+	require.Error(t, check(func(l *raft.Log) any { return l.Term }))
+	require.Error(t, check(func(l *raft.Log) any { return l.AppendedAt }))
+}
+
+// skipping returns an FSM that ignores the indexes it has seen. It keeps the last one in its state.
+func skipping() raft.FSM {
+	c := newCounters()
+	return scripted{c, func(l *raft.Log) any {
+		if int(l.Index) <= c.counts["index"] {
+			return errors.New("skipped")
+		}
+		c.counts["index"] = int(l.Index)
+		return c.Apply(l)
+	}}
+}
+
+func TestIndexGrowsAcrossSnapshotsAndImports(t *testing.T) {
+	for name, snapshot := range map[string]string{
+		"new":      (&fsmMachine{fsm: skipping()}).Snapshot(),
+		"imported": `{"index":5000}`,
+		"short":    `{}`,
+	} {
+		first, second := &fsmMachine{fsm: skipping()}, &fsmMachine{fsm: skipping()}
+		first.Apply("forgotten")
+		require.NoError(t, first.Restore(snapshot), name)
+		require.Equal(t, `{"Value":1}`, first.Apply("a"), name)
+		view, err := first.View()
+		require.NoError(t, err)
+		require.Equal(t, `{"Value":2}`, first.Apply("a"), name)
+
+		var captured strings.Builder
+		require.NoError(t, view.WriteSnapshot(&captured))
+		require.NoError(t, second.RestoreFrom(iotest.OneByteReader(strings.NewReader(captured.String()))), name)
+		require.Equal(t, `{"Value":2}`, second.Apply("a"), name)
+		const want = "\x00raftfsm:applied 2\n" + `{"a":2,"index":281474976710658}` + "\n"
+		require.Equal(t, []string{want, want}, []string{first.Snapshot(), second.Snapshot()}, name)
+	}
+}
+
+// verbatim is an FSM that remembers the bytes of its last Restore.
+type verbatim struct {
+	*counters
+	restored []byte
+}
+
+func (v *verbatim) Restore(r io.ReadCloser) (err error) {
+	v.restored, err = io.ReadAll(r)
+	return err
+}
+
+func TestRestorePassesOnTheBytesOfTheFSM(t *testing.T) {
+	fsm := new(verbatim)
+	m := &fsmMachine{fsm: fsm}
+	for _, state := range []string{"", "\n", " \r\n7", "\x00", "\xff\xfe"} {
+		for _, header := range []string{"", fmt.Sprintf(headerFormat, 12)} {
+			require.NoError(t, m.Restore(header+state))
+			require.Equal(t, state, string(fsm.restored))
+		}
+	}
+	require.ErrorContains(t, m.Restore(headerPrefix+"x\n"), "invalid first line")
+	require.ErrorIs(t, m.RestoreFrom(iotest.TimeoutReader(strings.NewReader("\x00"))), iotest.ErrTimeout)
 }
