@@ -110,7 +110,7 @@ func TestBackupOfAnEmptyBareSnapshot(t *testing.T) {
 		w.Header().Set("Content-Length", "0")
 	}))
 	defer server.Close()
-	path := writeConfig(t, strings.Replace(exampleFor("kv"), "127.0.0.1:8001", server.Listener.Addr().String(), 1))
+	path := writeConfig(t, strings.Replace(exampleFor("kv", "kv"), "127.0.0.1:8001", server.Listener.Addr().String(), 1))
 
 	unpacked, err := gzip.NewReader(strings.NewReader(succeed(t, path, "backup", "--to", "-")))
 	require.NoError(t, err)

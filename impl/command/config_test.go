@@ -53,6 +53,13 @@ func TestInvalidConfigErrors(t *testing.T) {
 		{`open = false`, "open = false\nOpen = true", `: open: the key is also given as Open`},
 		{`[nodes.N2]`, "[nodes.N2]\njoins = true\nJOINS = false", `: nodes.N2.joins: the key is also given as JOINS`},
 		{`open = false`, `leader_timeout = "5"`, `invalid duration "5"`},
+		{`open = false`, "open\u00a0= false", `:11: the line has a no-break space`},
+		{`open = false`, "\u00a0open = false", `:11: the line has a no-break space`},
+		{`open = false`, "open =\u00a0false", `:11: the line has a no-break space`},
+		{`open = false`, "open = false\u00a0# no", `:11: the line has a no-break space`},
+		{`open = false`, "open = 7 #\u00a0no", `:11: open: `},
+		{`[nodes.N2]`, "[nodes.N2]\u00a0", `:21: the line has a no-break space`},
+		{`bob = 100`, "bob = 100\u202f000", `:32: the line has a no-break space`},
 		{`open = false`, `checkpoint_bytes = -1`, `checkpoint_bytes: -1 is negative`},
 		{`open = false`, `hosts = ["a b"]`, `hosts: "a b" is neither a DNS name nor an IP address`},
 	} {
