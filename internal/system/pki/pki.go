@@ -32,14 +32,22 @@ type Bundle struct {
 	CRLs  []*x509.RevocationList
 }
 
-var comment = regexp.MustCompile(`(?m)^#.*`)
+// beginCertificate matches the first line of a certificate, unless the line is a comment.
+var beginCertificate = regexp.MustCompile(`(?m)^[^#\n]*-----BEGIN CERTIFICATE-----`)
+
+// signsOfAppending are what remains of an appended file that pem.Decode would skip: a byte-order
+// mark, the zero bytes of UTF-16 after UTF-8, and the "--" of UTF-8 after UTF-16.
+const signsOfAppending = "\ufeff\x00\u2d2d"
 
 // Parse parses a bundle, which must contain at least one certificate.
 func Parse(data []byte) (*Bundle, error) {
+	text := textfile.Decode(data)
+	if at := bytes.IndexAny(text, signsOfAppending); at >= 0 {
+		return nil, fmt.Errorf("line %d has a byte-order mark or another encoding: "+
+			"save each part of the file as UTF-8 without the mark", 1+bytes.Count(text[:at], []byte("\n")))
+	}
 	b := new(Bundle)
 	certificates := 0
-	// A byte-order mark would hide the next block. Each file that was appended may have one.
-	text := bytes.ReplaceAll(textfile.Decode(data), []byte("\ufeff"), nil)
 	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
 		switch block.Type {
 		case "CERTIFICATE":
@@ -58,13 +66,12 @@ func Parse(data []byte) (*Bundle, error) {
 		}
 	}
 	// pem.Decode skips a damaged block, which must not silently lift a revocation, or lock out the
-	// clients of an authority. Without its zero bytes, a part in UTF-16 counts too.
-	ascii := bytes.ReplaceAll(data, []byte{0}, nil)
-	if bytes.Count(ascii, []byte("-----BEGIN X509 CRL")) != len(b.CRLs) {
+	// clients of an authority.
+	if bytes.Count(text, []byte("-----BEGIN X509 CRL")) != len(b.CRLs) {
 		return nil, fmt.Errorf("invalid revocation list: damaged PEM block")
 	}
-	if bytes.Count(comment.ReplaceAll(ascii, nil), []byte("-----BEGIN CERTIFICATE-----")) > certificates {
-		return nil, fmt.Errorf("invalid certificate: damaged PEM block, or parts in different encodings")
+	if len(beginCertificate.FindAll(text, -1)) > certificates {
+		return nil, fmt.Errorf("invalid certificate: damaged PEM block")
 	}
 	if len(b.Certs) == 0 {
 		return nil, fmt.Errorf("no PEM certificate found")

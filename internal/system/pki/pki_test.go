@@ -7,6 +7,7 @@ import (
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/pem"
+	"fmt"
 	"io/fs"
 	"math/big"
 	"os"
@@ -117,13 +118,23 @@ func TestDamagedFileLiftsNoRevocation(t *testing.T) {
 
 func TestAppendedAuthorityCountsOrIsReported(t *testing.T) {
 	first, second := encode(issue(nil, "old", authority)), encode(issue(nil, "new", authority))
-	require.Len(t, must(pki.Parse([]byte(first+"\ufeff"+second))).Certs, 2)
+	inUTF16 := func(text string) string { return "\xff\xfe" + strings.Join(strings.Split(text, ""), "\x00") + "\x00" }
+	for _, text := range []string{first + second, "\ufeff" + first + second, inUTF16(first + second)} {
+		require.Len(t, must(pki.Parse([]byte(text))).Certs, 2)
+	}
 	require.Len(t, must(pki.Parse([]byte(first+"# "+second))).Certs, 1)
 
-	inUTF16 := "\xff\xfe" + strings.Join(strings.Split(second, ""), "\x00") + "\x00"
-	for _, appended := range []string{inUTF16, " " + second, second[:len(second)-10]} {
-		_, err := pki.Parse([]byte(first + appended))
-		require.ErrorContains(t, err, "invalid certificate")
+	encoding := fmt.Sprintf("line %d has a byte-order mark or another encoding", 1+strings.Count(first, "\n"))
+	for text, want := range map[string]string{
+		first + "\ufeff" + second:        encoding,
+		first + inUTF16(second):          encoding,
+		inUTF16(first) + second:          encoding,
+		inUTF16(first) + inUTF16(second): encoding,
+		first + " " + second:             "invalid certificate",
+		first + second[:len(second)-10]:  "invalid certificate",
+	} {
+		_, err := pki.Parse([]byte(text))
+		require.ErrorContains(t, err, want)
 	}
 }
 
