@@ -32,7 +32,7 @@ func TestReadModelsIsStrict(t *testing.T) {
 		{"[{\"nam\": 1}]", `:1: unknown field "nam"`},
 		{"[{\"Name\": \"a\"}]", `:1: unknown field "Name"`},
 		{"[\n{\"name\": \"a\",\n \"name\": \"b\"}]", `:3: duplicate field "name"`},
-		{"[\n{\"name\":\n 1}]", ":3: cannot unmarshal number"},
+		{"[\n{\"name\":\n 1}]", ":3: the value at /0/name is not of type string"},
 		{"[{" + good + "},\n{" + good + "}]", `:2: duplicate model "a"`},
 		{"[{" + good, ":1: incomplete JSON"},
 		{"[{" + good + "}", ":1: incomplete JSON"},
