@@ -67,7 +67,7 @@ func TestReportNamesTheRule(t *testing.T) {
 		commands      int
 	}{
 		{"map order", "Apply must depend only", random},
-		{"unsorted snapshot", "Snapshot must return the same bytes", random},
+		{"unsorted snapshot", `(?s)Snapshot must return the same bytes.*json.Deterministic`, random},
 		{"global", "Apply must depend only", 1},
 		{"stored clock", "Apply must not read the clock", 1},
 		{"compared clock", "Apply must not read the clock", 2},

@@ -14,7 +14,8 @@ var (
 			"give each machine a new state, even if the application has only one",
 		[2]string{"an unused machine before", "and after"}}
 	stableSnapshot = rule{"Snapshot must return the same bytes for the same state",
-		"a clock, or a loop over a map: sort its keys, which encoding/gob does not",
+		"a clock, or a loop over a map: sort its keys, which encoding/gob does not, and encoding/json/v2 does only " +
+			"with json.Deterministic(true)",
 		[2]string{"one call", "another"}}
 	stableOutput = rule{"a string that Apply or Read has returned must not change",
 		"unsafe.String on a buffer that is reused",

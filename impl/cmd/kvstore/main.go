@@ -77,7 +77,8 @@ func (s *store) Read(key string) (output string) {
 	return ""
 }
 
-// Snapshot must return equal bytes for equal states. JSON sorts the keys of a map; gob does not.
+// Snapshot must return equal bytes for equal states. Package encoding/json sorts the keys of a map.
+// Its version 2 does so only with json.Deterministic(true), and gob never does.
 func (s *store) Snapshot() string {
 	snapshot, _ := json.Marshal(s.values) // This type always encodes.
 	return string(snapshot)

@@ -58,8 +58,22 @@ func (t *sqlTest) restart() {
 	require.NoError(t, err)
 	require.Equal(t, t.mark, mark)
 	for _, p := range t.pending {
-		require.Equal(t, p[1], outputOf(t.store.apply(t.command(p[0]))), p[0])
+		require.Equal(t, p[1], textOf(t.store.apply(t.command(p[0]))), p[0])
 	}
+}
+
+// textOf is like outputOf, but keeps SQLite's message, so that tests compare refusals exactly.
+func textOf(output string, refusal error) string {
+	if refusal != nil {
+		return "error " + refusal.Error()
+	}
+	return output
+}
+
+func TestOutputHasNoMessageOfSQLite(t *testing.T) {
+	s := newSQLTest(t)
+	duplicate := s.command("CREATE TABLE t (a UNIQUE)\nINSERT INTO t VALUES (1), (1)")
+	require.Equal(t, "error SQLite result code 19", outputOf(s.store.apply(duplicate)))
 }
 
 func appendRow(out *strings.Builder, row *sql.Rows) error {
@@ -113,12 +127,12 @@ func (t *sqlTest) runPlain(text string) (string, error) {
 // apply compares the outputs. The store must refuse the statements that are marked as forbidden,
 // and may refuse no others.
 func (t *sqlTest) apply(text string) (output string) {
-	output = outputOf(t.store.apply(t.command(text)))
+	output = textOf(t.store.apply(t.command(text)))
 	t.pending = append(t.pending, [2]string{text, output})
 	if strings.Contains(text, "/*forbidden*/") {
 		require.Regexp(t, "^error", output, text)
 	} else {
-		require.Equal(t, outputOf(t.runPlain(text)), output, text)
+		require.Equal(t, textOf(t.runPlain(text)), output, text)
 	}
 	return output
 }
@@ -129,7 +143,7 @@ func (t *sqlTest) compareRows() {
 		`SELECT * FROM sqlite_sequence ORDER BY 1`,
 		`SELECT * FROM t1 ORDER BY 1, 2, 3`, `SELECT * FROM t2 ORDER BY 1, 2, 3`, `SELECT * FROM t3 ORDER BY 1, 2, 3`,
 	} {
-		require.Equal(t, outputOf(t.runPlain(query)), outputOf(t.store.read(t.command(query))), query)
+		require.Equal(t, textOf(t.runPlain(query)), textOf(t.store.read(t.command(query))), query)
 	}
 }
 

@@ -3,7 +3,10 @@ package main
 import (
 	"database/sql"
 	"errors"
+	"fmt"
 	"strings"
+
+	"modernc.org/sqlite"
 
 	"multipaxos/impl/bank"
 	"multipaxos/impl/member"
@@ -68,7 +71,11 @@ func (s *store) Read(query string) (output string) {
 }
 
 // outputOf makes an output of a refusal, such as a broken constraint, which all nodes get alike.
+// It omits SQLite's message, because a node with another release of SQLite may word it differently.
 func outputOf(output string, refusal error) string {
+	if e, ok := errors.AsType[*sqlite.Error](refusal); ok {
+		return fmt.Sprint("error SQLite result code ", e.Code()&0xff)
+	}
 	if refusal != nil {
 		return "error " + refusal.Error()
 	}

@@ -73,7 +73,7 @@ func (o determinism) causeOfMismatch(m env.MachineCall, snapshot string) string 
 	for range 100 {
 		if m.Inner.Snapshot() != snapshot {
 			return "Snapshot returns different bytes for one state; write maps in the order of their keys, " +
-				"which encoding/gob does not"
+				"which encoding/gob does not, and encoding/json/v2 does only with json.Deterministic(true)"
 		}
 	}
 

@@ -86,7 +86,8 @@ func (i *instance) checkRepeatable() (snapshot string, ok bool) {
 		}
 		if again := i.checker.timeSnapshot(machine); again != snapshot {
 			i.log.Error("Snapshot returns different bytes for the same state, so members will seem to differ: "+
-				"write maps in the order of their keys, as encoding/json does and encoding/gob does not",
+				"write maps in the order of their keys, which encoding/gob does not, and encoding/json/v2 does only "+
+				"with json.Deterministic(true)",
 				"first", excerpt(snapshot), "second", excerpt(again))
 			return "", false
 		}

@@ -205,7 +205,8 @@ func (d *Detector) Evaluate(members paxos.Addresses) {
 }
 
 // usualCauses lists the mistakes in a state machine that a comparison cannot tell apart.
-const usualCauses = "Snapshot writes a map in random order, as encoding/gob does; " +
+const usualCauses = "Snapshot writes a map in random order, as encoding/gob does, " +
+	"and encoding/json/v2 without json.Deterministic(true); " +
 	"Snapshot uses encoding/gob, whose type numbers differ between processes; " +
 	"Restore keeps old entries or loses a field; Apply depends on a clock, random numbers or the order of a map; " +
 	"the nodes differ in a time zone or a setting that Apply uses; " +

@@ -1,7 +1,6 @@
 package divergence
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -63,11 +62,6 @@ func (d *Detector) failsAlone(members paxos.Addresses) bool {
 
 // isHalt reports whether an error comes from batch.Halt.
 func isHalt(err error) bool { return errors.As(err, new(interface{ Halts() })) }
-
-func isEncodingError(err error) bool {
-	return errors.As(err, new(*json.UnsupportedValueError)) || errors.As(err, new(*json.UnsupportedTypeError)) ||
-		errors.As(err, new(*json.MarshalerError))
-}
 
 // describeFailure returns Status.Unreadable.
 func (d *Detector) describeFailure() string {
