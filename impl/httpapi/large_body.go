@@ -10,9 +10,9 @@ import (
 	"multipaxos/internal/text/strictjson"
 )
 
-// A JSON decoder passes over a string several times, a byte at a time, and copies it whenever its
-// buffer grows. For a large command that costs about as much as replicating it. Nearly all large bodies
-// are an object with a single string, so this file decodes that form directly.
+// A JSON decoder passes over a string several times, and copies it whenever its buffer grows. Nearly
+// all large bodies are an object with a single string, so this file decodes that form directly.
+// That takes about half the CPU time, unless the string has escapes: see BenchmarkLargeBody.
 //
 // Invariant: the result is that of decodeObject, which still gets every other body, and words all
 // errors.
