@@ -46,6 +46,9 @@ func Parse(data []byte) (*Bundle, error) {
 		return nil, fmt.Errorf("line %d has a byte-order mark or another encoding: "+
 			"save each part of the file as UTF-8 without the mark", 1+bytes.Count(text[:at], []byte("\n")))
 	}
+	if err := textfile.CheckLineEnds(string(text)); err != nil {
+		return nil, err
+	}
 	b := new(Bundle)
 	certificates := 0
 	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
