@@ -91,6 +91,7 @@ func buildPage(ctx context.Context, root string, log io.Writer) (*page, error) {
 		Article: article,
 		Licenses: map[string]string{
 			"Multi-Paxos": string(ownLicense), "Go": goLicense, "Porcupine": webpage.PorcupineLicense,
+			"uax29": webpage.SegmenterLicense,
 		},
 	}
 	p.Policy = webpage.Policy(p.Script) + " 'wasm-unsafe-eval'; worker-src blob:"

@@ -3,7 +3,10 @@ package abbrev
 
 import (
 	"regexp"
+	"strconv"
 	"unicode/utf8"
+
+	"github.com/clipperhouse/uax29/v2/graphemes"
 )
 
 var token = regexp.MustCompile(`[\w-]{60,}`)
@@ -31,10 +34,7 @@ func Tokens(text string) string {
 // Contrast truncates two texts. If that would hide their first difference, it cuts their start too.
 func Contrast(a, b string, length int) (string, string) {
 	if a != b && Truncate(a, length) == Truncate(b, length) {
-		same := 0
-		for same < min(len(a), len(b)) && a[same] == b[same] {
-			same++
-		}
+		same := commonPrefix(a, b)
 		if start := len(prefix(a, utf8.RuneCountInString(a[:same])-length/2)); start > 0 {
 			a, b = "…"+a[start:], "…"+b[start:]
 		}
@@ -51,20 +51,45 @@ func Truncate(text string, length int) string {
 	return prefix(text, length-1) + "…"
 }
 
-// character matches what a reader takes for the first character of a text: an escape of a quoted
-// string, a flag or a rune, with the accents, skin tones and joined emoji that follow it.
-var character = regexp.MustCompile(`(?s)^(?:\\(?:x[[:xdigit:]]{2}|u[[:xdigit:]]{4}|U[[:xdigit:]]{8}|[\\"nrt])|` +
-	`[\x{1F1E6}-\x{1F1FF}]{2}|.)(?:[\pM\x{1F3FB}-\x{1F3FF}]|\x{200D}.?)*`)
-
 // prefix returns the first characters of text, which have at most the given number of runes.
 func prefix(text string, runes int) string {
+	const lookahead = len(`\U0001F3FB`) // The next rune decides whether a character ends.
 	end := 0
-	for end < len(text) {
-		next := character.FindString(text[end:])
-		if runes -= utf8.RuneCountInString(next); runes < 0 {
+	for _, c := range characters(text[:min(len(text), utf8.UTFMax*max(runes, 0)+lookahead)]) {
+		if runes -= utf8.RuneCountInString(c); runes < 0 {
 			break
 		}
-		end += len(next)
+		end += len(c)
 	}
 	return text[:end]
+}
+
+// maxCharacter is the size at which a character is split. A letter may have thousands of accents,
+// but no real character has as many bytes.
+const maxCharacter = 128
+
+// characters splits text into what a reader takes for characters: Unicode's grapheme clusters. The
+// text may have quoted strings. Their characters are those from before they were quoted, so the
+// escaped joiner in 👩\u200d🔬 still joins.
+func characters(text string) (all []string) {
+	var unquoted []byte
+	var offsets []int // for each byte of unquoted, the offset of its rune in text
+	for rest := text; rest != ""; {
+		r, _, tail, err := strconv.UnquoteChar(rest, '"')
+		if err != nil { // a quote, or a backslash that begins no escape
+			r, tail = rune(rest[0]), rest[1:]
+		}
+		for unquoted = utf8.AppendRune(unquoted, r); len(offsets) < len(unquoted); {
+			offsets = append(offsets, len(text)-len(rest))
+		}
+		rest = tail
+	}
+	offsets = append(offsets, len(text))
+
+	for cluster := graphemes.FromBytes(unquoted); cluster.Next(); {
+		for start := cluster.Start(); start < cluster.End(); start += maxCharacter {
+			all = append(all, text[offsets[start]:offsets[min(start+maxCharacter, cluster.End())]])
+		}
+	}
+	return all
 }

@@ -1,11 +1,14 @@
 package abbrev
 
 import (
+	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 	"unicode/utf8"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 func TestAbbreviateLongTokens(t *testing.T) {
@@ -28,7 +31,8 @@ func TestShowSpaces(t *testing.T) {
 }
 
 func TestCutsLieBetweenCharacters(t *testing.T) {
-	for _, c := range []string{"a", "я", "語", "🎉", "e\u0301", "👍🏽", "🇯🇵", "👩\u200d🔬", `\u200d`, `\xff`, `\\`, `\"`} {
+	for _, c := range []string{"a", "я", "語", "🎉", "e\u0301", "👍🏽", "🇯🇵", "👩\u200d🔬", `\u3000`, `\xff`, `\\`, `\"`,
+		"ｷﾞ", "\u1112\u1161\u11ab", `👩\u200d🔬`} {
 		text := strings.Repeat(c, 40)
 		for length := 20; length < 30; length++ {
 			short := Truncate(text, length)
@@ -36,7 +40,51 @@ func TestCutsLieBetweenCharacters(t *testing.T) {
 
 			a, b := Contrast(text+"1", text+"2", length)
 			assert.Equal(t, "…1 …2", strings.ReplaceAll(a+" "+b, c, ""))
+
+			short = Distinct([]string{text + "1", text + "2"}, length)[text+"1"]
+			assert.Equal(t, "…1", strings.ReplaceAll(short, c, ""))
 		}
 		assert.Equal(t, text, Truncate(text, utf8.RuneCountInString(text)))
+	}
+}
+
+func TestDistinctShowsEachDifference(t *testing.T) {
+	order := func(city, status string) string {
+		return "{address Hauptstrasse city " + city + " email alice@example.com name Alice status " + status + " zip 1}"
+	}
+	texts := []string{order("Bonn", "open"), order("Bonn", "paid"), order("Kiel", "open"), "short"}
+	assert.Equal(t, map[string]string{
+		texts[0]: "{addre…city Bonn e…atus open z…1}",
+		texts[1]: "{addre…city Bonn e…atus paid z…1}",
+		texts[2]: "{address H…sse city Kiel email… 1}",
+	}, Distinct(texts, 30))
+
+	zeros := strings.Repeat("0", 100)
+	assert.Equal(t, map[string]string{zeros: "0000…0000(#1)", zeros + "0": "0000…0000(#2)"},
+		Distinct([]string{zeros + "0", zeros}, 8))
+
+	accents := "e" + strings.Repeat("\u0301", 5000)
+	assert.Less(t, len(Distinct([]string{accents}, 8)[accents]), 10*maxCharacter)
+}
+
+func TestDistinctNeverMergesTexts(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	alphabet := []string{"a", "b", "語", "誤", "…", `\`, `\"`, "\u0301", "\xff"}
+	for range 300 {
+		base := slices.Repeat([]string{alphabet[random.IntN(5)]}, 200)
+		var texts []string
+		for range 1 + random.IntN(8) {
+			changed := slices.Clone(base[:190+random.IntN(10)])
+			for range random.IntN(3) {
+				changed[20*random.IntN(9)] = alphabet[random.IntN(len(alphabet))]
+			}
+			texts = append(texts, strings.Join(changed, ""))
+		}
+		short, seen := Distinct(texts, 20), map[string]string{}
+		for _, text := range texts {
+			require.Contains(t, []string{"", text}, seen[short[text]])
+			require.Less(t, utf8.RuneCountInString(short[text]), 60)
+			seen[short[text]] = text
+		}
 	}
 }

@@ -4,7 +4,15 @@ package webpage
 // drawings of github.com/anishathalye/porcupine.
 const PorcupineLicense = `The MIT License (MIT)
 
-Copyright (c) Anish Athalye (me@anishathalye.com)
+Copyright (c) Anish Athalye (me@anishathalye.com)` + mitTerms
+
+// SegmenterLicense is the notice that a page must carry if its program cuts text with
+// github.com/clipperhouse/uax29.
+const SegmenterLicense = `MIT License
+
+Copyright (c) 2020 Matt Sherman` + mitTerms
+
+const mitTerms = `
 
 Permission is hereby granted, free of charge, to any person obtaining a copy of this software and associated documentation files
 (the "Software"), to deal in the Software without restriction, including without limitation the rights to use, copy, modify,
