@@ -49,9 +49,9 @@ func (h *History) violationMarker(report *Report, first, last int64) []porcupine
 	case bad.Rule == RuleOrder:
 		description = "not linearizable"
 	}
-	details := bad.String()
-	if !h.hasFile() {
-		details = bad.describe()
+	details := bad.describe(report.shortener())
+	if h.hasFile() {
+		details = bad.Where + ": " + details
 	}
 	return []porcupine.Annotation{{Tag: rowWrong, Start: bad.Event, BackgroundColor: markerColor,
 		Description: description, Details: details}}

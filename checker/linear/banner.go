@@ -1,6 +1,7 @@
 package linear
 
 import (
+	_ "embed"
 	"errors"
 	"fmt"
 	"html/template"
@@ -16,6 +17,9 @@ import (
 // the verdict and an explanation above the drawing, and adds a script that names the rows and
 // scrolls to the wrong response. The templates at the end of the file call the methods of banner.
 
+// bannerLength limits each text of a banner. A longer one would push the drawing off the screen.
+const bannerLength = 300
+
 // A banner is the text above Porcupine's visualization.
 type banner struct {
 	Story    // what the caller knows of the run: its Failure, Cause, Figure and so on
@@ -24,6 +28,8 @@ type banner struct {
 	Clients  []uint64 // the client of each row of the drawing
 	Boxes    int      // the drawn operations, which exclude reads without a response
 	WrongBox int      // the index of the wrong response among the drawn operations, or -1
+
+	short *shortener
 }
 
 // Class returns the banner's CSS class. A failed run is "bad" even if its clients saw nothing
@@ -54,16 +60,15 @@ func (b banner) Wrong() string {
 	if b.Figure != nil || b.Report.Verdict != Violation || !hasWrongResponse {
 		return ""
 	}
-	const length = 300 // A longer headline would push the drawing off the screen.
 	o := bad.Operation
-	input, found, want := bad.wording()
-	input = abbrev.Truncate(input, length)
-	found, want = abbrev.Contrast(found, want, length)
+	input, found, want := bad.wording(b.short)
+	input = abbrev.Truncate(input, bannerLength)
+	found, want = abbrev.Contrast(found, want, bannerLength)
 	if bad.Rule == RuleOrder || bad.Rule == RuleOutput {
 		return fmt.Sprintf("Client %d got %s for “%s”; expected %s.", o.Client, found, input, want)
 	}
 	return fmt.Sprintf("Client %d got %s for “%s”, which breaks the rule %s: expected %s, found %s.", o.Client,
-		abbrev.Truncate(describeOutput(o.Output), length), input, bad.Rule, want, found)
+		abbrev.Truncate(b.short.describeOutput(o.Output), bannerLength), input, bad.Rule, want, found)
 }
 
 // Shown says which part of the history is drawn.
@@ -93,13 +98,45 @@ func (b banner) Omissions() (notes []string) {
 	return notes
 }
 
-// Initial describes the state before the operations that are drawn, or returns "" if it is unknown.
+// Cycle explains a violation among transactions as the report does, or returns "".
+func (b banner) Cycle() string {
+	if s := b.Report.Smallest; s != nil && s.cycle != nil {
+		lines := strings.Split(s.format(b.short), "\n")
+		for i := range lines {
+			lines[i] = abbrev.Truncate(lines[i], bannerLength)
+		}
+		return strings.Join(lines, "\n")
+	}
+	return ""
+}
+
+// Initial describes the state from which the drawn operations are checked, or returns "" if it is
+// unknown.
 func (b banner) Initial() string {
 	if b.Excerpt.initial == nil {
 		return ""
 	}
-	return abbrev.Truncate(describeState(b.Excerpt.initial), 300)
+	state := describeState(b.Excerpt.initial)
+	if s := b.Report.Smallest; s != nil {
+		state = describeKeys(s.initial, s.Operations)
+	}
+	return abbrev.Truncate(b.short.Replace(state), bannerLength)
 }
+
+// Origin says what kind of state Initial is.
+func (b banner) Origin() string {
+	switch {
+	case b.Report.Smallest != nil:
+		return "This part is checked by itself, " + b.Report.Smallest.origin()
+	case b.Excerpt.first != 0:
+		return fmt.Sprintf("State before slot %d", b.Excerpt.first)
+	}
+	return "Initial state"
+}
+
+// Fits reports whether the drawing is made to fit into the window. With more operations, or beside a
+// Figure, the bars would be too narrow to read, so the drawing scrolls.
+func (b banner) Fits() bool { return b.Boxes <= 6 && b.Figure == nil }
 
 // writePage adds a banner, the clients' names and Porcupine's license to Porcupine's page.
 func writePage(w io.Writer, drawing string, b banner) error {
@@ -126,10 +163,13 @@ func writePage(w io.Writer, drawing string, b banner) error {
 	return nil
 }
 
+//go:embed fit.js
+var fitScript string
+
 // factsText is in the banner or, if a Figure needs that room, at the end of the page.
 const factsText = `{{define "facts"}}<p>{{if .Event}}The failure is event {{.Event}} of the trace. {{end}}The history alone: {{.Report.Verdict}}, {{.Report.Reason}}. {{.Shown}}.
 {{if .Page}}<a href="{{.Page}}">The run, event by event</a>{{end}}</p>
-{{with .Initial}}<p>State before these operations: <code>{{.}}</code></p>{{end}}
+{{with .Initial}}<p>{{$.Origin}}: <code>{{.}}</code></p>{{end}}
 {{range .Report.Assumptions}}<p>Assuming that {{.}}.</p>{{end}}{{range .Report.Notes}}<p>Note: {{.}}</p>{{end}}
 {{if .Command}}<p>Reproduce it with <code>{{.Command}}</code></p>{{end}}
 {{end}}`
@@ -142,7 +182,10 @@ var (
 #story h1 { font-size: 16px; margin: 0 } #story p { font-size: 13px; margin: 0 } #story code { user-select: all } #story .cause { white-space: pre-line }
 #story.bad { background: #fdeeec; border-color: #b3201c } #story.good { background: #e7f5ea; border-color: #12692e } #story.unknown { background: #fff9e0; border-color: #7a5c00 }
 #legend { position: static; padding: 10px 14px 0 } #legend svg { overflow: visible } #canvas { margin-top: 0; overflow-x: auto }
-#story h1, #story .wrong, .tooltip { white-space: pre-wrap } .history-text { white-space: pre }
+#story h1, #story .wrong, #story .cycle, .tooltip { white-space: pre-wrap } .history-text { white-space: pre }
+.tooltip { max-width: 600px; overflow-wrap: anywhere; pointer-events: none }
+div.history-text { padding: 7px 4px 8px 8px; line-height: 15px; overflow: hidden; text-overflow: ellipsis }
+.history-rect + foreignObject div, .marker + foreignObject div { font-size: 12px; white-space: break-spaces; overflow-wrap: anywhere }
 #story .wrong { font-size: 15px; font-weight: 700 } #canvas .wrong { stroke: #b3201c; stroke-width: 3 }
 details { position: sticky; left: 0; padding: 8px 14px; font-size: 13px } pre { white-space: pre-wrap; max-width: 90ch }
 </style>
@@ -150,7 +193,7 @@ details { position: sticky; left: 0; padding: 8px 14px; font-size: 13px } pre { 
 	frameTop = template.Must(template.New("top").Parse(`
 <header id="story" class="{{.Class}}">
 <h1>{{if .Failure}}FAILED {{.Failure}}{{else if eq .Class "good"}}passed{{else if eq .Class "bad"}}FAILED Linearizability{{else}}no verdict{{end}}</h1>
-{{with .Wrong}}<p class="wrong">{{.}}</p>{{end}}{{range .Omissions}}<p>{{.}}</p>{{end}}{{.Explanation}}{{if .Cause}}<p class="cause">{{.Cause}}</p>{{end}}
+{{with .Wrong}}<p class="wrong">{{.}}</p>{{end}}{{with .Cycle}}<p class="cycle">{{.}}</p>{{end}}{{range .Omissions}}<p>{{.}}</p>{{end}}{{.Explanation}}{{if .Cause}}<p class="cause">{{.Cause}}</p>{{end}}
 {{if not .Figure}}{{template "facts" .}}{{end}}</header>{{with .Figure}}<main id="figure">{{.Beside}}<div id="drawing">{{end}}` + factsText))
 	frameEnd = template.Must(template.New("end").Parse(`{{with .Figure}}</div></main>
 {{.Below}}<footer id="facts">{{template "facts" $}}</footer>{{end}}<script>
@@ -162,14 +205,16 @@ const rows = [...document.querySelectorAll('#canvas svg > g:first-child > text')
 rows.forEach((row, i) => {
   row.textContent = i < names.length ? names[i] : row.textContent.replace(/^\d /, '')
 })
-const labels = [...document.querySelectorAll('#canvas .history-text')].map((text) => {
+const canvas = document.querySelector('#canvas'), picture = canvas.querySelector('svg')
+const marker = canvas.querySelector('rect[style*="` + markerColor + `"]')
+marker?.classList.add('marker')
+{{if .Fits}}` + fitScript + `{{end}}const labels = [...document.querySelectorAll('#canvas text.history-text')].map((text) => {
   const box = text.previousElementSibling.getBBox()
   text.setAttribute('x', box.x + 8)
   text.setAttribute('text-anchor', 'start')
   return { text, first: box.x + 8, last: box.x + box.width - text.getComputedTextLength() - 8 }
 })
 // The names and the texts stay in view while the drawing scrolls.
-const canvas = document.querySelector('#canvas'), picture = canvas.querySelector('svg')
 const [margin, paper] = ['g', 'rect'].map((name) => document.createElementNS(picture.namespaceURI, name))
 const marginWidth = 4 + Number(rows[0]?.getAttribute('x') ?? 0)
 Object.entries({ width: marginWidth, height: '100%', fill: 'white' }).forEach((pair) => paper.setAttribute(...pair))
@@ -197,7 +242,6 @@ if (wrong) {
   const label = wrong.nextElementSibling.getBoundingClientRect()
   if (label.right > view.right) canvas.scrollLeft = label.left - view.left - Math.max(marginWidth, (view.width - label.width) / 2)
   // The marker of the violation begins where the response ends. It comes into view too, if both fit.
-  const marker = document.querySelector('#canvas rect[style*="` + markerColor + `"]')
   const room = wrong.getBoundingClientRect().right - label.width - view.left - marginWidth - 16
   if (marker) canvas.scrollLeft += Math.max(0, Math.min(marker.getBoundingClientRect().right - view.right + 4, room))
 }

@@ -48,7 +48,8 @@ type Counterexample struct {
 	Responses []string
 	IsPartial bool // IsPartial says that Responses may lack some, because a search reached its limit.
 
-	states []string // the states in which an operation that is no read could have taken effect
+	machine string   // names the model, which knows the keys of an input
+	states  []string // the states in which an operation that is no read could have taken effect
 }
 
 // Contrast returns Found and Want for display. It quotes responses that differ only in white space.
@@ -81,19 +82,21 @@ func (c *Counterexample) alternatives() (found string, responses []string) {
 }
 
 // String describes the violation in several lines.
-func (c *Counterexample) String() string { return c.Where + ": " + c.describe() }
+func (c *Counterexample) String() string {
+	return c.Where + ": " + c.describe(newShortener(c.machine, nil, c, nil))
+}
 
 // describe is String without the location.
-func (c *Counterexample) describe() string {
+func (c *Counterexample) describe(short *shortener) string {
 	if c.Rule == RuleOrder {
-		input, found, want := c.wording()
+		input, found, want := c.wording(short)
 		if c.states != nil {
-			want += ", from the state " + optext.Printable(optext.AbbreviateLists(oneOf(c.states)))
+			want += ", from the state " + short.show(short.cutLists(oneOf(c.states)))
 		}
 		text := fmt.Sprintf("no order explains this response\n  client %-4d %s -> %s\n  expected    %s",
 			c.Operation.Client, input, found, want)
 		if c.Hint != "" {
-			text += "\n  hint        " + optext.Printable(c.Hint)
+			text += "\n  hint        " + short.show(c.Hint)
 		}
 		return text
 	}

@@ -67,7 +67,7 @@ func ExampleDefine() {
 	// history:5: no order explains this response
 	//   client 2    take -> 1
 	//   expected    2, from the state 1
-	// the smallest part that shows it, from the state 0:
+	// the smallest part that shows it, checked from the initial state 0:
 	//   line 2-3         client 1    take -> 1
 	//   line 4-5         client 2    take -> 1
 }

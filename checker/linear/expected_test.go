@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -31,7 +32,7 @@ func drawnOperations(t *testing.T, h *History, report *Report) (page string, ope
 		}
 	}
 	for _, o := range h.fromSlotless(slotless.Prefix(toSlotless(h.Operations()), report.Counterexample.Event)) {
-		if boxes[o.String()] {
+		if boxes[o.format(quoteIfNeeded)] {
 			operations = append(operations, o)
 		}
 	}
@@ -151,8 +152,9 @@ func TestPageShowsValuesAsTheyAre(t *testing.T) {
 	h := inSequence("store", "nil", "write x "+long+"1 -> ok", "write x "+long+"2 -> ok", "read x -> "+long+"1")
 	h.Notes = []string{`clients: 1 is "alice"`}
 	page := html.UnescapeString(draw(t, h))
-	for _, want := range []string{`"Description":"write x ` + long + "2", `"StateDescription":"x=` + long, h.Notes[0]} {
-		require.True(t, strings.Contains(page, want), want)
+	for _, want := range []string{`"Description":"write x v+…v+2`, `"StateDescription":"x=v+…v+2`, h.Notes[0],
+		`"Metadata":"client \d+ seq \d+ write x ` + long + "2"} {
+		require.True(t, regexp.MustCompile(want).MatchString(page), want)
 	}
 	require.False(t, strings.Contains(page, "history:"), "no file has these lines")
 

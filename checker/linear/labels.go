@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/anishathalye/porcupine"
 
@@ -24,14 +23,34 @@ import (
 // subhistory ([Smallest]) is the part of a history that proves a violation. Its reads of a set keep
 // only the elements that matter.
 
-// withLabels makes a model describe the operations of an excerpt. subhistory may be nil.
-func (h *History) withLabels(m porcupine.Model, e excerpt, subhistory *Smallest) porcupine.Model {
+// withLabels makes a model describe the operations and states of an excerpt.
+func (h *History) withLabels(m porcupine.Model, e excerpt, subhistory *Smallest, short *shortener) porcupine.Model {
+	texts := func(o *Operation) (input, output string) {
+		if subhistory != nil {
+			return subhistory.texts(o, short)
+		}
+		return short.describeInput(o.Input), short.describeOutput(o.Output)
+	}
+	recorded := func(o Operation) Operation {
+		if subhistory != nil {
+			return subhistory.recorded(o)
+		}
+		return o
+	}
+
+	// Short values do not bound a text, which may be a long sentence or a large transaction.
+	var labels, wholeTexts []string
+	for _, o := range e.operations {
+		input, output := texts(&o)
+		labels = append(labels, input, output)
+		wholeTexts = append(wholeTexts, recorded(o).Input, recorded(o).Output)
+	}
+	inBar, inTooltip := fitter(labels, barLength), fitter(wholeTexts, tooltipLength)
+
 	m.DescribeOperation = func(c, _ any) string {
 		o := c.(*porcupineInput).Operation
-		input, output := describeInput(o.Input, e.operations), describeOutput(o.Output)
-		if subhistory != nil {
-			input, output = subhistory.texts(o)
-		}
+		input, output := texts(o)
+		input, output = inBar(input), inBar(output)
 		if o.Pending() {
 			output = "?"
 		}
@@ -40,20 +59,29 @@ func (h *History) withLabels(m porcupine.Model, e excerpt, subhistory *Smallest)
 		}
 		return input + " -> " + output
 	}
-	m.DescribeOperationMetadata = func(o any) string {
-		return html.EscapeString(h.tooltip(*o.(*Operation), subhistory))
+	m.DescribeOperationMetadata = func(metadata any) string {
+		o := recorded(*metadata.(*Operation))
+		o.Input, o.Output = inTooltip(o.Input), inTooltip(o.Output)
+		return html.EscapeString(h.tooltip(o, subhistory != nil))
+	}
+	describeState := m.DescribeState
+	m.DescribeState = func(state any) string {
+		return html.EscapeString(abbrev.Truncate(short.Replace(describeState(state)), 2*tooltipLength))
 	}
 	return m
 }
 
-// tooltip describes an operation in full, and says where the history has it.
-func (h *History) tooltip(o Operation, subhistory *Smallest) string {
-	const length = 2000
-	if subhistory != nil {
-		o = subhistory.recorded(o)
-	}
-	text := abbrev.Truncate(o.String(), length)
-	if subhistory != nil && o.Pending() {
+// fitter returns a function that shortens each of some texts to about length characters.
+func fitter(texts []string, length int) func(string) string {
+	short := abbrev.Distinct(texts, length)
+	return func(text string) string { return cmp.Or(short[text], text) }
+}
+
+// tooltip describes an operation, and says where the history has it. In a subhistory, a pending
+// operation may get its response later.
+func (h *History) tooltip(o Operation, isInSubhistory bool) string {
+	text := o.format(quoteIfNeeded)
+	if isInSubhistory && o.Pending() {
 		text += " by then"
 	}
 	at := func(event int64) string {
@@ -87,11 +115,11 @@ func (s *Smallest) omitsElements() bool {
 }
 
 // texts returns the input and the response of one of the subhistory's operations.
-func (s *Smallest) texts(o *Operation) (input, output string) {
+func (s *Smallest) texts(o *Operation, short *shortener) (input, output string) {
 	recorded := s.recorded(*o)
-	input = describeInput(recorded.Input, s.Operations)
+	input = short.describeInput(recorded.Input)
 	if recorded.Output == o.Output {
-		return input, describeOutput(o.Output)
+		return input, short.describeOutput(o.Output)
 	}
 
 	// Only the reads of a set differ from the history; see onlyElements in package slotless.
@@ -102,7 +130,7 @@ func (s *Smallest) texts(o *Operation) (input, output string) {
 	if len(absent) > 0 {
 		output += " without " + optext.List(absent...)
 	}
-	return input, optext.Printable(output)
+	return input, short.show(output)
 }
 
 // elements returns the elements that the subhistory of a set begins with, or inserts.
@@ -118,58 +146,40 @@ func (s *Smallest) elements() []string {
 }
 
 // wording returns the wrong operation's input, its response, and the expected one.
-func (c *Counterexample) wording() (input, found, want string) {
-	found, alternatives := c.alternatives()
-	if c.Rule == RuleOrder {
-		for i := range min(len(alternatives), optext.MaxListed) {
-			alternatives[i] = difference(alternatives[i], found)
-		}
-		found = optext.AbbreviateLists(found)
-	}
-	want = optext.Printable(oneOf(alternatives)) + c.partialNote()
-	return describeInput(c.Operation.Input, nil), optext.Printable(found), want
+func (c *Counterexample) wording(short *shortener) (input, found, want string) {
+	found, wanted := short.responses(c)
+	return short.describeInput(c.Operation.Input), short.show(found), short.show(oneOf(wanted)) + c.partialNote()
 }
 
-// describeInput returns an input as it is shown beside other operations. A deposit's serial and
-// signature are left out. Any other input stays whole if it would look like that of another
-// operation.
-func describeInput(input string, others []Operation) string {
+// describeInput returns an input as it is shown. A deposit's serial and signature are left out.
+func (s *shortener) describeInput(input string) string {
 	if op, _ := sequential.ParseBank(input); op.Verb == "deposit" {
 		if start, isSigned := strings.CutSuffix(input, " "+op.Serial+op.Signature); isSigned {
-			return optext.Printable(start) + " …"
+			return s.show(start) + " …"
 		}
 	}
-	short := abbreviateInput(input)
-	looksAlike := func(o Operation) bool { return o.Input != input && abbreviateInput(o.Input) == short }
-	if short != input && slices.ContainsFunc(others, looksAlike) {
-		short = input
-	}
-	return optext.Printable(short)
+	return s.show(input)
 }
 
-// abbreviateInput truncates a long last word, such as a signature.
-func abbreviateInput(input string) string {
-	const long, shown = 40, 9
-	if i := strings.LastIndexByte(input, ' ') + 1; i > 0 && utf8.RuneCountInString(input[i:]) >= long {
-		return input[:i] + abbrev.Truncate(input[i:], shown)
+// describeOutput returns a response as it is shown.
+func (s *shortener) describeOutput(output string) string {
+	if strings.TrimSpace(output) == output {
+		output = s.cutLists(output)
 	}
-	return input
+	return quoteIfNeeded(s.Replace(output))
 }
 
-// describeOutput returns a response as it is shown. Quotes reveal white space at its ends.
-func describeOutput(output string) string {
-	if strings.TrimSpace(output) != output {
-		return strconv.Quote(output)
+// quoteIfNeeded quotes a text to reveal white space at its ends.
+func quoteIfNeeded(text string) string {
+	if strings.TrimSpace(text) != text {
+		return strconv.Quote(text)
 	}
-	return optext.Printable(optext.AbbreviateLists(output))
+	return optext.Printable(text)
 }
 
 // difference describes the response want. If it is a long list, the text says only how it differs
 // from found.
 func difference(want, found string) string {
-	if len(optext.Split(want)) > 1 { // several reads of a transaction
-		return optext.AbbreviateLists(want)
-	}
 	wanted, isList := optext.Items(want)
 	items, isFoundList := optext.Items(found)
 	if !isList || !isFoundList || len(want) <= 80 {
@@ -204,6 +214,23 @@ func describeState(s semantics.State) string {
 		return s.DescribeKeys()
 	}
 	return cmp.Or(entriesOf(s), "(empty)")
+}
+
+// describeKeys is like describeState, but has only the keys of some operations. A search knows
+// nothing of the other keys of its state.
+func describeKeys(s semantics.State, operations []Operation) string {
+	store, isStore := s.(*datatypes.Store)
+	if !isStore || !store.HasKeys() {
+		return describeState(s)
+	}
+	var entries []string
+	for _, o := range operations {
+		for _, a := range store.Layout.Accesses(o.Input) {
+			entries = append(entries, a.Key+"="+store.Value(a.Key).String())
+		}
+	}
+	slices.Sort(entries)
+	return strings.Join(slices.Compact(entries), " ")
 }
 
 // oneOf joins alternatives for display, truncating a long series. Abbreviated alternatives may look

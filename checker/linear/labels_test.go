@@ -60,12 +60,82 @@ func TestStepOfADrainIsDrawnWithItsOwnInput(t *testing.T) {
 	assert.Subset(t, operations, labels)
 }
 
+func staleRead(t *testing.T, old, latest string) (labels []string, page string) {
+	t.Helper()
+	return requireSameWords(t,
+		inSequence("register", "0", "write "+old+" -> ok", "write "+latest+" -> ok", "read -> "+old))
+}
+
 func TestPageAndReportCutBetweenCharacters(t *testing.T) {
-	for _, character := range []string{"語", "я", "🎉"} {
-		old, latest := `"1`+strings.Repeat(character, 50)+`"`, `"2`+strings.Repeat(character, 50)+`"`
-		labels, _ := requireSameWords(t,
-			inSequence("register", "0", "write "+old+" -> ok", "write "+latest+" -> ok", "read -> "+old))
-		assert.Contains(t, labels, `write "2`+strings.Repeat(character, 6)+"… -> ok")
+	for _, character := range []string{"語", "я", "🎉", "ｷﾞ", "\u1112\u1161\u11ab", `👨\u200d👩\u200d👧`} {
+		labels, _ := staleRead(t, `"1`+strings.Repeat(character, 50)+`"`, `"2`+strings.Repeat(character, 50)+`"`)
+		assert.Equal(t, `write "2…" -> ok`, strings.ReplaceAll(labels[1], character, ""))
+	}
+}
+
+func TestLongValuesShowTheirDifference(t *testing.T) {
+	words := strings.Repeat("lorem ipsum ", 120)
+	for _, form := range []string{`"%s` + words + `"`, `"` + words + `%s"`, `"` + words + "%s " + words + `"`,
+		`{a "` + words + `" b %s c 1}`, "[" + words + "%s]", `[1 "` + words + `%s"]`} {
+		labels, page := staleRead(t, fmt.Sprintf(form, "OLD"), fmt.Sprintf(form, "NEW"))
+		require.Len(t, labels, 3)
+		old := strings.TrimPrefix(labels[2], "read -> ")
+		latest := strings.Replace(old, "OLD", "NEW", 1)
+		assert.Contains(t, old, "OLD")
+		assert.Less(t, len(old), 70)
+		assert.Equal(t, []string{"write " + old + " -> ok", "write " + latest + " -> ok"}, labels[:2])
+		assert.True(t, strings.Contains(page, "got "+old+" for “read”; expected "+latest+"."), old)
+	}
+}
+
+func TestLongListsOfTwoReadsDoNotLookEqual(t *testing.T) {
+	start := "[" + strings.Repeat("100 ", 30)
+	short := newShortener("register", []Operation{{Output: start + "1 2]"}, {Output: start + "2 1]"}}, nil, nil)
+	assert.Contains(t, short.describeOutput(start+"1 2]"), "1 2]")
+	assert.Contains(t, short.describeOutput(start+"2 1]"), "2 1]")
+}
+
+func TestLongKeyStaysWhole(t *testing.T) {
+	const key = `"tenant/7f3c9a1e-2b44-4c1d-9e55-0a6b8d2f1c77/users"`
+	labels, page := requireSameWords(t,
+		inSequence("store", "nil", "write "+key+" 1 -> ok", "write "+key+" 2 -> ok", "read "+key+" -> 1"))
+	assert.Equal(t, "read "+key+" -> 1", labels[2])
+	assert.True(t, strings.Contains(page, "for “read "+key+"”"))
+}
+
+func TestPageHasTheCycleOfTransactions(t *testing.T) {
+	value := func(end string) string { return `"` + strings.Repeat("lorem ipsum ", 200) + end + `"` }
+	h := inSequence("transactions", "nil", "[w x "+value("OLD")+"] -> ok", "[w x "+value("NEW")+"] -> ok",
+		"[r x] -> "+value("OLD"))
+	report := check(t, h, Options{})
+	assert.Less(t, len(report.String()), 2000)
+	assert.Regexp(t, `it read "lorem .*….* OLD" from key x, which the next overwrote`, report.Smallest.String())
+	assert.True(t, strings.Contains(html.UnescapeString(draw(t, h)), report.Smallest.String()))
+}
+
+func TestPageStatesNoFalseState(t *testing.T) {
+	h := inSequence("store", "nil [a 7]", "write b 1 -> ok", "write b 2 -> ok", "write b 3 -> ok", "read b -> 2")
+	assert.Contains(t, check(t, h, Options{}).String(), "checked from the initial state nil:")
+	assert.True(t, strings.Contains(draw(t, h), "checked by itself, from the initial state: <code>b=nil</code>"))
+
+	// No addition can be left out, so the part begins at a later state.
+	additions := slices.Repeat([]string{"add 1 -> ok"}, 30)
+	h = inSequence("register", "0", append(additions, "cas 30 5 -> ok", "read -> 30")...)
+	assert.Regexp(t, `checked as if it began in the state [1-9]`, check(t, h, Options{}).String())
+	assert.True(t, strings.Contains(draw(t, h), "checked by itself, as if it began in the state: <code>"))
+
+	h = script(t, "kv 1", "call 1 1 put a 1\ndecided 1 1 1 put a 1\nreturn 1 1 1 ok 1")
+	assert.True(t, strings.Contains(draw(t, h), "State before slot 1: <code>(empty)</code>"))
+}
+
+func TestTooltipHasMoreOfAValue(t *testing.T) {
+	value := func(end string) string { return `"` + strings.Repeat("lorem ipsum ", 240) + end + `"` }
+	h := inSequence("register", "0", "write "+value("OLD")+" -> ok", "write "+value("NEW")+" -> ok",
+		"read -> "+value("OLD"))
+	drawn := drawingData(t, draw(t, h)).Partitions[0].History
+	for i, want := range []string{`OLD" -> ok`, `NEW" -> ok`, `read -> "lorem`} {
+		assert.Contains(t, html.UnescapeString(drawn[i].Metadata), want)
+		assert.InDelta(t, tooltipLength, len(drawn[i].Metadata), 150)
 	}
 }
 

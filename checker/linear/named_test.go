@@ -2,7 +2,6 @@ package linear
 
 import (
 	"fmt"
-	"html"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -27,8 +26,7 @@ func requireDrawn(t *testing.T, page string, bad *Counterexample) {
 	var boxes []string
 	for _, p := range drawingData(t, page).Partitions {
 		for _, o := range p.History {
-			request, _, _ := strings.Cut(html.UnescapeString(o.Metadata), ` "`)
-			boxes = append(boxes, request)
+			boxes = append(boxes, strings.Join(strings.Fields(o.Metadata)[:4], " "))
 		}
 	}
 	name := func(o *Operation) string { return fmt.Sprintf("client %d seq %d", o.Client, o.Seq) }

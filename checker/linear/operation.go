@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strconv"
 )
 
 // A history lists calls and responses as separate events, but the checkers order operations. This
@@ -32,8 +33,11 @@ type Operation struct {
 func (o *Operation) Pending() bool { return o.Return == Infinity }
 
 // String shows an operation as `client 3 seq 7 "transfer a b 5" -> "ok 1 9" (slot 12)`.
-func (o *Operation) String() string {
-	answer := fmt.Sprintf("%q", o.Output)
+func (o *Operation) String() string { return o.format(strconv.Quote) }
+
+// format is String with a function that writes the input and the response.
+func (o *Operation) format(show func(string) string) string {
+	answer := show(o.Output)
 	switch {
 	case o.Pending():
 		answer = "no response"
@@ -42,7 +46,7 @@ func (o *Operation) String() string {
 	case o.Slot != 0:
 		answer += fmt.Sprintf(" (slot %d)", o.Slot)
 	}
-	return fmt.Sprintf("client %d seq %d %q -> %s", o.Client, o.Seq, o.Input, answer)
+	return fmt.Sprintf("client %d seq %d %s -> %s", o.Client, o.Seq, show(o.Input), answer)
 }
 
 // Operations pairs the calls and responses of a valid history, in order of invocation.

@@ -1,7 +1,6 @@
 package linear
 
 import (
-	"html"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -157,7 +156,7 @@ func porcupineModel(initial semantics.State) porcupine.Model {
 		Equal: func(a, b any) bool { return a.(semantics.State).Equal(b.(semantics.State)) },
 		Hash:  func(s any) uint64 { return s.(semantics.State).Hash() },
 
-		DescribeState: func(s any) string { return html.EscapeString(describeState(s.(semantics.State))) },
+		DescribeState: func(s any) string { return describeState(s.(semantics.State)) },
 	}
 }
 

@@ -130,14 +130,15 @@ func (r *Report) String() string {
 	if r.Disagreement != "" {
 		fmt.Fprintf(&b, "DISAGREEMENT: %s\n", r.Disagreement)
 	}
+	short := r.shortener()
 	if r.Counterexample != nil {
 		if r.Verdict == Unknown && r.Counterexample.Rule == RuleOrder {
 			b.WriteString("this may be a violation:\n")
 		}
-		b.WriteString(r.Counterexample.String() + "\n")
+		b.WriteString(r.Counterexample.Where + ": " + r.Counterexample.describe(short) + "\n")
 	}
 	if r.Smallest != nil {
-		b.WriteString(r.Smallest.String() + "\n")
+		b.WriteString(r.Smallest.format(short) + "\n")
 	}
 	fmt.Fprintf(&b, "%s: %s%s\n", optext.Printable(r.Name), r.Machine, r.describeRun())
 	fmt.Fprintf(&b, "%s of %s, %d answered, up to %d of them open at once%s\n",
@@ -152,6 +153,11 @@ func (r *Report) String() string {
 			j.Took.Round(10*time.Microsecond), j.Verdict, j.Comment)
 	}
 	return strings.TrimSuffix(b.String(), "\n")
+}
+
+// shortener returns the short forms of the report's values.
+func (r *Report) shortener() *shortener {
+	return newShortener(r.Machine, nil, r.Counterexample, r.Smallest)
 }
 
 // describeRun describes the run of a history that a simulated cluster wrote.

@@ -133,7 +133,7 @@ func creditedChecker(outcomes []slotless.Outcome, firstViolation *slotless.Outco
 // unexplained returns the counterexample for a response that no order explains.
 func (h *History) unexplained(invalid *slotless.Operation, want string) *Counterexample {
 	return &Counterexample{Rule: RuleOrder, Operation: new(h.operationOf(invalid)), Want: want, Found: invalid.Output,
-		Where: h.Where(int(invalid.Return)), Event: invalid.Return}
+		Where: h.Where(int(invalid.Return)), Event: invalid.Return, machine: h.Machine}
 }
 
 // explainImpossible reports a response that is wrong in every order, and chooses what to draw.

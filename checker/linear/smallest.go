@@ -17,7 +17,7 @@ import (
 // Smallest is a subhistory that is not linearizable, and from which the expected responses follow.
 // The checker could remove no further operation within its budget.
 type Smallest struct {
-	Initial string // Initial is the state before the subhistory.
+	Initial string // Initial is the state from which the subhistory is checked.
 
 	// Operations may be simpler than those of the history: a set keeps only the elements that
 	// matter, and the steps of a call that empties a queue are plain dequeues. String shows what
@@ -37,15 +37,18 @@ const incompleteNote = "the expected response also depends on operations and val
 
 // String lists the operations in the order of their calls, with their lines. If transactions form
 // a cycle, it shows that instead.
-func (s *Smallest) String() string {
+func (s *Smallest) String() string { return s.format(newShortener(s.history.Machine, nil, nil, s)) }
+
+// format is String with the short forms of a whole report.
+func (s *Smallest) format(short *shortener) string {
 	lines := []string{"a shortest cycle, in which each transaction must precede the next:"}
 	for _, d := range s.cycle {
-		lines = append(lines, s.describe(d.Operation), "    "+d.Reason)
+		lines = append(lines, s.describe(d.Operation, short), "    "+short.Replace(d.Reason))
 	}
 	if s.cycle == nil {
-		lines[0] = "the smallest part that shows it, from the state " + optext.Printable(s.Initial) + ":"
+		lines[0] = "the smallest part that shows it, checked " + s.origin() + " " + short.show(s.Initial) + ":"
 		for i := range s.Operations {
-			lines = append(lines, s.describe(i))
+			lines = append(lines, s.describe(i, short))
 		}
 		if s.omitsElements() {
 			lines = append(lines, "  "+elementsNote)
@@ -57,10 +60,23 @@ func (s *Smallest) String() string {
 	return strings.Join(lines, "\n")
 }
 
+// origin says what kind of state Initial is. The system need not have been in that state just before
+// the subhistory, because the operations that are left out may have changed it.
+func (s *Smallest) origin() string {
+	first, err := s.history.restore()
+	if err == nil {
+		key := partitionKey(s.history.Machine, s.Operations[0].Input)
+		if describeKeys(first.Only(key), s.Operations) == describeKeys(s.initial, s.Operations) {
+			return "from the initial state"
+		}
+	}
+	return "as if it began in the state"
+}
+
 // describe returns the line for the operation with an index.
-func (s *Smallest) describe(operation int) string {
+func (s *Smallest) describe(operation int, short *shortener) string {
 	o := &s.Operations[operation]
-	input, answer := s.texts(o)
+	input, answer := s.texts(o, short)
 	end := ""
 	if o.Pending() {
 		answer = "no response by then"

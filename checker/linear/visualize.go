@@ -2,7 +2,6 @@ package linear
 
 import (
 	"bytes"
-	"html"
 	"html/template"
 	"io"
 	"math"
@@ -66,7 +65,9 @@ func Draw(h *History, report *Report, story Story, path string) error {
 		annotations = withFigure(annotations, story.Figure, shown.left*figure.Scale, shown.right*figure.Scale)
 	}
 
-	model, parts := h.modelToDraw(shown.excerpt, report), partitionByKey(boxes)
+	short := newShortener(h.Machine, shown.operations, report.Counterexample, report.Smallest)
+	model := h.withLabels(modelToDraw(shown.excerpt, report), shown.excerpt, report.Smallest, short)
+	parts := partitionByKey(boxes)
 	info := searchToDraw(model, parts, newBudget(report.limit, shown.operations))
 	report.markBlamed(&info, parts)
 	info.AddAnnotations(annotations)
@@ -76,7 +77,7 @@ func Draw(h *History, report *Report, story Story, path string) error {
 	}
 
 	b := banner{Story: story, Report: report, Excerpt: shown.excerpt, Clients: clients, Boxes: len(boxes),
-		WrongBox: slices.IndexFunc(slices.Concat(parts...), report.blames)}
+		WrongBox: slices.IndexFunc(slices.Concat(parts...), report.blames), short: short}
 	return textfile.WriteWith(path, func(out io.Writer) error { return writePage(out, drawing.String(), b) })
 }
 
@@ -111,14 +112,14 @@ func swapWithTopRow(boxes []porcupine.Operation, clients []uint64, row int) {
 	}
 }
 
-// modelToDraw returns the model with which Porcupine orders and labels an excerpt. If the state
+// modelToDraw returns the model with which Porcupine orders an excerpt. If the state
 // before the excerpt is unknown, no search is possible, and only the order that the history's own
 // [Search] has found is shown.
-func (h *History) modelToDraw(e excerpt, report *Report) porcupine.Model {
+func modelToDraw(e excerpt, report *Report) porcupine.Model {
 	if e.initial == nil {
-		return h.withLabels(fixedOrderModel(report.ownOrder), e, report.Smallest)
+		return fixedOrderModel(report.ownOrder)
 	}
-	return h.withLabels(porcupineModel(e.initial), e, report.Smallest)
+	return porcupineModel(e.initial)
 }
 
 // fixedOrderModel accepts only the given order, so that Porcupine draws it. Its state is the number
@@ -130,7 +131,7 @@ func fixedOrderModel(order []Placement) porcupine.Model {
 			n := current.(int)
 			return n < len(order) && order[n].Call == input.(*porcupineInput).Call, n + 1
 		},
-		DescribeState: func(current any) string { return html.EscapeString(order[current.(int)-1].State) },
+		DescribeState: func(current any) string { return order[current.(int)-1].State },
 	}
 }
 

@@ -184,7 +184,7 @@ func TestDrawingMarksBlamedOperation(t *testing.T) {
 		shown := p.PartialLinearizations[0]
 		require.Len(t, shown, 1)
 		require.Contains(t, p.History[shown[0].Index].Metadata, fmt.Sprintf("client %d ", first))
-		require.True(t, strings.Contains(html, "State before these operations: <code>a=5 b=0</code>"))
+		require.True(t, strings.Contains(html, "from the initial state: <code>a=5 b=0</code>"))
 	}
 }
 
@@ -196,9 +196,9 @@ func TestBlameFirst(t *testing.T) {
 }
 
 func TestVisualizeTruncatesSignatures(t *testing.T) {
-	require.Equal(t, "deposit a 1 …", describeInput(bank.Deposit(teller, "a", 1), nil))
-	require.Regexp(t, `^deposit a 1 [\w-]{8}…$`, abbreviateInput(bank.Deposit(teller, "a", 1)))
-	require.Equal(t, "transfer a b 1", abbreviateInput("transfer a b 1"))
+	short := newShortener("bank", nil, nil, nil)
+	require.Equal(t, "deposit a 1 …", short.describeInput(bank.Deposit(teller, "a", 1)))
+	require.Equal(t, "transfer a b 1", short.describeInput("transfer a b 1"))
 }
 
 func TestVisualizeReportsWriteError(t *testing.T) {
