@@ -46,7 +46,7 @@ func Operations(drawing string) []Link {
 var web embed.FS
 
 // scripts are in the order in which the page runs them.
-var scripts = []string{"data.js", "words.js", "list.js", "search.js", "state.js", "page.js"}
+var scripts = []string{"data.js", "reads.js", "words.js", "list.js", "search.js", "state.js", "page.js"}
 
 // Write writes the page of a run.
 func Write(path string, r Run) error {

@@ -7,6 +7,7 @@ const run = {
   first: 1, nodes: [], row: {}, version: 1,
   lines: [], time: [], node: [], action: [], words: [], matters: [],
   requests: [], // the names of the clients' operations that the event concerns, such as c3#13@N1
+  readTexts: [], // the whole queries and responses that the event's sentence names, if it is about a read
   copies: [], // each copy of a message, and how it ended: {message, end, fate}
   bands: [], // per node, the intervals drawn in its lane: {kind, from, to, text}
   calls: [], // the clients' operations: {name, input, output, from, to, left}, and their first own event
@@ -207,7 +208,7 @@ function readEvent(line) {
     lanes[n] = laneOf(states[n]);
     followLane(run.bands[n], was, lanes[n], at);
   }
-  followMessages(e, at); followClients(e, at); followSlots(e, at); followFaults(e, at);
+  followMessages(e, at); followReads(e, at); followClients(e, at); followSlots(e, at); followFaults(e, at);
   run.requests.push(requestsOf(e));
   run.words[at] ??= `${e.node || ''} ${e.action}`;
   run.matters.push(!!(e.state || e.writes || e.answers || ['Crash', 'Start', 'Wipe', 'Fault', 'End'].includes(e.action)));
@@ -235,27 +236,26 @@ function readHistory(text) {
     const name = `c${e.client}#${e.seq}`;
     if (!calls.has(name)) calls.set(name, { name, input: e.input || '', output: '', from: 0, to: -1, left: -1 });
     const call = calls.get(name);
-
-    // The trace does not name a read that bypasses the log, so its events get the name here.
-    const claim = event => {
-      if (event !== undefined && !concerns(event, name)) run.requests[event] += ' ' + name;
-      return event;
-    };
     if (e.event === 'call') {
-      call.first = eventOf(e, event => concerns(event, name)) ?? claim(eventOf(e, event => run.action[event] === 'Read'));
-      call.from = call.first ?? at(e);
+      call.first = eventOf(e, event => concerns(event, name));
+      // A response names its read. Without one, only a read that never ends is sure to have this call.
+      if (call.first === undefined && readOf(e)?.end === undefined) call.read = readOf(e);
+      call.from = call.first ?? readOf(e)?.starts[0] ?? at(e);
     }
     if (e.event === 'return') {
-      call.to = answered.get(name) ?? claim(eventOf(e, event => parse(run.lines[event]).answers)) ?? at(e);
+      call.read = e.before ? readOf(e) : undefined;
+      call.to = answered.get(name) ?? call.read?.end ?? at(e);
       call.output = e.output;
     }
     if (e.event === 'abandon') call.left = at(e);
   }
   run.calls = [...calls.values()];
   for (const call of run.calls) {
-    call.first ??= waiting.get(call.name)?.from ?? answered.get(call.name);
+    call.first ??= waiting.get(call.name)?.from ?? answered.get(call.name) ?? call.read?.starts[0];
+    if (!waiting.has(call.name)) call.read?.calls.add(call);
     if (call.first === undefined) run.requests[call.from] += ' ' + call.name; // No node has seen the call.
   }
+  describeReads();
 }
 
 // unpack returns a stream of the decompressed text of a data block.

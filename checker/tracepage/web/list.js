@@ -85,7 +85,7 @@ function select(at, { keepList = false, property = '' } = {}) {
   document.querySelectorAll('.finding').forEach((button, i) => button.setAttribute('aria-current', allFindings[i] === findingsOf(selected)[0]));
   drawList(); drawState(); reveal();
   const isSecond = property && findings.find(f => f.at === selected)?.property !== property;
-  history.replaceState(null, '', '#event=' + number + (isSecond ? '&finding=' + encodeURIComponent(property) : ''));
+  remember('#event=' + number + (isSecond ? '&finding=' + encodeURIComponent(property) : ''));
 }
 
 // findingsOf returns the findings of an event, the chosen one first.

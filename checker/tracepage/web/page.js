@@ -151,7 +151,9 @@ function begin() {
   else if (run.lines.length > 400 && simplestCommand()) welcome(simplestCommand());
   else showAll();
   document.body.dataset.ready = 'yes';
-  // The reader may have used the controls while the run was being read.
+  // The reader may have used the controls before a reload, or while the run was being read.
+  $('#changes').checked ||= history.state?.changes ?? false;
+  $('#query').value ||= history.state?.query ?? '';
   if ($('#changes').checked) listChanges(true);
   if ($('#query').value) find($('#query').value);
   select(selected, { property });

@@ -17,6 +17,18 @@ function matcherOf(word) {
 // searchedPart names the events that a search covers, if the page has only a part of the run.
 const searchedPart = () => isPart() ? ` in events ${eventRange()} only` : '';
 
+// wholeTexts returns the commands and responses that an event's sentence has cut.
+function wholeTexts(at) {
+  if (!run.words[at].includes('…”')) return '';
+  const inTrace = [...run.lines[at].matchAll(/"(?:input|output)":("[^"\\]*(?:\\.[^"\\]*)*")/g)].map(match => JSON.parse(match[1]));
+  const starts = run.words[at].match(/(?<=“)[^“]*(?=…”)/g) ?? [];
+  const isCut = text => starts.some(start => text.replaceAll('\n', ' ').includes(start));
+  return [...inTrace, ...run.readTexts[at] ?? []].filter(isCut).map(text => `“${text}”`).join(' ');
+}
+
+// remember keeps the search and the filter for a reload. A link has neither.
+const remember = address => history.replaceState({ query: $('#query').value, changes: $('#changes').checked }, '', address);
+
 // find searches for events that have all the words.
 function find(query) {
   if (!document.body.dataset.ready) return; // begin repeats the search
@@ -25,11 +37,12 @@ function find(query) {
   search.hits = [];
   if (matchers.length) {
     run.lines.forEach((_, at) => {
-      const text = normalized(`${run.words[at]} ${run.action[at]} ${run.requests[at]} ${labels[at] ?? ''}`);
+      const text = normalized(`${run.words[at]} ${wholeTexts(at)} ${run.action[at]} ${run.requests[at]} ${labels[at] ?? ''}`);
       if (matchers.every(matches => matches(text, at))) search.hits.push(at);
     });
   }
   $('#hits').textContent = matchers.length ? `${count(search.hits.length)} found${searchedPart()}` : '';
+  remember();
   draw();
 }
 

@@ -6,7 +6,7 @@
 const each = (table, write) => Object.fromEntries(Object.entries(table || {}).map(([key, value]) => [key, write(value)]));
 const ROWS = [
   ['promised', 'acceptor', s => s.acceptor ? ballot(s.acceptor.ballot_num) : 'does not vote'],
-  ['accepted', 'acceptor.accepted', s => each(s.acceptor && s.acceptor.accepted, v => `${ballot(v.ballot_num)} ${proposal(v.proposal, true)}`)],
+  ['accepted', 'acceptor.accepted', s => each(s.acceptor && s.acceptor.accepted, v => `${v.ballot_num?.leader ? ballot(v.ballot_num) : '(no ballot)'} ${proposal(v.proposal, true)}`)],
   ['campaigns', 'scout', s => s.scout ? `${ballot(s.scout.ballot_num)}, promised by ${(s.scout.promised || []).join(' ') || 'nobody'}` : 'no'],
   ['leads', 'leader', s => s.leader ? (s.leader.active ? 'yes, ' : 'no, next ') + ballot(s.leader.ballot_num) : 'no'],
   ['proposes', 'leader.proposals', s => each(s.leader && s.leader.proposals, p => proposal(p, true))],
