@@ -91,6 +91,47 @@ test('after a detour, the guide leaves out a question that no longer fits', asyn
   await clickThrough(page);
 });
 
+const deliver = (page, message) => click(page, `[aria-label="Deliver ${message}"]`);
+
+async function pressUntil(page, text) {
+  for (let i = 0; !(await textOf(page, '#guide')).includes(text); i++) {
+    assert.ok(i < 20, `the guide never says ${text}`);
+    await click(page, '#guide .primary, #guide .choice');
+  }
+}
+
+// Each detour makes a sentence false.
+for (const [lesson, sentence, detour] of [
+  ['catchup', /What is x at N3|Right\. x=0/, async page => {
+    await pressUntil(page, 'What is x at N3');
+    await click(page, '#messages li:has-text("slot 1 is") [data-key=deliver]');
+  }],
+  ['highest-vote', /has only its own vote so far/, page => deliver(page, 'Accept from N1 to N2')],
+  ['unpromised', /nobody has voted/, page => deliver(page, 'Accept from N1 to N3')],
+  ['duel', /its Accept is on the way/, page => deliver(page, 'Accept from N1 to N2')],
+  ['command', /N1 is the leader/, async page => {
+    await chooseInMenu(page, 'N2', 'Try to lead');
+    await deliver(page, 'Prepare from N2 to N1');
+  }],
+  ['read', /N3 has missed all of that|May N3 respond/, async page => {
+    await chooseInMenu(page, 'N3', 'Send “');
+    const next = '#messages [data-key=deliver]';
+    while (await page.locator(next).count() > 0) await click(page, next);
+  }],
+  ['learner', /The cluster stopped/, async page => {
+    await pressUntil(page, 'Restart N3');
+    await chooseInMenu(page, 'N1', 'Restart');
+    await clickThrough(page);
+  }],
+]) {
+  test(`after a detour, the lesson ${lesson} says nothing false, and ends`, async t => {
+    const page = await openTab(t, `#lesson=${lesson}`);
+    await detour(page);
+    assert.doesNotMatch(await textOf(page, '#guide'), sentence);
+    await clickThrough(page);
+  });
+}
+
 for (const [colorScheme, width] of [['light', 1280], ['dark', 390]]) {
   test(`axe-core reports nothing in ${colorScheme} colors`, async t => {
     const page = await openTab(t, '#lesson=gaps', { colorScheme, viewport: { width, height: 2400 } });

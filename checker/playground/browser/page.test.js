@@ -74,6 +74,27 @@ test('a challenge can be won through the menus, and the page says what a client 
   assert.match(await textOf(page, '#guide'), /Sandbox.*Agreement is broken/);
 });
 
+for (const [challenge, goBack] of Object.entries({
+  'quorum-half': async page => { for (let i = 0; i < 3; i++) await click(page, '#undo'); },
+  'lowest-vote': page => click(page, '.difference button'),
+})) {
+  test(`the file of the won challenge ${challenge} has the win, although an earlier step is shown`, async t => {
+    const page = await openTab(t, `#challenge=${challenge}`);
+    await click(page, '#guide button:has-text("Show the solution")');
+    await clickThrough(page);
+    const atTheEnd = await save(page, 'won.txt');
+    await goBack(page);
+    const shown = await textOf(page, '#nodes .state, #votes');
+    assert.equal((await save(page, 'won.txt')).replace(/# The playground opens it .*\n/, ''), atTheEnd);
+
+    await load(page, 'won.txt');
+    assert.equal(await textOf(page, '#nodes .state, #votes'), shown);
+    await page.locator('#position').press('End');
+    await idle(page);
+    assert.match(await textOf(page, '#guide'), /Agreement is broken/);
+  });
+}
+
 test('a run that is replaced can be restored', async t => {
   const page = await openTab(t, linkTo(`${SETUP}invoke N1 c1#1 "add x 1"\nsettle`));
   const picture = await pictureOf(page);

@@ -12,6 +12,7 @@ import (
 )
 
 // The reader mixes presses of the main button with other moves, and then only presses the button.
+// All that the guide says on the way must agree with the panels.
 func TestMainButtonEndsLessonAfterDetours(t *testing.T) {
 	seeds := 10
 	if testenv.AtLeast(testenv.CI) {
@@ -27,9 +28,11 @@ func TestMainButtonEndsLessonAfterDetours(t *testing.T) {
 				for range 1 + random.IntN(3) {
 					for range random.IntN(5) {
 						v = pressMainButton(t, s, v)
+						requireTrueSentences(t, s, v)
 					}
 					for range 1 + random.IntN(3) {
 						v = mustHandle(t, s, randomDetour(random, v)).View
+						requireTrueSentences(t, s, v)
 					}
 				}
 
@@ -39,10 +42,29 @@ func TestMainButtonEndsLessonAfterDetours(t *testing.T) {
 					deadEnds++
 					v = pressMainButton(t, s, v)
 				}
-				followToEnd(t, s, v) // Once the button leads on, it may not lead into a dead end.
+				for v.Guide.Label != "" {
+					v = followAction(t, s, v)
+					requireTrueSentences(t, s, v)
+				}
+				require.Equal(t, len(s.script.Parts), v.Guide.Part, "the button has led into a dead end:\n%s", v.Run)
 			}
 			require.NotZero(t, otherRoutes, "no detour has left a way on")
 			require.NotZero(t, deadEnds, "no detour has led into a dead end")
+		})
+	}
+}
+
+// Random detours seldom hit the one message that a sentence is about, so this test delivers each.
+func TestSentencesAreTrueAfterAnyDelivery(t *testing.T) {
+	for _, path := range lessonsOnCorrectCode(t) {
+		t.Run(filepath.Base(path), func(t *testing.T) {
+			t.Parallel()
+			for s, v := openScript(t, path); v.Guide.Label != ""; v = followAction(t, s, v) {
+				for _, m := range v.Messages {
+					requireTrueSentences(t, s, mustHandle(t, s, Request{Op: "message", Verb: "deliver", ID: m.ID}).View)
+					mustHandle(t, s, Request{Op: "seek", Position: v.Position})
+				}
+			}
 		})
 	}
 }

@@ -20,6 +20,9 @@ type Guide struct {
 	Messages []uint64 `json:"messages"` // the messages in flight to which it applies
 	Node     string   `json:"node"`     // the node to which it applies, if it is not about messages
 
+	// Intro is that of the lesson, during its first part. It is empty if a move has made it untrue.
+	Intro string `json:"intro"`
+
 	// Outcome is what the previous part has shown. It is empty once this part has begun, or if the
 	// reader's moves have made it untrue.
 	Outcome string `json:"outcome"`
@@ -71,7 +74,7 @@ func (s *Script) lessonGuide(moves []string) Guide {
 		return g
 	}
 
-	g = Guide{Part: g.Part, LacksPremise: g.LacksPremise, Resume: commonPrefix(moves, s.moves)}
+	g = Guide{Part: g.Part, Intro: g.Intro, LacksPremise: g.LacksPremise, Resume: commonPrefix(moves, s.moves)}
 	for n := len(moves) - 1; n > max(g.Resume, len(moves)-maxResumeSearch); n-- {
 		if _, canFinish := s.plan(moves[:n]); canFinish {
 			g.Resume = n
@@ -87,44 +90,50 @@ type walk struct {
 	*run
 	script       *Script
 	part         int
-	lacksPremise bool // see Guide
+	lacksPremise bool            // see Guide
+	usedUp       map[string]bool // the premises that the part's own actions have made false
 }
 
 func (w *walk) passParts() {
-	parts := w.script.Parts
-	for w.part < len(parts) && w.holds(parts[w.part].goals) {
-		w.part, w.lacksPremise = w.part+1, true
+	for parts := w.script.Parts; w.part < len(parts) && w.holds(parts[w.part].goals); w.part++ {
+		w.lacksPremise = true
+		clear(w.usedUp)
+	}
+}
+
+// follow finds the place after a move, and checks the premises of its part.
+func (w *walk) follow() {
+	w.passParts()
+	if w.part == len(w.script.Parts) {
+		return
 	}
 
-	// A goal may hold a few moves before the press of the button ends, so a premise may follow later.
-	premises := w.script.outroClaims
-	if w.part < len(parts) {
-		premises = parts[w.part].premises
+	p := w.script.Parts[w.part]
+	isOnRoute := !w.lacksPremise && slices.ContainsFunc(p.actions, w.hasJustMade)
+	w.lacksPremise = false
+	for _, claim := range p.premises {
+		isFalse := !w.isTrue(claim)
+		w.usedUp[claim] = isFalse && (w.usedUp[claim] || isOnRoute && p.usedUp[claim])
+		w.lacksPremise = w.lacksPremise || isFalse && !w.usedUp[claim]
 	}
-	w.lacksPremise = w.lacksPremise && !w.holds(premises)
 }
 
 // outcome returns what the previous part has shown, if that is still true.
 func (w *walk) outcome() string {
-	if w.part > 0 {
-		if p := w.script.Parts[w.part-1]; w.holds(p.goals) && w.holds(p.outcomeClaims) {
-			return p.outcome
-		}
+	if p := w.script.Parts[w.part-1]; w.holds(p.goals) && w.holds(p.outcomeClaims) {
+		return p.outcome
 	}
 	return ""
 }
 
 // press does what the main button does: it plays the first action of the current part that is still
-// possible. It returns the guide from before that, or false if there is no such action.
+// possible. It returns the suggestion of that action, or false if there is no such action.
 func (w *walk) press() (Guide, bool) {
 	for i, a := range w.script.Parts[w.part].actions {
 		if w.nextMove(a) == "" {
 			continue
 		}
 		g := w.script.suggest(w.run, w.part, i)
-		if g.LacksPremise = w.lacksPremise; i == 0 {
-			g.Outcome = w.outcome()
-		}
 		if w.advance(a, w.script.network) {
 			for w.advance(a, w.script.network) {
 			}
@@ -134,17 +143,38 @@ func (w *walk) press() (Guide, bool) {
 	return Guide{}, false
 }
 
+// texts returns the place, and which of its texts are true now.
+func (w *walk) texts() Guide {
+	g := Guide{Part: w.part, LacksPremise: w.lacksPremise}
+	switch s := w.script; {
+	case w.part == len(s.Parts):
+		g.LacksPremise = !w.holds(s.outroClaims)
+	case w.part > 0:
+		g.Outcome = w.outcome()
+	case w.holds(s.introClaims):
+		g.Intro = s.Intro
+	}
+	return g
+}
+
 // plan replays the moves, and then presses the main button until the lesson ends. It suggests the
 // first press. The later ones are the plan of the next position, so the button cannot lead from a
 // position that has a plan to one that has none.
 func (s *Script) plan(moves []string) (g Guide, canFinish bool) {
-	w := &walk{run: newDraft(), script: s}
+	w := &walk{run: newDraft(), script: s, usedUp: map[string]bool{}}
 	w.redo(s.setup)
-	w.afterMove = w.passParts
+	w.afterMove = w.follow
 	w.redo(moves[len(s.setup):])
-	w.tidy(s.network)
+	shown := w.texts()
 
-	g = Guide{Part: w.part, LacksPremise: w.lacksPremise}
+	// The reader may have gone back to before the network's moves. If those lead into a later part,
+	// its texts are not true yet.
+	w.afterMove = w.passParts
+	if w.tidy(s.network); w.part != shown.Part {
+		shown = Guide{Part: w.part, LacksPremise: true}
+	}
+
+	g = shown
 	for w.part < len(s.Parts) {
 		pressed, isPossible := w.press()
 		if !isPossible {
@@ -152,6 +182,10 @@ func (s *Script) plan(moves []string) (g Guide, canFinish bool) {
 		}
 		if g.Label == "" {
 			g = pressed
+			g.Intro, g.LacksPremise = shown.Intro, shown.LacksPremise
+			if g.Action[1] == 0 {
+				g.Outcome = shown.Outcome
+			}
 		}
 	}
 	return g, true

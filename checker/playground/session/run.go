@@ -37,7 +37,8 @@ type run struct {
 	cuts       [][2]string
 	violations []violation // the first of each rule
 
-	afterMove func() // if set, makeMove calls it
+	afterMove   func()         // if set, makeMove calls it
+	lastMessage paxos.Envelope // the message that the last move has delivered, dropped or duplicated
 
 	// A draft only tries moves out. It keeps none of the fields below.
 	isDraft bool
@@ -192,7 +193,7 @@ func (r *run) Move(command string) {
 	case len(r.world.Flight) >= maxFlight && verb != "deliver" && verb != "drop":
 		panic(limitError(fmt.Sprintf("%d messages are in flight: deliver or drop some first", len(r.world.Flight))))
 	}
-	r.moves = append(r.moves, command)
+	r.moves, r.lastMessage = append(r.moves, command), paxos.Envelope{}
 	r.steps = append(r.steps, Step{Position: len(r.moves), Text: describeMove(words), Lanes: r.lanes})
 
 	switch verb {
@@ -211,6 +212,9 @@ func (r *run) Move(command string) {
 // Event implements [scenario.Observer].
 func (r *run) Event(e *trace.Event, alarms []paxos.Alarm) {
 	about, _ := r.messages.Fate(e) // it fails only for an injected message
+	if about.Message != nil {
+		r.lastMessage = about
+	}
 	for _, m := range e.Sent {
 		_ = r.messages.Send(m.ID, m.Envelope, true) // the world numbers them in order
 	}

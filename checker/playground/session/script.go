@@ -21,6 +21,9 @@ import (
 //	#= TEXT               what the block has shown, once its goal holds
 //	#: WORDS              a claim: what the text above says about the cluster, as in "expect WORDS"
 //	#: in flight WORDS    a claim that a message with these words is in flight
+//	#: leads N1           a claim that the node leads, and knows of no higher ballot
+//	#: cut N1 N3          a claim that the link is cut
+//	#: made MOVE          a claim that the run has a move that begins so
 //	#! drop heartbeats    every Active is lost
 //	#! hold own messages  a node's messages to itself wait like any other
 //
@@ -29,9 +32,10 @@ import (
 // after the goal holds are suggested only if earlier ones no longer apply.
 //
 // A reader's own route may make a sentence untrue, so each sentence about the cluster needs a goal
-// or a claim that backs it. The claims before a block's outcome are its premises: until they have
-// held during the block, the guide leaves out its prose and its question. The guide shows an
-// outcome only while the block's goals and the outcome's claims hold. A claim never keeps the reader
+// or a claim that backs it. After every move, the guide leaves out the texts whose claims do not
+// hold. An outcome also needs the block's goals. The claims before the outcome are the premises of
+// the block's prose and question. The block's own commands may use a premise up, as by delivering
+// the message that the question is about, and the texts then stay. A claim never keeps the reader
 // from going on, so what the answer to a question predicts belongs in the goal.
 //
 // In a challenge, the first comment describes the bug, and ends with a sentence that states the
@@ -49,6 +53,7 @@ type Script struct {
 
 	setup       []string // the moves of the first block
 	moves       []string // all moves, with those of the setup
+	introClaims []string
 	outroClaims []string
 	network     network
 }
@@ -64,6 +69,8 @@ type Part struct {
 
 	// These are the words after "expect" or "#:".
 	goals, premises, outcomeClaims []string
+
+	usedUp map[string]bool // the premises that the script's own moves make false before the part ends
 }
 
 // A Choice is an answer to a Part's question.
@@ -125,7 +132,7 @@ func readScript(text string) (*Script, error) {
 	}
 
 	s.Intro, s.Parts, s.Outro, s.Own = blocks[0].Prose, blocks[1:], b.Prose, s.network.deliversOwn
-	s.outroClaims, s.network.dropsBlocked = b.premises, s.isLesson()
+	s.introClaims, s.outroClaims, s.network.dropsBlocked = blocks[0].premises, b.premises, s.isLesson()
 	s.rehearse(blocks[0])
 	return s, nil
 }
@@ -142,15 +149,22 @@ func (s *Script) rehearse(setup Part) {
 	s.setup = slices.Clone(r.moves)
 	s.Broken = s.Broken || !r.holds(setup.premises)
 
-	for _, p := range s.Parts {
+	for n := range s.Parts {
+		p := &s.Parts[n]
 		s.Broken = s.Broken || !r.holds(p.premises)
+		p.usedUp = map[string]bool{}
+		r.afterMove = func() {
+			for _, claim := range p.premises {
+				p.usedUp[claim] = p.usedUp[claim] || !r.isTrue(claim) && !r.holds(p.goals)
+			}
+		}
 		for i := range p.actions {
 			if len(p.goals) > 0 && r.holds(p.goals) {
 				break // the remaining actions are for a reader who has lost the messages of the first ones
 			}
 			a, before := &p.actions[i], len(r.moves)
 			if !a.isAboutMessages() {
-				_ = r.command(a.command) // a lesson may show a violation
+				r.makeMove(a.command)
 				if len(r.moves) > before {
 					a.move, a.times = r.moves[before], r.count(r.moves[before])
 				}
@@ -173,22 +187,29 @@ func (a action) isAboutMessages() bool {
 
 // messagesOf returns the messages in flight to which an action applies.
 func (r *run) messagesOf(a action) (ids []uint64, envelopes []paxos.Envelope) {
-	words := strings.Fields(a.command)
-	verb, words := words[0], words[1:]
 	for id, e := range r.messages.All() {
-		applies := false
-		switch verb {
-		case "deliver", "drop":
-			applies = scenario.Matches(e, words)
-		case "settle":
-			isAmong := slices.Contains(words, e.From.String()) && slices.Contains(words, e.To.String())
-			applies = (len(words) == 0 || isAmong) && r.isUp(e.To)
-		}
-		if applies {
+		if r.applies(a, e) {
 			ids, envelopes = append(ids, id), append(envelopes, e)
 		}
 	}
 	return ids, envelopes
+}
+
+func (r *run) applies(a action, e paxos.Envelope) bool {
+	switch words := strings.Fields(a.command); words[0] {
+	case "deliver", "drop":
+		return scenario.Matches(e, words[1:])
+	case "settle":
+		isAmong := slices.Contains(words, e.From.String()) && slices.Contains(words, e.To.String())
+		return (len(words) == 1 || isAmong) && r.isUp(e.To)
+	}
+	return false
+}
+
+// hasJustMade reports whether the last move is one of an action.
+func (r *run) hasJustMade(a action) bool {
+	move := r.moves[len(r.moves)-1]
+	return move == a.move || r.lastMessage.Message != nil && verbOf(move) == a.verb() && r.applies(a, r.lastMessage)
 }
 
 // nextMove returns the command for an action's next move, or "" if nothing of it is left to do.
@@ -236,12 +257,23 @@ func (r *run) count(move string) (n int) {
 
 // holds reports whether all the goals or claims are true now.
 func (r *run) holds(claims []string) bool {
-	return !slices.ContainsFunc(claims, func(claim string) bool {
-		if words, isOfFlight := strings.CutPrefix(claim, "in flight "); isOfFlight {
-			return r.nextMove(action{command: "deliver " + words}) == ""
-		}
-		return r.command("expect "+claim) != nil
-	})
+	return !slices.ContainsFunc(claims, func(claim string) bool { return !r.isTrue(claim) })
+}
+
+func (r *run) isTrue(claim string) bool {
+	switch kind, words, _ := strings.Cut(claim, " "); kind {
+	case "in":
+		return r.nextMove(action{command: "deliver " + strings.TrimPrefix(words, "flight ")}) != ""
+	case "leads":
+		return slices.ContainsFunc(r.world.Members, func(m *scenario.Member) bool {
+			return m.Address.String() == words && m.Node != nil && m.Node.Leader != nil && m.Node.Leader.Leads()
+		})
+	case "cut":
+		return slices.ContainsFunc(r.cuts, func(link [2]string) bool { return link[0]+" "+link[1] == words })
+	case "made":
+		return slices.ContainsFunc(r.moves, func(move string) bool { return strings.HasPrefix(move, words) })
+	}
+	return r.command("expect "+claim) == nil
 }
 
 // labelOf returns the text of the button that plays an action on these messages.

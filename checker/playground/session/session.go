@@ -40,7 +40,7 @@ type Request struct {
 	//	compare  play Effects, of which the reader has made Position moves; it needs no open run
 	//	redo     go forward by one move of the reader
 	//	seek     go back or forward to Position
-	//	save     return the run as a scenario, for the bug Bug
+	//	save     return the run with its undone moves as a scenario, for the bug Bug
 	Op string `json:"op"`
 
 	Script   string   `json:"script"`  // the scenario of a lesson or a challenge, if any
@@ -112,7 +112,7 @@ func (s *Session) Handle(q Request) Response {
 	case q.Op == "seek":
 		s.seek(q.Position)
 	case q.Op == "save":
-		resp.Scenario = save(s.run.moves, q.Bug, s.goal)
+		resp.Scenario = save(slices.Concat(s.run.moves, s.undone), q.Bug, s.goal)
 	default:
 		err = fmt.Errorf("unknown request %q", q.Op)
 	}

@@ -145,6 +145,7 @@ func TestRandomMoves(t *testing.T) {
 			require.Equal(t, v, mustHandle(t, loaded, Request{Op: "own"}).View)
 
 			require.Equal(t, 500, mustHandle(t, s, Request{Op: "seek", Position: 500}).View.Position)
+			require.Equal(t, saved, mustHandle(t, s, Request{Op: "save"}).Scenario, "the undone moves are saved too")
 			require.Equal(t, v, mustHandle(t, s, Request{Op: "seek", Position: v.End}).View)
 		})
 	}

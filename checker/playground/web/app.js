@@ -267,7 +267,7 @@ export function redo() {
     ? { op: 'seek', position: gesture.to } : { op: 'redo' }), 'That step cannot be reached');
 }
 
-/** Returns the run as a scenario, or nothing after a failure. */
+/** Returns the run with its undone moves as a scenario, or nothing after a failure. */
 export async function saveScenario() {
   let text = '';
   await enqueue(async () => {

@@ -64,7 +64,8 @@ export class Engine {
         this.stop();
         reject(new Error(reason));
       };
-      const timeout = setTimeout(fail, 1000 * STEP_TIMEOUT_SECONDS,
+      // The start runs no handler, so it gets all the time that a busy computer needs.
+      const timeout = typeof message !== 'string' ? undefined : setTimeout(fail, 1000 * STEP_TIMEOUT_SECONDS,
         `a step has not ended after ${STEP_TIMEOUT_SECONDS} seconds; a handler may be in an endless loop`);
 
       this.#worker.onerror = event => fail(event.message ?? 'the browser cannot start the worker');

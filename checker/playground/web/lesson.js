@@ -32,12 +32,12 @@ export function lessonGuide(lesson) {
  * @param {Script} script
  * @returns {Section[]}
  */
-function lessonPart({ intro, parts }) {
+function lessonPart({ parts }) {
   const { guide, position, start } = app.view;
   const part = parts[guide.part];
   const answer = guide.lacksPremise ? undefined : app.answers.get(guide.part);
   return [
-    guide.part === 0 && !answer && prose('p.intro', intro),
+    guide.intro !== '' && !answer && prose('p.intro', guide.intro),
     guide.outcome !== '' && !answer && prose('p.happened', guide.outcome),
     guide.lacksPremise
       ? guide.label !== '' && element('p.part', {}, 'Your route differs from the lesson’s here. The button leads on.')
@@ -81,7 +81,8 @@ function lessonEnd(lesson, script) {
   const challenge = playableChallenges.find(({ id }) => id === lesson.challenge);
   return [
     element('div.success', {}, element('h3', {}, '✓ Lesson complete'), prose('p', app.view.guide.lacksPremise
-      ? 'You have reached its goal by another route. Start over to see where its own route ends.' : script.outro)),
+      ? 'You have reached its goal, but your route differs from the lesson’s. Start over to see where that ends.'
+      : script.outro)),
     element('div.advance', {},
       nextButton('lesson', playableLessons[playableLessons.indexOf(lesson) + 1]), backButton()),
     challenge && element('a.button', { href: `#challenge=${challenge.id}` }, `Challenge: ${challenge.title}`),

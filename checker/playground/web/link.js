@@ -54,10 +54,17 @@ export async function placeOf(fragment) {
     breaks: fields.getAll('breaks').map(rule => rule === 'FreshReads' ? 'ReadsSeeAll' : rule), // as in older links
     events: fields.get('events')?.match(/\d+/g)?.map(Number) ?? [],
   };
-  const at = fields.get('at') ?? undefined;
-  const own = fields.has('own') ? fields.get('own') === 'true' : undefined;
+  const { at, own } = viewOf(fields);
   if (packed === null) return { lesson, challenge, bug, failure, at, own };
   return { lesson, challenge, bug, failure, at, own, origin: { release }, run: await unpackRun(packed) };
+}
+
+/**
+ * Returns the position that is shown, and whether a node's messages to itself arrive at once.
+ * @param {URLSearchParams} fields
+ */
+export function viewOf(fields) {
+  return { at: fields.get('at') ?? undefined, own: fields.has('own') ? fields.get('own') === 'true' : undefined };
 }
 
 /** @param {string | null | undefined} id */

@@ -8,12 +8,15 @@ import { keepTime, setRunning } from './clock.js';
 import { drawCode, showCode } from './code.js';
 import { byId, content, downloadRun, inputById, notify, offered } from './dom.js';
 import { drawGuide, placeGuide } from './guide.js';
-import { MAX_SCENARIO_BYTES, findBug, fragmentOf, placeOf } from './link.js';
+import { MAX_SCENARIO_BYTES, findBug, fragmentOf, placeOf, viewOf } from './link.js';
 import { drawPanels } from './panels.js';
 import { drawStage, moveMessages } from './stage.js';
 import { drawTime } from './time.js';
 
 const CONTROLS_WITH_ARROW_KEYS = 'input, select, [tabindex="0"], #menu, dialog';
+
+/** Begins the line of a saved run that has the fields "at" and "own" of a link. */
+const VIEW_COMMENT = '# The playground opens it with ';
 
 let addressTimer = 0;
 
@@ -78,7 +81,9 @@ async function saveFile() {
   }
   const scenario = await saveScenario();
   if (!scenario) return;
-  downloadRun(scenario);
+  const { at, own } = currentPlace();
+  const fields = [at && `at=${at}`, own !== undefined && `own=${own}`].filter(Boolean).join('&');
+  downloadRun(fields ? scenario.replace('\n', `\n${VIEW_COMMENT}${fields}\n`) : scenario);
   notify(`Saved as a scenario. Play it with: check play ${app.place.bug ? `--bug ${app.place.bug.id} ` : ''}run.txt`);
 }
 
@@ -90,7 +95,8 @@ async function placeInFile(file) {
   if (file.size > MAX_SCENARIO_BYTES) throw new Error(`it is larger than ${MAX_SCENARIO_BYTES / 1e6} MB`);
   const run = await file.text();
   if (/^-- meta\.json --|^\{/m.test(run)) throw new Error(`open a recording with “check playground ${file.name}”`);
-  return { run, origin: {}, bug: findBug(/^#.*\bcheck play --bug[ =](\S+)/.exec(run)?.[1]) };
+  const fields = new URLSearchParams(new RegExp(`^${VIEW_COMMENT}(\\S*)`, 'm').exec(run)?.[1]);
+  return { ...viewOf(fields), run, origin: {}, bug: findBug(/^#.*\bcheck play --bug[ =](\S+)/.exec(run)?.[1]) };
 }
 
 function loadFile() {

@@ -138,6 +138,7 @@ interface Guide {
   verb: string;
   messages: number[];
   node: string;
+  intro: string;
   outcome: string;
   lacksPremise: boolean;
   resume: number;
