@@ -123,6 +123,10 @@ func TestCopyOfAClientDecidesNothing(t *testing.T) {
 		expect(t, 2, "history in", "in/a.json:1 and in/a.json~:1 have the same operation")
 	}
 
+	const event = `{"process": 0, "type": "%s", "f": "add", "value": 1, "time": 1}`
+	pair := fmt.Sprintf(event+event, "invoke", "ok")
+	expect(t, 2, "history --order time "+putFile(t, "a", pair)+" "+putFile(t, "b", pair), "the same operation")
+
 	// Two clients may record equal operations.
 	putFile(t, "a", add+read(2))
 	expect(t, 0, "history a "+putFile(t, "b", add+`{"f": "read", "result": 2, "call": 5, "return": 6}`))

@@ -121,6 +121,7 @@ func pairByTime(name string, readers []*reader, options Options) *pairing {
 	}
 	p := new(pairing)
 	var times []instant // by event
+	var ends []int
 	p.reader = inSequence(name, readers, func(r *reader) {
 		if r.isText() {
 			r.fail(r.line, "--order time does not apply: this format has no times")
@@ -145,6 +146,7 @@ func pairByTime(name string, readers []*reader, options Options) *pairing {
 				times = append(times, c.at)
 			}
 		}
+		ends = append(ends, len(p.operations))
 	})
 
 	intervals := make([]interval, len(p.operations))
@@ -156,6 +158,7 @@ func pairByTime(name string, readers []*reader, options Options) *pairing {
 		}
 		o.endLine = cmp.Or(o.endLine, o.line)
 	}
+	p.doubtCopies(intervals, ends)
 	p.sortByTime(intervals, options)
 	return p
 }

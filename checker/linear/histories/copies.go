@@ -9,17 +9,20 @@ import "hash/maphash"
 
 // doubtCopies compares the operations of several files. ends has the number of operations that were
 // read after each file.
-func (t *timedReader) doubtCopies(ends []int) {
+func (p *pairing) doubtCopies(intervals []interval, ends []int) {
+	if len(ends) < 2 {
+		return
+	}
 	type record struct {
 		interval
 		verb, key, value, answer string
 	}
-	seed, hashes := maphash.MakeSeed(), make([]uint64, len(t.operations))
+	seed, hashes := maphash.MakeSeed(), make([]uint64, len(p.operations))
 	type span struct{ first, last int }
 	spans := make(map[uint64]span, len(hashes)) // of the equal operations
-	for i, o := range t.operations {
+	for i, o := range p.operations {
 		hashes[i] = maphash.Comparable(seed,
-			record{t.intervals[i], o.verb, o.key.word(), o.value.word(), o.answer.word()})
+			record{intervals[i], o.verb, o.key.word(), o.value.word(), o.answer.word()})
 		s, isKnown := spans[hashes[i]]
 		if !isKnown {
 			s.first = i
@@ -33,13 +36,13 @@ func (t *timedReader) doubtCopies(ends []int) {
 		for i := start; i < end; i++ {
 			if s := spans[hashes[i]]; start <= s.first && s.last < end {
 				doubt.overturns = onlyViolation
-			} else if doubt.reason == "" && !t.operations[i].reads() {
-				doubt.reason = t.where(t.operations[s.first].line) + " and " + t.where(t.operations[s.last].line) +
+			} else if doubt.reason == "" && !p.operations[i].reads() {
+				doubt.reason = p.where(p.operations[s.first].line) + " and " + p.where(p.operations[s.last].line) +
 					" have the same operation; move a copy away, or else give each client its own process"
 			}
 		}
 		if start = end; doubt.reason != "" {
-			t.alternatives = append(t.alternatives, doubt)
+			p.alternatives = append(p.alternatives, doubt)
 		}
 	}
 }

@@ -41,9 +41,7 @@ func readTimed(name string, readers []*reader, o Options) (*pairing, Options) {
 		r.maps(t.read)
 		ends = append(ends, len(t.operations))
 	})
-	if len(readers) > 1 {
-		t.doubtCopies(ends)
-	}
+	t.doubtCopies(t.intervals, ends)
 	if o.dump = t.porcupine; o.dump != nil {
 		t.finishDump(o)
 	}
