@@ -97,10 +97,14 @@ func TestLongListsOfTwoReadsDoNotLookEqual(t *testing.T) {
 
 func TestLongKeyStaysWhole(t *testing.T) {
 	const key = `"tenant/7f3c9a1e-2b44-4c1d-9e55-0a6b8d2f1c77/users"`
-	labels, page := requireSameWords(t,
-		inSequence("store", "nil", "write "+key+" 1 -> ok", "write "+key+" 2 -> ok", "read "+key+" -> 1"))
+	h := inSequence("store", "nil", "write "+key+" 1 -> ok", "write "+key+" 2 -> ok", "read "+key+" -> 1")
+	labels, page := requireSameWords(t, h)
 	assert.Equal(t, "read "+key+" -> 1", labels[2])
 	assert.True(t, strings.Contains(page, "for “read "+key+"”"))
+
+	report := check(t, h, Options{})
+	report.Machine = "register" // as for a file of registers with keys
+	assert.Equal(t, 4, strings.Count(report.String(), key))
 }
 
 func TestPageHasTheCycleOfTransactions(t *testing.T) {

@@ -157,7 +157,11 @@ func (r *Report) String() string {
 
 // shortener returns the short forms of the report's values.
 func (r *Report) shortener() *shortener {
-	return newShortener(r.Machine, nil, r.Counterexample, r.Smallest)
+	machine := r.Machine // Package histories replaces it by the name that its user knows.
+	if bad := r.Counterexample; bad != nil && bad.machine != "" {
+		machine = bad.machine
+	}
+	return newShortener(machine, nil, r.Counterexample, r.Smallest)
 }
 
 // describeRun describes the run of a history that a simulated cluster wrote.
