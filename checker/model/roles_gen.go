@@ -140,13 +140,13 @@ func (p printer) replicaFields(r Replica) []field {
 		{"proposals", formatTable(r.Proposals, p.proposal)},
 		{"decisions", formatTable(r.Decisions, p.proposal)},
 		{"first", fmt.Sprint(r.First)},
+		{"sessions", p.sessions(r.Sessions)},
+		{"voters", formatVotes(r.Votes)},
 		{"leader", fmt.Sprint(r.Leader)},
 		{"reading", fmt.Sprint(r.Reading)},
 		{"told", formatTold(r.Told)},
-		{"checkpoint", fmt.Sprint(r.Checkpoint)},
 		{"machine", formatList(r.Machine, p.command)},
-		{"sessions", p.sessions(r.Sessions)},
-		{"voters", formatVotes(r.Votes)},
+		{"checkpoint", fmt.Sprint(r.Checkpoint)},
 	}
 }
 

@@ -192,6 +192,7 @@ var ownKinds = map[string]roleKind{
 		delta:     `changeList(c, "@", NEW, &#, $, clientOf, cmp.Compare, (*codec).session, integer)`,
 		list:      `addSessions(l, "@", $)`,
 		jsonType:  "listDelta[paxos.ClientID, paxos.Session]",
+		text:      "p.sessions($)",
 		tlcChange: `w.addSessionChange(&r, isNew, "@", #, $)`,
 	},
 	"Replica.Voters": {
@@ -199,6 +200,7 @@ var ownKinds = map[string]roleKind{
 		delta:    `c.changeVoters("@", NEW, &#, $)`,
 		list:     `addVoters(l, "@", $)`,
 		jsonType: "listDelta[voterKey, paxos.Voter]",
+		text:     "formatVotes(r.Votes)",
 		tlcValue: "w.voters($)",
 	},
 }

@@ -130,14 +130,12 @@ func writeRoleModel(p *printer, roles []role) {
 		p.line("return b\n}")
 
 		p.line("\nfunc (p printer) %sFields(r %s) []field {\nreturn []field{", r.tlaName(), r.name)
-		for _, f := range fields {
-			if f.isMachineState() {
-				p.line(`{"machine", formatList(r.Machine, p.command)},`)
-				p.line(`{"sessions", p.sessions(r.Sessions)},`)
-				p.line(`{"voters", formatVotes(r.Votes)},`)
-			} else {
-				p.line("%s", f.in(`{"@", `+f.text+"},", "r", ""))
-			}
+		for _, f := range r.fields {
+			p.line("%s", f.in(`{"@", `+f.text+"},", "r", ""))
+		}
+		if r.name == "Replica" {
+			p.line(`{"machine", formatList(r.Machine, p.command)},`)
+			p.line(`{"checkpoint", fmt.Sprint(r.Checkpoint)},`)
 		}
 		p.line("}\n}")
 
