@@ -84,7 +84,7 @@ test('both pages of the double spend name the injected bug, and the drawing show
 
   await load(page, pathToFileURL('written/failed/history.html').href);
   assert.match(await textOf(page, '#story'), /Injected bug S1/);
-  const [marker, canvas] = await Promise.all(['#canvas text:text-is("not linearizable")', '#canvas'].map(
+  const [marker, canvas] = await Promise.all(['#canvas .history-text:text-is("not linearizable")', '#canvas'].map(
     selector => page.locator(selector).boundingBox()));
   assert.ok(marker.x + marker.width <= canvas.x + canvas.width);
 });
