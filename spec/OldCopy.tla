@@ -10,8 +10,9 @@
 (* chose the value. Only the witness's report causes drops, and only until *)
 (* the node has caught up. Further drops are lost messages.                *)
 (*                                                                         *)
-(* The rule has six parts, and each is needed:                             *)
+(* The rule has seven parts, and each is needed:                           *)
 (*   "votes"    The node handles the reported vote as a late Accept.       *)
+(*   "named"    It waits for a vote that a summary names, if it lacks it.  *)
 (*   "silence"  It sends no Accepted for that vote.                        *)
 (*   "Accept"   It drops an Accept below a reporter's promise.             *)
 (*   "Prepare"  It drops a Prepare if a reporter has executed the slot.    *)
@@ -156,7 +157,8 @@ StartOnCopy ==
     /\ leader' = [b \in Ballots |-> IF b # old THEN leader[b] ELSE IF copy.promised < b THEN Candidate ELSE Done]
     /\ UNCHANGED <<accepts, promises, acknowledged, majority, old, report>>
 
-\* The witness may have executed the slot by now, and then reports no vote.
+\* The witness's summary arrives, and names its vote. The witness may have executed the slot by now,
+\* and then has no vote to name.
 Report(witness) ==
     /\ stage = "waits" /\ report = None /\ witness \in majority \ {old}
     /\ \E v \in acknowledged \cup {None} :
@@ -165,15 +167,21 @@ Report(witness) ==
                       vote |-> IF v = None THEN disk[witness].vote ELSE NoVote]
     /\ UNCHANGED <<leader, accepts, promises, acknowledged, majority, old, stage, copy>>
 
-\* The other peers may have reported any vote. The node casts the highest vote of all reports.
+\* Whether disk d may have forgotten the named vote, and the other reports do not make up for it.
+LacksNamed(d, other) ==
+    LET b == report.vote.ballot IN d.executed = None /\ d.promised <= b /\ d.vote.ballot < b /\ other.ballot < b
+
+\* The other peers may have reported any vote. The witness's own vote need not have arrived, unless the
+\* node lacks it. The node casts the highest vote that has arrived.
 EndWait ==
     /\ stage = "waits" /\ report # None
     /\ stage' = "runs" /\ report' = [report EXCEPT !.vote = NoVote]
-    /\ \E other \in accepts \cup {NoVote} :
+    /\ \E other \in accepts \cup {NoVote}, hasArrived \in BOOLEAN :
         LET d == disk[old]
-            v == Higher(report.vote, other)
+            v == IF hasArrived THEN Higher(report.vote, other) ELSE other
             casts == Has("votes") /\ d.executed = None /\ d.vote.ballot < v.ballot /\ Takes(d, v)
-        IN  /\ disk' = IF casts THEN [disk EXCEPT ![old] = Voted(d, v)] ELSE disk
+        IN  /\ Has("named") /\ LacksNamed(d, other) => hasArrived
+            /\ disk' = IF casts THEN [disk EXCEPT ![old] = Voted(d, v)] ELSE disk
             /\ leader' = IF casts /\ ~Has("silence") THEN Counted(old, v.ballot) ELSE leader
     /\ UNCHANGED <<accepts, promises, acknowledged, majority, old, copy>>
 

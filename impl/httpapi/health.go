@@ -133,6 +133,8 @@ func Unready(s member.Status) string {
 	case len(s.Peers) > 0 && reachable < quorum:
 		return fmt.Sprintf("no quorum: the node reaches %d of %d members, and needs %d%s",
 			reachable, len(s.Members), quorum, firstRejection(s))
+	case len(s.Awaited) > 0:
+		return fmt.Sprintf("the node has restarted, and waits for the votes of %v", s.Awaited)
 	case s.Recovering:
 		return "the node has restarted, and waits for the votes of its peers"
 	case s.Leader == 0:

@@ -139,8 +139,11 @@ func TestRestartedNodeCastsReportedVotesWithoutAResponse(t *testing.T) {
 		assert.True(t, s.member.Status().Recovering)
 
 		report := peermsg.VotesReport{Number: requests[0].Number, Promised: s.ballot}
-		s.send(3, report)
+		s.send(3, report) // a build without summaries
 		report.Votes.Put(accept.Slot, paxos.Vote{BallotNum: s.ballot, Proposal: accept.Proposal})
+		s.send(1, report.Summary())
+		time.Sleep(3 * DefaultLeaderTimeout)
+		assert.Equal(t, []paxos.NodeID{1}, s.member.Status().Awaited)
 		s.send(1, report)
 		time.Sleep(10 * time.Millisecond) // for the fsync
 		assert.False(t, s.member.Status().Recovering)
@@ -159,7 +162,8 @@ func TestWaitingNodeDoesNotCountAndCannotLead(t *testing.T) {
 		c.kill(2)
 		c.setFilter(func(_, _ paxos.NodeID, frame []byte) bool {
 			_, isReport := messageIn[peermsg.VotesReport](frame)
-			return isReport
+			_, isSummary := messageIn[peermsg.VotesSummary](frame)
+			return isReport || isSummary
 		})
 		m := c.start(2)
 		time.Sleep(3 * DefaultLeaderTimeout / 2)

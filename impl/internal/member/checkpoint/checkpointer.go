@@ -46,6 +46,10 @@ type Checkpointer struct {
 	markBytes int        // the size of the mark, which each commit writes
 	waiters   []func()
 
+	// These are for an unreadable snapshot; see repair.go.
+	unreadable      paxos.Slot // the slot of its checkpoint, or 0
+	slotRequestedAt time.Time
+
 	upgrades      uint64     // batch.Machine.Upgrades at the last observation
 	upgradedBelow paxos.Slot // the last upgrade is in a slot below this one
 }
@@ -185,8 +189,10 @@ func (c *Checkpointer) Commit(s *Snapshot, r *paxos.Replica, missing, pinned pax
 	return window
 }
 
-// isUrgent reports whether the last checkpoint is outdated, however short the log is.
-func (c *Checkpointer) isUrgent(r *paxos.Replica) bool { return c.VotersChanged(r) || c.LacksUpgrade() }
+// isUrgent reports whether the last checkpoint is outdated or unreadable, however short the log is.
+func (c *Checkpointer) isUrgent(r *paxos.Replica) bool {
+	return c.VotersChanged(r) || c.LacksUpgrade() || c.unreadable != 0
+}
 
 // ObserveUpgrades takes the number of upgrades that the state machine has applied below a slot.
 func (c *Checkpointer) ObserveUpgrades(upgrades uint64, below paxos.Slot) {

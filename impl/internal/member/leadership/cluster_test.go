@@ -36,6 +36,8 @@ type cluster struct {
 	heartbeats paxos.NodeID                       // who shows that it leads, or 0
 	isBehind   bool                               // no barrier is passed
 
+	waitsForLink bool // the state machine has no work
+
 	asked       []ask
 	askedInBulk bool
 	probes      int
@@ -67,6 +69,7 @@ func newClusterWithPriority(t *testing.T, priority int) *cluster {
 		CatchUp:  func(*reads.Barrier) bool { return !c.isBehind },
 		Campaign: func() { c.asked = append(c.asked, ask{1, 1}) },
 		Local:    func() peermsg.Condition { return c.running[1] },
+		HasWork:  func() bool { return !c.waitsForLink },
 	})
 	membertest.Elect(t, c.node)
 	c.elect(1)

@@ -83,6 +83,7 @@ func TestLeaderMakesWayOnlyForAFollowerThatHasAppliedMore(t *testing.T) {
 		"N2 cannot lead": {func(c *cluster) { c.running[2] = peermsg.Condition{Ahead: true} }, nil},
 		"only stored":    {func(c *cluster) { c.running[2] = stored }, nil},
 		"level":          {func(c *cluster) { c.running[2] = peermsg.Condition{CanLead: true, Recoverable: 1} }, nil},
+		"a slow link":    {func(c *cluster) { c.waitsForLink = true }, nil},
 		"N1 follows":     {func(c *cluster) { c.elect(3) }, nil},
 	} {
 		c := newCluster(t)

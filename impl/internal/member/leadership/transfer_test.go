@@ -48,6 +48,7 @@ func newTransferTest(t *testing.T, leaderID paxos.NodeID) *transferTest {
 		CatchUp:  func(*reads.Barrier) bool { return true },
 		Campaign: func() { a.campaigns++ },
 		Local:    func() peermsg.Condition { return a.own },
+		HasWork:  func() bool { return true },
 	})
 
 	// The monitor accepts no response to a probe from before its first one.

@@ -29,6 +29,7 @@ const (
 	extensionCancel            batch.Status = 7
 	extensionVotesRequest      batch.Status = 8
 	extensionVotesReport       batch.Status = 9
+	extensionVotesSummary      batch.Status = 10
 )
 
 func appendExtension(frame []byte, kind batch.Status, body []byte) []byte {
@@ -52,6 +53,8 @@ func (d *decoder) decodeExtension(kind batch.Status, body string) (m Message, er
 		m, err = decodeVotesRequest(body)
 	case extensionVotesReport:
 		m, err = decodeVotesReport(body)
+	case extensionVotesSummary:
+		m, err = decodeVotesSummary(body)
 	case extensionChunkInFlight:
 		slot, err := decodeSlot(body)
 		return ChunkInFlight{slot}, err

@@ -40,6 +40,8 @@ var samples = []sample{
 	{VotesRequest{9, 7, 5}, "81000803090705"},
 	{VotesReport{Number: 9, Nonce: 8, Slot: 5, Waits: true, Promised: ballot, Votes: oneVote()},
 		"81000911090805010d040301060403000000000000"},
+	{VotesSummary{Number: 9, Nonce: 8, Slot: 5, Waits: true, Promised: ballot, Votes: []VoteRange{{6, 7, ballot}}},
+		"81000a0b0908050104030106070403"},
 	{VoteDecided{5, ballot}, "88050403"},
 	{LeadRequest{3}, "8503"},
 

@@ -372,12 +372,13 @@ func TestReportHasTheUnexecutedVotesAndTravelsOnce(t *testing.T) {
 		f.HandleRequest(f.node, 3, peermsg.VotesRequest{Number: 4, Disk: 3, Slot: 3})
 	}
 	parts := f.sent()
-	require.Len(t, parts, 1)
-	report := parts[0].Message.(peermsg.VotesReport)
+	require.Len(t, parts, 4, "each request gets a summary")
+	report := parts[3].Message.(peermsg.VotesReport)
+	assert.Equal(t, report.Summary(), parts[0].Message)
 	assert.Equal(t, votes(low, 3, 4).String(), report.Votes.String(), "N3 has no seat in slot 5")
 	report.Votes = votes(low)
 	assert.Equal(t, peermsg.VotesReport{Number: 4, Nonce: 9, Slot: 2, Waits: true, Promised: low}, report)
 
 	f.HandleRequest(&paxos.Node{}, 2, peermsg.VotesRequest{Number: 4})
-	assert.Len(t, f.sent(), 1, "an empty node responds too")
+	assert.Len(t, f.sent(), 2, "an empty node responds too")
 }

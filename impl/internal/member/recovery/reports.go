@@ -18,8 +18,11 @@ type report struct {
 	nonce    uint64
 	slot     paxos.Slot
 	promised paxos.Ballot
+	owed     owedVotes
 
-	helpsFrom time.Time // when the sender's own wait has ended at the latest, or zero
+	// helpsFrom is when the sender's own wait has ended, or zero. The sender may wait longer for large
+	// votes, but its slow link must not hold up the other members.
+	helpsFrom time.Time
 	// helpedAt is when the node last came closer to the report, or heard a leader that satisfies it.
 	helpedAt time.Time
 
@@ -49,11 +52,9 @@ const (
 
 // HandleRequest reports the node's promise, and its votes in the slots that neither node has
 // executed. A node without a vote responds too, so that the peer need not wait.
+//
+// The report may be large, or wait behind other data. So a summary goes ahead of it.
 func (r *Recoverer) HandleRequest(node *paxos.Node, from paxos.NodeID, m peermsg.VotesRequest) {
-	if r.config.Outbox.IsSendingReport(from, m.Number) {
-		return
-	}
-
 	response := peermsg.VotesReport{Number: m.Number, Nonce: r.config.Nonce(), Waits: r.phase == waiting}
 	if a, replica := node.Acceptor, node.Replica; a != nil {
 		response.Slot, response.Promised = replica.Slot, a.BallotNum
@@ -66,7 +67,21 @@ func (r *Recoverer) HandleRequest(node *paxos.Node, from paxos.NodeID, m peermsg
 			}
 		}
 	}
-	r.config.Outbox.SendReport(from, response)
+	r.config.Outbox.SendUrgent(from, response.Summary())
+	if !r.config.Outbox.IsSendingReport(from, m.Number) {
+		r.config.Outbox.SendReport(from, response)
+	}
+}
+
+// HandleSummary puts a report in force ahead of its votes. Only a peer's first summary counts, or
+// each repeated request would prolong the wait.
+func (r *Recoverer) HandleSummary(from paxos.NodeID, m peermsg.VotesSummary) {
+	if r.phase != waiting || m.Number != r.config.Number || r.reporters.Has(from) {
+		return
+	}
+	r.HandleReport(from,
+		peermsg.VotesReport{Number: m.Number, Nonce: m.Nonce, Slot: m.Slot, Waits: m.Waits, Promised: m.Promised})
+	r.reports[from].owed = owedVotes{ranges: m.Votes, progressAt: r.env.Now}
 }
 
 // HandleReport records a report that arrives during the wait.

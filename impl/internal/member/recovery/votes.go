@@ -34,7 +34,8 @@ func (r *Recoverer) mergeVotes(from paxos.NodeID, votes paxos.Slots[paxos.Vote])
 
 // orderVotes puts the lowest ballot first: a higher one would make the Acceptor refuse the others.
 func (r *Recoverer) orderVotes() {
-	for _, v := range r.reported.All() {
+	for slot, v := range r.reported.All() {
+		v.voters |= base.Filter(r.reporters, func(a paxos.NodeID) bool { return r.reports[a].owed.has(slot) })
 		r.uncast = append(r.uncast, v)
 	}
 	r.reported = paxos.Slots[reportedVote]{}

@@ -29,7 +29,9 @@ type Recoverer struct {
 
 	contactAt   time.Time // when a peer was first heard during the wait, or zero
 	askedAt     time.Time
-	clusterRuns bool // a heartbeat has arrived during the wait, or the report of a voter that does not wait
+	awaited     paxos.Addresses // the members whose summary or votes the wait lacks
+	isProlonged bool            // the wait has outlasted waitEnd, because of named votes
+	clusterRuns bool            // a heartbeat has arrived during the wait, or the report of a voter that does not wait
 	// prepare is the highest that has arrived during the wait. Its sender would repeat it only after a
 	// leader timeout.
 	prepare paxos.Prepare
@@ -83,6 +85,9 @@ func New(env *base.Env, c Config) *Recoverer {
 // IsRecovering reports whether the node stays out of all quorums.
 func (r *Recoverer) IsRecovering() bool { return r.phase == waiting || len(r.uncast) > 0 }
 
+// Awaited returns the members for which the node waits.
+func (r *Recoverer) Awaited() paxos.Addresses { return r.awaited }
+
 // ObserveVote begins the wait as soon as the node has an Acceptor. It is called after each step.
 func (r *Recoverer) ObserveVote(node *paxos.Node) {
 	switch {
@@ -121,11 +126,21 @@ func (r *Recoverer) Tick(node *paxos.Node, isInstalling bool) {
 func (r *Recoverer) tickWait(node *paxos.Node) {
 	replica := node.Replica
 	silent := replica.Voters.MembersFrom(replica.Slot) &^ r.reporters.With(r.env.Self)
-	if silent != 0 && (r.contactAt.IsZero() || r.env.Now.Before(r.waitEnd())) {
-		r.ask(node, silent)
+	r.awaited = base.Filter(r.reporters, func(a paxos.NodeID) bool { return r.awaitsVotes(node, a) })
+	if r.contactAt.IsZero() || r.env.Now.Before(r.waitEnd()) {
+		r.awaited |= silent
+	} else if r.awaited != 0 && !r.isProlonged {
+		r.isProlonged = true
+		r.env.Log.Info("waiting for votes that are still on their way", "from", r.awaited.String())
+	}
+	if r.awaited != 0 {
+		r.ask(node, r.awaited|silent) // a report may be lost after its summary has arrived
 		return
 	}
 
+	if owing := base.Filter(r.reporters, func(a paxos.NodeID) bool { return r.lacksVotesOf(node, a) }); owing != 0 {
+		r.env.Log.Info("voting without the votes that members have named", "members", owing.String())
+	}
 	if silent != 0 {
 		r.env.Log.Info("voting without the reports of all members", "silent", silent.String())
 	}
@@ -141,9 +156,9 @@ func (r *Recoverer) waitEnd() time.Time {
 	return r.contactAt.Add(min(r.env.Scaled(wait), maxWait))
 }
 
-// NextDeadline returns the end of the wait, if that is before next.
+// NextDeadline returns the end of the wait for silent members, if that is before next.
 func (r *Recoverer) NextDeadline(next time.Time) time.Time {
-	if r.phase != waiting || r.contactAt.IsZero() {
+	if r.phase != waiting || r.contactAt.IsZero() || r.isProlonged {
 		return next
 	}
 	return base.Earliest(next, r.waitEnd())

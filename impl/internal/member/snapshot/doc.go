@@ -4,7 +4,8 @@
 //
 // Guarantees: the node sees a snapshot only once all of it has passed its checksum and is stored.
 // Neither side holds more than a few chunks of a snapshot file in memory, or reads or writes one in
-// the event loop. Neither begins a file for which the disk is known to lack the space.
+// the event loop. Neither begins a file for which the disk is known to lack the space. A sender
+// withdraws the offers of a file that it cannot read, and asks its caller for a new checkpoint.
 //
 // A transfer takes at most 1.3 times the snapshot's size divided by the link's rate, plus 1 s. That
 // holds if the link is otherwise idle, has a round trip well below 0.2 s, carries at least 100
