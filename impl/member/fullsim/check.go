@@ -2,6 +2,7 @@ package fullsim
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -61,7 +62,7 @@ func Check(w workload.Workload, seeds int) error {
 			if broken != nil {
 				return brokenRule{broken, v}
 			}
-			return fmt.Errorf("seed %d: %w", seed, Shrink(v, shrinkRuns))
+			return fmt.Errorf("seed %d: %w", seed, Shrink(context.Background(), v, shrinkRuns))
 		case err != nil:
 			return cmp.Or(broken, fmt.Errorf("seed %d: %w", seed, err))
 		}

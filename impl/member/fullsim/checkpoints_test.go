@@ -72,3 +72,15 @@ func TestRaceMayFillALoweredLog(t *testing.T) {
 	require.NoError(t, err)
 	require.True(t, hasWarned)
 }
+
+// The cluster is idle, and with a checkpoint after each command, the last one has the last slot.
+func TestMemberReplacesItsDamagedSnapshot(t *testing.T) {
+	for seed := range uint64(6) {
+		o := Options{Seed: seed, Nodes: 1, State: 1_100_000, Snapshots: plan.Forked, Clients: 1, Commands: 3,
+			CheckpointBytes: 1, CompareEvery: -1, Faults: []Fault{{At: 3 * time.Second, Kind: plan.Rot, Node: 1}}}
+		if seed%3 == 2 {
+			o.Stores = append(o.Stores, 1)
+		}
+		assert.Equal(t, 1, requirePasses(t, o).Did[plan.Rot], "seed %d", seed)
+	}
+}

@@ -8,6 +8,7 @@ import (
 
 	"multipaxos/impl/internal/fullsim/plan"
 	"multipaxos/impl/paxos"
+	"multipaxos/impl/sim"
 	"multipaxos/internal/testutil/testenv"
 )
 
@@ -44,5 +45,16 @@ func TestOldCopiesRepeatNoReadID(t *testing.T) {
 			{At: time.Second, Kind: plan.OldCopy, Node: 1, For: 1500 * ms},
 			{At: 1100 * ms, Kind: plan.Kill, Node: 1, For: 10 * ms},
 		}})
+	}
+}
+
+func TestOldCopiesWaitForLargeVotes(t *testing.T) {
+	count := 1
+	if testenv.AtLeast(testenv.CI) {
+		count = 10
+	}
+	for seed := range uint64(count) {
+		result := requirePasses(t, plan.CopyOnSlowLinks(sim.Seeded(seed), seed))
+		assert.Positive(t, result.Did[plan.OldCopy], "seed %d", seed)
 	}
 }

@@ -200,7 +200,7 @@ func requirePasses(t *testing.T, o Options) Result {
 			fmt.Printf("seed %d: %.2000v\n", o.Seed, v)
 			os.Exit(1)
 		}
-		small := Shrink(v, *shrink)
+		small := Shrink(t.Context(), v, *shrink)
 		t.Errorf("seed %d: %.2000v\nshrunk: %.1000v\n%s", o.Seed, v, small, small.Again())
 	} else if err != nil {
 		t.Error(err)

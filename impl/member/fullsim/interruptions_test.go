@@ -1,6 +1,7 @@
 package fullsim
 
 import (
+	"context"
 	"maps"
 	"path"
 	"slices"
@@ -86,7 +87,11 @@ func TestShrinkDropsAnIrrelevantInterruption(t *testing.T) {
 	v := new(Violation)
 	require.ErrorAs(t, err, &v)
 	require.Contains(t, v.Again(), `"interruption":{"kind":"close","when":"fetching"}`)
-	require.Zero(t, Shrink(v, 2).Options.Interruption)
+	require.Zero(t, Shrink(t.Context(), v, 2).Options.Interruption)
+
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
+	require.Same(t, v, Shrink(ended, v, 2), "a signal ends the search")
 }
 
 // TestLongInterruptions interrupts the default workload. Each interruption that a survey has listed

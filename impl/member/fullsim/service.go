@@ -1,6 +1,7 @@
 package fullsim
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"time"
@@ -53,7 +54,8 @@ func OnServers(c machinecheck.Checker, steps []machinecheck.Step, seed uint64) (
 			"cluster: %s", s.Violation.Detail)
 	}
 
-	if small := runForResults(Shrink(s.Violation, shrinkRuns).Options, func(*env.World) {}); small.Violation != nil {
+	shrunk := Shrink(context.Background(), s.Violation, shrinkRuns)
+	if small := runForResults(shrunk.Options, func(*env.World) {}); small.Violation != nil {
 		s = small
 	}
 	return ServerRun{Failure: s.Violation, Responses: s.Stats.Responses}, nil

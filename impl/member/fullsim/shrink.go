@@ -1,6 +1,7 @@
 package fullsim
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"time"
@@ -9,10 +10,14 @@ import (
 )
 
 // Shrink searches for simpler options that break the same property as v, in at most the given
-// number of runs. It returns the simplest violation that it finds.
-func Shrink(v *Violation, runs int) *Violation {
+// number of runs, and begins no run after ctx has ended. It returns the simplest violation that it
+// has found.
+func Shrink(ctx context.Context, v *Violation, runs int) *Violation {
 	best := v
 	try := func(o Options) bool {
+		if ctx.Err() != nil {
+			runs = 0
+		}
 		runs--
 		if runs < 0 {
 			return false

@@ -117,7 +117,7 @@ func runInterruptions(ctx context.Context, runs []fullsim.Options, limit, worker
 	case err != nil && err == ctx.Err():
 		return fmt.Errorf("stopped after %d of %d interruptions", done, count)
 	case err != nil:
-		return reportFailed(err)
+		return reportFailed(ctx, err)
 	}
 	console.Printf("all %d interrupted runs passed; %d interruptions are possible\n", count, len(runs))
 	return nil
@@ -207,19 +207,22 @@ func firstWrongHistory(result fullsim.Result, count *linearize.Count) (*linear.H
 	return tallycheck.FirstWrong(result.Responses, count)
 }
 
-// reportFailed shrinks a failure, and prints the command that repeats it.
-func reportFailed(err error) error {
+// reportFailed shrinks a failure, and prints the command that repeats it. If ctx ends, the
+// command is that of the smallest run so far.
+func reportFailed(ctx context.Context, err error) error {
 	v, invalid := new(fullsim.Violation), new(invalidTrace)
 	switch {
 	case errors.As(err, &v):
 		fmt.Fprintln(os.Stderr, strings.TrimSpace(err.Error()))
 		small := v
-		_ = progress.During("shrinking", func() error { small = fullsim.Shrink(v, 200); return nil })
+		_ = progress.During("shrinking", func() error { small = fullsim.Shrink(ctx, v, 200); return nil })
 		fmt.Fprintf(os.Stderr, "shrunk: %v\n", small)
-		again := small.Options
-		again.Journal = "" // Its directory is gone.
-		result, _ := fullsim.Run(again)
-		drawWrongResponse(os.Stderr, small, result, filepath.Join(console.OutDir, fmt.Sprint("members-", again.Seed)))
+		if again := small.Options; ctx.Err() == nil {
+			again.Journal = "" // Its directory is gone.
+			result, _ := fullsim.Run(again)
+			dir := filepath.Join(console.OutDir, fmt.Sprint("members-", again.Seed))
+			drawWrongResponse(os.Stderr, small, result, dir)
+		}
 		fmt.Fprintf(os.Stderr, "reproduce it with\n  %s\n", repeatCommand(small.Options))
 	case errors.As(err, &invalid):
 		fmt.Fprintf(os.Stderr, "%v\nreproduce it with\n  %s\n", err, repeatCommand(invalid.options))

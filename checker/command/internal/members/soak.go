@@ -61,7 +61,7 @@ func (s Soak) Run(ctx context.Context) error {
 	case err != nil && err == ctx.Err():
 		return fmt.Errorf("soak: interrupted after %d of %d seeds", done, s.Seeds)
 	case err != nil:
-		return reportFailed(err)
+		return reportFailed(ctx, err)
 	case tally.failed > 0:
 		return console.ErrViolated
 	}

@@ -14,7 +14,10 @@ import (
 // Forgotten votes matter only in a quorum whose other members never had them. So a minority, the
 // laggards, is cut off while the node votes, and afterwards often reaches only the copy. If the
 // laggards include the leader, the copy also forgets the election of the next one.
-func (o *operator) startOldCopy(n *env.Node, d time.Duration) {
+//
+// The witnesses may have large votes, which delay their reports. Either the last write is large, and
+// they crash before they store its decision, or they keep running and get large commands afterwards.
+func (o *operator) startOldCopy(n *env.Node, d time.Duration, largeCommands int) {
 	if !o.canLoseNode() {
 		return
 	}
@@ -38,11 +41,20 @@ func (o *operator) startOldCopy(n *env.Node, d time.Duration) {
 	for range 1 + o.world.Random.IntN(3) {
 		o.load.invoke(pick(o.world, slices.Concat(witnesses, []*env.Node{n})...), "c", 10, o.world.Patience)
 	}
+	crashesAll, separates := o.world.OneIn(2), !o.world.OneIn(4)
+	if crashesAll && largeCommands > 0 {
+		o.load.invoke(n, "c", plan.MaxPayload, o.world.Patience)
+	}
 
 	o.world.Logf("%v starts on an old copy", n)
 	o.world.Stats.Did[plan.OldCopy]++
 	n.SetBack(copied)
-	crashesAll, separates := o.world.OneIn(2), !o.world.OneIn(4)
+	if !crashesAll && largeCommands > 0 {
+		for range largeCommands {
+			o.beside(func() { o.load.invoke(witnesses[0], "c", plan.MaxPayload, o.world.Patience) })
+		}
+		o.world.Wait(o.world.Timeout() / 2)
+	}
 	downtime := pick(o.world, 0, o.world.Timeout()/2)
 	if o.world.OneIn(8) { // the witnesses may miss the wait
 		downtime = 8 * o.world.Timeout()
@@ -66,6 +78,17 @@ func (o *operator) startOldCopy(n *env.Node, d time.Duration) {
 	o.world.ActiveFaults--
 	n.Start()
 	o.world.Disturb(10 * o.world.Timeout())
+	if largeCommands > 0 {
+		o.awaitIdleLinks()
+	}
+}
+
+// awaitIdleLinks prolongs a fault while frames queue on the links, but for at most a minute. Each
+// election sends the undecided commands again, and no deadline covers that on a slow link.
+func (o *operator) awaitIdleLinks() {
+	for end := o.world.Now + time.Minute; o.world.Now < min(end, o.world.SlowUntil+o.world.Timeout()); {
+		o.world.Disturb(env.TickEvery)
+	}
 }
 
 // copyBeforeVote gives a node an empty data directory, and returns a copy of that from before the node

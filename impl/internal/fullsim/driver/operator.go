@@ -101,7 +101,9 @@ func (o *operator) maintain(n *env.Node, f plan.Fault) {
 	case plan.Rebuild:
 		o.rebuild()
 	case plan.OldCopy:
-		o.startOldCopy(n, f.For)
+		o.startOldCopy(n, f.For, f.Then)
+	case plan.Rot:
+		o.joinBesideDamage(n, f.For)
 	case plan.SetBack, plan.EmptyStore, plan.SwapStore:
 		o.damageStore(n, f)
 	default:

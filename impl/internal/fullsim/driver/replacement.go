@@ -171,6 +171,34 @@ func (o *operator) damageDisk(n *env.Node, f plan.Fault) {
 	}
 }
 
+// joinBesideDamage damages the snapshots of all members, before or while a new node fetches one. Their
+// states in memory are right, so the node must join, and n must then be able to restart.
+func (o *operator) joinBesideDamage(n *env.Node, downtime time.Duration) {
+	if len(o.world.Nodes) == plan.MaxNodes {
+		return
+	}
+	members, kind := o.world.Voters(), pick(o.world, plan.Flip, plan.Flip, plan.Truncate, plan.Unlink)
+	damage := func() {
+		o.world.Logf("all snapshots are damaged: %s", kind)
+		o.world.Stats.Did[plan.Rot]++
+		for _, m := range members {
+			m.Disk.DamageSnapshots(kind)
+		}
+	}
+	if o.world.OneIn(3) {
+		o.beside(func() {
+			if o.awaitTurn(func(s *env.Server) bool { return s.Stages.Has(plan.Fetching) }) != nil {
+				damage()
+			}
+		})
+	} else {
+		damage()
+	}
+	o.addNode(plan.Grow)
+	o.world.WaitFor(o.world.Stable)
+	o.restart(n, downtime)
+}
+
 // eraseDisk deletes the files of a running member. It must stop, and acknowledge nothing more.
 func (o *operator) eraseDisk(n *env.Node, d time.Duration) {
 	if !n.Up() {

@@ -117,6 +117,7 @@ func (w *Workload) Finish() {
 	for w.world.Drill && !w.check.Idle.Observe(lastCall, w.world.Wait) {
 		w.check.Progress.Milestone()
 	}
+	w.check.Deadlines.ReportSuspects(env.Never)
 	for !w.check.Quiescence.AtRest(lastCall) {
 		w.world.Wait(env.TickEvery / 3)
 	}

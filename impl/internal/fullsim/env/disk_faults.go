@@ -170,6 +170,16 @@ func (d *Disk) Damage(kind plan.Kind) string {
 	return f.name
 }
 
+// DamageSnapshots applies a Flip, Truncate or Unlink fault to each finished snapshot file, also to
+// one that is removed, but may still be open.
+func (d *Disk) DamageSnapshots(kind plan.Kind) {
+	for _, f := range slices.Clone(d.files) {
+		if strings.HasPrefix(f.name, "state-") && !strings.HasSuffix(f.name, ".new") && f.durable > 0 {
+			d.damageFile(f, kind)
+		}
+	}
+}
+
 // isUnrecorded reports whether f is a segment that the head file does not durably name yet. Its
 // Sync has not returned, so nothing depends on it, and its loss cannot be detected.
 func (d *Disk) isUnrecorded(f *file) bool {

@@ -12,11 +12,12 @@ import (
 )
 
 // watchDeadlines subscribes Deadlines, which counts its ticks from the start of the run.
-func (s *scene) watchDeadlines() {
-	newDeadlines(s.checker, s.history, s.health, s.ledger)
+func (s *scene) watchDeadlines() *Deadlines {
+	o := newDeadlines(s.checker, s.history, s.health, s.ledger)
 	elapsed := s.world.Now
 	s.world.Now = 0
 	s.pass(elapsed)
+	return o
 }
 
 func withUserCost(cost time.Duration) plan.Options {
@@ -113,6 +114,7 @@ func TestSkippedCallIsNotLostIfAnotherBarelySucceeds(t *testing.T) {
 			}
 			s.end(other, nil)
 		})
+		s.pass(2 * time.Second)
 	})
 }
 
@@ -123,7 +125,37 @@ func TestSkippedCallIsNotLostJustAfterAFault(t *testing.T) {
 		s.world.DisturbedAt = s.world.Now
 		s.pass(after)
 		s.skipCall(func() {})
+		s.pass(2 * time.Second)
 		s.expect(clauseLostCall, isExcused)
+	}
+}
+
+func TestSkippedCallIsNotLostAtTheStartOfAnOverload(t *testing.T) {
+	lateCall := func(after time.Duration) func(*scene, *Deadlines) {
+		return func(s *scene, _ *Deadlines) {
+			s.pass(after)
+			c := s.begin(s.follower, "Read", "query", time.Second)
+			s.pass(700 * time.Millisecond)
+			s.end(c, nil)
+			s.pass(2 * time.Second)
+		}
+	}
+	for name, test := range map[string]struct {
+		then      func(*scene, *Deadlines)
+		isExcused bool
+	}{
+		"another call is late":       {lateCall(0), true},
+		"another is late much later": {lateCall(time.Second), false},
+		"another call is skipped":    {func(s *scene, _ *Deadlines) { s.skipCall(func() {}); s.pass(time.Second) }, false},
+		"the run ends":               {func(_ *scene, o *Deadlines) { o.ReportSuspects(env.Never) }, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newScene(t, plan.Options{})
+			o := s.watchDeadlines()
+			s.skipCall(func() {})
+			test.then(s, o)
+			s.expect(clauseLostCall, test.isExcused)
+		})
 	}
 }
 

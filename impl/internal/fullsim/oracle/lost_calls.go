@@ -1,6 +1,7 @@
 package oracle
 
 import (
+	"fmt"
 	"slices"
 	"sort"
 	"time"
@@ -16,7 +17,15 @@ import (
 //   - With one of those options, it has waited through a lull: a time without faults that exceeds
 //     both a leader timeout and three times any backlog in it.
 //   - In any run, the next three calls of its kind were served while it had a third of its time
-//     left, no other call was late, and no fault was recent.
+//     left, no other call was late, and no fault was recent. The first surplus call of an
+//     overload looks the same, so the call is only a suspect for one more timeout. It is acquitted
+//     if a backlog then makes another call late.
+
+// A suspect is a skipped call that is reported at a time, unless it is acquitted before.
+type suspect struct {
+	reportAt time.Duration
+	detail   string
+}
 
 // backlog returns the entry of Deadlines.backlogs for this tick. workAhead is indexed by node.
 func (o *Deadlines) backlog(workAhead []func() time.Duration) (most time.Duration) {
@@ -69,13 +78,17 @@ func timelyWait(c *env.Call) time.Duration { return c.Timeout() / 3 * 2 }
 // wasSkipped reports whether the next calls that are like c were served while it had a third of its
 // time left. No backlog explains that, unless others are late too, or a fault has changed the order.
 func (o *Deadlines) wasSkipped(c *env.Call) bool {
-	const witnesses = 3        // as an overload begins, the members pass over some calls and serve others
 	const memory = time.Second // for so long, they expect the latency that a fault has caused
 	changedAt := max(o.changedAt, o.world.DisturbedAt+memory, o.world.ChangedAt, o.world.EchoesUntil, o.lateAt)
 	isFaulty := func(n *env.Node) bool { return n.Up() && n.Faulty() }
-	if c.Timeout() < plan.PromisedDeadline || changedAt >= c.CalledAt || o.world.AnyNode(isFaulty) {
-		return false
-	}
+	isCalm := changedAt < c.CalledAt && !o.world.AnyNode(isFaulty)
+	return c.Timeout() >= plan.PromisedDeadline && isCalm && o.wasOvertaken(c)
+}
+
+// wasOvertaken reports whether the next calls that are like c were served while it had a third of
+// its time left.
+func (o *Deadlines) wasOvertaken(c *env.Call) bool {
+	const witnesses = 3 // as an overload begins, the members pass over some calls and serve others
 	calls, servedBy, served := o.arrivals[c.Node], c.CalledAt+timelyWait(c), 0
 	calls = calls[sort.Search(len(calls), func(i int) bool { return calls[i].CalledAt >= c.CalledAt }):]
 	for _, next := range calls[slices.Index(calls, c)+1:] {
@@ -114,11 +127,33 @@ func (o *Deadlines) hasOutlastedLull(c *env.Call) bool {
 }
 
 func (o *Deadlines) checkLost(c *env.Call) {
-	if env.TimedOut(c.Err) && o.isLost(c) {
-		o.violate(clauseLostCall, "%s(%s) at %v has timed out after %v, which no fault or backlog explains. %s",
-			c.Method, c.Name, c.Node, o.world.Now-c.CalledAt, o.world.Describe())
+	timedOut := env.TimedOut(c.Err)
+	isLate := timedOut || c.Timeout() >= plan.PromisedDeadline && o.world.Now-c.CalledAt > timelyWait(c)
+	if !isLate {
+		return
 	}
-	if env.TimedOut(c.Err) || c.Timeout() >= plan.PromisedDeadline && o.world.Now-c.CalledAt > timelyWait(c) {
-		o.lateAt = o.world.Now
+	// A second lost call must not acquit the first.
+	if len(o.suspects) > 0 && !(timedOut && o.wasOvertaken(c)) {
+		o.suspects = nil
+	}
+	if timedOut && o.isLost(c) {
+		detail := fmt.Sprintf("%s(%s) at %v has timed out after %v, at %v, which no fault or backlog explains. %s",
+			c.Method, c.Name, c.Node, o.world.Now-c.CalledAt, o.world.Now, o.world.Describe())
+		if o.hasOutlastedLull(c) {
+			o.violate(clauseLostCall, "%s", detail)
+		} else {
+			o.suspects = append(o.suspects, suspect{o.world.Now + c.Timeout(), detail})
+		}
+	}
+	o.lateAt = o.world.Now
+}
+
+// ReportSuspects reports the skipped calls that are not acquitted by a time. The end of a run must
+// call it with env.Never.
+func (o *Deadlines) ReportSuspects(by time.Duration) {
+	for _, s := range o.suspects {
+		if s.reportAt <= by {
+			o.violate(clauseLostCall, "%s", s.detail)
+		}
 	}
 }

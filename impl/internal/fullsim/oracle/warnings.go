@@ -34,7 +34,7 @@ func (o warnings) hasCause(s *env.Server, message string) bool {
 	case is("message rejected"), is("frame rejected"), is("the network lacks"), is("rejecting a node of release"):
 		return false
 	case is("snapshot rejected"):
-		return o.world.Stats.Did[plan.Flip]+o.world.Stats.Did[plan.Truncate] > 0
+		return o.world.Stats.Did[plan.Flip]+o.world.Stats.Did[plan.Truncate]+o.world.Stats.Did[plan.Rot] > 0
 	case is("checkpoint skipped"), is("cannot "):
 		return hasFailedIO(s)
 	case is("ignoring a damaged file"):
