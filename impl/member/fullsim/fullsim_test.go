@@ -273,7 +273,9 @@ func TestLongWorkloadIsComplete(t *testing.T) {
 		wanted := func(f Fault) bool {
 			return kinds[f.Kind] || len(kinds) == 0 && (f.Kind == plan.Backup || f.Kind == plan.Transfer || o.Watchers)
 		}
-		if o.State > 1000 || o.Largest > 2000 || o.Sustain > time.Second || !slices.ContainsFunc(o.Faults, wanted) {
+		isRot := func(f Fault) bool { return f.Kind == plan.Rot } // it needs a large state
+		hasLargeState := o.State > 1000 && !slices.ContainsFunc(o.Faults, isRot)
+		if hasLargeState || o.Largest > 2000 || o.Sustain > time.Second || !slices.ContainsFunc(o.Faults, wanted) {
 			continue // not cheap, or not promising
 		}
 		runs++
