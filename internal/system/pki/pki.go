@@ -35,16 +35,15 @@ type Bundle struct {
 // beginCertificate matches the first line of a certificate, unless the line is a comment.
 var beginCertificate = regexp.MustCompile(`(?m)^[^#\n]*-----BEGIN CERTIFICATE-----`)
 
-// signsOfAppending are what remains of an appended file that pem.Decode would skip: a byte-order
-// mark, the zero bytes of UTF-16 after UTF-8, and the "--" of UTF-8 after UTF-16.
-const signsOfAppending = "\ufeff\x00\u2d2d"
-
 // Parse parses a bundle, which must contain at least one certificate.
 func Parse(data []byte) (*Bundle, error) {
-	text := textfile.Decode(data)
-	if at := bytes.IndexAny(text, signsOfAppending); at >= 0 {
-		return nil, fmt.Errorf("line %d has a byte-order mark or another encoding: "+
-			"save each part of the file as UTF-8 without the mark", 1+bytes.Count(text[:at], []byte("\n")))
+	// Operators append files to a bundle. The byte-order mark of such a file would hide its first
+	// block, and another encoding would hide all its blocks.
+	text := bytes.ReplaceAll(textfile.Decode(data), []byte("\ufeff"), nil)
+	blocks := textfile.NewTally("-----BEGIN")
+	_, _ = blocks.Write(data)
+	if err := blocks.Check(string(text)); err != nil {
+		return nil, err
 	}
 	if err := textfile.CheckLineEnds(string(text)); err != nil {
 		return nil, err

@@ -7,7 +7,6 @@ import (
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/pem"
-	"fmt"
 	"io/fs"
 	"math/big"
 	"os"
@@ -120,19 +119,27 @@ func TestDamagedFileLiftsNoRevocation(t *testing.T) {
 func TestAppendedAuthorityCountsOrIsReported(t *testing.T) {
 	first, second := encode(issue(nil, "old", authority)), encode(issue(nil, "new", authority))
 	inUTF16 := func(text string) string { return "\xff\xfe" + strings.Join(strings.Split(text, ""), "\x00") + "\x00" }
-	for _, text := range []string{first + second, "\ufeff" + first + second, inUTF16(first + second)} {
-		require.Len(t, must(pki.Parse([]byte(text))).Certs, 2)
+	for _, text := range []string{
+		first + second,
+		first + "\ufeff" + second,
+		"\ufeff" + first + "\ufeff" + second,
+		first + second + "\x00", // as from a string of C
+		inUTF16(first + second),
+		inUTF16(first) + inUTF16(second),
+	} {
+		b, err := pki.Parse([]byte(text))
+		require.NoError(t, err)
+		require.Len(t, b.Certs, 2)
 	}
 	require.Len(t, must(pki.Parse([]byte(first+"# "+second))).Certs, 1)
 
-	encoding := fmt.Sprintf("line %d has a byte-order mark or another encoding", 1+strings.Count(first, "\n"))
+	bigEndian := "\xfe\xff\x00" + strings.Join(strings.Split(second, ""), "\x00")
 	for text, want := range map[string]string{
-		first + "\ufeff" + second:        encoding,
-		first + inUTF16(second):          encoding,
-		inUTF16(first) + second:          encoding,
-		inUTF16(first) + inUTF16(second): encoding,
-		first + " " + second:             "invalid certificate",
-		first + second[:len(second)-10]:  "invalid certificate",
+		first + inUTF16(second):         "another encoding",
+		inUTF16(first) + second:         "another encoding",
+		inUTF16(first) + bigEndian:      "another encoding",
+		first + " " + second:            "invalid certificate",
+		first + second[:len(second)-10]: "invalid certificate",
 	} {
 		_, err := pki.Parse([]byte(text))
 		require.ErrorContains(t, err, want)
