@@ -57,6 +57,11 @@ const (
 	headerFormat = headerPrefix + "%d\n"
 )
 
+// Versions excludes version 1, in which this file did not count the commands. A member therefore
+// refuses such a data directory or cluster, where each node would count from its own checkpoint.
+func (*fsmMachine) Versions() (lowest, highest uint64) { return 2, 2 }
+func (*fsmMachine) Begin(uint64)                       {}
+
 // sentinels are the FSM's errors for which callers use errors.Is. All nodes need the same list.
 var sentinels = []error{}
 

@@ -286,6 +286,53 @@ func TestIndexGrowsAcrossSnapshotsAndImports(t *testing.T) {
 	}
 }
 
+// withoutIndexes stands for a copy of fsm.go that passed no index, and had no versions.
+type withoutIndexes struct{ *counters }
+
+func (w withoutIndexes) Apply(input string) string {
+	return fmt.Sprint(w.counters.Apply(&raft.Log{Data: []byte(input)}))
+}
+
+func (w withoutIndexes) Snapshot() string {
+	text, _ := json.Marshal(w.clone())
+	return string(text)
+}
+
+func (w withoutIndexes) Restore(snapshot string) error {
+	return w.counters.Restore(io.NopCloser(strings.NewReader(snapshot)))
+}
+
+func TestStateWithoutIndexesIsRefusedUntilItIsImported(t *testing.T) {
+	const refusal = "version 1 is not supported"
+	o, err := fsmOptions(newCounters(), t.TempDir())
+	require.NoError(t, err)
+	o.Self, o.Members, o.Bootstrap = 1, map[paxos.NodeID]string{1: freeAddress(t)}, true
+	former := o
+	former.Machine = func() paxos.StateMachine { return withoutIndexes{newCounters()} }
+	old, err := member.Start(former)
+	require.NoError(t, err)
+	defer old.Close()
+	_, err = old.Invoke(t.Context(), "a")
+	require.NoError(t, err)
+	state, err := old.Snapshot(t.Context())
+	require.NoError(t, err)
+
+	joining, err := start(newCounters(), 2, map[paxos.NodeID]string{1: o.Members[1], 2: freeAddress(t)}, t.TempDir())
+	require.NoError(t, err)
+	defer joining.Close()
+	require.ErrorContains(t, joining.Barrier(t.Context()), refusal)
+	require.NoError(t, old.Close())
+
+	_, err = member.Start(o)
+	require.ErrorContains(t, err, refusal)
+
+	o.Dir, o.Restore = t.TempDir(), state
+	m, err := member.Start(o)
+	require.NoError(t, err)
+	defer m.Close()
+	joinAndCount(t, o.Members[1], 2)
+}
+
 // verbatim is an FSM that remembers the bytes of its last Restore.
 type verbatim struct {
 	*counters
