@@ -31,6 +31,9 @@ type part struct {
 	covers    bool    // it does the job of the test group of its name, so allTests omits that group
 	leftOut   int     // the number of packages that it does not test because they have not changed
 
+	// changedModules lists the separate Go modules that have changed. The part does not test them.
+	changedModules []string
+
 	// level is set if the part runs the Go tests of a level: commit, CI or release, each of which
 	// includes those before it. It then replaces such parts of earlier levels.
 	level testenv.Level

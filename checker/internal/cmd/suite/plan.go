@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -51,6 +52,7 @@ func planTests(selected []part, wantsAll bool) (reason error) {
 	if j := slices.IndexFunc(changed, buildFile.MatchString); j >= 0 {
 		reason = fmt.Errorf("%s has changed", changed[j])
 	}
+	selected[i].changedModules = separateModules(changed)
 	m, err := loadModule()
 	if err != nil {
 		return err // The part keeps its script, which tests all packages.
@@ -94,6 +96,21 @@ func isLeftToCI(dir string) bool {
 		tree, isTree := strings.CutSuffix(strings.TrimPrefix(pattern, "./"), "/...")
 		return dir == tree || isTree && strings.HasPrefix(dir, tree+"/")
 	})
+}
+
+// separateModules returns the directories of the other Go modules that hold one of the files.
+func separateModules(files []string) (dirs []string) {
+	for _, file := range files {
+		file, _, _ = strings.Cut(file, "/testdata/") // A module there is only the input of a test.
+		for dir := path.Dir(file); dir != "."; dir = path.Dir(dir) {
+			if _, err := os.Stat(path.Join(dir, "go.mod")); err == nil {
+				dirs = append(dirs, dir)
+				break
+			}
+		}
+	}
+	slices.Sort(dirs)
+	return slices.Compact(dirs)
 }
 
 // changedFiles lists the files that differ from the merge base with mainBranch, whether they are

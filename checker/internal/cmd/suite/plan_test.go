@@ -135,6 +135,20 @@ func TestPlanOfAllPackages(t *testing.T) {
 	assert.EqualError(t, reason, "go list ./... fails")
 }
 
+func TestPlanNamesChangedModules(t *testing.T) {
+	inClone(t)
+	write(t, "impl/peers/go.mod", "module peers\n")
+	write(t, "impl/examples/go.mod", "module examples\n")
+	sh(t, "git add .; git commit -qm modules; git update-ref refs/remotes/origin/main HEAD")
+	for _, file := range []string{"impl/peers/a/a.go", "impl/peers/a/testdata/b", "impl/member/testdata/go.mod"} {
+		write(t, file, "")
+	}
+	selected, err := selectParts(parts, []string{"test"})
+	require.NoError(t, err)
+	require.NoError(t, planTests(selected, false))
+	assert.Equal(t, []string{"impl/peers"}, selected[0].changedModules)
+}
+
 func TestCopyThatGitIgnoresHasNoBase(t *testing.T) {
 	inClone(t)
 	sh(t, "mkdir copy; cp -R go.mod impl copy; echo copy > .git/info/exclude")

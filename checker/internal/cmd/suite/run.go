@@ -271,6 +271,10 @@ func (r *runner) summarize(results []result, elapsed time.Duration) int {
 			r.printf("Left out: the tests of %s. To run them: make check ALL=1",
 				count(res.part.leftOut).of("unchanged package"))
 		}
+		for _, dir := range res.part.changedModules {
+			isNarrow = true
+			r.printf("Left out: the module %s, which has changed. To test it: go -C %[1]s test ./...", dir)
+		}
 		if res.part.name == "test" {
 			r.printf("%s", wrap("Left to make check-deep: the tests of the CI level, and, unless a change "+
 				"reaches them, all tests of "+packagesLeftToCI))
@@ -296,7 +300,7 @@ func (r *runner) summarize(results []result, elapsed time.Duration) int {
 		r.printf("check: no failures in %.0f s; skipped parts: %d, skipped tests: %d",
 			seconds, len(skipped), skippedTests)
 	case isNarrow:
-		r.printf("check: the reference and your changes passed in %.0f s", seconds)
+		r.printf("check: passed in %.0f s, without the tests that were left out", seconds)
 	default:
 		r.printf("check: all passed in %.0f s", seconds)
 	}
