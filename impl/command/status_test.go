@@ -53,6 +53,10 @@ func TestClusterIsNotSettledWhileANodeWaitsForVotes(t *testing.T) {
 	assert.Contains(t, normalizeSpace(out.String()), "N1 recovering")
 	_, problems, _ := strings.Cut(out.String(), "members:")
 	assert.Contains(t, problems, "N1 is not ready: the node has restarted, and waits for the votes of its peers")
+
+	waiting.Awaited = threeMembers[2:]
+	require.NoError(t, printStatus(&out, reportsOf(waiting)))
+	assert.Contains(t, out.String(), "N1 is not ready: the node has restarted, and waits for the votes of [N3]")
 }
 
 func TestStatusTable(t *testing.T) {
