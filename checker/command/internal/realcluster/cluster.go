@@ -21,6 +21,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -112,6 +113,26 @@ func New(ctx context.Context, program, dir string) (c *Cluster, err error) {
 		fmt.Sprintf("\n# Small, so that a short run has many checkpoints.\ncheckpoint_bytes = %d\n\n[nodes",
 			checkpointBytes), 1)
 	return c, c.configure(ctx, config)
+}
+
+var nameSetting = regexp.MustCompile(`(?m)^cluster = .*`)
+
+// newNamesake is like New, but the new cluster has the name of c. New alone would name it after its
+// directory.
+func (c *Cluster) newNamesake(ctx context.Context, dir string) (*Cluster, error) {
+	own, err := os.ReadFile(c.configPath())
+	if err != nil {
+		return nil, err
+	}
+	other, err := New(ctx, c.Program, dir)
+	if err != nil {
+		return nil, err
+	}
+	config, err := os.ReadFile(other.configPath())
+	if err != nil {
+		return nil, err
+	}
+	return other, os.WriteFile(other.configPath(), nameSetting.ReplaceAllLiteral(config, nameSetting.Find(own)), 0o644)
 }
 
 // createDir fails if the directory exists, because it would hold the files of another run.

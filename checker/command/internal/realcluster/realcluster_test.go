@@ -74,6 +74,20 @@ func TestLongCheckersDetectLostWrites(t *testing.T) {
 	assert.NotNil(t, verdict.Violation, "a node restarted with less than it had synced")
 }
 
+func TestNamesakeHasTheSameName(t *testing.T) {
+	c := newCluster(t)
+	namesake, err := c.newNamesake(t.Context(), filepath.Join(t.TempDir(), "bank"))
+	require.NoError(t, err)
+	defer namesake.Close()
+	nameOf := func(c *Cluster) string {
+		config, err := os.ReadFile(c.configPath())
+		require.NoError(t, err)
+		return string(nameSetting.Find(config))
+	}
+	assert.Equal(t, nameOf(c), nameOf(namesake))
+	assert.NotEqual(t, nameOf(c), nameOf(newCluster(t)))
+}
+
 func TestAwaitFailsOnCrashAndOnTimeout(t *testing.T) {
 	c := newCluster(t)
 	require.NoError(t, c.Nodes[0].Start()) // without --bootstrap or --join

@@ -301,7 +301,7 @@ func (u *upgrade) startForeignDirectory(n *Node) error {
 		return err
 	}
 	defer os.RemoveAll(dir)
-	foreign, err := New(u.ctx, u.Program, filepath.Join(dir, "bank"))
+	foreign, err := u.newNamesake(u.ctx, filepath.Join(dir, "bank"))
 	if err != nil {
 		return err
 	}
