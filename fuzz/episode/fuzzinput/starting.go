@@ -28,10 +28,16 @@ func Corpus() (inputs [][]byte) {
 	for n := range randomSchedules {
 		inputs = append(inputs, randomSchedule(n))
 	}
-	// Only the soak has long faults and limits in time, and only plans let a cluster settle.
+	// Only the soak has long faults and limits in time, and only plans let a cluster settle. A few
+	// known bugs need the soak, or one of these walks with probes.
 	for seed := range uint32(8) {
-		plan := []string{"RANDOM", "SPLIT", "RANDOM", "LEARNERS"}[seed%4]
-		inputs = append(inputs, Seeded("SOAK", 1+seed), Seeded(plan, seed))
+		inputs = append(inputs, Seeded([]string{"RANDOM", "SPLIT", "RANDOM", "LEARNERS"}[seed%4], seed))
+	}
+	for seed := range uint32(20) {
+		inputs = append(inputs, Seeded("SOAK", 1+seed))
+	}
+	for seed := range uint32(16) {
+		inputs = append(inputs, Seeded("PROBES", seed))
 	}
 	return slices.Concat(inputs, newFaultInputs())
 }
