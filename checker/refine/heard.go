@@ -32,6 +32,10 @@ type response struct {
 type heard struct {
 	prepared                 int // the first slot that the last Prepare asked about; a Promise omits it
 	promises, accepted, told []response
+
+	// isLearner says that the node may count the votes of any ballot without a Commander, as the
+	// learners of Paxos Made Simple, §2.3, do. It then needs them until it has executed their slot.
+	isLearner bool
 }
 
 // hear records the message m, which x is about to handle.
@@ -43,7 +47,7 @@ func (h *heard) hear(x *model.Node, m *model.Message) {
 		h.promises = withLowestSlot(h.promises, r)
 	case m.Type == model.Told && m.Number == x.Replica.Reading:
 		h.told = withLowestSlot(h.told, r)
-	case m.Type == model.Accepted && x.Commanders.Has(m.Slot):
+	case m.Type == model.Accepted && h.needsVotes(x, m.Slot):
 		isRepeated := slices.ContainsFunc(h.accepted, func(old response) bool {
 			return old.slot == r.slot && old.from == r.from && old.disk == r.disk && old.ballot == r.ballot
 		})
@@ -51,6 +55,11 @@ func (h *heard) hear(x *model.Node, m *model.Message) {
 			h.accepted = append(h.accepted, r)
 		}
 	}
+}
+
+// needsVotes reports whether x may still decide a slot on the votes that it hears of.
+func (h *heard) needsVotes(x *model.Node, slot int) bool {
+	return x.Commanders.Has(slot) || h.isLearner && slot >= x.Replica.Slot
 }
 
 // usesBallot reports whether x leads in ballot b, or tries to.
@@ -90,9 +99,10 @@ func (h *heard) hearOwnAcceptor(before, x *model.Node, e *trace.Event) {
 		promise.votes = old.Accepted
 		h.promises = append(h.promises, promise)
 	}
-	if x.Leader.Active && !unchanged(old.Accepted, acceptor.Accepted) && !sendsItself(model.Accepted) {
+	if (x.Leader.Active || h.isLearner) && !unchanged(old.Accepted, acceptor.Accepted) && !sendsItself(model.Accepted) {
 		for _, e := range acceptor.Accepted.From(before.Replica.Slot) {
-			if earlier, _ := old.Accepted.Get(e.Slot); earlier != e.Value && usesBallot(x, e.Value.BallotNum) {
+			counts := usesBallot(x, e.Value.BallotNum) || h.isLearner && e.Value.BallotNum != model.NullBallot
+			if earlier, _ := old.Accepted.Get(e.Slot); earlier != e.Value && counts {
 				h.accepted = append(h.accepted, own(e.Value.BallotNum, e.Slot))
 			}
 		}
@@ -118,8 +128,8 @@ func (h *heard) endStep(before, x *model.Node) {
 	if !usesBallot(x, before.Leader.BallotNum) {
 		h.promises = slices.DeleteFunc(h.promises, func(r response) bool { return !usesBallot(x, r.ballot) })
 	}
-	if !unchanged(before.Commanders, x.Commanders) || len(x.Commanders) == 0 {
-		h.accepted = slices.DeleteFunc(h.accepted, func(r response) bool { return !x.Commanders.Has(r.slot) })
+	if !unchanged(before.Commanders, x.Commanders) || len(x.Commanders) == 0 || h.isLearner {
+		h.accepted = slices.DeleteFunc(h.accepted, func(r response) bool { return !h.needsVotes(x, r.slot) })
 	}
 	if x.Replica.Reading == 0 {
 		h.told = h.told[:0]

@@ -35,6 +35,7 @@ type ArgumentChecker struct {
 	lastProposed   int    // the highest slot for which any node has sent an Accept
 	firstUnseen    int    // no node has executed this slot
 	membersUnknown bool   // the nodes' tables of voters contradict each other
+	hasLearners    bool   // some Accepted has gone to another node than the owner of its ballot
 }
 
 // A Breach says how a step has broken one of the [Rules].
@@ -49,6 +50,15 @@ func NewArgumentChecker(dropped []string) *ArgumentChecker {
 	if hasOwnBallotOrder {
 		c.Coverage.skip("the code orders ballots in its own way", "AcceptorsTellTruth", "ProposalsSafe")
 		c.noted.dropped = append(slices.Clip(dropped), "ProposalsSafe")
+	}
+
+	// A set is too small only if it misses one of the other kind, so each kind needs the other.
+	const reason = "it needs the sets of a dropped rule"
+	inquiries := []string{"LeadersPromised", "ProposalsSafe", "ReadsConfirmed"}
+	if slices.Contains(dropped, "ChosenInOneBallot") {
+		c.Coverage.skip(reason, append(inquiries, "QuorumsIntersect")...)
+	} else if !slices.ContainsFunc(inquiries, func(rule string) bool { return !slices.Contains(dropped, rule) }) {
+		c.Coverage.skip(reason, "ChosenInOneBallot", "QuorumsIntersect")
 	}
 	return c
 }
@@ -92,7 +102,7 @@ func (c *ArgumentChecker) Step(e *trace.Event) []Breach {
 	}
 	c.breaches, c.noted.conflicts = c.breaches[:0], c.noted.conflicts[:0]
 
-	c.received.Type = 0
+	c.received.Type, n.heard.isLearner = 0, c.hasLearners
 	if e.Message != nil && isArgued(e.Message.Message) {
 		toModelMessage(&c.received, &e.Message.Envelope)
 		n.heard.hear(&n.model, &c.received)
@@ -101,6 +111,7 @@ func (c *ArgumentChecker) Step(e *trace.Event) []Breach {
 	s.heard, s.before, s.after = &n.heard, n.model, &n.model
 	n.copyState(e)
 	c.copyEffects(&n.model, e)
+	n.heard.isLearner = c.hasLearners // this step may be the first that shows it
 	c.noteVoters(s)
 	c.noteDecisions(n, e)
 
@@ -149,6 +160,7 @@ func (c *ArgumentChecker) copyEffects(x *model.Node, e *trace.Event) {
 		x.Out = append(x.Out, model.Message{})
 		m := &x.Out[len(x.Out)-1]
 		toModelMessage(m, &e.Sent[i].Envelope)
+		c.hasLearners = c.hasLearners || m.Type == model.Accepted && m.To != m.BallotNum.Leader
 
 		// Only its request says which slots a Promise covers, and which value an Accepted confirms.
 		isUnasked := m.Type == model.Promise && c.received.Type != model.Prepare ||

@@ -2,6 +2,7 @@ package refine
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -95,6 +96,27 @@ func (r *scriptedRun) decide(votes map[uint64][]paxos.Address) {
 	r.step(0, nil, func(e *trace.Event) { e.Sent = sending(paxos.Decision{Slot: r.slot}) })
 }
 
+// overhear has N1 vote in ballot 1 of N2, and tell N3. It then hears the votes of some nodes in each
+// ballot of N2, and stores the decision. It has no Commander.
+func (r *scriptedRun) overhear(votes map[uint64][]paxos.Address) {
+	r.slot++
+	first := paxos.Ballot{N: 1, Leader: 2}
+	voted := &paxos.Acceptor{BallotNum: first}
+	voted.Accepted.Put(r.slot, paxos.Vote{BallotNum: first})
+	r.step(2, paxos.Accept{Slot: r.slot, BallotNum: first}, func(e *trace.Event) {
+		e.Durable, e.State.Acceptor = &paxos.Durable{Disk: 1}, voted
+		e.Sent = sending(paxos.Accepted{Slot: r.slot, BallotNum: first, Disk: 1})
+		e.Sent[0].To = 3
+	})
+	for n := range uint64(10) {
+		for _, a := range votes[n] {
+			vote := paxos.Accepted{Slot: r.slot, BallotNum: paxos.Ballot{N: n, Leader: 2}, Disk: paxos.DiskID(a)}
+			r.step(a, vote, func(e *trace.Event) { e.State.Acceptor = voted })
+		}
+	}
+	r.step(0, nil, func(e *trace.Event) { e.State.Replica.Decisions.Put(r.slot, paxos.NoopProposal) })
+}
+
 func (r *scriptedRun) read(from ...paxos.Address) {
 	reading := func(e *trace.Event) { e.State.Replica.Reading = 7 }
 	r.step(0, nil, reading)
@@ -166,6 +188,16 @@ func TestSetsOfTheCodeMustIntersect(t *testing.T) {
 				announce, 2, 3)
 			r.read(1, 2, 4)
 		}, "", `ChosenInOneBallot: N1 decides slot 9`},
+		"a follower counts the votes": {run: func(r *scriptedRun) {
+			r.read(1, 4)
+			r.read(3, 4)
+			r.overhear(ballots{1: {2, 3}})
+		}},
+		"a follower adds up votes of two ballots": {func(r *scriptedRun) {
+			r.read(3, 4)
+			r.read(1, 2)
+			r.overhear(ballots{1: {2}, 2: {3}})
+		}, "", `ChosenInOneBallot: .* \[N1 N2\] .*those of \[N3\] do not count`},
 		"a decision without votes": {func(r *scriptedRun) { r.decide(nil) }, "", `ChosenInOneBallot: `},
 		"a stored decision without votes": {func(r *scriptedRun) {
 			r.step(0, nil, func(e *trace.Event) { e.State.Replica.Decisions.Put(3, command) })
@@ -228,6 +260,26 @@ func TestRulesThatCannotBeEvaluatedAreNamed(t *testing.T) {
 	require.Len(t, r.broken, 1)
 	assert.Contains(t, r.broken[0], "AdmittedOnce: N1's table of voters contradicts another")
 	assert.Contains(t, r.Coverage.Gaps(nil), "QuorumsIntersect: the nodes disagree on the members")
+}
+
+// The sets of one rule are only ever compared with those of others, so a dropped rule can leave
+// another with nothing to fail on.
+func TestRulesThatNeedADroppedRuleAreNamed(t *testing.T) {
+	_, events := recordTrace(t, 0, 30)
+	gaps := func(dropped ...string) string {
+		c := NewArgumentChecker(dropped)
+		for i := range events {
+			c.Step(&events[i])
+		}
+		return strings.Join(c.Coverage.Gaps(dropped), "\n")
+	}
+	for _, rule := range []string{"LeadersPromised", "ProposalsSafe", "QuorumsIntersect", "ReadsConfirmed"} {
+		assert.Contains(t, gaps("ChosenInOneBallot"), rule+": it needs the sets of a dropped rule")
+	}
+	for _, rule := range []string{"ChosenInOneBallot", "QuorumsIntersect"} {
+		assert.Contains(t, gaps("LeadersPromised", "ProposalsSafe", "ReadsConfirmed"), rule+": it needs the sets")
+	}
+	assert.NotContains(t, gaps("ReadsConfirmed"), "dropped")
 }
 
 func TestOnlyATotalOrderOfBallotsMayDiffer(t *testing.T) {
