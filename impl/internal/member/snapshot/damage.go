@@ -3,6 +3,7 @@ package snapshot
 import (
 	"errors"
 	"io/fs"
+	"syscall"
 
 	"multipaxos/impl/disk"
 	"multipaxos/impl/paxos"
@@ -29,6 +30,13 @@ func (s *Sender) verify(o *outgoingSnapshot) {
 			}
 		}
 	})
+}
+
+// isTemporary reports whether an error says nothing about the file, as "too many open files" does.
+// The offers that have the file open still work then, and a checkpoint would need more descriptors.
+func isTemporary(err error) bool {
+	errno, ok := errors.AsType[syscall.Errno](err)
+	return ok && errno.Temporary()
 }
 
 // handleUnreadable withdraws the offers of a file. The node must not stop, because its memory may

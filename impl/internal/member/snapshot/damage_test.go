@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"maps"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -133,6 +134,23 @@ func TestUnreadableCheckpointIsWithdrawnAndReplaced(t *testing.T) {
 			require.Equal(t, test.isOfferedAgain, s.offers[2] != nil)
 		})
 	}
+}
+
+func TestLackOfDescriptorsIsNoDamage(t *testing.T) {
+	s := newDamageTest(t)
+	s.Offer(2, s.welcome)
+	s.finishTasks(t)
+
+	s.files.openErr = &fs.PathError{Op: "open", Path: "state", Err: syscall.EMFILE}
+	s.Offer(3, s.welcome)
+	require.NotNil(t, s.offers[2], "the running transfer goes on")
+	require.Zero(t, s.repairs)
+	require.NotContains(t, s.log.String(), "level=ERROR")
+	require.Contains(t, s.log.String(), "too many open files")
+
+	s.files.openErr = nil
+	s.Offer(3, s.welcome)
+	require.NotNil(t, s.offers[3])
 }
 
 func TestIntactSnapshotIsOfferedBeforeItIsVerified(t *testing.T) {
