@@ -11,6 +11,7 @@ package fuzzinput
 
 import (
 	"bytes"
+	"errors"
 	"slices"
 	"time"
 
@@ -48,17 +49,24 @@ func Decode(input []byte) Case {
 	return Case{Kind: listOfActs, Acts: &s, triesReturns: true}
 }
 
-// IsStray reports whether a mutation has left neither a valid schedule nor a tag at the start of an
-// input. Without its prefix, a schedule reads as a list of acts. Such lists reach few rare states,
-// but are so quick to run that their mutants would take over the corpus.
-//
-// IsStray has few branches, because Go keeps even a skipped mutant if it takes a new one.
-func IsStray(input []byte) bool {
+// Validate returns an error unless the input is a valid schedule, or starts with a tag. It has few
+// branches, because Go keeps even a skipped mutant if it takes a new one.
+func Validate(input []byte) error {
 	if rest, ok := bytes.CutPrefix(input, []byte(movesPrefix)); ok {
-		return decodeSchedule(string(rest)).Err != nil
+		return decodeSchedule(string(rest)).Err
 	}
-	return !startsWithTag(input)
+	if !startsWithTag(input) {
+		return errNoPrefix
+	}
+	return nil
 }
+
+var errNoPrefix = errors.New("a schedule must start with " + movesPrefix + ", as in " + movesPrefix + "3b00 b 1c .")
+
+// IsStray reports whether a mutation has made an input invalid. Without its prefix, a schedule
+// reads as a list of acts. Such lists reach few rare states, but are so quick to run that their
+// mutants would take over the corpus.
+func IsStray(input []byte) bool { return Validate(input) != nil }
 
 // Run runs the case with every check, and passes each outcome to judge. A list of acts that loses
 // disks may run twice, the second time with disks that return: see withReturns.

@@ -30,7 +30,7 @@ var protocolTargets = []string{
 	"FuzzSchedule", "FuzzKV", "FuzzFive", "FuzzThirty", "FuzzRestart", "FuzzJoin", "FuzzRoles",
 }
 
-// unguidedTarget runs without coverage, so Go mutates only its starting inputs. Each mutant ends in
+// unguidedTarget runs without coverage, so Go keeps none of its mutants. Each mutant ends in
 // a new random walk, so speed matters more than guidance. Without instrumentation, the target also
 // reuses the packages that an ordinary build has compiled.
 const unguidedTarget = "FuzzSchedule"
