@@ -67,6 +67,24 @@ func TestDistinctShowsEachDifference(t *testing.T) {
 	assert.Less(t, len(Distinct([]string{accents}, 8)[accents]), 10*maxCharacter)
 }
 
+func TestDistinctShowsTheDifferenceAfterATimestamp(t *testing.T) {
+	words := strings.Repeat("lorem ipsum ", 20)
+	old := "{at 10:00:01 bio " + words + "status open text " + words + "}"
+	latest := strings.NewReplacer(":01", ":02", "open", "paid").Replace(old)
+	short := Distinct([]string{old, latest}, 44)
+	assert.Regexp(t, ":01 .*open", short[old])
+	assert.Regexp(t, ":02 .*paid", short[latest])
+}
+
+func TestDistinctNumbersTextsThatDifferInRepetitions(t *testing.T) {
+	for _, piece := range []string{"ab", "x 1 y ", "語誤"} {
+		once, twice := strings.Repeat(piece, 100), strings.Repeat(piece, 101)
+		short := Distinct([]string{once, twice}, 44)
+		assert.Contains(t, short[once], "(#1)")
+		assert.Contains(t, short[twice], "(#2)")
+	}
+}
+
 func TestDistinctNeverMergesTexts(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	alphabet := []string{"a", "b", "語", "誤", "…", `\`, `\"`, "\u0301", "\xff"}

@@ -3,26 +3,33 @@ package abbrev
 import (
 	"fmt"
 	"iter"
+	"maps"
 	"slices"
 	"strings"
 	"unicode/utf8"
 )
 
+// minContext is the number of runes that a difference needs around it to be understood.
+const minContext = 12
+
 // Distinct returns a short form for each text of more than length runes. A short form has about
 // length runes: the text's beginning, its end, and the places where it first differs from each other
-// text. An ellipsis marks each cut, which lies between characters. If short forms would still look
-// alike, as those of 100 and of 101 zeros do, they get numbers.
+// text. If there is room, it also has the last differences, because the first one may be only in a
+// timestamp. An ellipsis marks each cut, which lies between characters. If short forms would still
+// look alike, as those of 100 and of 101 zeros do, they get numbers.
 func Distinct(texts []string, length int) map[string]string {
 	texts = slices.Compact(slices.Sorted(slices.Values(texts)))
-	offsets := map[string][]int{}
-	addDifferences(offsets, slices.All(texts))
-	addDifferences(offsets, slices.Backward(texts))
+	first, last := firstDifferences(texts), lastDifferences(texts)
 
 	short, lookalikes := map[string]string{}, map[string][]string{}
 	for _, text := range texts {
 		if utf8.RuneCountInString(text) > length {
-			short[text] = excerpt(characters(text), offsets[text], length)
-			look := string(slices.Compact([]rune(short[text]))) // Nobody counts repeated letters.
+			offsets := slices.Compact(slices.Sorted(slices.Values(slices.Concat(first[text], last[text]))))
+			if len(offsets) > length/minContext {
+				offsets = first[text]
+			}
+			short[text] = excerpt(characters(text), offsets, length)
+			look := lookOf(short[text])
 			lookalikes[look] = append(lookalikes[look], text)
 		}
 	}
@@ -34,6 +41,47 @@ func Distinct(texts []string, length int) map[string]string {
 		}
 	}
 	return short
+}
+
+// lookOf returns the pairs of neighboring runes in a short form, each once. Nobody counts
+// repetitions, so "abab…abab" and "abab…babab" look alike, and they have the same pairs.
+func lookOf(short string) string {
+	var pairs []string
+	for piece := range strings.SplitSeq(short, "…") {
+		runes := []rune(piece)
+		for i := 1; i < len(runes); i++ {
+			pairs = append(pairs, string(runes[i-1:i+1]))
+		}
+	}
+	slices.Sort(pairs)
+	return strings.Join(slices.Compact(pairs), "")
+}
+
+// firstDifferences returns the offsets at which each of some sorted texts first differs from the
+// others.
+func firstDifferences(texts []string) map[string][]int {
+	offsets := map[string][]int{}
+	addDifferences(offsets, slices.All(texts))
+	addDifferences(offsets, slices.Backward(texts))
+	return offsets
+}
+
+// lastDifferences returns the offsets at which each text last differs from the others.
+func lastDifferences(texts []string) map[string][]int {
+	byMirror := map[string]string{}
+	for _, text := range texts {
+		mirror := []byte(text)
+		slices.Reverse(mirror)
+		byMirror[string(mirror)] = text
+	}
+	offsets := map[string][]int{}
+	for mirror, fromEnd := range firstDifferences(slices.Sorted(maps.Keys(byMirror))) {
+		text := byMirror[mirror]
+		for _, n := range fromEnd {
+			offsets[text] = append(offsets[text], len(text)-1-n)
+		}
+	}
+	return offsets
 }
 
 // commonPrefix returns the number of bytes with which both texts begin.
