@@ -95,6 +95,16 @@ func TestLongListsOfTwoReadsDoNotLookEqual(t *testing.T) {
 	assert.Contains(t, short.describeOutput(start+"2 1]"), "2 1]")
 }
 
+func TestDamagedListShowsItsDifferenceFromTheWrittenOne(t *testing.T) {
+	list := func(item string) string {
+		return "[" + strings.Repeat("100 ", 30) + item + strings.Repeat(" 100", 30) + "]"
+	}
+	labels, _ := requireSameWords(t, inSequence("register", "0", "write "+list("7")+" -> ok", "read -> "+list("8")))
+	require.Len(t, labels, 2)
+	assert.Contains(t, labels[0], " 7 ")
+	assert.Contains(t, labels[1], " 8 ")
+}
+
 func TestLongKeyStaysWhole(t *testing.T) {
 	const key = `"tenant/7f3c9a1e-2b44-4c1d-9e55-0a6b8d2f1c77/users"`
 	h := inSequence("store", "nil", "write "+key+" 1 -> ok", "write "+key+" 2 -> ok", "read "+key+" -> 1")

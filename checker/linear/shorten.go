@@ -27,7 +27,8 @@ type shortener struct {
 	*strings.Replacer
 
 	// isValue has the words that are shortened as one value, even if they are lists: those that a
-	// client wrote whole, and those whose first items would not tell them apart.
+	// client wrote whole, the responses beside such a list, and those whose first items would not
+	// tell them apart.
 	isValue map[string]bool
 }
 
@@ -89,7 +90,7 @@ func newShortener(machine string, operations []Operation, bad *Counterexample, s
 
 // listsAsValues returns the isValue of a shortener.
 func listsAsValues(operations []Operation, areTransactions bool) map[string]bool {
-	isValue, abbreviated := map[string]bool{}, map[string]string{}
+	isValue, hasLongList := map[string]bool{}, false
 	for _, o := range operations {
 		arguments := optext.Split(o.Input)
 		if areTransactions { // Each word is an access, such as [w x 1].
@@ -102,8 +103,14 @@ func listsAsValues(operations []Operation, areTransactions bool) map[string]bool
 		}
 		for _, word := range arguments {
 			isValue[word] = true
+			hasLongList = hasLongList || len(word) > valueLength && word[0] == '['
 		}
+	}
+
+	abbreviated := map[string]string{}
+	for _, o := range operations {
 		for _, word := range optext.Split(o.Output) {
+			isValue[word] = isValue[word] || hasLongList // It may be a damaged copy of that list.
 			short := optext.AbbreviateLists(word)
 			if other, seen := abbreviated[short]; seen && other != word {
 				isValue[word], isValue[other] = true, true
