@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"multipaxos/internal/text/abbrev"
+	"multipaxos/internal/text/seqdiagram"
 )
 
 // This file records which events the runs have reached, so that the verdict can tell the rules that
@@ -187,7 +187,7 @@ func (p *plan) warnings(c *coverage) (list []string) {
 		return nil
 	}
 	list = append(list, fmt.Sprintf("messages to %s were lost, because the nodes are N1 to N%d",
-		abbrev.Truncate(strings.Join(unknown, ", "), maxNote), p.Size))
+		seqdiagram.Truncate(strings.Join(unknown, ", "), maxNote), p.Size))
 	for id := 1; id <= p.Size; id++ {
 		if !c.addressed[id] {
 			idle = append(idle, fmt.Sprint("N", id))

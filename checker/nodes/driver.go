@@ -25,7 +25,7 @@ import (
 	"time"
 
 	"multipaxos/checker/nodes/internal/subprocess"
-	"multipaxos/internal/text/abbrev"
+	"multipaxos/internal/text/seqdiagram"
 	"multipaxos/internal/text/strictjson"
 )
 
@@ -138,7 +138,7 @@ func encode(v any) json.RawMessage {
 	if e, ok := errors.AsType[*strictjson.UnicodeError](err); ok {
 		lossy, _ := json.Marshal(v) // The replacement characters show where the bytes are.
 		err = fmt.Errorf("%s; use []byte or an encoding for binary data: %s", e.Problem,
-			abbrev.Truncate(string(lossy), 2*maxNote))
+			seqdiagram.Truncate(string(lossy), 2*maxNote))
 	}
 	exitOn(err)
 	return data

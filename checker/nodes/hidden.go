@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"multipaxos/checker/space"
-	"multipaxos/internal/text/abbrev"
+	"multipaxos/internal/text/seqdiagram"
 )
 
 // Explore merges nodes whose visible fields are equal. That is unsound if a node has hidden state:
@@ -81,7 +81,7 @@ func (p *plan) sameMessages(a, b []message) bool {
 
 func describeMessages(sent []message) (list []string) {
 	for _, m := range sent {
-		list = append(list, fmt.Sprintf("to N%d: %s", m.to, abbrev.Truncate(m.text, maxNote)))
+		list = append(list, fmt.Sprintf("to N%d: %s", m.to, seqdiagram.Truncate(m.text, maxNote)))
 	}
 	return list
 }

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"unicode"
 
-	"multipaxos/internal/text/abbrev"
 	"multipaxos/internal/text/seqdiagram"
 )
 
@@ -34,13 +33,13 @@ func (r *Run) Ladder(w io.Writer) {
 		case s.Order != "":
 			row.Mark(s.Node-1, "● "+s.Order)
 		case s.From == s.Node:
-			row.Mark(s.Node-1, "↺ "+abbrev.Truncate(kind, spacing-4))
+			row.Mark(s.Node-1, "↺ "+seqdiagram.Truncate(kind, spacing-4))
 			note = rest
 		default:
 			row.LabeledArrow(s.From-1, s.Node-1, kind)
 			note = rest
 		}
-		note = abbrev.Truncate(note, maxNote)
+		note = seqdiagram.Truncate(note, maxNote)
 		for _, a := range s.Answers {
 			note += "  ⇒ " + a
 		}
@@ -101,7 +100,7 @@ func logTail(log []Entry) string {
 		list = append(list, "…")
 	}
 	for _, e := range log[max(0, len(log)-maxEntries):] {
-		text := abbrev.Truncate(fmt.Sprintf("%q", e.Data), 14)
+		text := seqdiagram.Truncate(fmt.Sprintf("%q", e.Data), 14)
 		if e.Term > 0 {
 			text = fmt.Sprintf("%d/%s", e.Term, text)
 		}

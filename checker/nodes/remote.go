@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"multipaxos/checker/nodes/internal/subprocess"
-	"multipaxos/internal/text/abbrev"
+	"multipaxos/internal/text/seqdiagram"
 )
 
 // This file drives nodes that are subprocesses. Each line is a message in Maelstrom's envelope,
@@ -327,7 +327,7 @@ func (c *cluster) exchange(id int, lines string, skimmed, parsed int) (responses
 		}
 		if err != nil {
 			err = fmt.Errorf("wrote an invalid line: %s: %s", describeJSONError(err),
-				printable(abbrev.Truncate(string(line), 2*maxNote)))
+				printable(seqdiagram.Truncate(string(line), 2*maxNote)))
 		}
 		return complete, err
 	})

@@ -12,9 +12,10 @@
 package seqdiagram
 
 import (
+	"strconv"
+	"strings"
+	"unicode"
 	"unicode/utf8"
-
-	"multipaxos/internal/text/abbrev"
 )
 
 // A Layout places the lanes, which are numbered from 0. Its other units are columns of text.
@@ -133,8 +134,30 @@ func (r *Row) LabeledArrow(from, to int, label string) {
 		r.cells[left+1] = '◀'
 	}
 	room := right - left - 4
-	runes := []rune(abbrev.Truncate(label, room))
+	runes := []rune(Truncate(label, room))
 	copy(r.cells[left+2+(room-len(runes))/2:], runes)
+}
+
+// Truncate cuts text to at most a positive number of columns, and marks a cut with an ellipsis. It
+// keeps an escape whole, and a letter with its accents. Package abbrev knows all of Unicode's
+// characters, but it needs another module, and checker/nodes must need none.
+func Truncate(text string, columns int) string {
+	if utf8.RuneCountInString(text) <= columns {
+		return text
+	}
+	kept := ""
+	for rest := text; columns > 0; {
+		r, _, tail, err := strconv.UnquoteChar(rest, '"')
+		if err != nil { // a quote, or a backslash that begins no escape
+			tail = rest[1:]
+		}
+		if !unicode.IsMark(r) {
+			kept = strings.TrimSuffix(text, rest)
+		}
+		columns -= utf8.RuneCountInString(strings.TrimSuffix(rest, tail))
+		rest = tail
+	}
+	return kept + "…"
 }
 
 // Wrap joins the items to lines of up to width columns. An item that is longer gets its own line.

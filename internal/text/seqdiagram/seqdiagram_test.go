@@ -27,3 +27,14 @@ func TestRows(t *testing.T) {
 		assert.Equal(t, test.want, row.String())
 	}
 }
+
+func TestTruncateKeepsEscapesAndAccents(t *testing.T) {
+	for text, want := range map[string]string{
+		"abcdef":        "abcdef",
+		"abcdefg":       "abcde…",
+		`"ab\x00cd"`:    `"ab…`,
+		"abcde\u0301fg": "abcd…",
+	} {
+		assert.Equal(t, want, Truncate(text, 6))
+	}
+}
