@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/checker/linear/internal/semantics"
 	"multipaxos/checker/linear/internal/work"
 )
 
@@ -71,6 +72,85 @@ func TestOnlyTheOptimisticSearchAbandonsPendingOperations(t *testing.T) {
 		verdict, _ = search.run(nil)
 		require.Equal(t, want, verdict, sum)
 	}
+}
+
+// Either of two writes explains the first read, so the abandoned one has taken effect in some
+// configurations. The second read inherits its bit, and must not count as done there.
+func TestBitOfAnAbandonedOperationIsCleared(t *testing.T) {
+	model, initial := restore(t, "cas-register", "0")
+	search := newJustInTime(model, initial, []Operation{
+		{Input: "write 1", Call: 0, Return: Never},
+		{Input: "cas 0 1", Call: 1, Return: Never},
+		{Input: "read", Output: "1", Call: 2, Return: 3},
+		{Input: "write 2", Call: 4, Return: Never},
+		{Input: "read", Output: "7", Call: 5, Return: 6},
+	}, &work.Allowance{Steps: 1000})
+	search.free, search.optimistic = bitSet{0b111}, true
+	verdict, _ := search.run(nil)
+	require.Equal(t, Violation, verdict)
+}
+
+// With only a few bits, short histories make the optimistic search abandon operations.
+func TestAbandoningPendingOperationsPassesNoViolation(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 1))
+	for name, inputs := range map[string][]string{
+		"counter":      {"read", "add 1", "add 2"},
+		"cas-register": {"read", "write 1", "write 2", "cas 1 2", "cas 2 3"},
+		"transactions": {"[r a]", "[r b]", "[w a 1]", "[w a 2] [w b 2]", "[cas a 1 3] [w b 1]", "[r a] [w b 3]"},
+	} {
+		model, initial := restore(t, name, "0")
+		rescued, violations := 0, 0
+		for range 2000 {
+			// An operation takes effect 0 to 2 times, which often violates the model.
+			operations, state := make([]Operation, 9), initial.Clone()
+			for i := range operations {
+				o := Operation{Input: inputs[random.IntN(len(inputs))], Call: int64(2 * i), Return: Never}
+				if model.ReadOnly(o.Input) || random.IntN(4) == 0 {
+					o.Output, o.Return = state.Clone().Apply(o.Input), o.Call+1
+				}
+				for range random.IntN(3) {
+					state.Apply(o.Input)
+				}
+				operations[i] = o
+			}
+			search := func(optimistic bool) Verdict {
+				f := newJustInTime(model, initial, operations, &work.Allowance{Steps: 1 << 20})
+				f.free, f.optimistic = bitSet{0b111}, optimistic
+				verdict, _ := f.run(nil)
+				return verdict
+			}
+			exact, optimistic := search(false), search(true)
+			if hasOrder(initial, operations) {
+				require.NotEqual(t, Violation, exact, "%v", operations)
+				if exact == Unknown && optimistic == Linearizable {
+					rescued++
+				}
+			} else {
+				require.NotContains(t, []Verdict{exact, optimistic}, Linearizable, "%v", operations)
+				violations++
+			}
+		}
+		require.Greater(t, min(rescued, violations), 20, name)
+	}
+}
+
+// hasOrder tries every order of the operations.
+func hasOrder(state semantics.State, operations []Operation) bool {
+	deadline := int64(Never)
+	for _, o := range operations {
+		deadline = min(deadline, o.Return)
+	}
+	if deadline == Never {
+		return true
+	}
+	for i, o := range operations {
+		next := state.Clone()
+		if o.Call < deadline && (next.Apply(o.Input) == o.Output || o.Pending()) &&
+			hasOrder(next, slices.Delete(slices.Clone(operations), i, i+1)) {
+			return true
+		}
+	}
+	return false
 }
 
 // A search must not retain every state of a long history.
