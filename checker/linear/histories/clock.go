@@ -158,7 +158,7 @@ func pairByTime(name string, readers []*reader, options Options) *pairing {
 		}
 		o.endLine = cmp.Or(o.endLine, o.line)
 	}
-	p.doubtCopies(intervals, ends)
+	p.doubtCopies(intervals, ends, options)
 	p.sortByTime(intervals, options)
 	return p
 }

@@ -41,7 +41,7 @@ func readTimed(name string, readers []*reader, o Options) (*pairing, Options) {
 		r.maps(t.read)
 		ends = append(ends, len(t.operations))
 	})
-	t.doubtCopies(t.intervals, ends)
+	t.doubtCopies(t.intervals, ends, o)
 	if o.dump = t.porcupine; o.dump != nil {
 		t.finishDump(o)
 	}
