@@ -61,6 +61,8 @@ func TestEachEntryOfADirectoryIsAccountedFor(t *testing.T) {
 		"clients":         {"--layout clients", clients, staleReader, 1, "history.html --layout clients "},
 		"runs":            {"--layout runs", clients, staleReader, 0, "2 runs: 2 linearizable"},
 
+		"a name of Jepsen": {"", flat, folder{"results.edn": "{}"}, 2, "in/client-1.json" + unchecked},
+
 		"a banner":       {"", flat, folder{"b.out": "nohup\n" + timedReader}, 2, "in/b.out" + unchecked},
 		"a packed file":  {"", flat, folder{"b/c.gz": compressed(timedReader)}, 2, "in/b/c.gz is an archive.*unpack"},
 		"a broken link":  {"", flat, folder{"host-b": "->gone"}, 2, "in/host-b is a broken link"},
@@ -77,8 +79,9 @@ func TestEachEntryOfADirectoryIsAccountedFor(t *testing.T) {
 		"a lost history":      {"", store, folder{"test/3/results.edn": "{}"}, 2, "NO VERDICT +in/test/3"},
 		"an empty history":    {"", store, folder{"test/3/history.edn": ""}, 2, "NO VERDICT +in/test/3"},
 		"clients in a store":  {"", store, clients, 2, "NO VERDICT +in/c1: .*--layout"},
-		"journals of a test":  {"", jepsen, folder{"n2/N2-1.journal": binary}, 2, "in/history.edn" + unchecked},
 		"a store below a log": {"", folder{"jepsen.log": events(logPrefix+textEvent, rightValues)}, store, 0, "3 runs"},
+		"journals of a test": {"", jepsen, folder{"n2/N2-1.journal": binary}, 2,
+			"in/history.edn" + unchecked + "|journal: not a journal"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Chdir(t.TempDir())
@@ -109,7 +112,18 @@ func TestRunOfThisProjectCoversNoOtherHistory(t *testing.T) {
 			expect(t, 2, verb+dir, dir+"/c/history.ndjson has operations")
 		}
 	}
-	expect(t, 2, "merge real", "real/c/history.ndjson has operations")
+	expect(t, 0, "merge real")
+}
+
+func TestOnlyFurtherJournalsWithholdAClustersViolation(t *testing.T) {
+	t.Chdir(t.TempDir())
+	staleJournals(1)(t)
+	putFile(t, "in/notes.txt", "The client wrote "+timedReader)
+	expect(t, 1, "verify in", "VIOLATION")
+	putFile(t, "in/host-b.zip", "PK")
+	for _, verb := range []string{"verify", "merge"} {
+		expect(t, 2, verb+" in", "in/host-b.zip is an archive")
+	}
 }
 
 func TestCopyOfAClientDecidesNothing(t *testing.T) {
@@ -126,6 +140,20 @@ func TestCopyOfAClientDecidesNothing(t *testing.T) {
 	const event = `{"process": 0, "type": "%s", "f": "add", "value": 1, "time": 1}`
 	pair := fmt.Sprintf(event+event, "invoke", "ok")
 	expect(t, 2, "history --order time "+putFile(t, "a", pair)+" "+putFile(t, "b", pair), "the same operation")
+
+	// A backup may differ from its original in an edited line.
+	timeouts := strings.Repeat(`{"f": "add", "value": 1, "call": 1, "error": "timeout"}`+"\n", 9)
+	expect(t, 1, "history "+putFile(t, "a", timeouts+read(10)))
+	expect(t, 2, "history a "+putFile(t, "a~", timeouts+strings.Replace(read(10), "4", "5", 1)), "the same operation")
+
+	// A repetition cannot cause a violation if the write is unanswered, or only overwrites.
+	const write = `{"f": "write", "value": 1, "call": 1, "return": 2}` + "\n"
+	for _, writes := range []string{timeouts, write} {
+		expect(t, 1, "history "+putFile(t, "a", writes+read(77))+" "+putFile(t, "a~", writes))
+	}
+	swap := strings.Replace(write, "}", `, "result": null}`, 1)
+	putFile(t, "a", swap+read(1))
+	expect(t, 2, "history --returns old a "+putFile(t, "a~", swap), "the same operation")
 
 	// Two clients may record equal operations.
 	putFile(t, "a", add+read(2))

@@ -343,13 +343,15 @@ func (d *Directory) AsClients() *Directory {
 func (d *Directory) Refusal() error { return refusal(d.Path, d.unchecked) }
 
 // Incomplete is like [Directory.Refusal] for the entries that may be further files of an input.
-// Those withhold a violation too, because they may have the write that explains a response.
+// Those withhold a violation too, because they may have the write that explains a response. A
+// file with operations is no journal, so it cannot explain what a cluster has recorded.
 func (d *Directory) Incomplete(in Input) error {
 	if in.Layout != Clients && in.Layout != Etcd && in.Layout != Cluster {
 		return nil
 	}
 	return refusal(in.Dir, slices.DeleteFunc(slices.Clone(d.unchecked), func(e entry) bool {
-		return in.Dir != d.Path && !strings.HasPrefix(e.path, in.Dir+string(filepath.Separator))
+		return in.Layout == Cluster && e.problem == hasOperations ||
+			in.Dir != d.Path && !strings.HasPrefix(e.path, in.Dir+string(filepath.Separator))
 	}))
 }
 

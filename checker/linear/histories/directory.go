@@ -99,6 +99,8 @@ func readInput(d *inputs.Directory, in inputs.Input, o Options) (f *File, err er
 		return Read(in.Files[0], o)
 	case in.File("history.ndjson") != "":
 		return Read(in.File("history.ndjson"), o)
+	case in.Dir == d.Path:
+		rescue.Check(d.Refusal())
 	}
 	return nil, errNoHistory(in.Dir)
 }

@@ -99,7 +99,7 @@ func (l *Loader) Trace(ctx context.Context, path string) (string, error) {
 	case filekind.Journals:
 		inside := filepath.Join(path, "trace.ndjson")
 		merged, err := journals.Merge(path, inside)
-		l.partial = cmp.Or(l.partial, journals.PartialError(path, merged.Partial))
+		l.partial = cmp.Or(l.partial, journals.PartialError(path, merged.Partial), in.Dir.Refusal())
 		return inside, err
 	case filekind.Scenario:
 		played, err := l.Scenario(ctx, path)
