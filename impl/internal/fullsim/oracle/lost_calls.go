@@ -19,7 +19,8 @@ import (
 //   - In any run, the next three calls of its kind were served while it had a third of its time
 //     left, no other call was late, and no fault was recent. The first surplus call of an
 //     overload looks the same, so the call is only a suspect for one more timeout. It is acquitted
-//     if a backlog then makes another call late.
+//     if another call is then late without having been skipped. A new fault can cause that too, and
+//     so can hide a lost call.
 
 // A suspect is a skipped call that is reported at a time, unless it is acquitted before.
 type suspect struct {
