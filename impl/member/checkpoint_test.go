@@ -17,6 +17,7 @@ import (
 	"multipaxos/impl/internal/member/checkpoint"
 	"multipaxos/impl/internal/member/divergence"
 	"multipaxos/impl/internal/member/membertest"
+	"multipaxos/impl/internal/member/stepper"
 	"multipaxos/impl/internal/member/timers"
 	"multipaxos/impl/paxos"
 	"multipaxos/internal/testutil/await"
@@ -120,6 +121,7 @@ func TestSkippedCheckpointLeavesNoFile(t *testing.T) {
 	a, err := apply.Open(env, config, paxos.Durable{}, time.Now)
 	require.NoError(t, err)
 	m := &core{env: env, wal: wal, applier: a,
+		stepper:     stepper.New(env, wal, nil, stepper.Config{MachineErr: a.Err}),
 		checkpoints: checkpoint.New(env, checkpoint.Config{WAL: wal, Schedule: timers.New(env, 1, 1).Schedule}),
 		divergence: divergence.New(env, divergence.Config{
 			QuarantineState: divergence.QuarantineState{Quarantined: true}})}

@@ -42,9 +42,9 @@ func (m *core) maintainSessions() {
 	}
 
 	m.proposer.LargeOutputs(r, m.leader.Leads(), func(client paxos.ClientID, seq uint64) {
-		m.stepInvoke(client, seq, batch.Encode(nil))
+		m.route(m.stepper.Invoke(client, seq, batch.Encode(nil)))
 		// Nobody needs the response. If the proposal is lost, the next scan repeats it.
-		m.stepCancel(client, seq)
+		m.stepper.Cancel(client, seq)
 	})
 }
 
@@ -61,8 +61,7 @@ func (m *core) reserveIDs() {
 	perSegment := m.env.Limits.IDsPerSegment
 	used := max(m.reads.Stats().LastID, m.router.Stats().NextID) - call.IDBase(m.node.Disk)
 	if end := (m.wal.Segment() + 1) * perSegment; int64(end-used) < int64(perSegment/2) {
-		m.wal.Rotate()
-		m.gate.RequireSync()
+		m.stepper.Rotate()
 	}
 }
 

@@ -55,10 +55,9 @@ func (m *core) castVotes() {
 	if m.votes.isEmpty() {
 		return
 	}
-	if m.gate.IsOpen() && !m.hasFailed() {
+	if m.stepper.IsSynced() && m.stepper.Err() == nil {
 		m.refreshMembership() // for the status that goes with the responses
-		m.flushJournal()
-		m.flushOutput()
+		m.stepper.Flush()
 		m.driver.deliver()
 	}
 

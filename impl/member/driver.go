@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"multipaxos/impl/internal/member/base"
-	"multipaxos/impl/internal/member/call"
 	"multipaxos/impl/journal"
 )
 
@@ -12,13 +11,12 @@ import (
 // are supplied separately.
 type driver struct {
 	createJournal func(h journal.Header) (*journal.Recorder, error)
-	respond       func(*call.Call, call.Response) // takes a response for a local client
-	deliver       func()                          // delivers those responses before the turn ends
-	clock         func() time.Time                // measures durations within a turn
-	background    base.TaskRunner                 // for tasks whose duration grows with the state
-	chunkIO       base.TaskRunner                 // for reading or writing one chunk of a snapshot
-	afterStep     func()                          // for the simulator; may be nil
-	afterTurn     func()                          // for the simulator; may be nil
+	deliver       func()           // delivers the responses so far, before the turn ends
+	clock         func() time.Time // measures durations within a turn
+	background    base.TaskRunner  // for tasks whose duration grows with the state
+	chunkIO       base.TaskRunner  // for reading or writing one chunk of a snapshot
+	afterStep     func()           // for the simulator; may be nil
+	afterTurn     func()           // for the simulator; may be nil
 }
 
 // realDriver connects a core to this process.
@@ -28,7 +26,6 @@ func (m *Member) realDriver(journalDir string) driver {
 	}
 	return driver{
 		createJournal: func(h journal.Header) (*journal.Recorder, error) { return journal.Create(journalDir, h, 0) },
-		respond:       m.holdResponse,
 		deliver:       m.deliverEarly,
 		clock:         m.sched.Now,
 		background:    background,

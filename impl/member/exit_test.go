@@ -19,13 +19,13 @@ func TestOutputBeforeTheSyncStopsTheMember(t *testing.T) {
 			c.outbox.Flush()
 		},
 		"response": func(c *core) { c.responses.SendNow(client, call.Response{}) },
-		"result":   (*core).flushResponses,
+		"result":   func(c *core) { c.stepper.EndTurn(true) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				m := ledBy(t, 1, nil).nodes[1]
 				require.NoError(t, m.inbox.post(action(func(c *core) {
-					c.gate.RequireSync()
+					c.stepper.Rotate()
 					leak(c)
 				})))
 				<-m.Done()
@@ -41,27 +41,12 @@ func TestPingsAndResultsWaitForTheSync(t *testing.T) {
 		m := ledBy(t, 1, nil).nodes[1]
 		synced := make(chan bool, 1)
 		require.NoError(t, m.inbox.post(action(func(c *core) {
-			c.gate.RequireSync()
+			c.stepper.Rotate()
 			c.outbox.SendBulkNow(paxos.NodeID(2), peermsg.Ping{}.Append(peermsg.AppendHeader(nil)))
-			c.complete(func(err error) { synced <- err == nil && c.isSynced() }, nil)
+			c.stepper.Complete(func(err error) { synced <- err == nil && c.stepper.IsSynced() }, nil)
 		})))
 		require.True(t, <-synced)
 		require.NoError(t, m.Err())
-	})
-}
-
-// The check asks the log itself, so it also holds if the gate has missed a write.
-func TestFrameBehindAnUnsyncedWriteReachesNoPeer(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := newScript(t, nil)
-		s.ballot.N++
-		require.NoError(t, s.member.inbox.post(action(func(c *core) {
-			c.wal.Append([]paxos.Write{paxos.Promised{BallotNum: s.ballot}})
-			c.outbox.SendUrgent(1, peermsg.LeadRequest{Target: 1})
-			c.outbox.Flush()
-		})))
-		require.Zero(t, countOf[peermsg.LeadRequest](s))
-		require.ErrorContains(t, s.member.Err(), "before the log is synced")
 	})
 }
 

@@ -9,12 +9,13 @@ import (
 	"multipaxos/impl/internal/member/call"
 	"multipaxos/impl/internal/member/leadership"
 	"multipaxos/impl/internal/member/membership"
+	"multipaxos/impl/internal/member/membertest"
 	"multipaxos/impl/internal/member/peermsg"
 	"multipaxos/impl/journal"
 	"multipaxos/impl/paxos"
 )
 
-// This file lets a test drive the core of a member turn by turn; see stepper_test.go.
+// This file lets a test drive the core of a member turn by turn; see turn_cluster_test.go.
 
 // Core is the logic of a [Member] without its goroutines, clock and sockets.
 // Call [Open] and Start, and then Turn whenever there are inputs or the time from Next has come.
@@ -57,7 +58,7 @@ func Open(o Options, w World) (*Core, error) {
 	}
 	d.deliver = func() {} // respond holds nothing back
 
-	d.respond = func(c *call.Call, r call.Response) {
+	respond := func(c *call.Call, r call.Response) {
 		output, err := r.Result()
 		w.Answer(c, output, err)
 	}
@@ -66,7 +67,7 @@ func Open(o Options, w World) (*Core, error) {
 	if err != nil {
 		return nil, err
 	}
-	m.connect(w.Network)
+	m.connect(w.Network, respond)
 	return &Core{m}, nil
 }
 
@@ -106,7 +107,7 @@ func (m *Core) Report() Status { return m.core.status() }
 func (m *Core) Durable() paxos.Durable { return m.core.wal.Durable() }
 
 // Node returns the Paxos node. The caller must not modify it.
-func (m *Core) Node() *paxos.Node { return m.core.node }
+func (m *Core) Node() *paxos.Node { return membertest.Steps(m.core.node) }
 
 // ReadFrame decodes a frame into inputs.
 func ReadFrame(from paxos.NodeID, frame []byte) ([]Input, error) {

@@ -19,6 +19,7 @@ import (
 	"multipaxos/impl/internal/member/membertest"
 	"multipaxos/impl/internal/member/reads"
 	"multipaxos/impl/internal/member/router"
+	"multipaxos/impl/internal/member/stepper"
 	"multipaxos/internal/testutil/await"
 )
 
@@ -143,7 +144,8 @@ func TestRequestIDsStayWithinTheirSegment(t *testing.T) {
 	firstIDOf := func(segment uint64) uint64 { return call.IDBase(1) + segment*lowLimits.IDsPerSegment }
 	first := firstIDOf(wal.Segment())
 	m := &core{env: env, wal: wal, node: membertest.Node(), reads: reads.NewQueue(env, first),
-		router: router.New(env, router.Config{LastID: first, Admitted: func(*call.Call) {}})}
+		stepper: stepper.New(env, wal, nil, stepper.Config{}),
+		router:  router.New(env, router.Config{LastID: first, Admitted: func(*call.Call) {}})}
 	for range 3 * lowLimits.IDsPerSegment {
 		c := &call.Call{}
 		m.router.Submit(c)

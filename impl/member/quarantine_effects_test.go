@@ -31,17 +31,17 @@ type shoutingLedger struct{ *ledger }
 func (l shoutingLedger) Apply(input string) string { return l.ledger.Apply(strings.ToUpper(input)) }
 
 func TestNothingOfAWrongStateLeavesOnceTheVerdictIsApplied(t *testing.T) {
-	s := newStepper(t, func(o *Options) { withDivergentN2(o); o.largeSnapshotBytes = 1 })
+	s := newTurnCluster(t, func(o *Options) { withDivergentN2(o); o.largeSnapshotBytes = 1 })
 	s.elect(1)
 	s.post(3, 2, paxos.Join{Disk: 3})
-	offers := allOfType[peermsg.SnapshotOffer](s.runAlone(2, 3*stepperTick))
+	offers := allOfType[peermsg.SnapshotOffer](s.runAlone(2, 3*turnClusterTick))
 	require.NotEmpty(t, offers)
 	s.serve(s.query(2, 0), s.command(1, "anne"))
 
 	var servedAt paxos.Slot
 	for i := 0; i < 1000 && !s.cores[2].Report().Quarantined; i++ {
 		c := s.query(2, time.Hour)
-		s.now = s.now.Add(stepperTick)
+		s.now = s.now.Add(turnClusterTick)
 		if s.round(); s.results[c] == nil {
 			servedAt = s.cores[2].Report().Slot
 		}
@@ -56,11 +56,11 @@ func TestNothingOfAWrongStateLeavesOnceTheVerdictIsApplied(t *testing.T) {
 }
 
 func TestQuarantinedLeaderDropsItsResponsesAndBatches(t *testing.T) {
-	s := newStepper(t, withDivergentN2)
+	s := newTurnCluster(t, withDivergentN2)
 	var servedAt paxos.Slot
 	for i := 0; i < 1000 && !s.cores[2].Report().Quarantined; i++ {
 		s.command(2, "anne "+strings.Repeat("x", base.DefaultLimits.FullBatchBytes()))
-		s.now = s.now.Add(5 * stepperTick)
+		s.now = s.now.Add(5 * turnClusterTick)
 		for _, c := range allOfType[*Call](s.round().all) {
 			if s.results[c] == nil {
 				servedAt = s.cores[2].Report().Slot
@@ -73,7 +73,7 @@ func TestQuarantinedLeaderDropsItsResponsesAndBatches(t *testing.T) {
 }
 
 func TestLogOfAQuarantinedMemberIsBounded(t *testing.T) {
-	s := newStepper(t, func(o *Options) { withDivergentN2(o); withLowLimits(o); small(o) })
+	s := newTurnCluster(t, func(o *Options) { withDivergentN2(o); withLowLimits(o); small(o) })
 	s.elect(1)
 	s.serve(s.command(1, "anne"))
 	s.runUntil("the quarantine", func() bool { return s.cores[2].Report().Quarantined })
@@ -86,7 +86,7 @@ func TestLogOfAQuarantinedMemberIsBounded(t *testing.T) {
 
 // Each comparison reads the whole state of every member.
 func TestClusterRestsAfterAComparisonThatCoversAllCommands(t *testing.T) {
-	s := newStepper(t, func(o *Options) { o.CompareEvery = time.Second })
+	s := newTurnCluster(t, func(o *Options) { o.CompareEvery = time.Second })
 	s.runFor(3 * time.Second)
 	s.serve(s.command(2, "anne"))
 	s.turn(2)

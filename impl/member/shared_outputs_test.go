@@ -22,14 +22,16 @@ type repeater struct {
 
 func (r repeater) Apply(input string) string { return strings.Repeat(input, r.copies) }
 
-func newRepeaters(t *testing.T, copies int) *stepper {
-	s := newStepper(t, func(o *Options) { o.Machine = func() paxos.StateMachine { return repeater{copies: copies} } })
+func newRepeaters(t *testing.T, copies int) *turnCluster {
+	s := newTurnCluster(t, func(o *Options) {
+		o.Machine = func() paxos.StateMachine { return repeater{copies: copies} }
+	})
 	s.serveBatch("") // opens the session
 	return s
 }
 
 // serveBatch gives the leader some commands in one turn, and returns their outputs.
-func (s *stepper) serveBatch(inputs ...string) (outputs []string) {
+func (s *turnCluster) serveBatch(inputs ...string) (outputs []string) {
 	s.onAnswer = func(output string) { outputs = append(outputs, output) }
 	var calls []*Call
 	for _, input := range inputs {
@@ -74,7 +76,7 @@ func TestLargeOutputsAreDeliveredWhileTheStateMachineIsBusy(t *testing.T) {
 	s := newRepeaters(t, size)
 	gap := s.cores[2].Node().Replica.Slot
 	s.post(1, 2, paxos.Propose{Slot: gap, Proposal: paxos.NoopProposal})
-	s.runAlone(2, stepperTick)
+	s.runAlone(2, turnClusterTick)
 	var want, got []string
 	for _, input := range []string{"a", "b", "c"} {
 		s.command(2, input)
@@ -86,7 +88,7 @@ func TestLargeOutputsAreDeliveredWhileTheStateMachineIsBusy(t *testing.T) {
 	r := s.cores[1].Node().Replica
 	for rounds := 0; r.Slot <= gap+1; rounds++ {
 		require.Less(t, rounds, 10_000)
-		s.now = s.now.Add(stepperTick)
+		s.now = s.now.Add(turnClusterTick)
 		s.turn(1, 3)
 	}
 	s.inboxes[2] = nil

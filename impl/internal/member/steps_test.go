@@ -52,6 +52,32 @@ func TestServerTakesOnlyStepsOfNext(t *testing.T) {
 	}
 }
 
+// The types base.Node and base.WAL keep the other components from stepping the node and from
+// writing its log. This test finds the ways around those types: a conversion, and the handlers of a
+// role.
+func TestOnlyTheStepperDrivesTheNode(t *testing.T) {
+	mayDrive := []string{
+		"/impl/internal/member/stepper/",
+		"/impl/internal/member/datadir/", // opens the log, before the node starts
+		"/impl/member/salvage",           // replays the logs of nodes that have stopped
+		"/impl/disk/",
+	}
+	uses := loadServer(t).drives
+	require.NotEmpty(t, uses)
+	for usedAt, function := range uses {
+		isThere := func(place string) bool { return strings.Contains(filepath.ToSlash(usedAt.Filename), place) }
+		assert.True(t, slices.ContainsFunc(mayDrive, isThere), "%s: only package stepper may use %s", usedAt, function)
+	}
+}
+
+// drivers are the functions without an Out that change the node or its log.
+var drivers = []string{
+	"(*" + paxosPath + ".Node).Cancel",
+	"(*multipaxos/impl/disk.Log).Append",
+	"(*multipaxos/impl/disk.Log).Sync",
+	"(*multipaxos/impl/disk.Log).Rotate",
+}
+
 // nextOperators are the operators that the actions of Next name, and all that they depend on.
 type nextOperators struct{ direct, reached map[string]bool }
 
@@ -101,6 +127,7 @@ func appliedIn(definition string) string {
 // serverCode has the functions of package paxos that take an Out, by their full names.
 type serverCode struct {
 	steps   map[string]token.Position // those that the server uses, and where
+	drives  map[token.Position]string // each use of a step or of one of the drivers
 	docs    map[string]string
 	callees map[string][]string
 }
@@ -178,7 +205,8 @@ func loadServer(t *testing.T) *serverCode {
 	fset := token.NewFileSet()
 	open := func(path string) (io.ReadCloser, error) { return os.Open(packages[path].Export) }
 	config := types.Config{Importer: importer.ForCompiler(fset, "gc", open)}
-	code := &serverCode{map[string]token.Position{}, map[string]string{}, map[string][]string{}}
+	code := &serverCode{steps: map[string]token.Position{}, drives: map[token.Position]string{},
+		docs: map[string]string{}, callees: map[string][]string{}}
 	for path, p := range packages {
 		if path != paxosPath && !slices.Contains(p.Imports, paxosPath) {
 			continue
@@ -198,8 +226,12 @@ func loadServer(t *testing.T) *serverCode {
 			continue
 		}
 		for name, object := range info.Uses {
-			if f, ok := takesOut(object); ok {
-				code.steps[f.FullName()] = fset.Position(name.Pos())
+			_, isStep := takesOut(object)
+			if f, ok := object.(*types.Func); ok && (isStep || slices.Contains(drivers, f.FullName())) {
+				code.drives[fset.Position(name.Pos())] = f.FullName()
+				if isStep {
+					code.steps[f.FullName()] = fset.Position(name.Pos())
+				}
 			}
 		}
 	}

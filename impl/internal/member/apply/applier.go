@@ -407,7 +407,7 @@ func (a *Applier) StartJob(j *Job, checksums bool) {
 }
 
 // FinishJob passes the messages that a job has prepared to deliver, which steps the node.
-func (a *Applier) FinishJob(node *paxos.Node, j *Job, deliver func(paxos.NodeID, paxos.Message)) error {
+func (a *Applier) FinishJob(node *base.Node, j *Job, deliver func(paxos.NodeID, paxos.Message)) error {
 	a.job = nil
 	a.recordDuration(j)
 	a.panics.record(j.panics)

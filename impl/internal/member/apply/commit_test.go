@@ -49,8 +49,8 @@ func TestRestartContinuesFromTheLastCommit(t *testing.T) {
 	for _, isAheadOfLog := range []bool{true, false} {
 		f.close()
 		clear(f.calls)
-		f.start(f.node.Durable())
-		require.EqualValues(t, 3, f.node.Durable().Slot)
+		f.start(membertest.Steps(f.node).Durable())
+		require.EqualValues(t, 3, membertest.Steps(f.node).Durable().Slot)
 		require.Equal(t, f.history.states[3].Sessions, f.node.Replica.Sessions)
 		require.Equal(t, isAheadOfLog, f.calls["Commit"] > 0, "the last process may not have synced its commit")
 		committed, _ := f.applier.LastCommit()

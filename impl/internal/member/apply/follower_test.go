@@ -21,7 +21,7 @@ import (
 
 // A history is a log, with the states of a node that applies it without an Applier.
 type history struct {
-	node      *paxos.Node
+	node      *base.Node
 	decisions map[paxos.Slot]paxos.Decision
 	states    map[paxos.Slot]paxos.State // before each slot
 	ledgers   map[paxos.Slot]string      // the application's part of those
@@ -34,10 +34,10 @@ func configOf(newMachine func() paxos.StateMachine) *paxos.Config {
 
 // newHistory has a slot for each input, from slot 1 on.
 func newHistory(t *testing.T, inputs ...string) *history {
-	initial, d := batch.New(membertest.NewLedger()), membertest.Node().Durable()
+	initial, d := batch.New(membertest.NewLedger()), membertest.Steps(membertest.Node()).Durable()
 	initial.Apply(batch.Encode([]batch.Command{{}})) // opens session 1
 	d.State.Machine = initial.Snapshot()
-	h := &history{paxos.NewNode(configOf(membertest.NewLedger), 1, d, false, &paxos.Out{}),
+	h := &history{(*base.Node)(paxos.NewNode(configOf(membertest.NewLedger), 1, d, false, &paxos.Out{})),
 		map[paxos.Slot]paxos.Decision{}, map[paxos.Slot]paxos.State{1: d.State}, map[paxos.Slot]string{}}
 	for _, input := range inputs {
 		h.decide(t, h.batchOf(7, input))
@@ -85,7 +85,7 @@ type follower struct {
 	log     strings.Builder
 	config  *paxos.Config
 	applier *Applier
-	node    *paxos.Node
+	node    *base.Node
 	ready   Readers
 
 	apps       []*app
@@ -166,7 +166,7 @@ func (f *follower) start(d paxos.Durable) []string {
 	if c := f.applier.PendingCheckpoint(); c != nil {
 		d.Apply(*c)
 	}
-	f.node = paxos.NewNode(f.config, 1, d, false, &paxos.Out{})
+	f.node = (*base.Node)(paxos.NewNode(f.config, 1, d, false, &paxos.Out{}))
 	return f.applier.TakeRecovered()
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/batch"
+	"multipaxos/impl/internal/member/membertest"
 	"multipaxos/impl/internal/member/peermsg"
 	"multipaxos/impl/internal/member/store"
 	"multipaxos/impl/paxos"
@@ -123,7 +124,7 @@ func (r *randomRun) turn() {
 		r.checkLater(c.View, r.history.states[c.Slot].Machine)
 	}
 	if result.RestoredFrom != 0 {
-		r.checkCheckpoint(result.RestoredSlot, r.node.Durable().State.Machine)
+		r.checkCheckpoint(result.RestoredSlot, membertest.Steps(r.node).Durable().State.Machine)
 	}
 }
 

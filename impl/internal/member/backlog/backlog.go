@@ -83,7 +83,7 @@ func NewAdmission(env *base.Env) *Admission {
 }
 
 // AdmitVote reports whether the node may handle an Accept.
-func (a *Admission) AdmitVote(node *paxos.Node, m paxos.Accept) bool {
+func (a *Admission) AdmitVote(node *base.Node, m paxos.Accept) bool {
 	if node.Acceptor == nil {
 		return true
 	}

@@ -53,7 +53,7 @@ func TestBacklogAgainstExactCount(t *testing.T) {
 func TestVoteThatFillsAGapIsAdmittedAtTheLimit(t *testing.T) {
 	a := NewAdmission(membertest.Env())
 	a.env.Limits.BacklogBytes = 1
-	node := &paxos.Node{Acceptor: &paxos.Acceptor{}, Replica: &paxos.Replica{Slot: 1}}
+	node := &base.Node{Acceptor: &paxos.Acceptor{}, Replica: &paxos.Replica{Slot: 1}}
 	node.Acceptor.Accepted.Put(100, paxos.Vote{})
 	for slot, want := range map[paxos.Slot]bool{2: true, 64: true, 65: false, 101: false} {
 		require.Equal(t, want, a.AdmitVote(node, paxos.Accept{Slot: slot}), slot)

@@ -41,8 +41,8 @@ func TestInterruptedWriterStopsAtItsNextWrite(t *testing.T) {
 }
 
 func TestNodeThatHasNotJoinedKnowsNoMembersAndDoesNotLead(t *testing.T) {
-	require.Zero(t, CurrentMembers(new(paxos.Node)))
-	require.False(t, IsLeading(new(paxos.Node)))
+	require.Zero(t, CurrentMembers(new(Node)))
+	require.False(t, IsLeading(new(Node)))
 }
 
 func TestSnapshotInMemoryCountsWithItsLength(t *testing.T) {
@@ -50,7 +50,7 @@ func TestSnapshotInMemoryCountsWithItsLength(t *testing.T) {
 }
 
 func TestCandidateDoesNotLead(t *testing.T) {
-	require.False(t, IsLeading(&paxos.Node{Leader: new(paxos.Leader)}))
+	require.False(t, IsLeading(&Node{Leader: new(paxos.Leader)}))
 }
 
 func TestFilterKeepsTheNodesThatMeetTheCondition(t *testing.T) {

@@ -33,6 +33,11 @@ var (
 // OutcomeUnknown marks an error after which the request may still take effect.
 func OutcomeUnknown(cause error) error { return fmt.Errorf("%w: %w", ErrUnknown, cause) }
 
+// BrokenInvariant returns the error with which a bug or corrupt memory stops a member.
+func BrokenInvariant(format string, args ...any) error {
+	return fmt.Errorf("internal error: broken invariant: %.400s", fmt.Sprintf(format, args...))
+}
+
 // NotAMember returns the ErrNoMember for a node that is not among the members.
 func NotAMember(a paxos.NodeID, members paxos.Addresses) error {
 	return fmt.Errorf("%w: %v is not one of %v", ErrNoMember, a, members)

@@ -28,7 +28,7 @@ import (
 //     use.
 type Checkpointer struct {
 	env        *base.Env
-	wal        *disk.Log
+	wal        base.WAL
 	schedule   func(time.Duration, paxos.Timer)
 	written    func(*Snapshot)
 	background base.TaskRunner
@@ -77,7 +77,7 @@ const (
 
 // Config is what a Checkpointer needs.
 type Config struct {
-	WAL      *disk.Log
+	WAL      base.WAL
 	Window   paxos.Slot // Options.Window
 	MaxBytes int        // Options.CheckpointBytes
 	MinBytes int        // replaces defaultMinBytes, unless it is 0
@@ -125,7 +125,7 @@ func (c *Checkpointer) replayBudget() time.Duration {
 
 // StartIfDue handles a CheckpointTimeout. If it returns false, no checkpoint is due and the node
 // must handle the timer.
-func (c *Checkpointer) StartIfDue(node *paxos.Node, t paxos.Timer) bool {
+func (c *Checkpointer) StartIfDue(node *base.Node, t paxos.Timer) bool {
 	// The node decides whether a checkpoint is due. With a threshold of 0, it does not wait for
 	// more bytes of commands.
 	node.Config.CheckpointBytes = c.intervalBytes()

@@ -16,7 +16,7 @@ func TestCheckpointIntervalGrowsWithTheState(t *testing.T) {
 		wal, err := disk.Create(&disk.Memory{}, disk.Identity{Address: 1})
 		require.NoError(t, err)
 		c := New(membertest.Env(), Config{WAL: wal, MinBytes: 1000, MaxBytes: 5000})
-		c.wal.Append([]paxos.Write{paxos.Checkpointed{Slot: 1, State: paxos.State{Machine: strings.Repeat("x", size)}}})
+		wal.Append([]paxos.Write{paxos.Checkpointed{Slot: 1, State: paxos.State{Machine: strings.Repeat("x", size)}}})
 		require.Equal(t, want, c.intervalBytes())
 	}
 }

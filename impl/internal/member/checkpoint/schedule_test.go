@@ -28,7 +28,7 @@ const intervalBytes = 1000
 type driver struct {
 	*checkpoint.Checkpointer
 	t       *testing.T
-	node    *paxos.Node
+	node    *base.Node
 	files   disk.Memory
 	wal     *disk.Log
 	machine fixedState
@@ -100,7 +100,7 @@ func (d *driver) finish(pinned paxos.Slot) bool {
 		return false
 	}
 	var out paxos.Out
-	d.node.Compact(s.Slot, d.Commit(s, d.node.Replica, base.NoSlot, pinned), s.State, &out)
+	membertest.Steps(d.node).Compact(s.Slot, d.Commit(s, d.node.Replica, base.NoSlot, pinned), s.State, &out)
 	d.sync(out.Writes...)
 	return true
 }
@@ -174,7 +174,7 @@ func TestLargeLogStopsCommandsOnlyWhileItsCheckpointIsLate(t *testing.T) {
 	// log would stop the commands without which no other checkpoint becomes due.
 	d.diskErr = nil
 	state := paxos.State{Voters: d.node.Replica.Voters}
-	d.node.Compact(d.slot(), 0, state, &paxos.Out{})
+	membertest.Steps(d.node).Compact(d.slot(), 0, state, &paxos.Out{})
 	d.sync(paxos.Checkpointed{Slot: d.slot(), First: d.slot(), State: state})
 	require.False(t, d.start())
 	d.growLog(100 * intervalBytes)

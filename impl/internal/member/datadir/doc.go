@@ -5,5 +5,6 @@
 // backup never replaces the state of a cluster, and a restore that was interrupted is never
 // forgotten. Small files are replaced atomically.
 //
-// Package disk has the write-ahead log itself. The caller appends to it, syncs it and closes it.
+// Package disk has the write-ahead log itself. Once the node has started, only package stepper
+// appends to the log, syncs it and closes it.
 package datadir

@@ -28,6 +28,7 @@ const errInjected = syscall.EIO
 type host struct {
 	disk.Memory
 	t     *testing.T
+	wal   *disk.Log // of the last open
 	log   strings.Builder
 	fails func(operation, name string) bool // or nil
 	held  int                               // locks, and files that are open for reading
@@ -93,10 +94,11 @@ func (h *host) open(c datadir.Config) (*datadir.Dir, error) {
 		c.NewMachine = machines(text{})
 	}
 	before := h.held
-	d, err := datadir.Open(c, slog.New(slog.NewTextHandler(&h.log, nil)))
+	d, wal, err := datadir.Open(c, slog.New(slog.NewTextHandler(&h.log, nil)))
 	if err != nil {
 		require.Equal(h.t, before, h.held, "the directory stays locked after: %v", err)
 	}
+	h.wal = wal
 	return d, err
 }
 

@@ -187,7 +187,7 @@ func TestLargeSnapshotIsReadWholeOrNotAtAll(t *testing.T) {
 	h := &host{t: t}
 	d := h.mustOpen(joining)
 	held := h.held
-	reference := d.WAL().Keep(func(w io.Writer) error { return batch.WriteText(w, largeState) })
+	reference := h.wal.Keep(func(w io.Writer) error { return batch.WriteText(w, largeState) })
 	for snapshot, want := range map[string]string{"small": "small", reference: largeState} {
 		got, err := d.SnapshotForNode(snapshot)
 		require.NoError(t, err)
@@ -227,14 +227,15 @@ func TestSnapshotOfAViewerStaysOutOfMemory(t *testing.T) {
 
 // A member that has never joined still counts toward the size of a quorum.
 func TestRecoveredStateHasAllInitialMembers(t *testing.T) {
-	d, initial := (&host{t: t}).mustOpen(joining), membertest.ThreeMembers
+	h := &host{t: t}
+	d, initial := h.mustOpen(joining), membertest.ThreeMembers
 	require.Empty(t, d.RecoveredState(initial.List()).State.Voters)
 	c := checkpointAt(1, "")
 	c.State.Voters = slices.Grow(append(c.State.Voters, paxos.Voter{Address: 3, Disk: 3}), 1)
 	stored := slices.Clone(c.State.Voters)
 	require.NoError(t, d.WriteCheckpoint(c))
 	require.Equal(t, initial, d.RecoveredState(initial.List()).State.Voters.Members(1))
-	require.Equal(t, stored, d.WAL().Durable().State.Voters)
+	require.Equal(t, stored, h.wal.Durable().State.Voters)
 }
 
 // With session protocol 1, the cluster would have no ID, and would not notice a reused key.
@@ -264,7 +265,7 @@ func TestStoreIsKeptUntilTheLogRefersToAnother(t *testing.T) {
 	require.NoError(t, d.WriteCheckpoint(checkpointAt(1, old.Reference())))
 	d.FinishBootstrap()
 
-	received := d.WAL().Keep(func(w io.Writer) error { return batch.WriteText(w, largeState) })
+	received := h.wal.Keep(func(w io.Writer) error { return batch.WriteText(w, largeState) })
 	snapshot, err := d.SnapshotForNode(received)
 	require.NoError(t, err)
 	require.Less(t, len(snapshot), len(largeState), "the state may not fit in memory")

@@ -30,7 +30,7 @@ func emptyNode(config paxos.ConfigID) *node {
 	n := &node{env: membertest.Env()}
 	n.env.Log = slog.New(slog.NewTextHandler(&n.log, nil))
 	n.Guard = identity.NewGuard(n.env, config, func(s peermsg.Stamp) { n.stamp = s })
-	n.ObserveState(&paxos.Node{}, nil)
+	n.ObserveState(&base.Node{}, nil)
 	return n
 }
 

@@ -14,9 +14,9 @@ import (
 )
 
 // newIsolated returns N1 and its Tracker. Nobody responds to its probes.
-func newIsolated() (*base.Env, *paxos.Node, *Tracker) {
+func newIsolated() (*base.Env, *base.Node, *Tracker) {
 	env := membertest.Env()
-	return env, membertest.Node(), NewTracker(env, func(*paxos.Node) time.Time { return time.Time{} })
+	return env, membertest.Node(), NewTracker(env, func(*base.Node) time.Time { return time.Time{} })
 }
 
 func TestLeaderReportsThatItLeadsOnlyWithARecentMajority(t *testing.T) {
@@ -66,10 +66,10 @@ func TestHeartbeatCountsOnceTheNodeHasJoinedUnlessItsSenderIsDeposed(t *testing.
 	heartbeat := paxos.Active{BallotNum: paxos.Ballot{N: 1, Leader: 2}, Slot: 1}
 	membertest.Deliver(t, node, 3, paxos.Prepare{BallotNum: paxos.Ballot{N: 2, Leader: 3}, Slot: 1})
 	tracker.ObserveMessage(node, 2, heartbeat)
-	tracker.ObserveMessage(new(paxos.Node), 2, heartbeat)
+	tracker.ObserveMessage(new(base.Node), 2, heartbeat)
 	require.Zero(t, tracker.Confirmed())
 
-	learner := &paxos.Node{Replica: node.Replica}
+	learner := &base.Node{Replica: node.Replica}
 	tracker.ObserveMessage(learner, 2, heartbeat)
 	tracker.Update(learner)
 	tracker.CheckQuorum(learner, true)

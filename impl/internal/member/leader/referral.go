@@ -53,7 +53,7 @@ func NewReferrer(env *base.Env, outbox *outbox.Outbox, peers *peers.Monitor) *Re
 }
 
 // Ignores reports whether to drop a request for missed decisions.
-func (f *Referrer) Ignores(node *paxos.Node, from paxos.NodeID, message paxos.Message) bool {
+func (f *Referrer) Ignores(node *base.Node, from paxos.NodeID, message paxos.Message) bool {
 	request, ok := message.(paxos.Propose)
 	if !ok || request.Proposal != paxos.NoopProposal || !base.IsLeading(node) {
 		return false

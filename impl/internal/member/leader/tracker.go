@@ -19,7 +19,7 @@ import (
 //     responses arrived. A delayed response cannot extend it beyond that.
 type Tracker struct {
 	env        *base.Env
-	lastQuorum func(*paxos.Node) time.Time
+	lastQuorum func(*base.Node) time.Time
 
 	leader   paxos.NodeID // see Presumed
 	isGuess  bool         // no ballot shows that it leads or campaigns
@@ -46,7 +46,7 @@ type Tracker struct {
 
 // NewTracker returns a Tracker that knows no leader. lastQuorum returns the latest time at which a
 // majority followed the node.
-func NewTracker(env *base.Env, lastQuorum func(*paxos.Node) time.Time) *Tracker {
+func NewTracker(env *base.Env, lastQuorum func(*base.Node) time.Time) *Tracker {
 	return &Tracker{env: env, lastQuorum: lastQuorum}
 }
 
@@ -141,7 +141,7 @@ func (t *Tracker) IsNeedlessRequest(to paxos.NodeID, message paxos.Message) bool
 }
 
 // ObserveMessage is called after the node has handled a message.
-func (t *Tracker) ObserveMessage(node *paxos.Node, from paxos.NodeID, message paxos.Message) {
+func (t *Tracker) ObserveMessage(node *base.Node, from paxos.NodeID, message paxos.Message) {
 	if _, ok := message.(paxos.Accept); ok && from == t.leader {
 		t.acceptAt = t.env.Now
 	}
@@ -168,7 +168,7 @@ func (t *Tracker) ObserveMessage(node *paxos.Node, from paxos.NodeID, message pa
 }
 
 // Update catches up with the node, and reports whether pending commands must be sent again.
-func (t *Tracker) Update(node *paxos.Node) (resend bool) {
+func (t *Tracker) Update(node *base.Node) (resend bool) {
 	highest := t.heartbeat
 	if a := node.Acceptor; a != nil && highest.Less(a.BallotNum) {
 		highest = a.BallotNum
@@ -196,7 +196,7 @@ func (t *Tracker) Update(node *paxos.Node) (resend bool) {
 
 // CheckQuorum updates the evidence at the end of a turn. mayLead is false if this member must not
 // report that it leads.
-func (t *Tracker) CheckQuorum(node *paxos.Node, mayLead bool) {
+func (t *Tracker) CheckQuorum(node *base.Node, mayLead bool) {
 	if node.Replica == nil {
 		return
 	}

@@ -29,7 +29,8 @@ func TestEvidenceOfAnElectionDatesFromItsStart(t *testing.T) {
 		tracker.CheckQuorum(node, true)
 	}
 
-	require.True(t, node.Fire(paxos.Timer{Role: node.Replica.ID(), Kind: paxos.ElectionTimeout}, &out))
+	election := paxos.Timer{Role: node.Replica.ID(), Kind: paxos.ElectionTimeout}
+	require.True(t, membertest.Steps(node).Fire(election, &out))
 	began, ballot := tracker.env.Now, node.Leader.BallotNum
 	receive(1, paxos.Prepare{BallotNum: ballot, Slot: 1})
 	receive(2, paxos.Promise{BallotNum: ballot, Disk: 2})
@@ -43,7 +44,8 @@ func TestEvidenceOfAnElectionDatesFromItsStart(t *testing.T) {
 // cluster no Accept follows, so its ballot stays below the leader's.
 func TestLeaderThatWonWithoutItsOwnPromiseLeads(t *testing.T) {
 	node, tracker := membertest.Node(), newTestTracker()
-	require.True(t, node.Fire(paxos.Timer{Role: node.Replica.ID(), Kind: paxos.ElectionTimeout}, &paxos.Out{}))
+	election := paxos.Timer{Role: node.Replica.ID(), Kind: paxos.ElectionTimeout}
+	require.True(t, membertest.Steps(node).Fire(election, &paxos.Out{}))
 	ballot := node.Leader.BallotNum
 	membertest.Deliver(t, node, 2, paxos.Promise{BallotNum: ballot, Disk: 2})
 	membertest.Deliver(t, node, 3, paxos.Promise{BallotNum: ballot, Disk: 3})
@@ -62,7 +64,7 @@ func TestSlowElectionNamesTheSettingToRaise(t *testing.T) {
 	for failed := range 2 {
 		membertest.Deliver(t, node, 2, paxos.Prepare{BallotNum: paxos.Ballot{N: uint64(failed + 1), Leader: 2}, Slot: 1})
 		for range paxos.LeaderTimeout / paxos.FollowInterval {
-			node.Fire(paxos.Timer{Role: node.Replica.ID(), Kind: paxos.FollowTimeout}, &paxos.Out{})
+			membertest.Steps(node).Fire(paxos.Timer{Role: node.Replica.ID(), Kind: paxos.FollowTimeout}, &paxos.Out{})
 			tracker.CheckQuorum(node, true)
 		}
 		require.Equal(t, failed, strings.Count(log.String(), "raise leader_timeout"))
@@ -77,7 +79,7 @@ func TestLossOfTheLeaderNamesItsCause(t *testing.T) {
 	require.Equal(t, "no heartbeat from N2", tracker.describeLoss())
 }
 
-func hearHeartbeat(t *testing.T, tracker *Tracker, node *paxos.Node, b paxos.Ballot) {
+func hearHeartbeat(t *testing.T, tracker *Tracker, node *base.Node, b paxos.Ballot) {
 	m := paxos.Active{BallotNum: b, Slot: node.Replica.Slot}
 	membertest.Deliver(t, node, b.Leader, m)
 	tracker.ObserveMessage(node, b.Leader, m)
@@ -133,7 +135,7 @@ func TestSlowLeaderKeepsItsCommands(t *testing.T) {
 	node, tracker := membertest.Node(), newTestTracker()
 	membertest.Deliver(t, node, 2, paxos.Prepare{BallotNum: paxos.Ballot{N: 1, Leader: 2}, Slot: 1})
 	for range paxos.LeaderTimeout / paxos.FollowInterval {
-		node.Fire(paxos.Timer{Role: node.Replica.ID(), Kind: paxos.FollowTimeout}, &paxos.Out{})
+		membertest.Steps(node).Fire(paxos.Timer{Role: node.Replica.ID(), Kind: paxos.FollowTimeout}, &paxos.Out{})
 	}
 	membertest.Elect(t, node)
 	require.Equal(t, 2, node.Replica.TimeoutFactor())
@@ -192,7 +194,7 @@ func TestLeaderWithoutHeartbeatsIsInOfficeWhileItProposes(t *testing.T) {
 }
 
 func TestRequestIsNeedlessOnlyWhileTheLeadersLinkBringsTheSlot(t *testing.T) {
-	var node *paxos.Node
+	var node *base.Node
 	var tracker *Tracker
 	receive := func(from paxos.NodeID, m paxos.Message) {
 		membertest.Deliver(t, node, from, m)

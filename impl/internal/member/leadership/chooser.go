@@ -89,7 +89,7 @@ const (
 
 // Claim returns the priority that this member announces. That is 0 unless it reaches a majority,
 // which the leader cannot see: the member's campaign would depose the leader, and then fail.
-func (c *Chooser) Claim(node *paxos.Node) int {
+func (c *Chooser) Claim(node *base.Node) int {
 	if c.priority == 0 || node.Replica == nil {
 		return 0
 	}
@@ -150,7 +150,7 @@ func (c *Chooser) choose(members paxos.Addresses, leading bool) (successor paxos
 }
 
 // observePace notes which voters advance close behind this leader.
-func (c *Chooser) observePace(node *paxos.Node) {
+func (c *Chooser) observePace(node *base.Node) {
 	if !base.IsLeading(node) || c.env.Since(c.pacedAt) < c.env.Scaled(paxos.FollowInterval) {
 		return
 	}

@@ -25,7 +25,7 @@ type cluster struct {
 	*Transferer
 	t       *testing.T
 	env     *base.Env
-	node    *paxos.Node
+	node    *base.Node
 	outbox  *outbox.Outbox
 	monitor *peers.Monitor
 	tracker *leader.Tracker
@@ -61,7 +61,7 @@ func newClusterWithPriority(t *testing.T, priority int) *cluster {
 		running: map[paxos.NodeID]peermsg.Condition{1: caughtUp, 2: caughtUp, 3: caughtUp}}
 	c.outbox = outbox.New(env, outbox.Config{Network: c, MaxFrame: math.MaxInt})
 	c.monitor = peers.NewMonitor(env, c.outbox, 1000)
-	c.tracker = leader.NewTracker(env, func(*paxos.Node) time.Time { return env.Now })
+	c.tracker = leader.NewTracker(env, func(*base.Node) time.Time { return env.Now })
 	c.latency = NewLatencyTracker(env, c.monitor.Health)
 	c.Transferer = NewTransferer(env, Config{
 		Outbox: c.outbox, Latency: c.latency, Leader: c.tracker, Peers: c.monitor, Priority: priority,

@@ -36,12 +36,12 @@ const pauseBackoff = 20 * paxos.LeaderTimeout
 
 // canBegin is false if the Replica has turned away from its own Leader. update would end the pause
 // at once, and the event loop would spin.
-func (p *pause) canBegin(node *paxos.Node, target paxos.NodeID) bool {
+func (p *pause) canBegin(node *base.Node, target paxos.NodeID) bool {
 	return p.request == nil && node.Replica.Leader == p.env.Self && !p.env.Now.Before(p.retryAt[target])
 }
 
 // begin pauses the proposals of a node that leads. If drains is false, its slots cannot be decided.
-func (p *pause) begin(node *paxos.Node, r *Request, roundTrip time.Duration, drains bool) {
+func (p *pause) begin(node *base.Node, r *Request, roundTrip time.Duration, drains bool) {
 	// The target finds by a heartbeat that it has caught up. One round trip tells the leader, and
 	// another brings the target's Prepare.
 	timeout := p.env.Scaled(paxos.LeaderTimeout)
@@ -54,7 +54,7 @@ func (p *pause) begin(node *paxos.Node, r *Request, roundTrip time.Duration, dra
 }
 
 // update follows the node, and reports whether that has ended the drain or the pause.
-func (p *pause) update(node *paxos.Node) (changed bool) {
+func (p *pause) update(node *base.Node) (changed bool) {
 	idle := node.Leader == nil || node.Leader.Proposals.Len() == 0
 	if idle || node.Replica.Slot != p.slot {
 		p.slot, p.progressAt = node.Replica.Slot, p.env.Now
@@ -77,7 +77,7 @@ func (p *pause) update(node *paxos.Node) (changed bool) {
 }
 
 // hasDrained is also true of a leader that is stuck, since that may be why it has to go.
-func (p *pause) hasDrained(node *paxos.Node) bool {
+func (p *pause) hasDrained(node *base.Node) bool {
 	isStuck := p.env.Since(p.progressAt) >= p.env.Scaled(paxos.LeaderTimeout)
 	return node.Replica.Slot > p.lastSlot || isStuck
 }

@@ -43,7 +43,7 @@ func TestTransferEndsOnlyWhenItsOutcomeIsKnown(t *testing.T) {
 }
 
 func TestTransferWaitsUntilTheNodeHasJoined(t *testing.T) {
-	c, node := newCluster(t), new(paxos.Node)
+	c, node := newCluster(t), new(base.Node)
 	c.AddUnattended(2)
 	c.Tick(node)
 	c.CompleteRequests(node)

@@ -22,7 +22,7 @@ import (
 type transferTest struct {
 	*Transferer
 	t         *testing.T
-	node      *paxos.Node
+	node      *base.Node
 	outbox    *outbox.Outbox
 	network   membertest.Network
 	proposer  *proposer.Proposer
@@ -42,7 +42,7 @@ func newTransferTest(t *testing.T, leaderID paxos.NodeID) *transferTest {
 	a.Transferer = NewTransferer(env, Config{
 		Outbox:   a.outbox,
 		Latency:  NewLatencyTracker(env, monitor.Health),
-		Leader:   leader.NewTracker(env, func(*paxos.Node) time.Time { return env.Now }),
+		Leader:   leader.NewTracker(env, func(*base.Node) time.Time { return env.Now }),
 		Peers:    monitor,
 		Pause:    a.proposer.PauseUntil,
 		CatchUp:  func(*reads.Barrier) bool { return true },

@@ -23,7 +23,7 @@ import (
 type removalTest struct {
 	t         *testing.T
 	env       *base.Env
-	node      *paxos.Node
+	node      *base.Node
 	outbox    *outbox.Outbox
 	network   membertest.Network
 	peers     *peers.Monitor

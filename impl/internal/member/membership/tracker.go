@@ -58,7 +58,7 @@ func (s *Tracker) Stats() Stats {
 
 // Refresh catches up with the membership changes that the node has applied, and announces new
 // members. It reports whether anything may have changed.
-func (s *Tracker) Refresh(node *paxos.Node) bool {
+func (s *Tracker) Refresh(node *base.Node) bool {
 	r := node.Replica
 	if r == nil || s.stable && slices.Equal(s.voters, r.Voters) {
 		return false

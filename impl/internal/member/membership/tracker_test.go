@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/impl/internal/member/base"
 	"multipaxos/impl/internal/member/membertest"
 	"multipaxos/impl/paxos"
 )
@@ -13,7 +14,7 @@ import (
 func TestTrackerFollowsANodeThatJoinsAndLeaves(t *testing.T) {
 	var announced []paxos.Addresses
 	s := NewTracker(membertest.Env(), func(all paxos.Addresses) { announced = append(announced, all) })
-	require.False(t, s.Refresh(new(paxos.Node)))
+	require.False(t, s.Refresh(new(base.Node)))
 
 	node := newOutsider()
 	r, others, all := node.Replica, node.Replica.Voters, membertest.ThreeMembers

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"multipaxos/impl/internal/member/base"
 	"multipaxos/impl/internal/member/peermsg"
 	"multipaxos/impl/paxos"
 )
@@ -32,7 +33,7 @@ func (o *owedVotes) has(slot paxos.Slot) bool {
 }
 
 // awaitsVotes reports whether the node needs the report of a peer, and the report may still come.
-func (r *Recoverer) awaitsVotes(node *paxos.Node, a paxos.NodeID) bool {
+func (r *Recoverer) awaitsVotes(node *base.Node, a paxos.NodeID) bool {
 	p := &r.reports[a]
 	if p.owed.isGivenUp || !r.lacksVotesOf(node, a) {
 		return false
@@ -47,7 +48,7 @@ func (r *Recoverer) awaitsVotes(node *paxos.Node, a paxos.NodeID) bool {
 
 // lacksVotesOf reports whether a peer has named a vote that the node may have forgotten, and that no
 // report has brought.
-func (r *Recoverer) lacksVotesOf(node *paxos.Node, a paxos.NodeID) bool {
+func (r *Recoverer) lacksVotesOf(node *base.Node, a paxos.NodeID) bool {
 	for _, v := range r.reports[a].owed.ranges {
 		for slot := max(v.First, node.Replica.Slot); slot <= v.Last; slot++ {
 			brought, _ := r.reported.Get(slot)

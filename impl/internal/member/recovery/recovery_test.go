@@ -24,7 +24,7 @@ var low, high = paxos.Ballot{N: 1, Leader: 3}, paxos.Ballot{N: 2, Leader: 2}
 type fixture struct {
 	*Recoverer
 	t       *testing.T
-	node    *paxos.Node
+	node    *base.Node
 	network network
 
 	responding paxos.Addresses // the peers that answer pings
@@ -54,7 +54,7 @@ func newFixture(t *testing.T) *fixture {
 			return false
 		},
 		Handle: func(from paxos.NodeID, m paxos.Message) { membertest.Deliver(t, f.node, from, m) },
-		Admit:  func(*paxos.Node, paxos.Accept) bool { return !f.isFull },
+		Admit:  func(*base.Node, paxos.Accept) bool { return !f.isFull },
 		Cast:   func(m paxos.Accept) { membertest.Deliver(t, f.node, m.BallotNum.Leader, m) },
 	})
 	f.node.DeferVote = true
@@ -190,7 +190,7 @@ func TestWaitForASilentMemberIsBounded(t *testing.T) {
 func TestNodeWithoutAVoteWaitsWhenItGetsOneUnasked(t *testing.T) {
 	for _, hasAsked := range []bool{false, true} {
 		r, node := New(membertest.Env(), Config{}), membertest.Node()
-		r.ObserveVote(&paxos.Node{DeferVote: true})
+		r.ObserveVote(&base.Node{DeferVote: true})
 		assert.False(t, r.IsRecovering())
 		node.DeferVote = !hasAsked
 		r.ObserveVote(node)
@@ -270,7 +270,7 @@ func TestDropsWhatAReporterWouldRefuse(t *testing.T) {
 func TestNodeDoesNotLeadTwiceInABallot(t *testing.T) {
 	used := paxos.Ballot{N: 1, Leader: 1}
 	f := recovered(t, peermsg.VotesReport{Promised: used, Votes: votes(used, 1)})
-	f.node.Campaign(&paxos.Out{})
+	membertest.Steps(f.node).Campaign(&paxos.Out{})
 	require.Equal(t, used, f.node.Leader.BallotNum, "the node has forgotten this ballot")
 	assert.True(t, f.ignores(paxos.Promise{BallotNum: used}))
 	assert.False(t, f.ignores(paxos.Promise{BallotNum: paxos.Ballot{N: 2, Leader: 1}}))
@@ -379,6 +379,6 @@ func TestReportHasTheUnexecutedVotesAndTravelsOnce(t *testing.T) {
 	report.Votes = votes(low)
 	assert.Equal(t, peermsg.VotesReport{Number: 4, Nonce: 9, Slot: 2, Waits: true, Promised: low}, report)
 
-	f.HandleRequest(&paxos.Node{}, 2, peermsg.VotesRequest{Number: 4})
+	f.HandleRequest(&base.Node{}, 2, peermsg.VotesRequest{Number: 4})
 	assert.Len(t, f.sent(), 2, "an empty node responds too")
 }

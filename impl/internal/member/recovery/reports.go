@@ -31,7 +31,7 @@ type report struct {
 }
 
 // isPassedBy reports whether the report causes no drop at a node.
-func (p *report) isPassedBy(node *paxos.Node) bool {
+func (p *report) isPassedBy(node *base.Node) bool {
 	repeatsBallot := node.Leader.Scout != nil && !p.promised.Less(node.Leader.BallotNum)
 	return p.slot <= node.Replica.Slot && !node.Acceptor.BallotNum.Less(p.promised) && !repeatsBallot
 }
@@ -54,7 +54,7 @@ const (
 // executed. A node without a vote responds too, so that the peer need not wait.
 //
 // The report may be large, or wait behind other data. So a summary goes ahead of it.
-func (r *Recoverer) HandleRequest(node *paxos.Node, from paxos.NodeID, m peermsg.VotesRequest) {
+func (r *Recoverer) HandleRequest(node *base.Node, from paxos.NodeID, m peermsg.VotesRequest) {
 	response := peermsg.VotesReport{Number: m.Number, Nonce: r.config.Nonce(), Waits: r.phase == waiting}
 	if a, replica := node.Acceptor, node.Replica; a != nil {
 		response.Slot, response.Promised = replica.Slot, a.BallotNum
@@ -118,7 +118,7 @@ func (r *Recoverer) forget(a paxos.NodeID) {
 }
 
 // isRuledOut reports whether a message must be dropped because of the reports in force.
-func (r *Recoverer) isRuledOut(node *paxos.Node, from paxos.NodeID, message paxos.Message) bool {
+func (r *Recoverer) isRuledOut(node *base.Node, from paxos.NodeID, message paxos.Message) bool {
 	switch m := message.(type) {
 	case paxos.Active:
 		for a := range r.reports {
@@ -146,7 +146,7 @@ func (r *Recoverer) isRuledOut(node *paxos.Node, from paxos.NodeID, message paxo
 
 // wouldRefuse reports whether a reporter would refuse a message that the node would grant. The node
 // handles a message that it refuses itself, because its response helps the sender.
-func (r *Recoverer) wouldRefuse(p *report, node *paxos.Node, from paxos.NodeID, message paxos.Message) bool {
+func (r *Recoverer) wouldRefuse(p *report, node *base.Node, from paxos.NodeID, message paxos.Message) bool {
 	a := node.Acceptor
 	switch m := message.(type) {
 	case paxos.Accept: // the node may have forgotten the same promise
@@ -171,7 +171,7 @@ func (r *Recoverer) recordDrop() {
 
 // expireReports ends the reports that cause drops, but do not help. The roster would take far longer
 // to notice a silent reporter. And one that responds to pings may still be unable to send its log.
-func (r *Recoverer) expireReports(node *paxos.Node, isInstalling bool) {
+func (r *Recoverer) expireReports(node *base.Node, isInstalling bool) {
 	advances := isInstalling || r.slot != node.Replica.Slot
 	r.slot = node.Replica.Slot
 	if !r.isDropping() {

@@ -51,7 +51,7 @@ func (r *Recoverer) orderVotes() {
 }
 
 // castVotes casts the votes in order, up to the first that must wait for room.
-func (r *Recoverer) castVotes(node *paxos.Node) {
+func (r *Recoverer) castVotes(node *base.Node) {
 	isAhead := func(a paxos.NodeID) bool { return r.reports[a].slot > node.Replica.Slot }
 	for ; len(r.uncast) > 0; r.uncast = r.uncast[1:] {
 		v := r.uncast[0]
@@ -71,7 +71,7 @@ func (r *Recoverer) castVotes(node *paxos.Node) {
 }
 
 // mayHaveForgotten reports whether the node lacks a vote that it may have cast, and that may matter.
-func mayHaveForgotten(node *paxos.Node, m paxos.Accept) bool {
+func mayHaveForgotten(node *base.Node, m paxos.Accept) bool {
 	a, replica := node.Acceptor, node.Replica
 	own, _ := a.Accepted.Get(m.Slot)
 	return m.Slot >= replica.Slot && replica.Voters.Votes(node.Self, node.Disk, m.Slot) &&

@@ -66,7 +66,7 @@ type Config struct {
 	// CatchUp is reads.Queue.CatchUp.
 	CatchUp func(*reads.Barrier) bool
 	// Admit reports whether the node's backlog has room for a vote.
-	Admit func(*paxos.Node, paxos.Accept) bool
+	Admit func(*base.Node, paxos.Accept) bool
 	// Cast steps the node with an Accept, and drops the response.
 	Cast func(paxos.Accept)
 	// Handle passes on a message that has waited, as if it had just arrived.
@@ -89,7 +89,7 @@ func (r *Recoverer) IsRecovering() bool { return r.phase == waiting || len(r.unc
 func (r *Recoverer) Awaited() paxos.Addresses { return r.awaited }
 
 // ObserveVote begins the wait as soon as the node has an Acceptor. It is called after each step.
-func (r *Recoverer) ObserveVote(node *paxos.Node) {
+func (r *Recoverer) ObserveVote(node *base.Node) {
 	switch {
 	case r.phase != withoutVote || node.Acceptor == nil:
 	case node.DeferVote:
@@ -109,7 +109,7 @@ func (r *Recoverer) ObservePeer() {
 
 // Tick asks for reports, ends the wait, and casts the reported votes. isInstalling says whether the
 // node has decisions or a snapshot that it has yet to apply, or is fetching a snapshot.
-func (r *Recoverer) Tick(node *paxos.Node, isInstalling bool) {
+func (r *Recoverer) Tick(node *base.Node, isInstalling bool) {
 	if r.phase == waiting {
 		r.tickWait(node)
 	}
@@ -123,7 +123,7 @@ func (r *Recoverer) Tick(node *paxos.Node, isInstalling bool) {
 	}
 }
 
-func (r *Recoverer) tickWait(node *paxos.Node) {
+func (r *Recoverer) tickWait(node *base.Node) {
 	replica := node.Replica
 	silent := replica.Voters.MembersFrom(replica.Slot) &^ r.reporters.With(r.env.Self)
 	r.awaited = base.Filter(r.reporters, func(a paxos.NodeID) bool { return r.awaitsVotes(node, a) })
@@ -164,7 +164,7 @@ func (r *Recoverer) NextDeadline(next time.Time) time.Time {
 	return base.Earliest(next, r.waitEnd())
 }
 
-func (r *Recoverer) ask(node *paxos.Node, members paxos.Addresses) {
+func (r *Recoverer) ask(node *base.Node, members paxos.Addresses) {
 	if r.env.Since(r.askedAt) < r.env.Scaled(paxos.FollowInterval)/2 {
 		return
 	}
@@ -178,7 +178,7 @@ func (r *Recoverer) ask(node *paxos.Node, members paxos.Addresses) {
 }
 
 // Ignores reports whether the node drops a message of the protocol, or handles it only later.
-func (r *Recoverer) Ignores(node *paxos.Node, from paxos.NodeID, message paxos.Message) bool {
+func (r *Recoverer) Ignores(node *base.Node, from paxos.NodeID, message paxos.Message) bool {
 	if r.phase != waiting {
 		return r.reporters != 0 && r.isRuledOut(node, from, message)
 	}

@@ -66,12 +66,12 @@ func newDamageTest(t *testing.T) *damageTest {
 	s.wal, err = disk.Create(&s.files, disk.Identity{Address: 1})
 	require.NoError(t, err)
 	s.welcome = s.newFile(12)
-	s.wal.Append([]paxos.Write{paxos.Checkpointed{Slot: 12, State: s.welcome.State}})
+	s.wal.(*disk.Log).Append([]paxos.Write{paxos.Checkpointed{Slot: 12, State: s.welcome.State}})
 	return s
 }
 
 func (s *damageTest) newFile(slot paxos.Slot) paxos.Welcome {
-	return paxos.Welcome{Slot: slot, State: paxos.State{Machine: s.wal.Keep(func(w io.Writer) error {
+	return paxos.Welcome{Slot: slot, State: paxos.State{Machine: s.wal.(*disk.Log).Keep(func(w io.Writer) error {
 		_, err := w.Write(make([]byte, 1<<20))
 		return err
 	})}}

@@ -6,7 +6,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"multipaxos/impl/disk"
 	"multipaxos/impl/internal/member/base"
 	"multipaxos/impl/paxos"
 )
@@ -162,7 +161,7 @@ func (s *Sender) tickExport(to paxos.NodeID, o *outgoingSnapshot) {
 // the store's files would not tell in advance: they may be compressed, sparse or mostly unused.
 type exportWriter struct {
 	file    io.Writer
-	wal     *disk.Log
+	wal     base.WAL
 	written *atomic.Uint64
 }
 

@@ -76,7 +76,7 @@ func newExportTest(t *testing.T, capacity uint64) *exportTest {
 	var err error
 	e.wal, err = disk.Create(&e.disk, disk.Identity{Cluster: "test", Address: 1, Disk: 1})
 	require.NoError(t, err)
-	t.Cleanup(func() { require.NoError(t, e.wal.Close()) })
+	t.Cleanup(func() { require.NoError(t, e.wal.(*disk.Log).Close()) })
 
 	e.store = Store{
 		ViewCheckpoint: func(done func(paxos.Slot, base.View)) { e.committed = done },

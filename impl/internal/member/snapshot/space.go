@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"log/slog"
 
-	"multipaxos/impl/disk"
+	"multipaxos/impl/internal/member/base"
 )
 
 // A snapshot that fills the disk would stop the member at the next write to its log. Its peer would
@@ -19,7 +19,7 @@ const maxReserve = 64 << 20
 func reserveFor(size uint64) uint64 { return min(size, maxReserve) }
 
 // checkSpace returns an error if the data directory is known to have fewer bytes free than needed.
-func checkSpace(wal *disk.Log, needed uint64) error {
+func checkSpace(wal base.WAL, needed uint64) error {
 	if free, err := wal.FreeSpace(); err == nil && free < needed {
 		return fmt.Errorf("not enough free space in the data directory: %d bytes are needed, and %d are free",
 			needed, free)
@@ -29,7 +29,7 @@ func checkSpace(wal *disk.Log, needed uint64) error {
 
 // removeDiscarded frees the space of discarded files now, since an idle node writes no checkpoint
 // that would.
-func removeDiscarded(wal *disk.Log, log *slog.Logger) func() (finish func()) {
+func removeDiscarded(wal base.WAL, log *slog.Logger) func() (finish func()) {
 	return func() (finish func()) {
 		err := wal.RemoveObsolete()
 		return func() {

@@ -1,8 +1,7 @@
-package member
+package stepper
 
 import (
-	"fmt"
-
+	"multipaxos/impl/internal/member/base"
 	"multipaxos/impl/paxos"
 )
 
@@ -12,10 +11,6 @@ import (
 // the disk or the network, which turns a fault that Paxos cannot tolerate into a crash.
 //
 // The proof of package paxos restates the conditions, as retractsNothing and isBacked. Change both.
-
-func brokenInvariant(format string, args ...any) error {
-	return fmt.Errorf("internal error: broken invariant: %.400s", fmt.Sprintf(format, args...))
-}
 
 // assertWrites checks that the writes of a step retract nothing that d holds.
 func assertWrites(d *paxos.Durable, writes []paxos.Write) error {
@@ -32,7 +27,7 @@ func assertWrites(d *paxos.Durable, writes []paxos.Write) error {
 			valid = d.Slot <= w.Slot && d.First <= w.First && w.First <= w.Slot
 		}
 		if !valid {
-			return brokenInvariant("%v contradicts the log, which has promise %v, own ballot %v and checkpoint %d",
+			return base.BrokenInvariant("%v contradicts the log, which has promise %v, own ballot %v and checkpoint %d",
 				w, d.BallotNum, d.Scouted, d.Slot)
 		}
 	}
@@ -74,7 +69,7 @@ func assertStored(d *paxos.Durable, messages []paxos.Envelope) error {
 			stored = m.Slot > d.Accepted.Last()
 		}
 		if !stored {
-			return brokenInvariant("%v is not backed by the log, which has promise %v and own ballot %v",
+			return base.BrokenInvariant("%v is not backed by the log, which has promise %v and own ballot %v",
 				messages[i], d.BallotNum, d.Scouted)
 		}
 	}

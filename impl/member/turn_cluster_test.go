@@ -16,9 +16,9 @@ import (
 	"multipaxos/impl/wire"
 )
 
-// A stepper runs three members turn by turn, without goroutines. A test chooses which inputs share
-// a turn, and sees in which order the output leaves.
-type stepper struct {
+// A turnCluster runs three members turn by turn, without goroutines. A test chooses which inputs
+// share a turn, and sees in which order the output leaves.
+type turnCluster struct {
 	t         *testing.T
 	now       time.Time
 	cores     [4]*Core
@@ -57,13 +57,13 @@ func allOfType[T any](messages []any) (found []T) {
 	return found
 }
 
-type stepperLink struct {
+type turnClusterLink struct {
 	silentNetwork
-	s    *stepper
+	s    *turnCluster
 	self paxos.NodeID
 }
 
-func (l stepperLink) Send(to paxos.NodeID, frame []byte, _ bool) bool {
+func (l turnClusterLink) Send(to paxos.NodeID, frame []byte, _ bool) bool {
 	s := l.s
 	s.onOutput()
 	inputs, err := ReadFrame(l.self, frame)
@@ -82,9 +82,9 @@ func (l stepperLink) Send(to paxos.NodeID, frame []byte, _ bool) bool {
 	return true
 }
 
-// newStepper returns an idle cluster that N2 leads.
-func newStepper(t *testing.T, options func(*Options)) *stepper {
-	s := &stepper{t: t, now: time.Unix(1e9, 0), results: map[*Call]error{}, onOutput: func() {},
+// newTurnCluster returns an idle cluster that N2 leads.
+func newTurnCluster(t *testing.T, options func(*Options)) *turnCluster {
+	s := &turnCluster{t: t, now: time.Unix(1e9, 0), results: map[*Call]error{}, onOutput: func() {},
 		onAnswer: func(string) {}}
 	for a := paxos.NodeID(1); a <= 3; a++ {
 		s.open(newCluster(t, 3, options).optionsOf(a))
@@ -96,7 +96,7 @@ func newStepper(t *testing.T, options func(*Options)) *stepper {
 }
 
 // open starts a member on an empty data directory, which replaces its first one if it has run.
-func (s *stepper) open(o Options) {
+func (s *turnCluster) open(o Options) {
 	a, diskID := o.Self, paxos.DiskID(o.Self)
 	if s.cores[a] != nil {
 		diskID += 10
@@ -112,7 +112,7 @@ func (s *stepper) open(o Options) {
 		return nil
 	})
 	core, err := Open(o, World{
-		Files: files, Disk: diskID, Network: stepperLink{s: s, self: a},
+		Files: files, Disk: diskID, Network: turnClusterLink{s: s, self: a},
 		Clock:  func() time.Time { return s.now },
 		Beside: func(task func() Input) { s.inboxes[a] = append(s.inboxes[a], task()) },
 		Answer: func(c *Call, output string, err error) {
@@ -132,7 +132,7 @@ func (s *stepper) open(o Options) {
 }
 
 // post puts messages in a member's inbox.
-func (s *stepper) post(from, to paxos.NodeID, messages ...any) {
+func (s *turnCluster) post(from, to paxos.NodeID, messages ...any) {
 	inputs, err := ReadFrame(from, s.stamp.Append(unstampedFrame(messages...)))
 	require.NoError(s.t, err)
 	s.inboxes[to] = append(s.inboxes[to], inputs...)
@@ -150,44 +150,44 @@ func unstampedFrame(messages ...any) []byte {
 	return frame
 }
 
-func (s *stepper) command(a paxos.NodeID, text string) *Call {
+func (s *turnCluster) command(a paxos.NodeID, text string) *Call {
 	c, in := NewCall(batch.Command{Input: text}, true)
 	s.inboxes[a] = append(s.inboxes[a], in)
 	return c
 }
 
-func (s *stepper) query(a paxos.NodeID, staleness time.Duration) *Call {
+func (s *turnCluster) query(a paxos.NodeID, staleness time.Duration) *Call {
 	c, in := NewQuery("anne", staleness)
 	s.inboxes[a] = append(s.inboxes[a], in)
 	return c
 }
 
-func (s *stepper) tryTurn(a paxos.NodeID) error {
+func (s *turnCluster) tryTurn(a paxos.NodeID) error {
 	inputs := s.inboxes[a]
 	s.inboxes[a], s.output, s.now = nil, turnOutput{}, s.now.Add(time.Microsecond)
 	return s.cores[a].Turn(s.now, inputs)
 }
 
 // turn gives each of some members a turn, and returns the output of the last.
-func (s *stepper) turn(members ...paxos.NodeID) turnOutput {
+func (s *turnCluster) turn(members ...paxos.NodeID) turnOutput {
 	for _, a := range members {
 		require.NoError(s.t, s.tryTurn(a))
 	}
 	return s.output
 }
 
-// stepperTick is the time that passes in a round without inputs.
-const stepperTick = DefaultLeaderTimeout / 20
+// turnClusterTick is the time that passes in a round without inputs.
+const turnClusterTick = DefaultLeaderTimeout / 20
 
 // round gives all members a turn, and returns the output of N2, which comes last.
-func (s *stepper) round() turnOutput {
+func (s *turnCluster) round() turnOutput {
 	if len(s.inboxes[1])+len(s.inboxes[2])+len(s.inboxes[3]) == 0 {
-		s.now = s.now.Add(stepperTick)
+		s.now = s.now.Add(turnClusterTick)
 	}
 	return s.turn(1, 3, 2)
 }
 
-func (s *stepper) runUntil(what string, done func() bool) {
+func (s *turnCluster) runUntil(what string, done func() bool) {
 	for rounds := 0; !done(); rounds++ {
 		if rounds > 10_000 {
 			s.t.Fatal("still waiting for", what)
@@ -196,15 +196,15 @@ func (s *stepper) runUntil(what string, done func() bool) {
 	}
 }
 
-func (s *stepper) runFor(d time.Duration) {
+func (s *turnCluster) runFor(d time.Duration) {
 	end := s.now.Add(d)
 	s.runUntil("the time", func() bool { return s.now.After(end) })
 }
 
 // runAlone runs one member whose frames are all lost, and returns its output.
-func (s *stepper) runAlone(a paxos.NodeID, d time.Duration) (all []any) {
-	for range d / stepperTick {
-		s.now = s.now.Add(stepperTick)
+func (s *turnCluster) runAlone(a paxos.NodeID, d time.Duration) (all []any) {
+	for range d / turnClusterTick {
+		s.now = s.now.Add(turnClusterTick)
 		all = append(all, s.turn(a).all...)
 	}
 	s.inboxes[a%3+1], s.inboxes[(a+1)%3+1] = nil, nil
@@ -212,14 +212,14 @@ func (s *stepper) runAlone(a paxos.NodeID, d time.Duration) (all []any) {
 }
 
 // serve runs the cluster until some calls have succeeded.
-func (s *stepper) serve(calls ...*Call) {
+func (s *turnCluster) serve(calls ...*Call) {
 	for _, c := range calls {
 		s.runUntil("a response", func() bool { _, ok := s.results[c]; return ok })
 		require.NoError(s.t, s.results[c])
 	}
 }
 
-func (s *stepper) elect(a paxos.NodeID) {
+func (s *turnCluster) elect(a paxos.NodeID) {
 	s.inboxes[a] = append(s.inboxes[a], Lead(a, func(error) {}))
 	s.runUntil("the election", func() bool { return s.cores[a].Report().Leads })
 }
