@@ -56,7 +56,7 @@ func (s *Scheduler) mayOvertake(queue []*call.Call) bool {
 
 // dropAnswered forgets the commands that have ended.
 func (e *expressLane) dropAnswered() {
-	e.group = slices.DeleteFunc(e.group, func(c *call.Call) bool { return !c.Pending })
+	e.group = slices.DeleteFunc(e.group, func(c *call.Call) bool { return !c.IsPending() })
 }
 
 // choose begins the next group if one is due.

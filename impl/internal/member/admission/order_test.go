@@ -37,7 +37,7 @@ func (l *leaderModel) pass(d time.Duration) { l.env.Now = l.env.Now.Add(d) }
 // add queues a command. A timeout of 0 states no deadline.
 func (l *leaderModel) add(from paxos.NodeID, timeout time.Duration) *call.Call {
 	l.lastID++
-	c := &call.Call{ID: l.lastID, From: from, Pending: true}
+	c := &call.Call{ID: l.lastID, From: from, Stage: call.Queued}
 	if timeout > 0 {
 		c.DueAt = l.env.Now.Add(timeout)
 	}
@@ -59,11 +59,11 @@ func (l *leaderModel) reorder() []*call.Call {
 
 func (l *leaderModel) applyNext(cost time.Duration) *call.Call {
 	c := l.queue[0]
-	l.queue, c.ForwardedAt = l.queue[1:], l.env.Now
+	l.queue, c.Stage, c.ForwardedAt = l.queue[1:], call.Sent, l.env.Now
 	l.scheduler.ObserveProposal(c)
 	l.pass(cost)
-	c.Pending = false
 	l.scheduler.ObserveResponse(c)
+	c.Stage = call.Ended
 	l.scheduler.EndBatch(cost)
 	l.window.ObserveApplied(1, cost)
 	return c
@@ -90,7 +90,7 @@ func (l *leaderModel) shares(t *testing.T, costs map[paxos.NodeID]time.Duration)
 		require.True(t, l.queue[1].Track != call.Express || l.queue[0].From == l.queue[1].From,
 			"a member would pay for the commands of another")
 		for review := l.env.Now; l.env.Since(review) < ReviewInterval; {
-			require.True(t, l.queue[0].Pending, "a command is proposed twice")
+			require.True(t, l.queue[0].IsPending(), "a command is proposed twice")
 			c := l.applyNext(costs[l.queue[0].From])
 			shares[c.From] += costs[c.From].Seconds() / total.Seconds()
 			l.add(c.From, c.DueAt.Sub(c.AdmittedAt))

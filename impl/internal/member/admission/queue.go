@@ -13,7 +13,7 @@ import (
 //
 // Invariants:
 //   - passed and then fresh list the calls in the order of their arrival.
-//   - An entry counts while Call.Waiting is set. A cancellation leaves no more others than those.
+//   - An entry counts while its call is Waiting. A cancellation leaves no more others than those.
 type Queue struct {
 	env           *base.Env
 	passed, fresh []*call.Call
@@ -34,7 +34,7 @@ func (q *Queue) ObserveArrival(c *call.Call) {
 
 // Push adds a call, at the place that its arrival gives it.
 func (q *Queue) Push(c *call.Call) {
-	c.Waiting, c.AdmittedAt = true, time.Time{}
+	c.Stage = call.Waiting
 	q.waiting++
 	// Only the last of passed is ever looked at again, so c must not get behind it.
 	if i := placeOf(c, q.passed); i < len(q.passed) {
@@ -64,7 +64,7 @@ func (q *Queue) Pop() *call.Call {
 }
 
 func (q *Queue) admit(c *call.Call) {
-	c.Waiting, c.AdmittedAt = false, q.env.Now
+	c.Stage, c.AdmittedAt = call.Admitted, q.env.Now
 	q.waiting--
 }
 
@@ -82,7 +82,7 @@ func (q *Queue) next() *call.Call {
 
 	// The latency or the queue may have shrunk since these were passed over.
 	for n := len(q.passed); n > 0 && (isOver(q.passed[n-1]) || !q.isTooLate(q.passed[n-1])); n-- {
-		if c := popLast(&q.passed); c.Waiting {
+		if c := popLast(&q.passed); c.Stage == call.Waiting {
 			return c
 		}
 	}
@@ -125,7 +125,7 @@ func (q *Queue) AppendNext(calls []*call.Call, n int) []*call.Call {
 	// If all fit, there is nothing to choose. This also keeps the capacity.
 	if len(q.passed) == 0 && len(q.fresh) <= n {
 		for _, c := range q.fresh {
-			if c.Waiting {
+			if c.Stage == call.Waiting {
 				q.admit(c)
 				calls = append(calls, c)
 			}
@@ -144,7 +144,7 @@ func (q *Queue) AppendNext(calls []*call.Call, n int) []*call.Call {
 func (q *Queue) Oldest() *call.Call {
 	for _, calls := range []*[]*call.Call{&q.passed, &q.fresh} {
 		for len(*calls) > 0 {
-			if c := (*calls)[0]; c.Waiting {
+			if c := (*calls)[0]; c.Stage == call.Waiting {
 				return c
 			}
 			popFirst(calls)
@@ -161,15 +161,16 @@ func (q *Queue) ObserveResponse(c *call.Call) {
 	}
 }
 
-// Cancel takes a call whose caller has given up, whether or not it is in the queue.
+// Cancel takes a call whose caller has given up, whether or not it is in the queue. If it is,
+// the call ends.
 func (q *Queue) Cancel(c *call.Call) {
 	c.Abandoned = true
 	if c.Deadline.IsZero() || c.Deadline.Sub(q.env.Now) > transitTime {
 		q.patience.observeHangUp(q.env.Since(c.ArrivedAt), q.env.Now)
 	}
 
-	if c.Waiting {
-		c.Waiting = false
+	if c.Stage == call.Waiting {
+		c.Stage = call.Ended
 		q.waiting--
 	}
 	if q.Len() > 2*q.waiting {
@@ -181,17 +182,17 @@ func (q *Queue) Cancel(c *call.Call) {
 // Len counts the entries, including canceled ones that have not been swept yet.
 func (q *Queue) Len() int { return len(q.passed) + len(q.fresh) }
 
-// Drain removes and returns all calls.
+// Drain removes and returns all calls, which are then Admitted.
 func (q *Queue) Drain() []*call.Call {
 	calls := slices.DeleteFunc(append(q.passed, q.fresh...), isOver)
 	for _, c := range calls {
-		c.Waiting = false
+		c.Stage = call.Admitted
 	}
 	q.passed, q.fresh, q.waiting = nil, nil, 0
 	return calls
 }
 
-func isOver(c *call.Call) bool { return !c.Waiting }
+func isOver(c *call.Call) bool { return c.Stage != call.Waiting }
 
 func popFirst(calls *[]*call.Call) *call.Call {
 	if len(*calls) == 1 {

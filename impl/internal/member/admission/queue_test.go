@@ -267,7 +267,7 @@ func TestBusyQueueReviewsThePassedCalls(t *testing.T) {
 		q.Pop()
 		q.env.Now = q.env.Now.Add(5 * ms)
 	}
-	require.False(t, patient.Waiting)
+	require.Equal(t, call.Admitted, patient.Stage)
 }
 
 func TestCallsThatLeftTogetherCountWithTheirOwnLatencies(t *testing.T) {

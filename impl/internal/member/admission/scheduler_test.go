@@ -67,7 +67,7 @@ func TestOnlyALastingSurplusNeedsTheMargin(t *testing.T) {
 				s.ObserveArrival(new(call.Call))
 			}
 			for range responses {
-				s.ObserveResponse(&call.Call{ForwardedAt: env.Now.Add(-100 * ms)})
+				s.ObserveResponse(&call.Call{Stage: call.Sent, ForwardedAt: env.Now.Add(-100 * ms)})
 			}
 			if givingUp {
 				s.ObserveCancel(&call.Call{AdmittedAt: env.Now.Add(-time.Second), DueAt: env.Now})

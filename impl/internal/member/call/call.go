@@ -14,6 +14,7 @@ import (
 // request: the client's goroutine fills it in, and from then on only the event loop uses its
 // fields. Done is reused, so a second response would reach another call.
 type Call struct {
+	Stage     Stage
 	Command   batch.Command // for a query, only Input is set
 	ID        uint64        // request ID, assigned by the member that the client called
 	Relays    *Call         // the forwarded command that this one passes on, or nil
@@ -32,19 +33,41 @@ type Call struct {
 	ArrivedAt       time.Time // when the event loop took it
 	ResponsesBefore uint64    // how many its admission queue had seen by then
 	AdmittedAt      time.Time // when the command was queued for the leader, or the query went to the applier
-	ForwardedAt     time.Time // when it was last proposed or forwarded; zero while it is queued
+	ForwardedAt     time.Time // when it became Sent; zero once it is queued again
 	Credit          int       // its bytes in the admission window; 0 unless it has passed that
 	Track           Track
 	SharesOutput    bool // its output is the lesser part of a string with all those of its batch
 
 	Done       chan Response // buffered, so that the event loop never blocks on a client
 	RecordedAs uint64        // its number in the journal, or 0
-	Pending    bool          // a Table or a queue holds it, and a response is still wanted
-	Waiting    bool          // an admission queue holds it
-	Abandoned  bool          // it was canceled; a command that was sent stays pending for its credit
+	Abandoned  bool          // its caller has given up; a command stays Sent until it returns its credit
 	responded  bool          // Done may already belong to another call
 	settled    atomic.Bool
 }
+
+// A Stage is how far a call has come. A call can end at any stage.
+//
+//	a client's command:  New → Waiting → Admitted → Queued ⇄ Sent → Ended
+//	a peer's command:    New → Queued ⇄ Sent → Ended, or New → Relayed → Ended
+//	a query:             New → Reading → Waiting ⇄ Admitted → Ended
+//
+// A command skips Waiting and Admitted if there is capacity. A query skips Reading if it accepts
+// the local state.
+type Stage uint8
+
+const (
+	New      Stage = iota // no component has taken the call
+	Reading               // the query waits for a quorum read
+	Waiting               // the call waits for capacity, in an admission.Queue
+	Admitted              // the call has left that queue; a query is with the applier
+	Queued                // the command is in a Table, and has yet to be proposed or forwarded
+	Sent                  // the command is proposed or forwarded; if it is lost, it is Queued again
+	Relayed               // the peer's command is in a Table, and another Call passes it on
+	Ended                 // the call has been completed, failed or dropped
+)
+
+// IsPending reports whether a component has taken the call, and the call has not ended.
+func (c *Call) IsPending() bool { return c.Stage != New && c.Stage != Ended }
 
 // A Track is the reason for a command's place in the leader's queue. A batch has commands of one
 // track, so the time of its Apply tells what those cost.

@@ -32,7 +32,7 @@ func (t *Table) search(id uint64) (i int, found bool) {
 	return slices.BinarySearchFunc(t.entries, id, func(e callEntry, id uint64) int { return cmp.Compare(e.id, id) })
 }
 
-// Add requires that no call with c's ID is pending.
+// Add makes c Queued. No call with its ID may be pending.
 func (t *Table) Add(c *Call) {
 	i, found := t.search(c.ID)
 	if !found {
@@ -40,7 +40,7 @@ func (t *Table) Add(c *Call) {
 	}
 	t.entries[i].call = c
 	t.pending.Add(c.Size())
-	c.Pending = true
+	c.Stage = Queued
 }
 
 // Get returns the pending call with the given ID, or nil.
@@ -73,15 +73,15 @@ func (t *Table) All() (calls []*Call) {
 	return calls
 }
 
-// Remove deletes c and reports whether it was pending.
+// Remove ends c and reports whether it was pending.
 func (t *Table) Remove(c *Call) bool {
-	if !c.Pending {
+	if !c.IsPending() {
 		return false
 	}
 	i, _ := t.search(c.ID)
 	t.entries[i].call = nil
 	t.pending.Remove(c.Size())
-	c.Pending = false
+	c.Stage = Ended
 
 	for len(t.entries) > 0 && t.entries[0].call == nil {
 		t.entries = t.entries[1:]

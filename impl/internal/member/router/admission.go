@@ -12,43 +12,44 @@ import (
 // A client's command waits at its member until the window lets it out; see package admission. Only
 // then does it get a request ID, so however long it waits, it does not hold back the session's Low.
 //
-// Invariants:
-//   - A pending command of a client is in waiting if its AdmittedAt is zero, and otherwise in calls.
-//   - A command that is canceled after it has left stays in calls, without its input, until it has
-//     its response or would be sent again. Otherwise impatient callers could fill all later queues.
+// A command that is canceled after it was sent stays in the window, without its input, until it has
+// its response or would be sent again. Otherwise impatient callers could fill all later queues.
 
 // Submit accepts the command of a local client.
 func (r *Router) Submit(c *call.Call) {
-	if !r.local().Fits(c.Size(), r.env.Limits.Queue) {
-		r.responses.Add(c, call.Response{Err: base.ErrBusy})
+	if !r.own.local().Fits(c.Size(), r.env.Limits.Queue) {
+		r.own.responses.Add(c, call.Response{Err: base.ErrBusy})
 		return
 	}
 
-	r.beginWait()
-	c.Pending = true
-	r.waiting.ObserveArrival(c)
-	if r.unadmitted.Calls == 0 && r.window.IsOpen() || r.window.FitsBeside(c) {
+	r.own.beginWait()
+	r.own.waiting.ObserveArrival(c)
+	if r.own.unadmitted.Calls == 0 && r.own.window.IsOpen() || r.own.window.FitsBeside(c) {
 		r.admit(c)
 	} else {
-		r.unadmitted.Add(c.Size())
-		r.waiting.Push(c)
+		r.own.unadmitted.Add(c.Size())
+		r.own.waiting.Push(c)
 	}
 }
 
 // AdmitWaiting queues as many of the waiting commands as the window and the links allow, and puts
 // the queue in order.
 func (r *Router) AdmitWaiting() {
-	r.sendUnsent()
-	for r.unadmitted.Calls > 0 && r.window.IsOpen() {
-		c := r.waiting.Pop()
-		r.unadmitted.Remove(c.Size())
+	for _, peer := range r.peers.congested.List() {
+		if postponed := r.peers.sendUnsent(peer); len(postponed) > 0 {
+			r.Requeue(postponed)
+		}
+	}
+	for r.own.unadmitted.Calls > 0 && r.own.window.IsOpen() {
+		c := r.own.waiting.Pop()
+		r.own.unadmitted.Remove(c.Size())
 		r.countHold(c.ArrivedAt)
 		r.admit(c)
 	}
 
-	r.window.ObserveBacklog(r.unadmitted.Calls > 0)
-	if r.unadmitted.Calls > 0 {
-		r.peers.KeepProbing() // the window may be full because the path has grown
+	r.own.window.ObserveBacklog(r.own.unadmitted.Calls > 0)
+	if r.own.unadmitted.Calls > 0 {
+		r.monitor.KeepProbing() // the window may be full because the path has grown
 	}
 	r.review()
 }
@@ -62,39 +63,38 @@ func (r *Router) countHold(since time.Time) {
 }
 
 func (r *Router) admit(c *call.Call) {
-	r.window.Take(c)
+	r.own.window.Take(c)
 	r.add(c)
 	r.admitted(c)
-	if r.leads() {
+	if r.route.leads() {
 		r.reportShortDeadline(c)
 	}
 }
 
 // Window returns the window, which needs to know the path and the commands that are applied.
-func (r *Router) Window() *admission.Window { return r.window }
+func (r *Router) Window() *admission.Window { return r.own.window }
 
 // Cancel forgets a command whose client has given up. Its input is released at once.
 func (r *Router) Cancel(c *call.Call) {
-	switch {
-	case !c.Pending:
+	switch c.Stage {
+	case call.New, call.Ended:
 		return
-	case c.AdmittedAt.IsZero():
-		c.Pending = false
+	case call.Waiting:
 		r.countHold(c.ArrivedAt)
-		r.unadmitted.Remove(c.Size())
-	case c.ForwardedAt.IsZero():
+		r.own.unadmitted.Remove(c.Size())
+	case call.Queued:
 		r.countHold(c.AdmittedAt)
-		r.remove(c)
+		r.own.remove(c)
 		r.sweepQueues()
-	default:
-		r.calls.DropInput(c)
-		r.abandoned++
-		if r.forwards() {
+	case call.Sent:
+		r.own.calls.DropInput(c)
+		r.own.abandoned++
+		if r.route.forwards() {
 			r.outbox.SendBulk(r.route.hop, peermsg.Cancel{ID: c.ID})
 		}
 	}
 	r.scheduler.ObserveCancel(c)
 	c.Command.Input = ""
-	r.cancellations++
-	r.waiting.Cancel(c)
+	r.own.cancellations++
+	r.own.waiting.Cancel(c)
 }

@@ -30,7 +30,7 @@ func TestOnlySmallCommandsOvertakeThoseThatAwaitTheWindow(t *testing.T) {
 	r := newCluster(t, 1)
 	waiting := r.fillWindow()
 	r.AdmitWaiting()
-	r.peers.Tick(r.members, false)
+	r.monitor.Tick(r.members, false)
 	require.NotEmpty(t, sent[peermsg.Ping](r), "the window may be full because the path has grown")
 
 	small := r.submit(1, 0)

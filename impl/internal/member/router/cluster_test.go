@@ -23,7 +23,7 @@ type cluster struct {
 	t         *testing.T
 	env       *base.Env
 	outbox    *outbox.Outbox
-	peers     *peers.Monitor
+	monitor   *peers.Monitor
 	responses *call.ResponseQueue
 
 	members   paxos.Addresses
@@ -58,10 +58,10 @@ func newCluster(t *testing.T, leader paxos.NodeID) *cluster {
 func newClusterIn(t *testing.T, env *base.Env, leader paxos.NodeID) *cluster {
 	r := &cluster{t: t, env: env, members: membertest.ThreeMembers, delivered: map[*call.Call]call.Response{}}
 	r.outbox = outbox.New(env, outbox.Config{Network: r, MaxFrame: math.MaxInt,
-		PingNumber: func() uint64 { return r.peers.PingNumber() }})
-	r.peers = peers.NewMonitor(env, r.outbox, 1000)
+		PingNumber: func() uint64 { return r.monitor.PingNumber() }})
+	r.monitor = peers.NewMonitor(env, r.outbox, 1000)
 	r.responses = call.NewResponseQueue(func(c *call.Call, response call.Response) { r.delivered[c] = response })
-	r.Router = New(env, Config{Outbox: r.outbox, Peers: r.peers, Responses: r.responses,
+	r.Router = New(env, Config{Outbox: r.outbox, Peers: r.monitor, Responses: r.responses,
 		Admitted: func(*call.Call) { r.admissions++ }})
 	r.Redirect(leader)
 	return r
@@ -131,10 +131,10 @@ func (r *cluster) admitAfter(d time.Duration) {
 
 // hear has a peer answer a probe.
 func (r *cluster) hear(from paxos.NodeID) {
-	number := peermsg.UrgentPing | r.peers.PingNumber()
-	r.peers.HandleLatency(from, peermsg.PongLatency{Number: number})
+	number := peermsg.UrgentPing | r.monitor.PingNumber()
+	r.monitor.HandleLatency(from, peermsg.PongLatency{Number: number})
 	condition := peermsg.Condition{KnowsDeadlines: true}
-	r.peers.HandleCondition(from, peermsg.PongCondition{Number: number, Condition: condition})
+	r.monitor.HandleCondition(from, peermsg.PongCondition{Number: number, Condition: condition})
 }
 
 // serve has a peer respond to the first command that it holds, if any.
@@ -157,7 +157,7 @@ func (r *cluster) run(d time.Duration, actions ...func()) seen {
 			r.stalls++
 		}
 		r.ForwardQueued()
-		r.peers.Tick(paxos.AddressesOf(2, 3, 4), false)
+		r.monitor.Tick(paxos.AddressesOf(2, 3, 4), false)
 		parts, sentAt := r.flush(), r.env.Now
 		r.wait(turnLength)
 		for _, part := range parts {

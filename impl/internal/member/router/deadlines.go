@@ -36,8 +36,8 @@ func (r *Router) review() {
 	r.reviewedAt = r.env.Now
 
 	var waited time.Duration
-	if r.calls.Usage().Calls > 0 {
-		waited = r.env.Since(r.calls.Get(r.calls.LowestID()).AdmittedAt)
+	if r.own.calls.Usage().Calls > 0 {
+		waited = r.env.Since(r.own.calls.Get(r.own.calls.LowestID()).AdmittedAt)
 	}
 	if waited >= admission.ReviewInterval && !r.env.NoLoadControl {
 		r.slowAt = r.env.Now
@@ -46,22 +46,22 @@ func (r *Router) review() {
 		r.slowAt = time.Time{}
 	}
 	// The window must know whether the link is the cause. If no responses come, WatchForwarded pings.
-	isServed := r.forwards() && r.env.Since(r.respondedAt) <= r.env.Scaled(paxos.InvokeRetransmit)+r.hopDistance()
-	if isServed && r.window.MayBeLate(waited) && r.env.Since(r.listedAt) > r.env.Scaled(base.ProbeInterval) {
+	isServed := r.route.forwards() && r.env.Since(r.route.respondedAt) <= r.route.responseTimeout()
+	if isServed && r.own.window.MayBeLate(waited) && r.env.Since(r.route.listedAt) > r.env.Scaled(base.ProbeInterval) {
 		r.outbox.PingBulk(r.route.hop)
 	}
-	if r.leads() {
-		r.queued = slices.DeleteFunc(r.queued, r.isObsolete)
+	if r.route.leads() {
+		r.queued = slices.DeleteFunc(r.queued, isObsolete)
 		r.scheduler.Reorder(r.queued)
 	}
 }
 
 func (r *Router) reportDeadlines() {
-	for _, c := range r.calls.All() {
-		if c.Credit == 0 || c.Abandoned || !r.leads() && c.ForwardedAt.IsZero() {
+	for _, c := range r.own.calls.All() {
+		if c.Credit == 0 || c.Abandoned || !r.route.leads() && c.Stage == call.Queued {
 			continue
 		}
-		timeout, ok := r.waiting.TimeoutOf(c)
+		timeout, ok := r.own.waiting.TimeoutOf(c)
 		if !ok {
 			timeout = distantDeadline
 		}
@@ -82,20 +82,20 @@ func (r *Router) reportShortDeadline(c *call.Call) {
 	if c.Credit == 0 || r.slowAt.IsZero() {
 		return
 	}
-	if timeout, ok := r.waiting.TimeoutOf(c); ok && timeout/admission.ReportAfter < admission.ReviewInterval {
+	if timeout, ok := r.own.waiting.TimeoutOf(c); ok && timeout/admission.ReportAfter < admission.ReviewInterval {
 		r.reportDeadline(c, timeout)
 	}
 }
 
 func (r *Router) reportDeadline(c *call.Call, timeout time.Duration) {
 	c.DueAt = c.ArrivedAt.Add(timeout)
-	if r.forwards() {
+	if r.route.forwards() {
 		r.sendDeadline(c.ID, c.DueAt.Sub(r.env.Now))
 	}
 }
 
 func (r *Router) sendDeadline(id uint64, remaining time.Duration) {
-	remaining = max(remaining-max(r.hopDistance(), r.window.Links()), 0)
+	remaining = max(remaining-max(r.route.hopDistance(), r.own.window.Links()), 0)
 	r.outbox.SendBulk(r.route.hop, peermsg.Deadline{ID: id, Remaining: remaining})
 }
 
@@ -106,7 +106,7 @@ func (r *Router) ReportQueryTimeout(timeout time.Duration) {
 		return
 	}
 	r.queriesReportedAt = r.env.Now
-	if r.forwards() {
+	if r.route.forwards() {
 		r.sendDeadline(peermsg.QueriesID, timeout)
 	} else {
 		r.scheduler.ObserveQueryTimeout(timeout)
@@ -115,11 +115,11 @@ func (r *Router) ReportQueryTimeout(timeout time.Duration) {
 
 // HandleDeadline takes the deadline of a command that a peer has forwarded, or the timeout of its queries.
 func (r *Router) HandleDeadline(from paxos.NodeID, m peermsg.Deadline) {
-	switch c := r.forwarded[from].Get(m.ID); {
+	switch c := r.peers.of[from].calls.Get(m.ID); {
 	case m.ID == peermsg.QueriesID:
 		r.scheduler.ObserveQueryTimeout(m.Remaining)
 	case c == nil:
-	case c.RelayedAs != 0:
+	case c.Stage == call.Relayed:
 		r.outbox.SendBulk(r.route.hop, peermsg.Deadline{ID: c.RelayedAs, Remaining: m.Remaining})
 	default:
 		c.DueAt = r.env.Now.Add(m.Remaining)
@@ -128,15 +128,15 @@ func (r *Router) HandleDeadline(from paxos.NodeID, m peermsg.Deadline) {
 
 // HandleCancel drops a command that a peer has forwarded, unless it has been proposed.
 func (r *Router) HandleCancel(from paxos.NodeID, m peermsg.Cancel) {
-	switch c := r.forwarded[from].Get(m.ID); {
+	switch c := r.peers.of[from].calls.Get(m.ID); {
 	case c == nil:
-	case c.RelayedAs != 0:
+	case c.Stage == call.Relayed:
 		r.outbox.SendBulk(r.route.hop, peermsg.Cancel{ID: c.RelayedAs})
 	default:
 		r.scheduler.ObserveCancel(c)
-		if c.ForwardedAt.IsZero() {
+		if c.Stage == call.Queued {
 			r.countHold(c.AdmittedAt)
-			r.sendResponse(c, batch.Answer{Status: batch.Withdrawn})
+			r.peers.sendResponse(c, batch.Answer{Status: batch.Withdrawn})
 			c.Command.Input = ""
 			r.sweepQueues()
 		}
@@ -146,12 +146,12 @@ func (r *Router) HandleCancel(from paxos.NodeID, m peermsg.Cancel) {
 // MayPropose reports whether queued commands may follow those that the leader has in flight.
 // hasBacklog says whether decisions wait for the state machine, and applying how long its call lasts.
 func (r *Router) MayPropose(hasBacklog bool, applying time.Duration, inFlight [call.NumTracks]int) bool {
-	return !r.env.Now.Before(r.pausedUntil) && r.scheduler.HasRoom(inFlight, hasBacklog, applying)
+	return !r.env.Now.Before(r.peers.pause.until) && r.scheduler.HasRoom(inFlight, hasBacklog, applying)
 }
 
 // ProposalDelay returns how long the leader's next command has waited.
 func (r *Router) ProposalDelay() time.Duration {
-	if !r.leads() || !r.HasQueued() {
+	if !r.route.leads() || !r.HasQueued() {
 		return 0
 	}
 	return r.env.Since(r.queued[0].AdmittedAt)

@@ -44,7 +44,7 @@ func TestDroppedCommandIsNoProgressAndKeepsTheSession(t *testing.T) {
 	r.HandleResponse(&peermsg.Response{ID: c.ID, Answer: batch.Answer{Status: batch.Withdrawn}})
 	require.Empty(t, r.Calls())
 	require.Zero(t, r.Stats().Completed)
-	require.False(t, r.sessionTaken)
+	require.False(t, r.own.sessionTaken)
 }
 
 func TestRelayPassesOnDeadlinesAndCancellations(t *testing.T) {

@@ -165,9 +165,9 @@ func TestMemberRelaysOnlyToAConfirmedLeaderAndWithinItsLimit(t *testing.T) {
 func TestCommandIsNotOverdueWithinItsRoundTrip(t *testing.T) {
 	const roundTrip = paxos.LeaderTimeout
 	r := newCluster(t, 2)
-	number := peermsg.UrgentPing | r.peers.PingNumber()
+	number := peermsg.UrgentPing | r.monitor.PingNumber()
 	r.wait(roundTrip)
-	r.peers.HandleCondition(2, peermsg.PongCondition{Number: number})
+	r.monitor.HandleCondition(2, peermsg.PongCondition{Number: number})
 	r.submit(1, 0)
 	require.Equal(t, seen{hops: []paxos.NodeID{2}}, r.run(roundTrip))
 }

@@ -57,7 +57,7 @@ func TestRelayedCommandsLeaveTheLimitToClients(t *testing.T) {
 	for id := range uint64(r.env.Limits.Queue.Bytes / membertest.MaxCommand) {
 		r.Accept(3, &peermsg.Command{ID: id, Command: command}, 2)
 	}
-	require.True(t, r.invoke("anne").Pending)
+	require.True(t, r.invoke("anne").IsPending())
 	r.Complete(r.queued[0], batch.Answer{})
-	require.Equal(t, base.Usage{Calls: 1, Bytes: len("anne")}, r.local())
+	require.Equal(t, base.Usage{Calls: 1, Bytes: len("anne")}, r.own.local())
 }

@@ -25,7 +25,7 @@ func TestLeaderPausesForAFollowerThatLagsBecauseOfItsOutputs(t *testing.T) {
 		for peer, queue := range map[paxos.NodeID]time.Duration{2: majorityQueue, 3: followerQueue} {
 			r.outbox.SendMessage(peer, membertest.AcceptOfSize(1, base.LargeMessage), nil)
 			r.outbox.Flush()
-			r.peers.HandleLatency(peer, peermsg.PongLatency{Number: peermsg.UrgentPing | r.peers.PingNumber()})
+			r.monitor.HandleLatency(peer, peermsg.PongLatency{Number: peermsg.UrgentPing | r.monitor.PingNumber()})
 			r.outbox.MarkDrained(peer, r.env.Now.Add(-queue))
 		}
 		r.ObservePeers(membertest.ThreeMembers, 0)

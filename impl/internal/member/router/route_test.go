@@ -25,9 +25,9 @@ func newRouteTest(reachable, holding paxos.Addresses) *routeTest {
 func (r *routeTest) run(t *testing.T, d time.Duration) (hops []paxos.NodeID) {
 	hops = append(hops, r.route.hop)
 	for end := r.env.Now.Add(d); r.env.Now.Before(end); r.env.Now = r.env.Now.Add(paxos.FollowInterval) {
-		number := peermsg.UrgentPing | r.peers.PingNumber()
+		number := peermsg.UrgentPing | r.monitor.PingNumber()
 		for _, a := range r.reachable.List() {
-			r.peers.HandleCondition(a, peermsg.PongCondition{Number: number})
+			r.monitor.HandleCondition(a, peermsg.PongCondition{Number: number})
 		}
 		var held peermsg.IDRanges
 		for _, c := range r.Calls() {
@@ -72,9 +72,9 @@ func TestLeaderThatAnswersPingsLateKeepsItsCommands(t *testing.T) {
 	r.invoke("anne")
 	var pings []uint64
 	for i := range 40 {
-		pings = append(pings, peermsg.UrgentPing|r.peers.PingNumber())
+		pings = append(pings, peermsg.UrgentPing|r.monitor.PingNumber())
 		if i%2 == 0 { // it falls ever further behind
-			r.peers.HandleCondition(2, peermsg.PongCondition{Number: pings[i/2]})
+			r.monitor.HandleCondition(2, peermsg.PongCondition{Number: pings[i/2]})
 		}
 		require.Equal(t, []paxos.NodeID{2}, r.run(t, paxos.LeaderTimeout/2))
 	}
@@ -120,7 +120,7 @@ func TestHopThatGetsNoBulkDataIsLeft(t *testing.T) {
 	r := newRouteTest(paxos.AddressesOf(3), paxos.AddressesOf(3))
 	r.invoke("anne")
 	for range 16 {
-		r.peers.HandleCondition(2, peermsg.PongCondition{Number: peermsg.UrgentPing | r.peers.PingNumber(),
+		r.monitor.HandleCondition(2, peermsg.PongCondition{Number: peermsg.UrgentPing | r.monitor.PingNumber(),
 			Condition: peermsg.Condition{BulkSilent: true}})
 		r.run(t, paxos.FollowInterval)
 	}

@@ -37,7 +37,7 @@ func newRouterTest(leader paxos.NodeID, session uint64) *routerTest {
 	})
 	r.Router = New(env, Config{Outbox: r.outbox, Peers: peers.NewMonitor(env, r.outbox, 1000), Responses: responses,
 		LastID: 99, Admitted: func(*call.Call) {}})
-	r.session = session
+	r.own.session = session
 	r.Redirect(leader)
 	return r
 }
@@ -100,11 +100,11 @@ func TestNewCommandsWaitForASessionThatNoClientHasUsed(t *testing.T) {
 		r.EnsureSession(func(uint64) bool { return false })
 	}
 	require.Equal(t, []batch.Command{batch.OpenMemberSession()}, r.batch())
-	r.Complete(r.openSession, batch.Answer{Output: "6"})
+	r.Complete(r.own.openSession, batch.Answer{Output: "6"})
 	r.EnsureSession(func(uint64) bool { return false })
 	require.Equal(t, []batch.Command{{Session: 6, Seq: 101, Low: 101, Input: "b"}}, r.batch())
-	require.Empty(t, r.held)
-	require.Nil(t, r.openSession)
+	require.Empty(t, r.own.held)
+	require.Nil(t, r.own.openSession)
 }
 
 func TestCanceledCommandsAreReleasedAndSwept(t *testing.T) {
@@ -117,7 +117,7 @@ func TestCanceledCommandsAreReleasedAndSwept(t *testing.T) {
 	for _, c := range calls {
 		r.Cancel(c)
 		require.Empty(t, c.Command.Input)
-		held = append(held, len(r.held))
+		held = append(held, len(r.own.held))
 	}
 	require.Equal(t, []int{8, 8, 8, 8, 3, 3, 1, 0}, held)
 }
@@ -131,7 +131,7 @@ func TestPendingCallsAreLimitedInNumberAndSize(t *testing.T) {
 			require.NoError(t, q.AddQuery(&call.Call{Command: batch.Command{Input: input}, Query: true}))
 		}
 		r.invoke(input)
-		r.responses.Flush()
+		r.own.responses.Flush()
 		require.Equal(t, []call.Response{{Err: base.ErrBusy}}, r.delivered)
 		require.Equal(t, base.ErrBusy, q.AddQuery(&call.Call{Command: batch.Command{Input: input}}))
 		r.SubmitInternal(batch.Mark("a"))
@@ -169,7 +169,7 @@ func TestOneWaitingCommandDoesNotMakeTheMemberBusy(t *testing.T) {
 		r.Cancel(r.invoke("b"))
 	}
 	r.invoke("c")
-	require.Zero(t, r.responses.Len())
+	require.Zero(t, r.own.responses.Len())
 	require.Empty(t, r.batch(), "the session would reject it")
 
 	r.Complete(oldest, batch.Answer{})
@@ -193,10 +193,10 @@ func TestFailedMemberRespondsOnceAndWithoutUnsyncedResults(t *testing.T) {
 	r.invoke("b")
 	r.SubmitInternal(batch.Mark("c"))
 	r.Complete(completed, batch.Answer{Output: "1"})
-	r.responses.Add(busy, call.Response{Err: base.ErrBusy})
-	r.responses.FailAll(base.ErrDisk)
+	r.own.responses.Add(busy, call.Response{Err: base.ErrBusy})
+	r.own.responses.FailAll(base.ErrDisk)
 	r.FailAll(base.ErrDisk)
-	r.responses.SendNow(busy, call.Response{Err: base.ErrDisk})
+	r.own.responses.SendNow(busy, call.Response{Err: base.ErrDisk})
 	failed := call.Response{Err: base.OutcomeUnknown(base.ErrDisk)}
 	require.Equal(t, []call.Response{failed, {Err: base.ErrBusy}, failed}, r.delivered)
 }
@@ -237,7 +237,7 @@ func TestCanceledCommandKeepsItsCreditUntilItsFateIsKnown(t *testing.T) {
 		sent := r.forward(t)
 		require.Len(t, sent, 1, name)
 		require.Equal(t, last, sent[0].Input, name)
-		require.Zero(t, r.responses.Len(), name)
+		require.Zero(t, r.own.responses.Len(), name)
 	}
 }
 
@@ -249,9 +249,9 @@ func TestOnlyANewLeaderMayLoseACommandOnce(t *testing.T) {
 		r.route.waitingSince = r.env.Now
 		for losses := 1; losses <= allowed+1; losses++ {
 			r.forward(t)
-			r.env.Now = r.env.Now.Add(r.hopTimeout() + 1)
+			r.env.Now = r.env.Now.Add(r.route.hopTimeout() + 1)
 			r.RepeatLost(2, r.env.Now, nil)
-			require.Equal(t, losses > allowed, r.hopHasFailed(), "loss %d of a leader of age %v", losses, age)
+			require.Equal(t, losses > allowed, r.route.hopHasFailed(), "loss %d of a leader of age %v", losses, age)
 		}
 	}
 }
