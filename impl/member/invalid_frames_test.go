@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/batch"
+	"multipaxos/impl/internal/member/membertest"
 	"multipaxos/impl/internal/member/peermsg"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/transport/chunked"
@@ -30,7 +31,7 @@ func TestInvalidFramesAreLoggedAndIgnored(t *testing.T) {
 		c := ledBy(t, 1, func(o *Options) { o.Log = slog.New(slog.NewTextHandler(&log, nil)) })
 		s := chunked.NewState(paxos.Welcome{Slot: 1000, State: paxos.State{Machine: "text",
 			Voters: c.nodes[1].Status().Voters}})
-		empty, whole := s.Offer, chunked.Want{Name: s.Offer.Name()}
+		empty, whole := s.Offer, membertest.FirstWant(s.Offer)
 		empty.Size = 0
 		short := peermsg.Chunk{Piece: chunked.Piece{Want: whole, Text: "tex"}}.Append(nil)
 		corrupt := peermsg.Chunk{Piece: chunked.Piece{Want: whole, Text: "test"}}.Append(nil)

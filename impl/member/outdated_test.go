@@ -4,19 +4,18 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/internal/member/peermsg"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/wire"
-	"multipaxos/internal/testutil/memnet"
 )
 
 func TestPeerThatIsTooOldIsRefusedUntilItIsUpgraded(t *testing.T) {
 	const learner = 4 // The member pings it for no other reason.
 	for name, showAge := range map[string]func(*script){
 		"no stamp":     func(s *script) { s.receive[2](learner, wire.AppendMessage(frameOf(nil), paxos.Stalled{})) },
+		"version 3":    func(s *script) { s.receive[2](learner, s.stamp.Append([]byte{3})) },
 		"no deadlines": func(s *script) { s.send(learner, peermsg.PongCondition{}) },
 	} {
 		synctest.Test(t, func(t *testing.T) {
@@ -29,31 +28,25 @@ func TestPeerThatIsTooOldIsRefusedUntilItIsUpgraded(t *testing.T) {
 
 			showAge(s)
 			showAge(s)
-			s.send(learner, greeting)
+			// Release 16 greets and answers urgent pings in frames of the current version.
+			s.send(learner, peermsg.PongCondition{Condition: s.condition})
+			s.repeat(2, learner, greeting)
 			require.Empty(t, s.member.Status().Learners, name)
 			require.EqualValues(t, 1, refusals.lines.Load(), name)
 
-			s.repeat(2, learner, greeting) // It now responds to pings as a current node does.
+			pings, to := sentOf[peermsg.Ping](s)
+			for i, ping := range pings { // It now responds to bulk pings as a current node does.
+				if to[i] == learner && ping.Number&peermsg.UrgentPing == 0 {
+					s.send(learner, peermsg.PongHeld{Number: ping.Number})
+				}
+			}
+			s.repeat(2, learner, greeting)
 			require.Equal(t, []paxos.NodeID{learner}, s.member.Status().Learners, name)
 		})
 	}
 }
 
-// A node of c3de2df7 takes a peer without these marks for an old one. It would give that peer no
-// leadership, send its reads through the log, and limit the commands that it forwards.
+// A node of ab68976c refuses a peer without this mark.
 func TestMemberShowsItsPeersThatItIsNotOld(t *testing.T) {
-	t.Run("condition", func(t *testing.T) {
-		synctest.Test(t, func(t *testing.T) {
-			condition := newScript(t, nil).probe()
-			assert.True(t, condition.JudgesProgress, "JudgesProgress")
-			assert.True(t, condition.KnowsDeadlines, "KnowsDeadlines")
-		})
-	})
-	t.Run("handshake", func(t *testing.T) {
-		synctest.Test(t, func(t *testing.T) {
-			c := hostedCluster{t, memnet.New(), t.TempDir()}
-			n1, _, _ := c.bootstrap(map[paxos.NodeID]int{1: 1, 2: 2, 3: 3})
-			assert.Equal(t, FrameVersion, n1.core.network.(VersionedNetwork).Understands(2))
-		})
-	})
+	synctest.Test(t, func(t *testing.T) { require.True(t, newScript(t, nil).probe().KnowsDeadlines) })
 }

@@ -44,7 +44,7 @@ func TestEveryDNSRecordIsTried(t *testing.T) {
 	require.NoError(t, err)
 	defer listener.Close()
 	go func() {
-		for _, response := range []reply{{Refused: "connection for N2 reached N3"}, {claim: claim{Process: 1}}} {
+		for _, response := range []reply{{Refused: "connection for N2 reached N3"}, acceptance} {
 			c, err := listener.Accept()
 			if err != nil {
 				return

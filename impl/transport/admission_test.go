@@ -66,12 +66,12 @@ func TestLogSaysThatAPeerWasDisplaced(t *testing.T) {
 	})
 }
 
-// Such a node would ignore the switch to session protocol 2, and end up with another state.
+// Such a node sends some of its frames in version 3, and would half work.
 func TestNodeThatIsTooOldIsRefusedInBothDirections(t *testing.T) {
-	const refusal = "N2 runs release 5 or older: stop all nodes, and start them with the new binary"
+	const refusal = "N2 runs release 16 or older: stop all nodes, and start them with the new binary"
 	withNet(t, func(t *testing.T, n testNet) {
 		one, old := n.start(1, 2), helloFromN2
-		old.Process = 0
+		old.Release = 0
 		c := n.dial(one)
 		require.NoError(t, writeMessage(c, old))
 		require.ErrorContains(t, replyError(c), refusal)
@@ -85,7 +85,7 @@ func TestNodeThatIsTooOldIsRefusedInBothDirections(t *testing.T) {
 			require.NoError(t, err)
 			defer c.Close()
 			require.NoError(t, readMessage(c, new(hello)))
-			require.NoError(t, writeMessage(c, reply{Interval: 10}))
+			require.NoError(t, writeMessage(c, reply{Interval: 10, claim: claim{Process: 1}}))
 		}
 		synctest.Wait()
 		require.False(t, one.Connected(2))

@@ -30,7 +30,7 @@ func countingDials(dials *atomic.Int32) func(*Options) {
 
 // sendHeartbeats acts as a live listener that reads nothing.
 func sendHeartbeats(t *testing.T, c net.Conn) {
-	for t.Context().Err() == nil && writeMessage(c, reply{claim: claim{Process: 1}}) == nil {
+	for t.Context().Err() == nil && writeMessage(c, reply{Release: oldestRelease, claim: claim{Process: 1}}) == nil {
 		select {
 		case <-t.Context().Done():
 		case <-time.After(defaultSilence / 2):

@@ -121,7 +121,10 @@ func (n testNet) dial(to *node) net.Conn {
 	return c
 }
 
-var helloFromN2 = hello{Cluster: "test", Config: 7, From: 2, To: 1, Interval: 10, claim: claim{Process: 1}}
+var helloFromN2 = hello{Cluster: "test", Config: 7, From: 2, To: 1, Interval: 10, Release: oldestRelease,
+	claim: claim{Process: 1}}
+
+var acceptance = reply{Interval: 10, Release: oldestRelease, claim: claim{Process: 1}}
 
 // handshake opens a connection on which h is accepted.
 func (n testNet) handshake(to *node, h hello) net.Conn {
@@ -141,7 +144,7 @@ func (n testNet) fakePeer(serve func(net.Conn, hello)) {
 				return
 			}
 			var h hello
-			if readMessage(c, &h) == nil && writeMessage(c, reply{Interval: 10, claim: claim{Process: 1}}) == nil {
+			if readMessage(c, &h) == nil && writeMessage(c, acceptance) == nil {
 				go serve(c, h)
 			}
 		}

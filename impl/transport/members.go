@@ -78,18 +78,6 @@ func (t *Transport) peer(a paxos.NodeID) *peer {
 	return t.peers[a].Load()
 }
 
-// Understands returns the Options.Frames that a peer sent in its latest handshake. It returns 0
-// before the first handshake and for releases that do not send the value.
-func (t *Transport) Understands(a paxos.NodeID) int {
-	p := t.peer(a)
-	if p == nil {
-		return 0
-	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.frames
-}
-
 // Connected reports whether frames can be sent to a peer.
 func (t *Transport) Connected(to paxos.NodeID) bool {
 	p := t.peer(to)

@@ -15,10 +15,6 @@ import (
 //   - The evidence is that report, under the member's own ID in Options.VotesFile. It keeps the
 //     member from starting while the peer is down, but only for as long as the log is behind it.
 
-// oldCopyFormat begins a listener's reason for rejecting an old copy. Release 16 sends the report
-// only in this text.
-const oldCopyFormat = "data directory %x of %v is an old copy: it had voted in slot %d"
-
 // An oldCopy is the error of a data directory that is behind an earlier report of it.
 type oldCopy struct {
 	node     paxos.NodeID
@@ -27,9 +23,10 @@ type oldCopy struct {
 }
 
 func (e oldCopy) Error() string {
-	return fmt.Sprintf(oldCopyFormat+", but now ends at slot %d; use the latest copy or, if the other members "+
-		"are an intact majority, move it away and let the node join with an empty directory; otherwise salvage "+
-		"all directories", uint64(e.reported.Disk), e.node, e.reported.Last, e.last)
+	return fmt.Sprintf("data directory %x of %v is an old copy: it had voted in slot %d, but now ends at slot %d; "+
+		"use the latest copy or, if the other members are an intact majority, move it away and let the node join "+
+		"with an empty directory; otherwise salvage all directories",
+		uint64(e.reported.Disk), e.node, e.reported.Last, e.last)
 }
 
 // checkOldCopy returns an oldCopy if the current votes of a node are behind an earlier report.
@@ -53,19 +50,6 @@ func (t *Transport) checkOwnVotes(reported Votes) error {
 		return nil
 	}
 	return checkOldCopy(t.options.Self, t.localClaim().Votes, reported)
-}
-
-// rememberedVotes returns the report for which a listener has rejected the dialer as an old copy,
-// or zero.
-func (r reply) rememberedVotes() Votes {
-	if r.Remembered != (Votes{}) {
-		return r.Remembered
-	}
-	var v Votes
-	if _, err := fmt.Sscanf(r.Refused, oldCopyFormat, &v.Disk, new(string), &v.Last); err != nil {
-		return Votes{}
-	}
-	return v
 }
 
 // stopIfOldCopy closes all connections if a peer's report proves that this member is an old copy.

@@ -80,9 +80,7 @@ func TestRejectedNodeStopsOnlyOnProof(t *testing.T) {
 		stops   int
 	}{
 		"fields":                {reply{Refused: "other words", Remembered: Votes{7, 150}}, Votes{7, 149}, 1},
-		"only text":             {reply{Refused: oldCopyError + "; use the latest copy"}, Votes{7, 149}, 1},
 		"overtaken hello":       {reply{Refused: oldCopyError, Remembered: Votes{7, 150}}, Votes{7, 150}, 0},
-		"overtaken, only text":  {reply{Refused: oldCopyError}, Votes{7, 150}, 0},
 		"another disk":          {reply{Refused: oldCopyError, Remembered: Votes{7, 150}}, Votes{8, 149}, 0},
 		"another kind of error": {reply{Refused: "data directory 7 of N2 is superseded"}, Votes{7, 149}, 0},
 	} {

@@ -169,7 +169,7 @@ func (h *harness) verifyAccepted(p *process) {
 
 func (h *harness) verifyInbound(p *process, b paxos.NodeID) {
 	v := &p.views[b]
-	received, understands := 0, 0
+	received := 0
 	for _, l := range v.in {
 		arrived, _ := slices.BinarySearch(l.ends, min(l.read, l.validBytes)+1)
 		h.check(l.delivered == arrived || l.delivered < arrived && l.inReceive,
@@ -178,12 +178,7 @@ func (h *harness) verifyInbound(p *process, b paxos.NodeID) {
 			received += l.read - l.helloSize
 		}
 	}
-	if v.newest != nil {
-		understands = v.newest.dialer.frames
-	}
 	h.check(p.Received(b) == uint64(received), "%v: Received(%v): got %d, want %d", p.id, b, p.Received(b), received)
-	h.check(p.Understands(b) == understands, "%v: Understands(%v): got %d, want %d",
-		p.id, b, p.Understands(b), understands)
 }
 
 func (h *harness) verifyOutbound(p *process, b paxos.NodeID) {

@@ -333,14 +333,14 @@ func (h *harness) passInvalidArguments(p *process, b paxos.NodeID) {
 	assert.False(h.t, p.SetAddress(b, address), "SetAddress(%q)", address)
 	assert.False(h.t, p.SetAddress(nobody, h.nodes[b].at), "SetAddress(%v)", nobody)
 	assert.False(h.t, p.Send(nobody, []byte("frame"), false) || p.Connected(nobody))
-	assert.True(h.t, p.Understands(nobody) == 0 && p.Received(nobody) == 0)
+	assert.Zero(h.t, p.Received(nobody))
 }
 
 // dialAsStranger sends a handshake that has one defect, followed by a frame. Sometimes it opens
 // more silent connections than may be in their handshake at once.
 func (h *harness) dialAsStranger(p *process) {
 	greeting := hello{Cluster: "test", Config: 7, From: pick(h, 1+p.id%configured, 9), At: address(9), To: p.id,
-		claim: claim{Process: 1}}
+		Release: oldestRelease, claim: claim{Process: 1}}
 	damage, count := func(b []byte) []byte { return b }, 1
 	switch h.IntN(10) {
 	case 0:

@@ -228,7 +228,7 @@ func (s *tlsTest) dialAsStranger(m *tlsMember) {
 		config.Certificates, config.MaxVersion = []tls.Certificate{pair}, tls.VersionTLS12
 	}
 	err := writeMessage(c, hello{Cluster: "test", Config: 7, From: 3, At: address(3), To: m.id,
-		claim: claim{Process: 1}})
+		Release: oldestRelease, claim: claim{Process: 1}})
 	if err == nil {
 		err = replyError(c)
 	}

@@ -179,7 +179,8 @@ func TestCertificateMustNameTheDialer(t *testing.T) {
 		one := n.start(1, 3, ca.secure)
 		dialAs := func(from paxos.NodeID, f *Files) error {
 			c := dialTLS(t, n.dial(one), f)
-			greeting := hello{Cluster: "test", Config: 7, From: from, To: 1, claim: claim{Process: 1}}
+			greeting := hello{Cluster: "test", Config: 7, From: from, To: 1, Release: oldestRelease,
+				claim: claim{Process: 1}}
 			require.NoError(t, writeMessage(c, greeting))
 			return replyError(c)
 		}

@@ -281,20 +281,6 @@ func TestLearnsAddressOfUnlistedNode(t *testing.T) {
 	})
 }
 
-func TestUnderstandsFollowsLatestHandshake(t *testing.T) {
-	withNet(t, func(t *testing.T, n testNet) {
-		m := n.start(1, 2)
-		assert.Zero(t, m.Understands(2)+m.Understands(3))
-		for _, frames := range []int{1, 2, 0} {
-			h := helloFromN2
-			h.Frames = frames
-			n.handshake(m, h)
-			synctest.Wait()
-			assert.Equal(t, frames, m.Understands(2))
-		}
-	})
-}
-
 func TestUnlistedNonMemberIsDialedOnlyWhileConnected(t *testing.T) {
 	withNet(t, func(t *testing.T, n testNet) {
 		nodes := []*node{n.start(1, 1), n.start(2, 2)}

@@ -69,7 +69,6 @@ func (w *world) step(t *testing.T) {
 			all := []paxos.Welcome{welcome(5, "aab"[peer:peer+1], 4*PieceSize+9), welcome(6, "c", 2*PieceSize)}
 			made := all[w.random.IntN(5)/4]
 			w.senders[peer] = NewState(made)
-			w.senders[peer].Offer.Flexible = peer != 0 // c3de2df7 also makes offers that are not
 			w.offered[peer][w.senders[peer].Offer.Name()] = made
 		}
 		w.send(peer, w.senders[peer].Offer)
@@ -96,22 +95,19 @@ func (w *world) step(t *testing.T) {
 func (w *world) receive(t *testing.T, m sent) {
 	switch message := m.message.(type) {
 	case Offer:
-		before, length, wasFlexible := w.receiver.from, w.receiver.size, w.receiver.offer.Flexible
+		before, length := w.receiver.from, w.receiver.size
 		require.NoError(t, w.receiver.Offered(paxos.Address(m.peer+1), message, w.now))
 		if length == 0 || w.receiver.size == 0 {
 			w.asked = map[Want]bool{}
 		} else if w.receiver.from != before {
 			w.resumed++
 		}
-		if w.receiver.offer.Flexible != wasFlexible { // unwritten chunks are dropped
-			w.asked = map[Want]bool{}
-		}
 	case Want:
 		isCopy := func(other sent) bool {
 			p, ok := other.message.(Piece)
 			return ok && other.peer == m.peer && p.Want == message
 		}
-		if s := w.senders[m.peer]; s != nil && !(s.Offer.Flexible && slices.ContainsFunc(w.network, isCopy)) {
+		if s := w.senders[m.peer]; s != nil && !slices.ContainsFunc(w.network, isCopy) {
 			if p, ok := s.Piece(message); ok {
 				w.send(m.peer, p)
 			}
@@ -174,10 +170,11 @@ func TestTransferCompletesUnderFaults(t *testing.T) {
 // TestReceiverSwitchesSenderAfterTimeout loses a chunk, and then the sender. Other offers are
 // ignored until chunks stop arriving.
 func TestReceiverSwitchesSenderAfterTimeout(t *testing.T) {
-	state, other := NewState(welcome(5, "a", 20*PieceSize)), NewState(welcome(6, "b", 1))
+	state, other := NewState(welcome(5, "a", 9*PieceSize+1)), NewState(welcome(6, "b", 1))
 	r, now := &Receiver{}, time.Unix(0, 0)
 	offered := func(from paxos.Address, s *State) { require.NoError(t, r.Offered(from, s.Offer, now)) }
 	asks := func(from paxos.Address, pieces ...uint64) (wants []Want) {
+		r.pace.length = PieceSize
 		to, wants := r.Wants(now)
 		var found []uint64
 		for _, w := range wants {
@@ -202,24 +199,23 @@ func TestReceiverSwitchesSenderAfterTimeout(t *testing.T) {
 	}
 
 	offered(1, state)
-	answers(asks(1, 0))
-	wants := asks(1, 1, 2, 3, 4, 5, 6, 7, 8)
+	wants := asks(1, 0, 1, 2, 3, 4, 5, 6, 7)
 	answers(wants[1:])
 	offered(2, other)
 	asks(1)
 	now = now.Add(retryInterval)
-	answers(asks(1, 1))
+	answers(asks(1, 0))
 	require.True(t, r.Brings(4, now))
 	require.False(t, r.Brings(5, now))
 
-	wants = asks(1, 9)
+	wants = asks(1, 8, 9)
 	now = now.Add(Patience)
 	require.False(t, r.Brings(4, now), "the node asks again")
 	offered(2, other)
-	asks(1, 9)
+	asks(1, 8, 9)
 	offered(2, state)
-	asks(2, 9)
-	answers(wants)
+	asks(2, 8, 9)
+	answers(wants[:1])
 	now = now.Add(3 * Patience)
 	offered(3, other)
 	require.Equal(t, other.Offer.Name(), asks(3, 0)[0].Name)

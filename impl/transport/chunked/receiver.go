@@ -10,11 +10,8 @@ import (
 )
 
 const (
-	Patience = 3 * time.Second // without a chunk, before a receiver accepts another sender
-
-	// Without a chunk, before a request is repeated. That costs little if the offer is Flexible.
-	flexibleRetryInterval = 250 * time.Millisecond
-	retryInterval         = time.Second // otherwise; longer if chunks are slow
+	Patience      = 3 * time.Second        // without a chunk, before a receiver accepts another sender
+	retryInterval = 250 * time.Millisecond // without a chunk, before a request is repeated
 )
 
 // Receiver fetches one snapshot at a time. The zero Receiver is idle. The caller writes the
@@ -26,13 +23,11 @@ const (
 type Receiver struct {
 	from       paxos.Address // the sender; 0 while there is nothing to fetch
 	offer      Offer
-	size       uint64        // bytes written to the file
-	sum        uint32        // their checksum
-	writing    bool          // the chunk of the first request is being written
-	requests   []request     // for the next chunks of the file
-	progressAt time.Time     // the last sign that chunks are coming: one of them, the offer, or KeepWaiting
-	chunkAt    time.Time     // arrival of the last chunk, or of the offer
-	gap        time.Duration // between the last two chunks
+	size       uint64    // bytes written to the file
+	sum        uint32    // their checksum
+	writing    bool      // the chunk of the first request is being written
+	requests   []request // for the next chunks of the file
+	progressAt time.Time // the last sign that chunks are coming: one of them, the offer, or KeepWaiting
 	pace       pace
 }
 
@@ -60,13 +55,10 @@ func (r *Receiver) Offered(from paxos.Address, o Offer, now time.Time) error {
 		if r.size > 0 && silence < 3*Patience {
 			return nil // another member may still have the rest
 		}
-		*r = Receiver{gap: retryInterval}
+		*r = Receiver{}
 	}
 
-	if o.Flexible != r.offer.Flexible {
-		r.requests = nil // their lengths do not suit this sender
-	}
-	r.from, r.offer, r.progressAt, r.chunkAt = from, o, now, now
+	r.from, r.offer, r.progressAt = from, o, now
 	for i := range r.requests {
 		r.requests[i].sentAt = time.Time{} // earlier requests may have been lost
 	}
@@ -86,22 +78,15 @@ func (r *Receiver) KeepWaiting(now time.Time) { r.progressAt = now }
 
 // Wants returns the requests that are due, and the member to send them to.
 func (r *Receiver) Wants(now time.Time) (to paxos.Address, wants []Want) {
-	ahead, length, timeout := Ahead, r.pace.chunkLength(), flexibleRetryInterval
-	if !r.offer.Flexible {
-		// More requests would wait in a queue and appear lost.
-		ahead = min(Ahead, 1+int(retryInterval/2/max(r.gap, time.Millisecond)))
-		length, timeout = 0, min(max(2*r.gap, retryInterval), Patience)
-	}
-
-	for next := r.requested(); len(r.requests) < ahead && next < r.offer.Size; next = r.requested() {
-		want := Want{Name: r.offer.Name(), Offset: next, Length: uint32(length)}
+	for next := r.requested(); len(r.requests) < Ahead && next < r.offer.Size; next = r.requested() {
+		want := Want{Name: r.offer.Name(), Offset: next, Length: uint32(r.pace.chunkLength())}
 		r.requests = append(r.requests, request{want: want, timing: r.pace.begin(now)})
 	}
 
-	isSilent := r.Silence(now) >= timeout
+	isSilent := r.Silence(now) >= retryInterval
 	for i := range r.requests {
 		q := &r.requests[i]
-		overdue := isSilent && now.Sub(q.sentAt) >= timeout
+		overdue := isSilent && now.Sub(q.sentAt) >= retryInterval
 		if !q.hasArrived() && (q.sentAt.IsZero() || overdue) {
 			q.sentAt = now
 			wants = append(wants, q.want)
@@ -134,9 +119,7 @@ func (r *Receiver) Received(p Piece, now time.Time) error {
 		return nil
 	}
 
-	q.chunk = p.Text
-	r.gap = now.Sub(r.chunkAt)
-	r.progressAt, r.chunkAt = now, now
+	q.chunk, r.progressAt = p.Text, now
 	r.pace.received += p.Answer()
 
 	// A chunk that others have overtaken was lost once, so its time says nothing about the link.

@@ -26,7 +26,7 @@ var (
 
 func newFetch(t *testing.T) *fetch {
 	f := &fetch{t: t, now: time.Unix(0, 0)}
-	f.offer = chunked.Offer{Welcome: paxos.Welcome{Slot: 5}, Size: 1 << 40, Flexible: true}
+	f.offer = chunked.Offer{Welcome: paxos.Welcome{Slot: 5}, Size: 1 << 40}
 	f.KeepWaiting(f.now) // a late message of an earlier transfer
 	require.True(t, f.accepts(1, f.offer))
 	return f
@@ -93,15 +93,6 @@ func TestRequestsAreRepeatedOncePerSilence(t *testing.T) {
 	f.wait(chunked.Patience)
 	require.Equal(t, first, f.wants())
 	require.Empty(t, f.wants())
-}
-
-func TestOlderSenderGetsNoRequestWithALength(t *testing.T) {
-	f := newFetch(t)
-	f.wants()
-	f.wait(chunked.Patience)
-	f.offer.Flexible = false
-	require.True(t, f.accepts(2, f.offer))
-	require.Zero(t, f.wants()[0].Length)
 }
 
 // Small chunks leave a fast or long link idle. Large ones hold up all else on a slow link.

@@ -28,10 +28,6 @@ type Offer struct {
 	Welcome paxos.Welcome // its State.Machine is empty
 	Size    uint64        // Size is the snapshot's length in bytes.
 	Sum     uint32        // its CRC-32C
-
-	// Flexible says that the sender serves chunks of any length, and sends none again while it is
-	// in flight. Other senders respond to every request, with PieceSize bytes.
-	Flexible bool
 }
 
 // Name returns the name of the snapshot.
@@ -41,7 +37,7 @@ func (o *Offer) Name() Name { return Name{o.Welcome.Slot, o.Size, o.Sum} }
 type Want struct {
 	Name
 	Offset uint64
-	Length uint32 // only for a Flexible offer; 0 stands for PieceSize
+	Length uint32 // 0 stands for PieceSize
 }
 
 // Piece is the response to a Want.

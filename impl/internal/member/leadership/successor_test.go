@@ -71,8 +71,8 @@ func TestFollowerReplacesTheLeaderByTheBestMemberThatCanLead(t *testing.T) {
 
 // A needless transfer costs an election, and a missing one leaves all clients waiting.
 func TestLeaderMakesWayOnlyForAFollowerThatHasAppliedMore(t *testing.T) {
-	ahead := peermsg.Condition{CanLead: true, JudgesProgress: true, Ahead: true}
-	stored := peermsg.Condition{CanLead: true, JudgesProgress: true, Recoverable: 9}
+	ahead := peermsg.Condition{CanLead: true, Ahead: true}
+	stored := peermsg.Condition{CanLead: true, Recoverable: 9}
 	for name, test := range map[string]struct {
 		setup func(*cluster)
 		want  []ask

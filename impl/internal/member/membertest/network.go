@@ -4,11 +4,13 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/internal/member/peermsg"
 	"multipaxos/impl/paxos"
+	"multipaxos/impl/transport/chunked"
 )
 
 // Network keeps the frames that it is given, for whichever peer. The zero value is ready for use.
@@ -52,4 +54,15 @@ func (n *Network) Drain(t testing.TB, outbox interface{ Flush() }) (all []peerms
 func AcceptOfSize(slot paxos.Slot, size int) paxos.Accept {
 	return paxos.Accept{Slot: slot,
 		Proposal: paxos.Proposal{Caller: 1, ClientID: 1, Seq: 1, Input: strings.Repeat("x", size)}}
+}
+
+// FirstWant returns the request with which a receiver begins to fetch an offer, or zero if it
+// rejects the offer.
+func FirstWant(o chunked.Offer) chunked.Want {
+	var r chunked.Receiver
+	if r.Offered(1, o, time.Time{}) != nil {
+		return chunked.Want{}
+	}
+	_, wants := r.Wants(time.Time{})
+	return wants[0]
 }

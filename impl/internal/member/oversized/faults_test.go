@@ -34,7 +34,6 @@ func newFaultTest(t *testing.T) *faultTest {
 	f.Carrier = New(f.env, f.outbox)
 	f.Send(2, []byte("ab"))
 	f.offered = f.after(0)[0].Message.(peermsg.FrameOffer).Offer
-	require.True(t, f.offered.Flexible, "a slow link needs small chunks")
 	return f
 }
 

@@ -114,9 +114,8 @@ func TestFalseCountCostsNoMemory(t *testing.T) {
 	require.Error(t, err)
 }
 
-// Nodes of c3de2df7 send their Accepts and Decisions in such frames.
-func TestFrameOfVersion3IsAccepted(t *testing.T) {
-	parts, err := Decode(2, Ping{9}.Append([]byte{3}))
+func TestFrameOfVersion3ShowsOnlyItsSender(t *testing.T) {
+	parts, err := Decode(2, Stamp{StampWithID, 7, 8}.Append(Ping{9}.Append([]byte{3})))
 	require.NoError(t, err)
-	require.Equal(t, []Part{{From: 2, Message: Ping{9}}}, parts)
+	require.Equal(t, []Part{{From: 2, Stamp: Stamp{State: Unstamped}}}, parts)
 }

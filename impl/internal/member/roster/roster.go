@@ -126,7 +126,6 @@ func (r *Roster) greetingFor(to paxos.NodeID) *peermsg.Greeting {
 	g := r.own
 	g.Echo = r.peers[to].Nonce
 	g.Address = r.addresses.own()
-	g.Version = peermsg.Version
 	g.Hears = r.hearsFor(to)
 	g.Flags |= peermsg.Barred.If(slices.Contains(r.barred, to))
 	for _, a := range (r.members &^ paxos.AddressesOf(r.env.Self, to)).List() {

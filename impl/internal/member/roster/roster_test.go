@@ -128,7 +128,7 @@ func TestNodesAreGreetedPeriodicallyAndWhenSomethingIsNew(t *testing.T) {
 	}
 
 	require.Equal(t, &peermsg.Greeting{Nonce: r.sent[3].Nonce, Echo: 8, Disk: 1, Flags: peermsg.Behind, Priority: 5,
-		LeaderTimeout: paxos.LeaderTimeout, Version: peermsg.Version, Address: "self:1"}, r.sent[2])
+		LeaderTimeout: paxos.LeaderTimeout, Address: "self:1"}, r.sent[2])
 	require.True(t, r.sent[3].Has(peermsg.Barred))
 }
 

@@ -70,7 +70,6 @@ func newFetchTest(t *testing.T, files disk.Files) *fetchTest {
 
 func (f *fetchTest) offer(from paxos.NodeID, slot paxos.Slot) {
 	f.offered = chunked.NewState(paxos.Welcome{Slot: slot, State: paxos.State{Machine: largeText[slot:]}})
-	f.offered.Offer.Flexible = true
 	f.receiver.HandleOffer(from, f.offered.Offer)
 }
 
@@ -190,7 +189,7 @@ func TestInvalidSnapshotIsRejectedWithAReason(t *testing.T) {
 		offer := chunked.Offer{Welcome: paxos.Welcome{Slot: 12}, Size: size}
 		f.receiver.HandleOffer(2, offer)
 		f.pass(1)
-		f.receiver.HandleChunk(chunked.Piece{Name: offer.Name(), Text: "xx"})
+		f.receiver.HandleChunk(chunked.Piece{Want: membertest.FirstWant(offer), Text: "xx"})
 		f.pass(1)
 		require.Contains(t, f.log.String(), reason)
 		require.Empty(t, f.installed)

@@ -49,7 +49,7 @@ func TestSenderIsBelievedThatAChunkIsInFlightUnlessNoBytesArrive(t *testing.T) {
 	// secondsWaited returns after how long the node asks for another snapshot.
 	secondsWaited := func(network outbox.Network, eachSecond func()) (seconds int) {
 		r := newReceiverTest(network)
-		r.HandleOffer(2, chunked.Offer{Welcome: paxos.Welcome{Slot: 12}, Size: 1, Flexible: true})
+		r.HandleOffer(2, chunked.Offer{Welcome: paxos.Welcome{Slot: 12}, Size: 1})
 		for ; seconds < longest && r.Covers(paxos.Join{}); seconds++ {
 			eachSecond()
 			r.passSecond()
@@ -66,14 +66,14 @@ func TestSenderIsBelievedThatAChunkIsInFlightUnlessNoBytesArrive(t *testing.T) {
 
 func TestWithdrawnSnapshotIsNotAwaited(t *testing.T) {
 	r := newReceiverTest(&membertest.Network{})
-	r.HandleOffer(2, chunked.Offer{Welcome: paxos.Welcome{Slot: 12}, Size: 1, Flexible: true})
+	r.HandleOffer(2, chunked.Offer{Welcome: paxos.Welcome{Slot: 12}, Size: 1})
 	r.HandleWithdrawn(3, 12)
 	r.HandleWithdrawn(2, 11)
 	require.True(t, r.Covers(paxos.Join{}), "those were other offers")
 
 	r.HandleWithdrawn(2, 12)
 	require.False(t, r.Covers(paxos.Join{}))
-	r.HandleOffer(3, chunked.Offer{Welcome: paxos.Welcome{Slot: 13}, Size: 1, Flexible: true})
+	r.HandleOffer(3, chunked.Offer{Welcome: paxos.Welcome{Slot: 13}, Size: 1})
 	require.EqualValues(t, 13, r.Slot())
 }
 

@@ -90,7 +90,6 @@ func TestChunkIsNotSentAgainWhileItIsReadOrInFlight(t *testing.T) {
 	s := newSenderTest()
 	s.offer(12)
 	offer := s.finishTasks(t)[0].Message.(peermsg.SnapshotOffer).Offer
-	require.True(t, offer.Flexible)
 	request := func() peermsg.Message {
 		s.HandleChunkRequest(2, chunked.Want{Name: offer.Name()})
 		if len(s.tasks) > 0 {
