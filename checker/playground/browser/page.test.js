@@ -124,15 +124,12 @@ test('a challenge is not won by moves that also break the correct code', async t
   assert.match(await textOf(page, '#guide .finding, #guide .success'), /^That does not count/);
 });
 
-test('a link of an earlier release opens if it fits, and is offered as a file if not', async t => {
+test('a link of an earlier release opens, and the page says if a move no longer applies', async t => {
   const runWith = slot => `${SETUP}invoke N2 c1#1 "add x 1"\ndeliver N2->N1 Propose slot=2\n` +
     `invoke N1 c2#1 "add x 10"\ndeliver N1->N1 Propose slot=${slot}`;
   const oldLink = slot => linkTo(runWith(slot)).replace('release=15', 'release=7');
   const page = await openTab(t, oldLink(2));
-  assert.match(await textOf(page, '#notice-text'), /cannot be opened: .*check of commit c3de2df7 can play it/);
-  const [download] = await Promise.all([page.waitForEvent('download'), page.click('#save-refused')]);
-  const text = readFileSync(await download.path(), 'utf8');
-  assert.ok(text.includes(runWith(2).replace('\n', ' release=7\n')), text);
+  assert.match(await textOf(page, '#notice-text'), /^Skipped 1 command that did not apply/);
 
   await visit(page, oldLink(3));
   assert.equal(await textOf(page, '#notice-text, #checks .failed'), '');

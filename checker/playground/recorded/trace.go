@@ -76,7 +76,7 @@ func convert(r *trace.Reader, history *linear.History,
 	c.add("cluster %d founders=%d checkpoint=%d window=%d alpha=%d sessions=%d catchup=%d", len(h.Nodes),
 		len(h.Founding()), cmp.Or(h.CheckpointEvery, paxos.DefaultWindow), h.Window, h.Alpha, h.Sessions,
 		h.CatchupWindow)
-	if h.Before(traceOfTodaysRules) { // the page then refuses the moves if they do not fit
+	if h.Before(traceOfTodaysRules) { // check play then explains a move that does not fit
 		c.moves[0] += fmt.Sprint(" release=", releaseOfTrace(h.Version))
 	}
 	c.add("machine %s %s", h.Machine, quote(history.Initial))

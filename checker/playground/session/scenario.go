@@ -61,19 +61,14 @@ func findCommands(lines []string) (commands []int, err error) {
 	return commands, nil
 }
 
-// firstLine returns the comment with which a saved run begins. It names the bug that the run needs.
-func firstLine(bug string) string {
-	if bug != "" {
-		bug = "--bug " + bug + " "
-	}
-	return "# A run from the playground. Play it with: check play " + bug + "FILE\n"
-}
-
 // save returns a scenario for check play. It has the effects of each move, and the final state of
 // each node. If the run is about progress, it also has the recovery.
 func save(moves []string, bug, goal string) string {
+	if bug != "" {
+		bug = "--bug " + bug + " "
+	}
 	var text strings.Builder
-	text.WriteString(firstLine(bug))
+	text.WriteString("# A run from the playground. Play it with: check play " + bug + "FILE\n")
 
 	var w scenario.World
 	block := func(command string) {

@@ -205,6 +205,13 @@ func TestLessonLeadsBackFromDeadEnd(t *testing.T) {
 	followToEnd(t, s, mustHandle(t, s, Request{Op: "command", Line: "fire N1 Commander"}).View)
 }
 
+// The last move applied under the rules of release 7. Today its slot would be 3.
+func TestRunThatNamesItsReleaseOpensUnderTodaysRules(t *testing.T) {
+	const run = "cluster 3 release=7\nbootstrap\ninvoke N2 c1#1 \"add x 1\"\ndeliver N2->N1 Propose slot=2\n" +
+		"invoke N1 c2#1 \"add x 10\"\ndeliver N1->N1 Propose slot=2"
+	assert.Equal(t, 1, mustHandle(t, new(Session), Request{Op: "open", Run: run}).Skipped)
+}
+
 // A link of an earlier release has another setup than today's lesson. Its run opens as it was.
 func TestLessonKeepsRunWithOtherSetup(t *testing.T) {
 	text, err := os.ReadFile(testenv.Path("checker/playground/lessons/command.txt"))

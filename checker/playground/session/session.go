@@ -9,7 +9,6 @@
 //	steps.go     what each move has done
 //	findings.go  the verdicts, in words
 //	scenario.go  reading and writing scenarios
-//	release.go   links and files that name a release
 //	script.go    lessons and solutions
 //	guide.go     the reader's place in them
 //	compare.go   the same moves without the bug
@@ -30,7 +29,6 @@ type Request struct {
 	// Op is one of:
 	//
 	//	open     begin with Script, Run and Goal
-	//	import   return Run, of a file or of a link with Release and Bug, as open needs it
 	//	command  play Line
 	//	message  apply Verb to the message ID
 	//	timer    fire the timer ID
@@ -43,10 +41,9 @@ type Request struct {
 	//	save     return the run with its undone moves as a scenario, for the bug Bug
 	Op string `json:"op"`
 
-	Script   string   `json:"script"`  // the scenario of a lesson or a challenge, if any
-	Run      string   `json:"run"`     // a scenario, or only its commands; empty for the script's setup
-	Goal     string   `json:"goal"`    // the rule that a challenge is about
-	Release  int      `json:"release"` // the field of a link, or 0
+	Script   string   `json:"script"` // the scenario of a lesson or a challenge, if any
+	Run      string   `json:"run"`    // a scenario, or only its commands; empty for the script's setup
+	Goal     string   `json:"goal"`   // the rule that a challenge is about
 	Line     string   `json:"line"`
 	Verb     string   `json:"verb"`
 	ID       uint64   `json:"id"`
@@ -63,7 +60,7 @@ type Response struct {
 	View     *View   `json:"view,omitempty"`
 	Script   *Script `json:"script,omitempty"`   // after open
 	Skipped  int     `json:"skipped,omitempty"`  // after open: the commands of Run that did not apply
-	Scenario string  `json:"scenario,omitempty"` // after save and import, even if that fails
+	Scenario string  `json:"scenario,omitempty"` // after save
 
 	More       bool        `json:"more,omitempty"` // after follow: the action has further moves
 	Effects    []Effect    `json:"effects,omitempty"`
@@ -89,8 +86,6 @@ func (s *Session) Handle(q Request) Response {
 		if resp.Skipped, err = s.open(q); err == nil {
 			resp.Script = s.script
 		}
-	case q.Op == "import":
-		resp.Scenario, err = importRun(q.Run, q.Release, q.Bug)
 	case q.Op == "compare":
 		resp.Comparison = compare(q.Effects, q.Position)
 	case s.run == nil:

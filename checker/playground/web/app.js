@@ -37,18 +37,6 @@ let engine;
 let queue = Promise.resolve(true);
 let pendingTasks = 0;
 
-/** The error of a run that does not open. It has the run's text if the reader should keep that. */
-class RefusedRun extends Error {
-  /**
-   * @param {string | undefined} message
-   * @param {string | undefined} run
-   */
-  constructor(message, run) {
-    super(message);
-    this.run = run;
-  }
-}
-
 /**
  * Runs a task after all earlier ones, and reports whether it succeeded. A failure becomes a notice.
  * @param {() => Promise<unknown>} task
@@ -58,7 +46,7 @@ function enqueue(task, failure) {
   document.body.ariaBusy = String(++pendingTasks > 0);
   queue = queue.then(task).then(compareWithCorrectCode).then(() => true, error => {
     app.running = false;
-    notify(`${failure}: ${messageOf(error)}.`, 'error', error instanceof RefusedRun ? error.run : '');
+    notify(`${failure}: ${messageOf(error)}.`, 'error');
     return false;
   }).then(succeeded => {
     document.body.ariaBusy = String(--pendingTasks > 0);
@@ -157,14 +145,12 @@ export function open(destination, failure = 'That cannot be opened') {
   interrupt();
   Promise.resolve(destination).catch(() => {}); // the task reports it, when its turn comes
   return enqueue(async () => {
-    const { origin, ...place } = await destination;
+    const place = await destination;
     const next = engine && !engine.stopped && engine.bug === place.bug ? engine : new Engine(place.bug);
-    const imported = origin && await next.ask({ op: 'import', run: place.run, bug: place.bug?.id, ...origin });
-    place.run = imported?.scenario ?? place.run;
-    const { error, view, script, skipped = 0 } = imported?.error ? imported : await next.ask(openRequest(place));
+    const { error, view, script, skipped = 0 } = await next.ask(openRequest(place));
     if (error || !view) {
       if (next !== engine) next.stop();
-      throw new RefusedRun(error, imported?.error && imported.scenario);
+      throw new Error(error);
     }
 
     if (next !== engine) engine?.stop();

@@ -146,9 +146,6 @@ export function animates() {
   return !matchMedia('(prefers-reduced-motion: reduce)').matches;
 }
 
-/** The text of a run that the page has refused, which the notice offers as a file. */
-export const offered = { run: '' };
-
 /** @param {string} scenario */
 export function downloadRun(scenario) {
   const href = URL.createObjectURL(new Blob([scenario], { type: 'text/plain' }));
@@ -159,11 +156,8 @@ export function downloadRun(scenario) {
  * Shows a notice until the next move. Without a text, it hides the notice.
  * @param {string} text
  * @param {'info' | 'error'} kind
- * @param {string} run the text of a run to offer
  */
-export function notify(text = '', kind = 'info', run = '') {
-  offered.run = run;
-  byId('save-refused').hidden = !run;
+export function notify(text = '', kind = 'info') {
   byId('notice').hidden = !text;
   byId('notice').dataset.kind = kind;
   byId('notice-text').textContent = truncate(text, 400);

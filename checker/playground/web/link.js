@@ -39,7 +39,7 @@ export async function placeOf(fragment) {
     throw new Error('it must name one lesson, one challenge or the sandbox');
   }
 
-  const release = Number(fields.get('release') ?? (fields.has('failure') ? 8 : 7)); // the first links had none
+  const release = Number(fields.get('release') ?? RELEASE); // the first links had none
   if (!Number.isInteger(release) || release < 7 || release > RELEASE) {
     throw new Error('it needs the page of another release');
   }
@@ -56,7 +56,7 @@ export async function placeOf(fragment) {
   };
   const { at, own } = viewOf(fields);
   if (packed === null) return { lesson, challenge, bug, failure, at, own };
-  return { lesson, challenge, bug, failure, at, own, origin: { release }, run: await unpackRun(packed) };
+  return { lesson, challenge, bug, failure, at, own, run: await unpackRun(packed) };
 }
 
 /**

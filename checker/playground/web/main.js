@@ -6,7 +6,7 @@ import {
 import { drawSlots } from './ballots.js';
 import { keepTime, setRunning } from './clock.js';
 import { drawCode, showCode } from './code.js';
-import { byId, content, downloadRun, inputById, notify, offered } from './dom.js';
+import { byId, content, downloadRun, inputById, notify } from './dom.js';
 import { drawGuide, placeGuide } from './guide.js';
 import { MAX_SCENARIO_BYTES, findBug, fragmentOf, placeOf, viewOf } from './link.js';
 import { drawPanels } from './panels.js';
@@ -58,8 +58,8 @@ async function openAddress() {
   shownFragment = fragment;
   if (opened && app.place.at === 'cause') showCode(true);
   if (!opened && app.visit === 0) {
-    const [reason, { run }] = [byId('notice-text').textContent ?? '', offered];
-    if (await open({ lesson: content.lessons[0] }, 'The playground cannot start')) notify(reason, 'error', run);
+    const reason = byId('notice-text').textContent ?? '';
+    if (await open({ lesson: content.lessons[0] }, 'The playground cannot start')) notify(reason, 'error');
   }
   scrollTo(0, 0);
 }
@@ -96,7 +96,7 @@ async function placeInFile(file) {
   const run = await file.text();
   if (/^-- meta\.json --|^\{/m.test(run)) throw new Error(`open a recording with “check playground ${file.name}”`);
   const fields = new URLSearchParams(new RegExp(`^${VIEW_COMMENT}(\\S*)`, 'm').exec(run)?.[1]);
-  return { ...viewOf(fields), run, origin: {}, bug: findBug(/^#.*\bcheck play --bug[ =](\S+)/.exec(run)?.[1]) };
+  return { ...viewOf(fields), run, bug: findBug(/^#.*\bcheck play --bug[ =](\S+)/.exec(run)?.[1]) };
 }
 
 function loadFile() {
@@ -146,7 +146,6 @@ const clicks = {
   'save': saveFile,
   'load': () => byId('file').click(),
   'show-about': () => /** @type {HTMLDialogElement} */ (byId('about')).showModal(),
-  'save-refused': () => downloadRun(offered.run),
   'dismiss': () => notify(),
 };
 for (const [id, click] of Object.entries(clicks)) byId(id).addEventListener('click', click);

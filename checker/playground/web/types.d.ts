@@ -3,9 +3,7 @@
 // From package session.
 
 interface EngineRequest {
-  op: 'open' | 'command' | 'message' | 'timer' | 'follow' | 'seek' | 'redo' | 'save' | 'own' | 'outline' | 'compare' |
-    'import';
-  release?: number;
+  op: 'open' | 'command' | 'message' | 'timer' | 'follow' | 'seek' | 'redo' | 'save' | 'own' | 'outline' | 'compare';
   script?: string;
   run?: string;
   goal?: string;
@@ -174,8 +172,6 @@ interface Place {
   /** The bug that is on. A challenge without its bug shows the reader's moves on the correct code. */
   bug?: Bug;
   run?: string;
-  /** Set if the run comes from outside the page: from a link, which has a release, or from a file. */
-  origin?: { release?: number };
   /** Where in the run to open it: see positionOf. */
   at?: string;
   /** Whether a node's messages to itself arrive at once, if the reader has changed that. */
