@@ -50,8 +50,6 @@ func responsesOnly(h *History) *History {
 }
 
 func TestPagesOfTheGalleryDrawTheWrongResponse(t *testing.T) {
-	pages, err := filepath.Glob(testenv.Path("histories/[^.]*.history.html"))
-	require.NoError(t, err)
 	saved, err := filepath.Glob(testenv.Path("histories/[^.]*.txtar"))
 	require.NoError(t, err)
 	wrong := 0
@@ -72,11 +70,10 @@ func TestPagesOfTheGalleryDrawTheWrongResponse(t *testing.T) {
 					requireDrawn(t, draw(t, h), bad)
 				}
 			}
-			if page := strings.TrimSuffix(path, ".txtar") + ".history.html"; slices.Contains(pages, page) {
-				stored, err := os.ReadFile(page)
-				require.NoError(t, err)
-				requireDrawn(t, string(stored), check(t, responsesOnly(h), Options{}).Counterexample)
-			}
+			page := strings.TrimSuffix(filepath.Base(path), ".txtar") + ".history.html"
+			stored, err := os.ReadFile(testenv.Path("histories/pages/" + page))
+			require.NoError(t, err)
+			requireDrawn(t, string(stored), check(t, responsesOnly(h), Options{}).Counterexample)
 		})
 	}
 	require.GreaterOrEqual(t, wrong, 20)

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -79,7 +80,7 @@ func TestGalleryPassesWithoutItsBugs(t *testing.T) {
 		require.NoError(t, err, names[i])
 		assert.Empty(t, o.Failure(), names[i])
 		for _, page := range f.galleryPages(names[i]) {
-			assert.FileExists(t, filepath.Join(gallery, page))
+			assert.FileExists(t, filepath.Join(gallery, pagesDir, page))
 		}
 		assert.Equal(t, f.Bug != "", f.Failure != "", "%s: with a bug it fails, and without it passes", names[i])
 	}
@@ -141,19 +142,19 @@ func TestDrawKeepsStandalonePage(t *testing.T) {
 	require.Equal(t, "Linearizability: client 2 got the response ok 100, want ok 110", f.Harm)
 	path, err := f.SaveToGallery(dir, "lost")
 	require.NoError(t, err)
-	trace, history := Pages(path)
+	trace, history := Pages(filepath.Join(dir, pagesDir, "lost.txtar"))
 	require.NoFileExists(t, trace)
 	before, err := os.ReadFile(history)
 	require.NoError(t, err)
 	assert.NotContains(t, string(before), `href="lost.html`)
 	assert.Contains(t, string(before), "It is as if “deposit alice 10” had never happened")
-	assert.Contains(t, string(before), "go run ./checker/playground ")
+	assert.Contains(t, string(before), runs.CommandToWritePlayground(trace))
 	assert.NotRegexp(t, `<a href="[^h]`, string(before), "no other page exists")
 	assert.Contains(t, string(before), runs.CommandToWritePage(path))
-	assert.FileExists(t, runs.LinkFile(path))
+	assert.FileExists(t, runs.LinkFile(trace))
 
 	require.NoError(t, WriteIndex(dir))
-	tracked := []string{history, runs.LinkFile(path)}
+	tracked := []string{history, runs.LinkFile(trace)}
 	for _, file := range tracked {
 		require.NoError(t, os.WriteFile(file, []byte("earlier"), 0o644))
 	}
@@ -163,6 +164,33 @@ func TestDrawKeepsStandalonePage(t *testing.T) {
 		after, err := os.ReadFile(file)
 		require.NoError(t, err)
 		assert.True(t, bytes.Equal([]byte("earlier"), after), file)
+	}
+}
+
+func TestPlacePage(t *testing.T) {
+	other := t.TempDir()
+	require.NoError(t, os.Mkdir(filepath.Join(other, pagesDir), 0o755))
+	assert.Equal(t, filepath.Join(other, "S1.html"), PlacePage(other, "S1.html"), "a directory that is no gallery")
+	assert.Equal(t, filepath.Join(gallery, pagesDir, "D.html"), PlacePage(gallery, "D.html"))
+	assert.Equal(t, filepath.Join(gallery, "out", "S1.html"), PlacePage(gallery, "S1.html"), "a committed page")
+}
+
+// The commands on a page of the gallery must work when a reader pastes them.
+func TestGalleryPagesNameExistingFiles(t *testing.T) {
+	files, names, err := ReadGallery(gallery)
+	require.NoError(t, err)
+	named := regexp.MustCompile(`histories/[\w/-]+\.(?:link|txtar)`)
+	for i, f := range files {
+		if f.Harm == "" {
+			continue
+		}
+		page, err := os.ReadFile(filepath.Join(gallery, pagesDir, names[i]+".history.html"))
+		require.NoError(t, err)
+		paths := named.FindAllString(string(page), -1)
+		assert.Contains(t, paths, "histories/pages/"+names[i]+".link")
+		for _, path := range paths {
+			assert.FileExists(t, testenv.Path(path), "named by the page of %s", names[i])
+		}
 	}
 }
 
@@ -300,8 +328,12 @@ func TestGalleryIsSmall(t *testing.T) {
 	require.NoError(t, err)
 	total := int64(0)
 	for i, f := range files {
-		for _, name := range append(f.galleryPages(names[i]), names[i]+".txtar") {
-			info, err := os.Stat(filepath.Join(gallery, name))
+		paths := []string{filepath.Join(gallery, names[i]+".txtar")}
+		for _, page := range f.galleryPages(names[i]) {
+			paths = append(paths, filepath.Join(gallery, pagesDir, page))
+		}
+		for _, path := range paths {
+			info, err := os.Stat(path)
 			require.NoError(t, err)
 			total += info.Size()
 		}

@@ -22,8 +22,11 @@ import (
 //
 // The HTML pages of a run are large, and can be generated from it. So a gallery keeps only a few:
 // the Porcupine page, which draws the clients' calls, of each run with a wrong response
-// (File.Harm), and one trace page, which shows the nodes' steps, as an example. Its .gitignore
-// lists them, and its README.md has a table of all runs.
+// (File.Harm), and one trace page, which shows the nodes' steps, as an example. They lie in a
+// subdirectory, whose .gitignore lists them. The gallery's README.md has a table of all runs.
+
+// pagesDir is the subdirectory of a gallery that has the pages and links of its runs.
+const pagesDir = "pages"
 
 // ReadGallery reads the saved runs of a directory, sorted by name.
 func ReadGallery(dir string) (files []*File, names []string, err error) {
@@ -59,18 +62,37 @@ func (f *File) galleryPages(name string) []string {
 	return nil
 }
 
-// IsKeptByGallery reports whether a gallery has the page or link at path under version control, as
-// the .gitignore of WriteIndex says. Only SaveToGallery may replace such a file.
-func IsKeptByGallery(path string) bool {
-	ignore, err := textfile.Read(filepath.Join(filepath.Dir(path), ".gitignore"))
-	if err != nil || !strings.HasPrefix(ignore, ignoreHeader) {
-		return false
+// PlacePage returns where to write the named page of a run that lies in dir. That is beside the run,
+// unless dir is a gallery. There it is among the gallery's pages, or in the subdirectory out if it
+// would replace a page that is under version control.
+func PlacePage(dir, page string) string {
+	switch inGallery := filepath.Join(dir, pagesDir, page); {
+	case readIgnore(filepath.Dir(inGallery)) == "":
+		return filepath.Join(dir, page)
+	case isKeptByGallery(inGallery):
+		return filepath.Join(dir, "out", page)
+	default:
+		return inGallery
 	}
-	_, err = os.Stat(path)
-	return err == nil && slices.Contains(strings.Fields(ignore), "!/"+filepath.Base(path))
+}
+
+// isKeptByGallery reports whether a gallery has the page or link at path under version control. Only
+// SaveToGallery may replace such a file.
+func isKeptByGallery(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil && slices.Contains(strings.Fields(readIgnore(filepath.Dir(path))), "!/"+filepath.Base(path))
 }
 
 const ignoreHeader = "# Written by 'check dev gallery'."
+
+// readIgnore returns the .gitignore that WriteIndex has written to dir, or "".
+func readIgnore(dir string) string {
+	ignore, err := textfile.Read(filepath.Join(dir, ".gitignore"))
+	if err != nil || !strings.HasPrefix(ignore, ignoreHeader) {
+		return ""
+	}
+	return ignore
+}
 
 // SaveToGallery is like Save, but writes only the pages that a gallery keeps. If the gallery
 // already has the run with the same events, the file keeps its version of the trace format. A new
@@ -80,12 +102,12 @@ func (f *File) SaveToGallery(dir, name string) (path string, err error) {
 	if err == nil && f.recording != nil && !(Replayed{Saved: saved, Rerun: f}).RolesChanged() {
 		f = f.withTraceVersion(saved.TraceVersion)
 	}
-	if path, err = f.Save(dir, name); err != nil || name == showcase {
+	trace, history := Pages(filepath.Join(dir, pagesDir, name+".txtar"))
+	if path, err = f.save(dir, name, trace); err != nil || name == showcase {
 		return path, err
 	}
-	trace, history := Pages(path)
 	if f.Harm == "" {
-		return path, errors.Join(os.Remove(trace), os.Remove(history), os.RemoveAll(runs.LinkFile(path)))
+		return path, errors.Join(os.Remove(trace), os.Remove(history), os.RemoveAll(runs.LinkFile(trace)))
 	}
 	// Draw the Porcupine page again, without a link to the trace page that is removed.
 	v, err := f.verdict(path)
@@ -112,7 +134,8 @@ func WriteIndex(dir string) error {
 		return err
 	}
 	return errors.Join(
-		textfile.Write(filepath.Join(dir, ".gitignore"), ignore),
+		os.MkdirAll(filepath.Join(dir, pagesDir), 0o755),
+		textfile.Write(filepath.Join(dir, pagesDir, ".gitignore"), ignore),
 		textfile.Write(filepath.Join(dir, "README.md"), readme),
 	)
 }

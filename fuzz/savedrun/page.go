@@ -2,6 +2,7 @@ package savedrun
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"hash/fnv"
@@ -35,14 +36,19 @@ type recording struct {
 
 // Save writes the file to dir/name.txtar, and its pages beside it: see Draw.
 func (f *File) Save(dir, name string) (path string, err error) {
-	if err := os.MkdirAll(dir, 0o755); err != nil {
+	return f.save(dir, name, filepath.Join(dir, name+".html"))
+}
+
+// save is Save, and writes the pages beside tracePage, which must lie in dir or below it.
+func (f *File) save(dir, name, tracePage string) (path string, err error) {
+	if err := os.MkdirAll(filepath.Dir(tracePage), 0o755); err != nil {
 		return "", err
 	}
 	path = filepath.Join(dir, name+".txtar")
 	if err := textfile.Write(path, f.String()); err != nil {
 		return "", err
 	}
-	return path, f.draw(filepath.Join(dir, name+".html"), path, func(string) bool { return false })
+	return path, f.draw(tracePage, path, func(string) bool { return false })
 }
 
 // SaveFound is like Save. It derives the name from the properties, the schedule and the bug, so it
@@ -63,7 +69,7 @@ func Pages(file string) (trace, history string) {
 // the link that opens the run in the playground. file is the path of the saved run. A File that was
 // read from disk must be replayed first. Draw leaves the link and the Porcupine page as they are if
 // a gallery keeps them under version control.
-func (f *File) Draw(path, file string) error { return f.draw(path, file, IsKeptByGallery) }
+func (f *File) Draw(path, file string) error { return f.draw(path, file, isKeptByGallery) }
 
 // draw is Draw, and leaves alone the link and the Porcupine page if isKept says so.
 func (f *File) draw(path, file string, isKept func(path string) bool) error {
@@ -115,10 +121,9 @@ func (f *File) drawHistory(v tracepage.Verdict, file, tracePage, path string) er
 	}
 	if _, err := f.PlaygroundLink(file); err != nil {
 		run.Unplayable = err.Error()
-	} else if tracePage == "" {
-		run.PlayCommand = runs.CommandToWritePlayground(file)
-	} else {
-		run.PlayCommand = runs.CommandToWritePlayground(filepath.Join(filepath.Dir(path), tracePage))
+	} else { // The link lies beside this page.
+		name := cmp.Or(tracePage, filepath.Base(file))
+		run.PlayCommand = runs.CommandToWritePlayground(filepath.Join(filepath.Dir(path), name))
 	}
 
 	story, err := run.Story()

@@ -37,9 +37,9 @@ var absentPlaces = []string{
 
 	"impl/paxos/testdata/promise.txt", // the contributors' guide creates it
 	"spec/*_TTrace_*", "spec/states",  // TLC writes these
-	"histories/playground.html", // the gallery's pages print the command that writes it
-	"fuzz/multipaxos/fuzz",      // in Go's cache
-	"internal/version.override", // a variable, for the linker
+	"histories/pages/playground.html", // the gallery's pages print the command that writes it
+	"fuzz/multipaxos/fuzz",            // in Go's cache
+	"internal/version.override",       // a variable, for the linker
 }
 
 // Every path of this repository in a page, comment, message or script must exist, and so must what

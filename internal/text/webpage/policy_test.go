@@ -27,9 +27,9 @@ var (
 // The browser then runs nothing, and the page stays empty.
 func TestCommittedPagesMayRunTheirScripts(t *testing.T) {
 	project := os.DirFS(testenv.Root())
-	names, err := fs.Glob(project, "histories/[^.]*.html")
+	names, err := fs.Glob(project, "histories/pages/[^.]*.html")
 	require.NoError(t, err)
-	require.Contains(t, names, "histories/S1.html")
+	require.Contains(t, names, "histories/pages/S1.html")
 
 	for _, name := range names {
 		page, err := fs.ReadFile(project, name)

@@ -67,10 +67,10 @@ func TestKindIsDetectedInEverySavedForm(t *testing.T) {
 func TestKindIsDetectedFromPath(t *testing.T) {
 	root := testenv.Root()
 	for path, want := range map[string]Kind{
-		"histories":                         SavedRuns,
-		"histories/S1.txtar":                SavedRun,
-		"histories/S1.html":                 Page,
-		"checker/tlc/replay/testdata/flaws": UnknownFolder,
+		"histories":                                                  SavedRuns,
+		"histories/S1.txtar":                                         SavedRun,
+		"histories/pages/S1.html":                                    Page,
+		"checker/tlc/replay/testdata/flaws":                          UnknownFolder,
 		"checker/linear/histories/testdata/violation/etcd":           HistoryFolder,
 		"checker/linear/histories/testdata/violation":                Histories,
 		"checker/linear/histories/testdata/violation/stale-read.edn": OtherHistory,

@@ -66,7 +66,8 @@ func Prepare(ctx context.Context, run, out string) (in filekind.Input, page stri
 	}
 	page = out
 	if page == "" {
-		if page, err = defaultPage(in.Path); err != nil {
+		page = defaultPage(in.Path)
+		if err := os.MkdirAll(filepath.Dir(page), 0o755); err != nil {
 			return in, "", err
 		}
 	}
@@ -91,19 +92,15 @@ func playToTrace(ctx context.Context, path string) (trace filekind.Input, err er
 	return filekind.Input{Path: played.Files.Trace, Kind: filekind.Trace}, nil
 }
 
-// defaultPage returns the file for the page of an input. It lies beside the input, or in the
-// subdirectory out if it would replace a page that the gallery keeps.
-func defaultPage(input string) (string, error) {
+// defaultPage returns the file for the page of an input. It lies beside the input, unless that is
+// in the gallery.
+func defaultPage(input string) string {
 	dir, name := filepath.Split(input)
 	page := strings.TrimSuffix(name, filepath.Ext(name)) + ".html"
 	if name == "trace.ndjson" {
 		page = "page.html"
 	}
-	if !savedrun.IsKeptByGallery(filepath.Join(dir, page)) {
-		return filepath.Join(dir, page), nil
-	}
-	dir = filepath.Join(dir, "out")
-	return filepath.Join(dir, page), os.MkdirAll(dir, 0o755)
+	return savedrun.PlacePage(dir, page)
 }
 
 // IsSavedRun reports whether the input is a saved run. A file of an unknown kind counts as a
@@ -197,9 +194,8 @@ func SavedRunLink(ctx context.Context, path, dir string) (string, error) {
 		return "", schedules.OutdatedError(f, path)
 	}
 	unplayable := func(reason error) error {
-		tracePage, _ := savedrun.Pages(path)
 		return fmt.Errorf("%s: cannot be played: %w; '%s page %s' writes its trace page, %s",
-			path, reason, console.Program(), shell.Quote(path), tracePage)
+			path, reason, console.Program(), shell.Quote(path), defaultPage(path))
 	}
 	if f.TraceLines > limits.Moves {
 		return "", unplayable(fmt.Errorf("it has more than %d steps", limits.Moves))
