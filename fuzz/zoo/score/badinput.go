@@ -13,10 +13,9 @@ import (
 	"multipaxos/internal/system/stall"
 )
 
-// This file has the hunt "probe", a search for the mutants, or planted bugs, that only bad input
+// This file has the hunt "input", a search for the mutants, or planted bugs, that only bad input
 // reveals: a command that makes the state machine panic, or a message that a node must reject.
-// Ordinary simulated runs have neither. Despite its name, the hunt has nothing to do with the
-// probes of progress in progress.go.
+// Ordinary simulated runs have neither.
 
 // badInputRuns is the number of clusters that feedBadInput runs.
 const badInputRuns = 200
@@ -35,9 +34,9 @@ func feedBadInput(ctx context.Context, _ Options, f *findings) error {
 		if err != nil {
 			return err
 		}
-		f.add("probe", p.found)
+		f.add("input", p.found)
 		if result.Violation != nil {
-			f.add("probe", result.Violation.Error())
+			f.add("input", result.Violation.Error())
 		}
 	}
 	return nil

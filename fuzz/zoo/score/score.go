@@ -46,7 +46,7 @@ var Hunts = []Hunt{
 	{"search", []string{"search"}, searchGuided},
 	{"explore", []string{"explorer"}, exploreModels},
 	{"replay", []string{"replay"}, replayWalks},
-	{"probe", []string{"probe"}, feedBadInput},
+	{"input", []string{"input"}, feedBadInput},
 	{"repeat", []string{"repeat"}, checkDeterminism},
 	{"life", []string{"long life"}, longLife},
 	{"progress", []string{"progress"}, checkProgress},

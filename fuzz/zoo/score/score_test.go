@@ -87,16 +87,16 @@ func runHunt(t *testing.T, program *zoo.Together, id, name string, limit time.Du
 	return found
 }
 
-// Only the probe finds these mutants: simulated nodes share one configuration, and no state machine
-// panics.
-func TestMutantsFoundByProbe(t *testing.T) {
+// Only bad input reveals these mutants: simulated nodes share one configuration, and no state
+// machine panics.
+func TestMutantsFoundByBadInput(t *testing.T) {
 	testenv.Need(t, testenv.CI)
 	program := buildMutants(t)
 	for id, want := range map[string]string{
 		"L16": "Refused", "L18": "NoPanic", "L19": "Refused", "S6": "Refused", "ballot-overflow": "Refused",
 	} {
 		t.Run(id, func(t *testing.T) {
-			found := runHunt(t, program, id, "probe", 10*time.Minute) // the hunt ends at its first finding
+			found := runHunt(t, program, id, "input", 10*time.Minute) // the hunt ends at its first finding
 			require.Len(t, found, 1)
 			require.Contains(t, found[0].Found, want)
 		})
@@ -235,26 +235,26 @@ func TestKillTableRoundTrip(t *testing.T) {
 	require.NoError(t, err, "a missing file is an empty table")
 	table.Enter("A", []string{Tests, "soak"},
 		[]Finding{{Checker: checkerHistories, Found: "Linearizability: a, b", Seconds: 1.234}})
-	table.Enter("A", []string{"probe"}, nil)
+	table.Enter("A", []string{"input"}, nil)
 	text := table.Markdown([]string{"A"})
 	require.Contains(t, text, "| A | – | – | – | 1.23 Linearizability |  |")
 	require.NoError(t, table.Write(path, []string{"A"}))
 	again, err := ReadTable(path)
 	require.NoError(t, err)
 	require.Equal(t, text, again.Markdown([]string{"A"}))
-	require.True(t, again.Measured("A", "probe"))
+	require.True(t, again.Measured("A", "input"))
 	require.False(t, again.Measured("A", "search"))
 	require.Equal(t, []string{checkerHistories}, again.Killed("A"))
-	again.Enter("A", []string{"probe"}, []Finding{{Checker: "probe", Found: "Refused: it took", Acts: 3}})
-	require.Equal(t, []string{checkerHistories, "probe"}, again.Killed("A"))
-	require.Equal(t, "0.00 Refused (3)", again["A"]["probe"])
-	again.Enter("B", []string{Tests, "probe"},
-		[]Finding{{Checker: "probe", Found: "NoPanic", Seconds: 2}, {Checker: Tests, Found: "1 fail", Seconds: 9}})
-	again.Enter("C", []string{Tests, "probe"}, []Finding{{Checker: Tests, Found: "1 fail"}})
+	again.Enter("A", []string{"input"}, []Finding{{Checker: "input", Found: "Refused: it took", Acts: 3}})
+	require.Equal(t, []string{checkerHistories, "input"}, again.Killed("A"))
+	require.Equal(t, "0.00 Refused (3)", again["A"]["input"])
+	again.Enter("B", []string{Tests, "input"},
+		[]Finding{{Checker: "input", Found: "NoPanic", Seconds: 2}, {Checker: Tests, Found: "1 fail", Seconds: 9}})
+	again.Enter("C", []string{Tests, "input"}, []Finding{{Checker: Tests, Found: "1 fail"}})
 	totals := again.Totals([]string{"A", "B", "C"})
 	require.Contains(t, totals, "| bugs found | 2 | 0 | 0 | 1 | 0 | 0 | 0 | 0 | 2 | 0 | 0 | 0 |\n")
 	require.Contains(t, totals, "the tests not counted: 2 of 3 bugs; the last, B, after 2.00 s of CPU.\n")
-	again.Enter("D", []string{Tests, "probe"}, nil)
+	again.Enter("D", []string{Tests, "input"}, nil)
 	require.Equal(t, []string{"D", "unmeasured"}, again.Survivors([]string{"A", "B", "C", "D", "unmeasured"}))
 }
 
