@@ -23,8 +23,9 @@ import (
 // history. It first searches for an order by itself. If that takes too many steps, it only confirms
 // the order of the slots, which takes linear time.
 //
-// A step is a unit of work, which limits a search in place of time. A partition has the operations
-// on one key.
+// A step is a unit of work, which limits a search in place of time. A search that must decide gets
+// all the steps of [Options.Timeout]. One that only seconds the certificate gets far fewer. Either
+// divides its steps among the partitions, each of which has the operations on one key.
 
 // Porcupine returns Porcupine's judgement of the whole history. The verdict is Unknown if Porcupine
 // gave up, or did not run.
@@ -88,40 +89,47 @@ func (r *Report) searchWhole(p *parsedHistory, options Options, certificate Verd
 		return Unknown
 	}
 
-	steps := work.StepsIn(options.Timeout) / stepCost
+	fullSearch := work.StepsIn(options.Timeout) / stepCost
 	const leastOperations = 200 // A short history may have as many concurrent calls as a long one.
-	fewSteps := min(steps, stepsPerOperation*max(r.Operations, leastOperations))
+	shortSearch := searchSteps{total: min(fullSearch, stepsPerOperation*max(r.Operations, leastOperations))}
 	operations := p.operationsToOrder(options)
 	// Operations without a response make a search slow, so first try the responses that the log
 	// gives them. If the certificate shows that an order exists, one short search is enough.
 	if completed := p.completeFromLog(operations, options); completed != nil {
-		if v, _, _ := p.searchAll(completed, fewSteps, 0, options); v == Linearizable || certificate == Linearizable {
+		if v, _, _ := p.searchAll(completed, shortSearch, options); v == Linearizable || certificate == Linearizable {
 			return v
 		}
 	}
-	perKey := steps // If the certificate failed, the search must decide, and one key may need all steps.
-	if certificate == Linearizable {
-		steps, perKey = fewSteps, 0
+	steps := shortSearch
+	if certificate != Linearizable { // The search must decide, and one key may need all steps.
+		steps = searchSteps{total: fullSearch, minPerKey: fullSearch}
 	}
-	v, _, _ := p.searchAll(operations, steps, perKey, options)
+	v, _, _ := p.searchAll(operations, steps, options)
 	return v
 }
 
-// searchAll has Porcupine search each partition, with its share of the steps. Until one search has
-// given up, each may take perKey steps if that is more. It also returns the number of operations
-// that Porcupine has not put in order.
-func (p *parsedHistory) searchAll(operations []Operation, steps, perKey int, options Options) (
+// searchSteps limits the search of a whole history.
+type searchSteps struct {
+	total     int // divided among the partitions, in proportion to their operations
+	minPerKey int // the least that a partition gets, until the search of one has given up
+}
+
+// searchAll has Porcupine search each partition. It also returns the number of operations that
+// Porcupine has not put in order.
+func (p *parsedHistory) searchAll(operations []Operation, steps searchSteps, options Options) (
 	v Verdict, unordered int, outOfMemory bool) {
 	m := porcupineModel(p.initial())
 	for _, part := range partitionByKey(porcupineOperations(p.Machine, operations)) {
-		allowance := shareAllowance(part, math.MaxInt64, options.budget) // Only the total budget limits it.
-		share := int(float64(steps) * float64(len(part)) / float64(len(operations)))
+		// The steps also count against the budget of the whole check. Once that has run out, the
+		// model rejects every operation, so Illegal then proves nothing.
+		checkBudget := shareAllowance(part, math.MaxInt64, options.budget)
+		share := int(float64(steps.total) * float64(len(part)) / float64(len(operations)))
 		if unordered == 0 {
-			share = max(share, perKey)
+			share = max(share, steps.minPerKey)
 		}
 		result, ordered := linearize.Search(m, part, linearize.Limits{Steps: share, StateBytes: stateBytes,
 			OutOfMemory: func() { outOfMemory = true }})
-		if result == porcupine.Illegal && !allowance.Exhausted() {
+		if result == porcupine.Illegal && !checkBudget.Exhausted() {
 			return Violation, 0, false
 		}
 		unordered += len(part) - ordered
@@ -183,7 +191,7 @@ func (r *Report) crossCheck(p *parsedHistory, options Options) {
 	relevant, _ := slotless.Relevant(p.model(), toSlotless(p.operations), options.budget)
 	operations := p.fromSlotless(relevant)
 	steps := max(work.StepsIn(options.Timeout)/stepCost, stepsPerOperation*len(operations))
-	v, unordered, outOfMemory := p.searchAll(operations, steps, 0, options)
+	v, unordered, outOfMemory := p.searchAll(operations, searchSteps{total: steps}, options)
 	j := r.ofWhole(v, searchComments[v])
 	switch {
 	case v == Unknown:

@@ -8,7 +8,20 @@ import (
 	"multipaxos/checker/internal/rescue"
 )
 
-// This file prints the solver's satisfying assignment for an obligation as a counterexample.
+// This file prints the solver's satisfying assignment for an obligation as a counterexample. The
+// assignment has three kinds of names:
+//
+//	Node.1    an element of a sort
+//	holds     a function before the step, a constant, or a parameter of the action
+//	|holds'|  a function after the step; z3 needs the bars around a name with a prime
+
+// isElement reports whether a name is that of an element. No name in the source has a dot.
+func isElement(name string) bool { return strings.Contains(name, ".") }
+
+// unprime returns the name of a function before the step, and whether name is that after the step.
+func unprime(name string) (before string, isAfter bool) {
+	return strings.CutSuffix(strings.Trim(name, "|"), "'")
+}
 
 // modelTerms returns the terms whose values describe a counterexample in a bounded scope: elements,
 // parameters, and functions before and after the step.
@@ -62,7 +75,7 @@ func (s *Source) counterexample(answer string) (string, error) {
 	names := map[string]string{"true": "true", "false": "false"}
 	rows := rows{null: "false", entries: map[string][]string{}}
 	for _, v := range values {
-		if len(v.args) == 0 && strings.Contains(v.head, ".") {
+		if len(v.args) == 0 && isElement(v.head) {
 			if _, ok := names[v.value]; !ok {
 				names[v.value] = v.head
 			}
@@ -135,11 +148,11 @@ func (r *rows) String() string {
 	var b strings.Builder
 	for _, head := range r.order {
 		entries := r.entries[head]
-		before, primed := strings.CutSuffix(strings.Trim(head, "|"), "'")
-		if primed && slices.Equal(entries, r.entries[before]) || !primed && len(entries) == 0 {
+		before, isAfter := unprime(head)
+		if isAfter && slices.Equal(entries, r.entries[before]) || !isAfter && len(entries) == 0 {
 			continue
 		}
 		fmt.Fprintf(&b, "%-13s %s\n", strings.Trim(head, "|"), strings.Join(entries, " "))
 	}
-	return strings.ReplaceAll(b.String(), ".", "")
+	return strings.ReplaceAll(b.String(), ".", "") // Node.1 reads better as Node1.
 }

@@ -12,8 +12,12 @@ import (
 	"multipaxos/checker/linear/internal/semantics"
 )
 
-// A Store is a state of most models: values by key. Operations and responses are sequences of
-// words, as defined by package optext:
+// A Store is a state of most models: values by key. One type serves them all, because the models
+// differ only in their [Layout], which turns an operation into accesses to keys. Each access reads
+// or changes one [Value], which is a text or a list. A register thus has one key, a lock has a
+// value that is free or held, and a set or a queue is a list.
+//
+// Operations and responses are sequences of words, as defined by package optext:
 //
 //	register, cas-register   read             the value
 //	                         write 3          ok

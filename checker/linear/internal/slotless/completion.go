@@ -14,11 +14,22 @@ import (
 // and 3, and then a read returns 1. The first two writes refute the read, but the report expects 3.
 // This file completes the subhistory with such operations, so that a reader can also verify the
 // expectation: the responses that the report calls valid, and their states.
+//
+// The work is limited at three levels. The caller's budget covers the whole explanation. From it,
+// the search for each demand gets an allowance of searchTime. From that allowance, each set of
+// operations that the search tries gets a few steps per operation.
 
 const (
 	maxAdded      = 6      // operations by which a subhistory may grow
 	maxCandidates = 10_000 // latest operations among which those are sought
 )
+
+// A demand tests what a subhistory allows. A subhistory lacks constraints, and so may allow more
+// outputs and states than the history.
+type demand func(Expectation) bool
+
+// noDemand accepts every subhistory. It is nil, so that no steps are spent on the Expectation.
+var noDemand demand
 
 // A completion searches for the operations that a subhistory lacks.
 type completion struct {
@@ -45,18 +56,17 @@ func (e *Explanation) complete(model *semantics.Model, initial semantics.State, 
 	c := completion{model: model, initial: initial, wrong: *e.Invalid, listed: listed}
 	c.divide(candidates, e.Smallest.Operations, b)
 
-	// A subhistory lacks constraints, and so may allow more outputs and states than the history.
-	// Try the strictest demand first: that it allows no others. The last demand, nil, asks nothing.
+	// Try the strictest demand first: that the subhistory allows no other outputs and states.
 	sorted := slices.Sorted(slices.Values(e.Outputs))
 	noOtherOutput := func(got Expectation) bool { return missing(sorted, got.Outputs) == nil }
 	noOtherState := func(got Expectation) bool { return e.States == nil || missing(e.States, got.States) == nil }
-	demands := []func(Expectation) bool{
+	demands := []demand{
 		func(got Expectation) bool { return noOtherOutput(got) && noOtherState(got) },
 		noOtherOutput,
-		nil,
+		noDemand,
 	}
 	if e.IsPartial { // The other outputs are unknown, and the search for them would give up again.
-		demands = demands[len(demands)-1:]
+		demands = []demand{noDemand}
 	}
 	for _, agrees := range demands {
 		c.allowance = b.Allow(work.StepsIn(searchTime))
@@ -71,7 +81,7 @@ func (e *Explanation) complete(model *semantics.Model, initial semantics.State, 
 		e.Smallest = &Subhistory{Initial: initial, Operations: operations}
 		if len(c.listed) < len(e.Outputs) { // The report counts the unlisted outputs, so check them too.
 			c.listed, c.allowance = e.Outputs, b.Allow(work.StepsIn(searchTime))
-			e.Smallest.IsIncomplete = !c.shows(operations, nil)
+			e.Smallest.IsIncomplete = !c.shows(operations, noDemand)
 		}
 		return
 	}
@@ -121,7 +131,7 @@ func (c *completion) writersOf(o Operation) (writers [][]Operation) {
 
 // find returns a subhistory that shows the expectation, or nil. It tries the last writes of the
 // expected values, and then ever more of the latest operations.
-func (c *completion) find(agrees func(Expectation) bool) []Operation {
+func (c *completion) find(agrees demand) []Operation {
 	shows := func(operations []Operation) bool { return c.shows(operations, agrees) }
 	suffices := func(added []Operation) bool { return c.hasItsWriters(added) && shows(c.with(added)) }
 	if suffices(nil) {
@@ -151,8 +161,8 @@ func (c *completion) find(agrees func(Expectation) bool) []Operation {
 }
 
 // shows reports whether some operations are not linearizable, but would be with each listed output
-// in place of the invalid response. Unless agrees is nil, it must accept what they allow.
-func (c *completion) shows(operations []Operation, agrees func(Expectation) bool) bool {
+// in place of the invalid response. What they allow must also meet the demand.
+func (c *completion) shows(operations []Operation, agrees demand) bool {
 	// The searches get a share of the allowance, which afterwards pays for what they have used.
 	steps := min(c.allowance.Steps, (2+len(c.listed))*quickSteps(operations))
 	share := c.allowance.Budget.Allow(steps)

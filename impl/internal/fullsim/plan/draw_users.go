@@ -9,6 +9,11 @@ import (
 	"multipaxos/impl/sim"
 )
 
+// This file draws the runs that have Users: groups of callers, which load the cluster while one
+// fault strikes. [Users] says what such a run must achieve.
+//
+// The lists of oneOf are samples of plausible values, in which a repeated value is more likely.
+
 // The users stay for so many of their longest deadlines: one before the fault, at most one during
 // it, three to recover, and two that are judged.
 const usersDeadlines = 1 + 1 + recoveryDeadlines + 2
@@ -25,8 +30,8 @@ func (d dice) drawUsers(seed uint64) Options {
 	o.useDefaults()
 	o.limitState()
 	o.limitStateTime()
-	o.Echo = false // it would repeat a fault for seconds
-	o.KnownDeadlines = oneOf(d, 100, 100, 100, 50, 0)
+	o.Echo = false                                    // it would repeat a fault for seconds
+	o.KnownDeadlines = oneOf(d, 100, 100, 100, 50, 0) // percent
 	o.Nodes = oneOf(d, 3, 3, 3, 5, 5, 1)
 	o.LeaderTimeout = oneOf(d, 0, 0, 0, time.Second)
 	o.Delay = oneOf(d, ms/20, ms/2, 5*ms, 20*ms, 40*ms)
@@ -37,7 +42,8 @@ func (d dice) drawUsers(seed uint64) Options {
 	// The usual clients go on beside the users, but take next to nothing of the capacity.
 	o.steadyLoad(2, 20, 20, o.timeout())
 	o.Sustain = 10 * o.timeout()
-	o.Rate = oneOf(d, 125e6, 125e6, 12.5e6, PromisedRate)
+	const gigabit = 125e6 // bytes per second
+	o.Rate = oneOf(d, gigabit, gigabit, gigabit/10, PromisedRate)
 
 	o.Users = &Users{At: 10*o.timeout() + 40*o.Delay}
 	d.addGroups(&o)
@@ -45,7 +51,8 @@ func (d dice) drawUsers(seed uint64) Options {
 	o.Patience = 15*o.timeout() + 2*deadline
 	o.Silence = 50*o.timeout() + 2*deadline
 	if !d.oneIn(10) {
-		d.addOutage(&o, o.Users.At+deadline*time.Duration(50+d.Choose(50))/100, deadline)
+		percentOfDeadline := time.Duration(50 + d.Choose(50))
+		d.addOutage(&o, o.Users.At+deadline*percentOfDeadline/100, deadline)
 	}
 
 	patience := oneOf(d, 1, 2, 2, 10) // one group in so many has no deadline
@@ -82,7 +89,8 @@ func (d dice) addGroups(o *Options) {
 		if d.oneIn(2) {
 			g.Nodes = slices.Compact([]paxos.Address{d.node(o), d.node(o)})
 		}
-		d.addCallers(o, g, share, work, oneOf(d, 1000, 1000, 1000, 3000)/len(groups))
+		callsOfAllGroups := oneOf(d, 1000, 1000, 1000, 3000)
+		d.addCallers(o, g, share, work, callsOfAllGroups/len(groups))
 	}
 
 	if len(groups) > 1 && d.oneIn(2) { // a background job at one member, and cheap calls at one

@@ -56,14 +56,15 @@ func (r *Recoverer) castVotes(node *base.Node) {
 	for ; len(r.uncast) > 0; r.uncast = r.uncast[1:] {
 		v := r.uncast[0]
 		switch reporters := v.voters & r.reporters; {
-		case !mayHaveForgotten(node, v.accept):
-		case r.config.Admit(node, v.accept):
+		case !mayHaveForgotten(node, v.accept): // The node needs no such vote.
+		case r.config.Admit(node, v.accept): // The backlog has room.
 			r.config.Cast(v.accept)
-		case base.Filter(reporters, isAhead) != 0:
+		case base.Filter(reporters, isAhead) != 0: // Catching up with a reporter will make room.
 			r.recordDrop()
 			return
-		case reporters != 0:
+		case reporters != 0: // Nothing will make room, so exceed the limit.
 			r.config.Cast(v.accept)
+		default: // No report that has the vote still counts, so give the vote up.
 		}
 		r.uncast[0] = reportedVote{}
 	}
