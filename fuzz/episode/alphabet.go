@@ -50,9 +50,9 @@ var alphabet = [256]move{
 	// Crashes and disks.
 	'k': {"NODE is killed, and restarts", func(m *mover) bool { return m.actOnNode(sim.Kill, 0) }},
 	'u': {"NODE crashes on its next message, with its writes unsynced",
-		func(m *mover) bool { return m.actOnMessage(sim.Torn, 0) }},
+		func(m *mover) bool { return m.actOnMessage(sim.CrashBeforeWrites, 0) }},
 	'x': {"NODE crashes on its next message, after its writes and one message of its own",
-		func(m *mover) bool { return m.actOnMessage(sim.Cut, 1) }},
+		func(m *mover) bool { return m.actOnMessage(sim.CrashAfterWrites, 1) }},
 	'w': {"the disk of NODE is wiped, if the cluster can spare it", func(m *mover) bool { return m.eraseDisk(m.node) }},
 	'v': {"a node restarts on a previous disk, if the cluster can spare its current one", (*mover).previousDisk},
 

@@ -82,7 +82,8 @@ func TestPlansPass(t *testing.T) {
 		elections, removed, returned = elections+r.Elections, removed+r.Removed, returned+r.Returned
 	}
 	for _, kind := range []sim.ActKind{
-		sim.Torn, sim.Cut, sim.Drop, sim.Duplicate, sim.Kill, sim.Wipe, sim.Retry, sim.Abandon, sim.Campaign,
+		sim.CrashBeforeWrites, sim.CrashAfterWrites, sim.Drop, sim.Duplicate, sim.Kill, sim.Wipe, sim.Retry,
+		sim.Abandon, sim.Campaign,
 	} {
 		assert.True(t, used[kind], "no plan has the act %v", kind)
 	}

@@ -80,11 +80,12 @@ func (p *player) restartEveryone() {
 	p.restartAll()
 }
 
-// crashWithinStep crashes the receiver of the next message: before its writes (Torn), or after it
-// has sent How of its messages (Cut).
+// crashWithinStep crashes the receiver of the next message: before its writes, or after it has sent
+// some of its messages.
 func (p *player) crashWithinStep() {
 	if rank, found := p.nextMessage(); found {
-		p.do(sim.Act{Kind: oneOf(p, sim.Torn, sim.Cut, sim.Cut), Which: uint8(rank), How: uint8(p.random.IntN(4))})
+		kind := oneOf(p, sim.CrashBeforeWrites, sim.CrashAfterWrites, sim.CrashAfterWrites)
+		p.do(sim.Act{Kind: kind, Which: uint8(rank), How: uint8(p.random.IntN(4))})
 		p.restartAll()
 	}
 }

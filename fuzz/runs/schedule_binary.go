@@ -36,8 +36,8 @@ var clusterSizes = []int{3, 5, 4, 7, 2, 1, 6}
 // and favors those that trigger a pending event. Changing it would change the meaning of existing
 // fuzz inputs.
 var AllActs = Palette{
-	sim.Step, sim.Deliver, sim.Fire, sim.Turn, sim.Torn, sim.Cut, sim.Drop, sim.Duplicate, sim.Delay, sim.Partition,
-	sim.Mend, sim.Kill, sim.Wipe, sim.Restart, sim.Skew, sim.Retry, sim.Abandon,
+	sim.Step, sim.Deliver, sim.Fire, sim.Turn, sim.CrashBeforeWrites, sim.CrashAfterWrites, sim.Drop, sim.Duplicate,
+	sim.Delay, sim.Partition, sim.Mend, sim.Kill, sim.Wipe, sim.Restart, sim.Skew, sim.Retry, sim.Abandon,
 	sim.Step, sim.Step, sim.Step, sim.Step, sim.Deliver, sim.Deliver, sim.Deliver, sim.Drop,
 	sim.Delay, sim.Fire, sim.Fire,
 	sim.Mend, sim.Restart, sim.Retry, sim.Turn,
@@ -45,14 +45,14 @@ var AllActs = Palette{
 
 // diskActs has the acts that exercise durability.
 var diskActs = Palette{
-	sim.Step, sim.Kill, sim.Torn, sim.Cut, sim.Wipe, sim.Restart, sim.Fire, sim.Drop, sim.Retry,
-	sim.Step, sim.Step, sim.Step, sim.Deliver, sim.Deliver, sim.Restart, sim.Return,
+	sim.Step, sim.Kill, sim.CrashBeforeWrites, sim.CrashAfterWrites, sim.Wipe, sim.Restart, sim.Fire, sim.Drop,
+	sim.Retry, sim.Step, sim.Step, sim.Step, sim.Deliver, sim.Deliver, sim.Restart, sim.Return,
 }
 
 // JoinActs has the acts that matter during bootstrap, joins and disk loss.
 var JoinActs = Palette{
-	sim.Step, sim.Deliver, sim.Drop, sim.Delay, sim.Duplicate, sim.Wipe, sim.Kill, sim.Restart, sim.Fire, sim.Torn,
-	sim.Partition, sim.Mend, sim.Step, sim.Step, sim.Deliver, sim.Return,
+	sim.Step, sim.Deliver, sim.Drop, sim.Delay, sim.Duplicate, sim.Wipe, sim.Kill, sim.Restart, sim.Fire,
+	sim.CrashBeforeWrites, sim.Partition, sim.Mend, sim.Step, sim.Step, sim.Deliver, sim.Return,
 }
 
 // Palettes are the palettes of the fuzz targets that run schedules, by name.

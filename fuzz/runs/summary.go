@@ -51,8 +51,8 @@ func (o *Outcome) faultsText() string {
 	if o.Schedule == nil {
 		return o.Faults.String()
 	}
-	// The kinds before Torn only trigger a pending event, and Campaign starts an election.
-	isFault := func(a sim.Act) bool { return a.Kind >= sim.Torn && a.Kind != sim.Campaign }
+	// The kinds before the crashes only trigger a pending event, and Campaign starts an election.
+	isFault := func(a sim.Act) bool { return a.Kind >= sim.CrashBeforeWrites && a.Kind != sim.Campaign }
 	// The statistics count the injected faults, whichever Scheduler has chosen them.
 	injected := o.Stats.Crashes + o.Stats.Partitions + o.Stats.Lost + o.Stats.Duplicated
 	if injected > 0 || o.Schedule.Probe != nil || slices.ContainsFunc(o.Schedule.Acts, isFault) {

@@ -80,8 +80,8 @@ func newUniform(r *rand.Rand, n int) sim.Scheduler {
 
 // faults are the acts that the methods pos, pct and guided inject. See also withReturns.
 var faults = []sim.ActKind{
-	sim.Drop, sim.Duplicate, sim.Delay, sim.Partition, sim.Mend, sim.Kill, sim.Torn, sim.Cut, sim.Wipe, sim.Restart,
-	sim.Retry, sim.Abandon, sim.Skew, sim.Fire, sim.Turn,
+	sim.Drop, sim.Duplicate, sim.Delay, sim.Partition, sim.Mend, sim.Kill, sim.CrashBeforeWrites, sim.CrashAfterWrites,
+	sim.Wipe, sim.Restart, sim.Retry, sim.Abandon, sim.Skew, sim.Fire, sim.Turn,
 }
 
 // newFaulty returns a Scheduler that lets the earliest event happen, except for a random share of

@@ -31,8 +31,9 @@ const (
 	Deliver                // deliver the message of rank Which
 	Fire                   // fire the timer of rank Which
 	Turn                   // the client of rank Which makes a call, or retries at the same node
-	Torn                   // like Step, but the node crashes before it writes or sends
-	Cut                    // like Step, but the node crashes after its writes and How of its messages
+
+	CrashBeforeWrites // like Step, but the node crashes before it writes or sends
+	CrashAfterWrites  // like Step, but the node crashes after its writes and How of its messages
 
 	Drop      // drop the message of rank Which; like Duplicate and Delay, it skips messages to self
 	Duplicate // deliver the message of rank Which once more, How hundredths of a second later
@@ -57,6 +58,7 @@ const (
 // that has more messages in flight. It is no valid kind, and no saved schedule has it.
 const promote = Kinds
 
+// actNames has the names of the kinds in saved schedules.
 var actNames = [Kinds]string{
 	"step", "deliver", "fire", "turn", "torn", "cut",
 	"drop", "duplicate", "delay", "partition", "mend", "kill", "wipe", "restart", "skew", "retry", "abandon",
@@ -75,14 +77,14 @@ func (k ActKind) numArgs() int {
 	switch k {
 	case Mend:
 		return 0
-	case Cut, Duplicate, Partition, Kill, Wipe, Skew, Retry, Return, Remove, promote:
+	case CrashAfterWrites, Duplicate, Partition, Kill, Wipe, Skew, Retry, Return, Remove, promote:
 		return 2
 	}
 	return 1
 }
 
 // Happens reports whether the kind triggers a pending event.
-func (k ActKind) Happens() bool { return k <= Cut }
+func (k ActKind) Happens() bool { return k <= CrashAfterWrites }
 
 // Canonical returns the act with its unused fields set to zero.
 func (a Act) Canonical() Act {

@@ -7,9 +7,10 @@ import (
 )
 
 // This file carries out the acts of a Scheduler; act.go lists their kinds. An act triggers a
-// pending event or injects a fault. Its field Which selects the event, node or client, and How is a
-// second argument. The rank of an event is its position by due time. An act that is impossible
-// triggers the earliest event instead, so every list of acts is a valid schedule.
+// pending event or injects a fault. Its two arguments are plain bytes, so that a fuzzer can
+// mutate them, and each case below begins by decoding them. The rank of an event is its position by
+// due time. An act that is impossible triggers the earliest event instead, so every list of acts is
+// a valid schedule.
 
 // runNextAct carries out the next act of the Scheduler.
 func (w *world) runNextAct() {
@@ -54,11 +55,11 @@ func (w *world) applyAct(a Act) {
 	triggers := a.Kind.Happens() || a.Kind == Restart
 	switch {
 	case a.Kind == promote && w.queue.len() > 0:
-		w.queue.moveToFront((int(a.Which)<<8 | int(a.How)) % w.queue.len())
-	case a.Kind == Torn || a.Kind == Cut:
+		rank := int(a.Which)<<8 | int(a.How)
+		w.queue.moveToFront(rank % w.queue.len())
+	case a.Kind == CrashBeforeWrites || a.Kind == CrashAfterWrites:
+		w.schedule.stepCrash = stepCrash{kind: a.Kind, sent: int(a.How)} // for crashWithinStep
 		crashes := w.stats.Crashes
-		// Both kinds crash the node within the event's step; finishStep reads stepCrash.
-		w.schedule.stepCrash = stepCrash{a.Kind, int(a.How)}
 		w.trigger(i)
 		w.schedule.impossible = w.stats.Crashes == crashes // the event caused no step
 	case hasTarget && triggers:
@@ -73,10 +74,11 @@ func (w *world) applyAct(a Act) {
 
 // injectFault injects a fault, and reports whether that was possible.
 func (w *world) injectFault(a Act) bool {
-	how := time.Duration(a.How)
+	const downtimeUnit = 50 * time.Millisecond
 	switch a.Kind {
 	case Partition:
-		return w.cutOff(paxos.Addresses(a.Which)<<1, int(a.How)%3) // the lowest bit of Which is N1
+		isolated := paxos.Addresses(a.Which) << 1 // the lowest bit of Which is N1
+		return w.partition(isolated, direction(a.How)%directions)
 	case Mend:
 		w.healPartitions()
 	case Kill:
@@ -84,34 +86,36 @@ func (w *world) injectFault(a Act) bool {
 		if n == nil {
 			return false
 		}
-		w.extraDowntime = how * 50 * time.Millisecond
+		w.extraDowntime = time.Duration(a.How) * downtimeUnit
 		w.crash(n, "between steps")
 	case Wipe:
 		n := w.nodes.pick(a.Which, w.membership.mayWipe)
 		if n == nil {
 			return false
 		}
-		w.extraDowntime = how * 50 * time.Millisecond
+		w.extraDowntime = time.Duration(a.How) * downtimeUnit
 		w.wipe(n)
 	case Return:
 		n := w.nodes.pick(a.Which, w.membership.maySwapDisk)
 		if n == nil {
 			return false
 		}
-		w.swapDisk(n, int(a.How)%len(n.shelved)) // shelved has the node's other disks
+		earlierDisk := int(a.How) % len(n.shelved)
+		w.swapDisk(n, earlierDisk)
 	case Skew:
 		n := w.nodes.nth(int(a.Which))
-		w.skew(n, 800+how*400/255) // from 800 to 1200 thousandths
+		thousandths := 800 + time.Duration(a.How)*400/255 // from 800 to 1200
+		w.skew(n, thousandths)
 	case Retry, Abandon:
 		return w.retryOrAbandon(a)
 	case Campaign:
 		return w.campaign(w.nodes.nth(int(a.Which)))
 	case Remove:
-		n, by := w.nodes.nth(int(a.Which)), w.nodes.nth(int(a.How))
-		if !w.membership.knowsVoters() || !w.membership.mayRemove(n, by) {
+		removed, proposer := w.nodes.nth(int(a.Which)), w.nodes.nth(int(a.How))
+		if !w.membership.knowsVoters() || !w.membership.mayRemove(removed, proposer) {
 			return false
 		}
-		w.remove(n, by)
+		w.remove(removed, proposer)
 	default:
 		return false
 	}
@@ -130,7 +134,8 @@ func (w *world) retryOrAbandon(a Act) bool {
 		w.clients.wakeAfter(c, 0)
 		return true
 	}
-	w.clients.redirect(c, w.nodes.nth(int(a.How)))
+	nextNode := w.nodes.nth(int(a.How))
+	w.clients.redirect(c, nextNode)
 	w.invoke(c)
 	return true
 }

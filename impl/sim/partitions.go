@@ -50,19 +50,33 @@ func (w *world) partitionBriefly(text string, links []Link) {
 	*w.queue.push(w.now + duration) = event{kind: healEvent}
 }
 
-// cutOff cuts links between the set and the other nodes: both ways if direction is 0, only outgoing
-// if it is 1, and only incoming if it is 2. It reports whether there are any such links.
-func (w *world) cutOff(set paxos.Addresses, direction int) bool {
+// A direction says which links of a set of nodes a partition cuts.
+type direction uint8
+
+const (
+	bothWays direction = iota
+	outgoing
+	incoming
+
+	directions // the number of directions
+)
+
+// partition cuts links between the set and the other nodes. It reports whether there are any such
+// links.
+func (w *world) partition(set paxos.Addresses, d direction) bool {
 	others := w.others(set)
 	inside := w.others(others) // set, without the nodes that do not exist
 	if inside == 0 || others == 0 {
 		return false
 	}
-	links := [...][]Link{linksBothWays(inside, others), linksBetween(inside, others),
-		linksBetween(others, inside)}[direction]
-	text := [...]string{"%v are cut off from the others", "%v are not heard by the others",
-		"%v do not hear the others"}[direction]
-	w.cutLinks(fmt.Sprintf(text, set), links)
+	switch d {
+	case bothWays:
+		w.cutLinks(fmt.Sprintf("%v are cut off from the others", set), linksBothWays(inside, others))
+	case outgoing:
+		w.cutLinks(fmt.Sprintf("%v are not heard by the others", set), linksBetween(inside, others))
+	case incoming:
+		w.cutLinks(fmt.Sprintf("%v do not hear the others", set), linksBetween(others, inside))
+	}
 	return true
 }
 

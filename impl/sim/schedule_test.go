@@ -61,7 +61,8 @@ func TestRandomSchedulesPass(t *testing.T) {
 			targeted[kind] += n
 		}
 	}
-	for _, kind := range []ActKind{Step, Deliver, Fire, Turn, Torn, Cut, Drop, Duplicate, Delay, Restart} {
+	for _, kind := range []ActKind{Step, Deliver, Fire, Turn, CrashBeforeWrites, CrashAfterWrites, Drop, Duplicate,
+		Delay, Restart} {
 		assert.Positive(t, targeted[kind], "%v was never possible", kind)
 	}
 	for name, count := range map[string]int{

@@ -186,12 +186,12 @@ func (w *world) setTimers(n *node) {
 func (w *world) crashWithinStep() (crash bool, sent int, torn *tear) {
 	sent = len(w.out.Messages)
 	switch w.schedule.stepCrash.kind {
-	case Torn: // the Scheduler asks for a crash before the writes
+	case CrashBeforeWrites:
 		if len(w.out.Writes) == 0 {
 			return true, 0, nil
 		}
 		return true, 0, &tear{kept: 0, outOf: 1}
-	case Cut: // the Scheduler asks for a crash after the writes
+	case CrashAfterWrites:
 		return true, w.schedule.stepCrash.sent % (sent + 1), nil
 	}
 	if !w.Faults.Torn || sent == 0 || !w.chance(4) { // Torn strikes 4 of 10,000 steps that send

@@ -105,7 +105,7 @@ func whyImpossible(kind sim.ActKind) string {
 	switch kind {
 	case sim.Deliver, sim.Drop, sim.Duplicate, sim.Delay:
 		return "no message is in flight between nodes"
-	case sim.Torn, sim.Cut:
+	case sim.CrashBeforeWrites, sim.CrashAfterWrites:
 		return "it crashes a node within a step, but the event causes no step"
 	case sim.Partition:
 		return "its first number must select some nodes but not all: add 1 for N1, 2 for N2, 4 for N3, and so on"
