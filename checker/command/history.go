@@ -33,7 +33,9 @@ start from a copy of ` + filekind.BankHistory + `.
 
 The exit code is 0 if the history is linearizable, 1 for a violation, and 2 if there is no
 verdict. There is none if the input is invalid or has an unknown field, if the verdict depends on
-a flag that you have not passed, if no read succeeded after a write, or if the search gave up.
+a flag that you have not passed, or if the search gave up. There is also none if failed operations
+have left no successful read after a write. If no such read was tried, the history passes with a
+note.
 
 --timeout limits all work on one history, including parsing the file. Without it, one search gives
 up after about five seconds of work. Each phase (finding the verdict, explaining it, drawing the
