@@ -24,6 +24,7 @@ import (
 
 	"multipaxos/checker/internal/intern"
 	"multipaxos/checker/tlc"
+	"multipaxos/checker/tlc/tlavalue"
 	"multipaxos/internal/mutant"
 	"multipaxos/internal/testutil/testenv"
 )
@@ -289,7 +290,7 @@ func (m moduleCopy[S]) compare(t *testing.T, dir string) textFindings {
 	var parsed map[string]string
 	canonical := func(text string) string {
 		return intern.Memoize(&parsed, text, func() string {
-			v, err := tlc.ParseValue(text)
+			v, err := tlavalue.Parse(text)
 			require.NoError(t, err)
 			return v.Canonical()
 		})

@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"strings"
 
-	"multipaxos/checker/tlc"
+	"multipaxos/checker/tlc/tlavalue"
 )
 
 type (
@@ -189,7 +189,7 @@ func tlaChanges[S any](before, after S) string {
 
 // showChanges names the variables in a result of tlaChanges.
 func showChanges[S any](changes string) (text string) {
-	tuple, _ := tlc.ParseValue(changes)
+	tuple, _ := tlavalue.Parse(changes)
 	for i, item := range tuple.Items {
 		for _, change := range item.Items {
 			text += fmt.Sprintf("\n    %s: %v", RecordFields(reflect.TypeFor[S]())[i].Name, change)

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"path/filepath"
 	"strconv"
+
+	"multipaxos/checker/tlc/tlavalue"
 )
 
 // bounds are the limits of a model of the protocol. ballots is the sum over all nodes.
@@ -33,12 +35,12 @@ func (e Entry) bounds(dir string) (b bounds, ok bool) {
 	if err != nil || ReadDefinitions(filepath.Join(dir, e.Module), definitions) != nil {
 		return b, false
 	}
-	values := map[string]Value{}
+	values := map[string]tlavalue.Value{}
 	for _, a := range assignments(string(config)) {
 		if a.name.Text == "Script" {
 			return b, false
 		}
-		if v, err := ParseValue(cmp.Or(definitions[a.value], a.value)); err == nil {
+		if v, err := tlavalue.Parse(cmp.Or(definitions[a.value], a.value)); err == nil {
 			values[a.name.Text] = v
 		}
 	}
@@ -48,7 +50,7 @@ func (e Entry) bounds(dir string) (b bounds, ok bool) {
 	if b.nodes == 0 || len(rounds) < b.nodes {
 		return b, false
 	}
-	number := func(v Value) int {
+	number := func(v tlavalue.Value) int {
 		n, wrong := strconv.Atoi(v.Atom)
 		err = cmp.Or(err, wrong)
 		return n

@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/checker/tlc/tlavalue"
 	"multipaxos/internal/testutil/testenv"
 )
 
@@ -110,7 +111,7 @@ func TestCompareWithPin(t *testing.T) {
 	violates := Entry{Expect: ExpectViolates, Property: "P", Trace: 1, Cfg: "P.cfg"}
 	fired := []ActionCoverage{{Action: "A", Generated: 1}}
 	found := Result{Verdict: Passed, Distinct: 1, Generated: 1, Depth: 3, Coverage: fired}
-	trace := make([]State, 1)
+	trace := make([]tlavalue.State, 1)
 	for _, c := range []struct {
 		name  string
 		entry Entry

@@ -3,66 +3,24 @@ package tlc
 import (
 	"fmt"
 	"path/filepath"
-	"slices"
 	"strings"
 
+	"multipaxos/checker/tlc/coverage"
 	"multipaxos/checker/tlc/tlamodule"
 )
 
-// A sourcePos is the position at which an expression begins.
-type sourcePos struct {
-	module       string
-	line, column int
-}
-
 // recordEvaluated makes the run report each expression that it evaluates, and returns the set that
 // will hold their positions. The set stays empty unless the pinned TLC version is used.
-func (m *Model) recordEvaluated() map[sourcePos]bool {
-	evaluated := map[sourcePos]bool{}
+func (m *Model) recordEvaluated() map[coverage.Position]bool {
+	evaluated := map[coverage.Position]bool{}
 	m.Defines = append(m.Defines, "evaluated=true")
 	m.Output = func(line string) {
-		var p sourcePos
-		if _, err := fmt.Sscanf(line, "evaluated %s %d %d", &p.module, &p.line, &p.column); err == nil {
+		var p coverage.Position
+		if _, err := fmt.Sscanf(line, "evaluated %s %d %d", &p.Module, &p.Line, &p.Column); err == nil {
 			evaluated[p] = true
 		}
 	}
 	return evaluated
-}
-
-// reachedInChecks computes branch coverage from the runs in checks. If enough is false, the caller
-// must use [Reach], which is slower but also sees an arm that consists only of @ and thus has no
-// position.
-func reachedInChecks(dir, tier string, checks []Check) (found Reached, enough bool, err error) {
-	listed, err := listedFor(dir, tier)
-	if err != nil {
-		return Reached{}, false, err
-	}
-	var entries []Entry
-	for _, c := range checks {
-		entries = append(entries, c.Entry)
-	}
-	order := slices.DeleteFunc(usefulFirst(entries), func(i int) bool { return entries[i].Tier == Flaws })
-	r := reach{taken: map[string]string{}}
-	modules, err := reachModules(dir)
-	if err != nil {
-		return Reached{}, false, err
-	}
-	for _, module := range modules {
-		for _, b := range requiredBranches(dir, module, tier) {
-			r.names = append(r.names, b.Name)
-			at := sourcePos{strings.TrimSuffix(module.File, ".tla"), b.Token.Line, b.Token.Column}
-			if i := slices.IndexFunc(order, func(i int) bool { return checks[i].evaluated[at] }); i >= 0 {
-				r.take(b.Name, entries[order[i]].Name)
-			}
-		}
-	}
-	found = Reached{Branches: len(r.names), Listed: len(listed), First: r.first()}
-	for _, i := range order {
-		if found.First[entries[i].Name] > 0 {
-			found.Models = append(found.Models, entries[i].Name)
-		}
-	}
-	return found, len(r.failures(dir, listed)) == 0, nil
 }
 
 // checkDecision fails a passing model that no longer decides a slot, and marks one that does so for
@@ -90,7 +48,7 @@ func (c *Check) hasApplied(dir, operator string) bool {
 		text, _ := readInput(path)
 		module := strings.TrimSuffix(filepath.Base(path), ".tla")
 		for _, t := range tlamodule.Tokens(string(text)) {
-			if t.Text == operator && c.evaluated[sourcePos{module, t.Line, t.Column}] {
+			if t.Text == operator && c.evaluated[coverage.Position{Module: module, Line: t.Line, Column: t.Column}] {
 				return true
 			}
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/checker/tlc/coverage"
 	"multipaxos/internal/testutil/testenv"
 )
 
@@ -47,13 +48,13 @@ Next == votes < 3 /\ votes' = IF votes = Quorum THEN LeaderHandleDecided(votes) 
 }
 
 func TestDecisionIsRequiredOnlyIfPinnedAndReported(t *testing.T) {
-	check := func(decides bool, evaluated map[sourcePos]bool) Check {
+	check := func(decides bool, evaluated map[coverage.Position]bool) Check {
 		e := Entry{Module: "MC.tla", Decides: decides}
 		c := Check{Entry: e, Result: Result{Verdict: Passed}, evaluated: evaluated}
 		c.checkDecision(protocolSpec)
 		return c
 	}
-	other := map[sourcePos]bool{{"MC", 1, 1}: true}
+	other := map[coverage.Position]bool{{Module: "MC", Line: 1, Column: 1}: true}
 	assert.Len(t, check(true, other).Failures, 1)
 	assert.Empty(t, check(false, other).Failures)
 	assert.False(t, check(false, other).Entry.Decides)

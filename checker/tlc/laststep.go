@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"multipaxos/checker/tlc/property"
+	"multipaxos/checker/tlc/tlavalue"
 )
 
 // LastStepModule is the name of the module of a LastStep.
@@ -35,7 +36,7 @@ func (c Check) LastStep(dir string) (LastStep, error) {
 		return LastStep{}, err
 	}
 	trace := c.Result.Trace
-	states, modelValues, err := stateLiterals([]State{trace[max(0, len(trace)-2)], trace[len(trace)-1]})
+	states, modelValues, err := stateLiterals([]tlavalue.State{trace[max(0, len(trace)-2)], trace[len(trace)-1]})
 	if err != nil {
 		return LastStep{}, err
 	}

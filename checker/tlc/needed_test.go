@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/checker/tlc/draw"
 	"multipaxos/checker/tlc/tlamodule"
 	"multipaxos/internal/testutil/testenv"
 )
@@ -127,7 +128,7 @@ func (j invariantModule) without(t *testing.T, spec string, all []conjunct, noti
 	r, err := Run(t.Context(), Model{Module: filepath.Join(dir, j.breaker+".tla"),
 		Config: filepath.Join(dir, j.breaker+".cfg"), Workers: 1, Short: true, Output: output})
 	if err == nil {
-		require.Equal(t, Passed, r.Verdict, "%s", FormatTrace(r))
+		require.Equal(t, Passed, r.Verdict, "%s", draw.Changes(r.Counterexample()))
 	}
 	return err
 }

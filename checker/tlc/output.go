@@ -8,6 +8,8 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+
+	"multipaxos/checker/tlc/tlavalue"
 )
 
 // Codes of TLC's -tool messages (tlc2.output.EC) that this package acts on.
@@ -251,7 +253,7 @@ func (p *parser) addState(m message) {
 	case m.code == codeBackToState:
 		p.result.BackTo = number
 	default:
-		s := State{Number: number, Vars: ParseState(body)}
+		s := tlavalue.State{Number: number, Vars: ParseState(body)}
 		s.Action, s.Location = splitAction(match[2])
 		p.result.Trace = append(p.result.Trace, s)
 	}
@@ -260,7 +262,7 @@ func (p *parser) addState(m message) {
 // addInitialState parses the state that TLC embeds in the message if an initial state is at fault.
 func (p *parser) addInitialState(text string) {
 	_, body, _ := strings.Cut(text, "\n")
-	p.result.Trace = []State{{Number: 1, Action: initialAction, Vars: ParseState(body)}}
+	p.result.Trace = []tlavalue.State{{Number: 1, Action: initialAction, Vars: ParseState(body)}}
 }
 
 const initialAction = "Init"
@@ -292,8 +294,8 @@ func splitAction(s string) (name, location string) {
 
 // ParseState reads the "/\ x = 1" lines of a state; a value may go on over several lines, and a
 // single variable has no "/\".
-func ParseState(body string) []Variable {
-	var vars []Variable
+func ParseState(body string) []tlavalue.Variable {
+	var vars []tlavalue.Variable
 	var value []string // value holds the lines of the last variable.
 	end := func() {
 		if len(vars) > 0 {
@@ -309,7 +311,7 @@ func ParseState(body string) []Variable {
 		case strings.TrimSpace(line) == "":
 		case hasValue && (isVar || len(vars) == 0):
 			end()
-			vars = append(vars, Variable{Name: strings.TrimSpace(name)})
+			vars = append(vars, tlavalue.Variable{Name: strings.TrimSpace(name)})
 			value = append(value, strings.TrimSpace(first))
 		case len(vars) > 0:
 			value = append(value, strings.TrimSpace(line))

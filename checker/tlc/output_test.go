@@ -11,6 +11,9 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"multipaxos/checker/tlc/draw"
+	"multipaxos/checker/tlc/tlavalue"
 )
 
 var update = flag.Bool("update", false, "rewrite golden files")
@@ -65,7 +68,7 @@ func render(r Result, err error) string {
 	for _, w := range r.Warnings {
 		fmt.Fprintf(&b, "warning: %s\n", w)
 	}
-	return b.String() + FormatTrace(r)
+	return b.String() + draw.Changes(r.Counterexample())
 }
 
 func golden(t *testing.T, path, got string) {
@@ -104,10 +107,10 @@ func TestUnreadableOutput(t *testing.T) {
 
 func TestParseVars(t *testing.T) {
 	body := "/\\ msgs = { [type |-> \"a\",\n    slot |-> 1] }\n/\\ x = (n1 :> 1 @@ n2 :> 2)\n\n"
-	require.Equal(t, []Variable{
-		{"msgs", `{ [type |-> "a", slot |-> 1] }`}, {"x", "(n1 :> 1 @@ n2 :> 2)"},
+	require.Equal(t, []tlavalue.Variable{
+		{Name: "msgs", Value: `{ [type |-> "a", slot |-> 1] }`}, {Name: "x", Value: "(n1 :> 1 @@ n2 :> 2)"},
 	}, ParseState(body))
-	require.Equal(t, []Variable{{"x", "<< 1, 2 >>"}}, ParseState("x =\n<< 1,\n   2 >>\n"))
+	require.Equal(t, []tlavalue.Variable{{Name: "x", Value: "<< 1, 2 >>"}}, ParseState("x =\n<< 1,\n   2 >>\n"))
 	require.Empty(t, ParseState("\n"))
 }
 

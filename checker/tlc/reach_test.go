@@ -2,53 +2,25 @@ package tlc
 
 import (
 	"bytes"
+	_ "embed"
 	"os"
 	"path/filepath"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/checker/tlc/coverage"
 	"multipaxos/internal/testutil/testenv"
 )
 
-const branchSpec = `---- MODULE MultiPaxos ----
-EXTENDS Integers
-VARIABLE x
-Step(n, node) == x' = node
-Up(a) == IF a > 2 THEN 0 ELSE IF a < 0 THEN -1
-         ELSE /\ a
-              /\ a
-Sort(a) == CASE a = 0 -> [i \in {1} |-> 1]
-             [] a = 1 /\ (CASE TRUE -> TRUE) -> 1
-             [] OTHER -> 2
-Small(a) == IF a < 5
-            THEN 1
-            ELSE 2
-Grow == x < 2 /\ Step(1, x + Small(x))
-Never == x > 7 /\ Step(1, 0)
-Init == x = 0
-Next == Grow \/ Never
-====
-`
-
-func TestBranchesOfSpecAreListed(t *testing.T) {
-	var names []string
-	for _, b := range branchesOf(branchSpec) {
-		names = append(names, b.Name+" → "+b.Token.Text)
-	}
-	require.Equal(t, []string{
-		"Up: IF a > 2 → 0", "Up: IF a > 2 ELSE → IF", "Up: IF a < 0 → -", "Up: IF a < 0 ELSE → /\\",
-		"Sort: CASE a = 0 → [", "Sort: CASE TRUE → TRUE",
-		"Sort: CASE a = 1 /\\ (CASE TRUE -> TRUE) → 1", "Sort: CASE OTHER → 2",
-		"Small: IF a < 5 → 1", "Small: IF a < 5 ELSE → 2", "Grow: Step → x", "Never: Step → 0",
-	}, names)
-}
+//go:embed coverage/testdata/MultiPaxos.tla
+var branchSpec string
 
 // reachDir writes a specification in which most branches are never taken.
 func reachDir(t *testing.T, unreached string) (string, []Entry) {
 	dir := t.TempDir()
 	for name, text := range map[string]string{
-		"MultiPaxos.tla": branchSpec, "M.cfg": "INIT Init\nNEXT Next\n", unreachedFile: unreached,
+		"MultiPaxos.tla": branchSpec, "M.cfg": "INIT Init\nNEXT Next\n", coverage.UnreachedFile: unreached,
 	} {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644))
 	}
@@ -76,7 +48,7 @@ func TestLongReachReportsMissedBranches(t *testing.T) {
 	flaw.Name, flaw.Tier, flaw.Generated = "flaw", Flaws, 1
 	r, err := Reach(t.Context(), dir, Quick, append(entries, flaw))
 	require.NoError(t, err)
-	path := filepath.Join(dir, unreachedFile)
+	path := filepath.Join(dir, coverage.UnreachedFile)
 	require.Equal(t, []string{
 		"no model takes Small: IF a < 5 ELSE",
 		"no model takes Never: Step",
@@ -100,7 +72,7 @@ func TestLongReachReportsMissedBranches(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, "no model takes Never: Step", full.Failures[0],
 		"the full tier must take the branches below [full]")
-	require.NoError(t, os.Remove(filepath.Join(dir, unreachedFile)))
+	require.NoError(t, os.Remove(filepath.Join(dir, coverage.UnreachedFile)))
 	out.Reset()
 	outcome, err = CheckSpec(t.Context(), &out, Options{Dir: dir})
 	require.NoError(t, err)
@@ -120,14 +92,14 @@ func TestBranchCoverageFromModelRuns(t *testing.T) {
 	require.True(t, enough)
 	require.Equal(t, map[string]int{"m": 2}, r.First)
 	for list, want := range map[string]bool{"Never: Step - x\nSmall: IF a < 5 ELSE - x\n": true, allUnreached: false} {
-		require.NoError(t, os.WriteFile(filepath.Join(dir, unreachedFile), []byte(list), 0o644))
+		require.NoError(t, os.WriteFile(filepath.Join(dir, coverage.UnreachedFile), []byte(list), 0o644))
 		_, enough, err = reachedInChecks(dir, Smoke, checks)
 		require.NoError(t, err)
 		require.Equal(t, want, enough, "the tier Smoke must take each action, but no other branch")
 	}
 	for _, list := range []string{allUnreached,
 		allUnreached + "Small: IF a < 5 ELSE - x\nNever: Step - x\nGrow: Step - never so\n"} {
-		require.NoError(t, os.WriteFile(filepath.Join(dir, unreachedFile), []byte(list), 0o644))
+		require.NoError(t, os.WriteFile(filepath.Join(dir, coverage.UnreachedFile), []byte(list), 0o644))
 		_, enough, err = reachedInChecks(dir, Quick, checks)
 		require.NoError(t, err)
 		require.False(t, enough, list)
@@ -156,58 +128,4 @@ func TestReachEndsWhenAllIsTaken(t *testing.T) {
 	require.NoError(t, err)
 	require.Empty(t, r.Failures)
 	require.Equal(t, map[string]int{"endless": 1}, r.First)
-}
-
-func TestReadUnreachedIsStrict(t *testing.T) {
-	path := filepath.Join(t.TempDir(), unreachedFile)
-	for text, want := range map[string]string{
-		"A: IF x\n":           `:1: malformed line "A: IF x": the format is "BRANCH - reason"`,
-		"\n# c\nA - b\nA - c": ":4: duplicate branch \"A\"",
-	} {
-		require.NoError(t, os.WriteFile(path, []byte(text), 0o644))
-		_, err := readUnreached(path)
-		require.EqualError(t, err, path+want)
-	}
-}
-
-// Each listed branch must exist in the specification.
-func TestUnreachedBranchesExist(t *testing.T) {
-	names := map[string]bool{}
-	modules, err := reachModules(protocolSpec)
-	require.NoError(t, err)
-	for _, module := range modules {
-		for _, b := range branchesOf(module.Text) {
-			names[b.Name] = true
-		}
-	}
-	require.Greater(t, len(names), 150)
-	listed, err := readUnreached(testenv.Path("spec/" + unreachedFile))
-	require.NoError(t, err)
-	require.NotEmpty(t, listed)
-	for _, u := range listed {
-		require.True(t, names[u.name], "%s:%d: there is no branch %s", unreachedFile, u.line, u.name)
-	}
-}
-
-// A true invariant with an IF must not fail a tier.
-func TestBranchesOfAddedPropertiesAreNotRequired(t *testing.T) {
-	dir := t.TempDir()
-	for name, text := range map[string]string{
-		"MultiPaxos.tla": "EXTENDS Invariants",
-		"Trace.tla":      "EXTENDS Invariants\nBroken == Agreement",
-		"Invariants.tla": "\nAgreement == IF a THEN b ELSE c\nH(n) == IF n THEN b ELSE c\n" +
-			"Mine == IF a THEN H(b) ELSE c",
-		unreachedFile: "Mine: IF a - a listed branch stays valid",
-	} {
-		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644))
-	}
-	var r reach
-	require.NoError(t, r.copy(dir, t.TempDir(), Quick))
-	require.Equal(t, []string{"Agreement: IF a", "Agreement: IF a ELSE", "Mine: IF a"}, r.names)
-}
-
-func TestReachIgnoresEditorsLock(t *testing.T) {
-	dir := t.TempDir()
-	require.NoError(t, os.Symlink("me@laptop.1234", filepath.Join(dir, ".#MultiPaxos.tla")))
-	require.NoError(t, new(reach).copy(dir, t.TempDir(), Quick))
 }

@@ -18,6 +18,9 @@ import (
 	"strings"
 	"time"
 	"unicode"
+
+	"multipaxos/checker/tlc/draw"
+	"multipaxos/checker/tlc/tlavalue"
 )
 
 // retraceModule finds steps of MultiPaxos through the given states. Each variable but msgs takes
@@ -70,13 +73,13 @@ const retraceLimit = 3 * time.Minute
 
 // drawCounterexample formats the counterexample of a check, as a sequence diagram if it has nodes
 // and messages. It also returns the steps that it has retraced, if any.
-func (c Check) drawCounterexample(ctx context.Context, dir string) (text string, retraced []State) {
-	text, ok := Ladder(c.Result)
+func (c Check) drawCounterexample(ctx context.Context, dir string) (text string, retraced []tlavalue.State) {
+	text, ok := draw.Ladder(c.Result.Counterexample())
 	if !ok {
-		return FormatTrace(c.Result), nil
+		return draw.Changes(c.Result.Counterexample()), nil
 	}
 	hasStandIns := c.Entry.reduction(dir) == "Useful"
-	if !hasStandIns && slices.ContainsFunc(c.Result.Trace[0].Vars, func(v Variable) bool { return v.Name == "step" }) {
+	if !hasStandIns && slices.ContainsFunc(c.Result.Trace[0].Vars, isStep) {
 		return text, nil // The model records its steps.
 	}
 	r := c.Result
@@ -86,19 +89,21 @@ func (c Check) drawCounterexample(ctx context.Context, dir string) (text string,
 			retraced = withoutIdleSteps(retraced)
 		}
 		r.Trace = retraced
-		text, _ = Ladder(r)
+		text, _ = draw.Ladder(r.Counterexample())
 	} else if hasStandIns {
 		r.Trace = withoutMessages(c.Result.Trace)
-		text, _ = Ladder(r)
+		text, _ = draw.Ladder(r.Counterexample())
 		text += fmt.Sprintf("no messages are shown, because the run fails without the reduction: %v\n", err)
 	}
 	return text, retraced
 }
 
+func isStep(v tlavalue.Variable) bool { return v.Name == "step" }
+
 // withoutIdleSteps removes the retraced steps that belong to no node, and so change only the
 // model's own variables. It keeps the last step, which violates the property.
-func withoutIdleSteps(trace []State) (kept []State) {
-	namesNode := func(v Variable) bool { return v.Name == "step" && strings.Contains(v.Value, "node |->") }
+func withoutIdleSteps(trace []tlavalue.State) (kept []tlavalue.State) {
+	namesNode := func(v tlavalue.Variable) bool { return v.Name == "step" && strings.Contains(v.Value, "node |->") }
 	for i, s := range trace {
 		if i == 0 || i == len(trace)-1 || slices.ContainsFunc(s.Vars, namesNode) {
 			kept = append(kept, s)
@@ -119,20 +124,20 @@ func (e Entry) reduction(dir string) string {
 }
 
 // withoutMessages returns a copy of trace that says nothing about messages.
-func withoutMessages(trace []State) []State {
+func withoutMessages(trace []tlavalue.State) []tlavalue.State {
 	trace = slices.Clone(trace)
 	for i, s := range trace {
-		others := slices.DeleteFunc(slices.Clone(s.Vars), func(v Variable) bool {
+		others := slices.DeleteFunc(slices.Clone(s.Vars), func(v tlavalue.Variable) bool {
 			return v.Name == "msgs" || v.Name == "step"
 		})
-		trace[i].Vars = append(others, Variable{"msgs", "{}"})
+		trace[i].Vars = append(others, tlavalue.Variable{Name: "msgs", Value: "{}"})
 	}
 	return trace
 }
 
 // retrace returns a run of the protocol in which the nodes pass through the states of trace. Its
 // variable msgs has all messages that were sent, and its variable step is as in Flaws.tla.
-func (e Entry) retrace(ctx context.Context, dir string, trace []State) ([]State, error) {
+func (e Entry) retrace(ctx context.Context, dir string, trace []tlavalue.State) ([]tlavalue.State, error) {
 	m, err := e.model(dir, 1)
 	if err != nil {
 		return nil, err
@@ -164,7 +169,7 @@ func (e Entry) retrace(ctx context.Context, dir string, trace []State) ([]State,
 		return nil, errors.New("some step is no step of MultiPaxos")
 	}
 	for i, s := range r.Trace {
-		r.Trace[i].Vars = slices.DeleteFunc(s.Vars, func(v Variable) bool { return v.Name == "step" })
+		r.Trace[i].Vars = slices.DeleteFunc(s.Vars, isStep)
 		for j, v := range r.Trace[i].Vars {
 			if v.Name == "retraceStep" {
 				r.Trace[i].Vars[j].Name = "step"
@@ -178,7 +183,7 @@ func (e Entry) retrace(ctx context.Context, dir string, trace []State) ([]State,
 var nodeAction = regexp.MustCompile(`(\w+) \( n \)`)
 
 // retraceFiles returns the texts of the module and the configuration that retrace runs.
-func (e Entry) retraceFiles(dir string, trace []State) (module, config string, err error) {
+func (e Entry) retraceFiles(dir string, trace []tlavalue.State) (module, config string, err error) {
 	in, err := e.readInputs(dir)
 	if err != nil {
 		return "", "", err
@@ -218,7 +223,7 @@ func (e Entry) retraceFiles(dir string, trace []State) (module, config string, e
 		"initialValues": lineForEach(variables, `    /\ %[1]s = RetraceStates[1].%[1]s`),
 		"timerSteps":    lineForEach(timers, timerStep),
 		"nextValues":    lineForEach(variables, `        /\ %[1]s' = s.%[1]s`),
-		"nodeVariables": strings.Join(nodeVariables, ", ") + ", answers, crashes",
+		"nodeVariables": strings.Join(draw.NodeVariables, ", ") + ", answers, crashes",
 		"fits":          fits,
 	}
 	module = os.Expand(retraceModule, func(name string) string { return parts[name] })
@@ -244,15 +249,15 @@ func lineForEach(names []string, format string) string {
 
 // stateLiterals writes each state as a record of its action and its variables. A module cannot name
 // a model value such as c1, so the records have the constant Retrace_c1 in its place.
-func stateLiterals(trace []State) (text string, modelValues []string, err error) {
+func stateLiterals(trace []tlavalue.State) (text string, modelValues []string, err error) {
 	found := map[string]bool{}
-	var rename func(values []Value)
-	rename = func(values []Value) {
+	var rename func(values []tlavalue.Value)
+	rename = func(values []tlavalue.Value) {
 		for i, v := range values {
-			if v.Kind == Atom && unicode.IsLetter(rune(v.Atom[0])) && v.Atom != "TRUE" && v.Atom != "FALSE" {
+			if v.Kind == tlavalue.Atom && unicode.IsLetter(rune(v.Atom[0])) && v.Atom != "TRUE" && v.Atom != "FALSE" {
 				found[v.Atom], values[i].Atom = true, "Retrace_"+v.Atom
 			}
-			if v.Kind == Function {
+			if v.Kind == tlavalue.Function {
 				rename(v.Keys)
 			}
 			rename(v.Items)
@@ -260,13 +265,14 @@ func stateLiterals(trace []State) (text string, modelValues []string, err error)
 	}
 	var records []string
 	for _, s := range trace {
-		record := Value{Kind: Record, Keys: []Value{{Atom: "action"}}, Items: []Value{{Atom: `"` + s.Action + `"`}}}
+		record := tlavalue.Value{Kind: tlavalue.Record, Keys: []tlavalue.Value{{Atom: "action"}},
+			Items: []tlavalue.Value{{Atom: `"` + s.Action + `"`}}}
 		for _, v := range s.Vars {
-			parsed, err := ParseValue(v.Value)
+			parsed, err := tlavalue.Parse(v.Value)
 			if err != nil {
 				return "", nil, err
 			}
-			record.Keys, record.Items = append(record.Keys, Value{Atom: v.Name}), append(record.Items, parsed)
+			record.Keys, record.Items = append(record.Keys, tlavalue.Value{Atom: v.Name}), append(record.Items, parsed)
 		}
 		rename(record.Items)
 		records = append(records, record.String())

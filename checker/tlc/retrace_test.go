@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/checker/tlc/tlavalue"
 	"multipaxos/internal/testutil/testenv"
 )
 
@@ -37,6 +38,12 @@ func drawing(t *testing.T, definitions, next string) string {
 	require.Equal(t, "Mine", checks[0].Result.Property)
 	drawn, _ := checks[0].drawCounterexample(t.Context(), dir)
 	return drawn
+}
+
+func TestOtherSpecificationIsDrawnAsChanges(t *testing.T) {
+	r := Result{Trace: []tlavalue.State{{Number: 1, Action: "Init", Vars: ParseState("x = 1")}}}
+	text, _ := Check{Result: r}.drawCounterexample(t.Context(), "")
+	require.Equal(t, "  1 Init\n      x = 1\n", text)
 }
 
 // After a vote, the reduction replaces the Accept by a Prepare that nobody has sent.

@@ -13,6 +13,9 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"multipaxos/checker/tlc/coverage"
+	"multipaxos/checker/tlc/tlavalue"
 )
 
 func framed(code, severity int, text string) string {
@@ -166,7 +169,7 @@ func TestEachDepartureFromAPinFailsTheModel(t *testing.T) {
 
 func TestOnlyTheExpectedVerdictVerifiesAModel(t *testing.T) {
 	passes, violates := Entry{Unverified: true}, Entry{Unverified: true, Expect: ExpectViolates}
-	r, failures := Result{Distinct: 2, Trace: make([]State, 3)}, []string{"any"}
+	r, failures := Result{Distinct: 2, Trace: make([]tlavalue.State, 3)}, []string{"any"}
 	for i, test := range []struct {
 		check Check
 		want  Entry
@@ -202,7 +205,7 @@ func TestVerdictOfATierNeedsItsBranchesAndTLC(t *testing.T) {
 				Purpose: "p", Tier: Quick, Expect: ExpectPass, Distinct: 6, Generated: 7, Unverified: true},
 				{Name: "stale", Module: "M.tla", Cfg: "M.cfg", Purpose: "p", Tier: Full, Expect: ExpectPass,
 					Unverified: true}}))
-		require.NoError(t, os.WriteFile(filepath.Join(dir, unreachedFile), []byte(listed), 0o644))
+		require.NoError(t, os.WriteFile(filepath.Join(dir, coverage.UnreachedFile), []byte(listed), 0o644))
 		var table strings.Builder
 		outcome, err := CheckSpec(t.Context(), &table, Options{Dir: dir})
 		require.Equal(t, want, outcome, err)

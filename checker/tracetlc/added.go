@@ -17,8 +17,8 @@ import (
 	"strconv"
 	"strings"
 
-	"multipaxos/checker/tlc"
 	"multipaxos/checker/tlc/property"
+	"multipaxos/checker/tlc/tlavalue"
 	"multipaxos/internal/text/abbrev"
 )
 
@@ -105,14 +105,14 @@ func readValues(p property.Property, event string, nodes int) string {
 
 // formatReadValues formats the value that TLC has printed for [readValues].
 func formatReadValues(text string) (lines []string) {
-	rows, err := tlc.ParseValue(text)
+	rows, err := tlavalue.Parse(text)
 	if err != nil {
 		return []string{text}
 	}
 	const longest = 600 // a longer value is cut off
 	for _, row := range rows.Items {
 		label := strings.Trim(row.Items[0].Atom, `"`)
-		for _, value := range slices.Compact(texts(row.Items[1:], tlc.Value.String)) {
+		for _, value := range slices.Compact(texts(row.Items[1:], tlavalue.Value.String)) {
 			lines = append(lines, label+" = "+abbrev.Truncate(value, longest))
 			label += "'"
 		}

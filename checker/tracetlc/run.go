@@ -22,6 +22,7 @@ import (
 
 	"multipaxos/checker/tlc"
 	"multipaxos/checker/tlc/property"
+	"multipaxos/checker/tlc/tlavalue"
 	"multipaxos/internal/text/textfile"
 )
 
@@ -182,7 +183,7 @@ func parseReport(line string, segments int) (int, Verdict, error) {
 		return -1, Verdict{}, nil
 	}
 	text, unquoteErr := strconv.Unquote(match[1])
-	value, err := tlc.ParseValue(text)
+	value, err := tlavalue.Parse(text)
 	if err := cmp.Or(unquoteErr, err); err != nil {
 		return -1, Verdict{}, fmt.Errorf("tracetlc: unexpected TLC output %.200q: %w", line, err)
 	}
@@ -191,7 +192,7 @@ func parseReport(line string, segments int) (int, Verdict, error) {
 
 // decodeReport reads <<"passed", segment, events>> and <<"wrong", segment, events, seq, conjunct,
 // field, want, found>>.
-func decodeReport(value tlc.Value, segments int) (int, Verdict, error) {
+func decodeReport(value tlavalue.Value, segments int) (int, Verdict, error) {
 	atoms := make([]string, len(value.Items))
 	for i, item := range value.Items {
 		atoms[i] = item.Atom

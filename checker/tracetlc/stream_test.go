@@ -20,6 +20,7 @@ import (
 	"multipaxos/checker/refine"
 	"multipaxos/checker/tlc"
 	"multipaxos/checker/tlc/property"
+	"multipaxos/checker/tlc/tlavalue"
 	"multipaxos/fuzz/runs"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/scenario/registers"
@@ -168,7 +169,7 @@ func printed(t *testing.T, lines []string) map[int][]string {
 	values := map[int][]string{}
 	for _, line := range lines {
 		if text, err := strconv.Unquote(line); err == nil && strings.HasPrefix(text, `<<"shown"`) {
-			v, err := tlc.ParseValue(text)
+			v, err := tlavalue.Parse(text)
 			require.NoError(t, err)
 			id, _ := strconv.Atoi(v.Items[1].Atom)
 			v.Items = v.Items[2:]

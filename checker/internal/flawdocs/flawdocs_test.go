@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/checker/tlc"
+	"multipaxos/checker/tlc/draw"
 	"multipaxos/internal/testutil/testenv"
 )
 
@@ -58,7 +59,7 @@ func writeDiagrams(t *testing.T) {
 	_, err = tlc.CheckModels(t.Context(), filepath.Join(root, "spec"), selected, 1,
 		tlc.Reporter{Done: func(c tlc.Check) {
 			require.Empty(t, c.Failures, c.Entry.Name)
-			text, ok := tlc.Ladder(c.Result)
+			text, ok := draw.Ladder(c.Result.Counterexample())
 			require.True(t, ok, c.Entry.Name)
 			f := Flaw{Entry: c.Entry}
 			require.NoError(t, os.WriteFile(f.Golden(), []byte(text), 0o644))

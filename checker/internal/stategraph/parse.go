@@ -18,12 +18,12 @@ import (
 	"unicode"
 
 	"multipaxos/checker/model"
-	"multipaxos/checker/tlc"
+	"multipaxos/checker/tlc/tlavalue"
 )
 
 // parseState reads a state as TLC prints it: every variable and field, and no others.
 func parseState(c *model.Config, text string) (s model.State, err error) {
-	variables, err := tlc.ParseVariables(text)
+	variables, err := tlavalue.ParseVariables(text)
 	if err != nil {
 		return model.State{}, err
 	}
@@ -34,14 +34,14 @@ func parseState(c *model.Config, text string) (s model.State, err error) {
 	}
 	for _, a := range c.Nodes {
 		s.Cells = append(s.Cells, &model.Cell{Node: decodeNode(c, a, func(name string) value {
-			items := itemsOf(variables[name], tlc.Sequence)
+			items := itemsOf(variables[name], tlavalue.Sequence)
 			if len(items) != len(c.Nodes) {
 				panic(syntaxError(name + " does not have one value per node"))
 			}
 			return items[a-1]
 		})})
 	}
-	for _, v := range itemsOf(variables["msgs"], tlc.Set) {
+	for _, v := range itemsOf(variables["msgs"], tlavalue.Set) {
 		m := decodeMessage(c, v)
 		s.Cells[m.To-1].Inbox = append(s.Cells[m.To-1].Inbox, &m)
 	}
@@ -55,24 +55,24 @@ var nodeVariables = []string{"acceptor", "replica", "leader", "scout", "commande
 	"bootstrap", "seed", "disk", "shelved"}
 
 // ParseNode reads a node: the values of its variables, by name. shelved is optional.
-func ParseNode(c *model.Config, a model.Address, variables map[string]tlc.Value) (x *model.Node, err error) {
+func ParseNode(c *model.Config, a model.Address, variables map[string]tlavalue.Value) (x *model.Node, err error) {
 	defer recoverSyntaxError(&err)
 	return decodeNode(c, a, func(name string) value {
 		if _, ok := variables[name]; !ok && name == "shelved" {
-			return value{Kind: tlc.Sequence}
+			return value{Kind: tlavalue.Sequence}
 		}
 		return variables[name]
 	}), nil
 }
 
 // ParseMessage reads a message.
-func ParseMessage(c *model.Config, v tlc.Value) (m model.Message, err error) {
+func ParseMessage(c *model.Config, v tlavalue.Value) (m model.Message, err error) {
 	defer recoverSyntaxError(&err)
 	return decodeMessage(c, v), nil
 }
 
 // ParseAnswer reads an answer to a client.
-func ParseAnswer(c *model.Config, v tlc.Value) (a model.Answer, err error) {
+func ParseAnswer(c *model.Config, v tlavalue.Value) (a model.Answer, err error) {
 	defer recoverSyntaxError(&err)
 	decodeValue(c, v, reflect.ValueOf(&a).Elem())
 	return a, nil
@@ -89,7 +89,7 @@ func decodeNode(c *model.Config, a model.Address, valueOf func(name string) valu
 	return x
 }
 
-type value = tlc.Value
+type value = tlavalue.Value
 
 type syntaxError string
 
@@ -106,7 +106,7 @@ func recoverSyntaxError(err *error) {
 
 func numberOf(v value) int {
 	n, err := strconv.Atoi(v.Atom)
-	if v.Kind != tlc.Atom || err != nil {
+	if v.Kind != tlavalue.Atom || err != nil {
 		panic(syntaxError(fmt.Sprintf("%v is not a number", v)))
 	}
 	return n
@@ -114,9 +114,9 @@ func numberOf(v value) int {
 
 // itemsOf returns the items of v, which must be a set or a sequence as k says. TLC prints an empty
 // function as an empty sequence.
-func itemsOf(v value, k tlc.Kind) []value {
+func itemsOf(v value, k tlavalue.Kind) []value {
 	if v.Kind != k {
-		name := map[tlc.Kind]string{tlc.Set: "set", tlc.Sequence: "sequence"}[k]
+		name := map[tlavalue.Kind]string{tlavalue.Set: "set", tlavalue.Sequence: "sequence"}[k]
 		panic(syntaxError(fmt.Sprintf("%v is not a %s", v, name)))
 	}
 	return v.Items
@@ -124,7 +124,7 @@ func itemsOf(v value, k tlc.Kind) []value {
 
 // setOf decodes a set as a sorted slice.
 func setOf[V any](c *model.Config, v value, compare func(a, b V) int) (items []V) {
-	for _, item := range itemsOf(v, tlc.Set) {
+	for _, item := range itemsOf(v, tlavalue.Set) {
 		var x V
 		decodeValue(c, item, reflect.ValueOf(&x).Elem())
 		items = append(items, x)
@@ -157,7 +157,7 @@ func decodeValue(c *model.Config, v value, x reflect.Value) {
 		x.SetBool(v.Atom == "TRUE")
 	case reflect.Uint64: // model.Nodes
 		var set model.Nodes
-		for _, a := range itemsOf(v, tlc.Set) {
+		for _, a := range itemsOf(v, tlavalue.Set) {
 			set = set.With(numberOf(a))
 		}
 		x.SetUint(uint64(set))
@@ -173,8 +173,8 @@ func decodeValue(c *model.Config, v value, x reflect.Value) {
 func decodeList(c *model.Config, v value, x reflect.Value) {
 	entry := x.Type().Elem()
 	_, isTable := entry.FieldByName("Value")
-	if !isTable || v.Kind != tlc.Function {
-		itemsOf(v, tlc.Sequence) // panics unless v is a sequence
+	if !isTable || v.Kind != tlavalue.Function {
+		itemsOf(v, tlavalue.Sequence) // panics unless v is a sequence
 	}
 	for i, item := range v.Items {
 		e := reflect.New(entry).Elem()
@@ -182,7 +182,7 @@ func decodeList(c *model.Config, v value, x reflect.Value) {
 			decodeValue(c, item, e)
 		} else {
 			key, keyOf := value{Atom: strconv.Itoa(i + 1)}, numberOf
-			if v.Kind == tlc.Function {
+			if v.Kind == tlavalue.Function {
 				key = v.Keys[i]
 			}
 			if x.Type() == reflect.TypeFor[model.Table[model.Session]]() {
@@ -202,13 +202,13 @@ func decodeList(c *model.Config, v value, x reflect.Value) {
 // that a node does not play is None.
 func decodeRecord(c *model.Config, v value, x reflect.Value) {
 	if running := x.FieldByName("Running"); running.IsValid() {
-		if v.Kind == tlc.Atom && v.Atom == "None" {
+		if v.Kind == tlavalue.Atom && v.Atom == "None" {
 			return
 		}
 		running.SetBool(true)
 	}
 	fields := model.RecordFields(x.Type())
-	if v.Kind != tlc.Record || len(v.Items) != len(fields) {
+	if v.Kind != tlavalue.Record || len(v.Items) != len(fields) {
 		var names []string
 		for _, f := range fields {
 			names = append(names, f.Name)
@@ -246,7 +246,7 @@ func decodeMessage(c *model.Config, v value) model.Message {
 	if fields == nil || !strings.HasPrefix(name.Atom, `"`) {
 		panic(syntaxError(fmt.Sprintf("unknown message type %v", name)))
 	}
-	if v.Kind != tlc.Record || len(v.Items) != 3+len(fields) {
+	if v.Kind != tlavalue.Record || len(v.Items) != 3+len(fields) {
 		panic(syntaxError(fmt.Sprintf("%v is not a record with the fields type, from, to and %v", v, fields)))
 	}
 	m.From, m.To = numberOf(fieldOf(v, "from")), numberOf(fieldOf(v, "to"))

@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/checker/tlc"
+	"multipaxos/checker/tlc/draw"
 	"multipaxos/impl/batch"
 	"multipaxos/impl/member/fullsim"
 	"multipaxos/impl/paxos"
@@ -144,7 +145,7 @@ INVARIANT OwnResponse
 	r, err := tlc.Run(t.Context(), tlc.Model{Module: module, Config: config, Workers: 1, Short: true,
 		Defines: []string{"TLA-Library=" + library}})
 	require.NoError(t, err)
-	require.Equal(t, tlc.Passed, r.Verdict, "%s", tlc.FormatTrace(r))
+	require.Equal(t, tlc.Passed, r.Verdict, "%s", draw.Changes(r.Counterexample()))
 	return int(r.Distinct) - 1
 }
 

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"multipaxos/checker/tlc"
+	"multipaxos/checker/tlc/tlavalue"
 )
 
 // This file turns an error trace of TLC into a behavior that can be replayed against the protocol's
@@ -55,7 +56,7 @@ func findCounterexample(ctx context.Context, specDir string, e tlc.Entry, bug st
 }
 
 // fromTrace converts an error trace.
-func fromTrace(trace []tlc.State, m *Model) (*Behaviour, error) {
+func fromTrace(trace []tlavalue.State, m *Model) (*Behaviour, error) {
 	b := &Behaviour{}
 	for i, s := range trace {
 		state, err := parseState(s.Vars, len(m.Nodes))
@@ -77,7 +78,7 @@ func fromTrace(trace []tlc.State, m *Model) (*Behaviour, error) {
 
 // eventAt returns the event that leads to a state. If the model has a variable named step, that
 // describes the event in more detail than TLC's action name.
-func eventAt(s tlc.State) (Event, error) {
+func eventAt(s tlavalue.State) (Event, error) {
 	for _, v := range s.Vars {
 		if v.Name == "step" {
 			return parseStep(v.Value)
@@ -88,7 +89,7 @@ func eventAt(s tlc.State) (Event, error) {
 
 // parseStep parses the variable step: "[action |-> "Receive", node |-> 1, message |-> ...]".
 func parseStep(text string) (Event, error) {
-	v, err := tlc.ParseValue(text)
+	v, err := tlavalue.Parse(text)
 	if err != nil {
 		return Event{}, err
 	}
@@ -117,9 +118,9 @@ func parseStep(text string) (Event, error) {
 	return e, nil
 }
 
-// mustParse parses the output of tlc.Value.Canonical.
-func mustParse(text string) tlc.Value {
-	v, err := tlc.ParseValue(text)
+// mustParse parses the output of tlavalue.Value.Canonical.
+func mustParse(text string) tlavalue.Value {
+	v, err := tlavalue.Parse(text)
 	if err != nil {
 		panic(fmt.Sprintf("replay: cannot parse canonical value %q: %v", text, err))
 	}

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"multipaxos/checker/model"
-	"multipaxos/checker/tlc"
+	"multipaxos/checker/tlc/tlavalue"
 )
 
 // A schedule is a behavior of TLC that is stored in a file (see schedule.go). This file keeps the
@@ -73,22 +73,22 @@ func (c *formatUpgrader) sentMessage(text string) string {
 }
 
 // value converts a value recursively.
-func (c *formatUpgrader) value(v tlc.Value) tlc.Value {
-	items := make([]tlc.Value, len(v.Items))
+func (c *formatUpgrader) value(v tlavalue.Value) tlavalue.Value {
+	items := make([]tlavalue.Value, len(v.Items))
 	for i, item := range v.Items {
-		if v.Kind == tlc.Record && v.Keys[i].Atom == "voters" {
+		if v.Kind == tlavalue.Record && v.Keys[i].Atom == "voters" {
 			items[i] = c.voters(item)
 		} else {
 			items[i] = c.value(item)
 		}
 	}
 	v.Items = items
-	if v.Kind != tlc.Record {
+	if v.Kind != tlavalue.Record {
 		return v
 	}
 	if kind := atomOf(v, "type"); kind == `"Promise"` || kind == `"Accepted"` {
 		v.Keys = slices.Clone(v.Keys)
-		v = withField(v, "disk", tlc.Value{Atom: c.disks[atomOf(v, "from")]})
+		v = withField(v, "disk", tlavalue.Value{Atom: c.disks[atomOf(v, "from")]})
 	}
 	return v
 }
@@ -96,16 +96,17 @@ func (c *formatUpgrader) value(v tlc.Value) tlc.Value {
 // voters converts the table of voters. The first format maps a member to its one disk. Now a member
 // has a list of disks, each with the slot from which it votes. A member that has not joined yet
 // gets disk 0.
-func (c *formatUpgrader) voters(v tlc.Value) tlc.Value {
+func (c *formatUpgrader) voters(v tlavalue.Value) tlavalue.Value {
 	if len(v.Items) == 0 {
 		return v // the node is not part of the cluster yet
 	}
-	voters := tlc.Value{Kind: tlc.Function}
+	voters := tlavalue.Value{Kind: tlavalue.Function}
 	for _, a := range c.model.initialMembers() {
-		voter := withField(tlc.Value{Kind: tlc.Record}, "disk", tlc.Value{Atom: cmp.Or(atomOf(v, fmt.Sprint(a)), "0")})
+		disk := tlavalue.Value{Atom: cmp.Or(atomOf(v, fmt.Sprint(a)), "0")}
+		voter := withField(tlavalue.Value{Kind: tlavalue.Record}, "disk", disk)
 		voters.Keys = append(voters.Keys, number(a))
-		voters.Items = append(voters.Items, tlc.Value{Kind: tlc.Sequence,
-			Items: []tlc.Value{withField(voter, "from", number(0))}})
+		voters.Items = append(voters.Items, tlavalue.Value{Kind: tlavalue.Sequence,
+			Items: []tlavalue.Value{withField(voter, "from", number(0))}})
 	}
 	return voters
 }
@@ -120,9 +121,9 @@ func dropStoredDecisions(x *model.Node) {
 }
 
 // withEmptyLogs adds log |-> None to each disk in v. Only a disk's record has the field scouted.
-func withEmptyLogs(v tlc.Value) tlc.Value {
+func withEmptyLogs(v tlavalue.Value) tlavalue.Value {
 	if indexOf(v, "scouted") >= 0 {
-		return withField(v, "log", tlc.Value{Atom: "None"})
+		return withField(v, "log", tlavalue.Value{Atom: "None"})
 	}
 	for i, item := range v.Items {
 		v.Items[i] = withEmptyLogs(item)

@@ -15,6 +15,7 @@ import (
 
 	"multipaxos/checker/tlc"
 	"multipaxos/checker/tlc/tlamodule"
+	"multipaxos/checker/tlc/tlavalue"
 	"multipaxos/internal/testutil/testenv"
 )
 
@@ -127,7 +128,7 @@ func TestReadsConfigOfEveryCounterexample(t *testing.T) {
 func TestRefusesCounterexampleWithoutCounterpart(t *testing.T) {
 	_, _, err := FromTrace(specDir, tlc.Check{Result: tlc.Result{BackTo: 2}})
 	assert.ErrorContains(t, err, "endless run")
-	_, _, err = FromTrace(specDir, tlc.Check{Result: tlc.Result{Trace: []tlc.State{{}, {Action: "Mine"}}}})
+	_, _, err = FromTrace(specDir, tlc.Check{Result: tlc.Result{Trace: []tlavalue.State{{}, {Action: "Mine"}}}})
 	assert.ErrorContains(t, err, "step 1, Mine, has no counterpart in the code")
 
 	file, err := os.Open(flawFile("B"))

@@ -13,6 +13,7 @@ import (
 	"multipaxos/checker/internal/stategraph"
 	"multipaxos/checker/model"
 	"multipaxos/checker/tlc"
+	"multipaxos/checker/tlc/tlavalue"
 	"multipaxos/impl/paxos"
 )
 
@@ -129,7 +130,7 @@ func (m *Model) addFlawConstants(others map[string]string) (err error) {
 		return nil
 	}
 	set := func(name string) (members []string) {
-		v, parseErr := tlc.ParseValue(others[name])
+		v, parseErr := tlavalue.Parse(others[name])
 		err = cmp.Or(err, parseErr)
 		for _, item := range v.Items {
 			members = append(members, strings.Trim(item.Atom, `"`))

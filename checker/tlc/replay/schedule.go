@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"multipaxos/checker/tlc"
+	"multipaxos/checker/tlc/tlavalue"
 	"multipaxos/internal/text/strictjson"
 	"multipaxos/internal/text/textfile"
 )
@@ -242,7 +242,7 @@ func (s *scheduleReader) readStep(step int, old *State) (Event, State, error) {
 		return l.Event, State{}, fmt.Errorf("unknown action %q", l.Action)
 	}
 	for _, text := range l.texts() {
-		v, err := tlc.ParseValue(text)
+		v, err := tlavalue.Parse(text)
 		if err == nil && v.Canonical() != text {
 			err = fmt.Errorf("value is not in canonical form: got %[2]s, want %[1]s", v.Canonical(), text)
 		}

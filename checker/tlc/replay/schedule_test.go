@@ -11,8 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/checker/explore"
-	"multipaxos/checker/tlc"
 	"multipaxos/checker/tlc/tlamodule"
+	"multipaxos/checker/tlc/tlavalue"
 	"multipaxos/internal/testutil/saveas"
 )
 
@@ -169,14 +169,16 @@ func TestEveryActionHasGoMethods(t *testing.T) {
 
 func TestParseStateErrors(t *testing.T) {
 	for name, c := range map[string]struct {
-		vars []tlc.Variable
+		vars []tlavalue.Variable
 		want string
 	}{
-		"unknown": {[]tlc.Variable{{Name: "magic", Value: "1"}}, "variable magic: not a variable of MultiPaxos.tla"},
-		"missing": {[]tlc.Variable{{Name: "crashes", Value: "1"}}, "state lacks the variables msgs, answers, acceptor"},
-		"nodes": {[]tlc.Variable{{Name: "scout", Value: "<<None>>"}},
+		"unknown": {[]tlavalue.Variable{{Name: "magic", Value: "1"}},
+			"variable magic: not a variable of MultiPaxos.tla"},
+		"missing": {[]tlavalue.Variable{{Name: "crashes", Value: "1"}},
+			"state lacks the variables msgs, answers, acceptor"},
+		"nodes": {[]tlavalue.Variable{{Name: "scout", Value: "<<None>>"}},
 			"variable scout: <<None>> is not a sequence with a value for each of 2 nodes"},
-		"value": {[]tlc.Variable{{Name: "msgs", Value: "{"}}, "variable msgs: TLA+ value"},
+		"value": {[]tlavalue.Variable{{Name: "msgs", Value: "{"}}, "variable msgs: TLA+ value"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, err := parseState(c.vars, 2)

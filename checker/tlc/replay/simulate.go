@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"multipaxos/checker/tlc"
+	"multipaxos/checker/tlc/tlavalue"
 )
 
 // This file replays random walks against the protocol's code. A random walk is a behavior in which
@@ -155,11 +156,11 @@ func readWalk(path string, m *Model) (*Behaviour, error) {
 	if len(states) < 2 {
 		return nil, fmt.Errorf("%s: TLC's walk contains no states", path)
 	}
-	var walk []tlc.State
+	var walk []tlavalue.State
 	for i, text := range states[1:] {
 		_, body, _ := strings.Cut(text, "==")
 		vars := tlc.ParseState(body)
-		walk = append(walk, tlc.State{Number: i + 1, Action: actionOf(vars), Vars: vars})
+		walk = append(walk, tlavalue.State{Number: i + 1, Action: actionOf(vars), Vars: vars})
 	}
 	b, err := fromTrace(walk, m)
 	if err != nil {
@@ -169,7 +170,7 @@ func readWalk(path string, m *Model) (*Behaviour, error) {
 }
 
 // actionOf returns the variable "action", which prepare adds to the model to name each step.
-func actionOf(vars []tlc.Variable) string {
+func actionOf(vars []tlavalue.Variable) string {
 	for _, v := range vars {
 		if v.Name == "action" {
 			return strings.Trim(v.Value, `"`)

@@ -9,7 +9,7 @@ import (
 
 	"multipaxos/checker/internal/stategraph"
 	"multipaxos/checker/model"
-	"multipaxos/checker/tlc"
+	"multipaxos/checker/tlc/tlavalue"
 )
 
 // This file parses the states that TLC prints, in two stages. A [State] keeps each value as
@@ -38,11 +38,11 @@ var historyVariables = []string{"action", "step", "lost", "reached", "began", "e
 
 // parseState reads a state that TLC wrote: exactly the variables of MultiPaxos.tla, and perhaps
 // history variables.
-func parseState(vars []tlc.Variable, nodes int) (State, error) {
+func parseState(vars []tlavalue.Variable, nodes int) (State, error) {
 	s := State{Nodes: make([]nodeTexts, nodes)}
 	missing := append([]string{"msgs", "answers", "crashes"}, nodeVars[:len(nodeVars)-1]...) // all but shelved
 	for _, v := range vars {
-		value, err := tlc.ParseValue(v.Value)
+		value, err := tlavalue.Parse(v.Value)
 		if err == nil {
 			err = s.set(v.Name, value)
 		}
@@ -57,7 +57,7 @@ func parseState(vars []tlc.Variable, nodes int) (State, error) {
 	return s, nil
 }
 
-func (s *State) set(name string, v tlc.Value) (err error) {
+func (s *State) set(name string, v tlavalue.Value) (err error) {
 	switch name {
 	case "msgs":
 		s.Msgs = canonicalMembers(v)
@@ -71,7 +71,7 @@ func (s *State) set(name string, v tlc.Value) (err error) {
 		case i < 0 && slices.Contains(historyVariables, name): // ignored
 		case i < 0:
 			return errors.New("not a variable of MultiPaxos.tla")
-		case v.Kind != tlc.Sequence || len(v.Items) != len(s.Nodes):
+		case v.Kind != tlavalue.Sequence || len(v.Items) != len(s.Nodes):
 			return fmt.Errorf("%s is not a sequence with a value for each of %d nodes", v, len(s.Nodes))
 		default:
 			for n, item := range v.Items {
@@ -86,11 +86,11 @@ func (s *State) set(name string, v tlc.Value) (err error) {
 
 // withoutRead omits the read fields of a Replica that has no read in progress, so that older
 // schedules stay valid.
-func withoutRead(v tlc.Value) tlc.Value {
+func withoutRead(v tlavalue.Value) tlavalue.Value {
 	if at := indexOf(v, "reading"); at < 0 || v.Items[at].Atom != "0" {
 		return v
 	}
-	kept := tlc.Value{Kind: tlc.Record}
+	kept := tlavalue.Value{Kind: tlavalue.Record}
 	for i, key := range v.Keys {
 		if key.Atom != "reading" && key.Atom != "told" {
 			kept = withField(kept, key.Atom, v.Items[i])
@@ -100,15 +100,15 @@ func withoutRead(v tlc.Value) tlc.Value {
 }
 
 // indexOf returns the index of a key in a record or function, or -1.
-func indexOf(v tlc.Value, key string) int {
-	if n, err := strconv.Atoi(key); v.Kind == tlc.Sequence && err == nil && n <= len(v.Items) {
+func indexOf(v tlavalue.Value, key string) int {
+	if n, err := strconv.Atoi(key); v.Kind == tlavalue.Sequence && err == nil && n <= len(v.Items) {
 		return n - 1
 	}
-	return slices.IndexFunc(v.Keys, func(k tlc.Value) bool { return k.Atom == key })
+	return slices.IndexFunc(v.Keys, func(k tlavalue.Value) bool { return k.Atom == key })
 }
 
 // atomOf returns the atom that a record or function has for a key, or "".
-func atomOf(v tlc.Value, key string) string {
+func atomOf(v tlavalue.Value, key string) string {
 	if at := indexOf(v, key); at >= 0 {
 		return v.Items[at].Atom
 	}
@@ -116,14 +116,14 @@ func atomOf(v tlc.Value, key string) string {
 }
 
 // withField returns the record v with one more field.
-func withField(v tlc.Value, name string, value tlc.Value) tlc.Value {
-	v.Keys = append(v.Keys, tlc.Value{Atom: name})
+func withField(v tlavalue.Value, name string, value tlavalue.Value) tlavalue.Value {
+	v.Keys = append(v.Keys, tlavalue.Value{Atom: name})
 	v.Items = append(v.Items, value)
 	return v
 }
 
 // canonicalMembers returns the members of a set.
-func canonicalMembers(v tlc.Value) []string {
+func canonicalMembers(v tlavalue.Value) []string {
 	list := make([]string, len(v.Items))
 	for i, item := range v.Items {
 		list[i] = item.Canonical()
@@ -166,8 +166,9 @@ func (c *cluster) parseState(s *State) (*world, error) {
 	return w, nil
 }
 
-func parseAs[T any](c *model.Config, text string, read func(*model.Config, tlc.Value) (T, error)) (x T, err error) {
-	v, err := tlc.ParseValue(text)
+func parseAs[T any](c *model.Config, text string, read func(*model.Config, tlavalue.Value) (T, error)) (
+	x T, err error) {
+	v, err := tlavalue.Parse(text)
 	if err != nil {
 		return x, err
 	}
@@ -179,20 +180,20 @@ func (c *cluster) parseNode(at nodeKey) (*item[model.Node], error) {
 	if x := c.nodes[at]; x != nil {
 		return x, nil
 	}
-	variables := map[string]tlc.Value{}
+	variables := map[string]tlavalue.Value{}
 	for i, name := range nodeVars {
 		if name == "shelved" && at.texts[i] == "" {
 			continue
 		}
-		v, err := tlc.ParseValue(at.texts[i])
+		v, err := tlavalue.Parse(at.texts[i])
 		if err != nil {
 			return nil, err
 		}
-		if name == "acceptor" && c.predatesStoredDecisions && v.Kind == tlc.Record {
+		if name == "acceptor" && c.predatesStoredDecisions && v.Kind == tlavalue.Record {
 			v = withField(v, "decided", number(0))
 		}
-		if name == "replica" && v.Kind == tlc.Record && indexOf(v, "reading") < 0 {
-			v = withField(withField(v, "reading", number(0)), "told", tlc.Value{Kind: tlc.Sequence})
+		if name == "replica" && v.Kind == tlavalue.Record && indexOf(v, "reading") < 0 {
+			v = withField(withField(v, "reading", number(0)), "told", tlavalue.Value{Kind: tlavalue.Sequence})
 		}
 		if c.predatesLearnerLogs {
 			v = withEmptyLogs(v)
@@ -207,7 +208,7 @@ func (c *cluster) parseNode(at nodeKey) (*item[model.Node], error) {
 	return c.nodes[at], nil
 }
 
-func number(n uint64) tlc.Value { return tlc.Value{Atom: strconv.FormatUint(n, 10)} }
+func number(n uint64) tlavalue.Value { return tlavalue.Value{Atom: strconv.FormatUint(n, 10)} }
 
 // Difference is a field whose value differs between the specification and the code. An absent value
 // is "none".

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"multipaxos/checker/tlc"
+	"multipaxos/checker/tlc/tlavalue"
 )
 
 // This file converts a counterexample of any model of MultiPaxos.tla to a schedule: a stored
@@ -62,13 +63,13 @@ func FromTrace(specDir string, c tlc.Check) (Header, *Behaviour, error) {
 
 // replayableTrace returns the counterexample in the actions and variables of MultiPaxos.tla. It
 // leaves out the variables that only the model has, such as the position in a script.
-func replayableTrace(c tlc.Check) (trace []tlc.State, err error) {
+func replayableTrace(c tlc.Check) (trace []tlavalue.State, err error) {
 	states := c.Result.Trace
 	if c.Retraced != nil {
 		states = c.Retraced
 	}
 	kept := slices.Concat(nodeVars[:], []string{"msgs", "answers", "crashes", "step"})
-	isModelOnly := func(v tlc.Variable) bool { return !slices.Contains(kept, v.Name) }
+	isModelOnly := func(v tlavalue.Variable) bool { return !slices.Contains(kept, v.Name) }
 	for i, s := range states {
 		s.Vars = slices.DeleteFunc(slices.Clone(s.Vars), isModelOnly)
 		e, err := eventAt(s)

@@ -14,6 +14,7 @@ import (
 	"multipaxos/checker/playground/recorded"
 	"multipaxos/checker/tlc"
 	"multipaxos/checker/tlc/replay"
+	"multipaxos/checker/tlc/tlavalue"
 	"multipaxos/fuzz/zoo"
 	"multipaxos/internal/text/shell"
 	"multipaxos/internal/text/textfile"
@@ -21,7 +22,7 @@ import (
 
 // hasRoles reports whether a model has the variables of MultiPaxos.tla.
 func hasRoles(c tlc.Check) bool {
-	return slices.ContainsFunc(c.Result.Trace[0].Vars, func(v tlc.Variable) bool { return v.Name == "acceptor" })
+	return slices.ContainsFunc(c.Result.Trace[0].Vars, func(v tlavalue.Variable) bool { return v.Name == "acceptor" })
 }
 
 // save writes a counterexample as a schedule, and says how to replay it, or why that is impossible.

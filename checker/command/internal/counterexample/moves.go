@@ -15,8 +15,8 @@ import (
 	"multipaxos/checker/internal/projection"
 	"multipaxos/checker/internal/stategraph"
 	"multipaxos/checker/model"
-	"multipaxos/checker/tlc"
 	"multipaxos/checker/tlc/replay"
+	"multipaxos/checker/tlc/tlavalue"
 	"multipaxos/impl/paxos"
 )
 
@@ -172,7 +172,7 @@ func (c *converter) convertMessage(i int, e replay.Event) error {
 
 // parse reads a message, which a behavior holds as a TLA+ value.
 func (c *converter) parse(text string) (model.Message, error) {
-	value, err := tlc.ParseValue(text)
+	value, err := tlavalue.Parse(text)
 	if err != nil {
 		return model.Message{}, err
 	}

@@ -1,13 +1,37 @@
-package tlc
+package draw
 
 import (
 	"fmt"
 	"slices"
+	"strings"
+
+	"multipaxos/checker/tlc/tlavalue"
 )
+
+// Changes lists the states of a counterexample: for each its number, its action, and the variables
+// that changed.
+func Changes(c Counterexample) string {
+	var b strings.Builder
+	var old []tlavalue.Variable
+	for _, s := range c.Trace {
+		fmt.Fprintf(&b, "%3d %s\n", s.Number, s.Action)
+		for _, line := range changes(old, s.Vars) {
+			fmt.Fprintf(&b, "      %s\n", line)
+		}
+		old = s.Vars
+	}
+	switch {
+	case c.Stutters:
+		b.WriteString("    and then nothing ever happens\n")
+	case c.BackTo > 0:
+		fmt.Fprintf(&b, "    and back to state %d\n", c.BackTo)
+	}
+	return b.String()
+}
 
 // changes describes how vars differ from the previous state: the changed fields of a function or
 // record, and the added and removed elements of a set. If old is empty, it lists all variables.
-func changes(old, vars []Variable) []string {
+func changes(old, vars []tlavalue.Variable) []string {
 	var lines []string
 	before := map[string]string{}
 	for _, v := range old {
@@ -15,8 +39,8 @@ func changes(old, vars []Variable) []string {
 	}
 	for _, v := range vars {
 		was, known := before[v.Name]
-		a, errA := ParseValue(was)
-		b, errB := ParseValue(v.Value)
+		a, errA := tlavalue.Parse(was)
+		b, errB := tlavalue.Parse(v.Value)
 		switch {
 		case known && was == v.Value:
 		case known && errA == nil && errB == nil:
@@ -29,15 +53,15 @@ func changes(old, vars []Variable) []string {
 }
 
 // diff lists the differences between a and b; path is their place in the state.
-func diff(path string, a, b Value) []string {
+func diff(path string, a, b tlavalue.Value) []string {
 	switch {
 	case a.String() == b.String():
 		return nil
-	case a.Kind == Set && b.Kind == Set:
+	case a.Kind == tlavalue.Set && b.Kind == tlavalue.Set:
 		return append(setDifference(path+" gains ", b, a), setDifference(path+" loses ", a, b)...)
-	case a.Kind == b.Kind && (a.Kind == Record || a.Kind == Function):
+	case a.Kind == b.Kind && (a.Kind == tlavalue.Record || a.Kind == tlavalue.Function):
 		return diffFields(path, a, b)
-	case a.Kind == Sequence && b.Kind == Sequence && len(a.Items) == len(b.Items):
+	case a.Kind == tlavalue.Sequence && b.Kind == tlavalue.Sequence && len(a.Items) == len(b.Items):
 		var lines []string
 		for i := range a.Items {
 			lines = append(lines, diff(fmt.Sprintf("%s[%d]", path, i+1), a.Items[i], b.Items[i])...)
@@ -49,24 +73,24 @@ func diff(path string, a, b Value) []string {
 }
 
 // missing lists the members of a that b lacks.
-func missing(a, b Value) []Value {
+func missing(a, b tlavalue.Value) []tlavalue.Value {
 	has := map[string]bool{}
 	for _, item := range b.Items {
 		has[item.String()] = true
 	}
-	return slices.DeleteFunc(slices.Clone(a.Items), func(item Value) bool { return has[item.String()] })
+	return slices.DeleteFunc(slices.Clone(a.Items), func(item tlavalue.Value) bool { return has[item.String()] })
 }
 
 // setDifference returns a line for each member of a that b lacks.
-func setDifference(prefix string, a, b Value) (lines []string) {
+func setDifference(prefix string, a, b tlavalue.Value) (lines []string) {
 	for _, item := range missing(a, b) {
 		lines = append(lines, prefix+item.String())
 	}
 	return lines
 }
 
-func diffFields(path string, a, b Value) []string {
-	at := map[string]Value{}
+func diffFields(path string, a, b tlavalue.Value) []string {
+	at := map[string]tlavalue.Value{}
 	for i, key := range a.Keys {
 		at[key.String()] = a.Items[i]
 	}
@@ -75,21 +99,21 @@ func diffFields(path string, a, b Value) []string {
 		old, ok := at[key.String()]
 		delete(at, key.String())
 		if !ok {
-			lines = append(lines, b.field(path, key)+" = "+b.Items[i].String())
+			lines = append(lines, fieldPath(b, path, key)+" = "+b.Items[i].String())
 			continue
 		}
-		lines = append(lines, diff(b.field(path, key), old, b.Items[i])...)
+		lines = append(lines, diff(fieldPath(b, path, key), old, b.Items[i])...)
 	}
 	for _, key := range a.Keys { // in TLC's order
 		if _, gone := at[key.String()]; gone {
-			lines = append(lines, a.field(path, key)+" is gone")
+			lines = append(lines, fieldPath(a, path, key)+" is gone")
 		}
 	}
 	return lines
 }
 
-func (v Value) field(path string, key Value) string {
-	if v.Kind == Record {
+func fieldPath(v tlavalue.Value, path string, key tlavalue.Value) string {
+	if v.Kind == tlavalue.Record {
 		return path + "." + key.String()
 	}
 	return path + "[" + key.String() + "]"

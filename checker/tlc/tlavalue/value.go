@@ -1,4 +1,5 @@
-package tlc
+// Package tlavalue reads the values and states that TLC prints, such as [n |-> 1, leader |-> 2].
+package tlavalue
 
 import (
 	"cmp"
@@ -54,8 +55,19 @@ func (v Value) String() string {
 	}
 }
 
-// ParseValue reads a value that TLC printed.
-func ParseValue(text string) (Value, error) {
+// State is one state of an error trace and the action that led to it.
+type State struct {
+	Number   int
+	Action   string // Action is "Init" for the first state.
+	Location string // Location is "line 1, col 2 to line 3, col 4 of module M", or empty for Init.
+	Vars     []Variable
+}
+
+// Variable is a variable and its value as TLA+ text on one line.
+type Variable struct{ Name, Value string }
+
+// Parse reads a value that TLC printed.
+func Parse(text string) (Value, error) {
 	p := valueParser{text: text}
 	v := p.value()
 	p.space()

@@ -1,4 +1,4 @@
-package tlc
+package draw
 
 import (
 	"fmt"
@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"multipaxos/checker/tlc/tlavalue"
 	"multipaxos/internal/text/seqdiagram"
 )
 
@@ -23,12 +24,12 @@ const (
 //
 // If the trace has a variable named step, as in Flaws.tla, it identifies each step. Otherwise the
 // node is inferred from the changes, and the message is shown only if it is unambiguous.
-func Ladder(r Result) (text string, ok bool) {
-	var states []map[string]Value
-	for _, s := range r.Trace {
-		state := map[string]Value{}
+func Ladder(c Counterexample) (text string, ok bool) {
+	var states []map[string]tlavalue.Value
+	for _, s := range c.Trace {
+		state := map[string]tlavalue.Value{}
 		for _, v := range s.Vars {
-			parsed, err := ParseValue(v.Value)
+			parsed, err := tlavalue.Parse(v.Value)
 			if err != nil {
 				return "", false
 			}
@@ -36,15 +37,15 @@ func Ladder(r Result) (text string, ok bool) {
 		}
 		states = append(states, state)
 	}
-	if len(states) == 0 || len(states[0]["acceptor"].Items) == 0 || states[0]["msgs"].Kind != Set {
+	if len(states) == 0 || len(states[0]["acceptor"].Items) == 0 || states[0]["msgs"].Kind != tlavalue.Set {
 		return "", false
 	}
 	l := &diagram{layout: seqdiagram.Centered(len(states[0]["acceptor"].Items), ladderLane)}
 	l.title()
 	for i := 1; i < len(states); i++ {
-		l.step(i, r.Trace[i].Action, states[i-1], states[i])
+		l.step(i, c.Trace[i].Action, states[i-1], states[i])
 	}
-	l.end(r)
+	l.end(c)
 	return l.String(), true
 }
 
@@ -58,7 +59,7 @@ type diagram struct {
 type event struct {
 	action  string
 	node    int // node is 0 if the step belongs to no node.
-	message *Value
+	message *tlavalue.Value
 	lost    bool
 }
 
@@ -70,20 +71,20 @@ func (l *diagram) title() {
 	l.line("", row, "")
 }
 
-func (l *diagram) end(r Result) {
+func (l *diagram) end(c Counterexample) {
 	switch {
-	case r.Stutters:
+	case c.Stutters:
 		l.line("", l.layout.Lifelines(), "and then nothing ever happens")
-	case r.BackTo > 0:
-		l.line("", l.layout.Lifelines(), fmt.Sprintf("and back to step %d", r.BackTo-1))
+	case c.BackTo > 0:
+		l.line("", l.layout.Lifelines(), fmt.Sprintf("and back to step %d", c.BackTo-1))
 	}
-	if r.Property != "" {
-		l.line("", l.layout.Blank(), "✗ "+r.Property)
+	if c.Property != "" {
+		l.line("", l.layout.Blank(), "✗ "+c.Property)
 	}
 }
 
 // step draws the step from one state to the next.
-func (l *diagram) step(number int, action string, old, now map[string]Value) {
+func (l *diagram) step(number int, action string, old, now map[string]tlavalue.Value) {
 	e := eventOf(action, old, now)
 	l.line(strconv.Itoa(number), l.draw(e), e.headline(old))
 	details := seqdiagram.Wrap(nodeChanges(old, now), ladderWidth-ladderGutter-l.layout.Width-4)
@@ -91,7 +92,7 @@ func (l *diagram) step(number int, action string, old, now map[string]Value) {
 		details = append(details, sentLines(old["msgs"], now["msgs"])...)
 	}
 	for _, a := range missing(now["answers"], old["answers"]) {
-		details = append(details, "answers "+command(a)+" slot="+a.at("slot").short())
+		details = append(details, "answers "+command(a)+" slot="+short(a.At("slot")))
 	}
 	for _, text := range details {
 		l.line("", l.layout.Lifelines(), "  "+text)
@@ -102,7 +103,7 @@ func (l *diagram) step(number int, action string, old, now map[string]Value) {
 func (l *diagram) draw(e event) *seqdiagram.Row {
 	row := l.layout.Lifelines()
 	if e.message != nil {
-		switch from, to := e.message.at("from").number()-1, e.message.at("to").number()-1; {
+		switch from, to := e.message.At("from").Number()-1, e.message.At("to").Number()-1; {
 		case from == to: // no arrow
 		case e.lost:
 			row.Lost(from, to)
@@ -124,19 +125,19 @@ func (l *diagram) line(left string, row *seqdiagram.Row, text string) {
 }
 
 // eventOf decodes the variable step or, without one, infers the event from the state change.
-func eventOf(action string, old, now map[string]Value) event {
-	if s, ok := now["step"]; ok && s.Kind == Record {
-		e := event{action: s.at("action").text(), node: s.at("node").number(), lost: s.at("action").text() == "Lose"}
-		if m := s.at("message"); m.Kind == Record {
+func eventOf(action string, old, now map[string]tlavalue.Value) event {
+	if s, ok := now["step"]; ok && s.Kind == tlavalue.Record {
+		e := event{action: s.At("action").Text(), node: s.At("node").Number(), lost: s.At("action").Text() == "Lose"}
+		if m := s.At("message"); m.Kind == tlavalue.Record {
 			e.message = &m
 			if !e.lost {
-				e.action += m.at("type").text()
+				e.action += m.At("type").Text()
 			}
 		}
 		return e
 	}
 	e := event{action: action}
-	for _, name := range nodeVariables {
+	for _, name := range NodeVariables {
 		for i, v := range now[name].Items {
 			if i < len(old[name].Items) && old[name].Items[i].String() != v.String() {
 				e.node = i + 1
@@ -145,7 +146,7 @@ func eventOf(action string, old, now map[string]Value) event {
 	}
 	if e.node == 0 {
 		if sent := missing(now["msgs"], old["msgs"]); len(sent) > 0 {
-			e.node = sent[0].at("from").number()
+			e.node = sent[0].At("from").Number()
 		}
 	}
 	e.message = onlyMessage(strings.TrimPrefix(action, "Receive"), e.node, old["msgs"])
@@ -153,10 +154,10 @@ func eventOf(action string, old, now map[string]Value) event {
 }
 
 // onlyMessage returns the message of the given type to node, if there is exactly one.
-func onlyMessage(kind string, node int, msgs Value) *Value {
-	var found *Value
+func onlyMessage(kind string, node int, msgs tlavalue.Value) *tlavalue.Value {
+	var found *tlavalue.Value
 	for i, m := range msgs.Items {
-		if m.at("type").text() == kind && m.at("to").number() == node {
+		if m.At("type").Text() == kind && m.At("to").Number() == node {
 			if found != nil {
 				return nil
 			}
@@ -196,10 +197,10 @@ func handlers(roles []string, kind string) (list []string) {
 }
 
 // receiver returns the names of the methods with which a node handles a kind of message.
-func receiver(kind string, node int, state map[string]Value) string {
+func receiver(kind string, node int, state map[string]tlavalue.Value) string {
 	plays := func(role string) bool {
 		items := state[role].Items
-		return node >= 1 && node <= len(items) && items[node-1].Kind == Record
+		return node >= 1 && node <= len(items) && items[node-1].Kind == tlavalue.Record
 	}
 	for _, role := range []string{"seed", "bootstrap"} {
 		if plays(role) {
@@ -216,7 +217,7 @@ func receiver(kind string, node int, state map[string]Value) string {
 }
 
 // method returns the Go method for an action, such as Replica.AskMissing for FireReplicaAskMissing.
-func method(action string, node int, state map[string]Value) string {
+func method(action string, node int, state map[string]tlavalue.Value) string {
 	if kind, ok := strings.CutPrefix(action, "Receive"); ok {
 		return receiver(kind, node, state)
 	}
@@ -229,7 +230,7 @@ func method(action string, node int, state map[string]Value) string {
 	return map[string]string{"Invoke": "Node.Invoke"}[action]
 }
 
-func (e event) headline(old map[string]Value) string {
+func (e event) headline(old map[string]tlavalue.Value) string {
 	text := e.action
 	if e.message != nil && e.lost {
 		text = "Lose " + messageText(*e.message)
@@ -242,13 +243,13 @@ func (e event) headline(old map[string]Value) string {
 	return text
 }
 
-// nodeVariables are the variables that have one value per node.
-var nodeVariables = []string{"acceptor", "replica", "leader", "scout", "commanders", "requester", "bootstrap", "seed",
+// NodeVariables are the variables that have one value per node.
+var NodeVariables = []string{"acceptor", "replica", "leader", "scout", "commanders", "requester", "bootstrap", "seed",
 	"disk"}
 
-func nodeChanges(old, now map[string]Value) []string {
+func nodeChanges(old, now map[string]tlavalue.Value) []string {
 	var list []string
-	for _, name := range nodeVariables {
+	for _, name := range NodeVariables {
 		for i, v := range now[name].Items {
 			if i < len(old[name].Items) {
 				list = append(list, shortDiff(name, old[name].Items[i], v)...)
@@ -259,34 +260,34 @@ func nodeChanges(old, now map[string]Value) []string {
 }
 
 // shortDiff lists the differences between a and b: a new value, or a - for a removed one.
-func shortDiff(path string, a, b Value) []string {
+func shortDiff(path string, a, b tlavalue.Value) []string {
 	switch {
 	case a.String() == b.String():
 		return nil
-	case a.Kind == Record && b.Kind == Record && b.recordKind() == "":
+	case a.Kind == tlavalue.Record && b.Kind == tlavalue.Record && recordKind(b) == "":
 		var list []string
-		for _, key := range b.fields() {
-			list = append(list, shortDiff(path+"."+key, a.at(key), b.at(key))...)
+		for _, key := range b.Fields() {
+			list = append(list, shortDiff(path+"."+key, a.At(key), b.At(key))...)
 		}
 		return list
-	case a.isTable() && b.isTable() && !strings.HasSuffix(path, "machine"):
-		return tableDiff(path, a.table(), b.table())
-	case b.Kind == Atom && b.Atom == "None":
+	case isTable(a) && isTable(b) && !strings.HasSuffix(path, "machine"):
+		return tableDiff(path, a.Table(), b.Table())
+	case b.Kind == tlavalue.Atom && b.Atom == "None":
 		return []string{"-" + path}
 	default:
-		return []string{path + "=" + b.short()}
+		return []string{path + "=" + short(b)}
 	}
 }
 
-func tableDiff(path string, a, b Value) []string {
+func tableDiff(path string, a, b tlavalue.Value) []string {
 	var list []string
-	for _, key := range b.fields() {
-		if now := b.at(key); now.String() != a.at(key).String() {
-			list = append(list, fmt.Sprintf("%s[%s]=%s", path, key, now.short()))
+	for _, key := range b.Fields() {
+		if now := b.At(key); now.String() != a.At(key).String() {
+			list = append(list, fmt.Sprintf("%s[%s]=%s", path, key, short(now)))
 		}
 	}
-	for _, key := range a.fields() {
-		if !slices.Contains(b.fields(), key) {
+	for _, key := range a.Fields() {
+		if !slices.Contains(b.Fields(), key) {
 			list = append(list, fmt.Sprintf("-%s[%s]", path, key))
 		}
 	}
@@ -294,7 +295,7 @@ func tableDiff(path string, a, b Value) []string {
 }
 
 // sentLines describes the messages sent by a step. A broadcast takes one line.
-func sentLines(old, now Value) []string {
+func sentLines(old, now tlavalue.Value) []string {
 	var texts []string
 	to := map[string][]string{}
 	for _, m := range missing(now, old) {
@@ -302,7 +303,7 @@ func sentLines(old, now Value) []string {
 		if to[text] == nil {
 			texts = append(texts, text)
 		}
-		to[text] = append(to[text], "N"+m.at("to").short())
+		to[text] = append(to[text], "N"+short(m.At("to")))
 	}
 	for i, text := range texts {
 		slices.Sort(to[text])
@@ -313,32 +314,32 @@ func sentLines(old, now Value) []string {
 }
 
 // messageText is the type of m and its fields.
-func messageText(m Value) string {
-	words := []string{m.at("type").text()}
+func messageText(m tlavalue.Value) string {
+	words := []string{m.At("type").Text()}
 	for _, key := range []string{"ballotNum", "slot", "proposal", "preemptedBy", "acceptedProposals", "disk", "state",
 		"decisions"} {
-		v, ok := m.find(key)
+		v, ok := m.Find(key)
 		switch {
 		case !ok:
 		case key == "ballotNum" || key == "proposal":
-			words = append(words, v.short())
+			words = append(words, short(v))
 		case key == "preemptedBy":
-			words = append(words, "by "+v.short())
+			words = append(words, "by "+short(v))
 		case key == "acceptedProposals":
-			words = append(words, "votes="+v.table().short())
+			words = append(words, "votes="+short(v.Table()))
 		default:
-			words = append(words, key+"="+v.short())
+			words = append(words, key+"="+short(v))
 		}
 	}
 	return strings.Join(words, " ")
 }
 
-func command(v Value) string { return v.at("clientID").short() + "#" + v.at("seq").short() }
+func command(v tlavalue.Value) string { return short(v.At("clientID")) + "#" + short(v.At("seq")) }
 
 // recordKind classifies a record as a ballot, proposal, vote, command or voter. It returns "" for
 // any other value.
-func (v Value) recordKind() string {
-	keys := v.fields()
+func recordKind(v tlavalue.Value) string {
+	keys := v.Fields()
 	slices.Sort(keys)
 	return map[string]string{
 		"leader n": "ballot", "caller clientID disk seq": "proposal", "ballotNum proposal": "vote",
@@ -347,91 +348,48 @@ func (v Value) recordKind() string {
 }
 
 // short formats v compactly: (1,N2) for a ballot, c1#1 for a command.
-func (v Value) short() string {
+func short(v tlavalue.Value) string {
 	switch {
-	case v.Kind == Atom:
-		return v.text()
-	case v.recordKind() == "ballot":
-		return fmt.Sprintf("(%s,N%s)", v.at("n").Atom, v.at("leader").Atom)
-	case v.recordKind() == "proposal" && v.at("caller").Atom == "0":
+	case v.Kind == tlavalue.Atom:
+		return v.Text()
+	case recordKind(v) == "ballot":
+		return fmt.Sprintf("(%s,N%s)", v.At("n").Atom, v.At("leader").Atom)
+	case recordKind(v) == "proposal" && v.At("caller").Atom == "0":
 		return "no-op"
-	case v.recordKind() == "proposal" && v.at("disk").Atom != "0":
-		return fmt.Sprintf("admit N%s on disk %s", v.at("caller").Atom, v.at("disk").Atom)
-	case v.recordKind() == "proposal" && v.at("clientID").Atom == "0":
-		return "remove N" + v.at("caller").Atom
-	case v.recordKind() == "voter" && v.at("from").Atom == "0":
-		return "disk " + v.at("disk").Atom
-	case v.recordKind() == "voter":
-		return fmt.Sprintf("disk %s from %s", v.at("disk").Atom, v.at("from").Atom)
-	case v.recordKind() == "proposal" || v.recordKind() == "command":
+	case recordKind(v) == "proposal" && v.At("disk").Atom != "0":
+		return fmt.Sprintf("admit N%s on disk %s", v.At("caller").Atom, v.At("disk").Atom)
+	case recordKind(v) == "proposal" && v.At("clientID").Atom == "0":
+		return "remove N" + v.At("caller").Atom
+	case recordKind(v) == "voter" && v.At("from").Atom == "0":
+		return "disk " + v.At("disk").Atom
+	case recordKind(v) == "voter":
+		return fmt.Sprintf("disk %s from %s", v.At("disk").Atom, v.At("from").Atom)
+	case recordKind(v) == "proposal" || recordKind(v) == "command":
 		return command(v)
-	case v.recordKind() == "vote":
-		return v.at("proposal").short() + " in " + v.at("ballotNum").short()
+	case recordKind(v) == "vote":
+		return short(v.At("proposal")) + " in " + short(v.At("ballotNum"))
 	}
 	var parts []string
-	for _, key := range v.fields() {
+	for _, key := range v.Fields() {
 		// Empty collections are omitted.
-		if item := v.at(key); item.Kind == Atom || len(item.Items) > 0 || v.Kind == Function {
-			parts = append(parts, key+"="+item.short())
+		if item := v.At(key); item.Kind == tlavalue.Atom || len(item.Items) > 0 || v.Kind == tlavalue.Function {
+			parts = append(parts, key+"="+short(item))
 		}
 	}
-	if v.Kind == Set || v.Kind == Sequence {
+	if v.Kind == tlavalue.Set || v.Kind == tlavalue.Sequence {
 		for _, item := range v.Items {
-			parts = append(parts, item.short())
+			parts = append(parts, short(item))
 		}
 	}
-	if v.Kind == Set {
+	if v.Kind == tlavalue.Set {
 		slices.Sort(parts)
 	}
-	brackets := map[Kind]string{Set: "{}", Sequence: "<>", Record: "[]", Function: "[]"}[v.Kind]
+	brackets := map[tlavalue.Kind]string{
+		tlavalue.Set: "{}", tlavalue.Sequence: "<>", tlavalue.Record: "[]", tlavalue.Function: "[]",
+	}[v.Kind]
 	return brackets[:1] + strings.Join(parts, " ") + brackets[1:]
 }
 
-// fields returns the sorted keys of a record or function. TLC's own order depends on which name it
-// parsed first.
-func (v Value) fields() []string {
-	var names []string
-	for _, k := range v.Keys {
-		names = append(names, k.Atom)
-	}
-	slices.SortFunc(names, compareTexts)
-	return names
-}
-
-// find returns the field of a record or the value of a function.
-func (v Value) find(key string) (Value, bool) {
-	for i, k := range v.Keys {
-		if k.Atom == key {
-			return v.Items[i], true
-		}
-	}
-	return Value{}, false
-}
-
-func (v Value) at(key string) Value {
-	found, _ := v.find(key)
-	return found
-}
-
-func (v Value) isTable() bool { return v.Kind == Function || v.Kind == Sequence }
-
-// table converts a sequence to a function. TLC prints any function over 1..n as a sequence.
-func (v Value) table() Value {
-	if v.Kind != Sequence {
-		return v
-	}
-	f := Value{Kind: Function, Items: v.Items}
-	for i := range v.Items {
-		f.Keys = append(f.Keys, Value{Atom: strconv.Itoa(i + 1)})
-	}
-	return f
-}
-
-// text returns an atom without its quotes.
-func (v Value) text() string { return strings.Trim(v.Atom, `"`) }
-
-// number returns v as an integer, or 0 if it is not one.
-func (v Value) number() int {
-	n, _ := strconv.Atoi(v.Atom)
-	return n
+func isTable(v tlavalue.Value) bool {
+	return v.Kind == tlavalue.Function || v.Kind == tlavalue.Sequence
 }

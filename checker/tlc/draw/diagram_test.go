@@ -1,4 +1,4 @@
-package tlc
+package draw
 
 import (
 	"os"
@@ -8,27 +8,28 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/checker/tlc/tlavalue"
 	"multipaxos/internal/testutil/testenv"
 )
 
-// ladderResult returns a trace in which N2 promises a Prepare from N1. extra holds the values of
+// promiseRun returns a trace in which N2 promises a Prepare from N1. extra holds the values of
 // the variable step, if any.
-func ladderResult(extra ...string) Result {
+func promiseRun(extra ...string) Counterexample {
 	prepare := `[type |-> "Prepare", from |-> 1, to |-> 2, ballotNum |-> [n |-> 1, leader |-> 1], slot |-> 1]`
 	promise := `[type |-> "Promise", from |-> 2, to |-> 1, ballotNum |-> [n |-> 1, leader |-> 1], ` +
 		`acceptedProposals |-> <<[ballotNum |-> [n |-> 1, leader |-> 2], ` +
 		`proposal |-> [caller |-> 1, clientID |-> c1, seq |-> 2, disk |-> 0]]>>]`
-	acceptor := func(n string) string {
-		return "<<[ballotNum |-> [n |-> 0, leader |-> 0]], [ballotNum |-> [n |-> " + n + ", leader |-> 1]]>>"
+	vars := func(n, msgs string) []tlavalue.Variable {
+		acceptors := "<<[ballotNum |-> [n |-> 0, leader |-> 0]], [ballotNum |-> [n |-> " + n + ", leader |-> 1]]>>"
+		return []tlavalue.Variable{{Name: "acceptor", Value: acceptors}, {Name: "msgs", Value: "{" + msgs + "}"}}
 	}
-	r := Result{Property: "P", Trace: []State{
-		{Number: 1, Action: "Init", Vars: []Variable{{"acceptor", acceptor("0")}, {"msgs", "{" + prepare + "}"}}},
-		{Number: 2, Action: "ReceivePrepare", Vars: []Variable{
-			{"acceptor", acceptor("1")}, {"msgs", "{" + promise + ", " + prepare + "}"}}},
-		{Number: 3, Action: "Lose", Vars: []Variable{{"acceptor", acceptor("1")}, {"msgs", "{" + prepare + "}"}}},
+	r := Counterexample{Property: "P", Trace: []tlavalue.State{
+		{Number: 1, Action: "Init", Vars: vars("0", prepare)},
+		{Number: 2, Action: "ReceivePrepare", Vars: vars("1", promise+", "+prepare)},
+		{Number: 3, Action: "Lose", Vars: vars("1", prepare)},
 	}}
 	for i, step := range extra {
-		r.Trace[i].Vars = append(r.Trace[i].Vars, Variable{"step", step})
+		r.Trace[i].Vars = append(r.Trace[i].Vars, tlavalue.Variable{Name: "step", Value: step})
 	}
 	return r
 }
@@ -39,11 +40,11 @@ func TestSequenceDiagram(t *testing.T) {
        │     │     acceptor.ballotNum=(1,N1)
        │     │     sends Promise (1,N1) votes=[1=c1#2 in (1,N2)] to N1
 `
-	text, ok := Ladder(ladderResult())
+	text, ok := Ladder(promiseRun())
 	require.True(t, ok)
 	require.Equal(t, drawn+"  2    │     │   Lose\n                 ✗ P\n", text)
 
-	text, ok = Ladder(ladderResult(`[action |-> "Init"]`, `[action |-> "Receive", node |-> 2, message |-> `+
+	text, ok = Ladder(promiseRun(`[action |-> "Init"]`, `[action |-> "Receive", node |-> 2, message |-> `+
 		`[type |-> "Prepare", from |-> 1, to |-> 2, ballotNum |-> [n |-> 1, leader |-> 1], slot |-> 1]]`,
 		`[action |-> "Lose", message |-> [type |-> "Decision", from |-> 2, to |-> 1, slot |-> 1, `+
 			`proposal |-> [caller |-> 0, clientID |-> 0, seq |-> 0, disk |-> 0]]]`))
@@ -51,16 +52,13 @@ func TestSequenceDiagram(t *testing.T) {
 	require.Equal(t, drawn+"  2    │x────┤   Lose Decision slot=1 no-op\n                 ✗ P\n", text)
 }
 
-// For another specification, the changes of the variables are printed instead.
 func TestSequenceDiagramRequiresNodes(t *testing.T) {
-	r := Result{Trace: []State{{Number: 1, Action: "Init", Vars: []Variable{{"x", "1"}}}}}
+	r := Counterexample{Trace: []tlavalue.State{{Number: 1, Action: "Init", Vars: onlyX("1")}}}
 	_, ok := Ladder(r)
 	require.False(t, ok)
-	text, _ := Check{Result: r}.drawCounterexample(t.Context(), "")
-	require.Equal(t, FormatTrace(r), text)
-	_, ok = Ladder(Result{})
+	_, ok = Ladder(Counterexample{})
 	require.False(t, ok)
-	r = ladderResult()
+	r = promiseRun()
 	r.Trace[1].Vars[0].Value = "<<"
 	_, ok = Ladder(r)
 	require.False(t, ok)
@@ -89,9 +87,10 @@ func TestDiagramHandlersMatchSpec(t *testing.T) {
 		`m\.type = "(\w+)" THEN (Seed|Bootstrap)Handle\w+\(x, m\)`).FindAllStringSubmatch(node, -1)
 	require.Len(t, cases, 3)
 	for _, c := range cases {
-		state := map[string]Value{strings.ToLower(c[2]): {Kind: Sequence, Items: []Value{{Kind: Record}}}}
+		running := tlavalue.Value{Kind: tlavalue.Sequence, Items: []tlavalue.Value{{Kind: tlavalue.Record}}}
+		state := map[string]tlavalue.Value{strings.ToLower(c[2]): running}
 		require.Equal(t, c[2]+".Handle"+c[1], receiver(c[1], 1, state))
 	}
-	learner := map[string]Value{"leader": {Kind: Sequence, Items: []Value{{Atom: "None"}}}}
+	learner := map[string]tlavalue.Value{"leader": {Kind: tlavalue.Sequence, Items: []tlavalue.Value{{Atom: "None"}}}}
 	require.Equal(t, "Replica.HandleDecision", receiver("Decision", 1, learner))
 }

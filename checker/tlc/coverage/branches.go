@@ -1,4 +1,4 @@
-package tlc
+package coverage
 
 import (
 	"slices"
@@ -7,23 +7,24 @@ import (
 	"multipaxos/checker/tlc/tlamodule"
 )
 
-// A specBranch is an arm of an IF or CASE, or the new state of a node in a step.
-type specBranch struct {
+// A branch is an arm of an IF or CASE, or the new state of a node in a step.
+type branch struct {
 	// Name is like "LeaderAssign: IF taken ELSE", "ReplicaExecute: CASE p = NoopProposal" or
 	// "Invoke: Step".
 	Name  string
 	Token tlamodule.Token // Token is the first token of the branch.
+	file  string          // file is the name of the module's file.
 }
 
 // isAction reports whether the named branch is the new state of a node in a step.
-func isAction(branch string) bool {
-	return strings.HasSuffix(branch, ": Step") || strings.HasSuffix(branch, ": Restart")
+func isAction(name string) bool {
+	return strings.HasSuffix(name, ": Step") || strings.HasSuffix(name, ": Restart")
 }
 
 // branchesOf lists the branches of a module in source order.
-func branchesOf(text string) []specBranch {
-	f := branchFinder{text: text}
-	for _, u := range tlamodule.Units(text) {
+func branchesOf(m tlamodule.Module) []branch {
+	f := branchFinder{module: m}
+	for _, u := range tlamodule.Units(m.Text) {
 		f.tokens, f.operator, f.open = u.Tokens, u.Name, nil
 		for i := range f.tokens {
 			f.token(i)
@@ -34,11 +35,11 @@ func branchesOf(text string) []specBranch {
 
 // A branchFinder tracks the open brackets, IFs and CASEs.
 type branchFinder struct {
-	text     string
+	module   tlamodule.Module
 	tokens   []tlamodule.Token
 	operator string
 	open     []opened
-	found    []specBranch
+	found    []branch
 }
 
 type opened struct {
@@ -109,11 +110,11 @@ func (f *branchFinder) conditionBefore(i int) string {
 	if from >= i {
 		return ""
 	}
-	return oneLine(f.text[f.tokens[from].Offset:f.tokens[i-1].End()])
+	return strings.Join(strings.Fields(f.module.Text[f.tokens[from].Offset:f.tokens[i-1].End()]), " ")
 }
 
 func (f *branchFinder) add(name string, i int) {
 	if i < len(f.tokens) {
-		f.found = append(f.found, specBranch{Name: name, Token: f.tokens[i]})
+		f.found = append(f.found, branch{Name: name, Token: f.tokens[i], file: f.module.File})
 	}
 }
