@@ -7,8 +7,7 @@ package model
 // count is the disk's incarnation. Incarnation k owns the numbers 10000+k, 20000+k and so on.
 // Incarnation 0 also owns all numbers below 10000.
 //
-// The argument votes is the history of the membership, which lists each member's disks. In it, disk
-// 0 stands for a removal.
+// The argument voters lists each member's disks. In it, disk 0 stands for a removal.
 //
 // A method of the empty type today is the current form of a rule that has changed. Calls such as
 // c.nextBallot reach it through a wrapper in earlier.go, which knows the old form too.
@@ -17,8 +16,8 @@ package model
 const BallotStride = 10_000
 
 // incarnation returns the number of disks that had the vote of member n before disk d.
-func incarnation(votes Votes, n Address, d int) (k int) {
-	for _, v := range VotesOf(votes, n) {
+func incarnation(voters Voters, n Address, d int) (k int) {
+	for _, v := range DisksOf(voters, n) {
 		if v.Disk == d {
 			break
 		}
@@ -38,8 +37,8 @@ func BallotOwner(number int) int {
 }
 
 // nextBallot returns the lowest ballot of disk d of member n with a number above after.
-func (t today) nextBallot(c *Config, votes Votes, n Address, d, after int) Ballot {
-	k := incarnation(votes, n, d)
+func (t today) nextBallot(c *Config, voters Voters, n Address, d, after int) Ballot {
+	k := incarnation(voters, n, d)
 	own := max(after/BallotStride, 1)*BallotStride + k
 	switch {
 	case k == 0 && after+1 < BallotStride:
@@ -52,19 +51,19 @@ func (t today) nextBallot(c *Config, votes Votes, n Address, d, after int) Ballo
 
 // leaderNextBallot returns the Leader's next ballot with a number above after.
 func (c *Config) leaderNextBallot(x *Node, after int) Ballot {
-	return c.nextBallot(x.Replica.Votes, x.Self, x.Disk.Disk, after)
+	return c.nextBallot(x.Replica.Voters, x.Self, x.Disk.Disk, after)
 }
 
 // leaderFenced reports whether the node's disk never leads again: the log has given its member's
 // vote to a later disk, or no ballot numbers are left for it.
 func (t today) leaderFenced(c *Config, x *Node) bool {
-	votes, d := x.Replica.Votes, x.Disk.Disk
-	return LatestDisk(votes, x.Self) != d || incarnation(votes, x.Self, d) >= BallotStride
+	voters, d := x.Replica.Voters, x.Disk.Disk
+	return LatestDisk(voters, x.Self) != d || incarnation(voters, x.Self, d) >= BallotStride
 }
 
 // OwnsBallot reports whether the Leader's ballot number belongs to the node's disk.
 func (t today) OwnsBallot(c *Config, x *Node) bool {
-	return BallotOwner(x.Leader.BallotNum.N) == incarnation(x.Replica.Votes, x.Self, x.Disk.Disk)
+	return BallotOwner(x.Leader.BallotNum.N) == incarnation(x.Replica.Voters, x.Self, x.Disk.Disk)
 }
 
 // Round returns the round of a ballot, which Config.MaxBallot limits. For example, the numbers 1

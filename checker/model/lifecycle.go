@@ -8,7 +8,7 @@ package model
 // A leader addresses its Decisions and heartbeats only to members. So that a learner can keep up,
 // it may receive copies of those that a leader sends to itself.
 //
-// Replica.Votes is the history of the membership: it says which disks have had each member's vote.
+// Replica.Voters is the history of the membership: it says which disks have had each member's vote.
 // A voter keeps its log in its Acceptor. A learner runs no Acceptor, and keeps its log in Disk.Log.
 
 import "slices"
@@ -22,15 +22,15 @@ const (
 	StageSuperseded        // the log has given the member's vote to a later disk
 )
 
-// diskStage returns the stage of disk d of member n. votes is the membership after the slots below
+// diskStage returns the stage of disk d of member n. voters is the membership after the slots below
 // slot.
-func diskStage(votes Votes, n Address, d, slot int) int {
+func diskStage(voters Voters, n Address, d, slot int) int {
 	switch {
-	case !hadVote(votes, n, d):
+	case !hadVote(voters, n, d):
 		return StageLearner
-	case LatestDisk(votes, n) != d:
+	case LatestDisk(voters, n) != d:
 		return StageSuperseded
-	case !MembersFrom(votes, slot).Has(n):
+	case !MembersFrom(voters, slot).Has(n):
 		return StageRemoved
 	}
 	return StageVoter
@@ -41,7 +41,7 @@ func NodeStage(x *Node) int {
 	if !x.Replica.Running {
 		return StageEmpty
 	}
-	return diskStage(x.Replica.Votes, x.Self, x.Disk.Disk, x.Replica.Slot)
+	return diskStage(x.Replica.Voters, x.Self, x.Disk.Disk, x.Replica.Slot)
 }
 
 // Log returns the node's stored votes and decisions: the Acceptor, or else a learner's log.
@@ -71,7 +71,7 @@ func (c *Config) replicaAskVote(x *Node) {
 		return
 	}
 	r := &x.Replica
-	vote := voterProposal(x.Self, x.Disk.Disk, turnOf(r.Votes, x.Self))
+	vote := voterProposal(x.Self, x.Disk.Disk, turnOf(r.Voters, x.Self))
 	if p, _ := r.Proposals.Get(r.Slot); p != vote {
 		c.replicaRequest(x, vote)
 	}
@@ -79,7 +79,7 @@ func (c *Config) replicaAskVote(x *Node) {
 
 // awaitsPromotion reports whether the log has given the vote to a learner's disk.
 func awaitsPromotion(x *Node) bool {
-	return !x.Acceptor.Running && hadVote(x.Replica.Votes, x.Self, x.Disk.Disk)
+	return !x.Acceptor.Running && hadVote(x.Replica.Voters, x.Self, x.Disk.Disk)
 }
 
 // nodePromote starts the roles of a voter, once the log has given the vote to a learner's disk. The
@@ -90,7 +90,7 @@ func (c *Config) nodePromote(x *Node) {
 	}
 	x.Acceptor, x.Disk.Log = x.Disk.Log, Acceptor{}
 	d := x.Disk
-	d.State.Votes = x.Replica.Votes
+	d.State.Voters = x.Replica.Voters
 	x.Leader = c.startedLeader(x.Self, &d)
 }
 

@@ -44,7 +44,7 @@ var notFunctions = map[string]string{
 	"FormattedAcceptor": "FormattedAcceptor", "BatchChoices": "Config.Batch", "OneCommand": "Config.Commands",
 	"BallotStride": "BallotStride", "LongestAnswer": "CatchupBatch",
 	"GapBatch": "gapBatch", "ProposalFor": "Table.Get",
-	"SessionsUsed": "used", "Seated": "tally",
+	"SessionsUsed": "used", "Seated": "tally", "Decide": "HasQuorum", "VotesOf": "DisksOf", "Touched": "hasSameDisk",
 	"Become": "stategraph's worker.step", "Restart": "Action.Crash", "Members": "Replica.Running",
 	"Outside": "Config.initSent",
 	"Voters":  "Acceptor.Running", "Leaders": "Leader.Running",

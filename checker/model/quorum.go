@@ -6,8 +6,7 @@ package model
 // protocol can change one.
 //
 // The Is functions compare two sets of nodes. The others first look up the members of a slot in
-// votes, the history of the membership, which lists the disks with which each member has voted. A
-// member has a seat in a slot if it counts toward the size of that slot's quorums.
+// the voters. A member has a seat in a slot if it counts toward the size of that slot's quorums.
 
 // IsQuorum reports whether the set is a majority of the members.
 func IsQuorum(set, members Nodes) bool { return 2*set.Len() > members.Len() }
@@ -21,35 +20,35 @@ func IsPhase2Quorum(set, members Nodes) bool { return IsQuorum(set, members) }
 // IsReadQuorum reports whether the responses of the set complete a read.
 func IsReadQuorum(set, members Nodes) bool { return IsQuorum(set, members) }
 
-// Decide changes nothing, despite its name. It reports whether set is a majority of the members in
-// slot. A node of set counts only if its latest disk has the vote in that slot.
-func Decide(votes Votes, set Nodes, slot int) bool { return IsQuorum(tally(votes, set, slot)) }
+// HasQuorum reports whether set is a majority of the members in slot. A node of set counts only if
+// its latest disk has the vote in that slot. The specification calls it Decide.
+func HasQuorum(voters Voters, set Nodes, slot int) bool { return IsQuorum(tally(voters, set, slot)) }
 
-// HasPhase1Quorum is like Decide, for IsPhase1Quorum.
-func HasPhase1Quorum(votes Votes, set Nodes, slot int) bool {
-	return IsPhase1Quorum(tally(votes, set, slot))
+// HasPhase1Quorum is like HasQuorum, for IsPhase1Quorum.
+func HasPhase1Quorum(voters Voters, set Nodes, slot int) bool {
+	return IsPhase1Quorum(tally(voters, set, slot))
 }
 
-// hasPhase2Quorum is like Decide, for IsPhase2Quorum.
-func hasPhase2Quorum(votes Votes, set Nodes, slot int) bool {
-	return IsPhase2Quorum(tally(votes, set, slot))
+// hasPhase2Quorum is like HasQuorum, for IsPhase2Quorum.
+func hasPhase2Quorum(voters Voters, set Nodes, slot int) bool {
+	return IsPhase2Quorum(tally(voters, set, slot))
 }
 
-// hasReadQuorum is like Decide, for IsReadQuorum.
-func hasReadQuorum(votes Votes, set Nodes, slot int) bool {
-	return IsReadQuorum(tally(votes, set, slot))
+// hasReadQuorum is like HasQuorum, for IsReadQuorum.
+func hasReadQuorum(voters Voters, set Nodes, slot int) bool {
+	return IsReadQuorum(tally(voters, set, slot))
 }
 
 // tally returns the members in set whose latest disk votes in slot, and all members of that slot.
-func tally(votes Votes, set Nodes, slot int) (counted, seats Nodes) {
-	for _, e := range votes { // the key e.Slot is a member, and e.Value has its disks
-		disk, ok := seated(e.Value, slot)
+func tally(voters Voters, set Nodes, slot int) (counted, seats Nodes) {
+	for member, disks := range voters.All() {
+		disk, ok := seated(disks, slot)
 		if !ok {
 			continue
 		}
-		seats = seats.With(e.Slot)
-		if set.Has(e.Slot) && disk != 0 && disk == latest(e.Value) {
-			counted = counted.With(e.Slot)
+		seats = seats.With(member)
+		if set.Has(member) && disk != 0 && disk == latest(disks) {
+			counted = counted.With(member)
 		}
 	}
 	return counted, seats

@@ -141,7 +141,7 @@ func (p printer) replicaFields(r Replica) []field {
 		{"decisions", formatTable(r.Decisions, p.proposal)},
 		{"first", fmt.Sprint(r.First)},
 		{"sessions", p.sessions(r.Sessions)},
-		{"voters", formatVotes(r.Votes)},
+		{"voters", formatVoters(r.Voters)},
 		{"leader", fmt.Sprint(r.Leader)},
 		{"reading", fmt.Sprint(r.Reading)},
 		{"told", formatTold(r.Told)},

@@ -2,13 +2,13 @@ package model
 
 // This file starts a node from its disk: start reading at StartedNode. A node whose disk has a
 // checkpoint starts its roles from that checkpoint. A node on an empty disk plays one of two other
-// roles. The Bootstrap, despite its name, joins an existing cluster: it sends Joins until a Welcome
-// brings it a checkpoint. The Seed creates a new cluster, once a majority of the initial members
-// has asked to join.
+// roles. The Bootstrap joins an existing cluster: it sends Joins until a Welcome brings it a
+// checkpoint. The Seed creates a new cluster, once a majority of the initial members has asked to
+// join.
 //
 // Each rule changes x, the node that takes the step, and m is the message that x receives. A
-// checkpoint's Votes list the voters: each member votes with one disk, which has an ID. A node
-// whose disk is not listed is a learner, and only executes decisions.
+// checkpoint lists the voters: each member votes with one disk, which has an ID. A node whose disk
+// is not listed is a learner, and only executes decisions.
 //
 // A method of the empty type today is the current form of a rule that has changed. Calls such as
 // c.nodePlay(x, d, a) reach it through a wrapper in earlier.go, which knows the old form too.
@@ -17,7 +17,7 @@ import "slices"
 
 // IsVoter reports whether the checkpoint on disk d gives it the vote of node n. If not, a later
 // decision on the disk still may.
-func IsVoter(n Address, d *Disk) bool { return hadVote(d.State.Votes, n, d.Disk) }
+func IsVoter(n Address, d *Disk) bool { return hadVote(d.State.Voters, n, d.Disk) }
 
 // startedReplica is a Replica that starts from its disk.
 func (c *Config) startedReplica(d *Disk, a *Acceptor) Replica {
@@ -32,7 +32,7 @@ func (c *Config) startedReplica(d *Disk, a *Acceptor) Replica {
 
 // startedLeader returns a starting Leader. Its ballot is above all that its node has used.
 func (c *Config) startedLeader(n Address, d *Disk) Leader {
-	return Leader{Running: true, BallotNum: c.nextBallot(d.State.Votes, n, d.Disk, d.Scouted.N)}
+	return Leader{Running: true, BallotNum: c.nextBallot(d.State.Voters, n, d.Disk, d.Scouted.N)}
 }
 
 // nodePlay starts the roles of a node that has joined. It begins as a learner, and replays the
@@ -74,7 +74,7 @@ func FormattedDisk(d int) Disk { return Disk{Disk: d} }
 // follow the same leader. A later node follows the sender, which can reach it.
 func (t today) nodeWelcomed(c *Config, x *Node, m *Message) {
 	c.playFrom(x, m)
-	if !hadVote(x.Replica.Votes, x.Self, x.Disk.Disk) {
+	if !hadVote(x.Replica.Voters, x.Self, x.Disk.Disk) {
 		c.ReplicaFollow(x, m.From)
 	}
 }
@@ -114,21 +114,20 @@ func (c *Config) bootstrapHandleWelcome(x *Node, m *Message) {
 
 // FirstVoters returns the voters of a new cluster. disks maps each member that has asked to join to
 // its disk.
-func (c *Config) FirstVoters(disks Table[int]) (votes Votes) {
+func (c *Config) FirstVoters(disks Table[int]) (voters Voters) {
 	for _, a := range c.firstMembers() {
 		disk, _ := disks.Get(a)
-		votes = votes.Put(a, []Voter{{Disk: disk}})
+		voters = voters.Put(a, []Voter{{Disk: disk}})
 	}
-	return votes
+	return voters
 }
 
 // seedFound bootstraps the cluster, with the nodes that asked to join as its first voters.
-// Seed.Disks is keyed by node, so e.Slot is an address here and in the next function.
 func (c *Config) seedFound(x *Node) {
 	welcome := Message{Type: Welcome, Slot: 1}
-	welcome.State.Votes = c.FirstVoters(x.Seed.Disks)
-	for _, e := range x.Seed.Disks {
-		if welcome.To = e.Slot; e.Slot != x.Self {
+	welcome.State.Voters = c.FirstVoters(x.Seed.Disks)
+	for member := range x.Seed.Disks.All() {
+		if welcome.To = member; member != x.Self {
 			x.Send(welcome)
 		}
 	}
@@ -139,8 +138,8 @@ func (c *Config) seedFound(x *Node) {
 // seedFoundWithQuorum bootstraps the cluster once a majority has asked to join.
 func (c *Config) seedFoundWithQuorum(x *Node) {
 	var asked Nodes
-	for _, e := range x.Seed.Disks {
-		asked = asked.With(e.Slot)
+	for member := range x.Seed.Disks.All() {
+		asked = asked.With(member)
 	}
 	if IsQuorum(asked, nodesOf(c.firstMembers())) {
 		c.seedFound(x)
@@ -189,6 +188,6 @@ func (c *Config) FirstStart(n Address, voters, joining []Address) Node {
 	for _, a := range voters {
 		disks = disks.Put(a, a)
 	}
-	disk.State.Votes = c.FirstVoters(disks)
+	disk.State.Voters = c.FirstVoters(disks)
 	return c.StartedNode(n, disk, FormattedAcceptor, false)
 }

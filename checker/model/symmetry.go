@@ -42,8 +42,8 @@ func mapValues[V any](t Table[V], f func(V) V) Table[V] {
 
 func (to Renaming) state(s MachineState) MachineState {
 	var sessions Table[Session]
-	for _, e := range s.Sessions {
-		sessions = sessions.Put(to.client(e.Slot), e.Value) // the key e.Slot is a client
+	for client, session := range s.Sessions.All() {
+		sessions = sessions.Put(to.client(client), session)
 	}
 	s.Machine, s.Sessions = mapSlice(s.Machine, to.command), sessions
 	return s

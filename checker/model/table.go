@@ -7,17 +7,31 @@ package model
 // To save allocations, a new table is placed in the spare capacity behind the old one, if no other
 // table has taken that memory. The key 0 marks unused memory, so keys begin at 1.
 
-import "slices"
+import (
+	"iter"
+	"slices"
+)
 
 // Table maps slots to values, or clients to sessions, or nodes to voters. Copies of a Node share
 // its tables. Several goroutines may extend a table that slices.Clip returned, because it has no
 // spare capacity.
 type Table[V any] []Entry[V]
 
-// Entry is a key and its value. The key is named Slot, even if it is a client or a node.
+// Entry is a slot and its value. Use [Table.All] to read a table of clients or nodes.
 type Entry[V any] struct {
 	Slot  int
 	Value V
+}
+
+// All yields the keys in ascending order, with their values.
+func (t Table[V]) All() iter.Seq2[int, V] {
+	return func(yield func(int, V) bool) {
+		for _, e := range t {
+			if !yield(e.Slot, e.Value) {
+				return
+			}
+		}
+	}
 }
 
 // Get returns the value of slot and whether there is one.
@@ -146,6 +160,6 @@ func (n Node) Clipped() Node {
 
 func (s MachineState) clipped() MachineState {
 	s.Sessions = slices.Clip(s.Sessions)
-	s.Votes = slices.Clip(s.Votes)
+	s.Voters = slices.Clip(s.Voters)
 	return s
 }

@@ -316,7 +316,7 @@ func (c *Config) features(s cluster) (features []string) {
 			fmt.Sprint("disks ", (x.Disk.Disk-1)/len(c.Nodes), len(x.Shelved), s.Crashes == c.MaxCrashes),
 			fmt.Sprint("starts ", n, x.Disk.Disk == n, r.Running, s.Crashes == c.MaxCrashes),
 			fmt.Sprint("executed ", len(r.Machine)), fmt.Sprint("stored ", len(x.Disk.State.Machine)),
-			fmt.Sprint("vacant ", hasNotJoined(VotesOf(x.Disk.State.Votes, 3)), hasNotJoined(VotesOf(r.Votes, 3)),
+			fmt.Sprint("vacant ", hasNotJoined(DisksOf(x.Disk.State.Voters, 3)), hasNotJoined(DisksOf(r.Voters, 3)),
 				r.Slot > 1),
 			fmt.Sprint("stage ", NodeStage(x), r.First > 1, len(x.Bootstrap.Decisions) > 0))
 		if x.Leader.Running {
@@ -371,9 +371,9 @@ func (j *clusterJudge) judge(before, after cluster) (violated, undefined []strin
 			}
 		}
 	}
-	for slot, votes := range votersTold(s) {
+	for slot, voters := range votersTold(s) {
 		for other, others := range votersTold(s) {
-			if slot == other && !sameVotes(votes, others) {
+			if slot == other && !sameVoters(voters, others) {
 				undefined = []string{"DecidedChosen"} // its CHOOSE may take either
 			}
 		}

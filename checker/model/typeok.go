@@ -5,8 +5,7 @@ package model
 // it. The functions here check the rest: that numbers name nodes, disks and commands of the model,
 // and that the parts of a node agree with each other.
 //
-// A role that a node x does not play has Running unset. A Table's key is always named Slot, but it
-// is a node in the tables of voters, of a Seed's disks, and of the responses to a read (Told).
+// A role that a node x does not play has Running unset.
 
 import "slices"
 
@@ -37,17 +36,17 @@ func (c *Config) isRequest(p Proposal) bool  { return c.isCommand(p) || c.isVote
 func (c *Config) isProposal(p Proposal) bool { return p == NoopProposal || c.isRequest(p) }
 func (c *Config) isVote(v Vote) bool         { return c.isBallot(v.BallotNum) && c.isProposal(v.Proposal) }
 
-// areVoters reports whether votes maps nodes to disks, in ascending order of their first slots.
-func areVoters(c *Config, votes Votes) bool {
-	for _, e := range votes {
-		for i, v := range e.Value {
+// areVoters reports whether voters maps nodes to disks, in ascending order of their first slots.
+func areVoters(c *Config, voters Voters) bool {
+	for member, disks := range voters.All() {
+		for i, v := range disks {
 			isUnknownDisk := v.Disk != 0 && !c.isDisk(v.Disk)
-			isOutOfOrder := i > 0 && e.Value[i-1].From >= v.From
+			isOutOfOrder := i > 0 && disks[i-1].From >= v.From
 			if isUnknownDisk || isOutOfOrder {
 				return false
 			}
 		}
-		if !c.IsNode(e.Slot) {
+		if !c.IsNode(member) {
 			return false
 		}
 	}
@@ -56,7 +55,7 @@ func areVoters(c *Config, votes Votes) bool {
 
 // IsState reports whether s has executed only commands of the model, and has valid voters.
 func (c *Config) IsState(s MachineState) bool {
-	return areVoters(c, s.Votes) && !slices.ContainsFunc(s.Machine, func(k Command) bool {
+	return areVoters(c, s.Voters) && !slices.ContainsFunc(s.Machine, func(k Command) bool {
 		return !slices.Contains(c.Commands, k)
 	})
 }
@@ -142,8 +141,8 @@ func (c *Config) replicaOK(x *Node) bool {
 		}
 	}
 	keepsDiscarded := slices.ContainsFunc(r.Decisions, func(e Entry[Proposal]) bool { return e.Slot < r.First })
-	for _, e := range r.Told {
-		if r.Reading == 0 || !c.IsNode(e.Slot) {
+	for sender := range r.Told.All() {
+		if r.Reading == 0 || !c.IsNode(sender) {
 			return false
 		}
 	}

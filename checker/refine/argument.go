@@ -138,11 +138,11 @@ func truthfulTold(s *step, m *model.Message) error {
 func leadersPromised(s *step) error {
 	leader, replica := &s.after.Leader, &s.after.Replica
 	wasLeading := s.before.Leader.Active && s.before.Leader.BallotNum == leader.BallotNum
-	alreadyChecked := wasLeading && unchanged(s.before.Replica.Votes, replica.Votes)
+	alreadyChecked := wasLeading && unchanged(s.before.Replica.Voters, replica.Voters)
 	if !leader.Active || alreadyChecked {
 		return nil
 	}
-	for slot := range model.Turns(replica.Votes, replica.Slot) { // the first slot of each membership
+	for slot := range model.Turns(replica.Voters, replica.Slot) { // the first slot of each membership
 		promised := s.count(slot, s.promises, func(r *response) bool { return r.ballot == leader.BallotNum })
 		if !s.mayLead(leader.BallotNum, promised) {
 			return fmt.Errorf("%v leads in ballot %v, but has promises only from %v",
@@ -256,10 +256,10 @@ func sessionsNeverFall(s *step) error {
 	skippedBefore, skippedAfter := skippedBy(before), skippedBy(after)
 	removed, added := differingParts(before, after)
 	for _, changed := range []model.Table[model.Session]{removed, added} {
-		for _, e := range changed { // the key e.Slot is a client
-			if skippedAfter.upTo(e.Slot) < skippedBefore.upTo(e.Slot) {
+		for client := range changed.All() {
+			if skippedAfter.upTo(client) < skippedBefore.upTo(client) {
 				return fmt.Errorf("%v would now execute a command of client %d that it had to skip before",
-					s.node(), e.Slot)
+					s.node(), client)
 			}
 		}
 	}

@@ -160,8 +160,8 @@ var argumentSteps = []struct {
 	{"LeadersPromised: .* of slot 9", func(b *argumentBench) {
 		b.promise(nil, 2, 3)
 		b.begin()
-		b.x.Replica.Votes = b.x.Replica.Votes.Put(4, []model.Voter{{Disk: 4, From: 9}})
-		b.past.voters = b.x.Replica.Votes
+		b.x.Replica.Voters = b.x.Replica.Voters.Put(4, []model.Voter{{Disk: 4, From: 9}})
+		b.past.voters = b.x.Replica.Voters
 	}},
 
 	{"ProposalsSafe: N1 proposes in slot 65, but knows the members only below", func(b *argumentBench) {

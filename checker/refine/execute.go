@@ -145,7 +145,7 @@ func (v *Validator) bootstrapState(x *model.Node, e *trace.Event) paxos.State {
 	if v.initial != nil {
 		s.Machine = *v.initial
 	}
-	s.Voters = projection.VotesOf(x.Replica.Votes)
+	s.Voters = projection.VotersOf(x.Replica.Voters)
 	return s
 }
 

@@ -26,10 +26,10 @@ func (v *Validator) assumeFormed(initial paxos.State) {
 		n.disk.Apply(paxos.Checkpointed{Slot: 1, First: 1, State: initial, Retained: true})
 
 		d := model.Disk{Disk: int(voter.Disk), Slot: 1}
-		d.State.Votes = projection.Votes(initial.Voters)
+		d.State.Voters = projection.Voters(initial.Voters)
 		// The last argument says that the node does not create the cluster.
 		n.model = v.config.StartedNode(n.model.Self, d, model.FormattedAcceptor, false)
 	}
 	// Record the voters for the invariants. That cannot fail, as they are the first.
-	_ = v.past.admit(1, projection.Votes(initial.Voters))
+	_ = v.past.admit(1, projection.Voters(initial.Voters))
 }

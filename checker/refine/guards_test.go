@@ -248,7 +248,7 @@ func TestClausesOfComparisons(t *testing.T) {
 		&paxos.Envelope{Message: paxos.Promise{}}))
 
 	for range 2 { // A cache must not remember a difference as an equality.
-		assert.False(t, b.n.voters.same(b.x.Replica.Votes, nil, func() bool { return false }))
+		assert.False(t, b.n.voters.same(b.x.Replica.Voters, nil, func() bool { return false }))
 	}
 
 	b.take(1, aheadOf(1))

@@ -243,7 +243,7 @@ func (s *step) count(slot int, responses []response, counts func(*response) bool
 		if t.rejected = t.rejected.With(r.from); !counts(r) {
 			continue
 		}
-		disks := model.VotesOf(s.past.voters, r.from)
+		disks := model.DisksOf(s.past.voters, r.from)
 		if s.config.HasFixedVoters() || disks[model.InForce(disks, slot)-1].Disk == r.disk {
 			t.nodes = t.nodes.With(r.from)
 		}

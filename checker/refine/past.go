@@ -14,14 +14,12 @@ import (
 // conflict. The validator therefore keeps one log for the whole cluster.
 //
 // Each method that records a fact first compares the fact with the earlier ones. If they contradict
-// each other, the method returns a Verdict that names the violated invariant. In the methods,
-// "voters" and the type model.Votes are the history of the membership: the disks with which each
-// member has voted.
+// each other, the method returns a Verdict that names the violated invariant.
 type past struct {
 	slots           []slotRecord // slots[i] is slot i+1
 	firstUnexecuted int          // the first slot that no node has executed
 	lastSeq         map[int]int  // each client's last executed sequence number
-	voters          model.Votes  // the most recent voters that any node knows
+	voters          model.Voters // the most recent voters that any node knows
 	votersSlot      int          // the slot of the state that voters comes from
 	newlyDecided    []int        // the slots that got their first decision in the current step
 
@@ -177,20 +175,20 @@ func (log *past) vote(slot int, v model.Vote) *Verdict {
 
 // admit records the voters of a Replica that has executed the slots below slot. The table of voters
 // only grows, so a later state must have all entries of an earlier one.
-func (log *past) admit(slot int, voters model.Votes) *Verdict {
+func (log *past) admit(slot int, voters model.Voters) *Verdict {
 	earlier, later := log.voters, voters
 	if slot < log.votersSlot {
 		earlier, later = voters, log.voters
 	} else {
 		log.voters, log.votersSlot = voters, slot
 	}
-	for _, e := range earlier {
-		had, has := e.Value, model.VotesOf(later, e.Slot) // the key e.Slot is a member
+	for member, had := range earlier.All() {
+		has := model.DisksOf(later, member)
 		if len(had) == 1 && had[0] == model.NoDisk && len(has) > 0 {
 			continue // an initial member that had not joined yet
 		}
 		if len(had) > len(has) || !slices.Equal(had, has[:len(had)]) {
-			return violates("AdmittedOnce", fmt.Sprintf("voters[%v]", paxos.Address(e.Slot)), had, has)
+			return violates("AdmittedOnce", fmt.Sprintf("voters[%v]", paxos.Address(member)), had, has)
 		}
 	}
 	return nil

@@ -63,7 +63,7 @@ func (s *step) mayRead(unused tally) bool {
 // counts that some node has executed, and this one has not. ArgumentChecker.noteVoters covers the
 // changes that are executed later.
 func (s *step) firstUnknownMembers() int {
-	first, known := math.MaxInt, s.after.Replica.Votes
+	first, known := math.MaxInt, s.after.Replica.Voters
 	switch {
 	case s.noted != nil:
 		first = firstNewTurn(s.past.voters, known)
@@ -75,11 +75,11 @@ func (s *step) firstUnknownMembers() int {
 
 // firstNewTurn returns the first slot in which a membership change takes effect that voters has and
 // known lacks, or math.MaxInt. The first disk of an initial member is no change of the members.
-func firstNewTurn(voters, known model.Votes) int {
+func firstNewTurn(voters, known model.Voters) int {
 	first := math.MaxInt
-	for _, e := range voters {
-		for _, v := range e.Value {
-			if v.From != 0 && !slices.Contains(model.VotesOf(known, e.Slot), v) { // e.Slot is a member
+	for member, disks := range voters.All() {
+		for _, v := range disks {
+			if v.From != 0 && !slices.Contains(model.DisksOf(known, member), v) {
 				first = min(first, v.From)
 			}
 		}

@@ -13,7 +13,7 @@ import (
 // outputs and snapshots, which execute.go checks with a real state machine.
 var inputsOnly = projection.Projection{Proposal: projection.Proposal, State: func(s paxos.State) model.MachineState {
 	m := model.MachineState{Sessions: projection.Sessions(s.Sessions)}
-	m.Votes = projection.Votes(s.Voters)
+	m.Voters = projection.Voters(s.Voters)
 	return m
 }}
 

@@ -179,14 +179,14 @@ func (c *ArgumentChecker) copyEffects(x *model.Node, e *trace.Event) {
 // noteVoters adds the node's table of voters to the past. A change that no node has known before
 // must not affect a slot for which a leader has already proposed.
 func (c *ArgumentChecker) noteVoters(s *step) {
-	if r := &s.after.Replica; !unchanged(s.before.Replica.Votes, r.Votes) && r.Running && !c.membersUnknown {
+	if r := &s.after.Replica; !unchanged(s.before.Replica.Voters, r.Voters) && r.Running && !c.membersUnknown {
 		known := c.past.voters
-		if failed := c.past.admit(r.Slot, r.Votes); failed != nil {
+		if failed := c.past.admit(r.Slot, r.Voters); failed != nil {
 			c.report(failed.Conjunct, fmt.Sprintf("%v's table of voters contradicts another: %s is %s, and was %s",
 				s.node(), failed.Field, failed.Found, failed.Expected))
 			c.Coverage.skip("the nodes disagree on the members", quorumRules...)
 			c.membersUnknown = true
-		} else if turn := firstNewTurn(r.Votes, known); turn <= c.lastProposed {
+		} else if turn := firstNewTurn(r.Voters, known); turn <= c.lastProposed {
 			c.report("ProposalsSafe", fmt.Sprintf(
 				"%v changes the members from slot %d on, but a leader has already proposed in slot %d",
 				s.node(), turn, c.lastProposed))
@@ -264,7 +264,7 @@ func (n *recordedNode) copyState(e *trace.Event) {
 			x.Replica.Sessions, n.sessions = projection.Sessions(r.Sessions), append(n.sessions[:0], r.Sessions...)
 		}
 		if !slices.Equal(r.Voters, n.voters) {
-			x.Replica.Votes, n.voters = projection.Votes(r.Voters), append(n.voters[:0], r.Voters...)
+			x.Replica.Voters, n.voters = projection.Voters(r.Voters), append(n.voters[:0], r.Voters...)
 		}
 	}
 

@@ -77,5 +77,5 @@ func sameSeed(m *model.Seed, r *paxos.Seed) bool {
 		return !m.Running
 	}
 	return m.Running &&
-		slices.Equal(m.Disks, projection.Voters(r.Disks))
+		slices.Equal(m.Disks, projection.SeedDisks(r.Disks))
 }

@@ -198,9 +198,9 @@ func TestRejectsCountingVoteOfReplacedDisk(t *testing.T) {
 			e := events[at]
 			if learns {
 				known := &v.nodes[e.Node].model.Replica
-				known.Votes = known.Votes.Put(int(e.Message.From), []model.Voter{{Disk: 99}})
+				known.Voters = known.Voters.Put(int(e.Message.From), []model.Voter{{Disk: 99}})
 				r := *e.State.Replica
-				r.Voters = projection.VotesOf(known.Votes)
+				r.Voters = projection.VotersOf(known.Voters)
 				e.State.Replica = &r
 			}
 			verdict := v.Step(&e)

@@ -33,23 +33,22 @@ func SlotsOf[V, W any](t model.Table[V], of func(V) W) (s paxos.Slots[W]) {
 	return s
 }
 
-// VotesOf converts the voters, which the specification calls Votes: for each node, its disks, and
-// the slot from which each may vote. They are unrelated to the vote for a proposal of VoteOf.
-func VotesOf(votes model.Votes) (voters paxos.Voters) {
-	for _, e := range votes {
-		for _, v := range e.Value {
-			voters = append(voters, paxos.Voter{Address: paxos.Address(e.Slot), Disk: paxos.DiskID(v.Disk),
+// VotersOf converts the voters: for each node, its disks, and the slot from which each may vote.
+func VotersOf(t model.Voters) (voters paxos.Voters) {
+	for member, disks := range t.All() {
+		for _, v := range disks {
+			voters = append(voters, paxos.Voter{Address: paxos.Address(member), Disk: paxos.DiskID(v.Disk),
 				From: paxos.Slot(v.From)})
 		}
 	}
 	return voters
 }
 
-// VotersOf converts the disk of each node that a Seed, the role that creates a cluster, has
+// SeedDisksOf converts the disk of each node that a Seed, the role that creates a cluster, has
 // collected.
-func VotersOf(t model.Table[int]) (voters paxos.Voters) {
-	for _, e := range t {
-		voters = append(voters, paxos.Voter{Address: paxos.Address(e.Slot), Disk: paxos.DiskID(e.Value)})
+func SeedDisksOf(t model.Table[int]) (voters paxos.Voters) {
+	for member, disk := range t.All() {
+		voters = append(voters, paxos.Voter{Address: paxos.Address(member), Disk: paxos.DiskID(disk)})
 	}
 	return voters
 }
@@ -57,9 +56,9 @@ func VotersOf(t model.Table[int]) (voters paxos.Voters) {
 // ToldOf converts the responses to a read: each Acceptor has told from which slot on it has no
 // votes.
 func ToldOf(t model.Table[model.Unused]) (told []paxos.Open) {
-	for _, e := range t {
-		told = append(told, paxos.Open{From: paxos.Address(e.Slot), Slot: paxos.Slot(e.Value.Slot),
-			Disk: paxos.DiskID(e.Value.Disk)})
+	for sender, unused := range t.All() {
+		told = append(told, paxos.Open{From: paxos.Address(sender), Slot: paxos.Slot(unused.Slot),
+			Disk: paxos.DiskID(unused.Disk)})
 	}
 	return told
 }

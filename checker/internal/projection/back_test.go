@@ -42,10 +42,10 @@ func TestMessageRoundTrip(t *testing.T) {
 func TestVotersRoundTrip(t *testing.T) {
 	voters := paxos.Voters{{Address: 1, Disk: 1}, {Address: 1, Disk: 4, From: 7}, {Address: 2},
 		{Address: 3, Disk: 3, From: 5}, {Address: 3, From: 9}}
-	votes := Votes(voters)
-	require.Equal(t, model.Votes{{Slot: 1, Value: []model.Voter{{Disk: 1}, {Disk: 4, From: 7}}}, {Slot: 2,
+	votes := Voters(voters)
+	require.Equal(t, model.Voters{{Slot: 1, Value: []model.Voter{{Disk: 1}, {Disk: 4, From: 7}}}, {Slot: 2,
 		Value: []model.Voter{model.NoDisk}}, {Slot: 3, Value: []model.Voter{{Disk: 3, From: 5}, {From: 9}}}}, votes)
-	require.Equal(t, voters, VotesOf(votes))
+	require.Equal(t, voters, VotersOf(votes))
 }
 
 func TestStrictRejectsWrongInputAndUnsyncedVote(t *testing.T) {

@@ -25,22 +25,21 @@ func Table[T, V any](s *paxos.Slots[T], value func(T) V) model.Table[V] {
 	return t
 }
 
-// Votes converts the voters, which the specification calls Votes: for each node, its disks, and the
-// slot from which each may vote. They are unrelated to a Vote for a proposal.
-func Votes(voters paxos.Voters) (votes model.Votes) {
+// Voters converts the voters: for each node, its disks, and the slot from which each may vote.
+func Voters(voters paxos.Voters) (t model.Voters) {
 	for _, v := range voters {
-		if len(votes) == 0 || votes.Last() != int(v.Address) {
-			votes = append(votes, model.Entry[[]model.Voter]{Slot: int(v.Address)})
+		if len(t) == 0 || t.Last() != int(v.Address) {
+			t = append(t, model.Entry[[]model.Voter]{Slot: int(v.Address)})
 		}
-		disks := &votes[len(votes)-1].Value
+		disks := &t[len(t)-1].Value
 		*disks = append(*disks, model.Voter{Disk: int(v.Disk), From: int(v.From)})
 	}
-	return votes
+	return t
 }
 
-// Voters converts the disk of each node that a Seed, the role that creates a cluster, has
+// SeedDisks converts the disk of each node that a Seed, the role that creates a cluster, has
 // collected.
-func Voters(voters paxos.Voters) (t model.Table[int]) {
+func SeedDisks(voters paxos.Voters) (t model.Table[int]) {
 	for _, v := range voters {
 		t = append(t, model.Entry[int]{Slot: int(v.Address), Value: int(v.Disk)})
 	}

@@ -136,13 +136,13 @@ func BootstrapOf(r model.Bootstrap) *paxos.Bootstrap {
 func (p *Projection) Seed(r *paxos.Seed) model.Seed {
 	return model.Seed{
 		Running: true,
-		Disks:   Voters(r.Disks),
+		Disks:   SeedDisks(r.Disks),
 	}
 }
 
 // SeedOf converts the role back.
 func SeedOf(r model.Seed) *paxos.Seed {
 	return &paxos.Seed{
-		Disks: VotersOf(r.Disks),
+		Disks: SeedDisksOf(r.Disks),
 	}
 }

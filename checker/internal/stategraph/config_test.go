@@ -108,7 +108,7 @@ func TestParseStateIsStrict(t *testing.T) {
 	require.Equal(t, model.CommandProposal(1, model.Command{ClientID: 1, Seq: 1}), s.Cells[0].Inbox[0].Proposal)
 	require.Equal(t, model.Table[model.Proposal]{}.Put(2, model.NoopProposal), s.Cells[0].Node.Leader.Proposals)
 	require.Equal(t, firstSession, s.Cells[0].Node.Replica.Sessions)
-	require.Equal(t, model.Votes{}.Put(1, []model.Voter{{Disk: 1}}), s.Cells[0].Node.Replica.Votes)
+	require.Equal(t, model.Voters{}.Put(1, []model.Voter{{Disk: 1}}), s.Cells[0].Node.Replica.Voters)
 	for _, test := range []struct{ old, new, want string }{
 		{"/\\ crashes = 0\n", "", "state has 12 variables"},
 		{"/\\ crashes = 0\n", "/\\ crashes = 0\n/\\ crashes = 0\n", "crashes"},

@@ -91,7 +91,7 @@ func supersededInit(c *model.Config) (cells []*model.Cell) {
 		disk := c.FirstStart(n, c.Nodes, nil).Disk
 		disk.Slot = []int{2, 3, 1}[i]
 		if n != 3 {
-			disk.State.Votes = disk.State.Votes.Put(3, []model.Voter{{Disk: 3}, {Disk: 6, From: 2}})
+			disk.State.Voters = disk.State.Voters.Put(3, []model.Voter{{Disk: 3}, {Disk: 6, From: 2}})
 		}
 
 		acceptor := model.FormattedAcceptor

@@ -182,7 +182,7 @@ func (f *follower) message(e paxos.Envelope) model.Message {
 		},
 		State: func(s paxos.State) (state model.MachineState) {
 			state.Sessions = projection.Sessions(s.Sessions)
-			state.Votes = projection.Votes(s.Voters)
+			state.Voters = projection.Voters(s.Voters)
 			return state
 		},
 	}

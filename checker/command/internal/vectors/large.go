@@ -101,7 +101,7 @@ var (
 		"Slot", "NextSlot", "First", "Decided", "Checkpoint", "Disk", "ClientID", "Seq", "Number", "Reading",
 	}
 	// tablesByNode are the tables whose keys are node IDs. The others have slots or client IDs.
-	tablesByNode = []string{"Votes", "Voters", "Told", "Disks"}
+	tablesByNode = []string{"Voters", "Told", "Disks"}
 )
 
 // enlarge changes v, which is the value of the named field. It copies slices, which states share.

@@ -76,9 +76,9 @@ func (s *step) stage() stage {
 // voters, ignores disks, and numbers its ballots consecutively.
 func (s *step) needsMembership(m *model.Message) bool {
 	before, after := &s.pre.Replica, &s.post.Replica
-	voters, from := before.Votes, before.Slot
+	voters, from := before.Voters, before.Slot
 	if s.operator == "StartedNode" || s.operator == "ReplicaWriteCheckpoint" { // these replay the log
-		voters, from = s.pre.Disk.State.Votes, s.pre.Disk.Slot
+		voters, from = s.pre.Disk.State.Voters, s.pre.Disk.Slot
 	}
 	hasChanged := func(e model.Entry[[]model.Voter]) bool {
 		return len(e.Value) != 1 || e.Value[0].Disk == 0 || e.Value[0].From != 0
@@ -90,7 +90,7 @@ func (s *step) needsMembership(m *model.Message) bool {
 	proposals := slices.Concat(before.Proposals, before.Decisions.From(from), after.Decisions.From(from),
 		model.Table[model.Proposal]{{Value: m.Proposal}})
 
-	return slices.ContainsFunc(slices.Concat(voters, after.Votes), hasChanged) ||
+	return slices.ContainsFunc(slices.Concat(voters, after.Voters), hasChanged) ||
 		slices.ContainsFunc(proposals, isChange) ||
 		slices.ContainsFunc(before.Told, isOtherDisk) ||
 		m.Disk != 0 && m.Disk != model.LatestDisk(voters, m.From) ||

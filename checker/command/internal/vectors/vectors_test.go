@@ -295,13 +295,13 @@ func TestStagesNeedNoLaterFeature(t *testing.T) {
 			c.Batch, _ = v.choice["batch"].(int)
 			var disks model.Table[int]
 			for _, n := range c.FirstMembers {
-				disks = disks.Put(n, max(1, model.LatestDisk(x.Replica.Votes, n)))
+				disks = disks.Put(n, max(1, model.LatestDisk(x.Replica.Voters, n)))
 			}
 			if m.Disk != 0 {
 				disks = disks.Put(m.From, m.Disk)
 			}
 			for _, y := range []*model.Node{&x, &want} {
-				y.Replica.Votes = c.FirstVoters(disks)
+				y.Replica.Voters = c.FirstVoters(disks)
 				if s < reads {
 					y.Replica.Reading, y.Replica.Told = 0, nil
 				}

@@ -154,7 +154,7 @@ func findStruct(file *ast.File, name string) *ast.StructType {
 }
 
 // reservedNames are taken in the model's roles, or in those of TLA+.
-var reservedNames = []string{"Running", "Replica.Checkpoint", "Replica.MachineState", "Replica.Votes"}
+var reservedNames = []string{"Running", "Replica.Checkpoint", "Replica.MachineState"}
 
 func parseRoleField(role, name string, decl *ast.Field) (f roleField, err error) {
 	path, goType := role+"."+name, types.ExprString(decl.Type)
