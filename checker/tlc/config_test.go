@@ -17,7 +17,7 @@ func writeConfig(t *testing.T, text string) string {
 
 func TestConfigurationThatTLCWouldMisreadIsRefused(t *testing.T) {
 	for text, want := range map[string]string{
-		"Top = 3;": "';'", "A\u00a0B": "00A0", "\ufeff": "FEFF", "A?": `'\?'`, "`": "0060", "\x01": "0001",
+		"Top = 3;": "';'", "A\u00a0B": "00A0", "\ufeff": "byte-order mark", "A?": `'\?'`, "`": "0060", "\x01": "0001",
 		"---- ;": "';'", `L = "a`: "string", `L = "\d"`: "string", "(* (* *)": "comment",
 	} {
 		m := spec("Counter", "Counter")
