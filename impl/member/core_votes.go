@@ -24,8 +24,8 @@ type voteQueue struct {
 
 func (q *voteQueue) isEmpty() bool { return len(q.own)+len(q.parts) == 0 }
 
-// hold reports whether a peer's message must wait for castVotes, and keeps it if so.
-func (q *voteQueue) hold(part *peermsg.Part) bool {
+// withholds reports whether a peer's message must wait for castVotes, and keeps it if so.
+func (q *voteQueue) withholds(part *peermsg.Part) bool {
 	accept, isAccept := part.Paxos.(paxos.Accept)
 	if !isAccept && (len(q.parts) == 0 || q.mayOvertake(part)) {
 		return false

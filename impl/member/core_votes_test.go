@@ -26,11 +26,11 @@ func TestOnlyWhatDependsOnAnAcceptStaysBehindIt(t *testing.T) {
 		{peermsg.Part{Paxos: paxos.Ask{}}, false},
 	} {
 		var q voteQueue
-		require.False(t, q.hold(&test.part), "%+v", test)
+		require.False(t, q.withholds(&test.part), "%+v", test)
 		for _, slot := range []paxos.Slot{6, 5, 7} {
-			require.True(t, q.hold(&peermsg.Part{Paxos: paxos.Accept{Slot: slot}}))
+			require.True(t, q.withholds(&peermsg.Part{Paxos: paxos.Accept{Slot: slot}}))
 		}
-		require.Equal(t, test.waits, q.hold(&test.part), "%+v", test)
-		require.False(t, q.hold(&peermsg.Part{Paxos: paxos.Decision{Slot: 4}}), "after %+v", test)
+		require.Equal(t, test.waits, q.withholds(&test.part), "%+v", test)
+		require.False(t, q.withholds(&peermsg.Part{Paxos: paxos.Decision{Slot: 4}}), "after %+v", test)
 	}
 }

@@ -53,8 +53,8 @@ func TestInboxLimitCountsOnlyQueuedFrames(t *testing.T) {
 	b := inbox{limit: base.DefaultLimits.Queue, wake: make(chan struct{}, 1)}
 	frame := []peermsg.Part{{From: 2, Paxos: paxos.Stalled{}}}
 	for range 4 {
-		for range 3 {
-			require.NoError(t, b.putFrame(base.MaxInboxBytes/2, frame))
+		for _, want := range []error{nil, nil, errInboxFull} {
+			require.Equal(t, want, b.putFrame(base.MaxInboxBytes/2, frame))
 		}
 		items, err := b.takeAll(nil)
 		require.NoError(t, err)

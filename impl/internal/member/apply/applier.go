@@ -130,15 +130,18 @@ func (a *Applier) Err() error {
 	return a.live.err()
 }
 
-// Intercept holds or drops a message that would make the node call the state machine, and reports
-// whether it did. r is nil until the node has joined.
-func (a *Applier) Intercept(r *paxos.Replica, from paxos.NodeID, message paxos.Message) bool {
+// Withholds reports whether a message would make the node call the state machine, and then holds or
+// drops it. r is nil until the node has joined.
+func (a *Applier) Withholds(r *paxos.Replica, from paxos.NodeID, message paxos.Message) bool {
 	switch message := message.(type) {
 	case paxos.Welcome:
 		// An outdated Welcome is dropped, because the node would restore it just to validate it.
 		ahead := r == nil || r.Slot < message.Slot
 		if ahead && a.RestoringSlot() < message.Slot {
+			a.env.ReportOverride("welcome-awaits-applier")
 			a.welcome = &heldWelcome{from, message}
+		} else {
+			a.env.ReportOverride("outdated-welcome")
 		}
 		return true
 	case paxos.Decision:
@@ -168,8 +171,11 @@ func (a *Applier) holdDecision(r *paxos.Replica, from paxos.NodeID, d paxos.Deci
 	isNext := r != nil && d.Slot == r.Slot
 	essential := from == a.env.Self || isNext
 	if essential || a.heldBytes < a.env.Limits.HeldBytes {
+		a.env.ReportOverride("decision-awaits-applier")
 		a.held.Put(d.Slot, heldDecision{from, d.Proposal, a.env.Now})
 		a.heldBytes += base.CostOf(d.Proposal)
+	} else {
+		a.env.ReportOverride("applier-full")
 	}
 }
 
@@ -213,8 +219,8 @@ func (a *Applier) RestoringSlot() paxos.Slot {
 	return 0
 }
 
-// CoveredByRestore reports whether an outgoing message asks for what is being restored.
-func (a *Applier) CoveredByRestore(message paxos.Message) bool {
+// WithholdsRequest reports whether an outgoing message asks for what is being restored.
+func (a *Applier) WithholdsRequest(message paxos.Message) bool {
 	switch message := message.(type) {
 	case paxos.Join:
 		return a.RestoringSlot() != 0

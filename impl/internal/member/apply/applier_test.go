@@ -56,7 +56,7 @@ func TestJobSkipsWhatTheReplicaWould(t *testing.T) {
 	r.Sessions.Put(paxos.Session{ClientID: 7, Seq: 1, Slot: 1})
 	// The session of client 9 evicts those of 7 and 8. A client below them counts as forgotten too.
 	for i, client := range []paxos.ClientID{7, 8, 8, 9, 6, 0, 10} {
-		require.True(t, a.Intercept(r, 2, decisionOf(paxos.Slot(2+i), client, "anne")))
+		require.True(t, a.Withholds(r, 2, decisionOf(paxos.Slot(2+i), client, "anne")))
 	}
 	var applies []bool
 	for _, step := range a.PlanJob(r, noReaders).steps {
@@ -68,7 +68,7 @@ func TestJobSkipsWhatTheReplicaWould(t *testing.T) {
 
 func TestReadsAndDecisionsTakeTurns(t *testing.T) {
 	a, r := newTestApplier(), &paxos.Replica{Slot: 1}
-	a.Intercept(r, 2, decisionOf(1, 7, ""))
+	a.Withholds(r, 2, decisionOf(1, 7, ""))
 	for _, want := range []string{"Apply", "Read", "Apply"} {
 		j := a.PlanJob(r, func() Readers { return Readers{Queries: []*call.Call{{}}} })
 		require.Equal(t, want, j.method())
@@ -77,16 +77,16 @@ func TestReadsAndDecisionsTakeTurns(t *testing.T) {
 
 func TestOnlyTheLatestUsefulSnapshotIsRestored(t *testing.T) {
 	a, r := newTestApplier(), &paxos.Replica{Slot: 5}
-	require.True(t, a.Intercept(r, 2, paxos.Welcome{Slot: 5}))
-	require.False(t, a.CoveredByRestore(paxos.Join{}))
-	a.Intercept(r, 2, paxos.Welcome{Slot: 9})
+	require.True(t, a.Withholds(r, 2, paxos.Welcome{Slot: 5}))
+	require.False(t, a.WithholdsRequest(paxos.Join{}))
+	a.Withholds(r, 2, paxos.Welcome{Slot: 9})
 	a.StartJob(a.PlanJob(r, noReaders), false)
-	a.Intercept(r, 3, paxos.Welcome{Slot: 9})
+	a.Withholds(r, 3, paxos.Welcome{Slot: 9})
 	require.Nil(t, a.welcome)
-	require.True(t, a.CoveredByRestore(paxos.Join{}) && a.CoveredByRestore(paxos.Propose{Slot: 8}))
-	require.False(t, a.CoveredByRestore(paxos.Propose{Slot: 9}))
+	require.True(t, a.WithholdsRequest(paxos.Join{}) && a.WithholdsRequest(paxos.Propose{Slot: 8}))
+	require.False(t, a.WithholdsRequest(paxos.Propose{Slot: 9}))
 
-	a.Intercept(r, 2, paxos.Welcome{Slot: 12})
+	a.Withholds(r, 2, paxos.Welcome{Slot: 12})
 	a.job, r.Slot = nil, 12
 	require.Nil(t, a.PlanJob(r, noReaders), "the replica has caught up meanwhile")
 }

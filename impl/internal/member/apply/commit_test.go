@@ -27,7 +27,7 @@ func TestJobOfAStoreRunsUntilItsTransactionIsFull(t *testing.T) {
 		a, r := newTestApplier(), &paxos.Replica{Slot: 1}
 		a.live, a.pacer = newInstance(stores.NewMachine(), a.env.Log, a.clock), store.NewPacer(budget)
 		for i := range paxos.Slot(slots) {
-			a.Intercept(r, 2, decisionOf(1+i, paxos.ClientID(1+i), "anne "+strings.Repeat("x", size)))
+			a.Withholds(r, 2, decisionOf(1+i, paxos.ClientID(1+i), "anne "+strings.Repeat("x", size)))
 		}
 
 		j := a.PlanJob(r, noReaders)

@@ -6,6 +6,6 @@
 // been created. A panic in Apply or Read is contained and counted. A store is committed only
 // between batches, and has views only of committed states.
 //
-// The caller must pass each Paxos message to [Applier.Intercept] first, and must run each [Job],
+// The caller must pass each Paxos message to [Applier.Withholds] first, and must run each [Job],
 // in any goroutine, and then return it to [Applier.FinishJob].
 package apply

@@ -184,7 +184,7 @@ func (f *follower) step(from paxos.NodeID, m paxos.Message) {
 }
 
 func (f *follower) receive(m paxos.Message) {
-	if !f.applier.Intercept(f.node.Replica, 2, m) {
+	if !f.applier.Withholds(f.node.Replica, 2, m) {
 		f.step(2, m)
 	}
 }

@@ -45,7 +45,7 @@ func TestEachBatchOfALongJobCountsAsProgress(t *testing.T) {
 	}})
 	r.Decisions.Put(2, decisionOf(2, 8, "bob").Proposal)
 	r.Decisions.Put(3, decisionOf(3, 9, "carl").Proposal)
-	a.Intercept(r, 2, decisionOf(1, 7, "anne"))
+	a.Withholds(r, 2, decisionOf(1, 7, "anne"))
 
 	j := a.PlanJob(r, noReaders)
 	a.StartJob(j, false)
@@ -59,7 +59,7 @@ func TestLaggingMemberPrefersDecisionsButStillServesQueries(t *testing.T) {
 	for _, waited := range []struct{ asDecision, asCommand time.Duration }{{lag, 0}, {0, lag}} {
 		env, r := membertest.Env(), &paxos.Replica{Slot: 1}
 		a, _ := openApplier(t, env, membertest.NewLedger())
-		a.Intercept(r, 2, decisionOf(1, 7, "anne"))
+		a.Withholds(r, 2, decisionOf(1, 7, "anne"))
 		a.SetProposalDelay(waited.asCommand)
 		env.Now = env.Now.Add(waited.asDecision)
 

@@ -82,10 +82,10 @@ func NewAdmission(env *base.Env) *Admission {
 	return a
 }
 
-// AdmitVote reports whether the node may handle an Accept.
-func (a *Admission) AdmitVote(node *base.Node, m paxos.Accept) bool {
+// WithholdsVote reports whether to drop an Accept, for which the backlog has no room.
+func (a *Admission) WithholdsVote(node *base.Node, m paxos.Accept) bool {
 	if node.Acceptor == nil {
-		return true
+		return false
 	}
 
 	// Later votes must not crowd out those that they wait for, or the log would advance by one slot
@@ -93,19 +93,19 @@ func (a *Admission) AdmitVote(node *base.Node, m paxos.Accept) bool {
 	votes, next := &node.Acceptor.Accepted, node.Replica.Slot
 	fillsGap := m.Slot < min(votes.Last(), next+paxos.DefaultWindow)
 	if a.votes.admit(votes, next, m.Slot, m.Proposal, a.env.Limits.BacklogBytes) || fillsGap {
-		return true
+		return false
 	}
 	a.env.Log.Warn("not voting until the state machine catches up", "slot", next, "refused", m.Slot)
-	return false
+	return true
 }
 
-// AdmitDecision reports whether the node may handle a Decision that it cannot apply yet.
-func (a *Admission) AdmitDecision(r *paxos.Replica, from paxos.NodeID, m paxos.Decision) bool {
+// WithholdsDecision reports whether to drop a Decision that the node cannot apply yet.
+func (a *Admission) WithholdsDecision(r *paxos.Replica, from paxos.NodeID, m paxos.Decision) bool {
 	// Nobody would repeat the node's own decision. There are at most paxos.Config.Alpha of those.
 	if r == nil || from == a.env.Self {
-		return true
+		return false
 	}
-	return a.decisions.admit(&r.Decisions, r.Slot, m.Slot, m.Proposal, a.env.Limits.BacklogBytes)
+	return !a.decisions.admit(&r.Decisions, r.Slot, m.Slot, m.Proposal, a.env.Limits.BacklogBytes)
 }
 
 // RefusesVotes reports whether the node must apply more slots before it may vote again.

@@ -56,7 +56,7 @@ func TestVoteThatFillsAGapIsAdmittedAtTheLimit(t *testing.T) {
 	node := &base.Node{Acceptor: &paxos.Acceptor{}, Replica: &paxos.Replica{Slot: 1}}
 	node.Acceptor.Accepted.Put(100, paxos.Vote{})
 	for slot, want := range map[paxos.Slot]bool{2: true, 64: true, 65: false, 101: false} {
-		require.Equal(t, want, a.AdmitVote(node, paxos.Accept{Slot: slot}), slot)
+		require.Equal(t, want, !a.WithholdsVote(node, paxos.Accept{Slot: slot}), slot)
 	}
 }
 
@@ -67,19 +67,19 @@ func TestMemberReportsItsBacklogUntilItVotesAgain(t *testing.T) {
 	env.Limits.BacklogBytes = fitting * size
 	a, node := NewAdmission(env), membertest.Node()
 	accept := membertest.AcceptOfSize(1, size)
-	for ; accept.Slot < 2*fitting && a.AdmitVote(node, accept); accept.Slot++ {
+	for ; accept.Slot < 2*fitting && !a.WithholdsVote(node, accept); accept.Slot++ {
 		require.False(t, a.RefusesVotes(node.Replica))
 		node.Acceptor.Accepted.Put(accept.Slot, paxos.Vote{Proposal: accept.Proposal})
 	}
 	require.InEpsilon(t, fitting, int(accept.Slot), 0.2)
-	require.True(t, a.AdmitVote(node, membertest.AcceptOfSize(accept.Slot-1, size)), "a new leader repeats it")
-	require.False(t, a.AdmitVote(node, membertest.AcceptOfSize(accept.Slot-1, 2*size)))
+	require.False(t, a.WithholdsVote(node, membertest.AcceptOfSize(accept.Slot-1, size)), "a new leader repeats it")
+	require.True(t, a.WithholdsVote(node, membertest.AcceptOfSize(accept.Slot-1, 2*size)))
 
 	for ; a.RefusesVotes(node.Replica); node.Replica.Slot++ {
-		require.False(t, a.AdmitVote(node, accept))
+		require.True(t, a.WithholdsVote(node, accept))
 		require.Less(t, int(node.Replica.Slot), fitting*3/4)
 	}
-	require.True(t, a.AdmitVote(node, accept))
+	require.False(t, a.WithholdsVote(node, accept))
 }
 
 func TestFullBacklogAdmitsTheDecisionsThatProgressNeeds(t *testing.T) {
@@ -87,8 +87,8 @@ func TestFullBacklogAdmitsTheDecisionsThatProgressNeeds(t *testing.T) {
 	env.Limits.BacklogBytes = 1
 	a, r := NewAdmission(env), &paxos.Replica{Slot: 1}
 	r.Decisions.Put(9, paxos.Proposal{Input: "anne"})
-	require.False(t, a.AdmitDecision(r, 2, paxos.Decision{Slot: 2}))
-	require.True(t, a.AdmitDecision(r, 2, paxos.Decision{Slot: 1}), "it can be applied")
-	require.True(t, a.AdmitDecision(r, env.Self, paxos.Decision{Slot: 2}), "nobody would repeat it")
-	require.True(t, a.AdmitDecision(nil, 2, paxos.Decision{Slot: 2}), "the node has not joined")
+	require.True(t, a.WithholdsDecision(r, 2, paxos.Decision{Slot: 2}))
+	require.False(t, a.WithholdsDecision(r, 2, paxos.Decision{Slot: 1}), "it can be applied")
+	require.False(t, a.WithholdsDecision(r, env.Self, paxos.Decision{Slot: 2}), "nobody would repeat it")
+	require.False(t, a.WithholdsDecision(nil, 2, paxos.Decision{Slot: 2}), "the node has not joined")
 }

@@ -19,9 +19,9 @@ func TestEachProposalPassesOnceInAWhile(t *testing.T) {
 	f := NewProposeFilter(env)
 	for range 2 {
 		for _, passes := range []bool{true, false} {
-			require.Equal(t, passes, f.Admit(paxos.Proposal{Caller: 1, ClientID: 7, Seq: 2, Input: "anne"}))
-			require.Equal(t, passes, f.Admit(paxos.Proposal{Caller: 1, ClientID: 8, Seq: 2, Input: "bob"}))
-			require.False(t, f.Admit(paxos.NoopProposal))
+			require.Equal(t, passes, !f.Withholds(paxos.Proposal{Caller: 1, ClientID: 7, Seq: 2, Input: "anne"}))
+			require.Equal(t, passes, !f.Withholds(paxos.Proposal{Caller: 1, ClientID: 8, Seq: 2, Input: "bob"}))
+			require.True(t, f.Withholds(paxos.NoopProposal))
 		}
 		env.Now = env.Now.Add(time.Minute)
 	}
@@ -32,7 +32,7 @@ func TestEachProposalPassesOnceInAWhile(t *testing.T) {
 func TestFilterDoesNotKeepBatches(t *testing.T) {
 	f, p := NewProposeFilter(membertest.Env()), membertest.AcceptOfSize(1, 1000).Proposal
 	input := weak.Make(unsafe.StringData(p.Input))
-	require.True(t, f.Admit(p))
+	require.False(t, f.Withholds(p))
 	runtime.GC()
 	require.Nil(t, input.Value())
 	runtime.KeepAlive(f)

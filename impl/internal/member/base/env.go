@@ -20,6 +20,16 @@ type Env struct {
 	Now    time.Time // start of the current turn
 
 	NoLoadControl bool // see member.Options
+
+	OnOverride func(name string) // nil outside the simulator and the tests
+}
+
+// ReportOverride lets the simulator count a deviation from the protocol. The name must have a row
+// in impl/member/overrides.go.
+func (e *Env) ReportOverride(name string) {
+	if e.OnOverride != nil {
+		e.OnOverride(name)
+	}
 }
 
 // Scaled converts one of the protocol's delays to this member's time scale.

@@ -52,7 +52,7 @@ func voter(t *testing.T, seed uint64, disk paxos.DiskID) *node {
 }
 
 func (n *node) admits(from paxos.NodeID, peer *node) bool {
-	return n.Admit(&peermsg.Part{From: from, Stamp: peer.stamp, Paxos: paxos.Stalled{}}, n.replica)
+	return !n.Withholds(&peermsg.Part{From: from, Stamp: peer.stamp, Paxos: paxos.Stalled{}}, n.replica)
 }
 
 func (n *node) foreign() (nodes []paxos.NodeID) {
@@ -94,7 +94,7 @@ func TestOnlyALaterSnapshotMustContinueTheHistory(t *testing.T) {
 	n.replica.Voters = append(n.replica.Voters, paxos.Voter{Address: 4, Disk: 4, From: 8}, paxos.Voter{Address: 5})
 	admits := func(slot paxos.Slot, voters paxos.Voters) bool {
 		welcome := paxos.Welcome{Slot: slot, State: paxos.State{Voters: voters}}
-		return n.Admit(&peermsg.Part{From: 2, Stamp: n.stamp, Paxos: welcome}, n.replica)
+		return !n.Withholds(&peermsg.Part{From: 2, Stamp: n.stamp, Paxos: welcome}, n.replica)
 	}
 	require.True(t, admits(5, earlier), "a delayed snapshot")
 	require.False(t, admits(11, earlier))

@@ -37,7 +37,7 @@ func TestIdentityGuardWithoutClusterID(t *testing.T) {
 		{peermsg.Part{Stamp: stampOf(peermsg.StampWithoutID, 78)}, false},
 	} {
 		test.in.From = 2
-		require.Equal(t, test.admitted, g.Admit(&test.in, node.Replica), "%+v", test.in)
+		require.Equal(t, test.admitted, !g.Withholds(&test.in, node.Replica), "%+v", test.in)
 	}
 }
 
@@ -45,7 +45,7 @@ func TestEmptyNodeTakesStateFromOneClusterOnly(t *testing.T) {
 	g := newTestGuard()
 	first := peermsg.Part{From: 2, Paxos: paxos.Decision{Slot: 1}, Stamp: stampOf(peermsg.StampWithID, 1)}
 	second := peermsg.Part{From: 3, Paxos: paxos.Welcome{Slot: 1}, Stamp: stampOf(peermsg.StampWithID, 2)}
-	require.True(t, g.Admit(&second, nil))
+	require.False(t, g.Withholds(&second, nil))
 	g.CommitTo(&first)
-	require.False(t, g.Admit(&second, nil))
+	require.True(t, g.Withholds(&second, nil))
 }

@@ -52,8 +52,8 @@ func NewReferrer(env *base.Env, outbox *outbox.Outbox, peers *peers.Monitor) *Re
 	return &Referrer{env: env, outbox: outbox, peers: peers}
 }
 
-// Ignores reports whether to drop a request for missed decisions.
-func (f *Referrer) Ignores(node *base.Node, from paxos.NodeID, message paxos.Message) bool {
+// Withholds reports whether to drop a request for missed decisions.
+func (f *Referrer) Withholds(node *base.Node, from paxos.NodeID, message paxos.Message) bool {
 	request, ok := message.(paxos.Propose)
 	if !ok || request.Proposal != paxos.NoopProposal || !base.IsLeading(node) {
 		return false

@@ -57,7 +57,7 @@ func (r *referralTest) ignoresAfter(d time.Duration) bool {
 			r.send(a)
 		}
 	}
-	return r.referrer.Ignores(r.node, laggard, r.request)
+	return r.referrer.Withholds(r.node, laggard, r.request)
 }
 
 func TestFollowerIsReferredIfTheUplinkIsFull(t *testing.T) {
@@ -114,7 +114,7 @@ func TestFollowerIsServedIfMuchMoreIsOnItsLinkAlready(t *testing.T) {
 		r.outbox.SendMissedDecision(to, paxos.Decision{Slot: 1,
 			Proposal: paxos.Proposal{Caller: 1, Input: strings.Repeat("x", maxExtraQueue)}})
 		r.outbox.Flush()
-		return r.referrer.Ignores(r.node, laggard, r.request)
+		return r.referrer.Withholds(r.node, laggard, r.request)
 	}
 	require.False(t, ignoresAfterSending(laggard))
 	require.True(t, ignoresAfterSending(2), "the load alone may put that much on each link")

@@ -120,7 +120,7 @@ func (t *Tracker) IsCaughtUp() bool {
 	return t.lag.isSmall(t.env.Now, t.env.Scaled(paxos.LeaderTimeout)) || leaderless
 }
 
-// IsNeedlessRequest reports whether a message would make another member send decisions that are
+// WithholdsRequest reports whether a message would make another member send decisions that are
 // queued on the leader's link. Both copies would share this node's link, and leave it no room to
 // catch up. Any Propose for a decided slot has that effect, even a request for a vote.
 //
@@ -131,7 +131,7 @@ func (t *Tracker) IsCaughtUp() bool {
 // The bottleneck may also be the leader's own link. Another member shows that by overtaking the
 // leader's decisions: it brings this node more than halfway from them to the announced slot. That
 // ends the wait too. If this node's link cannot carry both copies, the node falls back again.
-func (t *Tracker) IsNeedlessRequest(to paxos.NodeID, message paxos.Message) bool {
+func (t *Tracker) WithholdsRequest(to paxos.NodeID, message paxos.Message) bool {
 	p, ok := message.(paxos.Propose)
 	if !ok || to == t.leader || p.Slot >= t.announced {
 		return false

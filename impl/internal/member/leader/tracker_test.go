@@ -241,6 +241,6 @@ func TestRequestIsNeedlessOnlyWhileTheLeadersLinkBringsTheSlot(t *testing.T) {
 		heartbeat(2)
 		decide(2, 1)
 		test.then()
-		require.Equal(t, test.isNeedless, tracker.IsNeedlessRequest(test.to, test.message), name)
+		require.Equal(t, test.isNeedless, tracker.WithholdsRequest(test.to, test.message), name)
 	}
 }

@@ -57,7 +57,11 @@ func (w *catchUpWindow) beginResponse(slot paxos.Slot) {
 // record does not stop it, because the peer needs it before it can apply any of the rest.
 func (o *Outbox) SendMissedDecision(to paxos.NodeID, d paxos.Decision) {
 	p, id := &o.peers[to], idOfDecision(d.Slot)
-	if !p.window.admit(d) || o.inFlight(to, id) != nil {
+	if !p.window.admit(d) {
+		o.env.ReportOverride("long-response")
+		return
+	}
+	if o.withholdsCopy(to, id) {
 		return
 	}
 	if len(p.bulk)+base.CostOf(d.Proposal) > catchUpFrame {
@@ -67,9 +71,9 @@ func (o *Outbox) SendMissedDecision(to paxos.NodeID, d paxos.Decision) {
 	p.wantsPing = true
 }
 
-// InterceptCatchUp reports whether to drop a peer's request for missing decisions, because most of
+// WithholdsCatchUp reports whether to drop a peer's request for missing decisions, because most of
 // the response is in flight already. The Replica would produce all of it again.
-func (o *Outbox) InterceptCatchUp(from paxos.NodeID, message paxos.Message) bool {
+func (o *Outbox) WithholdsCatchUp(from paxos.NodeID, message paxos.Message) bool {
 	request, ok := message.(paxos.Propose)
 	if !ok || request.Proposal != paxos.NoopProposal {
 		return false

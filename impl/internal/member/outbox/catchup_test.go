@@ -95,7 +95,7 @@ func TestResponseContinuesWhereTheQueueWasFull(t *testing.T) {
 
 func TestRequestIsInterceptedUntilHalfOfTheResponseHasArrived(t *testing.T) {
 	o, _ := newTestOutbox()
-	intercepts := func(slot paxos.Slot) bool { return o.InterceptCatchUp(2, paxos.Propose{Slot: slot}) }
+	intercepts := func(slot paxos.Slot) bool { return o.WithholdsCatchUp(2, paxos.Propose{Slot: slot}) }
 	require.False(t, intercepts(1000))
 	respond(o, 1000, 2000, 100)
 	o.Flush()
@@ -103,7 +103,7 @@ func TestRequestIsInterceptedUntilHalfOfTheResponseHasArrived(t *testing.T) {
 	require.True(t, intercepts(1000))
 	require.True(t, intercepts(1499))
 	command := membertest.AcceptOfSize(1, 1).Proposal
-	require.False(t, o.InterceptCatchUp(2, paxos.Propose{Slot: 1000, Proposal: command}))
+	require.False(t, o.WithholdsCatchUp(2, paxos.Propose{Slot: 1000, Proposal: command}))
 	require.False(t, intercepts(1500))
 	respond(o, 1500, 2500, 100)
 	o.Flush()
@@ -123,5 +123,5 @@ func TestResponseGrowsOnlyIfItContinuesTheLastOne(t *testing.T) {
 	require.Equal(t, initial, ask(20_000, initial))
 	require.Greater(t, ask(20_000+initial, 1000), initial)
 	require.Equal(t, initial, ask(1, 1000), "the peer has restarted, and asks several members")
-	require.True(t, l.InterceptCatchUp(2, paxos.Propose{Slot: 10_000}), "that response is still in flight")
+	require.True(t, l.WithholdsCatchUp(2, paxos.Propose{Slot: 10_000}), "that response is still in flight")
 }

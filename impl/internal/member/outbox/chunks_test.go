@@ -16,13 +16,13 @@ func TestChunkIsSentAgainUnlessItIsKnownToBeInFlight(t *testing.T) {
 		l, want := newLink(t), chunked.Want{Slot: slot, Size: 1 << 20}
 		l.refusals = 1
 		l.SendChunk(2, want, frame)
-		require.False(t, l.InterceptChunkRequest(2, want), "the network has refused it")
+		require.False(t, l.WithholdsChunkRequest(2, want), "the network has refused it")
 
 		l.SendChunk(2, want, frame)
 		require.Equal(t, isOfFrame, l.IsSendingFrameChunks(2))
-		require.True(t, l.InterceptChunkRequest(2, want))
+		require.True(t, l.WithholdsChunkRequest(2, want))
 		require.Equal(t, peermsg.ChunkInFlight{Slot: slot}, l.turn().urgent[0].Message)
 		l.MarkDrained(2, l.env.Now)
-		require.False(t, l.InterceptChunkRequest(2, want), "it is lost")
+		require.False(t, l.WithholdsChunkRequest(2, want), "it is lost")
 	}
 }

@@ -77,7 +77,7 @@ func TestFrameBlocksOthersOnlyWhileItMayArrive(t *testing.T) {
 		f := newFaultTest(t)
 		test.history(f)
 		for _, request := range []paxos.Message{paxos.Prepare{}, paxos.Join{}, paxos.Propose{}} {
-			require.Equal(t, test.intercepts, f.InterceptRequest(nil, 2, request), name)
+			require.Equal(t, test.intercepts, f.Withholds(nil, 2, request), name)
 		}
 		f.after(0)
 		f.Send(2, []byte("next"))

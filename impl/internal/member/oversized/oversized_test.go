@@ -62,9 +62,9 @@ func TestOversizedFrameHoldsBackRequestsButNotProposals(t *testing.T) {
 	o, _, _ := newTestCarrier()
 	o.Send(2, []byte("frame"))
 	r, removal := &paxos.Replica{First: 5}, paxos.Proposal{Caller: 3, Seq: 1}
-	require.True(t, o.InterceptRequest(r, 2, paxos.Propose{Slot: 5}))
-	require.True(t, o.InterceptRequest(r, 2, paxos.Propose{Slot: 4, Proposal: removal}))
-	require.False(t, o.InterceptRequest(r, 2, paxos.Propose{Slot: 5, Proposal: removal}))
+	require.True(t, o.Withholds(r, 2, paxos.Propose{Slot: 5}))
+	require.True(t, o.Withholds(r, 2, paxos.Propose{Slot: 4, Proposal: removal}))
+	require.False(t, o.Withholds(r, 2, paxos.Propose{Slot: 5, Proposal: removal}))
 }
 
 func TestAbandonedOversizedFrameBlocksNoOther(t *testing.T) {

@@ -120,6 +120,6 @@ func TestAcceptIsNeedlessOnlyForALaggardWithoutAVoteThatNoQuorumNeeds(t *testing
 		respond(p, 2, 2)
 		respond(p, 3, peermsg.NoVote)
 		test.then(p)
-		require.Equal(t, test.isNeedless, p.IsNeedlessAccept(membertest.Node(), 3, base.MaxProposals+1), name)
+		require.Equal(t, test.isNeedless, p.WithholdsAccept(membertest.Node(), 3, base.MaxProposals+1), name)
 	}
 }

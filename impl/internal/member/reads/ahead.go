@@ -79,8 +79,9 @@ func (q *Queue) AskAhead() (id uint64, ok bool) {
 	return q.lastID, true
 }
 
-// HoldResponse reports whether a message responds to a round that is ahead, and keeps it if so.
-func (q *Queue) HoldResponse(from paxos.NodeID, message paxos.Message) bool {
+// WithholdsResponse reports whether a message responds to a round that is ahead, and keeps it if
+// so.
+func (q *Queue) WithholdsResponse(from paxos.NodeID, message paxos.Message) bool {
 	told, ok := message.(paxos.Told)
 	if !ok {
 		return false
@@ -93,9 +94,9 @@ func (q *Queue) HoldResponse(from paxos.NodeID, message paxos.Message) bool {
 	return i >= 0
 }
 
-// IsNeedlessAsk reports whether the peer's response to the current read is held here, or cannot
+// WithholdsAsk reports whether the peer's response to the current read is held here, or cannot
 // have arrived yet. The node repeats its Ask without regard to the length of the link.
-func (q *Queue) IsNeedlessAsk(to paxos.NodeID, ask paxos.Ask, roundTrip time.Duration) bool {
+func (q *Queue) WithholdsAsk(to paxos.NodeID, ask paxos.Ask, roundTrip time.Duration) bool {
 	if !q.reading || ask.Number != q.current.id {
 		return false // it is sent ahead, and only once
 	}

@@ -38,9 +38,9 @@ func TestRoundAheadServesOnlyQueriesFromBeforeItsAsk(t *testing.T) {
 	require.False(t, asks, "rounds are spaced out")
 
 	told := paxos.Told{Number: 2, Slot: 5}
-	require.False(t, q.HoldResponse(2, paxos.Told{Number: 1}))
-	require.True(t, q.HoldResponse(2, told))
-	require.True(t, q.HoldResponse(2, paxos.Told{Number: 2, Slot: 9}))
+	require.False(t, q.WithholdsResponse(2, paxos.Told{Number: 1}))
+	require.True(t, q.WithholdsResponse(2, told))
+	require.True(t, q.WithholdsResponse(2, paxos.Told{Number: 2, Slot: 9}))
 
 	q.CompleteQuorumRead(1)
 	require.Equal(t, "a", q.serve(9))
@@ -85,13 +85,13 @@ func TestLateRoundAheadIsKeptOnlyIfAMajorityHasResponded(t *testing.T) {
 		q := newDistantQueue(t)
 		require.True(t, q.askAhead("b"))
 		for i := range responses {
-			q.HoldResponse(1+i, paxos.Told{Number: 2})
+			q.WithholdsResponse(1+i, paxos.Told{Number: 2})
 		}
 		require.NoError(t, q.CompleteQuorumRead(1))
 		require.True(t, q.startAfter(time.Minute))
-		require.Equal(t, isKept, q.IsNeedlessAsk(1, paxos.Ask{Number: 2}, testRoundTrip))
+		require.Equal(t, isKept, q.WithholdsAsk(1, paxos.Ask{Number: 2}, testRoundTrip))
 		require.Equal(t, isKept, len(q.TakeResponses()) > 0)
-		require.False(t, q.IsNeedlessAsk(1, paxos.Ask{Number: 2}, testRoundTrip), "the node may need it again")
+		require.False(t, q.WithholdsAsk(1, paxos.Ask{Number: 2}, testRoundTrip), "the node may need it again")
 
 		require.NoError(t, q.CompleteQuorumRead(q.Stats().LastID))
 		require.Equal(t, "ab", q.serve(9))
@@ -103,8 +103,8 @@ func TestAskIsRepeatedOnlyOnceItsResponseIsOverdue(t *testing.T) {
 	for age, isNeedless := range map[time.Duration]bool{0: false, testRoundTrip / 2: true, 5 * testRoundTrip: false} {
 		q := newDistantQueue(t)
 		q.env.Now = q.env.Now.Add(age)
-		require.Equal(t, isNeedless, q.IsNeedlessAsk(2, paxos.Ask{Number: 1}, testRoundTrip), age)
-		require.False(t, q.IsNeedlessAsk(2, paxos.Ask{Number: 2}, testRoundTrip), "a round ahead")
+		require.Equal(t, isNeedless, q.WithholdsAsk(2, paxos.Ask{Number: 1}, testRoundTrip), age)
+		require.False(t, q.WithholdsAsk(2, paxos.Ask{Number: 2}, testRoundTrip), "a round ahead")
 	}
 }
 

@@ -53,8 +53,8 @@ func (t *Hedger) Start(id uint64, slot paxos.Slot) {
 	t.completed = false
 }
 
-// Withhold reports whether a message to a peer is an Ask that must wait.
-func (t *Hedger) Withhold(to paxos.NodeID, message paxos.Message) bool {
+// Withholds reports whether a message to a peer is an Ask that must wait.
+func (t *Hedger) Withholds(to paxos.NodeID, message paxos.Message) bool {
 	askedAtOnce := t.preferred == 0 || t.preferred.Has(to)
 	if ask, ok := message.(paxos.Ask); !ok || ask.Number != t.id || askedAtOnce {
 		return false

@@ -20,7 +20,7 @@ func TestThriftyReadsAskOnlyTheLastQuorum(t *testing.T) {
 	start := func(slot paxos.Slot) (asked []paxos.NodeID) {
 		r.Start(r.id+1, slot)
 		for _, peer := range []paxos.NodeID{2, 3} {
-			if !r.Withhold(peer, paxos.Ask{Number: r.id}) {
+			if !r.Withholds(peer, paxos.Ask{Number: r.id}) {
 				asked = append(asked, peer)
 			}
 		}
@@ -38,7 +38,7 @@ func TestThriftyReadsAskOnlyTheLastQuorum(t *testing.T) {
 	require.Equal(t, []paxos.NodeID{2, 3}, start(5))
 	finish(3, 2)
 	require.Equal(t, []paxos.NodeID{3}, start(5))
-	require.False(t, r.Withhold(2, paxos.Told{Number: r.id}))
+	require.False(t, r.Withholds(2, paxos.Told{Number: r.id}))
 	finish(3, 2)
 	require.Equal(t, idle, r.NextDeadline(idle))
 
@@ -48,7 +48,7 @@ func TestThriftyReadsAskOnlyTheLastQuorum(t *testing.T) {
 	env.Now = r.NextDeadline(idle)
 	r.Tick()
 	require.Equal(t, []peermsg.Part{{From: 1, Paxos: paxos.Ask{Number: r.id}}}, network.Drain(t, o))
-	require.False(t, r.Withhold(2, paxos.Ask{Number: r.id}), "a retransmission")
+	require.False(t, r.Withholds(2, paxos.Ask{Number: r.id}), "a retransmission")
 	finish(2, 3)
 
 	require.Equal(t, []paxos.NodeID{2}, start(5))
@@ -65,8 +65,8 @@ func TestHedgerDelaysOnlyTheCurrentRead(t *testing.T) {
 	h.ObserveMessage(2, paxos.Told{Number: 7})
 	h.Complete(7)
 	h.Start(8, 1)
-	require.True(t, h.Withhold(3, paxos.Ask{Number: 8}))
-	require.False(t, h.Withhold(3, paxos.Ask{Number: 9}), "a round ahead is sent only once")
+	require.True(t, h.Withholds(3, paxos.Ask{Number: 8}))
+	require.False(t, h.Withholds(3, paxos.Ask{Number: 9}), "a round ahead is sent only once")
 
 	h.Start(9, 1)
 	env.Now = env.Now.Add(time.Minute)

@@ -53,9 +53,9 @@ func newFixture(t *testing.T) *fixture {
 			f.hasRead = true
 			return false
 		},
-		Handle: func(from paxos.NodeID, m paxos.Message) { membertest.Deliver(t, f.node, from, m) },
-		Admit:  func(*base.Node, paxos.Accept) bool { return !f.isFull },
-		Cast:   func(m paxos.Accept) { membertest.Deliver(t, f.node, m.BallotNum.Leader, m) },
+		Handle:    func(from paxos.NodeID, m paxos.Message) { membertest.Deliver(t, f.node, from, m) },
+		LacksRoom: func(*base.Node, paxos.Accept) bool { return f.isFull },
+		Cast:      func(m paxos.Accept) { membertest.Deliver(t, f.node, m.BallotNum.Leader, m) },
 	})
 	f.node.DeferVote = true
 	f.ObserveVote(f.node)
@@ -93,7 +93,9 @@ func recovered(t *testing.T, m peermsg.VotesReport) *fixture {
 	return f
 }
 
-func (f *fixture) ignores(m paxos.Message) bool { return f.Ignores(f.node, 3, m) }
+func (f *fixture) ignores(m paxos.Message) bool {
+	return f.WithholdsWhileWaiting(f.node, 3, m) || f.WithholdsRuledOut(f.node, 3, m)
+}
 
 func (f *fixture) executeBelow(slot paxos.Slot) {
 	for f.node.Replica.Slot < slot {
@@ -142,8 +144,8 @@ func TestWaitEndsWhenAllMembersHaveReported(t *testing.T) {
 
 func TestCandidateGetsItsPromiseWhenTheWaitEnds(t *testing.T) {
 	f := newFixture(t)
-	require.True(t, f.Ignores(f.node, 2, paxos.Prepare{BallotNum: high, Slot: 1}))
-	require.True(t, f.Ignores(f.node, 3, paxos.Prepare{BallotNum: low, Slot: 1}))
+	require.True(t, f.WithholdsWhileWaiting(f.node, 2, paxos.Prepare{BallotNum: high, Slot: 1}))
+	require.True(t, f.WithholdsWhileWaiting(f.node, 3, paxos.Prepare{BallotNum: low, Slot: 1}))
 	f.report(2, peermsg.VotesReport{Votes: votes(low, 1)})
 	assert.Zero(t, f.node.Acceptor.BallotNum)
 	f.report(3, peermsg.VotesReport{})
@@ -259,7 +261,7 @@ func TestDropsWhatAReporterWouldRefuse(t *testing.T) {
 	assert.False(t, f.ignores(paxos.Prepare{BallotNum: high, Slot: 5}))
 	assert.False(t, f.ignores(paxos.Prepare{BallotNum: high, Slot: 1}), "the node responds with decisions")
 	assert.True(t, f.ignores(paxos.Ask{}))
-	assert.False(t, f.Ignores(f.node, 2, paxos.Ask{}), "the reporter has executed those slots")
+	assert.False(t, f.WithholdsRuledOut(f.node, 2, paxos.Ask{}), "the reporter has executed those slots")
 
 	f.executeBelow(5)
 	assert.False(t, f.ignores(paxos.Ask{}))

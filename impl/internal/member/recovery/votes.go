@@ -57,7 +57,7 @@ func (r *Recoverer) castVotes(node *base.Node) {
 		v := r.uncast[0]
 		switch reporters := v.voters & r.reporters; {
 		case !mayHaveForgotten(node, v.accept): // The node needs no such vote.
-		case r.config.Admit(node, v.accept): // The backlog has room.
+		case !r.config.LacksRoom(node, v.accept): // The backlog has room.
 			r.config.Cast(v.accept)
 		case base.Filter(reporters, isAhead) != 0: // Catching up with a reporter will make room.
 			r.recordDrop()

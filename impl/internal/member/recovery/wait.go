@@ -65,8 +65,8 @@ type Config struct {
 
 	// CatchUp is reads.Queue.CatchUp.
 	CatchUp func(*reads.Barrier) bool
-	// Admit reports whether the node's backlog has room for a vote.
-	Admit func(*base.Node, paxos.Accept) bool
+	// LacksRoom reports whether the node's backlog has no room for a vote.
+	LacksRoom func(*base.Node, paxos.Accept) bool
 	// Cast steps the node with an Accept, and drops the response.
 	Cast func(paxos.Accept)
 	// Handle passes on a message that has waited, as if it had just arrived.
@@ -177,10 +177,17 @@ func (r *Recoverer) ask(node *base.Node, members paxos.Addresses) {
 	}
 }
 
-// Ignores reports whether the node drops a message of the protocol, or handles it only later.
-func (r *Recoverer) Ignores(node *base.Node, from paxos.NodeID, message paxos.Message) bool {
+// WithholdsRuledOut reports whether a node that no longer waits drops a message because of a
+// report.
+func (r *Recoverer) WithholdsRuledOut(node *base.Node, from paxos.NodeID, message paxos.Message) bool {
+	return r.phase != waiting && r.reporters != 0 && r.isRuledOut(node, from, message)
+}
+
+// WithholdsWhileWaiting reports whether a node that waits for reports drops a message, or handles
+// it only later.
+func (r *Recoverer) WithholdsWhileWaiting(node *base.Node, from paxos.NodeID, message paxos.Message) bool {
 	if r.phase != waiting {
-		return r.reporters != 0 && r.isRuledOut(node, from, message)
+		return false
 	}
 
 	// A waiting node may catch up, and help others to do so. All other messages would make it join a

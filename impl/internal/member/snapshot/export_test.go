@@ -88,7 +88,7 @@ func newExportTest(t *testing.T, capacity uint64) *exportTest {
 }
 
 func (e *exportTest) handle(from paxos.NodeID, request paxos.Message) {
-	if !e.InterceptCatchUp(&e.replica, from, request) {
+	if !e.Withholds(&e.replica, from, request) {
 		e.Export(from, paxos.Welcome{Slot: e.replica.Slot})
 	}
 }
@@ -131,7 +131,7 @@ func TestStoreIsExportedFromItsNextCommit(t *testing.T) {
 	require.Equal(t, peermsg.SnapshotPreparing{Slot: 11}, e.tickAfter(t, 0)[0].Message)
 	require.EqualValues(t, 11, e.pinned, "the peer needs the log after the snapshot")
 	e.replica.First = 20
-	require.True(t, e.InterceptCatchUp(&e.replica, 2, paxos.Join{}), "an export is not started over")
+	require.True(t, e.Withholds(&e.replica, 2, paxos.Join{}), "an export is not started over")
 
 	offer := e.finishTasks(t)[0].Message.(peermsg.SnapshotOffer).Offer
 	require.EqualValues(t, 11, offer.Welcome.Slot)
@@ -299,5 +299,5 @@ func TestFailureOfARevokedExportIsReportedAndNotRepeatedAtOnce(t *testing.T) {
 	e.Revoke(2)
 	e.finishTasks(t)
 	require.Contains(t, e.log.String(), "not enough free space")
-	require.True(t, e.InterceptCatchUp(&e.replica, 2, paxos.Join{}))
+	require.True(t, e.Withholds(&e.replica, 2, paxos.Join{}))
 }

@@ -114,7 +114,7 @@ func (f *fetchTest) countFiles() int {
 	return strings.Count(strings.Join(names, " "), "state")
 }
 
-func (f *fetchTest) isWaiting() bool { return f.receiver.Covers(paxos.Join{}) }
+func (f *fetchTest) isWaiting() bool { return f.receiver.Withholds(paxos.Join{}) }
 
 func TestSnapshotIsInstalledOnlyIfEachWriteSucceeds(t *testing.T) {
 	for failAt := 1; ; failAt++ {
@@ -205,7 +205,7 @@ func TestLogIsExpectedFromTheSourceUntilSoonAfterTheRestore(t *testing.T) {
 	require.False(t, f.receiver.ExpectsLogFromOther(3))
 	f.receiver.HandlePreparing(20)
 	f.serve(1)
-	require.False(t, f.receiver.Covers(paxos.Propose{Slot: 12}), "it does not wait for a second snapshot")
+	require.False(t, f.receiver.Withholds(paxos.Propose{Slot: 12}), "it does not wait for a second snapshot")
 	for i, replica := range []*paxos.Replica{nil, {Slot: 11}, {Slot: 12}} {
 		f.replica = replica
 		f.pass(time.Minute)

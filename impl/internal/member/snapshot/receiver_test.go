@@ -50,7 +50,7 @@ func TestSenderIsBelievedThatAChunkIsInFlightUnlessNoBytesArrive(t *testing.T) {
 	secondsWaited := func(network outbox.Network, eachSecond func()) (seconds int) {
 		r := newReceiverTest(network)
 		r.HandleOffer(2, chunked.Offer{Welcome: paxos.Welcome{Slot: 12}, Size: 1})
-		for ; seconds < longest && r.Covers(paxos.Join{}); seconds++ {
+		for ; seconds < longest && r.Withholds(paxos.Join{}); seconds++ {
 			eachSecond()
 			r.passSecond()
 			r.HandleChunkInFlight(2, 12)
@@ -69,20 +69,20 @@ func TestWithdrawnSnapshotIsNotAwaited(t *testing.T) {
 	r.HandleOffer(2, chunked.Offer{Welcome: paxos.Welcome{Slot: 12}, Size: 1})
 	r.HandleWithdrawn(3, 12)
 	r.HandleWithdrawn(2, 11)
-	require.True(t, r.Covers(paxos.Join{}), "those were other offers")
+	require.True(t, r.Withholds(paxos.Join{}), "those were other offers")
 
 	r.HandleWithdrawn(2, 12)
-	require.False(t, r.Covers(paxos.Join{}))
+	require.False(t, r.Withholds(paxos.Join{}))
 	r.HandleOffer(3, chunked.Offer{Welcome: paxos.Welcome{Slot: 13}, Size: 1})
 	require.EqualValues(t, 13, r.Slot())
 }
 
 func TestReceiverDoesNotAskForWhatTheSnapshotCovers(t *testing.T) {
 	r := newReceiverTest(&membertest.Network{})
-	require.False(t, r.Covers(paxos.Join{}))
+	require.False(t, r.Withholds(paxos.Join{}))
 	r.HandleOffer(2, chunked.Offer{Welcome: paxos.Welcome{Slot: 12}, Size: 1})
-	require.True(t, r.Covers(paxos.Join{}))
-	require.True(t, r.Covers(paxos.Propose{Slot: 11}))
-	require.False(t, r.Covers(paxos.Propose{Slot: 12}))
-	require.False(t, r.Covers(paxos.Accept{Slot: 11}), "others may still need that slot")
+	require.True(t, r.Withholds(paxos.Join{}))
+	require.True(t, r.Withholds(paxos.Propose{Slot: 11}))
+	require.False(t, r.Withholds(paxos.Propose{Slot: 12}))
+	require.False(t, r.Withholds(paxos.Accept{Slot: 11}), "others may still need that slot")
 }

@@ -57,7 +57,7 @@ func TestOnlyTheLatestOfferIsSentAndServed(t *testing.T) {
 	s := newSenderTest()
 	s.offer(11)
 	s.offer(12)
-	require.True(t, s.InterceptCatchUp(&paxos.Replica{First: 10}, 2, paxos.Join{}), "it is being prepared")
+	require.True(t, s.Withholds(&paxos.Replica{First: 10}, 2, paxos.Join{}), "it is being prepared")
 	sent := s.finishTasks(t)
 	require.Len(t, sent, 1)
 	offer := sent[0].Message.(peermsg.SnapshotOffer).Offer
@@ -115,7 +115,7 @@ func TestOfferIsRepeatedAtMostOncePerLeaderTimeout(t *testing.T) {
 	for _, want := range []int{0, 1, 0, 1} {
 		s.env.Now = s.env.Now.Add(s.env.Scaled(paxos.LeaderTimeout))
 		s.outbox.MarkDrained(2, s.env.Now)
-		s.InterceptCatchUp(&paxos.Replica{First: 12}, 2, paxos.Join{})
+		s.Withholds(&paxos.Replica{First: 12}, 2, paxos.Join{})
 		require.Len(t, s.finishTasks(t), want)
 	}
 }
@@ -125,26 +125,26 @@ func TestOfferIsRepeatedAtMostOncePerLeaderTimeout(t *testing.T) {
 func TestSnapshotOfferIsRepeatedAndExpires(t *testing.T) {
 	s := newSenderTest()
 	r := &paxos.Replica{First: 10}
-	require.False(t, s.InterceptCatchUp(r, 2, paxos.Join{}), "there is no offer yet")
+	require.False(t, s.Withholds(r, 2, paxos.Join{}), "there is no offer yet")
 	s.offers[2] = &outgoingSnapshot{slot: 12,
 		state: chunked.NewState(paxos.Welcome{Slot: 12, State: paxos.State{Machine: "x"}})}
-	require.True(t, s.InterceptCatchUp(r, 2, paxos.Join{}))
+	require.True(t, s.Withholds(r, 2, paxos.Join{}))
 	require.Len(t, s.sent(t), 1, "the offer is repeated")
-	require.True(t, s.InterceptCatchUp(r, 2, paxos.Propose{Slot: 9}))
-	require.True(t, s.InterceptCatchUp(r, 2, paxos.Prepare{Slot: 9}))
-	require.True(t, s.InterceptCatchUp(r, 2, paxos.Accept{Slot: 9}))
-	require.False(t, s.InterceptCatchUp(r, 2, paxos.Accept{Slot: 10}), "the log has that slot")
-	require.False(t, s.InterceptCatchUp(r, 2, paxos.Propose{Slot: 10}))
-	require.False(t, s.InterceptCatchUp(r, 2, paxos.Prepare{Slot: 10}))
-	require.False(t, s.InterceptCatchUp(nil, 2, paxos.Join{}))
-	require.False(t, s.InterceptCatchUp(r, 2, paxos.Stalled{}))
-	require.False(t, s.InterceptCatchUp(r, 3, paxos.Join{}))
+	require.True(t, s.Withholds(r, 2, paxos.Propose{Slot: 9}))
+	require.True(t, s.Withholds(r, 2, paxos.Prepare{Slot: 9}))
+	require.True(t, s.Withholds(r, 2, paxos.Accept{Slot: 9}))
+	require.False(t, s.Withholds(r, 2, paxos.Accept{Slot: 10}), "the log has that slot")
+	require.False(t, s.Withholds(r, 2, paxos.Propose{Slot: 10}))
+	require.False(t, s.Withholds(r, 2, paxos.Prepare{Slot: 10}))
+	require.False(t, s.Withholds(nil, 2, paxos.Join{}))
+	require.False(t, s.Withholds(r, 2, paxos.Stalled{}))
+	require.False(t, s.Withholds(r, 3, paxos.Join{}))
 	require.False(t, s.isBeingFetched(s.offers[2]))
 
 	r.First = 13
-	require.False(t, s.InterceptCatchUp(r, 2, paxos.Join{}), "a later snapshot is better")
+	require.False(t, s.Withholds(r, 2, paxos.Join{}), "a later snapshot is better")
 	s.offers[2].requestedAt = s.env.Now
-	require.True(t, s.InterceptCatchUp(r, 2, paxos.Join{}), "unless this one is being fetched")
+	require.True(t, s.Withholds(r, 2, paxos.Join{}), "unless this one is being fetched")
 	require.True(t, s.isBeingFetched(s.offers[2]))
 	s.env.Now = s.env.Now.Add(s.env.Limits.FetchTimeout)
 	require.False(t, s.isBeingFetched(s.offers[2]))

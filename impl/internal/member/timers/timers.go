@@ -35,6 +35,7 @@ func New(env *base.Env, disk paxos.DiskID, boot uint64) *Queue {
 
 // Schedule sets a timer. The delay has 10% of jitter, so that members do not act in lockstep.
 func (q *Queue) Schedule(delay time.Duration, t paxos.Timer) {
+	q.env.ReportOverride("jitter")
 	delay = q.env.Scaled(time.Duration(float64(delay) * (0.9 + 0.2*q.random.Float64())))
 	heap.Push(&q.pending, pendingTimer{q.env.Now.Add(delay), t})
 }
