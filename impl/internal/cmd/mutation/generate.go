@@ -89,11 +89,14 @@ func mutateFile(s subject, name, text string) ([]mutation, error) {
 		return nil, err
 	}
 	m := &mutator{subject: s, name: name, text: text, lines: strings.Split(text, "\n"), file: files.File(parsed.Pos())}
-	for _, d := range parsed.Decls {
-		if f, ok := d.(*ast.FuncDecl); ok && f.Body != nil {
-			ast.PreorderStack(f.Body, nil, m.visit)
+	// This finds the bodies of functions, even of those in a table.
+	ast.Inspect(parsed, func(n ast.Node) bool {
+		body, isBody := n.(*ast.BlockStmt)
+		if isBody {
+			ast.PreorderStack(body, nil, m.visit)
 		}
-	}
+		return !isBody
+	})
 	return m.mutations, nil
 }
 

@@ -31,6 +31,8 @@ func f(n int) {
 func g() bool {
 	return a && b && (c || err != nil)
 }
+
+var table = []func(){func() { inRow() }}
 `)
 	require.NoError(t, err)
 	var changed []string
@@ -44,6 +46,7 @@ func g() bool {
 		"return a && (b || true) && (c || err != nil)",
 		"return a && b && ((c && false) || err != nil)",
 		"return a && b && (c || false && err != nil)",
+		"var table = []func(){func() { if false { inRow() } }}",
 	}, changed)
 }
 
