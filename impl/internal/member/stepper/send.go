@@ -7,9 +7,10 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// All output of a member leaves through this file: frames for peers, responses to clients, and the
-// results of administrative calls. Only a backup goes straight to its caller: it holds chosen
-// commands, and reports no write.
+// A member's frames for peers, its responses to clients, and the results of its administrative
+// calls all leave through this file. Two other outputs do not. A backup holds chosen commands, and
+// reports no write. The status does report votes, so the event loop publishes it only while the
+// log is synced.
 //
 // Invariant: whatever may report a write passes assertSynced as it leaves. A component that sends
 // too early therefore stops the member, and cannot break a promise. An error reports no write, and
@@ -93,8 +94,8 @@ func (s *Stepper) TakeMessageToSelf() paxos.Message {
 	return message
 }
 
-// EndTurn follows Sync, and sends the turn's output. With keepFrames, the frames wait for a later
-// flush.
+// EndTurn follows Sync, and sends the turn's output. With keepFrames, only the responses and the
+// results leave, so that the queued messages can share their frames with those of the next turn.
 func (s *Stepper) EndTurn(keepFrames bool) {
 	s.flushJournal()
 	if !s.assertSynced() {

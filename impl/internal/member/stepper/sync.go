@@ -49,7 +49,8 @@ func (s *Stepper) write() *paxos.Out {
 // Sync makes the turn's writes durable, with at most one fsync. It returns how long that took, and
 // the node's votes for its own proposals, which the caller may now pass to Receive.
 //
-// After an error, the queued output never leaves: it reports votes that may be lost.
+// After an error, the caller must stop the member. The gate stays closed, because the queued output
+// reports votes that may be lost.
 func (s *Stepper) Sync() (took time.Duration, ownVotes []paxos.Accepted, err error) {
 	s.out.Reset() // it may refer to a whole snapshot
 	s.flushJournal()
