@@ -61,7 +61,7 @@ func Validate(input []byte) error {
 	return nil
 }
 
-var errNoPrefix = errors.New("a schedule must start with " + movesPrefix + ", as in " + movesPrefix + "3b00 b 1c .")
+var errNoPrefix = errors.New("a schedule must start with " + movesPrefix + ", as in " + movesPrefix + "3b00 b 1c")
 
 // IsStray reports whether a mutation has made an input invalid. Without its prefix, a schedule
 // reads as a list of acts. Such lists reach few rare states, but are so quick to run that their
