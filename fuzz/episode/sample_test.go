@@ -24,6 +24,8 @@ var neverSampled = map[string]string{
 	"option SkipValidation":  "the states come from trace validation",
 	"option SkipExplanation": "it only shortens a report",
 	"option Watchdog":        "it only limits the time of a step",
+	"option HealWithin":      "it only shortens the wait for a stuck run",
+	"option CheckArgument":   "it only adds checks, and changes no run",
 	"option Until":           "it only ends a run",
 	"option StopAfterEvent":  "it only ends a run",
 	"option KeepGoing":       "it only matters after a built-in invariant is violated",
