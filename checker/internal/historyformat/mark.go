@@ -13,7 +13,7 @@ var (
 		`"multipaxos-(history|trace|verdict)"`)
 
 	// Each mark contains one of these. They are found far faster than the pattern.
-	markWords = []string{`all"`, `ALL"`, ":call", ":Call", ":CALL", "invoke", `Responses"`, `"multipaxos`}
+	markWords = []string{`all"`, `ALL"`, ":call", ":Call", ":CALL", "invoke", `Responses"`, `"multipaxos-`}
 )
 
 // HasMark reports whether a text has a mark anywhere, so that a damaged history still has one.
