@@ -16,6 +16,7 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"multipaxos/impl/disk"
+	"multipaxos/internal/system/ospath"
 )
 
 //go:embed example.toml
@@ -68,7 +69,7 @@ func exampleName(dir, machine string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	names, err := storedNames(filepath.Join(dir, defaultData))
+	names, err := storedNames(ospath.Join(dir, defaultData))
 	// Only the name keeps a state machine from opening the data of another's example.
 	names = slices.DeleteFunc(names, func(name string) bool {
 		other := checksumSuffix.ReplaceAllString(name, "")
@@ -99,12 +100,12 @@ func storedNames(data string) (names []string, failure error) {
 		if !nodeDirName.MatchString(entry.Name()) {
 			continue
 		}
-		found, err := disk.Inspect(disk.Dir(filepath.Join(data, entry.Name())))
+		found, err := disk.Inspect(disk.Dir(ospath.Join(data, entry.Name())))
 		switch {
 		case found.Identity.Cluster != "":
 			names = append(names, found.Identity.Cluster)
 		case len(found.Damage) > 0:
-			failure = fmt.Errorf("%s is damaged", filepath.Join(data, entry.Name()))
+			failure = fmt.Errorf("%s is damaged", ospath.Join(data, entry.Name()))
 		case !errors.Is(err, fs.ErrNotExist):
 			failure = err
 		}
