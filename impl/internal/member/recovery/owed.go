@@ -9,15 +9,18 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// This file prolongs the wait for votes that a summary has named, and whose report is still on its way.
+// A restarted node waits for reports of its peers' votes, in case it has forgotten its own. A
+// report may be large, so a summary that only names the votes arrives first. The peer then owes
+// those votes. This file prolongs the wait for them, as long as data keeps arriving from that peer.
 //
 // The node waits only for votes that it may have forgotten, and that no other report has brought.
 // If it waited for every report, one peer on a slow link would stop two fast ones.
 
 const (
-	owedPatience = time.Second // for each transferStep bytes from the peer
-	// maxOwedWait counts from the first contact. A full backlog needs half of it at 10 Mbit/s. The
-	// limit is for a peer whose connection keeps breaking before its report is complete.
+	owedPatience = time.Second // how long the peer may take for each transferStep bytes
+	// maxOwedWait counts from the first contact with any peer. The report of a full backlog of
+	// votes needs half that time at 10 Mbit/s. The limit is for a peer whose connection keeps
+	// breaking before its report is complete.
 	maxOwedWait = time.Minute
 )
 

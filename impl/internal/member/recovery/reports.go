@@ -8,12 +8,16 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// This file sends and receives reports, and drops the messages that a reporter would refuse.
+// A restarted node may run on an old copy of its disk. So it asks each peer for a report: the
+// peer's promise, its first unexecuted slot, and its recent votes. This file sends and receives
+// reports. While a report is in force, the node drops the messages that the reporter would refuse.
+// For example, if the reporter has promised ballot 7 and the node only ballot 5, the node drops an
+// Accept of ballot 6, because it may have promised 7 too and forgotten that.
 //
 // Nearly all restarted nodes are intact, and their drops can keep an intact majority from serving.
-// So a report stays in force only while its sender can help the node to get past that report.
+// So a report stays in force only while the reporter can help the node to catch up with it.
 
-// A report is what remains of a peermsg.VotesReport, apart from its votes.
+// A report is what the node keeps of a peermsg.VotesReport. The votes are in Recoverer.reported.
 type report struct {
 	nonce    uint64
 	slot     paxos.Slot
@@ -30,7 +34,7 @@ type report struct {
 	extensions int    // since the node has last executed a slot; see extendForTransfer
 }
 
-// isPassedBy reports whether the report causes no drop at a node.
+// isPassedBy reports whether a node has caught up with the report, which then causes no drop.
 func (p *report) isPassedBy(node *base.Node) bool {
 	repeatsBallot := node.Leader.Scout != nil && !p.promised.Less(node.Leader.BallotNum)
 	return p.slot <= node.Replica.Slot && !node.Acceptor.BallotNum.Less(p.promised) && !repeatsBallot
@@ -73,8 +77,8 @@ func (r *Recoverer) HandleRequest(node *base.Node, from paxos.NodeID, m peermsg.
 	}
 }
 
-// HandleSummary puts a report in force ahead of its votes. Only a peer's first summary counts, or
-// each repeated request would prolong the wait.
+// HandleSummary puts a report in force ahead of its votes, which the summary only names. Only a
+// peer's first summary counts, or each repeated request would prolong the wait.
 func (r *Recoverer) HandleSummary(from paxos.NodeID, m peermsg.VotesSummary) {
 	if r.phase != waiting || m.Number != r.config.Number || r.reporters.Has(from) {
 		return
@@ -120,7 +124,7 @@ func (r *Recoverer) forget(a paxos.NodeID) {
 // isRuledOut reports whether a message must be dropped because of the reports in force.
 func (r *Recoverer) isRuledOut(node *base.Node, from paxos.NodeID, message paxos.Message) bool {
 	switch m := message.(type) {
-	case paxos.Active:
+	case paxos.Active: // a leader's heartbeat
 		for a := range r.reports {
 			if p := &r.reports[a]; p.slot <= node.Replica.Slot && !m.BallotNum.Less(p.promised) {
 				p.helpedAt = r.env.Now
@@ -132,7 +136,8 @@ func (r *Recoverer) isRuledOut(node *base.Node, from paxos.NodeID, message paxos
 		return false
 	}
 
-	// A response would omit the uncast votes, and a higher ballot would make the Acceptor refuse them.
+	// While reported votes wait to be cast, a response would omit them, and a higher ballot would
+	// make the Acceptor refuse them.
 	drops := len(r.uncast) > 0
 	for a := paxos.NodeID(1); !drops && r.reporters>>a != 0; a++ {
 		drops = r.reporters.Has(a) && r.wouldRefuse(&r.reports[a], node, from, message) &&
@@ -153,9 +158,9 @@ func (r *Recoverer) wouldRefuse(p *report, node *base.Node, from paxos.NodeID, m
 		return m.BallotNum.Less(p.promised) && !m.BallotNum.Less(a.BallotNum)
 	case paxos.Promise: // the node may have led in this ballot already, and the Promise may be from then
 		return !p.promised.Less(m.BallotNum)
-	case paxos.Prepare: // its Promise would make slots look free that the reporter has executed
+	case paxos.Prepare: // the node's Promise would make slots look free that the reporter has executed
 		return node.Replica.Slot <= m.Slot && m.Slot < p.slot
-	default: // so would its response to an Ask, unless the reader has executed them too
+	default: // so would its response to Ask, a quorum read, unless the reader has executed those slots too
 		return max(a.First, a.Accepted.Last()+1, r.reports[from].slot) < p.slot
 	}
 }
@@ -169,8 +174,9 @@ func (r *Recoverer) recordDrop() {
 	r.drops.last = r.env.Now
 }
 
-// expireReports ends the reports that cause drops, but do not help. The roster would take far longer
-// to notice a silent reporter. And one that responds to pings may still be unable to send its log.
+// expireReports ends the reports that cause drops, but do not help. Package roster would take far
+// longer to notice a silent reporter. And a reporter that responds to pings may still be unable to
+// send its log.
 func (r *Recoverer) expireReports(node *base.Node, isInstalling bool) {
 	advances := isInstalling || r.slot != node.Replica.Slot
 	r.slot = node.Replica.Slot

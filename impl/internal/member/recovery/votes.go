@@ -7,12 +7,14 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// This file casts the reported votes.
+// A restarted node may have forgotten votes, so its peers report theirs. This file casts the
+// reported votes: it gives the node's Acceptor the Accept that caused each one.
 //
-// A node that lags may have no room for them in its backlog. It then stays out of all quorums, and
-// casts them as it catches up. If it has caught up with their reporters, and still has no room, it
-// exceeds its limit: only a leader could get the backlog decided, and the election may need this
-// node. The excess is at most the reporters' own backlogs.
+// A node limits its backlog, the votes in slots that it has not executed. So a node that lags may
+// have no room for the reported votes. It then stays out of all quorums, and casts them as it
+// catches up. If it has caught up with their reporters, and still has no room, it exceeds its
+// limit: only a leader could get the backlog decided, and the election may need this node. The
+// excess is at most the reporters' own backlogs.
 
 // A reportedVote is the Accept that caused a vote, and the members that have voted in its slot.
 type reportedVote struct {

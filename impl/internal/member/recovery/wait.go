@@ -11,6 +11,11 @@ import (
 	"multipaxos/impl/paxos"
 )
 
+// A restarted node may run on an old copy of its disk, which has forgotten votes and promises. So
+// it asks each member for a report of its promise and votes, and joins no quorum while it waits for
+// them. A short summary, which only names the votes, travels ahead of each report. This file begins
+// and ends that wait.
+
 // A silent member is awaited for this long after the first contact with any peer. A refused
 // connection does not end the wait, because that member may start a moment later. The wait and
 // an election must fit in the five leader timeouts for which maintenance may pause writes.
@@ -27,31 +32,31 @@ type Recoverer struct {
 	config Config
 	phase  phase
 
-	contactAt   time.Time // when a peer was first heard during the wait, or zero
-	askedAt     time.Time
+	contactAt   time.Time       // when a peer was first heard during the wait, or zero
+	askedAt     time.Time       // when the node last asked for reports
 	awaited     paxos.Addresses // the members whose summary or votes the wait lacks
 	isProlonged bool            // the wait has outlasted waitEnd, because of named votes
 	clusterRuns bool            // a heartbeat has arrived during the wait, or the report of a voter that does not wait
-	// prepare is the highest that has arrived during the wait. Its sender would repeat it only after a
-	// leader timeout.
+	// prepare is the highest Prepare that has arrived during the wait. It is handled afterwards,
+	// because its sender would repeat it only after a leader timeout.
 	prepare paxos.Prepare
 
 	reporters paxos.Addresses // the members whose report is in force
 	reports   [paxos.MaxAddress + 1]report
 	drops     dropSeries
-	barrier   reads.Barrier
-	slot      paxos.Slot // the Replica's at the last tick
+	barrier   reads.Barrier // the argument of Config.CatchUp
+	slot      paxos.Slot    // the Replica's first unexecuted slot at the last tick
 
 	reported paxos.Slots[reportedVote] // during the wait, the highest vote in each slot
-	uncast   []reportedVote            // after the wait, in the order in which they must be cast
+	uncast   []reportedVote            // after the wait, the votes still to be cast, in order
 }
 
 type phase uint8
 
 const (
-	withoutVote phase = iota // a copy from before the node had its vote begins to wait when it gets that
-	waiting
-	voting
+	withoutVote phase = iota // the node has no Acceptor yet; see ObserveVote
+	waiting                  // the node collects reports
+	voting                   // the wait is over, or was not needed
 )
 
 // Config is what a Recoverer needs.
@@ -88,7 +93,8 @@ func (r *Recoverer) IsRecovering() bool { return r.phase == waiting || len(r.unc
 // Awaited returns the members for which the node waits.
 func (r *Recoverer) Awaited() paxos.Addresses { return r.awaited }
 
-// ObserveVote begins the wait as soon as the node has an Acceptor. It is called after each step.
+// ObserveVote begins the wait as soon as the node has an Acceptor. That may be long after the
+// start, on a copy from before the node became a voter. ObserveVote is called after each step.
 func (r *Recoverer) ObserveVote(node *base.Node) {
 	switch {
 	case r.phase != withoutVote || node.Acceptor == nil:
@@ -100,7 +106,7 @@ func (r *Recoverer) ObserveVote(node *base.Node) {
 	}
 }
 
-// ObservePeer is called with each part from a peer.
+// ObservePeer is called for each message from a peer. The first during the wait starts its timeout.
 func (r *Recoverer) ObservePeer() {
 	if r.phase == waiting && r.contactAt.IsZero() {
 		r.contactAt = r.env.Now
