@@ -19,7 +19,7 @@ import (
 // each message that would make the Replica call the state machine, and makes those calls in a job
 // first:
 //
-//	event loop   a Decision for the next slot, or a Welcome, arrives and is held
+//	event loop   a Decision for the next slot, or a Welcome (a peer's snapshot), is held
 //	job          apply the batch, or restore the snapshot, and record the outputs
 //	event loop   step the node with the message; the Replica gets the recorded outputs
 //
@@ -51,14 +51,14 @@ type Applier struct {
 	held      paxos.Slots[heldDecision]
 	heldBytes int
 	welcome   *heldWelcome // waits for a job
-	applyJobs int          // since the last job for readers; see areReadersDue
+	applyJobs int          // the jobs that have applied decisions since the last job for readers
 
 	proposalDelay time.Duration
-	timers        []paxos.Timer
-	suspended     bool // no decision is applied until a checkpoint has truncated the log
-	paused        bool // no decision is applied until a checkpoint is written
+	timers        []paxos.Timer // see DeferTimer
+	suspended     bool          // no decision is applied until a checkpoint has truncated the log
+	paused        bool          // no decision is applied until a checkpoint is written
 
-	// These are for a store; see commit.go.
+	// These are used if the state machine is a store, a database that needs commits; see commit.go.
 	pacer     *store.Pacer
 	compareAt paxos.Slot          // Job.compareAt of the last job
 	pending   *paxos.Checkpointed // see PendingCheckpoint
@@ -219,7 +219,8 @@ func (a *Applier) RestoringSlot() paxos.Slot {
 	return 0
 }
 
-// WithholdsRequest reports whether an outgoing message asks for what is being restored.
+// WithholdsRequest reports whether an outgoing message asks for a snapshot or a decision that the
+// snapshot being restored makes needless.
 func (a *Applier) WithholdsRequest(message paxos.Message) bool {
 	switch message := message.(type) {
 	case paxos.Join:
@@ -241,8 +242,9 @@ func (a *Applier) TakeTimers() (timers []paxos.Timer) {
 	return timers
 }
 
-// AfterFork calls f once the function may be used that the node has just got from Fork. That is at
-// once, unless the state machine cannot be frozen and a job must take its snapshot first.
+// AfterFork calls f as soon as the snapshot function that the node has just got from Fork may be
+// called. That is at once, unless the state machine cannot be frozen and a job must take its
+// snapshot first.
 func (a *Applier) AfterFork(f func()) {
 	if s := a.live.forked; s != nil {
 		s.taken = f
@@ -402,7 +404,7 @@ func (a *Applier) planSteps(j *Job, first paxos.Slot, sessions paxos.Sessions,
 }
 
 // StartJob gives the state machine to a job of PlanJob. If checksums is set, the job captures the
-// state at the first request for a comparison.
+// state at the first log entry that asks the members to compare their states (package divergence).
 func (a *Applier) StartJob(j *Job, checksums bool) {
 	a.job = j
 	j.checksums = checksums

@@ -9,9 +9,11 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// A state machine that is a store is committed by a job, so nothing else uses it meanwhile. That
-// happens before each checkpoint, before each view, and when the open transaction is full. Only the
-// first of these also writes to the log: a start continues from whichever commit was the last.
+// A store is a state machine that is a database: commands change its open transaction. Each commit
+// also saves a mark, which holds the slot, the sessions and the voters, so a start continues from
+// whichever commit was the last. A job commits the store, so nothing else uses it meanwhile. That
+// happens before each checkpoint, before each view (a frozen state for a backup, a peer or a
+// checksum), and when the transaction is full. Only a checkpoint also writes to the log.
 //
 // Invariants:
 //   - A commit's mark describes the slots that the store has applied, no more and no fewer.
@@ -21,7 +23,8 @@ import (
 // further, but write the inner pages of a B-tree more often.
 const maxCommitTarget = 75 * time.Millisecond
 
-// commitTarget also stays below the time after which a follower repeats its commands.
+// commitTarget returns how long a commit should take. That also stays below the time after which a
+// follower repeats its commands.
 func (a *Applier) commitTarget() time.Duration {
 	return min(maxCommitTarget, a.env.Scaled(paxos.LeaderTimeout/8*3))
 }
@@ -32,7 +35,7 @@ type position struct {
 	state paxos.State // the replicated state, without its field Machine
 }
 
-// positionOf copies the Replica's state, because that goes on during a commit.
+// positionOf copies the Replica's state, because the Replica takes steps during a commit.
 func positionOf(r *paxos.Replica) position {
 	return position{r.Slot, paxos.State{Sessions: slices.Clone(r.Sessions), Voters: slices.Clone(r.Voters)}}
 }
@@ -84,7 +87,8 @@ func (i *instance) resume(d *paxos.Durable) *paxos.Checkpointed {
 }
 
 // commitDuringReplay bounds the transactions of a node that replays its log, which it does within
-// one step. After a conversion, that log can hold a checkpoint's worth of commands.
+// one step. If the directory was last used without a store, that log can hold a checkpoint's worth
+// of commands.
 func (a *Applier) commitDuringReplay(config *paxos.Config) {
 	config.Roles = paxos.DefaultRoles()
 	config.Roles.Replica = func(n *paxos.Node, d *paxos.Durable) paxos.Role {
@@ -135,7 +139,8 @@ func (j *Job) commitAt(r *paxos.Replica) {
 // Commits reports whether the job commits a store, which is never quick.
 func (j *Job) Commits() bool { return j.commit != nil }
 
-// runCommit commits the store, and takes what has waited for that.
+// runCommit commits the store, and then serves the checkpoint or the comparison that needs the
+// commit.
 func (j *Job) runCommit(clock func() time.Time) {
 	i, start := j.instance, clock()
 	if i.store.Slot() < j.commit.slot {
@@ -162,7 +167,7 @@ func (j *Job) mustCommit(slot paxos.Slot) bool {
 	return s != nil && (j.compareAt == slot || s.Cost() >= j.budget)
 }
 
-// observeStore takes what a finished job has done to a store.
+// observeStore records what a finished job has done to a store.
 func (a *Applier) observeStore(j *Job) {
 	if old := a.live.store; old != nil && a.live != j.instance {
 		old.Retire()

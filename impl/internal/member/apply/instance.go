@@ -23,19 +23,20 @@ import (
 //   - Once err reports a failure, Apply, Restore and Snapshot leave the machine alone.
 type instance struct {
 	machine  paxos.StateMachine // a *batch.Machine, except in tests
-	store    *store.Machine     // the inner machine, if that is a store
+	store    *store.Machine     // the application's machine, if that is a database; see commit.go
 	ahead    []appliedBatch     // applied, but not yet by the Replica
 	lastTook time.Duration      // execution time of the last batch returned by Apply
 	restored bool               // it already has the state that the Replica is going to restore
 	failure  error
 	log      *slog.Logger
-	views    atomic.Int32     // open views, less one once the instance has been replaced
+	views    atomic.Int32     // counts the open frozen states; see release
 	forked   *pendingSnapshot // set by Fork, until a job takes it
 	checker  snapshotChecker
 
 	beforeReplay func() // precedes each batch that a starting node replays, unless it is nil
 
-	// Notifications of the batch machine, until the applier collects them.
+	// The control entries and the panics that the batch machine has reported, until the applier
+	// collects them.
 	entries []string
 	panics  []machinePanic
 }

@@ -41,7 +41,8 @@ func (a *Applier) Stats() Stats {
 // IsCommitting reports whether the running job commits a store.
 func (a *Applier) IsCommitting() bool { return a.job != nil && a.job.Commits() }
 
-// LastCommit returns the slot and the size of a store's mark as of the last job, or zeros.
+// LastCommit returns the slot of a store's last commit and the size of its store.Mark, as of the
+// last job. Without a store, it returns zeros.
 func (a *Applier) LastCommit() (slot paxos.Slot, markSize int) { return a.committed, a.markSize }
 
 // LastDuration returns how long the last job took.

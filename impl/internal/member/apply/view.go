@@ -8,8 +8,9 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// Checkpoints, backups and comparisons read the state through a batch.View, while the state machine
-// goes on. A transfer reads the file of a checkpoint.
+// A view is a frozen state, which can be read while the state machine applies further commands.
+// Checkpoints, backups and the checksums of package divergence read the state through a batch.View.
+// Each call of WriteSnapshot is one pass over that state.
 //
 // Invariants:
 //   - A view is closed exactly once, after its last pass and before its state machine.

@@ -7,8 +7,12 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// A Source gives a tool the stores of a data directory. Even opening a database changes its files,
-// so the tool gets copies.
+// A store is the application's database, in a numbered directory. After the loss of a cluster,
+// member.SalvageStores rebuilds the state offline: it opens the latest intact store, applies the
+// commands that follow in the logs, and writes a snapshot. Even opening a database changes its
+// files, so the salvage works on temporary copies, which this file opens.
+
+// A Source makes copies of the stores in one data directory.
 type Source interface {
 	// List returns the numbers of all stores, in any order.
 	List() ([]uint64, error)
@@ -16,14 +20,16 @@ type Source interface {
 	Copy(number uint64) (open func() (Store, error), remove func() error, err error)
 }
 
-// A Copy is a store to which no log refers. Its marks mean nothing once it has been opened.
+// A Copy is a temporary copy of a store. Nothing reads the marks (see Mark) of its own commits, so
+// those all name slot 1 and an empty state.
 type Copy struct {
 	*Machine
 	remove func() error
 }
 
-// OpenCopy opens a copy of a store, or an empty store if number is 0. An error says that no copy
-// could be made. Otherwise Err reports whether it can be used, and the caller must close it.
+// OpenCopy opens a copy of a store, or an empty store if number is 0. name is for error messages.
+// OpenCopy fails only if no copy could be made. Otherwise the copy's Err reports whether it can be
+// used, its Recovered returns the original's last mark, and the caller must close it.
 func OpenCopy(source Source, number uint64, name string) (*Copy, error) {
 	open, remove, err := source.Copy(number)
 	if err != nil {
@@ -44,7 +50,7 @@ func OpenCopy(source Source, number uint64, name string) (*Copy, error) {
 		c.recovered = &mark
 		return err
 	})
-	// Damage must show now, while the tool can still turn to another data directory.
+	// Read the whole state, so that damage shows while the salvage can still use another store.
 	c.call("WriteSnapshot", func() error { return c.writeCommitted(io.Discard) })
 	return c, nil
 }

@@ -2,8 +2,9 @@ package store
 
 import "io"
 
-// Dirs are the numbered directories of a member's stores. Numbers start at 1. The methods may be
-// called concurrently, for different directories.
+// Dirs are the numbered directories of a member's stores, which are the application's databases.
+// Package storedirs implements Dirs on a real disk. Numbers start at 1. The methods may be called
+// concurrently, for different directories.
 type Dirs interface {
 	// Lock keeps other processes out until the lock is closed, or this process has ended. It
 	// precedes all calls but List and Path.

@@ -33,7 +33,10 @@ type Versioned interface {
 // commandCost stands for the pages that even a short command makes dirty.
 const commandCost = 1 << 10
 
-// Machine adapts a Store to batch.Viewer. One goroutine uses it at a time.
+// Machine adapts a Store, the application's database, to batch.Viewer, so that a batch.Machine can
+// execute commands on it. Commands change an open transaction. Commit makes that durable together
+// with a Mark, which tells a restart the slot and the sessions from which to go on. One goroutine
+// uses a Machine at a time.
 //
 // Invariants:
 //   - After an error, the store gets no call but Close. As after a failed fsync, nobody knows what
@@ -49,10 +52,11 @@ type Machine struct {
 
 	rejection error // see Rejection
 
-	// recovered is the mark that the store had when it was opened, until Restore has been given its
-	// head. Meanwhile the store already has the state that the batch machine is restoring.
+	// recovered is the mark that the store had when it was opened, until Restore is called. The
+	// store already has the application's state, so the batch machine restores only its head: the
+	// version and the sessions in that mark.
 	recovered *Mark
-	version   uint64 // the argument of the last Begin that was held back meanwhile
+	version   uint64 // the argument of the last Begin while recovered was set
 
 	slot     paxos.Slot // the slot of the last commit, or 0
 	commits  uint64

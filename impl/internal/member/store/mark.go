@@ -14,6 +14,10 @@ import (
 	"multipaxos/impl/wire"
 )
 
+// Two records tie a store, the application's database, to the write-ahead log. The log's checkpoint
+// holds a reference, which is the number of the store's directory. Each commit of the store holds a
+// mark, which says to which log the store belongs, and which slots it has applied.
+
 // referencePrefix begins with a byte that begins no snapshot. Releases that know no stores therefore
 // refuse a log with a reference.
 const referencePrefix = "\x00store "
@@ -30,8 +34,7 @@ func Referred(snapshot string) (number uint64, ok bool) {
 	return storedirs.ParseNumber(text)
 }
 
-// A Mark is what a commit stores besides the application's changes: a checkpoint without the
-// application's state, and whose store this is.
+// A Mark is what a commit stores besides the application's changes.
 type Mark struct {
 	Disk   paxos.DiskID // the ID of the log that the store belongs to
 	Number uint64       // the number of the store's directory
@@ -40,7 +43,7 @@ type Mark struct {
 	Commits uint64
 
 	Slot  paxos.Slot  // the store has applied the slots below this one
-	State paxos.State // its Machine is only the head of a snapshot; see batch.Machine.Head
+	State paxos.State // the replicated state without the application's; see batch.Machine.Head
 }
 
 const (

@@ -2,12 +2,14 @@ package store
 
 import "time"
 
-// Pacer decides how large the open transaction may grow. Commands and queries wait during a commit,
-// so it keeps commits near a target duration, by measuring them.
+// Pacer decides how large the open transaction of a store, the application's database, may grow
+// before it is committed. Commands and queries wait during a commit, so the Pacer keeps commits
+// near a target duration, by measuring them.
 //
-// Part of a commit's duration does not depend on its size: a few fsyncs, and writing the mark. If
-// that part alone misses the target, small commits would only lower the throughput. The target
-// therefore rises to a multiple of the fixed part.
+// Part of a commit's duration does not depend on its size: a few fsyncs, and writing the mark,
+// which is the member's own record in each commit. If that part alone misses the target, small
+// commits would only lower the throughput. The target therefore rises to a multiple of the fixed
+// part.
 //
 // Invariant: Budget is at most the limit of NewPacer, and at most the larger of maxBudget and
 // markFactor times the mark.
@@ -24,7 +26,7 @@ const (
 	initialBudget = 1 << 20
 	maxBudget     = 8 << 20
 
-	// Every commit writes the whole mark. If commits are fast, that is at most this fraction of them.
+	// Every commit writes the whole mark, so the budget may grow to this multiple of its size.
 	markFactor = 8
 	// The target is at least this multiple of a commit's fixed part.
 	fixedFactor = 3

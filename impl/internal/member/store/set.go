@@ -10,8 +10,9 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// Set creates and removes the stores of a member. One of them is in use; the others have been
-// replaced by a peer's snapshot, and wait for their removal.
+// Set creates and removes the stores of a member. A store is the application's database in a
+// numbered directory, and the checkpoint in the write-ahead log refers to one by its number. One
+// store is in use; the others have been replaced by a peer's snapshot, and wait for their removal.
 //
 // Invariants:
 //   - A snapshot is restored only into a new directory, whose number is above all others.
@@ -96,9 +97,9 @@ func (s *Set) Open(log *paxos.Durable) (err error) {
 	return s.first.err
 }
 
-// reopen opens the store of the log's checkpoint, and checks its mark. A store commits before
-// each checkpoint and also in between, so the mark may be later than the checkpoint, but never
-// earlier. See Resume.
+// reopen opens the store of the log's checkpoint, and checks its mark, which names the log and the
+// slot of the last commit. A store commits before each checkpoint and also in between, so the mark
+// may be later than the checkpoint, but never earlier. See Resume.
 func (s *Set) reopen(checkpoint paxos.Slot) error {
 	m := s.machineFor(s.referred)
 	s.first = m
@@ -213,6 +214,7 @@ func Resume(log *paxos.Durable, mark Mark) paxos.Checkpointed {
 	}
 
 	// The log may lack decisions that the store has applied. If it kept those slots, the node would
-	// serve its votes in them as decisions. So this is the write of a node that gets a Welcome.
+	// serve its votes in them as decisions. So this is the write of a node that gets a Welcome, a
+	// peer's snapshot.
 	return paxos.Checkpointed{Slot: mark.Slot, First: mark.Slot, State: mark.State, Retained: true}
 }
