@@ -11,6 +11,11 @@ import (
 	"multipaxos/impl/paxos"
 )
 
+// In a comparison, each member checksums its state at the same slot, and reports the checksum
+// through the log. This file judges the reports. For example, if two of three members have computed
+// the same checksum independently, their state is right, and a third with another checksum is
+// wrong.
+
 // A checksumReport is what a member tells the others about its state in one comparison. Older
 // binaries report only the checksum.
 type checksumReport struct {

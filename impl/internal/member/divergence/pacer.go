@@ -16,18 +16,22 @@ const (
 	maxBurst = 4
 )
 
-// A pacer spaces comparisons out. The member that asks for one observes the rest, and the others
-// take part. If each rested by its own clock, they could take turns in skipping comparisons, and
-// none would have a majority. The pacer also waits for the rests that the others' reports call for.
+// A pacer spaces comparisons out. In a comparison, each member reads its whole state to checksum
+// it, and reports how long that took. A rest is the pause that a checksum calls for: if checksums
+// take 2 s, no member should ask for a comparison for 20 s.
+//
+// Only the member that asks waits for the rest, both its own and those that the others' reports
+// call for. The others take part unless they are overworked. If each rested by its own clock, they
+// could take turns in skipping comparisons, and no comparison would have a majority.
 type pacer struct {
 	self     paxos.NodeID
 	members  paxos.Addresses
-	interval time.Duration
+	interval time.Duration // the time between periodic comparisons
 
-	selfRestedAt time.Time
-	allRestedAt  time.Time // as far as the reports tell
+	selfRestedAt time.Time // when this member's rest ends
+	allRestedAt  time.Time // when all members' rests end, as far as their reports tell
 
-	took       [paxos.MaxAddress + 1]time.Duration // each node's last checksum, or 0 if it is unknown
+	took       [paxos.MaxAddress + 1]time.Duration // how long each node's last checksum took, or 0
 	burst      [maxBurst]time.Time                 // when this member began its last checksums, the latest first
 	burstRests [maxBurst]time.Duration             // the rests that those would typically call for
 }
@@ -51,7 +55,7 @@ func (p *pacer) restAfter(took time.Duration) time.Duration {
 	return min(restFactor*took, max(2*restFactor*p.typical(), p.interval))
 }
 
-// observeChecksum takes the times of this member's checksum.
+// observeChecksum records a checksum of this member, and extends its rest.
 func (p *pacer) observeChecksum(began, now time.Time) {
 	took := now.Sub(began)
 	p.took[p.self] = took
@@ -64,7 +68,7 @@ func (p *pacer) observeChecksum(began, now time.Time) {
 	p.selfRestedAt = now.Add(owed + p.restAfter(took))
 }
 
-// observeReport takes the duration of any node's checksum.
+// observeReport records the duration of any node's checksum.
 func (p *pacer) observeReport(from paxos.NodeID, took time.Duration, now time.Time) {
 	wasUnknown := p.took[from] == 0
 	p.took[from] = took
@@ -74,8 +78,8 @@ func (p *pacer) observeReport(from paxos.NodeID, took time.Duration, now time.Ti
 	p.allRestedAt = base.Latest(p.allRestedAt, now.Add(p.restAfter(took)))
 }
 
-// reviseRests shortens the rests that assumed a peer to be like this member. If that was suspended
-// during its first checksum, they would last ten times as long as the suspension.
+// reviseRests shortens the rests that assumed a peer to be like this member. If this member was
+// suspended during its first checksum, those rests would last ten times as long as the suspension.
 func (p *pacer) reviseRests(now time.Time) {
 	longest := 2 * restFactor * p.typical()
 	for i, rest := range p.burstRests {
@@ -91,8 +95,8 @@ func (p *pacer) mayAsk(now time.Time) bool {
 }
 
 // isOverworked reports whether requests keep coming without a rest. A member in a crash loop sends
-// such requests, because it forgets the reports. The longest checksum counts like the next one,
-// because the process may have been suspended during it.
+// such requests, because it forgets the reports. The longest checksum counts like the second
+// longest, because the process may have been suspended during it.
 func (p *pacer) isOverworked(now time.Time) bool {
 	rests := p.burstRests
 	slices.Sort(rests[:])

@@ -10,6 +10,11 @@ import (
 	"multipaxos/impl/paxos"
 )
 
+// Members compare checksums of their states. A member whose state is found wrong is quarantined: it
+// votes, but serves no requests, does not lead and sends no snapshots. A restart must not end the
+// quarantine, so this file keeps it in the data directory. It also keeps whose snapshot the state
+// came from, because a copy is no independent evidence that the original is right.
+
 // QuarantineState is what a member remembers across restarts about whether its state is right.
 type QuarantineState struct {
 	Quarantined bool

@@ -10,7 +10,8 @@ import (
 // minRequestPeriod limits how often one member asks for a comparison.
 const minRequestPeriod = 5 * paxos.LeaderTimeout
 
-// A schedule decides when this member wants a comparison.
+// A schedule decides when this member asks for a comparison, in which all members checksum their
+// states at one slot. A member whose state is found wrong is quarantined: it serves no requests.
 //
 // The leader wants one periodically, unless the cluster is idle. Any member wants one when it has a
 // reason to doubt its own state: after a restart, a panic in Apply or a failed checksum, until a
@@ -19,7 +20,7 @@ type schedule struct {
 	env      *base.Env
 	interval time.Duration // negative if only a quarantine starts comparisons
 
-	periodStart       time.Time // of the last checksum or periodic request, or else of this process
+	periodStart       time.Time // when the last checksum or periodic request began, or else this process
 	applied           uint64    // commands that the state machine has applied
 	appliedAtChecksum uint64    // the value of applied at the last checksum
 

@@ -9,8 +9,9 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// A member that cannot checksum its state sends no report, so no verdict would ever reach it. It
-// therefore judges itself.
+// Members compare checksums of their states, and one that is found wrong is quarantined: it serves
+// no requests. A member that cannot read its state, say from a damaged database, reports no
+// checksum, so no comparison would ever find it wrong. It therefore judges itself.
 //
 // Invariants:
 //   - One failure never starts a quarantine.

@@ -2,13 +2,14 @@ package divergence
 
 import "multipaxos/impl/paxos"
 
-// A verdictTable holds the latest verdict on each node. Comparisons do not end in the order of
-// their slots, because a checksum may take any time.
+// A verdictTable holds the latest verdict on each node. In a comparison, the nodes checksum their
+// states at one slot, and each state is found right, wrong or undecided. Comparisons do not end in
+// the order of their slots, because a checksum may take any time.
 //
 // Invariant: a verdict on an earlier state never overrides one on a later state.
 type verdictTable struct {
-	divergent paxos.Addresses // were found wrong
-	disputed  paxos.Addresses // disagree, and nobody can tell who is right
+	divergent paxos.Addresses // the nodes that were found wrong
+	disputed  paxos.Addresses // the nodes that disagree, when nobody can tell who is right
 
 	judgedAt  [paxos.MaxAddress + 1]paxos.Slot // the slot of the latest verdict on each node
 	decidedAt [paxos.MaxAddress + 1]paxos.Slot // likewise, but only for the verdicts right and wrong

@@ -8,6 +8,10 @@ import (
 	"multipaxos/impl/paxos"
 )
 
+// In a comparison, each member checksums its state at the same slot, and reports the checksum
+// through the log. A slow member's report may arrive after later comparisons have begun. This file
+// decides how long a comparison is kept for such reports.
+
 // reach is how many comparisons a member may be behind the others when it begins a checksum, or may
 // skip before it does.
 const reach = 4
@@ -23,7 +27,7 @@ type window struct {
 	opened      int                       // total number of comparisons opened
 	reportedAt  [paxos.MaxAddress + 1]int // the value of opened at each node's last report
 
-	hasNewReports bool // since trim
+	hasNewReports bool // a report has arrived since the last trim
 }
 
 func (w *window) addReport(slot paxos.Slot, from paxos.NodeID, r checksumReport, now time.Time) {
