@@ -17,9 +17,10 @@ import (
 //	background   write the snapshot to a file
 //	event loop   write the checkpoint record, which refers to that file
 //
-// For a store, a commit takes the place of the fork, and the record refers to the store.
+// If the state is in a store, the application's database, a commit takes the place of the fork, and
+// the record refers to the store.
 //
-// Only one is in progress at a time, because the last step sets the next CheckpointTimeout.
+// One checkpoint is in progress at a time, because the last step sets the next CheckpointTimeout.
 //
 // Invariants:
 //   - Every CheckpointTimeout that StartIfDue takes is set again, by the last step or after a
@@ -37,7 +38,7 @@ type Checkpointer struct {
 	minBytes, maxBytes int  // bounds of the log size that triggers a checkpoint
 	retainedBytes      int  // what the last checkpoint has kept of the log before it
 	writing            bool // a snapshot is being written
-	failed             bool // the last one could not be written
+	failed             bool // the last snapshot could not be written
 
 	replayTime time.Duration // time spent applying commands since the last checkpoint
 
@@ -105,8 +106,8 @@ func (c *Checkpointer) intervalBytes() int {
 	return min(c.maxBytes, max(c.minBytes, 8*written))
 }
 
-// maxPinnedBytes returns the most that a checkpoint keeps of the log before it. A larger
-// state takes longer to restore, and makes another snapshot dearer.
+// maxPinnedBytes returns the most that a checkpoint keeps of the log before it, for peers that lag.
+// A larger state takes longer to restore, and makes another snapshot dearer.
 func (c *Checkpointer) maxPinnedBytes() int {
 	return 2*c.maxBytes + c.env.Limits.PinnedLogBytes + base.SnapshotSize(c.wal.Durable().State.Machine)
 }
@@ -194,7 +195,7 @@ func (c *Checkpointer) isUrgent(r *paxos.Replica) bool {
 	return c.VotersChanged(r) || c.LacksUpgrade() || c.unreadable != 0
 }
 
-// ObserveUpgrades takes the number of upgrades that the state machine has applied below a slot.
+// ObserveUpgrades records the number of upgrades that the state machine has applied below a slot.
 func (c *Checkpointer) ObserveUpgrades(upgrades uint64, below paxos.Slot) {
 	if upgrades != c.upgrades && upgrades != 0 { // installing a snapshot resets the number
 		c.upgradedBelow = below

@@ -10,7 +10,8 @@ import (
 
 // A member that installs a snapshot needs the decisions that follow it. Fetching and restoring may
 // take any time, and if its peers truncated those decisions meanwhile, it would need another
-// snapshot, perhaps for ever. It therefore pins their logs for as long as it takes.
+// snapshot, perhaps for ever. It therefore pins their logs for as long as it takes: it keeps
+// sending a LogRequest, which asks a peer to keep its log from a slot on.
 
 // The event loop repeats a request however long Restore takes. So a request can expire soon, and a
 // member that crashes does not keep its peers' logs for long.
@@ -26,8 +27,8 @@ type Pins struct {
 	pins [paxos.MaxAddress + 1]logPin
 
 	active      bool       // true from the offer of a snapshot until the member has caught up
-	snapshot    paxos.Slot // the latest snapshot since then
-	restores    int        // how many it has restored since then
+	snapshot    paxos.Slot // the slot of the latest snapshot while active
+	restores    int        // the number of snapshots restored while active
 	requestedAt time.Time
 }
 
@@ -88,7 +89,7 @@ func (p *Pins) HandleRequest(from paxos.NodeID, slot paxos.Slot) {
 	p.pins[from] = logPin{slot, p.env.Now.Add(p.env.Scaled(logRequestTimeout))}
 }
 
-// ObserveWelcome pins the log until the receiver of a snapshot can ask for that itself.
+// ObserveWelcome pins the log for a peer that is sent a snapshot, until the peer can ask itself.
 func (p *Pins) ObserveWelcome(to paxos.NodeID, slot paxos.Slot) {
 	// The peer's own request may name an earlier slot, so it is only renewed.
 	if old := p.pins[to]; old.slot != 0 && p.env.Now.Before(old.until) {

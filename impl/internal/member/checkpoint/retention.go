@@ -11,7 +11,7 @@ type retention struct {
 	missing      paxos.Slot // the first slot that a peer may lack
 	missingBytes int        // the limit on the bytes kept for such a peer
 	pinned       paxos.Slot // a peer that installs a snapshot needs all slots from this one on
-	maxBytes     int        // bounds all three
+	maxBytes     int        // the limit on all that stays, for any of these reasons
 }
 
 const (
@@ -28,7 +28,8 @@ func (c *Checkpointer) retention(missing, pinned paxos.Slot) retention {
 	return retention{
 		window:  c.window,
 		missing: missing,
-		// Half is promised. The rest allows for what is decided while the peer reconnects.
+		// Options.CheckpointBytes promises that a peer may miss half as much. The rest allows for
+		// what is decided while the peer reconnects.
 		missingBytes: c.maxBytes / 4 * 3,
 		pinned:       pinned,
 		maxBytes:     c.maxPinnedBytes(),

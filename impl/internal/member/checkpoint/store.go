@@ -2,14 +2,15 @@ package checkpoint
 
 import "multipaxos/impl/paxos"
 
-// A Welcome holds the last checkpoint, but a store has a view only of its current state. To send its
-// state to a peer, a member therefore needs a moment at which the two are the same. It writes a
+// A peer that lags far behind gets a Welcome, the message with the state of the last checkpoint.
+// But if the state is in a store, the application's database, only the current state can be read.
+// To send its state, a member therefore needs a moment at which the two are the same. It writes a
 // checkpoint without waiting for more commands, and applies nothing until the record is appended.
 //
 // Invariant: commands wait for that only while a checkpoint is being written, so they go on if the
 // checkpoint fails.
 
-// ObserveCommit takes the slot of a store's last commit, and the size of its mark.
+// ObserveCommit records the slot of a store's last commit, and the size of its store.Mark.
 func (c *Checkpointer) ObserveCommit(slot paxos.Slot, markBytes int) {
 	c.committed, c.markBytes = slot, markBytes
 }

@@ -9,8 +9,9 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// This file finds out that the file of an offer is damaged. The peer would reject the snapshot, but
-// it does not tell the sender, and would fetch the same file for ever.
+// A member offers its snapshot file to a peer that lags, which then fetches it in chunks. If the
+// file is damaged, the peer rejects the snapshot, but does not tell the sender, and would fetch the
+// same file for ever. So the sender verifies the file itself.
 //
 // The file is verified beside the transfer, so that an intact snapshot is not delayed. It is verified
 // again if a chunk cannot be read, or if the peer still asks for a snapshot after the last chunk.

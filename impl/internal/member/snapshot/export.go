@@ -10,8 +10,10 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// The checkpoint of a store is a commit of its database, and has no file that could be sent. The
-// snapshot is therefore written only when a peer needs it:
+// The node answers a peer that lags far behind with a Welcome, the message that holds the snapshot
+// of its checkpoint. But if the state is in a store, the application's database, a checkpoint is a
+// commit, and has no file that could be sent. The snapshot is therefore exported only when a peer
+// needs it, from a view, which is a read transaction:
 //
 //	reserve  drop the Welcome, because the store has moved on, and ask for a commit
 //	repeat   after that commit, step the node with the peer's request again
@@ -41,9 +43,9 @@ type export struct {
 	interrupt func()        // nil until the writing begins
 	written   atomic.Uint64 // bytes; the only field that the background task uses
 
-	observed   uint64 // written, as of progressAt
+	observed   uint64 // the value of written at progressAt
 	progressAt time.Time
-	retryAt    time.Time // set if it has failed
+	retryAt    time.Time // zero unless the export has failed
 	isRevoked  bool
 }
 

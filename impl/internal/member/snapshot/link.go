@@ -6,9 +6,11 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// A requested chunk may wait for long behind other bulk frames. The receiver must not turn to
-// another member then, and start over. But it must if the bulk connection has failed, although the
-// sender still responds on the other one. This file tells the two cases apart.
+// A node fetches a snapshot from one peer, in chunks. Chunks share the bulk connection with other
+// data, while pings use a second connection too. So a requested chunk may wait for long behind
+// other data, and the receiver must not turn to another member then, and start over. But it must if
+// the bulk connection has failed, although the sender still responds on the other one. This file
+// tells the two cases apart by whether bytes keep arriving.
 
 const (
 	// minArriving is the number of bytes that show a connection to carry more than pings.
@@ -28,8 +30,8 @@ func (r *Receiver) resetLinkWatch() {
 	r.link = linkWatch{since: r.env.Now, received: received}
 }
 
-// areBytesArriving reports whether bulk data has come from the sender since it last said so. known
-// is false if the network cannot tell.
+// areBytesArriving reports whether bulk data has come from the sender since it last returned true,
+// or the watch was reset. known is false if the network cannot tell.
 func (r *Receiver) areBytesArriving() (arriving, known bool) {
 	received, known := r.outbox.BulkReceived(r.incoming.Sender())
 	if received-r.link.received < minArriving {
@@ -39,7 +41,7 @@ func (r *Receiver) areBytesArriving() (arriving, known bool) {
 	return true, true
 }
 
-// HandleChunkInFlight takes the sender's word that a chunk is on its way.
+// HandleChunkInFlight handles the sender's notice that a chunk is on its way.
 func (r *Receiver) HandleChunkInFlight(from paxos.NodeID, slot paxos.Slot) {
 	if from != r.incoming.Sender() || slot != r.incoming.Slot() {
 		return
