@@ -21,5 +21,6 @@ func ReadFile(files disk.Files, name string) (text string, exists bool, err erro
 // ReplaceFile replaces a small file atomically and durably.
 func (s *Dir) ReplaceFile(name, text string) error { return smallfile.Replace(s.files, name, text) }
 
-// PeersFile is where the transport keeps the reports by which it recognizes an old copy.
+// PeersFile is where the transport keeps the reports by which it recognizes that a node runs on an
+// old copy of its data directory.
 const PeersFile = "peers"

@@ -8,7 +8,9 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// If the state is in a store, the log refers to a directory of package store instead of a snapshot.
+// With Options.Store, the state is in a store: the application's database, in a numbered directory.
+// The log's checkpoint then holds that number instead of a snapshot. A peer's snapshot is restored
+// into a new store. This file opens the current store, and removes the replaced ones.
 
 // openStores opens the store to which the log refers, or a new one.
 func (s *Dir) openStores() error {

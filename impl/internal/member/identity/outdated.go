@@ -5,13 +5,14 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// This file refuses the nodes that are too old to run beside this one, on any network. Some of their
-// frames can be decoded, so they would half work. The oldest ignore the switch to session protocol
-// 2, and so end up with another state.
+// This file refuses the nodes whose release is too old to run beside this one, on any network. Some
+// of their frames can be decoded, so they would half work. The oldest ignore the switch to session
+// protocol 2 (package batch), and so end up with another state.
 
-// observeRelease looks for the marks of such a node. Up to release 16, bulk frames have version 3,
-// which peermsg.Decode reports like a missing stamp. Up to release 9, the response to an urgent ping
-// lacks KnowsDeadlines.
+// observeRelease looks for the signs of such a node. Peers ping each other on two connections: an
+// urgent one for control messages, and a bulk one for data. Up to release 16, bulk frames have
+// version 3, which peermsg.Decode reports as Unstamped. Up to release 9, the response to an urgent
+// ping lacks KnowsDeadlines.
 func (g *Guard) observeRelease(in *peermsg.Part) {
 	pong, isPong := in.Message.(peermsg.PongCondition)
 	_, answersBulkPing := in.Message.(peermsg.PongHeld)

@@ -13,8 +13,9 @@ import (
 // Each bootstrap puts a random seed into the replicated state. The cluster ID and the session
 // numbers derive from it.
 //
-// The seed of a restored cluster also holds its generation: one more than that of its backup.
-// A field of its own would have needed another format of snapshots.
+// The seed of a cluster that was restored from a backup also holds its generation: one more than
+// that of the cluster that made the backup. Any other cluster has generation 0. A field of its own
+// would have needed another format of snapshots.
 //
 //	restoredMark (20 bits) | generation (12 bits) | random (32 bits)
 const (
@@ -22,7 +23,8 @@ const (
 	maxGeneration = 1<<12 - 1
 )
 
-// GenerationShift is where Member.WhileLeading puts the generation in the number of a token.
+// GenerationShift is where Member.WhileLeading puts the generation in the number of a fencing
+// token, so that a restored cluster's tokens exceed those of its ancestor.
 const GenerationShift = 40
 
 // DrawSeed returns the seed for a cluster of generation 0, should this process bootstrap one. A
