@@ -2,17 +2,25 @@ package admission
 
 import "time"
 
-// demandTimeouts is the memory of a demand. Workers whose calls end together also return together,
-// so a single wait may see many arrivals and hardly any response.
+// The leader's queue can be long for two reasons: commands keep arriving faster than they are
+// served, or a single burst has arrived. Only in the first case does it help to skip commands that
+// would barely meet their deadlines. The Scheduler tells the cases apart by the counts in this
+// file.
+
+// demandTimeouts is how long the counts are remembered, as a multiple of the callers' timeout.
+// Workers whose calls end together also return together, so a single wait may see many arrivals and
+// hardly any response.
 const demandTimeouts = 2
 
-// A demand compares the recent arrivals at a queue with its responses, while deadlines are near.
+// A demand counts the commands that have recently entered the queue, and those that were answered.
 type demand struct {
 	arrivals, responses float64
-	fadedAt, urgentAt   time.Time
+	fadedAt             time.Time
+	urgentAt            time.Time // when a deadline was last near, or callers were giving up
 }
 
-// fade lets the earlier counts weigh less. timeout is that of the calls at risk, or 0.
+// fade lets the earlier counts weigh less, and drops them if no deadline has been near for a while.
+// timeout is the shortest timeout of the calls that have had to wait, or 0.
 func (d *demand) fade(timeout time.Duration, now time.Time) {
 	memory := max(demandTimeouts*timeout.Seconds(), recentTime.Seconds())
 	kept := memory / (memory + now.Sub(d.fadedAt).Seconds())
@@ -22,7 +30,7 @@ func (d *demand) fade(timeout time.Duration, now time.Time) {
 	d.arrivals, d.responses, d.fadedAt = kept*d.arrivals, kept*d.responses, now
 }
 
-// arrivalsDuring returns how many calls usually arrive in the time of so many responses.
+// arrivalsDuring returns how many commands usually arrive while so many others are answered.
 func (d *demand) arrivalsDuring(responses uint64) int {
 	return int(float64(responses) * d.arrivals / max(d.responses, 1))
 }

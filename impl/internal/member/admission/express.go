@@ -8,6 +8,10 @@ import (
 	"multipaxos/impl/paxos"
 )
 
+// A bulk import at one member can fill the leader's queue with seconds of work, and stop every
+// other caller who states no deadline. This file lets the commands of a light member, which has far
+// fewer commands in the queue, overtake that work in small groups (rule 5 in doc.go).
+
 const (
 	// expressShare gives the overtaking commands a sixteenth of the state machine's time. The backlog
 	// thus keeps nine tenths of its rate, although their cost is known only afterwards.
@@ -16,30 +20,31 @@ const (
 	longQueue = 500 * time.Millisecond
 	// lightFactor is how many times fewer commands a light member has in the queue than the heaviest.
 	lightFactor = 4
-	// expressTimeout stands in for a deadline, because no command overtakes the proposed work.
+	// expressTimeout counts as the timeout of overtaking commands, so that the leader proposes less
+	// far ahead. No command can overtake the work that is already proposed.
 	expressTimeout = 2 * longQueue
 	// groupGrowth lets a group of cheap commands catch up with their arrivals in a few rounds.
 	groupGrowth = 8
 )
 
-// An expressLane lets the commands of light members overtake a long queue, by rule 5. Otherwise an
-// import at one member would stop every other caller who states no deadline.
+// An expressLane chooses the commands that overtake.
 //
-// Invariant: one group of one member overtakes at a time. That member's next group waits until the
-// cost has been paid for.
+// Invariant: one group of one member overtakes at a time. That member's next group begins no sooner
+// after it than expressShare times what the state machine took for the group.
 type expressLane struct {
-	group   []*call.Call // until they have their responses
-	from    paxos.NodeID
+	group   []*call.Call // the overtaking commands, until they have their responses
+	from    paxos.NodeID // the Call.From of the group
 	members [paxos.MaxAddress + 1]lastGroup
 }
 
+// A lastGroup describes the latest group of a member.
 type lastGroup struct {
 	size     int
 	chosenAt time.Time
-	took     time.Duration // its Apply
+	took     time.Duration // the time that the state machine took to apply the group
 }
 
-// nextSize lets a member's groups grow as long as they take less than a batch.
+// nextSize lets a member's groups grow until one takes batchTime to apply.
 func (g lastGroup) nextSize() int {
 	return max(1, int(time.Duration(g.size)*batchTime/max(g.took, batchTime/groupGrowth)))
 }
@@ -65,17 +70,18 @@ func (e *expressLane) choose(queue []*call.Call, now time.Time) {
 		return
 	}
 	var queued [paxos.MaxAddress + 1]int
-	others := -1 // the members besides the heaviest, who divide the share
+	otherMembers := -1 // the members besides the heaviest, who divide the share
 	for _, c := range queue {
 		if queued[c.From]++; queued[c.From] == 1 {
-			others++
+			otherMembers++
 		}
 	}
-	light := slices.Max(queued[:]) / lightFactor
+	maxLight := slices.Max(queued[:]) / lightFactor
 
 	for _, c := range queue {
 		last := e.members[c.From]
-		isDue := queued[c.From] <= light && now.Sub(last.chosenAt) >= time.Duration(others)*expressShare*last.took
+		isDue := queued[c.From] <= maxLight &&
+			now.Sub(last.chosenAt) >= time.Duration(otherMembers)*expressShare*last.took
 		fits := len(e.group) == 0 || c.From == e.from && len(e.group) < last.nextSize()
 		if isDue && fits && c.Track == call.InOrder {
 			c.Track, e.from, e.group = call.Express, c.From, append(e.group, c)

@@ -6,17 +6,21 @@ import (
 	"multipaxos/impl/internal/member/call"
 )
 
+// A call that has 50 ms left, and needs 200 ms once it leaves its queue, would only waste capacity.
+// A queue passes over such a call: it serves the others first (rule 2 in doc.go). This file
+// measures how long calls need after leaving a queue, and predicts which of them will be late.
+
 const (
 	// safetyDeviations is the margin that TCP gives a round trip. Under overload each call leaves at
 	// the last moment, so without a margin half of them would be late.
 	safetyDeviations = 4
 	// transitTime is for the way from a remote caller and back, which no latency here includes.
 	transitTime = 100 * time.Millisecond
-	// latencySamples is the memory of the mean latency. It spans several batches, because the
-	// responses of one are all alike.
+	// latencySamples is about how many responses the mean latency covers. It spans several batches,
+	// because the responses of one batch are all alike.
 	latencySamples = 64
-	// latencyMemory ends that memory earlier if responses are rare. The mean would otherwise lag behind
-	// a growing queue for many deadlines.
+	// latencyMemory is about the longest time that the mean covers. If responses are rare, the mean
+	// would otherwise lag behind a growing queue for many deadlines.
 	latencyMemory = 2 * recentTime
 )
 
@@ -48,7 +52,7 @@ func (m *recentMinimum) add(sample time.Duration, now time.Time) {
 
 func (m *recentMinimum) value() time.Duration { return min(m.last, m.current) }
 
-// A forecast tells whether a call that leaves its queue now gets its response in time, by rule 2.
+// A forecast tells whether a call that leaves its queue now gets its response in time.
 type forecast struct {
 	responses uint64
 	latency   average // from leaving to the response
@@ -78,10 +82,12 @@ func (f *forecast) safeLatency() time.Duration {
 	return f.latency.mean + safetyDeviations*f.latency.deviation + transitTime
 }
 
-// isTooLate reports whether to pass over a call that needs latency, in a queue of the given length.
+// isTooLate reports whether to pass over a call that needs the given latency, in a queue of the
+// given length. A call is too late if less than that latency remains. It is also too late if it
+// lacks the margin of safeLatency, and the queue is so long that a new call would be late as well.
 func (f *forecast) isTooLate(c *call.Call, waited, timeout, latency time.Duration, length int) bool {
 	mayWait, isAtRisk := timeout-latency, waited+f.safeLatency() > timeout
-	// The responses during its wait show how fast the queue moves.
+	// The responses during the call's wait show how fast the queue moves.
 	wouldWait := float64(waited) * float64(length) / float64(1+f.responses-c.ResponsesBefore)
 	return waited > mayWait || isAtRisk && wouldWait > float64(mayWait)
 }

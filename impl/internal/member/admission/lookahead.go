@@ -8,25 +8,32 @@ import (
 	"multipaxos/impl/internal/member/call"
 )
 
-// A proposed command cannot be taken back, and every later call waits for it. This file limits how far
-// the leader proposes ahead of its state machine, by rule 6.
+// A proposed command cannot be taken back, and every later call waits for it. If ten seconds of
+// work are proposed, a new command with a timeout of one second fails. This file limits the
+// lookahead: the commands that the leader has proposed, but its state machine has not yet applied
+// (rule 6 in doc.go).
+//
+// The path is the time for the round trips and fsyncs of a command in an idle cluster. A burst is
+// the commands that arrive together, before the cost of any of them is known.
 
 const (
-	// backlogsPerTimeout leaves a call time to spare if the proposed work costs more than the mean.
+	// backlogsPerTimeout limits the proposed work to a third of a call's timeout. That leaves time
+	// to spare if the work costs more than the mean.
 	backlogsPerTimeout = 3
 
 	// firstBurst is how many commands may be proposed at once without any sign of their cost.
 	firstBurst = 64
-	// localPath is the path at which that doubles. It grows with the square, because on long links
-	// a further round trip would itself make callers late.
+	// localPath is the path at which firstBurst doubles. The allowance grows with the square of the
+	// path, because on long links a further round trip would itself make callers late.
 	localPath = 6 * time.Millisecond
 	// burstGrowth is how many more may follow each applied command. A cheap burst needs few rounds.
 	burstGrowth = 3
 )
 
 // HasRoom reports whether the leader may propose another batch. hasBacklog is true if decisions are
-// waiting for the state machine. applying is the duration of its current call, which raises the
-// limit so that the commands arriving during a long call are decided when it ends.
+// waiting for the state machine. applying is how long the state machine currently takes for a
+// batch. It raises the limit, so that the commands arriving during a long Apply are decided when
+// that ends.
 func (s *Scheduler) HasRoom(inFlight [call.NumTracks]int, hasBacklog bool, applying time.Duration) bool {
 	commands := inFlight[call.InOrder] + inFlight[call.Urgent] + inFlight[call.Express]
 	s.burst = min(s.burst, commands)
@@ -52,7 +59,8 @@ func (s *Scheduler) BatchCommands() int {
 	return min(s.window.batchCommands(), max(s.window.burstCommands()-s.burst, 1))
 }
 
-// countBurst takes a proposed command. Commands that pile up slowly behind a costly one are no burst.
+// countBurst adds a proposed command to the current burst, or begins a new burst with it. Commands
+// that pile up slowly behind a costly one are no burst.
 func (s *Scheduler) countBurst(c *call.Call) {
 	if c.AdmittedAt.Sub(s.burstAt) > backlogTime {
 		s.burst, s.burstAt = 0, c.AdmittedAt
@@ -60,8 +68,9 @@ func (s *Scheduler) countBurst(c *call.Call) {
 	s.burst++
 }
 
-// observeOvertaking notes the timeouts of the urgent commands that would fail in order. If all can be
-// served in order, a shorter lookahead would only cost capacity.
+// observeOvertaking notes the timeouts of the commands that can meet their near deadlines only by
+// overtaking older ones. If all can be served in order, a shorter lookahead would only cost
+// capacity.
 func (s *Scheduler) observeOvertaking(urgent []*call.Call, oldest *call.Call) {
 	inOrder := s.env.Since(oldest.AdmittedAt) + s.forecast.least.value()
 	for _, c := range urgent {
@@ -71,8 +80,8 @@ func (s *Scheduler) observeOvertaking(urgent []*call.Call, oldest *call.Call) {
 	}
 }
 
-// ObserveQueryTimeout takes the timeout of a query, at any member, that has had to wait. It bears
-// twice as much proposed work as a command, because it spends no time in the leader's queue.
+// ObserveQueryTimeout takes the timeout of a query, at any member, that has had to wait. A query
+// can wait for twice as much proposed work as a command, as it spends no time in the leader's queue.
 func (s *Scheduler) ObserveQueryTimeout(timeout time.Duration) {
 	if timeout > s.window.path { // otherwise others would pay for a query that is late anyway
 		s.timeouts.Add(2*min(timeout, time.Hour)-transitTime, s.env.Now)
@@ -94,8 +103,9 @@ func (w *Window) busyCommands(d time.Duration) int {
 	return int(min(max(cheap, minCommands+w.commandsIn(d)), math.MaxInt32))
 }
 
-// burstCommands returns how many commands the recent ones vouch for. A thousand that arrive at once
-// may cost far more than the few before them.
+// burstCommands returns how many commands of a burst may be in flight. The limit grows with the
+// commands that were just applied, because a thousand that arrive at once may cost far more than
+// the few before them.
 func (w *Window) burstCommands() int {
 	if w.env.NoLoadControl {
 		return math.MaxInt32
@@ -104,7 +114,8 @@ func (w *Window) burstCommands() int {
 	return int(min(firstBurst*(1+distance*distance)+burstGrowth*w.justApplied, math.MaxInt32))
 }
 
-// countApplied updates justApplied. That fades only here, so it outlasts a pause or a slow command.
+// countApplied adds to justApplied. The count fades only here, so it outlasts a pause or a slow
+// command.
 func (w *Window) countApplied(commands uint64) {
 	memory := float64(w.path + backlogTime)
 	w.justApplied = w.justApplied*memory/(memory+float64(w.env.Since(w.appliedAt))) + float64(commands)

@@ -2,22 +2,25 @@ package admission
 
 import "time"
 
+// A handler's timeout of 10 s says nothing about a client that hangs up after 1 s. A caller hangs
+// up if it cancels well before its deadline, or without having stated one. After several hang-ups,
+// a Queue presumes that its other callers will wait only as long (rule 3 in doc.go).
+
 const (
-	// hangUpWeight is how many callers must outlast the hang-ups to outweigh one. Holding calls back
-	// for a smaller minority would save little.
+	// hangUpWeight is how many callers must wait longer, and be served, to outweigh one hang-up.
+	// Holding calls back for a smaller minority would save little.
 	hangUpWeight = 4
 	// minHangUps keeps a stray cancellation from changing anything.
 	minHangUps = 4
-	// hangUpSamples is the memory of the waits, and of the evidence.
+	// hangUpSamples is about how many hang-ups the mean wait and the evidence cover.
 	hangUpSamples = 16
 	// hangUpMemory lets a presumption last from one peak of a load to the next.
 	hangUpMemory = time.Minute
 )
 
-// A patience learns how long callers really wait, by rule 3. A handler's timeout of 10 s says
-// nothing about a client that hangs up after one.
+// A patience learns how long callers really wait.
 type patience struct {
-	wait     average
+	wait     average // how long callers have waited before they hung up
 	samples  int
 	evidence int // weighted hang-ups, less the callers that have waited longer for a response
 	hungUpAt time.Time
@@ -38,6 +41,7 @@ func (p *patience) observeServed(waited time.Duration) {
 	}
 }
 
+// isPresumed reports whether so many callers have hung up that the others are expected to as well.
 func (p *patience) isPresumed(now time.Time) bool {
 	return p.evidence >= minHangUps*hangUpWeight && now.Sub(p.hungUpAt) <= hangUpMemory
 }
@@ -45,7 +49,7 @@ func (p *patience) isPresumed(now time.Time) bool {
 // timeout returns a time for which most callers wait.
 func (p *patience) timeout() time.Duration { return max(p.wait.mean-p.wait.deviation, p.wait.mean/2) }
 
-// longest returns a time after which a caller is evidently of another kind.
+// longest returns the wait after which a caller is evidently more patient than those who hang up.
 func (p *patience) longest() time.Duration {
 	return p.wait.mean + safetyDeviations*p.wait.deviation + ReviewInterval
 }

@@ -9,18 +9,22 @@ import (
 	"multipaxos/impl/internal/member/call"
 )
 
-// A Queue holds calls until there is capacity for them, by rules 1 to 3.
+// A Queue holds calls until there is capacity for them, and releases them in the order of their
+// arrival. The exception is a call whose caller will probably give up before the response. Such a
+// call is passed over: it leaves only if its prospects improve, or all waiting calls are late. See
+// rules 1 to 3 in doc.go.
 //
 // Invariants:
 //   - passed and then fresh list the calls in the order of their arrival.
-//   - An entry counts while its call is Waiting. A cancellation leaves no more others than those.
+//   - waiting counts the entries whose call is Waiting. The others are canceled calls, which Cancel
+//     removes once they are the majority.
 type Queue struct {
 	env           *base.Env
-	passed, fresh []*call.Call
+	passed, fresh []*call.Call // the calls that were passed over, and the rest
 	waiting       int
 
-	forecast forecast
-	patience patience
+	forecast forecast  // how long a call takes after it leaves
+	patience patience  // how long callers wait before they hang up
 	reviewAt time.Time // when passed must be looked at again, or zero
 }
 
@@ -69,7 +73,8 @@ func (q *Queue) admit(c *call.Call) {
 }
 
 func (q *Queue) next() *call.Call {
-	// A call that was passed over may have outlasted the presumption, or that may have ended.
+	// A call may have been passed over because its caller was presumed to hang up early. The caller
+	// may have waited longer than that by now, or the presumption may have ended.
 	if !q.reviewAt.IsZero() && q.env.Now.After(q.reviewAt) {
 		q.reviewAt = time.Time{}
 		if len(q.passed) > 0 {

@@ -6,13 +6,19 @@ import (
 	"multipaxos/impl/internal/member/call"
 )
 
-// minCharge ends a turn of the cheapest commands after a batch of a useful size.
+// Urgent commands, whose deadline is near, overtake older ones in the leader's queue. If they
+// always did, callers without a deadline would starve. So the two kinds take turns of about equal
+// time (rule 4 in doc.go). Each command is charged its expected time in the state machine or on a
+// link.
+
+// minCharge is the least charge. It ends a turn of cheap commands after a batch of a useful size.
 const minCharge = batchTime / 64
 
-// maxLinkCharge lets a turn have several large commands while the links show no queue.
+// maxLinkCharge caps the charge for a command's size while the links show no queue, so that a turn
+// can have several large commands.
 const maxLinkCharge = batchTime / 5
 
-// A cost is the recent time of Apply for each command of a track.
+// A cost is the recent time of Apply per command. The Scheduler has one for each call.Track.
 type cost struct{ commands, took float64 }
 
 func (c *cost) add(commands int, took time.Duration) {
