@@ -31,16 +31,16 @@ type Call struct {
 	Deadline        time.Time // zero unless the caller has stated one
 	DueAt           time.Time // when the leader expects the caller to give up; zero until that is reported
 	ArrivedAt       time.Time // when the event loop took it
-	ResponsesBefore uint64    // how many its admission queue had seen by then
+	ResponsesBefore uint64    // how many responses its admission queue had seen by then
 	AdmittedAt      time.Time // when the command was queued for the leader, or the query went to the applier
 	ForwardedAt     time.Time // when it became Sent; zero once it is queued again
-	Credit          int       // its bytes in the admission window; 0 unless it has passed that
+	Credit          int       // the bytes that it counts for in the admission.Window, or 0
 	Track           Track
-	SharesOutput    bool // its output is the lesser part of a string with all those of its batch
+	SharesOutput    bool // its output is a small substring of the output of its whole batch
 
 	Done       chan Response // buffered, so that the event loop never blocks on a client
 	RecordedAs uint64        // its number in the journal, or 0
-	Abandoned  bool          // its caller has given up; a command stays Sent until it returns its credit
+	Abandoned  bool          // its caller has given up; a command stays Sent until it is answered or due again
 	responded  bool          // Done may already belong to another call
 	settled    atomic.Bool
 }

@@ -7,8 +7,9 @@ import (
 
 type safetyNetKey struct{}
 
-// WithSafetyNet marks the deadline of ctx as a limit of the server. It does not tell how long the
-// caller waits, who may hang up much earlier.
+// WithSafetyNet marks the deadline of ctx as a limit of the server, such as an HTTP handler's
+// timeout, so that DeadlineOf ignores it. Such a deadline does not tell how long the caller waits,
+// who may hang up much earlier.
 func WithSafetyNet(ctx context.Context) context.Context {
 	return context.WithValue(ctx, safetyNetKey{}, true)
 }

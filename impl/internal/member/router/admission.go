@@ -9,8 +9,10 @@ import (
 	"multipaxos/impl/internal/member/peermsg"
 )
 
-// A client's command waits at its member until the window lets it out; see package admission. Only
-// then does it get a request ID, so however long it waits, it does not hold back the session's Low.
+// This file is where a client's command enters the router. The command waits at its member until
+// the window, a limit on the member's unanswered bytes, lets it out; see package admission. Only
+// then does it get a request ID. So however long it waits, it does not hold back the session's Low,
+// the sequence number below which all commands are finished.
 //
 // A command that is canceled after it was sent stays in the window, without its input, until it has
 // its response or would be sent again. Otherwise impatient callers could fill all later queues.
@@ -54,7 +56,8 @@ func (r *Router) AdmitWaiting() {
 	r.review()
 }
 
-// countHold takes the end of a command's wait. A short one was only for the next batch.
+// countHold adds a command's wait to the statistics. A short wait was only for the next batch, and
+// does not count.
 func (r *Router) countHold(since time.Time) {
 	if waited := r.env.Since(since); waited > admission.ReviewInterval {
 		r.holds++

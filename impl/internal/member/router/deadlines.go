@@ -12,9 +12,11 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// A surplus of commands waits in the leader's queue. If one of a member's commands waits for long,
-// the member tells the leader when its caller will give up, and then that it has. A command that is
-// served promptly causes neither message.
+// Under overload, commands wait in the leader's queue, and the leader should not spend time on
+// those whose callers are gone. If one of a member's commands waits for long, the member tells the
+// leader when its caller will give up (peermsg.Deadline), and then that it has (peermsg.Cancel). A
+// command that is served promptly causes neither message. The deadline is the one that the caller
+// has stated, or is presumed from how soon other callers have hung up.
 //
 // Invariants:
 //   - A deadline changes only the order of commands that are not proposed yet.
@@ -22,7 +24,7 @@ import (
 //     A copy of it may still be applied, so no caller ever sees that response.
 
 const (
-	// reportMemory is how long a wait lets later calls expect one too.
+	// reportMemory is how long after a slow command new commands are expected to wait too.
 	reportMemory = time.Second
 	// distantDeadline takes back a presumed deadline that the caller has outlasted.
 	distantDeadline = 24 * time.Hour
@@ -56,6 +58,8 @@ func (r *Router) review() {
 	}
 }
 
+// reportDeadlines reports the deadline of each client's command that has waited for a part of its
+// timeout, and again if the deadline has moved by as much. Only clients' commands have a Credit.
 func (r *Router) reportDeadlines() {
 	for _, c := range r.own.calls.All() {
 		if c.Credit == 0 || c.Abandoned || !r.route.leads() && c.Stage == call.Queued {
@@ -66,18 +70,18 @@ func (r *Router) reportDeadlines() {
 			timeout = distantDeadline
 		}
 
-		news := r.env.Since(c.ArrivedAt)
+		unreported := r.env.Since(c.ArrivedAt)
 		if !c.DueAt.IsZero() {
-			news = c.ArrivedAt.Add(timeout).Sub(c.DueAt).Abs()
+			unreported = c.ArrivedAt.Add(timeout).Sub(c.DueAt).Abs()
 		}
-		if news >= timeout/admission.ReportAfter {
+		if unreported >= timeout/admission.ReportAfter {
 			r.reportDeadline(c, timeout)
 		}
 	}
 }
 
-// reportShortDeadline takes a command that sets out. If others have had to wait, and its timeout is
-// short, the next review would be too late for it.
+// reportShortDeadline reports a new command's deadline at once if other commands have had to wait,
+// and its timeout is so short that the next review would be too late.
 func (r *Router) reportShortDeadline(c *call.Call) {
 	if c.Credit == 0 || r.slowAt.IsZero() {
 		return
@@ -144,7 +148,8 @@ func (r *Router) HandleCancel(from paxos.NodeID, m peermsg.Cancel) {
 }
 
 // MayPropose reports whether queued commands may follow those that the leader has in flight.
-// hasBacklog says whether decisions wait for the state machine, and applying how long its call lasts.
+// hasBacklog says whether decisions wait for the state machine, and applying how long a batch
+// takes.
 func (r *Router) MayPropose(hasBacklog bool, applying time.Duration, inFlight [call.NumTracks]int) bool {
 	return !r.env.Now.Before(r.peers.pause.until) && r.scheduler.HasRoom(inFlight, hasBacklog, applying)
 }

@@ -11,8 +11,12 @@ import (
 )
 
 // ownCommands are the commands that this member repeats until they have a response: those of its
-// clients, its internal ones, and those that it relays. They include the member's session, which
-// Invoke uses.
+// clients, its internal ones, and those that it relays for peers.
+//
+// A session lets the state machine recognize a repeated command by its sequence number. The
+// commands of Member.Invoke share one session, the member's, and their request IDs are their
+// sequence numbers. Each command also carries a Low, which withdraws the session's commands below
+// that number: they are never executed afterwards.
 //
 // Invariants:
 //   - A Waiting command is in waiting. A Queued or Sent one is in calls.
@@ -26,9 +30,9 @@ type ownCommands struct {
 	env       *base.Env
 	responses *call.ResponseQueue
 
-	waiting    *admission.Queue
-	unadmitted base.Usage // the commands in waiting
-	window     *admission.Window
+	waiting    *admission.Queue  // the clients' commands for which the window has no room yet
+	unadmitted base.Usage        // the commands in waiting
+	window     *admission.Window // limits the bytes of the clients' commands in calls
 
 	calls     call.Table
 	nextID    uint64
@@ -36,7 +40,7 @@ type ownCommands struct {
 	abandoned int        // the canceled commands in calls
 
 	session      uint64       // 0 while the member has none
-	openSession  *call.Call   // the command that opens one, while it is pending
+	openSession  *call.Call   // the command that opens a session, while it is pending
 	sessionTaken bool         // a client has used the session, which session protocol 1 cannot prevent
 	held         []*call.Call // Queued commands that cannot join the session yet
 
@@ -55,7 +59,7 @@ func (o *ownCommands) local() base.Usage {
 	}
 }
 
-// beginWait must be called before a local command becomes pending.
+// beginWait starts the clock of unservedSince. It must be called before a local command is added.
 func (o *ownCommands) beginWait() {
 	if o.local().Calls == 0 {
 		o.unservedSince = o.env.Now

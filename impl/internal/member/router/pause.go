@@ -9,40 +9,49 @@ import (
 	"multipaxos/impl/paxos"
 )
 
+// The leader sends the log to every follower. A follower that forwards commands also gets their
+// outputs, that is, their results, over the same link. If the log alone fills the links, that
+// follower falls ever further behind the majority. The leader then pauses: it proposes nothing for
+// the time that those outputs take.
+//
+// A link's queue is measured as a time: how much longer a ping takes behind the data than past it.
+
 const (
 	// maxLag is how far a follower may be behind the majority. Less is within the noise of pings.
 	maxLag = 50 * time.Millisecond
 	// fsyncsPerPing is how many fsyncs may delay a ping on an empty link. A checkpoint has several.
 	fsyncsPerPing = 4
-	// maxIdle keeps a pause from looking like a stall.
+	// maxIdle bounds the idle time of a pause, so that followers do not take the leader for
+	// stalled.
 	maxIdle = 200 * time.Millisecond
-	// maxLinkQueue is more than the windows allow. A longer round trip is left from a fault.
+	// maxLinkQueue is a longer queue than the members' limits on bytes in flight allow. A longer
+	// round trip is left from a fault.
 	maxLinkQueue = 750 * time.Millisecond
-	// peakProbes is the memory of that queue. It outlasts a pause, which empties the links.
+	// peakProbes is about how many probes pause.peakQueue takes to fade. That outlasts a pause,
+	// which empties the links.
 	peakProbes = 8
 	// catchUpFactor lets a follower gain on its lag, although the queue is only an estimate.
 	catchUpFactor = 4
 )
 
-// A pause makes room for a follower's outputs. If the log fills the links, a follower that also gets
-// outputs falls ever further behind the majority. The leader then proposes nothing for the time that
-// those outputs take.
+// A pause has the end of the current pause, and the measurements that decide on the next one.
 //
 // Invariant: the links are idle for at most twice their own queue, so a leader below its capacity
 // does not pause. Nor does it for a follower that is dead or merely slow, which gets few outputs.
 type pause struct {
 	until     time.Time
-	peakQueue time.Duration // of the links to a majority
+	peakQueue time.Duration // the longest recent queue on the link that completes a majority
 
 	// These count from the last pause.
-	outputBytes [paxos.MaxAddress + 1]int
-	loggedBytes int
-	loggedFor   time.Duration // the time that those took
-	probedBytes int           // loggedBytes as of probedAt
+	outputBytes [paxos.MaxAddress + 1]int // the outputs sent to each follower
+	loggedBytes int                       // the commands proposed
+	loggedFor   time.Duration             // the time that those commands took
+	probedBytes int                       // loggedBytes as of probedAt
 	probedAt    time.Time
 }
 
-// ObservePeers takes the members and the mean duration of an fsync, about once for each probe.
+// ObservePeers lets a leader measure its links, and pause if necessary. It is called about once for
+// each round of pings, with the members and the mean duration of an fsync.
 func (r *Router) ObservePeers(members paxos.Addresses, fsync time.Duration) {
 	if !r.route.leads() {
 		return

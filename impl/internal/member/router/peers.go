@@ -17,9 +17,10 @@ const unsentTimeout = 3 * base.GreetingInterval
 
 // peerCommands are the commands that peers have forwarded to this member.
 //
-// Their outputs share the peer's link with the log, and no window knows their size in advance. So a
-// burst of outputs waits here. The network would drop it, and the cache of responses would have
-// evicted it by the time that the peer asked again. For a lasting surplus, see pause.go.
+// Their outputs, that is, their results, share the peer's link with the log, and nobody knows their
+// size in advance. So while the link is full, the outputs wait here. The network would drop them,
+// and the cache of responses would have evicted them by the time that the peer asked again. For a
+// lasting surplus, see pause.go.
 //
 // Invariants:
 //   - A command whose response is unsent stays in calls, so its peer does not repeat it.
@@ -69,7 +70,8 @@ func (p *peerCommands) postpone(c *call.Call) {
 	p.of[c.From].postponed = append(p.of[c.From].postponed, c)
 }
 
-// sendUnsent continues a peer's burst of outputs. At its end, it returns the postponed commands.
+// sendUnsent sends as many of a peer's unsent responses as its link has room for, or drops them if
+// the peer is gone. Once none is left, it returns the postponed commands.
 func (p *peerCommands) sendUnsent(peer paxos.NodeID) (postponed []*call.Call) {
 	of := &p.of[peer]
 	isGone := p.env.Since(p.monitor.Health(peer).AliveAt) > p.env.Scaled(unsentTimeout)
