@@ -12,16 +12,16 @@ import (
 // the slow members are needed for a quorum, the leader's proposals wait for them, and so do its
 // clients.
 
-// A backlog admits entries to a table of slots while those that are not applied cost less than a
-// limit. It counts the table once per sixteenth of the limit at most, so the cost for each entry is
-// constant.
+// A backlog guards one table of slots, the votes or the decisions. It admits entries while those
+// that are not applied take less memory than a limit. Adding up the table is slow, so the backlog
+// does that at most once per sixteenth of the limit, and the cost for each entry is constant.
 //
 // Invariant: each entry that admit could have refused reduces room, and only a count raises it.
 // Such entries therefore exceed the limit by the last of them at most.
 type backlog[T any] struct {
 	proposal func(T) paxos.Proposal
 
-	room     int        // what may be admitted before the table is counted again
+	room     int        // the bytes that may be admitted before the table is counted again
 	resumeAt paxos.Slot // nothing is admitted until the slots below it are applied
 }
 
@@ -88,8 +88,9 @@ func (a *Admission) WithholdsVote(node *base.Node, m paxos.Accept) bool {
 		return false
 	}
 
-	// Later votes must not crowd out those that they wait for, or the log would advance by one slot
-	// for each retransmission. These exceed the limit by what a leader has in flight.
+	// A vote that fills a gap is admitted beyond the limit, because the later votes wait for it.
+	// Otherwise the log would advance by one slot for each retransmission. Such votes exceed the
+	// limit by what a leader has in flight.
 	votes, next := &node.Acceptor.Accepted, node.Replica.Slot
 	fillsGap := m.Slot < min(votes.Last(), next+paxos.DefaultWindow)
 	if a.votes.admit(votes, next, m.Slot, m.Proposal, a.env.Limits.BacklogBytes) || fillsGap {

@@ -6,8 +6,12 @@ import (
 	"multipaxos/impl/internal/member/base"
 )
 
-// A bottleneck tells what the leader's batches spend their time on: the distance, the latency of the
-// disk, or its bandwidth. It compares measured times, so it assumes nothing about the hardware.
+// A bottleneck tells what the leader's batches spend their time on: the distance, the latency of
+// the disk, or its bandwidth. The Proposer paces batches accordingly. With a round trip of 50 ms
+// and an fsync of 1 ms, it pays to pipeline: to send batches without waiting for the earlier ones.
+// With an fsync of 10 ms on a local network, it is better to collect commands for one batch.
+//
+// A bottleneck compares measured times, so it assumes nothing about the hardware.
 type bottleneck struct {
 	roundTrip     base.WindowedMin // shortest recent batch latency, including the fsync
 	lastRoundTrip time.Duration    // unlike the minimum, it includes the time that the load takes
@@ -50,8 +54,8 @@ func (b *bottleneck) recordFsync(fsync time.Duration) {
 func (b *bottleneck) busyFsync() time.Duration { return max(b.fsync, b.lastFsyncs[0], b.lastFsyncs[1]) }
 
 func (b *bottleneck) setPath(distance, idleFsync time.Duration) {
-	// Probes wait for the fsyncs of a busy disk. If that passed for a distance, more bytes would be
-	// in flight, and the probes would wait longer still.
+	// The distance is measured by pings, which wait for the fsyncs of a busy disk. If that wait
+	// passed for a distance, more bytes would be in flight, and the pings would wait longer still.
 	rise := distance - b.distance
 	isDueToLoad := rise > 0 && rise < fsyncsPerPong*(b.busyFsync()-idleFsync)
 	if !isDueToLoad && !b.isDiskBandwidth() {

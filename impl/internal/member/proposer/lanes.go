@@ -8,9 +8,9 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// Each lane of the proposer is a client of the protocol. The replicated state holds a paxos.Session
-// for it, with the sequence number and the output of its last batch. This file keeps three rules of
-// those sessions:
+// The proposer has several batches in flight, each in a lane of its own, and each lane is a client
+// of the protocol. The replicated state holds a paxos.Session for that client, with the sequence
+// number and the output of its last batch. This file keeps three rules of those sessions:
 //
 //   - No two batches have the same client ID and sequence number, on any data directory or after
 //     any restart. Otherwise one would get the other's responses. An old copy of a directory
@@ -50,7 +50,7 @@ func renewedLaneID(sessions paxos.Sessions, self paxos.NodeID, disk paxos.DiskID
 	const blockBits = 38
 	var expired uint64
 	for _, s := range sessions {
-		if s.Slot == 0 {
+		if s.Slot == 0 { // this entry marks the highest expired ID
 			expired = uint64(s.ClientID)
 		}
 	}
@@ -88,7 +88,8 @@ func (p *Proposer) LargeOutputs(r *paxos.Replica, leading bool, replace func(cli
 
 // TakeStranded ends the batches that will never get their responses, and passes each to retry with
 // its commands. That happens if a snapshot has skipped both a batch and the one that replaced its
-// output, or if the original of an old copy has used higher sequence numbers.
+// output. It also happens if this process runs on an old copy of a data directory, and a process on
+// the original directory has used higher sequence numbers.
 func (p *Proposer) TakeStranded(sessions paxos.Sessions, retry func(Batch, []*call.Call)) {
 	for i := range p.lanes {
 		l := &p.lanes[i]

@@ -10,7 +10,8 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// Proposer tracks the batches that this node has in flight, and paces new ones.
+// Proposer tracks the batches that this node has in flight, and paces new ones. A turn is one pass
+// of the member's event loop, whose writes share an fsync.
 //
 // A batch costs every member a slot, a write and a few messages, regardless of its size. One batch is
 // therefore in flight at a time, and the commands that arrive meanwhile form the next. Only where a
@@ -35,12 +36,12 @@ type Proposer struct {
 	lanes         [base.MaxProposals]proposalLane
 	inFlight      int
 	inFlightBytes int
-	window        proposalWindow
-	budget        syncBudget
-	bottleneck    bottleneck
+	window        proposalWindow // limits the bytes in flight
+	budget        syncBudget     // limits the bytes of one turn
+	bottleneck    bottleneck     // tells whether the distance or the disk delays batches
 	lastProposed  time.Time
 	lastCompleted time.Time // the last turn that answered several commands
-	answered      int       // commands in this turn
+	answered      int       // the commands answered in this turn
 	pausedUntil   time.Time // no batch leaves before then; see package leadership
 
 	totalBatches, totalCommands uint64

@@ -7,14 +7,15 @@ import (
 	"multipaxos/impl/internal/member/base"
 )
 
-// A syncBudget limits what a leader proposes in one turn to what its disk syncs in maxFsync. No
-// heartbeat or pong leaves during an fsync, so a whole window in a single one would make a busy disk
-// look like a dead member.
+// A syncBudget limits the bytes that a leader proposes in one turn of its event loop, because one
+// fsync writes them all. No heartbeat or response to a ping (pong) leaves during an fsync, so
+// megabytes in a single one would make a busy disk look like a dead member. After each turn, the
+// limit is scaled to what the disk would sync in targetFsync.
 //
 // Invariant: each turn may propose one command.
 type syncBudget struct {
 	env             *base.Env
-	roundTrip       time.Duration
+	roundTrip       time.Duration // between the leader and a majority
 	limit           int           // in bytes; 0 until the first fsync
 	single          time.Duration // the last fsync of a single command, which no limit would shorten
 	bytes, commands int           // proposed in this turn
@@ -24,7 +25,8 @@ type syncBudget struct {
 const (
 	// usualFsync is long enough for most disks. A command waits for several, under any leader timeout.
 	usualFsync = 50 * time.Millisecond
-	// singlesPerFsync lets a disk with a high latency spend most of an fsync on writing.
+	// singlesPerFsync is how many times as long as that of a single command an fsync may be. A disk
+	// with a high latency then spends most of an fsync on writing.
 	singlesPerFsync = 8
 	// minSinglesPerFsync lets a disk that is too slow for maxFsync still batch its commands.
 	minSinglesPerFsync = 2
@@ -55,7 +57,8 @@ func (b *syncBudget) room(wanted int) int { return min(wanted, b.bytesPerTurn()-
 
 func (b *syncBudget) isSpent() bool { return b.room(1) <= 0 }
 
-// endTurn takes the duration of the turn's fsync, or 0.
+// endTurn sets the next turn's limit from the duration of this turn's fsync, which is 0 without
+// one.
 func (b *syncBudget) endTurn(fsync time.Duration) {
 	b.wasSpent = b.isSpent()
 	if b.commands == 1 {

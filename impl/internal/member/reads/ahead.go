@@ -8,21 +8,22 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// The node completes one quorum read at a time. On long links, a reader that waited for the current
-// one to end would lose over half a round trip. So the Queue sends the Ask of the next reads ahead
-// (paxos.Node.AskAhead), and holds their responses until the node turns to them. To the protocol,
-// those are delayed messages.
+// In a quorum read, or round, the node sends an Ask to the Acceptors, and waits until a majority
+// has responded with Told. The node completes one round at a time. On long links, a reader that
+// waited for the current one to end would lose over half a round trip. So the Queue sends the Ask
+// of the next rounds ahead (paxos.Node.AskAhead), and holds their responses until the node turns to
+// them. To the protocol, those are delayed messages.
 //
 // Invariants:
 //   - The readers of a round are fixed when its first Ask is sent.
 //   - Queue.ahead is in the order of the IDs, and has at most maxAhead rounds.
 
-// A round is a quorum read.
+// A round is a quorum read, with the group of readers that it serves.
 type round struct {
 	group
 	id      uint64
 	askedAt time.Time
-	held    []Response // those that arrived before the node had turned to it; one for each sender
+	held    []Response // the responses that came while the round was ahead; one for each sender
 }
 
 // A Response is what an Acceptor has told a quorum read.
@@ -36,6 +37,7 @@ func (r *round) holdsResponseOf(peer paxos.NodeID) bool {
 }
 
 const (
+	// roundsPerTrip is how many rounds may begin during one round trip.
 	roundsPerTrip = 8
 	// maxAhead covers two round trips. A read that takes longer does not wait for the links.
 	maxAhead = 2 * roundsPerTrip
@@ -115,7 +117,8 @@ func (q *Queue) TakeResponses() []Response {
 
 // advance makes the next round the current one.
 func (q *Queue) advance() {
-	// After a cut, the rounds ahead would each ask again in turn. One new round serves them all.
+	// After a partition, the rounds ahead would each ask again in turn. One new round serves them
+	// all.
 	if len(q.ahead) > 0 && q.isLost(&q.ahead[0]) {
 		q.dropAhead()
 	}

@@ -7,9 +7,10 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// Hedger sends the Ask of a quorum read to no more peers than the last read needed. The
-// others get it only if the read is not complete after hedgeDelay. To the protocol that is a
-// delayed or lost message.
+// Hedger saves messages in quorum reads. The node sends its request, an Ask, to all members, but
+// needs the response, a Told, only from a majority. The Hedger lets the Ask go only to the peers
+// whose responses completed the last read. The others get it only if the read is not complete after
+// hedgeDelay. To the protocol that is a delayed or lost message.
 //
 // The first read after a write asks all peers: any of them may be busy with an fsync then, and the
 // fastest ones are found anew.

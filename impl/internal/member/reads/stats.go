@@ -10,14 +10,14 @@ import (
 // Stats describe a Queue.
 type Stats struct {
 	Pending   base.Usage // the queries whose clients wait
-	Served    uint64     // queries since the process started
+	Served    uint64     // queries served since the process started
 	LastID    uint64     // the ID of the latest quorum read
 	Reading   bool       // a quorum read is in flight
 	FreshAsOf time.Time  // the state includes all commands acknowledged before this time
 
-	// These are as in router.Stats, for queries.
-	QueuedSince, WaitingSince time.Time
-	Canceled, Completed       uint64
+	QueuedSince         time.Time // when the oldest query that waits for the applier arrived, or zero
+	WaitingSince        time.Time // since when queries have been pending and none was served, or zero
+	Canceled, Completed uint64    // queries since the process started, including barriers
 }
 
 // Stats returns the current statistics.
