@@ -10,8 +10,9 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// Env is what all components of a member know. They only read it. The event loop sets Now at the
-// start of each turn, so that a component needs no clock.
+// Env is what all components of a member know. They only read it. A turn is one pass of the
+// member's event loop. The loop sets Now at the start of each turn, so that a component needs no
+// clock.
 type Env struct {
 	Self   paxos.NodeID
 	Log    *slog.Logger

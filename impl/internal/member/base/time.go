@@ -6,7 +6,8 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// Delays on which the members agree. Like those of package paxos, they are to be scaled.
+// The members agree on these delays. Like those of package paxos, they assume the default leader
+// timeout, and Env.Scaled converts them to the one in use.
 const (
 	// ProbeInterval is how often a member pings its peers while it depends on their responses.
 	ProbeInterval = paxos.LeaderTimeout / 2

@@ -10,13 +10,13 @@ import (
 )
 
 // Referrer makes a follower fetch missed decisions from another member while the leader's uplink is
-// full.
+// full. Such a referral needs no message: the leader ignores the follower's requests, and the
+// follower's Replica times out and asks the next member.
 //
 // The connections on a full uplink get equal shares, and the commands are decided at the speed of
 // one share. So whatever else the leader queues for a follower delays that follower for as long as
 // the load lasts. Only the leader can see this, because its link to a member that keeps up has a
-// queue too. It then ignores the follower's requests, and the follower's route times out and turns
-// to the next member. The leader still sends the new slots, so the two do not send the same data.
+// queue too. The leader still sends the new slots, so the two members do not send the same data.
 //
 // If the other member fails during the transfer, writes can pause for a second or two longer than
 // after another failure.
@@ -37,9 +37,9 @@ type referral struct {
 	servedUntil time.Time // the referral has failed, and none follows before this time
 }
 
-// These delays are to be scaled.
+// Env.Scaled converts these delays to the leader timeout in use.
 const (
-	referralTimeout = 3 * paxos.LeaderTimeout  // outlasts the timeout of a route
+	referralTimeout = 3 * paxos.LeaderTimeout  // outlasts the Replica's wait before it asks another member
 	minLinkQueue    = paxos.LeaderTimeout / 40 // a shorter queue may be noise
 )
 
@@ -52,7 +52,8 @@ func NewReferrer(env *base.Env, outbox *outbox.Outbox, peers *peers.Monitor) *Re
 	return &Referrer{env: env, outbox: outbox, peers: peers}
 }
 
-// Withholds reports whether to drop a request for missed decisions.
+// Withholds reports whether to drop a request for missed decisions, which is the Propose of a
+// no-op.
 func (f *Referrer) Withholds(node *base.Node, from paxos.NodeID, message paxos.Message) bool {
 	request, ok := message.(paxos.Propose)
 	if !ok || request.Proposal != paxos.NoopProposal || !base.IsLeading(node) {
@@ -100,7 +101,8 @@ func (f *Referrer) linkQueue(a paxos.NodeID) time.Duration {
 	return f.outbox.BulkRoundTrip(a) - f.peers.Health(a).RoundTrip
 }
 
-// isLongResponse reports whether the decisions from a slot on are worth the timeout of a route.
+// isLongResponse reports whether the decisions from a slot on are so large that a referral is worth
+// the follower's wait for its timeout.
 func isLongResponse(r *paxos.Replica, slot paxos.Slot) bool {
 	if slot < r.First {
 		return false // the response is a snapshot, which the follower fetches at its own pace

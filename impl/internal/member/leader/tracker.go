@@ -8,10 +8,14 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// Tracker follows who leads. The node does not say: its Replica.Leader is only a route, which moves
-// from one member to the next while nothing is decided, and an isolated Leader never steps down.
-// Commands are therefore meant for the owner of the highest known ballot, and what the member
-// reports rests on recent evidence.
+// Tracker follows who leads. The node does not say: its Replica.Leader is only a route, the member
+// that gets its proposals, and moves from one member to the next while nothing is decided. And an
+// isolated Leader never steps down.
+//
+// The Tracker has two answers. The presumed leader, for which commands are meant, is usually the
+// owner of the highest known ballot. The confirmed leader, which the member reports, has shown
+// recently that it leads: by a heartbeat (paxos.Active) or, if it is this node, by a majority's
+// responses.
 //
 // Invariants:
 //   - Evidence expires by itself: Leads and Confirmed compare a deadline with the time.
@@ -22,26 +26,26 @@ type Tracker struct {
 	lastQuorum func(*base.Node) time.Time
 
 	leader   paxos.NodeID // see Presumed
-	isGuess  bool         // no ballot shows that it leads or campaigns
-	acceptAt time.Time    // when it last asked this node for a vote
-	streamAt time.Time    // when its last decision came, or zero if that was behind a gap or overtaken
+	isGuess  bool         // no ballot shows that leader leads or campaigns
+	acceptAt time.Time    // when leader last asked this node for a vote
+	streamAt time.Time    // when leader's last decision came, or zero; see WithholdsRequest
 
 	heartbeat       paxos.Ballot // the ballot of the last accepted heartbeat, perhaps this node's
 	heartbeatAt     time.Time
-	announced       paxos.Slot // the first slot that its sender had not applied
+	announced       paxos.Slot // the first slot that the heartbeat's sender had not applied
 	announcedBefore paxos.Slot // the previous such slot; the last heartbeat may overtake decisions
 	joinedAt        time.Time  // when this process first had a Replica
 	lag             lagTracker
 
 	campaign   paxos.Ballot // the ballot of this node's last election
 	campaignAt time.Time    // when that began; the promises are no older
-	leadsUntil time.Time    // when its evidence of a majority expires; zero if it does not lead
+	leadsUntil time.Time    // when the evidence of a majority expires; zero unless this node leads
 
 	confirmed      paxos.NodeID // the last member known to lead
 	confirmedUntil time.Time
 	changes        uint64
 	lossLogged     bool
-	timeoutFactor  int // the Replica's at the end of the last turn
+	timeoutFactor  int // Replica.TimeoutFactor at the end of the last turn
 }
 
 // NewTracker returns a Tracker that knows no leader. lastQuorum returns the latest time at which a

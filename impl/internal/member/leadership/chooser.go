@@ -12,9 +12,9 @@ import (
 // Chooser decides who should lead. It ranks the members by priority, and those of equal priority by
 // latency. Only the leader acts on the ranking, by a transfer; nobody campaigns because of it.
 //
-// A peer is eligible if it votes, keeps up, is not quarantined, responds to the leader, and reaches
-// a majority itself. The best one takes over after a probation, for all of which it must stay
-// eligible. Only a lag is excused, for up to minProbation at a time.
+// A peer is eligible if it votes, keeps up, is not quarantined for a wrong state, responds to the
+// leader, and reaches a majority itself. The best one takes over after a probation: a waiting time,
+// for all of which it must stay eligible. Only a lag is excused, for up to minProbation at a time.
 //
 // A member may look healthy as a follower, and fail whenever it leads. Its probation therefore
 // doubles each time that it does not take over when asked, or loses leadership within maxDelay.
@@ -62,8 +62,8 @@ type candidate struct {
 	caughtUpAt      time.Time
 	passedOverUntil time.Time // see observeRequestToLead
 
-	slot       paxos.Slot // the last that it has reported as recoverable
-	keptPaceAt time.Time  // when that last advanced to within maxPipelineLag of this leader
+	slot       paxos.Slot // the peer last reported that it has stored the decisions below this slot
+	keptPaceAt time.Time  // when slot last advanced to within maxPipelineLag of this leader
 }
 
 // A tenure is the time for which one member has led.
@@ -83,7 +83,8 @@ const (
 	maxFailures = 4 // with so many, the probation is maxDelay
 
 	// maxPipelineLag is the lag, in slots, that load alone explains. On a full link, a decision
-	// waits behind the Accept messages of all lanes, and the follower stores it with a later vote.
+	// waits behind the Accept messages of all batches in flight, and the follower stores it with a
+	// later vote.
 	maxPipelineLag = 2 * base.MaxProposals
 )
 
@@ -172,7 +173,7 @@ func (c *Chooser) observePace(node *base.Node) {
 	}
 }
 
-// keepsUp reports whether a peer can lead, or lacks only what a pause would let it catch up on.
+// keepsUp reports whether a peer can lead, or would catch up if the leader paused its proposals.
 func (c *Chooser) keepsUp(a paxos.NodeID, condition peermsg.Condition) bool {
 	return condition.CanLead || !condition.Quarantined && c.candidates[a].keptPaceAt.After(c.peers.Recent())
 }

@@ -10,8 +10,10 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// LatencyTracker compares the members' disks and links, as the probes report them, so that a much
-// slower member does not remain the leader.
+// LatencyTracker compares the members' disks and links, so that a much slower member does not
+// remain the leader. Each member estimates its commit latency: how long a majority would take to
+// sync a proposal if that member led. It reports the estimate in its responses to pings, and the
+// leader compares it with its own.
 //
 // Gain: beside a leader whose fsync takes 20 ms, a write takes 1 ms instead of 20 in virtual time;
 // see TestLeaderWithASlowDiskOrLinkMakesWay.
@@ -21,7 +23,7 @@ type LatencyTracker struct {
 
 	fsync      base.WindowedMin
 	meanFsync  movingAverage
-	smallFsync movingAverage // the mean of those that had little to write
+	smallFsync movingAverage // the mean of the fsyncs that had little to write
 	comparedAt time.Time
 	slowRounds int // consecutive comparisons in which this leader was much slower than a peer
 }
@@ -65,14 +67,15 @@ func (t *LatencyTracker) RecordFsync(d time.Duration, isSmall bool) {
 	}
 }
 
-// MeanFsync returns a moving average of those durations.
+// MeanFsync returns a moving average of the recorded fsyncs.
 func (t *LatencyTracker) MeanFsync() time.Duration { return t.meanFsync.value }
 
 // IdleFsync returns the part of MeanFsync that the disk would also need without load.
 func (t *LatencyTracker) IdleFsync() time.Duration { return min(t.smallFsync.value, t.meanFsync.value) }
 
-// LocalLatency estimates this member's latency in a cluster of the given members. It assumes that
-// each ping has waited for so many fsyncs at each end.
+// LocalLatency estimates this member's latency in a cluster of the given members. waits is a count:
+// each ping is assumed to have waited for so many fsyncs at each end, which are not the link's
+// delay.
 func (t *LatencyTracker) LocalLatency(members paxos.Addresses, waits time.Duration) peermsg.Latency {
 	l := peermsg.Latency{Fsync: t.fsync.Get()}
 	var acks []time.Duration
@@ -100,8 +103,8 @@ func (t *LatencyTracker) LocalLatency(members paxos.Addresses, waits time.Durati
 func (t *LatencyTracker) diskWait() time.Duration { return (t.MeanFsync() - t.IdleFsync()) / 2 }
 
 // Report returns the latency to tell the peers. A follower claims no less than its diskWait.
-// Otherwise one small write would make it seem faster than a leader with the same disk.
-// The leader leaves the load out, because its figure sizes the windows.
+// Otherwise one small write would make it seem faster than a leader with the same disk. The leader
+// leaves the load out, because the members derive their limits on bytes in flight from its figure.
 func (t *LatencyTracker) Report(members paxos.Addresses, leading bool) peermsg.Latency {
 	l := t.LocalLatency(members, 0)
 	if !leading && l.Commit > 0 {

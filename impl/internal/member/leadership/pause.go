@@ -7,9 +7,10 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// A pause holds back the leader's proposals during a transfer. Acceptors make no promise to a
-// candidate that lacks decisions, and under load every follower lacks some. So the leader stops
-// proposing, drains the slots in flight, and then leaves the target time to take over.
+// A pause holds back the leader's proposals while it transfers leadership to another member, the
+// target. Acceptors make no promise to a candidate that lacks decisions, and under load every
+// follower lacks some. So the leader stops proposing, waits until the slots in flight are applied
+// (the drain), and then leaves the target time to take over.
 //
 // Invariants:
 //   - The drain lasts only while slots are applied, and so while clients get responses.
@@ -17,25 +18,25 @@ import (
 //   - After a pause has expired, its target gets no other for pauseBackoff.
 type pause struct {
 	env  *base.Env
-	hold func(until time.Time)
+	hold func(until time.Time) // tells the proposer to start no batch before that time
 
 	request  *Request   // nil if proposals are not paused
-	lastSlot paxos.Slot // the last one in flight when the pause began
+	lastSlot paxos.Slot // the last slot in flight when the pause began
 	draining bool
 	grace    time.Duration // how long the target has after the drain
 	until    time.Time
 
-	slot       paxos.Slot // the Replica's
+	slot       paxos.Slot // the Replica's first unapplied slot at the last update
 	progressAt time.Time  // when the leader last applied a slot, or had none in flight
 
-	retryAt [paxos.MaxAddress + 1]time.Time
+	retryAt [paxos.MaxAddress + 1]time.Time // when each target may get another pause
 }
 
 // pauseBackoff keeps the cost of a target that never takes over below a tenth of the time.
 const pauseBackoff = 20 * paxos.LeaderTimeout
 
-// canBegin is false if the Replica has turned away from its own Leader. update would end the pause
-// at once, and the event loop would spin.
+// canBegin reports whether a pause for target may begin. It may not if the Replica has turned away
+// from its own Leader: update would end the pause at once, and the event loop would spin.
 func (p *pause) canBegin(node *base.Node, target paxos.NodeID) bool {
 	return p.request == nil && node.Replica.Leader == p.env.Self && !p.env.Now.Before(p.retryAt[target])
 }
@@ -76,7 +77,8 @@ func (p *pause) update(node *base.Node) (changed bool) {
 	return p.request == nil
 }
 
-// hasDrained is also true of a leader that is stuck, since that may be why it has to go.
+// hasDrained reports whether the slots in flight are applied. It is also true of a leader that is
+// stuck, since that may be why it has to go.
 func (p *pause) hasDrained(node *base.Node) bool {
 	isStuck := p.env.Since(p.progressAt) >= p.env.Scaled(paxos.LeaderTimeout)
 	return node.Replica.Slot > p.lastSlot || isStuck
