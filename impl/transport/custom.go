@@ -24,7 +24,7 @@ type customConn struct {
 	closed    atomic.Bool
 }
 
-// adapt must be called for each new connection.
+// adapt wraps a connection unless it is plain TCP. It must be called for each new connection.
 func (t *Transport) adapt(c net.Conn) net.Conn {
 	if _, ok := c.(*net.TCPConn); ok {
 		return c
@@ -76,8 +76,8 @@ func (c *customConn) Close() (err error) {
 	return err
 }
 
-// closeWithoutWaiting is for callers that hold a lock which the event loop needs. A tls.Conn or a
-// multiplexer sends a last message when it closes, which can take seconds.
+// closeWithoutWaiting closes c for a caller that holds a lock which the member's event loop needs.
+// A tls.Conn or a multiplexer sends a last message when it closes, which can take seconds.
 func closeWithoutWaiting(c net.Conn) {
 	if custom, ok := c.(*customConn); ok {
 		custom.closed.Store(true)

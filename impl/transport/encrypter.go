@@ -6,12 +6,17 @@ import (
 	"sync"
 )
 
-// A write to a tls.Conn either blocks or ruins the connection, so Send could not write directly.
-// After the handshake, a dialer therefore encrypts into memory, and writes the records itself.
+// This file lets Transport.Send write to a TLS connection without blocking.
+//
+// Send writes a small frame straight to the socket if it can, which saves waking a goroutine. A
+// tls.Conn does not allow that: its Write may block, and a Write that times out ruins the
+// connection. So after the handshake, the tls.Conn of a dialed connection encrypts into memory, and
+// the send queue writes the resulting TLS records to the socket itself.
 //
 // Gain: a seventh of the throughput of writes with 1 client, and a fifth of that of reads.
 
-// A recordConn is the connection below a dialer's tls.Conn.
+// A recordConn is the connection below a dialer's tls.Conn. It passes writes on during the
+// handshake, and keeps them in records once collects is set.
 type recordConn struct {
 	net.Conn
 	collects bool // set before the connection has a second goroutine

@@ -10,8 +10,11 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// This file tracks the addresses of peers. Each has up to two: the one in the options or, for a
-// node that they omit, in its handshake; and one from SetAddress.
+// This file tracks which nodes are members, and where to dial them, since nodes join and move.
+//
+// A peer has up to two addresses. Its listed address is the one configured in Options.Members or,
+// for a node that is not there, the one that it advertises in its handshake. Its learned address
+// comes from SetAddress, for example after the node has moved.
 //
 // Invariants:
 //   - Every address has passed the checks of the options, so without TLS or Open it is on loopback.

@@ -6,14 +6,16 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// This file stops a member that a peer has recognized as an old copy. The peer's rejection alone
-// would leave it free to form a majority with members that remember less.
+// This file stops a member that runs on an old copy of its data directory, and so has forgotten
+// votes. Members report to each other the highest slot that they have stored (votes.go). A peer
+// that remembers a higher report rejects the member's handshake, and sends that report back. The
+// rejection alone would leave the member free to form a majority with members that remember less.
 //
 // Invariants:
-//   - A member stops only if a peer remembers a slot beyond those that it has stored now. The
-//     peer's word is not enough: it has judged a hello, which later votes may have overtaken.
-//   - The evidence is that report, under the member's own ID in Options.VotesFile. It keeps the
-//     member from starting while the peer is down, but only for as long as the log is behind it.
+//   - A member stops only if the remembered slot is beyond those that it has stored now. The peer's
+//     verdict is not enough: the peer has judged a handshake, which later votes may have overtaken.
+//   - The member saves the remembered report under its own ID in Options.VotesFile. For as long as
+//     its log is behind that report, it cannot start, even while the peer is down.
 
 // An oldCopy is the error of a data directory that is behind an earlier report of it.
 type oldCopy struct {
@@ -44,7 +46,8 @@ func CheckVotesFile(path string, self paxos.NodeID, current Votes) error {
 	return checkOldCopy(self, current, saved[self].Votes)
 }
 
-// checkOwnVotes returns an error if this member is behind an earlier report of it, and can stop.
+// checkOwnVotes returns an error if this member is behind an earlier report of it. It returns nil
+// without Options.OldCopy, which is the only way to stop the member.
 func (t *Transport) checkOwnVotes(reported Votes) error {
 	if t.options.OldCopy == nil {
 		return nil

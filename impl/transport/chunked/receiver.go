@@ -9,6 +9,13 @@ import (
 	"multipaxos/impl/paxos"
 )
 
+// This file fetches a large snapshot from a peer, for a node that is far behind.
+//
+// The peer sends an Offer, which has a paxos.Welcome, the message that brings a node up to date,
+// without the state machine's snapshot. The Receiver requests that snapshot in chunks: each request
+// is a Want, its response is a Piece, and up to Ahead requests are in flight. The Receiver does no
+// I/O: its caller sends the requests, and writes the chunks to a file.
+
 const (
 	Patience      = 3 * time.Second        // without a chunk, before a receiver accepts another sender
 	retryInterval = 250 * time.Millisecond // without a chunk, before a request is repeated
@@ -28,7 +35,7 @@ type Receiver struct {
 	writing    bool      // the chunk of the first request is being written
 	requests   []request // for the next chunks of the file
 	progressAt time.Time // the last sign that chunks are coming: one of them, the offer, or KeepWaiting
-	pace       pace
+	pace       pace      // chooses the length of the chunks
 }
 
 // A request is for one chunk.
@@ -36,7 +43,7 @@ type request struct {
 	want   Want
 	sentAt time.Time // when it was last sent; zero if it is due
 	timing measurement
-	chunk  string
+	chunk  string // empty until the chunk arrives
 }
 
 func (q request) hasArrived() bool { return q.chunk != "" }
@@ -51,7 +58,7 @@ func (r *Receiver) Offered(from paxos.Address, o Offer, now time.Time) error {
 	if r.from != 0 && (r.writing || silence < Patience) {
 		return nil
 	}
-	if r.from == 0 || r.offer.Name() != o.Name() {
+	if r.from == 0 || r.offer.Name() != o.Name() { // An offer of the same snapshot resumes instead.
 		if r.size > 0 && silence < 3*Patience {
 			return nil // another member may still have the rest
 		}

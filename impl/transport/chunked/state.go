@@ -10,6 +10,13 @@ import (
 	"multipaxos/impl/paxos"
 )
 
+// This file has the three messages of a snapshot transfer, and the sender's side of it.
+//
+// A node that is far behind gets a paxos.Welcome, a message with the cluster's whole state. The
+// state machine's snapshot in it, here called the text, may be too large for one message. So the
+// sender keeps a State and sends an Offer, the receiver requests each chunk of the text with a
+// Want, and the sender responds with a Piece.
+
 const (
 	PieceSize = 1_000_000 // bytes of the largest chunk; frames below 1 MiB reuse their buffers
 	Ahead     = 8         // chunk requests that a receiver has in flight
@@ -98,7 +105,7 @@ func (w Want) Answer() uint64 {
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// sum adds text to a checksum.
+// sum adds text to a checksum. It goes through a small buffer, so as not to copy the whole text.
 func sum(of uint32, text string) uint32 {
 	var part [16 << 10]byte
 	for len(text) > 0 {
