@@ -6,6 +6,9 @@ import (
 	"multipaxos/impl/wire"
 )
 
+// This file records the calls of a node's clients, and the responses that they got. A replay of
+// the node needs neither. A checker derives from them the history that the clients have seen.
+
 // Call is a client's command or query, as the node received it.
 type Call struct {
 	Number    uint64 // Number counts the calls in a journal, from 1.

@@ -15,13 +15,16 @@ import (
 	"multipaxos/internal/system/listing"
 )
 
+// This file finds the journals in a directory, for a checker that replays them together. Each
+// start of a node writes one journal, so a run of a cluster leaves several.
+
 // A Listing has the journals of a run.
 type Listing struct {
 	Paths   []string // Paths is not empty.
-	LeftOut []string // LeftOut has a sentence for each file that adds nothing to those.
+	LeftOut []string // LeftOut has a sentence for each ignored file, which says why.
 
-	// Unfinished is a journal whose Recorder is still open, or "". Only the file itself shows that,
-	// and not a copy.
+	// Unfinished is a journal whose Recorder is still open, or "". A lock on the file shows that, so
+	// a copy of such a journal counts as finished.
 	Unfinished string
 }
 
@@ -51,7 +54,9 @@ func List(dir string) (Listing, error) {
 	}
 
 	none := fmt.Errorf("%s: directory contains no journals (*%s)", dir, Suffix)
-	kept := map[string][]string{} // by their headers, which differ between nearly all journals
+	// kept lists the accepted paths for each header. A copy has the header of its original, and
+	// nearly all other headers differ, so few files need to be compared.
+	kept := map[string][]string{}
 	for _, f := range files {
 		if f.isLocked() {
 			l.Unfinished = f.path
@@ -68,8 +73,8 @@ func List(dir string) (Listing, error) {
 		}
 		_ = r.Close() // It was only read.
 
-		header := string(r.block)
-		if i := slices.IndexFunc(kept[header], f.begins); i >= 0 {
+		header := string(r.block) // Open has read only the first block.
+		if i := slices.IndexFunc(kept[header], f.isPrefixOf); i >= 0 {
 			l.LeftOut = append(l.LeftOut, fmt.Sprintf("%s: ignored as a copy of %s", f.path, kept[header][i]))
 		} else {
 			kept[header], l.Paths = append(kept[header], f.path), append(l.Paths, f.path)
@@ -119,9 +124,9 @@ func (f listedFile) isLocked() bool {
 	return f.size > 0 && filelock.IsTaken(file)
 }
 
-// begins reports whether the file is equal to the beginning of another. If either cannot be read,
-// both are kept, and their Readers report the error.
-func (f listedFile) begins(other string) bool {
+// isPrefixOf reports whether the file is equal to the beginning of another. If either cannot be
+// read, both are kept, and their Readers report the error.
+func (f listedFile) isPrefixOf(other string) bool {
 	var readers [2]io.Reader
 	for i, path := range []string{f.path, other} {
 		file, err := os.Open(path)

@@ -15,6 +15,12 @@ import (
 	"multipaxos/impl/wire"
 )
 
+// This file reads a journal: the recorded inputs of one run of a node, which a checker replays.
+//
+// A journal is a magic line and a series of blocks, each with its length and checksum. The first
+// block is the Header, and the others hold records. Most records are steps: one input of the
+// paxos.Node, and a checksum of the writes, messages and responses that the input has caused.
+
 // A Record is an input of a node, a client's call or response, or a marker. The comments say which
 // fields each kind of record sets.
 type Record struct {
@@ -53,13 +59,13 @@ type Reader struct {
 	name   string
 	file   *os.File
 	r      *bufio.Reader
-	at     int64 // offset of the current block
-	end    int64 // offset of the next block
-	size   int64 // size of the file
-	rest   []byte
-	block  []byte
+	at     int64  // offset of the current block
+	end    int64  // offset of the next block
+	size   int64  // size of the file
+	rest   []byte // the part of the current block that is not yet decoded
+	block  []byte // the buffer that holds the current block's content
 	header Header
-	last   int64
+	last   int64 // the time of the last record, in Unix nanoseconds
 	err    error
 
 	includeCalls bool
@@ -250,10 +256,11 @@ func (r *Reader) blockError(err error) error {
 	return fmt.Errorf("%s: block at byte %d: %w", r.name, r.at, err)
 }
 
-// decodeRecord reads the next record of the block.
+// decodeRecord reads the next record of the block: a byte with its kind, a varint with the time
+// since the previous record, four bytes with the length of its body, and that body.
 func (r *Reader) decodeRecord() (record Record, err error) {
 	k := kind(r.rest[0])
-	step, n := binary.Varint(r.rest[1:])
+	elapsed, n := binary.Varint(r.rest[1:])
 	if n <= 0 || len(r.rest) < 1+n+4 {
 		return record, errors.New("truncated record header")
 	}
@@ -263,8 +270,9 @@ func (r *Reader) decodeRecord() (record Record, err error) {
 		return record, fmt.Errorf("record of %d bytes exceeds the remaining %d", size, len(body))
 	}
 	body, r.rest = body[:size], body[size:]
-	r.last += step
+	r.last += elapsed
 	record.At = time.Unix(0, r.last)
+	// The records of these kinds end with the checksum of their step's effects.
 	if started <= k && k <= invoked || k == removed || k == written || k == compacted || k == read || k == askedAhead {
 		if len(body) < 4 {
 			return record, errors.New("record is too short for its checksum")
