@@ -8,6 +8,10 @@ import (
 	"multipaxos/impl/bank"
 )
 
+// This file serves the routes of the example state machine, a bank. Each route turns its request
+// into one of the bank's text commands, and the output, such as "ok 95 105" for a transfer or
+// "refused unknown-account bob", into JSON and a status code.
+
 func (h *handler) balance(r *http.Request) (any, error) {
 	return h.callBank(r, h.query, bank.GetBalance(r.PathValue("account")), "balance")
 }

@@ -14,14 +14,16 @@ import (
 	"multipaxos/impl/member"
 )
 
-// This file finds out whether a state machine without a name is a bank. Another state machine would
-// execute the bank's commands as its own, so the check itself sends no command.
+// This file finds out whether the state machine is the example bank, if Options.Machine does not
+// name it. Routes such as POST /transfers must work only then: another state machine would execute
+// the bank's commands as its own. For the same reason the check sends no command. It sends two
+// queries or, if the state machine has no method Read, looks at the start of its snapshot.
 
 var errNoBank = errorf(http.StatusNotFound, "no such route: the state machine is not a bank")
 
 // A bankCheck remembers its verdict, because a member never changes its state machine.
 type bankCheck struct {
-	turn   chan struct{}        // held during a check, which may take a snapshot
+	turn   chan struct{}        // a lock, held during a check, for which a request can stop waiting
 	isBank atomic.Pointer[bool] // nil until a check has succeeded
 }
 
@@ -89,7 +91,8 @@ func readsLikeBank(ctx context.Context, m Member) (bool, error) {
 	return true, nil
 }
 
-// bankSnapshot matches the start of a bank's snapshot, after the lines of packages fence and named.
+// bankSnapshot matches the start of a bank's snapshot. Packages fence and named, which may wrap a
+// state machine, put lines that begin with "\x00recipe:" before it.
 var bankSnapshot = regexp.MustCompile(`^(\x00recipe:.*\n)*bank \d+ [\w-]{43}( |$)`)
 
 func hasBankSnapshot(ctx context.Context, m Member) (bool, error) {

@@ -12,6 +12,10 @@ import (
 	"multipaxos/internal/text/strictjson"
 )
 
+// This file reads and decodes the JSON bodies of requests. To bound the server's memory, each large
+// body reserves its size from a budget that all requests share. A request that does not fit is
+// refused as overloaded.
+
 const (
 	// maxBodySize fits the largest command even if JSON escapes every byte as \u00XX.
 	maxBodySize = 6*member.MaxCommand + 4<<10
@@ -142,7 +146,7 @@ func decodeObject(body io.Reader, fields map[string]any) error {
 		switch {
 		case !known:
 			return fmt.Errorf("unknown field %q", name)
-		case target == nil: // The name has occurred in another case.
+		case target == nil: // The name has occurred before, with other capitals.
 			return fmt.Errorf("duplicate field %q", name)
 		}
 		fields[strings.ToLower(name)] = nil

@@ -9,9 +9,10 @@ import (
 	"unicode"
 )
 
-// This file keeps requests out of another cluster, whose node may have got the address of an
-// intended one. It compares names and not cluster IDs, because a restore changes the ID, and must
-// not cut off the running clients.
+// This file keeps a request out of the wrong cluster, as when a node of another cluster has taken
+// over an address. A Client learns the cluster's name from its first successful response and sends
+// it in later requests, and a server refuses any other name than its own. Both compare names and
+// not cluster IDs, because a restore changes the ID, and must not cut off the running clients.
 
 // ClusterHeader is the header with a cluster's name. In a request, it names the cluster that the
 // client means, and a node of another cluster refuses the request. In a response, it names the

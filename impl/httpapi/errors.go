@@ -70,8 +70,8 @@ func (h *handler) writeError(w http.ResponseWriter, err error) {
 	if code == http.StatusServiceUnavailable {
 		w.Header().Set("Retry-After", "1")
 	}
-	// A balancer takes only a new connection to another node. Under overload, the handshakes would
-	// just add to the load.
+	// An unready node closes the connection, because a load balancer takes only a new connection to
+	// another node. An overloaded node does not, because the handshakes would add to the load.
 	isOverloaded := errors.Is(err, errOverloaded) || errors.Is(err, member.ErrBusy)
 	if code >= http.StatusServiceUnavailable && !isOverloaded && shouldBeLeft(h.member.Status()) {
 		w.Header().Set("Connection", "close")
@@ -88,7 +88,8 @@ func (h *handler) writeError(w http.ResponseWriter, err error) {
 
 // shouldBeLeft reports whether a node's clients would probably fare better at another.
 func shouldBeLeft(s member.Status) bool {
-	// A slow command stalls all nodes at once, and only time tells it from one that hangs here. A
+	// Stalled is how long requests have waited without progress. A short stall is ignored, because a
+	// slow command stalls all nodes at once, and only time tells it from one that hangs here. A
 	// request that has waited for the whole requestTimeout must still end its connection.
 	const longestSlowCommand = requestTimeout / 2
 	if s.Stalled < longestSlowCommand {

@@ -9,6 +9,11 @@ import (
 	"multipaxos/impl/batch"
 )
 
+// This file passes the commands and queries of HTTP requests to the member.
+//
+// To retry safely, a client opens a session, and numbers its commands in the header
+// Idempotency-Key: "7/3" is command 3 of session 7. The cluster executes each at most once.
+
 // An operation passes an input to the state machine, as a command or as a query.
 type operation func(r *http.Request, input string) (output string, err error)
 
@@ -22,6 +27,7 @@ func (h *handler) execute(r *http.Request, input string) (output string, err err
 	sessionText, seqText, _ := strings.Cut(key, "/")
 	session, err1 := strconv.ParseUint(sessionText, 10, 64)
 	seq, err2 := strconv.ParseUint(seqText, 10, 64)
+	// Low says that the client no longer waits for the session's earlier commands.
 	c := batch.Command{Session: session, Seq: seq, Low: seq, Input: input}
 	if err1 != nil || err2 != nil || session == 0 || seq == 0 || c.Validate() != nil {
 		return "", errorf(http.StatusBadRequest,
@@ -44,6 +50,7 @@ func (h *handler) query(r *http.Request, input string) (output string, err error
 	return h.member.Invoke(r.Context(), input)
 }
 
+// openSession serves POST /sessions. A command without a session opens one, and outputs its ID.
 func (h *handler) openSession(r *http.Request) (any, error) {
 	output, err := h.member.Execute(r.Context(), batch.Command{})
 	if err != nil {

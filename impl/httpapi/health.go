@@ -16,6 +16,13 @@ import (
 	"multipaxos/internal/version"
 )
 
+// This file serves GET /status and the two health checks. A node is live (GET /healthz/live) unless
+// it needs a restart. It is ready (GET /healthz) if it can probably execute commands now.
+//
+// The checks use three durations of member.Status. Turn is how long the current iteration of the
+// node's event loop has lasted, Applying how long the current calls of its state machine have, and
+// Stalled how long requests have been waiting without progress.
+
 // Status is the response to GET /status.
 type Status struct {
 	member.Status
@@ -151,7 +158,8 @@ func Unready(s member.Status) string {
 	return ""
 }
 
-// firstRejection quotes a peer that turns this node away, as it does an old copy.
+// firstRejection quotes the first peer that rejects this node's connections, for example because
+// the node runs on an old copy of its data directory. It returns "" if there is none.
 func firstRejection(s member.Status) string {
 	for _, p := range s.Peers {
 		if reason, ok := strings.CutPrefix(p.LastError, "rejected by peer: "); ok && !p.Connected {
@@ -161,8 +169,8 @@ func firstRejection(s member.Status) string {
 	return ""
 }
 
-// joiningReason must give advice that is safe if the cluster exists but its nodes are down, or run
-// on the wrong directories.
+// joiningReason says why a node has not joined its cluster. Its advice must be safe even if the
+// cluster exists but its nodes are down, or run on the wrong directories.
 func joiningReason(s member.Status) string {
 	unreachable := unreachablePeers(s)
 	receiving := slices.ContainsFunc(s.Peers, func(p transport.Peer) bool { return p.Receiving })

@@ -14,8 +14,8 @@ import (
 // all large bodies are an object with a single string, so this file decodes that form directly.
 // That takes about half the CPU time, unless the string has escapes: see BenchmarkLargeBody.
 //
-// Invariant: the result is that of decodeObject, which still gets every other body, and words all
-// errors.
+// Invariant: the result is that of decodeObject, the general decoder. Every other body, including
+// each invalid one, still goes to decodeObject, so the error messages are the same.
 
 const (
 	jsonSpace = " \t\r\n"

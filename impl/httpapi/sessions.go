@@ -5,6 +5,10 @@ import (
 	"time"
 )
 
+// This file keeps a Client's sessions. A session makes retries safe: its commands are numbered, and
+// the cluster executes each number at most once. Opening a session costs a command of its own, so
+// the Client reuses them.
+
 const (
 	// maxSessions limits the commands that a Client has in flight. The cluster keeps only
 	// batch.MaxSessions, so a client without a limit could evict those of all others.
@@ -14,7 +18,8 @@ const (
 	spareSessionAge = time.Minute
 )
 
-// A session carries one command at a time, because a later command withdraws the earlier ones.
+// A session carries one command at a time, because once the cluster has executed a command, it no
+// longer executes the session's earlier ones.
 type session struct {
 	id       uint64 // 0 until the session is opened
 	seq      uint64 // the sequence number of the last command

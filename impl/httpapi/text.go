@@ -11,7 +11,8 @@ import (
 // Inputs and outputs of a state machine are arbitrary bytes. JSON strings hold only Unicode, so both
 // can also be sent in base64.
 
-// withText serves POST /execute and POST /read.
+// withText serves POST /execute and POST /read. It decodes the request's input, passes it to run,
+// and encodes the output.
 func withText(run operation) jsonFunc {
 	return func(r *http.Request) (any, error) {
 		var request textRequest
@@ -26,8 +27,9 @@ func withText(run operation) jsonFunc {
 		if encoding != "" && encoding != "base64" {
 			return nil, errorf(http.StatusBadRequest, "invalid output=%.80q: the only encoding is base64", encoding)
 		}
-		// A member refuses such a command only for the wrappers that it can see, and a program's
-		// own copy of package fence or named would execute it. Queries are refused too, because a
+		// Packages fence and named wrap a state machine, and mark their own commands with a prefix.
+		// A member refuses such a command from a client only for the wrappers that it can see, so a
+		// program's own copy of either package would execute it. Queries are refused too, because a
 		// Member without ReadWithin runs them as commands.
 		input := request.Input + string(request.Binary)
 		if strings.HasPrefix(input, layer.FencePrefix) || strings.HasPrefix(input, layer.NamesPrefix) {

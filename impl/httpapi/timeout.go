@@ -17,11 +17,12 @@ const requestTimeout = 10 * time.Second
 // a deadline only when the client hangs up, which a proxy may not pass on.
 const timeoutHeader = "Multipaxos-Timeout-Ms"
 
-// withRequestTimeout returns the context for a request's call of the member.
+// withRequestTimeout returns the context for a request's call of the member. It ends after
+// requestTimeout, or sooner if timeoutHeader says so.
 func withRequestTimeout(r *http.Request) (context.Context, context.CancelFunc, error) {
 	ctx, timeout := r.Context(), requestTimeout
 	if values := r.Header.Values(timeoutHeader); len(values) == 0 {
-		ctx = call.WithSafetyNet(ctx)
+		ctx = call.WithSafetyNet(ctx) // tells the member that the deadline is not the client's
 	} else {
 		text := strings.Join(values, ", ")
 		if text == "" || strings.Trim(text, "0123456789") != "" {
