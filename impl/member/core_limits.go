@@ -11,9 +11,12 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// This file connects the node to the components that bound the log, the sessions and the IDs.
+// This file has the housekeeping of a member that runs for a long time. It says when the peers may
+// truncate their logs, clears large outputs from the replicated state, keeps request IDs unique
+// across restarts, and notices a deleted data directory.
 
-// hasCaughtUp reports whether the member no longer needs its peers to keep old decisions.
+// hasCaughtUp reports whether the member no longer needs its peers to keep old decisions. A member
+// that installs a snapshot pins their logs until then, so that it needs no second snapshot.
 func (m *core) hasCaughtUp() bool {
 	r := m.node.Replica
 	// Without the pin, the next checkpoint of a peer may keep no more than its window.
@@ -26,8 +29,9 @@ func (m *core) knownNodes() paxos.Addresses {
 	return m.members.CurrentAndFuture() | paxos.AddressesOf(m.config.Contacts...)
 }
 
-// maintainSessions proposes empty batches in place of large outputs, and retries the batches that
-// lost their outputs that way. It scans all sessions, so it runs once per leader timeout.
+// maintainSessions clears large outputs from the Replica's sessions. A session keeps the output of
+// its last batch of commands, so an empty batch replaces that output. A batch that is still awaited
+// after its output is gone is retried. The scan of all sessions runs once per leader timeout.
 func (m *core) maintainSessions() {
 	r := m.node.Replica
 	if r == nil || m.env.Since(m.sessionsScannedAt) < m.env.Scaled(paxos.LeaderTimeout) {
@@ -54,9 +58,9 @@ func (m *core) retryBatch(p proposer.Batch, calls []*call.Call) {
 	m.router.Requeue(calls)
 }
 
-// reserveIDs begins a log segment before the request IDs of the current one run out. The next
-// process starts with the IDs of the next segment, and reads and canceled commands use IDs without
-// filling one.
+// reserveIDs begins a new log segment when half of the current segment's request IDs are used. Each
+// segment owns a range of IDs, and a restart continues with the next segment's range. Reads and
+// canceled commands use IDs without writing to the log, and could otherwise run into that range.
 func (m *core) reserveIDs() {
 	perSegment := m.env.Limits.IDsPerSegment
 	used := max(m.reads.Stats().LastID, m.router.Stats().NextID) - call.IDBase(m.node.Disk)

@@ -5,21 +5,23 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// A vote is a write, so all output behind it waits for the turn's fsync. A turn therefore handles
-// its Accepts last, when it has sent the responses, decisions and pongs that need no fsync. To the
-// protocol, those Accepts are delayed messages.
+// A turn of the event loop handles all waiting inputs, and ends with one fsync. A vote is a write,
+// so all output behind it waits for that fsync. A turn therefore handles its Accepts last, when it
+// has sent the responses, decisions and pongs that need no fsync. To the protocol, those Accepts
+// are delayed messages.
 //
 // Invariants:
 //   - An Accept is handled in the turn that took it, so it shares the same fsync as without the
 //     delay. No amount of other work postpones a vote.
-//   - Nothing that would take an Accept for lost overtakes it: neither its decision, nor a bulk
-//     ping, nor a timer that judges the leader or asks for missing slots.
+//   - Nothing overtakes an Accept that would make it seem lost: neither its decision, nor a timer
+//     that judges the leader or asks for missing slots, nor a bulk ping, whose response says that
+//     all earlier data has arrived or is lost.
 
 // A voteQueue holds the Accepts of a turn, and the messages that must stay behind them.
 type voteQueue struct {
 	own    []paxos.Message // from the node's Leader
 	parts  []peermsg.Part  // from peers
-	lowest paxos.Slot      // of the Accepts in parts
+	lowest paxos.Slot      // the lowest slot of an Accept in parts
 }
 
 func (q *voteQueue) isEmpty() bool { return len(q.own)+len(q.parts) == 0 }

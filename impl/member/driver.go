@@ -7,8 +7,11 @@ import (
 	"multipaxos/impl/journal"
 )
 
-// A driver connects a core to a real machine or to a simulator. The network and the file system
-// are supplied separately.
+// A driver gives a core, the deterministic part of a member, a clock and goroutines: real ones, or
+// those of a simulator. The network and the file system are supplied separately.
+//
+// A base.TaskRunner runs a task on another goroutine. The task returns a function, finish, which
+// the event loop then calls, and which may therefore use the core.
 type driver struct {
 	createJournal func(h journal.Header) (*journal.Recorder, error)
 	deliver       func()           // delivers the responses so far, before the turn ends

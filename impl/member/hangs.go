@@ -20,9 +20,9 @@ import (
 // hangTimeouts is how many leader timeouts lie between two looks at the status.
 const hangTimeouts = 5
 
-// reportHangs warns once of each call to the state machine, and of each turn, that it sees twice. A
-// process that was suspended therefore gets the time to finish them. A restore that has read more
-// of its snapshot counts as a new call.
+// reportHangs warns once of each job (a series of calls to the state machine) and of each turn of
+// the event loop that it sees twice. A process that was suspended therefore gets the time to finish
+// them. A restore that has read more of its snapshot counts as a new job.
 func (m *Member) reportHangs() {
 	var timer sched.Timer
 	var job, turn sighting

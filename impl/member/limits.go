@@ -6,7 +6,8 @@ import (
 	"multipaxos/impl/internal/member/base"
 )
 
-// lowLimits are those of simhook.Env.LowLimits.
+// lowLimits replace base.DefaultLimits in tests and simulations that set simhook.Env.LowLimits.
+// They are so small that a short run fills the queues and reaches the code that handles a full one.
 var lowLimits = base.Limits{
 	Queue:          base.Usage{Calls: 256, Bytes: 2 * MaxCommand},
 	BacklogBytes:   256 << 10,
@@ -21,6 +22,7 @@ var lowLimits = base.Limits{
 	Sessions:       5,
 }
 
+// limits returns the bounds on the member's queues and buffers. Only a test can change them.
 func (o *Options) limits() base.Limits {
 	if o.simulation != nil && o.simulation.LowLimits {
 		low := lowLimits

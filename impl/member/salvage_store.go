@@ -17,7 +17,10 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// To a salvage, a store is a snapshot whose slot, sessions and voters are in its mark.
+// A salvage recovers the state of a cluster that has lost its quorum for good: it takes the newest
+// snapshot in the remaining data directories, and executes the decisions in their logs. Here a
+// node's database, its Store, takes the place of the snapshot. The slot, the sessions and the
+// voters of that state are in the store's mark, which the member saves with each commit.
 
 // SalvageOptions configure [SalvageStores]. Only Store is required.
 type SalvageOptions struct {
@@ -48,7 +51,8 @@ func SalvageStores(folders []string, o SalvageOptions) (*Salvaged, error) {
 	return salvageStores(files, sources, o, base.DefaultLimits)
 }
 
-// storeSource implements store.Source.
+// A storeSource makes temporary copies of the numbered stores in one data directory, because even
+// opening a database changes its files. Number 0 stands for a new, empty store.
 type storeSource struct {
 	storedirs.Dirs
 	options *SalvageOptions
@@ -130,7 +134,8 @@ func (s *storeSalvager) readWithStore(files disk.Files, source store.Source) err
 	return nil
 }
 
-// inspectWithStores also returns the stores that may have the directory's state, the latest first.
+// inspectWithStores reads a data directory, and returns the numbers of the stores that may have its
+// state, the latest first: the store that the log refers to or, if the log is lost, all stores.
 func inspectWithStores(files disk.Files, source store.Source) (r disk.Report, numbers []uint64, err error) {
 	r, err = disk.Inspect(files)
 	if number, ok := store.Referred(r.Durable.State.Machine); ok {
@@ -207,7 +212,7 @@ func (s *storeSalvager) adoptMark(files disk.Files, from *Salvage, mark store.Ma
 	return s.checkSameCluster(files, &from.Report)
 }
 
-// storeTarget implements replayTarget.
+// A storeTarget executes the log on the copy of a store, and writes out the results.
 type storeTarget struct {
 	copy    *store.Copy
 	options SalvageOptions

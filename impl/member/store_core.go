@@ -9,8 +9,9 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// This file gives the rest of the core what it needs of a Store. Package apply commits the store,
-// and package store has its directories.
+// With Options.Store, the state is in the application's database, and a checkpoint names a commit
+// of that database instead of a snapshot file. This file opens and closes the databases, and gives
+// the sender of snapshots a view, which is a read-only state of one commit.
 
 // newStores returns the stores in the data directory, or nil without Options.Store.
 func (o *Options) newStores() *store.Set {
@@ -25,9 +26,9 @@ func (o *Options) newStores() *store.Set {
 	return store.NewSet(dirs, func(dir string) (store.Store, error) { return open(dir) })
 }
 
-// viewCheckpoint calls done with a view of the node's checkpoint, as soon as the store is in that
-// state. It does so in the event loop and outside any step, unless the member stops first. done
-// must release the view.
+// viewCheckpoint calls done with a view of the node's checkpoint, as soon as nothing has been
+// applied since the last checkpoint. It does so in the event loop and outside any step of the node,
+// unless the member stops first. done must release the view.
 func (m *core) viewCheckpoint(done func(slot paxos.Slot, view *apply.View)) {
 	m.checkpoints.Await(func() { done(m.node.Replica.Slot, m.applier.CommittedView()) })
 }
