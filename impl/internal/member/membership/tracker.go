@@ -9,7 +9,10 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// Tracker tracks the cluster's members as of the last applied slot.
+// Tracker tracks the cluster's members as of the last applied slot. A member's vote belongs to one
+// data directory, its disk. Each paxos.Voter gives the vote to a disk from some slot on, or to disk
+// 0 if the member leaves. A change takes effect some slots after it is decided, hence future
+// members.
 //
 // Invariant: it is a cache of the Replica's Voters, refreshed at the end of each turn, and may lag
 // the cluster by any amount. Whoever needs the current members must first pass a reads.Barrier.

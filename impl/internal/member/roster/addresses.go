@@ -13,7 +13,9 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// addressBook holds the latest known address of each node, and passes changes to the network.
+// addressBook holds the latest known address of each node, and passes changes to the network. Nodes
+// tell each other their addresses, so a node may move without a change to the others' options. A
+// file in the data directory keeps the learned addresses across a restart.
 //
 // Invariants:
 //   - An address is a hint. The network still tries the configured one, and checks who answers, so
@@ -27,8 +29,8 @@ type addressBook struct {
 
 	known   [paxos.MaxAddress + 1]string
 	saved   string          // the lines of the file
-	members paxos.Addresses // at the last save
-	changed bool            // since the last save
+	members paxos.Addresses // the members at the last save
+	changed bool            // known has changed since the last save
 	retryAt time.Time       // set while the last write has failed
 }
 

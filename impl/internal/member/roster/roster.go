@@ -11,7 +11,8 @@ import (
 )
 
 // Roster knows which nodes are running, and how to reach them. Nodes greet each other periodically,
-// and at once when one of them is new.
+// and at once when one of them is new. A greeting has the sender's state, the addresses that it
+// knows, and a nonce, which changes with each restart. It also echoes the receiver's last nonce.
 //
 // Invariants:
 //   - A greeting that echoes this node's nonce was sent after that nonce was chosen.
@@ -27,8 +28,8 @@ type Roster struct {
 	own      peermsg.Greeting // the part that is the same for all receivers
 	peers    [paxos.MaxAddress + 1]rosterEntry
 	heard    paxos.Addresses // nodes that have recently greeted this one
-	learners paxos.Addresses // those of them that have never had a vote
-	members  paxos.Addresses // at the last tick
+	learners paxos.Addresses // the nodes in heard that have never had a vote
+	members  paxos.Addresses // the members at the last Tick
 	urgent   bool            // a greeting is due before nextAt
 	nextAt   time.Time
 }
@@ -37,7 +38,7 @@ type rosterEntry struct {
 	peermsg.Greeting // the peer's latest
 	heardAt          time.Time
 	greetedAt        time.Time
-	told             paxos.Addresses // Hears of the last greeting to the peer
+	told             paxos.Addresses // the field Hears of this node's last greeting to the peer
 }
 
 const greetingTimeout = 3 * base.GreetingInterval // after which a node no longer counts as running
@@ -72,7 +73,7 @@ func (r *Roster) Nonce() uint64 { return r.own.Nonce }
 // Heard returns the nodes that have recently greeted this one.
 func (r *Roster) Heard() paxos.Addresses { return r.heard }
 
-// Learners returns those of them that have no vote, and want a copy of each decision.
+// Learners returns the running nodes that have no vote, and want a copy of each decision.
 func (r *Roster) Learners() paxos.Addresses { return r.learners }
 
 // SaveAddresses stores the addresses of the members, if they have changed.
@@ -111,7 +112,8 @@ func (r *Roster) Saying(flag peermsg.Flags) paxos.Addresses {
 	return base.Filter(r.heard, func(a paxos.NodeID) bool { return r.peers[a].Has(flag) })
 }
 
-// ScaleOf returns the Env.Scale for the longer of a peer's leader timeout and this node's.
+// ScaleOf returns the factor for the protocol's delays that yields the longer of a peer's leader
+// timeout and this node's.
 func (r *Roster) ScaleOf(a paxos.NodeID) float64 {
 	return float64(max(r.own.LeaderTimeout, r.peers[a].LeaderTimeout)) / float64(paxos.LeaderTimeout)
 }
@@ -138,7 +140,8 @@ func (r *Roster) greetingFor(to paxos.NodeID) *peermsg.Greeting {
 	return &g
 }
 
-// hearsFor returns Greeting.Hears for a peer. Only a node that waits for its vote needs that field.
+// hearsFor returns the members to which this node has a working link, for a greeting to a peer.
+// Only a peer that waits for its vote needs them, to tell whether a member is down.
 func (r *Roster) hearsFor(to paxos.NodeID) paxos.Addresses {
 	if !r.learners.Has(to) {
 		return 0
@@ -161,8 +164,8 @@ func (r *Roster) greetAll() {
 	}
 }
 
-// GreetStranger lets a node of another cluster see this one's stamp, even if nothing else is sent
-// to it.
+// GreetStranger sends an empty greeting to a node of another cluster. Every frame names its
+// sender's cluster, so that node learns of the mismatch even if nothing else is sent to it.
 func (r *Roster) GreetStranger(a paxos.NodeID) {
 	if p := &r.peers[a]; r.env.Since(p.greetedAt) >= r.env.Scaled(base.GreetingInterval) {
 		p.greetedAt = r.env.Now

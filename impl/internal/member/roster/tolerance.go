@@ -13,8 +13,10 @@ type Uncounted struct {
 	Reason string
 }
 
-// Tolerance compares the voters in the log with what the running nodes say of themselves. It
-// returns the fields of member.Tolerance.
+// Tolerance returns how many more members may fail before the cluster stops, and why some do not
+// count. For example, five members of which one is down tolerate one more failure. It compares the
+// voters in the log with what each node says of itself in its greetings. During a membership
+// change, the result is the lowest of the current and the future memberships.
 func (r *Roster) Tolerance(voters paxos.Voters, slot paxos.Slot) (failures int, uncounted []Uncounted) {
 	failures = int(paxos.MaxAddress)
 	var counted paxos.Addresses
