@@ -7,8 +7,10 @@ import (
 )
 
 // A peer that catches up gets thousands of decisions in response to one request, and repeats that
-// request while they arrive. No slot is sent again while it is in flight. Of the response to a later
-// request, only the new end therefore leaves, and the link stays busy.
+// request while they arrive. The request is a Propose of a no-op for its first missing slot. This
+// file keeps the responses from wasting the link: a decision that may still be in flight is not
+// sent again. If slots 1 to 900 are in flight, a response with slots 500 to 1400 sends only 901 to
+// 1400.
 
 // catchUpFrame is the size of a frame with several missed decisions. Small frames let the peer apply
 // decisions, and so see progress, while the rest is still on the link.
@@ -18,9 +20,9 @@ const catchUpFrame = 16 << 10
 // this member. A peer that has been cut off asks several members before the first has responded,
 // and a full response from each would waste its link. It still gets minCatchUpWindow from each.
 type catchUpWindow struct {
-	first, end paxos.Slot // of what the window has admitted of the last response
+	first, end paxos.Slot // the window has admitted the slots [first, end) of the last response
 	next       paxos.Slot // the slot that would continue that response; 0 after a flush
-	size, used int
+	size, used int        // the bytes that a response may have, and those admitted so far
 }
 
 const (
@@ -53,8 +55,9 @@ func (w *catchUpWindow) beginResponse(slot paxos.Slot) {
 	w.first, w.used = slot, 0
 }
 
-// SendMissedDecision queues a decision for a peer that is catching up, unless it is in flight. A full
-// record does not stop it, because the peer needs it before it can apply any of the rest.
+// SendMissedDecision queues a decision for a peer that is catching up, unless it is in flight. The
+// limit on the data in flight does not apply, because the peer needs this decision before it can
+// apply any later one.
 func (o *Outbox) SendMissedDecision(to paxos.NodeID, d paxos.Decision) {
 	p, id := &o.peers[to], idOfDecision(d.Slot)
 	if !p.window.admit(d) {

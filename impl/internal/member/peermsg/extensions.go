@@ -6,9 +6,10 @@ import (
 	"multipaxos/impl/wire"
 )
 
-// A node that does not know a tag rejects the whole frame, with the votes in it. A cluster is
-// upgraded node by node, so these messages are encoded as others, with a value that those
-// never have:
+// Each message in a frame begins with a tag, the byte that names its type. A node that does not
+// know a tag rejects the whole frame, with the votes in it. A cluster is upgraded node by node, so
+// newer messages get no tag. They are encoded as older messages, with a value that those never
+// have:
 //
 //	LogRequest                                 a ChunkRequest for a snapshot of size 0
 //	FrameOffer, FrameChunkRequest, FrameChunk  the same messages for the snapshot of slot 0
@@ -36,7 +37,8 @@ func appendExtension(frame []byte, kind batch.Status, body []byte) []byte {
 	return Response{extensionID, batch.Answer{Status: kind, Output: string(body)}}.Append(frame)
 }
 
-// decodeExtension keeps a stamp in d. The result is nil then, and for an unknown kind.
+// decodeExtension returns the message in an extension, or nil for an unknown kind. The result is
+// also nil for the stamp, which names the sender's cluster, and which d keeps for the whole frame.
 func (d *decoder) decodeExtension(kind batch.Status, body string) (m Message, err error) {
 	switch kind {
 	case extensionStamp:
@@ -86,7 +88,7 @@ func (m FrameOffer) Append(frame []byte) []byte        { return SnapshotOffer(m)
 func (m FrameChunkRequest) Append(frame []byte) []byte { return ChunkRequest(m).Append(frame) }
 func (m FrameChunk) Append(frame []byte) []byte        { return Chunk(m).Append(frame) }
 
-// resolve returns the message that was encoded as m.
+// resolve returns the newer message that m stands for in the table above, or else m itself.
 func (m SnapshotOffer) resolve() Message {
 	if m.Offer.Welcome.Slot == 0 {
 		return FrameOffer(m)

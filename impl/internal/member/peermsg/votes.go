@@ -7,7 +7,9 @@ import (
 	"multipaxos/impl/wire"
 )
 
-// A restarted node fetches the votes of its peers; see package recovery.
+// A restarted node cannot tell whether its data directory is an old copy, which has forgotten
+// votes. So it fetches the votes of its peers with these messages before it joins a quorum; see
+// package recovery. The method Append encodes a message at the end of a frame.
 type (
 	// A VotesRequest asks for the receiver's votes from Slot on.
 	VotesRequest struct {
@@ -18,8 +20,8 @@ type (
 
 	// A VotesReport is the response to a VotesRequest.
 	VotesReport struct {
-		Number   uint64     // that of the request
-		Nonce    uint64     // that of the sender's greetings
+		Number   uint64     // the Number of the request
+		Nonce    uint64     // the nonce of the sender's greetings, which changes when it restarts
 		Slot     paxos.Slot // the sender's first unexecuted slot
 		Waits    bool       // the sender has restarted too, and is waiting for reports
 		Promised paxos.Ballot
