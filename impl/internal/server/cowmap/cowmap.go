@@ -188,6 +188,8 @@ func (t *Table[V]) Fork() Table[V] {
 	return Table[V]{slices.Clone(t.pages)}
 }
 
+// The rest of this file helps such state machines to write and read their snapshots as streams.
+
 // Writer has the common methods of *strings.Builder and *bufio.Writer.
 type Writer interface {
 	io.Writer

@@ -8,6 +8,10 @@ import (
 	"multipaxos/impl/paxos"
 )
 
+// A layer, such as fence.Wrap or named.Wrap, wraps a state machine and has a state of its own. Its
+// commands and its header line in a snapshot begin with its prefix. A salvage replays a cluster's
+// log on a machine that its caller supplies, and that caller may forget a wrapper.
+
 // ErrMissing means that a snapshot or a command belongs to a layer that the state machine lacks.
 var ErrMissing = errors.New("a wrapper is missing: use those of the nodes, as in named.Wrap(fence.Wrap(machine))")
 
@@ -36,8 +40,9 @@ func (g guard) checked(data string) string {
 	return data
 }
 
-// hasLayersOf reports whether the machine has the layers whose prefixes begin data. It queries
-// their states, because a program may have its own copies of the layers.
+// hasLayersOf reports whether the machine has the layers whose prefixes begin data, with named
+// outside fence. A layer answers the query that is its prefix with its state in JSON. A check of
+// types would not do, because a program may have its own copies of the layers.
 func (g guard) hasLayersOf(data string) bool {
 	defer func() { _ = recover() }() // The application may have no Read, or panic on the query.
 	if strings.HasPrefix(data, NamesPrefix) {

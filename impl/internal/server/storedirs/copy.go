@@ -12,7 +12,12 @@ import (
 	"multipaxos/internal/system/ospath"
 )
 
-// ErrUnreadable marks the errors of Copy that are due to the store's own files.
+// A store is an application's database, in a numbered directory below a node's data directory. A
+// salvage, which recovers the state of a cluster that has lost its quorum, works on copies of the
+// stores, because even opening a database changes its files.
+
+// ErrUnreadable marks the errors of Copy that are due to the store's own files. A salvage skips
+// such a store, but stops at any other error, such as a full temporary directory.
 var ErrUnreadable = errors.New("cannot read the store")
 
 // Copy copies a store's files into an existing directory, and changes nothing in d. It refuses the

@@ -1,6 +1,9 @@
-// Package storedirs keeps the directories of a member's stores in the file system. Its methods are
-// documented at the interface Dirs of impl/internal/member/store, which the simulator implements
-// too. The package stands apart from that component, because no component may import package os.
+// Package storedirs keeps the directories of a member's stores in the file system. A store is the
+// application's database, and lives in stores/1, stores/2 and so on below the data directory. There
+// can be several, because a peer's snapshot is restored into a new store.
+//
+// The methods are documented at the interface Dirs of impl/internal/member/store, which the
+// simulator implements too. They stand apart from that package, which must not import package os.
 package storedirs
 
 import (

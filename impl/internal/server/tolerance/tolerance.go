@@ -5,6 +5,9 @@
 // and then the cluster ends with it. Nor is the least of the views: of five members in a ring of
 // broken links, each hears from four, although no three are connected.
 //
+// A view is one member's status, with its opinion of each member. A member counts if the cluster
+// can rely on its vote, and the result is at most the number of those members minus a majority.
+//
 // Invariant: the members that count have all reported their status, and each of them counts all the
 // others. So whichever of them fail, the rest is connected.
 package tolerance
@@ -86,8 +89,8 @@ type cluster struct {
 	uncounted []member.UncountedMember
 }
 
-// selectViews reports whether there are any, and each member that has joined has one. The view of a
-// learner does not matter, because no quorum needs its links.
+// selectViews fills in c.views. It returns false if there are none, or if a member that has joined
+// reports no Tolerance. The view of a learner does not matter, because no quorum needs its links.
 func (c *cluster) selectViews() bool {
 	for i := range c.statuses {
 		switch s := &c.statuses[i]; {
