@@ -1,6 +1,7 @@
 package shrink
 
 import (
+	"cmp"
 	"math/rand/v2"
 	"reflect"
 	"slices"
@@ -26,6 +27,8 @@ const (
 	maxMisses  = 16 // cutHalves gives up after this many rejected candidates in a row
 	partSizes  = 6  // a part is about the whole script, or a half, a quarter and so on
 
+	drawsPerCluster = 3 // the number of parts that are drawn for each smaller cluster
+
 	// Cutting ends once cutRound draws have removed less than 1/minCutGain of the script.
 	cutRound, minCutGain = 400, 20
 )
@@ -47,16 +50,36 @@ func (m *scriptMinimizer) cut() {
 	for helped := true; helped; {
 		before := len(m.script)
 		m.cutHalves()
-		if m.cluster.ExtraCheck != nil { // A user's property often fails with fewer nodes or clients, too.
-			m.simplify()
-		}
 		for i := 0; i < cutRound && m.mayCut(); i++ {
+			// A user's property often fails in a smaller cluster, too. But trying all clusters at
+			// once, as simplify does, would use up the budget before the first cut.
+			if m.cluster.ExtraCheck != nil && i%drawsPerCluster == 0 {
+				m.tryLowerSetting(random, i/drawsPerCluster)
+			}
 			// What has helped once is likely to help in another part, too.
 			method, halvings := random.IntN(cutMethods), random.IntN(partSizes)
 			for m.mayCut() && m.tryCut(random, method, halvings) {
 			}
 		}
 		helped = before-len(m.script) > before/minCutGain
+	}
+}
+
+// tryLowerSetting tries the script on a cluster in which one setting is lower. The settings take
+// turns. None becomes 0: that is the simplest value to read, but stands for a default of 64 slots.
+// A failure after a checkpoint would then need all those slots, and no cut could remove them.
+func (m *scriptMinimizer) tryLowerSetting(random *rand.Rand, turn int) {
+	const inPlaceOfDefault = 3
+	lower, size := m.cluster, m.size
+	settings := [...]*int{&lower.Checkpoint, &lower.Window, &lower.Alpha, &lower.Nodes, &lower.Clients}
+	setting := settings[turn%len(settings)]
+	if *setting == 1 {
+		return
+	}
+	*setting = 1 + random.IntN(cmp.Or(*setting, inPlaceOfDefault)-1)
+	m.size = nil // The sort key prefers 0, so the key must not decide.
+	if !m.try(lower, m.script) {
+		m.size = size
 	}
 }
 

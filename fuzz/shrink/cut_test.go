@@ -1,16 +1,20 @@
 package shrink
 
 import (
+	"cmp"
 	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/checker/model"
+	"multipaxos/checker/predicate"
 	"multipaxos/fuzz/episode"
 	"multipaxos/fuzz/runs"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/sim"
+	"multipaxos/impl/trace"
 	"multipaxos/internal/testutil/testenv"
 )
 
@@ -76,4 +80,66 @@ func TestCutRemovesTheCallsThatNoEventMakes(t *testing.T) {
 	fewer := withoutSpareCalls(s, []event{{kind: sim.Turn, client: 1}, {kind: sim.Retry}, {kind: sim.Turn, client: 1}})
 	assert.Equal(t, runs.Schedule{Operations: 2, Calls: [][]runs.Call{{}, calls[:2]}}, fewer)
 	assert.Len(t, s.Calls[0], 40)
+}
+
+// A checkpointWatcher fails a run when a node restarts from a checkpoint that it has written.
+type checkpointWatcher struct {
+	hasWritten paxos.Addresses
+	restart    uint64
+}
+
+func (w *checkpointWatcher) Step(e *trace.Event, _ *model.Node, _ predicate.Log) {
+	if e.Action == "ReplicaWriteCheckpoint" && len(e.Writes) > 0 {
+		w.hasWritten = w.hasWritten.With(e.Node)
+	} else if e.Action == trace.Start && w.hasWritten.Has(e.Node) {
+		w.restart = cmp.Or(w.restart, e.Seq)
+	}
+}
+
+func (w *checkpointWatcher) End(uint64) (string, uint64) { return "NoRestartFromCheckpoint", w.restart }
+
+// By default, a node writes its first checkpoint after 64 slots, which take hundreds of events.
+func TestLongCutLowersADefaultThatKeepsARunLong(t *testing.T) {
+	testenv.Need(t, testenv.CI)
+	s := runs.Simulation{Machine: "kv", Nodes: 3, Clients: 2, Operations: 200, Seed: 1,
+		Faults: sim.Faults{Crash: true}, SkipLinearizability: true,
+		ExtraCheck: func(trace.Header) predicate.Watcher { return new(checkpointWatcher) }}
+	small, err := Simulation(s, Options{Budget: 1_000_000})
+	require.NoError(t, err)
+	require.True(t, IsLate(small.First, runs.Refinement))
+	assert.Less(t, small.Outcome.WrongStep().Seq, uint64(longScript))
+}
+
+// A slotWatcher fails a run when a node reaches slot 30. Each slot needs the earlier ones, so delta
+// debugging can remove no half of that run.
+type slotWatcher struct{ reached uint64 }
+
+func (w *slotWatcher) Step(e *trace.Event, n *model.Node, _ predicate.Log) {
+	if n.Replica.Slot >= 30 {
+		w.reached = cmp.Or(w.reached, e.Seq)
+	}
+}
+
+func (w *slotWatcher) End(uint64) (string, uint64) { return "FewSlots", w.reached }
+
+// A Watcher in TLC has time for only a few hundred long runs. The simpler clusters could take them
+// all, so the cuts must not wait for those clusters.
+func TestLongCutBeginsBeforeAllSimplerClustersAreTried(t *testing.T) {
+	testenv.Need(t, testenv.CI)
+	const candidates = 100
+	var before, after uint64
+	for seed := range uint64(3) {
+		o, err := episode.Walk{Seed: seed, Adapt: func(s runs.Schedule) runs.Schedule {
+			s.ExtraCheck = func(trace.Header) predicate.Watcher { return new(slotWatcher) }
+			s.SkipLinearizability = true
+			return s
+		}}.Run()
+		require.NoError(t, err)
+		require.NotNil(t, o.WrongStep())
+		tried := 0
+		small, err := Schedule(*o.Schedule, Options{Budget: candidates, Clock: func() int { tried++; return tried }})
+		require.NoError(t, err)
+		before, after = before+o.WrongStep().Seq, after+small.Outcome.WrongStep().Seq
+	}
+	assert.Less(t, after, before*3/4)
 }
