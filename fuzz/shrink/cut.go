@@ -63,6 +63,9 @@ func (m *scriptMinimizer) cut() {
 		}
 		helped = before-len(m.script) > before/minCutGain
 	}
+	if m.cluster.ExtraCheck != nil {
+		m.simplify() // The budget may end before a later stage removes the needless settings.
+	}
 }
 
 // tryLowerSetting tries the script on a cluster in which one setting is lower. The settings take
