@@ -31,9 +31,9 @@ const (
 )
 
 // HasRoom reports whether the leader may propose another batch. hasBacklog is true if decisions are
-// waiting for the state machine. applying is how long the state machine currently takes for a
-// batch. It raises the limit, so that the commands arriving during a long Apply are decided when
-// that ends.
+// waiting for the state machine. applying is how long the state machine's current or just finished
+// job has taken, or 0. It raises the limit, so that the commands arriving during a long Apply are
+// decided when that ends.
 func (s *Scheduler) HasRoom(inFlight [call.NumTracks]int, hasBacklog bool, applying time.Duration) bool {
 	commands := inFlight[call.InOrder] + inFlight[call.Urgent] + inFlight[call.Express]
 	s.burst = min(s.burst, commands)

@@ -2,8 +2,8 @@ package admission
 
 import "time"
 
-// ReportAfter divides a call's timeout. Once the call has waited for that part, such as 125 ms of 1
-// s, the leader is told of its deadline.
+// ReportAfter divides a call's timeout. Once the call has waited for that part, such as 125 ms of a
+// second, the leader is told of its deadline.
 const ReportAfter = 8
 
 // Timeouts remembers the shortest timeout of the calls that have recently had to wait. The leader

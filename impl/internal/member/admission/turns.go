@@ -21,6 +21,7 @@ const maxLinkCharge = batchTime / 5
 // A cost is the recent time of Apply per command. The Scheduler has one for each call.Track.
 type cost struct{ commands, took float64 }
 
+// add records a sample. Earlier samples fade with the number and the duration of later commands.
 func (c *cost) add(commands int, took time.Duration) {
 	kept := max(1-float64(commands)/costSamples-float64(took)/float64(recentTime), 0)
 	c.commands, c.took = kept*c.commands+float64(commands), kept*c.took+float64(took)
@@ -57,5 +58,8 @@ func (s *Scheduler) charge(t *turn, c *call.Call) {
 func (s *Scheduler) isUrgentNext(t turn) bool {
 	// A turn ends after its last command, so one costly command always fills it.
 	isOver := t.spent >= max(batchTime, s.costOf(call.Urgent)/2, s.costOf(call.InOrder)/2)
-	return t.isUrgent != isOver
+	if isOver {
+		return !t.isUrgent
+	}
+	return t.isUrgent
 }

@@ -8,7 +8,7 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// The proposer has several batches in flight, each in a lane of its own, and each lane is a client
+// The proposer may have several batches in flight, each in a lane of its own. Each lane is a client
 // of the protocol. The replicated state holds a paxos.Session for that client, with the sequence
 // number and the output of its last batch. This file keeps three rules of those sessions:
 //

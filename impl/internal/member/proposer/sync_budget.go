@@ -9,8 +9,9 @@ import (
 
 // A syncBudget limits the bytes that a leader proposes in one turn of its event loop, because one
 // fsync writes them all. No heartbeat or response to a ping (pong) leaves during an fsync, so
-// megabytes in a single one would make a busy disk look like a dead member. After each turn, the
-// limit is scaled to what the disk would sync in targetFsync.
+// megabytes in a single one would make a busy disk look like a dead member. After a turn with
+// proposals, the limit follows what the disk would sync in targetFsync. Only a slower fsync lowers
+// the limit.
 //
 // Invariant: each turn may propose one command.
 type syncBudget struct {

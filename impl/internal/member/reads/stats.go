@@ -17,7 +17,7 @@ type Stats struct {
 
 	QueuedSince         time.Time // when the oldest query that waits for the applier arrived, or zero
 	WaitingSince        time.Time // since when queries have been pending and none was served, or zero
-	Canceled, Completed uint64    // queries since the process started, including barriers
+	Canceled, Completed uint64    // queries since the process started, including Member.Barrier
 }
 
 // Stats returns the current statistics.

@@ -148,8 +148,8 @@ func (r *Router) HandleCancel(from paxos.NodeID, m peermsg.Cancel) {
 }
 
 // MayPropose reports whether queued commands may follow those that the leader has in flight.
-// hasBacklog says whether decisions wait for the state machine, and applying how long a batch
-// takes.
+// hasBacklog says whether decisions wait for the state machine, and applying how long its current
+// or just finished job has taken.
 func (r *Router) MayPropose(hasBacklog bool, applying time.Duration, inFlight [call.NumTracks]int) bool {
 	return !r.env.Now.Before(r.peers.pause.until) && r.scheduler.HasRoom(inFlight, hasBacklog, applying)
 }

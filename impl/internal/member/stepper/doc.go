@@ -22,8 +22,9 @@
 //		out := s.Receive(from, message) // or Fire, Invoke, …: step, record, write
 //		queue out.Messages and out.Answers as frames and responses
 //	}
-//	s.Sync()
-//	s.EndTurn() // send
+//	_, ownVotes, err := s.Sync() // stop the member after an error
+//	pass each of ownVotes to s.Receive
+//	s.EndTurn(false) // send
 //
 // The caller decides what to queue. It may drop or delay any message, as the network might.
 //
@@ -35,8 +36,8 @@
 //     caller sees the step's messages.
 //  3. Only [Stepper.Sync] opens the gate, after a successful fsync. A failed fsync closes the gate
 //     for good.
-//  4. Only the Stepper can send on the network and respond to a client, and it does so only while
-//     the gate is open. An attempt at any other time stops the member.
+//  4. All frames and responses leave through the Stepper, which alone has the [Exits]. It lets them
+//     pass only while the gate is open. An attempt at any other time stops the member.
 //  5. The node's vote for its own proposal crosses no network, so [Stepper.SendToSelf] holds that
 //     vote until the fsync.
 //

@@ -13,7 +13,8 @@ import (
 //
 // Invariants:
 //   - The gate is closed whenever the log has a write that is not synced.
-//   - The journal is flushed before the log is synced, so it has every step that the log holds.
+//   - The journal is flushed before the log is synced, so a killed process leaves a journal with
+//     every step that the log holds. The journal is not synced, and may end early after an error.
 
 // write ends each step: it appends the step's writes to the log, and returns the step's effects.
 func (s *Stepper) write() *paxos.Out {

@@ -42,7 +42,8 @@ func (g guard) checked(data string) string {
 
 // hasLayersOf reports whether the machine has the layers whose prefixes begin data, with named
 // outside fence. A layer answers the query that is its prefix with its state in JSON. A check of
-// types would not do, because a program may have its own copies of the layers.
+// types would not do, because a program may have its own copies of the layers. So the type serves
+// only to detect the wrong order. A panic counts as a missing layer.
 func (g guard) hasLayersOf(data string) bool {
 	defer func() { _ = recover() }() // The application may have no Read, or panic on the query.
 	if strings.HasPrefix(data, NamesPrefix) {

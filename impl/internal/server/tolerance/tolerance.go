@@ -155,8 +155,9 @@ func (c *cluster) whyUnfit(a paxos.NodeID) string {
 	return reason
 }
 
-// ownObjection returns why a member does not count itself, or "". Nothing else will examine its links,
-// and waiting does not help a member that cannot ask for what it lacks.
+// ownObjection returns why a member does not count itself, or "". If the member also cannot dial a
+// peer, the result says so, because nothing else examines its links. The result then omits the
+// advice to wait, since such a member cannot ask for the decisions that it lacks.
 func (c *cluster) ownObjection(s *member.Status) string {
 	reason := objection(s, s.Self)
 	for _, peer := range c.views {
