@@ -59,7 +59,7 @@ func (w *catchUpWindow) beginResponse(slot paxos.Slot) {
 // limit on the data in flight does not apply, because the peer needs this decision before it can
 // apply any later one.
 func (o *Outbox) SendMissedDecision(to paxos.NodeID, d paxos.Decision) {
-	p, id := &o.peers[to], idOfDecision(d.Slot)
+	p, id := o.peer(to), idOfDecision(d.Slot)
 	if !p.window.admit(d) {
 		o.env.ReportOverride("long-response")
 		return
@@ -82,7 +82,7 @@ func (o *Outbox) WithholdsCatchUp(from paxos.NodeID, message paxos.Message) bool
 		return false
 	}
 
-	w := &o.peers[from].window
+	w := &o.peer(from).window
 	needsNextResponse := (w.first+w.end)/2 <= request.Slot && request.Slot < w.end
 	return !needsNextResponse && o.inFlight(from, idOfDecision(request.Slot)) != nil
 }

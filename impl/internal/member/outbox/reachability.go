@@ -13,11 +13,11 @@ type linkedNetwork interface {
 }
 
 // ObservePeer records that a message from a peer has arrived.
-func (o *Outbox) ObservePeer(from paxos.NodeID) { o.peers[from].wasHeard = true }
+func (o *Outbox) ObservePeer(from paxos.NodeID) { o.peer(from).wasHeard = true }
 
 // IsAbsent reports whether a peer is not connected, and has never been heard.
 func (o *Outbox) IsAbsent(peer paxos.NodeID) bool {
-	return !o.peers[peer].wasHeard && o.IsDisconnected(peer)
+	return !o.peer(peer).wasHeard && o.IsDisconnected(peer)
 }
 
 // IsDisconnected reports whether the network knows that it cannot send to a peer.
