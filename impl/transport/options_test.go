@@ -52,6 +52,9 @@ func TestOptionsValidate(t *testing.T) {
 		`cluster: invalid name "Bank"`: func(o *Options) {
 			o.Cluster = "Bank"
 		},
+		`cluster: invalid name "bank-": use 1 to 63 characters of a-z, 0-9 and -, with no - at`: func(o *Options) {
+			o.Cluster = "bank-"
+		},
 		"members: this node, N3, is not among [N1 N2]": func(o *Options) {
 			o.Self = 3
 		},
