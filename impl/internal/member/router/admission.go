@@ -26,6 +26,7 @@ func (r *Router) Submit(c *call.Call) {
 
 	r.own.beginWait()
 	r.own.waiting.ObserveArrival(c)
+	// A command does not overtake those that wait, unless it is tiny beside them.
 	if r.own.unadmitted.Calls == 0 && r.own.window.IsOpen() || r.own.window.FitsBeside(c) {
 		r.admit(c)
 	} else {
@@ -65,6 +66,7 @@ func (r *Router) countHold(since time.Time) {
 	}
 }
 
+// admit lets a command out: it counts towards the window, gets its request ID, and joins the queue.
 func (r *Router) admit(c *call.Call) {
 	r.own.window.Take(c)
 	r.add(c)
