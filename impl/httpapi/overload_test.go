@@ -136,9 +136,11 @@ func TestWaitingCallsShareTheirProbes(t *testing.T) {
 			wg.Go(func() { assert.NoError(t, c.Remove(t.Context(), 2)) })
 			time.Sleep(7 * time.Millisecond)
 		}
+		m.probes.Store(0) // No probe is due yet, but the handler has read its names from the status.
 		wg.Wait()
 		assert.EqualValues(t, 50, m.calls.Load())
-		assert.LessOrEqual(t, int(m.probes.Load()), int(time.Since(m.start)/probeInterval))
+		probing := time.Since(m.start) - initialAttemptTimeout/2
+		assert.LessOrEqual(t, int(m.probes.Load()), 1+int(probing/probeInterval))
 	})
 }
 
