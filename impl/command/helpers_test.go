@@ -1,15 +1,18 @@
 package command
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -115,17 +118,35 @@ func loneNode(t *testing.T, accounts string) (path string) {
 
 func dataDir(path, node string) string { return filepath.Join(filepath.Dir(path), "data", node) }
 
-// startServer runs a command in the background until the test ends or stop is called.
+// startServer runs a command in the background until the test ends or stop is called. It returns
+// when the node serves clients, so that a test may then change the files that the node has read.
 func startServer(t *testing.T, path string, args ...string) (stop func()) {
+	t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
-	exited, log := make(chan int, 1), t.Output()
+	exited, log := make(chan int, 1), &serverLog{Writer: t.Output()}
 	go func() { exited <- run(ctx, append([]string{"cluster"}, withConfig(path, args)...), log, log) }()
 	stop = sync.OnceFunc(func() {
 		cancel()
 		assert.Zero(t, <-exited, args)
 	})
 	t.Cleanup(stop)
+
+	await.Until(t, fmt.Sprint(args, " to start"), func() bool { return log.serving.Load() || len(exited) > 0 })
+	require.True(t, log.serving.Load(), "%v has exited before it served clients", args)
 	return stop
+}
+
+// A serverLog passes a node's log on, and notices the line that ends the node's start.
+type serverLog struct {
+	io.Writer
+	serving atomic.Bool
+}
+
+func (l *serverLog) Write(line []byte) (int, error) {
+	if bytes.Contains(line, []byte("serving clients")) {
+		l.serving.Store(true)
+	}
+	return l.Writer.Write(line)
 }
 
 func startNode(t *testing.T, path, name string, bootstrap bool) (stop func()) {
