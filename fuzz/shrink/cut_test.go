@@ -143,3 +143,26 @@ func TestLongCutBeginsBeforeAllSimplerClustersAreTried(t *testing.T) {
 	}
 	assert.Less(t, after, before*3/4)
 }
+
+// The budget often ends in the stages after the cuts, which remove single events.
+func TestLongCutEndsWithoutNeedlessSettings(t *testing.T) {
+	testenv.Need(t, testenv.CI)
+	s := runs.Schedule{Machine: "kv", Nodes: 3, Clients: 1, Operations: 40, Sessions: 2, SkipLinearizability: true,
+		ExtraCheck: func(trace.Header) predicate.Watcher { return new(slotWatcher) }}
+	s.Acts = make([]sim.Act, 1000)
+	o, err := s.Run(nil)
+	require.NoError(t, err)
+	require.NotNil(t, o.WrongStep())
+
+	m := newMinimizer(o, Options{})
+	m.Repro = runs.Repro{Schedule: &s}
+	script, err := m.currentScript()
+	require.NoError(t, err)
+	require.True(t, m.needsCutting(script))
+	cutter := m.firstFailing(script, bySteps)
+	require.NotNil(t, cutter)
+	require.NotZero(t, cutter.cluster.Sessions)
+
+	cutter.cut()
+	assert.Zero(t, cutter.cluster.Sessions, "one client never reaches the limit on sessions")
+}
