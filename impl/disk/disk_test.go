@@ -169,7 +169,7 @@ func TestLockIsReleasedDespiteInheritedDescriptor(t *testing.T) {
 	dir := Dir(t.TempDir())
 	lock, err := dir.Lock()
 	require.NoError(t, err)
-	copied, err := syscall.Dup(int(lock.(*dirLock).Fd()))
+	copied, err := syscall.Dup(int(lock.(dirLock).Fd()))
 	require.NoError(t, err)
 	defer func() { _ = syscall.Close(copied) }()
 	require.NoError(t, lock.Close())
