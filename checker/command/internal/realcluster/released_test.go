@@ -13,7 +13,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
-	"syscall"
 	"testing"
 
 	"github.com/pelletier/go-toml/v2"
@@ -261,19 +260,21 @@ func (s *sample) editConfig(pattern string, replace func(string) string) {
 	require.NoError(s.t, os.WriteFile(filepath.Join(s.Dir, "cluster.toml"), []byte(edited), 0o600))
 }
 
-// start runs a node until the test ends, and then requires a clean exit.
+// start runs a node until the test ends, and then requires a clean exit. It closes the node's input
+// to stop it, because a node that is still starting has no handler for SIGTERM.
 func (s *sample) start(command string, args ...string) {
-	s.startProcess(exec.Command(s.Program, append([]string{command, "--until-eof"}, args...)...))
+	node := exec.Command(s.Program, append([]string{command, "--until-eof"}, args...)...)
+	input, err := node.StdinPipe()
+	require.NoError(s.t, err)
+	s.startProcess(node, input.Close)
 }
 
-func (s *sample) startProcess(node *exec.Cmd) {
+func (s *sample) startProcess(node *exec.Cmd, stop func() error) {
 	var log strings.Builder
 	node.Dir, node.Stderr = s.Dir, &log
-	_, err := node.StdinPipe()
-	require.NoError(s.t, err)
 	require.NoError(s.t, node.Start())
 	s.t.Cleanup(func() {
-		assert.NoError(s.t, node.Process.Signal(syscall.SIGTERM))
+		assert.NoError(s.t, stop())
 		if assert.NoError(s.t, node.Wait()); s.t.Failed() {
 			s.t.Logf("log of %v:\n%s", node.Args[1:], &log)
 		}

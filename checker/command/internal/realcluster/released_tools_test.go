@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -69,7 +70,8 @@ func (s *sample) startBank(program string, nodes []int, args ...string) {
 		args = append(args, flag+strings.Join(addresses, ","))
 	}
 	for _, n := range nodes {
-		s.startProcess(exec.Command(program, append(args, fmt.Sprint("-node=", n))...))
+		node := exec.Command(program, append(args, fmt.Sprint("-node=", n))...)
+		s.startProcess(node, func() error { return node.Process.Signal(syscall.SIGTERM) })
 	}
 }
 
