@@ -260,8 +260,8 @@ func (s *sample) editConfig(pattern string, replace func(string) string) {
 	require.NoError(s.t, os.WriteFile(filepath.Join(s.Dir, "cluster.toml"), []byte(edited), 0o600))
 }
 
-// start runs a node until the test ends, and then requires a clean exit. It closes the node's input
-// to stop it, because a node that is still starting has no handler for SIGTERM.
+// start runs a node until the test ends, and then requires a clean exit. The node is stopped by
+// closing its standard input: SIGTERM would kill a node that has not installed its handler yet.
 func (s *sample) start(command string, args ...string) {
 	node := exec.Command(s.Program, append([]string{command, "--until-eof"}, args...)...)
 	input, err := node.StdinPipe()
