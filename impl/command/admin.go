@@ -90,7 +90,8 @@ was one of the cluster's initial members, never delete its section from the conf
 			if err := client.Remove(ctx, a); err != nil {
 				return err
 			}
-			_, err = fmt.Fprintf(c.Root().Writer, "%v has left the cluster: its process may end\n", a)
+			// A removed node keeps asking for the next slot, which the leader then fills with a no-op.
+			_, err = fmt.Fprintf(c.Root().Writer, "%v has left the cluster: stop it now, or the log keeps growing\n", a)
 			return err
 		}),
 	}
