@@ -37,9 +37,10 @@ a flag that you have not passed, or if the search gave up. There is also none if
 have left no successful read after a write. If no such read was tried, the history passes with a
 note.
 
---timeout limits all work on one history, including parsing the file. Without it, one search gives
-up after about five seconds of work. Each phase (finding the verdict, explaining it, drawing the
-page) gives up after about a minute of work, for each possible interpretation of the file.`,
+--timeout limits the check of one history, including parsing the file. The page of --html may take
+as long again. Without --timeout, one search gives up after about five seconds of work. Each phase
+(finding the verdict, explaining it, drawing the page) gives up after about a minute of work, for
+each possible interpretation of the file.`,
 		Flags: historyFlags(),
 		Action: interruptible(func(ctx context.Context, c *cli.Command) error {
 			if c.Args().Len() > 1 {

@@ -13,6 +13,7 @@ import (
 	"multipaxos/checker/command/internal/scenarios"
 	"multipaxos/fuzz/zoo"
 	"multipaxos/impl/scenario"
+	"multipaxos/internal/testutil/porcupinepage"
 	"multipaxos/internal/testutil/testenv"
 )
 
@@ -115,6 +116,7 @@ func TestMutantsPlayShowsBugS1(t *testing.T) {
 	code, stdout, stderr := check(t, "play", "--bug", "S1")
 	require.Contains(t, stderr, "\nPorcupine page: histories/out/S1.history.html\n")
 	require.Equal(t, 1, code, stderr)
+	porcupinepage.RequireViolation(t, "histories/out/S1.history.html")
 	require.Contains(t, stdout, "look for: slot 2 is decided twice\n")
 	require.Regexp(t, `\nVIOLATION: slot 2 is decided twice: .*\n$`, stdout)
 	require.NotContains(t, stderr, "no message matches")

@@ -18,6 +18,7 @@ import (
 	"multipaxos/checker/tracepage"
 	"multipaxos/fuzz/runs"
 	"multipaxos/impl/scenario"
+	"multipaxos/internal/testutil/porcupinepage"
 	"multipaxos/internal/testutil/testenv"
 )
 
@@ -269,7 +270,7 @@ func TestMutantsPlayFailsTheScenarioOfTheTour(t *testing.T) {
 	code, _, stderr := check(t, "play", "--bug", "read-behind", path)
 	require.Equal(t, 1, code, stderr)
 	assert.Contains(t, stderr, "\nthen Linearizability: ")
-	assert.Contains(t, textOf(t, "histories/out/scenarios/mine/history.html"), "x=0")
+	assert.Contains(t, porcupinepage.RequireViolation(t, "histories/out/scenarios/mine/history.html").Wrong, "x=0")
 }
 
 func TestMutantsPlayRecordsAPanic(t *testing.T) {

@@ -29,7 +29,8 @@ type banner struct {
 	Boxes    int      // the drawn operations, which exclude reads without a response
 	WrongBox int      // the index of the wrong response among the drawn operations, or -1
 
-	short *shortener
+	gaveUp bool // the search for the drawn order ran out of steps
+	short  *shortener
 }
 
 // Class returns the banner's CSS class. A failed run is "bad" even if its clients saw nothing
@@ -84,8 +85,9 @@ func (b banner) Shown() string {
 	return fmt.Sprintf("%d operations are drawn", b.Boxes)
 }
 
-// Omissions says what the drawing leaves out: elements of a set, or operations that a reader needs
-// to verify the expected response. Report.Smallest holds the few operations that prove a violation.
+// Omissions says what the drawing leaves out: elements of a set, operations that a reader needs to
+// verify the expected response, or a part of the order. Report.Smallest holds the few operations
+// that prove a violation.
 func (b banner) Omissions() (notes []string) {
 	smallest := b.Report.Smallest
 	if smallest != nil && smallest.omitsElements() {
@@ -94,6 +96,10 @@ func (b banner) Omissions() (notes []string) {
 	isIncomplete := smallest != nil && smallest.isIncomplete
 	if isIncomplete || b.Report.isNearViolationCut {
 		notes = append(notes, "The drawing is only a part: "+incompleteNote+".")
+	}
+	if b.gaveUp {
+		notes = append(notes, "The search for the drawn order ran out of time. A longer order may exist, "+
+			"so a red line proves nothing. The verdict does not depend on the drawing.")
 	}
 	return notes
 }

@@ -91,7 +91,7 @@ func TestLimitBoundsAllKeysTogether(t *testing.T) {
 	h, options := recorder.History(), Options{Timeout: 10 * time.Millisecond, Limit: 10 * time.Millisecond}
 	tapeSteps.Store(0)
 	require.Equal(t, Unknown, check(t, h, options).Verdict)
-	require.Less(t, int(tapeSteps.Load()), newBudget(phaseLimit{time: options.Limit}, h.Operations()).Left())
+	require.Less(t, int(tapeSteps.Load()), options.newBudget(h.Operations()).Left())
 
 	canceled := make(chan struct{})
 	close(canceled)

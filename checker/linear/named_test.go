@@ -13,6 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/internal/testutil/porcupinepage"
 	"multipaxos/internal/testutil/testenv"
 )
 
@@ -73,6 +74,10 @@ func TestPagesOfTheGalleryDrawTheWrongResponse(t *testing.T) {
 			page := strings.TrimSuffix(filepath.Base(path), ".txtar") + ".history.html"
 			stored, err := os.ReadFile(testenv.Path("histories/pages/" + page))
 			require.NoError(t, err)
+			// No order leads up to a response that is wrong by itself.
+			if path := testenv.Path("histories/pages/" + page); len(porcupinepage.Read(t, path).Operations) > 1 {
+				porcupinepage.RequireViolation(t, path)
+			}
 			requireDrawn(t, string(stored), check(t, responsesOnly(h), Options{}).Counterexample)
 		})
 	}

@@ -56,9 +56,9 @@ type Report struct {
 	Notes          []string        // Notes say how the file was read, and what was left out.
 	Assumptions    []string        // Assumptions are what the verdict rests on, and the file cannot confirm.
 
-	limit         phaseLimit  // Options.Limit and Options.Cancel, which also bound the drawing
-	ownOrder      []Placement // the order that History.Search found
-	nearViolation []Operation // what to draw if a rule (no search) has refuted a response, and Smallest is nil
+	limit         time.Duration // Options.Limit, which also bounds the drawing
+	ownOrder      []Placement   // the order that History.Search found
+	nearViolation []Operation   // what to draw if a rule (no search) has refuted a response, and Smallest is nil
 
 	isNearViolationCut bool // that rule has also used operations outside nearViolation
 }

@@ -57,7 +57,7 @@ func (r *Report) checkResponses(p *parsedHistory, options Options) {
 		if dropped.Writes > 0 {
 			ignored = slotless.IgnoredWrites(methods.Model, toSlotless(p.operations), first.Partition)
 		}
-		b := newBudget(r.limit, p.fromSlotless(first.Operations))
+		b := options.newBudget(p.fromSlotless(first.Operations))
 		explanation := methods.Explain(initial.Only(first.Key), first.Operations, ignored, first.StuckAt, b)
 		r.addExplanation(p.History, explanation, options.Timeout, b)
 	}

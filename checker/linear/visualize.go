@@ -68,7 +68,7 @@ func Draw(h *History, report *Report, story Story, path string) error {
 	short := newShortener(h.Machine, shown.operations, report.Counterexample, report.Smallest)
 	model := h.withLabels(modelToDraw(shown.excerpt, report), shown.excerpt, report.Smallest, short)
 	parts := partitionByKey(boxes)
-	info := searchToDraw(model, parts, newBudget(report.limit, shown.operations))
+	info, gaveUp := searchToDraw(model, parts, Options{Limit: report.limit}.newBudget(shown.operations))
 	report.markBlamed(&info, parts)
 	info.AddAnnotations(annotations)
 	var drawing bytes.Buffer
@@ -77,7 +77,7 @@ func Draw(h *History, report *Report, story Story, path string) error {
 	}
 
 	b := banner{Story: story, Report: report, Excerpt: shown.excerpt, Clients: clients, Boxes: len(boxes),
-		WrongBox: slices.IndexFunc(slices.Concat(parts...), report.blames), short: short}
+		WrongBox: slices.IndexFunc(slices.Concat(parts...), report.blames), gaveUp: gaveUp, short: short}
 	return textfile.WriteWith(path, func(out io.Writer) error { return writePage(out, drawing.String(), b) })
 }
 
@@ -136,19 +136,22 @@ func fixedOrderModel(order []Placement) porcupine.Model {
 }
 
 // searchToDraw runs Porcupine on the partitions of an excerpt, and returns the orders that it
-// found.
-func searchToDraw(m porcupine.Model, parts [][]porcupine.Operation, b *work.Budget) porcupine.LinearizationInfo {
+// found. If a search gave up, a longer order may exist.
+func searchToDraw(m porcupine.Model, parts [][]porcupine.Operation, b *work.Budget) (
+	info porcupine.LinearizationInfo, gaveUp bool) {
 	const timeout = 2 * time.Second
+	var allowances []*work.Allowance
 	for _, part := range parts {
-		shareAllowance(part, timeout, b)
+		allowances = append(allowances, shareAllowance(part, timeout, b))
 	}
 	m.Partition = func([]porcupine.Operation) [][]porcupine.Operation { return parts }
-	_, info := porcupine.CheckOperationsVerbose(m, slices.Concat(parts...), 0)
+	result, info := porcupine.CheckOperationsVerbose(m, slices.Concat(parts...), 0)
+	gaveUp = result != porcupine.Ok && slices.ContainsFunc(allowances, (*work.Allowance).Exhausted)
 
 	// The model rejects every step once its allowance of work is spent. But Porcupine replays the
 	// orders when it draws them, and would panic at a rejected step. So lift the limit.
 	for _, part := range parts {
 		shareAllowance(part, math.MaxInt64, nil)
 	}
-	return info
+	return info, gaveUp
 }

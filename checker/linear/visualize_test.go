@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/bank"
+	"multipaxos/internal/testutil/porcupinepage"
 )
 
 // drawingData extracts Porcupine's JSON data from its page.
@@ -217,7 +218,7 @@ func TestResponsesThatDifferOnlyInSpacesAreQuoted(t *testing.T) {
 
 // No order of the concurrent writes explains the read, and the search for the drawing gives up
 // before it has tried them all.
-func TestPageIsDrawnAlthoughItsSearchGivesUp(t *testing.T) {
+func TestPageSaysThatItsSearchGaveUp(t *testing.T) {
 	const writers = 15
 	var calls, returns strings.Builder
 	for client := 1; client <= writers; client++ {
@@ -227,7 +228,18 @@ func TestPageIsDrawnAlthoughItsSearchGivesUp(t *testing.T) {
 	h := script(t, "kv 1", calls.String()+returns.String()+"call 16 1 get a\nread 16 1 16 ok 0")
 	path := filepath.Join(t.TempDir(), "history.html")
 	require.NoError(t, Visualize(h, check(t, h, Options{Limit: 1}), path))
-	page, err := os.ReadFile(path)
-	require.NoError(t, err)
-	require.Len(t, drawingData(t, string(page)).Partitions[0].History, writers+1)
+	page := porcupinepage.Read(t, path)
+	require.Len(t, page.Operations, writers+1)
+	require.Contains(t, page.Banner, "ran out of time")
+}
+
+// Callers cancel a check as soon as it has returned, and draw its report afterwards.
+func TestCancelingTheCheckLeavesTheDrawing(t *testing.T) {
+	h := script(t, "kv 1", "call 1 1 put a 1\nreturn 1 1 0 ok 1")
+	cancel := make(chan struct{})
+	report := check(t, h, Options{Cancel: cancel})
+	close(cancel)
+	path := filepath.Join(t.TempDir(), "history.html")
+	require.NoError(t, Visualize(h, report, path))
+	porcupinepage.RequirePass(t, path)
 }

@@ -187,7 +187,7 @@ func (r *Report) crossCheck(p *parsedHistory, options Options) {
 		return
 	}
 	start := time.Now()
-	options.budget = newBudget(r.limit, p.operations)
+	options.budget = options.newBudget(p.operations)
 	relevant, _ := slotless.Relevant(p.model(), toSlotless(p.operations), options.budget)
 	operations := p.fromSlotless(relevant)
 	steps := max(work.StepsIn(options.Timeout)/stepCost, stepsPerOperation*len(operations))

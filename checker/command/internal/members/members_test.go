@@ -12,6 +12,7 @@ import (
 	"multipaxos/checker/linear"
 	"multipaxos/impl/member/fullsim"
 	"multipaxos/impl/member/fullsim/tally"
+	"multipaxos/internal/testutil/porcupinepage"
 )
 
 // Each response is planted after the run, so no oracle of the simulator has seen it.
@@ -42,11 +43,12 @@ func TestPorcupineRejectsWrongResponsesOfMembers(t *testing.T) {
 	require.Positive(t, planted[tally.Query])
 	require.Positive(t, planted[tally.Command])
 
-	h.Responses[0].Output = "wrong"
+	h.Responses[len(h.Responses)-1].Output = "wrong"
 	var v *fullsim.Violation
 	require.ErrorAs(t, judgeResponses(o, result, nil), &v)
 	var output strings.Builder
 	dir := t.TempDir()
 	drawWrongResponse(&output, v, result, dir)
 	require.Equal(t, "Porcupine page: "+filepath.Join(dir, "history.html")+"\n", output.String())
+	require.Contains(t, porcupinepage.RequireViolation(t, filepath.Join(dir, "history.html")).Wrong, "-> wrong")
 }
