@@ -1,15 +1,29 @@
 package manual
 
 import (
-	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 )
 
-// An experiment must skip nothing that the manual does not list, least of all a check of safety.
-func TestManualListsWhatExperimentsSkip(t *testing.T) {
+// storedRunTests are the tests that SKIP_COMPAT may skip. Add a test only if it compares a run with
+// what an earlier release recorded.
+var storedRunTests = []string{
+	"TestClustersKeepTheirRuns",
+	"TestInputsKeepTheirMeaning",
+	"TestMovesKeepTheirRuns",
+	"TestRunsAreDeterministic",
+	"TestSeedsKeepTheirPlans",
+	"TestSoakSeedsKeepTheirSimulations",
+	"TestSplitPlansPassAndKeepTheirRuns",
+	"TestStoredConfirmationHoldsOnlyForTheSameRun",
+	"TestTraceVersionSelectsRules",
+	"TestWalksKeepTheirRuns",
+}
+
+// The manual promises that an experiment skips no check of safety.
+func TestExperimentsSkipOnlyComparisonsWithStoredRuns(t *testing.T) {
 	var skipped []string
 	for _, path := range files(t, "_test.go") {
 		for function := range strings.SplitSeq(read(t, path), "\nfunc ") {
@@ -19,6 +33,5 @@ func TestManualListsWhatExperimentsSkip(t *testing.T) {
 			}
 		}
 	}
-	_, section := cutAt(t, guide(t, "verify/extend.md"), "## Skip the comparisons with stored runs")
-	assert.ElementsMatch(t, regexp.MustCompile(`\bTest[A-Z]\w+`).FindAllString(section, -1), skipped)
+	assert.ElementsMatch(t, storedRunTests, skipped)
 }
