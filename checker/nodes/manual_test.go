@@ -59,7 +59,7 @@ func TestLongManualInGo(t *testing.T) {
 		return strings.Replace(text, old, new, 1)
 	}
 	first := codeBlocks(t, guidePage, "A first counterexample")
-	require.Len(t, first, 4, "the commands, the program, and two outputs")
+	require.Len(t, first, 5, "the commands, two excerpts of the program, and two outputs")
 	for line := range strings.Lines(replace(first[0], "=../multipaxos", "="+root)) {
 		if words := strings.Fields(line); words[0] == "go" {
 			run(words[1:]...)
@@ -71,16 +71,19 @@ func TestLongManualInGo(t *testing.T) {
 			require.Contains(t, output, part)
 		}
 	}
-	program := first[1]
+	require.Contains(t, first[0], "cp ../multipaxos/checker/nodes/tutorial/main.go .\n")
+	source, err := os.ReadFile("tutorial/main.go")
+	require.NoError(t, err)
+	program := string(source)
 	write("main.go", program)
-	requireExcerpt(run("run", ".", "-pages", dir), first[2])
+	requireExcerpt(run("run", ".", "-pages", dir), first[3])
 
 	program = replace(program, "id: n.id, voted:", "id: n.id, promised: n.promised, voted:")
 	program += codeBlocks(t, guidePage, "Your own properties")[0]
 	program = replace(program, "nodes.Main(paxos)", "nodes.Main(paxos, progress)")
 	write("main.go", program)
 	output := run("run", ".", "paxos", "progress")
-	requireExcerpt(output, first[3])
+	requireExcerpt(output, first[4])
 	require.Contains(t, output, `eventually "a value is decided"`)
 	require.Equal(t, 2, strings.Count(output, "Complete: no run"), output)
 	require.NotContains(t, output, "exit status")
