@@ -1,8 +1,6 @@
 package command
 
 import (
-	"flag"
-	"io"
 	"os/exec"
 	"path/filepath"
 	"reflect"
@@ -13,18 +11,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/internal/cli/clidoc"
-	"multipaxos/internal/manual"
 	"multipaxos/internal/testutil/testenv"
 )
-
-var update = flag.Bool("update", false, "rewrite the generated parts of docs/")
-
-func TestDocs(t *testing.T) {
-	text, err := clidoc.Reference("cluster", program(io.Discard).Commands)
-	require.NoError(t, err)
-	require.NoError(t, manual.Check(testenv.Path("docs/reference/cli.md"), "commands", text, *update))
-}
 
 func TestManualListsEveryConfigKey(t *testing.T) {
 	page := readFile(t, testenv.Path("docs/operate/configuration.md"))

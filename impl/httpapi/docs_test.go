@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"flag"
 	"fmt"
 	"net/http/httptest"
 	"os"
@@ -13,32 +12,36 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/transport"
-	"multipaxos/internal/manual"
 	"multipaxos/internal/testutil/testenv"
-	"multipaxos/internal/text/markdown"
 )
 
-var update = flag.Bool("update", false, "rewrite the generated parts of docs/")
+// promisedMetrics are the names on which users' dashboards and alerts rely, without their prefix.
+const promisedMetrics = `
+	ballot build_info canceled_calls_total certificate_end_timestamp_seconds commands_total disk_syncs_total
+	failures_tolerated foreign_peers held_seconds_total holds_total known_slot leader_changes_total leads learner
+	load_control log_bytes machine_call_seconds machine_panics_total machine_slow_calls_total peer_connected
+	peer_dropped_frames_total peer_sent_frames_total proposals_total quarantined queued_seconds reads_total ready
+	request_body_bytes request_seconds slot stalled_seconds states_differing turn_seconds votes waiting_commands`
 
-func TestDocs(t *testing.T) {
+func TestMetricsKeepTheirNames(t *testing.T) {
 	m := newBank()
 	m.status.Peers = []transport.Peer{{Address: 2}}
 	h := newHandler(Options{TLS: &transport.Files{}}, m)
 	h.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest("GET", "/healthz", nil))
 	families, err := h.metrics.registry.Gather()
 	require.NoError(t, err)
-	table := markdown.Header("metric", "type", "labels", "meaning")
+	var names []string
 	for _, f := range families {
-		var labels []string
-		for _, label := range f.GetMetric()[0].GetLabel() {
-			labels = append(labels, "`"+label.GetName()+"`")
-		}
-		if strings.HasPrefix(f.GetName(), "multipaxos_") {
-			table += markdown.Row(markdown.Code(f.GetName()), strings.ToLower(f.GetType().String()),
-				strings.Join(labels, ", "), f.GetHelp())
-		}
+		assert.NotEmpty(t, f.GetHelp(), "%s needs a help text, which is its only documentation", f.GetName())
+		names = append(names, f.GetName())
 	}
-	require.NoError(t, manual.Check(testenv.Path("docs/reference/metrics.md"), "metrics", table, *update))
+
+	for name := range strings.FieldsSeq(promisedMetrics) {
+		assert.Contains(t, names, "multipaxos_"+name)
+	}
+	page, err := os.ReadFile(testenv.Path("docs/reference/metrics.md"))
+	require.NoError(t, err)
+	assert.Subset(t, names, regexp.MustCompile(`multipaxos_\w+`).FindAllString(string(page), -1))
 }
 
 func TestHTTPReferenceMatchesCode(t *testing.T) {

@@ -234,7 +234,7 @@ func livenessCode(s member.Status) int {
 	return http.StatusOK
 }
 
-// statusMetrics repeats docs/reference/metrics.md.
+// statusMetrics returns the values that the help texts of the metrics promise.
 func statusMetrics(s member.Status) map[string]any {
 	values := map[string]any{
 		"votes": s.Votes, "learner": s.Learner, "leads": s.Leads, "quarantined": s.Quarantined,

@@ -74,8 +74,7 @@ var (
 // with its flags.
 func TestLongCommandsAndFlagsExist(t *testing.T) {
 	testenv.Need(t, testenv.CI)
-	output, err := exec.Command("make", "-C", root, "build").CombinedOutput()
-	require.NoError(t, err, "%s", output)
+	build(t)
 	makefile := read(t, filepath.Join(root, "Makefile"))
 	messages := []string{"cluster name", "check the"} // These begin errors that the manual quotes.
 
@@ -98,10 +97,7 @@ func TestLongCommandsAndFlagsExist(t *testing.T) {
 				continue
 			}
 			if helps[command] == "" {
-				help := exec.Command(filepath.Join(root, ".bin", program), append(strings.Fields(name), "--help")...)
-				output, err := help.CombinedOutput()
-				assert.NoError(t, err, "%s: %s", path, command)
-				helps[command] = string(output)
+				helps[command] = help(t, program, strings.Fields(name)...)
 			}
 			for _, flag := range longFlag.FindAllStringSubmatch(m[3], -1) {
 				exists := strings.Contains(helps[command], flag[1][1:]) // check nodes lists flags with one dash.
