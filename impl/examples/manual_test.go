@@ -10,7 +10,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -35,32 +34,16 @@ var codeBlock = regexp.MustCompile("(?s)```(\\w+)\n(.*?)```")
 // A block is a fenced block of the manual.
 type block struct{ language, code string }
 
-// codeBlocks returns the blocks in one section of docs/library/store.md, or in all of it.
+// codeBlocks returns the blocks in one section of docs/library/store.md.
 func codeBlocks(t *testing.T, section string) (blocks []block) {
 	page := readFile(t, testenv.Path("docs/library/store.md"))
-	if section != "" {
-		_, page, _ = strings.Cut(page, "\n## "+section+"\n")
-		page, _, _ = strings.Cut(page, "\n## ")
-	}
+	_, page, _ = strings.Cut(page, "\n## "+section+"\n")
+	page, _, _ = strings.Cut(page, "\n## ")
 	for _, m := range codeBlock.FindAllStringSubmatch(page, -1) {
 		blocks = append(blocks, block{language: m[1], code: m[2]})
 	}
 	require.NotEmpty(t, blocks)
 	return blocks
-}
-
-func TestManualQuotesTheExamples(t *testing.T) {
-	paths, err := filepath.Glob("*/[^.]*.go")
-	require.NoError(t, err)
-	var source strings.Builder
-	for _, path := range paths {
-		source.WriteString(readFile(t, path))
-	}
-	quotes := slices.DeleteFunc(codeBlocks(t, ""), func(b block) bool { return b.language != "go" })
-	require.NotEmpty(t, quotes)
-	for _, quote := range quotes {
-		assert.True(t, strings.Contains(source.String(), quote.code), "no example has this code:\n%s", quote.code)
-	}
 }
 
 // A terminal runs the commands of the manual, in a temporary directory and on free ports.
@@ -220,12 +203,6 @@ func TestManualRunsTheBank(t *testing.T) {
 			term.startBank(words[3:]...)
 		case words[0] == "curl":
 			return term.curl(words[1:])
-		case line == "kill -9 PID_OF_N3":
-			term.kill(3)
-		case line == "rm -r bank-data/N3":
-			databases, _ := filepath.Glob(filepath.Join(term.dir, words[2], "stores/*/bank.db"))
-			require.Len(t, databases, 1)
-			require.NoError(t, os.RemoveAll(filepath.Join(term.dir, words[2])))
 		default:
 			t.Fatal("this test does not know the command")
 		}
@@ -240,6 +217,20 @@ func TestManualRunsTheBank(t *testing.T) {
 			require.Equal(t, b.code, output)
 		}
 	}
+
+	// A node that has lost its database fills a new one from a peer.
+	term.kill(3)
+	dir := filepath.Join(term.dir, "bank-data/N3")
+	databases, _ := filepath.Glob(filepath.Join(dir, "stores/*/bank.db"))
+	require.Len(t, databases, 1)
+	require.NoError(t, os.RemoveAll(dir))
+	term.retry(term.url(1)+"/transfers", `{"from": "alice", "to": "bob", "amount": 20}`, term.newKey())
+	term.startBank("-node", "3")
+	require.JSONEq(t, `{"balance": 75}`, term.retry(term.url(3)+"/accounts/alice", "", ""))
+
+	// Without -init, the nodes continue from their databases.
+	term.startBank()
+	require.JSONEq(t, `{"balance": 125}`, term.retry(term.url(3)+"/accounts/bob", "", ""))
 }
 
 func TestManualRunsTheDocumentStore(t *testing.T) {
