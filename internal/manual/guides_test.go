@@ -219,25 +219,7 @@ type reader struct {
 
 // readerShell runs the script $1 for each line of its input, and prints the last exit code that was
 // not 0. When the input ends, also because the test has died, it stops the servers that it started.
-// Git gets a configuration of its own, and forgets the repository of a hook that runs the tests.
 const readerShell = `
-unset $(git rev-parse --local-env-vars)
-export GIT_CONFIG_GLOBAL=$1.gitconfig
-cat > "$GIT_CONFIG_GLOBAL" <<EOF
-[user]
-	name = Reader
-	email = reader@example.org
-[safe]
-	directory = *
-[gc]
-	auto = 0
-[maintenance]
-	auto = false
-[protocol]
-	allow = never
-[protocol "file"]
-	allow = always
-EOF
 trap 'kill $(jobs -pr) 2> /dev/null; wait' EXIT
 trap 'code=$?' ERR
 while read -r; do
@@ -247,6 +229,7 @@ while read -r; do
 done`
 
 func newReader(t *testing.T, clone string) *reader {
+	testenv.IsolateGit(t)
 	r := &reader{t: t, clone: clone, home: t.TempDir()}
 	var toFree, toGuide []string
 	rewritePorts := " | sed"
@@ -279,7 +262,7 @@ func newReader(t *testing.T, clone string) *reader {
 // newReaderOfCopy returns a reader who may edit files. Its clone is a new git repository, with all
 // files committed to the branch main.
 func newReaderOfCopy(t *testing.T) *reader {
-	r := newReader(t, t.TempDir())
+	r := newReader(t, testenv.NewRepository(t))
 
 	// Ignored files stay out, because other checks may be writing them.
 	names := newReader(t, root).mustRun("git ls-files -z --cached --others --exclude-standard")
@@ -294,7 +277,7 @@ func newReaderOfCopy(t *testing.T) *reader {
 		require.NoError(t, os.WriteFile(target, content, 0o644))
 	}
 
-	r.mustRun("git init -b main && git add --force . && git commit -m Copy")
+	r.mustRun("git add --force . && git commit -m Copy")
 	return r
 }
 

@@ -21,19 +21,15 @@ type clone struct {
 }
 
 func newClone(t *testing.T) clone {
-	testenv.NeedProgram(t, "git")
-	c := clone{t, filepath.Join(t.TempDir(), "module")}
+	c := clone{t, filepath.Join(testenv.NewRepository(t), "module")}
 	for _, dir := range []string{protocolDir, filepath.Dir(specFile)} {
 		require.NoError(t, os.CopyFS(filepath.Join(c.root, dir), os.DirFS(testenv.Path(dir))))
 	}
-	t.Setenv("GIT_CONFIG_GLOBAL", os.DevNull)
-	c.git("init", "..")
 	return c
 }
 
 func (c clone) git(args ...string) {
-	identity := []string{"-C", c.root, "-c", "user.name=test", "-c", "user.email=test@example.com"}
-	output, err := exec.CommandContext(c.Context(), "git", append(identity, args...)...).CombinedOutput()
+	output, err := exec.CommandContext(c.Context(), "git", append([]string{"-C", c.root}, args...)...).CombinedOutput()
 	require.NoError(c, err, "%s", output)
 }
 

@@ -43,6 +43,7 @@ func main() { pair.Check() }
 // module cache, so the network is not used.
 func TestLongPublishedCopyInstalls(t *testing.T) {
 	testenv.Need(t, testenv.CI)
+	testenv.IsolateGit(t)
 	const path, version = "example.org/team/consensus", "v1.0.0"
 	dir := t.TempDir()
 	copied, proxy := filepath.Join(dir, "copy"), filepath.Join(dir, "proxy")

@@ -44,6 +44,9 @@ func TestSourceDoesNotDependOnCheckoutOrHost(t *testing.T) {
 				`\n//go:embed (.*[ /])?\*`),
 
 		"also finds a user's files: use testenv.WalkProject": regexp.MustCompile(`WalkDir\((os\.DirFS\()?testenv\.Root\(`),
+
+		"changes the user's repository in a hook of git: use testenv.NewRepository": regexp.MustCompile(
+			`["\x60;&] ?git init -|(?i:git)\("init"`),
 	}
 	count := 0
 	require.NoError(t, WalkProject(root, func(name string, _ fs.DirEntry, err error) error {

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -13,19 +12,13 @@ import (
 )
 
 func TestSinceSelectsTheChangedLines(t *testing.T) {
-	testenv.NeedProgram(t, "git")
-	t.Setenv("GIT_CONFIG_GLOBAL", os.DevNull)
-	for _, name := range []string{"GIT_DIR", "GIT_INDEX_FILE", "GIT_WORK_TREE"} { // a hook of git sets these
-		t.Setenv(name, "")
-		require.NoError(t, os.Unsetenv(name))
-	}
-	repository := t.TempDir()
+	repository := testenv.NewRepository(t)
 	root := filepath.Join(repository, "module")
 	write := func(name, calls string) {
 		writeFile(t, root, name, "package p\n\nfunc _() {\n"+strings.ReplaceAll(calls, " ", "()\n")+"()\n}\n")
 	}
 	runGit := func(args string) {
-		_, err := git(t.Context(), repository, strings.Fields("-c user.name=a -c user.email=a@example.com "+args)...)
+		_, err := git(t.Context(), repository, strings.Fields(args)...)
 		require.NoError(t, err)
 	}
 	list := func(since string) (string, error) {
@@ -37,7 +30,6 @@ func TestSinceSelectsTheChangedLines(t *testing.T) {
 
 	write("p/edited.go", "a b c deleted d e")
 	write("p/old.go", "f g h")
-	runGit("init")
 	runGit("add .")
 	runGit("commit -m first")
 	out, err := list("HEAD")
