@@ -91,8 +91,10 @@ func TestSummarySaysWhatWasEstablished(t *testing.T) {
 			want:  "16,966 recorded events.", forbid: "TLC"},
 		"packages left out": {parts: []part{{name: "test", script: "true", level: testenv.Commit}},
 			want: "all tests of " + packagesLeftToCI, forbid: "Not "},
-		"unchanged packages": {parts: []part{{name: "test", script: "true", level: testenv.Commit, leftOut: 120}},
-			want:   "\nLeft out: the tests of 120 unchanged packages. To run them: make check ALL=1\n",
+		"unchanged packages": {parts: []part{{name: "test", script: "true", level: testenv.Commit, leftOut: 120,
+			base: base{"0123456789", "which passed"}}},
+			want: "\nLeft out: the tests of 120 unchanged packages. The base is the commit 01234567, which passed. " +
+				"To run them: make check ALL=1\n",
 			forbid: "all passed"},
 		"changed module": {parts: []part{{name: "test", script: "true", changedModules: []string{"impl/peers"}}},
 			want:   "\nLeft out: the module impl/peers, which has changed. To test it: go -C impl/peers test ./...\n",

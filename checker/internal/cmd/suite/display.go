@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -37,6 +38,7 @@ type display struct {
 	lastLine    time.Time  // when the last line was shown
 	done, total int        // the numbers of parts
 	running     []activity
+	failures    map[string][]string // for each part that has failed or will fail, its failed packages
 }
 
 // An activity is a running part, and how far it has come.
@@ -101,6 +103,37 @@ func (d *display) finished(part string) {
 	d.running = slices.DeleteFunc(d.running, func(a activity) bool { return a.part == part })
 }
 
+// failed records a failure of a part. pkg is the package whose tests have failed, or "".
+func (d *display) failed(part, pkg string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.failures == nil {
+		d.failures = map[string][]string{}
+	}
+	packages := d.failures[part]
+	if pkg != "" && !slices.Contains(packages, pkg) {
+		packages = append(packages, pkg)
+	}
+	d.failures[part] = packages
+}
+
+// failuresSoFar names the failures after a prefix. It returns "" if nothing has failed.
+func (d *display) failuresSoFar(prefix string) string {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	var names []string
+	for _, part := range slices.Sorted(maps.Keys(d.failures)) {
+		if packages := d.failures[part]; len(packages) > 0 {
+			part += " (" + strings.Join(packages, " ") + ")"
+		}
+		names = append(names, part)
+	}
+	if len(names) == 0 {
+		return ""
+	}
+	return prefix + "FAILED so far: " + strings.Join(names, ", ")
+}
+
 // showProgress says how much of the parts is left, until stop is called.
 func (d *display) showProgress(parts int) (stop func()) {
 	start, stopped := time.Now(), make(chan struct{})
@@ -123,14 +156,16 @@ func (d *display) showProgress(parts int) (stop func()) {
 }
 
 func (d *display) drawProgress(elapsed time.Duration) {
+	failures := d.failuresSoFar("; ")
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	var running []string
 	for _, a := range d.running {
 		running = append(running, strings.TrimSpace(a.part+" "+a.detail))
 	}
-	line := fmt.Sprintf("%v: %d of %d parts left; running %s", elapsed.Truncate(time.Second), d.total-d.done, d.total,
-		cmp.Or(strings.Join(running, ", "), "none"))
+	// The failures come before the running parts, because a terminal cuts the line.
+	line := fmt.Sprintf("%v: %d of %d parts left%s; running %s", elapsed.Truncate(time.Second), d.total-d.done, d.total,
+		failures, cmp.Or(strings.Join(running, ", "), "none"))
 	if progress.IsTerminal(d.out) {
 		fmt.Fprintf(d.out, "%s%.*s", progress.EraseLine, columns, line)
 		d.drawn = true

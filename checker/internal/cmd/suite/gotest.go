@@ -24,6 +24,7 @@ const slowTest = 10
 type testLog struct {
 	command     func(testID) string // returns a command that repeats a test
 	note, alert func(string)        // print a line about a success, and about a failure
+	onFailure   func(pkg string)    // is called for each test or package that fails
 
 	passed                  int      // top-level tests
 	deferred                int      // tests of a later level
@@ -47,6 +48,9 @@ func (l *testLog) add(line string) bool {
 	}
 	if json.Unmarshal([]byte(line), &e) != nil || e.Action == "" {
 		return false
+	}
+	if e.Action == "fail" {
+		l.onFailure(e.Package)
 	}
 	switch {
 	case e.Action == "plan": // not from go test: the script announces its number of packages

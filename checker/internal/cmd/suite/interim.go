@@ -20,8 +20,8 @@ type interimSummary struct {
 }
 
 // add records that a part has ended. It returns the summary if that was the last part with a claim,
-// and others are left.
-func (s *interimSummary) add(res *result) string {
+// and others are left. failures is a line that names the failures so far, or "".
+func (s *interimSummary) add(res *result, failures string) string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.ended = append(s.ended, *res)
@@ -46,10 +46,8 @@ func (s *interimSummary) add(res *result) string {
 			lines = append(lines, wrap("- "+sentence))
 		}
 	}
-	for _, e := range s.ended {
-		if e.err != nil && e.part.claim == nil {
-			lines = append(lines, "- The part "+e.part.name+" failed.")
-		}
+	if failures != "" {
+		lines = append(lines, wrap(failures))
 	}
 	lines = append(lines, wrap("This is not the verdict. These parts have not ended, and may fail: "+
 		strings.Join(left, " ")))

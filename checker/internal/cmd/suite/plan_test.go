@@ -1,9 +1,11 @@
 package main
 
 import (
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -14,16 +16,6 @@ import (
 	"multipaxos/internal/testutil/testenv"
 )
 
-// inModule makes a new module "m" with the given files the working directory. A Go file gets its
-// package clause here.
-func inModule(t *testing.T, files map[string]string) {
-	t.Chdir(t.TempDir())
-	write(t, "go.mod", "module m\n\ngo 1.27\n")
-	for name, text := range files {
-		write(t, name, text)
-	}
-}
-
 func write(t *testing.T, name, text string) {
 	if filepath.Ext(name) == ".go" {
 		text = "package p\n" + text
@@ -32,29 +24,29 @@ func write(t *testing.T, name, text string) {
 	require.NoError(t, os.WriteFile(name, []byte(text), 0o644))
 }
 
-// inClone makes a small clone the working directory. Its packages have the classes of the real
-// packages with their names.
-func inClone(t *testing.T) {
-	testenv.NeedProgram(t, "git")
-	for _, variable := range os.Environ() { // A hook of git would point these at the user's repository.
-		if name, _, _ := strings.Cut(variable, "="); strings.HasPrefix(name, "GIT_") {
-			t.Setenv(name, "")
-			require.NoError(t, os.Unsetenv(name))
-		}
+// inClone makes a repository with the module "m" the working directory, and commits the files. A
+// Go file gets its package clause here.
+func inClone(t *testing.T, files map[string]string) {
+	t.Chdir(testenv.NewRepository(t))
+	write(t, "go.mod", "module m\n\ngo 1.27\n")
+	write(t, ".gitignore", ".bin\n")
+	for name, text := range files {
+		write(t, name, text)
 	}
-	t.Setenv("GIT_CONFIG_GLOBAL", os.DevNull)
-	inModule(t, map[string]string{
-		"impl/paxos/a.go": "", "impl/sim/a.go": "", "impl/wire/a.go": "",
-		"impl/member/a.go": `import _ "m/impl/paxos"`, "impl/member/a_test.go": "", "impl/member/testdata/ä b": "data",
-		"checker/nodes/a_test.go": "", "checker/explore/a_test.go": "",
-	})
-	sh(t, `git init -q -b main; git config user.name t; git config user.email t@example.org
-		git add .; git commit -qm base; git update-ref refs/remotes/origin/main HEAD`)
+	sh(t, "mkdir .bin; git add .; git commit -qm base")
 }
 
-func sh(t *testing.T, script string) {
+// smallProject has packages with the classes of the real packages of their names.
+var smallProject = map[string]string{
+	"impl/paxos/a.go": "", "impl/sim/a.go": "", "impl/wire/a.go": "",
+	"impl/member/a.go": `import _ "m/impl/paxos"`, "impl/member/a_test.go": "", "impl/member/testdata/ä b": "data",
+	"checker/nodes/a_test.go": "", "checker/explore/a_test.go": "",
+}
+
+func sh(t *testing.T, script string) string {
 	output, err := exec.Command("sh", "-ec", script).CombinedOutput()
 	require.NoError(t, err, "%s", output)
+	return string(output)
 }
 
 // planned returns the packages of the part "test", in their order.
@@ -73,7 +65,10 @@ func TestPlanFollowsGit(t *testing.T) {
 		reference = "impl/sim impl/wire" // impl/paxos has a part of its own
 		server    = "impl/member " + reference
 		all       = "checker/nodes impl/member " + reference
-		noBase    = "git cannot compare this directory with origin/main"
+		noBase    = "git has no earlier commit of this directory to compare with"
+		unknown   = " has changed, and belongs to no package"
+		commit    = "echo >> impl/member/a.go; git commit -qam edit; "
+		pass      = "git rev-parse HEAD > " + passedFile + "; "
 	)
 	for script, want := range map[string]struct {
 		packages string
@@ -87,22 +82,25 @@ func TestPlanFollowsGit(t *testing.T) {
 		"rm impl/member/testdata/*":  {server, 1, ""},
 		"touch checker/explore/data": {"checker/explore " + reference, 2, ""},
 
-		"echo >> impl/member/a.go; git commit -qam edit":                                {server, 1, ""},
-		"git mv impl/member/testdata checker/nodes":                                     {all, 0, ""},
-		"git checkout -q -t -b b; git rm -qr impl/member/testdata; git commit -qm edit": {server, 1, ""},
-		// Only the remote has changed.
-		"echo >> impl/member/a.go; git commit -qam edit; git update-ref refs/remotes/origin/main HEAD; " +
-			"git reset -q --hard HEAD~": {reference, 2, ""},
+		"git mv impl/member/testdata checker/nodes":            {all, 0, ""},
+		"mkdir docs; touch docs/a.png":                         {"checker/nodes " + reference, 1, ""},
+		"git update-index --assume-unchanged impl/member/a.go": {server, 1, ""},
+		"git update-index --skip-worktree impl/member/a.go":    {server, 1, ""},
 
-		"echo >> go.mod": {all, 0, "go.mod has changed"},
-		"touch Makefile": {all, 0, "Makefile has changed"},
-		"mkdir -p internal/make; touch internal/make/a.mk": {all, 0, "internal/make/a.mk has changed"},
-		"rm -rf .git": {all, 0, noBase},
-		"git update-ref -d refs/remotes/origin/main":           {all, 0, noBase},
-		"git checkout -q --orphan b; git commit -qm unrelated": {all, 0, noBase},
+		commit: {server, 1, ""},
+		commit + "git update-ref refs/remotes/origin/main HEAD": {server, 1, ""},
+		commit + pass: {reference, 2, ""},
+		commit + pass + "git reset -q --hard HEAD~": {server, 1, ""},
+		commit + "echo 0123abcd > " + passedFile:    {server, 1, ""},
+		commit + "touch " + passedFile:              {server, 1, ""},
+
+		"echo >> go.mod":     {all, 0, "go.mod" + unknown},
+		"touch impl/new.txt": {all, 0, "impl/new.txt" + unknown},
+		"rm -rf .git":        {all, 0, noBase},
+		"rm -r .git/logs":    {all, 0, noBase},
 	} {
 		t.Run(script, func(t *testing.T) {
-			inClone(t)
+			inClone(t, smallProject)
 			sh(t, script)
 			packages, leftOut, reason := planned(t, "check", false)
 			assert.Equal(t, want.packages, packages)
@@ -117,7 +115,7 @@ func TestPlanFollowsGit(t *testing.T) {
 }
 
 func TestPlanOfAllPackages(t *testing.T) {
-	inClone(t)
+	inClone(t, smallProject)
 	packages, leftOut, reason := planned(t, "test", true)
 	assert.Equal(t, "checker/nodes impl/member impl/paxos impl/sim impl/wire", packages)
 	assert.Zero(t, leftOut)
@@ -136,10 +134,10 @@ func TestPlanOfAllPackages(t *testing.T) {
 }
 
 func TestPlanNamesChangedModules(t *testing.T) {
-	inClone(t)
+	inClone(t, smallProject)
 	write(t, "impl/peers/go.mod", "module peers\n")
 	write(t, "impl/examples/go.mod", "module examples\n")
-	sh(t, "git add .; git commit -qm modules; git update-ref refs/remotes/origin/main HEAD")
+	sh(t, "git add .; git commit -qm modules; git rev-parse HEAD > "+passedFile)
 	for _, file := range []string{"impl/peers/a/a.go", "impl/peers/a/testdata/b", "impl/member/testdata/go.mod"} {
 		write(t, file, "")
 	}
@@ -150,11 +148,66 @@ func TestPlanNamesChangedModules(t *testing.T) {
 }
 
 func TestCopyThatGitIgnoresHasNoBase(t *testing.T) {
-	inClone(t)
+	inClone(t, smallProject)
 	sh(t, "mkdir copy; cp -R go.mod impl copy; echo copy > .git/info/exclude")
 	t.Chdir("copy")
-	_, err := changedFiles()
+	_, err := findBase()
 	assert.Error(t, err)
+}
+
+func TestLinkedWorktreeHasBaseOfItsClone(t *testing.T) {
+	inClone(t, smallProject)
+	want, err := findBase()
+	require.NoError(t, err)
+	sh(t, "git commit -q --allow-empty -m untested; git worktree add -q .bin/linked")
+	t.Chdir(".bin/linked")
+	got, err := findBase()
+	require.NoError(t, err)
+	assert.Equal(t, want, got)
+}
+
+func TestOnlyPassWithCleanTreeIsRecorded(t *testing.T) {
+	for _, c := range []struct{ before, meanwhile string }{
+		{"echo >> go.mod", "git restore go.mod"},
+		{"touch new", "true"},
+		{"git update-index --assume-unchanged go.mod", "true"},
+		{"true", "echo >> go.mod"},
+		{"true", "echo >> go.mod; git commit -qam edit"},
+	} {
+		inClone(t, nil)
+		sh(t, c.before)
+		tested := cleanCommit()
+		sh(t, c.meanwhile)
+		recordPass(tested)
+		assert.NoFileExists(t, passedFile, "%+v", c)
+	}
+}
+
+func TestFileSelectsItsPackageAndImporters(t *testing.T) {
+	m := module{
+		"lib": {}, "lib/sub": {},
+		"direct":   {imports: []string{"lib"}},
+		"indirect": {imports: []string{"direct"}},
+		"tester":   {testImports: []string{"indirect"}},
+		"beyond":   {imports: []string{"tester"}},
+		"embedder": {testImports: []string{"lib/sub/testdata"}},
+	}
+	for file, want := range map[string]string{
+		"lib/a.go":               "lib direct indirect tester",
+		"lib/testdata/a":         "lib direct indirect tester",
+		"lib/a_test.go":          "lib",
+		"lib/README.md":          "lib",
+		"lib/sub/testdata/a.txt": "lib/sub embedder",
+	} {
+		assert.ElementsMatch(t, strings.Fields(want), chosen(m, file), file)
+	}
+}
+
+// chosen returns the packages that a plain make check tests after a change of the files.
+func chosen(m module, files ...string) []string {
+	edited, reached, unknown := m.selectedBy(files)
+	dirs, _ := m.choose(edited, reached, unknown != "")
+	return dirs
 }
 
 func TestOnlyPlainCheckIsNarrow(t *testing.T) {
@@ -170,15 +223,17 @@ func TestChangesOfThisProjectSelectTheirTests(t *testing.T) {
 	t.Chdir(testenv.Root())
 	m, err := loadModule()
 	require.NoError(t, err)
-	always, leftOut := m.choose(nil, false)
+	always := chosen(m)
 	assert.Subset(t, always, alwaysTested)
 	assert.Subset(t, always, strings.Fields("impl/paxos impl/sim checker/model checker/refine fuzz fuzz/runs"))
 	assert.NotContains(t, always, "impl/member")
-	assert.Positive(t, leftOut)
+	assert.Subset(t, chosen(m, "LICENSE"), scanners)
+	for _, r := range readers {
+		assert.Subset(t, slices.Collect(maps.Keys(m)), strings.Fields(r.packages))
+	}
 
 	protocol := strings.Fields("impl/paxos/acceptor.go spec/Paxos.tla spec/models/a.cfg spec/proof/a.proof")
-	dirs, _ := m.choose(protocol, false)
-	assert.Equal(t, always, dirs)
+	assert.Equal(t, always, chosen(m, protocol...))
 
 	for file, want := range map[string]string{
 		"impl/internal/member/router/a.go": "impl/internal/member/router impl/member impl/member/fullsim impl/command",
@@ -187,8 +242,22 @@ func TestChangesOfThisProjectSelectTheirTests(t *testing.T) {
 		"spec/service/Service.tla":         "checker/refine/journalmerge",
 		"docs/reference/http.md":           "internal/manual impl/httpapi",
 	} {
-		dirs, _ := m.choose([]string{file}, false)
-		assert.Subset(t, dirs, strings.Fields(want), file)
+		assert.Subset(t, chosen(m, file), strings.Fields(want), file)
+	}
+
+	// The table readers must keep up with the tests that read the manual or the gallery.
+	reading := regexp.MustCompile(`testenv\.Path\("(docs|histories|spec/service)\b`)
+	for dir := range m {
+		tests, err := filepath.Glob(dir + "/[^.]*_test.go")
+		require.NoError(t, err)
+		for _, test := range tests {
+			source, err := os.ReadFile(test)
+			require.NoError(t, err)
+			for _, match := range reading.FindAllStringSubmatch(string(source), -1) {
+				isChosen := slices.Contains(chosen(m, match[1]+"/a"), dir)
+				assert.True(t, isChosen || isLeftToCI(dir), "%s reads %s: add its package to readers", test, match[1])
+			}
+		}
 	}
 }
 
