@@ -16,6 +16,7 @@ import (
 	"multipaxos/checker/model"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/trace"
+	"multipaxos/impl/trace/ballots"
 )
 
 // An ArgumentChecker checks the argument for why Paxos is safe on the recorded states and messages
@@ -28,8 +29,10 @@ type ArgumentChecker struct {
 	current  step
 	past     past
 	noted    notedQuorums
+	words    ballots.Words
 	received model.Message
-	breaches []Breach // those of the current step
+	sent     []paxos.Envelope // scratch space for checkWords
+	breaches []Breach         // those of the current step
 
 	applied        []bool // by index in argument
 	lastProposed   int    // the highest slot for which any node has sent an Accept
@@ -116,6 +119,7 @@ func (c *ArgumentChecker) Step(e *trace.Event) []Breach {
 	c.noteDecisions(n, e)
 
 	s.check(e, func(i int, err error) { c.report(argument[i].name, err.Error()) })
+	c.checkWords(n, e)
 	for _, b := range c.noted.conflicts {
 		c.report(b.Rule, b.Text)
 	}
@@ -125,6 +129,21 @@ func (c *ArgumentChecker) Step(e *trace.Event) []Breach {
 		}
 	}
 	return c.breaches
+}
+
+// checkWords checks that the node still has the promises and votes that its disk has given. The
+// invariants of argument.go read only the node's memory, so they miss a write that is left out. A
+// Validator needs no such check, because it compares the disk with the specification's.
+func (c *ArgumentChecker) checkWords(n *recordedNode, e *trace.Event) {
+	c.sent = c.sent[:0]
+	for i := range e.Sent {
+		c.sent = append(c.sent, e.Sent[i].Envelope)
+	}
+	step := ballots.Step{Node: e.Node, Disk: paxos.DiskID(n.model.Disk.Disk), Acceptor: e.State.Acceptor,
+		Leader: e.State.Leader, IsStart: e.Durable != nil, Sent: c.sent}
+	for _, b := range c.words.Add(step) {
+		c.report(b.Rule, b.Text)
+	}
 }
 
 // quorumRules are the rules that depend on the members of a slot.

@@ -60,6 +60,20 @@ func sending(m paxos.Message) []trace.Message {
 
 func ballotN(n uint64) paxos.Ballot { return paxos.Ballot{N: n, Leader: 1} }
 
+func TestRestartWithoutThePromiseToItself(t *testing.T) {
+	r := newScriptedRun()
+	r.step(1, paxos.Prepare{BallotNum: ballotN(2), Slot: 1}, func(e *trace.Event) {
+		e.State.Acceptor = &paxos.Acceptor{BallotNum: ballotN(2)}
+		e.Sent = []trace.Message{{From: 1, To: 1, Message: paxos.Promise{BallotNum: ballotN(2)}}}
+	})
+	require.Empty(t, r.broken)
+	r.step(0, nil, func(e *trace.Event) {
+		e.Durable, e.State.Acceptor = &paxos.Durable{}, &paxos.Acceptor{BallotNum: ballotN(1)}
+	})
+	assert.Equal(t, []string{"PromisesNeverFall: N1 breaks its promise: it promised (2,N1), and is back at (1,N1)"},
+		r.broken)
+}
+
 // lead has N1 lead in a ballot with the promises of some nodes. It then takes the step of last,
 // unless that is nil, and steps down.
 func (r *scriptedRun) lead(n uint64, votes map[paxos.Address]paxos.Vote, last func(*trace.Event),

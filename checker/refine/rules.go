@@ -15,7 +15,7 @@ func Rules() []string {
 		"AdmittedOnce", "AnswersAgree", "BallotsNeverFall", "DecidedChosen", "DecidedNeverChanges",
 		"ExecutedAtOnce", "ExecutedIsStored", "ExecutedOnlyGrows", "MembersStay",
 		"OneLeaderPerBallot", "OneValuePerBallot", "PromisesNeverFall", "ReadsSeeAll", "StagesAdvance", "TypeOK",
-		"VotesWithAdmittedDisk",
+		"VotesSurvive", "VotesWithAdmittedDisk",
 	}
 	for _, invariant := range argument { // the invariants that say why Paxos is safe
 		names = append(names, invariant.name)

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"multipaxos/impl/paxos"
+	"multipaxos/impl/trace"
 	"multipaxos/impl/trace/ballots"
 )
 
@@ -54,17 +55,19 @@ func (w *World) chosenValues() *eventLog {
 	return &chosen.eventLog
 }
 
-// recordBallots notes the promises, proposals and votes of a step. received is nil unless a message
-// caused the step. If the step sends a Decision with a second value for a slot, that violation is
-// returned, and stops the scenario's current line. Any other violation is reported only when the
-// line ends.
-func (w *World) recordBallots(m *Member, received paxos.Message, sent []paxos.Envelope) (err error) {
-	if accept, ok := received.(paxos.Accept); ok {
+// recordBallots notes the promises, proposals and votes of a step. If the step sends a Decision
+// with a second value for a slot, that violation is returned, and stops the scenario's current
+// line. Any other violation is reported only when the line ends.
+func (w *World) recordBallots(m *Member, cause *trace.Cause, sent []paxos.Envelope) (err error) {
+	step := ballots.Step{Node: m.Address, Disk: m.Disk.Disk, Acceptor: m.Node.Acceptor, Leader: m.Node.Leader,
+		IsStart: cause.Action == trace.Start, Sent: sent}
+	if cause.Message != nil {
+		step.Received = cause.Message.Message
+	}
+	if accept, ok := step.Received.(paxos.Accept); ok {
 		w.chosen.unread = append(w.chosen.unread, accept.Slot)
 	}
-	for _, breach := range w.ballots.Add(ballots.Step{
-		Node: m.Address, Disk: m.Disk.Disk, Acceptor: m.Node.Acceptor, Leader: m.Node.Leader, Received: received, Sent: sent,
-	}) {
+	for _, breach := range append(w.words.Add(step), w.ballots.Add(step)...) {
 		if breach.Rule == ballots.Agreement {
 			w.conflict = cmp.Or(w.conflict, breach.Slot)
 		}

@@ -9,6 +9,7 @@ import (
 
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/trace"
+	"multipaxos/impl/trace/ballots"
 )
 
 // worldAfter plays commands, separated by semicolons, on three nodes of which N1 leads.
@@ -36,8 +37,18 @@ func TestVotesChooseWithoutDecision(t *testing.T) {
 func TestVoteBelowPromise(t *testing.T) {
 	w := worldAfter(t, `invoke N1 c1#1 "add x 1"; settle N1; campaign N3 now; settle N2 N3`)
 	w.Members[1].Node.Acceptor.BallotNum = paxos.NullBallot
-	clear(w.promises) // as if it had sent the Promise without ever noting it
+	w.words = ballots.Words{} // as if it had sent the Promise without ever noting it
 	require.Equal(t, "PromisesNeverFall", brokenRule(w.Command("deliver Accept N1->N2")))
+}
+
+func TestRestartKeepsPromisesAndVotes(t *testing.T) {
+	w := worldAfter(t, "crash N1")
+	w.Members[0].Disk.BallotNum = paxos.NullBallot
+	assert.Equal(t, "PromisesNeverFall", brokenRule(w.Command("start N1")))
+
+	w = worldAfter(t, `invoke N1 c1#1 "add x 1"; settle N1; crash N1`)
+	w.Members[0].Disk.Accepted = paxos.Slots[paxos.Vote]{}
+	assert.Equal(t, "VotesSurvive", brokenRule(w.Command("start N1")))
 }
 
 func TestProgressIsAboutWaitingClients(t *testing.T) {

@@ -27,28 +27,28 @@ type World struct {
 	Members []*Member        // Members are in the order of their IDs, from N1.
 	Flight  []paxos.Envelope // Flight holds the messages in flight, in the order in which they were sent.
 
-	config      paxos.Config                  // the configuration of every node
-	release     int                           // the release that has stored the scenario, or 0; see release.go
-	machine     string                        // the name of the state machine
-	submitted   *submitted                    // nil unless the World plays a whole scenario
-	sent        []paxos.Envelope              // all messages so far
-	sentLog     eventLog                      // their texts, up to the last expectation about them
-	states      map[paxos.Slot]string         // the last snapshot seen of the state before each slot
-	promises    map[paxos.DiskID]paxos.Ballot // the promise of each disk after its last step
-	answers     eventLog                      // responses so far, such as `c1#1 slot=2 "x=1"`
-	printed     *strings.Builder              // output of the current block; nil between blocks
-	deferred    error                         // see deferViolation
-	quiet       bool                          // nothing is printed
-	started     bool                          // some node has run
-	steps       int                           // the steps of the current line so far
-	isSmallLine bool                          // the current line has too little work to reach maxSteps
-	reads       uint64                        // the number of the last read
-	reached     paxos.Slot                    // some node has executed all slots below this one
-	watch       stall.Watch                   // how long a step may take
-	cuts        []trace.Link                  // the links that are cut, each from its lower node
-	ballots     ballots.Record                // all promises and votes so far
-	conflict    paxos.Slot                    // the first slot with two values, or 0
-	chosen      chosenLog                     // the values that a majority has voted for
+	config      paxos.Config          // the configuration of every node
+	release     int                   // the release that has stored the scenario, or 0; see release.go
+	machine     string                // the name of the state machine
+	submitted   *submitted            // nil unless the World plays a whole scenario
+	sent        []paxos.Envelope      // all messages so far
+	sentLog     eventLog              // their texts, up to the last expectation about them
+	states      map[paxos.Slot]string // the last snapshot seen of the state before each slot
+	answers     eventLog              // responses so far, such as `c1#1 slot=2 "x=1"`
+	printed     *strings.Builder      // output of the current block; nil between blocks
+	deferred    error                 // see deferViolation
+	quiet       bool                  // nothing is printed
+	started     bool                  // some node has run
+	steps       int                   // the steps of the current line so far
+	isSmallLine bool                  // the current line has too little work to reach maxSteps
+	reads       uint64                // the number of the last read
+	reached     paxos.Slot            // some node has executed all slots below this one
+	watch       stall.Watch           // how long a step may take
+	cuts        []trace.Link          // the links that are cut, each from its lower node
+	ballots     ballots.Record        // all promises and votes so far
+	words       ballots.Words         // the promises and votes that each disk must keep
+	conflict    paxos.Slot            // the first slot with two values, or 0
+	chosen      chosenLog             // the values that a majority has voted for
 
 	injectedNodes map[string]bool // the nodes that injected messages name, which the cluster may lack
 
@@ -165,13 +165,8 @@ func (w *World) step(m *Member, cause *trace.Cause, run func(out *paxos.Out)) er
 	}
 	w.noteExecuted(m)
 
-	var received paxos.Message
-	if cause.Message != nil {
-		received = cause.Message.Message
-	}
 	w.deferViolation(w.checkState(m))
-	w.deferViolation(w.checkPromise(m))
-	conflict := w.recordBallots(m, received, out.Messages)
+	conflict := w.recordBallots(m, cause, out.Messages)
 	staleRead := w.respond(m, out.Answers)
 	w.send(out.Messages)
 	return cmp.Or(staleRead, conflict)
@@ -232,24 +227,6 @@ func (w *World) checkState(m *Member) error {
 	if seen && first != state {
 		return w.violatef("SameState", "replicas diverge after slot %d: one had the state %q, and %v has %q",
 			r.Slot-1, first, m.Address, state)
-	}
-	return nil
-}
-
-// checkPromise fails if the Acceptor of m has gone back on a promise of its disk.
-func (w *World) checkPromise(m *Member) error {
-	a := m.Node.Acceptor
-	if a == nil {
-		return nil
-	}
-	if w.promises == nil {
-		w.promises = map[paxos.DiskID]paxos.Ballot{}
-	}
-	promised := w.promises[m.Disk.Disk]
-	w.promises[m.Disk.Disk] = a.BallotNum
-	if a.BallotNum.Less(promised) {
-		return w.violatef("PromisesNeverFall", "%v breaks its promise: it promised %v, and is back at %v",
-			m.Address, promised, a.BallotNum)
 	}
 	return nil
 }

@@ -54,6 +54,7 @@ var demands = map[string]string{
 	"NoPanic":           "No step panics.",
 	"PromisesNeverFall": "A node never goes back on a promise.",
 	"SameState":         "Nodes that have executed the same slots have the same state.",
+	"VotesSurvive":      "A node that restarts still has its votes.",
 	"Termination":       "Every step ends.",
 }
 

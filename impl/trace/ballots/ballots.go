@@ -3,9 +3,9 @@
 // not any node knows that, so only such a record can tell. The package counts the votes itself,
 // because the protocol's own test of a quorum may have a bug.
 //
-// It checks two rules. Agreement says that a slot decides only one value. PromisesNeverFall says
-// that no disk votes in a ballot below one that it has promised. Votes belong to disks, because a
-// node that loses its disk returns with a new one.
+// A [Record] checks that a slot decides only one value, and that no disk votes in a ballot below
+// one that it has promised. [Words] checks that no promise or vote is forgotten. Promises and votes
+// belong to disks, because a node that loses its disk returns with a new one.
 //
 // Scenarios, the playground and the reports of simulated runs all use it, so they agree on the step
 // in which a slot is decided twice.
@@ -65,14 +65,16 @@ type Step struct {
 	Disk     paxos.DiskID
 	Acceptor *paxos.Acceptor
 	Leader   *paxos.Leader
+	IsStart  bool          // the node has started from its disk
 	Received paxos.Message // nil unless a message caused the step
 	Sent     []paxos.Envelope
 }
 
-// The rules that a Record checks.
+// The rules that this package checks.
 const (
 	Agreement         = "Agreement"
 	PromisesNeverFall = "PromisesNeverFall"
+	VotesSurvive      = "VotesSurvive"
 )
 
 // A Breach is a step's violation of a rule.
