@@ -7,10 +7,12 @@
 // action of the model, with the parameters of the event: a message, a timer, a command or a disk.
 // Then it compares the node's state, disk, messages and answers, and checks the invariants of the
 // specification. The event determines the action, so the model has one successor, and a difference
-// is the fault of this event or of the node's last one.
+// in the recorded state is the fault of this event or of the node's last one.
 //
 // The specification omits the contents of the state machine. A real state machine for each node
-// therefore executes the same commands, to obtain the correct outputs, sessions and snapshots.
+// therefore executes the same commands, to obtain the correct outputs, sessions and snapshots. A
+// trace does not record the node's own machine, so damage to it shows only in a later output or
+// checkpoint, unless [Validator.CompareMachines] is set.
 //
 // # Verdicts
 //

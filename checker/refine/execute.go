@@ -2,6 +2,7 @@ package refine
 
 import (
 	"fmt"
+	"strconv"
 
 	"multipaxos/checker/internal/projection"
 	"multipaxos/checker/model"
@@ -65,6 +66,17 @@ func (v *Validator) execute(n *node, before *model.Node, e *trace.Event) *Verdic
 	}
 	snapshotIfCheckpoint(x.Replica.Slot)
 	x.Replica.Machine, x.Disk.State.Machine = nil, nil
+	return nil
+}
+
+// compareMachine compares the state machine of a running Replica with n.machine.
+func (n *node) compareMachine(r *paxos.Replica) *Verdict {
+	if r == nil {
+		return nil
+	}
+	if want, found := n.machine.Snapshot(), r.Machine.Snapshot(); want != found {
+		return fails(Replica, "replica.machine", strconv.Quote(want), strconv.Quote(found))
+	}
 	return nil
 }
 

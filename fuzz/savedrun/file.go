@@ -128,6 +128,9 @@ func New(title, bug, found string, r runs.Repro) (*File, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := r.FindDamagedMachine(o); err != nil {
+		return nil, err
+	}
 	f := &File{Repro: r, recording: &recording{o, recorded.Bytes()}, Meta: Meta{
 		Format: Format, Version: Version, Title: oneLine(title), Bug: bug, Found: found,
 		Steps: o.Steps, TraceVersion: trace.Version, HistoryVersion: linear.Version,
