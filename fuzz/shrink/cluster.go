@@ -11,8 +11,8 @@ import (
 // these clusters, and keeps a cluster on which the run still fails. A cluster is given as a
 // runs.Schedule, whose acts do not matter here.
 
-// simplerClusters returns copies of s that are simpler in one respect.
-func simplerClusters(s runs.Schedule) []runs.Schedule {
+// simplerClusters returns copies of s that are simpler in one respect. o is the outcome of its run.
+func simplerClusters(s runs.Schedule, o *runs.Outcome) []runs.Schedule {
 	list := withLowerValues(s,
 		func(s *runs.Schedule) *int { return &s.Nodes },
 		func(s *runs.Schedule) *int { return &s.Clients },
@@ -24,6 +24,10 @@ func simplerClusters(s runs.Schedule) []runs.Schedule {
 		func(s *runs.Schedule) *int { return &s.Alpha },
 		func(s *runs.Schedule) *int { return &s.CheckpointBytes },
 		func(s *runs.Schedule) *int { return &s.CatchupWindow })
+	// An Alpha of 0 means 64, and each change of the members fills that many slots with no-ops.
+	if changesMembers := o.Removed+o.Wiped+s.Joiners > 0; changesMembers && s.Alpha != 0 {
+		list = slices.DeleteFunc(list, func(t runs.Schedule) bool { return t.Alpha == 0 })
+	}
 	// If the run ends with a probe, a test of progress under faults, simpler probes come first.
 	for _, simplerProbe := range slices.Backward(s.Probe.Simpler()) {
 		t := s

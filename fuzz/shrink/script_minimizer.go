@@ -293,7 +293,8 @@ func (m *scriptMinimizer) try(cluster runs.Schedule, script []event) bool {
 
 // simplify tries simpler clusters with the same script, and reports whether one helped.
 func (m *scriptMinimizer) simplify() (helped bool) {
-	for slices.ContainsFunc(simplerClusters(m.cluster), func(s runs.Schedule) bool { return m.try(s, m.script) }) {
+	try := func(s runs.Schedule) bool { return m.try(s, m.script) }
+	for slices.ContainsFunc(simplerClusters(m.cluster, m.Outcome), try) {
 		helped = true
 	}
 	return helped
