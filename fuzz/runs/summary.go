@@ -40,8 +40,11 @@ func (o *Outcome) Summary() string {
 	waits.add(o.History)
 	line("latency", "p50, p99 and maximum, in s: %v", waits)
 	line("unavailable", "for at most %.1f s while a client's node could reach a majority", s.Silence.Seconds())
-	line("time", "%s steps in %.1f s of virtual time; recovered %.1f s after the faults ended",
-		Thousands(s.Steps), s.Virtual.Seconds(), s.Healing.Seconds())
+	recovery := fmt.Sprintf("; recovered %.1f s after the faults ended", s.Healing.Seconds())
+	if s.Healing == 0 && !o.passed() { // the run has ended before that
+		recovery = ""
+	}
+	line("time", "%s steps in %.1f s of virtual time%s", Thousands(s.Steps), s.Virtual.Seconds(), recovery)
 	return b.String()
 }
 
