@@ -20,7 +20,8 @@ type Stalled struct {
 	Command string       // reproduces it
 	Cause   *stall.Error // the watchdog's report
 
-	before *Outcome // the run up to that step, or nil if its trace is incomplete
+	before       *Outcome // the run up to that step, or nil if its trace is incomplete
+	skippedCalls int      // see sim.Result.SkippedCalls
 }
 
 func (s *Stalled) Error() string {
@@ -30,9 +31,10 @@ func (s *Stalled) Error() string {
 func (s *Stalled) Unwrap() error { return s.Cause }
 
 // wrapStall wraps err in a *Stalled if it reports a step that does not return.
-func (s Simulation) wrapStall(err error, before *Outcome) error {
+func (s Simulation) wrapStall(err error, result sim.Result, before *Outcome) error {
 	if cause := (*stall.Error)(nil); errors.As(err, &cause) {
-		return &Stalled{Run: fmt.Sprintf("seed %d", s.Seed), Command: s.Command(), Cause: cause, before: before}
+		return &Stalled{Run: fmt.Sprintf("seed %d", s.Seed), Command: s.Command(), Cause: cause,
+			before: before, skippedCalls: result.SkippedCalls}
 	}
 	return err
 }
@@ -43,6 +45,7 @@ func (s *Stalled) saveSchedule(schedule Schedule, scheduler sim.Scheduler) error
 	if recorder, ok := scheduler.(interface{ Acts() []sim.Act }); ok {
 		schedule.Acts = recorder.Acts()
 	}
+	schedule.Operations -= s.skippedCalls
 	return s.save("a schedule", schedule.String())
 }
 

@@ -57,6 +57,23 @@ func TestHangingScheduleIsSaved(t *testing.T) {
 	assert.Positive(t, step)
 }
 
+// skipAtOnce is a Scheduler without acts that skips the clients' calls.
+type skipAtOnce struct{}
+
+func (skipAtOnce) Next(v sim.View) (sim.Act, bool) {
+	v.SkipCalls()
+	return sim.Act{}, false
+}
+
+// With all its operations, the saved schedule would reach the endless slot in another step.
+func TestHangAfterSkippedCallsIsSaved(t *testing.T) {
+	t.Setenv("TMPDIR", t.TempDir())
+	s := Schedule{Machine: "kv", Nodes: 3, Clients: 1, Operations: 99, Roles: faultyroles.Endless(t, 3),
+		Watchdog: shortWatch}
+	_, err := s.Record(skipAtOnce{})
+	requireSavedHang(t, err, s)
+}
+
 // requireSavedHang checks that the error names a file that hangs in the same step with the roles of
 // s. It returns that step.
 func requireSavedHang(t *testing.T, err error, s Schedule) uint64 {

@@ -20,9 +20,8 @@ func Unshrunk(o *runs.Outcome) (string, error) {
 	return r.Text()
 }
 
-// ReproOf returns the schedule of a run, or else the random choices of its seed. A schedule, the
-// list of the simulator's choices, is always replayed with the recovery: a final period without
-// faults. That holds even if the original run has skipped the recovery.
+// ReproOf returns the schedule of a run, or else the random choices of its seed. The schedule of a
+// run that has passed also makes the calls that the run has skipped before its recovery.
 func ReproOf(o *runs.Outcome) (runs.Repro, error) {
 	if o.Schedule != nil {
 		return runs.Repro{Schedule: o.Schedule}, nil
