@@ -26,6 +26,8 @@ func scheduleOf(t *testing.T, input string) (s runs.Schedule) {
 func TestMistakesAreRefused(t *testing.T) {
 	for input, want := range map[string]string{
 		"MOVES":            "such as 3b00",
+		"moves3b00 b":      "must start with MOVES",
+		" MOVES3b00 b":     "must start with MOVES",
 		"MOVES0b00":        "1 to 7 nodes",
 		"MOVES8b00":        "1 to 7 nodes",
 		"MOVES3z00":        "a variant",
