@@ -28,7 +28,7 @@ import (
 // In the command for the last step, OLD and NEW are the absolute paths of their check programs:
 //
 //	go test ./checker/linear/histories -run Variants -args -releases OLD,NEW
-const Release = 19
+const Release = 20
 
 // Long returns what the programs print for --version: the build, and the number of the release.
 func Long() string { return fmt.Sprintf("%s (release %d)", String(), Release) }

@@ -67,7 +67,7 @@ var (
 	namespaces = &tool{optional: true, find: netns.Available}
 
 	lastRelease = &tool{find: func(ctx context.Context) error {
-		commit := cmp.Or(os.Getenv("BASE"), "ab68976c")
+		commit := cmp.Or(os.Getenv("BASE"), "0b7cf3f8")
 		if exec.CommandContext(ctx, "git", "cat-file", "-e", commit+"^{commit}").Run() != nil {
 			return fmt.Errorf("release %s is not in this clone: run git fetch --unshallow", commit)
 		}
