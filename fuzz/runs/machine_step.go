@@ -1,20 +1,17 @@
 package runs
 
-import (
-	"slices"
-	"strings"
-)
+import "strings"
 
 // A trace has no state machine, because a snapshot after each step would make every run slow. So
 // trace validation notices a damaged machine only by a later output or checkpoint, and would blame
 // that later step. This file finds the step that did the damage.
 
-// FindDamagedMachine corrects the wrong step of o, which is the outcome of r. If an output or a
-// checkpoint is wrong, it repeats the run, and compares the node's machine with the validator's
-// after each step. The first step after which they differ becomes the wrong step.
-func (r Repro) FindDamagedMachine(o *Outcome) error {
+// FindDamagedMachine returns o, which is the outcome of r, with the wrong step for a report. If an
+// output or a checkpoint is wrong, it repeats the run, and compares the node's machine with the
+// validator's after each step. The first step after which they differ becomes the wrong step.
+func (r Repro) FindDamagedMachine(o *Outcome) (*Outcome, error) {
 	if o.SkipValidation || !o.mayComeFromMachine() {
-		return nil
+		return o, nil
 	}
 	checks := &r.Simulation.Checks
 	if r.Schedule != nil {
@@ -29,16 +26,20 @@ func (r Repro) FindDamagedMachine(o *Outcome) error {
 	}
 	again, err := r.Run(nil)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	switch damage := again.WrongStep(); {
-	case damage == nil:
-	case noticed == nil:
-		o.Failures = slices.Insert(o.Failures, 0, StepFailure(damage))
-	case damage.Seq < noticed.Seq:
-		o.Failures[0] = StepFailure(damage)
+	damage := again.WrongStep()
+	if damage == nil || noticed != nil && noticed.Seq <= damage.Seq {
+		return o, nil
 	}
-	return nil
+	corrected := *o
+	corrected.Failures = []Failure{StepFailure(damage)}
+	for _, f := range o.Failures {
+		if f.Kind != KindWrongStep {
+			corrected.Failures = append(corrected.Failures, f)
+		}
+	}
+	return &corrected, nil
 }
 
 // mayComeFromMachine reports whether a damaged machine would explain the run's first failure.

@@ -128,7 +128,7 @@ func New(title, bug, found string, r runs.Repro) (*File, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := r.FindDamagedMachine(o); err != nil {
+	if o, err = r.FindDamagedMachine(o); err != nil {
 		return nil, err
 	}
 	f := &File{Repro: r, recording: &recording{o, recorded.Bytes()}, Meta: Meta{
