@@ -12,6 +12,7 @@ import (
 var storedRunTests = []string{
 	"TestClustersKeepTheirRuns",
 	"TestInputsKeepTheirMeaning",
+	"TestInputsKeepTheirRuns",
 	"TestMovesKeepTheirRuns",
 	"TestRunsAreDeterministic",
 	"TestSeedsKeepTheirPlans",
