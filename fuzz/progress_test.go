@@ -29,16 +29,16 @@ func TestProgress(t *testing.T) {
 	const callsPerLine = 20_000
 	var total probe.Tally
 	byNodes, wiped := map[int]int{}, 0
-	kinds := []func(episode.Walk) episode.Walk{episode.Walk.WithProbes, episode.Walk.WithEndlessFaults}
+	kinds := []episode.ProbeKind{episode.LastingFaults, episode.EndlessFaults}
 	if *onlyEndless {
 		kinds = kinds[1:]
 	}
 	for i := 0; total.Ended < *progressCalls; i++ {
 		seed, kind := *progressFirst+uint64(i/len(kinds)), kinds[i%len(kinds)]
-		o, err := kind(episode.Walk{Seed: seed, Machine: "kv", Adapt: func(s runs.Schedule) runs.Schedule {
+		o, err := episode.Walk{Seed: seed, Machine: "kv", Probes: kind, Adapt: func(s runs.Schedule) runs.Schedule {
 			s.SkipValidation, s.SkipLinearizability, s.ProbeEvery = true, true, s.ProbeEvery/2
 			return s
-		}}).Run()
+		}}.Run()
 		if err != nil {
 			t.Fatal(err)
 		}

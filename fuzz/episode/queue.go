@@ -4,19 +4,15 @@ import (
 	"bytes"
 	"iter"
 
+	"multipaxos/fuzz/episode/steer"
 	"multipaxos/fuzz/runs"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/sim"
 )
 
 // This file keeps a walker's copy of the simulator's pending events: messages, timers, clients'
-// turns and restarts. A walker (see walk.go) steers a long random run. It looks at them before each
-// of its thousands of acts, such as deliveries and crashes. An act changes few events, so updating
-// a copy costs far less than reading them all.
-//
-// The rank of an event is its position by due time, from 0. Acts name events by rank. A message is
-// withheld if it is late, which means from an earlier phase of the walk or a duplicate, or if the
-// current phase blocks its kind at its receiver.
+// turns and restarts. A walker looks at them before each of its thousands of acts. An act changes
+// few events, so updating a copy costs far less than reading them all.
 
 // A queue holds the pending events that an act can select.
 //
@@ -27,10 +23,10 @@ type queue struct {
 	events  []event
 	classes []class
 
-	messages   int                              // how many events are messages
-	remote     int                              // how many messages are between two nodes
-	byReceiver [runs.MaxNodes + 1][numKinds]int // the number of messages by receiver and kind
-	lastID     uint64                           // the highest ID of a pending message so far
+	messages   int                                    // how many events are messages
+	remote     int                                    // how many messages are between two nodes
+	byReceiver [runs.MaxNodes + 1][steer.NumKinds]int // the number of messages by receiver and kind
+	lastID     uint64                                 // the highest ID of a pending message so far
 }
 
 // An event is what a walker needs to know of a pending event.
@@ -38,7 +34,7 @@ type event struct {
 	id        uint64 // the simulator's ID of the pending event; later events have higher ones
 	traceID   uint64 // identifies a message, and is shared by its copies
 	to        paxos.Address
-	kind      kind // the type of the message, such as Accept
+	kind      steer.Kind // the type of the message, such as Accept
 	isMessage bool
 	isRemote  bool // it is a message between two nodes
 }
@@ -65,7 +61,7 @@ func (w *walker) scan() {
 			w.delete(c.Rank)
 		}
 	}
-	ranks := w.ranks() // how many events an act can select
+	ranks := min(w.view.Len(), steer.MaxRanks) // how many events an act can select
 	for len(w.events) > ranks {
 		w.delete(ranks)
 	}
@@ -86,7 +82,9 @@ func (w *walker) read(rank int) {
 	p := w.view.Pending(rank)
 	e, c := event{id: p.ID, traceID: p.Message, to: p.Node}, class(p.Kind)
 	if m := p.Envelope.Message; m != nil {
-		e.kind, e.isMessage, e.isRemote = kindOf(m), true, p.Envelope.From != p.Node
+		e.kind = steer.KindOf(m)
+		e.isMessage = true
+		e.isRemote = p.Envelope.From != p.Node
 		w.lastID = max(w.lastID, p.ID)
 	} else if p.Kind == sim.Message { // The simulator's own events have that Kind too.
 		c = withheld
@@ -104,14 +102,12 @@ func insert[T any](list []T, i int, value T) []T {
 	return list
 }
 
-// classify notes whether a message between two nodes is withheld. That depends on three fields of
-// the walker: lastLateID, up to which IDs are late; blocked, the nodes that receive no messages of
-// a kind; and copies, the duplicated messages. After a change of these, classify must be called for
-// each event that the change affects.
+// classify notes whether a message between two nodes is withheld: it is late, blocked or a copy.
+// When one of these changes, classify must be called for each event that the change affects.
 func (w *walker) classify(rank int) {
 	switch e := &w.events[rank]; {
 	case !e.isRemote:
-	case e.id <= w.lastLateID || w.blocked[e.kind].Has(e.to) || w.copies[e.traceID]:
+	case e.id <= w.phase.lastLateID || w.phase.blocked[e.kind].Has(e.to) || w.copies[e.traceID]:
 		w.classes[rank] = withheld
 	default:
 		w.classes[rank] = class(sim.Message)

@@ -1,12 +1,12 @@
 package episode
 
 import (
-	"math/rand/v2"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/fuzz/episode/steer"
 	"multipaxos/impl/sim"
 )
 
@@ -34,7 +34,8 @@ func (a *queueAuditor) matches(v sim.View) bool {
 		p := v.Pending(rank)
 		want := class(p.Kind)
 		if v.Counts(sim.Drop, rank) &&
-			(p.ID <= a.lastLateID || a.copies[p.Message] || a.blocked[kindOf(p.Envelope.Message)].Has(p.Node)) {
+			(p.ID <= a.phase.lastLateID || a.copies[p.Message] ||
+				a.phase.blocked[steer.KindOf(p.Envelope.Message)].Has(p.Node)) {
 			want = withheld
 		}
 		if a.events[rank].id != p.ID || a.classes[rank] != want || a.events[rank].traceID != p.Message {
@@ -47,13 +48,9 @@ func (a *queueAuditor) matches(v sim.View) bool {
 // With a stale entry, a walk would still pass, but a saved input would give another run.
 func TestQueueOfWalkerMirrorsPendingEvents(t *testing.T) {
 	for seed := range uint64(5) {
-		w := &walker{walk: Walk{Seed: seed}}
-		w.copies = map[uint64]bool{}
-		w.source.Seed(seed, 0)
-		w.random = rand.New(&w.source)
-
+		w, cluster := Walk{Seed: seed}.newWalker()
 		auditor := &queueAuditor{walker: w}
-		_, err := w.chooseCluster().Record(auditor)
+		_, err := cluster.Record(auditor)
 		require.NoError(t, err)
 		assert.Greater(t, auditor.audits, 1000, "seed %d", seed)
 		assert.Zero(t, auditor.wrong, "seed %d", seed)
@@ -75,7 +72,7 @@ func (f *flooder) Next(v sim.View) (sim.Act, bool) {
 	}
 	f.longest = max(f.longest, v.Len())
 
-	act := sim.Act{Kind: sim.Duplicate, Which: uint8(f.random.Uint32()), How: uint8(f.random.Uint32())}
+	act := sim.Act{Kind: sim.Duplicate, Which: uint8(f.Random.Uint32()), How: uint8(f.Random.Uint32())}
 	if f.audits > copies {
 		act.Kind = sim.Drop
 	}
@@ -84,10 +81,9 @@ func (f *flooder) Next(v sim.View) (sim.Act, bool) {
 
 // An act can select only the first 256 events, so others leave the queue and enter it again.
 func TestQueueOfWalkerKeepsTheFirstOfManyEvents(t *testing.T) {
-	w := &walker{}
-	w.random = rand.New(&w.source)
+	w, cluster := Walk{}.newWalker()
 	f := &flooder{walker: w}
-	_, err := w.chooseCluster().Record(f)
+	_, err := cluster.Record(f)
 	require.NoError(t, err)
 	assert.Greater(t, f.longest, 300)
 	assert.Zero(t, f.wrong)

@@ -11,6 +11,7 @@ import (
 	"multipaxos/checker/linear"
 	"multipaxos/fuzz/episode"
 	"multipaxos/fuzz/runs"
+	"multipaxos/fuzz/search/plan"
 	"multipaxos/fuzz/shrink"
 	"multipaxos/impl/workload"
 )
@@ -22,7 +23,7 @@ import (
 // Such runs are rare, but they come in stages: a wrong step, a broken invariant, a state that puts
 // a decision at risk, a wrong response. The search keeps a population of plans for each stage (see
 // population.go), and spends most runs on their mutations, as simulations of rare events do. A plan
-// is a sequence of episodes, such as elections and restarts; see package episode. An adversarial
+// is a sequence of episodes, such as elections and restarts; see package plan. An adversarial
 // plan tries to get a slot decided twice, and ends with an episode called the challenge. The origin
 // is the run that has shown the bug, and a prefix is a schedule that repeats its beginning.
 
@@ -108,7 +109,7 @@ var mutationShare = [stages]int{wrongStep: 33, brokenInvariant: 33, unsafeState:
 
 // nextPlan returns a mutation or a new plan. The plan is Brief: it skips the recovery, the long
 // period without faults at the end of a run.
-func (h *harmSearch) nextPlan(prefixes []runs.Schedule) (p episode.Plan) {
+func (h *harmSearch) nextPlan(prefixes []runs.Schedule) (p plan.Plan) {
 	for stage := stages - 1; stage >= 0; stage-- {
 		if population := &h.populations[stage]; len(population.niches) > 0 && h.r.IntN(100) < mutationShare[stage] {
 			return population.pick(h.r).mutate(h.r)
@@ -126,18 +127,18 @@ func (h *harmSearch) nextPlan(prefixes []runs.Schedule) (p episode.Plan) {
 
 // ordinaryPlan returns a plan with what adversarial ones lack: timeouts, torn writes, clients that
 // give up, and a recovery.
-func (h *harmSearch) ordinaryPlan(prefixes []runs.Schedule) episode.Plan {
+func (h *harmSearch) ordinaryPlan(prefixes []runs.Schedule) plan.Plan {
 	return h.newPlan(prefixes).Extend(h.r, 0, 2+h.r.IntN(9))
 }
 
 // newPlan returns a plan without episodes: one of the prefixes, or a new cluster.
-func (h *harmSearch) newPlan(prefixes []runs.Schedule) episode.Plan {
+func (h *harmSearch) newPlan(prefixes []runs.Schedule) plan.Plan {
 	if len(prefixes) > 0 && h.r.IntN(8) == 0 {
-		return episode.Plan{Cluster: prefixes[h.r.IntN(len(prefixes))], Style: h.r.Uint32()}
+		return plan.Plan{Cluster: prefixes[h.r.IntN(len(prefixes))], Style: h.r.Uint32()}
 	}
-	p := episode.New(h.r.Uint32())
+	p := plan.New(h.r.Uint32())
 	if h.origin.Simulation.Reads && !p.Cluster.Reads {
-		p = episode.New(h.r.Uint32()) // prefer clusters that are like the origin
+		p = plan.New(h.r.Uint32()) // prefer clusters that are like the origin
 	}
 	if h.r.IntN(8) == 0 {
 		// One or two nodes take few steps, and often suffice for a bug that needs no rival leader.
@@ -228,8 +229,8 @@ func (h *harmSearch) extendedCluster() runs.Schedule {
 // runBatch runs the next plans concurrently.
 func (h *harmSearch) runBatch(prefixes []runs.Schedule) error {
 	var (
-		plans   [harmBatch]episode.Plan
-		results [harmBatch]*episode.Run
+		plans   [harmBatch]plan.Plan
+		results [harmBatch]*plan.Run
 		errs    [harmBatch]error
 		running sync.WaitGroup
 	)
@@ -253,7 +254,7 @@ func (h *harmSearch) runBatch(prefixes []runs.Schedule) error {
 }
 
 // populate adds a plan to the populations of the stages that its run has reached.
-func (h *harmSearch) populate(p episode.Plan, r *episode.Run) {
+func (h *harmSearch) populate(p plan.Plan, r *plan.Run) {
 	if p.Challenge == 0 && r.Violation() == nil && r.WrongResponse() == nil {
 		return // adversarial plans are far more likely to get beyond a wrong step
 	}
@@ -275,7 +276,7 @@ func (h *harmSearch) populate(p episode.Plan, r *episode.Run) {
 		// r.Ends has the state after each episode, but not after one that the failure has cut
 		// short, nor after a challenge.
 		if first == len(r.Ends) && (first < len(p.Episodes) || p.Challenge != 0) {
-			h.populations[stage].add(h.r, episode.SlotState{}, niche{plan: p, at: first, events: event})
+			h.populations[stage].add(h.r, plan.SlotState{}, niche{plan: p, at: first, events: event})
 		}
 		for at := first; at < min(len(r.Ends), harmEpisodes); at++ {
 			for _, state := range r.Ends[at].Slots {

@@ -9,6 +9,7 @@ import (
 
 	"multipaxos/fuzz/episode"
 	"multipaxos/fuzz/runs"
+	"multipaxos/fuzz/search/plan"
 )
 
 // This file has the search method "mixed", which make try uses on a changed protocol. It looks for
@@ -114,21 +115,22 @@ const probesWait = 200_000
 func (m *mixed) probedWalk() (*runs.Outcome, error) {
 	m.probed++
 	w := episode.Walk{Seed: m.options.Seed<<32 + (m.probed+1)/2, Adapt: m.adapt}
+	w.Probes = episode.LastingFaults
 	if m.probed%2 == 0 {
-		return w.WithEndlessFaults().Run()
+		w.Probes = episode.EndlessFaults
 	}
-	return w.WithProbes().Run()
+	return w.Run()
 }
 
 func (m *mixed) plan() (*runs.Outcome, error) { return m.runToEnd(m.newPlan(4 + m.r.IntN(12))) }
 
 func (m *mixed) splitPlan() (*runs.Outcome, error) {
-	return m.runToEnd(m.adaptPlan(episode.NewSplit(m.r.Uint64(), 1+m.r.IntN(3))))
+	return m.runToEnd(m.adaptPlan(plan.NewSplit(m.r.Uint64(), 1+m.r.IntN(3))))
 }
 
 // runToEnd runs a plan with its recovery, the final period without faults, which shows a lost write
 // or a call that never ends.
-func (m *mixed) runToEnd(p episode.Plan) (*runs.Outcome, error) {
+func (m *mixed) runToEnd(p plan.Plan) (*runs.Outcome, error) {
 	p.SkipEnds = true // the state after each episode is not needed
 	r, err := p.Run()
 	if err != nil {
@@ -137,11 +139,11 @@ func (m *mixed) runToEnd(p episode.Plan) (*runs.Outcome, error) {
 	return r.Outcome, nil
 }
 
-func (m *mixed) newPlan(episodes int) episode.Plan {
-	return m.adaptPlan(episode.New(m.r.Uint32()).Extend(m.r, 0, episodes))
+func (m *mixed) newPlan(episodes int) plan.Plan {
+	return m.adaptPlan(plan.New(m.r.Uint32()).Extend(m.r, 0, episodes))
 }
 
-func (m *mixed) adaptPlan(p episode.Plan) episode.Plan {
+func (m *mixed) adaptPlan(p plan.Plan) plan.Plan {
 	p.Cluster, p.MaxOperations = m.adapt(p.Cluster), m.options.Small.Operations
 	return p
 }
@@ -165,7 +167,7 @@ func (m *mixed) variedAdversary() (*runs.Outcome, error) {
 }
 
 // runAdversary runs an adversarial plan, and records the states of slots that its episodes reach.
-func (m *mixed) runAdversary(p episode.Plan) (*runs.Outcome, error) {
+func (m *mixed) runAdversary(p plan.Plan) (*runs.Outcome, error) {
 	r, err := m.runBrief(p)
 	if err != nil {
 		return nil, err
@@ -183,7 +185,7 @@ func (m *mixed) runAdversary(p episode.Plan) (*runs.Outcome, error) {
 }
 
 // runBrief runs a plan that ends without a recovery.
-func (m *mixed) runBrief(p episode.Plan) (*episode.Run, error) {
+func (m *mixed) runBrief(p plan.Plan) (*plan.Run, error) {
 	p.Cluster.SkipLinearizability = true              // the run may have no response, and its history no verdict
 	p.Cluster.CheckArgument = m.options.CheckArgument // a plan of a population has an earlier run's
 	r, err := p.Run()

@@ -3,11 +3,11 @@ package search
 import (
 	"math/rand/v2"
 
-	"multipaxos/fuzz/episode"
+	"multipaxos/fuzz/search/plan"
 )
 
 // This file remembers promising plans, so that a search can mutate them. A plan is a sequence of
-// episodes, such as elections and restarts (see package episode). It is promising if it has brought
+// episodes, such as elections and restarts (see package plan). It is promising if it has brought
 // a slot into a rare state, for example one with votes for two values.
 //
 // If all such plans were kept, many nearly equal ones would crowd out the rest. So a population has
@@ -23,14 +23,14 @@ type population struct {
 // A nicheKey identifies a niche. Large clusters and those with quorum reads have niches of their
 // own, because some harm needs them, and they would otherwise lose to shorter runs.
 type nicheKey struct {
-	state        episode.SlotState
+	state        plan.SlotState
 	hint         string // see niche
 	large, reads bool
 }
 
 // A niche holds a plan that reaches a state.
 type niche struct {
-	plan   episode.Plan
+	plan   plan.Plan
 	at     int    // the index of the episode after which the plan is in that state
 	events uint64 // the length of the run until then, in a unit that the search chooses
 	hint   string // names the invariant or check that the run's last step breaks, if any
@@ -39,7 +39,7 @@ type niche struct {
 
 // add records that a plan reached a state. A shorter run replaces a longer one, and now and then
 // any run does, because the state does not tell everything.
-func (p *population) add(r *rand.Rand, state episode.SlotState, reached niche) {
+func (p *population) add(r *rand.Rand, state plan.SlotState, reached niche) {
 	key := nicheKey{state, reached.hint, reached.plan.Cluster.Nodes > 3, reached.plan.Cluster.Reads}
 	n := p.byKey[key]
 	if n == nil {
@@ -71,7 +71,7 @@ func (n *niche) spent() uint64 { return uint64(n.visits) * n.events }
 // mutate changes what follows the episode in which a plan reached its niche, or what leads up to
 // it. The latter matters because a bug does harm only if, say, a value was decided before it
 // struck.
-func (n *niche) mutate(r *rand.Rand) episode.Plan {
+func (n *niche) mutate(r *rand.Rand) plan.Plan {
 	p, more := n.plan, 2+r.IntN(4) // more is the number of new episodes
 	p.Brief = true                 // the run ends with its last episode
 	if p.Challenge != 0 {          // an adversarial plan also gets a new seed, never 0, for its final episode

@@ -5,6 +5,7 @@ import (
 
 	"multipaxos/fuzz/episode"
 	"multipaxos/fuzz/runs"
+	"multipaxos/fuzz/search/plan"
 )
 
 // This file has the strategy of the mixed search (see mixed.go) that continues earlier runs.
@@ -14,7 +15,7 @@ import (
 // a hint. The harm may come much later, after elections, restarts and joins. So the search collects
 // hints from its runs, and goes on from each with many sequels. A sequel repeats a run up to some
 // point, and then plays episodes, such as elections, that try to get a slot decided twice. It is an
-// episode.Plan whose cluster has the acts, the simulator's choices, of the earlier run. A sequel
+// plan.Plan whose cluster has the acts, the simulator's choices, of the earlier run. A sequel
 // that reaches a rare state of a slot gets sequels of its own.
 
 // sequels is the strategy that continues runs. It has its own random numbers, so that it does not
@@ -43,19 +44,19 @@ func (s *sequels) noteBreaches(o *runs.Outcome) {
 // the sequels begin in many different states.
 func (s *sequels) noteHint(name string, o *runs.Outcome, acts int) {
 	if p, ok := s.planAfter(o, acts); ok {
-		s.hints.add(s.r, episode.SlotState{}, niche{plan: p, hint: name, events: 1})
+		s.hints.add(s.r, plan.SlotState{}, niche{plan: p, hint: name, events: 1})
 	}
 }
 
 // planAfter returns a plan that repeats the first acts of a run, and has no episodes yet. It
 // returns false if those acts are too many.
-func (s *sequels) planAfter(o *runs.Outcome, acts int) (episode.Plan, bool) {
+func (s *sequels) planAfter(o *runs.Outcome, acts int) (plan.Plan, bool) {
 	cluster := *o.Schedule
 	if acts > min(len(cluster.Acts), maxPrefix) {
-		return episode.Plan{}, false
+		return plan.Plan{}, false
 	}
 	cluster.Acts, cluster.Probe, cluster.Operations = cluster.Acts[:acts], nil, min(cluster.Operations, o.Calls)
-	return episode.Plan{Cluster: s.options.apply(cluster), MaxOperations: s.options.Small.Operations}, true
+	return plan.Plan{Cluster: s.options.apply(cluster), MaxOperations: s.options.Small.Operations}, true
 }
 
 // run runs the next sequel.
@@ -66,7 +67,7 @@ func (s *sequels) run() (*runs.Outcome, error) {
 		}
 	}
 	// Two sequels in six begin with a new cluster.
-	var p episode.Plan
+	var p plan.Plan
 	from := [...]*population{nil, nil, &s.hints, &s.reached, &s.disputed, &s.unsafe}[s.r.IntN(6)]
 	if from != nil && len(from.niches) > 0 {
 		p = s.withEpisodes(from.pick(s.r).plan, s.r.IntN(4))
@@ -99,8 +100,8 @@ func (s *sequels) run() (*runs.Outcome, error) {
 
 // newCluster returns a plan without acts. Most of its clusters are large enough for quorums that
 // barely overlap, and for two nodes to join.
-func (s *sequels) newCluster() episode.Plan {
-	p := episode.New(s.r.Uint32())
+func (s *sequels) newCluster() plan.Plan {
+	p := plan.New(s.r.Uint32())
 	p.Cluster.Reads = s.r.IntN(2) == 0
 	p.Cluster.Joiners = [...]int{0, 0, 0, 1, 2, 2}[s.r.IntN(6)]
 	p.Cluster = episode.Resize(p.Cluster, [...]int{3, 3, 4, 5, 5, 5}[s.r.IntN(6)])
@@ -109,7 +110,7 @@ func (s *sequels) newCluster() episode.Plan {
 
 // withEpisodes makes the plan a sequel with this many random episodes. The run ends with them
 // (Brief), and a Challenge other than 0 makes it adversarial.
-func (s *sequels) withEpisodes(p episode.Plan, count int) episode.Plan {
+func (s *sequels) withEpisodes(p plan.Plan, count int) plan.Plan {
 	p.Sequel, p.Brief, p.Style, p.Challenge = true, true, s.r.Uint32(), 1|s.r.Uint32()
 	return p.Extend(s.r, 0, count)
 }

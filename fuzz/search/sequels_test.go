@@ -7,9 +7,9 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/fuzz/episode"
 	"multipaxos/fuzz/runs"
 	"multipaxos/fuzz/runs/faultyroles"
+	"multipaxos/fuzz/search/plan"
 	"multipaxos/impl/sim"
 )
 
@@ -17,7 +17,7 @@ import (
 func runUpTo(t *testing.T, hint *niche, acts int) *runs.Outcome {
 	s := hint.plan.Cluster
 	s.Acts, s.SkipValidation, s.SkipLinearizability = s.Acts[:acts], false, true
-	r, err := episode.Plan{Cluster: s, Brief: true}.Run()
+	r, err := plan.Plan{Cluster: s, Brief: true}.Run()
 	require.NoError(t, err)
 	return r.Outcome
 }

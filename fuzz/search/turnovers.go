@@ -5,11 +5,12 @@ import (
 
 	"multipaxos/fuzz/episode"
 	"multipaxos/fuzz/runs"
+	"multipaxos/fuzz/search/plan"
 )
 
 // This file has the strategies of the mixed search (see mixed.go) that change the membership. They
 // play turnovers: short adversarial plans in which elections and proposals span a removal, a join
-// or the replacement of a disk. See episode.Plan.Turnover.
+// or the replacement of a disk. See plan.Plan.Turnover.
 
 // turnovers has its own random numbers, so that it does not change the other runs of a search.
 type turnovers struct {
@@ -63,8 +64,8 @@ func (t *turnovers) runWithProbes() (*runs.Outcome, error) {
 }
 
 // newPlan returns a turnover of a cluster that has a member to spare.
-func (t *turnovers) newPlan() episode.Plan {
-	p := episode.New(t.r.Uint32())
+func (t *turnovers) newPlan() plan.Plan {
+	p := plan.New(t.r.Uint32())
 	p.Cluster = episode.Resize(p.Cluster, [...]int{3, 3, 4, 4, 5, 5}[t.r.IntN(6)])
 	p.Turnover, p.Brief, p.Challenge = true, true, 1|t.r.Uint32()
 	return t.adaptPlan(p).Extend(t.r, 0, [...]int{1, 1, 2, 3}[t.r.IntN(4)])

@@ -8,9 +8,9 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/fuzz/episode"
 	"multipaxos/fuzz/runs"
 	"multipaxos/fuzz/runs/faultyroles"
+	"multipaxos/fuzz/search/plan"
 	"multipaxos/impl/sim"
 )
 
@@ -41,7 +41,7 @@ func TestPrefixRepeatsFaultsOnAnotherCluster(t *testing.T) {
 // if its script tells them apart.
 func TestScriptRepeatsAdversarialRun(t *testing.T) {
 	for seed := range uint64(40) {
-		p := episode.Decode(faultyroles.RandomBytes(seed, 4*8))
+		p := plan.Decode(faultyroles.RandomBytes(seed, 4*8))
 		p.Challenge, p.Cluster.SkipLinearizability, p.Cluster.SkipValidation = 1, true, true
 		want, err := p.Run()
 		require.NoError(t, err)

@@ -8,6 +8,7 @@ import (
 
 	"multipaxos/fuzz/episode"
 	"multipaxos/fuzz/runs"
+	"multipaxos/fuzz/search/plan"
 	"multipaxos/impl/paxos"
 )
 
@@ -23,7 +24,7 @@ func (q impatientRequester) Fire(out *paxos.Out, kind paxos.TimerKind) {
 // stuckRun returns a long schedule that does not recover.
 func stuckRun(t *testing.T) *runs.Outcome {
 	for seed := range uint32(100) {
-		p := episode.New(seed)
+		p := plan.New(seed)
 		p.Cluster = episode.Resize(p.Cluster, 5)
 		p.Episodes, p.Cluster.SkipValidation, p.Cluster.Roles = []uint32{1, 2, 3, 4, 5, 6}, true, paxos.DefaultRoles()
 		p.Cluster.Roles.Requester = func(n *paxos.Node, client paxos.ClientID, seq uint64, input string) paxos.Role {

@@ -46,7 +46,8 @@ func (f Failure) findStuckProbe() *runs.Outcome {
 	}
 	for seed := range uint64(walks) {
 		walk := episode.Walk{Seed: seed, Machine: s.Machine, Roles: s.Roles, Watchdog: s.Watchdog, Adapt: unchecked}
-		if o, err := walk.WithProbes().Run(); err == nil && runs.CheckOf(o.Property()) == sim.Progress {
+		walk.Probes = episode.LastingFaults
+		if o, err := walk.Run(); err == nil && runs.CheckOf(o.Property()) == sim.Progress {
 			o.Schedule.SkipValidation, o.Schedule.SkipLinearizability = s.SkipValidation, false
 			return o
 		}

@@ -28,14 +28,13 @@ const (
 // variants has what the second character of a cluster selects.
 var variants = map[byte]struct {
 	words string
-	adapt func(episode.Walk) episode.Walk
+	walk  episode.Walk
 }{
-	'b': {"the bank", func(w episode.Walk) episode.Walk { return w }},
-	'k': {"the key-value store", func(w episode.Walk) episode.Walk { w.Machine = "kv"; return w }},
-	'l': {"the bank and a server's limits in bytes", episode.Walk.WithByteLimits},
-	'p': {"the bank and probes", func(w episode.Walk) episode.Walk { return withFewerProbes(w).WithProbes() }},
-	'e': {"the bank and probes under endless faults",
-		func(w episode.Walk) episode.Walk { return withFewerProbes(w).WithEndlessFaults() }},
+	'b': {"the bank", episode.Walk{}},
+	'k': {"the key-value store", episode.Walk{Machine: "kv"}},
+	'l': {"the bank and a server's limits in bytes", episode.Walk{ByteLimits: true}},
+	'p': {"the bank and probes", episode.Walk{Probes: episode.LastingFaults, FewerProbes: true}},
+	'e': {"the bank and probes under endless faults", episode.Walk{Probes: episode.EndlessFaults, FewerProbes: true}},
 }
 
 var errCluster = errors.New(movesPrefix + " must be followed by a cluster such as 3b00: 1 to 7 nodes, " +
@@ -52,21 +51,12 @@ func decodeSchedule(text string) Case {
 	if nodes < 1 || nodes > runs.MaxNodes || !isVariant || high < 0 || low < 0 {
 		return Case{Err: errCluster}
 	}
-	seed := uint64(high*len(settingsDigits) + low)
-	m := episode.Moves{Nodes: nodes, Plain: seed == 0, List: text[4:]}
+	m := episode.Moves{Walk: variant.walk, List: text[4:]}
+	m.Nodes = nodes
+	m.Seed = uint64(high*len(settingsDigits) + low)
+	m.Plain = m.Seed == 0
 	if err := m.Validate(); err != nil {
 		return Case{Err: err}
 	}
-	m.Walk = variant.adapt(episode.Walk{Seed: seed})
 	return Case{Kind: fmt.Sprintf("a schedule for a cluster of %d with %s", nodes, variant.words), Moves: &m}
-}
-
-// withFewerProbes returns a walk with half of the usual probes, which test that a call completes
-// under faults. The walk then stays well within the time that Go gives an input.
-func withFewerProbes(w episode.Walk) episode.Walk {
-	w.Adapt = func(s runs.Schedule) runs.Schedule {
-		s.ProbeEvery *= 2
-		return s
-	}
-	return w
 }

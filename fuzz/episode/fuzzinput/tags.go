@@ -9,6 +9,7 @@ import (
 	"multipaxos/fuzz/episode"
 	"multipaxos/fuzz/runs"
 	"multipaxos/fuzz/runs/faultyroles"
+	"multipaxos/fuzz/search/plan"
 )
 
 // This file reads the inputs that have a tag, such as SOAK, and the seed of a generated run. A
@@ -23,7 +24,7 @@ type kind struct {
 // kinds lists the tags. A tag counts anywhere in an input. If there are several, the first of this
 // table counts.
 var kinds = []kind{
-	{"PLAN", "a plan", func(b []byte) Case { return Case{Plan: new(episode.Decode(b))} }},
+	{"PLAN", "a plan", func(b []byte) Case { return Case{Plan: new(plan.Decode(b))} }},
 	{"SOAK", "a seed of check soak", func(b []byte) Case { return Case{Soak: new(runs.SoakSimulation(seedOf(b)))} }},
 	{"RANDOM", "a random plan", func(b []byte) Case { return Case{Plan: new(randomPlan(seedOf(b)))} }},
 	{"LEARNERS", "a random plan with learners", func(b []byte) Case {
@@ -31,13 +32,13 @@ var kinds = []kind{
 	}},
 	{"WALK", "a walk", func(b []byte) Case { return Case{Walk: new(decodeWalk(b))} }},
 	{batchTag, "a batch", nil}, // it stands for another input: see unbatch
-	{"SPLIT", "a split plan", func(b []byte) Case { return Case{Plan: new(episode.NewSplit(seedOf(b), partitions))} }},
+	{"SPLIT", "a split plan", func(b []byte) Case { return Case{Plan: new(plan.NewSplit(seedOf(b), partitions))} }},
 	{"LIMITS", "a walk with a server's limits", func(b []byte) Case { return Case{Walk: new(walkWithLimits(b))} }},
 	{"PROBES", "a walk that checks progress", func(b []byte) Case {
-		return Case{Walk: new(withFewerProbes(episode.Walk{Seed: seedOf(b)}).WithProbes())}
+		return Case{Walk: &episode.Walk{Seed: seedOf(b), Probes: episode.LastingFaults, FewerProbes: true}}
 	}},
 	{"ENDLESS", "a walk with faults that never end", func(b []byte) Case {
-		return Case{Walk: new(withFewerProbes(episode.Walk{Seed: seedOf(b)}).WithEndlessFaults())}
+		return Case{Walk: &episode.Walk{Seed: seedOf(b), Probes: episode.EndlessFaults, FewerProbes: true}}
 	}},
 }
 
@@ -106,13 +107,13 @@ func unbatch(rest []byte) []byte {
 }
 
 // randomPlan returns a plan with 6 to 25 episodes.
-func randomPlan(seed uint64) episode.Plan {
+func randomPlan(seed uint64) plan.Plan {
 	episodes := 6 + int(seed%20)
-	return episode.Decode(faultyroles.RandomBytes(seed, 4*(1+episodes)))
+	return plan.Decode(faultyroles.RandomBytes(seed, 4*(1+episodes)))
 }
 
 // learnersPlan returns a random plan in which nodes join as learners before they get a vote.
-func learnersPlan(seed uint64) episode.Plan {
+func learnersPlan(seed uint64) plan.Plan {
 	p := randomPlan(seed)
 	s := &p.Cluster
 	s.Learners = true
@@ -128,7 +129,11 @@ func decodeWalk(input []byte) (w episode.Walk) {
 }
 
 // walkWithLimits is decodeWalk for a cluster with a server's limits in bytes.
-func walkWithLimits(input []byte) episode.Walk { return decodeWalk(input).WithByteLimits() }
+func walkWithLimits(input []byte) episode.Walk {
+	w := decodeWalk(input)
+	w.ByteLimits = true
+	return w
+}
 
 // seedOf folds bytes into a number, starting with its lowest byte.
 func seedOf(input []byte) (seed uint64) {

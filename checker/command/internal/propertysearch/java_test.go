@@ -17,9 +17,9 @@ import (
 	"multipaxos/checker/tlc"
 	"multipaxos/checker/tlc/property"
 	"multipaxos/checker/tracetlc"
-	"multipaxos/fuzz/episode"
 	"multipaxos/fuzz/runs"
 	"multipaxos/fuzz/runs/faultyroles"
+	"multipaxos/fuzz/search/sampler"
 	"multipaxos/impl/trace"
 	"multipaxos/spec"
 )
@@ -93,8 +93,8 @@ func TestLongSearchReportsAFailedReplay(t *testing.T) {
 			if c.noEvaluator {
 				breakJava(t, evaluatorClass, 1)
 			}
-			defer func(all []episode.Sampler) { episode.Samplers = all }(episode.Samplers)
-			episode.Samplers = []episode.Sampler{episode.SampleSoak}
+			defer func(all []sampler.Sampler) { sampler.Samplers = all }(sampler.Samplers)
+			sampler.Samplers = []sampler.Sampler{sampler.SampleSoak}
 			breakJava(t, replayClass, c.start)
 			_, err := Search(t.Context(), o)
 			assert.ErrorContains(t, err, "Java is broken")

@@ -21,6 +21,7 @@ import (
 	"multipaxos/fuzz/episode"
 	"multipaxos/fuzz/runs"
 	"multipaxos/fuzz/runs/faultyroles"
+	"multipaxos/fuzz/search/sampler"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/sim"
 	"multipaxos/impl/trace"
@@ -44,8 +45,8 @@ func options(t *testing.T, definitions ...string) tracetlc.Options {
 func TestLongViolationIsShrunkAndEndsItsRun(t *testing.T) {
 	o := SearchOptions{Limit: time.Hour, Seed: 1, TLC: options(t,
 		`Two == Cardinality({n \in Leaders : leader[n].active}) < 2 /\ (Cardinality(Nodes) > 2 \/ scout[3] = None)`)}
-	defer func(all []episode.Sampler) { episode.Samplers = all }(episode.Samplers)
-	episode.Samplers = []episode.Sampler{shortRuns(4)}
+	defer func(all []sampler.Sampler) { sampler.Samplers = all }(sampler.Samplers)
+	sampler.Samplers = []sampler.Sampler{shortRuns(4)}
 	report, err := Search(t.Context(), o)
 	require.NoError(t, err)
 	f := report.Findings[0]
@@ -63,9 +64,9 @@ func TestLongInterruptedSearchConfirmsItsSuspects(t *testing.T) {
 		"Fine == crashes >= 0")}
 	ctx, interrupt := context.WithCancel(t.Context())
 	defer interrupt()
-	defer func(all []episode.Sampler) { episode.Samplers = all }(episode.Samplers)
+	defer func(all []sampler.Sampler) { sampler.Samplers = all }(sampler.Samplers)
 	drawn := 0
-	episode.Samplers = []episode.Sampler{func(_ *rand.Rand, watcher predicate.NewWatcher) (*runs.Outcome, error) {
+	sampler.Samplers = []sampler.Sampler{func(_ *rand.Rand, watcher predicate.NewWatcher) (*runs.Outcome, error) {
 		drawn++
 		if drawn > 1 {
 			interrupt()
@@ -164,7 +165,7 @@ func TestCutKeepsThePrefixOfEveryKindOfRun(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 0))
 	events := func(text []byte, n int) [][]byte { return bytes.Split(text, []byte("\n"))[1 : n+1] }
 	for i := range 12 {
-		o, err := episode.Samplers[i%len(episode.Samplers)](random, nil)
+		o, err := sampler.Samplers[i%len(sampler.Samplers)](random, nil)
 		require.NoError(t, err)
 		var original bytes.Buffer
 		if o.Schedule != nil {
@@ -192,7 +193,7 @@ func TestCutKeepsThePrefixOfEveryKindOfRun(t *testing.T) {
 
 func TestRunThatFailsABuiltInCheckIsKept(t *testing.T) {
 	s := &search{random: rand.New(rand.NewPCG(1, 0))}
-	planted := func(roles paxos.Constructors) episode.Sampler {
+	planted := func(roles paxos.Constructors) sampler.Sampler {
 		return func(random *rand.Rand, _ predicate.NewWatcher) (*runs.Outcome, error) {
 			return episode.Walk{Seed: random.Uint64(), Roles: roles}.Run()
 		}
@@ -249,7 +250,7 @@ func conflicts(t *testing.T, source tracetlc.Source, events int) (promisesDisagr
 func TestShortRunsContestSlotsEarly(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 0))
 	var total, disagreements, lostVotes int
-	for batch := range episode.SmallClusters {
+	for batch := range sampler.SmallClusters {
 		for range 12 {
 			o, err := shortRuns(batch)(random, nil)
 			require.NoError(t, err)

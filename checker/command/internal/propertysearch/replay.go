@@ -13,8 +13,8 @@ import (
 	"multipaxos/checker/tlc"
 	"multipaxos/checker/tlc/property"
 	"multipaxos/checker/tracetlc"
-	"multipaxos/fuzz/episode"
 	"multipaxos/fuzz/runs"
+	"multipaxos/fuzz/search/sampler"
 )
 
 // builtIn is a model that uses every action and every built-in property, but no added property.
@@ -34,7 +34,7 @@ func isEdited(dir string) bool {
 
 // A batch is the work for one start of TLC, which handles only one cluster.
 type batch struct {
-	sampler episode.Sampler
+	sampler sampler.Sampler
 	runs    int
 	segment int    // A property that reads the past is evaluated only in the first segment of a run.
 	last    uint64 // Each run ends after this event.
@@ -42,7 +42,7 @@ type batch struct {
 
 var (
 	firstBatch = batch{sampler: shortRuns(0), runs: 1, segment: 200, last: 100}
-	longBatch  = batch{sampler: episode.SampleSoak, runs: 1, segment: 700, last: 2800} // refutes bounds on slots
+	longBatch  = batch{sampler: sampler.SampleSoak, runs: 1, segment: 700, last: 2800} // refutes bounds on slots
 )
 
 // batchNumber returns the i-th batch of replayBatches.
@@ -55,9 +55,9 @@ func batchNumber(i int) batch {
 }
 
 // shortRuns returns the sampler of short runs in the i-th small cluster.
-func shortRuns(i int) episode.Sampler {
+func shortRuns(i int) sampler.Sampler {
 	return func(random *rand.Rand, watcher predicate.NewWatcher) (*runs.Outcome, error) {
-		return episode.SampleShort(episode.SmallClusters[i%len(episode.SmallClusters)], random, watcher)
+		return sampler.SampleShort(sampler.SmallClusters[i%len(sampler.SmallClusters)], random, watcher)
 	}
 }
 

@@ -29,8 +29,8 @@ import (
 	"multipaxos/checker/predicate"
 	"multipaxos/checker/tlc/property"
 	"multipaxos/checker/tracetlc"
-	"multipaxos/fuzz/episode"
 	"multipaxos/fuzz/runs"
+	"multipaxos/fuzz/search/sampler"
 	"multipaxos/impl/sim"
 	"multipaxos/impl/trace"
 	"multipaxos/internal/system/usage"
@@ -218,11 +218,11 @@ func (s *search) hasTime() bool {
 
 // evaluateRuns finds suspects with the evaluator.
 func (s *search) evaluateRuns(ctx context.Context) error {
-	work := make([]int, len(episode.Samplers)) // Each sampler gets the same share, in events.
+	work := make([]int, len(sampler.Samplers)) // Each sampler gets the same share, in events.
 	maxEvents := math.MaxInt                   // until every property has failed
 	for s.Events < maxEvents && s.hasTime() {
-		sampler := slices.Index(work, slices.Min(work))
-		outcome, states, err := s.sample(episode.Samplers[sampler])
+		next := slices.Index(work, slices.Min(work))
+		outcome, states, err := s.sample(sampler.Samplers[next])
 		if outcome == nil {
 			return err
 		}
@@ -233,10 +233,10 @@ func (s *search) evaluateRuns(ctx context.Context) error {
 		events := int(states.Events)
 		s.Runs++
 		s.Events += events
-		work[sampler] += events
+		work[next] += events
 		for _, f := range s.Findings {
 			f.add(results[f.Name], outcome, events)
-			work[sampler] += results[f.Name].Cost / costPerEvent
+			work[next] += results[f.Name].Cost / costPerEvent
 		}
 		if !slices.ContainsFunc(s.Findings, (*Finding).isOpen) {
 			maxEvents = min(maxEvents, s.Events+eventsForEarlierViolations)
@@ -278,9 +278,9 @@ func (f *Finding) add(r evaluator.Result, run *runs.Outcome, events int) {
 
 // sample returns the next run and its states. It returns nil after an error, or if the run fails a
 // built-in check.
-func (s *search) sample(sampler episode.Sampler) (*runs.Outcome, *evaluator.Run, error) {
+func (s *search) sample(draw sampler.Sampler) (*runs.Outcome, *evaluator.Run, error) {
 	var states *evaluator.Run
-	o, err := sampler(s.random, func(h trace.Header) predicate.Watcher {
+	o, err := draw(s.random, func(h trace.Header) predicate.Watcher {
 		states = evaluator.NewRun(h)
 		return states
 	})

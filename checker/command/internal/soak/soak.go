@@ -2,7 +2,7 @@
 //
 // Each seed gives several runs: its simulation, the same simulation with each of
 // [runs.NewFaultClasses], a walk ([episode.Walk]), which never lets the cluster settle, and a split
-// plan ([episode.NewSplit]), in which both sides of a partition go on working.
+// plan ([plan.NewSplit]), in which both sides of a partition go on working.
 package soak
 
 import (
@@ -23,6 +23,7 @@ import (
 	"multipaxos/checker/tracetlc"
 	"multipaxos/fuzz/episode"
 	"multipaxos/fuzz/runs"
+	"multipaxos/fuzz/search/plan"
 	"multipaxos/impl/sim/probe"
 	"multipaxos/internal/text/progress"
 )
@@ -180,9 +181,9 @@ func (e *extraRuns) run(s runs.Simulation) (*runs.Outcome, error) {
 	return o, nil
 }
 
-func splitPlan(s runs.Simulation) episode.Plan {
+func splitPlan(s runs.Simulation) plan.Plan {
 	const partitions = 6
-	p := episode.NewSplit(s.Seed, partitions)
+	p := plan.NewSplit(s.Seed, partitions)
 	p.Cluster.Watchdog = s.Watchdog
 	if c := &p.Cluster; c.Machine != s.Machine {
 		c.Machine, c.Calls, c.Seed = s.Machine, nil, uint16(s.Seed)

@@ -1,4 +1,4 @@
-package episode
+package plan
 
 import (
 	"math/rand/v2"

@@ -1,4 +1,4 @@
-package episode
+package plan
 
 import (
 	"slices"
@@ -14,45 +14,20 @@ import (
 // prefer a deposed leader, a reader that is behind, or a bare majority that cannot correct its
 // leader.
 
-// leaderRole returns the Leader of a node, or nil if the node is down or not yet a voter.
-func (p *player) leaderRole(a paxos.Address) *paxos.Leader {
-	if n := p.view.Node(a); n != nil {
-		return n.Leader
-	}
-	return nil
-}
-
-// lagging returns the nodes that are not yet voters, and the members that have not executed a slot
-// that another node has.
-func (p *player) lagging() (set paxos.Addresses) {
-	for _, a := range p.nodes {
-		n := p.view.Node(a)
-		if n == nil {
-			continue
-		}
-		if n.Acceptor == nil {
-			set = set.With(a)
-		} else if isBehind := int(n.Replica.Slot) <= p.view.Slots(); isBehind && p.membersAt(p.leader).Has(a) {
-			set = set.With(a)
-		}
-	}
-	return set
-}
-
 // chooseReader returns a node, most often one that lags.
 func (p *player) chooseReader() paxos.Address {
-	if lagging := p.lagging().List(); len(lagging) > 0 && !p.oneIn(3) {
+	if lagging := p.Lagging(p.leader).List(); len(lagging) > 0 && !p.OneIn(3) {
 		return oneOf(p, lagging...)
 	}
-	return oneOf(p, p.nodes...)
+	return oneOf(p, p.Nodes...)
 }
 
 // chooseLeader returns a node that is active (in phase 2) or scouting (in phase 1), or else a
 // candidate. A deposed leader is as likely as the current one.
 func (p *player) chooseLeader() paxos.Address {
 	var leaders []paxos.Address
-	for _, a := range p.nodes {
-		if l := p.leaderRole(a); l != nil && (l.Active || l.Scout != nil) {
+	for _, a := range p.Nodes {
+		if l := p.LeaderRole(a); l != nil && (l.Active || l.Scout != nil) {
 			leaders = append(leaders, a)
 		}
 	}
@@ -64,40 +39,32 @@ func (p *player) chooseLeader() paxos.Address {
 
 // chooseCandidate returns a node that could lead but does not, or else any node.
 func (p *player) chooseCandidate() paxos.Address {
-	first := p.random.IntN(len(p.nodes))
-	for i := range p.nodes {
-		a := p.nodes[(first+i)%len(p.nodes)]
-		if l := p.leaderRole(a); l != nil && !l.Leads() {
+	first := p.Random.IntN(len(p.Nodes))
+	for i := range p.Nodes {
+		a := p.Nodes[(first+i)%len(p.Nodes)]
+		if l := p.LeaderRole(a); l != nil && !l.Leads() {
 			return a
 		}
 	}
-	return p.nodes[first]
-}
-
-// membersAt returns the members as far as a node knows, or all nodes if it knows none.
-func (p *player) membersAt(a paxos.Address) paxos.Addresses {
-	if n := p.view.Node(a); n != nil && n.Replica != nil {
-		return n.Replica.Voters.Members(n.Replica.Slot)
-	}
-	return paxos.AddressesOf(p.nodes...)
+	return p.Nodes[first]
 }
 
 // chooseGroup returns a set of nodes that includes p.leader: most often a bare majority of the
 // members that it knows, and otherwise one member less, the leader alone, or all.
 func (p *player) chooseGroup() paxos.Addresses {
-	members := p.membersAt(p.leader)
+	members := p.MembersAt(p.leader)
 	majority := members.Len()/2 + 1
-	size := oneOf(p, majority, majority, majority, majority, majority, majority-1, 1, len(p.nodes))
+	size := oneOf(p, majority, majority, majority, majority, majority, majority-1, 1, len(p.Nodes))
 	group := paxos.AddressesOf(p.leader)
-	order := p.shuffled(p.nodes)
-	if p.oneIn(2) {
+	order := p.shuffled(p.Nodes)
+	if p.OneIn(2) {
 		// An adversary prefers the nodes that cannot correct the leader.
 		slices.SortStableFunc(order, func(a, b paxos.Address) int { return p.knowsBetter(a) - p.knowsBetter(b) })
 	}
 	for _, a := range order {
 		joins := (group & members).Len() < size
 		if !members.Has(a) {
-			joins = p.oneIn(2)
+			joins = p.OneIn(2)
 		}
 		if joins {
 			group = group.With(a)
@@ -109,7 +76,7 @@ func (p *player) chooseGroup() paxos.Addresses {
 // knowsBetter counts what a node could tell p.leader: a later decision, and a higher ballot. If one
 // of the two nodes is down or not yet a voter, the count is the highest, 2.
 func (p *player) knowsBetter(a paxos.Address) (reasons int) {
-	n, leader := p.view.Node(a), p.view.Node(p.leader)
+	n, leader := p.View.Node(a), p.View.Node(p.leader)
 	if n == nil || leader == nil || n.Leader == nil || leader.Leader == nil {
 		return 2
 	}

@@ -1,9 +1,10 @@
-package episode
+package plan
 
 import (
 	"slices"
 	"sort"
 
+	"multipaxos/fuzz/episode/steer"
 	"multipaxos/impl/paxos"
 )
 
@@ -24,12 +25,12 @@ import (
 // node, so that the history shows the damage.
 func (p *player) challenge() {
 	a := p.adversary
-	p.restartAll()
+	p.RestartAll()
 	p.untilFault, a.removals = 0, 0           // no fault between deliveries, and no member is removed
-	onlyCalls := a.decidedTwice || p.oneIn(8) // states can differ even if no slot is decided twice
+	onlyCalls := a.decidedTwice || p.OneIn(8) // states can differ even if no slot is decided twice
 	switch {
 	case onlyCalls: // no challenge, only the calls below
-	case p.plan.Cluster.Reads && !p.oneIn(4):
+	case p.plan.Cluster.Reads && !p.OneIn(4):
 		p.challengeReads()
 	default:
 		p.challengeDecisions()
@@ -43,18 +44,18 @@ func (p *player) challenge() {
 func (p *player) challengeReads() {
 	a := p.adversary
 	// First get a write decided that only one node learns of, unless there may be one already.
-	if p.view.Responses() == 0 || len(p.uninformed()) == 0 || p.oneIn(2) {
-		p.leader = oneOf(p, p.chooseLeader(), p.chooseInformed(), oneOf(p, p.nodes...))
-		a.ignorant = allBut(p.leader)
+	if p.View.Responses() == 0 || len(p.uninformed()) == 0 || p.OneIn(2) {
+		p.leader = oneOf(p, p.chooseLeader(), p.chooseInformed(), oneOf(p, p.Nodes...))
+		a.ignorant = steer.AllBut(p.leader)
 		p.beginExchange(p.chooseQuorum())
 		p.campaign()
 		p.propose()
 		p.maybeFault()
 	}
-	a.ignorant = everyone
+	a.ignorant = steer.Everyone
 	for _, p.leader = range p.uninformed() {
-		p.beginExchange(everyone)
-		if n := p.view.Node(p.leader); n != nil && n.Replica != nil && n.Replica.Reading != 0 {
+		p.beginExchange(steer.Everyone)
+		if n := p.View.Node(p.leader); n != nil && n.Replica != nil && n.Replica.Reading != 0 {
 			p.restart(p.leader) // ends the read in flight, which began too early to be stale
 		}
 		p.call(p.leader, true) // a read
@@ -65,24 +66,24 @@ func (p *player) challengeReads() {
 // challengeDecisions lets the nodes propose one after another, and hides every decision.
 func (p *player) challengeDecisions() {
 	a := p.adversary
-	a.ignorant = everyone
-	nodes := slices.DeleteFunc(p.shuffled(p.nodes), func(node paxos.Address) bool { return p.leaderRole(node) == nil })
-	if uninformed := p.uninformed(); len(uninformed) > 0 && !p.oneIn(4) {
+	a.ignorant = steer.Everyone
+	nodes := slices.DeleteFunc(p.shuffled(p.Nodes), func(node paxos.Address) bool { return p.LeaderRole(node) == nil })
+	if uninformed := p.uninformed(); len(uninformed) > 0 && !p.OneIn(4) {
 		// The nodes that are ahead of this one would only get in its way.
-		slot := p.view.Node(uninformed[0]).Replica.Slot
-		nodes = slices.DeleteFunc(nodes, func(node paxos.Address) bool { return p.view.Node(node).Replica.Slot > slot })
+		slot := p.View.Node(uninformed[0]).Replica.Slot
+		nodes = slices.DeleteFunc(nodes, func(node paxos.Address) bool { return p.View.Node(node).Replica.Slot > slot })
 	}
 	// The ballots in use come first, from the lowest, because each one deposes those below it.
 	byBallot := slices.Clone(nodes)
-	if !p.oneIn(4) {
+	if !p.OneIn(4) {
 		sort.SliceStable(byBallot, func(i, j int) bool {
-			return p.leaderRole(byBallot[i]).BallotNum.Less(p.leaderRole(byBallot[j]).BallotNum)
+			return p.LeaderRole(byBallot[i]).BallotNum.Less(p.LeaderRole(byBallot[j]).BallotNum)
 		})
 	}
 	for _, p.leader = range byBallot {
-		if l := p.leaderRole(p.leader); l != nil && (l.Active || l.Scout != nil) && !a.decidedTwice {
+		if l := p.LeaderRole(p.leader); l != nil && (l.Active || l.Scout != nil) && !a.decidedTwice {
 			p.continueBallot(l.Scout != nil)
-			if p.oneIn(3) {
+			if p.OneIn(3) {
 				p.maybeFault()
 			}
 		}
@@ -96,8 +97,8 @@ func (p *player) challengeDecisions() {
 
 // uninformed returns, in random order, the nodes whose first unexecuted slot is decided.
 func (p *player) uninformed() (nodes []paxos.Address) {
-	for _, a := range p.shuffled(p.nodes) {
-		if n := p.view.Node(a); n != nil && n.Replica != nil {
+	for _, a := range p.shuffled(p.Nodes) {
+		if n := p.View.Node(a); n != nil && n.Replica != nil {
 			if _, ok := p.decision(n.Replica.Slot); ok {
 				nodes = append(nodes, a)
 			}
@@ -109,12 +110,12 @@ func (p *player) uninformed() (nodes []paxos.Address) {
 // continueBallot lets p.leader propose in the ballot that it has. If it is scouting, that is, still
 // in phase 1, it first completes that phase.
 func (p *player) continueBallot(isScouting bool) {
-	p.beginExchange(everyone)
+	p.beginExchange(steer.Everyone)
 	if isScouting {
 		// Its Promises may arrive before or after the rejections.
-		p.blocked[promise] = oneOf(p, 0, everyone)
+		p.blocked[steer.Promise] = oneOf(p, 0, steer.Everyone)
 		p.retransmit()
-		p.blocked[promise], p.lateKinds, p.lateFirst = 0, p.lateKinds|1<<promise, 1
+		p.blocked[steer.Promise], p.lateKinds, p.lateFirst = 0, p.lateKinds|1<<steer.Promise, 1
 		p.deliverAll()
 	}
 	p.propose()
@@ -122,15 +123,15 @@ func (p *player) continueBallot(isScouting bool) {
 
 // startBallot lets p.leader run both phases.
 func (p *player) startBallot() {
-	p.beginExchange(everyone)
-	if l := p.leaderRole(p.leader); l != nil && l.Leads() {
-		if p.oneIn(2) {
+	p.beginExchange(steer.Everyone)
+	if l := p.LeaderRole(p.leader); l != nil && l.Leads() {
+		if p.OneIn(2) {
 			return
 		}
 		p.restart(p.leader)
 	}
 	p.campaign()
-	if l := p.leaderRole(p.leader); l != nil && l.Active {
+	if l := p.LeaderRole(p.leader); l != nil && l.Active {
 		p.propose()
 	}
 }
@@ -141,14 +142,14 @@ func (p *player) callAtEachNode() {
 	p.adversary.ignorant, p.adversary.laggard, p.untilFault = 0, 0, 0 // all nodes may learn decisions again
 	// The withheld Decisions now arrive. In the order of sending, each leader learns its own
 	// Decision before that of a rival.
-	p.links = links{group: everyone, stepsLeft: 100, lateKinds: 1<<decision | 1<<propose, lateFirst: 1}
+	p.links = links{group: steer.Everyone, stepsLeft: 100, lateKinds: 1<<steer.Decision | 1<<steer.Propose, lateFirst: 1}
 	p.deliverAll()
-	nodes := p.shuffled(p.nodes)
+	nodes := p.shuffled(p.Nodes)
 	for _, p.leader = range append(nodes, nodes[0]) {
-		responses := p.view.Responses()
+		responses := p.View.Responses()
 		p.stepsLeft = 100
 		p.propose()
-		if p.view.Responses() == responses {
+		if p.View.Responses() == responses {
 			p.campaign()
 			p.propose()
 		}

@@ -1,4 +1,4 @@
-package episode
+package plan
 
 import (
 	"multipaxos/impl/paxos"
@@ -24,7 +24,7 @@ func (p *player) chooseFaults() (faults []func()) {
 		{70, p.restartOne}, {25, p.restartFollowers}, {15, p.restartEveryone}, {25, p.crashWithinStep},
 		{50, p.checkpoint}, {30, p.retry}, {35, p.wipe}, {15, p.swapDisk}, {25, p.remove},
 	} {
-		if p.chance(f.percent) {
+		if p.Chance(f.percent) {
 			faults = append(faults, f.inject)
 		}
 	}
@@ -39,45 +39,38 @@ func (p *player) injectFault() {
 
 // chooseVictim prefers the nodes that have just worked, because they have something to forget.
 func (p *player) chooseVictim() paxos.Address {
-	victim := oneOf(p, p.nodes...)
+	victim := oneOf(p, p.Nodes...)
 	if !p.group.Has(victim) {
-		victim = oneOf(p, p.nodes...)
+		victim = oneOf(p, p.Nodes...)
 	}
 	return victim
-}
-
-// restartAll starts the nodes that are down. Afterwards all nodes run, so the Which of sim.Kill is
-// a node's address minus 1.
-func (p *player) restartAll() {
-	for p.trigger(func(e sim.Pending) bool { return e.Kind == sim.Restarting }) {
-	}
 }
 
 func (p *player) restartOne() { p.restart(p.chooseVictim()) }
 
 func (p *player) restart(node paxos.Address) {
-	p.restartAll()
-	p.do(sim.Act{Kind: sim.Kill, Which: uint8(node - 1)})
-	p.restartAll()
+	p.RestartAll()
+	p.Do(sim.Act{Kind: sim.Kill, Which: uint8(node - 1)})
+	p.RestartAll()
 }
 
 // restartFollowers restarts the nodes that are not active, so that the leaders keep their ballots.
 func (p *player) restartFollowers() {
-	for _, a := range p.nodes {
-		p.restartAll()
-		if l := p.leaderRole(a); l != nil && !l.Active {
-			p.do(sim.Act{Kind: sim.Kill, Which: uint8(a - 1)})
+	for _, a := range p.Nodes {
+		p.RestartAll()
+		if l := p.LeaderRole(a); l != nil && !l.Active {
+			p.Do(sim.Act{Kind: sim.Kill, Which: uint8(a - 1)})
 		}
 	}
-	p.restartAll()
+	p.RestartAll()
 }
 
 func (p *player) restartEveryone() {
-	p.restartAll()
-	for range p.nodes {
-		p.do(sim.Act{Kind: sim.Kill})
+	p.RestartAll()
+	for range p.Nodes {
+		p.Do(sim.Act{Kind: sim.Kill})
 	}
-	p.restartAll()
+	p.RestartAll()
 }
 
 // crashWithinStep crashes the receiver of the next message: before its writes, or after it has sent
@@ -85,21 +78,21 @@ func (p *player) restartEveryone() {
 func (p *player) crashWithinStep() {
 	if rank, found := p.nextMessage(); found {
 		kind := oneOf(p, sim.CrashBeforeWrites, sim.CrashAfterWrites, sim.CrashAfterWrites)
-		p.do(sim.Act{Kind: kind, Which: uint8(rank), How: uint8(p.random.IntN(4))})
-		p.restartAll()
+		p.Do(sim.Act{Kind: kind, Which: uint8(rank), How: uint8(p.Random.IntN(4))})
+		p.RestartAll()
 	}
 }
 
 // checkpoint lets one node or all write a checkpoint, and trim the log.
 func (p *player) checkpoint() {
-	victim, all := p.chooseVictim(), p.oneIn(2)
-	for _, a := range p.nodes {
+	victim, all := p.chooseVictim(), p.OneIn(2)
+	for _, a := range p.Nodes {
 		if !all && a != victim {
 			continue
 		}
 		// The timer may fire twice, because the first checkpoint may be of an earlier state.
 		for range oneOf(p, 1, 2) {
-			p.trigger(func(e sim.Pending) bool {
+			p.Trigger(func(e sim.Pending) bool {
 				return e.Kind == sim.Alarm && e.Node == a && e.Timer.Kind == paxos.CheckpointTimeout
 			})
 		}
@@ -108,15 +101,15 @@ func (p *player) checkpoint() {
 
 // retry makes a waiting client repeat its command at some node.
 func (p *player) retry() {
-	if waiting := len(p.view.Waiting()); waiting > 0 {
-		p.do(sim.Act{Kind: sim.Retry, Which: uint8(p.random.IntN(waiting)), How: uint8(p.chooseVictim() - 1)})
+	if waiting := len(p.View.Waiting()); waiting > 0 {
+		p.Do(sim.Act{Kind: sim.Retry, Which: uint8(p.Random.IntN(waiting)), How: uint8(p.chooseVictim() - 1)})
 	}
 }
 
 // wipe replaces a node's disk. A node with an empty disk does little, so half of the time the
 // cluster gets to bring it up to date.
 func (p *player) wipe() {
-	if p.eraseDisk(p.chooseVictim()) && p.oneIn(2) {
+	if p.EraseDisk(p.chooseVictim()) && p.OneIn(2) {
 		// catchUp sets its own links, which say who receives what. The episode needs its own back.
 		interrupted := p.links
 		p.catchUp()
@@ -124,27 +117,10 @@ func (p *player) wipe() {
 	}
 }
 
-// eraseDisk restarts a node on a new disk, and reports whether the simulator allows that. It allows
-// it for the nodes that are Spared: the cluster survives the loss of their disk.
-func (p *player) eraseDisk(node paxos.Address) bool {
-	if !p.view.Spared(node) {
-		return false
-	}
-	which := 0
-	for _, a := range p.nodes[:node-1] {
-		if p.view.Spared(a) {
-			which++
-		}
-	}
-	p.do(sim.Act{Kind: sim.Wipe, Which: uint8(which)})
-	p.restartAll()
-	return true
-}
-
 // swapDisk restarts a node on one of its other disks. If no node has lost a disk yet, and sometimes
 // otherwise, it wipes one instead.
 func (p *player) swapDisk() {
-	if !p.hasLostDisk() || p.oneIn(4) {
+	if !p.HasLostDisk() || p.OneIn(4) {
 		p.wipe()
 		return
 	}
@@ -153,27 +129,16 @@ func (p *player) swapDisk() {
 
 // returnDisk restarts a random node on a disk that it has had before.
 func (p *player) returnDisk() {
-	p.do(sim.Act{Kind: sim.Return, Which: uint8(p.random.Uint32()), How: uint8(p.random.Uint32())})
-	p.restartAll()
-}
-
-// hasLostDisk reports whether a node runs on another disk than its first. The first disks have the
-// lowest IDs, one for each node.
-func (p *player) hasLostDisk() bool {
-	for _, a := range p.nodes {
-		if n := p.view.Node(a); n != nil && int(n.Disk) > len(p.nodes) {
-			return true
-		}
-	}
-	return false
+	p.Do(sim.Act{Kind: sim.Return, Which: uint8(p.Random.Uint32()), How: uint8(p.Random.Uint32())})
+	p.RestartAll()
 }
 
 // remove proposes the removal of a member. If a node has already been removed, remove sometimes
 // wipes a disk instead, because a former member can join again only with a new disk.
 func (p *player) remove() {
-	if p.membersAt(p.leader).Len() < len(p.nodes) && p.oneIn(3) {
+	if p.MembersAt(p.leader).Len() < len(p.Nodes) && p.OneIn(3) {
 		p.wipe()
 		return
 	}
-	p.do(sim.Act{Kind: sim.Remove, Which: uint8(p.chooseVictim() - 1), How: uint8(p.leader - 1)})
+	p.Do(sim.Act{Kind: sim.Remove, Which: uint8(p.chooseVictim() - 1), How: uint8(p.leader - 1)})
 }

@@ -1,8 +1,9 @@
-package episode
+package plan
 
 import (
 	"slices"
 
+	"multipaxos/fuzz/episode/steer"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/sim"
 )
@@ -21,25 +22,25 @@ import (
 
 // playTurnover plays one episode.
 func (p *player) playTurnover() {
-	p.restartAll()
+	p.RestartAll()
 	a := p.adversary
 	a.victim, a.laggard = 0, 0
 	var involved []paxos.Address   // the nodes that some unfinished work depends on
-	restartsAt := p.random.IntN(4) // a node restarts before, during or after the leaders' work
-	if p.oneIn(2) {
+	restartsAt := p.Random.IntN(4) // a node restarts before, during or after the leaders' work
+	if p.OneIn(2) {
 		involved, restartsAt = p.strandCandidate(), -1 // the candidate's restarts take its place
 	}
 
 	p.leader = p.chooseIncumbent()
-	if len(involved) == 0 || p.oneIn(4) {
-		involved = []paxos.Address{p.leader, oneOf(p, p.nodes...)}
+	if len(involved) == 0 || p.OneIn(4) {
+		involved = []paxos.Address{p.leader, oneOf(p, p.Nodes...)}
 	}
 	p.changeSeat(oneOf(p, involved...))
 	for i := range 3 {
 		if i == restartsAt {
 			p.restartOne()
 		}
-		if i == 0 || p.oneIn(2) {
+		if i == 0 || p.OneIn(2) {
 			oneOf(p, p.proposeAhead, p.proposeAhead, p.proposeAhead, p.proposeAhead, p.playAdversary)()
 		}
 	}
@@ -55,25 +56,25 @@ func (p *player) strandCandidate() []paxos.Address {
 	p.leader = p.chooseCandidate()
 	self := paxos.AddressesOf(p.leader)
 	p.adversary.ignorant = 0
-	for range p.random.IntN(5) {
+	for range p.Random.IntN(5) {
 		p.beginExchange(0)
 		p.campaign()
 		p.restart(p.leader)
 	}
 
-	members := p.membersAt(p.leader)
+	members := p.MembersAt(p.leader)
 	order := withLast(p.shuffled(members.List()), paxos.AddressesOf(p.chooseIncumbent())|oneOf(p, 0, self))
 	promisers := paxos.AddressesOf(order[:members.Len()/2]...)
 	p.beginExchange(promisers | self)
-	p.blocked[prepare], p.lateKinds = ^promisers, 0
+	p.blocked[steer.Prepare], p.lateKinds = ^promisers, 0
 	p.campaign()
 	return (promisers &^ self).List()
 }
 
 // chooseIncumbent returns a node that leads, or else one that has executed most.
 func (p *player) chooseIncumbent() paxos.Address {
-	for _, a := range p.shuffled(p.nodes) {
-		if l := p.leaderRole(a); l != nil && l.Leads() {
+	for _, a := range p.shuffled(p.Nodes) {
+		if l := p.LeaderRole(a); l != nil && l.Leads() {
 			return a
 		}
 	}
@@ -83,16 +84,16 @@ func (p *player) chooseIncumbent() paxos.Address {
 // beginUnopposed begins an exchange among all nodes, in which p.leader asks none that has promised
 // a higher ballot. Now and then it does, so that an election follows.
 func (p *player) beginUnopposed() {
-	p.beginExchange(everyone)
+	p.beginExchange(steer.Everyone)
 	p.stepsLeft = 200
-	l := p.leaderRole(p.leader)
-	if l == nil || p.oneIn(8) {
+	l := p.LeaderRole(p.leader)
+	if l == nil || p.OneIn(8) {
 		return
 	}
-	p.lateKinds &^= 1<<prepare | 1<<preempted
-	for _, a := range p.nodes {
-		if n := p.view.Node(a); n != nil && n.Acceptor != nil && l.BallotNum.Less(n.Acceptor.BallotNum) {
-			p.blocked[prepare], p.blocked[accept] = p.blocked[prepare].With(a), p.blocked[accept].With(a)
+	p.lateKinds &^= 1<<steer.Prepare | 1<<steer.Preempted
+	for _, a := range p.Nodes {
+		if n := p.View.Node(a); n != nil && n.Acceptor != nil && l.BallotNum.Less(n.Acceptor.BallotNum) {
+			p.blocked[steer.Prepare], p.blocked[steer.Accept] = p.blocked[steer.Prepare].With(a), p.blocked[steer.Accept].With(a)
 		}
 	}
 }
@@ -103,9 +104,9 @@ func (p *player) beginUnopposed() {
 func (p *player) changeSeat(node paxos.Address) {
 	a := p.adversary
 	joiner := p.nonvoter()
-	switch isMember := p.membersAt(p.leader).Has(node); {
-	case joiner != 0 && !p.oneIn(4):
-	case isMember && p.oneIn(2), !p.loseDisk(node):
+	switch isMember := p.MembersAt(p.leader).Has(node); {
+	case joiner != 0 && !p.OneIn(4):
+	case isMember && p.OneIn(2), !p.loseDisk(node):
 		joiner = 0
 	default:
 		joiner, p.leader = node, p.chooseIncumbent()
@@ -114,17 +115,17 @@ func (p *player) changeSeat(node paxos.Address) {
 	a.ignorant = 0
 	p.beginUnopposed()
 	p.campaign()
-	if p.oneIn(2) {
-		a.laggard = oneOf(p, p.leader, oneOf(p, p.nodes...))
-		a.lagsFrom = paxos.Slot(p.view.Slots() + 2 + p.random.IntN(max(1, p.plan.Cluster.Alpha-1)))
+	if p.OneIn(2) {
+		a.laggard = oneOf(p, p.leader, oneOf(p, p.Nodes...))
+		a.lagsFrom = paxos.Slot(p.View.Slots() + 2 + p.Random.IntN(max(1, p.plan.Cluster.Alpha-1)))
 	}
 	p.beginUnopposed()
 	if joiner == 0 {
-		p.do(sim.Act{Kind: sim.Remove, Which: uint8(node - 1), How: uint8(p.leader - 1)})
+		p.Do(sim.Act{Kind: sim.Remove, Which: uint8(node - 1), How: uint8(p.leader - 1)})
 		p.deliverAll()
 		return
 	}
-	for i := 0; i < 4 && p.leaderRole(joiner) == nil; i++ {
+	for i := 0; i < 4 && p.LeaderRole(joiner) == nil; i++ {
 		p.fire(joiner, paxos.Retransmit) // it asks to join
 		p.fire(p.leader, paxos.Heartbeat)
 		p.fire(joiner, paxos.CatchupTimeout) // it asks for what it has missed, and for its vote
@@ -134,21 +135,21 @@ func (p *player) changeSeat(node paxos.Address) {
 // loseDisk is eraseDisk, but tries harder. The simulator spares a disk only if the other nodes'
 // checkpoints show that they are a quorum, and in a short run most checkpoints are too old for that.
 func (p *player) loseDisk(node paxos.Address) bool {
-	for _, a := range slices.Repeat(p.nodes, 2) { // a node's first checkpoint may be of an earlier state
-		if p.view.Spared(node) {
+	for _, a := range slices.Repeat(p.Nodes, 2) { // a node's first checkpoint may be of an earlier state
+		if p.View.Spared(node) {
 			break
 		}
-		p.trigger(func(e sim.Pending) bool {
+		p.Trigger(func(e sim.Pending) bool {
 			return e.Kind == sim.Alarm && e.Node == a && e.Timer.Kind == paxos.CheckpointTimeout
 		})
 	}
-	return p.eraseDisk(node)
+	return p.EraseDisk(node)
 }
 
 // proposeAhead lets a client call at a leader, even if that still waits for earlier slots, and
 // hides the decision. The adversary grants no more votes than the leader takes for enough.
 func (p *player) proposeAhead() {
-	if l := p.leaderRole(p.leader); l == nil || !l.Active || p.oneIn(4) {
+	if l := p.LeaderRole(p.leader); l == nil || !l.Active || p.OneIn(4) {
 		p.leader = p.chooseIncumbent()
 	}
 	p.adversary.ignorant = 0
@@ -156,11 +157,11 @@ func (p *player) proposeAhead() {
 	p.campaign()
 	p.retransmit() // the slots whose members it has only just learned
 
-	p.adversary.ignorant = oneOf(p, everyone, everyone, allBut(p.leader))
+	p.adversary.ignorant = oneOf(p, steer.Everyone, steer.Everyone, steer.AllBut(p.leader))
 	p.beginUnopposed()
 	p.reorder = true
-	if p.plan.Cluster.Reads && p.oneIn(4) {
-		p.call(oneOf(p, slices.Concat(p.nodes, p.lagging().List())...), true) // a read
+	if p.plan.Cluster.Reads && p.OneIn(4) {
+		p.call(oneOf(p, slices.Concat(p.Nodes, p.Lagging(p.leader).List())...), true) // a read
 	}
 	p.call(p.leader, false)
 	p.deliverAll()

@@ -1,9 +1,11 @@
-package episode
+package plan
 
 import (
 	"math/rand/v2"
 	"slices"
 
+	"multipaxos/fuzz/episode"
+	"multipaxos/fuzz/episode/steer"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/sim"
 )
@@ -28,7 +30,7 @@ func NewSplit(seed uint64, partitions int) Plan {
 	p.Split, p.SkipEnds = true, true
 
 	sizes := []int{2, 3, 3, 4, 4, 5, 5, 5, 5, 5} // mostly enough for a follower on each side
-	p.Cluster = Resize(p.Cluster, sizes[r.IntN(len(sizes))])
+	p.Cluster = episode.Resize(p.Cluster, sizes[r.IntN(len(sizes))])
 	p.Cluster.Operations = 6 * partitions
 	return p
 }
@@ -41,42 +43,42 @@ type side struct {
 
 // playSplit plays one partition, from a cluster that has settled to its healing.
 func (p *player) playSplit() {
-	p.restartAll()
+	p.RestartAll()
 	p.leader = p.chooseLeader()
-	p.settle(everyone)
+	p.settle(steer.Everyone)
 
 	p.markPendingLate()
 	sides, beganAtID := p.chooseSides(), p.lastLateID
 	for _, s := range sides {
-		if !p.oneIn(6) {
+		if !p.OneIn(6) {
 			p.markPendingLate()
 			p.workOn(s)
 		}
 	}
-	for range 1 + p.random.IntN(3) {
+	for range 1 + p.Random.IntN(3) {
 		p.markPendingLate()
 		s := oneOf(p, sides[0], sides[0], sides[1]) // the old leader's side has more to learn
 		p.leakTo(s, beganAtID)
 		p.workOn(s)
 	}
 
-	if p.oneIn(3) {
+	if p.OneIn(3) {
 		p.restartFollowers() // a wrong record does harm only once it is read back
 	}
-	p.links = links{group: everyone, stepsLeft: 200, lateKinds: allKinds, lateFirst: 0.3}
+	p.links = links{group: steer.Everyone, stepsLeft: 200, lateKinds: steer.AllKinds, lateFirst: 0.3}
 	p.deliverAll()
-	for _, a := range p.nodes {
+	for _, a := range p.Nodes {
 		p.fire(a, paxos.CatchupTimeout) // a gap in the log would block the next partition
 	}
 }
 
 // chooseSides separates p.leader and some followers, the first side, from the other nodes.
 func (p *player) chooseSides() [2]side {
-	others := p.shuffled((paxos.AddressesOf(p.nodes...) & allBut(p.leader)).List())
+	others := p.shuffled((paxos.AddressesOf(p.Nodes...) & steer.AllBut(p.leader)).List())
 	if len(others) == 0 {
-		return [2]side{{everyone, p.leader}, {everyone, p.leader}}
+		return [2]side{{steer.Everyone, p.leader}, {steer.Everyone, p.leader}}
 	}
-	followers := oneOf(p, (len(others)-1)/2, p.random.IntN(len(others))) // often about half of the nodes
+	followers := oneOf(p, (len(others)-1)/2, p.Random.IntN(len(others))) // often about half of the nodes
 	old := paxos.AddressesOf(others[:followers]...).With(p.leader)
 	return [2]side{{old, p.leader}, {^old, others[followers]}}
 }
@@ -84,17 +86,17 @@ func (p *player) chooseSides() [2]side {
 // workOn lets one side elect its leader and serve its clients. Late messages do not arrive.
 func (p *player) workOn(s side) {
 	p.leader, p.links = s.leader, links{group: s.nodes, stepsLeft: 100}
-	if p.oneIn(4) {
+	if p.OneIn(4) {
 		p.connect(s.nodes) // random links, which may lose or block messages within the side
 		p.lateKinds = 0
 	}
 	p.deliverAll()
-	if p.chance(p.style.fault / 4) {
+	if p.Chance(p.style.fault / 4) {
 		p.injectFault()
 	}
 
 	p.campaign()
-	if p.oneIn(3) {
+	if p.OneIn(3) {
 		p.retransmit()
 	}
 	for range oneOf(p, 1, 1, 2) {
@@ -105,13 +107,13 @@ func (p *player) workOn(s side) {
 		p.call(p.nodeOf(s), true) // a read
 		p.deliverAll()
 	}
-	if p.oneIn(3) {
+	if p.OneIn(3) {
 		p.idle()
 	}
 }
 
 func (p *player) nodeOf(s side) paxos.Address {
-	return oneOf(p, (s.nodes & paxos.AddressesOf(p.nodes...)).List()...)
+	return oneOf(p, (s.nodes & paxos.AddressesOf(p.Nodes...)).List()...)
 }
 
 // leakTo picks one node of a side, and delivers its withheld messages of one kind. It draws the
@@ -119,11 +121,11 @@ func (p *player) nodeOf(s side) paxos.Address {
 // an ID above beganAtID. All kinds are equally likely, however many messages each has.
 func (p *player) leakTo(s side, beganAtID uint64) {
 	to := oneOf(p, s.leader, p.nodeOf(s))
-	var waiting []kind
-	for rank := range p.ranks() {
-		e := p.view.Pending(rank)
+	var waiting []steer.Kind
+	for rank := range p.Ranks() {
+		e := p.View.Pending(rank)
 		crosses := e.Kind == sim.Message && e.ID > beganAtID && e.Node == to && !s.nodes.Has(e.Envelope.From)
-		if k := kindOf(e.Envelope.Message); crosses && !slices.Contains(waiting, k) {
+		if k := steer.KindOf(e.Envelope.Message); crosses && !slices.Contains(waiting, k) {
 			waiting = append(waiting, k)
 		}
 	}

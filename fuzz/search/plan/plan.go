@@ -1,4 +1,4 @@
-// Package episode generates runs of the protocol simulator from whole episodes: an election, a
+// Package plan generates runs of the protocol simulator from whole episodes: an election, a
 // command that reaches only some nodes, a crash and restart, a node that catches up.
 //
 // Most bugs of a consensus protocol need several of these in sequence, each on another quorum that
@@ -16,21 +16,18 @@
 // both sides go on working.
 //
 // A plan plays one episode after another, so a read, a snapshot, a membership change and an
-// election seldom overlap. Some bugs need that: a node may mishandle a late Promise only while it
-// serves a read during a membership change. A [Walk] has no episodes, and makes such things overlap
-// all the time. [Moves] begins a walk with a list of moves, which a person can write and a fuzzer
-// can mutate.
-package episode
+// election seldom overlap. The walks of package episode do that.
+package plan
 
 import (
 	"encoding/binary"
-	"iter"
 	"math/rand/v2"
 	"slices"
 	"sort"
 
+	"multipaxos/fuzz/episode"
+	"multipaxos/fuzz/episode/steer"
 	"multipaxos/fuzz/runs"
-	"multipaxos/impl/sim"
 )
 
 // A Plan determines a run: a cluster, and the episodes that it goes through. Playing a plan yields
@@ -66,44 +63,11 @@ const maxEpisodes = 48
 // recovery.
 const spareCalls = 64
 
-// New returns a plan without episodes, for a bank cluster that the seed determines. Its limits in
-// slots (Checkpoint, Window and Alpha) are small, so that a short run can trim the log and complete
-// a membership change.
+// New returns a plan without episodes, for a bank cluster that the seed determines.
 func New(seed uint32) Plan {
-	r := rand.New(rand.NewPCG(uint64(seed), 0))
-	pick := func(of ...int) int { return of[r.IntN(len(of))] }
-	s := runs.Schedule{
-		Machine:    "bank",
-		Nodes:      pick(3, 3, 3, 3, 3, 3, 3, 3, 3, 5, 5, 5, 4, 4, 2, 1),
-		Checkpoint: pick(1, 1, 1, 2),
-		Window:     pick(1, 1, 2, 4),
-		Alpha:      pick(1, 2, 2, 3, 3, 4, 8),
-		Sessions:   pick(0, 0, 0, 0, 0, 0, 1, 2),
-		Reads:      r.IntN(3) == 0,
-	}
-	s.Joiners = pick(0, 0, 0, 0, 1, 2)
-	return Plan{Cluster: Resize(s, s.Nodes), Style: r.Uint32()}
-}
-
-// Resize returns the cluster with this many nodes, and clients for them that make the calls of
-// [Calls].
-func Resize(s runs.Schedule, nodes int) runs.Schedule {
-	s.Nodes, s.Joiners, s.Clients = nodes, min(s.Joiners, nodes-1), min(runs.MaxClients, max(4, 2*nodes))
-	s.Calls = make([][]runs.Call, s.Clients)
-	for client := range s.Calls {
-		s.Calls[client] = Calls(s, client)
-	}
-	return s
-}
-
-// Calls returns the calls that a client makes. A deposit returns the new balance, so it also
-// reveals the state. A read is worth testing only if it bypasses the log. If reads do (s.Reads),
-// the second client of each node gets an empty list, which means that it only reads.
-func Calls(s runs.Schedule, client int) []runs.Call {
-	if s.Reads && client >= s.Nodes {
-		return nil
-	}
-	return slices.Repeat([]runs.Call{runs.CallDeposit}, 8)
+	dice := steer.NewDice(uint64(seed))
+	cluster := episode.RandomCluster(dice)
+	return Plan{Cluster: cluster, Style: dice.Random.Uint32()}
 }
 
 // Decode returns the plan for a fuzzer's input: four bytes for New, and four for each episode. A
@@ -180,19 +144,12 @@ func (p Plan) Run() (*Run, error) {
 	if p.MaxOperations != 0 {
 		s.Operations = min(s.Operations, p.MaxOperations)
 	}
-	player := &player{plan: p}
-	var stop func()
-	player.next, stop = iter.Pull(player.play)
-	defer stop()
+	player := &player{plan: p, Dice: steer.NewDice(0)}
+	player.Follow(player.play)
+	defer player.Close()
 	o, err := s.Record(player)
 	if err != nil {
 		return nil, err
 	}
 	return &Run{Outcome: o, Ends: player.ends}, nil
-}
-
-// Next implements sim.Scheduler. The episodes run as a coroutine, which yields one act at a time.
-func (p *player) Next(v sim.View) (sim.Act, bool) {
-	p.view = v
-	return p.next()
 }

@@ -1,4 +1,4 @@
-package episode
+package sampler
 
 import (
 	"math/rand/v2"

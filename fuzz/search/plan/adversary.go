@@ -1,15 +1,16 @@
-package episode
+package plan
 
 import (
 	"slices"
 
+	"multipaxos/fuzz/episode/steer"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/sim"
 )
 
 // This file has the episodes of an adversarial plan, which tries to make a bug visible to clients.
 // A plan determines a simulated run, and an episode is one scene of it, such as an election. The
-// player p performs the episodes (see episode.go).
+// player p performs the episodes (see player.go).
 //
 // A bug that could overturn a decision rarely does, because the nodes soon learn the decision. The
 // adversary keeps a slot contested instead: leaders take turns, most of them are interrupted, and
@@ -54,23 +55,24 @@ func (p *player) chooseAdversary() {
 		hidesResult: oneOf(p, 0, 50, 100, 100), pipelined: oneOf(p, 0, 0, 20, 50), removals: oneOf(p, 0, 0, 0, 0, 40),
 		decided: map[paxos.Slot]paxos.Proposal{},
 	}
-	for _, k := range []kind{propose, prepare, promise, accept, accepted, preempted, welcome, told} {
-		if p.oneIn(3) {
+	for _, k := range []steer.Kind{steer.Propose, steer.Prepare, steer.Promise, steer.Accept,
+		steer.Accepted, steer.Preempted, steer.Welcome, steer.Told} {
+		if p.OneIn(3) {
 			a.kept |= 1 << k
 		}
 	}
 	for _, change := range []func(){p.catchUpOthers, p.sendSnapshot, p.replaceDisk, p.removeMember} {
-		if p.oneIn(4) {
+		if p.OneIn(4) {
 			a.changes = append(a.changes, change)
 		}
 	}
 	p.adversary, p.style = a, style{late: oneOf(p, 0, 30, 60, 90), fault: oneOf(p, 30, 60, 100)}
-	if p.oneIn(2) {
+	if p.OneIn(2) {
 		// This fault spoils nothing that the episodes have built up, so it can be frequent.
 		p.style.faults = []func(){p.restartIdle, p.restartIdle, p.restartIdle}
 	}
 	for _, fault := range []func(){p.restartOne, p.checkpoint, p.retry} {
-		if p.oneIn(4) {
+		if p.OneIn(4) {
 			p.style.faults = append(p.style.faults, fault)
 		}
 	}
@@ -79,28 +81,28 @@ func (p *player) chooseAdversary() {
 // playAdversary plays one episode.
 func (p *player) playAdversary() {
 	a := p.adversary
-	p.restartAll()
-	if p.oneIn(3) {
-		a.victim = oneOf(p, 0, paxos.AddressesOf(p.leader), paxos.AddressesOf(oneOf(p, p.nodes...)))
+	p.RestartAll()
+	if p.OneIn(3) {
+		a.victim = oneOf(p, 0, paxos.AddressesOf(p.leader), paxos.AddressesOf(oneOf(p, p.Nodes...)))
 	}
 	a.ignorant, p.untilFault = a.victim, 0 // no fault is set to strike within the episode
 	switch {
-	case len(a.changes) > 0 && p.oneIn(2+3*a.changesMade):
+	case len(a.changes) > 0 && p.OneIn(2+3*a.changesMade):
 		a.changesMade++
 		p.leader = p.chooseInformed()
 		oneOf(p, a.changes...)()
-	case p.plan.Cluster.Reads && p.oneIn(4):
+	case p.plan.Cluster.Reads && p.OneIn(4):
 		p.leader = p.chooseReader()
 		p.beginExchange(p.chooseQuorum())
 		p.read()
-	case p.nonvoter() != 0 && p.oneIn(3):
+	case p.nonvoter() != 0 && p.OneIn(3):
 		p.requestVote(p.nonvoter())
-	case p.oneIn(16):
+	case p.OneIn(16):
 		p.leader = p.chooseInformed()
 		p.inform(p.chooseVictim())
 	default:
 		rival := p.chooseRival()
-		p.leader = oneOf(p, rival, rival, rival, p.chooseLeader(), oneOf(p, p.nodes...))
+		p.leader = oneOf(p, rival, rival, rival, p.chooseLeader(), oneOf(p, p.Nodes...))
 		p.attempt()
 	}
 	p.maybeFault()
@@ -108,7 +110,7 @@ func (p *player) playAdversary() {
 
 // maybeFault may inject a fault, unless the adversary has already reached its aim.
 func (p *player) maybeFault() {
-	if !p.adversary.decidedTwice && p.chance(p.style.fault) {
+	if !p.adversary.decidedTwice && p.Chance(p.style.fault) {
 		p.injectFault()
 	}
 }
@@ -118,60 +120,60 @@ func (p *player) maybeFault() {
 // of late messages arrive, and how likely they are to go before fresh ones.
 func (p *player) beginExchange(group paxos.Addresses) {
 	p.markPendingLate()
-	p.links = links{group: group, reorder: p.oneIn(2), stepsLeft: 100}
-	if p.chance(p.style.late) {
-		p.lateKinds, p.lateFirst = uint16(p.random.Uint32()|p.random.Uint32()), oneOf(p, 0.3, 1, 1)
+	p.links = links{group: group, reorder: p.OneIn(2), stepsLeft: 100}
+	if p.Chance(p.style.late) {
+		p.lateKinds, p.lateFirst = uint16(p.Random.Uint32()|p.Random.Uint32()), oneOf(p, 0.3, 1, 1)
 	}
 }
 
 // attempt lets p.leader try to get a command decided. It is most often interrupted.
 func (p *player) attempt() {
 	a, self := p.adversary, paxos.AddressesOf(p.leader)
-	if a.ignorant = a.victim | ^self; p.chance(a.hidesResult) {
-		a.ignorant = everyone
+	if a.ignorant = a.victim | ^self; p.Chance(a.hidesResult) {
+		a.ignorant = steer.Everyone
 	}
-	if p.oneIn(12) {
-		p.untilFault = 1 + p.random.IntN(12) // a fault strikes after this many deliveries
+	if p.OneIn(12) {
+		p.untilFault = 1 + p.Random.IntN(12) // a fault strikes after this many deliveries
 	}
 	p.beginExchange(p.chooseQuorum())
-	if !p.oneIn(4) {
+	if !p.OneIn(4) {
 		// The leader learns no decision but its own.
-		p.blocked[decision], p.blocked[welcome] = everyone, everyone
-		p.lateKinds &^= 1<<decision | 1<<welcome
+		p.blocked[steer.Decision], p.blocked[steer.Welcome] = steer.Everyone, steer.Everyone
+		p.lateKinds &^= 1<<steer.Decision | 1<<steer.Welcome
 	}
-	if p.oneIn(8) {
+	if p.OneIn(8) {
 		// The leader's own Acceptor takes no part.
-		p.group, p.blocked[prepare], p.blocked[accept] = everyone, self, self
+		p.group, p.blocked[steer.Prepare], p.blocked[steer.Accept] = steer.Everyone, self, self
 	}
-	if p.oneIn(8) {
-		p.blocked[promise] = everyone
+	if p.OneIn(8) {
+		p.blocked[steer.Promise] = steer.Everyone
 	}
-	if l := p.leaderRole(p.leader); l != nil && l.Leads() && p.oneIn(3) {
+	if l := p.LeaderRole(p.leader); l != nil && l.Leads() && p.OneIn(3) {
 		p.restart(p.leader) // so that it takes a new ballot
 	}
 	p.campaign()
 
-	if p.oneIn(3) {
+	if p.OneIn(3) {
 		p.group = p.chooseQuorum()
 	}
-	switch p.random.IntN(10) {
+	switch p.Random.IntN(10) {
 	case 0, 1: // phase 2 does not begin
 		return
 	case 2, 3: // only the leader votes
-		p.blocked[accept] = ^self
+		p.blocked[steer.Accept] = ^self
 	case 4: // only the others vote, and the leader does not hear of it
-		p.blocked[accept], p.blocked[accepted] = self, everyone
+		p.blocked[steer.Accept], p.blocked[steer.Accepted] = self, steer.Everyone
 	case 5: // nobody votes
-		p.blocked[accept] = everyone
+		p.blocked[steer.Accept] = steer.Everyone
 	case 6: // the group votes, and the leader does not hear of it
-		p.blocked[accepted] = everyone
+		p.blocked[steer.Accepted] = steer.Everyone
 	}
 	p.propose()
 }
 
 // propose lets p.leader work on its first unexecuted slot, if possible with a client's command.
 func (p *player) propose() {
-	n := p.view.Node(p.leader)
+	n := p.View.Node(p.leader)
 	if n == nil || n.Replica == nil {
 		return
 	}
@@ -181,9 +183,9 @@ func (p *player) propose() {
 		p.retransmit()
 	}
 	isFree := !isTaken() && !n.Replica.Proposals.Has(slot)
-	if isFree || p.chance(p.adversary.pipelined) {
-		if p.chance(p.adversary.removals) {
-			p.do(sim.Act{Kind: sim.Remove, Which: uint8(oneOf(p, p.nodes...) - 1), How: uint8(p.leader - 1)})
+	if isFree || p.Chance(p.adversary.pipelined) {
+		if p.Chance(p.adversary.removals) {
+			p.Do(sim.Act{Kind: sim.Remove, Which: uint8(oneOf(p, p.Nodes...) - 1), How: uint8(p.leader - 1)})
 		} else {
 			p.call(p.leader, false) // a write
 		}
@@ -203,7 +205,7 @@ func (p *player) fire(node paxos.Address, timer paxos.TimerKind) {
 // inform lets a node ask p.leader for what it has missed.
 func (p *player) inform(node paxos.Address) {
 	p.links = links{group: paxos.AddressesOf(p.leader, node), stepsLeft: 40}
-	p.adversary.ignorant &= allBut(node)
+	p.adversary.ignorant &= steer.AllBut(node)
 	p.fire(p.leader, paxos.Heartbeat)
 	p.fire(node, paxos.CatchupTimeout)
 }
@@ -211,27 +213,27 @@ func (p *player) inform(node paxos.Address) {
 // requestVote lets a node join, and ask to become a voter. Half of the time the Accepts are
 // blocked, so that the request stays undecided and competes with later commands.
 func (p *player) requestVote(node paxos.Address) {
-	p.links = links{group: everyone, stepsLeft: 60}
-	p.blocked[accept] = oneOf(p, 0, everyone)
-	p.adversary.ignorant = (p.adversary.victim | oneOf(p, 0, allBut(p.leader))) & allBut(node)
+	p.links = links{group: steer.Everyone, stepsLeft: 60}
+	p.blocked[steer.Accept] = oneOf(p, 0, steer.Everyone)
+	p.adversary.ignorant = (p.adversary.victim | oneOf(p, 0, steer.AllBut(p.leader))) & steer.AllBut(node)
 	p.fire(node, paxos.Retransmit)
 	p.fire(node, paxos.CatchupTimeout)
 }
 
 // catchUpOthers brings all nodes but the victim up to date, and admits new disks.
-func (p *player) catchUpOthers() { p.settle(everyone) }
+func (p *player) catchUpOthers() { p.settle(steer.Everyone) }
 
 // sendSnapshot lets p.leader get so far ahead that it trims its log. It then informs one of the
 // nodes that have voted.
 func (p *player) sendSnapshot() {
-	p.links, p.adversary.ignorant = links{group: p.chooseQuorum(), stepsLeft: 100}, allBut(p.leader)
+	p.links, p.adversary.ignorant = links{group: p.chooseQuorum(), stepsLeft: 100}, steer.AllBut(p.leader)
 	p.campaign()
 	for range 1 + min(2, p.plan.Cluster.Window) {
 		p.propose()
 	}
 	p.fire(p.leader, paxos.CheckpointTimeout)
 	p.fire(p.leader, paxos.CheckpointTimeout) // the first may have written an earlier state
-	if others := (p.group & allBut(p.leader)).List(); len(others) > 0 {
+	if others := (p.group & steer.AllBut(p.leader)).List(); len(others) > 0 {
 		p.inform(oneOf(p, others...))
 	}
 }
@@ -240,19 +242,19 @@ func (p *player) sendSnapshot() {
 // old disk may return later.
 func (p *player) replaceDisk() {
 	node := oneOf(p, p.chooseRival(), p.chooseRival(), p.leader)
-	if p.hasLostDisk() && p.oneIn(2) {
+	if p.HasLostDisk() && p.OneIn(2) {
 		return
 	}
-	if !p.eraseDisk(node) {
+	if !p.EraseDisk(node) {
 		return
 	}
 	a := p.adversary
-	a.victim &= allBut(node)
-	if a.ignorant = a.victim; !p.oneIn(5) {
+	a.victim &= steer.AllBut(node)
+	if a.ignorant = a.victim; !p.OneIn(5) {
 		p.leader = p.chooseInformed()
 		p.catchUpOthers()
 	}
-	if !p.oneIn(3) {
+	if !p.OneIn(3) {
 		p.style.faults = append(p.style.faults, p.returnDisk, p.returnDisk)
 	}
 }
@@ -264,8 +266,8 @@ func (p *player) removeMember() {
 
 // restartIdle restarts each node of the group that does not lead or campaign.
 func (p *player) restartIdle() {
-	for _, a := range p.nodes {
-		if l := p.leaderRole(a); l != nil && p.group.Has(a) && !l.Active && l.Scout == nil {
+	for _, a := range p.Nodes {
+		if l := p.LeaderRole(a); l != nil && p.group.Has(a) && !l.Active && l.Scout == nil {
 			p.restart(a)
 		}
 	}
@@ -273,8 +275,8 @@ func (p *player) restartIdle() {
 
 // nonvoter returns a node whose disk has never been a voter, or 0.
 func (p *player) nonvoter() paxos.Address {
-	for _, a := range p.nodes {
-		if p.leaderRole(a) == nil {
+	for _, a := range p.Nodes {
+		if p.LeaderRole(a) == nil {
 			return a
 		}
 	}
@@ -283,19 +285,19 @@ func (p *player) nonvoter() paxos.Address {
 
 // chooseRival returns a node other than p.leader, if there is one.
 func (p *player) chooseRival() paxos.Address {
-	return p.nodes[(int(p.leader)+p.random.IntN(max(1, len(p.nodes)-1)))%len(p.nodes)]
+	return p.Nodes[(int(p.leader)+p.Random.IntN(max(1, len(p.Nodes)-1)))%len(p.Nodes)]
 }
 
 // chooseInformed returns a node that is not the victim and has executed the most slots. Among
 // several, it prefers a leader.
 func (p *player) chooseInformed() paxos.Address {
 	best, highest := p.leader, paxos.Slot(0)
-	for _, a := range p.shuffled(p.nodes) {
-		l := p.leaderRole(a)
+	for _, a := range p.shuffled(p.Nodes) {
+		l := p.LeaderRole(a)
 		if l == nil || p.adversary.victim.Has(a) {
 			continue
 		}
-		score := 2 * p.view.Node(a).Replica.Slot
+		score := 2 * p.View.Node(a).Replica.Slot
 		if l.Leads() {
 			score++
 		}
@@ -309,11 +311,11 @@ func (p *player) chooseInformed() paxos.Address {
 // chooseQuorum returns p.leader and a bare majority of the members that it knows. It often avoids
 // other leaders, which then do not notice that they are deposed.
 func (p *player) chooseQuorum() paxos.Addresses {
-	members := p.membersAt(p.leader)
+	members := p.MembersAt(p.leader)
 	order := p.shuffled(members.List())
-	if p.oneIn(2) {
+	if p.OneIn(2) {
 		reasonsToAvoid := func(a paxos.Address) int {
-			if l := p.leaderRole(a); l != nil && l.Active {
+			if l := p.LeaderRole(a); l != nil && l.Active {
 				return 1 + p.knowsBetter(a)
 			}
 			return p.knowsBetter(a)

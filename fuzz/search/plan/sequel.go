@@ -1,8 +1,9 @@
-package episode
+package plan
 
 import (
 	"slices"
 
+	"multipaxos/fuzz/episode/steer"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/sim"
 )
@@ -28,17 +29,17 @@ func (p *player) chooseSequel() func() {
 	a := p.adversary
 	// Late messages arrive only when an episode asks for them, but then even from old ballots.
 	a.deliversOvertaken, p.style.late, p.leader = true, 0, p.chooseLeader()
-	hidesVotes := !p.oneIn(4)
+	hidesVotes := !p.OneIn(4)
 	contest := func() { p.contest(hidesVotes) }
 	episodes := []func(){contest, contest}
-	for range p.random.IntN(4) {
+	for range p.Random.IntN(4) {
 		episodes = append(episodes, oneOf(p, p.interrupt, p.interrupt, p.changeMembers, p.changeMembers,
 			p.deliverLate, p.restartFollowers, p.checkpoint, p.playAdversary))
 	}
 	return func() {
-		p.restartAll()
+		p.RestartAll()
 		oneOf(p, episodes...)()
-		if !a.decidedTwice && len(p.uninformed()) > 0 && !p.oneIn(4) {
+		if !a.decidedTwice && len(p.uninformed()) > 0 && !p.OneIn(4) {
 			p.deliverLate() // a decision is at stake
 		}
 	}
@@ -51,36 +52,36 @@ func (p *player) chooseSequel() func() {
 // values. The votes that finally decide the slot overlap the promises as little as possible.
 func (p *player) contest(hidesVotes bool) {
 	latest, hasTwoValues := p.latestVoters()
-	order := p.shuffled(p.nodes)
+	order := p.shuffled(p.Nodes)
 	if hidesVotes {
 		order = withLast(withLast(order, p.lowestPromiser()), latest|p.furthestAhead())
 	}
 	p.leader = order[0]
-	if l := p.leaderRole(p.leader); l != nil && l.Leads() && !p.oneIn(4) {
+	if l := p.LeaderRole(p.leader); l != nil && l.Leads() && !p.OneIn(4) {
 		p.restart(p.leader) // so that it takes a new ballot
 	}
-	members := p.membersAt(p.leader)
+	members := p.MembersAt(p.leader)
 	majority := members.Len()/2 + 1
 	promisers := paxos.AddressesOf(withLast(order, ^members)[:majority]...).With(p.leader)
 
-	a, others := p.adversary, allBut(p.leader)
-	a.ignorant = a.victim | oneOf(p, everyone, everyone, others, others&paxos.Addresses(p.random.Uint32()))
+	a, others := p.adversary, steer.AllBut(p.leader)
+	a.ignorant = a.victim | oneOf(p, steer.Everyone, steer.Everyone, others, others&paxos.Addresses(p.Random.Uint32()))
 	p.beginExchange(promisers)
-	p.blocked[accept] = everyone
+	p.blocked[steer.Accept] = steer.Everyone
 	p.campaign()
 
-	order, voteCount := p.shuffled(p.nodes), oneOf(p, 1, majority-1, majority, majority)
+	order, voteCount := p.shuffled(p.Nodes), oneOf(p, 1, majority-1, majority, majority)
 	switch {
 	case !hidesVotes: // the random order and count stay
-	case hasTwoValues != p.oneIn(4): // mostly if there are two values, and sometimes if there are not
+	case hasTwoValues != p.OneIn(4): // mostly if there are two values, and sometimes if there are not
 		order, voteCount = withLast(withLast(order, promisers), latest), majority
 	default:
 		order, voteCount = withLast(order, ^promisers), 1
 	}
 	voters := paxos.AddressesOf(withLast(order, ^members)[:voteCount]...)
-	p.group, p.blocked[prepare], p.blocked[accept] = everyone, everyone, ^voters
+	p.group, p.blocked[steer.Prepare], p.blocked[steer.Accept] = steer.Everyone, steer.Everyone, ^voters
 	p.deliverAll()
-	if l := p.leaderRole(p.leader); l != nil && l.Active && !p.lagging().Has(p.leader) {
+	if l := p.LeaderRole(p.leader); l != nil && l.Active && !p.Lagging(p.leader).Has(p.leader) {
 		p.propose()
 	}
 }
@@ -95,12 +96,12 @@ func withLast(nodes []paxos.Address, last paxos.Addresses) []paxos.Address {
 // the highest vote there, and whether there are votes for different values.
 func (p *player) latestVoters() (voters paxos.Addresses, hasTwoValues bool) {
 	var highest paxos.Vote
-	for _, a := range p.nodes {
-		n := p.view.Node(a)
+	for _, a := range p.Nodes {
+		n := p.View.Node(a)
 		if n == nil || n.Acceptor == nil {
 			continue
 		}
-		vote, voted := n.Acceptor.Accepted.Get(paxos.Slot(p.view.Slots() + 1))
+		vote, voted := n.Acceptor.Accepted.Get(paxos.Slot(p.View.Slots() + 1))
 		if !voted {
 			continue
 		}
@@ -120,8 +121,8 @@ func (p *player) latestVoters() (voters paxos.Addresses, hasTwoValues bool) {
 // lowestPromiser returns the last of the nodes with the lowest promise, as a set of one.
 func (p *player) lowestPromiser() (node paxos.Addresses) {
 	var lowest paxos.Ballot
-	for _, a := range p.nodes {
-		if n := p.view.Node(a); n != nil && n.Acceptor != nil && (node == 0 || !lowest.Less(n.Acceptor.BallotNum)) {
+	for _, a := range p.Nodes {
+		if n := p.View.Node(a); n != nil && n.Acceptor != nil && (node == 0 || !lowest.Less(n.Acceptor.BallotNum)) {
 			node, lowest = paxos.AddressesOf(a), n.Acceptor.BallotNum
 		}
 	}
@@ -130,8 +131,8 @@ func (p *player) lowestPromiser() (node paxos.Addresses) {
 
 // furthestAhead returns the nodes that have executed every slot that any node has.
 func (p *player) furthestAhead() paxos.Addresses {
-	ahead := paxos.AddressesOf(p.nodes...) &^ p.lagging()
-	if ahead.Len() == len(p.nodes) {
+	ahead := paxos.AddressesOf(p.Nodes...) &^ p.Lagging(p.leader)
+	if ahead.Len() == len(p.Nodes) {
 		return 0 // none is ahead of another
 	}
 	return ahead
@@ -140,39 +141,40 @@ func (p *player) furthestAhead() paxos.Addresses {
 // interrupt restarts a node that waits for responses. The node then asks again, and first gets the
 // responses to the requests that it sent before the restart.
 func (p *player) interrupt() {
-	response := oneOf(p, promise, promise, accepted)
-	if p.plan.Cluster.Reads && p.oneIn(3) {
-		response = told
+	response := oneOf(p, steer.Promise, steer.Promise, steer.Accepted)
+	if p.plan.Cluster.Reads && p.OneIn(3) {
+		response = steer.Told
 	}
 	ask := func() {
-		if response == told {
+		if response == steer.Told {
 			p.call(p.leader, true) // a read
 			p.deliverAll()
 			return
 		}
 		p.campaign()
-		if l := p.leaderRole(p.leader); l != nil && l.Active {
+		if l := p.LeaderRole(p.leader); l != nil && l.Active {
 			p.propose()
 		}
 	}
 	// A node that is ahead has the most to forget.
-	p.leader = withLast(p.shuffled(p.nodes), oneOf(p, 0, p.lagging()))[0]
-	p.adversary.ignorant = everyone
-	p.beginExchange(everyone)
-	p.blocked[response] = everyone
+	p.leader = withLast(p.shuffled(p.Nodes), oneOf(p, 0, p.Lagging(p.leader)))[0]
+	p.adversary.ignorant = steer.Everyone
+	p.beginExchange(steer.Everyone)
+	p.blocked[response] = steer.Everyone
 	ask()
 
 	p.restart(p.leader)
-	p.beginExchange(everyone)
+	p.beginExchange(steer.Everyone)
 	p.lateKinds, p.lateFirst = 1<<response, 1
 	ask()
 }
 
 // deliverLate delivers the late messages of one kind, to one node or to all.
 func (p *player) deliverLate() {
-	p.adversary.ignorant = everyone
-	p.beginExchange(oneOf(p, everyone, everyone, paxos.AddressesOf(oneOf(p, p.nodes...))))
-	p.lateKinds, p.lateFirst = 1<<oneOf(p, accept, accept, accept, accept, prepare, propose, accepted), 1
+	p.adversary.ignorant = steer.Everyone
+	p.beginExchange(oneOf(p, steer.Everyone, steer.Everyone, paxos.AddressesOf(oneOf(p, p.Nodes...))))
+	p.lateKinds, p.lateFirst = 1<<oneOf(p, steer.Accept, steer.Accept, steer.Accept, steer.Accept,
+		steer.Prepare, steer.Propose, steer.Accepted), 1
 	p.deliverAll()
 }
 
@@ -182,24 +184,24 @@ func (p *player) deliverLate() {
 func (p *player) changeMembers() {
 	a := p.adversary
 	p.leader = p.chooseInformed()
-	a.ignorant, a.laggard = 0, oneOf(p, p.nodes...)
-	a.lagsFrom = paxos.Slot(p.view.Slots() + 1 + p.random.IntN(3+p.plan.Cluster.Alpha))
-	p.beginExchange(everyone)
+	a.ignorant, a.laggard = 0, oneOf(p, p.Nodes...)
+	a.lagsFrom = paxos.Slot(p.View.Slots() + 1 + p.Random.IntN(3+p.plan.Cluster.Alpha))
+	p.beginExchange(steer.Everyone)
 	p.stepsLeft = 400
 	p.campaign()
 
-	p.blocked[accept] = everyone
-	joiners := slices.DeleteFunc(p.shuffled(p.nodes), func(a paxos.Address) bool { return p.leaderRole(a) != nil })
+	p.blocked[steer.Accept] = steer.Everyone
+	joiners := slices.DeleteFunc(p.shuffled(p.Nodes), func(a paxos.Address) bool { return p.LeaderRole(a) != nil })
 	for i := range oneOf(p, 1, 2, 2, 3) {
 		if i < len(joiners) {
 			p.fire(joiners[i], paxos.Retransmit)
 			p.fire(joiners[i], paxos.CatchupTimeout)
-		} else if len(joiners) == 0 || p.oneIn(4) {
-			p.do(sim.Act{Kind: sim.Remove, Which: uint8(oneOf(p, p.nodes...) - 1), How: uint8(p.leader - 1)})
+		} else if len(joiners) == 0 || p.OneIn(4) {
+			p.Do(sim.Act{Kind: sim.Remove, Which: uint8(oneOf(p, p.Nodes...) - 1), How: uint8(p.leader - 1)})
 			p.deliverAll()
 		}
 	}
-	p.blocked[accept] = 0
+	p.blocked[steer.Accept] = 0
 	p.deliverAll()
 	for _, node := range joiners {
 		p.fire(node, paxos.CatchupTimeout)

@@ -1,17 +1,18 @@
-package episode
+// Package sampler draws the runs on which a user's properties are tested (see package predicate). A
+// false property may hold in all but a few rare states, and each generator of runs reaches other
+// states. So there is a Sampler for each generator. The caller's watcher sees the steps of each
+// run, and evaluates the properties.
+package sampler
 
 import (
 	"math/rand/v2"
 
 	"multipaxos/checker/predicate"
+	"multipaxos/fuzz/episode"
 	"multipaxos/fuzz/runs"
+	"multipaxos/fuzz/search/plan"
 	"multipaxos/impl/sim"
 )
-
-// This file draws the runs on which a user's properties are tested (see package predicate). A false
-// property may hold in all but a few rare states, and each generator of runs reaches other states.
-// So there is a Sampler for each generator. The caller's watcher sees the steps of each run, and
-// evaluates the properties.
 
 // SmallClusters have small limits, so that compaction, expiry and membership changes happen soon.
 var SmallClusters = []runs.Simulation{
@@ -36,7 +37,7 @@ var Samplers = []Sampler{
 	},
 	sampleWalk,
 	func(random *rand.Rand, watcher predicate.NewWatcher) (*runs.Outcome, error) {
-		return New(random.Uint32()).Extend(random, 0, 24).sample(watcher)
+		return samplePlan(plan.New(random.Uint32()).Extend(random, 0, 24), watcher)
 	},
 	SampleSoak,
 }
@@ -44,15 +45,13 @@ var Samplers = []Sampler{
 // sampleWalk is the Sampler of walks. Half of them have a server's settings: limits in bytes, and
 // reads that overlap (AskAhead).
 func sampleWalk(random *rand.Rand, watcher predicate.NewWatcher) (*runs.Outcome, error) {
-	w := Walk{Seed: random.Uint64()}
+	w := episode.Walk{Seed: random.Uint64()}
 	likeServer := random.IntN(2) == 0
 	w.Adapt = func(s runs.Schedule) runs.Schedule {
 		s.ExtraCheck, s.SkipLinearizability, s.AskAhead = watcher, true, likeServer
 		return s
 	}
-	if likeServer {
-		w = w.WithByteLimits()
-	}
+	w.ByteLimits = likeServer
 	return w.Run()
 }
 
@@ -69,13 +68,13 @@ func SampleSoak(random *rand.Rand, watcher predicate.NewWatcher) (*runs.Outcome,
 func SampleShort(s runs.Simulation, random *rand.Rand, watcher predicate.NewWatcher) (*runs.Outcome, error) {
 	s.Machine, s.Operations = "bank", 12
 	if s.Nodes > 2 && random.IntN(4) > 0 { // two nodes have only one quorum
-		plan, episodes := Plan{Cluster: Resize(s.Cluster(), s.Nodes), Style: random.Uint32()}, 12
-		if plan.Split = random.IntN(2) == 0; plan.Split {
+		p, episodes := plan.Plan{Cluster: episode.Resize(s.Cluster(), s.Nodes), Style: random.Uint32()}, 12
+		if p.Split = random.IntN(2) == 0; p.Split {
 			episodes = 3
 		} else {
-			plan.Challenge = random.Uint32() | 1 // never 0, which would mean no adversary
+			p.Challenge = random.Uint32() | 1 // never 0, which would mean no adversary
 		}
-		return plan.Extend(random, 0, episodes).sample(watcher)
+		return samplePlan(p.Extend(random, 0, episodes), watcher)
 	}
 	faults := sim.AllFaults()
 	faults.Members, faults.Learners, faults.Return = s.Faults.Members, s.Faults.Learners, random.IntN(2) == 0
@@ -85,8 +84,8 @@ func SampleShort(s runs.Simulation, random *rand.Rand, watcher predicate.NewWatc
 	return s.Run(nil, nil)
 }
 
-// sample runs the plan as a Sampler does. It does not record the state after each episode.
-func (p Plan) sample(watcher predicate.NewWatcher) (*runs.Outcome, error) {
+// samplePlan runs a plan as a Sampler does. It does not record the state after each episode.
+func samplePlan(p plan.Plan, watcher predicate.NewWatcher) (*runs.Outcome, error) {
 	p.SkipEnds, p.Cluster.ExtraCheck, p.Cluster.SkipLinearizability = true, watcher, true
 	run, err := p.Run()
 	if err != nil {

@@ -1,9 +1,9 @@
-package episode
+package plan
 
 import (
-	"math/rand/v2"
 	"slices"
 
+	"multipaxos/fuzz/episode/steer"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/sim"
 )
@@ -20,35 +20,28 @@ import (
 // A player is the sim.Scheduler that plays a plan. Its methods run as a coroutine, so an episode is
 // written as a sequence of calls, and each call sees the effects of those before it.
 type player struct {
-	plan  Plan
-	next  func() (sim.Act, bool) // resumes the coroutine until its next act
-	yield func(sim.Act) bool     // passes an act from the coroutine to the simulator
-	view  sim.View               // the current state of the simulator
-	nodes []paxos.Address        // all nodes, whether or not they are members
+	steer.Pilot
+	steer.Dice // reseeded for each episode
 
-	source    rand.PCG
-	random    *rand.Rand // reseeded for each episode
+	plan      Plan
 	style     style
 	leader    paxos.Address // the node that the episode is about; it need not lead
 	network                 // which messages arrive; it has group, blocked, stepsLeft and untilFault
 	adversary *adversary    // nil unless the plan is adversarial
 
-	ends   []End // the state after each episode so far
-	played int   // the number of acts so far
+	ends []End // the state after each episode so far
 }
 
-// play yields the acts of the run.
-func (p *player) play(yield func(sim.Act) bool) {
-	defer ignoreRunEnded()
-	p.yield, p.nodes, p.random = yield, p.view.Members(), rand.New(&p.source)
+// play is the script of the whole run.
+func (p *player) play() {
 	for _, a := range p.plan.Cluster.Acts {
-		p.do(a)
+		p.Do(a)
 	}
 	// The second number of a seed gives the style, the episodes and the challenge a stream each.
-	p.source.Seed(uint64(p.plan.Style), 0)
+	p.Reseed(uint64(p.plan.Style), 0)
 	p.chooseStyle()
-	p.leader = p.nodes[0]
-	if len(p.plan.Cluster.Acts) == 0 && !p.oneIn(8) {
+	p.leader = p.Nodes[0]
+	if len(p.plan.Cluster.Acts) == 0 && !p.OneIn(8) {
 		p.bootstrap()
 	}
 	playEpisode := p.playEpisode
@@ -68,55 +61,31 @@ func (p *player) play(yield func(sim.Act) bool) {
 		if p.adversary != nil && p.adversary.decidedTwice {
 			break
 		}
-		p.source.Seed(uint64(seed), 1)
+		p.Reseed(uint64(seed), 1)
 		// The first episode may go on with the messages that the cluster's acts left in flight.
-		if i > 0 || p.oneIn(2) {
+		if i > 0 || p.OneIn(2) {
 			p.markPendingLate()
 		}
 		playEpisode()
 		if !p.plan.SkipEnds {
-			p.ends = append(p.ends, End{
-				Event: p.view.Events(), Acts: p.played, Slots: p.slotStates(), Unpromised: p.leadsUnpromised(),
-			})
+			p.ends = append(p.ends, p.end())
 		}
 	}
 	if p.adversary != nil {
-		p.source.Seed(uint64(p.plan.Challenge), 2)
+		p.Reseed(uint64(p.plan.Challenge), 2)
 		p.markPendingLate()
 		p.challenge() // the adversary's last episode
 	}
 	if p.plan.Brief {
-		p.view.Stop() // skips the recovery, in which the cluster runs without faults
+		p.View.Stop() // skips the recovery, in which the cluster runs without faults
 	}
 }
 
-// runEnded is the panic with which do leaves the episodes if the run ends before they do.
-type runEnded struct{}
-
-// ignoreRunEnded recovers from that panic. It must be deferred directly.
-func ignoreRunEnded() {
-	if r := recover(); r != nil && r != (runEnded{}) {
-		panic(r)
-	}
-}
-
-// do passes an act to the simulator, and returns when the simulator has carried it out.
-func (p *player) do(a sim.Act) {
-	p.played++
-	if !p.yield(a) {
-		panic(runEnded{})
-	}
-}
-
-func (p *player) oneIn(n int) bool { return p.random.IntN(n) == 0 }
-
-func oneOf[T any](p *player, list ...T) T { return list[p.random.IntN(len(list))] }
-
-func (p *player) chance(percent int) bool { return p.random.IntN(100) < percent }
+func oneOf[T any](p *player, list ...T) T { return steer.OneOf(p.Dice, list...) }
 
 func (p *player) shuffled(nodes []paxos.Address) []paxos.Address {
 	nodes = slices.Clone(nodes)
-	p.random.Shuffle(len(nodes), func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] })
+	p.Random.Shuffle(len(nodes), func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] })
 	return nodes
 }
 
@@ -142,29 +111,34 @@ func (p *player) chooseStyle() {
 	}
 }
 
+// end returns the state of the run after an episode.
+func (p *player) end() End {
+	return End{Event: p.View.Events(), Acts: p.Acts, Slots: p.slotStates(), Unpromised: p.leadsUnpromised()}
+}
+
 // playEpisode plays one episode of an ordinary plan.
 func (p *player) playEpisode() {
-	p.restartAll()
-	read := p.plan.Cluster.Reads && p.oneIn(3)
-	election := !read && p.chance(p.style.election)
+	p.RestartAll()
+	read := p.plan.Cluster.Reads && p.OneIn(3)
+	election := !read && p.Chance(p.style.election)
 	switch {
 	case read:
 		p.leader = p.chooseReader()
-	case p.oneIn(6):
-		p.leader = oneOf(p, p.nodes...)
+	case p.OneIn(6):
+		p.leader = oneOf(p, p.Nodes...)
 	case election:
 		p.leader = p.chooseCandidate()
 	default:
 		p.leader = p.chooseLeader()
 	}
 	p.untilFault = 0
-	if p.chance(p.style.fault) {
+	if p.Chance(p.style.fault) {
 		p.injectFault()
 	}
-	if p.chance(p.style.fault / 2) {
-		p.untilFault = 1 + p.random.IntN(16) // a fault strikes after this many deliveries
+	if p.Chance(p.style.fault / 2) {
+		p.untilFault = 1 + p.Random.IntN(16) // a fault strikes after this many deliveries
 	}
-	if !read && !election && p.oneIn(6) {
+	if !read && !election && p.OneIn(6) {
 		p.catchUp()
 		return
 	}
@@ -175,17 +149,17 @@ func (p *player) playEpisode() {
 	}
 	if election {
 		p.elect()
-		if p.oneIn(4) {
+		if p.OneIn(4) {
 			p.connect(p.chooseGroup())
 		}
-	} else if p.oneIn(2) {
+	} else if p.OneIn(2) {
 		p.retransmit()
 	}
-	if !p.oneIn(8) && !(election && p.oneIn(4)) {
+	if !p.OneIn(8) && !(election && p.OneIn(4)) {
 		p.serve()
 	}
 	p.deliverAll()
-	if p.oneIn(8) {
+	if p.OneIn(8) {
 		p.idle()
 	}
 }
@@ -193,8 +167,8 @@ func (p *player) playEpisode() {
 // bootstrap forms the cluster without faults. The joiners, which are the nodes that are not members
 // from the start, may have to wait for a later episode.
 func (p *player) bootstrap() {
-	members := p.nodes
-	if p.oneIn(2) {
+	members := p.Nodes
+	if p.OneIn(2) {
 		members = members[:len(members)-p.plan.Cluster.Joiners]
 	}
 	p.settle(paxos.AddressesOf(members...))
@@ -202,7 +176,7 @@ func (p *player) bootstrap() {
 
 // elect lets p.leader campaign.
 func (p *player) elect() {
-	if p.oneIn(4) {
+	if p.OneIn(4) {
 		p.call(p.leader, false) // this write competes with the votes that the election reports
 	}
 	p.campaign()
@@ -210,21 +184,21 @@ func (p *player) elect() {
 
 // campaign runs phase 1 at p.leader. It tries again if it learns of a higher ballot.
 func (p *player) campaign() {
-	if l := p.leaderRole(p.leader); l != nil && l.Scout != nil {
+	if l := p.LeaderRole(p.leader); l != nil && l.Scout != nil {
 		p.retransmit()
 	}
 	for range 3 {
-		if l := p.leaderRole(p.leader); l == nil || l.Leads() || l.Scout != nil || p.stepsLeft <= 0 {
+		if l := p.LeaderRole(p.leader); l == nil || l.Leads() || l.Scout != nil || p.stepsLeft <= 0 {
 			return
 		}
-		p.do(sim.Act{Kind: sim.Campaign, Which: uint8(p.leader - 1)})
+		p.Do(sim.Act{Kind: sim.Campaign, Which: uint8(p.leader - 1)})
 		p.deliverAll()
 	}
 }
 
 // retransmit lets the Scout or the Commanders of p.leader send again.
 func (p *player) retransmit() {
-	l := p.leaderRole(p.leader)
+	l := p.LeaderRole(p.leader)
 	if l == nil {
 		return
 	}
@@ -245,12 +219,12 @@ func (p *player) retransmit() {
 func (p *player) serve() {
 	for range oneOf(p, 1, 1, 1, 1, 2, 2, 3) {
 		at := p.leader
-		if p.oneIn(5) {
-			at = oneOf(p, p.nodes...)
-			p.group, p.blocked[decision] = p.group.With(at), p.blocked[decision]&allBut(at)
+		if p.OneIn(5) {
+			at = oneOf(p, p.Nodes...)
+			p.group, p.blocked[steer.Decision] = p.group.With(at), p.blocked[steer.Decision]&steer.AllBut(at)
 		}
-		p.call(at, p.oneIn(8))
-		if p.oneIn(2) {
+		p.call(at, p.OneIn(8))
+		if p.OneIn(2) {
 			p.deliverAll()
 		}
 	}
@@ -258,13 +232,13 @@ func (p *player) serve() {
 
 // read lets a client read at p.leader. The responses may be left for a later read.
 func (p *player) read() {
-	if p.oneIn(4) {
+	if p.OneIn(4) {
 		// Told is the response of another node to a read.
-		p.blocked[told] = everyone
+		p.blocked[steer.Told] = steer.Everyone
 	}
 	p.call(p.leader, true)
 	p.deliverAll()
-	if p.oneIn(4) {
+	if p.OneIn(4) {
 		p.idle()
 	}
 }
@@ -272,15 +246,15 @@ func (p *player) read() {
 // idle lets a few timers of the group fire: retransmissions, heartbeats and failure detection.
 func (p *player) idle() {
 	for range oneOf(p, 1, 2, 4, 12) {
-		p.fireTimer(func(t sim.Pending) bool { return p.group.Has(t.Node) && !p.oneIn(4) })
+		p.fireTimer(func(t sim.Pending) bool { return p.group.Has(t.Node) && !p.OneIn(4) })
 		p.deliverAll()
 	}
 }
 
 // catchUp gives a group the time to bring its nodes up to date, and to admit new disks.
 func (p *player) catchUp() {
-	group := everyone
-	if p.oneIn(3) {
+	group := steer.Everyone
+	if p.OneIn(3) {
 		group = p.chooseGroup()
 	}
 	p.settle(group)
@@ -290,15 +264,15 @@ func (p *player) catchUp() {
 // or it seems stuck.
 func (p *player) settle(group paxos.Addresses) {
 	p.links = links{group: group, stepsLeft: oneOf(p, 250, 250, 250, 40)}
-	if p.view.Slots() == 0 { // the cluster has yet to form, so late messages arrive too
-		p.stepsLeft, p.lateKinds, p.lateFirst = 250, allKinds, 1
+	if p.View.Slots() == 0 { // the cluster has yet to form, so late messages arrive too
+		p.stepsLeft, p.lateKinds, p.lateFirst = 250, steer.AllKinds, 1
 	}
 	for timers := 0; timers < 24 && p.stepsLeft > 0; timers++ {
-		if l := p.leaderRole(p.leader); l != nil && !l.Leads() && l.Scout == nil && timers%4 == 0 {
-			p.do(sim.Act{Kind: sim.Campaign, Which: uint8(p.leader - 1)})
+		if l := p.LeaderRole(p.leader); l != nil && !l.Leads() && l.Scout == nil && timers%4 == 0 {
+			p.Do(sim.Act{Kind: sim.Campaign, Which: uint8(p.leader - 1)})
 		}
 		p.deliverAll()
-		lagging := p.lagging() & group
+		lagging := p.Lagging(p.leader) & group
 		if p.adversary != nil {
 			lagging &^= p.adversary.ignorant
 		}
@@ -315,24 +289,24 @@ func (p *player) settle(group paxos.Addresses) {
 }
 
 // call makes a client of the node call. If the node has both a client that reads and one that
-// writes (see Calls), read selects between them. If all suitable clients are waiting for a
+// writes (see episode.Calls), read selects between them. If all suitable clients are waiting for a
 // response, one of them retries, or gives up and calls again.
 func (p *player) call(node paxos.Address, read bool) {
-	s, waiting := &p.plan.Cluster, p.view.Waiting()
+	s, waiting := &p.plan.Cluster, p.View.Waiting()
 	hasReader := s.Reads && s.Clients >= s.Nodes+int(node)
 	isWanted := func(e sim.Pending) bool {
 		return e.Kind == sim.ClientTurn && e.Node == node && (!hasReader || read == (e.Client >= s.Nodes))
 	}
 	isIdle := func(e sim.Pending) bool { return isWanted(e) && !slices.Contains(waiting, e.Client) }
-	if p.trigger(isIdle) {
+	if p.Trigger(isIdle) {
 		return
 	}
-	rank, found := p.find(isWanted)
+	rank, found := p.Find(isWanted)
 	if !found {
 		return
 	}
-	which := uint8(slices.Index(waiting, p.view.Pending(rank).Client))
-	retries := p.oneIn(3)
+	which := uint8(slices.Index(waiting, p.View.Pending(rank).Client))
+	retries := p.OneIn(3)
 	if a := p.adversary; a != nil {
 		// Only readers give up. A retried read still counts from its first call, so a stale
 		// response to it would be no violation.
@@ -342,10 +316,10 @@ func (p *player) call(node paxos.Address, read bool) {
 		}
 	}
 	if retries {
-		p.do(sim.Act{Kind: sim.Retry, Which: which, How: uint8(node - 1)})
+		p.Do(sim.Act{Kind: sim.Retry, Which: which, How: uint8(node - 1)})
 		return
 	}
-	p.do(sim.Act{Kind: sim.Abandon, Which: which})
-	waiting = p.view.Waiting()
-	p.trigger(isIdle)
+	p.Do(sim.Act{Kind: sim.Abandon, Which: which})
+	waiting = p.View.Waiting()
+	p.Trigger(isIdle)
 }

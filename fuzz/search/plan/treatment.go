@@ -1,6 +1,7 @@
-package episode
+package plan
 
 import (
+	"multipaxos/fuzz/episode/steer"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/sim"
 )
@@ -40,7 +41,7 @@ func (p *player) treat(e sim.Pending, isLate bool) treatment {
 	if p.copies[e.Message] && e.ID > p.lastLateID {
 		return withhold // a duplicate that is not yet late is for a later episode
 	}
-	n := p.view.Node(e.Node)
+	n := p.View.Node(e.Node)
 	if n == nil || n.Replica == nil {
 		return pass
 	}
@@ -50,7 +51,7 @@ func (p *player) treat(e sim.Pending, isLate bool) treatment {
 	wouldDepose := ignorant && n.Leader != nil && n.Leader.Active
 	switch m := e.Envelope.Message.(type) {
 	case paxos.Prepare:
-		if isLate && !a.keeps(prepare) {
+		if isLate && !a.keeps(steer.Prepare) {
 			return discard
 		}
 	case paxos.Promise:
@@ -76,7 +77,7 @@ func (p *player) treat(e sim.Pending, isLate bool) treatment {
 		switch {
 		case !isLate && !wouldDepose:
 			return postpone
-		case !a.keeps(preempted):
+		case !a.keeps(steer.Preempted):
 			return discard
 		case e.Node != p.leader || n.Leader == nil || n.Leader.Scout == nil:
 			return withhold
@@ -118,12 +119,12 @@ func (p *player) treatAccept(from paxos.Address, to *paxos.Node, m paxos.Accept,
 		if isDecided || m.Slot < to.Replica.Slot {
 			return discard
 		}
-		if l := p.leaderRole(p.leader); l == nil || l.Commanders.Len() == 0 {
+		if l := p.LeaderRole(p.leader); l == nil || l.Commanders.Len() == 0 {
 			return withhold // until p.leader is in phase 2, so that it competes with those Accepts
 		}
 		return pass
 	}
-	if l := p.leaderRole(from); l == nil || !l.Commanders.Has(m.Slot) {
+	if l := p.LeaderRole(from); l == nil || !l.Commanders.Has(m.Slot) {
 		return withhold // the sender no longer counts votes
 	}
 	if isDecided && p.adversary.ignorant.Has(from) {
@@ -143,16 +144,16 @@ func isOvertaken(m paxos.Accept, n *paxos.Node) bool {
 }
 
 // keeps reports whether messages of this kind are kept for later episodes.
-func (a *adversary) keeps(k kind) bool { return a.kept&(1<<k) != 0 }
+func (a *adversary) keeps(k steer.Kind) bool { return a.kept&(1<<k) != 0 }
 
 // duplicates reports whether a message leaves a copy in flight when it arrives. A response does so
 // even if it is late, because it is not known which later request the response could be mistaken
 // for.
-func (a *adversary) duplicates(k kind, isLate bool) bool {
+func (a *adversary) duplicates(k steer.Kind, isLate bool) bool {
 	switch k {
-	case promise, accepted, told:
+	case steer.Promise, steer.Accepted, steer.Told:
 		return a.keeps(k)
-	case propose, accept, welcome:
+	case steer.Propose, steer.Accept, steer.Welcome:
 		return a.keeps(k) && !isLate
 	}
 	return false
@@ -177,7 +178,7 @@ func (p *player) decision(slot paxos.Slot) (paxos.Proposal, bool) {
 			return first, true
 		}
 	}
-	return p.view.Decision(slot)
+	return p.View.Decision(slot)
 }
 
 func (p *player) isDecided(slot paxos.Slot, proposal paxos.Proposal) bool {

@@ -1,4 +1,4 @@
-package episode
+package plan
 
 import (
 	"cmp"
@@ -49,8 +49,8 @@ func (s SlotState) Disputed() bool { return s.twoValues }
 // slotStates returns the states of each node's next two slots, as far as it knows their voters. A
 // node knows the voters of its next Alpha slots.
 func (p *player) slotStates() (states []SlotState) {
-	for _, a := range p.nodes {
-		n := p.view.Node(a)
+	for _, a := range p.Nodes {
+		n := p.View.Node(a)
 		if n == nil || n.Leader == nil {
 			continue
 		}
@@ -67,15 +67,15 @@ func (p *player) slotStates() (states []SlotState) {
 // leadsUnpromised reports whether a node leads although a quorum has not promised its ballot. It
 // looks at the first and the last slot that the leader may use.
 func (p *player) leadsUnpromised() bool {
-	return slices.ContainsFunc(p.nodes, func(leader paxos.Address) bool {
-		n := p.view.Node(leader)
+	return slices.ContainsFunc(p.Nodes, func(leader paxos.Address) bool {
+		n := p.View.Node(leader)
 		if n == nil || n.Leader == nil || !n.Leader.Active {
 			return false
 		}
 
 		var below paxos.Addresses // the nodes that have not promised the leader's ballot
-		for _, a := range p.nodes {
-			other := p.view.Node(a)
+		for _, a := range p.Nodes {
+			other := p.View.Node(a)
 			isKnown := other != nil && other.Disk == n.Replica.Voters.DiskOf(a)
 			if isKnown && (other.Acceptor == nil || other.Acceptor.BallotNum.Less(n.Leader.BallotNum)) {
 				below = below.With(a)
@@ -102,8 +102,8 @@ func (p *player) slotState(observer *paxos.Node, slot paxos.Slot) (s SlotState) 
 		highest    paxos.Vote
 		leaders    []*paxos.Node
 	)
-	for _, a := range p.nodes {
-		n := p.view.Node(a)
+	for _, a := range p.Nodes {
+		n := p.View.Node(a)
 		if n == nil {
 			continue
 		}

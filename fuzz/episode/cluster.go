@@ -1,0 +1,130 @@
+package episode
+
+import (
+	"cmp"
+	"slices"
+
+	"multipaxos/fuzz/episode/steer"
+	"multipaxos/fuzz/runs"
+)
+
+// This file draws the cluster of a run: its size, its settings and the calls of its clients.
+
+// RandomCluster returns a bank with small limits in slots (Checkpoint, Window and Alpha), so that a
+// short run can trim the log and complete a membership change.
+func RandomCluster(d steer.Dice) runs.Schedule {
+	s := runs.Schedule{
+		Machine:    "bank",
+		Nodes:      steer.OneOf(d, 3, 3, 3, 3, 3, 3, 3, 3, 3, 5, 5, 5, 4, 4, 2, 1),
+		Checkpoint: steer.OneOf(d, 1, 1, 1, 2),
+		Window:     steer.OneOf(d, 1, 1, 2, 4),
+		Alpha:      steer.OneOf(d, 1, 2, 2, 3, 3, 4, 8),
+		Sessions:   steer.OneOf(d, 0, 0, 0, 0, 0, 0, 1, 2),
+		Reads:      d.OneIn(3),
+		Joiners:    steer.OneOf(d, 0, 0, 0, 0, 1, 2),
+	}
+	return Resize(s, s.Nodes)
+}
+
+// Resize returns the cluster with this many nodes, and with two clients for each if the limit on
+// clients allows that. The clients make the calls of [Calls].
+func Resize(s runs.Schedule, nodes int) runs.Schedule {
+	s.Nodes = nodes
+	s.Joiners = min(s.Joiners, nodes-1)
+	s.Clients = min(runs.MaxClients, max(4, 2*nodes))
+	s.Calls = make([][]runs.Call, s.Clients)
+	for client := range s.Calls {
+		s.Calls[client] = Calls(s, client)
+	}
+	return s
+}
+
+// Calls returns the calls that a client makes. A deposit returns the new balance, so it also
+// reveals the state. A read is worth testing only if it bypasses the log. If reads do (s.Reads),
+// the second client of each node gets an empty list, which means that it only reads.
+func Calls(s runs.Schedule, client int) []runs.Call {
+	if s.Reads && client >= s.Nodes {
+		return nil
+	}
+	return slices.Repeat([]runs.Call{runs.CallDeposit}, 8)
+}
+
+// cluster returns the cluster of the walk. The walk goes on drawing from d, so even a plain cluster
+// must make the draws whose results it overwrites.
+func (w Walk) cluster(d steer.Dice) runs.Schedule {
+	s := RandomCluster(steer.NewDice(uint64(d.Random.Uint32())))
+	s = Resize(s, cmp.Or(w.Nodes, max(s.Nodes, 3, w.minMembers())))
+	s.Operations = runs.MaxOperations
+	s.Reads = !d.OneIn(8)
+	s.Learners = d.OneIn(3)
+	s.Sessions = steer.OneOf(d, 0, 0, 1, 2)
+
+	// Alpha limits the slots in flight. With many, nodes more often differ in their votes and
+	// decisions, and a membership change lasts long enough to be interrupted.
+	s.Alpha = steer.OneOf(d, 1, 2, 4, 8, 8, 8, 15, 15, 15, 15)
+
+	if w.Plain {
+		s.Joiners = 0
+		s.Learners = false
+		s.Sessions = 0
+		s.Reads = true
+		s.Alpha = 4
+		s.Checkpoint = 1
+		s.Window = 1
+	}
+	for client := range s.Calls {
+		s.Calls[client] = slices.Repeat(Calls(s, client), 8) // enough for a walk
+	}
+	if w.Machine != "" && w.Machine != s.Machine { // its operations come from a seed
+		s.Machine = w.Machine
+		s.Calls = nil
+		s.Seed = uint16(w.Seed)
+	}
+	if w.ByteLimits {
+		limits := steer.NewDice(0)
+		limits.Reseed(w.Seed, 1)
+		s.CheckpointBytes = limits.Random.IntN(4) * 100
+		s.CatchupWindow = 1 + limits.Random.IntN(2000)
+	}
+	if w.Probes != NoProbes {
+		w.addProbes(&s)
+	}
+	s.Roles = w.Roles
+	s.Watchdog = w.Watchdog
+	if w.Adapt != nil {
+		s = w.Adapt(s)
+	}
+	return s
+}
+
+// probeEvery is the number of acts between two probes. More frequent probes would see much the same
+// states.
+const probeEvery = 25
+
+// addProbes makes the walk check progress from its states.
+func (w Walk) addProbes(s *runs.Schedule) {
+	s.ProbeEvery = probeEvery
+	s.AskAhead = true // as in a server, a node may begin a read while another is in flight
+	if w.Seed%4 == 0 {
+		s.Alpha = 0 // the large default, under which a leader that works on one slot at a time stands out
+	}
+	if w.Probes == EndlessFaults {
+		s.ProbeEndless = true
+		s.ProbeEvery *= max(1, s.Nodes-3) // each probe of a larger cluster takes more steps
+	}
+	if w.FewerProbes {
+		s.ProbeEvery *= 2
+	}
+}
+
+// minMembers returns the number of members that the probes need, at which removals stop. A faulty
+// minority of one node needs three members, and one of two nodes needs five.
+func (w Walk) minMembers() (members int) {
+	switch w.Probes {
+	case LastingFaults:
+		members = [...]int{0, 0, 3, 3, 5}[w.Seed%5]
+	case EndlessFaults:
+		members = [...]int{6, 3, 7, 4, 3, 7, 5}[w.Seed%7]
+	}
+	return min(members, cmp.Or(w.Nodes, runs.MaxNodes))
+}

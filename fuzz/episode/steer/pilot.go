@@ -1,0 +1,97 @@
+// Package steer has what the generators of runs share: random choices, the kinds of messages, and a
+// [Pilot], which steers the simulator by ordinary sequential code.
+package steer
+
+import (
+	"iter"
+
+	"multipaxos/impl/paxos"
+	"multipaxos/impl/sim"
+)
+
+// A Pilot is a sim.Scheduler that takes its acts from a script. The script runs as a coroutine, so
+// each call of Do returns when the act has happened, and the script can look at the result:
+//
+//	p.Do(sim.Act{Kind: sim.Kill})
+//	p.RestartAll()
+type Pilot struct {
+	View  sim.View        // the current state of the run
+	Nodes []paxos.Address // all nodes, whether or not they are members
+	Acts  int             // the number of acts so far
+
+	resume func() (sim.Act, bool) // runs the script until its next act
+	yield  func(sim.Act) bool     // passes an act from the script to the simulator
+	stop   func()                 // ends the script
+}
+
+// runEnded is the panic with which Do leaves the script if the run ends first.
+type runEnded struct{}
+
+// Follow sets the script, which begins at the first call of Next. Call Close after the run.
+func (p *Pilot) Follow(script func()) {
+	p.resume, p.stop = iter.Pull(func(yield func(sim.Act) bool) {
+		defer func() {
+			if r := recover(); r != nil && r != (runEnded{}) {
+				panic(r)
+			}
+		}()
+		p.yield = yield
+		p.Nodes = p.View.Members()
+		script()
+	})
+}
+
+// Close ends the script, if the run has ended first.
+func (p *Pilot) Close() { p.stop() }
+
+// Next implements sim.Scheduler.
+func (p *Pilot) Next(v sim.View) (sim.Act, bool) {
+	p.View = v
+	return p.resume()
+}
+
+// Do passes an act to the simulator, and returns when the simulator has carried it out.
+func (p *Pilot) Do(a sim.Act) {
+	p.Acts++
+	if !p.yield(a) {
+		panic(runEnded{})
+	}
+}
+
+// MaxRanks is the number of pending events that an act can select. An act has one byte for the
+// event's rank, which is its position by due time.
+const MaxRanks = 256
+
+// Ranks returns the number of pending events that an act can select now.
+func (p *Pilot) Ranks() int { return min(p.View.Len(), MaxRanks) }
+
+// Find returns the rank of the earliest wanted event.
+func (p *Pilot) Find(wanted func(sim.Pending) bool) (rank int, found bool) {
+	for rank := range p.Ranks() {
+		if wanted(p.View.Pending(rank)) {
+			return rank, true
+		}
+	}
+	return 0, false
+}
+
+// Trigger makes the earliest wanted event happen, and reports whether there is one.
+func (p *Pilot) Trigger(wanted func(sim.Pending) bool) bool {
+	rank, found := p.Find(wanted)
+	if found {
+		p.Do(sim.Act{Kind: sim.Step, Which: uint8(rank)})
+	}
+	return found
+}
+
+// ActOn returns the act of kind k that selects the pending event of this rank. An act counts only
+// the events that its kind can select: Drop, for example, counts the messages between nodes.
+func (p *Pilot) ActOn(k sim.ActKind, rank int) sim.Act {
+	a := sim.Act{Kind: k}
+	for earlier := range rank {
+		if p.View.Counts(k, earlier) {
+			a.Which++
+		}
+	}
+	return a
+}
