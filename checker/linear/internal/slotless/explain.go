@@ -84,20 +84,39 @@ func (c *Checker) Explain(initial semantics.State, operations, ignored []Operati
 	sought, _ := Relevant(model, upTo(at), b)
 	e.Expectation = searchValid(model, initial, farCut, operations, ignored, e.Invalid.Return, b)
 
-	// If the subhistory is still long, a cut just before the response may give a shorter one.
+	// If the subhistory is still long, a cut just before the response may give a shorter one. But a
+	// cut must not hide the last write that the response should reflect.
 	begin := farCut
 	e.Smallest = shrink(model, sought, farCut.state, e.Invalid.Return, allowance)
-	if stuckAt >= 0 && len(e.Smallest.Operations) > smallEnough {
-		nearCut := lastCut(model, initial, operations, operations[firstOpen].Call, b)
+	lastWrite := lastWriteBefore(model, operations, e.Invalid)
+	hidesWrite := farCut.position >= lastWrite
+	if stuckAt >= 0 && (len(e.Smallest.Operations) > smallEnough || hidesWrite) {
+		nearCut := lastCut(model, initial, operations, min(operations[firstOpen].Call, lastWrite), b)
 		if all := nearCut.after(Prefix(operations, e.Invalid.Return)); c.isRefuted(nearCut.state, all, b) {
-			if other := shrink(model, all, nearCut.state, e.Invalid.Return,
-				allowance); len(other.Operations) < len(e.Smallest.Operations) {
+			other := shrink(model, all, nearCut.state, e.Invalid.Return, allowance)
+			if hidesWrite || len(other.Operations) < len(e.Smallest.Operations) {
 				e.Smallest, begin = other, nearCut
 			}
 		}
 	}
 	e.complete(model, begin.state, Prefix(merged(begin.after(operations), ignored), e.Invalid.Return), b)
 	return e
+}
+
+// lastWriteBefore returns the call of the last write to one of o's keys that had returned when o was
+// called, or Never.
+func lastWriteBefore(model *semantics.Model, operations []Operation, o *Operation) int64 {
+	sharesKey := func(w *Operation) bool {
+		return model.Keys == nil || slices.ContainsFunc(model.Keys(w.Input), func(key string) bool {
+			return slices.Contains(model.Keys(o.Input), key)
+		})
+	}
+	for _, w := range slices.Backward(operations) {
+		if w.Return < o.Call && !model.ReadOnly(w.Input) && !isRefusal(model, &w) && sharesKey(&w) {
+			return w.Call
+		}
+	}
+	return Never
 }
 
 // explainInferred finds the first response that contradicts others, if inference shows a violation.
