@@ -1,6 +1,7 @@
 package linear
 
 import (
+	"cmp"
 	_ "embed"
 	"errors"
 	"fmt"
@@ -45,6 +46,17 @@ func (b banner) Class() string {
 	return "unknown"
 }
 
+// Heading returns the verdict.
+func (b banner) Heading() string {
+	switch b.Class() {
+	case "bad":
+		return "FAILED " + cmp.Or(b.Failure, "Linearizability")
+	case "good":
+		return "passed"
+	}
+	return "no verdict"
+}
+
 // Names returns the clients' names.
 func (b banner) Names() []string {
 	names := []string{} // The script needs an array, not null.
@@ -62,9 +74,8 @@ func (b banner) Wrong() string {
 		return ""
 	}
 	o := bad.Operation
-	input, found, want := bad.wording(b.short)
-	input = abbrev.Truncate(input, bannerLength)
-	found, want = abbrev.Contrast(found, want, bannerLength)
+	input := abbrev.Truncate(b.short.describeInput(o.Input), bannerLength)
+	found, want := bad.wording(b.short, 2*bannerLength)
 	if bad.Rule == RuleOrder || bad.Rule == RuleOutput {
 		return fmt.Sprintf("Client %d got %s for “%s”; expected %s.", o.Client, found, input, want)
 	}
@@ -97,6 +108,9 @@ func (b banner) Omissions() (notes []string) {
 	if isIncomplete || b.Report.isNearViolationCut {
 		notes = append(notes, "The drawing is only a part: "+incompleteNote+".")
 	}
+	if b.Report.nearViolation != nil && b.Report.ownOrder == nil {
+		notes = append(notes, "No order is drawn, because the response is wrong in every order.")
+	}
 	if b.gaveUp {
 		notes = append(notes, "The search for the drawn order ran out of time. A longer order may exist, "+
 			"so a red line proves nothing. The verdict does not depend on the drawing.")
@@ -126,7 +140,7 @@ func (b banner) Initial() string {
 	if s := b.Report.Smallest; s != nil {
 		state = describeKeys(s.initial, s.Operations)
 	}
-	return abbrev.Truncate(b.short.Replace(state), bannerLength)
+	return b.short.showState(state, bannerLength)
 }
 
 // Origin says what kind of state Initial is.
@@ -140,10 +154,6 @@ func (b banner) Origin() string {
 	return "Initial state"
 }
 
-// Fits reports whether the drawing is made to fit into the window. With more operations, or beside a
-// Figure, the bars would be too narrow to read, so the drawing scrolls.
-func (b banner) Fits() bool { return b.Boxes <= 6 && b.Figure == nil }
-
 // writePage adds a banner, the clients' names and Porcupine's license to Porcupine's page.
 func writePage(w io.Writer, drawing string, b banner) error {
 	head, rest, found := strings.Cut(drawing, "</head>")
@@ -152,6 +162,7 @@ func writePage(w io.Writer, drawing string, b banner) error {
 	if !found || !opened || !closed {
 		return errors.New("cannot add the banner: Porcupine's page has no head or no body")
 	}
+	head = strings.Replace(head, "<title>Porcupine</title>", "", 1)
 	for _, part := range []struct {
 		text string
 		add  *template.Template
@@ -182,6 +193,7 @@ const factsText = `{{define "facts"}}<p>{{if .Event}}The failure is event {{.Eve
 
 var (
 	frameHead = template.Must(template.New("head").Parse(`<meta http-equiv="Content-Security-Policy" content="default-src 'none'; style-src 'unsafe-inline'; script-src 'unsafe-inline'">
+<title>{{with .Report.Name}}{{.}}: {{end}}{{.Heading}}</title>
 <style>
 :root { color-scheme: light } body { margin: 0 }
 #story { position: sticky; left: 0; max-width: 100vw; box-sizing: border-box; padding: 8px 14px; border-left: 6px solid; line-height: 1.5; overflow-wrap: anywhere }
@@ -189,16 +201,16 @@ var (
 #story.bad { background: #fdeeec; border-color: #b3201c } #story.good { background: #e7f5ea; border-color: #12692e } #story.unknown { background: #fff9e0; border-color: #7a5c00 }
 #legend { position: static; padding: 10px 14px 0 } #legend svg { overflow: visible } #canvas { margin-top: 0; overflow-x: auto }
 #story h1, #story .wrong, #story .cycle, .tooltip { white-space: pre-wrap } .history-text { white-space: pre }
-.tooltip { max-width: 600px; overflow-wrap: anywhere; pointer-events: none }
+.tooltip { z-index: 1; max-width: 600px; overflow-wrap: anywhere; pointer-events: none }
 div.history-text { padding: 7px 4px 8px 8px; line-height: 15px; overflow: hidden; text-overflow: ellipsis }
-.history-rect + foreignObject div, .marker + foreignObject div { font-size: 12px; white-space: break-spaces; overflow-wrap: anywhere }
+#canvas foreignObject div { font-size: 12px; white-space: break-spaces; overflow-wrap: anywhere }
 #story .wrong { font-size: 15px; font-weight: 700 } #canvas .wrong { stroke: #b3201c; stroke-width: 3 }
 details { position: sticky; left: 0; padding: 8px 14px; font-size: 13px } pre { white-space: pre-wrap; max-width: 90ch }
 </style>
 `))
 	frameTop = template.Must(template.New("top").Parse(`
 <header id="story" class="{{.Class}}">
-<h1>{{if .Failure}}FAILED {{.Failure}}{{else if eq .Class "good"}}passed{{else if eq .Class "bad"}}FAILED Linearizability{{else}}no verdict{{end}}</h1>
+<h1>{{.Heading}}</h1>
 {{with .Wrong}}<p class="wrong">{{.}}</p>{{end}}{{with .Cycle}}<p class="cycle">{{.}}</p>{{end}}{{range .Omissions}}<p>{{.}}</p>{{end}}{{.Explanation}}{{if .Cause}}<p class="cause">{{.Cause}}</p>{{end}}
 {{if not .Figure}}{{template "facts" .}}{{end}}</header>{{with .Figure}}<main id="figure">{{.Beside}}<div id="drawing">{{end}}` + factsText))
 	frameEnd = template.Must(template.New("end").Parse(`{{with .Figure}}</div></main>
@@ -213,8 +225,7 @@ rows.forEach((row, i) => {
 })
 const canvas = document.querySelector('#canvas'), picture = canvas.querySelector('svg')
 const marker = canvas.querySelector('rect[style*="` + markerColor + `"]')
-marker?.classList.add('marker')
-{{if .Fits}}` + fitScript + `{{end}}const labels = [...document.querySelectorAll('#canvas text.history-text')].map((text) => {
+{{if not .Figure}}` + fitScript + `{{end}}const labels = [...document.querySelectorAll('#canvas text.history-text')].map((text) => {
   const box = text.previousElementSibling.getBBox()
   text.setAttribute('x', box.x + 8)
   text.setAttribute('text-anchor', 'start')

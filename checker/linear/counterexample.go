@@ -2,6 +2,7 @@ package linear
 
 import (
 	"fmt"
+	"math"
 	"slices"
 
 	"multipaxos/checker/internal/optext"
@@ -52,10 +53,13 @@ type Counterexample struct {
 	states  []string // the states in which an operation that is no read could have taken effect
 }
 
-// Contrast returns Found and Want for display. It quotes responses that differ only in white space.
+// Contrast returns Found and Want for display. It quotes responses that differ only in white space,
+// and escapes the difference of those that would look alike.
 func (c *Counterexample) Contrast() (found, want string) {
 	found, alternatives := c.alternatives()
-	return found, oneOf(alternatives) + c.partialNote()
+	want = oneOf(alternatives)
+	reveal := abbrev.Revealer(append(alternatives, found)...)
+	return reveal(found), reveal(want) + c.partialNote()
 }
 
 // partialNote returns what must follow the list of Responses, so that nobody takes it for complete.
@@ -89,12 +93,12 @@ func (c *Counterexample) String() string {
 // describe is String without the location.
 func (c *Counterexample) describe(short *shortener) string {
 	if c.Rule == RuleOrder {
-		input, found, want := c.wording(short)
+		found, want := c.wording(short, math.MaxInt)
 		if c.states != nil {
 			want += ", from the state " + short.show(short.cutLists(oneOf(c.states)))
 		}
 		text := fmt.Sprintf("no order explains this response\n  client %-4d %s -> %s\n  expected    %s",
-			c.Operation.Client, input, found, want)
+			c.Operation.Client, short.describeInput(c.Operation.Input), found, want)
 		if c.Hint != "" {
 			text += "\n  hint        " + short.show(c.Hint)
 		}
@@ -107,5 +111,6 @@ func (c *Counterexample) describe(short *shortener) string {
 	if c.Other != nil {
 		text += fmt.Sprintf("\n  against    %v", c.Other)
 	}
-	return text + fmt.Sprintf("\n  expected   %s\n  found      %s", optext.Printable(c.Want), optext.Printable(c.Found))
+	return text + fmt.Sprintf("\n  expected   %s\n  found      %s", optext.Printable(short.reveal(c.Want)),
+		optext.Printable(short.reveal(c.Found)))
 }

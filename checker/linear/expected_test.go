@@ -12,10 +12,13 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/checker/internal/optext"
 	"multipaxos/checker/linear/internal/slotless"
+	"multipaxos/internal/testutil/porcupinepage"
 )
 
 // drawnOperations returns the page of a report, and the operations in its drawing.
@@ -133,6 +136,56 @@ func TestStaleReadOfALongHistoryNeedsThreeOperations(t *testing.T) {
 	}
 }
 
+// Each of these writes depends on the one before it, so the drawing must begin at a later state.
+func TestStaleReadIsDrawnWithTheLastWriteThatItMissed(t *testing.T) {
+	list := func(n int) string {
+		var items []string
+		for i := range n {
+			items = append(items, strconv.Itoa(i))
+		}
+		return optext.List(items...)
+	}
+	for _, kind := range []struct {
+		initial string
+		write   func(i int) string
+		after   func(writes int) string
+	}{
+		{"0", func(int) string { return "add 1" }, strconv.Itoa},
+		{"0", func(i int) string { return fmt.Sprint("cas ", i, i+1) }, strconv.Itoa},
+		{"[]", func(i int) string { return fmt.Sprint("append ", i) }, list},
+	} {
+		for _, c := range []struct{ writes, missed, reads int }{{12, 1, 0}, {12, 5, 3}, {250, 20, 0}, {12, 1, 250}} {
+			var operations []string
+			for i := range c.writes {
+				operations = append(operations, kind.write(i)+" -> ok")
+			}
+			operations = append(operations, slices.Repeat([]string{"read -> " + kind.after(c.writes)}, c.reads)...)
+			h := inSequence("register", kind.initial, append(operations, "read -> "+kind.after(c.writes-c.missed))...)
+			report := check(t, h, Options{})
+			require.Equal(t, Violation,
+				searchByKey(h.Machine, report.Smallest.initial, report.Smallest.Operations, time.Minute, nil))
+			require.LessOrEqual(t, len(report.Smallest.Operations), 3, "%v", report)
+			require.Equal(t, uint64(c.writes), report.Smallest.Operations[0].Client, "%v", report)
+
+			path := filepath.Join(t.TempDir(), "history.html")
+			require.NoError(t, Visualize(h, report, path))
+			require.Equal(t, operations[c.writes-1], porcupinepage.RequireViolation(t, path).Order[0])
+		}
+	}
+}
+
+// A rule refutes these reads, so the checker has no order of its own.
+func TestPageOfACounterWithResults(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "history.html")
+	h := inSequence("register", "0", "add 1 returning new -> 1", "add 1 returning new -> 2", "read -> 1")
+	require.NoError(t, Visualize(h, check(t, h, Options{}), path))
+	require.Equal(t, []string{"add 1 returning new -> 2"}, porcupinepage.RequireViolation(t, path).Order)
+
+	h = inSequence("register", "0", "add 1 returning new -> 1", "read -> 5")
+	require.NoError(t, Visualize(h, check(t, h, Options{}), path))
+	require.Contains(t, porcupinepage.Read(t, path).Banner, "No order is drawn")
+}
+
 // The expected set has 40 elements, and their insertions would bury the one that is lost.
 func TestReportAndPageSayWhatTheyLeaveOut(t *testing.T) {
 	var operations, elements []string
@@ -148,7 +201,7 @@ func TestReportAndPageSayWhatTheyLeaveOut(t *testing.T) {
 
 func TestPageShowsValuesAsTheyAre(t *testing.T) {
 	const odd = `"a, from the state b"`
-	long := strings.Repeat("v", 50)
+	long := strings.Repeat("v", 80)
 	h := inSequence("store", "nil", "write x "+long+"1 -> ok", "write x "+long+"2 -> ok", "read x -> "+long+"1")
 	h.Notes = []string{`clients: 1 is "alice"`}
 	page := html.UnescapeString(draw(t, h))

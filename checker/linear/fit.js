@@ -1,8 +1,9 @@
-// Porcupine makes each bar as wide as its text. This script narrows the drawing to the window, and
-// makes a row taller if a text then needs several lines. All points keep their order in time.
+// Porcupine makes each bar as wide as its text. This script narrows the bars until the drawing fits
+// into the window, and makes a row taller if a text then needs several lines. All points keep their
+// order in time. A drawing whose bars would get too narrow to read stays as it is, and scrolls.
 function fitIntoWindow() {
-  const [TOP, BAR_HEIGHT, ROW_HEIGHT] = [10, 30, 45] // as in Porcupine's script
-  const MIN_WIDTH = 900 // In a smaller window, the drawing scrolls.
+  const [TOP, BAR_HEIGHT, ROW_HEIGHT, GAP] = [10, 30, 45, 20] // as in Porcupine's script
+  const MIN_BAR = 110, MIN_SCALE = 0.7
   const get = (shape, name) => Number(shape.getAttribute(name))
   const sum = (numbers) => numbers.reduce((a, b) => a + b, 0)
   const clamp = (share) => Math.max(0, Math.min(1, share))
@@ -19,18 +20,24 @@ function fitIntoWindow() {
     }
   }
 
-  // The edges of the operations divide the time axis. Its longest parts shrink to one length.
-  const scrollbar = 20 // It may appear when the rows grow.
-  const width = get(picture, 'width'), excess = width - Math.max(MIN_WIDTH, canvas.clientWidth - scrollbar)
-  if (excess <= 0) return
-  const bars = [...picture.querySelectorAll('.history-rect, .marker')]
-  const ends = bars.flatMap((bar) => [get(bar, 'x'), get(bar, 'x') + get(bar, 'width')])
-  const edges = [...new Set([get(picture.querySelector('.divider'), 'x1'), ...ends, width])].sort((a, b) => a - b)
-  const parts = edges.slice(1).map((to, i) => ({ from: edges[i], length: to - edges[i] }))
-  const saving = (limit) => sum(parts.map(({ length }) => Math.max(0, length - limit)))
-  let limit = canvas.clientWidth + MIN_WIDTH
-  while (limit > 40 && saving(limit) < excess) limit--
-  stretch('x', 'width', parts.map((part) => ({ ...part, growth: Math.min(0, limit - part.length) })))
+  // The edges of the bars divide the time axis. layOut moves each edge as far to the left as it can
+  // go, if no bar needs more than a given width.
+  const bars = [...picture.querySelectorAll('.history-rect, .client-annotation-rect')].map((bar) => (
+    { from: get(bar, 'x'), to: get(bar, 'x') + get(bar, 'width'), text: bar.nextElementSibling.getBBox().width + GAP }))
+  const edges = [...new Set(bars.flatMap(({ from, to }) => [from, to]))].sort((a, b) => a - b)
+  const endingAt = Map.groupBy(bars, ({ to }) => to)
+  const layOut = (barWidth) => edges.reduce((moved, edge, i) => moved.set(edge, i === 0 ? edge : Math.max(
+    moved.get(edges[i - 1]) + Math.min(GAP, edge - edges[i - 1]),
+    ...(endingAt.get(edge) ?? []).map(({ from, text }) => moved.get(from) + Math.min(text, barWidth)))), new Map())
+
+  const room = canvas.clientWidth - TOP - 20 // A scroll bar may appear when the rows grow.
+  const fits = (barWidth) => layOut(barWidth).get(edges.at(-1)) <= room
+  if (edges.at(-1) <= room || !fits(MIN_BAR)) return
+  let barWidth = room
+  while (!fits(barWidth)) barWidth -= 5
+  const moved = layOut(barWidth)
+  stretch('x', 'width', edges.slice(1).map((to, i) => (
+    { from: edges[i], length: to - edges[i], growth: moved.get(to) - moved.get(edges[i]) - (to - edges[i]) })))
 
   // SVG cannot wrap a text, so HTML replaces each text that has become too long for its bar.
   const growths = []
@@ -46,5 +53,11 @@ function fitIntoWindow() {
     growths[row] = Math.max(growths[row] ?? 0, label.offsetHeight - BAR_HEIGHT)
   }
   stretch('y', 'height', growths.map((growth, row) => ({ from: TOP + row * ROW_HEIGHT, length: BAR_HEIGHT, growth })))
+
+  // If the taller rows end below the first screen, the whole drawing gets smaller.
+  const [width, height] = [get(picture, 'width'), get(picture, 'height')]
+  const scale = Math.max(MIN_SCALE, clamp((innerHeight - picture.getBoundingClientRect().top - scrollY) / height))
+  picture.setAttribute('viewBox', [0, 0, width, height].join(' '))
+  Object.assign(picture.style, { width: scale * width + 'px', height: scale * height + 'px' })
 }
 fitIntoWindow()

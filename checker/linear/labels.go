@@ -43,7 +43,7 @@ func (h *History) withLabels(m porcupine.Model, e excerpt, subhistory *Smallest,
 	for _, o := range e.operations {
 		input, output := texts(&o)
 		labels = append(labels, input, output)
-		wholeTexts = append(wholeTexts, recorded(o).Input, recorded(o).Output)
+		wholeTexts = append(wholeTexts, short.reveal(recorded(o).Input), short.reveal(recorded(o).Output))
 	}
 	inBar, inTooltip := fitter(labels, barLength), fitter(wholeTexts, tooltipLength)
 
@@ -61,12 +61,12 @@ func (h *History) withLabels(m porcupine.Model, e excerpt, subhistory *Smallest,
 	}
 	m.DescribeOperationMetadata = func(metadata any) string {
 		o := recorded(*metadata.(*Operation))
-		o.Input, o.Output = inTooltip(o.Input), inTooltip(o.Output)
+		o.Input, o.Output = inTooltip(short.reveal(o.Input)), inTooltip(short.reveal(o.Output))
 		return html.EscapeString(h.tooltip(o, subhistory != nil))
 	}
 	describeState := m.DescribeState
 	m.DescribeState = func(state any) string {
-		return html.EscapeString(abbrev.Truncate(short.Replace(describeState(state)), 2*tooltipLength))
+		return html.EscapeString(short.showState(describeState(state), 2*tooltipLength))
 	}
 	return m
 }
@@ -145,10 +145,20 @@ func (s *Smallest) elements() []string {
 	return elements
 }
 
-// wording returns the wrong operation's input, its response, and the expected one.
-func (c *Counterexample) wording(short *shortener) (input, found, want string) {
+// wording returns the wrong response and the expected ones. Together they have at most about length
+// characters.
+func (c *Counterexample) wording(short *shortener, length int) (found, want string) {
 	found, wanted := short.responses(c)
-	return short.describeInput(c.Operation.Input), short.show(found), short.show(oneOf(wanted)) + c.partialNote()
+	found = short.show(found)
+	listed := wanted[:min(len(wanted), optext.MaxListed)]
+	for i := range listed {
+		listed[i] = short.show(listed[i])
+	}
+	fit := fitter(append([]string{found}, listed...), length/(1+len(listed)))
+	for i := range listed {
+		listed[i] = fit(listed[i])
+	}
+	return fit(found), oneOf(wanted) + c.partialNote()
 }
 
 // describeInput returns an input as it is shown. A deposit's serial and signature are left out.
@@ -166,7 +176,7 @@ func (s *shortener) describeOutput(output string) string {
 	if strings.TrimSpace(output) == output {
 		output = s.cutLists(output)
 	}
-	return quoteIfNeeded(s.Replace(output))
+	return quoteIfNeeded(s.shorten(output))
 }
 
 // quoteIfNeeded quotes a text to reveal white space at its ends.
@@ -174,7 +184,7 @@ func quoteIfNeeded(text string) string {
 	if strings.TrimSpace(text) != text {
 		return strconv.Quote(text)
 	}
-	return optext.Printable(text)
+	return abbrev.JoinEmoji(optext.Printable(text))
 }
 
 // difference describes the response want. If it is a long list, the text says only how it differs

@@ -3,6 +3,7 @@ package linear
 import (
 	"fmt"
 	"html"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -69,8 +70,47 @@ func staleRead(t *testing.T, old, latest string) (labels []string, page string) 
 func TestPageAndReportCutBetweenCharacters(t *testing.T) {
 	for _, character := range []string{"語", "я", "🎉", "ｷﾞ", "\u1112\u1161\u11ab", `👨\u200d👩\u200d👧`} {
 		labels, _ := staleRead(t, `"1`+strings.Repeat(character, 50)+`"`, `"2`+strings.Repeat(character, 50)+`"`)
-		assert.Equal(t, `write "2…" -> ok`, strings.ReplaceAll(labels[1], character, ""))
+		shown := strings.ReplaceAll(character, `\u200d`, "\u200d") // An emoji is joined again.
+		assert.Equal(t, `write "2…" -> ok`, strings.ReplaceAll(labels[1], shown, ""))
 	}
+}
+
+func TestValuesThatLookAlikeShowTheirDifference(t *testing.T) {
+	words := strings.Repeat("déjà vu ", 30)
+	for _, form := range []string{`"%s"`, `[1 "%s"]`, `{name "%s"}`, `"` + words + "%s " + words + `"`} {
+		labels, page := staleRead(t, fmt.Sprintf(form, "cafe\u0301"), fmt.Sprintf(form, "caf\u00e9"))
+		for i, want := range []string{`cafe\u0301`, `caf\u00e9`, `cafe\u0301`} {
+			assert.Contains(t, labels[i], want)
+			assert.Equal(t, 1, strings.Count(labels[i], `\`), "the other accents stay: %s", labels[i])
+		}
+		assert.False(t, strings.Contains(page, "caf\u00e9"), "a tooltip or a state hides the difference")
+	}
+	labels, _ := staleRead(t, `"café"`, `"cafè"`)
+	assert.Equal(t, []string{`write "café" -> ok`, `write "cafè" -> ok`, `read -> "café"`}, labels)
+}
+
+func TestHeadlineHasAllListedAlternatives(t *testing.T) {
+	value := func(i int) string {
+		return fmt.Sprintf(`{address {city Bonn street "Main Street 12"} balance %d name "Alice Example" revision %d}`, 97*i, i)
+	}
+	r := NewRecorder(Header{Machine: "register", Initial: "0"})
+	for i := range 8 {
+		client := r.Client("")
+		if client.Call("write " + value(i)); i < 2 { // The other writes stay open.
+			client.Return("ok")
+		}
+	}
+	reader := r.Client("")
+	reader.Call("read")
+	reader.Return(value(0))
+	assert.Regexp(t, `expected (\{[^,]*balance \d+[^,]*revision \d\}(, | or )){5}one of 2 others\.`, draw(t, r.History()))
+}
+
+func TestPageIsTitledWithItsHistory(t *testing.T) {
+	h := inSequence("register", "0", "write 1 -> ok", "read -> 0")
+	h.Name = "run.ndjson"
+	assert.Equal(t, []string{"<title>run.ndjson: FAILED Linearizability</title>"},
+		regexp.MustCompile(`<title>.*`).FindAllString(draw(t, h), -1))
 }
 
 func TestLongValuesShowTheirDifference(t *testing.T) {

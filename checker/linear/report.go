@@ -57,7 +57,7 @@ type Report struct {
 	Assumptions    []string        // Assumptions are what the verdict rests on, and the file cannot confirm.
 
 	limit         time.Duration // Options.Limit, which also bounds the drawing
-	ownOrder      []Placement   // the order that History.Search found
+	ownOrder      []Placement   // the order that History.Search found, or the start of nearViolation
 	nearViolation []Operation   // what to draw if a rule (no search) has refuted a response, and Smallest is nil
 
 	isNearViolationCut bool // that rule has also used operations outside nearViolation

@@ -154,6 +154,7 @@ func (r *Report) explainImpossible(h *History, initial semantics.State, o *slotl
 			initial: start, history: h}
 	case bad.Other != nil:
 		r.nearViolation = []Operation{*bad.Other, *bad.Operation}
+		r.ownOrder = []Placement{{Call: bad.Other.Call, State: "(not computed)"}}
 	default:
 		// Draw the operations that were called shortly before and after it.
 		at := slices.IndexFunc(o.Operations, func(o slotless.Operation) bool { return o.Call == bad.Operation.Call })

@@ -12,7 +12,7 @@ import (
 
 // A value may be a document of many kilobytes, and a violation may lie in one of its characters.
 // This file shortens the values that a report or a page shows together. Each value has one short
-// form, which shows where it differs from the other values.
+// form, which shows where it differs from the other values, and no two values look the same.
 
 // The numbers of characters that are shown.
 const (
@@ -24,7 +24,8 @@ const (
 
 // A shortener has the short forms of some long values and keys.
 type shortener struct {
-	*strings.Replacer
+	reveal func(string) string // escapes what tells values apart that look alike
+	cut    *strings.Replacer   // replaces the revealed values by their short forms
 
 	// isValue has the words that are shortened as one value, even if they are lists: those that a
 	// client wrote whole, the responses beside such a list, and those whose first items would not
@@ -36,7 +37,7 @@ type shortener struct {
 // a subhistory, which may be nil.
 func newShortener(machine string, operations []Operation, bad *Counterexample, subhistory *Smallest) *shortener {
 	operations = slices.Clone(operations)
-	var texts, keys []string
+	var texts, whole, keys []string
 	if subhistory != nil {
 		for _, o := range subhistory.Operations {
 			operations = append(operations, subhistory.recorded(o))
@@ -54,7 +55,7 @@ func newShortener(machine string, operations []Operation, bad *Counterexample, s
 	model := machineNamed(machine)
 	s := &shortener{isValue: listsAsValues(operations, model.SpansKeys)}
 	for _, o := range operations {
-		texts = append(texts, o.Input, s.cutLists(o.Output))
+		texts, whole = append(texts, o.Input, s.cutLists(o.Output)), append(whole, o.Output)
 		if model.Keys != nil {
 			keys = append(keys, model.Keys(o.Input)...)
 		}
@@ -67,9 +68,14 @@ func newShortener(machine string, operations []Operation, bad *Counterexample, s
 		}
 	}
 
+	s.reveal = abbrev.Revealer(slices.Concat(texts, whole)...)
+	isKey := map[string]bool{}
+	for i, key := range keys {
+		keys[i], isKey[key] = s.reveal(key), true
+	}
 	var values []string
 	for _, text := range texts {
-		values = s.appendValues(values, optext.Split(text))
+		values = s.appendValues(values, slices.DeleteFunc(optext.Split(text), func(w string) bool { return isKey[w] }))
 	}
 	short := abbrev.Distinct(values, valueLength)
 	shortKeys := abbrev.Distinct(keys, keyLength)
@@ -84,7 +90,7 @@ func newShortener(machine string, operations []Operation, bad *Counterexample, s
 	for _, long := range slices.Backward(slices.Sorted(maps.Keys(short))) {
 		pairs = append(pairs, long, short[long])
 	}
-	s.Replacer = strings.NewReplacer(pairs...)
+	s.cut = strings.NewReplacer(pairs...)
 	return s
 }
 
@@ -130,7 +136,7 @@ func (s *shortener) appendValues(values, words []string) []string {
 		if items, isList := optext.Items(word); isList && !s.isValue[word] {
 			values = s.appendValues(values, items)
 		} else {
-			values = append(values, word)
+			values = append(values, s.reveal(word))
 		}
 	}
 	return values
@@ -164,5 +170,15 @@ func (s *shortener) responses(c *Counterexample) (found string, wanted []string)
 	return s.cutLists(found), wanted
 }
 
-// show returns a text with short values, and without control characters.
-func (s *shortener) show(text string) string { return optext.Printable(s.Replace(text)) }
+// shorten returns a text with the short forms of its values.
+func (s *shortener) shorten(text string) string { return s.cut.Replace(s.reveal(text)) }
+
+// show is like shorten, but also escapes control characters.
+func (s *shortener) show(text string) string {
+	return abbrev.JoinEmoji(optext.Printable(s.shorten(text)))
+}
+
+// showState is like shorten, for a state, which may have several lines and many values.
+func (s *shortener) showState(state string, length int) string {
+	return abbrev.Truncate(abbrev.JoinEmoji(s.shorten(state)), length)
+}

@@ -43,7 +43,7 @@ func (s *Smallest) String() string { return s.format(newShortener(s.history.Mach
 func (s *Smallest) format(short *shortener) string {
 	lines := []string{"a shortest cycle, in which each transaction must precede the next:"}
 	for _, d := range s.cycle {
-		lines = append(lines, s.describe(d.Operation, short), "    "+short.Replace(d.Reason))
+		lines = append(lines, s.describe(d.Operation, short), "    "+short.shorten(d.Reason))
 	}
 	if s.cycle == nil {
 		lines[0] = "the smallest part that shows it, checked " + s.origin() + " " + short.show(s.Initial) + ":"

@@ -113,8 +113,8 @@ func swapWithTopRow(boxes []porcupine.Operation, clients []uint64, row int) {
 }
 
 // modelToDraw returns the model with which Porcupine orders an excerpt. If the state
-// before the excerpt is unknown, no search is possible, and only the order that the history's own
-// [Search] has found is shown.
+// before the excerpt is unknown, no search is possible, and only the order that the report has is
+// shown.
 func modelToDraw(e excerpt, report *Report) porcupine.Model {
 	if e.initial == nil {
 		return fixedOrderModel(report.ownOrder)

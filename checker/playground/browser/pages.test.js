@@ -100,7 +100,7 @@ test('a bar keeps its spaces, and its tooltip cites the file’s lines', async t
   assert.doesNotMatch(await textOf(page, '.tooltip'), /Call: /);
 });
 
-/** Checks operations that follow each other and have a violation, and opens their page. */
+/** Checks operations with a violation, and opens their page. Those without times follow each other. */
 async function openViolation(t, operations) {
   const lines = operations.map((o, i) => JSON.stringify({ process: i % 3, call: 20 * i, return: 20 * i + 10, ...o }));
   writeFileSync('long.json', lines.join('\n'));
@@ -154,6 +154,18 @@ test('six operations with a long key and long values fit into the window', async
   const labels = await page.evaluate(visibleLabels);
   assert.deepEqual(labels.map(label => label.includes(key)), Array(6).fill(true));
   assert.ok(await page.locator('#canvas').evaluate(canvas => canvas.scrollWidth <= canvas.clientWidth));
+});
+
+test('a stale read among many concurrent writes is on the first screen with all of them', async t => {
+  const value = i => ({ address: { city: 'Bonn', street: 'Main Street 12' }, balance: 97 * i, name: 'Alice Example', revision: i });
+  const write = (i, times) => ({ f: 'write', value: value(i), ...times });
+  const concurrent = [2, 3, 4, 5, 6, 7].map(i => write(i, { process: i, call: 50 + i, return: 90 + i }));
+  const page = await openViolation(t,
+    [write(0), write(1), ...concurrent, { f: 'read', result: value(0), process: 8, call: 60, return: 70 }]);
+  const labels = await page.evaluate(visibleLabels);
+  assert.ok(labels.length > 6 && !labels.includes('hidden'), labels.join('\n'));
+  const { y, height } = await page.locator('#canvas > svg').boundingBox();
+  assert.ok(y + height <= 720.5, `the drawing ends at ${y + height}`);
 });
 
 /** Searches the trace page, and returns the sentences that it finds. */

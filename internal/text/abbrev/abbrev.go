@@ -93,3 +93,11 @@ func characters(text string) (all []string) {
 	}
 	return all
 }
+
+// commonPrefix returns the number of bytes with which both texts begin.
+func commonPrefix(a, b string) (n int) {
+	for n < min(len(a), len(b)) && a[n] == b[n] {
+		n++
+	}
+	return n
+}

@@ -1,7 +1,10 @@
 package abbrev
 
 import (
+	"fmt"
+	"maps"
 	"math/rand/v2"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -54,17 +57,60 @@ func TestDistinctShowsEachDifference(t *testing.T) {
 	}
 	texts := []string{order("Bonn", "open"), order("Bonn", "paid"), order("Kiel", "open"), "short"}
 	assert.Equal(t, map[string]string{
-		texts[0]: "{addre…city Bonn e…atus open z…1}",
-		texts[1]: "{addre…city Bonn e…atus paid z…1}",
-		texts[2]: "{address H…sse city Kiel email… 1}",
+		texts[0]: "{address…city Bonn …status open …}",
+		texts[1]: "{address…city Bonn …status paid …}",
+		texts[2]: "{address…city Kiel …status open …}",
 	}, Distinct(texts, 30))
 
 	zeros := strings.Repeat("0", 100)
-	assert.Equal(t, map[string]string{zeros: "0000…0000(#1)", zeros + "0": "0000…0000(#2)"},
+	assert.Equal(t, map[string]string{zeros: "0000000000…0000000000(#1)", zeros + "0": "0000000000…0(#2)"},
 		Distinct([]string{zeros + "0", zeros}, 8))
 
 	accents := "e" + strings.Repeat("\u0301", 5000)
 	assert.Less(t, len(Distinct([]string{accents}, 8)[accents]), 10*maxCharacter)
+}
+
+// The fields have different lengths, so the same places are at different offsets.
+func TestDistinctCutsVersionsAtTheSamePlaces(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	field := regexp.MustCompile(`\d+|Bonn|Köln|Amsterdam|open|shipped`)
+	for range 100 {
+		var texts []string
+		for range 2 + random.IntN(7) {
+			texts = append(texts, fmt.Sprintf(`{address {city %s street "Main Street"} balance %d name "Alice Example" `+
+				`revision %d status %s tags [gold newsletter]}`, []string{"Bonn", "Köln", "Amsterdam"}[random.IntN(3)],
+				8+random.IntN(4), 98+random.IntN(4), []string{"open", "shipped"}[random.IntN(2)]))
+		}
+		short, frames := Distinct(texts, 44), map[string]bool{}
+		for _, form := range short {
+			form, _, _ = strings.Cut(form, "(#")
+			frames[field.ReplaceAllString(form, "_")] = true
+		}
+		require.Len(t, frames, 1, short)
+		require.Len(t, slices.Compact(slices.Sorted(maps.Values(short))), len(short))
+	}
+}
+
+func TestRevealerEscapesOnlyWhatLooksAlike(t *testing.T) {
+	for _, c := range []struct{ a, b, shown string }{
+		{"\"à la cafe\u0301\"", `"à la café"`, `"à la cafe\u0301" | "à la caf\u00e9"`},
+		{"[1 \"p\u0430y\"]", `x="pay"`, `[1 "p\u0430y"] | x="pay"`},
+		{"put a 1\u22122", "ok 1-2", `put a 1\u22122 | ok 1-2`},
+		{"\u212b", "\u00c5", `\u212b | \u00c5`},
+		{"\"❤\ufe0f\"", `"❤"`, `"\u2764\ufe0f" | "\u2764"`},
+		{`"café"`, `"cafè"`, `"café" | "cafè"`},
+		{"\"cafe\u0301\"", `"cafe"`, "\"cafe\u0301\" | \"cafe\""},
+		{`"café"`, `"café"`, `"café" | "café"`},
+		{`"чай с молоком"`, `"plan c"`, `"чай с молоком" | "plan c"`},
+	} {
+		reveal := Revealer(c.a, c.b)
+		assert.Equal(t, c.shown, reveal(c.a)+" | "+reveal(c.b))
+	}
+	assert.Len(t, twins, len(originals))
+}
+
+func TestJoinEmoji(t *testing.T) {
+	assert.Equal(t, "👩\u200d🔬 "+`a\u200db 👩\\u200d`, JoinEmoji(`👩\u200d🔬 a\u200db 👩\\u200d`))
 }
 
 func TestDistinctShowsTheDifferenceAfterATimestamp(t *testing.T) {

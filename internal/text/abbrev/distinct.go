@@ -2,36 +2,40 @@ package abbrev
 
 import (
 	"fmt"
-	"iter"
-	"maps"
 	"slices"
 	"strings"
+	"unicode"
 	"unicode/utf8"
 )
 
-// minContext is the number of runes that a difference needs around it to be understood.
-const minContext = 12
+// This file shortens texts that a reader compares, such as the versions of a JSON document. All of
+// them are cut at the same places. A place counts words, not characters, so it names the same field
+// in each version, although the numbers before it have different lengths.
+
+const maxWord = 10 // runes; a longer run of letters and digits counts as several words
 
 // Distinct returns a short form for each text of more than length runes. A short form has about
-// length runes: the text's beginning, its end, and the places where it first differs from each other
-// text. If there is room, it also has the last differences, because the first one may be only in a
-// timestamp. An ellipsis marks each cut, which lies between characters. If short forms would still
-// look alike, as those of 100 and of 101 zeros do, they get numbers.
+// length runes: the text's beginning, its end, and the places that tell the texts apart. An ellipsis
+// marks each cut, which lies between characters. If short forms would still look alike, as those of
+// 100 and of 101 zeros do, they get numbers.
 func Distinct(texts []string, length int) map[string]string {
-	texts = slices.Compact(slices.Sorted(slices.Values(texts)))
-	first, last := firstDifferences(texts), lastDifferences(texts)
+	var long []*excerpt
+	for _, text := range slices.Compact(slices.Sorted(slices.Values(texts))) {
+		if utf8.RuneCountInString(text) > length {
+			words := wordsOf(text)
+			long = append(long, &excerpt{text: text, words: words, isShown: make([]bool, len(words))})
+		}
+	}
+	if long == nil {
+		return map[string]string{}
+	}
+	widen(long, differences(long, length), length)
 
 	short, lookalikes := map[string]string{}, map[string][]string{}
-	for _, text := range texts {
-		if utf8.RuneCountInString(text) > length {
-			offsets := slices.Compact(slices.Sorted(slices.Values(slices.Concat(first[text], last[text]))))
-			if len(offsets) > length/minContext {
-				offsets = first[text]
-			}
-			short[text] = excerpt(characters(text), offsets, length)
-			look := lookOf(short[text])
-			lookalikes[look] = append(lookalikes[look], text)
-		}
+	for _, e := range long {
+		short[e.text] = e.String()
+		pairs := pairsOf(lookOf(short[e.text]))
+		lookalikes[pairs] = append(lookalikes[pairs], e.text)
 	}
 	for _, alike := range lookalikes {
 		if len(alike) > 1 {
@@ -43,107 +47,136 @@ func Distinct(texts []string, length int) map[string]string {
 	return short
 }
 
-// lookOf returns the pairs of neighboring runes in a short form, each once. Nobody counts
-// repetitions, so "abab…abab" and "abab…babab" look alike, and they have the same pairs.
-func lookOf(short string) string {
-	var pairs []string
-	for piece := range strings.SplitSeq(short, "…") {
-		runes := []rune(piece)
-		for i := 1; i < len(runes); i++ {
-			pairs = append(pairs, string(runes[i-1:i+1]))
+// wordsOf splits a text into runs of letters and digits, and the other characters.
+func wordsOf(text string) (words []string) {
+	room := 0 // the runes that may still join the last word
+	for _, c := range characters(text) {
+		first, _ := utf8.DecodeRuneInString(c)
+		switch size := utf8.RuneCountInString(c); {
+		case !unicode.IsLetter(first) && !unicode.IsDigit(first):
+			words, room = append(words, c), 0
+		case size > room:
+			words, room = append(words, c), maxWord-size
+		default:
+			words[len(words)-1] += c
+			room -= size
 		}
 	}
-	slices.Sort(pairs)
-	return strings.Join(slices.Compact(pairs), "")
+	return words
 }
 
-// firstDifferences returns the offsets at which each of some sorted texts first differs from the
-// others.
-func firstDifferences(texts []string) map[string][]int {
-	offsets := map[string][]int{}
-	addDifferences(offsets, slices.All(texts))
-	addDifferences(offsets, slices.Backward(texts))
-	return offsets
+// An excerpt is a text of which some words are shown.
+type excerpt struct {
+	text    string
+	words   []string
+	isShown []bool
+	size    int // the runes that are shown
 }
 
-// lastDifferences returns the offsets at which each text last differs from the others.
-func lastDifferences(texts []string) map[string][]int {
-	byMirror := map[string]string{}
-	for _, text := range texts {
-		mirror := []byte(text)
-		slices.Reverse(mirror)
-		byMirror[string(mirror)] = text
+// A place is the index of a word. A negative place counts from the end: -1 is the last word.
+type place int
+
+func (e *excerpt) index(p place) int {
+	if p < 0 {
+		return len(e.words) + int(p)
 	}
-	offsets := map[string][]int{}
-	for mirror, fromEnd := range firstDifferences(slices.Sorted(maps.Keys(byMirror))) {
-		text := byMirror[mirror]
-		for _, n := range fromEnd {
-			offsets[text] = append(offsets[text], len(text)-1-n)
-		}
-	}
-	return offsets
+	return int(p)
 }
 
-// commonPrefix returns the number of bytes with which both texts begin.
-func commonPrefix(a, b string) (n int) {
-	for n < min(len(a), len(b)) && a[n] == b[n] {
-		n++
+// word returns the word at a place, or "" if the text is too short.
+func (e *excerpt) word(p place) string {
+	if i := e.index(p); 0 <= i && i < len(e.words) {
+		return e.words[i]
 	}
-	return n
+	return ""
 }
 
-// addDifferences adds the offsets at which each text first differs from the texts before it. The
-// texts are sorted, so two of them share the least of what the neighbors between them share.
-func addDifferences(offsets map[string][]int, texts iter.Seq2[int, string]) {
-	var previous string
-	var rising []int
-	for _, text := range texts {
-		if previous != "" {
-			shared := commonPrefix(previous, text)
-			lower, _ := slices.BinarySearch(rising, shared)
-			rising = append(rising[:lower], shared)
-			offsets[text] = append(offsets[text], rising...)
-		}
-		previous = text
-	}
-}
-
-// excerpt joins the characters of a text that lie at its ends, or around some of its bytes. It
-// widens those places until they have length runes together. The text must have more.
-func excerpt(characters []string, offsets []int, length int) string {
-	starts := make([]int, len(characters))
-	for i := 1; i < len(characters); i++ {
-		starts[i] = starts[i-1] + len(characters[i-1])
-	}
-	last := len(characters) - 1
-	isShown, shown := make([]bool, len(characters)), 0
-	show := func(i int) {
-		if 0 <= i && i <= last && !isShown[i] {
-			isShown[i] = true
-			shown += utf8.RuneCountInString(characters[i])
-		}
-	}
-	for radius := 0; shown < length; radius++ {
-		show(radius)
-		show(last - radius/4) // A closing quote or bracket is all that most ends have to tell.
-		for _, offset := range offsets {
-			at, isStart := slices.BinarySearch(starts, offset)
-			if !isStart {
-				at--
+// differences returns the places that tell different texts apart. While some texts agree at all
+// places so far, it adds their first difference. If there is room, it adds their last one too,
+// because the first may be only in a timestamp.
+func differences(texts []*excerpt, length int) (places []place) {
+	const roomy, crowded = 14, 6 // runes for each place
+	for alike := texts; len(alike) > 1 && len(places) < length/crowded; alike = firstAlike(texts, places) {
+		firstFrom := func(p, step place) place {
+			for !slices.ContainsFunc(alike, func(e *excerpt) bool { return e.word(p) != alike[0].word(p) }) {
+				p += step
 			}
-			show(at - radius)
-			show(at + radius)
+			return p
+		}
+		if len(places) < length/roomy {
+			places = append(places, firstFrom(-1, -1))
+		}
+		places = append(places, firstFrom(0, 1))
+	}
+	return places
+}
+
+// firstAlike returns some texts that have the same words at all places, or nil.
+func firstAlike(texts []*excerpt, places []place) []*excerpt {
+	byWords, keys := map[string][]*excerpt{}, make([]string, len(texts))
+	for i, e := range texts {
+		for _, p := range places {
+			keys[i] += e.word(p) + "\x00"
+		}
+		byWords[keys[i]] = append(byWords[keys[i]], e)
+	}
+	for _, key := range keys {
+		if len(byWords[key]) > 1 {
+			return byWords[key]
 		}
 	}
+	return nil
+}
 
+// widen shows the ends of all texts, and their words at the places. It then shows ever more around
+// those, until one text has length runes.
+func widen(texts []*excerpt, places []place, length int) {
+	longest := 0
+	for radius := 0; longest < length; radius++ {
+		show := func(p place, distance int) {
+			if radius > 0 && longest >= length {
+				return
+			}
+			for _, e := range texts {
+				if i := e.index(p) + distance; 0 <= i && i < len(e.words) && !e.isShown[i] {
+					e.isShown[i] = true
+					e.size += utf8.RuneCountInString(e.words[i])
+				}
+			}
+			for _, e := range texts {
+				longest = max(longest, e.size)
+			}
+		}
+		for _, p := range places {
+			show(p, -radius) // The name of a field comes before its value.
+			show(p, radius/2)
+		}
+		show(0, radius/2)
+		show(-1, -radius/8) // A closing quote or bracket is all that most ends have to tell.
+	}
+}
+
+func (e *excerpt) String() string {
 	var b strings.Builder
-	for i, c := range characters {
+	for i, word := range e.words { // The first and the last word are shown.
 		switch {
-		case isShown[i], isShown[i-1] && isShown[i+1]: // An ellipsis for one character saves nothing.
-			b.WriteString(c)
-		case isShown[i-1]:
+		case e.isShown[i], len(word) == 1 && e.isShown[i-1] && e.isShown[i+1]: // An ellipsis saves nothing.
+			b.WriteString(word)
+		case e.isShown[i-1]:
 			b.WriteString("…")
 		}
 	}
 	return b.String()
+}
+
+// pairsOf returns the pairs of neighboring runes in a short form, each once. Nobody counts
+// repetitions, so "abab…abab" and "abab…babab" look alike, and they have the same pairs.
+func pairsOf(short string) string {
+	var pairs []string
+	runes := []rune(short)
+	for i := 1; i < len(runes); i++ {
+		pairs = append(pairs, string(runes[i-1:i+1]))
+	}
+	slices.Sort(pairs)
+	return strings.Join(slices.Compact(pairs), "")
 }
