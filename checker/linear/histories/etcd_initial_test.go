@@ -4,11 +4,11 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/checker/linear"
@@ -159,30 +159,55 @@ func TestEtcdLeasesExpireOnlyIfAsked(t *testing.T) {
 	require.Equal(t, linear.Violation, checkText(t, jsonLines(t, s.calls...), Options{Partial: true}).Verdict)
 }
 
-// A report that was written by hand may omit fields. The others are still checked.
+// A report that lacks a field passes only with Partial. The other fields are still checked.
 func TestEtcdOmittedFields(t *testing.T) {
 	s := etcdScript{state: emptyEtcd}
 	s.do(etcdTransaction(etcdPutStep("a", "1", 0)))
 	s.do(etcdTransaction(etcdDeleteStep("a")))
 	s.do(etcdTransaction(etcdPutStep("a", "2", 0)))
 	s.do(etcdRead(etcdRange{Start: "a"}))
-	for _, fields := range []string{"Count", "Revision", "Revision|ModRevision", "Revision|ModRevision|Version|Count"} {
+	for _, fields := range []string{"Count", "Deleted", "Revision", "Version", "Count|ModRevision|Revision|Version"} {
 		text := regexp.MustCompile(`,"(`+fields+`)":\d+`).ReplaceAllString(jsonLines(t, s.calls...), "")
+		problem := "no response has the field " + strings.ReplaceAll(fields, "|", " or ")
 		report := checkText(t, text, Options{})
+		require.Equal(t, linear.Unknown, report.Verdict, report)
+		require.Contains(t, report.Reason, problem)
+		report = checkText(t, text, Options{Partial: true})
 		require.True(t, report.Passed(), "without %s: %v", fields, report)
-		require.True(t, slices.ContainsFunc(report.Notes, func(note string) bool {
-			return strings.HasPrefix(note, "responses without their")
-		}), report)
+		require.Contains(t, report.Notes, "not checked: "+problem)
 		at := strings.LastIndex(text, strconv.Quote("2"))
 		report = checkText(t, text[:at]+`"1"`+text[at+3:], Options{})
 		require.Equal(t, linear.Violation, report.Verdict, "a stale read without %s: %v", fields, report)
 	}
 
-	// etcd omits a ModRevision of 0, which is wrong.
+	// etcd omits a ModRevision of 0, which is wrong. Another response shows that the field exists.
+	s.do(etcdRead(etcdRange{Start: "a"}))
 	text := strings.Replace(jsonLines(t, s.calls...), `,"ModRevision":4`, "", 1)
 	require.Equal(t, linear.Violation, checkText(t, text, Options{}).Verdict)
 
-	text = jsonLines(t, s.calls...) + `{"ClientId": 1, "Call": 9, "Return": 9, "Input": {"Type": "leaseRevoke"}}`
+	text = jsonLines(t, s.calls...) + `{"ClientId": 1, "Call": 99, "Return": 99, "Input": {"Type": "leaseRevoke"}}`
 	require.Contains(t, checkText(t, text, Options{}).Reason, "a leaseRevoke without its argument")
 	require.True(t, checkText(t, text, Options{Partial: true}).Passed())
+}
+
+// etcd omits IsCreate if it is false, and older reports never have it.
+func TestEtcdWatchWithoutIsCreate(t *testing.T) {
+	s := etcdScript{state: emptyEtcd}
+	s.do(etcdTransaction(etcdPutStep("a", "1", 0)))
+	s.do(etcdTransaction(etcdPutStep("b", "2", 0)))
+	s.do(etcdTransaction(etcdPutStep("b", "3", 0)))
+	check := func(events []etcdEvent, omitted string, o Options) *linear.Report {
+		w, dir := etcdWatch{Responses: []etcdWatchResponse{{Events: events}}}, t.TempDir()
+		w.Request.WithPrefix = true
+		writeEtcdReport(t, dir, jsonLines(t, s.calls...), regexp.MustCompile(omitted).ReplaceAllString(jsonLines(t, w), "$1"))
+		return checkPathWith(t, dir, o)
+	}
+	const everywhere, once = `"IsCreate":\w+,`, `^(.*)"IsCreate":true,`
+	all, update := s.state.events, s.state.events[2:]
+
+	assert.Contains(t, check(all, everywhere, Options{}).Reason, "no response has the field IsCreate")
+	assert.True(t, check(all, everywhere, Options{Partial: true}).Passed())
+	assert.True(t, check(update, everywhere, Options{}).Passed(), "no event creates a key")
+	assert.Equal(t, linear.Violation, check(all, once, Options{Partial: true}).Verdict)
+	assert.Equal(t, linear.Violation, check([]etcdEvent{all[0], all[2]}, everywhere, Options{}).Verdict)
 }

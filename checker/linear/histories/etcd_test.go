@@ -177,10 +177,10 @@ func jsonLines[T any](t testing.TB, items ...T) string {
 	return b.String()
 }
 
-// disregardEvidence restores the verdict of the search in a report whose reads all failed. Partial
-// would do that too, but also relax the model.
+// disregardEvidence restores the verdict of the search in a report whose reads all failed, or
+// which lacks a field. Partial would do that too, but also relax the model.
 func disregardEvidence(report *linear.Report) {
-	if strings.HasPrefix(report.Reason, "no read succeeded") {
+	if strings.HasPrefix(report.Reason, "no read succeeded") || strings.HasPrefix(report.Reason, "no response has") {
 		report.Verdict = linear.Linearizable
 	}
 }

@@ -269,6 +269,8 @@ func TestInvalidInput(t *testing.T) {
 		{"{:process :nemesis, :type :info, :f :start}", "f:1: the history has no client operations"},
 		{strings.Replace(invoke, ":write", ":push", 1),
 			"f:1: no model supports the operations push; the models are register (read write"},
+		{`{"f": "write", "key": "a", "value": 1, "call": 1, "return": 2}` + "\n" +
+			`{"f": "write", "value": "red", "call": 3, "return": 4}`, "f:2: write has no field key"},
 		{strings.Replace(invoke, ":write", ":cas", 1), "f:1: cas requires [old new], not 1"},
 		{"{:process 0, :type :invoke, :f :read, :value [x nil]} {:process 1, :type :invoke, :f :read}",
 			"f:1: operations with and without keys are mixed"},

@@ -349,7 +349,7 @@ func (c conversion) input(o *operation) string {
 		words, v = append(words, v.items[0].key()), value{kind: list, items: v.items[1:], line: v.line}
 	case c.keyed:
 		if !isPair(v) {
-			c.fail(o.line, "%s requires [key value], not %v", o.verb, v)
+			c.fail(o.line, "%s has no field key, so it requires [key value], not %v", o.verb, v)
 		}
 		words, v = append(words, v.items[0].key()), v.items[1]
 	}

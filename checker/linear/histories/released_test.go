@@ -103,7 +103,7 @@ func dataVariants(all map[string]variant) {
 				fmt.Sprintf(`{"Txn":{"Results":[{}]},"Revision":%d}`, value+1))
 		}
 		add(`{"Type":"range","Range":{"Start":"a"}}`, fmt.Sprintf(`{"Range":{"KVs":[{"Key":"a","Value":{"Value":"%d"},`+
-			`"ModRevision":%d}],"Count":1},"Revision":3}`, read, read+1))
+			`"ModRevision":%d,"Version":%[1]d}],"Count":1},"Revision":3}`, read, read+1))
 		return records
 	}
 	own := func(read int) []pairs {

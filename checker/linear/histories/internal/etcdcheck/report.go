@@ -26,6 +26,9 @@ type Report struct {
 
 	// These are set if the responses omit that field of all keys. Older reports have no versions.
 	NoVersions, NoModRevisions bool
+
+	// NoCreations is set if no watch event says whether it has created its key.
+	NoCreations bool
 }
 
 // An Operation is a request and its response.

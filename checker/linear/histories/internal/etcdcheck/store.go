@@ -23,7 +23,7 @@ type store struct {
 	leases  map[int64]bool
 	leased  map[int64]map[int]bool // by lease: the indices of its keys
 
-	noVersions, noModRevisions bool
+	noVersions, noModRevisions, noCreations bool
 
 	seen     map[write]*sighting // the values that some client saw
 	contents fingerprint         // of entries and leases
@@ -73,7 +73,8 @@ func newStore(r *Report, initial *initialState, seen map[write]*sighting) *store
 	}
 	s := &store{revision: initial.revision, compacted: initial.compacted, keys: slices.Sorted(maps.Keys(written)),
 		entries: make([]entry, len(written)), live: make(counter, len(written)+1), leases: map[int64]bool{},
-		leased: map[int64]map[int]bool{}, noVersions: r.NoVersions, noModRevisions: r.NoModRevisions, seen: seen}
+		leased: map[int64]map[int]bool{}, noVersions: r.NoVersions, noModRevisions: r.NoModRevisions,
+		noCreations: r.NoCreations, seen: seen}
 	for key, e := range initial.entries {
 		i, _ := s.find(key)
 		s.setKey(i, *e)
@@ -210,7 +211,7 @@ func (s *store) eventsSince(c checkpoint) []Event {
 		}
 		e := s.entries[old.index] // etcd rejects a transaction that writes a key twice.
 		event := Event{Key: s.keys[old.index], Revision: s.revision, Value: e.value, Deleted: !e.exists(),
-			Created: !old.entry.exists()}
+			Created: !old.entry.exists() && !s.noCreations}
 		if old.entry.exists() {
 			event.Previous = new(s.keyValue(old.index, old.entry))
 		}
