@@ -31,9 +31,10 @@ func TestEachEntryOfADirectoryIsAccountedFor(t *testing.T) {
 	clients := folder{"c1/client-1.json": timedWriter}
 	flat := folder{"client-1.json": timedWriter}
 	jepsen := folder{"history.edn": right, "history.txt": events(textEvent, rightValues), "results.edn": "{}",
-		"rate.png": binary, "n1/data.tar": binary, "n1/system.journal": binary, "independent/0/history.edn": wrong}
+		"rate.png": binary, "n1/data.tar": binary, "n1/system.journal": binary, "independent/0/history.edn": right}
 	jepsen["history.edn.gz"] = compressed(right)
 	staleReader := folder{"c2/history.json": `{"f": "read", "result": null, "call": 5, "return": 6}`}
+	const laterReader = `{"f": "write", "value": 9, "call": 500, "return": 600}`
 	store := folder{}.with("test/1/", jepsen).with("test/2/", jepsen)
 	failed, many := folder{"history.edn": wrong, "results.edn": "{}"}, folder{}
 	for i := range 300 {
@@ -50,10 +51,13 @@ func TestEachEntryOfADirectoryIsAccountedFor(t *testing.T) {
 			"run": "#!/bin/sh\necho " + timedReader, "main.go": "// " + timedReader}, 0,
 			"left out: 4 files without operations: README, harness, main.go, run\n"},
 		"innocent names": {"", flat, folder{"config.json.example": "{}", "history.txt": "1 ls\n",
-			"db.log.1.gz": compressed("up\n"), "client-1.zip": binary}, 0, "left out: 4 files"},
-		"hidden files":   {"", flat, folder{".client-2.json": timedReader, ".old/b.json": timedReader}, 0, "LINEAR"},
-		"many plots":     {"", flat, many, 0, "plot-007.png and 292 more\n"},
-		"a store":        {"", store, folder{"latest": "->gone", "history.html": "<p>"}, 0, "1 file .*\n2 runs: 2 lin"},
+			"db.log.1.gz": compressed("up\n"), "client-1.zip": binary}, 0,
+			"left out: 3 files without .*\nleft out: 1 file, not opened: client-1.zip"},
+		"hidden copies": {"", flat, folder{".client-1.json.Xk3p9Q": timedWriter, ".old/b.json": timedWriter},
+			0, "LINEAR"},
+		"many plots": {"", flat, many, 0, "plot-007.png and 292 more\n"},
+		"a store": {"", store, folder{"latest": "->gone", "history.html": "<p>"}, 0,
+			"1 file .*\n.*4 files, not opened.*\n2 runs: 2 lin"},
 		"links to runs":  {"", store, folder{"latest": "->test/2", "test/up": "->.."}, 0, "2 runs: 2 lin"},
 		"a named record": {"", flat, folder{"README.md": timedReader}, 1, "VIOLATION"},
 
@@ -61,7 +65,14 @@ func TestEachEntryOfADirectoryIsAccountedFor(t *testing.T) {
 		"clients":         {"--layout clients", clients, staleReader, 1, "history.html --layout clients "},
 		"runs":            {"--layout runs", clients, staleReader, 0, "2 runs: 2 linearizable"},
 
-		"a name of Jepsen": {"", flat, folder{"results.edn": "{}"}, 2, "in/client-1.json" + unchecked},
+		"a harness's results": {"", flat, folder{"results.edn": "{}"}, 0, "without operations: results.edn"},
+
+		"a hidden client": {"", flat, folder{".client-2.json": timedReader}, 2,
+			"in/.client-2.json" + unchecked},
+		"a hidden client that is read": {"--layout clients", flat, folder{".old/b.json": laterReader}, 0, "LINEAR"},
+		"a cut history": {"", jepsen, folder{"history.txt": events(textEvent, rightValues) +
+			events(textEvent, wrongValues)}, 2, "in/history.txt" + unchecked},
+		"a key's history": {"", jepsen, folder{"independent/0/history.edn": wrong}, 2, "0/history.edn" + unchecked},
 
 		"a banner":       {"", flat, folder{"b.out": "nohup\n" + timedReader}, 2, "in/b.out" + unchecked},
 		"a packed file":  {"", flat, folder{"b/c.gz": compressed(timedReader)}, 2, "in/b/c.gz is an archive.*unpack"},
@@ -76,12 +87,12 @@ func TestEachEntryOfADirectoryIsAccountedFor(t *testing.T) {
 		"a packed run":        {"", store, folder{"failed.tar.gz": binary}, 2, "in/failed.tar.gz is an archive"},
 		"a nested run":        {"", store, folder{}.with("test/2/3/", failed), 1, "3 runs"},
 		"a hidden run":        {"", store, folder{"a.zip": ""}.with(".3/", failed), 1, "3 runs"},
-		"a lost history":      {"", store, folder{"test/3/results.edn": "{}"}, 2, "NO VERDICT +in/test/3"},
+		"a lost history":      {"", store, folder{"test/3/test.jepsen": "JEPSEN"}, 2, "NO VERDICT +in/test/3"},
 		"an empty history":    {"", store, folder{"test/3/history.edn": ""}, 2, "NO VERDICT +in/test/3"},
 		"clients in a store":  {"", store, clients, 2, "NO VERDICT +in/c1: .*--layout"},
 		"a store below a log": {"", folder{"jepsen.log": events(logPrefix+textEvent, rightValues)}, store, 0, "3 runs"},
 		"journals of a test": {"", jepsen, folder{"n2/N2-1.journal": binary}, 2,
-			"in/history.edn" + unchecked + "|journal: not a journal"},
+			"in/history.edn.gz is an archive|journal: not a journal"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Chdir(t.TempDir())

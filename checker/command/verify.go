@@ -99,7 +99,7 @@ func verifyAny(ctx context.Context, c *cli.Command, in filekind.Input) error {
 		return err
 	}
 	if in.Kind == filekind.Run || in.Kind == filekind.Journals {
-		return in.Conclude(verify(ctx, c, in))
+		return in.NoteUnreadIfPassed(verify(ctx, c, in))
 	}
 	return verify(ctx, c, in)
 }
@@ -241,5 +241,5 @@ func verifyHistories(ctx context.Context, c *cli.Command, in filekind.Input) err
 	if err := onlyFlags(c, []string{"timeout"}, "on the run of a scenario"); err != nil {
 		return err
 	}
-	return in.Conclude(runfiles.VerifyScenarioDir(in.Path, historyTimeout(c)))
+	return in.NoteUnreadIfPassed(runfiles.VerifyScenarioDir(in.Path, historyTimeout(c)))
 }

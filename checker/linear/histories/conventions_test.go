@@ -11,7 +11,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/checker/internal/inputs"
 	"multipaxos/checker/linear"
 )
 
@@ -234,7 +233,7 @@ func (h harness) lookalikes(g *generator, wrong linear.Verdict) (assumptions []s
 
 // judgeTree checks a directory as the command does. It returns the reports, or the error.
 func judgeTree(dir string, o Options) (verdict linear.Verdict, output string) {
-	d, err := inputs.Sort(dir)
+	d, err := SortDir(dir)
 	if err != nil {
 		return linear.Unknown, err.Error()
 	}

@@ -27,9 +27,12 @@ type Run struct {
 	Read func() (*File, error)
 }
 
+// SortDir sorts the entries of a directory for [Runs].
+func SortDir(dir string) (*inputs.Directory, error) { return inputs.Sort(dir, matchCopies) }
+
 // Runs returns the histories in a sorted directory. If the directory is itself the only run, isOne
 // is set, and that run's report accounts for the entries that are not read. Otherwise the caller
-// must report them.
+// must pass its result through [inputs.Directory.Verdict].
 func Runs(d *inputs.Directory, o Options) (runs []Run, isOne bool, err error) {
 	defer rescue.Caught(&err)
 	o.validate()
@@ -48,7 +51,7 @@ func Runs(d *inputs.Directory, o Options) (runs []Run, isOne bool, err error) {
 	}
 	switch {
 	case len(d.Inputs) == 0:
-		return nil, false, cmp.Or(d.Refusal(), errNoHistory(d.Path))
+		return nil, false, cmp.Or(d.Verdict(nil), errNoHistory(d.Path))
 	case !slices.ContainsFunc(d.Inputs, func(in inputs.Input) bool { return !isAmbiguous(in) }):
 		return nil, false, fmt.Errorf("%s: no verdict: several directories have operations, such as %s and %s; %s",
 			d.Path, d.Inputs[0].Dir, d.Inputs[1].Dir, chooseLayout)
@@ -66,7 +69,7 @@ func Runs(d *inputs.Directory, o Options) (runs []Run, isOne bool, err error) {
 
 // readDir reads a directory that holds one run.
 func readDir(dir string, o Options) (*File, error) {
-	runs, isOne, err := Runs(rescue.Must(inputs.Sort(dir)), o)
+	runs, isOne, err := Runs(rescue.Must(SortDir(dir)), o)
 	if err != nil {
 		return nil, err
 	}
@@ -82,7 +85,7 @@ func readOnly(d *inputs.Directory, in inputs.Input, o Options) (*File, error) {
 	if err != nil {
 		return nil, err
 	}
-	f.HasFixedLayout, f.unchecked = !in.Layout.IsPlain(), d.Refusal()
+	f.HasFixedLayout, f.directory = !in.Layout.IsPlain(), d
 	f.History.Notes = append(f.History.Notes, d.Notes()...)
 	return f, nil
 }
@@ -95,12 +98,12 @@ func readInput(d *inputs.Directory, in inputs.Input, o Options) (f *File, err er
 		return readEtcd(in.Dir, in.Files, o), nil
 	case in.Layout == inputs.Clients:
 		return readFiles(in.Dir, in.Files, o)
-	case in.Layout < inputs.Run && len(in.Files) > 0:
+	case in.Layout.IsOneFile() && len(in.Files) > 0:
 		return Read(in.Files[0], o)
 	case in.File("history.ndjson") != "":
 		return Read(in.File("history.ndjson"), o)
 	case in.Dir == d.Path:
-		rescue.Check(d.Refusal())
+		rescue.Check(d.Verdict(nil))
 	}
 	return nil, errNoHistory(in.Dir)
 }

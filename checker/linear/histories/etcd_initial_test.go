@@ -199,7 +199,8 @@ func TestEtcdWatchWithoutIsCreate(t *testing.T) {
 	check := func(events []etcdEvent, omitted string, o Options) *linear.Report {
 		w, dir := etcdWatch{Responses: []etcdWatchResponse{{Events: events}}}, t.TempDir()
 		w.Request.WithPrefix = true
-		writeEtcdReport(t, dir, jsonLines(t, s.calls...), regexp.MustCompile(omitted).ReplaceAllString(jsonLines(t, w), "$1"))
+		watches := regexp.MustCompile(omitted).ReplaceAllString(jsonLines(t, w), "$1")
+		writeEtcdReport(t, dir, jsonLines(t, s.calls...), watches)
 		return checkPathWith(t, dir, o)
 	}
 	const everywhere, once = `"IsCreate":\w+,`, `^(.*)"IsCreate":true,`

@@ -103,8 +103,8 @@ func (f *File) Judge(options linear.Options) (*linear.Report, error) {
 		return nil, err
 	}
 	f.requireEvidence(report)
-	if report.Passed() && f.unchecked != nil {
-		return nil, f.unchecked
+	if err := f.directory.Verdict(nil); err != nil && report.Passed() {
+		return nil, err
 	}
 	if report.Verdict == linear.Unknown {
 		// No verdict rests on them, but they still say how the file was read.

@@ -1,5 +1,5 @@
 // Package listing walks directories. A symbolic link counts as its target, no directory is visited
-// twice, and hidden files are left out.
+// twice, and hidden files are listed apart.
 package listing
 
 import (
@@ -17,6 +17,7 @@ type Dir struct {
 	Dirs       []string // Dirs includes hidden directories.
 	Files      []string // Files has the regular files.
 	Unreadable []string // Unreadable has broken links, pipes, sockets and devices.
+	Hidden     []string // Hidden has the hidden entries other than directories. No other list has them.
 
 	links map[string]bool
 }
@@ -40,6 +41,7 @@ func List(path string) (*Dir, error) {
 		case mode.IsDir():
 			d.Dirs = append(d.Dirs, name)
 		case IsHidden(name):
+			d.Hidden = append(d.Hidden, name)
 		case mode.IsRegular():
 			d.Files = append(d.Files, name)
 		default:
@@ -55,7 +57,7 @@ func IsHidden(name string) bool { return strings.HasPrefix(name, ".") }
 // Join returns the path of an entry.
 func (d *Dir) Join(name string) string { return ospath.Join(d.Path, name) }
 
-// Walk visits root, and then each directory below it.
+// Walk visits root, and then each directory below it. visit may remove names from Dirs to skip them.
 //
 // Walk follows links after the other directories, so that a link such as Jepsen's "latest" does not
 // rename a directory. Hidden directories come last, so that a link does rename those. Walk does not

@@ -14,6 +14,7 @@ import (
 	"multipaxos/checker/internal/historyformat"
 	"multipaxos/checker/internal/inputs"
 	"multipaxos/checker/linear"
+	"multipaxos/checker/linear/histories"
 	"multipaxos/impl/journal"
 	"multipaxos/impl/trace"
 	"multipaxos/internal/system/bounded"
@@ -149,12 +150,12 @@ func identifyDir(dir string) (in Input, err error) {
 	if saved, err := SavedRunsIn(dir); err != nil || len(saved) > 0 {
 		return Input{Path: dir, Kind: SavedRuns}, err
 	}
-	if in.Dir, err = inputs.Sort(dir); err != nil {
+	if in.Dir, err = histories.SortDir(dir); err != nil {
 		return in, err
 	}
 	switch only, isOne := in.Dir.Only(); {
 	case len(in.Dir.Inputs) == 0:
-		in.Kind, err = UnknownFolder, in.Dir.Refusal()
+		in.Kind, err = UnknownFolder, in.Dir.Verdict(nil)
 	case !isOne:
 		in.Kind = Histories
 	case only.Layout == inputs.Cluster:

@@ -37,20 +37,19 @@ func Identify(path string) (Input, error) {
 	return Input{Path: path, Kind: OtherFuzzInput}, nil
 }
 
-// NoteUnread names the harmless entries of a directory.
+// NoteUnread names the entries of a directory that a check leaves out.
 func (in Input) NoteUnread() {
 	for _, note := range in.Dir.Notes() {
 		console.Println(note)
 	}
 }
 
-// Conclude completes the verdict on a directory, given the result of checking its inputs.
-func (in Input) Conclude(result error) error {
-	if result != nil {
-		return result
+// NoteUnreadIfPassed calls [Input.NoteUnread] if a check has passed, and returns its result.
+func (in Input) NoteUnreadIfPassed(result error) error {
+	if result == nil {
+		in.NoteUnread()
 	}
-	in.NoteUnread()
-	return in.Dir.Refusal()
+	return result
 }
 
 // Require is [Identify] followed by [Input.Require].

@@ -155,10 +155,10 @@ func (r Request) VerifyDir(in filekind.Input) error {
 		console.Printf("to see why: %s history DIR, with the directory of one run\n", console.Program())
 		return console.ErrViolated
 	case verdicts[linear.Unknown] > 0:
-		return cmp.Or(in.Dir.Refusal(),
+		return cmp.Or(in.Dir.Verdict(nil),
 			fmt.Errorf("%s: %d of %d runs have no verdict", store, verdicts[linear.Unknown], len(runs)))
 	}
-	return in.Dir.Refusal()
+	return nil
 }
 
 // readAndJudge checks one history within the time limit.

@@ -92,14 +92,14 @@ func (l *Loader) Trace(ctx context.Context, path string) (string, error) {
 	if err != nil {
 		return "", err
 	}
+	l.partial = in.Dir.Verdict(l.partial)
 	switch in.Kind {
 	case filekind.Run:
-		l.partial = cmp.Or(l.partial, in.Dir.Refusal())
 		return ospath.Join(path, "trace.ndjson"), nil
 	case filekind.Journals:
 		inside := filepath.Join(path, "trace.ndjson")
 		merged, err := journals.Merge(path, inside)
-		l.partial = cmp.Or(l.partial, journals.PartialError(path, merged.Partial), in.Dir.Refusal())
+		l.partial = cmp.Or(l.partial, journals.PartialError(path, merged.Partial))
 		return inside, err
 	case filekind.Scenario:
 		played, err := l.Scenario(ctx, path)
