@@ -43,15 +43,37 @@ func TestReplayExplainsEachMove(t *testing.T) {
 	assert.Regexp(t, `^# input is, for FuzzSchedule, a schedule for a cluster of 3 with the bank
 # after event \d+ +b  N1 becomes the leader.*
 # after event \d+ +o  the link from N1 to N3 is cut one way
-# after event \d+ +w  the disk of N2 is wiped, if the cluster can spare it
-# after event \d+ +w  the disk of N3 is wiped, if the cluster can spare it \(no effect here\)
+# after event \d+ +w  the disk of N2 is wiped
+# after event \d+ +w  the disk of N3 is wiped \(refused: .+\)
 # after event \d+ +a random walk continues the run
 `, stdout)
+	assert.Less(t, strings.Count(stdout, "\n"), 500, "the walk is not drawn")
+	_, withWalk, _ := check(t, "replay", "--walk", "input")
+	assert.Greater(t, strings.Count(withWalk, "\n"), 5000)
 
 	putFile(t, "input", "go test fuzz v1\n[]byte(\"MOVES3b00 b 2E\")\n")
 	code, _, stderr = check(t, "replay", "input")
 	assert.Equal(t, 2, code)
 	assert.Contains(t, stderr, `input: "E" is no move, after " b 2"`)
+}
+
+func TestReplayTakesATypedSchedule(t *testing.T) {
+	t.Chdir(t.TempDir())
+	const schedule = "MOVES3b00 b 2n 1c . $"
+	code, want, stderr := check(t, "replay", "--explain", schedule)
+	require.Zero(t, code, stderr)
+	assert.Contains(t, want, "(no effect: no message can reach N2)")
+
+	for _, text := range []string{schedule, "\ufeff\r\n " + schedule + "\r\n", "MOVES3b00 b\n\t2n 1c .\n$\n"} {
+		code, stdout, stderr := check(t, "replay", "--explain", putFile(t, "plain.txt", text))
+		require.Zero(t, code, stderr)
+		assert.Equal(t, strings.Replace(want, schedule, "plain.txt", 1), stdout)
+	}
+	for mistake, want := range map[string]string{"moves3b00 b": "must start with MOVES", "MOVES3b00 $ b": "may follow"} {
+		code, _, stderr = check(t, "replay", mistake)
+		assert.Equal(t, 2, code)
+		assert.Contains(t, stderr, want)
+	}
 }
 
 // The same bytes mean another run to another target.

@@ -38,7 +38,8 @@ func projectFile(t *testing.T, path string) string {
 // for any input of writeInputs to which the flag applies.
 var flagValues = map[string]string{
 	"dir": "nowhere", "workers": "2", "here": "true", "update": "true", "explain": "true", "shrink": "true",
-	"out": "new", "page": "new.html", "o": "new.html", "html": "new.html", "event": "3", "from": "1h", "to": "1ms",
+	"walk": "true",
+	"out":  "new", "page": "new.html", "o": "new.html", "html": "new.html", "event": "3", "from": "1h", "to": "1ms",
 	"model": "queue", "initial": "7", "returns": "old", "order": "time", "ops": "0=put", "layout": "clients",
 	"errors": "E1=missing", "ignore": "extra", "omitted": "zero", "unused": "none",
 

@@ -292,7 +292,7 @@ func TestParseScheduleToleratesEditors(t *testing.T) {
 
 // The fuzzer found these schedules. Each begins with a comment that says why it is hard.
 func TestHardSchedulesPass(t *testing.T) {
-	for _, name := range []string{"fenced-campaign", "forgotten-admission", "lone-learner"} {
+	for _, name := range []string{"fenced-campaign", "forgotten-admission", "lone-learner", "removed-behind"} {
 		s, err := ReadSchedule("testdata/" + name + ".txt")
 		require.NoError(t, err)
 		o, err := s.Run(nil)

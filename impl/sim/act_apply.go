@@ -112,7 +112,7 @@ func (w *world) injectFault(a Act) bool {
 		return w.campaign(w.nodes.nth(int(a.Which)))
 	case Remove:
 		removed, proposer := w.nodes.nth(int(a.Which)), w.nodes.nth(int(a.How))
-		if !w.membership.knowsVoters() || !w.membership.mayRemove(removed, proposer) {
+		if !(View{w}).MayRemove(removed.address, proposer.address) {
 			return false
 		}
 		w.remove(removed, proposer)

@@ -30,6 +30,7 @@ func pinnedInputs() map[string][][]byte {
 			inputs[name] = append(inputs[name], input)
 		}
 	}
+	inputs["no walk"] = [][]byte{[]byte("MOVES3b00 b 1p 1c m 2e . 2c $"), []byte("MOVES5k7a b 1c m 2q $")}
 	return inputs
 }
 
@@ -73,6 +74,7 @@ var pinnedDigests = map[string]uint32{
 	"PROBES": 0xdcf92908, "RANDOM": 0x98fe273c, "SOAK": 0xbd2a2d9a, "SPLIT": 0x4e1c42dd, "WALK": 0xc0f094ba,
 
 	"MOVESb": 0x6afadf56, "MOVESe": 0xbf44ab2e, "MOVESk": 0xf8d5e719, "MOVESl": 0xbb620949, "MOVESp": 0x894488ae,
+	"no walk": 0x3a58275c,
 
 	"FuzzFive": 0x895b38a4, "FuzzJoin": 0x74464e74, "FuzzKV": 0x6763526f, "FuzzRestart": 0x44f9313,
 	"FuzzSchedule": 0x2d4a856c, "FuzzThirty": 0x9f50cd86,

@@ -34,7 +34,8 @@ func TestMistakesAreRefused(t *testing.T) {
 		"MOVES3b0A":        "lower-case",
 		"MOVES3b+1":        "two digits",
 		"MOVES3b00 b 8e":   `"8" is no move, after " b "`,
-		"MOVES3b00 b m":    `"m" is no move`,
+		"MOVES3b00 b M":    `"M" is no move`,
+		"MOVES3b00 b $ 1c": "no move may follow",
 		"MOVES3b00 b \xff": `"\xff" is no move`,
 		"MOVES3b00 WALK":   `"W" is no move`,
 

@@ -47,7 +47,8 @@ const (
 	Unknown      Kind = "a file of an unknown kind"
 )
 
-// The inputs of Go's fuzzer. [Content] cannot tell them, because their directory names the target.
+// The inputs of Go's fuzzer. The directory of one of Go's files names its target, so [Content] can
+// tell only a typed schedule.
 const (
 	FuzzInput      Kind = "an input of the fuzzer" // for one of [ScheduleTargets]
 	OtherFuzzInput Kind = "an input of another fuzz target"
@@ -88,6 +89,12 @@ var (
 var scenario = regexp.MustCompile(strings.ReplaceAll(
 	`^(?:_*(?:#[^\n]*|----(?:\n[^\n]+)*)\n)*_*(?:(?:quietly|1_+times)_+)*cluster_+\+?[0-9]`, "_", `[\s\v\x85\pZ]`))
 
+// IsTypedSchedule reports whether a text begins like "MOVES3b00 b 1c .". It allows for lower case
+// and a space, so that the reader of the schedule can name that mistake.
+func IsTypedSchedule(text string) bool { return typedSchedule.MatchString(text) }
+
+var typedSchedule = regexp.MustCompile(`^\s*(?i:MOVES) ?[0-9]`)
+
 // Content identifies a file by its first bytes.
 func Content(start []byte) Kind {
 	decoded := string(textfile.Decode(start))
@@ -108,6 +115,8 @@ func Content(start []byte) Kind {
 		return OddLineEnds
 	case schedule.Match(text):
 		return Schedule
+	case IsTypedSchedule(string(text)):
+		return FuzzInput
 	case scenario.Match(text):
 		return Scenario
 	case isSavedRun:
