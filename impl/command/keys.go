@@ -41,8 +41,8 @@ func keysCommand() *cli.Command {
 		Name:  "keys",
 		Usage: "create, renew or revoke the teller's key and, with tls = true, the certificates",
 		Description: `The command keeps existing files. It replaces a certificate only if that expires within 30 days,
-lacks a configured host, is revoked, or comes from another authority. It never replaces the
-teller's key, which signs the bank's deposits.
+lacks a configured host or a client's role, is revoked, or comes from another authority. It never
+replaces the teller's key, which signs the bank's deposits.
 
 A node needs teller.pub, ca.pem, and its own certificate and key. Keep the other keys away from
 the nodes: teller.key signs deposits, ca.key issues certificates, and client.key with client.pem
@@ -269,6 +269,10 @@ func (k *keyWriter) addExistingClients(clients map[string]transport.Role) error 
 		}
 		switch requested, ok := clients[name]; {
 		case k.trusted.CheckRevoked(chain.Certs...) != nil:
+		case !pki.HasRole(chain.Certs[0]): // Only the operator knows which role it should get.
+			if !ok {
+				k.report("kept", "it has no role: name it with --client or --admin", k.clientCertificates(name).Cert)
+			}
 		case ok && requested != role:
 			return fmt.Errorf("client %q already exists with the other role: revoke it first", name)
 		default:
@@ -289,7 +293,7 @@ func (k *keyWriter) ensureForHosts(name string, hosts ...string) error {
 func (k *keyWriter) ensure(files *transport.Files, hosts []string, issue func() (cert, key []byte, err error)) error {
 	reason := ""
 	if exists(files.Cert) && (hosts == nil || exists(files.Key)) {
-		if reason = replacementReason(k.trusted, files, hosts); k.renew {
+		if reason = k.replacementReason(files, hosts); k.renew {
 			reason = "renewed"
 		}
 		if reason != "" && k.authority == nil {
@@ -333,17 +337,20 @@ func archiveCertificate(files *transport.Files) error {
 }
 
 // replacementReason says why a certificate must be replaced, or returns "" if it is usable.
-func replacementReason(authorities *pki.Bundle, files *transport.Files, hosts []string) string {
+func (k *keyWriter) replacementReason(files *transport.Files, hosts []string) string {
 	chain, err := pki.Read(files.Cert)
 	if err != nil {
 		return err.Error()
 	}
 	c := chain.Certs[0]
+	isClient := hosts == nil || files.Cert == k.certificates(defaultClient).Cert // A node needs no role.
 	switch {
-	case authorities.Issuer(c) == nil && authorities.Issuer(chain.Certs[len(chain.Certs)-1]) == nil:
+	case k.trusted.Issuer(c) == nil && k.trusted.Issuer(chain.Certs[len(chain.Certs)-1]) == nil:
 		return "the old one is from another authority"
-	case authorities.CheckRevoked(c) != nil:
+	case k.trusted.CheckRevoked(c) != nil:
 		return "the old one is revoked"
+	case isClient && !pki.HasRole(c):
+		return "the old one has no role"
 	case time.Until(c.NotAfter) < transport.Soon:
 		return "the old one expires on " + c.NotAfter.Format(time.DateOnly)
 	}

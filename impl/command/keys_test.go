@@ -1,6 +1,13 @@
 package command
 
 import (
+	"crypto/ecdsa"
+	"crypto/ed25519"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/pem"
 	"os"
 	"path/filepath"
 	"strings"
@@ -74,6 +81,42 @@ func TestUnusableCertificatesAreReplaced(t *testing.T) {
 	assert.Contains(t, requireMade(t, path, 6), "the old one is from another authority")
 }
 
+func TestClientsOfACompanysAuthorityGetRoles(t *testing.T) {
+	path, c := tlsConfig(t)
+	requireMade(t, path, 7)
+	public, private, err := ed25519.GenerateKey(nil)
+	require.NoError(t, err)
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	require.NoError(t, err)
+	company := &x509.Certificate{Subject: pkix.Name{CommonName: "Company CA"}, IsCA: true, BasicConstraintsValid: true,
+		NotAfter: time.Now().Add(transport.Lifetime)}
+	write := func(files *transport.Files, template *x509.Certificate, public, private any) {
+		template.NotAfter = company.NotAfter
+		cert, err := x509.CreateCertificate(rand.Reader, template, company, public, key)
+		require.NoError(t, err)
+		der, err := x509.MarshalPKCS8PrivateKey(private)
+		require.NoError(t, err)
+		require.NoError(t, os.MkdirAll(filepath.Dir(files.Cert), 0o700))
+		writeFile(t, files.Cert, string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert})))
+		writeFile(t, files.Key, string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der})))
+	}
+	write(c.certificates("ca"), company, key.Public(), key)
+	write(c.certificates("client"), &x509.Certificate{DNSNames: []string{"client.bank"}}, public, private)
+	write(c.clientCertificates("ops"), new(x509.Certificate), public, private)
+	write(c.certificates("N1"), &x509.Certificate{DNSNames: c.certificateHosts(1)}, public, private)
+
+	stdout := requireMade(t, path, 4) // trust.pem, client, N2 and N3
+	assert.Contains(t, stdout, "client.key: the old one has no role\n")
+	assert.Contains(t, stdout, "ops.pem: it has no role: name it with --client or --admin\n")
+	requireMade(t, path, 1, "--admin", "ops")
+	requireMade(t, path, 0)
+	for _, files := range []*transport.Files{c.certificates("client"), c.clientCertificates("ops")} {
+		chain, err := pki.Read(files.Cert)
+		require.NoError(t, err)
+		assert.True(t, pki.IsAdmin(chain.Certs[0]), files.Cert)
+	}
+}
+
 func TestExpiringAuthorityIsRenewed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		path, c := tlsConfig(t)
@@ -106,8 +149,15 @@ func TestTellerKeyIsNeverReplaced(t *testing.T) {
 	require.NoError(t, os.Remove(c.tellerKey()))
 	assert.Contains(t, fail(t, path, "keys"), "N1.pem shows that the cluster exists")
 	require.NoError(t, os.RemoveAll(c.Keys))
-	require.NoError(t, os.MkdirAll(filepath.Join(c.Data, "N2"), 0o700))
+	leaveData(t, filepath.Dir(path), "N2", "bank")
 	assert.Contains(t, fail(t, path, "keys"), "N2 shows that the cluster exists")
+}
+
+func TestKeysTakeNoEmptyVolumeForACluster(t *testing.T) {
+	path, c := tlsConfig(t)
+	require.NoError(t, os.MkdirAll(filepath.Join(c.Data, "N1"), 0o700))
+	require.NoError(t, os.MkdirAll(filepath.Join(c.Data, "N2", "lost+found"), 0o700))
+	requireMade(t, path, 7)
 }
 
 func TestRevokeCoversReplacedCertificates(t *testing.T) {

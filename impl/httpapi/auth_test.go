@@ -2,10 +2,14 @@ package httpapi
 
 import (
 	"crypto/tls"
+	"crypto/x509"
+	"crypto/x509/pkix"
 	"fmt"
 	"io"
 	"log/slog"
+	"math/big"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -84,11 +88,11 @@ func TestAccessControlOfEveryRoute(t *testing.T) {
 			client  *http.Client
 			allowed string // "" means all routes
 		}{
-			"anonymous":       {e.tlsClient(application, true), public},
-			"revoked":         {e.tlsClient(revoked, false), public},
-			"application":     {e.tlsClient(application, false), restricted},
-			"administrator":   {e.tlsClient(ca.write(ca.IssueClient(time.Hour, "ops", transport.Admin)), false), ""},
-			"earlier release": {e.tlsClient(ca.write(ca.Issue("client.test")), false), ""},
+			"anonymous":      {e.tlsClient(application, true), public},
+			"revoked":        {e.tlsClient(revoked, false), public},
+			"application":    {e.tlsClient(application, false), restricted},
+			"administrator":  {e.tlsClient(ca.write(ca.IssueClient(time.Hour, "ops", transport.Admin)), false), ""},
+			"default client": {e.tlsClient(ca.write(ca.Issue("client.test")), false), ""},
 		} {
 			for _, r := range newHandler(Options{}, newBank()).routes() {
 				request := strings.NewReplacer("{member}", "N1", "{account}", "alice").Replace(r.pattern)
@@ -109,6 +113,39 @@ func TestAccessControlOfEveryRoute(t *testing.T) {
 			assert.Regexp(t, line, e.log.String())
 		}
 	})
+}
+
+// The server and the program's own listener both put a verified certificate into the request.
+func TestCertificateWithoutARoleHasNoRights(t *testing.T) {
+	const company, own = "Company CA", "authority of cluster bank"
+	m := newBank()
+	m.status.Cluster = "bank"
+	handler := Handler(m, discardLog)
+	for name, test := range map[string]struct {
+		issuer, host string
+		units        []string
+		read, backup int
+	}{
+		"another service":        {company, "wiki.example.org", []string{"Intranet"}, 403, 403},
+		"another cluster's node": {company, "n1.shop", nil, 403, 403},
+		"node":                   {company, "n63.bank", nil, 200, 200},
+		"administrator":          {company, "", []string{"Operations", "multipaxos administrator"}, 200, 200},
+		"application":            {company, "n1.bank", []string{"multipaxos application"}, 200, 403},
+		"both roles":             {company, "", []string{pki.AdminUnit, pki.ApplicationUnit}, 200, 403},
+		"earlier release":        {own, "client.bank", nil, 200, 200},
+	} {
+		cert := &x509.Certificate{SerialNumber: big.NewInt(1), Issuer: pkix.Name{CommonName: test.issuer},
+			Subject: pkix.Name{OrganizationalUnit: test.units}, DNSNames: []string{test.host}}
+		for path, want := range map[string]int{"/accounts/alice": test.read, "/snapshot": test.backup, "/healthz": 200} {
+			r, w := httptest.NewRequest(http.MethodGet, "https://localhost"+path, nil), httptest.NewRecorder()
+			r.TLS.VerifiedChains = [][]*x509.Certificate{{cert}}
+			handler.ServeHTTP(w, r)
+			assert.Equal(t, want, w.Code, "%s: %s", name, path)
+			if want == 403 && test.read == 403 {
+				assert.Contains(t, w.Body.String(), pki.AdminUnit, "the error must name the remedy")
+			}
+		}
+	}
 }
 
 func TestOnlyDenialsAreLoggedEveryTime(t *testing.T) {
