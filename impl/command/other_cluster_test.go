@@ -1,7 +1,6 @@
 package command
 
 import (
-	"net/http"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -36,7 +35,7 @@ func TestCommandsLeaveAnotherClusterAlone(t *testing.T) {
 	require.NoError(t, err)
 	client := &httpapi.Client{
 		Endpoints: []string{"http://" + config.Nodes[1].HTTP, "http://" + config.Nodes[2].HTTP},
-		HTTP:      &http.Client{Transport: namingTransport{new(http.Transport), config.Cluster}},
+		Cluster:   config.Cluster,
 	}
 	assert.Contains(t, outageReason(fetchReports(t.Context(), config, client)), reason, "a timeout must be explained")
 }

@@ -131,6 +131,7 @@ func TestStatusAndPromoteReportTheObstacleToAVote(t *testing.T) {
 			if r.Method != http.MethodGet {
 				time.Sleep(10 * time.Second)
 			}
+			w.Header().Set("Multipaxos-Node", "N4")
 			_ = json.NewEncoder(w).Encode(member.Status{Cluster: "test", Self: 4, Joined: true, Learner: true,
 				Leader: 1, VoteObstacle: "it lags"})
 		})}

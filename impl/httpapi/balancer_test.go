@@ -29,7 +29,7 @@ func (e *env) balancedClient(keepsConnections bool, urls ...string) *Client {
 			return e.Dialer("127.0.0.2")(ctx, network, strings.TrimPrefix(url, "http://"))
 		}}
 	e.t.Cleanup(web.CloseIdleConnections)
-	return &Client{Endpoints: []string{"http://127.0.0.1"}, HTTP: &http.Client{Transport: web}}
+	return &Client{Cluster: "test", Endpoints: []string{"http://127.0.0.1"}, HTTP: &http.Client{Transport: web}}
 }
 
 // busyNode returns a node that always has work, and so gives a client no reason to leave.
@@ -425,7 +425,7 @@ func TestTimeoutAtANodeThatRespondsKeepsThePool(t *testing.T) {
 // Some balancers refuse a GET or a DELETE that has a body.
 func TestGetAndDeleteHaveOnlyTheCallersBody(t *testing.T) {
 	withEnv(t, func(t *testing.T, e *env) {
-		url := e.serveFunc(func(w http.ResponseWriter, r *http.Request) { fmt.Fprint(w, r.ContentLength != 0) })
+		url := e.serveAsNode(func(w http.ResponseWriter, r *http.Request) { fmt.Fprint(w, r.ContentLength != 0) })
 		for _, method := range []string{http.MethodGet, http.MethodDelete} {
 			for _, body := range []any{nil, "text"} {
 				var hasBody bool

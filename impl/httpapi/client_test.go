@@ -116,7 +116,7 @@ func TestClientReceivesOutputOnlyInBase64(t *testing.T) {
 	withEnv(t, func(t *testing.T, e *env) {
 		h, size := Handler(newFake(&echo{}), discardLog), 0
 		input := strings.Repeat("\x00\xff", 3000)
-		output, err := e.client(e.serveFunc(func(w http.ResponseWriter, r *http.Request) {
+		output, err := e.client(e.serveAsNode(func(w http.ResponseWriter, r *http.Request) {
 			recorder := httptest.NewRecorder()
 			h.ServeHTTP(recorder, r)
 			size = recorder.Body.Len()
@@ -131,7 +131,7 @@ func TestClientReceivesOutputOnlyInBase64(t *testing.T) {
 func TestAttemptTimeoutDoublesEachRound(t *testing.T) {
 	withEnv(t, func(t *testing.T, e *env) {
 		respondAfter := func(delay time.Duration) string {
-			return e.serveFunc(func(w http.ResponseWriter, r *http.Request) {
+			return e.serveAsNode(func(w http.ResponseWriter, r *http.Request) {
 				io.Copy(io.Discard, r.Body)
 				select {
 				case <-r.Context().Done():
@@ -150,7 +150,7 @@ func TestAttemptTimeoutDoublesEachRound(t *testing.T) {
 
 // respond starts a server that always sends the same response.
 func (e *env) respond(code int, body string) string {
-	return e.serveFunc(func(w http.ResponseWriter, _ *http.Request) {
+	return e.serveAsNode(func(w http.ResponseWriter, _ *http.Request) {
 		w.WriteHeader(code)
 		fmt.Fprint(w, body)
 	})
@@ -236,7 +236,7 @@ func TestNextCallStartsAtTheNextServer(t *testing.T) {
 
 func TestClientRequestFormat(t *testing.T) {
 	withEnv(t, func(t *testing.T, e *env) {
-		url := e.serveFunc(func(w http.ResponseWriter, r *http.Request) {
+		url := e.serveAsNode(func(w http.ResponseWriter, r *http.Request) {
 			body, _ := io.ReadAll(r.Body)
 			text := fmt.Sprintf("%s %s %s%s", r.URL, r.Header.Get("Content-Type"), r.Header.Get("Prefer"), body)
 			if r.URL.Path == "/snapshot" {
@@ -260,7 +260,7 @@ func TestClientRequestFormat(t *testing.T) {
 func TestLongResponseBeyondTheLimitEndsTheCall(t *testing.T) {
 	testenv.Need(t, testenv.CI)
 	withEnv(t, func(t *testing.T, e *env) {
-		huge := e.serveFunc(func(w http.ResponseWriter, _ *http.Request) {
+		huge := e.serveAsNode(func(w http.ResponseWriter, _ *http.Request) {
 			chunk := make([]byte, 1<<20)
 			for range maxResponseSize/len(chunk) + 1 {
 				w.Write(chunk)

@@ -50,7 +50,7 @@ func TestStatusDecidesWhetherASlowCallStartsAgain(t *testing.T) {
 		withEnv(t, func(t *testing.T, e *env) {
 			start := time.Now()
 			var calls, probes, probing atomic.Int32
-			c := e.client(e.serveFunc(func(w http.ResponseWriter, r *http.Request) {
+			c := e.client(e.serveAsNode(func(w http.ResponseWriter, r *http.Request) {
 				io.Copy(io.Discard, r.Body)
 				if r.URL.Path != "/status" {
 					if r.URL.Path != "/sessions" && calls.Add(1) == 1 {

@@ -26,7 +26,7 @@ func ExampleClient() {
 	c := startCluster(ctx) // See the example of the package.
 	defer c.close()
 
-	client := &httpapi.Client{Endpoints: c.urls}
+	client := &httpapi.Client{Cluster: "store", Endpoints: c.urls}
 	var writers sync.WaitGroup
 	for i := range 8 {
 		writers.Go(func() {
@@ -63,7 +63,7 @@ func ExampleClient_Execute() {
 	_, err := c.members[0].Invoke(ctx, "put x 1")
 	check(err)
 
-	client := &httpapi.Client{Endpoints: c.urls, HTTP: &http.Client{Transport: new(lossyNetwork)}}
+	client := &httpapi.Client{Cluster: "store", Endpoints: c.urls, HTTP: &http.Client{Transport: new(lossyNetwork)}}
 	output, err := client.Execute(ctx, "cas x 1 2")
 	switch {
 	case errors.Is(err, member.ErrUnknown):
@@ -85,11 +85,11 @@ func ExampleClient_Read() {
 	c := startCluster(ctx) // See the example of the package.
 	defer c.close()
 
-	writer := &httpapi.Client{Endpoints: c.urls[:1]}
+	writer := &httpapi.Client{Cluster: "store", Endpoints: c.urls[:1]}
 	_, err := writer.Execute(ctx, "put x 1")
 	check(err)
 
-	reader := &httpapi.Client{Endpoints: c.urls[2:]}
+	reader := &httpapi.Client{Cluster: "store", Endpoints: c.urls[2:]}
 	fmt.Println(reader.Read(ctx, "get x"))
 	// Output: ok 1 <nil>
 }
@@ -104,7 +104,7 @@ func ExampleClient_Promote() {
 	peers := listen()
 	addresses := map[paxos.NodeID]string{1: c.addresses[1], 4: peers.Addr().String()}
 	c.startNode(member.Options{Self: 4, Members: addresses, Learner: true}, peers)
-	client := &httpapi.Client{Endpoints: c.urls} // Only N4 can serve its own promotion.
+	client := &httpapi.Client{Cluster: "store", Endpoints: c.urls} // Only N4 can serve its own promotion.
 	fmt.Println("promoted N4:", client.Promote(ctx, 4))
 
 	// A removal is refused unless a majority of the remaining members responds and votes.
@@ -130,7 +130,7 @@ func ExampleClient_OpenBackup() {
 	defer cancel()
 	c := startCluster(ctx) // See the example of the package.
 	defer c.close()
-	client := &httpapi.Client{Endpoints: c.urls}
+	client := &httpapi.Client{Cluster: "store", Endpoints: c.urls}
 	_, err := client.Execute(ctx, "put x 1")
 	check(err)
 

@@ -24,7 +24,7 @@ func Example() {
 	c := startCluster(ctx)
 	defer c.close()
 
-	client := &httpapi.Client{Endpoints: c.urls}
+	client := &httpapi.Client{Cluster: "store", Endpoints: c.urls}
 	fmt.Println(client.Execute(ctx, "put x 1"))
 	fmt.Println(client.Read(ctx, "get x"))
 	// Output:
@@ -58,7 +58,7 @@ func startCluster(ctx context.Context) *cluster {
 
 	// Create the cluster once, and not at every start: nodes whose volumes are not mounted look like
 	// new ones.
-	client := &httpapi.Client{Endpoints: c.urls}
+	client := &httpapi.Client{Cluster: "store", Endpoints: c.urls}
 	_, err = client.Bootstrap(ctx)
 	check(err)
 	return c

@@ -19,6 +19,7 @@ func ExampleClient_tls() {
 		log.Fatal(err)
 	}
 	client := &httpapi.Client{
+		Cluster:   "bank-5d1c09e2", // as in cluster.toml
 		Endpoints: []string{"https://127.0.0.1:8001", "https://127.0.0.1:8002", "https://127.0.0.1:8003"},
 		HTTP: &http.Client{Transport: &http.Transport{
 			TLSClientConfig:     config,

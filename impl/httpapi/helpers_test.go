@@ -198,7 +198,18 @@ func (e *env) serveFunc(f http.HandlerFunc) string {
 	return "http://" + l.Addr().String()
 }
 
-func (e *env) client(urls ...string) *Client { return &Client{Endpoints: urls, HTTP: e.http} }
+// client returns a client that knows its cluster, and so sends only the requests of its calls.
+func (e *env) client(urls ...string) *Client {
+	return &Client{Cluster: "test", Endpoints: urls, HTTP: e.http}
+}
+
+// serveAsNode is serveFunc for a server that poses as the member N1.
+func (e *env) serveAsNode(f http.HandlerFunc) string {
+	return e.serveFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set(nodeHeader, "N1")
+		f(w, r)
+	})
+}
 
 // dial opens a raw connection.
 func (e *env) dial(url string) net.Conn {

@@ -46,7 +46,7 @@ func (b releasingBody) Close() error { b.release(); return nil }
 
 func (a *accountant) respond(code int, body string) (*http.Response, error) {
 	a.bodies.Add(1)
-	header := http.Header{}
+	header := fromNode()
 	if code == http.StatusBadRequest {
 		header.Set(executedHeader, "no")
 	}
@@ -97,7 +97,7 @@ func TestRandomEndsOfCalls(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			const places = 3
 			a := &accountant{t: t}
-			c := &Client{Endpoints: []string{"http://127.0.0.1"}, HTTP: &http.Client{Transport: a}}
+			c := &Client{Cluster: "test", Endpoints: []string{"http://127.0.0.1"}, HTTP: &http.Client{Transport: a}}
 			state := c.state()
 			state.commands = newCallLimiter(places)
 

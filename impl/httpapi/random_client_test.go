@@ -37,7 +37,8 @@ func TestRandomClient(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			s := &clientTest{t: t, Run: r, endpoints: []string{"http://a", "http://b", "http://c"}[:1+r.IntN(3)]}
 			progress := func() { s.update(func() { s.progress++ }) }
-			s.client = &Client{HTTP: &http.Client{Transport: s}, Endpoints: s.endpoints, OnProgress: progress}
+			s.client = &Client{Cluster: "test", HTTP: &http.Client{Transport: s}, Endpoints: s.endpoints,
+				OnProgress: progress}
 			for range 100 {
 				s.step()
 			}
@@ -231,6 +232,8 @@ type countedBody struct {
 
 func (b countedBody) Close() error { b.close(); return nil }
 
+func fromNode() http.Header { return http.Header{nodeHeader: {"N1"}} }
+
 func (s *clientTest) respond(code int, header http.Header, body io.Reader) *http.Response {
 	s.update(func() { s.openBodies++ })
 	return &http.Response{StatusCode: code, Header: header, ContentLength: -1,
@@ -365,7 +368,7 @@ func (s *clientTest) answerStatus() (*http.Response, error) {
 		}
 	})
 	body, err := json.Marshal(StatusOf(status))
-	return s.respond(http.StatusOK, nil, strings.NewReader(string(body))), err
+	return s.respond(http.StatusOK, fromNode(), strings.NewReader(string(body))), err
 }
 
 // connect reports to the client's trace that the request was written to some connections.
@@ -387,7 +390,7 @@ func (s *clientTest) succeed(call *expectedCall, r *http.Request) (*http.Respons
 	if call.succeeded != nil {
 		call.succeeded()
 	}
-	return s.respond(http.StatusOK, nil, strings.NewReader(call.response)), nil
+	return s.respond(http.StatusOK, fromNode(), strings.NewReader(call.response)), nil
 }
 
 func (s *clientTest) fail(call *expectedCall, r *http.Request) (*http.Response, error) {
@@ -413,7 +416,9 @@ func (s *clientTest) fail(call *expectedCall, r *http.Request) (*http.Response, 
 		call.unknown, call.reason = true, ""
 		header.Set("Multipaxos-Executed", pick(s, "", "no"))
 		code, body := pick(s, 200, 400, 404, 502, 503), pick(s, "", "<html>", `{"error": "x"`)
-		if code != http.StatusOK || download {
+		if code == http.StatusOK && !download && s.IntN(2) == 0 {
+			header.Set(nodeHeader, "N1")
+		} else {
 			body = pick(s, body, "{}", `{"error": ""}`)
 		}
 		broken := io.MultiReader(strings.NewReader(`{"error": "x"}`), iotest.ErrReader(io.ErrUnexpectedEOF))

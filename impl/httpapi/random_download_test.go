@@ -147,7 +147,8 @@ func (s *clientTest) serveDownload(call *expectedCall, r *http.Request) (*http.R
 	if d.gap = pick(s, 0, 0, 14*time.Second, 16*time.Second); s.IntN(5) == 0 {
 		d.parts, d.ending = d.parts[:2], io.ErrUnexpectedEOF
 	}
-	response := s.respond(http.StatusOK, http.Header{"Content-Type": {pick(s, strings.Split(d.accept, ", ")...)}}, d)
+	response := s.respond(http.StatusOK, fromNode(), d)
+	response.Header.Set("Content-Type", pick(s, strings.Split(d.accept, ", ")...))
 	response.ContentLength = int64(len(d.state))
 	return response, nil
 }
@@ -165,11 +166,13 @@ func (s *clientTest) answerProbe(r *http.Request) (*http.Response, error) {
 	})
 	switch {
 	case alive && style < 2:
-		return s.respond(http.StatusOK, nil, strings.NewReader(`{"live": true}`)), nil
+		return s.respond(http.StatusOK, fromNode(), strings.NewReader(`{"live": true}`)), nil
 	case alive:
-		return s.respond(http.StatusServiceUnavailable, nil, strings.NewReader(`{"error": "blocked"}`)), nil
+		return s.respond(http.StatusServiceUnavailable, fromNode(), strings.NewReader(`{"error": "blocked"}`)), nil
 	case style == 0:
 		return s.respond(http.StatusBadGateway, nil, strings.NewReader("<html>")), nil
+	case style == 2:
+		return s.respond(http.StatusOK, nil, strings.NewReader(`{"signed_in": false}`)), nil
 	case style == 1:
 		<-r.Context().Done()
 	}

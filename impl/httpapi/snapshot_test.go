@@ -168,7 +168,7 @@ func TestIncompleteDownloadIsAnError(t *testing.T) {
 		errDownloadStalled:  func(r *http.Request) { <-r.Context().Done() },
 	} {
 		withEnv(t, func(t *testing.T, e *env) {
-			state, err := e.client(e.serveFunc(func(w http.ResponseWriter, r *http.Request) {
+			state, err := e.client(e.serveAsNode(func(w http.ResponseWriter, r *http.Request) {
 				w.Header().Set("Content-Type", rawType)
 				w.Header().Set("Content-Length", "100")
 				fmt.Fprint(w, "half")
@@ -206,7 +206,7 @@ func TestSlowConsumerDoesNotTripTheWatchdog(t *testing.T) {
 func TestAbandonedDownloadsCloseTheirConnections(t *testing.T) {
 	withEnv(t, func(t *testing.T, e *env) {
 		endless := func(contentType string) string {
-			return e.serveFunc(func(w http.ResponseWriter, r *http.Request) {
+			return e.serveAsNode(func(w http.ResponseWriter, r *http.Request) {
 				w.Header().Set("Content-Type", contentType)
 				fmt.Fprint(w, "state")
 				w.(http.Flusher).Flush()
