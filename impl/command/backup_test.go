@@ -6,15 +6,18 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/internal/server/backup"
+	"multipaxos/internal/testutil/await"
 )
 
 func TestRestoreFromBackupAndFromPrintedAccounts(t *testing.T) {
@@ -79,9 +82,47 @@ func TestBackupToStandardOutputAndThroughLink(t *testing.T) {
 	assert.Contains(t, string(state), " alice=100")
 }
 
+func TestInterruptedBackupLeavesNoFile(t *testing.T) {
+	t.Parallel()
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Content-Type", "application/octet-stream")
+		w.Header().Set("Multipaxos-Node", "N1")
+		w.Header().Set("Content-Length", "20000")
+		io.WriteString(w, strings.Repeat("x", 10000))
+		w.(http.Flusher).Flush()
+		<-r.Context().Done()
+	}))
+	defer server.Close()
+	path := writeConfig(t, "cluster = 'test'\n[nodes.N1]\naddress = '127.0.0.1:1'\n"+
+		"http = '"+server.Listener.Addr().String()+"'\n")
+	dir := t.TempDir()
+	files := func() []string {
+		names, err := filepath.Glob(filepath.Join(dir, "*"))
+		require.NoError(t, err)
+		return names
+	}
+	self, err := os.Executable()
+	require.NoError(t, err)
+	program := filepath.Join(t.TempDir(), "cluster")
+	require.NoError(t, os.Symlink(self, program))
+
+	var stderr strings.Builder
+	command := exec.CommandContext(await.Context(t), "sh", "-c", `trap "" HUP; exec "$@"`, "sh", program) // as nohup
+	command.Args = append(command.Args, withConfig(path, []string{"backup", "--to", filepath.Join(dir, "backup")})...)
+	command.Stderr = &stderr
+	require.NoError(t, command.Start())
+	await.Until(t, "the partial file", func() bool { return len(files()) > 0 })
+	require.NoError(t, command.Process.Signal(syscall.SIGHUP))
+	require.NoError(t, command.Process.Signal(syscall.SIGTERM))
+	assert.EqualError(t, command.Wait(), "exit status 2")
+	assert.Contains(t, stderr.String(), "terminated")
+	assert.Empty(t, files())
+}
+
 func TestFailedBackupIsNotMistakenForComplete(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "application/octet-stream")
+		w.Header().Set("Multipaxos-Node", "N1")
 		w.Header().Set("Content-Length", "10000")
 		io.WriteString(w, strings.Repeat("x", 9999))
 	}))
@@ -107,6 +148,7 @@ func TestFailedBackupIsNotMistakenForComplete(t *testing.T) {
 func TestBackupOfAnEmptyBareSnapshot(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "application/octet-stream")
+		w.Header().Set("Multipaxos-Node", "N1")
 		w.Header().Set("Content-Length", "0")
 	}))
 	defer server.Close()

@@ -7,9 +7,12 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
+	"sync"
 	"syscall"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/internal/testutil/synctrace"
@@ -34,6 +37,38 @@ func TestFailedWriteKeepsOldFile(t *testing.T) {
 	entries, err := os.ReadDir(".")
 	require.NoError(t, err)
 	require.Len(t, entries, 1)
+}
+
+func TestOnlyAbandonedPartialFilesAreRemoved(t *testing.T) {
+	t.Chdir(t.TempDir())
+	others := []string{"file.1.2.partial", "file.old.partial", "file2.1.partial"}
+	for _, name := range append([]string{"file.1.partial", "file.22.partial"}, others...) {
+		require.NoError(t, os.WriteFile(name, nil, 0o600))
+	}
+	require.NoError(t, Write("file", 0o600, func(w io.Writer) error {
+		require.NoFileExists(t, "file.1.partial", "the new file may need that space")
+		require.NoError(t, WriteFile("file", []byte("overtaken"), 0o600))
+		_, err := io.WriteString(w, "slow")
+		return err
+	}))
+	requireContent(t, "file", "slow")
+	names, err := filepath.Glob("*.partial")
+	require.NoError(t, err)
+	require.Equal(t, others, names)
+}
+
+func TestConcurrentWritersAllSucceed(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "file")
+	var writers sync.WaitGroup
+	for range 8 {
+		writers.Go(func() {
+			for range 5 {
+				assert.NoError(t, WriteFile(path, []byte("data"), 0o600))
+			}
+		})
+	}
+	writers.Wait()
+	requireContent(t, path, "data")
 }
 
 func TestReplacesTargetOfLink(t *testing.T) {
