@@ -33,21 +33,21 @@ func leaveData(t *testing.T, dir, node, cluster string) (data string) {
 	return data
 }
 
-func TestEachDirectoryHasItsOwnExampleCluster(t *testing.T) {
-	printedName := func(dir string) string {
-		t.Chdir(dir)
+func TestEachExampleHasItsOwnName(t *testing.T) {
+	printedName := func() string {
 		_, stdout, _ := cluster(t, "example")
 		c, err := readConfig(writeConfig(t, stdout))
 		require.NoError(t, err)
 		return c.Cluster
 	}
-	dir, link := t.TempDir(), filepath.Join(t.TempDir(), "link")
-	require.NoError(t, os.Symlink(dir, link))
-	name := printedName(dir)
+	t.Chdir(t.TempDir())
+	name := printedName()
 	assert.Regexp(t, `^bank-[0-9a-f]{8}$`, name)
-	assert.Equal(t, name, printedName(link))
-	assert.NotEqual(t, name, printedName(t.TempDir()))
-	assert.Len(t, mustExampleName(t, dir, strings.Repeat("x", 63)), 63)
+	assert.NotEqual(t, name, printedName())
+	assert.Len(t, mustExampleName(t, ".", strings.Repeat("x", 63)), 63)
+
+	leaveData(t, ".", "N1", name)
+	assert.Equal(t, name, printedName())
 }
 
 func TestExampleKeepsTheNameOfExistingData(t *testing.T) {

@@ -117,8 +117,7 @@ func New(ctx context.Context, program, dir string) (c *Cluster, err error) {
 
 var nameSetting = regexp.MustCompile(`(?m)^cluster = .*`)
 
-// newNamesake is like New, but the new cluster has the name of c. New alone would name it after its
-// directory.
+// newNamesake is like New, but the new cluster has the name of c. New alone would draw another.
 func (c *Cluster) newNamesake(ctx context.Context, dir string) (*Cluster, error) {
 	own, err := os.ReadFile(c.configPath())
 	if err != nil {
