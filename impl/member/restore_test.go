@@ -125,6 +125,31 @@ func TestRestoreRejectsBadBackups(t *testing.T) {
 	})
 }
 
+func TestRestoreIntoAUsedDirectoryFails(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		backup := upgradedShop(t)
+		c := newCluster(t, 1, shopOptions)
+		_, err := c.start(1).Invoke(await.Context(t), "")
+		require.NoError(t, err)
+		c.kill(1)
+		o := c.optionsOf(1)
+		o.Bootstrap, o.Join, o.RestoreFrom = true, false, strings.NewReader(backup)
+		_, err = Start(o)
+		require.ErrorIs(t, err, ErrClusterExists)
+
+		for name, restart := range map[string]func(*Options){
+			"a bare snapshot":  func(o *Options) { o.Bootstrap, o.Join, o.Restore = true, false, "101;" },
+			"a backup to join": func(o *Options) { o.Bootstrap, o.Join, o.Restore = false, true, backup },
+		} {
+			c.options = func(o *Options) { shopOptions(o); restart(o) }
+			state, err := c.start(1).Snapshot(await.Context(t))
+			require.NoError(t, err, name)
+			require.Equal(t, "1;", state, name)
+			c.kill(1)
+		}
+	})
+}
+
 func TestBootstrapDoesNotForgetUnfinishedRestore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		backup := "anne 5\n"

@@ -56,6 +56,40 @@ func TestBootstrapBesideTheClusterIsRefused(t *testing.T) {
 	})
 }
 
+func TestBootstrapNoticesAMemberThatStartsLate(t *testing.T) {
+	inWorld(t, 0, map[string]int{}, func(w *world) {
+		start := time.Now()
+		_, err := w.bootstrap(w.ctx(), w.newHost(), roundTripper(func(body string) (*http.Response, error) {
+			if time.Since(start) < probeTimeout*9/10 {
+				return nil, syscall.ECONNREFUSED
+			}
+			return w.hosts[1].serve(body)
+		}))
+		require.ErrorIs(w.t, err, member.ErrClusterExists)
+	})
+}
+
+func TestRestoreIntoAUsedDirectoryFails(t *testing.T) {
+	inWorld(t, 0, map[string]int{}, func(w *world) {
+		var backup strings.Builder
+		require.NoError(w.t, w.hosts[0].node.Load().Backup(w.ctx(), &backup))
+		for _, h := range w.hosts[:2] { // the creator, and a node that has joined
+			h.stop()
+			o := w.options(h)
+			o.Bootstrap, o.Restore, o.Transport.Dial = true, backup.String(), w.network.Dialer(h.ip)
+			var err error
+			o.Transport.Listener, err = w.network.Listen(h.ip + ":2")
+			require.NoError(w.t, err)
+			n, err := Start(w.ctx(), o, Config{Name: h.name, Address: h.ip + ":2"})
+			if o.Transport.Listener.Close(); err == nil {
+				n.Close()
+			}
+			require.ErrorIs(w.t, err, member.ErrClusterExists, h.name)
+			w.restart(h)
+		}
+	})
+}
+
 func TestBootstrapAsksUntilTheDirectoryHasALog(t *testing.T) {
 	inEmptyWorld(t, 0, map[string]int{}, func(w *world) {
 		released := respondWith(http.StatusConflict, "this is the cluster test, not (probe)\n") // as in ab68976c
