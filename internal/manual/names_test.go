@@ -152,9 +152,8 @@ func (x *nameIndex) isStale(span string) bool {
 }
 
 // hashicorpNames are the names of hashicorp/raft that the guide for its users mentions.
-var hashicorpNames = strings.Fields(`AddNonvoter AddVoter AppendedAt AppliedIndex DemoteVoter GetConfiguration
-	ErrNotLeader HasExistingState LastContact LeaderWithID Log.Index NoSnapshotRestoreOnStart NotifyCh RecoverCluster
-	ReloadConfig RemoveServer StreamLayer`)
+var hashicorpNames = strings.Fields(`AddNonvoter AddVoter DemoteVoter ErrNotLeader GetConfiguration LeaderCh
+	Log.Index RecoverCluster ReloadConfig RemoveServer StoreConfiguration`)
 
 func TestGoNamesExist(t *testing.T) {
 	x := indexNames(t)
