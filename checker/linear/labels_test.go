@@ -91,7 +91,8 @@ func TestValuesThatLookAlikeShowTheirDifference(t *testing.T) {
 
 func TestHeadlineHasAllListedAlternatives(t *testing.T) {
 	value := func(i int) string {
-		return fmt.Sprintf(`{address {city Bonn street "Main Street 12"} balance %d name "Alice Example" revision %d}`, 97*i, i)
+		return fmt.Sprintf(`{address {city Bonn street "Main Street 12"} balance %d name "Alice Example" revision %d}`,
+			97*i, i)
 	}
 	r := NewRecorder(Header{Machine: "register", Initial: "0"})
 	for i := range 8 {
@@ -103,7 +104,8 @@ func TestHeadlineHasAllListedAlternatives(t *testing.T) {
 	reader := r.Client("")
 	reader.Call("read")
 	reader.Return(value(0))
-	assert.Regexp(t, `expected (\{[^,]*balance \d+[^,]*revision \d\}(, | or )){5}one of 2 others\.`, draw(t, r.History()))
+	assert.Regexp(t, `expected (\{[^,]*balance \d+[^,]*revision \d\}(, | or )){5}one of 2 others\.`,
+		draw(t, r.History()))
 }
 
 func TestPageIsTitledWithItsHistory(t *testing.T) {

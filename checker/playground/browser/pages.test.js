@@ -157,7 +157,8 @@ test('six operations with a long key and long values fit into the window', async
 });
 
 test('a stale read among many concurrent writes is on the first screen with all of them', async t => {
-  const value = i => ({ address: { city: 'Bonn', street: 'Main Street 12' }, balance: 97 * i, name: 'Alice Example', revision: i });
+  const address = { city: 'Bonn', street: 'Main Street 12' };
+  const value = i => ({ address, balance: 97 * i, name: 'Alice Example', revision: i });
   const write = (i, times) => ({ f: 'write', value: value(i), ...times });
   const concurrent = [2, 3, 4, 5, 6, 7].map(i => write(i, { process: i, call: 50 + i, return: 90 + i }));
   const page = await openViolation(t,
