@@ -291,11 +291,15 @@ func (h *harness) verifyLog(p *process) {
 		w, others := log.warnings[log.verified], 0
 		log.warnedAt[w.peer] = w.at
 		repeated := false
-		for _, earlier := range log.warnings[:log.verified] {
-			if earlier.peer == w.peer && earlier.at.After(p.views[w.peer].connectedAt()) {
-				repeated = repeated || earlier.text == w.text && w.at.Sub(earlier.at) < time.Minute
-				others++
+		for i, other := range log.warnings {
+			if i == log.verified || other.peer != w.peer || other.at.After(w.at) ||
+				!other.at.After(p.views[w.peer].connectedAt()) {
+				continue
 			}
+			// Goroutines log after they have asked the limiter, and may overtake each other meanwhile.
+			// So a warning that has filled the limiter can follow w in the log, at the same instant.
+			others++
+			repeated = repeated || i < log.verified && other.text == w.text && w.at.Sub(other.at) < time.Minute
 		}
 		h.check(!repeated || others >= 16, "%v repeats the warning %q", p.id, w.text)
 	}
