@@ -14,9 +14,9 @@ import (
 // works in rounds. Each round fires the pending timers, and settles the network: it delivers
 // messages until none is in flight.
 
-// recoveryRounds is how often each timer may fire before a client counts as stuck. An election
+// RecoveryRounds is how often each timer may fire before a client counts as stuck. An election
 // takes about five rounds.
-const recoveryRounds = 40
+const RecoveryRounds = 40
 
 // doRecover ends all faults, and runs the cluster until no client waits.
 func (w *World) doRecover([]string) error {
@@ -37,13 +37,13 @@ func (w *World) doRecover([]string) error {
 		return err
 	}
 
-	for round := 0; round < recoveryRounds && w.waitingCall() != nil; round++ {
+	for round := 0; round < RecoveryRounds && w.WaitingCall() != nil; round++ {
 		w.steps = 0 // each round may take maxSteps steps
 		if err := w.fireAllTimers(); err != nil {
 			return err
 		}
 	}
-	c := w.waitingCall()
+	c := w.WaitingCall()
 	switch {
 	case c == nil:
 		return nil
@@ -51,14 +51,14 @@ func (w *World) doRecover([]string) error {
 		return failf("the cluster cannot recover: no majority has the disks with which it votes")
 	}
 	return w.violatef("Progress", "%s still waits for a response to %q, although all nodes are up, "+
-		"no message is lost, and every timer has fired %d times", c.Caller(), c.Input, recoveryRounds)
+		"no message is lost, and every timer has fired %d times", c.Caller(), c.Input, RecoveryRounds)
 }
 
 // fireAllTimers fires each pending timer, and delivers what it sends, while a client waits.
 func (w *World) fireAllTimers() error {
 	for _, m := range w.Members {
 		for _, t := range slices.Clone(m.Alarms) {
-			if !slices.Contains(m.Alarms, t) || m.hasStoppedRole(t) || w.waitingCall() == nil {
+			if !slices.Contains(m.Alarms, t) || m.hasStoppedRole(t) || w.WaitingCall() == nil {
 				continue
 			}
 			words := strings.Fields(w.SelectTimer(m, t))[1:] // without the node's name
@@ -70,9 +70,9 @@ func (w *World) fireAllTimers() error {
 	return nil
 }
 
-// waitingCall returns a call to which some member owes a response, or nil. A client stops waiting
+// WaitingCall returns a call to which some member owes a response, or nil. A client stops waiting
 // when any node responds, when its node crashes, and when it goes on to a later command.
-func (w *World) waitingCall() *Call {
+func (w *World) WaitingCall() *Call {
 	latest := map[paxos.ClientID]uint64{}
 	for _, c := range w.calls {
 		latest[c.Request.Client] = max(latest[c.Request.Client], c.Request.Seq)

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import axe from 'axe-core';
 import {
-  browser, catalogOf, chooseInMenu, click, clickThrough, idle, makeRandomMoves, openTab, pictureOf, textOf, visit,
+  browser, catalogOf, click, clickThrough, idle, makeRandomMoves, openTab, pictureOf, textOf, visit,
 } from './driver.js';
 
 after(() => browser.close());
@@ -43,7 +43,7 @@ test('the code of each step can stay open during a lesson', async t => {
   });
 });
 
-test('a lesson explains a wrong prediction, and leads back from a dead end', async t => {
+test('a lesson explains a wrong prediction, and leads back from a detour', async t => {
   const page = await openTab(t, '#lesson=command');
   const start = await pictureOf(page);
   await page.keyboard.press('PageDown');
@@ -51,86 +51,54 @@ test('a lesson explains a wrong prediction, and leads back from a dead end', asy
   await click(page, '.choice:has-text("both")');
   assert.match(await textOf(page, '.feedback.wrong'), /You said.*one dead node.*One more vote/);
 
-  await click(page, '[aria-label="Drop Accept from N1 to N2"]');
   const before = await pictureOf(page);
+  await click(page, '[aria-label="Drop Accept from N1 to N2"]');
   await click(page, '[aria-label="Drop Accept from N1 to N3"]');
+  assert.match(await textOf(page, '#sentence'), /Accept/);
   await click(page, '#guide .primary:has-text("Back to the lesson")');
   assert.equal(await pictureOf(page), before);
-  for (let i = 0; i < 2; i++) await click(page, '#guide button:text-is("Back")');
+  await click(page, '#guide button:text-is("Back")');
   assert.equal(await pictureOf(page), start);
 });
 
-// Package session tests this for the lessons on the correct code.
-test('the lesson without phase 1 ends in another order', async t => {
-  const page = await openTab(t, '#lesson=one-phase');
-  await chooseInMenu(page, 'N3', 'Try to lead');
-  await click(page, '.pill.suggested');
-  await click(page, '.pill.suggested');
-  await chooseInMenu(page, 'N1', 'Crash');
-  assert.equal(await clickThrough(page), 5);
-  assert.match(await textOf(page, '#votes'), /Two commands in one slot/);
-});
+const LESSON_TEXT = '#guide :is(.intro, .happened, .part, .asked, .feedback, .choice, .success)';
 
-test('the lesson without phase 1 ends after random detours', async t => {
-  const page = await openTab(t, '');
-  for (let seed = 1; seed <= 8; seed++) {
-    await visit(page, '#lesson=one-phase');
-    for (let i = 0; i < seed % 4 * 2; i++) await click(page, '#guide .primary, #guide .choice');
-    await page.evaluate(makeRandomMoves, { seed, count: 4 });
-    await clickThrough(page);
-  }
-});
-
-test('after a detour, the guide leaves out a question that no longer fits', async t => {
-  const page = await openTab(t, '#lesson=collision');
-  await click(page, '#guide .primary');
-  await click(page, '[aria-label="Deliver Propose from N2 to N1"]');
-  await click(page, '#guide .primary');
-  assert.match(await textOf(page, '#guide'), /Your route differs/);
-  assert.equal(await textOf(page, '.choice, .happened'), '');
-  await clickThrough(page);
-});
-
-const deliver = (page, message) => click(page, `[aria-label="Deliver ${message}"]`);
-
-async function pressUntil(page, text) {
-  for (let i = 0; !(await textOf(page, '#guide')).includes(text); i++) {
-    assert.ok(i < 20, `the guide never says ${text}`);
+test('a lesson goes on after two messages in the other order', async t => {
+  const page = await openTab(t, '#lesson=command');
+  while (!(await textOf(page, '#guide .primary')).includes('Decision')) {
     await click(page, '#guide .primary, #guide .choice');
   }
-}
+  await click(page, '[aria-label="Deliver Decision from N1 to N3"]');
+  assert.equal(await textOf(page, LESSON_TEXT), '');
+  assert.equal(await textOf(page, '#guide .primary'), 'Deliver N1’s Decision to N2');
+  await click(page, '[aria-label="Deliver Decision from N1 to N2"]');
+  assert.match(await textOf(page, '#guide .success'), /Lesson complete/);
+});
 
-// Each detour makes a sentence false.
-for (const [lesson, sentence, detour] of [
-  ['catchup', /What is x at N3|Right\. x=0/, async page => {
-    await pressUntil(page, 'What is x at N3');
-    await click(page, '#messages li:has-text("slot 1 is") [data-key=deliver]');
-  }],
-  ['highest-vote', /has only its own vote so far/, page => deliver(page, 'Accept from N1 to N2')],
-  ['unpromised', /nobody has voted/, page => deliver(page, 'Accept from N1 to N3')],
-  ['duel', /its Accept is on the way/, page => deliver(page, 'Accept from N1 to N2')],
-  ['command', /N1 is the leader/, async page => {
-    await chooseInMenu(page, 'N2', 'Try to lead');
-    await deliver(page, 'Prepare from N2 to N1');
-  }],
-  ['read', /N3 has missed all of that|May N3 respond/, async page => {
-    await chooseInMenu(page, 'N3', 'Send “');
-    const next = '#messages [data-key=deliver]';
-    while (await page.locator(next).count() > 0) await click(page, next);
-  }],
-  ['learner', /The cluster stopped/, async page => {
-    await pressUntil(page, 'Restart N3');
-    await chooseInMenu(page, 'N1', 'Restart');
-    await clickThrough(page);
-  }],
-]) {
-  test(`after a detour, the lesson ${lesson} says nothing false, and ends`, async t => {
-    const page = await openTab(t, `#lesson=${lesson}`);
-    await detour(page);
-    assert.doesNotMatch(await textOf(page, '#guide'), sentence);
-    await clickThrough(page);
-  });
-}
+test('no lesson speaks after a random detour, and its button leads back', async t => {
+  const page = await openTab(t, '');
+  for (const [n, lesson] of (await catalogOf(page)).entries()) {
+    await t.test(lesson, async () => {
+      await visit(page, lesson);
+      for (let round = 1; round <= 2; round++) {
+        for (let i = 0; i < (n + round) % 3 + 1; i++) await click(page, '#guide .primary, #guide .choice');
+
+        // A random move may be one of the lesson's own.
+        for (let moves = 0; !(await textOf(page, '#guide .task')).includes('You have left the lesson'); moves++) {
+          assert.ok(moves < 60, 'no move leaves the lesson');
+          await page.evaluate(makeRandomMoves, { seed: 100 * n + 10 * round + moves, count: 1 });
+        }
+        assert.equal(await textOf(page, LESSON_TEXT), '');
+        await page.evaluate(makeRandomMoves, { seed: n, count: round });
+        assert.equal(await textOf(page, LESSON_TEXT), '');
+
+        await click(page, '#guide .primary:has-text("Back to the lesson")');
+        assert.equal(await textOf(page, '#guide .task'), '');
+      }
+      await clickThrough(page);
+    });
+  }
+});
 
 for (const [colorScheme, width] of [['light', 1280], ['dark', 390]]) {
   test(`axe-core reports nothing in ${colorScheme} colors`, async t => {

@@ -50,6 +50,21 @@ test('every solution breaks the code with its bug, and not the correct code', as
   }
 });
 
+test('a challenge about progress speaks in the conditional, and a reload keeps the reader’s run', async t => {
+  const page = await openTab(t, '#challenge=L4');
+  await click(page, '#guide button:has-text("Show the solution")');
+  await clickThrough(page);
+  assert.match(await textOf(page, '.finding'), /would not recover.*Even if all nodes were up.*would get no response/);
+  const won = await pictureOf(page);
+
+  await click(page, '#guide .primary');
+  await page.waitForFunction(() => location.hash.includes('bug=none'));
+  await page.reload();
+  await idle(page);
+  await click(page, '#guide button:has-text("Switch the bug on again")');
+  assert.equal(await pictureOf(page), won);
+});
+
 test('a challenge can be won through the menus, and the page says what a client lost', async t => {
   const page = await openTab(t, '#challenge=votes-ignored');
   await page.click('.diff summary');

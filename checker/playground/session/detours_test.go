@@ -4,16 +4,60 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"path/filepath"
+	"slices"
+	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/internal/testutil/testenv"
 )
 
+func TestRouteAfterDetour(t *testing.T) {
+	for _, c := range []struct {
+		lesson  string
+		presses int
+		detour  string
+		want    Route
+	}{
+		// Each of these makes a sentence of the lesson false.
+		{"duel", 3, "crash N3; start N3", Left},
+		{"duel", 9, "campaign N3 now", Left},
+		{"crash", 0, `invoke N3 c2#1 "add x 10"`, Left},
+		{"learner", 0, "crash N3; crash N1; start N3", Left},
+		{"catchup", 4, `invoke N1 c3#1 "add x 100"`, Left},
+		{"command", 1, "deliver Accept N1->N2; deliver Accept N1->N3", Left},
+		{"collision", 2, "deliver Propose N2->N1; deliver Propose N3->N1", Left}, // the commands swap their slots
+		{"catchup", 4, "deliver Decision slot=1", Reordered},
+
+		// These lead to the lesson's own state.
+		{"catchup", 4, "deliver Decision slot=1; deliver Decision slot=2", OnPath},
+		{"command", 3, "deliver Decision N1->N3", Reordered},
+		{"command", 3, "deliver Decision N1->N3; deliver Decision N1->N2", OnPath},
+		{"crash", 0, "crash N3; crash N1", OnPath},
+
+		// The lesson says that either node will do.
+		{"command", 1, "deliver Accept N1->N3", OnPath},
+		{"read", 1, "deliver Ask N3->N1; deliver Told", OnPath},
+	} {
+		t.Run(c.lesson+": "+c.detour, func(t *testing.T) {
+			s, v := openScript(t, testenv.Path("checker/playground/lessons/"+c.lesson+".txt"))
+			for range c.presses {
+				v = followAction(t, s, v)
+			}
+			for line := range strings.SplitSeq(c.detour, "; ") {
+				v = mustHandle(t, s, Request{Op: "command", Line: line}).View
+			}
+			require.Equal(t, c.want, v.Guide.Route)
+			followToEnd(t, s, pressMainButton(t, s, v))
+		})
+	}
+}
+
 // The reader mixes presses of the main button with other moves, and then only presses the button.
-// All that the guide says on the way must agree with the panels.
-func TestMainButtonEndsLessonAfterDetours(t *testing.T) {
+// Whenever the lesson speaks, the panels must show what they show on the lesson's own path.
+func TestLessonSpeaksOnlyOnItsPath(t *testing.T) {
 	seeds := 10
 	if testenv.AtLeast(testenv.CI) {
 		seeds = 30
@@ -21,52 +65,66 @@ func TestMainButtonEndsLessonAfterDetours(t *testing.T) {
 	for _, path := range lessonsOnCorrectCode(t) {
 		t.Run(filepath.Base(path), func(t *testing.T) {
 			t.Parallel()
-			deadEnds, otherRoutes := 0, 0
+			own, departures := panelsOnPath(t, path), 0
 			for seed := range seeds {
 				random := rand.New(rand.NewPCG(uint64(seed), 0))
 				s, v := openScript(t, path)
+				show := func(next *View) {
+					if v = next; v.Guide.Route == OnPath {
+						require.Contains(t, own, panels(v), v.Run)
+					} else {
+						require.Empty(t, v.Guide.Intro+v.Guide.Outcome, v.Run)
+					}
+				}
 				for range 1 + random.IntN(3) {
 					for range random.IntN(5) {
-						v = pressMainButton(t, s, v)
-						requireTrueSentences(t, s, v)
+						show(pressMainButton(t, s, v))
 					}
 					for range 1 + random.IntN(3) {
-						v = mustHandle(t, s, randomDetour(random, v)).View
-						requireTrueSentences(t, s, v)
+						show(mustHandle(t, s, randomDetour(random, v)).View)
 					}
 				}
 
-				if v.Guide.Label != "" {
-					otherRoutes++
-				} else if v.Guide.Part < len(s.script.Parts) {
-					deadEnds++
-					v = pressMainButton(t, s, v)
+				if v.Guide.Route == Left {
+					departures++
+					show(pressMainButton(t, s, v))
+					require.Equal(t, OnPath, v.Guide.Route, v.Run)
 				}
-				for v.Guide.Label != "" {
-					v = followAction(t, s, v)
-					requireTrueSentences(t, s, v)
-				}
-				require.Equal(t, len(s.script.Parts), v.Guide.Part, "the button has led into a dead end:\n%s", v.Run)
+				show(followToEnd(t, s, v))
 			}
-			require.NotZero(t, otherRoutes, "no detour has left a way on")
-			require.NotZero(t, deadEnds, "no detour has led into a dead end")
+			assert.NotZero(t, departures, "no detour has left the lesson")
 		})
 	}
 }
 
-// Random detours seldom hit the one message that a sentence is about, so this test delivers each.
-func TestSentencesAreTrueAfterAnyDelivery(t *testing.T) {
-	for _, path := range lessonsOnCorrectCode(t) {
-		t.Run(filepath.Base(path), func(t *testing.T) {
-			t.Parallel()
-			for s, v := openScript(t, path); v.Guide.Label != ""; v = followAction(t, s, v) {
-				for _, m := range v.Messages {
-					requireTrueSentences(t, s, mustHandle(t, s, Request{Op: "message", Verb: "deliver", ID: m.ID}).View)
-					mustHandle(t, s, Request{Op: "seek", Position: v.Position})
-				}
-			}
-		})
+// panelsOnPath returns the panels after each of a lesson's own moves.
+func panelsOnPath(t *testing.T, lesson string) (all []string) {
+	s, v := openScript(t, lesson)
+	all = append(all, panels(v))
+	for _, p := range s.script.paths {
+		s.run = replay(s.script.setup)
+		for _, m := range p {
+			s.run.makeMove(m.move)
+			all = append(all, panels(s.view()))
+		}
 	}
+	return all
+}
+
+// panels describes what the reader sees beside the guide.
+func panels(v *View) string {
+	lines := []string{fmt.Sprint(v.Cuts, v.Slots)}
+	for _, n := range v.Nodes {
+		lines = append(lines, fmt.Sprint(n.Name, n.Role, n.State))
+	}
+	for _, m := range v.Messages {
+		lines = append(lines, fmt.Sprint(m.From, m.To, m.Type, m.Contents))
+	}
+	for _, c := range v.Calls {
+		lines = append(lines, fmt.Sprint(c.Client, c.Node, c.Input, c.Output))
+	}
+	slices.Sort(lines)
+	return strings.Join(lines, "\n")
 }
 
 // pressMainButton does what the guide's main button does, unless the lesson has ended.
@@ -74,7 +132,7 @@ func pressMainButton(t *testing.T, s *Session, v *View) *View {
 	switch {
 	case v.Guide.Label != "":
 		return followAction(t, s, v)
-	case v.Guide.Part < len(s.script.Parts):
+	case v.Guide.Route == Left:
 		require.Less(t, v.Guide.Resume, v.Position, v.Run)
 		return mustHandle(t, s, Request{Op: "seek", Position: v.Guide.Resume}).View
 	}

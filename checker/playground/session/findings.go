@@ -176,6 +176,11 @@ func (r *run) checkProgress() (f Finding, isStuck bool) {
 	if (scenario.Problem{Err: err}).Rule() != progress {
 		return Finding{}, false
 	}
-	return Finding{Rule: progress, Position: len(r.moves), Text: "From here, the cluster does not recover.",
-		Loss: sentence(narrate.Plain(err.Error()))}, true
+
+	// The reader has not seen the recovery, so the finding speaks in the conditional.
+	stuck := w.WaitingCall()
+	loss := fmt.Sprintf("Even if all nodes were up, no further message were lost, and every timer fired %d times, "+
+		"%s would get no response to %s.", scenario.RecoveryRounds, stuck.Caller(), narrate.Quote(stuck.Input))
+	return Finding{Rule: progress, Position: len(r.moves), Text: "From here, the cluster would not recover.",
+		Loss: loss}, true
 }

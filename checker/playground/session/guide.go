@@ -1,38 +1,56 @@
 package session
 
 import (
+	"fmt"
 	"slices"
 	"strings"
+
+	"multipaxos/impl/scenario"
 )
 
 // This file finds the reader's place in a script, and what to suggest there. Both follow from the
 // run's moves alone, so they survive an undo and a link.
+//
+// A script's texts describe its own run, and almost any other move makes some sentence false. So
+// they are shown only if the reader has made exactly the script's first moves, in any order that
+// gives the same state.
+
+// A Route says how a run relates to a script.
+type Route string
+
+// The routes. Only OnPath shows the script's texts.
+const (
+	OnPath    Route = "on-path"
+	Reordered Route = "reordered" // a move came early, and the skipped moves lead back to the path
+	Left      Route = "left"
+	Foreign   Route = "foreign" // the run has another setup than the script
+)
 
 // A Guide is the reader's place in a script.
 type Guide struct {
+	Route Route `json:"route"`
+
 	// Part is the index of the current part, or the number of parts at the end.
 	Part int `json:"part"`
 
-	// The suggested action. Label is empty if the script does not lead to its end from here.
+	// The suggested action. Label is empty at the end, and if the reader has left the script.
 	Label    string   `json:"label"`
-	Action   [2]int   `json:"action"`   // the index of its part, and its index there
 	Verb     string   `json:"verb"`     // what it does to Messages
 	Messages []uint64 `json:"messages"` // the messages in flight to which it applies
 	Node     string   `json:"node"`     // the node to which it applies, if it is not about messages
 
-	// Intro is that of the lesson, during its first part. It is empty if a move has made it untrue.
-	Intro string `json:"intro"`
-
-	// Outcome is what the previous part has shown. It is empty once this part has begun, or if the
-	// reader's moves have made it untrue.
+	// Before the first move of a part, these have the lesson's intro, or the previous part's outcome.
+	Intro   string `json:"intro"`
 	Outcome string `json:"outcome"`
 
-	// LacksPremise says that the reader's moves have made the part's prose and question untrue, or
-	// the outro at the end.
-	LacksPremise bool `json:"lacksPremise"`
+	Resume int `json:"resume"` // if the reader has left, the last position on the path
+}
 
-	Resume  int  `json:"resume"`  // without a Label, an earlier position that has one
-	Foreign bool `json:"foreign"` // the run has another setup than the script
+// A place is a position on a path, or on the way back to it.
+type place struct {
+	route   Route
+	ahead   path // the moves that the reader has not made, in the path's order
+	isFirst bool // the reader has made all moves of the earlier parts, and none of the current part
 }
 
 // commonPrefix returns the number of moves with which both lists begin.
@@ -44,160 +62,154 @@ func commonPrefix(a, b []string) (n int) {
 }
 
 func (s *Script) guide(r *run) Guide {
-	switch followed := commonPrefix(r.moves, s.moves); {
-	case followed < len(s.setup):
-		return Guide{Foreign: true}
-	case s.isLesson():
-		return s.lessonGuide(r.moves)
-	case followed < len(r.moves):
-		return Guide{Resume: followed}
-	}
-
-	// A solution has no goals for its parts, so it can only be followed move by move.
-	for i, p := range s.Parts {
-		for j, a := range p.actions {
-			if a.end > len(r.moves) && r.nextMove(a) != "" {
-				return s.suggest(r, i, j)
-			}
-		}
-	}
-	return Guide{Part: len(s.Parts)}
-}
-
-// maxResumeSearch limits the positions that are tried for Guide.Resume, because each replays the
-// run.
-const maxResumeSearch = 12
-
-func (s *Script) lessonGuide(moves []string) Guide {
-	g, canFinish := s.plan(moves)
-	if canFinish {
+	at := s.locate(r.moves)
+	g := Guide{Route: at.route}
+	switch at.route {
+	case Foreign:
+		return g
+	case Left:
+		g.Resume = s.lastOnPath(r.moves)
+		g.Part = s.partOf(s.locate(r.moves[:g.Resume]))
 		return g
 	}
 
-	g = Guide{Part: g.Part, Intro: g.Intro, LacksPremise: g.LacksPremise, Resume: commonPrefix(moves, s.moves)}
-	for n := len(moves) - 1; n > max(g.Resume, len(moves)-maxResumeSearch); n-- {
-		if _, canFinish := s.plan(moves[:n]); canFinish {
-			g.Resume = n
-			break
-		}
+	g.Part = s.partOf(at)
+	switch {
+	case len(at.ahead) == 0:
+		return g
+	case at.isFirst && g.Part == 0:
+		g.Intro = s.Intro
+	case at.isFirst:
+		g.Outcome = s.Parts[g.Part-1].outcome
+	}
+
+	next := at.ahead[0]
+	if next.isNetwork { // the reader has gone back to the middle of the network's moves
+		g.Label = "Go on"
+		return g
+	}
+	ids, messages := r.messagesOf(next.command)
+	g.Label, g.Verb, g.Messages = labelOf(next.command, messages), messageVerb(next.command), slices.Compact(ids)
+	if !isAboutMessages(next.command) {
+		g.Node = strings.Fields(next.move)[1]
 	}
 	return g
 }
 
-// A walk is a draft of a run that keeps track of its place in a lesson. It checks the goals after
-// every move, so the place is the same for a planned move and for one that the reader has made.
-type walk struct {
-	*run
-	script       *Script
-	part         int
-	lacksPremise bool            // see Guide
-	usedUp       map[string]bool // the premises that the part's own actions have made false
+func (s *Script) partOf(at place) int {
+	if len(at.ahead) == 0 {
+		return len(s.Parts)
+	}
+	return at.ahead[0].part
 }
 
-func (w *walk) passParts() {
-	for parts := w.script.Parts; w.part < len(parts) && w.holds(parts[w.part].goals); w.part++ {
-		w.lacksPremise = true
-		clear(w.usedUp)
+// lastOnPath returns the last position of a run that is on the path, and at which the reader acts.
+func (s *Script) lastOnPath(moves []string) int {
+	for n := len(moves) - 1; n > len(s.setup); n-- {
+		if at := s.locate(moves[:n]); at.route == OnPath && (len(at.ahead) == 0 || !at.ahead[0].isNetwork) {
+			return n
+		}
 	}
+	return len(s.setup)
 }
 
-// follow finds the place after a move, and checks the premises of its part.
-func (w *walk) follow() {
-	w.passParts()
-	if w.part == len(w.script.Parts) {
-		return
+// locate returns the place that a run's moves reach.
+func (s *Script) locate(moves []string) place {
+	if commonPrefix(moves, s.setup) < len(s.setup) {
+		return place{route: Foreign}
 	}
-
-	p := w.script.Parts[w.part]
-	isOnRoute := !w.lacksPremise && slices.ContainsFunc(p.actions, w.hasJustMade)
-	w.lacksPremise = false
-	for _, claim := range p.premises {
-		isFalse := !w.isTrue(claim)
-		w.usedUp[claim] = isFalse && (w.usedUp[claim] || isOnRoute && p.usedUp[claim])
-		w.lacksPremise = w.lacksPremise || isFalse && !w.usedUp[claim]
+	best := place{route: Left}
+	for _, p := range s.paths {
+		if at := p.locate(s.setup, moves[len(s.setup):]); at.route == OnPath {
+			return at
+		} else if best.route == Left {
+			best = at
+		}
 	}
+	return best
 }
 
-// outcome returns what the previous part has shown, if that is still true.
-func (w *walk) outcome() string {
-	if p := w.script.Parts[w.part-1]; w.holds(p.goals) && w.holds(p.outcomeClaims) {
-		return p.outcome
+// locate finds the reader's moves, which follow the setup, among those of the path.
+func (p path) locate(setup, moves []string) place {
+	isMade := make([]bool, len(p))
+	reached := 0 // the length of the path up to the last of its moves that the reader has made
+	for _, move := range moves {
+		i := 0
+		for i < len(p) && (isMade[i] || withoutOrdinal(p[i].move) != withoutOrdinal(move)) {
+			i++
+		}
+		if i == len(p) {
+			return place{route: Left}
+		}
+		isMade[i] = true
+		reached = max(reached, i+1)
 	}
-	return ""
+
+	var skipped path
+	for i, m := range p[:reached] {
+		if !isMade[i] {
+			skipped = append(skipped, m)
+		}
+	}
+	switch {
+	case !reachSameState(setup, slices.Concat(moves, skipped.moves()), p[:reached].moves(), p[reached:].moves()):
+		return place{route: Left}
+	case len(skipped) > 0:
+		return place{route: Reordered, ahead: slices.Concat(skipped, p[reached:])}
+	}
+	isFirst := reached == 0 || reached < len(p) && p[reached].part != p[reached-1].part
+	return place{route: OnPath, ahead: p[reached:], isFirst: isFirst}
 }
 
-// press does what the main button does: it plays the first action of the current part that is still
-// possible. It returns the suggestion of that action, or false if there is no such action.
-func (w *walk) press() (Guide, bool) {
-	for i, a := range w.script.Parts[w.part].actions {
-		if w.nextMove(a) == "" {
+func (p path) moves() (moves []string) {
+	for _, m := range p {
+		moves = append(moves, m.move)
+	}
+	return moves
+}
+
+// reachSameState reports whether two orders of the same moves are possible after the setup, and
+// have the same result. The state omits timers and other details that no text mentions, so the rest
+// of the path must have the same result too.
+func reachSameState(setup, a, b, rest []string) bool {
+	if slices.Equal(a, b) {
+		return true
+	}
+	first, second := newDraft(), newDraft()
+	agreeAfter := func(a, b []string) bool {
+		first.redo(a)
+		second.redo(b)
+		return len(first.moves) == len(second.moves) && first.state() == second.state()
+	}
+	return agreeAfter(slices.Concat(setup, a), slices.Concat(setup, b)) && agreeAfter(rest, rest)
+}
+
+// withoutOrdinal removes the word by which a move selects one of several similar messages, because
+// that word depends on the order of the moves.
+func withoutOrdinal(move string) string {
+	move, _, _ = strings.Cut(move, " nth=")
+	return move
+}
+
+// state describes the nodes, the messages in flight and the calls, without the order in which they
+// came about.
+func (r *run) state() string {
+	var lines []string
+	for _, m := range r.world.Members {
+		if m.Node == nil {
 			continue
 		}
-		g := w.script.suggest(w.run, w.part, i)
-		if w.advance(a, w.script.network) {
-			for w.advance(a, w.script.network) {
-			}
-			return g, true
+		for _, role := range m.Node.Roles() {
+			lines = append(lines, m.Address.String()+" "+scenario.Describe(role))
 		}
 	}
-	return Guide{}, false
-}
-
-// texts returns the place, and which of its texts are true now.
-func (w *walk) texts() Guide {
-	g := Guide{Part: w.part, LacksPremise: w.lacksPremise}
-	switch s := w.script; {
-	case w.part == len(s.Parts):
-		g.LacksPremise = !w.holds(s.outroClaims)
-	case w.part > 0:
-		g.Outcome = w.outcome()
-	case w.holds(s.introClaims):
-		g.Intro = s.Intro
+	for _, e := range r.world.Flight {
+		lines = append(lines, e.String())
 	}
-	return g
-}
-
-// plan replays the moves, and then presses the main button until the lesson ends. It suggests the
-// first press. The later ones are the plan of the next position, so the button cannot lead from a
-// position that has a plan to one that has none.
-func (s *Script) plan(moves []string) (g Guide, canFinish bool) {
-	w := &walk{run: newDraft(), script: s, usedUp: map[string]bool{}}
-	w.redo(s.setup)
-	w.afterMove = w.follow
-	w.redo(moves[len(s.setup):])
-	shown := w.texts()
-
-	// The reader may have gone back to before the network's moves. If those lead into a later part,
-	// its texts are not true yet.
-	w.afterMove = w.passParts
-	if w.tidy(s.network); w.part != shown.Part {
-		shown = Guide{Part: w.part, LacksPremise: true}
+	calls, _ := r.world.Calls()
+	for _, c := range calls {
+		lines = append(lines, fmt.Sprintf("%v %q %t %q", c.Request, c.Input, c.Answered, c.Output))
 	}
-
-	g = shown
-	for w.part < len(s.Parts) {
-		pressed, isPossible := w.press()
-		if !isPossible {
-			return g, false
-		}
-		if g.Label == "" {
-			g = pressed
-			g.Intro, g.LacksPremise = shown.Intro, shown.LacksPremise
-			if g.Action[1] == 0 {
-				g.Outcome = shown.Outcome
-			}
-		}
-	}
-	return g, true
-}
-
-func (s *Script) suggest(r *run, part, index int) Guide {
-	a := s.Parts[part].actions[index]
-	ids, messages := r.messagesOf(a)
-	g := Guide{Part: part, Label: labelOf(a, messages), Action: [2]int{part, index}, Verb: a.verb(),
-		Messages: slices.Compact(ids)}
-	if !a.isAboutMessages() {
-		g.Node = strings.Fields(a.move)[1]
-	}
-	return g
+	slices.Sort(lines)
+	return strings.Join(lines, "\n")
 }

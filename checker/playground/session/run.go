@@ -37,9 +37,6 @@ type run struct {
 	cuts       [][2]string
 	violations []violation // the first of each rule
 
-	afterMove   func()         // if set, makeMove calls it
-	lastMessage paxos.Envelope // the message that the last move has delivered, dropped or duplicated
-
 	// A draft only tries moves out. It keeps none of the fields below.
 	isDraft bool
 
@@ -130,11 +127,7 @@ func (r *run) redo(moves []string) {
 func (r *run) makeMove(move string) bool {
 	before := len(r.moves)
 	_ = r.command(move) // the run records a violation
-	isMade := len(r.moves) > before
-	if isMade && r.afterMove != nil {
-		r.afterMove()
-	}
-	return isMade
+	return len(r.moves) > before
 }
 
 // command plays one command. After a limitError, only r.moves is valid.
@@ -193,7 +186,7 @@ func (r *run) Move(command string) {
 	case len(r.world.Flight) >= maxFlight && verb != "deliver" && verb != "drop":
 		panic(limitError(fmt.Sprintf("%d messages are in flight: deliver or drop some first", len(r.world.Flight))))
 	}
-	r.moves, r.lastMessage = append(r.moves, command), paxos.Envelope{}
+	r.moves = append(r.moves, command)
 	r.steps = append(r.steps, Step{Position: len(r.moves), Text: describeMove(words), Lanes: r.lanes})
 
 	switch verb {
@@ -212,9 +205,6 @@ func (r *run) Move(command string) {
 // Event implements [scenario.Observer].
 func (r *run) Event(e *trace.Event, alarms []paxos.Alarm) {
 	about, _ := r.messages.Fate(e) // it fails only for an injected message
-	if about.Message != nil {
-		r.lastMessage = about
-	}
 	for _, m := range e.Sent {
 		_ = r.messages.Send(m.ID, m.Envelope, true) // the world numbers them in order
 	}

@@ -28,7 +28,7 @@ func openScript(t *testing.T, path string) (*Session, *View) {
 	require.NoError(t, err)
 	s := new(Session)
 	resp := mustHandle(t, s, Request{Op: "open", Script: string(text)})
-	require.False(t, resp.Script.Broken, strings.Join(s.script.moves, "\n"))
+	require.False(t, resp.Script.Broken, path)
 	return s, resp.View
 }
 
@@ -37,14 +37,14 @@ func followToEnd(t *testing.T, s *Session, v *View) *View {
 	for v.Guide.Label != "" {
 		v = followAction(t, s, v)
 	}
-	require.Equal(t, len(s.script.Parts), v.Guide.Part, v.Run)
+	require.Equal(t, Guide{Route: OnPath, Part: len(s.script.Parts)}, v.Guide, v.Run)
 	return v
 }
 
 // followAction makes the moves of the suggested action, of which there must be at least one.
 func followAction(t *testing.T, s *Session, v *View) *View {
-	for action, more := v.Guide.Action, true; more; {
-		resp := s.Handle(Request{Op: "follow", Action: action})
+	for more := true; more; {
+		resp := s.Handle(Request{Op: "follow"})
 		require.Empty(t, resp.Error, "%q after:\n%s", v.Guide.Label, v.Run)
 		v, more = resp.View, resp.More
 	}
@@ -66,40 +66,43 @@ func lessonsOnCorrectCode(t *testing.T) []string {
 	})
 }
 
-// Each lesson ends by its own moves, and also if the reader makes two of them in the other order.
-func TestLessonsEndByAnyRoute(t *testing.T) {
+func TestLessonShowsAllItsTextOnItsOwnPath(t *testing.T) {
 	for _, path := range lessonsOnCorrectCode(t) {
 		t.Run(filepath.Base(path), func(t *testing.T) {
 			s, v := openScript(t, path)
-			require.Zero(t, v.Guide.Part)
-			requirePassed(t, followToEnd(t, s, v))
-			require.Equal(t, s.script.moves, s.run.moves)
+			require.Equal(t, s.script.Intro, v.Guide.Intro)
+			shown := []string{""}
+			for v.Guide.Label != "" {
+				v = mustHandle(t, s, Request{Op: "follow"}).View // The page draws each move of a press.
+				require.Equal(t, OnPath, v.Guide.Route, v.Run)
+				shown = append(shown, v.Guide.Outcome)
+			}
+			for _, p := range s.script.Parts {
+				assert.Contains(t, shown, p.outcome)
+			}
+			require.Equal(t, len(s.script.Parts), v.Guide.Part)
+			requirePassed(t, v)
 			requireQuestions(t, s.script)
 			requireSavedRunIsValid(t, s)
-			require.True(t, endsInOtherOrder(t, s))
 		})
 	}
 }
 
-func TestLessonShowsAllItsTextOnItsOwnRoute(t *testing.T) {
-	for _, path := range lessonsOnCorrectCode(t) {
-		s, v := openScript(t, path)
-		shown := []string{""}
-		for v.Guide.Label != "" {
-			for action, more := v.Guide.Action, true; more; { // The page draws each move of a press.
-				resp := mustHandle(t, s, Request{Op: "follow", Action: action})
-				v, more = resp.View, resp.More
-				assert.False(t, v.Guide.LacksPremise, "%s: part %d", path, v.Guide.Part)
-			}
-			shown = append(shown, v.Guide.Outcome)
-		}
-		for _, p := range s.script.Parts {
-			assert.Contains(t, shown, p.outcome, path)
-		}
+func TestLessonIsBrokenIfAnExpectationFails(t *testing.T) {
+	text, err := os.ReadFile(testenv.Path("checker/playground/lessons/command.txt"))
+	require.NoError(t, err)
+	for _, edit := range [][2]string{
+		{"expect N1 Leader bal=(1,N1)", "expect N1 Leader bal=(2,N1)"}, // in the setup
+		{"expect N2 Replica slot=2", "expect N2 Replica slot=3"},
+		{"#| deliver Accept N1->N3", "#| drop Accept N1->N3"}, // only on the second path
+	} {
+		script, err := readScript(strings.Replace(string(text), edit[0], edit[1], 1))
+		require.NoError(t, err)
+		assert.True(t, script.Broken, edit[1])
 	}
 }
 
-// A goal or a claim must name each node and each command that an outcome names.
+// An expectation must name each node and each command that an outcome names.
 func TestOutcomesAreBacked(t *testing.T) {
 	named := regexp.MustCompile(`"[^"]*"|N\d`)
 	for _, path := range lessonPaths(t) {
@@ -108,37 +111,12 @@ func TestOutcomesAreBacked(t *testing.T) {
 		script, err := readScript(string(text))
 		require.NoError(t, err)
 		for _, p := range script.Parts {
-			backing := strings.Join(slices.Concat(p.goals, p.outcomeClaims), "\n")
+			backing := strings.Join(p.expectations, "\n")
 			for _, name := range named.FindAllString(p.outcome, -1) {
 				assert.Contains(t, backing, name, "%s: %s", filepath.Base(path), p.outcome)
 			}
 		}
 	}
-}
-
-func TestGuideLeavesOutWhatADetourMakesUntrue(t *testing.T) {
-	// after presses the main button in the lesson "The highest vote", and then plays commands.
-	after := func(presses int, commands ...string) Guide {
-		s, v := openScript(t, testenv.Path("checker/playground/lessons/highest-vote.txt"))
-		for range presses {
-			v = followAction(t, s, v)
-		}
-		for _, line := range commands {
-			v = mustHandle(t, s, Request{Op: "command", Line: line}).View
-		}
-		return v.Guide
-	}
-
-	otherCommand := after(3, `invoke N3 c1#1 "add x 1"`, "deliver Accept N3->N2")
-	assert.Equal(t, 2, otherCommand.Part, `the goal is that "add x 10" is chosen`)
-
-	assert.Equal(t, `"add x 10" is chosen, and no node knows.`, after(5).Outcome)
-	known := after(5, "deliver Accepted N2->N3", "drop Decision")
-	assert.NotEmpty(t, known.Label)
-	assert.Empty(t, known.Outcome)
-
-	assert.False(t, after(2).LacksPremise)
-	assert.True(t, after(1, "crash N1", "settle N2 N3").LacksPremise, "two nodes no longer believe that they lead")
 }
 
 // requireSavedRunIsValid plays the saved run as check trace does, and validates its trace.
@@ -158,7 +136,7 @@ func requireSavedRunIsValid(t *testing.T, s *Session) {
 func requireQuestions(t *testing.T, s *Script) {
 	questions := 0
 	for _, p := range s.Parts {
-		require.NotEmpty(t, p.goals)
+		require.NotEmpty(t, p.expectations)
 		if p.Question == "" {
 			continue
 		}
@@ -170,39 +148,6 @@ func requireQuestions(t *testing.T, s *Script) {
 		}
 	}
 	require.NotZero(t, questions)
-}
-
-// endsInOtherOrder makes some move of a finished lesson early, and follows the guide from there.
-func endsInOtherOrder(t *testing.T, s *Session) bool {
-	moves := s.script.moves
-	var choices []int
-	for i := s.start; i < len(moves); i++ {
-		if !s.run.steps[i].isMinor(s.network) {
-			choices = append(choices, i)
-		}
-	}
-	for n, later := range choices[1:] {
-		s.run = replay(moves[:choices[n]])
-		resp := s.Handle(Request{Op: "command", Line: moves[later]})
-		if resp.Error == "" && resp.View.Guide.Label != "" && moves[later] != moves[choices[n]] {
-			requirePassed(t, followToEnd(t, s, resp.View))
-			return true
-		}
-	}
-	return false
-}
-
-func TestLessonLeadsBackFromDeadEnd(t *testing.T) {
-	s, v := openScript(t, testenv.Path("checker/playground/lessons/command.txt"))
-	v = mustHandle(t, s, Request{Op: "follow", Action: v.Guide.Action}).View
-	require.Equal(t, "Deliver N1’s Accept to N2", v.Guide.Label)
-	v = mustHandle(t, s, Request{Op: "command", Line: "drop Accept N1->N2"}).View
-	require.Equal(t, "Deliver N1’s Accept to N3", v.Guide.Label)
-	lost := mustHandle(t, s, Request{Op: "command", Line: "drop Accept N1->N3"}).View
-	require.Equal(t, Guide{Part: 1, Resume: v.Position}, lost.Guide)
-
-	// The goal can still be reached, by a move that the script does not have.
-	followToEnd(t, s, mustHandle(t, s, Request{Op: "command", Line: "fire N1 Commander"}).View)
 }
 
 // The last move applied under the rules of release 7. Today its slot would be 3.
@@ -219,5 +164,5 @@ func TestLessonKeepsRunWithOtherSetup(t *testing.T) {
 	const run = "cluster 3\nbootstrap\ninvoke N2 c1#1 \"add x 5\"\ndeliver N2->N1 Propose slot=2"
 	v := mustHandle(t, new(Session), Request{Op: "open", Script: string(text), Run: run}).View
 	require.Equal(t, run, v.Run)
-	require.True(t, v.Guide.Foreign)
+	require.Equal(t, Foreign, v.Guide.Route)
 }

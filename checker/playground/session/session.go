@@ -32,7 +32,7 @@ type Request struct {
 	//	command  play Line
 	//	message  apply Verb to the message ID
 	//	timer    fire the timer ID
-	//	follow   make the next move of the script's Action
+	//	follow   make the script's next move
 	//	own      set whether a node's messages to itself arrive at once, to Own
 	//	outline  return the run's Effects
 	//	compare  play Effects, of which the reader has made Position moves; it needs no open run
@@ -49,7 +49,6 @@ type Request struct {
 	ID       uint64   `json:"id"`
 	Position int      `json:"position"`
 	Bug      string   `json:"bug"`
-	Action   [2]int   `json:"action"`
 	Own      bool     `json:"own"`
 	Effects  []Effect `json:"effects"`
 }
@@ -97,7 +96,7 @@ func (s *Session) Handle(q Request) Response {
 	case q.Op == "timer":
 		err = s.fire(q.ID)
 	case q.Op == "follow":
-		resp.More, err = s.follow(q.Action[0], q.Action[1])
+		resp.More, err = s.follow()
 	case q.Op == "own":
 		s.network.deliversOwn = q.Own
 	case q.Op == "outline":
@@ -180,19 +179,27 @@ func (s *Session) fire(id uint64) error {
 	return errors.New("that timer is no longer set")
 }
 
-// follow makes the next move of an action, and reports whether it has more.
-func (s *Session) follow(part, index int) (more bool, err error) {
-	if s.script == nil || uint(part) >= uint(len(s.script.Parts)) ||
-		uint(index) >= uint(len(s.script.Parts[part].actions)) {
-		return false, errors.New("the script has no such action")
+// follow makes the script's next move, and those of the network after it. It reports whether the
+// move's action has more moves.
+func (s *Session) follow() (more bool, err error) {
+	var ahead path
+	if s.script != nil {
+		ahead = s.script.locate(s.run.moves).ahead
 	}
-	a := s.script.Parts[part].actions[index]
-	s.network, s.undone = s.script.network, nil
-	s.run.tidy(s.network) // the reader may have gone back to the middle of the network's moves
-	if !s.run.advance(a, s.network) {
+	if len(ahead) == 0 {
 		return false, errors.New("the script has no next move from here")
 	}
-	return s.run.canAdvance(a), nil
+
+	s.network, s.undone = s.script.network, nil
+	first := ahead[0]
+	s.run.makeMove(first.move)
+	for _, next := range ahead[1:] {
+		if !next.isNetwork {
+			return next.part == first.part && next.action == first.action, nil
+		}
+		s.run.makeMove(next.move)
+	}
+	return false, nil
 }
 
 // redo makes the next undone move again, and those of the network after it.

@@ -102,7 +102,7 @@ export function currentPlace() {
   const { place, view, opened } = app;
   const at = view.position < view.end ? String(view.position) : undefined;
   const isChanged = view.whole !== opened.whole;
-  const current = isChanged ? { ...place, run: view.whole, failure: undefined, original: undefined } : place;
+  const current = isChanged ? { ...place, run: view.whole, failure: undefined, comparison: undefined } : place;
   const usualOwn = opened.own && !current.failure;
   return { ...current, at, own: view.own === usualOwn ? undefined : view.own };
 }
@@ -264,8 +264,8 @@ export async function saveScenario() {
 
 /** Reports whether the lesson waits for a prediction. */
 export function openQuestion() {
-  const { part, label, lacksPremise } = app.view.guide;
-  return label !== '' && !lacksPremise && Boolean(app.script?.parts[part]?.question) && !app.answers.has(part);
+  const { part, route } = app.view.guide;
+  return route === 'on-path' && Boolean(app.script?.parts[part]?.question) && !app.answers.has(part);
 }
 
 /** Returns the action that the page suggests, if it leads the reader. */
@@ -286,8 +286,8 @@ export function advance() {
   interrupt();
   return enqueue(async () => {
     hurried = pendingTasks > 1;
-    const [action, from] = [nextAction()?.action, app.view.position];
-    for (let moves = 1; action && (await ask({ op: 'follow', action })).more; moves++) {
+    const [action, from] = [nextAction(), app.view.position];
+    for (let moves = 1; action && (await ask({ op: 'follow' })).more; moves++) {
       if (hurried || !animates()) continue;
       app.draw();
       await new Promise(resolve => setTimeout(resolve, moves > 3 ? 450 : 900));
@@ -302,7 +302,7 @@ export function advance() {
  * @param {string} part one that a lesson can list, or "all" for those that no lesson needs
  */
 export function shows(part) {
-  return !app.place.lesson || app.view.guide.foreign || (app.place.lesson.shows ?? []).includes(part);
+  return !app.place.lesson || app.view.guide.route === 'foreign' || (app.place.lesson.shows ?? []).includes(part);
 }
 
 /**

@@ -9,6 +9,9 @@ import {
   readCompleted,
 } from './sections.js';
 
+/** The command after the reader's moves, when they are played without the bug. A link keeps it. */
+const RECOVERY = '\nrecover';
+
 /**
  * @param {Challenge} challenge
  * @param {Bug} bug
@@ -35,8 +38,9 @@ export function challengeGuide(challenge, bug) {
       : `That is not yet your goal, which is to break the rule ${challenge.goal}.`));
   }
 
-  if (!app.guided || guide.part === script.parts.length) return [...top, ...hints(script), bugDiff(bug)];
-  return [...top, progressBar(script), guide.label !== '' && prose('p.part', script.parts[guide.part].prose),
+  const isSolved = guide.route === 'on-path' && guide.part === script.parts.length;
+  if (!app.guided || isSolved) return [...top, ...hints(script), bugDiff(bug)];
+  return [...top, progressBar(script), guide.route === 'on-path' && prose('p.part', script.parts[guide.part].prose),
     ...actionBar('solution'), button('Hide the solution, and go on by myself', hideSolution), bugDiff(bug)];
 }
 
@@ -84,7 +88,7 @@ function challengeEnd(challenge, { run, position, goal, comparison }) {
     element('div.success', {}, element('h3', {}, isOwnWin ? '✓ You broke it' : '✓ That breaks it')),
     findingCard(goal),
     element('div.advance', {}, primary('Same moves, without the bug', () => open({
-      challenge, run: `${run}\nrecover`, original: { run, comparison },
+      challenge, run: run + RECOVERY, comparison,
     }))),
     differenceCard(comparison, position),
     element('div.row', {},
@@ -125,17 +129,19 @@ export function comparisonGuide(challenge) {
   const { findings, spec, history } = app.view;
   const next = playableChallenges[playableChallenges.indexOf(challenge) + 1];
   const holds = findings.length === 0 && spec.state === 'passed' && history.state === 'passed';
-  const { original } = app.place;
+  const { run = '', comparison } = app.place;
+  const hasRecovery = run.endsWith(RECOVERY);
+  const ownRun = hasRecovery ? run.slice(0, -RECOVERY.length) : run;
   const skipped = app.skipped > 0
     ? ` ${counted(app.skipped, 'step')} needed a message or timer that only the bug brings about.` : '';
-  const recovery = original ? describeRecovery() : '';
-  const withBug = () => open({ challenge, bug: findBug(challenge.id), run: app.place.original?.run ?? app.place.run });
+  const recovery = hasRecovery ? describeRecovery() : '';
+  const withBug = () => open({ challenge, bug: findBug(challenge.id), run: ownRun });
   return [
     heading('Challenge · the bug is off', challenge.title),
     holds && element('div.success', {}, element('h3', {}, '✓ The correct code holds'),
       element('p', {}, `The same moves break no rule.${recovery}${skipped}`)),
     ...findings.map(findingCard),
-    original?.comparison && differenceCard(original.comparison, original.run.split('\n').length),
+    comparison && differenceCard(comparison, ownRun.split('\n').length),
     element('div.advance', {}, nextButton('challenge', next)),
     button('Switch the bug on again', withBug),
   ];

@@ -19,11 +19,12 @@ export function lessonGuide(lesson) {
     script.broken && element('p.finding', {}, 'The code has been edited, and no longer does what this lesson says.'),
     ...lesson.bug ? [] : findings.map(findingCard),
   ];
-  if (guide.foreign) {
+  if (guide.route === 'foreign') {
     return [...top,
       element('p', {}, 'This run begins in another state than the lesson. You can explore it, or start the lesson.'),
       element('div.advance', {}, primary('Start the lesson', restart))];
   }
+  if (guide.route !== 'on-path') return [...top, progressBar(script), ...actionBar('lesson')];
   return [...top, progressBar(script),
     ...guide.part < script.parts.length ? lessonPart(script) : lessonEnd(lesson, script)];
 }
@@ -35,13 +36,11 @@ export function lessonGuide(lesson) {
 function lessonPart({ parts }) {
   const { guide, position, start } = app.view;
   const part = parts[guide.part];
-  const answer = guide.lacksPremise ? undefined : app.answers.get(guide.part);
+  const answer = app.answers.get(guide.part);
   return [
     guide.intro !== '' && !answer && prose('p.intro', guide.intro),
     guide.outcome !== '' && !answer && prose('p.happened', guide.outcome),
-    guide.lacksPremise
-      ? guide.label !== '' && element('p.part', {}, 'Your route differs from the lesson’s here. The button leads on.')
-      : part.prose !== '' && prose('p.part', part.prose),
+    part.prose !== '' && prose('p.part', part.prose),
     answer && prose('p.asked', part.question),
     answer && element(`div.feedback.${answer.right ? 'right' : 'wrong'}`, { role: 'status' },
       prose('b', answer.right ? `✓ Right. ${answer.text}.` : `✗ You said: ${answer.text}.`),
@@ -49,7 +48,7 @@ function lessonPart({ parts }) {
       !answer.right && prose('b', rightAnswer(part))),
     ...openQuestion() ? [questionBar(part)] : actionBar('lesson'),
     app.place.lesson === content.lessons[0] && position === start && element('p.dim.aside', {},
-      'Press the button, or click what has a dotted outline in the picture. Any other route to the goal counts too. ' +
+      'Press the button, or click what has a dotted outline in the picture. ' +
       'The nodes run the real Go code of a Paxos implementation.'),
   ];
 }
@@ -80,9 +79,7 @@ function lessonEnd(lesson, script) {
   markCompleted(`#lesson=${lesson.id}`, view => view.guide.part === script.parts.length);
   const challenge = playableChallenges.find(({ id }) => id === lesson.challenge);
   return [
-    element('div.success', {}, element('h3', {}, '✓ Lesson complete'), prose('p', app.view.guide.lacksPremise
-      ? 'You have reached its goal, but your route differs from the lesson’s. Start over to see where that ends.'
-      : script.outro)),
+    element('div.success', {}, element('h3', {}, '✓ Lesson complete'), prose('p', script.outro)),
     element('div.advance', {},
       nextButton('lesson', playableLessons[playableLessons.indexOf(lesson) + 1]), backButton()),
     challenge && element('a.button', { href: `#challenge=${challenge.id}` }, `Challenge: ${challenge.title}`),

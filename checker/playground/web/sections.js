@@ -96,10 +96,16 @@ export function backButton() {
  * @returns {Section[]}
  */
 export function actionBar(name) {
-  const { label } = app.view.guide;
-  if (label) return [element('div.advance', {}, primary(label, advance), backButton())];
+  const { label, route } = app.view.guide;
+  if (label) {
+    return [
+      route === 'reordered' &&
+        element('p.task', {}, `You have changed the ${name}’s order. It goes on after the moves that you skipped.`),
+      element('div.advance', {}, primary(label, advance), backButton()),
+    ];
+  }
   return [
-    element('p.task', {}, `The ${name}’s own moves do not lead on from here. Find your own way, or go back.`),
+    element('p.task', {}, `You have left the ${name}. You can play on, or go back.`),
     element('div.advance', {}, primary(`Back to the ${name}`, () => seek(() => app.view.guide.resume))),
   ];
 }

@@ -12,7 +12,6 @@ interface EngineRequest {
   id?: number;
   position?: number;
   bug?: string;
-  action?: [number, number];
   own?: boolean;
   effects?: unknown[];
 }
@@ -130,17 +129,15 @@ interface Part { prose: string; question: string; choices: Choice[] }
 interface Choice { text: string; right: boolean; reason: string }
 
 interface Guide {
+  route: 'on-path' | 'reordered' | 'left' | 'foreign' | '';
   part: number;
   label: string;
-  action: [number, number];
   verb: string;
   messages: number[];
   node: string;
   intro: string;
   outcome: string;
-  lacksPremise: boolean;
   resume: number;
-  foreign: boolean;
 }
 
 // From the program that writes the page.
@@ -177,8 +174,8 @@ interface Place {
   /** Whether a node's messages to itself arrive at once, if the reader has changed that. */
   own?: boolean;
   failure?: Failure;
-  /** In a challenge without its bug, the run that won it. */
-  original?: { run: string; comparison?: Comparison };
+  /** In a challenge without its bug, how the run differs with the bug. */
+  comparison?: Comparison;
 }
 
 /** A run that another tool has recorded: its file, its trace page, and the rules that it breaks. */
