@@ -119,9 +119,9 @@ func (m *scriptMinimizer) tryCut(random *rand.Rand, method, halvings int) bool {
 	case 1: // the operations
 		isRemoved = event.isOfClient
 	case 2: // the timeouts
-		isRemoved = func(ev event) bool { return ev.kind == sim.Fire }
+		isRemoved = func(ev event) bool { return ev.Kind == sim.Fire }
 	case 3: // the steps of one node
-		isRemoved = func(ev event) bool { return ev.node == example.node }
+		isRemoved = func(ev event) bool { return ev.Node == example.Node }
 	case 4, 5: // one kind of message, timer or fault
 		isRemoved = example.isOfSameKind
 	default: // the steps without consequences
@@ -138,7 +138,7 @@ func (m *scriptMinimizer) tryShorter(script []event) bool {
 	if !m.try(withoutSpareCalls(m.cluster, script), script) {
 		return false
 	}
-	isLater := func(ev event) bool { return m.property == runs.Refinement && ev.after >= m.Outcome.WrongStep().Seq }
+	isLater := func(ev event) bool { return m.property == runs.Refinement && ev.After >= m.Outcome.WrongStep().Seq }
 	if end := slices.IndexFunc(m.script, isLater); end > 0 {
 		m.try(m.cluster, m.script[:end])
 	}
@@ -155,28 +155,28 @@ func drawPart(random *rand.Rand, events, halvings int) (from, to int) {
 }
 
 func (ev event) isOfClient() bool {
-	return ev.kind == sim.Turn || ev.kind == sim.Retry || ev.kind == sim.Abandon
+	return ev.Kind == sim.Turn || ev.Kind == sim.Retry || ev.Kind == sim.Abandon
 }
 
 func (ev event) isOfSameKind(other event) bool {
-	return ev.kind == other.kind && ev.action == other.action &&
-		reflect.TypeOf(ev.envelope.Message) == reflect.TypeOf(other.envelope.Message)
+	return ev.Kind == other.Kind && ev.Action == other.Action &&
+		reflect.TypeOf(ev.Envelope.Message) == reflect.TypeOf(other.Envelope.Message)
 }
 
 // withoutEffectIn returns a test for the events of a script that change no state, and whose
 // messages cause only such events. Most heartbeats, repetitions and stale messages are of this
 // sort. The test is only a guess, because a trace omits the state that decides when a timer acts.
 func withoutEffectIn(script []event) func(event) bool {
-	hasEffect := map[int]bool{script[len(script)-1].id: true}
+	hasEffect := map[int]bool{script[len(script)-1].ID: true}
 	for _, ev := range slices.Backward(script) {
-		if !ev.isIdle || ev.crashes || hasEffect[ev.id] {
-			hasEffect[ev.id] = true
-			if ev.kind == sim.Deliver {
-				hasEffect[ev.sender] = true // the event whose step has sent the message
+		if !ev.IsIdle || ev.Crash != 0 || hasEffect[ev.ID] {
+			hasEffect[ev.ID] = true
+			if ev.Kind == sim.Deliver {
+				hasEffect[ev.Sender] = true // the event whose step has sent the message
 			}
 		}
 	}
-	return func(ev event) bool { return !hasEffect[ev.id] }
+	return func(ev event) bool { return !hasEffect[ev.ID] }
 }
 
 // withoutSpareCalls returns the cluster without the operations that the script never calls. A long
@@ -184,8 +184,8 @@ func withoutEffectIn(script []event) func(event) bool {
 func withoutSpareCalls(cluster runs.Schedule, script []event) runs.Schedule {
 	turns, total := map[int]int{}, 0
 	for _, ev := range script {
-		if ev.kind == sim.Turn {
-			turns[ev.client]++
+		if ev.Kind == sim.Turn {
+			turns[ev.Client]++
 			total++
 		}
 	}

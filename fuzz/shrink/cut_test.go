@@ -57,17 +57,17 @@ func TestLongShrinkLateWrongStep(t *testing.T) {
 
 func TestIdleStepHasEffectOnlyThroughItsMessages(t *testing.T) {
 	script := []event{
-		{id: 1, kind: sim.Fire, isIdle: true}, // a heartbeat that changes a follower
-		{id: 2, kind: sim.Fire, isIdle: true}, // a heartbeat that changes nothing, and its response
-		{id: 3, kind: sim.Deliver, sender: 2, isIdle: true},
-		{id: 4, kind: sim.Drop, sender: 3},
-		{id: 5, kind: sim.Deliver, sender: 1},
-		{id: 6, kind: sim.Deliver, sender: 5, isIdle: true}, // the wrong step may be one that does nothing
+		{ID: 1, Kind: sim.Fire, IsIdle: true}, // a heartbeat that changes a follower
+		{ID: 2, Kind: sim.Fire, IsIdle: true}, // a heartbeat that changes nothing, and its response
+		{ID: 3, Kind: sim.Deliver, Sender: 2, IsIdle: true},
+		{ID: 4, Kind: sim.Drop, Sender: 3},
+		{ID: 5, Kind: sim.Deliver, Sender: 1},
+		{ID: 6, Kind: sim.Deliver, Sender: 5, IsIdle: true}, // the wrong step may be one that does nothing
 	}
 	var removed []int
 	for _, ev := range script {
 		if withoutEffectIn(script)(ev) {
-			removed = append(removed, ev.id)
+			removed = append(removed, ev.ID)
 		}
 	}
 	assert.Equal(t, []int{2, 3}, removed)
@@ -77,7 +77,7 @@ func TestIdleStepHasEffectOnlyThroughItsMessages(t *testing.T) {
 func TestCutRemovesTheCallsThatNoEventMakes(t *testing.T) {
 	calls := slices.Repeat([]runs.Call{runs.CallRead}, 40)
 	s := runs.Schedule{Operations: 80, Calls: [][]runs.Call{calls, calls}}
-	fewer := withoutSpareCalls(s, []event{{kind: sim.Turn, client: 1}, {kind: sim.Retry}, {kind: sim.Turn, client: 1}})
+	fewer := withoutSpareCalls(s, []event{{Kind: sim.Turn, Client: 1}, {Kind: sim.Retry}, {Kind: sim.Turn, Client: 1}})
 	assert.Equal(t, runs.Schedule{Operations: 2, Calls: [][]runs.Call{{}, calls[:2]}}, fewer)
 	assert.Len(t, s.Calls[0], 40)
 }

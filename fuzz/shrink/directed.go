@@ -92,33 +92,34 @@ var linkPattern = regexp.MustCompile(`^N([1-7])->N([1-7])$`)
 
 // appendLine appends the events of one line of a handwritten script.
 func appendLine(script []event, words []string) ([]event, error) {
-	ev := event{crashes: words[0] == "cut"} // "cut N" is a prefix of another line
-	if ev.crashes && len(words) > 2 {
+	var ev event
+	if words[0] == "cut" && len(words) > 2 { // "cut N" is a prefix of another line
+		ev.Crash = sim.CrashAfterWrites
 		sent, err := strconv.ParseUint(words[1], 10, 8)
 		if err != nil {
 			return nil, fmt.Errorf("expected cut and a number of messages")
 		}
-		ev.sentBeforeCrash, words = int(sent), words[2:]
+		ev.SentBeforeCrash, words = int(sent), words[2:]
 	}
 	kinds := map[string]sim.ActKind{
 		"deliver": sim.Deliver, "drop": sim.Drop, "duplicate": sim.Duplicate, "fire": sim.Fire, "turn": sim.Turn,
 		"kill": sim.Kill, "wipe": sim.Wipe, "restart": sim.Restart, "run": sim.Step,
 	}
 	kind, ok := kinds[words[0]]
-	ev.kind = kind
+	ev.Kind = kind
 	switch {
 	case ok && ev.isMessage() && len(words) == 3 && messageTypes[words[1]] != nil && linkPattern.MatchString(words[2]):
 		ends := linkPattern.FindStringSubmatch(words[2])
 		from, to := parseAddress(ends[1]), parseAddress(ends[2])
-		ev.envelope = paxos.Envelope{From: from, To: to, Message: messageTypes[words[1]]}
+		ev.Envelope = paxos.Envelope{From: from, To: to, Message: messageTypes[words[1]]}
 	case ok && kind == sim.Fire && len(words) == 3 && strings.HasPrefix(words[1], "N"):
-		ev.node, ev.action = parseAddress(words[1][1:]), words[2]
+		ev.Node, ev.Action = parseAddress(words[1][1:]), words[2]
 	case ok && (kind == sim.Turn || kind == sim.Step) && len(words) == 2:
 		n, err := strconv.ParseUint(words[1], 10, 10)
 		if err != nil {
 			return nil, fmt.Errorf("expected a number")
 		}
-		ev.client = int(n)
+		ev.Client = int(n)
 		// "run n" stands for n events, the last of which is appended below.
 		for range int(n) - 1 {
 			if kind == sim.Step {
@@ -127,7 +128,7 @@ func appendLine(script []event, words []string) ([]event, error) {
 		}
 	case ok && (kind == sim.Kill || kind == sim.Wipe || kind == sim.Restart) && len(words) == 2 &&
 		strings.HasPrefix(words[1], "N"):
-		ev.node = parseAddress(words[1][1:])
+		ev.Node = parseAddress(words[1][1:])
 	default:
 		return nil, fmt.Errorf("expected deliver, drop, duplicate, fire, turn, kill, wipe, restart, cut or run, " +
 			"with its arguments")

@@ -67,11 +67,11 @@ func (m *matcher) score(ev *event, p *sim.Pending, similarity int) int {
 	switch {
 	case m.matching == byContent:
 		return similarity
-	case m.senders[p.Message] == ev.sender:
+	case m.senders[p.Message] == ev.Sender:
 		return senderBonus + similarity
 	case m.matching == bySender:
 		return similarity
-	case m.matching == bySenderOrLatest && ev.kind == sim.Deliver:
+	case m.matching == bySenderOrLatest && ev.Kind == sim.Deliver:
 		return int(p.Message)
 	}
 	return 0
@@ -107,8 +107,8 @@ func (m *matcher) update(v sim.View) {
 func (m *matcher) find(v sim.View, ev *event) (overall, rank int, ok bool) {
 	best, isMessage := 0, ev.isMessage()
 	for i, p := range m.pending {
-		isForOtherNode := isMessage && p.Node != ev.envelope.To
-		if isForOtherNode || !v.Counts(ev.kind, i) {
+		isForOtherNode := isMessage && p.Node != ev.Envelope.To
+		if isForOtherNode || !v.Counts(ev.Kind, i) {
 			continue
 		}
 		if p.Kind == sim.ClientTurn { // a client may have moved to another node
@@ -123,16 +123,16 @@ func (m *matcher) find(v sim.View, ev *event) (overall, rank int, ok bool) {
 		}
 	}
 	for i := range overall {
-		rank += toInt(v.Counts(ev.kind, i))
+		rank += toInt(v.Counts(ev.Kind, i))
 	}
 	return overall, rank, best > 0
 }
 
 // noteUsed makes ev describe the message that its act selects, so that later runs find it again.
 func (m *matcher) noteUsed(v sim.View, ev *event, a sim.Act) {
-	m.lastID = ev.id
+	m.lastID = ev.ID
 	if m.tracksSenders() && ev.isMessage() {
 		p, _ := v.Target(a)
-		ev.envelope, ev.sender = p.Envelope, m.senders[p.Message]
+		ev.Envelope, ev.Sender = p.Envelope, m.senders[p.Message]
 	}
 }

@@ -1,10 +1,6 @@
 package shrink
 
-import (
-	"bytes"
-
-	"multipaxos/fuzz/runs"
-)
+import "multipaxos/fuzz/runs"
 
 // Prefix returns a schedule for the given cluster that repeats the run r up to and including an
 // event of its trace. Package search uses it to continue a run in other ways from a step that the
@@ -14,15 +10,11 @@ import (
 // events by their position, would select the wrong events. Prefix therefore converts r to a script
 // (see script.go), whose events are matched by content. Events that cannot happen are skipped.
 func Prefix(r runs.Repro, event uint64, cluster runs.Schedule) (runs.Schedule, error) {
-	var recorded bytes.Buffer
-	o, _, err := recordRun(r, &recorded)
+	script, _, err := scriptOf(r)
 	if err != nil {
 		return cluster, err
 	}
-	script, err := scriptOf(&recorded, o.History, o.Clients, event, o.Simulation.Reads)
-	if err != nil {
-		return cluster, err
-	}
+	script = upTo(script, event)
 	scheduler, unchecked := &scripted{script: script}, cluster
 	unchecked.SkipLinearizability, unchecked.SkipValidation = true, true
 	// Each event takes an act and at most a few steps. The rest of the run is not needed.

@@ -1,7 +1,6 @@
 package shrink
 
 import (
-	"bytes"
 	"math"
 	"testing"
 
@@ -14,8 +13,8 @@ import (
 	"multipaxos/impl/sim"
 )
 
-// Another client changes the rank of every pending event, and the trace does not tell a returning
-// disk from a new one. Prefix must repeat the faults all the same.
+// Another client changes the rank of every pending event. Prefix must repeat the faults all the
+// same.
 func TestPrefixRepeatsFaultsOnAnotherCluster(t *testing.T) {
 	s := runs.Schedule{Machine: "kv", Nodes: 5, Clients: 1, Operations: 120, Acts: make([]sim.Act, 1700)}
 	s.Acts[1299], s.Acts[1300] = sim.Act{Kind: sim.Wipe, Which: 4}, sim.Act{Kind: sim.Restart}
@@ -45,10 +44,7 @@ func TestScriptRepeatsAdversarialRun(t *testing.T) {
 		p.Challenge, p.Cluster.SkipLinearizability, p.Cluster.SkipValidation = 1, true, true
 		want, err := p.Run()
 		require.NoError(t, err)
-		var recorded bytes.Buffer
-		_, err = want.Schedule.Run(&recorded)
-		require.NoError(t, err)
-		script, err := scriptOf(&recorded, want.History, want.Clients, math.MaxUint64, p.Cluster.Reads)
+		script, _, err := scriptOf(runs.Repro{Schedule: want.Schedule})
 		require.NoError(t, err)
 		// The calls of the recovery are not part of a schedule.
 		script = script[:min(len(script), len(want.Schedule.Acts)*9/10)]

@@ -1,7 +1,6 @@
 package shrink
 
 import (
-	"bytes"
 	"math"
 	"slices"
 
@@ -105,8 +104,7 @@ func (m *minimizer) firstFailing(script []event, by order) *scriptMinimizer {
 
 // currentScript returns the events of the smallest run.
 func (m *minimizer) currentScript() ([]event, error) {
-	var recorded bytes.Buffer
-	o, panics, err := recordRun(m.Repro, &recorded)
+	script, o, err := scriptOf(m.Repro)
 	if err != nil {
 		return nil, err
 	}
@@ -120,8 +118,7 @@ func (m *minimizer) currentScript() ([]event, error) {
 	if o.Probed != nil {
 		last = min(last, o.Probed.Event) // the schedule itself describes the test of progress that follows
 	}
-	script, err := scriptOf(&recorded, o.History, o.Clients, last, o.Simulation.Reads)
-	return append(script, panics...), err
+	return upTo(script, last), nil
 }
 
 // candidateClusters returns the clusters on which to try the script: the simpler state machine
@@ -134,9 +131,9 @@ func (m *minimizer) candidateClusters(script []event) (list []runs.Schedule) {
 	}
 	calls := 0
 	for _, ev := range script {
-		if ev.kind == sim.Turn {
+		if ev.Kind == sim.Turn {
 			calls++
-			s.Clients = max(s.Clients, ev.client+1)
+			s.Clients = max(s.Clients, ev.Client+1)
 		}
 	}
 	s.Operations = max(calls, s.Operations)
@@ -164,14 +161,14 @@ func withReadsOf(script []event, cluster runs.Schedule) runs.Schedule {
 	cluster.Machine, cluster.Seed = "bank", 0
 	cluster.Calls = make([][]runs.Call, min(cluster.Clients, runs.MaxClients))
 	for _, ev := range script {
-		if ev.kind != sim.Turn || ev.client >= len(cluster.Calls) {
+		if ev.Kind != sim.Turn || ev.Client >= len(cluster.Calls) {
 			continue
 		}
 		call := runs.CallDeposit
-		if ev.isRead {
+		if ev.IsRead {
 			call = runs.CallRead
 		}
-		cluster.Calls[ev.client] = append(cluster.Calls[ev.client], call)
+		cluster.Calls[ev.Client] = append(cluster.Calls[ev.Client], call)
 	}
 	return cluster
 }

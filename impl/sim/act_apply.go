@@ -87,7 +87,7 @@ func (w *world) injectFault(a Act) bool {
 			return false
 		}
 		w.extraDowntime = time.Duration(a.How) * downtimeUnit
-		w.crash(n, "between steps")
+		w.kill(n, "between steps")
 	case Wipe:
 		n := w.nodes.pick(a.Which, w.membership.mayWipe)
 		if n == nil {

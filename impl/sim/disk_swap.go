@@ -38,6 +38,7 @@ func (w *world) injectReturn() {
 // swapDisk crashes a node if it is up, and swaps its disk for the i-th shelved one.
 func (w *world) swapDisk(n *node, i int) {
 	w.stats.Returned++
+	w.log.add(Event{Kind: Return, Node: n.address, Disk: i})
 	if n.up {
 		w.crash(n, "and gets another of its disks")
 	}

@@ -110,7 +110,7 @@ func (w *world) takeDown(l *longFault) {
 	for _, a := range l.Down {
 		if n := w.nodes[a]; n.up {
 			w.extraDowntime = l.Until - w.now
-			w.crash(n, "for long")
+			w.kill(n, "for long")
 		}
 	}
 }

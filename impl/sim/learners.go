@@ -45,6 +45,6 @@ func (w *world) crashNewcomer() {
 		return n.up && d.Slot != 0 && d.State.Voters.Stage(n.address, d.Disk, d.Slot) == paxos.StageLearner
 	}
 	if n := w.nodes.pick(uint8(w.choose(w.Nodes)), isNewcomer); n != nil {
-		w.crash(n, "between steps")
+		w.kill(n, "between steps")
 	}
 }

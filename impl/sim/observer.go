@@ -47,6 +47,7 @@ type recorder struct {
 	clock    *timeline
 	tracer   *trace.Recorder // may be nil
 	observer Observer        // may be nil
+	log      *eventLog       // nil unless Options.RecordEvents is set
 	stats    Stats
 }
 

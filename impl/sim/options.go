@@ -108,6 +108,9 @@ type Options struct {
 	Trace    *trace.Recorder // gets every step; may be nil
 	Watch    stall.Watch     // limits the real time of a step
 
+	// RecordEvents fills Result.Events. That makes a run several times slower.
+	RecordEvents bool
+
 	// BrokenRules, if not nil, adds the caller's own rules to those of the simulator. It is called
 	// after each step that Trace has recorded, and returns the rules that the step has broken.
 	BrokenRules func() []Violation

@@ -74,7 +74,7 @@ func (w *world) beginStage(s probe.Stage) {
 	for _, n := range w.nodes[1:] {
 		down := s.Down.Has(n.address) || p.isFlappedDown(n.address)
 		if down && n.up {
-			w.crash(n, "for long")
+			w.kill(n, "for long")
 		} else if !down && !n.up {
 			w.startNode(n)
 		}
@@ -162,7 +162,7 @@ func (w *world) applyFlap(f probe.Flap) {
 	case f.Kind != probe.Down:
 		w.setProbeLinks()
 	case p.flaps.broken.Has(f.Node):
-		w.crash(n, "again and again")
+		w.kill(n, "again and again")
 	default:
 		w.startNode(n)
 		p.deferVoteOf(p.stage.Learner)

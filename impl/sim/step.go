@@ -19,6 +19,7 @@ func (w *world) deliver(e *event) {
 		return
 	}
 	n := w.nodes[e.envelope.To]
+	w.log.addDelivery(e.id, &e.envelope)
 	w.bootstrap.observeJoin(&e.envelope)
 	w.resetOut()
 	w.network.handling = e.id // if the handler panics, the message counts as still in flight
@@ -47,6 +48,7 @@ func (w *world) fireTimer(e *event) {
 		return
 	}
 	n.timers[e.timer.Role] &^= 1 << e.timer.Kind // the timer is no longer pending
+	w.log.addTimer(n, e.timer)
 	cause := trace.Cause{}
 	if w.Trace != nil {
 		cause.Action, w.timer = trace.TimerAction(n.paxos, e.timer)
@@ -65,6 +67,7 @@ func (w *world) fireTimer(e *event) {
 		w.runHandler(func() { fired = n.paxos.Fire(e.timer, &w.out) })
 	}
 	if !fired {
+		w.log.forgetTimer()
 		return
 	}
 	w.stats.Steps++
@@ -129,13 +132,16 @@ func (w *world) runHandler(handler func()) {
 // come at any point in between. A step whose writes did not reach the disk did not happen.
 func (w *world) finishStep(n *node, cause trace.Cause) {
 	crash, sent, torn := w.crashWithinStep()
+	firstID := w.network.lastID + 1 // of the step's messages
 	if torn != nil {
+		w.log.addCrashInStep(n, CrashBeforeWrites, &w.out, 0, firstID)
 		w.tearStep(n, cause, *torn)
 		return
 	}
+	w.log.addStep(n, &w.out, firstID)
 	w.storage.write(n, w.out.Writes)
 	if w.Trace != nil {
-		w.Trace.Step(w.now, n.paxos, cause, &w.out, w.network.lastID+1, sent)
+		w.Trace.Step(w.now, n.paxos, cause, &w.out, firstID, sent)
 		n.traced = true
 		w.checkCallersRules()
 	}
@@ -148,9 +154,11 @@ func (w *world) finishStep(n *node, cause trace.Cause) {
 	w.verdict.locate() // assign any new violation to this step's event in the trace
 	w.network.sendFirst(sent, w.out.Messages, w.Learners)
 	if crash {
+		w.log.addCrashInStep(n, CrashAfterWrites, &w.out, sent, firstID)
 		w.crash(n, trace.AfterWrites)
 		return
 	}
+	w.log.endStep()
 	w.setTimers(n)
 	for _, a := range w.out.Answers {
 		w.clients.handleResponse(n, a)

@@ -73,6 +73,9 @@ func newWorld(o Options, c Chooser) *world {
 		w.queue.sorted = true   // a Scheduler selects events by their position
 	}
 	w.connectParts(c)
+	if o.RecordEvents { // not in connectParts, because a copy for a probe records nothing
+		w.log = &eventLog{recorder: &w.recorder, senders: map[uint64]int{}}
+	}
 	w.ledger.allocate(o.Operations)
 	return w
 }

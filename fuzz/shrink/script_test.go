@@ -66,8 +66,15 @@ func requireScriptRepeats(t *testing.T, s runs.Simulation) *scripted {
 		return e.Time >= end || s.Faults.Founding && e.Action == trace.Wipe
 	})
 	require.NotEmpty(t, want)
-	script, err := scriptOf(&original, o.History, o.Clients, last, s.Reads)
+	choices := &sim.Recording{Chooser: sim.Seeded(s.Seed)}
+	if s.Swarm {
+		s.Faults, s.Swarm = sim.Swarm(choices.Chooser), false
+	}
+	_, err = s.RunWith(choices, nil, nil)
 	require.NoError(t, err)
+	script, _, err := scriptOf(runs.Repro{Simulation: s, Choices: choices.Choices})
+	require.NoError(t, err)
+	script = upTo(script, last)
 
 	clusters := newMinimizer(o, Options{}).candidateClusters(script)
 	cluster := clusters[0]
@@ -124,7 +131,6 @@ func TestLongScriptRepeatsWalk(t *testing.T) {
 	testenv.Need(t, testenv.CI)
 	unchecked := func(s runs.Schedule) runs.Schedule {
 		s.SkipLinearizability, s.SkipValidation = true, true
-		s.Reads = false // Nothing records at which step a client gives up a read that has not begun.
 		return s
 	}
 	for seed := range uint64(12) {
@@ -136,9 +142,9 @@ func TestLongScriptRepeatsWalk(t *testing.T) {
 			o, err = o.Schedule.RunBy(walk, &recorded)
 			require.NoError(t, err)
 			want, last := courseOf(t, recorded.Bytes(), func(e *trace.Event) bool { return e.Action == trace.End })
-			script, err := scriptOf(&recorded, o.History, o.Clients, last, o.Schedule.Reads)
+			script, _, err := scriptOf(runs.Repro{Schedule: o.Schedule})
 			require.NoError(t, err)
-			requireCourse(t, want, *o.Schedule, script)
+			requireCourse(t, want, *o.Schedule, upTo(script, last))
 		})
 	}
 }
