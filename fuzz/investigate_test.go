@@ -22,18 +22,15 @@ const quickBudget = 400_000
 // and saves the result in histories/out. The report names the trace page, the Porcupine page, and
 // the command that reproduces the run. If the state machine breaks a rule by itself, the report
 // names that rule instead.
-func investigateQuickly(s *runs.Schedule, o *runs.Outcome) string {
+func investigateQuickly(o *runs.Outcome) string {
 	unsaved := func(err error) string {
-		if s == nil {
-			return fmt.Sprintf("%s\nnot saved: %v\n%s", o.Failure(), err, o.Command())
-		}
-		return fmt.Sprintf("%s\nnot saved: %v\n%v", o.Failure(), err, s)
+		return fmt.Sprintf("%s\nnot saved: %v\n%v", o.Failure(), err, o.Run)
 	}
 	dir, err := outDir()
 	if err != nil {
 		return unsaved(err)
 	}
-	failure := triage.Failure{Outcome: o, Schedule: s, Origin: origin, Goal: triage.WrongOrStuckResponse,
+	failure := triage.Failure{Outcome: o, Origin: origin, Goal: triage.WrongOrStuckResponse,
 		ShrinkBudget: quickBudget, HarmBudget: quickBudget}
 	file, err := failure.Investigate(context.Background())
 	if broken, ok := errors.AsType[*triage.MachineError](err); ok {

@@ -35,10 +35,10 @@ func TestProgress(t *testing.T) {
 	}
 	for i := 0; total.Ended < *progressCalls; i++ {
 		seed, kind := *progressFirst+uint64(i/len(kinds)), kinds[i%len(kinds)]
-		o, err := episode.Walk{Seed: seed, Machine: "kv", Probes: kind, Adapt: func(s runs.Schedule) runs.Schedule {
+		o, err := episode.Walk{Seed: seed, Machine: "kv", Probes: kind, Adapt: func(s runs.Run) runs.Run {
 			s.SkipValidation, s.SkipLinearizability, s.ProbeEvery = true, true, s.ProbeEvery/2
 			return s
-		}}.Run()
+		}}.AsRun().Do(nil)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -47,16 +47,15 @@ func TestLongReportWritesOnlyBelowHistoriesOut(t *testing.T) {
 	t.Setenv("TMPDIR", filepath.Join(root, "tmp"))
 	t.Setenv("HOME", filepath.Join(root, "home"))
 	before := listTree(t, root)
-	checkSchedule(t, runs.AllActs.Schedule(faultyroles.RandomBytes(1, 400)))
+	checkRun(t, runs.AllActs.Schedule(faultyroles.RandomBytes(1, 400)))
 	if after := listTree(t, root); !slices.Equal(before, after) {
 		t.Fatalf("a passing run changed %v to %v", before, after)
 	}
 
-	small, err := shrink.FromBootstrap(runs.Schedule{Roles: faultyroles.Plants["forgetful"]},
+	small, err := shrink.FromBootstrap(runs.Run{Roles: faultyroles.Plants["forgetful"]},
 		shrink.Options{Property: runs.Refinement})
 	must(t, err)
-	s := *small.Repro.Schedule
-	first, second := investigateQuickly(&s, small.Outcome), investigateQuickly(&s, small.Outcome)
+	first, second := investigateQuickly(small.Outcome), investigateQuickly(small.Outcome)
 	if first != second {
 		t.Errorf("two reports differ:\n%s\n%s", first, second)
 	}
@@ -84,8 +83,8 @@ func TestLongReportWritesOnlyBelowHistoriesOut(t *testing.T) {
 		t.Errorf("the report changed %v to %v", before, elsewhere)
 	}
 
-	s.Roles = paxos.Constructors{}
-	wantText(t, investigateQuickly(&s, small.Outcome), "not saved: shrink: "+shrink.ErrPasses.Error())
+	small.Outcome.Roles = paxos.Constructors{}
+	wantText(t, investigateQuickly(small.Outcome), "not saved: shrink: "+shrink.ErrPasses.Error())
 }
 
 func TestExplicitFlagsOverrideFuzzDefaults(t *testing.T) {
@@ -111,7 +110,7 @@ func TestFirstReportSavesTheRun(t *testing.T) {
 	root := t.TempDir()
 	must(t, os.WriteFile(filepath.Join(root, "go.mod"), nil, 0o644))
 	t.Chdir(root)
-	o, err := episode.Walk{Seed: 1, Roles: faultyroles.Plants["forgetful"]}.Run()
+	o, err := episode.Walk{Seed: 1, Roles: faultyroles.Plants["forgetful"]}.AsRun().Do(nil)
 	must(t, err)
 
 	report := firstReport(o)
@@ -125,7 +124,7 @@ func TestFirstReportSavesTheRun(t *testing.T) {
 	s, err := runs.ReadSchedule(files[0])
 	must(t, err)
 	s.Roles = o.Roles
-	again, err := s.Run(nil)
+	again, err := s.Do(nil)
 	must(t, err)
 	wantText(t, again.Failure(), o.WrongStep().Error())
 }

@@ -47,7 +47,7 @@ func writeBadRuns(t *testing.T) {
 	writeJournals(t)
 	writeStuckRuns(t, stuck)
 	writeMeasurements(t)
-	putFile(t, "good.txt", runs.Schedule{Machine: "kv", Nodes: 1, Clients: 1, Operations: 1}.String())
+	putFile(t, "good.txt", runs.Run{Machine: "kv", Nodes: 1, Clients: 1, Operations: 1}.String())
 	putFile(t, "choices.txt",
 		"choices 2\nmachine kv\nnodes 1\nclients 1\noperations 1\ncheckpoint 0\nwindow 0\nfaults none\nend\n")
 	putFile(t, "input", "go test fuzz v1\n[]byte(\"abc\")\n")
@@ -118,12 +118,12 @@ func writeSimulatedRuns(t *testing.T) {
 	putFile(t, "state.ndjson", replaceOnce(t, trace, `"next_slot":2`, `"next_slot":9`))
 	copyRun(t, "good", "response", "history.ndjson", corruptResponse(t, history))
 	copyRun(t, "good", "unanswered", "history.ndjson", history[:strings.Index(history, `{"event":"decided"`)])
-	_, err := panickingRun().Save("panic")
+	_, _, err := panickingRun().Save("panic", "")
 	require.NoError(t, err)
 
-	cut := runs.Schedule{Machine: "kv", Nodes: 3, Clients: 1, Operations: 1,
+	cut := runs.Run{Machine: "kv", Nodes: 3, Clients: 1, Operations: 1,
 		Acts: []sim.Act{{Kind: sim.Partition, Which: 1}}}
-	_, err = runs.Repro{Schedule: &cut}.Save("good-partition")
+	_, _, err = cut.Save("good-partition", "")
 	require.NoError(t, err)
 	trace = textOf(t, "good-partition/trace.ndjson")
 	partition := regexp.MustCompile(`"cut":\[\[".*\]\]`).FindString(trace)
@@ -132,9 +132,9 @@ func writeSimulatedRuns(t *testing.T) {
 
 // writeStuckRuns writes a schedule that leaves a call stuck, in each form that a run can have.
 func writeStuckRuns(t *testing.T, schedule string) {
-	r, err := runs.ReadRepro(putFile(t, "stuck.txt", schedule))
+	r, err := runs.ReadRun(putFile(t, "stuck.txt", schedule))
 	require.NoError(t, err)
-	_, err = r.Save("stuck")
+	_, _, err = r.Save("stuck", "")
 	require.NoError(t, err)
 	f, err := savedrun.New("a stuck call", "", "", r)
 	require.NoError(t, err)

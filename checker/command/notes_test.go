@@ -60,9 +60,9 @@ func writeInputs(t *testing.T) []string {
 	for name, text := range files {
 		names = append(names, putFile(t, name, text))
 	}
-	r, err := runs.ReadRepro("schedule")
+	r, err := runs.ReadRun("schedule")
 	require.NoError(t, err)
-	_, err = r.Save("run")
+	_, _, err = r.Save("run", "")
 	require.NoError(t, err)
 	f, err := savedrun.New("a run", "", "", r)
 	require.NoError(t, err)
@@ -197,7 +197,7 @@ func TestGeneratedSchedulesGetNoNotes(t *testing.T) {
 	t.Chdir(t.TempDir())
 	s, err := runs.ParseSchedule("", scheduleWith("1 mend\n2 deliver 1\n3 fire 0\n4 turn 0\n5 kill 0 0\n6 restart 0\n"))
 	require.NoError(t, err)
-	explained, err := runs.Explain(s)
+	explained, err := s.Text()
 	require.NoError(t, err)
 	s.Acts = slices.Repeat([]sim.Act{{Kind: sim.Mend}}, 30)
 

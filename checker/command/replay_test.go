@@ -25,7 +25,7 @@ import (
 // savedRun returns a saved run that passes, and its path.
 func savedRun(t *testing.T) (f *savedrun.File, path string) {
 	f, err := savedrun.New("two operations", "", "",
-		runs.Repro{Schedule: &runs.Schedule{Machine: "kv", Nodes: 3, Clients: 1, Operations: 2}})
+		runs.Run{Machine: "kv", Nodes: 3, Clients: 1, Operations: 2})
 	require.NoError(t, err)
 	path, err = f.Save(t.TempDir(), "run")
 	require.NoError(t, err)
@@ -47,8 +47,8 @@ func TestReplayComparesWithTheFile(t *testing.T) {
 }
 
 func TestReplayNamesTheCode(t *testing.T) {
-	s := runs.Schedule{Machine: "kv", Nodes: 1, Clients: 1, Operations: 1, Roles: faultyroles.Plants["forgetful"]}
-	f, err := savedrun.New("a lost write", "", "", runs.Repro{Schedule: &s})
+	s := runs.Run{Machine: "kv", Nodes: 1, Clients: 1, Operations: 1, Roles: faultyroles.Plants["forgetful"]}
+	f, err := savedrun.New("a lost write", "", "", s)
 	require.NoError(t, err)
 	replay := scheduleReplay(replayCommand())
 	stdout := capture(t, &os.Stdout, func() { assert.NoError(t, replay.Saved(f, "run.txtar")) })
@@ -122,11 +122,11 @@ func TestOutdatedSavedRunHasNoVerdict(t *testing.T) {
 // the beginning and a digest.
 func TestSavedRunOfEarlierVersionReplaysIfUnchanged(t *testing.T) {
 	for _, operations := range []int{1, 30} {
-		repro := runs.Repro{Schedule: &runs.Schedule{Machine: "kv", Nodes: 1, Clients: 1, Operations: operations}}
+		repro := runs.Run{Machine: "kv", Nodes: 1, Clients: 1, Operations: operations}
 		f, err := savedrun.New("no faults", "", "", repro)
 		require.NoError(t, err)
 		var whole strings.Builder
-		_, err = repro.Run(&whole)
+		_, err = repro.Do(&whole)
 		require.NoError(t, err)
 		require.Equal(t, operations > 1, len(f.Trace) < whole.Len())
 
@@ -175,7 +175,7 @@ func TestReplayHereNamesTheMissingMutant(t *testing.T) {
 // A violation by today's protocol is reported, however old the schedule is.
 func TestOutdatedSavedRunThatStillFails(t *testing.T) {
 	f, path := savedRun(t)
-	f.TraceVersion, f.Repro.Schedule.Roles = 1, faultyroles.Plants["forgetful"]
+	f.TraceVersion, f.Run.Roles = 1, faultyroles.Plants["forgetful"]
 	stdout := capture(t, &os.Stdout, func() {
 		assert.ErrorIs(t, schedules.CheckOutdated(f, path, false), console.ErrViolated)
 	})
@@ -216,11 +216,11 @@ func TestReplayRejectsInvalidFiles(t *testing.T) {
 // The report of a seed begins with the wrong step, goes on to the harm, and names both pages.
 func TestSeedReportShowsCauseAndEffect(t *testing.T) {
 	t.Chdir(t.TempDir())
-	o, err := runs.Simulation{Machine: "kv", Nodes: 3, Clients: 3, Operations: 30, Faults: sim.AllFaults(), Seed: 1,
-		Roles: faultyroles.Plants["forgetful"]}.Run(nil, nil)
+	o, err := runs.Run{Source: runs.FromSeed, Machine: "kv", Nodes: 3, Clients: 3, Operations: 30, Faults: sim.AllFaults(), Seed: 1,
+		Roles: faultyroles.Plants["forgetful"]}.Do(nil)
 	require.NoError(t, err)
 	stderr := capture(t, &os.Stderr, func() {
-		require.ErrorIs(t, schedules.ReportSeed(t.Context(), o, ""), console.ErrViolated)
+		require.ErrorIs(t, schedules.ReportSeed(t.Context(), o.Seed, o, ""), console.ErrViolated)
 	})
 	found, err := filepath.Glob(filepath.Join(console.OutDir, "*linearizability*.txtar"))
 	require.NoError(t, err)

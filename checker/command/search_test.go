@@ -33,7 +33,7 @@ func TestSearchCommand(t *testing.T) {
 }
 
 func TestScheduleCommand(t *testing.T) {
-	s := runs.Schedule{Machine: "kv", Nodes: 3, Clients: 1, Operations: 4, Acts: []sim.Act{{}, {Kind: sim.Drop}}}
+	s := runs.Run{Machine: "kv", Nodes: 3, Clients: 1, Operations: 4, Acts: []sim.Act{{}, {Kind: sim.Drop}}}
 	path := filepath.Join(t.TempDir(), "s.txt")
 	require.NoError(t, os.WriteFile(path, []byte(s.String()), 0o644))
 	code, stdout, _ := check(t, "dev", "schedule", "--explain", path)

@@ -22,7 +22,7 @@ func TestLongReplayWritesAScenario(t *testing.T) {
 	t.Chdir(t.TempDir())
 	putFile(t, "schedule.txt", scheduleWith("40 kill 0 0\n"))
 	putFile(t, "input", "go test fuzz v1\n[]byte(\"abcdefghijkl\")\n")
-	r, err := runs.ReadRepro("schedule.txt")
+	r, err := runs.ReadRun("schedule.txt")
 	require.NoError(t, err)
 	f, err := savedrun.New("a crash", "", "", r)
 	require.NoError(t, err)

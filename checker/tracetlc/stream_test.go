@@ -181,11 +181,11 @@ func printed(t *testing.T, lines []string) map[int][]string {
 
 // sparseRun returns a run with all faults, reads and changes of members, whose last node is N9.
 func sparseRun(t *testing.T) Source {
-	s := runs.Simulation{Machine: "kv", Nodes: 4, Clients: 3, Operations: 40, Checkpoint: 2, Window: 2, Reads: true,
+	s := runs.Run{Source: runs.FromSeed, Machine: "kv", Nodes: 4, Clients: 3, Operations: 40, Checkpoint: 2, Window: 2, Reads: true,
 		Faults: sim.AllFaults(), Seed: 3, StopAfterEvent: 600, SkipLinearizability: true}
 	s.Faults.Members, s.Faults.Learners, s.Faults.Return = true, true, true
 	var text bytes.Buffer
-	_, err := s.Run(&text, nil)
+	_, err := s.Do(&text)
 	require.NoError(t, err)
 	h, events := readTrace(t, strings.NewReader(strings.ReplaceAll(text.String(), `"N4"`, `"N9"`)))
 	return Events("sparse", h, events)

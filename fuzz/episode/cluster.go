@@ -12,8 +12,8 @@ import (
 
 // RandomCluster returns a bank with small limits in slots (Checkpoint, Window and Alpha), so that a
 // short run can trim the log and complete a membership change.
-func RandomCluster(d steer.Dice) runs.Schedule {
-	s := runs.Schedule{
+func RandomCluster(d steer.Dice) runs.Run {
+	s := runs.Run{
 		Machine:    "bank",
 		Nodes:      steer.OneOf(d, 3, 3, 3, 3, 3, 3, 3, 3, 3, 5, 5, 5, 4, 4, 2, 1),
 		Checkpoint: steer.OneOf(d, 1, 1, 1, 2),
@@ -28,7 +28,7 @@ func RandomCluster(d steer.Dice) runs.Schedule {
 
 // Resize returns the cluster with this many nodes, and with two clients for each if the limit on
 // clients allows that. The clients make the calls of [Calls].
-func Resize(s runs.Schedule, nodes int) runs.Schedule {
+func Resize(s runs.Run, nodes int) runs.Run {
 	s.Nodes = nodes
 	s.Joiners = min(s.Joiners, nodes-1)
 	s.Clients = min(runs.MaxClients, max(4, 2*nodes))
@@ -42,7 +42,7 @@ func Resize(s runs.Schedule, nodes int) runs.Schedule {
 // Calls returns the calls that a client makes. A deposit returns the new balance, so it also
 // reveals the state. A read is worth testing only if it bypasses the log. If reads do (s.Reads),
 // the second client of each node gets an empty list, which means that it only reads.
-func Calls(s runs.Schedule, client int) []runs.Call {
+func Calls(s runs.Run, client int) []runs.Call {
 	if s.Reads && client >= s.Nodes {
 		return nil
 	}
@@ -51,7 +51,7 @@ func Calls(s runs.Schedule, client int) []runs.Call {
 
 // cluster returns the cluster of the walk. The walk goes on drawing from d, so even a plain cluster
 // must make the draws whose results it overwrites.
-func (w Walk) cluster(d steer.Dice) runs.Schedule {
+func (w Walk) cluster(d steer.Dice) runs.Run {
 	s := RandomCluster(steer.NewDice(uint64(d.Random.Uint32())))
 	s = Resize(s, cmp.Or(w.Nodes, max(s.Nodes, 3, w.minMembers())))
 	s.Operations = runs.MaxOperations
@@ -78,7 +78,7 @@ func (w Walk) cluster(d steer.Dice) runs.Schedule {
 	if w.Machine != "" && w.Machine != s.Machine { // its operations come from a seed
 		s.Machine = w.Machine
 		s.Calls = nil
-		s.Seed = uint16(w.Seed)
+		s.Seed = runs.ShortSeed(w.Seed)
 	}
 	if w.ByteLimits {
 		limits := steer.NewDice(0)
@@ -102,7 +102,7 @@ func (w Walk) cluster(d steer.Dice) runs.Schedule {
 const probeEvery = 25
 
 // addProbes makes the walk check progress from its states.
-func (w Walk) addProbes(s *runs.Schedule) {
+func (w Walk) addProbes(s *runs.Run) {
 	s.ProbeEvery = probeEvery
 	s.AskAhead = true // as in a server, a node may begin a read while another is in flight
 	if w.Seed%4 == 0 {

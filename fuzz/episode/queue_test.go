@@ -50,7 +50,7 @@ func TestQueueOfWalkerMirrorsPendingEvents(t *testing.T) {
 	for seed := range uint64(5) {
 		w, cluster := Walk{Seed: seed}.newWalker()
 		auditor := &queueAuditor{walker: w}
-		_, err := cluster.Record(auditor)
+		_, err := cluster.By(auditor).Do(nil)
 		require.NoError(t, err)
 		assert.Greater(t, auditor.audits, 1000, "seed %d", seed)
 		assert.Zero(t, auditor.wrong, "seed %d", seed)
@@ -83,7 +83,7 @@ func (f *flooder) Next(v sim.View) (sim.Act, bool) {
 func TestQueueOfWalkerKeepsTheFirstOfManyEvents(t *testing.T) {
 	w, cluster := Walk{}.newWalker()
 	f := &flooder{walker: w}
-	_, err := cluster.Record(f)
+	_, err := cluster.By(f).Do(nil)
 	require.NoError(t, err)
 	assert.Greater(t, f.longest, 300)
 	assert.Zero(t, f.wrong)

@@ -16,7 +16,7 @@ import (
 )
 
 func runWalk(t *testing.T, w Walk) *runs.Outcome {
-	o, err := w.Run()
+	o, err := w.AsRun().Do(nil)
 	require.NoError(t, err)
 	return o
 }
@@ -30,7 +30,7 @@ func TestWalksPassAndUseEachFault(t *testing.T) {
 	for seed := range walks {
 		o := runWalk(t, Walk{Seed: seed, Machine: []string{"bank", "kv"}[seed%2]})
 		require.Empty(t, o.Failure(), "seed %d", seed)
-		require.Less(t, len(o.Schedule.Acts), runs.MaxActs-1, "seed %d is cut short", seed)
+		require.Less(t, len(o.Acts), runs.MaxActs-1, "seed %d is cut short", seed)
 		for name, n := range map[string]int{
 			"reads": o.Stats.Reads, "elections": o.Elections, "crashes": o.Crashes, "lost disks": o.Wiped,
 			"returned disks": o.Returned, "removals": o.Removed, "snapshots": o.Welcomes, "retries": o.Retried,
@@ -49,10 +49,10 @@ func TestScheduleRepeatsFailingWalk(t *testing.T) {
 		o := runWalk(t, Walk{Seed: 1, Roles: roles})
 		require.NotNil(t, o.WrongStep(), name)
 
-		s, err := runs.ParseSchedule(name, o.Schedule.String())
+		s, err := runs.ParseSchedule(name, o.Run.String())
 		require.NoError(t, err)
 		s.Roles = roles
-		again, err := s.Run(nil)
+		again, err := s.Do(nil)
 		require.NoError(t, err)
 		assert.Equal(t, o.WrongStep().Error(), again.WrongStep().Error(), name)
 	}
@@ -61,9 +61,9 @@ func TestScheduleRepeatsFailingWalk(t *testing.T) {
 func TestChangedPhaseKeepsEarlierRun(t *testing.T) {
 	const changed = WalkPhases / 2
 	w := Walk{Seed: 2}
-	before := runWalk(t, w).Schedule.Acts
+	before := runWalk(t, w).Acts
 	w.Phases[changed] = 1
-	after := runWalk(t, w).Schedule.Acts
+	after := runWalk(t, w).Acts
 
 	kept := 0
 	for kept < min(len(before), len(after)) && before[kept] == after[kept] {
@@ -77,7 +77,7 @@ func TestChangedPhaseKeepsEarlierRun(t *testing.T) {
 func TestWalksKeepTheirRuns(t *testing.T) {
 	var acts []sim.Act
 	for seed := range uint64(4) {
-		acts = slices.Concat(acts, runWalk(t, Walk{Seed: seed, Phases: [WalkPhases]byte{3: 1}}).Schedule.Acts)
+		acts = slices.Concat(acts, runWalk(t, Walk{Seed: seed, Phases: [WalkPhases]byte{3: 1}}).Acts)
 	}
 	testenv.Compatibility(t)
 	assert.Equal(t, "83cc35df", fmt.Sprintf("%08x", crc32.ChecksumIEEE(fmt.Append(nil, acts))))

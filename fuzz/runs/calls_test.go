@@ -9,9 +9,9 @@ import (
 )
 
 func TestScriptedCalls(t *testing.T) {
-	s := Schedule{Machine: "bank", Nodes: 1, Clients: 1, Operations: 4, KeepGoing: true,
+	s := Run{Machine: "bank", Nodes: 1, Clients: 1, Operations: 4, KeepGoing: true,
 		Calls: [][]Call{{CallDeposit, CallRead, CallSpend}, nil}}
-	o, err := s.Run(nil)
+	o, err := s.Do(nil)
 	require.NoError(t, err)
 	assert.Empty(t, o.Failure())
 	var outputs []string

@@ -1,6 +1,7 @@
 package runs
 
 import (
+	"fmt"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -13,6 +14,51 @@ import (
 // So the commands use smaller programs where they can. Only two outputs need 'check': a scenario,
 // which is the run as an editable script, and a trace page, which shows the run's events in a
 // browser.
+
+// ReplayCommand is the command in the trace and the history of a run from choices. It has no file
+// name, so that the file can be renamed.
+const ReplayCommand = ReplayPrefix + "FILE"
+
+// ReplayPrefix is the command that replays a saved run, without its argument.
+const ReplayPrefix = "go run ./checker/cmd/check replay "
+
+// Command returns the command line that repeats the run. For a list of acts or choices, the user
+// must fill in the name of its file. 'check run' has no flags for Checks, nor for Joiners, Learners,
+// Alpha, CheckpointBytes, CatchupWindow and Roles.
+func (r Run) Command() string {
+	switch r.Source {
+	case FromActs:
+		return "go run ./checker/cmd/check dev schedule FILE"
+	case FromChoices:
+		return ReplayCommand
+	}
+
+	faults := r.Faults.String()
+	if r.Swarm {
+		faults = "swarm"
+	}
+	command := fmt.Sprintf("go run ./checker/cmd/check run --machine %s --nodes %d --clients %d --ops %d --faults %s",
+		r.Machine, r.Nodes, r.Clients, r.Operations, faults)
+	if r.Checkpoint+r.Window > 0 {
+		command += fmt.Sprintf(" --checkpoint %d --window %d", r.Checkpoint, r.Window)
+	}
+	if r.Sessions > 0 {
+		command += fmt.Sprintf(" --sessions %d", r.Sessions)
+	}
+	if r.Reads {
+		command += " --reads"
+	}
+	return command + fmt.Sprintf(" --seed %d", r.Seed)
+}
+
+// recordedCommand returns the command for the headers of the trace and the history. A replay
+// compares those headers with a saved run's byte for byte, so the text for acts cannot change.
+func (r Run) recordedCommand() string {
+	if r.Source == FromActs {
+		return "go run ./checker/cmd/check schedule FILE"
+	}
+	return r.Command()
+}
 
 // safeForMake matches the paths that make and its shell leave as they are.
 var safeForMake = regexp.MustCompile(`^[\w./+-]+$`)

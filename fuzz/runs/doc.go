@@ -2,11 +2,10 @@
 // invariants, trace validation against the specification, linearizability, and recovery after the
 // faults end.
 //
-// A [Simulation] draws the events of a run at random from a seed, and [Soak] runs many of them. A
-// [Schedule] lists the scheduling choices explicitly. A [Repro] reproduces a run of either kind.
-// All runs are deterministic. A violated property is not an error: it is reported in the [Outcome].
-// [Register] adds a state machine of your own.
+// A [Run] describes a run, and [Run.Do] returns its [Outcome]. All runs are deterministic. A
+// violated property is not an error: the Outcome reports it. [Soak] does many runs, and [Register]
+// adds a state machine of your own.
 //
-// To follow a run through the source, read its description in simulation.go, then run.go, checks.go
-// and outcome.go.
+// To follow a run through the source, read run.go, execute.go, checks.go and outcome.go.
+// docs/glossary.md defines the words, such as act, harm, rule and wrong step.
 package runs

@@ -27,9 +27,9 @@ func (l lateEditor) Fire(out *paxos.Out, kind paxos.TimerKind) {
 func TestRunFailsIfNodeDurableDiffersFromTheDisk(t *testing.T) {
 	roles := paxos.DefaultRoles()
 	roles.Acceptor = func(n *paxos.Node, d *paxos.Durable) paxos.Role { return lateEditor{paxos.NewAcceptor(n, d)} }
-	s := Simulation{Machine: "kv", Nodes: 3, Clients: 1, Operations: 40, Faults: sim.Faults{Crash: true}, Seed: 1,
+	s := Run{Source: FromSeed, Machine: "kv", Nodes: 3, Clients: 1, Operations: 40, Faults: sim.Faults{Crash: true}, Seed: 1,
 		Roles: roles, SkipValidation: true}
-	o, err := s.Run(nil, nil)
+	o, err := s.Do(nil)
 	require.NoError(t, err)
 	require.Positive(t, o.Crashes)
 	assert.Regexp(t, `^DurableAgrees: Node.Durable of N\d differs from its disk in retained`, o.Failure())

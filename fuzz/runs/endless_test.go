@@ -13,8 +13,8 @@ import (
 	"multipaxos/impl/sim/probe"
 )
 
-func mustRun(t *testing.T, s Schedule) *Outcome {
-	o, err := s.Run(nil)
+func mustRun(t *testing.T, s Run) *Outcome {
+	o, err := s.Do(nil)
 	require.NoError(t, err)
 	return o
 }
@@ -48,9 +48,9 @@ func TestLeaderThatCampaignsAfterEachRestartHasNoExcuse(t *testing.T) {
 
 // docs/reference/defects.md names this schedule.
 func TestOutbidCallDoesNotPass(t *testing.T) {
-	r, err := ReadRepro("testdata/outbid.txt")
+	r, err := ReadRun("testdata/outbid.txt")
 	require.NoError(t, err)
-	o := mustRun(t, *r.Schedule)
+	o := mustRun(t, r)
 	require.Contains(t, o.Failure(), "known defect", "if the defect remains, try other seeds in the line probe")
 
 	var tally probe.Tally

@@ -20,7 +20,7 @@ type historyRecorder struct {
 	afterResponse     func(calls int)    // lets a checker examine the history so far; may be nil
 }
 
-func newHistoryRecorder(s Simulation, w workload.Workload, progress func(done float64)) *historyRecorder {
+func newHistoryRecorder(s Run, w workload.Workload) *historyRecorder {
 	header := linear.Header{
 		Machine: s.Machine, Initial: w.NewMachine().Snapshot(), Seed: s.Seed,
 		Run: map[string]string{"command": s.recordedCommand()},
@@ -28,7 +28,7 @@ func newHistoryRecorder(s Simulation, w workload.Workload, progress func(done fl
 	for i := range s.Nodes {
 		header.Nodes = append(header.Nodes, paxos.Address(i+1).String())
 	}
-	return &historyRecorder{recorder: linear.NewRecorder(header), operations: s.Operations, progress: progress}
+	return &historyRecorder{recorder: linear.NewRecorder(header), operations: s.Operations, progress: s.Progress}
 }
 
 // progressEvery is the number of calls between two reports of progress.

@@ -122,7 +122,7 @@ func (o *Outcome) CheckSkippedHistory() error {
 	if o.Answered == 0 || !o.passed() {
 		return nil
 	}
-	options := linear.Options{Timeout: o.SearchTimeout}
+	options := o.linearOptions()
 	if verdict, _ := linear.Certificate(o.History, options); verdict == linear.Linearizable {
 		return nil
 	}

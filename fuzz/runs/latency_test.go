@@ -30,7 +30,7 @@ func TestLatencyIsAttributedToFirstNodeCalled(t *testing.T) {
 
 // Long faults sometimes cause a leader change, and the summary reports the latencies.
 func TestSoakInjectsLongFaults(t *testing.T) {
-	simulation := func(seed uint64) Simulation { return SoakSimulation(20*seed + 3) }
+	simulation := func(seed uint64) Run { return SoakSimulation(20*seed + 3) }
 	result, err := Soak(context.Background(), SoakOptions{Simulation: simulation, First: 1, Last: 6, Workers: 2})
 	require.NoError(t, err)
 	require.Nil(t, result.Failure)

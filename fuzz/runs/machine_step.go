@@ -6,25 +6,21 @@ import "strings"
 // trace validation notices a damaged machine only by a later output or checkpoint, and would blame
 // that later step. This file finds the step that did the damage.
 
-// FindDamagedMachine returns o, which is the outcome of r, with the wrong step for a report. If an
-// output or a checkpoint is wrong, it repeats the run, and compares the node's machine with the
-// validator's after each step. The first step after which they differ becomes the wrong step.
-func (r Repro) FindDamagedMachine(o *Outcome) (*Outcome, error) {
+// FindDamagedMachine returns o with the wrong step for a report. If an output or a checkpoint is
+// wrong, it repeats the run, and compares the node's machine with the validator's after each step.
+// The first step after which they differ becomes the wrong step.
+func (o *Outcome) FindDamagedMachine() (*Outcome, error) {
 	if o.SkipValidation || !o.mayComeFromMachine() {
 		return o, nil
 	}
-	checks := &r.Simulation.Checks
-	if r.Schedule != nil {
-		r.Schedule = new(*r.Schedule)
-		checks = &r.Schedule.Checks
-	}
-	checks.CompareMachines = true
-	checks.SkipLinearizability = true
+	r := o.Run
+	r.CompareMachines = true
+	r.SkipLinearizability = true
 	noticed := o.WrongStep()
 	if noticed != nil {
-		checks.StopAfterEvent = noticed.Seq
+		r.StopAfterEvent = noticed.Seq
 	}
-	again, err := r.Run(nil)
+	again, err := r.Do(nil)
 	if err != nil {
 		return nil, err
 	}

@@ -51,7 +51,7 @@ func ticketsOf(leaks *int) func() workload.Workload {
 // soakMachine runs ten clusters with the given state machine under faults.
 func soakMachine(machine string) (runs.SoakResult, error) {
 	return runs.Soak(context.Background(), runs.SoakOptions{First: 1, Last: 10, Workers: 1,
-		Simulation: func(seed uint64) runs.Simulation {
+		Simulation: func(seed uint64) runs.Run {
 			s := runs.SoakSimulation(seed)
 			s.Machine = machine
 			return s
@@ -89,8 +89,8 @@ func TestWorkloadReadOnlyReachesChecker(t *testing.T) {
 		w.ReadOnly = func(input string) bool { return input == "taken" }
 		return w
 	})
-	tickets := runs.Simulation{Machine: "readable tickets", Nodes: 3, Clients: 2, Operations: 20, Reads: true}
-	o, err := tickets.Run(nil, nil)
+	tickets := runs.Run{Source: runs.FromSeed, Machine: "readable tickets", Nodes: 3, Clients: 2, Operations: 20, Reads: true}
+	o, err := tickets.Do(nil)
 	require.NoError(t, err)
 	require.Empty(t, o.Failure())
 	require.Positive(t, o.Stats.Reads)

@@ -39,10 +39,10 @@ func TestRunsWithEdgeCases(t *testing.T) {
 			for seed := range *edgeRuns {
 				commands, err := edgecase.New(seed, w.NewMachine().Snapshot(), workload.Teller)
 				require.NoError(t, err)
-				s := Simulation{Machine: machine, Nodes: 3, Clients: 1 + int(seed%3), Operations: 300, Checkpoint: 16,
+				s := Run{Source: FromSeed, Machine: machine, Nodes: 3, Clients: 1 + int(seed%3), Operations: 300, Checkpoint: 16,
 					Reads: seed%2 == 0, Faults: sim.Faults{Crash: true}, Seed: seed}
 				options := sim.Options{Faults: s.Faults, Next: func(sim.Chooser, int) string { return commands.Next() }}
-				o, err := s.run(w, options, sim.Seeded(seed), nil, nil)
+				o, err := s.execute(w, options, sim.Seeded(seed), nil)
 				require.NoError(t, err)
 				if o.Failure() != "" {
 					t.Fatalf("seed %d: %s\n%s", seed, o.Failure(), o.Verdict())
@@ -77,8 +77,8 @@ func TestWrongBankIsNotBlamedOnTheProtocol(t *testing.T) {
 	honest := w.NewMachine
 	w.NewMachine = func() paxos.Machine { return idleBank{honest().(*bank.Bank)} }
 
-	s := Simulation{Machine: "bank", Nodes: 3, Clients: 2, Operations: 30}
-	o, err := s.run(w, sim.Options{Next: w.Next}, sim.Seeded(1), nil, nil)
+	s := Run{Source: FromSeed, Machine: "bank", Nodes: 3, Clients: 2, Operations: 30}
+	o, err := s.execute(w, sim.Options{Next: w.Next}, sim.Seeded(1), nil)
 	require.NoError(t, err)
 	require.Equal(t, Linearizability, o.Property())
 	require.Equal(t, linear.Violation, o.Report.Porcupine().Verdict)

@@ -14,9 +14,9 @@ import (
 // A move here is a step that changes a node's state or the set of sent messages. Retransmissions
 // and the first start of a node do not count, and a crash and the following restart are one move.
 // The count ends at the first step that the specification forbids, if there is one.
-func (r Repro) Moves() (moves int, err error) {
+func (r Run) Moves() (moves int, err error) {
 	var recorded bytes.Buffer
-	o, err := r.Run(&recorded)
+	o, err := r.Do(&recorded)
 	if err != nil {
 		return 0, err
 	}

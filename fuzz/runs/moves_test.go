@@ -11,19 +11,19 @@ import (
 
 // Without faults, most steps change something. A repeated heartbeat does not.
 func TestMovesCountsStateChanges(t *testing.T) {
-	s := Schedule{Machine: "kv", Nodes: 1, Clients: 1, Operations: 1}
-	o, err := s.Run(nil)
+	s := Run{Machine: "kv", Nodes: 1, Clients: 1, Operations: 1}
+	o, err := s.Do(nil)
 	require.NoError(t, err)
-	moves, err := Repro{Schedule: &s}.Moves()
+	moves, err := s.Moves()
 	require.NoError(t, err)
 	assert.Greater(t, moves, o.Steps/2)
 	assert.Less(t, moves, o.Steps, "the first start of a node does not count")
 
 	s.Acts = []sim.Act{{Kind: sim.Kill}}
-	crashed, err := s.Run(nil)
+	crashed, err := s.Do(nil)
 	require.NoError(t, err)
 	require.Equal(t, 1, crashed.Crashes)
-	again, err := Repro{Schedule: &s}.Moves()
+	again, err := s.Moves()
 	require.NoError(t, err)
 	assert.Greater(t, again, moves, "a crash counts")
 }

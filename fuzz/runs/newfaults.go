@@ -38,7 +38,7 @@ func newFields(faults reflect.Type) (names []string) {
 const NewFaultAloneEvery = 3
 
 // WithNewFault returns a simulation of the soak with the class switched on.
-func WithNewFault(s Simulation, class string) Simulation {
+func WithNewFault(s Run, class string) Run {
 	s = withBackgroundFaults(s)
 	switch field := reflect.ValueOf(&s.Faults).Elem().FieldByName(class); {
 	case !field.CanSet(): // VerifyNewFaults reports this
@@ -51,7 +51,7 @@ func WithNewFault(s Simulation, class string) Simulation {
 }
 
 // withBackgroundFaults returns the simulation with the faults that accompany a new class.
-func withBackgroundFaults(s Simulation) Simulation {
+func withBackgroundFaults(s Run) Run {
 	s.Swarm = false // Swarm would draw the faults from the seed, and ignore s.Faults
 	if s.Seed%NewFaultAloneEvery == 0 {
 		s.Faults = sim.Faults{}
@@ -63,7 +63,7 @@ func withBackgroundFaults(s Simulation) Simulation {
 // otherwise pass without testing it, or be saved without it.
 func VerifyNewFaults() error {
 	for _, class := range NewFaultClasses {
-		if alone := WithNewFault(Simulation{}, class).Faults; !isNameOf(alone.String(), alone) {
+		if alone := WithNewFault(Run{}, class).Faults; !isNameOf(alone.String(), alone) {
 			return fmt.Errorf("the fault %s has no name that selects it: "+
 				"give it a unique, lower-case name in the method classes in impl/sim/faults.go", class)
 		}
@@ -88,8 +88,8 @@ func changesSomeRun(class string) bool {
 	for seed := range uint64(20) {
 		s := SoakSimulation(seed)
 		s.SkipLinearizability, s.SkipValidation = true, true
-		with, errWith := WithNewFault(s, class).Run(nil, nil)
-		without, errWithout := withBackgroundFaults(s).Run(nil, nil)
+		with, errWith := WithNewFault(s, class).Do(nil)
+		without, errWithout := withBackgroundFaults(s).Do(nil)
 		if errWith != nil || errWithout != nil || with.Failure() != "" || with.Stats != without.Stats {
 			return true
 		}

@@ -10,18 +10,21 @@ import (
 	"multipaxos/impl/workload"
 )
 
-// This file generates the operations that the clients of a schedule call. A schedule is a run given
-// as a list of scheduling choices. Shrinking a failing run removes some of them, which changes the
-// order in which the clients call. If they shared one random source, each removal would also change
-// their operations. So every client has a source of its own, seeded from Schedule.Seed, or follows
-// its script in Schedule.Calls.
+// This file generates the clients' operations in a run from acts. Shrinking removes some acts, which
+// changes the order in which the clients call. If the clients shared one random source, each removal
+// would also change their operations. So every client has a source of its own, seeded from
+// Cluster.Seed, or follows its script in Cluster.Calls.
 
 // An operationSource gives the clients of one run their operations.
 type operationSource struct {
-	Schedule
+	Cluster
 	workload workload.Workload
 	choosers []*operationChooser // by client; nil until its first call
 	issued   [MaxClients]int     // number of scripted calls made, by client
+}
+
+func newOperationSource(c Cluster, w workload.Workload) *operationSource {
+	return &operationSource{Cluster: c, workload: w, choosers: make([]*operationChooser, c.Clients)}
 }
 
 // next returns the client's next operation. The clients that a run adds at its end only read.
@@ -38,7 +41,7 @@ func (s *operationSource) next(_ sim.Chooser, client int) string {
 		return s.Calls[client][n].input(client, n)
 	}
 	if s.choosers[client] == nil {
-		s.choosers[client] = newOperationChooser(uint64(s.Seed)*MaxClients + uint64(client))
+		s.choosers[client] = newOperationChooser(s.Seed*MaxClients + uint64(client))
 	}
 	return s.workload.Next(s.choosers[client], client)
 }

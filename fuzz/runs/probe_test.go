@@ -31,7 +31,7 @@ probe 0
 stage delay=10ms write=N1 for=3s
 `
 
-func withStages(t *testing.T, stages ...string) Schedule {
+func withStages(t *testing.T, stages ...string) Run {
 	text := probeHeader + "stage " + strings.Join(stages, "\nstage ") + "\nend\n"
 	s, err := ParseSchedule("probe", text)
 	require.NoError(t, err)
@@ -40,9 +40,9 @@ func withStages(t *testing.T, stages ...string) Schedule {
 }
 
 // randomActs returns a schedule with all kinds of acts.
-func randomActs(seed uint64) Schedule {
+func randomActs(seed uint64) Run {
 	r := rand.New(rand.NewPCG(seed, 0))
-	s := Schedule{Machine: "kv", Nodes: 3 + r.IntN(3), Clients: 8, Operations: 100, Checkpoint: 2, Window: 2, Alpha: 4,
+	s := Run{Machine: "kv", Nodes: 3 + r.IntN(3), Clients: 8, Operations: 100, Checkpoint: 2, Window: 2, Alpha: 4,
 		Reads: true, AskAhead: true, Learners: seed%2 == 0, Acts: make([]sim.Act, 600)}
 	for i := range s.Acts {
 		if r.IntN(12) == 0 {
@@ -77,13 +77,13 @@ func TestProbeTakesTheSameStepsInACopy(t *testing.T) {
 		first, p := s, &probeAtEnd{Scheduler: Follow(s.Acts), seed: seed}
 		first.ProbeEvery, first.SkipValidation, first.SkipLinearizability = 1, true, true
 		first.ProbeEndless = seed >= 40
-		_, err := first.RunBy(p, nil)
+		_, err := first.Trial(p, Budget).Do(nil)
 		require.NoError(t, err)
 
 		s.Probe = &p.result.Plan
 		s, err = ParseSchedule("probe", s.String())
 		require.NoError(t, err)
-		o, err := s.Run(nil)
+		o, err := s.Do(nil)
 		require.NoError(t, err)
 		require.Equal(t, p.result.Outbid, o.Failure() != "", "%s\n%v", o.Failure(), s)
 		o.Probed.Failure = o.Failure()
@@ -95,10 +95,10 @@ func TestProbeTakesTheSameStepsInACopy(t *testing.T) {
 func TestProbesLeaveTheRunAsItIs(t *testing.T) {
 	for seed := range uint64(4) {
 		s := randomActs(seed)
-		want, err := s.Run(nil)
+		want, err := s.Do(nil)
 		require.NoError(t, err)
 		s.ProbeEvery = 20
-		got, err := s.Record(Follow(s.Acts))
+		got, err := s.By(Follow(s.Acts)).Do(nil)
 		require.NoError(t, err)
 		require.Positive(t, got.Probes.Steps)
 		require.Equal(t, want.Result, got.Result)
@@ -120,7 +120,7 @@ func TestProbeJudgesOnlyACallerWithAMajority(t *testing.T) {
 		"flap=N2:down:1s:1s ":           "[]",
 		"down=N3 flap=N1:paused:1s:1s ": "[]",
 	} {
-		o, err := withStages(t, "delay=50ms "+faults+"write=N2").Run(nil)
+		o, err := withStages(t, "delay=50ms "+faults+"write=N2").Do(nil)
 		require.NoError(t, err)
 		assert.Empty(t, o.Failure(), faults)
 		assert.Equal(t, majority, fmt.Sprint(o.Probed.Majority), faults)
@@ -140,7 +140,7 @@ func TestStuckCallIsDescribed(t *testing.T) {
 	s := withStages(t, "delay=50ms cut=N1->N2,N2->N1 write=N2")
 	s.Roles, s.SkipValidation = paxos.DefaultRoles(), true
 	s.Roles.Leader = func(n *paxos.Node, d *paxos.Durable) paxos.Role { return noRelay{paxos.NewLeader(n, d)} }
-	o, err := s.Run(nil)
+	o, err := s.Do(nil)
 	require.NoError(t, err)
 	require.Equal(t, sim.CallsKeepBound, o.Property())
 	assert.Equal(t, o.Probed.Limit(), o.Probed.Took)
@@ -151,7 +151,7 @@ func TestStuckCallIsDescribed(t *testing.T) {
 	}
 
 	s.HarmOnly = true
-	o, err = s.Run(nil)
+	o, err = s.Do(nil)
 	require.NoError(t, err)
 	assert.Equal(t, sim.Progress, o.Property(), "the call never ends")
 	assert.Equal(t, o.Probed.Patience(), o.Probed.Took)
@@ -162,7 +162,7 @@ func TestSecondReadAsksAhead(t *testing.T) {
 	s := withStages(t, "delay=50ms read=N2 for=10ms", "delay=50ms read=N2")
 	for _, s.AskAhead = range []bool{true, false} {
 		var recorded bytes.Buffer
-		o, err := s.Run(&recorded)
+		o, err := s.Do(&recorded)
 		require.NoError(t, err)
 		require.Empty(t, o.Failure())
 		assert.Equal(t, s.AskAhead, strings.Contains(recorded.String(), `"AskAhead"`))

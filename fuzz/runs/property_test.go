@@ -24,7 +24,7 @@ func TestOnlyKnownRulesCanBeDropped(t *testing.T) {
 }
 
 func TestScheduleKeepsItsDroppedRules(t *testing.T) {
-	s := Schedule{Machine: "kv", Nodes: 3, Clients: 1, Operations: 1, HarmOnly: true, CheckArgument: true,
+	s := Run{Machine: "kv", Nodes: 3, Clients: 1, Operations: 1, HarmOnly: true, CheckArgument: true,
 		Dropped: []string{SlotOrder, sim.ReadsSeeAll}}
 	again, err := ParseSchedule("s", s.String())
 	require.NoError(t, err)

@@ -27,7 +27,7 @@ func TestReadsDuringEveryFault(t *testing.T) {
 			s.Faults, s.Swarm = sim.AllFaults(), false
 			s.Faults.Members = true
 		}
-		o, err := s.Run(nil, nil)
+		o, err := s.Do(nil)
 		require.NoError(t, err)
 		require.Empty(t, o.Failure(), s.Command())
 		total.Reads += o.Stats.Reads
@@ -59,9 +59,9 @@ func TestLongPageDrawsTheReadThatMissedASlot(t *testing.T) {
 	roles.Replica = func(n *paxos.Node, d *paxos.Durable) paxos.Role { return hastyReader{paxos.NewReplica(n, d)} }
 	linearizable := 0
 	for seed := range uint64(5) {
-		s := Simulation{Machine: "kv", Nodes: 5, Clients: 10, Operations: 600, Reads: true, Seed: seed, Roles: roles,
+		s := Run{Source: FromSeed, Machine: "kv", Nodes: 5, Clients: 10, Operations: 600, Reads: true, Seed: seed, Roles: roles,
 			Faults: sim.Faults{Loss: 0.05}, SkipValidation: true}
-		o, files, err := RunAndSave(s, t.TempDir(), nil)
+		o, files, err := s.Save(t.TempDir(), "")
 		require.NoError(t, err)
 		require.Equal(t, sim.ReadsSeeAll, o.Property())
 		if o.Report.Passed() {

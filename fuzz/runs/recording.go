@@ -32,7 +32,7 @@ type Recording struct {
 	WhyNoVerdict string // WhyNoVerdict, if set, says why the history can neither pass nor fail.
 }
 
-// Save checks the run, and writes the files of [RunAndSave] to dir. Without a trace, these are only
+// Save checks the run, and writes the files of [Run.Save] to dir. Without a trace, these are only
 // the history, its page and the summary. The failure lists what is violated, from cause to effect,
 // and is empty if nothing is.
 func (r Recording) Save(dir string) (failure string, f Files, err error) {
@@ -52,7 +52,7 @@ func (r Recording) Save(dir string) (failure string, f Files, err error) {
 	r.History = &saved
 
 	// KeepGoing says that the run went on after a violation, as a scenario does.
-	o := &Outcome{Simulation: Simulation{RepeatCommand: r.Command, KeepGoing: true}, History: r.History, bug: r.Bug}
+	o := &Outcome{RepeatCommand: r.Command, KeepGoing: true, History: r.History, bug: r.Bug}
 	o.Report = &linear.Report{Verdict: linear.Unknown, Reason: "no client has made a call"}
 	if len(r.History.Events) > 0 {
 		if o.Report, err = linear.Check(r.History, linear.Options{}); err != nil {

@@ -44,13 +44,13 @@ func TestPageWithoutTraceDrawsTheReadThatFailed(t *testing.T) {
 }
 
 func TestRecordingFailsWithItsTrace(t *testing.T) {
-	record := func(s Schedule) (string, *linear.History) {
+	record := func(s Run) (string, *linear.History) {
 		var text strings.Builder
-		o, err := s.Run(&text)
+		o, err := s.Do(&text)
 		require.NoError(t, err)
 		return text.String(), o.History
 	}
-	s := Schedule{Machine: "kv", Nodes: 3, Clients: 1, Operations: 1}
+	s := Run{Machine: "kv", Nodes: 3, Clients: 1, Operations: 1}
 	right, history := record(s)
 	s.Roles = faultyroles.Plants["forgetful"]
 	wrong, _ := record(s)

@@ -57,7 +57,7 @@ func TestSoakSeedsKeepTheirSimulations(t *testing.T) {
 
 // No seed of the soak has learners, so this adds them to the seeds in which nodes join.
 func TestSoakPassesWithLearners(t *testing.T) {
-	withLearners := func(n uint64) Simulation {
+	withLearners := func(n uint64) Run {
 		joining := []uint64{1, 5, 6, 9, 14, 19}
 		s := SoakSimulation(60 + n/6*20 + joining[n%6])
 		s.Faults.Learners = true
@@ -77,7 +77,7 @@ func TestSoakPassesWithLoopbackLoss(t *testing.T) {
 		s := SoakSimulation(10 * seed)
 		s.Faults.Loopback, s.Swarm, s.Operations = true, false, 60
 		var recorded bytes.Buffer
-		outcome, err := s.Run(&recorded, nil)
+		outcome, err := s.Do(&recorded)
 		require.NoError(t, err)
 		require.Empty(t, outcome.Failure(), "seed %d", s.Seed)
 		repeated += strings.Count(recorded.String(), `"action":"LeaderRepeatDecisions"`)
@@ -118,7 +118,7 @@ func TestSoakCoversCheckpointSettings(t *testing.T) {
 
 // A bug in a role stops the soak, and running the failed seed again gives the same failure.
 func TestSoakFindsAcceptorThatSkipsWrites(t *testing.T) {
-	withBug := func(seed uint64) Simulation {
+	withBug := func(seed uint64) Run {
 		s := SoakSimulation(seed)
 		s.Roles = faultyroles.Plants["forgetful"]
 		return s
@@ -128,7 +128,7 @@ func TestSoakFindsAcceptorThatSkipsWrites(t *testing.T) {
 	require.NotNil(t, result.Failure, "none of 200 seeds exposed the bug")
 	t.Logf("seed %d: %s", result.Failure.Seed, result.Failure.Failure())
 
-	again, files, err := RunAndSave(withBug(result.Failure.Seed), t.TempDir(), nil)
+	again, files, err := withBug(result.Failure.Seed).Save(t.TempDir(), "")
 	require.NoError(t, err)
 	assert.Equal(t, result.Failure.Failure(), again.Failure())
 	assert.FileExists(t, files.Trace)
@@ -139,23 +139,23 @@ func TestSoakFindsAcceptorThatSkipsWrites(t *testing.T) {
 func TestSoakReportsFailingExtraRun(t *testing.T) {
 	const first = 1 << 20
 	options := SoakOptions{First: first, Last: first + 2, Workers: 1, KeepGoing: true}
-	options.Simulation = func(seed uint64) Simulation {
-		return Simulation{Machine: "kv", Nodes: 1, Clients: 1, Operations: 2, Seed: seed}
+	options.Simulation = func(seed uint64) Run {
+		return Run{Source: FromSeed, Machine: "kv", Nodes: 1, Clients: 1, Operations: 2, Seed: seed}
 	}
 	without, err := Soak(t.Context(), options)
 	require.NoError(t, err)
 
-	options.Extra = func(s Simulation) (*Outcome, error) {
-		extra := s.Cluster()
+	options.Extra = func(s Run) (*Outcome, error) {
+		extra := s.WithoutActs()
 		if s.Seed > first {
 			extra.Roles = faultyroles.Plants["forgetful"]
 		}
-		return extra.Run(nil)
+		return extra.Do(nil)
 	}
 	with, err := Soak(t.Context(), options)
 	require.NoError(t, err)
 	assert.Equal(t, map[string]int{Refinement: 2}, with.Failures)
-	assert.Equal(t, uint64(first+1), with.Failure.Seed)
+	assert.Equal(t, uint64(first+1), with.FailedSeed)
 	assert.Equal(t, without.Runs, with.Runs)
 	assert.Equal(t, without.Total, with.Total)
 }
@@ -163,9 +163,9 @@ func TestSoakReportsFailingExtraRun(t *testing.T) {
 // Every description of a failure begins with the first step that the specification forbids.
 func TestFailureStartsWithWrongStep(t *testing.T) {
 	for seed := range uint64(200) {
-		s := Simulation{Machine: "kv", Nodes: 3, Clients: 3, Operations: 30, Faults: sim.AllFaults(), Seed: seed,
+		s := Run{Source: FromSeed, Machine: "kv", Nodes: 3, Clients: 3, Operations: 30, Faults: sim.AllFaults(), Seed: seed,
 			Roles: faultyroles.Plants["pliant"]}
-		o, err := s.Run(nil, nil)
+		o, err := s.Do(nil)
 		require.NoError(t, err)
 		if o.Violation() == nil || o.WrongStep() == nil {
 			continue
@@ -188,10 +188,11 @@ func TestSavedRunsAreDeterministic(t *testing.T) {
 }
 
 func checkSavedTwice(t *testing.T, operations int) {
-	s := Simulation{Machine: "bank", Nodes: 5, Clients: 10, Operations: operations, Faults: sim.AllFaults(), Seed: 3}
+	s := Run{Source: FromSeed, Machine: "bank", Nodes: 5, Clients: 10, Operations: operations, Faults: sim.AllFaults(), Seed: 3}
 	sum := func() map[string][32]byte {
 		progress := 0.0
-		outcome, files, err := RunAndSave(s, filepath.Join(t.TempDir(), "run"), func(done float64) { progress = done })
+		s.Progress = func(done float64) { progress = done }
+		outcome, files, err := s.Save(filepath.Join(t.TempDir(), "run"), "")
 		require.NoError(t, err)
 		require.Empty(t, outcome.Failure())
 		assert.Greater(t, progress, 0.9)
@@ -211,14 +212,14 @@ func checkSavedTwice(t *testing.T, operations int) {
 
 // A rejected simulation leaves the previous files in place, the directory is locked during a run,
 // and leftovers of a killed run are removed.
-func TestRunAndSaveReplacesFilesAtomically(t *testing.T) {
-	dir, s := t.TempDir(), Simulation{Machine: "kv", Nodes: 1, Clients: 1, Operations: 2}
-	_, files, err := RunAndSave(s, dir, nil)
+func TestSaveReplacesFilesAtomically(t *testing.T) {
+	dir, s := t.TempDir(), Run{Source: FromSeed, Machine: "kv", Nodes: 1, Clients: 1, Operations: 2}
+	_, files, err := s.Save(dir, "")
 	require.NoError(t, err)
 	before, err := os.ReadFile(files.Trace)
 	require.NoError(t, err)
 
-	_, _, err = RunAndSave(Simulation{Machine: "kv"}, dir, nil)
+	_, _, err = Run{Source: FromSeed, Machine: "kv"}.Save(dir, "")
 	require.EqualError(t, err, "nodes must be between 1 and 63, not 0")
 	after, err := os.ReadFile(files.Trace)
 	require.NoError(t, err)
@@ -226,19 +227,19 @@ func TestRunAndSaveReplacesFilesAtomically(t *testing.T) {
 
 	unlock, err := lockDir(dir)
 	require.NoError(t, err)
-	_, _, err = RunAndSave(s, dir, nil)
+	_, _, err = s.Save(dir, "")
 	require.ErrorContains(t, err, dir+": another run is writing to this directory")
 	unlock()
 
 	left := files.Trace + ".1.partial"
 	require.NoError(t, os.WriteFile(left, nil, 0o644))
-	_, _, err = RunAndSave(s, dir, nil)
+	_, _, err = s.Save(dir, "")
 	require.NoError(t, err)
 	assert.NoFileExists(t, left)
 }
 
 func TestRunRejectsInvalidSimulations(t *testing.T) {
-	for want, s := range map[string]Simulation{
+	for want, s := range map[string]Run{
 		`unknown state machine "stack": the built-in ones are bank and kv`: {Machine: "stack", Nodes: 3, Clients: 1,
 			Operations: 1},
 		"nodes must be between 1 and 63, not 0":            {Machine: "kv", Clients: 1, Operations: 1},
@@ -250,7 +251,8 @@ func TestRunRejectsInvalidSimulations(t *testing.T) {
 		"faults: loss must be a probability from 0 to 1, not 2": {Machine: "kv", Nodes: 3, Clients: 1, Operations: 1,
 			Faults: sim.Faults{Loss: 2}},
 	} {
-		_, err := s.Run(nil, nil)
+		s.Source = FromSeed
+		_, err := s.Do(nil)
 		assert.ErrorContains(t, err, want)
 	}
 }

@@ -7,7 +7,7 @@ import (
 	"multipaxos/impl/workload"
 )
 
-// This file has the binary form of a [Schedule], which lets a fuzzer mutate a run. Any bytes are a
+// This file has the binary form of a run from acts, which lets a fuzzer mutate it. Any bytes are a
 // valid schedule, because each value is taken modulo its range.
 //
 // The form begins with a header: a byte each for the nodes, the machine, the clients and the
@@ -24,7 +24,7 @@ const (
 	HeaderBytes = 7 // the size of the header
 	ActBytes    = 3 // the size of each act
 
-	readsBit = 0x80 // sets Schedule.Reads; part of the machine byte
+	readsBit = 0x80 // sets Cluster.Reads; part of the machine byte
 
 	fuzzedOperations = 64 // the most operations; many short runs find more than a few long ones
 )
@@ -61,16 +61,16 @@ var Palettes = map[string]Palette{
 	"FuzzThirty": AllActs}
 
 // Schedule decodes the bytes.
-func (p Palette) Schedule(b []byte) Schedule {
+func (p Palette) Schedule(b []byte) Run {
 	header := [HeaderBytes]byte{}
 	b = b[copy(header[:], b):]
-	s := Schedule{
+	s := Run{
 		Nodes:      clusterSizes[int(header[0])%len(clusterSizes)],
 		Machine:    workload.Machines[int(header[1])%len(workload.Machines)],
 		Clients:    1 + int(header[2])%MaxClients,
 		Operations: 1 + int(header[3])%fuzzedOperations,
 		Checkpoint: int(header[4] >> 4), Window: int(header[4] & 15), Reads: header[1]&readsBit != 0,
-		Seed: uint16(header[5])<<8 | uint16(header[6]),
+		Seed: uint64(header[5])<<8 | uint64(header[6]),
 	}
 	for ; len(b) >= ActBytes && len(s.Acts) < MaxActs; b = b[ActBytes:] {
 		s.Acts = append(s.Acts, sim.Act{Kind: p[int(b[0])%len(p)], Which: b[1], How: b[2]})
@@ -80,7 +80,7 @@ func (p Palette) Schedule(b []byte) Schedule {
 
 // Bytes encodes the schedule. It returns nil if the palette lacks an act, or the header cannot
 // describe the cluster.
-func (p Palette) Bytes(s Schedule) []byte {
+func (p Palette) Bytes(s Run) []byte {
 	isSet := func(f field) bool { return *f.value != 0 }
 	needsText := slices.ContainsFunc(s.optionalFields(), isSet) || s.Learners || s.AskAhead || s.Probe != nil
 	if s.Operations > fuzzedOperations || needsText {
@@ -105,4 +105,4 @@ func (p Palette) Bytes(s Schedule) []byte {
 }
 
 // Bytes encodes the schedule with the palette AllActs.
-func (s Schedule) Bytes() []byte { return AllActs.Bytes(s) }
+func (s Run) Bytes() []byte { return AllActs.Bytes(s) }

@@ -22,9 +22,9 @@ import (
 	"multipaxos/internal/testutil/testenv"
 )
 
-func mustPass(t *testing.T, s Schedule) *Outcome {
+func mustPass(t *testing.T, s Run) *Outcome {
 	t.Helper()
-	o, err := s.Run(nil)
+	o, err := s.Do(nil)
 	require.NoError(t, err)
 	require.Empty(t, o.Failure(), "%v", s)
 	return o
@@ -58,7 +58,7 @@ func TestScheduleRoundTrip(t *testing.T) {
 			require.Equal(t, s, again)
 		}
 	}
-	assert.Nil(t, diskActs.Bytes(Schedule{Machine: "kv", Nodes: 3, Clients: 1, Operations: 1,
+	assert.Nil(t, diskActs.Bytes(Run{Machine: "kv", Nodes: 3, Clients: 1, Operations: 1,
 		Acts: []sim.Act{{Kind: sim.Abandon}}}))
 }
 
@@ -110,13 +110,13 @@ func TestSchedulesAreDeterministic(t *testing.T) {
 	for seed := range seeds {
 		s := AllActs.Schedule(faultyroles.RandomBytes(seed, 400))
 		var first, again bytes.Buffer
-		traced, err := s.Run(&first)
+		traced, err := s.Do(&first)
 		require.NoError(t, err)
-		_, err = s.Run(&again)
+		_, err = s.Do(&again)
 		require.NoError(t, err)
 		require.Equal(t, first.String(), again.String())
 		require.Equal(t, traced.Stats, mustPass(t, s).Stats)
-		text, err := Explain(s)
+		text, err := s.Text()
 		require.NoError(t, err)
 		explained, err := ParseSchedule("explained", text)
 		require.NoError(t, err)
@@ -131,7 +131,7 @@ func TestWorkersRunTheSameSchedules(t *testing.T) {
 	for worker := range digests {
 		group.Go(func() {
 			for seed := range digests[worker] {
-				o, err := AllActs.Schedule(faultyroles.RandomBytes(uint64(seed), 400)).Run(nil)
+				o, err := AllActs.Schedule(faultyroles.RandomBytes(uint64(seed), 400)).Do(nil)
 				if assert.NoError(t, err) {
 					digests[worker][seed] = fmt.Sprintf("%+v", o.Stats)
 				}
@@ -148,7 +148,7 @@ func TestWorkersRunTheSameSchedules(t *testing.T) {
 // The requests of a client do not depend on the other clients.
 func TestOperationsDoNotDependOnSchedule(t *testing.T) {
 	asked := func(acts ...sim.Act) map[uint64][]string {
-		s := Schedule{Machine: "kv", Nodes: 3, Clients: 3, Operations: 12, Seed: 5, Acts: acts}
+		s := Run{Machine: "kv", Nodes: 3, Clients: 3, Operations: 12, Seed: 5, Acts: acts}
 		list := map[uint64][]string{}
 		for _, op := range mustPass(t, s).History.Operations() {
 			list[op.Client] = append(list[op.Client], op.Input)
@@ -166,7 +166,7 @@ func TestOperationsDoNotDependOnSchedule(t *testing.T) {
 }
 
 func TestParseRejectsInvalidSchedules(t *testing.T) {
-	good := Schedule{Machine: "kv", Nodes: 3, Clients: 1, Operations: 4, Acts: []sim.Act{{}, {Kind: sim.Kill}}}.String()
+	good := Run{Machine: "kv", Nodes: 3, Clients: 1, Operations: 4, Acts: []sim.Act{{}, {Kind: sim.Kill}}}.String()
 	_, err := ParseSchedule("f", good)
 	require.NoError(t, err)
 	for want, edit := range map[string][2]string{
@@ -190,17 +190,17 @@ func TestParseRejectsInvalidSchedules(t *testing.T) {
 	}
 	_, err = ParseSchedule("f", "")
 	require.EqualError(t, err, "f:1: schedule is empty")
-	_, err = Schedule{}.Run(nil)
+	_, err = Run{}.Do(nil)
 	require.EqualError(t, err, "nodes must be between 1 and 7, not 0")
 }
 
-func benchmarkSchedules(b *testing.B, operations, acts int, checks func(*Schedule)) {
+func benchmarkSchedules(b *testing.B, operations, acts int, checks func(*Run)) {
 	start := usage.Self().CPU
 	for i := range b.N {
 		s := AllActs.Schedule(faultyroles.RandomBytes(uint64(i), HeaderBytes+acts*ActBytes))
 		s.Nodes, s.Operations = 3, operations
 		checks(&s)
-		if _, err := s.Run(nil); err != nil {
+		if _, err := s.Do(nil); err != nil {
 			b.Fatal(err)
 		}
 	}
@@ -211,11 +211,11 @@ func benchmarkSchedules(b *testing.B, operations, acts int, checks func(*Schedul
 // validation, and all together.
 func BenchmarkSchedule(b *testing.B) {
 	for _, size := range []struct{ operations, acts int }{{5, 60}, {30, 200}} {
-		for name, checks := range map[string]func(*Schedule){
-			"invariants": func(s *Schedule) { s.SkipLinearizability, s.SkipValidation = true, true },
-			"histories":  func(s *Schedule) { s.SkipValidation = true },
-			"validator":  func(s *Schedule) { s.SkipLinearizability = true },
-			"all":        func(s *Schedule) {},
+		for name, checks := range map[string]func(*Run){
+			"invariants": func(s *Run) { s.SkipLinearizability, s.SkipValidation = true, true },
+			"histories":  func(s *Run) { s.SkipValidation = true },
+			"validator":  func(s *Run) { s.SkipLinearizability = true },
+			"all":        func(s *Run) {},
 		} {
 			b.Run(fmt.Sprintf("operations=%d/%s", size.operations, name), func(b *testing.B) {
 				benchmarkSchedules(b, size.operations, size.acts, checks)
@@ -228,7 +228,7 @@ func BenchmarkSchedule(b *testing.B) {
 func TestRunsShareNoState(t *testing.T) {
 	run := func(seed uint64) string {
 		var traced bytes.Buffer
-		_, err := AllActs.Schedule(faultyroles.RandomBytes(seed, 300)).Run(&traced)
+		_, err := AllActs.Schedule(faultyroles.RandomBytes(seed, 300)).Do(&traced)
 		require.NoError(t, err)
 		return traced.String()
 	}
@@ -253,14 +253,14 @@ func (deafAcceptor) Deliver(*paxos.Out, paxos.Address, paxos.Message) {}
 // A run that exceeds its budget of steps or of virtual time ends with a violation that says so.
 func TestBudgetsAreReported(t *testing.T) {
 	s := AllActs.Schedule(faultyroles.RandomBytes(1, 400))
-	o, err := s.RunWithin(50, &follower{acts: s.Acts}, nil)
+	o, err := s.Trial(&follower{acts: s.Acts}, 50).Do(nil)
 	require.NoError(t, err)
 	require.Equal(t, "Budget", o.Property())
 	require.LessOrEqual(t, o.Steps, 51)
 
 	s.Acts, s.Roles = nil, paxos.DefaultRoles()
 	s.Roles.Acceptor = func(n *paxos.Node, d *paxos.Durable) paxos.Role { return deafAcceptor{paxos.NewAcceptor(n, d)} }
-	o, err = s.Run(nil)
+	o, err = s.Do(nil)
 	require.NoError(t, err)
 	require.Equal(t, "Liveness", o.Property())
 	require.Less(t, o.Virtual, 2*sim.HealBound+5*time.Second, "one bound for open calls, and one for recovery")
@@ -269,7 +269,7 @@ func TestBudgetsAreReported(t *testing.T) {
 
 // People edit schedules, so the parser tolerates comments, white space and other line endings.
 func TestParseScheduleToleratesEditors(t *testing.T) {
-	want := Schedule{Machine: "kv", Nodes: 3, Clients: 2, Operations: 4,
+	want := Run{Machine: "kv", Nodes: 3, Clients: 2, Operations: 4,
 		Acts: []sim.Act{{}, {Kind: sim.Kill}}}.Canonical()
 	good := want.String()
 	variants := map[string]string{
@@ -295,14 +295,14 @@ func TestHardSchedulesPass(t *testing.T) {
 	for _, name := range []string{"fenced-campaign", "forgotten-admission", "lone-learner", "removed-behind"} {
 		s, err := ReadSchedule("testdata/" + name + ".txt")
 		require.NoError(t, err)
-		o, err := s.Run(nil)
+		o, err := s.Do(nil)
 		require.NoError(t, err)
 		assert.Empty(t, o.Failure(), name)
 	}
 }
 
 func TestOptionalNumbersSurviveText(t *testing.T) {
-	s := Schedule{Machine: "kv", Nodes: 3, Clients: 1, Operations: 1, Alpha: 2, Joiners: 1, Sessions: 3, Reads: true}
+	s := Run{Machine: "kv", Nodes: 3, Clients: 1, Operations: 1, Alpha: 2, Joiners: 1, Sessions: 3, Reads: true}
 	again, err := ParseSchedule("s", s.String())
 	require.NoError(t, err)
 	assert.Equal(t, s, again)
@@ -310,10 +310,10 @@ func TestOptionalNumbersSurviveText(t *testing.T) {
 	_, err = ParseSchedule("s", strings.Replace(s.String(), "joiners 1", "joiners 3", 1))
 	assert.EqualError(t, err, "s: joiners must be between 0 and 2, not 3")
 
-	r := Repro{Simulation: Simulation{Machine: "kv", Nodes: 3, Clients: 1, Operations: 1, Sessions: 2}}
+	r := Run{Source: FromChoices, Machine: "kv", Nodes: 3, Clients: 1, Operations: 1, Sessions: 2}
 	text, err := r.Text()
 	require.NoError(t, err)
-	parsed, err := ParseRepro("r", text, 1)
+	parsed, err := ParseRun("r", text, 1)
 	require.NoError(t, err)
 	assert.Equal(t, r, parsed)
 }

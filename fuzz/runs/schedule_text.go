@@ -11,17 +11,14 @@ import (
 	"multipaxos/internal/text/textfile"
 )
 
-// This file writes and reads the text form of a [Schedule], which [ParseSchedule] shows by example.
-// The text has a line for each setting, in a fixed order, and then a line for each act, that is,
-// for each scheduling choice. Users keep such files, so a new setting must be optional.
+// This file writes and reads the text form of a run from acts, which [ParseSchedule] shows by
+// example. The text has a line for each setting, in a fixed order, and then a line for each act.
+// Users keep such files, so a new setting must be optional.
 
 const scheduleVersion = "schedule 1"
 
-// String writes the schedule as ParseSchedule reads it.
-func (s Schedule) String() string { return s.text(nil) }
-
-// text returns the text form, with comments by the index of the act.
-func (s Schedule) text(comments map[int]string) string {
+// actsText returns the text form, with comments by the index of the act.
+func (s Run) actsText(comments map[int]string) string {
 	s = s.Canonical()
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s\nmachine %s\n", scheduleVersion, s.Machine)
@@ -89,14 +86,14 @@ func (s Schedule) text(comments map[int]string) string {
 //	window 0
 //	alpha 2              # optional, as are joiners, sessions, checkpoint-bytes and catchup
 //	learners             # optional: see sim.Shape.Learners
-//	reads                # optional: see Schedule.Reads
+//	reads                # optional: see Cluster.Reads
 //	ask-ahead            # optional: see sim.Options.AskAhead
 //	seed 7
-//	keep-going           # optional: see Checks.KeepGoing
+//	keep-going           # optional: see Ending.KeepGoing
 //	check-argument       # optional: see Checks.CheckArgument
 //	harm-only            # optional: see sim.DroppedRules
 //	drop-rules SlotOrder # optional: see sim.DroppedRules
-//	calls deposit read   # optional, a line for each client: see Schedule.Calls
+//	calls deposit read   # optional, a line for each client: see Cluster.Calls
 //	31 deliver 4         # #17 N1->N2 Accept …
 //	40 kill 0 2
 //	probe 0              # optional, with its stages: go doc ./impl/sim/probe Stage
@@ -109,20 +106,20 @@ func (s Schedule) text(comments map[int]string) string {
 // "remove 2 0" makes N1 propose to remove N3. Blank lines, indentation and comments are ignored.
 //
 // A schedule records choices but no results, so it can still be run after the protocol has changed.
-func ParseSchedule(name, text string) (Schedule, error) {
+func ParseSchedule(name, text string) (Run, error) {
 	p, err := newScheduleParser(name, text)
 	if err != nil {
-		return Schedule{}, err
+		return Run{}, err
 	}
 	p.parse()
 	return p.s, p.err
 }
 
 // ReadSchedule reads a file that holds the text form. Errors name the file and the line.
-func ReadSchedule(path string) (Schedule, error) {
+func ReadSchedule(path string) (Run, error) {
 	text, err := textfile.Read(path)
 	if err != nil {
-		return Schedule{}, err
+		return Run{}, err
 	}
 	return ParseSchedule(path, text)
 }
@@ -138,13 +135,13 @@ func newScheduleParser(name, text string) (*scheduleParser, error) {
 func linesOf(text string) []string { return strings.Split(strings.TrimSuffix(text, "\n"), "\n") }
 
 // A scheduleParser reads the text line by line. It keeps only the first error, so its methods need
-// not return one. repro.go uses it for the choices of a simulation too.
+// not return one. choices_text.go uses it too.
 type scheduleParser struct {
 	name  string // the name of the file, for errors
 	lines []string
-	line  int      // the number of the line read last, from 1
-	s     Schedule // what has been read so far
-	err   error    // the first error
+	line  int   // the number of the line read last, from 1
+	s     Run   // what has been read so far
+	err   error // the first error
 }
 
 // parse reads a whole schedule into p.s.
@@ -162,7 +159,7 @@ func (p *scheduleParser) parse() {
 	p.s.Learners = p.accept("learners")
 	p.s.Reads = p.accept("reads")
 	p.s.AskAhead = p.accept("ask-ahead")
-	p.s.Seed = p.parseSeed(p.parseValue("seed"))
+	p.s.Seed = uint64(p.parseSeed(p.parseValue("seed")))
 	p.s.KeepGoing = p.accept("keep-going")
 	p.s.CheckArgument = p.accept("check-argument")
 	p.s.HarmOnly = p.accept("harm-only")
@@ -308,8 +305,8 @@ func (p *scheduleParser) parseAct() bool {
 
 func (p *scheduleParser) parseSeed(text string) uint16 {
 	seed := p.parseNumber("seed", text)
-	if seed > 1<<16-1 {
-		p.fail("seed %d exceeds 65535", seed)
+	if seed > maxSeed {
+		p.fail("seed %d exceeds %d", seed, maxSeed)
 	}
 	return uint16(seed)
 }
@@ -332,16 +329,18 @@ func (p *scheduleParser) parseProbe(seed string) {
 	p.s.Probe = plan
 }
 
-// Explain runs the schedule and returns its text, with the event that each act selected as a
-// comment.
-func Explain(s Schedule) (string, error) {
+// explainActs returns the text form, with the event that each act selects as a comment.
+func (s Run) explainActs() (string, error) {
 	s = s.Canonical()
-	e := &explainer{acts: s.Acts, comments: map[int]string{}}
-	s.SkipValidation, s.SkipLinearizability = true, true
-	if _, err := s.RunBy(e, nil); err != nil {
+	if err := s.Validate(); err != nil {
 		return "", err
 	}
-	return s.text(e.comments), nil
+	e := &explainer{acts: s.Acts, comments: map[int]string{}}
+	s.SkipValidation, s.SkipLinearizability = true, true
+	if _, err := s.Trial(e, Budget).Do(nil); err != nil {
+		return "", err
+	}
+	return s.actsText(e.comments), nil
 }
 
 // An explainer is a Scheduler that follows a list of acts, and describes the event that each

@@ -46,9 +46,9 @@ func runRepeatedDeposits(t *testing.T, newBank func() paxos.Machine, seed uint64
 		return bank.DepositWithSerial(bank.TellerKey(workload.Teller), payees[serial%len(payees)], 1, uint64(serial))
 	}
 
-	s := Simulation{Machine: "bank", Nodes: 3, Clients: 4, Operations: 100, Checkpoint: 16,
+	s := Run{Source: FromSeed, Machine: "bank", Nodes: 3, Clients: 4, Operations: 100, Checkpoint: 16,
 		Faults: sim.AllFaults(), Seed: seed}
-	o, err := s.run(w, sim.Options{Faults: s.Faults, Next: next}, sim.Seeded(seed), nil, nil)
+	o, err := s.execute(w, sim.Options{Faults: s.Faults, Next: next}, sim.Seeded(seed), nil)
 	require.NoError(t, err)
 	return o
 }

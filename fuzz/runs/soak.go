@@ -16,15 +16,15 @@ import (
 
 // SoakOptions selects the runs of a soak.
 type SoakOptions struct {
-	Simulation  func(seed uint64) Simulation // the run of each seed, such as SoakSimulation
-	First, Last uint64                       // range of seeds, inclusive
-	Workers     int                          // number of concurrent runs
-	KeepGoing   bool                         // continue after a failure
-	Progress    func(SoakResult)             // gets the result so far after each run; may be nil
+	Simulation  func(seed uint64) Run // the run of each seed, such as SoakSimulation
+	First, Last uint64                // range of seeds, inclusive
+	Workers     int                   // number of concurrent runs
+	KeepGoing   bool                  // continue after a failure
+	Progress    func(SoakResult)      // gets the result so far after each run; may be nil
 
 	// Extra, unless it is nil, does a second run for each simulation that passes. If that fails, so
 	// does the seed. The result's statistics cover only the simulations.
-	Extra func(Simulation) (*Outcome, error)
+	Extra func(Run) (*Outcome, error)
 }
 
 // soakGC is the GOGC of a soak, whose runs allocate much and keep little. Collecting garbage this
@@ -55,7 +55,7 @@ func Soak(ctx context.Context, o SoakOptions) (SoakResult, error) {
 			for seed := range seeds {
 				simulation := o.Simulation(seed)
 				simulation.Watchdog.Hurry = ctx.Done() // then give up soon on an endless step
-				outcome, err := simulation.Run(nil, nil)
+				outcome, err := simulation.Do(nil)
 				last := outcome // the run that decides the seed's verdict
 				if err == nil && outcome.passed() && o.Extra != nil {
 					last, err = o.Extra(simulation)

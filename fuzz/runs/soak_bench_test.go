@@ -62,7 +62,7 @@ func BenchmarkSoak(b *testing.B) {
 }
 
 // run is like Simulation.Run, in the given mode.
-func (mode soakMode) run(b *testing.B, s Simulation) *Outcome {
+func (mode soakMode) run(b *testing.B, s Run) *Outcome {
 	chooser := sim.Seeded(s.Seed)
 	if s.Swarm {
 		s.Faults = sim.Swarm(chooser)
@@ -78,7 +78,7 @@ func (mode soakMode) run(b *testing.B, s Simulation) *Outcome {
 	if mode.written {
 		traceTo = io.Discard
 	}
-	o, err := s.run(w, options, chooser, traceTo, nil)
+	o, err := s.execute(w, options, chooser, traceTo)
 	require.NoError(b, err)
 	require.Empty(b, o.Failure())
 	return o

@@ -12,10 +12,11 @@ import (
 // A SoakResult sums up the runs of a soak, a long series of simulations with one seed each. Its
 // statistics show whether the runs were hard enough for a pass to mean something.
 type SoakResult struct {
-	Runs     int            // the number of simulations
-	Total    sim.Stats      // the sums of their statistics; for Healing (recovery time) and Silence, the maximum
-	Failure  *Outcome       // the failure with the lowest seed, or nil
-	Failures map[string]int // how many seeds broke each property
+	Runs       int            // the number of simulations
+	Total      sim.Stats      // the sums of their statistics; for Healing (recovery time) and Silence, the maximum
+	Failure    *Outcome       // the failure with the lowest seed, or nil
+	FailedSeed uint64         // the seed that has led to Failure
+	Failures   map[string]int // how many seeds broke each property
 
 	healing []time.Duration  // the time that each run took to recover after its faults ended
 	waits   Waits            // latencies of all runs
@@ -100,14 +101,11 @@ func (r *SoakResult) addFailure(seed uint64, o *Outcome) bool {
 	// Hurry is the Done channel of the soak's context, and cuts the time that a step may take.
 	// Clear it, because the caller may repeat the run after that context has ended.
 	o.Watchdog.Hurry = nil
-	if o.Schedule != nil {
-		o.Schedule.Watchdog.Hurry = nil
-		o.Seed = seed // a schedule's own seed has only 16 bits
-	}
 
 	r.Failures[o.Cause()]++
-	if r.Failure == nil || o.Seed < r.Failure.Seed {
+	if r.Failure == nil || seed < r.FailedSeed {
 		r.Failure = o
+		r.FailedSeed = seed
 	}
 	return true
 }

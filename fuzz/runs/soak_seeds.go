@@ -37,8 +37,9 @@ var longFaults = []sim.Faults{
 //
 // A seed must give the same simulation in every release, so none has the newer class of faults
 // Learners.
-func SoakSimulation(seed uint64) Simulation {
-	s := Simulation{
+func SoakSimulation(seed uint64) Run {
+	s := Run{
+		Source:  FromSeed,
 		Machine: workload.Machines[seed%2], Nodes: 3 + 2*int(seed/2%2), Clients: 6, Operations: 200,
 		Faults: sim.AllFaults(), Swarm: seed%4 != seed/4%4, Seed: seed,
 		Checkpoint: windows[seed/16%4], Window: windows[(seed/16+seed/64)%4],

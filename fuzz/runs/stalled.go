@@ -11,8 +11,8 @@ import (
 
 // A bug can make a node loop forever within one step. The simulator's watchdog notices that and
 // gives up, so the run has no Outcome. This file turns the watchdog's error into one that tells the
-// user how to reproduce the loop. A simulation has a command for that. A run that is given by its
-// choices, such as a Schedule, exists only in memory, so it is first written to a temporary file.
+// user how to reproduce the loop. A run from a seed has a command for that. A run from acts or
+// choices exists only in memory, so it is first written to a temporary file.
 
 // Stalled is the error of a run in which a step does not return.
 type Stalled struct {
@@ -31,7 +31,7 @@ func (s *Stalled) Error() string {
 func (s *Stalled) Unwrap() error { return s.Cause }
 
 // wrapStall wraps err in a *Stalled if it reports a step that does not return.
-func (s Simulation) wrapStall(err error, result sim.Result, before *Outcome) error {
+func (s Run) wrapStall(err error, result sim.Result, before *Outcome) error {
 	if cause := (*stall.Error)(nil); errors.As(err, &cause) {
 		return &Stalled{Run: fmt.Sprintf("seed %d", s.Seed), Command: s.Command(), Cause: cause,
 			before: before, skippedCalls: result.SkippedCalls}
@@ -39,24 +39,25 @@ func (s Simulation) wrapStall(err error, result sim.Result, before *Outcome) err
 	return err
 }
 
-// saveSchedule saves the schedule that leads to the step. A search makes its scheduling choices, or
-// acts, as it goes, so saveSchedule takes them from the Scheduler if that has a method Acts.
-func (s *Stalled) saveSchedule(schedule Schedule, scheduler sim.Scheduler) error {
+// saveActs saves the acts that lead to the step. It takes them from the Scheduler, if that has
+// recorded them.
+func (s *Stalled) saveActs(r Run, scheduler sim.Scheduler) error {
 	if recorder, ok := scheduler.(interface{ Acts() []sim.Act }); ok {
-		schedule.Acts = recorder.Acts()
+		r.Acts = recorder.Acts()
 	}
-	schedule.Operations -= s.skippedCalls
-	return s.save("a schedule", schedule.String())
+	r.Operations -= s.skippedCalls
+	return s.save("a schedule", r)
 }
 
-// save writes a temporary file for a replay, and makes s name it.
-func (s *Stalled) save(run, text string) error {
+// save writes the run to a temporary file, and makes s name that.
+func (s *Stalled) save(name string, r Run) error {
 	f, err := os.CreateTemp("", "endless-*.txt")
 	if err != nil {
 		return errors.Join(s, err)
 	}
-	_, err = f.WriteString(text)
-	s.Run, s.Command = run, CommandToReplay(f.Name())
+	_, err = f.WriteString(r.String())
+	s.Run = name
+	s.Command = CommandToReplay(f.Name())
 	if err = errors.Join(err, f.Close()); err != nil {
 		return errors.Join(s, err)
 	}

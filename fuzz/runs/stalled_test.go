@@ -21,7 +21,7 @@ var shortWatch = stall.Watch{Patience: 50 * time.Millisecond}
 // reproduce it.
 func TestSoakReportsHangingSeed(t *testing.T) {
 	roles := faultyroles.Endless(t, 20)
-	withBug := func(seed uint64) Simulation {
+	withBug := func(seed uint64) Run {
 		s := SoakSimulation(seed)
 		if seed == 3 {
 			s.Roles, s.Watchdog = roles, shortWatch
@@ -36,7 +36,7 @@ func TestSoakReportsHangingSeed(t *testing.T) {
 	require.NotEmpty(t, stalled.Cause.Stack)
 	assert.Contains(t, stalled.Cause.Stack[0], "faultyroles.endless.Deliver")
 
-	_, err = withBug(3).Run(nil, nil)
+	_, err = withBug(3).Do(nil)
 	var again *Stalled
 	require.ErrorAs(t, err, &again)
 	assert.Equal(t, stalled.Cause.Step, again.Cause.Step)
@@ -45,14 +45,14 @@ func TestSoakReportsHangingSeed(t *testing.T) {
 // A hanging run that no seed determines is saved to a file, which hangs in the same step.
 func TestHangingScheduleIsSaved(t *testing.T) {
 	t.Setenv("TMPDIR", t.TempDir())
-	s := Schedule{Machine: "kv", Nodes: 3, Clients: 2, Operations: 9, Seed: 3, Roles: faultyroles.Endless(t, 5),
+	s := Run{Machine: "kv", Nodes: 3, Clients: 2, Operations: 9, Seed: 3, Roles: faultyroles.Endless(t, 5),
 		Watchdog: shortWatch, Acts: []sim.Act{{Kind: sim.Drop}, {}, {Kind: sim.Kill, Which: 1}}}
-	_, err := s.Run(nil)
+	_, err := s.Do(nil)
 	step := requireSavedHang(t, err, s)
 
-	choices := Repro{Simulation: Simulation{Machine: "kv", Nodes: 3, Clients: 2, Operations: 9, Roles: s.Roles,
-		Watchdog: shortWatch}, Choices: []int{0, 7}}
-	_, err = choices.Run(nil)
+	choices := Run{Source: FromChoices, Machine: "kv", Nodes: 3, Clients: 2, Operations: 9, Roles: s.Roles,
+		Watchdog: shortWatch, Choices: []int{0, 7}}
+	_, err = choices.Do(nil)
 	requireSavedHang(t, err, s)
 	assert.Positive(t, step)
 }
@@ -68,26 +68,23 @@ func (skipAtOnce) Next(v sim.View) (sim.Act, bool) {
 // With all its operations, the saved schedule would reach the endless slot in another step.
 func TestHangAfterSkippedCallsIsSaved(t *testing.T) {
 	t.Setenv("TMPDIR", t.TempDir())
-	s := Schedule{Machine: "kv", Nodes: 3, Clients: 1, Operations: 99, Roles: faultyroles.Endless(t, 3),
+	s := Run{Machine: "kv", Nodes: 3, Clients: 1, Operations: 99, Roles: faultyroles.Endless(t, 3),
 		Watchdog: shortWatch}
-	_, err := s.Record(skipAtOnce{})
+	_, err := s.By(skipAtOnce{}).Do(nil)
 	requireSavedHang(t, err, s)
 }
 
 // requireSavedHang checks that the error names a file that hangs in the same step with the roles of
 // s. It returns that step.
-func requireSavedHang(t *testing.T, err error, s Schedule) uint64 {
+func requireSavedHang(t *testing.T, err error, s Run) uint64 {
 	var stalled, again *Stalled
 	require.ErrorAs(t, err, &stalled)
 	file, ok := strings.CutPrefix(stalled.Command, "make try REPLAY=")
 	require.True(t, ok, stalled.Command)
-	r, err := ReadRepro(file)
+	r, err := ReadRun(file)
 	require.NoError(t, err)
-	r.Simulation.Roles, r.Simulation.Watchdog = s.Roles, s.Watchdog
-	if r.Schedule != nil {
-		r.Schedule.Roles, r.Schedule.Watchdog = s.Roles, s.Watchdog
-	}
-	_, err = r.Run(nil)
+	r.Roles, r.Watchdog = s.Roles, s.Watchdog
+	_, err = r.Do(nil)
 	require.ErrorAs(t, err, &again)
 	assert.Equal(t, stalled.Cause.Step, again.Cause.Step)
 	return stalled.Cause.Step
@@ -101,9 +98,9 @@ func TestPanicWithUnknownFormatOfStackSaysSo(t *testing.T) {
 // The directory of a run with a step that does not return has the events so far, and says why they
 // end.
 func TestHangingRunIsSaved(t *testing.T) {
-	s := Simulation{Machine: "kv", Nodes: 3, Clients: 2, Operations: 30,
+	s := Run{Source: FromSeed, Machine: "kv", Nodes: 3, Clients: 2, Operations: 30,
 		Roles: faultyroles.Endless(t, 9), Watchdog: shortWatch}
-	_, f, err := RunAndSave(s, t.TempDir(), nil)
+	_, f, err := s.Save(t.TempDir(), "")
 	require.ErrorAs(t, err, new(*Stalled))
 	require.ErrorContains(t, err, f.Dir)
 

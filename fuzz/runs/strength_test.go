@@ -45,8 +45,8 @@ var faultClasses = []struct {
 // strengthSeeds is the number of runs for each class.
 const strengthSeeds = 20
 
-func strengthSimulation(faults sim.Faults, seed uint64) Simulation {
-	return Simulation{Machine: "kv", Nodes: 3 + 2*int(seed%2), Clients: 6, Operations: 300, Faults: faults, Seed: seed,
+func strengthSimulation(faults sim.Faults, seed uint64) Run {
+	return Run{Source: FromSeed, Machine: "kv", Nodes: 3 + 2*int(seed%2), Clients: 6, Operations: 300, Faults: faults, Seed: seed,
 		SkipLinearizability: true, SkipValidation: true}
 }
 
@@ -61,7 +61,7 @@ func TestLongFaultStrength(t *testing.T) {
 	for i, f := range faultClasses {
 		runs := SoakResult{Failures: map[string]int{}}
 		for seed := range uint64(strengthSeeds) {
-			o, err := strengthSimulation(f.faults, seed).Run(nil, nil)
+			o, err := strengthSimulation(f.faults, seed).Do(nil)
 			require.NoError(t, err)
 			require.Empty(t, o.Property(), "%s, seed %d", f.name, seed)
 			runs.add(o)
@@ -93,12 +93,12 @@ func TestProgressCheckDetectsStalls(t *testing.T) {
 	for _, f := range faultClasses {
 		s := strengthSimulation(f.faults, 1)
 		s.Roles = roles
-		o, err := s.Run(nil, nil)
+		o, err := s.Do(nil)
 		require.NoError(t, err)
 		assert.Equal(t, sim.Progress, o.Property(), f.name)
 
 		s.WorstCase = true // The faults may end within this limit, and the stall then fails Liveness.
-		o, err = s.Run(nil, nil)
+		o, err = s.Do(nil)
 		require.NoError(t, err)
 		assert.Contains(t, []string{sim.Progress, "Liveness"}, o.Property(), f.name)
 	}

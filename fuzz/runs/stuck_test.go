@@ -25,17 +25,17 @@ func TestEveryCheckDescribesAStuckCall(t *testing.T) {
 	roles.Acceptor = func(n *paxos.Node, d *paxos.Durable) paxos.Role { return tiredAcceptor{paxos.NewAcceptor(n, d)} }
 	probed := withStages(t, "delay=50ms write=N1")
 	probed.Roles, probed.SkipValidation = roles, true
-	plain := Schedule{Machine: "kv", Nodes: 3, Clients: 1, Operations: 2, Roles: roles, SkipValidation: true}
-	timed := Simulation{Machine: "kv", Nodes: 3, Clients: 1, Operations: 9, Roles: roles, SkipValidation: true}
+	plain := Run{Machine: "kv", Nodes: 3, Clients: 1, Operations: 2, Roles: roles, SkipValidation: true}
+	timed := Run{Source: FromSeed, Machine: "kv", Nodes: 3, Clients: 1, Operations: 9, Roles: roles, SkipValidation: true}
 
 	for _, c := range []struct {
 		name, property string
 		run            func() (*Outcome, error)
 	}{
-		{"probe", sim.CallsKeepBound, func() (*Outcome, error) { return probed.Run(nil) }},
-		{"silence", sim.Progress, func() (*Outcome, error) { return timed.Run(nil, nil) }},
-		{"recovery", "Liveness", func() (*Outcome, error) { return plain.Run(nil) }},
-		{"budget", "Budget", func() (*Outcome, error) { return plain.RunWithin(2000, Follow(nil), nil) }},
+		{"probe", sim.CallsKeepBound, func() (*Outcome, error) { return probed.Do(nil) }},
+		{"silence", sim.Progress, func() (*Outcome, error) { return timed.Do(nil) }},
+		{"recovery", "Liveness", func() (*Outcome, error) { return plain.Do(nil) }},
+		{"budget", "Budget", func() (*Outcome, error) { return plain.Trial(Follow(nil), 2000).Do(nil) }},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			o, err := c.run()

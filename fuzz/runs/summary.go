@@ -48,17 +48,16 @@ func (o *Outcome) Summary() string {
 	return b.String()
 }
 
-// faultsText names the faults of the run. A schedule has them among its acts, or scheduling
-// choices, and not in Faults.
+// faultsText names the faults of the run. A run from acts has them among its acts, and not in Faults.
 func (o *Outcome) faultsText() string {
-	if o.Schedule == nil {
+	if o.IsRandom() {
 		return o.Faults.String()
 	}
 	// The kinds before the crashes only trigger a pending event, and Campaign starts an election.
 	isFault := func(a sim.Act) bool { return a.Kind >= sim.CrashBeforeWrites && a.Kind != sim.Campaign }
 	// The statistics count the injected faults, whichever Scheduler has chosen them.
 	injected := o.Stats.Crashes + o.Stats.Partitions + o.Stats.Lost + o.Stats.Duplicated
-	if injected > 0 || o.Schedule.Probe != nil || slices.ContainsFunc(o.Schedule.Acts, isFault) {
+	if injected > 0 || o.Probe != nil || slices.ContainsFunc(o.Acts, isFault) {
 		return "scheduled"
 	}
 	return o.Faults.String()

@@ -15,7 +15,7 @@ import (
 // faults, how long it may take to recover, and how long a call may take without faults.
 //
 // The limits on silence and on a call have two values. The tight one is the default, and comes from
-// measured runs. With Simulation.WorstCase, the limit is what the protocol's timers allow, which a
+// measured runs. With Checks.WorstCase, the limit is what the protocol's timers allow, which a
 // probe.Situation computes. Its Trial is the time that a node gives a ballot to succeed.
 
 // Timing properties of a complete run. They are checked only for small clusters, because members
@@ -29,7 +29,7 @@ const (
 // The limits apply to clusters of up to this many nodes and clients.
 const smallNodes, smallClients = 7, 10
 
-// These tight limits apply unless Simulation.WorstCase is set.
+// These tight limits apply unless Checks.WorstCase is set.
 const (
 	// fairnessBound covers a call that reaches a node before it has joined: the node proposes it at
 	// the next retransmission, up to half a second after joining. The longest wait in 2,000 runs
@@ -50,7 +50,8 @@ const (
 
 // maxSilence returns the bound on the time without a response during faults, or 0 for none. There
 // is none under heavy loss, where each round of votes needs several retransmissions.
-func (s Simulation) maxSilence(f sim.Faults) time.Duration {
+func (s Run) maxSilence() time.Duration {
+	f := s.Faults
 	if s.Nodes > smallNodes || s.Clients > smallClients || f.Loss > 0.05 || f.Straggle > 0.2 {
 		return 0
 	}
@@ -66,7 +67,7 @@ func (s Simulation) maxSilence(f sim.Faults) time.Duration {
 
 // worstSilence returns the longest time that the timers allow for a call after several failed
 // elections, while the links outside the majority stay broken.
-func (s Simulation) worstSilence(f sim.Faults) time.Duration {
+func (s Run) worstSilence(f sim.Faults) time.Duration {
 	minority := (s.Nodes - 1) / 2
 	worst := probe.Situation{Delay: probe.BoundedDelay, Nodes: s.Nodes, Cut: true, Outside: minority, Rivals: minority,
 		Trial: math.MaxInt64} // Limit reduces this to the longest time that a ballot can get.
@@ -77,7 +78,7 @@ func (s Simulation) worstSilence(f sim.Faults) time.Duration {
 }
 
 // maxCall returns the bound on a call in a run without faults.
-func (s Simulation) maxCall() time.Duration {
+func (s Run) maxCall() time.Duration {
 	if !s.WorstCase {
 		return fairnessBound
 	}

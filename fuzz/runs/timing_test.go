@@ -44,7 +44,7 @@ func TestBadTimersFailTheRun(t *testing.T) {
 		for seed := uint64(1); seed <= 30 && !found[c.property]; seed++ {
 			s := SoakSimulation(seed)
 			s.Roles, s.SkipLinearizability, s.SkipValidation = roles, true, true
-			o, err := s.Run(nil, nil)
+			o, err := s.Do(nil)
 			require.NoError(t, err)
 			found[o.Property()] = true
 		}
@@ -83,9 +83,9 @@ func TestLongRunsWithoutFaultsPass(t *testing.T) {
 	testenv.Need(t, testenv.CI)
 	var span, call time.Duration
 	for i := range int(*faultless) {
-		s := Simulation{Machine: []string{"kv", "bank"}[i/70%2], Nodes: 1 + i%smallNodes, Clients: 1 + i%smallClients,
+		s := Run{Source: FromSeed, Machine: []string{"kv", "bank"}[i/70%2], Nodes: 1 + i%smallNodes, Clients: 1 + i%smallClients,
 			Operations: 20, Reads: i%3 == 0, Seed: *faultlessFrom + uint64(i)}
-		o, err := s.Run(nil, nil)
+		o, err := s.Do(nil)
 		require.NoError(t, err)
 		assert.Empty(t, o.Failure(), s.Command())
 		span, call = max(span, o.ElectionSpan), max(call, o.LongestCall)
@@ -98,9 +98,9 @@ func TestLongRunsWithoutFaultsPass(t *testing.T) {
 func TestLongSlowFirstElectionIsNoViolation(t *testing.T) {
 	testenv.Need(t, testenv.CI)
 	for seed := range uint64(20_000) {
-		s := Simulation{Machine: "kv", Nodes: 6, Clients: 6, Operations: 12, Reads: true, Seed: seed,
+		s := Run{Source: FromSeed, Machine: "kv", Nodes: 6, Clients: 6, Operations: 12, Reads: true, Seed: seed,
 			SkipValidation: true, SkipLinearizability: true}
-		o, err := s.Run(nil, nil)
+		o, err := s.Do(nil)
 		require.NoError(t, err)
 		require.Empty(t, o.Failure(), s.Command())
 
@@ -120,8 +120,8 @@ func TestFairnessIgnoresTimeBeforeNodeJoins(t *testing.T) {
 	slowCalls := 0
 	for nodes := 3; nodes <= smallNodes; nodes++ {
 		for seed := uint64(1); seed <= 10; seed++ {
-			s := Simulation{Machine: "kv", Nodes: nodes, Clients: 1, Operations: 2, Seed: seed, SkipValidation: true}
-			o, err := s.Run(nil, nil)
+			s := Run{Source: FromSeed, Machine: "kv", Nodes: nodes, Clients: 1, Operations: 2, Seed: seed, SkipValidation: true}
+			o, err := s.Do(nil)
 			require.NoError(t, err)
 			assert.Empty(t, o.Failure(), s.Command())
 
@@ -137,12 +137,12 @@ func TestFairnessIgnoresTimeBeforeNodeJoins(t *testing.T) {
 
 // The first call at a node that has joined is not excused.
 func TestFairnessFailsIfLeaderIgnoresOneNode(t *testing.T) {
-	s := Simulation{Machine: "kv", Nodes: 3, Clients: 1, Operations: 40, Seed: 1, SkipValidation: true}
+	s := Run{Source: FromSeed, Machine: "kv", Nodes: 3, Clients: 1, Operations: 40, Seed: 1, SkipValidation: true}
 	s.Roles = paxos.DefaultRoles()
 	s.Roles.Leader = func(n *paxos.Node, d *paxos.Durable) paxos.Role {
 		return &unfairLeader{Leader: paxos.NewLeader(n, d), ignores: 6}
 	}
-	o, err := s.Run(nil, nil)
+	o, err := s.Do(nil)
 	require.NoError(t, err)
 	assert.Equal(t, Fairness, o.Property(), o.Failure())
 }
@@ -172,12 +172,13 @@ func TestTimingIsCheckedInSmallClustersOnly(t *testing.T) {
 // The figures are those of docs/library/guarantees.md#progress, in leader timeouts.
 func TestWorstCaseAllowsWhatTheManualDoes(t *testing.T) {
 	for nodes, timeouts := range map[int]float64{3: 8.8 / 0.2, 5: 12.5 / 0.2} {
-		s := Simulation{Nodes: nodes, Clients: 1, WorstCase: true}
-		for _, f := range []sim.Faults{{OneWayLong: true}, {Deaf: true}, sim.AllFaults()} {
-			assert.InDelta(t, timeouts, float64(s.maxSilence(f))/float64(paxos.LeaderTimeout), 0.5, "%d nodes", nodes)
+		s := Run{Source: FromSeed, Nodes: nodes, Clients: 1, WorstCase: true}
+		for _, s.Faults = range []sim.Faults{{OneWayLong: true}, {Deaf: true}, sim.AllFaults()} {
+			assert.InDelta(t, timeouts, float64(s.maxSilence())/float64(paxos.LeaderTimeout), 0.5, "%d nodes", nodes)
 		}
 
-		o := Outcome{Simulation: s, ElectionSpan: time.Minute, LongestCall: 21 * paxos.LeaderTimeout / 2}
+		s.Faults = sim.Faults{}
+		o := Outcome{Run: s, ElectionSpan: time.Minute, LongestCall: 21 * paxos.LeaderTimeout / 2}
 		assert.Nil(t, o.checkTiming())
 		o.LongestCall *= 2
 		assert.Equal(t, Fairness, o.checkTiming().Property)
@@ -187,17 +188,18 @@ func TestWorstCaseAllowsWhatTheManualDoes(t *testing.T) {
 // A saved run must fail again, so its text keeps the limits.
 func TestChoicesKeepTheirLimits(t *testing.T) {
 	for worstCase, want := range map[bool]string{false: Fairness, true: ""} {
-		s := Simulation{Machine: "kv", Nodes: 3, Clients: 1, Operations: 40, WorstCase: worstCase}
-		text, err := Repro{Simulation: s}.Text()
+		s := Run{Source: FromChoices, Machine: "kv", Nodes: 3, Clients: 1, Operations: 40, WorstCase: worstCase}
+		text, err := s.Text()
 		require.NoError(t, err)
-		r, err := ParseRepro("f", text, 1)
+		r, err := ParseRun("f", text, 1)
 		require.NoError(t, err)
 
-		r.Simulation.SkipValidation, r.Simulation.Roles = true, paxos.DefaultRoles()
-		r.Simulation.Roles.Leader = func(n *paxos.Node, d *paxos.Durable) paxos.Role {
+		r.SkipValidation, r.Roles = true, paxos.DefaultRoles()
+		r.Roles.Leader = func(n *paxos.Node, d *paxos.Durable) paxos.Role {
 			return &unfairLeader{Leader: paxos.NewLeader(n, d), ignores: 6}
 		}
-		o, err := r.Simulation.RunWith(sim.Seeded(1), nil, nil)
+		r.Source, r.Seed = FromSeed, 1
+		o, err := r.Do(nil)
 		require.NoError(t, err)
 		assert.Equal(t, want, o.Property(), o.Failure())
 	}

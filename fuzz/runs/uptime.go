@@ -8,8 +8,8 @@ import (
 // LongLife returns a run in which three nodes execute the given number of commands and then crash
 // one after another. It finds counters that overflow, and state that cannot be recovered after a
 // long uptime. The run needs an unlimited step budget.
-func LongLife(commands int, roles paxos.Constructors) (Schedule, sim.Scheduler) {
-	return Schedule{Machine: "kv", Nodes: 3, Clients: MaxClients, Operations: commands + lastCommands, Roles: roles},
+func LongLife(commands int, roles paxos.Constructors) (Run, sim.Scheduler) {
+	return Run{Machine: "kv", Nodes: 3, Clients: MaxClients, Operations: commands + lastCommands, Roles: roles},
 		&longLife{commands: commands}
 }
 

@@ -27,7 +27,7 @@ func TestLongUptime(t *testing.T) {
 func testUptime(t *testing.T, commands int) {
 	s, scheduler := LongLife(commands, paxos.Constructors{})
 	watcher := &crashWatcher{Scheduler: scheduler, t: t}
-	o, err := s.RunWithin(math.MaxInt, watcher, nil)
+	o, err := s.Trial(watcher, math.MaxInt).Do(nil)
 	require.NoError(t, err)
 	require.Empty(t, o.Failure())
 	require.Equal(t, 3, o.Crashes)
@@ -61,7 +61,7 @@ func TestUntilEndsASchedule(t *testing.T) {
 	s, scheduler := LongLife(10, paxos.Constructors{})
 	events := 0
 	s.Until = func() bool { events++; return events == 100 }
-	o, err := s.RunWithin(math.MaxInt, scheduler, nil)
+	o, err := s.Trial(scheduler, math.MaxInt).Do(nil)
 	require.NoError(t, err)
 	require.Empty(t, o.Failure())
 	require.Equal(t, 100, events)

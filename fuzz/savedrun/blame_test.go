@@ -134,16 +134,16 @@ const blameSeeds = 2000
 func printBlame(t *testing.T, id string) {
 	var o *runs.Outcome
 	if f, err := Read(filepath.Join(gallery, id+".txtar")); err == nil {
-		o, err = f.Repro.Run(nil)
+		o, err = f.Run.Do(nil)
 		require.NoError(t, err)
 	}
 	for seed := uint64(0); o == nil || o.WrongStep() == nil; seed++ {
 		require.Less(t, seed, uint64(blameSeeds), "no run has a wrong step")
 		var err error
 		if seed%2 == 0 {
-			o, err = episode.Walk{Seed: seed}.Run()
+			o, err = episode.Walk{Seed: seed}.AsRun().Do(nil)
 		} else {
-			o, err = runs.SoakSimulation(seed).Run(nil, nil)
+			o, err = runs.SoakSimulation(seed).Do(nil)
 		}
 		require.NoError(t, err)
 	}

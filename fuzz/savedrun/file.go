@@ -36,13 +36,13 @@ const (
 	Version = 2
 )
 
-// File is a saved run. On disk it is a txtar archive. Its Repro, the simulator's choices,
+// File is a saved run. On disk it is a txtar archive. Its Run, the simulator's choices,
 // determines the trace and the history byte for byte, so a replay records the run again and
 // compares.
 type File struct {
 	Meta
-	Repro    runs.Repro
-	Schedule string // schedule.txt: the Repro, with the event that each choice selected
+	Run      runs.Run
+	Schedule string // schedule.txt: the Run, with the event that each choice selected
 	Verdicts string // verdicts.txt: the checkers' verdicts
 	Ladder   string // ladder.txt: a sequence diagram
 	History  string // history.ndjson: what clients saw, see package linear
@@ -122,16 +122,16 @@ const (
 
 // New runs r and returns its complete record. title, bug and found go to the fields of Meta that
 // have these names.
-func New(title, bug, found string, r runs.Repro) (*File, error) {
+func New(title, bug, found string, r runs.Run) (*File, error) {
 	var recorded bytes.Buffer
-	o, err := r.Run(&recorded)
+	o, err := r.Do(&recorded)
 	if err != nil {
 		return nil, err
 	}
-	if o, err = r.FindDamagedMachine(o); err != nil {
+	if o, err = o.FindDamagedMachine(); err != nil {
 		return nil, err
 	}
-	f := &File{Repro: r, recording: &recording{o, recorded.Bytes()}, Meta: Meta{
+	f := &File{Run: r, recording: &recording{o, recorded.Bytes()}, Meta: Meta{
 		Format: Format, Version: Version, Title: oneLine(title), Bug: bug, Found: found,
 		Steps: o.Steps, TraceVersion: trace.Version, HistoryVersion: linear.Version,
 	}}

@@ -26,7 +26,7 @@ func TestSaveFoundNamesAreUnique(t *testing.T) {
 	names := map[string]bool{}
 	for _, machine := range []string{"bank", "kv", "kv"} {
 		f, err := New("found", "",
-			"", runs.Repro{Schedule: &runs.Schedule{Machine: machine, Nodes: 1, Clients: 1, Operations: 1}})
+			"", runs.Run{Machine: machine, Nodes: 1, Clients: 1, Operations: 1})
 		require.NoError(t, err)
 		path, err := f.SaveFound(dir)
 		require.NoError(t, err)
@@ -39,16 +39,16 @@ func TestSaveFoundNamesAreUnique(t *testing.T) {
 func TestSaveChoices(t *testing.T) {
 	faults, err := sim.ParseFaults("loss=0.05,crash")
 	require.NoError(t, err)
-	repro := runs.Repro{
-		Simulation: runs.Simulation{Machine: "bank", Nodes: 3, Clients: 2, Operations: 4, Faults: faults},
-		Choices:    []int{0, 7, 0, 9999},
+	repro := runs.Run{
+		Source: runs.FromChoices, Machine: "bank", Nodes: 3, Clients: 2, Operations: 4, Faults: faults,
+		Choices: []int{0, 7, 0, 9999},
 	}
 	f, err := New("a lost message", "", "", repro)
 	require.NoError(t, err)
 	assert.Contains(t, f.Schedule, "faults loss=0.05,crash\n1 7\n3 9999\nend\n")
 	read, err := Parse("f", f.String())
 	require.NoError(t, err)
-	assert.Equal(t, repro, read.Repro)
+	assert.Equal(t, repro, read.Run)
 	r, err := read.Replay()
 	require.NoError(t, err)
 	assert.Empty(t, r.Differences)
@@ -57,7 +57,7 @@ func TestSaveChoices(t *testing.T) {
 // A long run is saved with the beginning of its trace, and both ends of its sequence diagram.
 func TestTruncateLongRuns(t *testing.T) {
 	f, err := New("no faults", "",
-		"", runs.Repro{Simulation: runs.Simulation{Machine: "kv", Nodes: 5, Clients: 5, Operations: 200}})
+		"", runs.Run{Source: runs.FromChoices, Machine: "kv", Nodes: 5, Clients: 5, Operations: 200})
 	require.NoError(t, err)
 	text := f.String()
 	assert.Less(t, len(text), 200_000)
@@ -76,7 +76,7 @@ func TestGalleryPassesWithoutItsBugs(t *testing.T) {
 	require.NoError(t, err)
 	require.NotEmpty(t, files)
 	for i, f := range files {
-		o, err := f.Repro.Run(nil)
+		o, err := f.Run.Do(nil)
 		require.NoError(t, err, names[i])
 		assert.Empty(t, o.Failure(), names[i])
 		for _, page := range f.galleryPages(names[i]) {
@@ -114,7 +114,7 @@ func TestGalleryHasNonLinearizableHistories(t *testing.T) {
 
 func TestGalleryKeepsTheVersionOfAnUnchangedRun(t *testing.T) {
 	dir := t.TempDir()
-	f, err := New("a lost deposit", "", "", runs.Repro{Schedule: lostDeposit()})
+	f, err := New("a lost deposit", "", "", lostDeposit())
 	require.NoError(t, err)
 	for _, isChanged := range []bool{false, true} {
 		earlier := f.withTraceVersion(f.TraceVersion - 1)
@@ -137,7 +137,7 @@ func TestGalleryKeepsTheVersionOfAnUnchangedRun(t *testing.T) {
 // under version control, as they are, even if this program would write them differently.
 func TestDrawKeepsStandalonePage(t *testing.T) {
 	dir := t.TempDir()
-	f, err := New("a lost deposit", "", "", runs.Repro{Schedule: lostDeposit()})
+	f, err := New("a lost deposit", "", "", lostDeposit())
 	require.NoError(t, err)
 	require.Equal(t, "Linearizability: client 2 got the response ok 100, want ok 110", f.Harm)
 	path, err := f.SaveToGallery(dir, "lost")
@@ -204,15 +204,15 @@ func TestUnplayableRunSaysWhy(t *testing.T) {
 
 // lostDeposit returns a run in which a node that writes no votes acknowledges a deposit and
 // restarts.
-func lostDeposit() *runs.Schedule {
-	return &runs.Schedule{Machine: "bank", Nodes: 1, Clients: 1, Operations: 1, KeepGoing: true,
+func lostDeposit() runs.Run {
+	return runs.Run{Machine: "bank", Nodes: 1, Clients: 1, Operations: 1, KeepGoing: true,
 		Calls: [][]runs.Call{{runs.CallDeposit}}, Roles: faultyroles.Plants["forgetful"],
 		Acts: append(make([]sim.Act, 12), sim.Act{Kind: sim.Kill})}
 }
 
 // An invariant can fail before the first call, and a history without calls has no report.
 func TestRunWithoutCallsGetsItsPages(t *testing.T) {
-	f, err := New("a lost deposit", "", "", runs.Repro{Schedule: lostDeposit()})
+	f, err := New("a lost deposit", "", "", lostDeposit())
 	require.NoError(t, err)
 	f.recording.outcome.History.Events = nil
 	f.recording.outcome.Report = nil
@@ -225,7 +225,7 @@ func TestRunWithoutCallsGetsItsPages(t *testing.T) {
 
 // A later release may word its verdicts differently. The run is reproduced all the same.
 func TestReplayIgnoresWording(t *testing.T) {
-	f, err := New("a lost deposit", "", "", runs.Repro{Schedule: lostDeposit()})
+	f, err := New("a lost deposit", "", "", lostDeposit())
 	require.NoError(t, err)
 	f.Failure, f.Verdicts, f.Ladder = f.Failure+" in other words", "other words\n", "another diagram\n"
 	r, err := f.Replay()

@@ -23,15 +23,15 @@ func (r meddler) Deliver(out *paxos.Out, from paxos.Address, m paxos.Message) {
 func TestWrongStepIsTheOneThatDamagesTheMachine(t *testing.T) {
 	roles := paxos.DefaultRoles()
 	roles.Replica = func(n *paxos.Node, d *paxos.Durable) paxos.Role { return meddler{paxos.NewReplica(n, d)} }
-	s := runs.Schedule{Machine: "bank", Nodes: 1, Clients: 1, Operations: 1, Roles: roles,
+	s := runs.Run{Machine: "bank", Nodes: 1, Clients: 1, Operations: 1, Roles: roles,
 		Calls: [][]runs.Call{{runs.CallDeposit}}}
 
-	o, err := s.Run(nil)
+	o, err := s.Do(nil)
 	require.NoError(t, err)
 	require.NotNil(t, o.WrongStep())
 	require.NotEqual(t, "ReceivePropose", o.WrongStep().Action, "an ordinary run takes no snapshots")
 
-	f, err := New("", "", "", runs.Repro{Schedule: &s})
+	f, err := New("", "", "", s)
 	require.NoError(t, err)
 	assert.Equal(t, "ReceivePropose", f.WrongStep.Action)
 	assert.Contains(t, f.Failure, "replica.machine")

@@ -79,7 +79,7 @@ func (p *fileParser) parse() (*File, error) {
 	schedule, err := p.section("schedule.txt")
 	if err == nil {
 		f.Schedule = schedule.Text
-		f.Repro, err = runs.ParseRepro(p.name, schedule.Text, schedule.Line)
+		f.Run, err = runs.ParseRun(p.name, schedule.Text, schedule.Line)
 	}
 	if err != nil {
 		return nil, err

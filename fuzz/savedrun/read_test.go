@@ -21,7 +21,7 @@ import (
 )
 
 var smallFailure = sync.OnceValues(func() (shrink.Result, error) {
-	return shrink.FromBootstrap(runs.Schedule{Roles: faultyroles.Plants["pliant"]},
+	return shrink.FromBootstrap(runs.Run{Roles: faultyroles.Plants["pliant"]},
 		shrink.Options{Property: "PromisesNeverFall"})
 })
 
@@ -65,7 +65,7 @@ func TestSavedRunRoundTrip(t *testing.T) {
 	assert.NotEmpty(t, real.Differences)
 	assert.Empty(t, real.Rerun.Failure)
 
-	read.Repro.Schedule.Roles = faultyroles.Plants["pliant"]
+	read.Run.Roles = faultyroles.Plants["pliant"]
 	mutated, err := read.Replay()
 	require.NoError(t, err)
 	assert.True(t, mutated.Reproduced())
@@ -124,7 +124,7 @@ func TestParseRejectsInvalidFiles(t *testing.T) {
 // Changes that editors, Git and people make to white space and comments do not affect a replay.
 func TestParseToleratesEditors(t *testing.T) {
 	f, err := savedrun.New("two operations", "", "",
-		runs.Repro{Schedule: &runs.Schedule{Machine: "kv", Nodes: 2, Clients: 1, Operations: 2, Acts: nil}})
+		runs.Run{Machine: "kv", Nodes: 2, Clients: 1, Operations: 2, Acts: nil})
 	require.NoError(t, err)
 	good := f.String()
 	variants := map[string]string{

@@ -50,7 +50,7 @@ func propertiesOf(failures []string) (list []string) {
 
 // Replay runs the schedule on the protocol of this program, and compares the result with f.
 func (f *File) Replay() (Replayed, error) {
-	rerun, err := New(f.Title, f.Bug, f.Found, f.Repro)
+	rerun, err := New(f.Title, f.Bug, f.Found, f.Run)
 	if err != nil {
 		return Replayed{}, err
 	}

@@ -31,7 +31,7 @@ type guided struct {
 // An entry is a schedule of the corpus. Its energy is how often it gets mutated: once for each
 // state that it was the first to reach, up to maxEnergy.
 type entry struct {
-	schedule runs.Schedule
+	schedule runs.Run
 	energy   int
 }
 
@@ -44,7 +44,7 @@ const (
 func newGuided(r *rand.Rand) *guided { return &guided{r: r, seen: newStateSet()} }
 
 // begin returns the cluster and the scheduler of the next run.
-func (g *guided) begin() (runs.Schedule, sim.Scheduler) {
+func (g *guided) begin() (runs.Run, sim.Scheduler) {
 	g.newStates = 0
 	if g.runCount++; g.runCount <= plainRuns {
 		return randomCluster(g.r), g.watch(newUniform(g.r, randomLength(g.r)))
@@ -66,7 +66,7 @@ func (g *guided) begin() (runs.Schedule, sim.Scheduler) {
 }
 
 // end receives the schedule of the run, and keeps it if it has reached new states.
-func (g *guided) end(s runs.Schedule) {
+func (g *guided) end(s runs.Run) {
 	if g.newStates == 0 {
 		return
 	}

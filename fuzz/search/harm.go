@@ -48,19 +48,19 @@ const (
 // If the search succeeds, Result.Failure has a WrongResponse. Otherwise Result.Failure is the
 // shortest run that violated an invariant or stalled, or nil. The result depends only on from and
 // o.Budget, whose default is HarmBudget.
-func Harm(ctx context.Context, from runs.Repro, o shrink.Options) (Result, error) {
+func Harm(ctx context.Context, from runs.Run, o shrink.Options) (Result, error) {
 	defer debug.SetGCPercent(debug.SetGCPercent(800)) // see runs.Soak
-	origin, err := from.Run(nil)
+	origin, err := from.Do(nil)
 	if err != nil {
 		return Result{}, err
 	}
 	h := &harmSearch{ctx: ctx, r: rand.New(rand.NewPCG(1, 0)), origin: origin, options: o}
 	h.options.Budget = cmp.Or(o.Budget, HarmBudget)
 	// First let the origin itself go on past broken invariants (KeepGoing): it may come to harm.
-	if from.Schedule != nil {
-		s := from.Schedule.Canonical()
+	if !from.IsRandom() {
+		s := from.Canonical()
 		s.KeepGoing, s.SkipLinearizability, s.SkipValidation = true, true, true
-		o, err := s.Record(runs.Follow(s.Acts))
+		o, err := s.By(runs.Follow(s.Acts)).Do(nil)
 		if err != nil {
 			return Result{}, err
 		}
@@ -68,7 +68,7 @@ func Harm(ctx context.Context, from runs.Repro, o shrink.Options) (Result, error
 			return h.result, nil // it already shows the harm, with operations that are easy to read
 		}
 	}
-	var prefixes []runs.Schedule
+	var prefixes []runs.Run
 	if origin.Probed == nil { // a prefix cannot repeat the steps of a probe, the final test of progress
 		prefixes, err = h.prefixes(from)
 	}
@@ -109,7 +109,7 @@ var mutationShare = [stages]int{wrongStep: 33, brokenInvariant: 33, unsafeState:
 
 // nextPlan returns a mutation or a new plan. The plan is Brief: it skips the recovery, the long
 // period without faults at the end of a run.
-func (h *harmSearch) nextPlan(prefixes []runs.Schedule) (p plan.Plan) {
+func (h *harmSearch) nextPlan(prefixes []runs.Run) (p plan.Plan) {
 	for stage := stages - 1; stage >= 0; stage-- {
 		if population := &h.populations[stage]; len(population.niches) > 0 && h.r.IntN(100) < mutationShare[stage] {
 			return population.pick(h.r).mutate(h.r)
@@ -127,26 +127,26 @@ func (h *harmSearch) nextPlan(prefixes []runs.Schedule) (p plan.Plan) {
 
 // ordinaryPlan returns a plan with what adversarial ones lack: timeouts, torn writes, clients that
 // give up, and a recovery.
-func (h *harmSearch) ordinaryPlan(prefixes []runs.Schedule) plan.Plan {
+func (h *harmSearch) ordinaryPlan(prefixes []runs.Run) plan.Plan {
 	return h.newPlan(prefixes).Extend(h.r, 0, 2+h.r.IntN(9))
 }
 
 // newPlan returns a plan without episodes: one of the prefixes, or a new cluster.
-func (h *harmSearch) newPlan(prefixes []runs.Schedule) plan.Plan {
+func (h *harmSearch) newPlan(prefixes []runs.Run) plan.Plan {
 	if len(prefixes) > 0 && h.r.IntN(8) == 0 {
 		return plan.Plan{Cluster: prefixes[h.r.IntN(len(prefixes))], Style: h.r.Uint32()}
 	}
 	p := plan.New(h.r.Uint32())
-	if h.origin.Simulation.Reads && !p.Cluster.Reads {
+	if h.origin.Run.Reads && !p.Cluster.Reads {
 		p = plan.New(h.r.Uint32()) // prefer clusters that are like the origin
 	}
 	if h.r.IntN(8) == 0 {
 		// One or two nodes take few steps, and often suffice for a bug that needs no rival leader.
 		p.Cluster = episode.Resize(p.Cluster, 1+h.r.IntN(2))
 	}
-	origin := h.origin.Cluster()
+	origin := h.origin.WithoutActs()
 	p.Cluster.Learners = origin.Learners
-	p.Cluster.AskAhead = h.origin.Schedule != nil && h.origin.Schedule.AskAhead
+	p.Cluster.AskAhead = origin.AskAhead
 	p.Cluster.CheckpointBytes, p.Cluster.CatchupWindow = origin.CheckpointBytes, origin.CatchupWindow
 	p.Cluster = h.adapt(p.Cluster)
 	return p
@@ -154,22 +154,20 @@ func (h *harmSearch) newPlan(prefixes []runs.Schedule) plan.Plan {
 
 // adapt returns the cluster with the origin's protocol code (Roles) and, unless that is a built-in
 // one, its state machine.
-func (h *harmSearch) adapt(s runs.Schedule) runs.Schedule {
+func (h *harmSearch) adapt(s runs.Run) runs.Run {
 	s.Roles, s.Watchdog = h.origin.Roles, h.origin.Watchdog
 	s.KeepGoing, s.SkipLinearizability, s.SkipValidation = true, true, false
 	s.Watchdog.Hurry = h.ctx.Done()
-	if origin := h.origin.Schedule; origin != nil {
-		s.Dropped = origin.Dropped
-	}
+	s.Dropped = h.origin.Dropped
 	if !slices.Contains(workload.Machines, h.origin.Machine) {
-		s.Machine, s.Calls, s.Seed = h.origin.Machine, nil, uint16(h.r.Uint32())
+		s.Machine, s.Calls, s.Seed = h.origin.Machine, nil, runs.ShortSeed(h.r.Uint32())
 	}
 	return s
 }
 
 // prefixes returns schedules that repeat the origin up to its first wrong step, up to shortly
 // before its violation, and up to its last act. Some plans begin with one of them.
-func (h *harmSearch) prefixes(from runs.Repro) (list []runs.Schedule, err error) {
+func (h *harmSearch) prefixes(from runs.Run) (list []runs.Run, err error) {
 	o := h.origin
 	var events []uint64
 	if o.WrongStep() != nil {
@@ -180,9 +178,9 @@ func (h *harmSearch) prefixes(from runs.Repro) (list []runs.Schedule, err error)
 			events = append(events, o.Violation().Event-min(o.Violation().Event, back))
 		}
 	}
-	if from.Schedule != nil && o.WrongStep() != nil {
+	if !from.IsRandom() && o.WrongStep() != nil {
 		// Nearly every act is one event of the trace, and each node begins with one.
-		events = append(events, uint64(o.Nodes+len(from.Schedule.Acts)))
+		events = append(events, uint64(o.Nodes+len(from.Acts)))
 	}
 	for _, event := range events {
 		cluster := h.extendedCluster()
@@ -199,14 +197,14 @@ func (h *harmSearch) prefixes(from runs.Repro) (list []runs.Schedule, err error)
 }
 
 // extendedCluster returns a cluster on which the origin can be repeated, with clients to spare.
-func (h *harmSearch) extendedCluster() runs.Schedule {
+func (h *harmSearch) extendedCluster() runs.Run {
 	o := h.origin
-	s := o.Cluster()
+	s := o.On(o.WithoutActs().Cluster)
 	s.Machine, s.Clients = "bank", max(o.Clients, min(runs.MaxClients, 2*o.Nodes))
 	s = h.adapt(s)
 	w, err := workload.New(o.Machine)
 	if s.Machine != "bank" || err != nil {
-		s.Seed = uint16(o.Seed)
+		s.Seed = runs.ShortSeed(o.Seed)
 		return s
 	}
 	// Each client repeats its reads and writes, which take different paths through the protocol.
@@ -227,7 +225,7 @@ func (h *harmSearch) extendedCluster() runs.Schedule {
 }
 
 // runBatch runs the next plans concurrently.
-func (h *harmSearch) runBatch(prefixes []runs.Schedule) error {
+func (h *harmSearch) runBatch(prefixes []runs.Run) error {
 	var (
 		plans   [harmBatch]plan.Plan
 		results [harmBatch]*plan.Run
@@ -297,15 +295,15 @@ func breaksInvariant(o *runs.Outcome) bool {
 
 // offer charges a run to the budget, and keeps it if it is the best so far.
 func (h *harmSearch) offer(o *runs.Outcome) {
-	h.spent += shrink.Cost(1, o.Steps+len(o.Schedule.Acts), !o.SkipValidation)
+	h.spent += shrink.Cost(1, o.Steps+len(o.Acts), !o.SkipValidation)
 	if o.WrongResponse() != nil {
-		h.spent += 20 * o.Calls << (o.Calls - o.Answered) // Porcupine tries each set of open calls
+		h.spent += 20 * o.Stats.Calls << (o.Stats.Calls - o.Answered) // Porcupine tries each set of open calls
 	}
 	h.result.Runs++
 	h.result.Steps += o.Steps
 	showsEffect := o.WrongResponse() != nil || o.Violation() != nil
 	if best := h.result.Failure; showsEffect && (best == nil || slices.Compare(harmRank(o), harmRank(best)) < 0) {
-		h.result.Failure, h.result.Schedule = o, *o.Schedule
+		h.result.Failure, h.result.Schedule = o, o.Run
 		h.result.Schedule.KeepGoing = o.WrongResponse() != nil
 		h.result.Schedule.SkipLinearizability, h.result.Schedule.SkipValidation = false, h.origin.SkipValidation
 	}
@@ -313,7 +311,7 @@ func (h *harmSearch) offer(o *runs.Outcome) {
 	// shorten a long one faster than shrinking.
 	if o.WrongResponse() != nil && o.Steps <= shortRun {
 		h.options.Budget = min(h.options.Budget, h.spent+HarmBudget/64)
-	} else if o.WrongResponse() != nil && o.Schedule.Calls != nil {
+	} else if o.WrongResponse() != nil && o.Run.Calls != nil {
 		h.options.Budget = min(h.options.Budget, h.spent+HarmBudget/16)
 	}
 	if h.options.Progress != nil {
@@ -326,10 +324,10 @@ func (h *harmSearch) offer(o *runs.Outcome) {
 // stall.
 func harmRank(o *runs.Outcome) []int {
 	switch {
-	case o.WrongResponse() != nil && o.Schedule.Calls != nil:
-		return []int{0, o.Calls, o.Steps}
+	case o.WrongResponse() != nil && o.Run.Calls != nil:
+		return []int{0, o.Stats.Calls, o.Steps}
 	case o.WrongResponse() != nil:
-		return []int{1, o.Calls, o.Steps}
+		return []int{1, o.Stats.Calls, o.Steps}
 	case breaksInvariant(o):
 		return []int{2, o.Steps}
 	}

@@ -17,9 +17,9 @@ import (
 // An Acceptor that writes nothing to disk takes a wrong step in a run without faults. It takes a
 // crash and another operation for a client to notice.
 func TestHarmFindsLostWrite(t *testing.T) {
-	from := runs.Repro{Schedule: &runs.Schedule{Machine: "kv", Nodes: 3, Clients: 1, Operations: 1,
-		Roles: faultyroles.Plants["forgetful"]}}
-	origin, err := from.Run(nil)
+	from := runs.Run{Machine: "kv", Nodes: 3, Clients: 1, Operations: 1,
+		Roles: faultyroles.Plants["forgetful"]}
+	origin, err := from.Do(nil)
 	require.NoError(t, err)
 	require.Equal(t, runs.Refinement, origin.Property())
 
@@ -30,18 +30,18 @@ func TestHarmFindsLostWrite(t *testing.T) {
 	require.NoError(t, err)
 	assert.Equal(t, found.Schedule.String(), again.Schedule.String(), "the search is deterministic")
 
-	small, err := shrink.Schedule(found.Schedule, shrink.Options{Property: runs.Linearizability, Budget: 300_000})
+	small, err := shrink.Run(found.Schedule, shrink.Options{Property: runs.Linearizability, Budget: 300_000})
 	require.NoError(t, err)
 	o := small.Outcome
 	assert.Equal(t, "bank", o.Machine)
-	assert.Equal(t, 2, o.Calls)
+	assert.Equal(t, 2, o.Stats.Calls)
 	assert.NotNil(t, o.WrongStep())
 	require.NotNil(t, o.WrongResponse())
 	assert.Equal(t, linear.Violation, linear.BruteForce(o.History, linear.Options{KeepPending: true}))
 
-	correct := *small.Repro.Schedule
+	correct := small.Run
 	correct.Roles = paxos.Constructors{}
-	o, err = correct.Run(nil)
+	o, err = correct.Do(nil)
 	require.NoError(t, err)
 	assert.Empty(t, o.Failure())
 }
@@ -53,7 +53,7 @@ func TestHarmFindsNothingInCorrectProtocol(t *testing.T) {
 		budget = 100_000
 	}
 	for _, reads := range []bool{false, true} {
-		from := runs.Repro{Schedule: &runs.Schedule{Machine: "bank", Nodes: 5, Clients: 1, Operations: 1, Reads: reads}}
+		from := runs.Run{Machine: "bank", Nodes: 5, Clients: 1, Operations: 1, Reads: reads}
 		found, err := Harm(t.Context(), from, shrink.Options{Budget: budget})
 		require.NoError(t, err)
 		assert.Greater(t, found.Runs, 50)

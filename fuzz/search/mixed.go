@@ -102,7 +102,7 @@ func (m *mixed) String() string {
 }
 
 func (m *mixed) walk() (*runs.Outcome, error) {
-	return episode.Walk{Seed: uint64(m.r.Uint32()), Adapt: m.adapt}.Run()
+	return episode.Walk{Seed: uint64(m.r.Uint32()), Adapt: m.adapt}.AsRun().Do(nil)
 }
 
 // probesWait is the usual number of steps of a walk with probes. That strategy begins as if it had
@@ -119,7 +119,7 @@ func (m *mixed) probedWalk() (*runs.Outcome, error) {
 	if m.probed%2 == 0 {
 		w.Probes = episode.EndlessFaults
 	}
-	return w.Run()
+	return w.AsRun().Do(nil)
 }
 
 func (m *mixed) plan() (*runs.Outcome, error) { return m.runToEnd(m.newPlan(4 + m.r.IntN(12))) }
@@ -199,10 +199,10 @@ func (m *mixed) runBrief(p plan.Plan) (*plan.Run, error) {
 	// A replay adds the recovery, and may then fail in another way. It may also make the history
 	// too long for a verdict, unless it stops at the wrong response (KeepGoing). Report the first
 	// of these two replays that fails.
-	s := *r.Schedule
+	s := r.Run
 	s.SkipLinearizability = false
 	for _, s.KeepGoing = range []bool{false, true} {
-		replayed, err := s.Run(nil)
+		replayed, err := s.Do(nil)
 		if err != nil || replayed.Failure() != "" {
 			r.Outcome = replayed
 			return r, err
@@ -213,13 +213,13 @@ func (m *mixed) runBrief(p plan.Plan) (*plan.Run, error) {
 
 // adapt applies the options to a cluster whose clients have fixed calls. Options.Small sets the
 // state machine and the size.
-func (m *mixed) adapt(s runs.Schedule) runs.Schedule {
+func (m *mixed) adapt(s runs.Run) runs.Run {
 	small := m.options.Small
 	if small.Nodes > 0 {
 		s = episode.Resize(s, small.Nodes)
 	}
 	if small.Machine != "" && small.Machine != s.Machine {
-		s.Calls, s.Seed = nil, uint16(m.r.Uint32())
+		s.Calls, s.Seed = nil, runs.ShortSeed(m.r.Uint32())
 	}
 	return m.options.apply(s)
 }

@@ -28,11 +28,11 @@ type sampling struct {
 	sampler sampler
 }
 
-func (s *sampling) begin() (runs.Schedule, sim.Scheduler) {
+func (s *sampling) begin() (runs.Run, sim.Scheduler) {
 	return randomCluster(s.r), s.sampler(s.r, randomLength(s.r))
 }
 
-func (s *sampling) end(runs.Schedule) {}
+func (s *sampling) end(runs.Run) {}
 
 // randomAct returns an act of the given kind with random fields.
 func randomAct(r *rand.Rand, k sim.ActKind) sim.Act {

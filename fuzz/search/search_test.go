@@ -57,7 +57,7 @@ func TestSearchReturnsEarlierDisks(t *testing.T) {
 	for _, method := range []string{"pct", "pos", "guided"} {
 		ctx, stop := context.WithCancel(t.Context())
 		r, err := Search(ctx, Options{Method: method, Seed: 1, Runs: 500, ValidateSteps: true,
-			Small: runs.Schedule{Machine: "kv", Nodes: 5, Operations: 60}, Progress: func(r Result) {
+			Small: runs.Cluster{Machine: "kv", Nodes: 5, Operations: 60}, Progress: func(r Result) {
 				if r.last.Returned > 0 {
 					stop()
 				}
@@ -82,7 +82,7 @@ func TestSearchFindsAcceptorThatSkipsWrites(t *testing.T) {
 		s, err := runs.ParseSchedule(method, r.Schedule.String())
 		require.NoError(t, err)
 		s.Roles, s.SkipValidation = forgetfulRoles(), true
-		again, err := s.Run(nil)
+		again, err := s.Do(nil)
 		require.NoError(t, err)
 		assert.Equal(t, r.Failure.Failure(), again.Failure(), method)
 	}
@@ -92,11 +92,11 @@ func TestSearchFindsAcceptorThatSkipsWrites(t *testing.T) {
 func TestLongShrinkOnSmallerClusters(t *testing.T) {
 	testenv.Need(t, testenv.CI)
 	r := mustSearch(t, Options{Method: "pos", Seed: 2, Runs: 5000, Roles: forgetfulRoles(),
-		Small: runs.Schedule{Nodes: 5}})
+		Small: runs.Cluster{Nodes: 5}})
 	require.NotNil(t, r.Failure)
 	require.Equal(t, 5, r.Failure.Nodes)
 	o := shrink.Options{Budget: 1_000_000, Property: r.Failure.Property()}
-	small, err := Shrink(t.Context(), r.Schedule, r.Failure, o)
+	small, err := Shrink(t.Context(), r.Failure, o)
 	require.NoError(t, err)
 	assert.Equal(t, r.Schedule.Size(), small.Before)
 	random, err := fromSmaller(t.Context(), r.Schedule, o, o.Budget/2)
@@ -104,7 +104,7 @@ func TestLongShrinkOnSmallerClusters(t *testing.T) {
 	for _, small := range []shrink.Result{small, random} {
 		t.Log(small, small.Outcome.Failure())
 		assert.LessOrEqual(t, small.Outcome.Nodes, 3)
-		assert.LessOrEqual(t, small.Repro.Size(), 30)
+		assert.LessOrEqual(t, small.Run.Size(), 30)
 		assert.Equal(t, r.Failure.Property(), small.Outcome.Property())
 	}
 	assert.LessOrEqual(t, small.Weight, random.Weight, "breadth-first search must do no worse than random search")
@@ -152,11 +152,11 @@ func TestLongShrinkToTheShortest(t *testing.T) {
 	testenv.Need(t, testenv.CI)
 	for seed := uint64(1); seed <= 3; seed++ {
 		r := mustSearch(t, Options{Method: "pos", Seed: seed, Runs: 5000, Roles: pliantRoles(), ValidateSteps: true,
-			Small: runs.Schedule{Nodes: 3}})
+			Small: runs.Cluster{Nodes: 3}})
 		require.NotNil(t, r.Failure)
-		small, err := Shrink(t.Context(), r.Schedule, r.Failure, shrink.Options{Property: runs.Refinement})
+		small, err := Shrink(t.Context(), r.Failure, shrink.Options{Property: runs.Refinement})
 		require.NoError(t, err)
-		moves, err := small.Repro.Moves()
+		moves, err := small.Run.Moves()
 		require.NoError(t, err)
 		t.Log(small, moves)
 		assert.LessOrEqual(t, moves, 7)
@@ -168,10 +168,10 @@ func TestLongShrinkToTheShortest(t *testing.T) {
 func TestLongShrinkRespectsBudget(t *testing.T) {
 	testenv.Need(t, testenv.CI)
 	r := mustSearch(t, Options{Method: "pos", Seed: 2, Runs: 5000, Roles: forgetfulRoles(),
-		Small: runs.Schedule{Nodes: 5}})
+		Small: runs.Cluster{Nodes: 5}})
 	require.NotNil(t, r.Failure)
 	const budget = 300_000
-	small, err := Shrink(t.Context(), r.Schedule, r.Failure, shrink.Options{Budget: budget})
+	small, err := Shrink(t.Context(), r.Failure, shrink.Options{Budget: budget})
 	require.NoError(t, err)
 	assert.Equal(t, budget, small.Budget)
 	assert.Greater(t, small.Spent, budget/2)
@@ -182,7 +182,7 @@ func TestLongShrinkRespectsBudget(t *testing.T) {
 }
 
 func TestSearchLimitsClusterSize(t *testing.T) {
-	most := runs.Schedule{Nodes: 2, Clients: 2, Operations: 3}
+	most := runs.Cluster{Nodes: 2, Clients: 2, Operations: 3}
 	for _, method := range Methods {
 		mustSearch(t, Options{Method: method, Seed: 1, Runs: 20, Small: most, Progress: func(r Result) {
 			assert.LessOrEqual(t, r.last.Calls, 3+2, "three operations, and a final read at each node")
@@ -194,7 +194,7 @@ func TestSearchLimitsClusterSize(t *testing.T) {
 func TestSearchIsDeterministic(t *testing.T) {
 	for _, method := range Methods {
 		// The method guided begins to mutate schedules after plainRuns runs.
-		o := Options{Method: method, Seed: 3, Runs: 2 * plainRuns, Small: runs.Schedule{Operations: 8}}
+		o := Options{Method: method, Seed: 3, Runs: 2 * plainRuns, Small: runs.Cluster{Operations: 8}}
 		a, b := mustSearch(t, o), mustSearch(t, o)
 		o.Seed++
 		other := mustSearch(t, o)
@@ -228,16 +228,16 @@ func (h *stateHasher) Next(v sim.View) (sim.Act, bool) {
 	return h.Scheduler.Next(v)
 }
 
-func hashesOf(t *testing.T, s runs.Schedule, scheduler sim.Scheduler) []uint64 {
+func hashesOf(t *testing.T, s runs.Run, scheduler sim.Scheduler) []uint64 {
 	h := &stateHasher{Scheduler: scheduler}
-	_, err := s.RunBy(h, nil)
+	_, err := s.Trial(h, runs.Budget).Do(nil)
 	require.NoError(t, err)
 	return h.list
 }
 
 // Abstract states ignore time and the operations of the seed.
 func TestStatesAreAbstract(t *testing.T) {
-	s := runs.Schedule{Machine: "kv", Nodes: 3, Clients: 1, Operations: 20, Checkpoint: 2, Window: 2}
+	s := runs.Run{Machine: "kv", Nodes: 3, Clients: 1, Operations: 20, Checkpoint: 2, Window: 2}
 	calm := func() sim.Scheduler { return &weighted{r: rand.New(rand.NewPCG(1, 0)), left: 400, zeroShare: 1} }
 	first := hashesOf(t, s, calm())
 	s.Seed = 99
@@ -263,7 +263,7 @@ func TestStateSet(t *testing.T) {
 // Mutations keep a schedule valid.
 func TestMutatedSchedulesAreValid(t *testing.T) {
 	g := newGuided(rand.New(rand.NewPCG(1, 0)))
-	s := runs.Schedule{Machine: "kv", Nodes: 3, Clients: 1, Operations: 1}
+	s := runs.Run{Machine: "kv", Nodes: 3, Clients: 1, Operations: 1}
 	g.corpus = []entry{{s, 1}}
 	changed := 0
 	for range 2000 {
@@ -298,7 +298,7 @@ func TestSearchChecksRegisteredMachine(t *testing.T) {
 		}
 	})
 	found, err := Search(t.Context(),
-		Options{Method: "pos", Seed: 1, Runs: 20, Small: runs.Schedule{Machine: "shared counter"}})
+		Options{Method: "pos", Seed: 1, Runs: 20, Small: runs.Cluster{Machine: "shared counter"}})
 	require.NoError(t, err)
 	require.NotNil(t, found.Failure)
 	require.Equal(t, runs.Linearizability, found.Failure.Property())

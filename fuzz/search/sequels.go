@@ -51,11 +51,13 @@ func (s *sequels) noteHint(name string, o *runs.Outcome, acts int) {
 // planAfter returns a plan that repeats the first acts of a run, and has no episodes yet. It
 // returns false if those acts are too many.
 func (s *sequels) planAfter(o *runs.Outcome, acts int) (plan.Plan, bool) {
-	cluster := *o.Schedule
+	cluster := o.Run
 	if acts > min(len(cluster.Acts), maxPrefix) {
 		return plan.Plan{}, false
 	}
-	cluster.Acts, cluster.Probe, cluster.Operations = cluster.Acts[:acts], nil, min(cluster.Operations, o.Calls)
+	cluster.Acts = cluster.Acts[:acts]
+	cluster.Probe = nil
+	cluster.Operations = min(cluster.Operations, o.Stats.Calls)
 	return plan.Plan{Cluster: s.options.apply(cluster), MaxOperations: s.options.Small.Operations}, true
 }
 

@@ -22,10 +22,10 @@ func TestSearchSavesHangingSchedule(t *testing.T) {
 			_, err := Search(t.Context(), Options{Method: method, Seed: 1, Roles: roles, Watchdog: watch})
 			var stalled, again *runs.Stalled
 			require.ErrorAs(t, err, &stalled)
-			s, err := runs.ReadRepro(strings.TrimPrefix(stalled.Command, "make try REPLAY="))
+			s, err := runs.ReadRun(strings.TrimPrefix(stalled.Command, "make try REPLAY="))
 			require.NoError(t, err)
-			s.Schedule.Roles, s.Schedule.Watchdog = roles, watch
-			_, err = s.Run(nil)
+			s.Roles, s.Watchdog = roles, watch
+			_, err = s.Do(nil)
 			require.ErrorAs(t, err, &again)
 			assert.Equal(t, stalled.Cause.Step, again.Cause.Step)
 		})

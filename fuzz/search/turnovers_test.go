@@ -24,7 +24,7 @@ func TestTurnoversChangeTheMembersWithoutFalseAlarms(t *testing.T) {
 		}
 		outcome, err := run()
 		require.NoError(t, err)
-		require.Empty(t, outcome.Failure(), outcome.Schedule)
+		require.Empty(t, outcome.Failure(), outcome.Run)
 		removed, wiped = removed+outcome.Removed, wiped+outcome.Wiped
 		probes.Add(outcome.Probes)
 	}

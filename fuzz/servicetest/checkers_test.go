@@ -72,9 +72,9 @@ func TestSimulatedRunsOfAnyMachine(t *testing.T) {
 		count = 8
 	}
 	for seed := range uint64(count) {
-		s := runs.Simulation{Machine: "registry", Nodes: 3, Clients: 3, Operations: 4 + 4*int(seed), Reads: seed%2 == 0,
+		s := runs.Run{Source: runs.FromSeed, Machine: "registry", Nodes: 3, Clients: 3, Operations: 4 + 4*int(seed), Reads: seed%2 == 0,
 			Faults: sim.AllFaults(), Checkpoint: 2, Seed: seed}
-		o, err := s.Run(nil, nil)
+		o, err := s.Do(nil)
 		require.NoError(t, err)
 		require.Empty(t, o.Failure())
 		requireVerdicts(t, o.History)
@@ -134,8 +134,8 @@ func TestRecordingOfDivergedCluster(t *testing.T) {
 
 func TestShrinkingChecksTheMachineFirst(t *testing.T) {
 	register("forgetful", func() paxos.Machine { return newRegistry("omitted field") })
-	o, err := runs.Simulation{Machine: "forgetful", Nodes: 3, Clients: 3, Operations: 40, Checkpoint: 2,
-		Faults: sim.AllFaults()}.Run(nil, nil)
+	o, err := runs.Run{Source: runs.FromSeed, Machine: "forgetful", Nodes: 3, Clients: 3, Operations: 40, Checkpoint: 2,
+		Faults: sim.AllFaults()}.Do(nil)
 	require.NoError(t, err)
 	require.NotEmpty(t, o.Failure())
 	_, err = triage.Failure{Outcome: o}.Investigate(t.Context())
@@ -163,7 +163,7 @@ func TestSimulatedRunsCheckTheMoney(t *testing.T) {
 	}
 	runs.Register("greedy", func() workload.Workload { return w })
 
-	o, err := runs.Simulation{Machine: "greedy", Nodes: 3, Clients: 2, Operations: 100}.Run(nil, nil)
+	o, err := runs.Run{Source: runs.FromSeed, Machine: "greedy", Nodes: 3, Clients: 2, Operations: 100}.Do(nil)
 	require.NoError(t, err)
 	require.Equal(t, "Invariant", o.Property())
 	require.Regexp(t, `without a cluster:\n  Apply\("deposit .*\nmoney is not conserved`, o.Verdict())

@@ -10,20 +10,17 @@ import (
 // the earliest pending event happen, and is left out of a schedule's text. So each act that is
 // removed, or becomes zero, is one line less to read.
 //
-// The minimizer m keeps the smallest failing run so far in m.Repro. It runs a candidate with
+// The minimizer m keeps the smallest failing run so far in m.Run. It runs a candidate with
 // attempt, and offer adopts the candidate if it still fails and has a lower sort key.
 
 // minimizeActs removes and simplifies the acts of the smallest run, while it still fails.
 func (m *minimizer) minimizeActs() {
-	if m.Repro.Schedule == nil {
-		return
-	}
 	// This stage has its own sort key, so it discards the old one and measures the run again.
 	m.size, m.stepsFirst = nil, true
-	m.tryActs(m.Repro.Schedule.Acts)
-	shrinkList(m.Repro.Schedule.Acts, simplerActs, func(acts []sim.Act) ([]sim.Act, bool) {
+	m.tryActs(m.Run.Acts)
+	shrinkList(m.Run.Acts, simplerActs, func(acts []sim.Act) ([]sim.Act, bool) {
 		ok := m.tryActs(acts)
-		return m.Repro.Schedule.Acts, ok
+		return m.Run.Acts, ok
 	}, m.hasBudget)
 }
 
@@ -33,7 +30,7 @@ func (m *minimizer) tryActs(acts []sim.Act) bool {
 	if !m.hasBudget() {
 		return false
 	}
-	s := *m.Repro.Schedule
+	s := m.Run
 	s.Acts = acts
 	s = s.Canonical()
 	if s.Validate() != nil {
@@ -47,8 +44,8 @@ func (m *minimizer) tryActs(acts []sim.Act) bool {
 	for _, a := range s.Acts {
 		sum += int(a.Kind)<<16 + int(a.Which)<<8 + int(a.How)
 	}
-	return m.offer(o, runs.Repro{Schedule: &s},
-		[]int{m.weight(o, runs.Repro{Schedule: &s}), s.Size(), len(s.Acts), sum})
+	return m.offer(o, s,
+		[]int{m.weight(o, s), s.Size(), len(s.Acts), sum})
 }
 
 // simplerActs returns milder acts than a: the zero act, or a with a lower value in one of its two

@@ -12,21 +12,21 @@ import (
 // runs.Schedule, whose acts do not matter here.
 
 // simplerClusters returns copies of s that are simpler in one respect. o is the outcome of its run.
-func simplerClusters(s runs.Schedule, o *runs.Outcome) []runs.Schedule {
+func simplerClusters(s runs.Run, o *runs.Outcome) []runs.Run {
 	list := withLowerValues(s,
-		func(s *runs.Schedule) *int { return &s.Nodes },
-		func(s *runs.Schedule) *int { return &s.Clients },
-		func(s *runs.Schedule) *int { return &s.Operations },
-		func(s *runs.Schedule) *int { return &s.Checkpoint },
-		func(s *runs.Schedule) *int { return &s.Window },
-		func(s *runs.Schedule) *int { return &s.Joiners },
-		func(s *runs.Schedule) *int { return &s.Sessions },
-		func(s *runs.Schedule) *int { return &s.Alpha },
-		func(s *runs.Schedule) *int { return &s.CheckpointBytes },
-		func(s *runs.Schedule) *int { return &s.CatchupWindow })
+		func(s *runs.Run) *int { return &s.Nodes },
+		func(s *runs.Run) *int { return &s.Clients },
+		func(s *runs.Run) *int { return &s.Operations },
+		func(s *runs.Run) *int { return &s.Checkpoint },
+		func(s *runs.Run) *int { return &s.Window },
+		func(s *runs.Run) *int { return &s.Joiners },
+		func(s *runs.Run) *int { return &s.Sessions },
+		func(s *runs.Run) *int { return &s.Alpha },
+		func(s *runs.Run) *int { return &s.CheckpointBytes },
+		func(s *runs.Run) *int { return &s.CatchupWindow })
 	// An Alpha of 0 means 64, and each change of the members fills that many slots with no-ops.
 	if changesMembers := o.Removed+o.Wiped+s.Joiners > 0; changesMembers && s.Alpha != 0 {
-		list = slices.DeleteFunc(list, func(t runs.Schedule) bool { return t.Alpha == 0 })
+		list = slices.DeleteFunc(list, func(t runs.Run) bool { return t.Alpha == 0 })
 	}
 	// If the run ends with a probe, a test of progress under faults, simpler probes come first.
 	for _, simplerProbe := range slices.Backward(s.Probe.Simpler()) {

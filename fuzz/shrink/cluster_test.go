@@ -29,31 +29,31 @@ func (w *removalWatcher) Step(e *trace.Event, n *model.Node, _ predicate.Log) {
 func (w *removalWatcher) End(uint64) (string, uint64) { return "NoRemoval", w.first }
 
 // failingRemoval returns a run that removes a member, and fails by that.
-func failingRemoval(alpha int) runs.Schedule {
-	return runs.Schedule{Machine: "kv", Nodes: 3, Clients: 1, Operations: 1, Alpha: alpha,
+func failingRemoval(alpha int) runs.Run {
+	return runs.Run{Machine: "kv", Nodes: 3, Clients: 1, Operations: 1, Alpha: alpha,
 		Acts:       append(make([]sim.Act, 90), sim.Act{Kind: sim.Remove, Which: 2}),
 		ExtraCheck: func(trace.Header) predicate.Watcher { return new(removalWatcher) }}
 }
 
 func TestAlphaOfAMembershipChangeStaysSmall(t *testing.T) {
-	small, err := Schedule(failingRemoval(4), Options{Budget: 100_000})
+	small, err := Run(failingRemoval(4), Options{Budget: 100_000})
 	require.NoError(t, err)
-	assert.Equal(t, 1, small.Repro.Schedule.Alpha)
+	assert.Equal(t, 1, small.Run.Alpha)
 	assert.Less(t, small.Outcome.Steps, small.First.Steps)
 }
 
 // A candidate is cut short after its failure, so only the final run shows how long it is.
 func TestResultIsNeverLonger(t *testing.T) {
 	given, longer := failingRemoval(4), failingRemoval(0)
-	first, err := given.Run(nil)
+	first, err := given.Do(nil)
 	require.NoError(t, err)
 	m := newMinimizer(first, Options{})
-	m.given = runs.Repro{Schedule: &given}
-	m.offer(first, runs.Repro{Schedule: &longer}, nil)
-	require.Same(t, &longer, m.best.Schedule)
+	m.given = given
+	m.offer(first, longer, nil)
+	require.Equal(t, longer.String(), m.best.String())
 
 	result, err := m.finalResult()
 	require.NoError(t, err)
-	assert.Same(t, &given, result.Repro.Schedule)
+	assert.Equal(t, given.String(), result.Run.String())
 	assert.Equal(t, first.Steps, result.Outcome.Steps)
 }

@@ -37,8 +37,7 @@ const (
 // shows by the last event of the script, and not in the tests of progress that follow it: the
 // recovery without faults, or a probe under faults.
 func (m *minimizer) needsCutting(script []event) bool {
-	hasProbe := m.Repro.Schedule != nil && m.Repro.Schedule.Probe != nil
-	return len(script) > longScript && m.failsAtStep() && !hasProbe
+	return len(script) > longScript && m.failsAtStep() && m.Run.Probe == nil
 }
 
 // cut removes large parts of the script. Its candidates end with their script, because a recovery
@@ -181,7 +180,7 @@ func withoutEffectIn(script []event) func(event) bool {
 
 // withoutSpareCalls returns the cluster without the operations that the script never calls. A long
 // random run has hundreds, which would otherwise be removed one by one.
-func withoutSpareCalls(cluster runs.Schedule, script []event) runs.Schedule {
+func withoutSpareCalls(cluster runs.Run, script []event) runs.Run {
 	turns, total := map[int]int{}, 0
 	for _, ev := range script {
 		if ev.Kind == sim.Turn {

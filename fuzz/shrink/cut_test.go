@@ -39,13 +39,13 @@ func TestLongShrinkLateWrongStep(t *testing.T) {
 	roles := paxos.DefaultRoles()
 	roles.Acceptor = func(n *paxos.Node, d *paxos.Durable) paxos.Role { return rarelyPliant{paxos.NewAcceptor(n, d), n} }
 	for seed := range uint64(500) {
-		o, err := episode.Walk{Seed: seed, Roles: roles}.Run()
+		o, err := episode.Walk{Seed: seed, Roles: roles}.AsRun().Do(nil)
 		require.NoError(t, err)
 		if o.WrongStep() == nil || o.WrongStep().Seq < 2*rareAfter {
 			continue
 		}
 		assert.True(t, IsLate(o, runs.Refinement))
-		small, err := Schedule(*o.Schedule, Options{Budget: 1_500_000})
+		small, err := Run(o.Run, Options{Budget: 1_500_000})
 		require.NoError(t, err)
 		t.Log(o.WrongStep().Seq, small.Outcome.WrongStep().Seq)
 		assert.Less(t, small.Outcome.WrongStep().Seq, o.WrongStep().Seq/4)
@@ -76,9 +76,9 @@ func TestIdleStepHasEffectOnlyThroughItsMessages(t *testing.T) {
 // Removing the calls of a walk one by one would take dozens of candidates.
 func TestCutRemovesTheCallsThatNoEventMakes(t *testing.T) {
 	calls := slices.Repeat([]runs.Call{runs.CallRead}, 40)
-	s := runs.Schedule{Operations: 80, Calls: [][]runs.Call{calls, calls}}
+	s := runs.Run{Operations: 80, Calls: [][]runs.Call{calls, calls}}
 	fewer := withoutSpareCalls(s, []event{{Kind: sim.Turn, Client: 1}, {Kind: sim.Retry}, {Kind: sim.Turn, Client: 1}})
-	assert.Equal(t, runs.Schedule{Operations: 2, Calls: [][]runs.Call{{}, calls[:2]}}, fewer)
+	assert.Equal(t, runs.Run{Operations: 2, Calls: [][]runs.Call{{}, calls[:2]}}, fewer)
 	assert.Len(t, s.Calls[0], 40)
 }
 
@@ -101,10 +101,10 @@ func (w *checkpointWatcher) End(uint64) (string, uint64) { return "NoRestartFrom
 // By default, a node writes its first checkpoint after 64 slots, which take hundreds of events.
 func TestLongCutLowersADefaultThatKeepsARunLong(t *testing.T) {
 	testenv.Need(t, testenv.CI)
-	s := runs.Simulation{Machine: "kv", Nodes: 3, Clients: 2, Operations: 200, Seed: 1,
+	s := runs.Run{Source: runs.FromSeed, Machine: "kv", Nodes: 3, Clients: 2, Operations: 200, Seed: 1,
 		Faults: sim.Faults{Crash: true}, SkipLinearizability: true,
 		ExtraCheck: func(trace.Header) predicate.Watcher { return new(checkpointWatcher) }}
-	small, err := Simulation(s, Options{Budget: 1_000_000})
+	small, err := Run(s, Options{Budget: 1_000_000})
 	require.NoError(t, err)
 	require.True(t, IsLate(small.First, runs.Refinement))
 	assert.Less(t, small.Outcome.WrongStep().Seq, uint64(longScript))
@@ -129,15 +129,15 @@ func TestLongCutBeginsBeforeAllSimplerClustersAreTried(t *testing.T) {
 	const candidates = 100
 	var before, after uint64
 	for seed := range uint64(3) {
-		o, err := episode.Walk{Seed: seed, Adapt: func(s runs.Schedule) runs.Schedule {
+		o, err := episode.Walk{Seed: seed, Adapt: func(s runs.Run) runs.Run {
 			s.ExtraCheck = func(trace.Header) predicate.Watcher { return new(slotWatcher) }
 			s.SkipLinearizability = true
 			return s
-		}}.Run()
+		}}.AsRun().Do(nil)
 		require.NoError(t, err)
 		require.NotNil(t, o.WrongStep())
 		tried := 0
-		small, err := Schedule(*o.Schedule, Options{Budget: candidates, Clock: func() int { tried++; return tried }})
+		small, err := Run(o.Run, Options{Budget: candidates, Clock: func() int { tried++; return tried }})
 		require.NoError(t, err)
 		before, after = before+o.WrongStep().Seq, after+small.Outcome.WrongStep().Seq
 	}
@@ -147,15 +147,15 @@ func TestLongCutBeginsBeforeAllSimplerClustersAreTried(t *testing.T) {
 // The budget often ends in the stages after the cuts, which remove single events.
 func TestLongCutEndsWithoutNeedlessSettings(t *testing.T) {
 	testenv.Need(t, testenv.CI)
-	s := runs.Schedule{Machine: "kv", Nodes: 3, Clients: 1, Operations: 40, Sessions: 2, SkipLinearizability: true,
+	s := runs.Run{Machine: "kv", Nodes: 3, Clients: 1, Operations: 40, Sessions: 2, SkipLinearizability: true,
 		ExtraCheck: func(trace.Header) predicate.Watcher { return new(slotWatcher) }}
 	s.Acts = make([]sim.Act, 1000)
-	o, err := s.Run(nil)
+	o, err := s.Do(nil)
 	require.NoError(t, err)
 	require.NotNil(t, o.WrongStep())
 
 	m := newMinimizer(o, Options{})
-	m.Repro = runs.Repro{Schedule: &s}
+	m.Run = s
 	script, err := m.currentScript()
 	require.NoError(t, err)
 	require.True(t, m.needsCutting(script))

@@ -22,7 +22,7 @@ import (
 //
 //	cluster kv 3 nodes 3 clients 4 operations 0 checkpoint 0 window    the first line; append
 //	                              " reads 5 seed" for quorum reads and the seed of the operations
-//	calls deposit read            the operations of the next client; see [runs.Schedule.Calls]
+//	calls deposit read            the operations of the next client; see [runs.Run.Calls]
 //	deliver Accept N1->N2         the earliest message of that type on the link;
 //	                              also drop, duplicate
 //	fire N3 ReplicaFollowNext     the earliest timer of this action; see package trace
@@ -33,8 +33,8 @@ import (
 //	# a comment
 //
 // Impossible events are skipped. Faults end with the script.
-func DirectedSchedule(name, text string) (runs.Schedule, error) {
-	var s runs.Schedule
+func DirectedSchedule(name, text string) (runs.Run, error) {
+	var s runs.Run
 	var script []event
 	for i, line := range strings.Split(strings.TrimSuffix(text, "\n"), "\n") {
 		if line == "" || strings.HasPrefix(line, "#") {
@@ -56,7 +56,7 @@ func DirectedSchedule(name, text string) (runs.Schedule, error) {
 		return s, fmt.Errorf("%s: %w", name, err)
 	}
 	scheduler := &scripted{script: script}
-	if _, err := s.RunBy(scheduler, nil); err != nil {
+	if _, err := s.Trial(scheduler, runs.Budget).Do(nil); err != nil {
 		return s, err
 	}
 	return scheduler.schedule(s), nil
@@ -70,7 +70,7 @@ func callsOf(words []string) (calls []runs.Call) {
 }
 
 // readCluster parses the first line of a script into s.
-func readCluster(s *runs.Schedule, line string) error {
+func readCluster(s *runs.Run, line string) error {
 	line, reads, found := strings.Cut(line, " reads ")
 	if s.Reads = found; found {
 		if _, err := fmt.Sscanf(reads+"\n", "%d seed\n", &s.Seed); err != nil {

@@ -30,7 +30,7 @@ func Failure(found *runs.Outcome, o Options, shrinkTo func(Options) (Result, err
 		}
 	}
 	withHarm, err := shrinkTo(o)
-	if err != nil || withHarm.Outcome.Property() != found.Property() || withHarm.Repro.Size() > maxReadableActs {
+	if err != nil || withHarm.Outcome.Property() != found.Property() || withHarm.Run.Size() > maxReadableActs {
 		return small, nil
 	}
 	return withHarm, nil

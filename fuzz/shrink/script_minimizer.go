@@ -16,15 +16,15 @@ import (
 // No single measure of size leads to a readable run, so the stage runs once for each of three
 // orders. Start reading at minimizeScript.
 //
-// The minimizer keeps two failing runs: the smallest by the current order (Repro, Outcome and the
+// The minimizer keeps two failing runs: the smallest by the current order (Run, Outcome and the
 // sort key size), and the best, which has least to read. A run is stored as a schedule: a cluster
 // and its acts, the simulator's numbered choices.
 
 // A scriptMinimizer shortens one script, by one order.
 type scriptMinimizer struct {
 	*minimizer
-	cluster runs.Schedule // without acts
-	script  []event       // the smallest that has failed
+	cluster runs.Run // without acts
+	script  []event  // the smallest that has failed
 	by      order
 	atEnd   func(sim.View) // called at the end of a candidate's script; may be nil
 	replay  replay         // how the script's messages are found again
@@ -42,23 +42,23 @@ const (
 // minimizeScript converts the smallest run to a script and shrinks it once for each order. It
 // reports whether a script reproduces the failure and fits the limits of a schedule.
 func (m *minimizer) minimizeScript() bool {
-	before, size, outcome := m.Repro, m.size, m.Outcome // restored if no script fails
+	before, size, outcome := m.Run, m.size, m.Outcome // restored if no script fails
 	for by := byUse; by <= byActs; by++ {
 		if by == byUse && m.endsAtWrongResponse {
 			continue // the script already ends with the failure
 		}
-		if by == byActs && m.best.Schedule != nil {
+		if by == byActs && m.hasBestActs() {
 			// Continue from whichever earlier stage did better.
-			m.Repro, m.Outcome = m.best, m.bestOutcome
+			m.Run, m.Outcome = m.best, m.bestOutcome
 		}
 		m.minimizeBy(by)
 	}
-	if m.bestSize != nil && m.best.Schedule != nil {
-		m.Repro = m.best
+	if m.hasBestActs() {
+		m.Run = m.best
 		m.minimizeActs()
 		return true
 	}
-	m.Repro, m.size, m.Outcome = before, size, outcome
+	m.Run, m.size, m.Outcome = before, size, outcome
 	return false
 }
 
@@ -104,7 +104,7 @@ func (m *minimizer) firstFailing(script []event, by order) *scriptMinimizer {
 
 // currentScript returns the events of the smallest run.
 func (m *minimizer) currentScript() ([]event, error) {
-	script, o, err := scriptOf(m.Repro)
+	script, o, err := scriptOf(m.Run)
 	if err != nil {
 		return nil, err
 	}
@@ -123,12 +123,8 @@ func (m *minimizer) currentScript() ([]event, error) {
 
 // candidateClusters returns the clusters on which to try the script: the simpler state machine
 // first, and several seeds if the operations matter.
-func (m *minimizer) candidateClusters(script []event) (list []runs.Schedule) {
-	s := m.Outcome.Cluster()
-	if m.Repro.Schedule != nil {
-		s = *m.Repro.Schedule
-		s.Acts = nil
-	}
+func (m *minimizer) candidateClusters(script []event) (list []runs.Run) {
+	s := m.Run.WithoutActs()
 	calls := 0
 	for _, ev := range script {
 		if ev.Kind == sim.Turn {
@@ -137,10 +133,10 @@ func (m *minimizer) candidateClusters(script []event) (list []runs.Schedule) {
 		}
 	}
 	s.Operations = max(calls, s.Operations)
-	if m.Repro.Schedule != nil {
-		return []runs.Schedule{s}
+	if !m.Run.IsRandom() {
+		return []runs.Run{s}
 	}
-	seeds := uint16(1)
+	seeds := uint64(1)
 	if m.check() == runs.Linearizability {
 		seeds = 16
 	}
@@ -157,7 +153,7 @@ func (m *minimizer) candidateClusters(script []event) (list []runs.Schedule) {
 
 // withReadsOf returns a cluster whose clients read at the same calls as in the script. A quorum
 // read bypasses the log, so a write in its place changes the course of the run.
-func withReadsOf(script []event, cluster runs.Schedule) runs.Schedule {
+func withReadsOf(script []event, cluster runs.Run) runs.Run {
 	cluster.Machine, cluster.Seed = "bank", 0
 	cluster.Calls = make([][]runs.Call, min(cluster.Clients, runs.MaxClients))
 	for _, ev := range script {
@@ -260,7 +256,7 @@ func withoutGroup(script []event, byEvent [][]string, group string, part groupPa
 }
 
 // try runs a candidate, and adopts it if it violates the same property and is smaller.
-func (m *scriptMinimizer) try(cluster runs.Schedule, script []event) bool {
+func (m *scriptMinimizer) try(cluster runs.Run, script []event) bool {
 	if !m.hasBudget() {
 		return false
 	}
@@ -275,13 +271,13 @@ func (m *scriptMinimizer) try(cluster runs.Schedule, script []event) bool {
 	}
 	s := scheduler.schedule(cluster)
 	steps, used := m.steps(o), len(scheduler.used)
-	length := [...]int{byUse: used, bySteps: steps, byActs: m.weight(o, runs.Repro{Schedule: &s})}[m.by]
+	length := [...]int{byUse: used, bySteps: steps, byActs: m.weight(o, s)}[m.by]
 	size := []int{s.Nodes, s.Operations, s.Clients, s.Checkpoint, s.Window, length, steps, used, s.Size(), int(s.Seed),
 		callsSize(s.Calls), s.Joiners, s.Sessions, s.Alpha, toInt(s.Learners), s.CheckpointBytes, s.CatchupWindow}
 	if m.by == byActs {
 		size = append([]int{length}, size...)
 	}
-	if !m.offer(o, runs.Repro{Schedule: &s}, size) {
+	if !m.offer(o, s, size) {
 		return false
 	}
 	m.cluster, m.script = cluster, scheduler.used
@@ -290,7 +286,7 @@ func (m *scriptMinimizer) try(cluster runs.Schedule, script []event) bool {
 
 // simplify tries simpler clusters with the same script, and reports whether one helped.
 func (m *scriptMinimizer) simplify() (helped bool) {
-	try := func(s runs.Schedule) bool { return m.try(s, m.script) }
+	try := func(s runs.Run) bool { return m.try(s, m.script) }
 	for slices.ContainsFunc(simplerClusters(m.cluster, m.Outcome), try) {
 		helped = true
 	}

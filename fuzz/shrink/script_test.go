@@ -55,10 +55,10 @@ func endOfFaults(o *runs.Outcome) time.Duration {
 
 // requireScriptRepeats checks that the script of a simulation's run takes the same steps until the
 // faults end. After that the run adds clients, whose sessions a script cannot number alike.
-func requireScriptRepeats(t *testing.T, s runs.Simulation) *scripted {
+func requireScriptRepeats(t *testing.T, s runs.Run) *scripted {
 	s.SkipLinearizability, s.SkipValidation = true, true
 	var original bytes.Buffer
-	o, err := s.Run(&original, nil)
+	o, err := s.Do(&original)
 	require.NoError(t, err)
 	end := endOfFaults(o)
 	want, last := courseOf(t, original.Bytes(), func(e *trace.Event) bool {
@@ -66,17 +66,13 @@ func requireScriptRepeats(t *testing.T, s runs.Simulation) *scripted {
 		return e.Time >= end || s.Faults.Founding && e.Action == trace.Wipe
 	})
 	require.NotEmpty(t, want)
-	choices := &sim.Recording{Chooser: sim.Seeded(s.Seed)}
-	if s.Swarm {
-		s.Faults, s.Swarm = sim.Swarm(choices.Chooser), false
-	}
-	_, err = s.RunWith(choices, nil, nil)
-	require.NoError(t, err)
-	script, _, err := scriptOf(runs.Repro{Simulation: s, Choices: choices.Choices})
+	script, _, err := scriptOf(s)
 	require.NoError(t, err)
 	script = upTo(script, last)
 
-	clusters := newMinimizer(o, Options{}).candidateClusters(script)
+	m := newMinimizer(o, Options{})
+	m.Run = o.Run
+	clusters := m.candidateClusters(script)
 	cluster := clusters[0]
 	if s.Reads {
 		cluster = clusters[len(clusters)-1]
@@ -85,12 +81,12 @@ func requireScriptRepeats(t *testing.T, s runs.Simulation) *scripted {
 }
 
 // requireCourse checks that a script takes the given steps on the cluster.
-func requireCourse(t *testing.T, want []string, cluster runs.Schedule, script []event) *scripted {
+func requireCourse(t *testing.T, want []string, cluster runs.Run, script []event) *scripted {
 	var repeated bytes.Buffer
 	cluster.SkipLinearizability = true
 	exact := replay{matching: bySender, mayPromote: true}
 	again := &scripted{script: script, atEnd: sim.View.Stop, messages: matcher{replay: exact}}
-	_, err := cluster.RunWithin(runs.Budget, again, &repeated)
+	_, err := cluster.Trial(again, runs.Budget).Do(&repeated)
 	require.NoError(t, err)
 	got, _ := courseOf(t, repeated.Bytes(), func(*trace.Event) bool { return false })
 	for i := range min(len(want), len(got)) {
@@ -129,22 +125,22 @@ func TestLongScriptRepeatsSoakRun(t *testing.T) {
 // disk is lost. Most of the fuzzer's rare failures are walks.
 func TestLongScriptRepeatsWalk(t *testing.T) {
 	testenv.Need(t, testenv.CI)
-	unchecked := func(s runs.Schedule) runs.Schedule {
+	unchecked := func(s runs.Run) runs.Run {
 		s.SkipLinearizability, s.SkipValidation = true, true
 		return s
 	}
 	for seed := range uint64(12) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			o, err := episode.Walk{Seed: seed, Adapt: unchecked}.Run()
+			o, err := episode.Walk{Seed: seed, Adapt: unchecked}.AsRun().Do(nil)
 			require.NoError(t, err)
 			var recorded bytes.Buffer
-			walk := withoutRecovery{Scheduler: runs.Follow(o.Schedule.Acts)}
-			o, err = o.Schedule.RunBy(walk, &recorded)
+			walk := withoutRecovery{Scheduler: runs.Follow(o.Acts)}
+			o, err = o.Trial(walk, runs.Budget).Do(&recorded)
 			require.NoError(t, err)
 			want, last := courseOf(t, recorded.Bytes(), func(e *trace.Event) bool { return e.Action == trace.End })
-			script, _, err := scriptOf(runs.Repro{Schedule: o.Schedule})
+			script, _, err := scriptOf(o.Run)
 			require.NoError(t, err)
-			requireCourse(t, want, *o.Schedule, upTo(script, last))
+			requireCourse(t, want, o.Run, upTo(script, last))
 		})
 	}
 }

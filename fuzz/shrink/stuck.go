@@ -1,10 +1,6 @@
 package shrink
 
-import (
-	"time"
-
-	"multipaxos/fuzz/runs"
-)
+import "time"
 
 // This file makes it affordable to shrink a run that does not recover from its faults.
 //
@@ -21,7 +17,7 @@ var shortWaits = []time.Duration{5 * time.Second, 15 * time.Second}
 // not either. Each attempt spends at most two thirds of what is left of the budget.
 func (m *minimizer) minimizeImpatiently() {
 	for _, wait := range shortWaits {
-		s := *m.Repro.Schedule
+		s := m.Run
 		s.HealWithin = wait
 		o := Options{Budget: max(1, (m.Budget-m.Spent)*2/3), Property: m.property}
 		if m.progress != nil {
@@ -30,15 +26,15 @@ func (m *minimizer) minimizeImpatiently() {
 				m.progress(r)
 			}
 		}
-		small, err := Schedule(s, o)
+		small, err := Run(s, o)
 		if err != nil {
 			continue // with this wait, the run fails in another way
 		}
 		m.Runs, m.Spent = m.Runs+small.Runs, m.Spent+small.Spent
 
-		s = *small.Repro.Schedule
+		s = small.Run
 		s.HealWithin = 0
-		if outcome, err := s.Run(nil); err == nil && m.offer(outcome, runs.Repro{Schedule: &s}, nil) {
+		if outcome, err := s.Do(nil); err == nil && m.offer(outcome, s, nil) {
 			return
 		}
 	}

@@ -32,7 +32,7 @@ func stuckRun(t *testing.T) *runs.Outcome {
 		}
 		r, err := p.Run()
 		require.NoError(t, err)
-		if r.Property() == "Liveness" && r.Schedule.Size() > 100 {
+		if r.Property() == "Liveness" && r.Size() > 100 {
 			return r.Outcome
 		}
 	}
@@ -42,18 +42,18 @@ func stuckRun(t *testing.T) *runs.Outcome {
 
 func TestStuckRunShrinksWithinTheCostOfFewWaits(t *testing.T) {
 	stuck := stuckRun(t)
-	small, err := Schedule(*stuck.Schedule, Options{Budget: 10 * Cost(1, stuck.Steps, false)})
+	small, err := Run(stuck.Run, Options{Budget: 10 * Cost(1, stuck.Steps, false)})
 	require.NoError(t, err)
 	assert.Equal(t, "Liveness", small.Outcome.Property())
-	assert.Zero(t, small.Repro.Schedule.HealWithin, "the result has had the full wait")
-	assert.Less(t, small.Repro.Size(), 10)
+	assert.Zero(t, small.Run.HealWithin, "the result has had the full wait")
+	assert.Less(t, small.Run.Size(), 10)
 }
 
 func TestScriptOfStuckRunOmitsTheWait(t *testing.T) {
 	stuck := stuckRun(t)
 	m := newMinimizer(stuck, Options{})
-	m.Repro = runs.Repro{Schedule: stuck.Schedule}
+	m.Run = stuck.Run
 	script, err := m.currentScript()
 	require.NoError(t, err)
-	assert.InDelta(t, len(stuck.Schedule.Acts), len(script), float64(len(stuck.Schedule.Acts))/4)
+	assert.InDelta(t, len(stuck.Acts), len(script), float64(len(stuck.Acts))/4)
 }

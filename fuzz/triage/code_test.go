@@ -33,9 +33,9 @@ func withRequester(fire func(*paxos.Requester, *paxos.Out)) paxos.Constructors {
 // calls before the node has joined a cluster, so the first attempt is in vain.
 func reportOn(t *testing.T, bug string, fire func(*paxos.Requester, *paxos.Out)) (report, page string) {
 	roles := withRequester(fire)
-	s := runs.Schedule{Machine: "bank", Nodes: 2, Clients: 1, Operations: 1, Roles: roles, SkipValidation: true,
+	s := runs.Run{Machine: "bank", Nodes: 2, Clients: 1, Operations: 1, Roles: roles, SkipValidation: true,
 		Calls: [][]runs.Call{{runs.CallRead}}, Acts: []sim.Act{{Kind: sim.Turn}}}
-	f, err := savedrun.New("a title", bug, "", runs.Repro{Schedule: &s})
+	f, err := savedrun.New("a title", bug, "", s)
 	require.NoError(t, err)
 	path, err := f.Save(t.TempDir(), "run")
 	require.NoError(t, err)

@@ -38,9 +38,9 @@ const (
 // only if that run has passed.
 func measureCost(o search.Options) (c cost, last *runs.Outcome, err error) {
 	for _, run := range []struct{ commands, sign int }{{warmUpCommands, -1}, {warmUpCommands + measuredCommands, 1}} {
-		s := runs.Schedule{Machine: "kv", Nodes: calmNodes, Clients: calmNodes, Operations: run.commands,
+		s := runs.Run{Machine: "kv", Nodes: calmNodes, Clients: calmNodes, Operations: run.commands,
 			Roles: o.Roles, SkipValidation: true, HarmOnly: true, Dropped: o.Dropped}
-		if last, err = s.Record(warmUp{}); err != nil || last.Failure() != "" {
+		if last, err = s.By(warmUp{}).Do(nil); err != nil || last.Failure() != "" {
 			return cost{}, last, err
 		}
 		c.messages += float64(run.sign * last.Sent)

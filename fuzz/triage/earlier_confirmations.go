@@ -22,7 +22,7 @@ const firstConfirmedVersion = 14
 // under an earlier version of the trace format.
 func isEarlierDigest(confirmed string, rerun *savedrun.File) bool {
 	var whole strings.Builder // rerun.Trace may be truncated
-	if _, err := rerun.Repro.Run(&whole); err != nil {
+	if _, err := rerun.Run.Do(&whole); err != nil {
 		return false
 	}
 	for version := firstConfirmedVersion; version < trace.Version; version++ {

@@ -41,7 +41,7 @@ func WithoutHarm(ctx context.Context, o search.Options, r search.Result) (report
 		return "", nil, err
 	}
 	if calm.Failure() != "" {
-		return "", new(Schedule(*calm.Schedule, calm, "found in a calm cluster")), nil
+		return "", &Failure{Outcome: calm, Origin: "found in a calm cluster"}, nil
 	}
 
 	v := summary{
@@ -126,7 +126,7 @@ func describeSearch(o search.Options, r search.Result) string {
 // failureOf repeats the run that broke a rule, this time as a failure.
 func failureOf(o search.Options, rule search.BrokenRule) (*Failure, error) {
 	s := rule.Strict()
-	outcome, err := s.Run(nil)
+	outcome, err := s.Do(nil)
 	if err != nil {
 		return nil, err
 	}

@@ -23,12 +23,7 @@ func (e *MachineError) Error() string {
 
 // isBuiltIn reports whether a run uses one of this project's state machines, and not an
 // application's.
-func isBuiltIn(r runs.Repro) bool {
-	if r.Schedule != nil {
-		return slices.Contains(workload.Machines, r.Schedule.Machine)
-	}
-	return slices.Contains(workload.Machines, r.Simulation.Machine)
-}
+func isBuiltIn(r runs.Run) bool { return slices.Contains(workload.Machines, r.Machine) }
 
 // CheckMachine returns a *MachineError, or nil if the state machine shows no fault of its own in
 // the run.

@@ -75,7 +75,7 @@ func doubtAboutReplay(saved, rerun *savedrun.File) string {
 		return "the file does not record a wrong step"
 	}
 	var whole strings.Builder // rerun.Trace may be truncated
-	if _, err := rerun.Repro.Run(&whole); err != nil {
+	if _, err := rerun.Run.Do(&whole); err != nil {
 		return err.Error()
 	}
 	newEvents := strings.Split(strings.TrimSpace(whole.String()), "\n")

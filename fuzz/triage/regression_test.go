@@ -20,8 +20,8 @@ import (
 
 // fixedRun returns a run that failed. A file does not store the faulty roles, so a replay passes.
 func fixedRun(t *testing.T) *savedrun.File {
-	s := runs.Schedule{Machine: "kv", Nodes: 1, Clients: 1, Operations: 1, Roles: faultyroles.Plants["forgetful"]}
-	f, err := savedrun.New("a lost write", "", "", runs.Repro{Schedule: &s})
+	s := runs.Run{Machine: "kv", Nodes: 1, Clients: 1, Operations: 1, Roles: faultyroles.Plants["forgetful"]}
+	f, err := savedrun.New("a lost write", "", "", s)
 	require.NoError(t, err)
 	require.Greater(t, f.WrongStep.Event, 1)
 	return f
@@ -50,15 +50,15 @@ func TestRegressionPassesOnlyIfItReachesItsBug(t *testing.T) {
 
 // Deleting a predicate, or copying a bug into the Go specification, fixes nothing.
 func TestRegressionNoticesAWeakenedCheck(t *testing.T) {
-	s := runs.Schedule{Machine: "kv", Nodes: 1, Clients: 1, Operations: 1}
-	f, err := savedrun.New("a deleted predicate", "", "", runs.Repro{Schedule: &s})
+	s := runs.Run{Machine: "kv", Nodes: 1, Clients: 1, Operations: 1}
+	f, err := savedrun.New("a deleted predicate", "", "", s)
 	require.NoError(t, err)
 	f.Failure = "Refinement: event 2, Invoke: Deleted: N1 is busy"
 	assert.ErrorContains(t, CheckRegression(write(t, "same.txtar", f.String())), "event 2 is unchanged")
 }
 
 func TestConfirmationHoldsUntilTheRunChanges(t *testing.T) {
-	s := runs.Schedule{Machine: "kv", Nodes: 1, Clients: 1, Operations: 1}
+	s := runs.Run{Machine: "kv", Nodes: 1, Clients: 1, Operations: 1}
 	path := write(t, "schedule.txt", s.String())
 	err := CheckRegression(path)
 	require.ErrorContains(t, err, "no verdict")
@@ -94,6 +94,6 @@ func TestRegressionFailsWithItsRun(t *testing.T) {
 	w.Invariant = func(_, _ paxos.Machine, _, _ string) error { return assert.AnError }
 	runs.Register("regressed", func() workload.Workload { return w })
 
-	s := runs.Schedule{Machine: "regressed", Nodes: 1, Clients: 1, Operations: 1}
+	s := runs.Run{Machine: "regressed", Nodes: 1, Clients: 1, Operations: 1}
 	assert.ErrorContains(t, CheckRegression(write(t, "schedule.txt", s.String())), "fails:\nFAILED Invariant")
 }

@@ -40,24 +40,24 @@ func Replay(path string) (report string, failed bool, err error) {
 }
 
 // readAndRerun reads a saved run or a schedule, and records a new run of it. For a schedule, saved
-// has only the Repro, the choices that repeat the run.
+// has only the Run, the choices that repeat the run.
 func readAndRerun(path string) (saved, rerun *savedrun.File, err error) {
 	saved = &savedrun.File{}
 	if filepath.Ext(path) == ".txtar" {
 		saved, err = savedrun.Read(path)
 	} else {
-		saved.Repro, err = runs.ReadRepro(path)
+		saved.Run, err = runs.ReadRun(path)
 	}
 	if err != nil {
 		return nil, nil, err
 	}
-	rerun, err = savedrun.New(saved.Title, "", saved.Found, saved.Repro)
-	if s := saved.Repro.Schedule; err == nil && rerun.Failure == "" && s != nil && s.HarmOnly {
+	rerun, err = savedrun.New(saved.Title, "", saved.Found, saved.Run)
+	if err == nil && rerun.Failure == "" && saved.Run.HarmOnly {
 		// With HarmOnly, a run ignores broken invariants until clients suffer. Clients no longer
 		// do, so run it again with all invariants.
-		strict := *s
+		strict := saved.Run
 		strict.HarmOnly = false
-		rerun, err = savedrun.New(saved.Title, "", saved.Found, runs.Repro{Schedule: &strict})
+		rerun, err = savedrun.New(saved.Title, "", saved.Found, strict)
 	}
 	return saved, rerun, err
 }
@@ -74,8 +74,7 @@ func describeFailure(f *savedrun.File) string {
 // checkProbeHasMajority returns an error if the run's probe, which tests that a call completes
 // under faults, could not fail. A call need not be answered at a node that cannot reach a majority.
 func checkProbeHasMajority(o *runs.Outcome) error {
-	hasProbe := o.Schedule != nil && o.Schedule.Probe != nil
-	if hasProbe && (o.Probed == nil || o.Probed.Majority == 0) {
+	if o.Probe != nil && (o.Probed == nil || o.Probed.Majority == 0) {
 		return errors.New("the probe's caller has no connected majority")
 	}
 	return nil

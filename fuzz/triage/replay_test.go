@@ -35,17 +35,17 @@ func TestReplayPassesOnlyWithTheSavedSteps(t *testing.T) {
 	assert.ErrorContains(t, err, "no verdict: the run passes, but already event 5 differs")
 }
 
-func TestUnshrunkRepeatsSeededRun(t *testing.T) {
+func TestTextRepeatsSeededRun(t *testing.T) {
 	for seed := range uint64(12) {
 		s := runs.SoakSimulation(seed)
 		s.Operations = 10
-		o, err := s.Run(nil, nil)
+		o, err := s.Do(nil)
 		require.NoError(t, err)
-		text, err := Unshrunk(o)
+		text, err := o.Text()
 		require.NoError(t, err)
-		r, err := runs.ReadRepro(write(t, "unshrunk.txt", text))
+		r, err := runs.ReadRun(write(t, "unshrunk.txt", text))
 		require.NoError(t, err)
-		again, err := r.Run(nil)
+		again, err := r.Do(nil)
 		require.NoError(t, err)
 		assert.Equal(t, o.Stats, again.Stats, "seed %d", seed)
 	}

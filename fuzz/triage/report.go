@@ -105,7 +105,7 @@ func describeReplay(f *savedrun.File, path, program string) string {
 	switch {
 	case program != WithoutCheck:
 		return fmt.Sprintf("reproduce it with\n  %s replay %s\n", program, shell.Quote(path))
-	case isBuiltIn(f.Repro):
+	case isBuiltIn(f.Run):
 		return fmt.Sprintf("reproduce it with\n  %s\n", runs.CommandToReplay(path))
 	}
 	return ""
@@ -123,7 +123,7 @@ func Report(f *savedrun.File, path, program string) string {
 // verdicts returns the end of a report, or "" for a bug that was injected on purpose (f.Bug), which
 // needs no advice.
 func verdicts(f *savedrun.File) string {
-	if f.Bug != "" && isBuiltIn(f.Repro) {
+	if f.Bug != "" && isBuiltIn(f.Run) {
 		return ""
 	}
 	return summarize(f)
@@ -144,7 +144,7 @@ func describe(f *savedrun.File, path, program string, withPorcupine bool) string
 		fmt.Fprintf(&b, "Porcupine page: %s\n", history)
 	}
 
-	if !isBuiltIn(f.Repro) { // this project's commands cannot run an application's state machine
+	if !isBuiltIn(f.Run) { // this project's commands cannot run an application's state machine
 		return b.String() + describeReplay(f, path, program)
 	}
 	play, check := runs.CommandToWritePlayground(path), "go run ./checker/cmd/check"

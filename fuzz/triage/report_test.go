@@ -20,18 +20,18 @@ import (
 )
 
 // failing returns the Failure of a schedule, with small budgets.
-func failing(t *testing.T, s runs.Schedule) Failure {
-	o, err := s.Run(nil)
+func failing(t *testing.T, s runs.Run) Failure {
+	o, err := s.Do(nil)
 	require.NoError(t, err)
 	require.NotEmpty(t, o.Failure())
-	f := Schedule(s, o, "found by a test")
+	f := NewFailure(s, o, "found by a test")
 	f.Scripted, f.ShrinkBudget, f.HarmBudget = true, 100_000, 1
 	return f
 }
 
 // wrongStep returns a failure whose shrunk run has only a wrong step.
 func wrongStep(t *testing.T) Failure {
-	return failing(t, runs.Schedule{Machine: "kv", Nodes: 3, Clients: 1, Operations: 1,
+	return failing(t, runs.Run{Machine: "kv", Nodes: 3, Clients: 1, Operations: 1,
 		Roles: faultyroles.Plants["forgetful"]})
 }
 
@@ -77,7 +77,7 @@ func TestInterruptedSearchKeepsTheShrunkRun(t *testing.T) {
 
 func TestSearchWithoutResultAddsOnlyANoteAndTheVerdicts(t *testing.T) {
 	var output strings.Builder
-	f := failing(t, runs.Schedule{Machine: "kv", Nodes: 1, Clients: 1, Operations: 1, Roles: withRequester(
+	f := failing(t, runs.Run{Machine: "kv", Nodes: 1, Clients: 1, Operations: 1, Roles: withRequester(
 		func(q *paxos.Requester, out *paxos.Out) {
 			q.Fire(out, paxos.Retransmit)
 			q.SendInvoke(out) // a second Propose does no harm
@@ -92,7 +92,7 @@ func TestSearchWithoutResultAddsOnlyANoteAndTheVerdicts(t *testing.T) {
 
 func TestStuckRunIsReportedAtOnceAndUpToItsRepetition(t *testing.T) {
 	var output strings.Builder
-	f, searches := failing(t, runs.Schedule{Machine: "bank", Nodes: 2, Clients: 1, Operations: 1, SkipValidation: true,
+	f, searches := failing(t, runs.Run{Machine: "bank", Nodes: 2, Clients: 1, Operations: 1, SkipValidation: true,
 		Roles: withRequester((*paxos.Requester).SendInvoke), Acts: []sim.Act{{Kind: sim.Turn}}}), 0
 	f.NewBar = searchHook(func() { searches++ })
 	require.NoError(t, f.Print(t.Context(), Output{Writer: &output, Dir: t.TempDir()}))
@@ -131,7 +131,7 @@ func (s secretive) Deliver(out *paxos.Out, from paxos.Address, m paxos.Message) 
 }
 
 func TestLongRunWithAWrongResponseIsFollowedByAShortOne(t *testing.T) {
-	walk := episode.Walk{Machine: "bank", Roles: paxos.DefaultRoles(), Adapt: func(s runs.Schedule) runs.Schedule {
+	walk := episode.Walk{Machine: "bank", Roles: paxos.DefaultRoles(), Adapt: func(s runs.Run) runs.Run {
 		s.Reads, s.HarmOnly, s.SkipValidation, s.SkipLinearizability = true, true, true, false
 		s.SkipExplanation = true
 		return s
@@ -140,12 +140,12 @@ func TestLongRunWithAWrongResponseIsFollowedByAShortOne(t *testing.T) {
 	var f Failure
 	for isLong := false; !isLong; walk.Seed++ {
 		require.Less(t, walk.Seed, uint64(100), "no walk has a late wrong response")
-		o, err := walk.Run()
+		o, err := walk.AsRun().Do(nil)
 		require.NoError(t, err)
 		if o.Failure() == "" {
 			continue
 		}
-		f = Schedule(*o.Schedule, o, "found by a test")
+		f = NewFailure(o.Run, o, "found by a test")
 		f.Scripted, f.ShrinkBudget, f.HarmBudget = true, 1, 400_000
 		shrunk, _, err := f.shrink(t.Context())
 		require.NoError(t, err)

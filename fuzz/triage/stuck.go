@@ -24,7 +24,7 @@ import (
 // recovery. One without an open call does not show what a client suffers. isGoodStart holds for a
 // short or handwritten schedule.
 func (f Failure) needsProbe() bool {
-	if f.Schedule == nil || runs.CheckOf(f.Outcome.Cause()) != "Liveness" {
+	if f.Outcome.IsRandom() || runs.CheckOf(f.Outcome.Cause()) != "Liveness" {
 		return false
 	}
 	hasOpenCall := f.Outcome.Stuck != nil && f.Outcome.Stuck.Client != 0
@@ -38,17 +38,17 @@ func (f Failure) findStuckProbe() *runs.Outcome {
 	if !f.needsProbe() {
 		return nil
 	}
-	s := f.Schedule
-	unchecked := func(s runs.Schedule) runs.Schedule {
+	s := f.Outcome.Run
+	unchecked := func(s runs.Run) runs.Run {
 		s.SkipValidation, s.SkipLinearizability = true, true
-		s.HarmOnly, s.Dropped = f.Schedule.HarmOnly, f.Schedule.Dropped
+		s.DroppedRules = f.Outcome.DroppedRules
 		return s
 	}
 	for seed := range uint64(walks) {
 		walk := episode.Walk{Seed: seed, Machine: s.Machine, Roles: s.Roles, Watchdog: s.Watchdog, Adapt: unchecked}
 		walk.Probes = episode.LastingFaults
-		if o, err := walk.Run(); err == nil && runs.CheckOf(o.Property()) == sim.Progress {
-			o.Schedule.SkipValidation, o.Schedule.SkipLinearizability = s.SkipValidation, false
+		if o, err := walk.AsRun().Do(nil); err == nil && runs.CheckOf(o.Property()) == sim.Progress {
+			o.SkipValidation, o.SkipLinearizability = s.SkipValidation, false
 			return o
 		}
 	}
@@ -57,11 +57,11 @@ func (f Failure) findStuckProbe() *runs.Outcome {
 
 // investigateProbe shrinks a schedule whose probe fails. A stuck call already shows what clients
 // suffer, so the usual search for such harm is left out, and its budget goes to shrinking too.
-func (f Failure) investigateProbe(s runs.Schedule, property string) (*savedrun.File, error) {
+func (f Failure) investigateProbe(s runs.Run, property string) (*savedrun.File, error) {
 	budget := min(shrink.Budget, cmp.Or(f.ShrinkBudget, shrink.Budget)+cmp.Or(f.HarmBudget, search.HarmBudget))
 	small, err := withProgress(f, "shrinking", budget, func(o shrink.Options) (shrink.Result, error) {
 		o.Property = property
-		return shrink.Schedule(s, o)
+		return shrink.Run(s, o)
 	})
 	if err != nil {
 		return nil, err
@@ -71,9 +71,9 @@ func (f Failure) investigateProbe(s runs.Schedule, property string) (*savedrun.F
 		return nil, err
 	}
 	if property == sim.CallsKeepBound { // the call was too slow; wait longer to see if it ever ends
-		patient := *small.Repro.Schedule
+		patient := small.Run
 		patient.HarmOnly, patient.SkipValidation = true, true // go on past the time limit
-		o, err := patient.Run(nil)
+		o, err := patient.Do(nil)
 		if err != nil {
 			return nil, err
 		}

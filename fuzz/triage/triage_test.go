@@ -28,7 +28,7 @@ func TestLimitOnlyLowersBudgets(t *testing.T) {
 func TestStallWithoutAnOpenCallNeedsAProbe(t *testing.T) {
 	var o runs.Outcome
 	o.Failures, o.Stuck = []runs.Failure{{Property: "Liveness"}}, new(probe.Report)
-	f := Schedule(runs.Schedule{}, &o, "found by a test")
+	f := NewFailure(runs.Run{}, &o, "found by a test")
 	assert.True(t, f.needsProbe())
 
 	o.Stuck.Client = 1
@@ -46,7 +46,7 @@ func TestOriginalRunReplacesASearchThatFindsLess(t *testing.T) {
 		{"Agreement", runs.Linearizability, runs.Linearizability},
 		{"PromisesNeverFall", "", "PromisesNeverFall"},
 	} {
-		f := Schedule(runs.Schedule{}, breaking(c.original), "found by a test")
+		f := NewFailure(runs.Run{}, breaking(c.original), "found by a test")
 		assert.Equal(t, c.want, f.orOriginal(search.Result{Failure: breaking(c.found)}).Failure.Property(), "%v", c)
 	}
 }

@@ -41,13 +41,13 @@ func simulate(t *testing.T, seed uint64, traceTo io.Writer) *runs.Outcome {
 	if seed%2 == 0 {
 		s := runs.SoakSimulation(seed)
 		s.Operations = 12
-		o, err := s.Run(traceTo, nil)
+		o, err := s.Do(traceTo)
 		require.NoError(t, err)
 		return o
 	}
-	o, err := episode.Walk{Seed: seed}.Run()
+	o, err := episode.Walk{Seed: seed}.AsRun().Do(nil)
 	require.NoError(t, err)
-	o, err = o.Schedule.Run(traceTo)
+	o, err = o.Do(traceTo)
 	require.NoError(t, err)
 	return o
 }

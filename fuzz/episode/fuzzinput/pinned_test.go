@@ -38,17 +38,17 @@ func pinnedInputs() map[string][][]byte {
 func addRuns(t *testing.T, digest uint32, target string, input []byte) uint32 {
 	sum := crc32.NewIEEE()
 	fmt.Fprintln(sum, digest)
-	cases, err := Cases(target, input)
+	list, err := DecodeFor(target, input)
 	require.NoError(t, err)
-	for _, c := range cases {
-		require.NoError(t, c.Run(func(o *runs.Outcome) {
-			require.Empty(t, o.Failure(), "%q", input)
-			require.NoError(t, linear.Write(sum, o.History))
-			fmt.Fprintln(sum, o.Steps, o.Virtual, o.Sent, o.Syncs, o.Probes.Steps)
-			if o.Schedule != nil {
-				fmt.Fprintln(sum, o.Schedule)
-			}
-		}))
+	for _, r := range list {
+		o, err := r.Do(nil)
+		require.NoError(t, err)
+		require.Empty(t, o.Failure(), "%q", input)
+		require.NoError(t, linear.Write(sum, o.History))
+		fmt.Fprintln(sum, o.Steps, o.Virtual, o.Sent, o.Syncs, o.Probes.Steps)
+		if !o.IsRandom() {
+			fmt.Fprintln(sum, o.Run)
+		}
 	}
 	return sum.Sum32()
 }

@@ -40,23 +40,34 @@ var variants = map[byte]struct {
 var errCluster = errors.New(movesPrefix + " must be followed by a cluster such as 3b00: 1 to 7 nodes, " +
 	"a variant (b, k, l, p or e), and two digits or lower-case letters")
 
-// decodeSchedule reads what follows the prefix.
-func decodeSchedule(text string) Case {
+// ParseSchedule returns the cluster and the moves of a schedule.
+func ParseSchedule(input []byte) (episode.Moves, error) {
+	text, ok := strings.CutPrefix(string(input), movesPrefix)
+	if !ok {
+		return episode.Moves{}, errNoPrefix
+	}
 	if len(text) < 4 {
-		return Case{Err: errCluster}
+		return episode.Moves{}, errCluster
 	}
 	nodes := int(text[0]) - '0'
 	variant, isVariant := variants[text[1]]
 	high, low := strings.IndexByte(settingsDigits, text[2]), strings.IndexByte(settingsDigits, text[3])
 	if nodes < 1 || nodes > runs.MaxNodes || !isVariant || high < 0 || low < 0 {
-		return Case{Err: errCluster}
+		return episode.Moves{}, errCluster
 	}
 	m := episode.Moves{Walk: variant.walk, List: text[4:]}
 	m.Nodes = nodes
 	m.Seed = uint64(high*len(settingsDigits) + low)
 	m.Plain = m.Seed == 0
-	if err := m.Validate(); err != nil {
-		return Case{Err: err}
+	return m, m.Validate()
+}
+
+// describeSchedule describes the cluster of a schedule.
+func describeSchedule(input []byte) string {
+	m, err := ParseSchedule(input)
+	if err != nil {
+		return "an invalid schedule"
 	}
-	return Case{Kind: fmt.Sprintf("a schedule for a cluster of %d with %s", nodes, variant.words), Moves: &m}
+	variant := variants[input[len(movesPrefix)+1]]
+	return fmt.Sprintf("a schedule for a cluster of %d with %s", m.Nodes, variant.words)
 }

@@ -7,20 +7,13 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
-	"github.com/stretchr/testify/require"
 
 	"multipaxos/fuzz/episode"
 	"multipaxos/fuzz/runs"
 	"multipaxos/internal/testutil/testenv"
 )
 
-func scheduleOf(t *testing.T, input string) (s runs.Schedule) {
-	require.NoError(t, Decode([]byte(input)).Run(func(o *runs.Outcome) {
-		require.Empty(t, o.Failure(), input)
-		s = *o.Schedule
-	}))
-	return s
-}
+func scheduleOf(t *testing.T, input string) runs.Run { return outcomeOf(t, []byte(input)).Run }
 
 // A character that had a meaning by default could not become a move later.
 func TestMistakesAreRefused(t *testing.T) {
@@ -41,7 +34,7 @@ func TestMistakesAreRefused(t *testing.T) {
 
 		"MOVES3b00" + strings.Repeat("e", episode.MaxMoves+1): "the limit is 200",
 	} {
-		err := Decode([]byte(input)).Run(func(*runs.Outcome) { t.Errorf("%q has run", input) })
+		_, err := Decode([]byte(input))
 		assert.ErrorContains(t, err, want, input)
 	}
 }

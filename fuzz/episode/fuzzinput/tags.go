@@ -18,27 +18,37 @@ import (
 // A kind is a way to read the bytes after a tag.
 type kind struct {
 	tag, name string
-	decode    func(rest []byte) Case
+	decode    func(rest []byte) generator
+}
+
+// A generator is a walk, a plan or a seed of the soak.
+type generator interface{ AsRun() runs.Run }
+
+type soakSeed struct{ runs.Run }
+
+func (s soakSeed) AsRun() runs.Run {
+	s.SearchTimeout = runs.ShortSearch
+	return s.Run
 }
 
 // kinds lists the tags. A tag counts anywhere in an input. If there are several, the first of this
 // table counts.
 var kinds = []kind{
-	{"PLAN", "a plan", func(b []byte) Case { return Case{Plan: new(plan.Decode(b))} }},
-	{"SOAK", "a seed of check soak", func(b []byte) Case { return Case{Soak: new(runs.SoakSimulation(seedOf(b)))} }},
-	{"RANDOM", "a random plan", func(b []byte) Case { return Case{Plan: new(randomPlan(seedOf(b)))} }},
-	{"LEARNERS", "a random plan with learners", func(b []byte) Case {
-		return Case{Plan: new(learnersPlan(seedOf(b)))}
+	{"PLAN", "a plan", func(b []byte) generator { return plan.Decode(b) }},
+	{"SOAK", "a seed of check soak", func(b []byte) generator { return soakSeed{runs.SoakSimulation(seedOf(b))} }},
+	{"RANDOM", "a random plan", func(b []byte) generator { return randomPlan(seedOf(b)) }},
+	{"LEARNERS", "a random plan with learners", func(b []byte) generator {
+		return learnersPlan(seedOf(b))
 	}},
-	{"WALK", "a walk", func(b []byte) Case { return Case{Walk: new(decodeWalk(b))} }},
+	{"WALK", "a walk", func(b []byte) generator { return decodeWalk(b) }},
 	{batchTag, "a batch", nil}, // it stands for another input: see unbatch
-	{"SPLIT", "a split plan", func(b []byte) Case { return Case{Plan: new(plan.NewSplit(seedOf(b), partitions))} }},
-	{"LIMITS", "a walk with a server's limits", func(b []byte) Case { return Case{Walk: new(walkWithLimits(b))} }},
-	{"PROBES", "a walk that checks progress", func(b []byte) Case {
-		return Case{Walk: &episode.Walk{Seed: seedOf(b), Probes: episode.LastingFaults, FewerProbes: true}}
+	{"SPLIT", "a split plan", func(b []byte) generator { return plan.NewSplit(seedOf(b), partitions) }},
+	{"LIMITS", "a walk with a server's limits", func(b []byte) generator { return walkWithLimits(b) }},
+	{"PROBES", "a walk that checks progress", func(b []byte) generator {
+		return episode.Walk{Seed: seedOf(b), Probes: episode.LastingFaults, FewerProbes: true}
 	}},
-	{"ENDLESS", "a walk with faults that never end", func(b []byte) Case {
-		return Case{Walk: &episode.Walk{Seed: seedOf(b), Probes: episode.EndlessFaults, FewerProbes: true}}
+	{"ENDLESS", "a walk with faults that never end", func(b []byte) generator {
+		return episode.Walk{Seed: seedOf(b), Probes: episode.EndlessFaults, FewerProbes: true}
 	}},
 }
 
@@ -57,25 +67,23 @@ func Seeded(tag string, seed uint32) []byte {
 	return binary.LittleEndian.AppendUint32([]byte(tag), seed)
 }
 
-// decodeTagged returns the meaning of an input, if the input has a tag.
-func decodeTagged(input []byte) (c Case, isTagged bool) {
+// findTag returns the kind of an input and the bytes after its tag, if the input has a tag.
+func findTag(input []byte) (_ kind, rest []byte, isTagged bool) {
 	for _, k := range kinds {
 		switch _, rest, ok := bytes.Cut(input, []byte(k.tag)); {
 		case ok && k.tag == batchTag:
-			return decodeTagged(unbatch(rest))
+			return findTag(unbatch(rest))
 		case ok:
-			c = k.decode(rest)
-			c.Kind = k.name
-			return c, true
+			return k, rest, true
 		}
 	}
 	for _, class := range runs.NewFaultClasses {
 		if _, rest, ok := bytes.Cut(input, []byte(faultTag(class))); ok {
-			s := runs.WithNewFault(runs.SoakSimulation(seedOf(rest)), class)
-			return Case{Kind: "a seed of check soak with the fault " + class, Soak: &s}, true
+			decode := func(b []byte) generator { return soakSeed{runs.WithNewFault(runs.SoakSimulation(seedOf(b)), class)} }
+			return kind{faultTag(class), "a seed of check soak with the fault " + class, decode}, rest, true
 		}
 	}
-	return Case{}, false
+	return kind{}, nil, false
 }
 
 func startsWithTag(input []byte) bool {

@@ -18,48 +18,47 @@ const FiveActs, ThirtyActs = 60, 200
 // overhead per execution.
 const Shifts = 8
 
-// Cases returns what a target runs for an input, in order. The target must be in runs.Palettes.
-func Cases(target string, input []byte) ([]Case, error) {
-	if target == "FuzzSchedule" {
-		c := Decode(input)
-		return []Case{c}, c.Err
-	}
+// DecodeFor returns the runs of an input of a target, in order. The target must be in runs.Palettes.
+func DecodeFor(target string, input []byte) ([]runs.Run, error) {
 	palette, ok := runs.Palettes[target]
 	if !ok {
 		return nil, fmt.Errorf("the target %s runs no schedule", target)
 	}
-
-	s := palette.Schedule(input)
 	switch target {
+	case "FuzzSchedule":
+		return Decode(input)
 	case "FuzzKV":
-		s.Machine = "kv"
-		return []Case{{Kind: listOfActs, Acts: &s, triesReturns: true}}, nil
+		return withReturns(decodeActs(palette, "kv", input)), nil
 	case "FuzzRestart":
-		return frequentCheckpoints(s, 4), nil
+		return frequentCheckpoints(palette.Schedule(input), 4), nil
 	case "FuzzJoin":
-		return frequentCheckpoints(s, 3), nil
+		return frequentCheckpoints(palette.Schedule(input), 3), nil
 	case "FuzzFive":
-		return shortRuns(s, 5, FiveActs), nil
+		return shortRuns(palette.Schedule(input), 5, FiveActs), nil
 	case "FuzzThirty":
-		return shortRuns(s, 30, ThirtyActs), nil
+		return shortRuns(palette.Schedule(input), 30, ThirtyActs), nil
 	}
-	return []Case{{Kind: listOfActs, Acts: &s}}, nil
+	return []runs.Run{palette.Schedule(input)}, nil
 }
 
 // frequentCheckpoints keeps fewer than n slots between checkpoints, and in the log.
-func frequentCheckpoints(s runs.Schedule, n int) []Case {
-	s.Checkpoint, s.Window = max(1, s.Checkpoint%n), max(1, s.Window%n)
-	return []Case{{Kind: listOfActs, Acts: &s}}
+func frequentCheckpoints(r runs.Run, n int) []runs.Run {
+	r.Checkpoint = max(1, r.Checkpoint%n)
+	r.Window = max(1, r.Window%n)
+	return []runs.Run{r}
 }
 
-// shortRuns limits a schedule to three nodes and the given numbers of operations and acts. Copies
-// follow, with the acts shifted by one, two and so on, and other operations. Each byte of the input
-// still decides one act of each run.
-func shortRuns(s runs.Schedule, operations, acts int) (cases []Case) {
-	s.Nodes, s.Operations, s.Acts = 3, operations, s.Acts[:min(len(s.Acts), acts)]
-	for shift := range Shifts {
-		cases = append(cases, Case{Kind: fmt.Sprintf("%s, in run %d of %d", listOfActs, 1+shift, Shifts), Acts: new(s)})
-		s.Acts, s.Seed = append([]sim.Act{{}}, s.Acts...), s.Seed+1
+// shortRuns limits a run to three nodes and the given numbers of operations and acts. Copies follow,
+// with the acts shifted by one, two and so on, and other operations. Each byte of the input still
+// decides one act of each run.
+func shortRuns(r runs.Run, operations, acts int) (list []runs.Run) {
+	r.Nodes = 3
+	r.Operations = operations
+	r.Acts = r.Acts[:min(len(r.Acts), acts)]
+	for range Shifts {
+		list = append(list, r)
+		r.Acts = append([]sim.Act{{}}, r.Acts...)
+		r.Seed = runs.ShortSeed(r.Seed + 1)
 	}
-	return cases
+	return list
 }

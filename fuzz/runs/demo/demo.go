@@ -20,8 +20,9 @@ lag (slow) or have drifting clocks (skew). Clients retry at another node (elsewh
 `
 
 // Simulation returns the run of make demo.
-func Simulation(seed uint64) runs.Simulation {
-	return runs.Simulation{
+func Simulation(seed uint64) runs.Run {
+	return runs.Run{
+		Source:     runs.FromSeed,
 		Machine:    "bank",
 		Nodes:      5,
 		Clients:    10,
@@ -33,10 +34,11 @@ func Simulation(seed uint64) runs.Simulation {
 
 // Run runs a simulation with a progress bar, saves its files in dir, and prints its summary and
 // verdicts.
-func Run(out io.Writer, s runs.Simulation, dir string) (*runs.Outcome, runs.Files, error) {
+func Run(out io.Writer, s runs.Run, dir string) (*runs.Outcome, runs.Files, error) {
 	bar := progress.New("simulating", 1000)
 	start := time.Now()
-	outcome, files, err := runs.RunAndSave(s, dir, func(done float64) { bar.Set(int(done * 1000)) })
+	s.Progress = func(done float64) { bar.Set(int(done * 1000)) }
+	outcome, files, err := s.Save(dir, "")
 	bar.End()
 	if err != nil {
 		return nil, files, err

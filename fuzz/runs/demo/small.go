@@ -18,13 +18,13 @@ import (
 // before the third. A handwritten scheduler makes one thing happen at a time.
 
 // smallCluster has a client at each node. With this seed, the call of each is a transfer.
-var smallCluster = runs.Schedule{Machine: "bank", Nodes: 3, Clients: 3, Operations: 3, Seed: 25}
+var smallCluster = runs.Run{Machine: "bank", Nodes: 3, Clients: 3, Operations: 3, Seed: 25}
 
 // DrawSmall checks a run that a reader can follow from its first event, writes its trace and its
 // trace page to dir, and prints a line that names the page. It returns the failure of the run, or
 // "".
 func DrawSmall(out io.Writer, dir string) (failure string, err error) {
-	o, err := smallCluster.Record(&failover{})
+	o, err := smallCluster.By(&failover{}).Do(nil)
 	if err != nil {
 		return "", err
 	}
@@ -33,7 +33,7 @@ func DrawSmall(out io.Writer, dir string) (failure string, err error) {
 		return "", err
 	}
 	defer func() { _ = os.RemoveAll(temp) }()
-	files, err := runs.Repro{Schedule: o.Schedule}.Save(temp)
+	_, files, err := o.Save(temp, "")
 	if err != nil {
 		return "", err
 	}

@@ -14,7 +14,7 @@ import (
 )
 
 func TestSmallRunIsWhatItsLineSays(t *testing.T) {
-	o, err := smallCluster.Record(&failover{})
+	o, err := smallCluster.By(&failover{}).Do(nil)
 	require.NoError(t, err)
 	require.Empty(t, o.Failure())
 	assert.Less(t, o.Steps, 250)

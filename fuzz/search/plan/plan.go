@@ -28,16 +28,17 @@ import (
 	"multipaxos/fuzz/episode"
 	"multipaxos/fuzz/episode/steer"
 	"multipaxos/fuzz/runs"
+	"multipaxos/impl/sim"
 )
 
 // A Plan determines a run: a cluster, and the episodes that it goes through. Playing a plan yields
 // acts, which are the simulator's single choices, such as the delivery of one message.
 type Plan struct {
-	Cluster  runs.Schedule // its acts, if any, come before the episodes
-	Style    uint32        // selects the kinds of faults, and how the cluster bootstraps
-	Episodes []uint32      // the seed of each episode
-	Brief    bool          // the run skips its recovery, the final period without faults
-	Split    bool          // each episode is a partition: see NewSplit
+	Cluster  runs.Run // its acts, if any, come before the episodes
+	Style    uint32   // selects the kinds of faults, and how the cluster bootstraps
+	Episodes []uint32 // the seed of each episode
+	Brief    bool     // the run skips its recovery, the final period without faults
+	Split    bool     // each episode is a partition: see NewSplit
 
 	MaxOperations int // limits the clients' calls, unless it is 0
 
@@ -134,8 +135,8 @@ func (r *Run) EpisodeOf(event uint64) int {
 	return sort.Search(len(r.Ends), func(i int) bool { return r.Ends[i].Event >= event })
 }
 
-// Run runs and checks the plan. It adds operations for the episodes to those of the cluster.
-func (p Plan) Run() (*Run, error) {
+// AsRun returns the plan as a run. It adds operations for the episodes to those of the cluster.
+func (p Plan) AsRun() runs.Run {
 	s := p.Cluster
 	s.Operations = min(runs.MaxOperations, s.Operations+1+len(p.Episodes)*5/4)
 	if p.Brief {
@@ -144,10 +145,22 @@ func (p Plan) Run() (*Run, error) {
 	if p.MaxOperations != 0 {
 		s.Operations = min(s.Operations, p.MaxOperations)
 	}
+	p.SkipEnds = true // only Run returns them
+	s.Record = true
+	s.NewScheduler = func() sim.Scheduler { return p.newPlayer() }
+	return s
+}
+
+func (p Plan) newPlayer() *player {
 	player := &player{plan: p, Dice: steer.NewDice(0)}
 	player.Follow(player.play)
-	defer player.Close()
-	o, err := s.Record(player)
+	return player
+}
+
+// Run does the plan's run, and also returns the state after each episode.
+func (p Plan) Run() (*Run, error) {
+	player := p.newPlayer()
+	o, err := p.AsRun().By(player).Do(nil)
 	if err != nil {
 		return nil, err
 	}

@@ -35,7 +35,7 @@ func TestAdversaryCannotHarmCorrectProtocol(t *testing.T) {
 		p.Cluster.SkipLinearizability = p.Brief
 		r, err := p.Run()
 		require.NoError(t, err)
-		require.Empty(t, r.Failure(), "%v", r.Schedule)
+		require.Empty(t, r.Failure(), "%v", r.Run)
 	}
 }
 
@@ -72,11 +72,11 @@ func TestPlansPass(t *testing.T) {
 	for seed := range uint64(plans) {
 		r, err := randomPlan(seed).Run()
 		require.NoError(t, err)
-		require.Empty(t, r.Failure(), "%v", r.Schedule)
+		require.Empty(t, r.Failure(), "%v", r.Run)
 		for _, end := range r.Ends {
 			require.False(t, slices.ContainsFunc(end.Slots, SlotState.Unsafe), "plan %d: %+v", seed, end)
 		}
-		for _, a := range r.Schedule.Acts {
+		for _, a := range r.Run.Acts {
 			used[a.Kind] = true
 		}
 		elections, removed, returned = elections+r.Elections, removed+r.Removed, returned+r.Returned
@@ -97,9 +97,9 @@ func TestScheduleRepeatsPlan(t *testing.T) {
 	for seed := range uint64(20) {
 		r, err := randomPlan(seed).Run()
 		require.NoError(t, err)
-		s, err := runs.ParseSchedule("plan", r.Schedule.String())
+		s, err := runs.ParseSchedule("plan", r.Run.String())
 		require.NoError(t, err)
-		again, err := s.Run(nil)
+		again, err := s.Do(nil)
 		require.NoError(t, err)
 		require.Equal(t, r.Stats, again.Stats)
 		require.Equal(t, r.History.Events, again.History.Events)

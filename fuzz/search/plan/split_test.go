@@ -19,7 +19,7 @@ func TestSplitPlansPassAndKeepTheirRuns(t *testing.T) {
 		r, err := NewSplit(seed, 2).Run()
 		require.NoError(t, err)
 		require.Empty(t, r.Failure(), "seed %d", seed)
-		fmt.Fprint(sum, r.Schedule.Acts)
+		fmt.Fprint(sum, r.Run.Acts)
 		if r.Elections > 1 {
 			contested++
 		}

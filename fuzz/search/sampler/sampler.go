@@ -15,7 +15,7 @@ import (
 )
 
 // SmallClusters have small limits, so that compaction, expiry and membership changes happen soon.
-var SmallClusters = []runs.Simulation{
+var SmallClusters = []runs.Run{
 	{Nodes: 3, Checkpoint: 2, Window: 1, Sessions: 1},
 	{Nodes: 4, Checkpoint: 2, Window: 2, Faults: sim.Faults{Members: true}},
 	{Nodes: 3, Checkpoint: 1, Window: 1, Faults: sim.Faults{Members: true, Learners: true}},
@@ -47,28 +47,30 @@ var Samplers = []Sampler{
 func sampleWalk(random *rand.Rand, watcher predicate.NewWatcher) (*runs.Outcome, error) {
 	w := episode.Walk{Seed: random.Uint64()}
 	likeServer := random.IntN(2) == 0
-	w.Adapt = func(s runs.Schedule) runs.Schedule {
+	w.Adapt = func(s runs.Run) runs.Run {
 		s.ExtraCheck, s.SkipLinearizability, s.AskAhead = watcher, true, likeServer
 		return s
 	}
 	w.ByteLimits = likeServer
-	return w.Run()
+	return w.AsRun().Do(nil)
 }
 
 // SampleSoak is the Sampler of long runs with random faults.
 func SampleSoak(random *rand.Rand, watcher predicate.NewWatcher) (*runs.Outcome, error) {
 	s := runs.SoakSimulation(uint64(random.Uint32()))
 	s.ExtraCheck, s.SkipLinearizability, s.WorstCase = watcher, true, true
-	return s.Run(nil, nil)
+	return s.Do(nil)
 }
 
 // SampleShort draws a short run of the cluster s. In most runs, leaders compete for a slot, across
 // a partition (Split) or under an adversary that hides decisions (Challenge). Random faults almost
 // never get conflicting votes so early.
-func SampleShort(s runs.Simulation, random *rand.Rand, watcher predicate.NewWatcher) (*runs.Outcome, error) {
-	s.Machine, s.Operations = "bank", 12
+func SampleShort(s runs.Run, random *rand.Rand, watcher predicate.NewWatcher) (*runs.Outcome, error) {
+	s.Source = runs.FromSeed
+	s.Machine = "bank"
+	s.Operations = 12
 	if s.Nodes > 2 && random.IntN(4) > 0 { // two nodes have only one quorum
-		p, episodes := plan.Plan{Cluster: episode.Resize(s.Cluster(), s.Nodes), Style: random.Uint32()}, 12
+		p, episodes := plan.Plan{Cluster: episode.Resize(s.WithoutActs(), s.Nodes), Style: random.Uint32()}, 12
 		if p.Split = random.IntN(2) == 0; p.Split {
 			episodes = 3
 		} else {
@@ -81,15 +83,12 @@ func SampleShort(s runs.Simulation, random *rand.Rand, watcher predicate.NewWatc
 	s.Clients, s.Operations, s.Reads = 2+random.IntN(4), 2+random.IntN(24), random.IntN(2) == 0
 	s.Faults, s.Seed = faults, random.Uint64()
 	s.ExtraCheck, s.SkipLinearizability, s.WorstCase = watcher, true, true
-	return s.Run(nil, nil)
+	return s.Do(nil)
 }
 
-// samplePlan runs a plan as a Sampler does. It does not record the state after each episode.
+// samplePlan runs a plan as a Sampler does.
 func samplePlan(p plan.Plan, watcher predicate.NewWatcher) (*runs.Outcome, error) {
-	p.SkipEnds, p.Cluster.ExtraCheck, p.Cluster.SkipLinearizability = true, watcher, true
-	run, err := p.Run()
-	if err != nil {
-		return nil, err
-	}
-	return run.Outcome, nil
+	p.Cluster.ExtraCheck = watcher
+	p.Cluster.SkipLinearizability = true
+	return p.AsRun().Do(nil)
 }

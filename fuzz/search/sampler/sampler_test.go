@@ -94,13 +94,13 @@ func TestLongSamplersUseEveryOptionActionAndMessage(t *testing.T) {
 		return &census{seen: seen, disks: map[paxos.Address][]paxos.DiskID{}, askedAhead: map[[2]uint64]bool{}}
 	}
 	isGroup := func(f reflect.StructField) bool { return f.Anonymous } // its fields are listed too
-	options := slices.DeleteFunc(reflect.VisibleFields(reflect.TypeFor[runs.Schedule]()), isGroup)
+	options := slices.DeleteFunc(reflect.VisibleFields(reflect.TypeFor[runs.Run]()), isGroup)
 	random := rand.New(rand.NewPCG(1, 0))
 	for i := range 20 * len(Samplers) {
 		o, err := Samplers[i%len(Samplers)](random, watcher)
 		require.NoError(t, err)
 		for _, option := range options {
-			if o.Schedule != nil && !reflect.ValueOf(*o.Schedule).FieldByIndex(option.Index).IsZero() {
+			if !o.IsRandom() && !reflect.ValueOf(o.Run).FieldByIndex(option.Index).IsZero() {
 				seen["option "+option.Name] = true
 			}
 		}
@@ -128,7 +128,7 @@ func TestLongSamplersUseEveryOptionActionAndMessage(t *testing.T) {
 // Otherwise a rare slow election would end a search for violations of the user's properties.
 func TestSamplersAllowTheWorstCase(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 1))
-	short, err := SampleShort(runs.Simulation{Nodes: 2}, random, nil)
+	short, err := SampleShort(runs.Run{Source: runs.FromSeed, Nodes: 2}, random, nil)
 	require.NoError(t, err)
 	long, err := SampleSoak(random, nil)
 	require.NoError(t, err)

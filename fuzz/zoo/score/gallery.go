@@ -95,7 +95,7 @@ func FileBug(ctx context.Context, w io.Writer, dir string, bug zoo.Bug, limit ti
 // needsMoreNodes reports whether a run has a single node, which is a poor example of a bug about
 // quorums.
 func needsMoreNodes(file *savedrun.File, bug zoo.Bug) bool {
-	return isAboutQuorums(bug) && file.Repro.Schedule != nil && file.Repro.Schedule.Nodes == 1
+	return isAboutQuorums(bug) && file.Run.Nodes == 1
 }
 
 func isAboutQuorums(bug zoo.Bug) bool {
@@ -104,7 +104,7 @@ func isAboutQuorums(bug zoo.Bug) bool {
 
 // replaySaved replays the run at path. It returns the new recording if that has the saved result.
 // Otherwise it returns the schedule, if there is one, as a start for a search.
-func replaySaved(path string) (current *savedrun.File, stale *runs.Schedule, err error) {
+func replaySaved(path string) (current *savedrun.File, stale *runs.Run, err error) {
 	f, err := savedrun.Read(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil, nil
@@ -119,12 +119,15 @@ func replaySaved(path string) (current *savedrun.File, stale *runs.Schedule, err
 	if investigated := f.Harm != "" || f.Note != ""; investigated && r.Reproduced() {
 		return r.Rerun, nil, nil
 	}
-	return nil, f.Repro.Schedule, nil
+	if f.Run.IsRandom() {
+		return nil, nil, nil
+	}
+	return nil, &f.Run, nil
 }
 
 // findRun investigates the first failure that it gets: from the bug's script, the stale schedule,
 // or a random search. It returns nil if none of them fails.
-func findRun(ctx context.Context, bug zoo.Bug, stale *runs.Schedule, limit time.Duration) (*savedrun.File, error) {
+func findRun(ctx context.Context, bug zoo.Bug, stale *runs.Run, limit time.Duration) (*savedrun.File, error) {
 	script, err := readScript(bug.ID)
 	if err != nil {
 		return nil, err
@@ -133,16 +136,16 @@ func findRun(ctx context.Context, bug zoo.Bug, stale *runs.Schedule, limit time.
 		// Shrinking could leave one node, so a script that misleads a client is saved as it is.
 		unshrunk := *script
 		unshrunk.KeepGoing = true
-		file, err := savedrun.New(bug.Title, bug.ID, galleryCommand+bug.ID, runs.Repro{Schedule: &unshrunk})
+		file, err := savedrun.New(bug.Title, bug.ID, galleryCommand+bug.ID, unshrunk)
 		if err != nil || file.Harm != "" {
 			return file, err
 		}
 	}
-	for _, s := range []*runs.Schedule{script, stale} {
+	for _, s := range []*runs.Run{script, stale} {
 		if s == nil {
 			continue
 		}
-		if o, err := s.Run(nil); err != nil {
+		if o, err := s.Do(nil); err != nil {
 			return nil, err
 		} else if o.Failure() != "" {
 			return investigate(ctx, bug, *s, o)
@@ -166,9 +169,12 @@ const galleryCommand = "go run ./checker/cmd/check dev gallery "
 
 // investigate shrinks a failing run, and searches for a wrong response that follows from it. It
 // spends less on that search for a bug that is not expected to cause one.
-func investigate(ctx context.Context, bug zoo.Bug, s runs.Schedule, o *runs.Outcome) (*savedrun.File, error) {
+func investigate(ctx context.Context, bug zoo.Bug, s runs.Run, o *runs.Outcome) (*savedrun.File, error) {
 	o.RepeatCommand = galleryCommand + bug.ID
-	failure := triage.Failure{Outcome: o, Bug: bug.ID, Schedule: &s, Scripted: true, ShrinkBudget: shrink.Budget / 16}
+	failure := triage.NewFailure(s, o, "")
+	failure.Bug = bug.ID
+	failure.Scripted = true
+	failure.ShrinkBudget = shrink.Budget / 16
 	failure.Goal = triage.WrongResponse
 	failure.NewBar = func(name string, total int) triage.Bar { return progress.New(name, total) }
 	if strings.HasPrefix(bug.Breaks, "liveness") || harmless[bug.ID] != "" {
@@ -180,7 +186,7 @@ func investigate(ctx context.Context, bug zoo.Bug, s runs.Schedule, o *runs.Outc
 func scriptPath(id string) string { return filepath.Join("fuzz", "testdata", "scripts", id+".txt") }
 
 // readScript returns the handwritten schedule for a bug, or nil if there is none.
-func readScript(id string) (*runs.Schedule, error) {
+func readScript(id string) (*runs.Run, error) {
 	path := scriptPath(id)
 	text, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {

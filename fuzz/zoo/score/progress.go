@@ -24,7 +24,7 @@ var savedProbes embed.FS
 // checkProgress runs all saved probes, whatever the limit of CPU time, and then probes random runs
 // (episode.Walk).
 func checkProgress(ctx context.Context, _ Options, f *findings) error {
-	onlyProgress := func(s runs.Schedule) runs.Schedule {
+	onlyProgress := func(s runs.Run) runs.Run {
 		s.SkipValidation, s.SkipLinearizability, s.Watchdog.Hurry = true, true, ctx.Done()
 		return s
 	}
@@ -38,7 +38,7 @@ func checkProgress(ctx context.Context, _ Options, f *findings) error {
 		if err != nil {
 			return err
 		}
-		o, err := onlyProgress(s).Run(nil)
+		o, err := onlyProgress(s).Do(nil)
 		if err != nil {
 			return err
 		}
@@ -49,7 +49,7 @@ func checkProgress(ctx context.Context, _ Options, f *findings) error {
 	}
 
 	for seed := uint64(1); !f.done(ctx); seed++ {
-		o, err := episode.Walk{Seed: seed, Machine: "kv", Probes: episode.LastingFaults, Adapt: onlyProgress}.Run()
+		o, err := episode.Walk{Seed: seed, Machine: "kv", Probes: episode.LastingFaults, Adapt: onlyProgress}.AsRun().Do(nil)
 		if errors.Is(err, probe.ErrDiverged) {
 			continue // the mutant makes runs non-deterministic, or its disk differs from its memory
 		} else if err != nil {

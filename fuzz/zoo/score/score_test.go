@@ -135,7 +135,7 @@ func TestMutantsGetAReportOfTheStuckCall(t *testing.T) {
 	saved, names, err := savedrun.ReadGallery(dir + "/histories/out")
 	require.NoError(t, err)
 	require.Len(t, saved, 1)
-	assert.Less(t, saved[0].Repro.Size(), 10, saved[0].Schedule)
+	assert.Less(t, saved[0].Run.Size(), 10, saved[0].Schedule)
 	page, err := os.ReadFile(dir + "/histories/out/" + names[0] + ".history.html")
 	require.NoError(t, err)
 	for _, want := range []string{`"0 open call"`, "In the end:", "The steps that keep repeating"} {

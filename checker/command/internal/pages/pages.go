@@ -142,7 +142,7 @@ func DrawTrace(path, out string, event uint64) error {
 
 // DrawSchedule runs the schedule in a file, and writes its pages.
 func DrawSchedule(path, page string) error {
-	r, err := runs.ReadRepro(path)
+	r, err := runs.ReadRun(path)
 	if err != nil {
 		return err
 	}
@@ -217,7 +217,7 @@ func SavedRunLink(ctx context.Context, path, dir string) (string, error) {
 func recordWholeTrace(ctx context.Context, f *savedrun.File, path, dir string) (string, error) {
 	if f.Bug == "" {
 		var text strings.Builder
-		_, err := f.Repro.Run(&text)
+		_, err := f.Run.Do(&text)
 		return text.String(), err
 	}
 	cmd, err := mutants.Builds.Command(ctx, f.Bug, "replay", "--here", "--out", dir, path)

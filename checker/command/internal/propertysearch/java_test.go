@@ -56,7 +56,7 @@ exec '%s' "$@"
 }
 
 func shortSource(t *testing.T) tracetlc.Source {
-	source, err := sourceOf(runs.Repro{Schedule: &runs.Schedule{Machine: "kv", Nodes: 1, Clients: 1, Operations: 1}}, 0)
+	source, err := sourceOf(runs.Run{Machine: "kv", Nodes: 1, Clients: 1, Operations: 1}, 0)
 	require.NoError(t, err)
 	return source
 }
@@ -139,8 +139,8 @@ func TestOnlyAWholeValidTraceIsEvaluated(t *testing.T) {
 	_, err := readStates(source)
 	assert.ErrorIs(t, err, broken)
 
-	wrong := runs.Schedule{Machine: "kv", Nodes: 3, Clients: 1, Operations: 1, Roles: faultyroles.Plants["forgetful"]}
-	source, err = sourceOf(runs.Repro{Schedule: &wrong}, 0)
+	wrong := runs.Run{Machine: "kv", Nodes: 3, Clients: 1, Operations: 1, Roles: faultyroles.Plants["forgetful"]}
+	source, err = sourceOf(wrong, 0)
 	require.NoError(t, err)
 	_, err = readStates(source)
 	assert.ErrorIs(t, err, errUnavailable)

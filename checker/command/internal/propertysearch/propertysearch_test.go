@@ -51,9 +51,9 @@ func TestLongViolationIsShrunkAndEndsItsRun(t *testing.T) {
 	require.NoError(t, err)
 	f := report.Findings[0]
 	require.True(t, f.Violated, f.Error)
-	assert.Less(t, f.Run.Schedule.Clients, f.suspect.Clients)
-	assert.Less(t, f.Run.Schedule.Operations, f.suspect.Simulation.Operations)
-	assert.LessOrEqual(t, len(f.Run.Schedule.Acts), int(f.Seq))
+	assert.Less(t, f.Run.Clients, f.suspect.Clients)
+	assert.Less(t, f.Run.Operations, f.suspect.Operations)
+	assert.LessOrEqual(t, len(f.Run.Acts), int(f.Seq))
 	assert.Contains(t, strings.Join(f.Values, "\n"), ".active = TRUE   (before this event: FALSE)")
 	assert.Equal(t, int(f.Seq)+2, bytes.Count(f.Trace, []byte("\n")), "the header, the events and End")
 }
@@ -71,8 +71,8 @@ func TestLongInterruptedSearchConfirmsItsSuspects(t *testing.T) {
 		if drawn > 1 {
 			interrupt()
 		}
-		return runs.Simulation{Machine: "kv", Nodes: 3, Clients: 2, Operations: 100, Seed: 1,
-			Faults: sim.Faults{Crash: true}, ExtraCheck: watcher}.Run(nil, nil)
+		return runs.Run{Source: runs.FromSeed, Machine: "kv", Nodes: 3, Clients: 2, Operations: 100, Seed: 1,
+			Faults: sim.Faults{Crash: true}, ExtraCheck: watcher}.Do(nil)
 	}}
 	report, err := Search(ctx, o)
 	require.NoError(t, err)
@@ -89,7 +89,7 @@ func TestLongInterruptedSearchConfirmsItsSuspects(t *testing.T) {
 func TestLongInterruptedCheckOfARecordedRunKeepsItsResults(t *testing.T) {
 	o := options(t, `Endless == \A a, b, c \in 1 .. 100000 : a + b + c > crashes`, "Fine == crashes >= 0",
 		"First == Cardinality(msgs) < 9", "Second == Cardinality(msgs) < 12", "Calm == crashes < 9")
-	source, err := sourceOf(runs.Repro{Schedule: &runs.Schedule{Machine: "kv", Nodes: 3, Clients: 1, Operations: 1}}, 0)
+	source, err := sourceOf(runs.Run{Machine: "kv", Nodes: 3, Clients: 1, Operations: 1}, 0)
 	require.NoError(t, err)
 	ctx, interrupt := context.WithCancel(t.Context())
 	defer interrupt()
@@ -120,7 +120,7 @@ func TestLongReplayLeavesOutAPropertyThatBecomesSlow(t *testing.T) {
 	require.NoError(t, s.startEvaluator(t.Context()))
 	defer s.closeEvaluator()
 	_, states, err := s.sample(func(_ *rand.Rand, watcher predicate.NewWatcher) (*runs.Outcome, error) {
-		return runs.Simulation{Machine: "kv", Nodes: 3, Clients: 1, Operations: 20, ExtraCheck: watcher}.Run(nil, nil)
+		return runs.Run{Source: runs.FromSeed, Machine: "kv", Nodes: 3, Clients: 1, Operations: 20, ExtraCheck: watcher}.Do(nil)
 	})
 	require.NoError(t, err)
 	left := s.withoutSlow(o.Added, states, batch{segment: 20, last: states.Events})
@@ -151,8 +151,8 @@ func TestShrinkingExceedsTheLimitByHalfAtMost(t *testing.T) {
 
 func TestLongViolationNeedsTheReplay(t *testing.T) {
 	o := options(t, "Fine == crashes >= 0")
-	s := runs.Schedule{Machine: "kv", Nodes: 1, Clients: 1, Operations: 1}
-	source, err := sourceOf(runs.Repro{Schedule: &s}, 3)
+	s := runs.Run{Machine: "kv", Nodes: 1, Clients: 1, Operations: 1}
+	source, err := sourceOf(s, 3)
 	require.NoError(t, err)
 	r, err := confirm(t.Context(), source, o, "Fine", 2)
 	require.NoError(t, err)
@@ -168,24 +168,24 @@ func TestCutKeepsThePrefixOfEveryKindOfRun(t *testing.T) {
 		o, err := sampler.Samplers[i%len(sampler.Samplers)](random, nil)
 		require.NoError(t, err)
 		var original bytes.Buffer
-		if o.Schedule != nil {
-			_, err = o.Schedule.Run(&original)
+		if !o.IsRandom() {
+			_, err = o.Do(&original)
 		} else {
-			_, err = o.Simulation.Run(&original, nil)
+			_, err = o.Do(&original)
 		}
 		require.NoError(t, err)
 		last := min(o.Steps/2, 300)
-		f, err := recordUpTo(reproOf(o), uint64(last))
+		f, err := recordUpTo(o.Run, uint64(last))
 		require.NoError(t, err)
 		require.Equal(t, events(original.Bytes(), last), events(f.Trace, last))
 		require.Less(t, bytes.Count(f.Trace, []byte("\n")), last+12, "one act may cause several events")
 
 		text, err := f.Run.Text()
 		require.NoError(t, err)
-		saved, err := runs.ParseRepro("run.txt", text, 1)
+		saved, err := runs.ParseRun("run.txt", text, 1)
 		require.NoError(t, err)
 		var again bytes.Buffer
-		_, err = saved.Run(&again)
+		_, err = saved.Do(&again)
 		require.NoError(t, err)
 		require.Equal(t, events(original.Bytes(), last), events(again.Bytes(), last))
 	}
@@ -195,7 +195,7 @@ func TestRunThatFailsABuiltInCheckIsKept(t *testing.T) {
 	s := &search{random: rand.New(rand.NewPCG(1, 0))}
 	planted := func(roles paxos.Constructors) sampler.Sampler {
 		return func(random *rand.Rand, _ predicate.NewWatcher) (*runs.Outcome, error) {
-			return episode.Walk{Seed: random.Uint64(), Roles: roles}.Run()
+			return episode.Walk{Seed: random.Uint64(), Roles: roles}.AsRun().Do(nil)
 		}
 	}
 	for i := 0; s.Failure == nil && i < 50; i++ {
@@ -204,7 +204,7 @@ func TestRunThatFailsABuiltInCheckIsKept(t *testing.T) {
 		require.Equal(t, o == nil, s.Failure != nil)
 	}
 	require.NotNil(t, s.Failure)
-	o, err := s.Failure.Run.Run(nil)
+	o, err := s.Failure.Run.Do(nil)
 	require.NoError(t, err)
 	assert.Equal(t, s.Failure.Seq, o.WrongStep().Seq)
 	_, err = trace.Read(bytes.NewReader(s.Failure.Trace), "trace")
@@ -254,7 +254,7 @@ func TestShortRunsContestSlotsEarly(t *testing.T) {
 		for range 12 {
 			o, err := shortRuns(batch)(random, nil)
 			require.NoError(t, err)
-			source, err := sourceOf(reproOf(o), 0)
+			source, err := sourceOf(o.Run, 0)
 			require.NoError(t, err)
 			total++
 			promisesDisagree, voteLoses := conflicts(t, source, shortReplay)

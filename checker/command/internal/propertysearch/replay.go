@@ -91,7 +91,7 @@ func (s *search) replay(ctx context.Context, b batch) error {
 		if outcome == nil {
 			return err
 		}
-		source, err := sourceOf(reproOf(outcome), b.last)
+		source, err := sourceOf(outcome.Run, b.last)
 		if err != nil {
 			return err
 		}
@@ -108,7 +108,7 @@ func (s *search) replay(ctx context.Context, b batch) error {
 		if v.Conjunct != "" {
 			result := property.Result{Name: v.Conjunct, Violated: true, Seq: v.Seq, Action: v.Action}
 			s.Failure = &Finding{Result: result}
-			s.Failure.SavedRun, err = recordUpTo(reproOf(outcomes[i]), v.Seq)
+			s.Failure.SavedRun, err = recordUpTo(outcomes[i].Run, v.Seq)
 			return err
 		}
 		s.Runs++

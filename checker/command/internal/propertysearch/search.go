@@ -60,7 +60,7 @@ type Finding struct {
 
 	suspect *runs.Outcome // the run in which the evaluator found the property not to be TRUE at Seq
 	failed  bool          // the property has no value there
-	shrunk  *runs.Repro   // a smaller suspect, or nil
+	shrunk  *runs.Run     // a smaller suspect, or nil
 	settled bool          // the suspect has become a violation or an error
 }
 
@@ -296,6 +296,6 @@ func (s *search) sample(draw sampler.Sampler) (*runs.Outcome, *evaluator.Run, er
 	} else if o.Violation() != nil {
 		s.Failure.Seq = o.Violation().Event
 	}
-	s.Failure.SavedRun, err = recordUpTo(reproOf(o), 0)
+	s.Failure.SavedRun, err = recordUpTo(o.Run, 0)
 	return nil, nil, err
 }

@@ -61,9 +61,9 @@ func (s *search) settle(ctx context.Context, f *Finding) error {
 	if s.evaluator == nil {
 		return f.settleWithoutEvaluator()
 	}
-	candidates := []runs.Repro{reproOf(f.suspect)}
+	candidates := []runs.Run{f.suspect.Run}
 	if f.shrunk != nil {
-		candidates = []runs.Repro{*f.shrunk, candidates[0]}
+		candidates = []runs.Run{*f.shrunk, candidates[0]}
 	}
 	span := evaluator.Span{From: 1, To: f.Seq, Allowance: besideReplay, MaxCost: maxCost}
 	for i, candidate := range candidates {
@@ -99,7 +99,7 @@ func (s *search) settle(ctx context.Context, f *Finding) error {
 func (f *Finding) settleWithoutEvaluator() (err error) {
 	f.settled = true
 	if f.Violated {
-		f.SavedRun, err = recordUpTo(reproOf(f.suspect), f.Seq)
+		f.SavedRun, err = recordUpTo(f.suspect.Run, f.Seq)
 	} else if f.Error == "" {
 		f.Error = fmt.Sprintf("event %d: TLC's evaluator stopped before the replay confirmed a violation", f.Seq)
 	}
@@ -145,15 +145,7 @@ func (s *search) shrink(ctx context.Context, f *Finding, share time.Duration) {
 		last = 2*f.Seq + spareEvents
 		return j
 	}
-	r := withWatcher(runs.Repro{Schedule: f.suspect.Schedule, Simulation: f.suspect.Simulation}, watcher, 0)
-	var result shrink.Result
-	var err error
-	if r.Schedule != nil {
-		result, err = shrink.Schedule(*r.Schedule, o)
-	} else {
-		result, err = shrink.Simulation(r.Simulation, o)
-	}
-	if err == nil {
-		f.shrunk = &result.Repro
+	if result, err := shrink.Run(withWatcher(f.suspect.Run, watcher, 0), o); err == nil {
+		f.shrunk = &result.Run
 	}
 }

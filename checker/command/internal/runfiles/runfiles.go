@@ -143,7 +143,7 @@ func (l *Loader) WriteFiles(r *scenarios.Run) error {
 
 // ScheduleTrace runs the schedule in a file, and returns the file of its trace.
 func (l *Loader) ScheduleTrace(path string) (string, error) {
-	r, err := runs.ReadRepro(path)
+	r, err := runs.ReadRun(path)
 	if err != nil {
 		return "", err
 	}

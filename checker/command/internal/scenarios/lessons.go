@@ -89,14 +89,14 @@ func ReportSimulated(ctx context.Context, bug string) error {
 		return console.ErrViolated
 	}
 	options := search.Options{Method: "pos", Seed: 1, Runs: 5000, ValidateSteps: true,
-		Small: runs.Schedule{Clients: 3, Operations: 8}}
+		Small: runs.Cluster{Clients: 3, Operations: 8}}
 	found, err := search.Search(ctx, options)
 	switch {
 	case err != nil:
 		fmt.Fprintf(os.Stderr, "cannot search for a simulated run that fails: %v\n", err)
 	case found.Failure != nil:
 		fmt.Fprint(os.Stderr, simulatedHeading)
-		failure := triage.Schedule(found.Schedule, found.Failure, "found after a scenario failed")
+		failure := triage.NewFailure(found.Schedule, found.Failure, "found after a scenario failed")
 		failure.Bug = bug
 		return schedules.ReportFailure(ctx, failure)
 	default:

@@ -16,7 +16,7 @@ import (
 
 // noteIdleActs prints a note for each act of a hand-written schedule that does nothing. Such acts
 // are valid, and searches generate many of them.
-func noteIdleActs(path string, s runs.Schedule) error {
+func noteIdleActs(path string, s runs.Run) error {
 	if !filekind.IsFile(path) { // a pipe cannot be read again
 		return nil
 	}
@@ -26,7 +26,7 @@ func noteIdleActs(path string, s runs.Schedule) error {
 	}
 	w := &actWatcher{schedule: s, idle: map[int]string{}}
 	s.SkipValidation, s.SkipLinearizability = true, true
-	if _, err := s.RunBy(w, nil); err != nil {
+	if _, err := s.Trial(w, runs.Budget).Do(nil); err != nil {
 		return err
 	}
 
@@ -53,14 +53,14 @@ var eventComment = regexp.MustCompile(`(?m) +# (#\d+ .*|N\d+'s timer .*|client \
 
 // isGenerated reports whether a schedule looks like a program's output: it has exactly that layout,
 // and either generated comments or many acts. The format does not say who wrote a file.
-func isGenerated(text string, s runs.Schedule) bool {
+func isGenerated(text string, s runs.Run) bool {
 	bare := eventComment.ReplaceAllString(text, "")
 	return bare == s.String() && (bare != text || s.Size() > maxHandWrittenActs)
 }
 
 // An actWatcher is a sim.Scheduler that follows a schedule, and records why acts did nothing.
 type actWatcher struct {
-	schedule runs.Schedule
+	schedule runs.Run
 	done     int            // the position of the last act, from 1
 	cut      int            // the number of links that were cut before that act
 	leaders  string         // the result of describeLeaders before that act

@@ -2,7 +2,6 @@ package schedules
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,7 +12,6 @@ import (
 	"multipaxos/fuzz/episode"
 	"multipaxos/fuzz/episode/fuzzinput"
 	"multipaxos/fuzz/runs"
-	"multipaxos/fuzz/triage"
 	"multipaxos/impl/trace"
 	"multipaxos/internal/text/textfile"
 )
@@ -44,26 +42,29 @@ func (p Replay) Typed(ctx context.Context, name, schedule string) error {
 
 // input runs an input of a fuzz target, up to the first of its runs that fails.
 func (p Replay) input(ctx context.Context, name, target string, input []byte) error {
-	cases, err := fuzzinput.Cases(target, input)
+	list, err := fuzzinput.DecodeFor(target, input)
 	if err != nil {
 		return fmt.Errorf("%s: %w", name, err)
 	}
-	var r runs.Repro
+	var played []episode.Played
+	if moves, err := fuzzinput.ParseSchedule(input); err == nil && target == "FuzzSchedule" {
+		moves.Narrate = func(p episode.Played) { played = append(played, p) }
+		list = []runs.Run{moves.AsRun()}
+	}
+
+	var r runs.Run
 	var verdict error
-	for _, decoded := range cases {
-		var moves []episode.Played
-		if decoded.Moves != nil {
-			decoded.Moves.Narrate = func(p episode.Played) { moves = append(moves, p) }
+	for i := 0; i < len(list) && verdict == nil; i++ {
+		o, err := list[i].Do(nil)
+		if err != nil {
+			return err
 		}
-		err := decoded.Run(func(o *runs.Outcome) {
-			if verdict == nil {
-				console.Printf("# %s is, for %s, %s\n", name, target, decoded.Kind)
-				r, verdict = p.reportFuzzRun(ctx, o, moves)
-			}
-		})
-		if verdict = cmp.Or(verdict, err); verdict != nil {
-			break
+		kind := fuzzinput.Describe(target, input)
+		if len(list) > 1 {
+			kind += fmt.Sprintf(", in run %d of %d", i+1, len(list))
 		}
+		console.Printf("# %s is, for %s, %s\n", name, target, kind)
+		r, verdict = p.reportFuzzRun(ctx, o, played)
 	}
 	if verdict != nil && !errors.Is(verdict, console.ErrViolated) {
 		return verdict
@@ -73,10 +74,10 @@ func (p Replay) input(ctx context.Context, name, target string, input []byte) er
 
 // reportFuzzRun reports one run of an input, with what became of its moves. Most walks skip their
 // last calls, so a run that has passed is repeated: the verdict must be that of the files.
-func (p Replay) reportFuzzRun(ctx context.Context, o *runs.Outcome, moves []episode.Played) (runs.Repro, error) {
-	r, err := triage.ReproOf(o)
+func (p Replay) reportFuzzRun(ctx context.Context, o *runs.Outcome, moves []episode.Played) (runs.Run, error) {
+	r, err := o.Recorded()
 	if err == nil && o.Failure() == "" {
-		o, err = r.Run(nil)
+		o, err = r.Do(nil)
 	}
 	if err != nil {
 		return r, err
@@ -105,9 +106,9 @@ func (p Replay) reportFuzzRun(ctx context.Context, o *runs.Outcome, moves []epis
 }
 
 // printLadder draws a run as a sequence diagram.
-func printLadder(r runs.Repro, drawn trace.Options) error {
+func printLadder(r runs.Run, drawn trace.Options) error {
 	var text bytes.Buffer
-	if _, err := r.Run(&text); err != nil {
+	if _, err := r.Do(&text); err != nil {
 		return err
 	}
 	events, err := trace.Read(&text, "trace.ndjson")

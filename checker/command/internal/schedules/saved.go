@@ -48,7 +48,7 @@ func IsOutdated(f *savedrun.File, canReplay bool) bool {
 // CheckOutdated handles a run whose choices now give other events, so that a pass says nothing
 // about the saved one. A violation is still real, unless the run's mutant may have caused it.
 func CheckOutdated(f *savedrun.File, path string, mutated bool) error {
-	o, err := f.Repro.Run(nil)
+	o, err := f.Run.Do(nil)
 	if err != nil {
 		return fmt.Errorf("%s: %w", path, err)
 	}
@@ -85,7 +85,7 @@ func (p Replay) Saved(f *savedrun.File, path string) error {
 		}
 	}
 	if p.Out != "" {
-		files, err := Save(f.Repro, path, p.Out)
+		files, err := Save(f.Run, path, p.Out)
 		if err != nil {
 			return err
 		}
@@ -120,7 +120,7 @@ func (p Replay) Saved(f *savedrun.File, path string) error {
 
 // RequirePass checks that the run passes without the mutant.
 func RequirePass(f *savedrun.File) error {
-	o, err := f.Repro.Run(nil)
+	o, err := f.Run.Do(nil)
 	if err != nil {
 		return err
 	}

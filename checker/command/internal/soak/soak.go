@@ -39,7 +39,7 @@ type Series struct {
 	TLC            func([]tracetlc.Source) error
 }
 
-func (o Series) simulation(seed uint64) runs.Simulation {
+func (o Series) simulation(seed uint64) runs.Run {
 	s := runs.SoakSimulation(seed)
 	s.Machine = cmp.Or(o.Machine, s.Machine)
 	return s
@@ -72,7 +72,7 @@ func (o Series) Run(ctx context.Context) error {
 			runs.Thousands(int(n)), strings.Join(runs.NewFaultClasses, ", "))
 	}
 
-	walkFailed := result.Failure != nil && result.Failure.Schedule != nil // TLC checks only simulations
+	walkFailed := result.Failure != nil && !result.Failure.IsRandom() // TLC checks only simulations
 	if o.TLCRuns > 0 && ctx.Err() == nil && !walkFailed {
 		if err := o.verifyWithTLC(result.Failure); err != nil && result.Failure == nil {
 			return err
@@ -80,7 +80,7 @@ func (o Series) Run(ctx context.Context) error {
 	}
 	switch {
 	case result.Failure != nil:
-		return schedules.ReportSeed(ctx, result.Failure, o.Bug)
+		return schedules.ReportSeed(ctx, result.FailedSeed, result.Failure, o.Bug)
 	case ctx.Err() != nil:
 		return fmt.Errorf("soak: interrupted after %d of %d seeds", result.Runs, o.Seeds)
 	}
@@ -103,14 +103,14 @@ func (o Series) verifyWithTLC(failure *runs.Outcome) (err error) {
 			_ = os.RemoveAll(dir)
 		}
 	}()
-	var simulations []runs.Simulation
+	var simulations []runs.Run
 	for i := range uint64(o.TLCRuns) {
 		s := o.simulation(o.First + i)
 		s.Operations = tlcOperations
 		simulations = append(simulations, s)
 	}
 	if failure != nil {
-		simulations = []runs.Simulation{failure.Simulation}
+		simulations = []runs.Run{failure.Run}
 	}
 	var sources []tracetlc.Source
 	for _, s := range simulations {
@@ -124,12 +124,12 @@ func (o Series) verifyWithTLC(failure *runs.Outcome) (err error) {
 }
 
 // recordTrace runs a simulation, writes its trace to path, and returns it as a source for TLC.
-func recordTrace(s runs.Simulation, path string) (tracetlc.Source, error) {
+func recordTrace(s runs.Run, path string) (tracetlc.Source, error) {
 	file, err := os.Create(path)
 	if err != nil {
 		return tracetlc.Source{}, err
 	}
-	_, err = s.Run(file, nil)
+	_, err = s.Do(file)
 	if err = errors.Join(err, file.Close()); err != nil {
 		return tracetlc.Source{}, err
 	}
@@ -145,21 +145,21 @@ type extraRuns struct {
 }
 
 // withProbes makes a walk check progress, for about as long as it takes itself.
-func withProbes(s runs.Schedule) runs.Schedule {
+func withProbes(s runs.Run) runs.Run {
 	s.ProbeEvery = 200
 	return s
 }
 
 // run repeats the simulation with each new class of faults. It then runs a walk and a split plan,
 // with the same seed and state machine. It returns the first run that fails, or else the last.
-func (e *extraRuns) run(s runs.Simulation) (*runs.Outcome, error) {
+func (e *extraRuns) run(s runs.Run) (*runs.Outcome, error) {
 	for _, class := range runs.NewFaultClasses {
 		e.withNewFaults.Add(1)
-		if o, err := runs.WithNewFault(s, class).Run(nil, nil); err != nil || o.Failure() != "" {
+		if o, err := runs.WithNewFault(s, class).Do(nil); err != nil || o.Failure() != "" {
 			return o, err
 		}
 	}
-	o, err := episode.Walk{Seed: s.Seed, Machine: s.Machine, Watchdog: s.Watchdog, Adapt: withProbes}.Run()
+	o, err := episode.Walk{Seed: s.Seed, Machine: s.Machine, Watchdog: s.Watchdog, Adapt: withProbes}.AsRun().Do(nil)
 	if err != nil {
 		return nil, err
 	}
@@ -181,12 +181,12 @@ func (e *extraRuns) run(s runs.Simulation) (*runs.Outcome, error) {
 	return o, nil
 }
 
-func splitPlan(s runs.Simulation) plan.Plan {
+func splitPlan(s runs.Run) plan.Plan {
 	const partitions = 6
 	p := plan.NewSplit(s.Seed, partitions)
 	p.Cluster.Watchdog = s.Watchdog
 	if c := &p.Cluster; c.Machine != s.Machine {
-		c.Machine, c.Calls, c.Seed = s.Machine, nil, uint16(s.Seed)
+		c.Machine, c.Calls, c.Seed = s.Machine, nil, runs.ShortSeed(s.Seed)
 	}
 	return p
 }

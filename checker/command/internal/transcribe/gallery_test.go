@@ -62,7 +62,7 @@ func TestMutantsFailTheirScenariosAsTheirSavedRuns(t *testing.T) {
 func requireSameFailure(t *testing.T, path string) {
 	f, err := savedrun.Read(path)
 	require.NoError(t, err)
-	files, err := f.Repro.Save(t.TempDir())
+	_, files, err := f.Run.Save(t.TempDir(), "")
 	require.NoError(t, err)
 	want, err := refine.File(files.Trace)
 	require.NoError(t, err)

@@ -23,13 +23,13 @@ func simulate(t *testing.T, seed uint64) runs.Files {
 	if seed%2 == 0 {
 		s := runs.SoakSimulation(seed)
 		s.Operations = 12
-		_, files, err := runs.RunAndSave(s, t.TempDir(), nil)
+		_, files, err := s.Save(t.TempDir(), "")
 		require.NoError(t, err)
 		return files
 	}
-	o, err := episode.Walk{Seed: seed}.Run()
+	o, err := episode.Walk{Seed: seed}.AsRun().Do(nil)
 	require.NoError(t, err)
-	files, err := runs.Repro{Schedule: o.Schedule}.Save(t.TempDir())
+	_, files, err := o.Run.Save(t.TempDir(), "")
 	require.NoError(t, err)
 	return files
 }
@@ -55,8 +55,8 @@ func TestLongCorrectRunsBecomeScenariosThatPass(t *testing.T) {
 }
 
 func saveShortRun(t *testing.T) runs.Files {
-	schedule := runs.Schedule{Machine: "kv", Nodes: 3, Clients: 1, Operations: 1}
-	files, err := runs.Repro{Schedule: &schedule}.Save(t.TempDir())
+	schedule := runs.Run{Machine: "kv", Nodes: 3, Clients: 1, Operations: 1}
+	_, files, err := schedule.Save(t.TempDir(), "")
 	require.NoError(t, err)
 	return files
 }

@@ -102,7 +102,7 @@ func simulations() (all []source) {
 		all = append(all, source{fmt.Sprint(kind, "-", seed), func(f *follower) error { return simulate(f, run) }})
 	}
 	for seed := uint64(1); seed <= 12; seed++ {
-		s := runs.Simulation{Machine: "kv", Nodes: 3 + int(seed-1)%3, Clients: 3, Operations: 16, Seed: seed,
+		s := runs.Run{Source: runs.FromSeed, Machine: "kv", Nodes: 3 + int(seed-1)%3, Clients: 3, Operations: 16, Seed: seed,
 			Checkpoint: 4}
 		faults := "loss=0.15,duplicate=0.1,straggle=0.2,partition,oneway,crash,elsewhere,abandon,loopback"
 		if seed > 6 {
@@ -115,12 +115,12 @@ func simulations() (all []source) {
 			if s.Faults, err = sim.ParseFaults(faults); err != nil {
 				return nil, err
 			}
-			return s.Run(w, nil)
+			return s.Do(w)
 		})
 	}
 
 	for seed := range uint64(8) {
-		walk := episode.Walk{Seed: seed, Adapt: func(s runs.Schedule) runs.Schedule {
+		walk := episode.Walk{Seed: seed, Adapt: func(s runs.Run) runs.Run {
 			s.Joiners, s.Checkpoint, s.Window, s.Alpha, s.Sessions = 0, 1, 1, 4, 1
 			s.Reads, s.AskAhead, s.CatchupWindow = true, true, 0
 			if seed >= 4 {
@@ -129,11 +129,11 @@ func simulations() (all []source) {
 			return episode.Resize(s, 3)
 		}}
 		add("walk", seed, func(w io.Writer) (*runs.Outcome, error) {
-			o, err := walk.Run()
+			o, err := walk.AsRun().Do(nil)
 			if err != nil {
 				return nil, err
 			}
-			return o.Schedule.Run(w)
+			return o.Do(w)
 		})
 	}
 	return all

@@ -19,7 +19,7 @@ func TestParseRejectsInvalidChoices(t *testing.T) {
 		header + "faults lots\nend\n":             "f:18: faults: invalid class",
 		header + "faults none\n":                  "f:18: unexpected end of file",
 	} {
-		_, err := ParseRepro("f", strings.TrimSuffix(text, "\n")+"\n", 11)
+		_, err := ParseRun("f", strings.TrimSuffix(text, "\n")+"\n", 11)
 		assert.ErrorContains(t, err, want)
 	}
 }
@@ -31,14 +31,14 @@ func TestDefaultLimitsOfChoices(t *testing.T) {
 		"": {false, true}, "tight\n": {false, false}, "worst-case\n": {true, true},
 	} {
 		text := header + line + "faults none\nend\n"
-		saved, err := ParseRepro("run.txtar", text, 1)
+		saved, err := ParseRun("run.txtar", text, 1)
 		require.NoError(t, err)
-		assert.Equal(t, worstCase.inSavedRun, saved.Simulation.WorstCase, line)
+		assert.Equal(t, worstCase.inSavedRun, saved.WorstCase, line)
 
 		path := filepath.Join(t.TempDir(), "run.txt")
 		require.NoError(t, os.WriteFile(path, []byte(text), 0o600))
-		file, err := ReadRepro(path)
+		file, err := ReadRun(path)
 		require.NoError(t, err)
-		assert.Equal(t, worstCase.inFile, file.Simulation.WorstCase, line)
+		assert.Equal(t, worstCase.inFile, file.WorstCase, line)
 	}
 }
