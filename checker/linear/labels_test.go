@@ -90,22 +90,14 @@ func TestValuesThatLookAlikeShowTheirDifference(t *testing.T) {
 }
 
 func TestHeadlineHasAllListedAlternatives(t *testing.T) {
-	value := func(i int) string {
-		return fmt.Sprintf(`{address {city Bonn street "Main Street 12"} balance %d name "Alice Example" revision %d}`,
-			97*i, i)
+	bad := &Counterexample{Rule: RuleOrder, Operation: &Operation{Input: "read"}, Found: "old", machine: "register"}
+	for i := range 7 {
+		bad.Responses = append(bad.Responses, fmt.Sprint(strings.Repeat("word ", 40), "version ", i))
 	}
-	r := NewRecorder(Header{Machine: "register", Initial: "0"})
-	for i := range 8 {
-		client := r.Client("")
-		if client.Call("write " + value(i)); i < 2 { // The other writes stay open.
-			client.Return("ok")
-		}
-	}
-	reader := r.Client("")
-	reader.Call("read")
-	reader.Return(value(0))
-	assert.Regexp(t, `expected (\{[^,]*balance \d+[^,]*revision \d\}(, | or )){5}one of 2 others\.`,
-		draw(t, r.History()))
+	report := &Report{Verdict: Violation, Counterexample: bad}
+	headline := banner{Report: report, short: report.shortener()}.Wrong()
+	assert.Regexp(t, `expected (word [^,]*version \d(, | or )){5}one of 2 others\.$`, headline)
+	assert.Less(t, len(headline), 3*bannerLength)
 }
 
 func TestPageIsTitledWithItsHistory(t *testing.T) {

@@ -77,8 +77,8 @@ func TestDistinctCutsVersionsAtTheSamePlaces(t *testing.T) {
 	for range 100 {
 		var texts []string
 		for range 2 + random.IntN(7) {
-			texts = append(texts, fmt.Sprintf(`{address {city %s street "Main Street"} balance %d name "Alice Example" `+
-				`revision %d status %s tags [gold newsletter]}`,
+			texts = append(texts, fmt.Sprintf(`{address {city %s street "Main Street"} balance %d `+
+				`name "Alice Example" revision %d status %s tags [gold newsletter]}`,
 				[]string{"Bonn", "Köln", "Amsterdam"}[random.IntN(3)],
 				8+random.IntN(4), 98+random.IntN(4), []string{"open", "shipped"}[random.IntN(2)]))
 		}
