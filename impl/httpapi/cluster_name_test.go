@@ -227,15 +227,19 @@ func TestFirstCallHardlyWaitsForADeadEndpoint(t *testing.T) {
 	})
 }
 
-func TestCallsWithShortDeadlinesGetAName(t *testing.T) {
+// A short deadline must neither let the quickest endpoint decide, nor keep all calls from a name.
+func TestSurveyOutlastsItsCall(t *testing.T) {
 	withEnv(t, func(t *testing.T, e *env) {
-		client := e.clientOf("", e.serveAfter(0, nodeOf("east")), e.silentURL())
-		_, err := client.Execute(e.within(surveyPatience*2/3), "a")
-		require.ErrorIs(t, err, context.DeadlineExceeded)
-		require.NotErrorIs(t, err, member.ErrUnknown)
-		client.startAt(0)
-		_, err = client.Execute(e.within(surveyPatience*2/3), "a")
-		require.NoError(t, err)
+		quick, slow := e.serveAfter(0, nodeOf("east")), e.serveAfter(surveyPatience*9/10, nodeOf("west"))
+		for other, want := range map[string]error{e.silentURL(): nil, slow: errSeveralClusters} {
+			client := e.clientOf("", quick, other)
+			_, err := client.Execute(e.within(surveyPatience*2/3), "east")
+			require.ErrorIs(t, err, context.DeadlineExceeded)
+			require.NotErrorIs(t, err, member.ErrUnknown)
+			client.startAt(0)
+			_, err = client.Execute(e.within(surveyPatience*2/3), "east")
+			require.ErrorIs(t, err, want)
+		}
 	})
 }
 

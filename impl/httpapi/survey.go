@@ -22,7 +22,7 @@ const surveyPatience = time.Second
 var errSeveralClusters = errors.New("the endpoints belong to different clusters")
 
 // A survey asks all endpoints for their cluster's name. The calls of a Client share it. It does not
-// end with the call that has begun it, or calls with short deadlines would never get a name.
+// end with the call that has begun it, or a short deadline would let the quickest endpoint decide.
 type survey struct {
 	done     chan struct{}
 	outdated atomic.Bool // the next attempt needs a new survey

@@ -22,7 +22,7 @@ type endpoint struct{ write, read method }
 
 // endpointsOf returns one endpoint for each node of a class, or one client for all.
 func (c *cluster) endpointsOf(class *class) (endpoints []endpoint) {
-	client := &httpapi.Client{HTTP: c.http}
+	client := &httpapi.Client{Cluster: "load", HTTP: c.http}
 	for _, digit := range class.at {
 		id := paxos.NodeID(digit - '0')
 		switch url := "http://" + addressOf(id); class.via {
