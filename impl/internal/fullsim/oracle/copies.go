@@ -129,7 +129,7 @@ func (o *copies) listForgotten(s *env.Server) {
 }
 
 // shortestWait is for how long every copy waits for its peers.
-func (o *copies) shortestWait() time.Duration { return min(2*o.world.ShortestTimeout(), time.Second) }
+func (o *copies) shortestWait() time.Duration { return 2 * o.world.ShortestTimeout() }
 
 func hasMessage[M peermsg.Message](f env.Frame) bool {
 	return slices.ContainsFunc(f.Parts, func(part peermsg.Part) bool {

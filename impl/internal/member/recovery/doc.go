@@ -16,7 +16,7 @@
 // one slot, but not the expiry of a report.
 //
 // Guarantees: docs/operate/repairs.md says which writes survive an old copy. From the first
-// contact with a peer, the node waits at most a second for summaries, and a minute for named votes.
-// A report stops causing drops when its sender restarts or falls silent, or when the node fails to
-// catch up with it.
+// contact with a peer, the node waits at most four leader timeouts for summaries, and a minute for
+// named votes. A report stops causing drops when its sender restarts or falls silent, or when the
+// node fails to catch up with it.
 package recovery

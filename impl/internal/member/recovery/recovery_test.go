@@ -165,7 +165,7 @@ func TestWaitForASilentMemberIsBounded(t *testing.T) {
 		"beside a waiting voter": {timeout: 100 * ms, want: 400 * ms,
 			report: peermsg.VotesReport{Slot: 1, Waits: true}},
 		"beside an empty node":  {timeout: 100 * ms, want: 400 * ms},
-		"a long leader timeout": {timeout: 2 * time.Second, want: time.Second, hasLeader: true},
+		"a long leader timeout": {timeout: 2 * time.Second, want: 4 * time.Second, hasLeader: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newFixture(t)
@@ -269,6 +269,31 @@ func TestDropsWhatAReporterWouldRefuse(t *testing.T) {
 	assert.False(t, f.ignores(paxos.Accept{Slot: 9, BallotNum: low}), "the node responds with Preempted")
 }
 
+// N2 has executed slots 1 and 2, as a leader usually has when its followers stop.
+func TestPrepareIsDroppedUnlessOwnVotesShowTheOutcome(t *testing.T) {
+	higher := paxos.Ballot{N: 3, Leader: 3}
+	for name, test := range map[string]struct {
+		ballots []paxos.Ballot // of the node's votes, from slot 1 on
+		drops   bool
+	}{
+		"votes in the promised ballot": {[]paxos.Ballot{high, high}, false},
+		"a vote in a higher ballot":    {[]paxos.Ballot{high, higher}, false},
+		"an outdated vote":             {[]paxos.Ballot{low, high}, true},
+		"no first vote":                {[]paxos.Ballot{paxos.NullBallot, high}, true},
+		"no last vote":                 {[]paxos.Ballot{high}, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := recovered(t, peermsg.VotesReport{Slot: 3, Promised: high})
+			for i, b := range test.ballots {
+				if b != paxos.NullBallot {
+					membertest.Deliver(t, f.node, b.Leader, paxos.Accept{Slot: paxos.Slot(i + 1), BallotNum: b})
+				}
+			}
+			assert.Equal(t, test.drops, f.ignores(paxos.Prepare{BallotNum: paxos.Ballot{N: 4, Leader: 3}, Slot: 1}))
+		})
+	}
+}
+
 func TestNodeDoesNotLeadTwiceInABallot(t *testing.T) {
 	used := paxos.Ballot{N: 1, Leader: 1}
 	f := recovered(t, peermsg.VotesReport{Promised: used, Votes: votes(used, 1)})
@@ -341,7 +366,7 @@ func TestReportEndsWhenItsSenderCannotHelp(t *testing.T) {
 
 func TestReporterGetsTimeForItsOwnWait(t *testing.T) {
 	f := recovered(t, peermsg.VotesReport{Slot: 5, Waits: true})
-	f.pass(15, paxos.Ask{}) // a second has ten leader timeouts
+	f.pass(9, paxos.Ask{}) // its wait has up to four leader timeouts
 	assert.True(t, f.ignores(paxos.Ask{}))
 	f.pass(2, paxos.Ask{})
 	assert.False(t, f.ignores(paxos.Ask{}))
