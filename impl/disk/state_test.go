@@ -394,3 +394,36 @@ func TestObsoleteFilesAreRemovedOnceDespiteAFailure(t *testing.T) {
 	files.left = 0
 	require.NoError(t, log.RemoveObsolete(), "the work must not grow with each checkpoint")
 }
+
+// crowded is a directory that has room only without its unfinished files of an earlier run.
+type crowded struct {
+	Memory
+	leftover string
+}
+
+func (c *crowded) Create(name string) (File, error) {
+	if c.index(c.leftover) >= 0 {
+		return nil, errFull
+	}
+	return c.Memory.Create(name)
+}
+
+func TestOpenRemovesUnfinishedFilesFirstUnlessItFindsDamage(t *testing.T) {
+	for _, leftover := range []string{"state-7.new", "log-9.new"} {
+		files := &crowded{leftover: leftover}
+		log, err := Create(files, node)
+		require.NoError(t, err)
+		require.NoError(t, log.Close())
+		_, err = files.Create(leftover)
+		require.NoError(t, err)
+
+		require.NoError(t, files.Rename("log-1", "aside"))
+		_, err = Open(files, node)
+		require.ErrorAs(t, err, new(DamageError))
+		require.GreaterOrEqual(t, files.index(leftover), 0, "a damaged directory keeps its files")
+
+		require.NoError(t, files.Rename("aside", "log-1"))
+		_, err = Open(files, node)
+		require.NoError(t, err, leftover)
+	}
+}
