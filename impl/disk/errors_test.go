@@ -117,7 +117,7 @@ func TestEverySingleFailureIsReported(t *testing.T) {
 				log.Append(checkpoint(4, reference))
 				return log.Sync()
 			},
-			func() error { r, err := inspect(files); return errors.Join(append(r.Damage, err)...) },
+			func() error { r, err := inspect(files, false); return errors.Join(append(r.Damage, err)...) },
 			func() error { log.Append(checkpoint(5, "small")); return log.Sync() },
 			func() error { log.Append(checkpoint(6, strings.Repeat("b", large))); return log.Sync() },
 			closeLog, open(OpenKept), closeLog, open(Open), closeLog,

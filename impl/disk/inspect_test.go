@@ -60,7 +60,14 @@ func TestInspectReportsDamage(t *testing.T) {
 		require.NotEmpty(t, r.Damage)
 		require.ErrorContains(t, r.Damage[0], want)
 		require.Contains(t, []string{"", "all accounts"}, r.Durable.State.Machine, "never a corrupt snapshot")
+
+		err = Verify(damaged, 0)
+		require.ErrorContains(t, err, want)
+		require.NotContains(t, err.Error(), dataLost)
 	}
+	require.NoError(t, Verify(whole, r.Latest()))
+	require.ErrorContains(t, Verify(whole, r.Latest()+1), "was synced")
+	require.ErrorIs(t, Verify(&Memory{}, 0), fs.ErrNotExist)
 	_, err = Inspect(&Memory{})
 	require.ErrorIs(t, err, fs.ErrNotExist)
 }

@@ -48,7 +48,8 @@ var (
 	// ErrClosed means that the member has been closed.
 	ErrClosed = errors.New("the member is closed")
 	// ErrDisk means that the member stopped because a write failed, or its Store. It must be
-	// restarted. Start returns it for a Store that is damaged, outdated or another node's.
+	// restarted. Start returns it for a Store that is damaged, outdated or another node's, and
+	// Close for a damaged data directory.
 	ErrDisk = base.ErrDisk
 	// ErrRemoved means that this member has been removed from the cluster, or that its data
 	// directory is superseded.

@@ -17,7 +17,7 @@ func TestMarkerFilesAreSyncedAndReportEachFailure(t *testing.T) {
 		operations int
 	}{
 		{func(s *Dir) error { return s.ReplaceFile("standing", "text") }, 6},
-		{func(s *Dir) error { return s.guardRestore(true, true) }, 6},
+		{func(s *Dir) error { return s.guardRestore(true, true) }, 5}, // an empty file needs no write
 	} {
 		for failing := range test.operations + 1 {
 			left := failing

@@ -4,6 +4,8 @@
 package smallfile
 
 import (
+	"bufio"
+	"cmp"
 	"errors"
 	"io"
 
@@ -12,6 +14,14 @@ import (
 
 // Replace replaces a file atomically and durably.
 func Replace(files disk.Files, name, text string) error {
+	return Write(files, name, func(w io.Writer) error {
+		_, err := io.WriteString(w, text)
+		return err
+	})
+}
+
+// Write is Replace for a text that comes in pieces. If writing fails, it leaves no partial file.
+func Write(files disk.Files, name string, write func(io.Writer) error) error {
 	temporary := name + ".new"
 	if err := files.Remove(temporary); err != nil {
 		return err
@@ -21,12 +31,19 @@ func Replace(files disk.Files, name, text string) error {
 	if err != nil {
 		return err
 	}
-	if _, err = io.WriteString(f, text); err == nil { // In a disk.Dir, Write would append zeros.
+	buffer := bufio.NewWriter(unpadded{f})
+	if err = cmp.Or(write(buffer), buffer.Flush()); err == nil {
 		err = f.Sync()
 	}
 
 	if err := errors.Join(err, f.Close()); err != nil {
+		_ = files.Remove(temporary) // otherwise the next Write does
 		return err
 	}
 	return files.Rename(temporary, name)
 }
+
+// unpadded avoids the method Write of a file in a disk.Dir, which would append zeros.
+type unpadded struct{ file disk.File }
+
+func (u unpadded) Write(b []byte) (int, error) { return io.WriteString(u.file, string(b)) }
