@@ -58,3 +58,12 @@ func TestOldCopiesWaitForLargeVotes(t *testing.T) {
 		assert.Positive(t, result.Did[plan.OldCopy], "seed %d", seed)
 	}
 }
+
+func TestRestartedMajorityServesBesideASlowLink(t *testing.T) {
+	for _, slowness := range []int{100, 1000} {
+		result := requirePasses(t, Options{Commands: 5, Patience: 10 * time.Second, Silence: time.Minute,
+			Uplink: plan.Uplink{Node: 1, Slowness: slowness},
+			Faults: []Fault{{At: 2 * time.Second, Kind: plan.Isolate, Node: 1, For: 600 * ms, Then: 1}}})
+		assert.Equal(t, 1, result.Did[plan.Isolate])
+	}
+}

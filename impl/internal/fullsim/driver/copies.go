@@ -83,6 +83,38 @@ func (o *operator) startOldCopy(n *env.Node, d time.Duration, largeCommands int)
 	}
 }
 
+// restartFollowers makes a node the leader, and restarts all others after d. Their directories are
+// intact, but they cannot know that. They have only voted for the last write that the leader has
+// executed, and they lack the large commands that it has got since. A client keeps writing at one.
+func (o *operator) restartFollowers(n *env.Node, d time.Duration, largeCommands int) {
+	followers := o.world.Voters(n)
+	o.transfer(n, n.ID, o.world.Patience)
+	if len(followers) < 2 || o.world.Ballot.Leader != n.ID {
+		return
+	}
+	o.world.Stats.Did[plan.Isolate]++
+	o.load.invoke(n, "c", 10, o.world.Patience)
+	for _, follower := range followers {
+		follower.Crash(true)
+		follower.HoldDown(d)
+	}
+	for range largeCommands {
+		o.beside(func() { o.load.invoke(n, "c", plan.MaxPayload, o.world.Patience) })
+	}
+	o.world.Disturb(d)
+
+	o.check.Restarts.Begin(followers, largeCommands*plan.MaxPayload)
+	o.beside(func() {
+		for at := pick(o.world, followers...); o.check.Restarts.AwaitsWrite(); o.world.Wait(env.TickEvery) {
+			o.load.invoke(at, "c", 10, o.world.Patience)
+		}
+	})
+	for o.check.Restarts.AwaitsWrite() {
+		o.world.Disturb(env.TickEvery)
+	}
+	o.awaitIdleLinks()
+}
+
 // awaitIdleLinks prolongs a fault while frames queue on the links, but for at most a minute. Each
 // election sends the undecided commands again, and no deadline covers that on a slow link.
 func (o *operator) awaitIdleLinks() {

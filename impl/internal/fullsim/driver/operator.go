@@ -102,6 +102,8 @@ func (o *operator) maintain(n *env.Node, f plan.Fault) {
 		o.rebuild()
 	case plan.OldCopy:
 		o.startOldCopy(n, f.For, f.Then)
+	case plan.Isolate:
+		o.restartFollowers(n, f.For, f.Then)
 	case plan.Rot:
 		o.joinBesideDamage(n, f.For)
 	case plan.SetBack, plan.EmptyStore, plan.SwapStore:

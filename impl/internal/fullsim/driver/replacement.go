@@ -155,6 +155,11 @@ func (o *operator) damageDisk(n *env.Node, f plan.Fault) {
 
 	if closes {
 		n.Held--
+	} else if s := n.Server; n.Up() && !o.world.OneIn(4) { // the member then finds the damage itself
+		n.Held++
+		s.Stop()
+		o.world.WaitFor(func() bool { return s.Dead })
+		n.Held--
 	}
 	n.Crash(false)
 	n.Refused = false

@@ -14,7 +14,8 @@ func TestSendersGetEqualPartsOfASharedLink(t *testing.T) {
 	t.Cleanup(w.End)
 	left := map[string]time.Duration{}
 	send := func(name string, from *Server, queue time.Duration) {
-		w.links[3].add(w, waitingFrame{from, w.laneTime(3, true) + queue, func() { left[name] = w.Now }})
+		w.links[3].add(w, waitingFrame{connection{from, 3}, w.links[3].clock(w.Now) + queue,
+			func() { left[name] = w.Now }})
 	}
 
 	// The second sender joins in after a second, and halves the rate of the first for four seconds.
