@@ -52,3 +52,13 @@ func TestPorcupineRejectsWrongResponsesOfMembers(t *testing.T) {
 	require.Equal(t, "Porcupine page: "+filepath.Join(dir, "history.html")+"\n", output.String())
 	require.Contains(t, porcupinepage.RequireViolation(t, filepath.Join(dir, "history.html")).Wrong, "-> wrong")
 }
+
+func TestSummaryCountsSkippedHistoriesApart(t *testing.T) {
+	var runs soakTally
+	runs.addPass(1, fullsim.Result{})
+	require.Contains(t, runs.summary(1), "all 1 seeds passed;")
+
+	runs.addPass(2, fullsim.Result{Abandoned: true})
+	runs.addPass(3, fullsim.Result{Abandoned: true, CopyExcused: true})
+	require.Contains(t, runs.summary(3), "1 of 3 seeds passed and none failed; Porcupine skipped the histories of 2;")
+}

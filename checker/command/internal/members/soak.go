@@ -66,8 +66,7 @@ func (s Soak) Run(ctx context.Context) error {
 		return console.ErrViolated
 	}
 
-	console.Printf("all %d seeds passed; the traces of %d were validated against the specification\n", s.Seeds,
-		tally.traced)
+	console.Println(tally.summary(s.Seeds))
 	tally.printCoverage()
 	if s.Interruptions == 0 {
 		return nil
@@ -124,6 +123,16 @@ func (t *soakTally) addFailure(seed uint64, err error) {
 	}
 	t.failures[clause][seed] = err
 	t.failed++
+}
+
+// summary describes a soak without a failure. A run that has ended early does not count as passed.
+func (t *soakTally) summary(seeds int) string {
+	verdict := fmt.Sprintf("all %d seeds passed", seeds)
+	if skipped := t.abandoned + t.excused; skipped > 0 {
+		verdict = fmt.Sprintf("%d of %d seeds passed and none failed; Porcupine skipped the histories of %d",
+			seeds-skipped, seeds, skipped)
+	}
+	return fmt.Sprintf("%s; the traces of %d were validated against the specification", verdict, t.traced)
 }
 
 // printCoverage says what the runs that passed have left unchecked.
