@@ -33,8 +33,8 @@ func withMemberLabels(m Member, c prometheus.Collector) prometheus.Collector {
 	return prometheus.WrapCollectorWith(prometheus.Labels{"cluster": s.Cluster, "node": s.Self.String()}, c)
 }
 
-// metrics holds the Prometheus metrics of one member and its server. The table in
-// docs/reference/metrics.md is generated from them.
+// metrics holds the Prometheus metrics of one member and its server. Their help texts are their
+// only documentation.
 type metrics struct {
 	registry *prometheus.Registry // all that GET /metrics returns
 	server   *prometheus.Registry // those that do not derive from the member's status
