@@ -107,6 +107,8 @@ func (m *mover) proposeRemoval() Result {
 	switch {
 	case m.walker.mayProposeRemoval(m.other) && m.View.MayRemove(m.node, m.other):
 		return m.actOnNode(sim.Remove, uint8(m.other-1))
+	case m.View.Node(m.other) == nil:
+		return nothingToDo("OTHER is down")
 	case m.View.Node(m.other).Replica == nil:
 		return nothingToDo("OTHER has not joined yet")
 	case m.walker.isRemoved(m.node):
@@ -120,6 +122,8 @@ func (m *mover) askToJoin() Result {
 	switch {
 	case isRemoved && m.EraseDisk(m.node):
 		return done
+	case m.View.Node(m.node) == nil: // its restart is behind more events than an act can reach
+		return nothingToDo("NODE is down")
 	case m.View.Node(m.node).Acceptor == nil:
 		return m.fire(paxos.AddressesOf(m.node)) // its timer repeats its Join
 	case isRemoved:
