@@ -7,7 +7,7 @@ import (
 	"multipaxos/impl/workload"
 )
 
-// A Call is an operation in the script of a bank's client; see Schedule.Calls. Random operations
+// A Call is an operation in the script of a bank's client; see Cluster.Calls. Random operations
 // are hard to follow in a report, and often hide a bug because they touch different accounts. All
 // Calls use alice's account, so any write that is lost, repeated or seen late changes a later
 // response.

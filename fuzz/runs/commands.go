@@ -23,8 +23,8 @@ const ReplayCommand = ReplayPrefix + "FILE"
 const ReplayPrefix = "go run ./checker/cmd/check replay "
 
 // Command returns the command line that repeats the run. For a list of acts or choices, the user
-// must fill in the name of its file. 'check run' has no flags for Checks, nor for Joiners, Learners,
-// Alpha, CheckpointBytes, CatchupWindow and Roles.
+// must fill in the name of its file. 'check run' has no flags for Checks, nor for Joiners,
+// Learners, Alpha, CheckpointBytes, CatchupWindow and Roles.
 func (r Run) Command() string {
 	switch r.Source {
 	case FromActs:

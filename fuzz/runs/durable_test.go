@@ -27,7 +27,8 @@ func (l lateEditor) Fire(out *paxos.Out, kind paxos.TimerKind) {
 func TestRunFailsIfNodeDurableDiffersFromTheDisk(t *testing.T) {
 	roles := paxos.DefaultRoles()
 	roles.Acceptor = func(n *paxos.Node, d *paxos.Durable) paxos.Role { return lateEditor{paxos.NewAcceptor(n, d)} }
-	s := Run{Source: FromSeed, Machine: "kv", Nodes: 3, Clients: 1, Operations: 40, Faults: sim.Faults{Crash: true}, Seed: 1,
+	s := Run{Source: FromSeed, Machine: "kv", Nodes: 3, Clients: 1, Operations: 40, Faults: sim.Faults{Crash: true},
+		Seed:  1,
 		Roles: roles, SkipValidation: true}
 	o, err := s.Do(nil)
 	require.NoError(t, err)

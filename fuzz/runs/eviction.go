@@ -31,7 +31,9 @@ func maskEvicted(events []linear.Event, limit int) {
 		switch e := decisions[slot]; {
 		case e.Client == 0: // already a no-op
 		case sessions.isEvicted(e.Client):
-			e.Client, e.Seq, e.Input = 0, 0, ""
+			e.Client = 0
+			e.Seq = 0
+			e.Input = ""
 		default:
 			sessions.execute(e)
 		}

@@ -79,10 +79,11 @@ func (r Run) doRandom(traceTo io.Writer) (*Outcome, error) {
 // The longest known run of the correct protocol takes 153,000: six removed nodes catch up slowly.
 const Budget = 400_000
 
-// ShortSearch is the default SearchTimeout of a run from acts. Porcupine's search only confirms a faster
-// check, which follows the order of the log, and takes either about a millisecond or far too long.
-// So a higher limit would only take time from other runs. On instrumented code, a search takes over
-// ten times its limit, which must stay well within the 60 s that Go's fuzzer gives an input.
+// ShortSearch is the default SearchTimeout of a run from acts. Porcupine's search only confirms a
+// faster check, which follows the order of the log, and takes either about a millisecond or far too
+// long. So a higher limit would only take time from other runs. On instrumented code, a search
+// takes over ten times its limit, which must stay well within the 60 s that Go's fuzzer gives an
+// input.
 const ShortSearch = 100 * time.Millisecond
 
 // doActs does a run in which the simulator asks a Scheduler before each event.

@@ -14,53 +14,62 @@ import (
 // the trace page have them. A finding names a violated property and the event of the trace at which
 // it shows. The findings say more than Outcome.Failures, because they may read the trace again: for
 // example, they include the step that decided a slot twice, which the simulator does not see.
-//
-// Harm is a failure that matters in any design, such as a wrong response. A rule is a property that
-// only today's design needs. A run may drop a rule: it then goes on after breaking the rule, and
-// lists it in Outcome.Rules. A wrong step is one that the specification forbids.
 
-// Judged returns the findings of the run, with a title. open opens its trace.
-func (o *Outcome) Judged(open func() (*trace.Reader, error)) (tracepage.Verdict, error) {
-	v := tracepage.Verdict{Title: tracepage.AllWell, Command: o.Command()}
-	if o.WrongStep() != nil {
-		v.Findings = append(v.Findings, tracepage.WrongStep(o.WrongStep()))
-	}
-	// If harm followed, the dropped rules that the run broke show how it came about.
-	if o.ShowsHarm() {
-		for _, x := range o.Rules {
-			if x.Event != 0 {
-				v.Findings = append(v.Findings, tracepage.Finding{Property: x.Property, Event: x.Event, Text: x.Detail})
-			}
-		}
-	}
-	for x := o.Violation(); x != nil; x = x.Next {
-		v.Findings = append(v.Findings, o.findingOf(x))
-	}
-	var err error
+// Judged returns the findings of the run, from cause to effect, with a title. open opens its trace.
+func (o *Outcome) Judged(open func() (*trace.Reader, error)) (v tracepage.Verdict, err error) {
+	v = tracepage.Verdict{Title: tracepage.AllWell, Command: o.Command(), Findings: o.findingsOfSteps()}
 	if !o.passed() {
 		if v.Findings, err = o.withConflict(v.Findings, open); err != nil {
 			return v, err
 		}
 	}
-
-	report := o.Report
-	if x := o.WrongResponse(); x != nil {
-		v.Findings = append(v.Findings, tracepage.Finding{Property: x.Property, Event: x.Event, Time: o.Virtual,
-			Text: x.Detail})
-		report = nil // It would report the same response again.
-	}
-	// With adds what the linearizability checker has found.
-	if v, err = v.With(report, open); err != nil {
+	if v, err = o.withHistory(v, open); err != nil {
 		return v, err
-	}
-	// If some order explains the responses, though not that of the slots, only SlotOrder is broken.
-	for i, f := range v.Findings {
-		if f.Property == Linearizability && o.onlySlotsFail {
-			v.Findings[i].Property, v.Title = SlotOrder, strings.Replace(v.Title, Linearizability, SlotOrder, 1)
-		}
 	}
 	if BreaksOnlyRules(v) {
 		v.Title += " (a rule of today's design; this run shows no harm)"
+	}
+	return v, nil
+}
+
+// findingsOfSteps returns what the validator and the simulator have found during the run.
+func (o *Outcome) findingsOfSteps() (findings []tracepage.Finding) {
+	if o.WrongStep() != nil {
+		findings = append(findings, tracepage.WrongStep(o.WrongStep()))
+	}
+	// If harm followed, the dropped rules that the run broke show how it came about.
+	if o.ShowsHarm() {
+		for _, rule := range o.Rules {
+			if rule.Event != 0 {
+				finding := tracepage.Finding{Property: rule.Property, Event: rule.Event, Text: rule.Detail}
+				findings = append(findings, finding)
+			}
+		}
+	}
+	for violation := o.Violation(); violation != nil; violation = violation.Next {
+		findings = append(findings, o.findingOf(violation))
+	}
+	return findings
+}
+
+// withHistory adds what the checks of the history have found, and sets the title.
+func (o *Outcome) withHistory(v tracepage.Verdict, open func() (*trace.Reader, error)) (tracepage.Verdict, error) {
+	if wrong := o.WrongResponse(); wrong != nil {
+		v.Findings = append(v.Findings,
+			tracepage.Finding{Property: wrong.Property, Event: wrong.Event, Time: o.Virtual, Text: wrong.Detail})
+		return v.With(nil, open) // o.Report would name the same response again
+	}
+	v, err := v.With(o.Report, open)
+	if err != nil || !o.onlySlotsFail {
+		return v, err
+	}
+	// Verdict.With calls each violation in a report one of Linearizability. But here some order
+	// explains the responses, though not that of the slots.
+	for i, f := range v.Findings {
+		if f.Property == Linearizability {
+			v.Findings[i].Property = SlotOrder
+			v.Title = strings.Replace(v.Title, Linearizability, SlotOrder, 1)
+		}
 	}
 	return v, nil
 }

@@ -12,10 +12,6 @@ import (
 // of the decided slots. But another design may answer correctly in another order, so a failure is
 // one of Linearizability only once a second check, of the calls and responses alone, has confirmed
 // it. Otherwise the run has only broken the rule SlotOrder.
-//
-// A rule is a property that only today's design needs. A second one here is HistoryJudged: the
-// checkers must reach a verdict. The user may drop a rule (Outcome.Drops). Breaking it then does
-// not fail the run, and is only listed in Outcome.Rules.
 
 // checkHistory checks linearizability, even if the run ended in a violation.
 func (o *Outcome) checkHistory(options linear.Options) error {
@@ -82,7 +78,8 @@ func (o *Outcome) confirmViolation(options linear.Options) error {
 	if err != nil {
 		return err
 	}
-	o.onlySlotsFail, o.Unjudged = byResponses.Verdict != linear.Violation, byResponses.Verdict == linear.Unknown
+	o.onlySlotsFail = byResponses.Verdict != linear.Violation
+	o.Unjudged = byResponses.Verdict == linear.Unknown
 	if !o.Drops(SlotOrder) {
 		return nil // the report by slots says more
 	}
@@ -115,7 +112,7 @@ func (o *Outcome) historyProperty() string {
 	return Linearizability
 }
 
-// CheckSkippedHistory checks the history of a schedule's run that had SkipLinearizability. Unlike
+// CheckSkippedHistory checks the history of a run that had SkipLinearizability. Unlike
 // the usual check, it accepts a run without responses, and costs little if the order of the slots
 // explains the responses, which linear.Certificate tests.
 func (o *Outcome) CheckSkippedHistory() error {

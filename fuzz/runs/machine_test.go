@@ -89,7 +89,8 @@ func TestWorkloadReadOnlyReachesChecker(t *testing.T) {
 		w.ReadOnly = func(input string) bool { return input == "taken" }
 		return w
 	})
-	tickets := runs.Run{Source: runs.FromSeed, Machine: "readable tickets", Nodes: 3, Clients: 2, Operations: 20, Reads: true}
+	tickets := runs.Run{Source: runs.FromSeed, Machine: "readable tickets", Nodes: 3, Clients: 2, Operations: 20,
+		Reads: true}
 	o, err := tickets.Do(nil)
 	require.NoError(t, err)
 	require.Empty(t, o.Failure())

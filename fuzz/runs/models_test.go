@@ -39,8 +39,9 @@ func TestRunsWithEdgeCases(t *testing.T) {
 			for seed := range *edgeRuns {
 				commands, err := edgecase.New(seed, w.NewMachine().Snapshot(), workload.Teller)
 				require.NoError(t, err)
-				s := Run{Source: FromSeed, Machine: machine, Nodes: 3, Clients: 1 + int(seed%3), Operations: 300, Checkpoint: 16,
-					Reads: seed%2 == 0, Faults: sim.Faults{Crash: true}, Seed: seed}
+				s := Run{Source: FromSeed, Machine: machine, Nodes: 3, Clients: 1 + int(seed%3), Operations: 300,
+					Checkpoint: 16,
+					Reads:      seed%2 == 0, Faults: sim.Faults{Crash: true}, Seed: seed}
 				options := sim.Options{Faults: s.Faults, Next: func(sim.Chooser, int) string { return commands.Next() }}
 				o, err := s.execute(w, options, sim.Seeded(seed), nil)
 				require.NoError(t, err)

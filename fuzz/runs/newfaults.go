@@ -87,7 +87,8 @@ func isNameOf(name string, faults sim.Faults) bool {
 func changesSomeRun(class string) bool {
 	for seed := range uint64(20) {
 		s := SoakSimulation(seed)
-		s.SkipLinearizability, s.SkipValidation = true, true
+		s.SkipLinearizability = true
+		s.SkipValidation = true
 		with, errWith := WithNewFault(s, class).Do(nil)
 		without, errWithout := withBackgroundFaults(s).Do(nil)
 		if errWith != nil || errWithout != nil || with.Failure() != "" || with.Stats != without.Stats {

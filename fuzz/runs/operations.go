@@ -10,9 +10,9 @@ import (
 	"multipaxos/impl/workload"
 )
 
-// This file generates the clients' operations in a run from acts. Shrinking removes some acts, which
-// changes the order in which the clients call. If the clients shared one random source, each removal
-// would also change their operations. So every client has a source of its own, seeded from
+// This file generates the clients' operations in a run from acts. Shrinking removes some acts,
+// which changes the order in which the clients call. If the clients shared one random source, each
+// removal would also change their operations. So every client has a source of its own, seeded from
 // Cluster.Seed, or follows its script in Cluster.Calls.
 
 // An operationSource gives the clients of one run their operations.
@@ -62,7 +62,8 @@ const maxVariety = 8
 // because creating a gofuzz.Fuzzer takes longer than running ten operations.
 var fuzzers = sync.Pool{New: func() any {
 	return gofuzz.NewWithSeed(0).Funcs(func(d *operationChooser, c gofuzz.Continue) {
-		d.source, d.variety = c, 1+c.Intn(maxVariety)
+		d.source = c
+		d.variety = 1 + c.Intn(maxVariety)
 	})
 }}
 

@@ -59,7 +59,8 @@ func TestLongPageDrawsTheReadThatMissedASlot(t *testing.T) {
 	roles.Replica = func(n *paxos.Node, d *paxos.Durable) paxos.Role { return hastyReader{paxos.NewReplica(n, d)} }
 	linearizable := 0
 	for seed := range uint64(5) {
-		s := Run{Source: FromSeed, Machine: "kv", Nodes: 5, Clients: 10, Operations: 600, Reads: true, Seed: seed, Roles: roles,
+		s := Run{Source: FromSeed, Machine: "kv", Nodes: 5, Clients: 10, Operations: 600, Reads: true, Seed: seed,
+			Roles:  roles,
 			Faults: sim.Faults{Loss: 0.05}, SkipValidation: true}
 		o, files, err := s.Save(t.TempDir(), "")
 		require.NoError(t, err)

@@ -83,8 +83,9 @@ func (r *actRecorder) Next(v sim.View) (sim.Act, bool) {
 func (r *actRecorder) Acts() []sim.Act {
 	r.decided.Load() // This synchronizes with Next.
 	if n := len(r.acts); n > 0 && r.acts[n-1] == (sim.Act{}) {
-		// Run.Canonical removes zero acts from the end, and the faults would then end earlier. A last
-		// Mend prevents that. It changes nothing, because the end of the faults mends all links too.
+		// Run.Canonical removes zero acts from the end, and the faults would then end earlier. A
+		// last Mend prevents that. It changes nothing, because the end of the faults mends all
+		// links too.
 		return append(r.acts, sim.Act{Kind: sim.Mend})
 	}
 	return r.acts

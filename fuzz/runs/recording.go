@@ -48,7 +48,8 @@ func (r Recording) Save(dir string) (failure string, f Files, err error) {
 	}
 
 	saved := *r.History // Reports cite the lines of the file that is written here.
-	saved.Name, saved.Lines = f.History, nil
+	saved.Name = f.History
+	saved.Lines = nil
 	r.History = &saved
 
 	// KeepGoing says that the run went on after a violation, as a scenario does.
@@ -60,7 +61,8 @@ func (r Recording) Save(dir string) (failure string, f Files, err error) {
 		}
 	}
 	if r.WhyNoVerdict != "" {
-		o.Report.Verdict, o.Report.Reason = linear.Unknown, "no verdict: "+r.WhyNoVerdict
+		o.Report.Verdict = linear.Unknown
+		o.Report.Reason = "no verdict: " + r.WhyNoVerdict
 	} else if o.Report.Verdict == linear.Violation {
 		// If the responses alone are wrong, that says more than a conflict between their slots.
 		byResponses, err := CheckResponses(r.History, linear.Options{})
@@ -143,7 +145,9 @@ func (o *Outcome) saveHistory(f Files) (tracepage.Verdict, error) {
 	}
 	// The story is the text around Porcupine's drawing of the history.
 	story := v.Story("")
-	story.Page, story.Cause = "", strings.ReplaceAll(story.Cause, ", event 0", "") // there is no trace
+	// There is no trace.
+	story.Page = ""
+	story.Cause = strings.ReplaceAll(story.Cause, ", event 0", "")
 	if o.bug != "" {
 		story.Cause = strings.TrimSpace("Injected bug " + o.bug + ".\n" + story.Cause)
 	}

@@ -163,7 +163,8 @@ func TestSoakReportsFailingExtraRun(t *testing.T) {
 // Every description of a failure begins with the first step that the specification forbids.
 func TestFailureStartsWithWrongStep(t *testing.T) {
 	for seed := range uint64(200) {
-		s := Run{Source: FromSeed, Machine: "kv", Nodes: 3, Clients: 3, Operations: 30, Faults: sim.AllFaults(), Seed: seed,
+		s := Run{Source: FromSeed, Machine: "kv", Nodes: 3, Clients: 3, Operations: 30, Faults: sim.AllFaults(),
+			Seed:  seed,
 			Roles: faultyroles.Plants["pliant"]}
 		o, err := s.Do(nil)
 		require.NoError(t, err)
@@ -188,7 +189,8 @@ func TestSavedRunsAreDeterministic(t *testing.T) {
 }
 
 func checkSavedTwice(t *testing.T, operations int) {
-	s := Run{Source: FromSeed, Machine: "bank", Nodes: 5, Clients: 10, Operations: operations, Faults: sim.AllFaults(), Seed: 3}
+	s := Run{Source: FromSeed, Machine: "bank", Nodes: 5, Clients: 10, Operations: operations, Faults: sim.AllFaults(),
+		Seed: 3}
 	sum := func() map[string][32]byte {
 		progress := 0.0
 		s.Progress = func(done float64) { progress = done }

@@ -11,9 +11,9 @@ import (
 // valid schedule, because each value is taken modulo its range.
 //
 // The form begins with a header: a byte each for the nodes, the machine, the clients and the
-// operations, four bits each for Checkpoint and Window, and two bytes for the seed. Then each act,
-// or scheduling choice, takes three bytes: its Kind, Which and How. A short header is padded with
-// zeros, and an incomplete last act is ignored.
+// operations, four bits each for Checkpoint and Window, and two bytes for the seed. Then each act
+// takes three bytes: its Kind, Which and How. A short header is padded with zeros, and an
+// incomplete last act is ignored.
 
 // A Palette lists the kinds of acts that a fuzz target uses: the first byte of an encoded act is an
 // index into it. A kind that is listed twice is twice as likely. The first kind must be Step, which

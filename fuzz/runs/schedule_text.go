@@ -311,9 +311,8 @@ func (p *scheduleParser) parseSeed(text string) uint16 {
 	return uint16(seed)
 }
 
-// parseProbe reads a probe, which checks progress after the last act, and then the end of the
-// schedule. The probe has this seed, and a line for each stage, a period with its own faults and
-// calls.
+// parseProbe reads a probe with this seed, which has a line for each stage, and then the line
+// "end".
 func (p *scheduleParser) parseProbe(seed string) {
 	plan := &probe.Plan{Seed: p.parseSeed(seed)}
 	for p.err == nil && !p.accept("end") {
@@ -336,7 +335,8 @@ func (s Run) explainActs() (string, error) {
 		return "", err
 	}
 	e := &explainer{acts: s.Acts, comments: map[int]string{}}
-	s.SkipValidation, s.SkipLinearizability = true, true
+	s.SkipValidation = true
+	s.SkipLinearizability = true
 	if _, err := s.Trial(e, Budget).Do(nil); err != nil {
 		return "", err
 	}

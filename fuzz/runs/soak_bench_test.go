@@ -61,7 +61,7 @@ func BenchmarkSoak(b *testing.B) {
 	b.ReportMetric(float64(steps)/took["judged"].Seconds(), "steps/cpu-s")
 }
 
-// run is like Simulation.Run, in the given mode.
+// run is like Run.Do, in the given mode.
 func (mode soakMode) run(b *testing.B, s Run) *Outcome {
 	chooser := sim.Seeded(s.Seed)
 	if s.Swarm {

@@ -45,33 +45,42 @@ func SoakSimulation(seed uint64) Run {
 		Checkpoint: windows[seed/16%4], Window: windows[(seed/16+seed/64)%4],
 	}
 	if seed%10 == 0 {
-		s.Nodes, s.Machine = []int{1, 2, 4}[seed/10%3], workload.Machines[seed/30%2]
+		s.Nodes = []int{1, 2, 4}[seed/10%3]
+		s.Machine = workload.Machines[seed/30%2]
 	}
 	switch seed % 20 {
 	case 5:
-		s.Reads, s.Swarm = true, false
+		s.Reads = true
+		s.Swarm = false
 		s.Faults.Members = true
 	case 1, 6:
-		s.Faults.Return, s.Swarm = true, false
+		s.Faults.Return = true
+		s.Swarm = false
 	case 15:
 		s.Reads = true
 	case 9, 14:
-		s.Faults.Members, s.Swarm = true, false
+		s.Faults.Members = true
+		s.Swarm = false
 		s.Faults.Return = seed%20 == 14
 	case 3:
-		s.Faults, s.Swarm = longFaults[seed/20%uint64(len(longFaults))], false
+		s.Faults = longFaults[seed/20%uint64(len(longFaults))]
+		s.Swarm = false
 	case 13:
-		s.Faults, s.Swarm = sim.AllFaults().WithLasting(), false
+		s.Faults = sim.AllFaults().WithLasting()
+		s.Swarm = false
 		s.Faults.OneWayLong = seed/20%2 == 0
 	case 7:
-		s.Faults, s.Swarm = sim.Faults{}, false
+		s.Faults = sim.Faults{}
+		s.Swarm = false
 	case 11:
 		s.Sessions = 1 + int(seed/20%2)
 	case 17:
-		s.Faults.Founding, s.Swarm = true, false
+		s.Faults.Founding = true
+		s.Swarm = false
 		s.Nodes = 4 + int(seed/20%2)
 	case 19:
-		s.Faults.Members, s.Swarm = true, false
+		s.Faults.Members = true
+		s.Swarm = false
 		if seed/20%2 == 0 {
 			s.Faults = sim.Faults{Members: true, Crash: true}
 		}

@@ -46,7 +46,8 @@ var faultClasses = []struct {
 const strengthSeeds = 20
 
 func strengthSimulation(faults sim.Faults, seed uint64) Run {
-	return Run{Source: FromSeed, Machine: "kv", Nodes: 3 + 2*int(seed%2), Clients: 6, Operations: 300, Faults: faults, Seed: seed,
+	return Run{Source: FromSeed, Machine: "kv", Nodes: 3 + 2*int(seed%2), Clients: 6, Operations: 300, Faults: faults,
+		Seed:                seed,
 		SkipLinearizability: true, SkipValidation: true}
 }
 

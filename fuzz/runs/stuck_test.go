@@ -26,7 +26,8 @@ func TestEveryCheckDescribesAStuckCall(t *testing.T) {
 	probed := withStages(t, "delay=50ms write=N1")
 	probed.Roles, probed.SkipValidation = roles, true
 	plain := Run{Machine: "kv", Nodes: 3, Clients: 1, Operations: 2, Roles: roles, SkipValidation: true}
-	timed := Run{Source: FromSeed, Machine: "kv", Nodes: 3, Clients: 1, Operations: 9, Roles: roles, SkipValidation: true}
+	timed := Run{Source: FromSeed, Machine: "kv", Nodes: 3, Clients: 1, Operations: 9, Roles: roles,
+		SkipValidation: true}
 
 	for _, c := range []struct {
 		name, property string

@@ -48,7 +48,8 @@ func (o *Outcome) Summary() string {
 	return b.String()
 }
 
-// faultsText names the faults of the run. A run from acts has them among its acts, and not in Faults.
+// faultsText names the faults of the run. A run from acts has them among its acts, and not in
+// Faults.
 func (o *Outcome) faultsText() string {
 	if o.IsRandom() {
 		return o.Faults.String()

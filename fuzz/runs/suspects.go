@@ -30,7 +30,8 @@ func (o *Outcome) findingOf(x *sim.Violation) tracepage.Finding {
 		for _, frame := range frames {
 			f.Stack = append(f.Stack, frame.String())
 		}
-		f.Suspects, f.Code = suspect.FindPanic(frames), f.Stack[:1:1]
+		f.Suspects = suspect.FindPanic(frames)
+		f.Code = f.Stack[:1:1]
 	case x.Stack != "": // there is a stack, but none of its frames was recognized
 		f.Stack = []string{stall.Unreadable}
 	case isStuck && o.Stuck != nil && o.WrongStep() == nil: // a step that the spec forbids would be the cause

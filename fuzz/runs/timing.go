@@ -19,7 +19,7 @@ import (
 // probe.Situation computes. Its Trial is the time that a node gives a ballot to succeed.
 
 // Timing properties of a complete run. They are checked only for small clusters, because members
-// are admitted one at a time, and not for schedules, which may delay messages arbitrarily.
+// are admitted one at a time, and not for acts, which may delay messages arbitrarily.
 const (
 	Recovery    = "Recovery"    // the cluster recovers soon after the faults end
 	OneElection = "OneElection" // without faults, the leader that the bootstrap yields stays leader

@@ -83,7 +83,8 @@ func TestLongRunsWithoutFaultsPass(t *testing.T) {
 	testenv.Need(t, testenv.CI)
 	var span, call time.Duration
 	for i := range int(*faultless) {
-		s := Run{Source: FromSeed, Machine: []string{"kv", "bank"}[i/70%2], Nodes: 1 + i%smallNodes, Clients: 1 + i%smallClients,
+		s := Run{Source: FromSeed, Machine: []string{"kv", "bank"}[i/70%2], Nodes: 1 + i%smallNodes,
+			Clients:    1 + i%smallClients,
 			Operations: 20, Reads: i%3 == 0, Seed: *faultlessFrom + uint64(i)}
 		o, err := s.Do(nil)
 		require.NoError(t, err)
@@ -120,7 +121,8 @@ func TestFairnessIgnoresTimeBeforeNodeJoins(t *testing.T) {
 	slowCalls := 0
 	for nodes := 3; nodes <= smallNodes; nodes++ {
 		for seed := uint64(1); seed <= 10; seed++ {
-			s := Run{Source: FromSeed, Machine: "kv", Nodes: nodes, Clients: 1, Operations: 2, Seed: seed, SkipValidation: true}
+			s := Run{Source: FromSeed, Machine: "kv", Nodes: nodes, Clients: 1, Operations: 2, Seed: seed,
+				SkipValidation: true}
 			o, err := s.Do(nil)
 			require.NoError(t, err)
 			assert.Empty(t, o.Failure(), s.Command())

@@ -10,7 +10,7 @@ import (
 )
 
 // A run usually ends at the first violated invariant, before any client has noticed. With
-// Checks.KeepGoing it goes on, to show what the bug does to a client. This file checks the history
+// Ending.KeepGoing it goes on, to show what the bug does to a client. This file checks the history
 // after each response of such a run, and ends the run at the first response that is wrong.
 //
 // It checks as a client would, by calls and responses alone. The check at the end of an ordinary
@@ -105,7 +105,8 @@ func withoutSlots(h *linear.History) *linear.History {
 		if e.Kind == linear.Decided {
 			*e = linear.Event{Kind: linear.Note, Time: e.Time, Note: "decided"}
 		}
-		e.Slot, e.Before = 0, 0
+		e.Slot = 0
+		e.Before = 0
 	}
 	return &view
 }

@@ -17,7 +17,6 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -36,9 +35,8 @@ const (
 	Version = 2
 )
 
-// File is a saved run. On disk it is a txtar archive. Its Run, the simulator's choices,
-// determines the trace and the history byte for byte, so a replay records the run again and
-// compares.
+// File is a saved run. On disk it is a txtar archive. Its Run determines the trace and the history
+// byte for byte, so a replay records the run again and compares.
 type File struct {
 	Meta
 	Run      runs.Run
@@ -48,45 +46,32 @@ type File struct {
 	History  string // history.ndjson: what clients saw, see package linear
 	Trace    string // trace.ndjson: every step; trace.head.ndjson if it is truncated
 
+	// The other fields serve the report on a new failure. They are not saved.
+
 	// Code names the functions that may have caused the failure, with file and line. Helpers names
-	// functions that those rely on, and Stack the calls of a panic. They are not saved, because
-	// they describe this program's source.
+	// functions that those rely on, and Stack the calls of a panic.
 	Code, Helpers, Stack []string
 
-	// Received is the message that the first wrong step, which the specification forbids, handled.
-	// It is saved only in the trace.
-	Received string
+	Received         string   // the message that the wrong step handled
+	BrokenInvariants []string // the invariants and predicates that the wrong step violates
 
 	// Broken names every property that the run violates, from cause to consequence, whereas Meta
-	// has room for one invariant. It is nil if the file was read from disk.
+	// has room for one invariant.
 	Broken []string
 
-	// BrokenInvariants names the invariants and predicates that the first wrong step violates. It
-	// is not saved.
-	BrokenInvariants []string
+	Unshrunk   string     // the property that the run violated last before it was shrunk, or ""
+	IsShrunk   bool       // the run is shorter than the one that was found
+	Repetition Repetition // zero unless the run is stuck
+	Eventual   string     // the harm that follows if the run goes on past its broken rule, or ""
 
-	// Unshrunk is the property that the run violated last before it was shrunk, or "". It is not
-	// saved.
-	Unshrunk string
-
-	// IsShrunk says that the run is shorter than the one that was found. It is not saved.
-	IsShrunk bool
-
-	// Repetition is zero unless the run is stuck. It is not saved.
-	Repetition Repetition
-
-	// Eventual is the harm, a failure that clients can suffer, that the run comes to if it goes on
-	// past its broken invariant, or "". It is not saved.
-	Eventual string
-
-	// SearchVerdicts, if set, are the verdicts of a search that has found broken invariants, but no
-	// harm. They are not saved.
+	// SearchVerdicts, if set, are the verdicts of a search that has found broken rules, but no
+	// harm.
 	SearchVerdicts string
 
 	recording *recording // nil if the file was read from disk
 }
 
-// Meta is the section meta.json of a saved run. A wrong step is one that the specification forbids.
+// Meta is the section meta.json of a saved run.
 type Meta struct {
 	Format  string `json:"format"`
 	Version int    `json:"version"`
@@ -155,10 +140,12 @@ func New(title, bug, found string, r runs.Run) (*File, error) {
 		f.Repetition = f.findRepetition(o)
 	}
 	if o.WrongStep() != nil {
-		f.Received, f.BrokenInvariants = o.WrongStep().Received, o.BrokenInvariants()
+		f.Received = o.WrongStep().Received
+		f.BrokenInvariants = o.BrokenInvariants()
 		f.WrongStep = Step{Event: int(o.WrongStep().Seq), Action: o.WrongStep().Action}
 	}
-	f.Verdicts, f.Broken = verdictsOf(o, failures), propertiesOf(failures)
+	f.Verdicts = verdictsOf(o, failures)
+	f.Broken = propertiesOf(failures)
 	if f.Schedule, err = r.Text(); err != nil {
 		return nil, err
 	}
@@ -186,7 +173,8 @@ func (f *File) Outcome() *runs.Outcome {
 func (f *File) setCode(findings []tracepage.Finding) {
 	for _, finding := range findings {
 		if len(f.Code)+len(f.Helpers) == 0 {
-			f.Code, f.Helpers = finding.Code, finding.Helpers
+			f.Code = finding.Code
+			f.Helpers = finding.Helpers
 		}
 		f.Stack = append(f.Stack, finding.Stack...)
 	}
@@ -201,7 +189,8 @@ func oneLine(text string) string {
 // setTrace stores the trace, or only its beginning if it is long, and the digest of all of it.
 func (f *File) setTrace(recorded []byte) {
 	sum := sha256.Sum256(recorded)
-	f.TraceLines, f.TraceSHA256 = bytes.Count(recorded, []byte("\n")), hex.EncodeToString(sum[:])
+	f.TraceLines = bytes.Count(recorded, []byte("\n"))
+	f.TraceSHA256 = hex.EncodeToString(sum[:])
 	f.Trace = string(recorded)
 	if len(recorded) > maxTrace {
 		lines := strings.SplitAfterN(f.Trace, "\n", headLines+1)
@@ -234,87 +223,10 @@ func (f *File) setLadder(recorded []byte) error {
 	return nil
 }
 
-// allFailures describes the first violation of each property, in the order and with the events
-// that the pages have.
-func (f *File) allFailures(findings []tracepage.Finding) (list []string) {
-	saved := f.failures()
-	for _, finding := range findings {
-		text := finding.Property + ": " + oneLine(abbrev.Tokens(finding.Text))
-		// For a wrong step and a wrong history, the texts of Meta say more than the finding.
-		if i := slices.Index(propertiesOf(saved), finding.Property); i >= 0 {
-			if finding.Property == runs.Refinement || runs.CheckOf(finding.Property) == runs.Linearizability {
-				text = saved[i]
-			}
-			saved = slices.Delete(saved, i, i+1)
-		}
-		if finding.Event != 0 && finding.Property != runs.Refinement {
-			text += fmt.Sprintf(" (event %d)", finding.Event)
-		}
-		list = append(list, text)
-	}
-	return append(list, saved...) // a history without a verdict is a failure, but no finding
-}
-
-// verdictsOf is like Outcome.Verdict, without the times and stacks that differ between machines.
-func verdictsOf(o *runs.Outcome, failures []string) string {
-	if len(failures) == 0 && o.Probed != nil {
-		return fmt.Sprintf("passed: %s; %s\n", o.Probed.Summary(), o.Report.Reason)
-	}
-	if len(failures) == 0 {
-		return fmt.Sprintf("passed: %s\n", o.Report.Reason)
-	}
-	var b strings.Builder
-	fmt.Fprintf(&b, "FAILED %s\n", strings.Join(failures, "\nthen "))
-	if o.Stuck != nil {
-		b.WriteString(abbrev.Tokens(o.Stuck.String()))
-	}
-	// Beside a stuck call or a panic, a history without a violation says nothing.
-	isCutShort := o.Stuck != nil || slices.Contains(propertiesOf(failures), "NoPanic")
-	if o.WrongResponse() != nil {
-		b.WriteString(describeContradiction(o.Report))
-	} else if o.Report != nil && (!isCutShort || o.Report.Verdict == linear.Violation) {
-		fmt.Fprintf(&b, "history: %v: %s\n", o.Report.Verdict, o.Report.Reason)
-		for _, j := range o.Report.Judgements {
-			fmt.Fprintf(&b, "  %-12s %-20s %4d operations  %-12v  %s\n", j.Judge, j.Scope,
-				j.Operations, j.Verdict, j.Comment)
-		}
-		if o.Report.Counterexample != nil {
-			fmt.Fprintln(&b, o.Report.Counterexample)
-		}
-	}
-	return b.String()
-}
-
 // failures lists what went wrong, from cause to consequence.
 func (m *Meta) failures() []string {
 	isEmpty := func(s string) bool { return s == "" }
 	return slices.Compact(slices.DeleteFunc([]string{m.Failure, m.Then, m.Harm}, isEmpty))
-}
-
-// signature matches the signature of a deposit, which would fill the line.
-var signature = regexp.MustCompile(` \S{40,}$`)
-
-// describeContradiction lists the operations that cannot be linearized, in the order of their
-// calls.
-func describeContradiction(r *linear.Report) string {
-	if r.Smallest == nil {
-		return ""
-	}
-	var b strings.Builder
-	for _, op := range r.Smallest.Operations {
-		input, response := describeOperation(op)
-		fmt.Fprintf(&b, "  client %d at %s: %-26s -> %s\n", op.Client, op.Node, input, response)
-	}
-	return b.String()
-}
-
-// describeOperation returns the input and the response of an operation, each on one line.
-func describeOperation(op linear.Operation) (input, response string) {
-	response = op.Output
-	if op.Pending() {
-		response = "no response"
-	}
-	return oneLine(signature.ReplaceAllString(op.Input, "")), oneLine(response)
 }
 
 func (m *Meta) text() string {

@@ -106,7 +106,8 @@ func (f *File) drawHistory(v tracepage.Verdict, file, tracePage, path string) er
 	}
 
 	run := explain.Run{Verdict: v, History: o.History, Report: report, Trace: f.openTrace, TracePage: tracePage}
-	run.Stuck, run.RepeatsAfter = o.Stuck, f.Repetition.Event
+	run.Stuck = o.Stuck
+	run.RepeatsAfter = f.Repetition.Event
 	if tracePage == "" {
 		run.PageCommand = runs.CommandToWritePage(file)
 	}
@@ -188,7 +189,8 @@ func (f *File) writeTracePage(path string, run tracepage.Run) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	run.Trace, run.History = filepath.Join(dir, "trace.ndjson"), filepath.Join(dir, "history.ndjson")
+	run.Trace = filepath.Join(dir, "trace.ndjson")
+	run.History = filepath.Join(dir, "history.ndjson")
 	run.IsTraceTemporary = true
 	if err := textfile.Write(run.Trace, string(f.recording.trace)); err != nil {
 		return err

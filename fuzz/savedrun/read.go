@@ -132,7 +132,7 @@ func (m *Meta) read(name string, s txtar.File) error {
 	return nil
 }
 
-// wrongStepInFailure finds the wrong step, the first that the specification forbids, in the text of
+// wrongStepInFailure finds the wrong step in the text of
 // a failure. Older files lack the key "wrong_step", and record the step only there.
 var wrongStepInFailure = regexp.MustCompile(`^Refinement: event (\d{1,9}), (\w+)`)
 

@@ -83,7 +83,9 @@ func (f *File) comparedSections() []txtar.File {
 		*failure, _, _ = strings.Cut(*failure, ":")
 	}
 	bare.WrongStep = Step{} // The trace has the step itself.
-	bare.Schedule, bare.Verdicts, bare.Ladder = "", "", ""
+	bare.Schedule = ""
+	bare.Verdicts = ""
+	bare.Ladder = ""
 	return bare.sections()
 }
 

@@ -9,8 +9,8 @@ import (
 )
 
 // This file has the search method "guided", which works like a coverage-guided fuzzer. Its inputs
-// are schedules: lists of acts, each of which is one choice of the simulator. Its coverage is the
-// set of abstract states that the cluster has been in (see state.go).
+// are lists of acts. Its coverage is the set of abstract states that the cluster has been in (see
+// state.go).
 //
 // The method keeps the schedules that reached new states in a corpus, and derives other runs from
 // them: it mutates a few acts, and a random scheduler of sample.go continues from there. Three

@@ -17,8 +17,8 @@ import (
 )
 
 // This file searches for the harm of a known bug. A check often catches a bug early, as a wrong
-// step: one that the specification forbids. That does not yet show that a client could suffer. So
-// the search looks for a run in which the same code gives a client a wrong response.
+// step. That does not yet show that a client could suffer. So the search looks for a run in which
+// the same code gives a client a wrong response.
 //
 // Such runs are rare, but they come in stages: a wrong step, a broken invariant, a state that puts
 // a decision at risk, a wrong response. The search keeps a population of plans for each stage (see
@@ -59,7 +59,9 @@ func Harm(ctx context.Context, from runs.Run, o shrink.Options) (Result, error) 
 	// First let the origin itself go on past broken invariants (KeepGoing): it may come to harm.
 	if !from.IsRandom() {
 		s := from.Canonical()
-		s.KeepGoing, s.SkipLinearizability, s.SkipValidation = true, true, true
+		s.KeepGoing = true
+		s.SkipLinearizability = true
+		s.SkipValidation = true
 		o, err := s.By(runs.Follow(s.Acts)).Do(nil)
 		if err != nil {
 			return Result{}, err
@@ -75,7 +77,8 @@ func Harm(ctx context.Context, from runs.Run, o shrink.Options) (Result, error) 
 	for err == nil && h.spent < h.options.Budget && ctx.Err() == nil {
 		// A population can get stuck on plans that lead nowhere, so it starts over now and then.
 		if h.spent >= h.restartAt && len(h.populations[wrongResponse].niches) == 0 {
-			h.populations, h.restartAt = [stages]population{}, h.spent+max(firstRestart, h.spent/2)
+			h.populations = [stages]population{}
+			h.restartAt = h.spent + max(firstRestart, h.spent/2)
 		}
 		err = h.runBatch(prefixes)
 	}
@@ -107,8 +110,7 @@ type harmSearch struct {
 // stage draws first, and each share applies to what the later stages have left.
 var mutationShare = [stages]int{wrongStep: 33, brokenInvariant: 33, unsafeState: 50, wrongResponse: 50}
 
-// nextPlan returns a mutation or a new plan. The plan is Brief: it skips the recovery, the long
-// period without faults at the end of a run.
+// nextPlan returns a mutation or a new plan. The plan is Brief: it skips the recovery.
 func (h *harmSearch) nextPlan(prefixes []runs.Run) (p plan.Plan) {
 	for stage := stages - 1; stage >= 0; stage-- {
 		if population := &h.populations[stage]; len(population.niches) > 0 && h.r.IntN(100) < mutationShare[stage] {
@@ -147,7 +149,8 @@ func (h *harmSearch) newPlan(prefixes []runs.Run) plan.Plan {
 	origin := h.origin.WithoutActs()
 	p.Cluster.Learners = origin.Learners
 	p.Cluster.AskAhead = origin.AskAhead
-	p.Cluster.CheckpointBytes, p.Cluster.CatchupWindow = origin.CheckpointBytes, origin.CatchupWindow
+	p.Cluster.CheckpointBytes = origin.CheckpointBytes
+	p.Cluster.CatchupWindow = origin.CatchupWindow
 	p.Cluster = h.adapt(p.Cluster)
 	return p
 }
@@ -155,12 +158,17 @@ func (h *harmSearch) newPlan(prefixes []runs.Run) plan.Plan {
 // adapt returns the cluster with the origin's protocol code (Roles) and, unless that is a built-in
 // one, its state machine.
 func (h *harmSearch) adapt(s runs.Run) runs.Run {
-	s.Roles, s.Watchdog = h.origin.Roles, h.origin.Watchdog
-	s.KeepGoing, s.SkipLinearizability, s.SkipValidation = true, true, false
+	s.Roles = h.origin.Roles
+	s.Watchdog = h.origin.Watchdog
+	s.KeepGoing = true
+	s.SkipLinearizability = true
+	s.SkipValidation = false
 	s.Watchdog.Hurry = h.ctx.Done()
 	s.Dropped = h.origin.Dropped
 	if !slices.Contains(workload.Machines, h.origin.Machine) {
-		s.Machine, s.Calls, s.Seed = h.origin.Machine, nil, runs.ShortSeed(h.r.Uint32())
+		s.Machine = h.origin.Machine
+		s.Calls = nil
+		s.Seed = runs.ShortSeed(h.r.Uint32())
 	}
 	return s
 }
@@ -200,7 +208,8 @@ func (h *harmSearch) prefixes(from runs.Run) (list []runs.Run, err error) {
 func (h *harmSearch) extendedCluster() runs.Run {
 	o := h.origin
 	s := o.On(o.WithoutActs().Cluster)
-	s.Machine, s.Clients = "bank", max(o.Clients, min(runs.MaxClients, 2*o.Nodes))
+	s.Machine = "bank"
+	s.Clients = max(o.Clients, min(runs.MaxClients, 2*o.Nodes))
 	s = h.adapt(s)
 	w, err := workload.New(o.Machine)
 	if s.Machine != "bank" || err != nil {
@@ -303,9 +312,11 @@ func (h *harmSearch) offer(o *runs.Outcome) {
 	h.result.Steps += o.Steps
 	showsEffect := o.WrongResponse() != nil || o.Violation() != nil
 	if best := h.result.Failure; showsEffect && (best == nil || slices.Compare(harmRank(o), harmRank(best)) < 0) {
-		h.result.Failure, h.result.Schedule = o, o.Run
+		h.result.Failure = o
+		h.result.Schedule = o.Run
 		h.result.Schedule.KeepGoing = o.WrongResponse() != nil
-		h.result.Schedule.SkipLinearizability, h.result.Schedule.SkipValidation = false, h.origin.SkipValidation
+		h.result.Schedule.SkipLinearizability = false
+		h.result.Schedule.SkipValidation = h.origin.SkipValidation
 	}
 	// After a wrong response, lower the budget: look for a shorter run, but not for long. Mutations
 	// shorten a long one faster than shrinking.
@@ -320,7 +331,7 @@ func (h *harmSearch) offer(o *runs.Outcome) {
 }
 
 // harmRank orders failures, the most instructive first: a wrong response to the fixed calls of
-// Schedule.Calls, which are easy to read, any other wrong response, a broken invariant, and a
+// Cluster.Calls, which are easy to read, any other wrong response, a broken invariant, and a
 // stall.
 func harmRank(o *runs.Outcome) []int {
 	switch {

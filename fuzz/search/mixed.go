@@ -13,13 +13,12 @@ import (
 )
 
 // This file has the search method "mixed", which make try uses on a changed protocol. It looks for
-// harm, which is a failure that clients can suffer, with several strategies in turn. Each strategy
-// makes one kind of run, and gets a fixed share of the simulated steps.
+// harm with several strategies in turn. Each strategy makes one kind of run, and gets a fixed share
+// of the simulated steps.
 //
-// The kinds of runs come from package episode. A plan is a sequence of episodes, such as elections
-// and restarts. An adversarial plan tries to get a slot decided twice, and a split plan partitions
-// the cluster. In a walk, all kinds of events overlap, and its probes test that calls complete.
-// Sequels continue earlier runs (see sequels.go), and turnovers change the members (turnovers.go).
+// Most strategies run walks or plans. An adversarial plan tries to get a slot decided twice, and a
+// split plan partitions the cluster. Sequels continue earlier runs (sequels.go), and turnovers
+// change the members (turnovers.go).
 
 // Mixed is the method for a search without trace validation. A step that the specification forbids
 // then goes unnoticed, so a run must go on until clients suffer from it. No single kind of run gets
@@ -122,21 +121,10 @@ func (m *mixed) probedWalk() (*runs.Outcome, error) {
 	return w.AsRun().Do(nil)
 }
 
-func (m *mixed) plan() (*runs.Outcome, error) { return m.runToEnd(m.newPlan(4 + m.r.IntN(12))) }
+func (m *mixed) plan() (*runs.Outcome, error) { return m.newPlan(4 + m.r.IntN(12)).AsRun().Do(nil) }
 
 func (m *mixed) splitPlan() (*runs.Outcome, error) {
-	return m.runToEnd(m.adaptPlan(plan.NewSplit(m.r.Uint64(), 1+m.r.IntN(3))))
-}
-
-// runToEnd runs a plan with its recovery, the final period without faults, which shows a lost write
-// or a call that never ends.
-func (m *mixed) runToEnd(p plan.Plan) (*runs.Outcome, error) {
-	p.SkipEnds = true // the state after each episode is not needed
-	r, err := p.Run()
-	if err != nil {
-		return nil, err
-	}
-	return r.Outcome, nil
+	return m.adaptPlan(plan.NewSplit(m.r.Uint64(), 1+m.r.IntN(3))).AsRun().Do(nil)
 }
 
 func (m *mixed) newPlan(episodes int) plan.Plan {
@@ -144,13 +132,16 @@ func (m *mixed) newPlan(episodes int) plan.Plan {
 }
 
 func (m *mixed) adaptPlan(p plan.Plan) plan.Plan {
-	p.Cluster, p.MaxOperations = m.adapt(p.Cluster), m.options.Small.Operations
+	p.Cluster = m.adapt(p.Cluster)
+	p.MaxOperations = m.options.Small.Operations
 	return p
 }
 
 func (m *mixed) newAdversary() (*runs.Outcome, error) {
 	p := m.newPlan(2 + m.r.IntN(7))
-	p.Challenge, p.Brief = 1|m.r.Uint32(), true // adversarial, and without a recovery
+	// The plan is adversarial, and has no recovery.
+	p.Challenge = 1 | m.r.Uint32()
+	p.Brief = true
 	return m.runAdversary(p)
 }
 
@@ -219,7 +210,8 @@ func (m *mixed) adapt(s runs.Run) runs.Run {
 		s = episode.Resize(s, small.Nodes)
 	}
 	if small.Machine != "" && small.Machine != s.Machine {
-		s.Calls, s.Seed = nil, runs.ShortSeed(m.r.Uint32())
+		s.Calls = nil
+		s.Seed = runs.ShortSeed(m.r.Uint32())
 	}
 	return m.options.apply(s)
 }

@@ -47,9 +47,11 @@ func (p *population) add(r *rand.Rand, state plan.SlotState, reached niche) {
 			p.byKey = map[nicheKey]*niche{}
 		}
 		n = &niche{}
-		p.niches, p.byKey[key] = append(p.niches, n), n
+		p.niches = append(p.niches, n)
+		p.byKey[key] = n
 	}
-	if reached.visits = n.visits; n.visits == 0 || reached.events <= n.events || r.IntN(16) == 0 {
+	reached.visits = n.visits
+	if n.visits == 0 || reached.events <= n.events || r.IntN(16) == 0 {
 		*n = reached
 	}
 	n.visits++
@@ -75,7 +77,8 @@ func (n *niche) mutate(r *rand.Rand) plan.Plan {
 	p, more := n.plan, 2+r.IntN(4) // more is the number of new episodes
 	p.Brief = true                 // the run ends with its last episode
 	if p.Challenge != 0 {          // an adversarial plan also gets a new seed, never 0, for its final episode
-		p.Challenge, more = 1|r.Uint32(), r.IntN(3)
+		p.Challenge = 1 | r.Uint32()
+		more = r.IntN(3)
 	}
 	if r.IntN(2) == 0 {
 		return p.Extend(r, n.at+1, more)

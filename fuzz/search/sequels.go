@@ -11,12 +11,13 @@ import (
 // This file has the strategy of the mixed search (see mixed.go) that continues earlier runs.
 //
 // A changed protocol can do new harm only after a step at which it acts in a new way: one that
-// breaks an invariant of today's design (a rule), or that the specification forbids. Such a step is
-// a hint. The harm may come much later, after elections, restarts and joins. So the search collects
+// breaks a rule, or a wrong step. Such a step is a hint.
+//
+// The harm may come much later, after elections, restarts and joins. So the search collects
 // hints from its runs, and goes on from each with many sequels. A sequel repeats a run up to some
-// point, and then plays episodes, such as elections, that try to get a slot decided twice. It is an
-// plan.Plan whose cluster has the acts, the simulator's choices, of the earlier run. A sequel
-// that reaches a rare state of a slot gets sequels of its own.
+// point, and then plays episodes, such as elections, that try to get a slot decided twice. It is a
+// plan.Plan whose cluster has the acts of the earlier run. A sequel that
+// reaches a rare state of a slot gets sequels of its own.
 
 // sequels is the strategy that continues runs. It has its own random numbers, so that it does not
 // change the other runs of a search.
@@ -113,7 +114,10 @@ func (s *sequels) newCluster() plan.Plan {
 // withEpisodes makes the plan a sequel with this many random episodes. The run ends with them
 // (Brief), and a Challenge other than 0 makes it adversarial.
 func (s *sequels) withEpisodes(p plan.Plan, count int) plan.Plan {
-	p.Sequel, p.Brief, p.Style, p.Challenge = true, true, s.r.Uint32(), 1|s.r.Uint32()
+	p.Sequel = true
+	p.Brief = true
+	p.Style = s.r.Uint32()
+	p.Challenge = 1 | s.r.Uint32()
 	return p.Extend(s.r, 0, count)
 }
 
@@ -123,9 +127,13 @@ func (s *sequels) withEpisodes(p plan.Plan, count int) plan.Plan {
 func (s *sequels) findHint() error {
 	p := s.withEpisodes(s.newCluster(), 2+s.r.IntN(8))
 	if s.r.IntN(2) == 0 {
-		p.Sequel, p.Challenge = false, 0 // ordinary episodes reach more of the code
+		// Ordinary episodes reach more of the code.
+		p.Sequel = false
+		p.Challenge = 0
 	}
-	p.SkipEnds, p.Cluster.SkipValidation, p.Cluster.SkipLinearizability = true, false, true
+	p.SkipEnds = true
+	p.Cluster.SkipValidation = false
+	p.Cluster.SkipLinearizability = true
 	r, err := p.Run()
 	if err != nil {
 		return err

@@ -54,7 +54,8 @@ func (t *turnovers) run() (*runs.Outcome, error) {
 // runWithProbes also tests that calls complete while a minority of the current members fails.
 func (t *turnovers) runWithProbes() (*runs.Outcome, error) {
 	p := t.newPlan()
-	p.Cluster.ProbeEvery, p.Cluster.ProbeEndless = turnoverProbeEvery, t.r.IntN(4) == 0
+	p.Cluster.ProbeEvery = turnoverProbeEvery
+	p.Cluster.ProbeEndless = t.r.IntN(4) == 0
 	p.SkipEnds = true
 	r, err := t.runBrief(p)
 	if err != nil {
@@ -67,6 +68,8 @@ func (t *turnovers) runWithProbes() (*runs.Outcome, error) {
 func (t *turnovers) newPlan() plan.Plan {
 	p := plan.New(t.r.Uint32())
 	p.Cluster = episode.Resize(p.Cluster, [...]int{3, 3, 4, 4, 5, 5}[t.r.IntN(6)])
-	p.Turnover, p.Brief, p.Challenge = true, true, 1|t.r.Uint32()
+	p.Turnover = true
+	p.Brief = true
+	p.Challenge = 1 | t.r.Uint32()
 	return t.adaptPlan(p).Extend(t.r, 0, [...]int{1, 1, 2, 3}[t.r.IntN(4)])
 }

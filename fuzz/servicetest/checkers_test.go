@@ -72,7 +72,8 @@ func TestSimulatedRunsOfAnyMachine(t *testing.T) {
 		count = 8
 	}
 	for seed := range uint64(count) {
-		s := runs.Run{Source: runs.FromSeed, Machine: "registry", Nodes: 3, Clients: 3, Operations: 4 + 4*int(seed), Reads: seed%2 == 0,
+		s := runs.Run{Source: runs.FromSeed, Machine: "registry", Nodes: 3, Clients: 3, Operations: 4 + 4*int(seed),
+			Reads:  seed%2 == 0,
 			Faults: sim.AllFaults(), Checkpoint: 2, Seed: seed}
 		o, err := s.Do(nil)
 		require.NoError(t, err)

@@ -5,18 +5,15 @@ import (
 	"multipaxos/impl/sim"
 )
 
-// This file is the last stage of shrinking. It works directly on the acts of a schedule: the
-// numbered choices of the simulator, such as "deliver the third pending message". The zero act lets
-// the earliest pending event happen, and is left out of a schedule's text. So each act that is
-// removed, or becomes zero, is one line less to read.
-//
-// The minimizer m keeps the smallest failing run so far in m.Run. It runs a candidate with
-// attempt, and offer adopts the candidate if it still fails and has a lower sort key.
+// This file is the last stage of shrinking. It works directly on the acts of the smallest run. The
+// zero act lets the earliest pending event happen, and is left out of a run's text. So each act
+// that is removed, or becomes zero, is one line less to read.
 
 // minimizeActs removes and simplifies the acts of the smallest run, while it still fails.
 func (m *minimizer) minimizeActs() {
 	// This stage has its own sort key, so it discards the old one and measures the run again.
-	m.size, m.stepsFirst = nil, true
+	m.size = nil
+	m.stepsFirst = true
 	m.tryActs(m.Run.Acts)
 	shrinkList(m.Run.Acts, simplerActs, func(acts []sim.Act) ([]sim.Act, bool) {
 		ok := m.tryActs(acts)

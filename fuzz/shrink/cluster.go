@@ -8,8 +8,7 @@ import (
 
 // This file lists the ways to simplify the cluster of a failing run: fewer nodes, clients or
 // operations, lower settings, and simpler calls. The shrinker tries the same events on each of
-// these clusters, and keeps a cluster on which the run still fails. A cluster is given as a
-// runs.Schedule, whose acts do not matter here.
+// these clusters, and keeps a cluster on which the run still fails.
 
 // simplerClusters returns copies of s that are simpler in one respect. o is the outcome of its run.
 func simplerClusters(s runs.Run, o *runs.Outcome) []runs.Run {
@@ -28,7 +27,7 @@ func simplerClusters(s runs.Run, o *runs.Outcome) []runs.Run {
 	if changesMembers := o.Removed+o.Wiped+s.Joiners > 0; changesMembers && s.Alpha != 0 {
 		list = slices.DeleteFunc(list, func(t runs.Run) bool { return t.Alpha == 0 })
 	}
-	// If the run ends with a probe, a test of progress under faults, simpler probes come first.
+	// If the run ends with a probe, simpler probes come first.
 	for _, simplerProbe := range slices.Backward(s.Probe.Simpler()) {
 		t := s
 		t.Probe = simplerProbe

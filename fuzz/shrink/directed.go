@@ -17,12 +17,12 @@ import (
 // which name an event by its content, as in "deliver Accept N1->N2".
 
 // DirectedSchedule parses a handwritten script, runs it on the protocol of this program, and
-// returns the resulting schedule: the simulator's numbered choices, which repeat the run. Errors
-// name the line. Each line is one of
+// returns the run with the acts that it took. Errors name the line.
+// Each line is one of
 //
 //	cluster kv 3 nodes 3 clients 4 operations 0 checkpoint 0 window    the first line; append
 //	                              " reads 5 seed" for quorum reads and the seed of the operations
-//	calls deposit read            the operations of the next client; see [runs.Run.Calls]
+//	calls deposit read            the operations of the next client; see runs.Cluster.Calls
 //	deliver Accept N1->N2         the earliest message of that type on the link;
 //	                              also drop, duplicate
 //	fire N3 ReplicaFollowNext     the earliest timer of this action; see package trace
@@ -99,7 +99,8 @@ func appendLine(script []event, words []string) ([]event, error) {
 		if err != nil {
 			return nil, fmt.Errorf("expected cut and a number of messages")
 		}
-		ev.SentBeforeCrash, words = int(sent), words[2:]
+		ev.SentBeforeCrash = int(sent)
+		words = words[2:]
 	}
 	kinds := map[string]sim.ActKind{
 		"deliver": sim.Deliver, "drop": sim.Drop, "duplicate": sim.Duplicate, "fire": sim.Fire, "turn": sim.Turn,
@@ -113,7 +114,8 @@ func appendLine(script []event, words []string) ([]event, error) {
 		from, to := parseAddress(ends[1]), parseAddress(ends[2])
 		ev.Envelope = paxos.Envelope{From: from, To: to, Message: messageTypes[words[1]]}
 	case ok && kind == sim.Fire && len(words) == 3 && strings.HasPrefix(words[1], "N"):
-		ev.Node, ev.Action = parseAddress(words[1][1:]), words[2]
+		ev.Node = parseAddress(words[1][1:])
+		ev.Action = words[2]
 	case ok && (kind == sim.Turn || kind == sim.Step) && len(words) == 2:
 		n, err := strconv.ParseUint(words[1], 10, 10)
 		if err != nil {

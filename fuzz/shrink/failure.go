@@ -6,9 +6,9 @@ import (
 	"multipaxos/fuzz/runs"
 )
 
-// This file decides which failure a shrunk run must keep. A run often has two: a wrong step, which
-// the Go specification forbids, and later the harm that clients suffer from it, such as a wrong
-// response. The wrong step gives the shorter run, but the harm shows why the bug matters.
+// This file decides which failure a shrunk run must keep. A run often has two: a wrong step, and
+// later its harm, such as a wrong response. The wrong step gives the shorter run, but the harm
+// shows why the bug matters.
 
 // Failure shrinks the failing run found. The function shrinkTo does the work for one
 // Options.Property, and is called at most twice. Failure first shrinks the run to its first wrong
@@ -16,13 +16,15 @@ import (
 // the run again while keeping the harm, and prefers that result if it is short enough to read.
 func Failure(found *runs.Outcome, o Options, shrinkTo func(Options) (Result, error)) (Result, error) {
 	// Cause is the property that failed first, and Property the one that failed last.
-	o.Budget, o.Property = cmp.Or(o.Budget, Budget), found.Cause()
+	o.Budget = cmp.Or(o.Budget, Budget)
+	o.Property = found.Cause()
 	small, err := shrinkTo(o)
 	if err != nil || !runs.IsHarm(found.Property()) || small.Outcome.Property() == found.Property() ||
 		small.Spent >= o.Budget {
 		return small, err
 	}
-	o.Budget, o.Property = o.Budget-small.Spent, found.Property()
+	o.Budget = o.Budget - small.Spent
+	o.Property = found.Property()
 	if progress := o.Progress; progress != nil {
 		o.Progress = func(r Result) {
 			r.Spent += small.Spent
@@ -34,27 +36,4 @@ func Failure(found *runs.Outcome, o Options, shrinkTo func(Options) (Result, err
 		return small, nil
 	}
 	return withHarm, nil
-}
-
-// Title describes the shrunk failure in one line, starting with its first wrong step. original is
-// the run before shrinking, and howFound says how that was found.
-func (s Result) Title(original *runs.Outcome, howFound string) string {
-	o := s.Outcome
-	if o.WrongStep() == nil {
-		return o.Property() + " broken, " + howFound
-	}
-	title := "first wrong step: " + o.WrongStep().Action
-	// If the step breaks a user's predicate or an invariant, Conjunct is its name.
-	if o.WrongStep().IsPredicate || o.WrongStep().IsInvariant {
-		title = o.WrongStep().Conjunct + " broken by " + o.WrongStep().Action
-	}
-	// Refinement is the property that a wrong step violates.
-	if o.Property() != runs.Refinement {
-		title += ", then " + o.Property() + " broken"
-	}
-	title += ", " + howFound
-	if original.Property() != o.Property() {
-		title += ", where " + original.Property() + " broke, too"
-	}
-	return title
 }

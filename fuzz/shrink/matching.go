@@ -1,9 +1,12 @@
 package shrink
 
 import (
+	"reflect"
 	"slices"
 
+	"multipaxos/impl/paxos"
 	"multipaxos/impl/sim"
+	"multipaxos/impl/trace"
 )
 
 // This file finds the pending event of the simulator that an event of a script stands for (see
@@ -12,9 +15,6 @@ import (
 //
 // So each pending message gets a score, from its content and from its sender. The sender of a
 // message is here the event of the script whose step has sent it, and not a node.
-//
-// The chosen event becomes an act, a choice for the simulator, which names the event by its rank:
-// its position by due time.
 
 // A matching says how a script tells apart the pending messages of one type on one link.
 type matching int
@@ -82,7 +82,8 @@ func (m *matcher) score(ev *event, p *sim.Pending, similarity int) int {
 func (m *matcher) update(v sim.View) {
 	changes := v.Changes()
 	if m.pending == nil {
-		m.pending, changes = make([]*sim.Pending, v.Len()), nil
+		m.pending = make([]*sim.Pending, v.Len())
+		changes = nil
 	}
 	for _, c := range changes {
 		if c.IsNew {
@@ -133,6 +134,50 @@ func (m *matcher) noteUsed(v sim.View, ev *event, a sim.Act) {
 	m.lastID = ev.ID
 	if m.tracksSenders() && ev.isMessage() {
 		p, _ := v.Target(a)
-		ev.Envelope, ev.Sender = p.Envelope, m.senders[p.Message]
+		ev.Envelope = p.Envelope
+		ev.Sender = m.senders[p.Message]
 	}
+}
+
+// similarity scores how well a pending event matches ev. Zero is no match.
+func (ev event) similarity(v sim.View, p *sim.Pending) int {
+	switch {
+	case p.Kind == sim.Message && ev.isMessage():
+		return ev.messageSimilarity(p.Envelope)
+	case p.Kind == sim.Alarm && ev.Kind == sim.Fire && p.Node == ev.Node && v.Node(p.Node) != nil:
+		if action, _ := trace.TimerAction(v.Node(p.Node), p.Timer); action != ev.Action {
+			return 0
+		}
+		return 1 + toInt(p.Timer == ev.Timer)
+	case p.Kind == sim.ClientTurn && ev.Kind == sim.Turn && (p.Node == ev.Node || ev.Node == 0):
+		return toInt(p.Client == ev.Client)
+	case p.Kind == sim.Restarting && ev.Kind == sim.Restart:
+		return toInt(p.Node == ev.Node)
+	}
+	return 0
+}
+
+// messageSimilarity scores a message. It must have the same type and link; the same slot scores
+// higher, and equality highest.
+func (ev event) messageSimilarity(e paxos.Envelope) int {
+	if e.From != ev.Envelope.From || e.To != ev.Envelope.To ||
+		reflect.TypeOf(e.Message) != reflect.TypeOf(ev.Envelope.Message) {
+		return 0
+	}
+	got, want := e.Message, ev.Envelope.Message
+	return 1 + toInt(slotOf(got) == slotOf(want)) + 2*toInt(sameMessage(got, want))
+}
+
+// sameMessage compares two messages of one type. Equal tables of slots can differ in their layout.
+func sameMessage(a, b paxos.Message) bool {
+	switch a := a.(type) {
+	case paxos.Promise:
+		b := b.(paxos.Promise)
+		return a.BallotNum == b.BallotNum && a.Disk == b.Disk &&
+			paxos.SameSlots(&a.AcceptedProposals, &b.AcceptedProposals)
+	case paxos.Welcome:
+		b := b.(paxos.Welcome)
+		return a.Slot == b.Slot && a.State.Machine == b.State.Machine && paxos.SameSlots(&a.Decisions, &b.Decisions)
+	}
+	return reflect.DeepEqual(a, b)
 }

@@ -6,19 +6,14 @@ import (
 
 	"multipaxos/fuzz/runs"
 	"multipaxos/impl/sim"
-	"multipaxos/impl/workload"
 )
 
-// This file is the main stage of shrinking. It converts the smallest failing run to a script, the
-// list of its events (see script.go), and removes events while the run still fails in the same way.
+// This file is the main stage of shrinking. It converts the smallest failing run to a script, and
+// removes events while the run still fails in the same way.
 // Whenever no more events can go, it tries a simpler cluster, such as one with fewer nodes.
 //
 // No single measure of size leads to a readable run, so the stage runs once for each of three
 // orders. Start reading at minimizeScript.
-//
-// The minimizer keeps two failing runs: the smallest by the current order (Run, Outcome and the
-// sort key size), and the best, which has least to read. A run is stored as a schedule: a cluster
-// and its acts, the simulator's numbered choices.
 
 // A scriptMinimizer shortens one script, by one order.
 type scriptMinimizer struct {
@@ -49,7 +44,8 @@ func (m *minimizer) minimizeScript() bool {
 		}
 		if by == byActs && m.hasBestActs() {
 			// Continue from whichever earlier stage did better.
-			m.Run, m.Outcome = m.best, m.bestOutcome
+			m.Run = m.best
+			m.Outcome = m.bestOutcome
 		}
 		m.minimizeBy(by)
 	}
@@ -58,7 +54,9 @@ func (m *minimizer) minimizeScript() bool {
 		m.minimizeActs()
 		return true
 	}
-	m.Run, m.size, m.Outcome = before, size, outcome
+	m.Run = before
+	m.size = size
+	m.Outcome = outcome
 	return false
 }
 
@@ -78,8 +76,8 @@ func (m *minimizer) minimizeBy(by order) {
 		return
 	}
 	s.replay = replay{matching: byContent, mayPromote: s.replay.mayPromote}
-	if m.needsCutting(script) {
-		s.cut()
+	if m.hasLargeParts(script) {
+		s.removeLargeParts()
 	}
 	s.minimize()
 }
@@ -92,7 +90,7 @@ func (m *minimizer) minimizeBy(by order) {
 func (m *minimizer) firstFailing(script []event, by order) *scriptMinimizer {
 	for _, how := range []replay{{matching: byContent}, {matching: bySender}, {matching: bySender, mayPromote: true}} {
 		for _, cluster := range m.candidateClusters(script) {
-			how.keepsSenders = m.needsCutting(script)
+			how.keepsSenders = m.hasLargeParts(script)
 			s := &scriptMinimizer{minimizer: m, cluster: cluster, by: by, replay: how}
 			if s.try(cluster, script) {
 				return s
@@ -140,7 +138,7 @@ func (m *minimizer) candidateClusters(script []event) (list []runs.Run) {
 	if m.check() == runs.Linearizability {
 		seeds = 16
 	}
-	for _, s.Machine = range []string{workload.Machines[1], workload.Machines[0]} {
+	for _, s.Machine = range []string{"kv", "bank"} {
 		for s.Seed = range seeds {
 			list = append(list, s)
 		}
@@ -154,7 +152,8 @@ func (m *minimizer) candidateClusters(script []event) (list []runs.Run) {
 // withReadsOf returns a cluster whose clients read at the same calls as in the script. A quorum
 // read bypasses the log, so a write in its place changes the course of the run.
 func withReadsOf(script []event, cluster runs.Run) runs.Run {
-	cluster.Machine, cluster.Seed = "bank", 0
+	cluster.Machine = "bank"
+	cluster.Seed = 0
 	cluster.Calls = make([][]runs.Call, min(cluster.Clients, runs.MaxClients))
 	for _, ev := range script {
 		if ev.Kind != sim.Turn || ev.Client >= len(cluster.Calls) {
@@ -185,76 +184,6 @@ func (m *scriptMinimizer) minimize() {
 	}
 }
 
-// removeGroups tries to remove all events of a group, then half of them: heartbeats, the calls of
-// one client, the messages of one link. This is what shortens a long script, because a contiguous
-// part of it can rarely be removed.
-func (m *scriptMinimizer) removeGroups() {
-	for again := true; again; {
-		before := len(m.script)
-		all, byEvent := groupEvents(m.script)
-		for _, group := range all {
-			for part := wholeGroup; part <= firstHalf && m.hasBudget(); part++ {
-				if left := withoutGroup(m.script, byEvent, group, part); left != nil && m.try(m.cluster, left) {
-					_, byEvent = groupEvents(m.script)
-					break
-				}
-			}
-		}
-		again = len(m.script) < before*9/10
-	}
-}
-
-// groupEvents lists the groups of events in the script, in the order of their first events. It also
-// returns the groups of each event.
-func groupEvents(script []event) (list []string, byEvent [][]string) {
-	seen := map[string]bool{}
-	for _, ev := range script {
-		names := ev.groups()
-		byEvent = append(byEvent, names)
-		for _, group := range names {
-			if !seen[group] {
-				seen[group] = true
-				list = append(list, group)
-			}
-		}
-	}
-	return list, byEvent
-}
-
-// A groupPart says which events of a group to remove.
-type groupPart int
-
-const (
-	wholeGroup groupPart = iota
-	secondHalf
-	firstHalf
-)
-
-// withoutGroup returns the script without a part of a group, or nil if that is not worth a run.
-func withoutGroup(script []event, byEvent [][]string, group string, part groupPart) []event {
-	var members []int
-	for i, names := range byEvent {
-		if slices.Contains(names, group) {
-			members = append(members, i)
-		}
-	}
-	middle := len(members) / 2
-	removed := [...][]int{wholeGroup: members, secondHalf: members[middle:], firstHalf: members[:middle]}[part]
-	isHalfOfOne := part != wholeGroup && len(members) == 1
-	if len(removed) == 0 || isHalfOfOne {
-		return nil
-	}
-	left := make([]event, 0, len(script))
-	for i, ev := range script {
-		if len(removed) > 0 && removed[0] == i {
-			removed = removed[1:]
-		} else {
-			left = append(left, ev)
-		}
-	}
-	return left
-}
-
 // try runs a candidate, and adopts it if it violates the same property and is smaller.
 func (m *scriptMinimizer) try(cluster runs.Run, script []event) bool {
 	if !m.hasBudget() {
@@ -272,15 +201,16 @@ func (m *scriptMinimizer) try(cluster runs.Run, script []event) bool {
 	s := scheduler.schedule(cluster)
 	steps, used := m.steps(o), len(scheduler.used)
 	length := [...]int{byUse: used, bySteps: steps, byActs: m.weight(o, s)}[m.by]
-	size := []int{s.Nodes, s.Operations, s.Clients, s.Checkpoint, s.Window, length, steps, used, s.Size(), int(s.Seed),
-		callsSize(s.Calls), s.Joiners, s.Sessions, s.Alpha, toInt(s.Learners), s.CheckpointBytes, s.CatchupWindow}
+	size := []int{s.Nodes, s.Operations, s.Clients, s.Checkpoint, s.Window, length, steps, used, s.Size()}
+	size = append(size, settingsSize(s.Cluster)...)
 	if m.by == byActs {
 		size = append([]int{length}, size...)
 	}
 	if !m.offer(o, s, size) {
 		return false
 	}
-	m.cluster, m.script = cluster, scheduler.used
+	m.cluster = cluster
+	m.script = scheduler.used
 	return true
 }
 

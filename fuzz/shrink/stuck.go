@@ -22,7 +22,8 @@ func (m *minimizer) minimizeImpatiently() {
 		o := Options{Budget: max(1, (m.Budget-m.Spent)*2/3), Property: m.property}
 		if m.progress != nil {
 			o.Progress = func(r Result) {
-				r.Spent, r.Budget = m.Spent+r.Spent, m.Budget
+				r.Spent = m.Spent + r.Spent
+				r.Budget = m.Budget
 				m.progress(r)
 			}
 		}
@@ -30,7 +31,8 @@ func (m *minimizer) minimizeImpatiently() {
 		if err != nil {
 			continue // with this wait, the run fails in another way
 		}
-		m.Runs, m.Spent = m.Runs+small.Runs, m.Spent+small.Spent
+		m.Runs = m.Runs + small.Runs
+		m.Spent = m.Spent + small.Spent
 
 		s = small.Run
 		s.HealWithin = 0

@@ -52,7 +52,8 @@ func TestVerdictsKeepTheHarmThatShrinkingLost(t *testing.T) {
 }
 
 func TestInvestigateRemembersTheOriginalHarm(t *testing.T) {
-	s := runs.Run{Source: runs.FromSeed, Machine: "kv", Nodes: 3, Clients: 1, Operations: 1, Roles: faultyroles.Plants["forgetful"]}
+	s := runs.Run{Source: runs.FromSeed, Machine: "kv", Nodes: 3, Clients: 1, Operations: 1,
+		Roles: faultyroles.Plants["forgetful"]}
 	o, err := s.Do(nil)
 	require.NoError(t, err)
 	require.Equal(t, runs.Refinement, o.Property())

@@ -79,7 +79,9 @@ func findTag(input []byte) (_ kind, rest []byte, isTagged bool) {
 	}
 	for _, class := range runs.NewFaultClasses {
 		if _, rest, ok := bytes.Cut(input, []byte(faultTag(class))); ok {
-			decode := func(b []byte) generator { return soakSeed{runs.WithNewFault(runs.SoakSimulation(seedOf(b)), class)} }
+			decode := func(b []byte) generator {
+				return soakSeed{runs.WithNewFault(runs.SoakSimulation(seedOf(b)), class)}
+			}
 			return kind{faultTag(class), "a seed of check soak with the fault " + class, decode}, rest, true
 		}
 	}

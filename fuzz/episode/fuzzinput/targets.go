@@ -18,7 +18,8 @@ const FiveActs, ThirtyActs = 60, 200
 // overhead per execution.
 const Shifts = 8
 
-// DecodeFor returns the runs of an input of a target, in order. The target must be in runs.Palettes.
+// DecodeFor returns the runs of an input of a target, in order. The target must be in
+// runs.Palettes.
 func DecodeFor(target string, input []byte) ([]runs.Run, error) {
 	palette, ok := runs.Palettes[target]
 	if !ok {
@@ -48,9 +49,9 @@ func frequentCheckpoints(r runs.Run, n int) []runs.Run {
 	return []runs.Run{r}
 }
 
-// shortRuns limits a run to three nodes and the given numbers of operations and acts. Copies follow,
-// with the acts shifted by one, two and so on, and other operations. Each byte of the input still
-// decides one act of each run.
+// shortRuns limits a run to three nodes and the given numbers of operations and acts. Copies
+// follow, with the acts shifted by one, two and so on, and other operations. Each byte of the input
+// still decides one act of each run.
 func shortRuns(r runs.Run, operations, acts int) (list []runs.Run) {
 	r.Nodes = 3
 	r.Operations = operations

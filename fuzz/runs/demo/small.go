@@ -69,7 +69,7 @@ func DrawSmall(out io.Writer, dir string) (failure string, err error) {
 // else.
 type failover struct{ hasCrashed bool }
 
-// Next returns the next act, which is the choice of what happens next, or false at the end.
+// Next returns the next act, or false at the end.
 func (f *failover) Next(v sim.View) (sim.Act, bool) {
 	if _, ok := v.Target(sim.Act{Kind: sim.Deliver}); ok {
 		return sim.Act{Kind: sim.Deliver}, true

@@ -49,7 +49,8 @@ func checkProgress(ctx context.Context, _ Options, f *findings) error {
 	}
 
 	for seed := uint64(1); !f.done(ctx); seed++ {
-		o, err := episode.Walk{Seed: seed, Machine: "kv", Probes: episode.LastingFaults, Adapt: onlyProgress}.AsRun().Do(nil)
+		walk := episode.Walk{Seed: seed, Machine: "kv", Probes: episode.LastingFaults, Adapt: onlyProgress}
+		o, err := walk.AsRun().Do(nil)
 		if errors.Is(err, probe.ErrDiverged) {
 			continue // the mutant makes runs non-deterministic, or its disk differs from its memory
 		} else if err != nil {

@@ -120,7 +120,8 @@ func TestLongReplayLeavesOutAPropertyThatBecomesSlow(t *testing.T) {
 	require.NoError(t, s.startEvaluator(t.Context()))
 	defer s.closeEvaluator()
 	_, states, err := s.sample(func(_ *rand.Rand, watcher predicate.NewWatcher) (*runs.Outcome, error) {
-		return runs.Run{Source: runs.FromSeed, Machine: "kv", Nodes: 3, Clients: 1, Operations: 20, ExtraCheck: watcher}.Do(nil)
+		return runs.Run{Source: runs.FromSeed, Machine: "kv", Nodes: 3, Clients: 1, Operations: 20,
+			ExtraCheck: watcher}.Do(nil)
 	})
 	require.NoError(t, err)
 	left := s.withoutSlow(o.Added, states, batch{segment: 20, last: states.Events})

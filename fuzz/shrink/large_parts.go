@@ -11,56 +11,54 @@ import (
 	"multipaxos/internal/ddmin"
 )
 
-// This file shortens a long script, which lists the events of a run, until delta debugging can
-// afford it. A cut is the removal of events from one large part of the script.
+// This file shortens a long script until delta debugging can afford it.
 //
 // Delta debugging does badly on thousands of events. Removing any part shifts slots and ballots, so
 // few candidates still fail, even if the part is small. Delta debugging tries only a few large
 // parts, and then spends its budget on small ones. So this file keeps drawing large parts at
 // random, and removes from each part some events that belong together.
-//
-// A candidate is a script to try. m.try runs it, and adopts it if it still fails and is smaller.
-// m.replay.matching says how it finds the recorded messages again (see matching.go).
 
 const (
 	longScript = 80 // the number of events up to which delta debugging alone is quick
-	maxMisses  = 16 // cutHalves gives up after this many rejected candidates in a row
+	maxMisses  = 16 // removeHalves gives up after this many rejected candidates in a row
 	partSizes  = 6  // a part is about the whole script, or a half, a quarter and so on
 
 	drawsPerCluster = 3 // the number of parts that are drawn for each smaller cluster
 
-	// Cutting ends once cutRound draws have removed less than 1/minCutGain of the script.
-	cutRound, minCutGain = 400, 20
+	// The stage ends once drawsPerRound draws have removed less than 1/minGain of the script.
+	drawsPerRound, minGain = 400, 20
 )
 
-// needsCutting reports whether the script is long, and can be cut. That requires a failure that
-// shows by the last event of the script, and not in the tests of progress that follow it: the
-// recovery without faults, or a probe under faults.
-func (m *minimizer) needsCutting(script []event) bool {
+// hasLargeParts reports whether the script is long, and its failure shows by its last event. A
+// failure in the recovery or in a probe does not.
+func (m *minimizer) hasLargeParts(script []event) bool {
 	return len(script) > longScript && m.failsAtStep() && m.Run.Probe == nil
 }
 
-// cut removes large parts of the script. Its candidates end with their script, because a recovery
-// would cost as much again. The result depends only on the script and the budget.
-func (m *scriptMinimizer) cut() {
-	m.atEnd = sim.View.Stop // until cut returns; other stages need the recovery
-	defer func() { m.atEnd, m.replay.matching = nil, bySenderOrLatest }()
+// removeLargeParts removes large parts of the script. Its candidates end with their script, because
+// a recovery would cost as much again. The result depends only on the script and the budget.
+func (m *scriptMinimizer) removeLargeParts() {
+	m.atEnd = sim.View.Stop // only here; other stages need the recovery
+	defer func() {
+		m.atEnd = nil
+		m.replay.matching = bySenderOrLatest
+	}()
 	random := rand.New(rand.NewPCG(1, 1))
 	for helped := true; helped; {
 		before := len(m.script)
-		m.cutHalves()
-		for i := 0; i < cutRound && m.mayCut(); i++ {
+		m.removeHalves()
+		for i := 0; i < drawsPerRound && m.isStillLong(); i++ {
 			// A user's property often fails in a smaller cluster, too. But trying all clusters at
-			// once, as simplify does, would use up the budget before the first cut.
+			// once, as simplify does, would use up the budget before the first removal.
 			if m.cluster.ExtraCheck != nil && i%drawsPerCluster == 0 {
 				m.tryLowerSetting(random, i/drawsPerCluster)
 			}
 			// What has helped once is likely to help in another part, too.
-			method, halvings := random.IntN(cutMethods), random.IntN(partSizes)
-			for m.mayCut() && m.tryCut(random, method, halvings) {
+			method, halvings := random.IntN(removalMethods), random.IntN(partSizes)
+			for m.isStillLong() && m.tryWithoutPart(random, method, halvings) {
 			}
 		}
-		helped = before-len(m.script) > before/minCutGain
+		helped = before-len(m.script) > before/minGain
 	}
 	if m.cluster.ExtraCheck != nil {
 		m.simplify() // The budget may end before a later stage removes the needless settings.
@@ -69,7 +67,7 @@ func (m *scriptMinimizer) cut() {
 
 // tryLowerSetting tries the script on a cluster in which one setting is lower. The settings take
 // turns. None becomes 0: that is the simplest value to read, but stands for a default of 64 slots.
-// A failure after a checkpoint would then need all those slots, and no cut could remove them.
+// A failure after a checkpoint would then need all those slots, and none could be removed.
 func (m *scriptMinimizer) tryLowerSetting(random *rand.Rand, turn int) {
 	const inPlaceOfDefault = 3
 	lower, size := m.cluster, m.size
@@ -85,11 +83,11 @@ func (m *scriptMinimizer) tryLowerSetting(random *rand.Rand, turn int) {
 	}
 }
 
-func (m *scriptMinimizer) mayCut() bool { return len(m.script) > longScript && m.hasBudget() }
+func (m *scriptMinimizer) isStillLong() bool { return len(m.script) > longScript && m.hasBudget() }
 
-// cutHalves uses delta debugging for as long as that keeps helping. It is the quickest method for a
-// failure that depends on little of its run.
-func (m *scriptMinimizer) cutHalves() {
+// removeHalves uses delta debugging for as long as that keeps helping. It is the quickest method
+// for a failure that depends on little of its run.
+func (m *scriptMinimizer) removeHalves() {
 	m.replay.matching = bySenderOrLatest
 	misses := 0
 	ddmin.ReduceBackward(m.script, func() bool { return misses < maxMisses && m.hasBudget() },
@@ -102,12 +100,12 @@ func (m *scriptMinimizer) cutHalves() {
 		})
 }
 
-// cutMethods is the number of ways in which tryCut selects events. The two ways that help most
-// often have two numbers each.
-const cutMethods = 8
+// removalMethods is the number of ways in which tryWithoutPart selects events. The two ways that
+// help most often have two numbers each.
+const removalMethods = 8
 
-// tryCut tries the script without some events of a random part.
-func (m *scriptMinimizer) tryCut(random *rand.Rand, method, halvings int) bool {
+// tryWithoutPart tries the script without some events of a random part.
+func (m *scriptMinimizer) tryWithoutPart(random *rand.Rand, method, halvings int) bool {
 	from, to := drawPart(random, len(m.script), halvings)
 	example := m.script[from+random.IntN(to-from)]
 	var isRemoved func(event) bool
@@ -124,15 +122,15 @@ func (m *scriptMinimizer) tryCut(random *rand.Rand, method, halvings int) bool {
 	case 4, 5: // one kind of message, timer or fault
 		isRemoved = example.isOfSameKind
 	default: // the steps without consequences
-		isRemoved, m.replay.matching = withoutEffectIn(m.script), onlyBySender
+		isRemoved = withoutEffectIn(m.script)
+		m.replay.matching = onlyBySender
 	}
 	left := slices.DeleteFunc(slices.Clone(m.script[from:to]), isRemoved)
 	return len(left) < to-from && m.tryShorter(slices.Concat(m.script[:from], left, m.script[to:]))
 }
 
 // tryShorter is like try. It also removes the operations that the script no longer calls, and the
-// events after the wrong step, the first one that the specification forbids. That step may now come
-// earlier.
+// events after the wrong step, which may now come earlier.
 func (m *scriptMinimizer) tryShorter(script []event) bool {
 	if !m.try(withoutSpareCalls(m.cluster, script), script) {
 		return false

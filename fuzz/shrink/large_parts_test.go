@@ -158,11 +158,11 @@ func TestLongCutEndsWithoutNeedlessSettings(t *testing.T) {
 	m.Run = s
 	script, err := m.currentScript()
 	require.NoError(t, err)
-	require.True(t, m.needsCutting(script))
+	require.True(t, m.hasLargeParts(script))
 	cutter := m.firstFailing(script, bySteps)
 	require.NotNil(t, cutter)
 	require.NotZero(t, cutter.cluster.Sessions)
 
-	cutter.cut()
+	cutter.removeLargeParts()
 	assert.Zero(t, cutter.cluster.Sessions, "one client never reaches the limit on sessions")
 }
