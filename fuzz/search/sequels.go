@@ -13,11 +13,10 @@ import (
 // A changed protocol can do new harm only after a step at which it acts in a new way: one that
 // breaks a rule, or a wrong step. Such a step is a hint.
 //
-// The harm may come much later, after elections, restarts and joins. So the search collects
-// hints from its runs, and goes on from each with many sequels. A sequel repeats a run up to some
-// point, and then plays episodes, such as elections, that try to get a slot decided twice. It is a
-// plan.Plan whose cluster has the acts of the earlier run. A sequel that
-// reaches a rare state of a slot gets sequels of its own.
+// The harm may come much later, after elections, restarts and joins. So the search collects hints
+// from its runs, and goes on from each with many sequels. A sequel is a plan that repeats the acts
+// of a run up to some point, and then plays episodes that try to get a slot decided twice. A sequel
+// that reaches a rare state of a slot gets sequels of its own.
 
 // sequels is the strategy that continues runs. It has its own random numbers, so that it does not
 // change the other runs of a search.

@@ -17,8 +17,7 @@ import (
 // which name an event by its content, as in "deliver Accept N1->N2".
 
 // DirectedSchedule parses a handwritten script, runs it on the protocol of this program, and
-// returns the run with the acts that it took. Errors name the line.
-// Each line is one of
+// returns the run with the acts that it took. Errors name the line. Each line is one of
 //
 //	cluster kv 3 nodes 3 clients 4 operations 0 checkpoint 0 window    the first line; append
 //	                              " reads 5 seed" for quorum reads and the seed of the operations
