@@ -15,7 +15,6 @@ import (
 	"multipaxos/fuzz/runs/faultyroles"
 	"multipaxos/fuzz/shrink"
 	"multipaxos/impl/paxos"
-	"multipaxos/internal/testutil/porcupinepage"
 	"multipaxos/internal/testutil/testenv"
 	"multipaxos/internal/text/shell"
 )
@@ -66,7 +65,6 @@ func TestLongReportWritesOnlyBelowHistoriesOut(t *testing.T) {
 		t.Fatalf("saved %v, want five files", files)
 	}
 	wantText(t, first, "\nPorcupine page: "+files[0]+"\n")
-	porcupinepage.RequireViolation(t, files[0])
 	wantMatch(t, first, `\ncode: +\(\*Acceptor\)\.HandlePrepare \(impl/paxos/acceptor\.go:\d+\)\n`)
 	wantText(t, first, "\ntrace page:     "+files[1]+"\n")
 	wantText(t, first, " "+shell.Quote(files[2])+"\nreproduce it with\n  "+runs.CommandToReplay(files[3])+"\n")

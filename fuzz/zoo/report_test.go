@@ -2,7 +2,6 @@ package zoo
 
 import (
 	"bufio"
-	"encoding/json"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -18,6 +17,7 @@ import (
 	"multipaxos/checker/linear"
 	"multipaxos/fuzz/savedrun"
 	"multipaxos/internal/mutant"
+	"multipaxos/internal/testutil/porcupinepage"
 	"multipaxos/internal/testutil/testenv"
 )
 
@@ -116,34 +116,7 @@ func (f fuzzer) testLateFailure(t *testing.T) {
 	lastLines := regexp.MustCompile(`\nspecification: +the code differs from it\nharm: +found: .*Linearizability\n` +
 		`(?:.+\n)*next: +fix the code.*\nopen: +(.+)\n$`).FindStringSubmatch(output)
 	require.NotNil(t, lastLines, output)
-	requireOrderAndRedMark(t, lastLines[1])
-}
-
-// requireOrderAndRedMark checks the data of a Porcupine page. The page draws the longest order, and
-// a red mark at each operation that cannot come next.
-func requireOrderAndRedMark(t *testing.T, path string) {
-	page, err := os.ReadFile(path)
-	require.NoError(t, err)
-	start := regexp.MustCompile(`\{\s*"Partitions":`).FindIndex(page)
-	require.NotNil(t, start, "the page has no data")
-	var data struct {
-		Partitions []struct {
-			History               []json.RawMessage
-			PartialLinearizations [][]json.RawMessage
-		}
-	}
-	require.NoError(t, json.NewDecoder(strings.NewReader(string(page[start[0]:]))).Decode(&data))
-
-	for _, p := range data.Partitions {
-		longest := 0
-		for _, order := range p.PartialLinearizations {
-			longest = max(longest, len(order))
-		}
-		if 0 < longest && longest < len(p.History) {
-			return
-		}
-	}
-	t.Errorf("the page has no order that ends before a wrong response: %s", data)
+	porcupinepage.RequireViolation(t, lastLines[1])
 }
 
 // The specification says nothing about timers, so only the recovery shows that one is lost.
