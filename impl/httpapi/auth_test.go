@@ -136,7 +136,8 @@ func TestCertificateWithoutARoleHasNoRights(t *testing.T) {
 	} {
 		cert := &x509.Certificate{SerialNumber: big.NewInt(1), Issuer: pkix.Name{CommonName: test.issuer},
 			Subject: pkix.Name{OrganizationalUnit: test.units}, DNSNames: []string{test.host}}
-		for path, want := range map[string]int{"/accounts/alice": test.read, "/snapshot": test.backup, "/healthz": 200} {
+		codes := map[string]int{"/accounts/alice": test.read, "/snapshot": test.backup, "/healthz": 200}
+		for path, want := range codes {
 			r, w := httptest.NewRequest(http.MethodGet, "https://localhost"+path, nil), httptest.NewRecorder()
 			r.TLS.VerifiedChains = [][]*x509.Certificate{{cert}}
 			handler.ServeHTTP(w, r)
