@@ -68,6 +68,10 @@ type File struct {
 	// harm.
 	SearchVerdicts string
 
+	// Line is the part of a report that has a schedule to type, or says that there is none. It is
+	// not saved.
+	Line string
+
 	recording *recording // nil if the file was read from disk
 }
 

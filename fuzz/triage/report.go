@@ -32,7 +32,7 @@ type Output struct {
 // that search it saves the shrunk run and prints a few lines, so that an interrupt loses nothing.
 // The report comes once, at the end, and its last line names the page to open.
 func (f Failure) Print(ctx context.Context, out Output) error {
-	shrunk, isFinal, err := f.shrink(ctx)
+	file, err := f.investigate(ctx, out.printSoFar)
 	if broken, ok := errors.AsType[*MachineError](err); ok {
 		fmt.Fprintf(out.Writer, "\n%v\n", broken)
 		return nil
@@ -40,10 +40,11 @@ func (f Failure) Print(ctx context.Context, out Output) error {
 	if err != nil {
 		return err
 	}
-	if isFinal {
-		return out.printReport(shrunk)
-	}
+	return out.printReport(file)
+}
 
+// printSoFar saves the shrunk run before a long search, and prints a few lines about it.
+func (out Output) printSoFar(shrunk *savedrun.File) error {
 	path, err := out.save(shrunk)
 	if err != nil {
 		return err
@@ -54,11 +55,7 @@ func (f Failure) Print(ctx context.Context, out Output) error {
 	}
 	fmt.Fprintf(out.Writer, "\n%s\nsearching for %s; Ctrl-C skips this, and keeps the files above\n",
 		describeBriefly(shrunk, path, out.Program), goal)
-	file, err := f.searchForHarm(ctx, shrunk)
-	if err != nil {
-		return err
-	}
-	return out.printReport(file)
+	return nil
 }
 
 func (out Output) save(f *savedrun.File) (path string, err error) {
@@ -97,7 +94,7 @@ func describeBriefly(f *savedrun.File, path, program string) string {
 	if showsWrongResponse(f) {
 		text += labeled("Porcupine page:", []string{history})
 	}
-	return text + describeReplay(f, path, program)
+	return text + describeReplay(f, path, program) + f.Line
 }
 
 // describeReplay says how to repeat a saved run, if a command can.
@@ -159,7 +156,7 @@ func describe(f *savedrun.File, path, program string, withPorcupine bool) string
 	if f.Bug == "" { // an injected bug needs no advice
 		b.WriteString(RegressionAdvice(path))
 	}
-	return b.String()
+	return b.String() + f.Line
 }
 
 // describeLength counts the steps that there are to read.

@@ -37,6 +37,8 @@ func TestMutantsFailTheFuzzer(t *testing.T) {
 	t.Run("late failure", f.testLateFailure)
 	t.Run("recovery", f.testRecovery)
 	t.Run("no mutants", f.testNoMutants)
+	t.Run("lines", f.testLines)
+	t.Run("refused move", f.testRefusedMove)
 }
 
 // A fuzzer is the test binary of package fuzz, with all bugs.
@@ -65,8 +67,7 @@ func finish(t *testing.T, cmd *exec.Cmd) (output string, exitCode int) {
 }
 
 // With a bug in the protocol, many seeds of the fuzz targets fail. The test binary reports one
-// failure, with a short history that is not linearizable. It also saves the shrunk run from which
-// the search for that history began.
+// failure, with a short history that is not linearizable.
 func (f fuzzer) testOneReport(t *testing.T) {
 	cmd := f.command(t, lostVote, "-test.run", "^Fuzz(Schedule|Restart)$/^(seed#[0-9]|[a-z-]+)$")
 	require.NoError(t, os.CopyFS(filepath.Join(cmd.Dir, "testdata"), os.DirFS(testenv.Path("fuzz/testdata"))))
@@ -81,7 +82,7 @@ func (f fuzzer) testOneReport(t *testing.T) {
 
 	saved, _, err := savedrun.ReadGallery(filepath.Join(cmd.Dir, "histories", "out"))
 	require.NoError(t, err)
-	require.Len(t, saved, 2)
+	require.Len(t, saved, 1)
 	i := slices.IndexFunc(saved, func(f *savedrun.File) bool { return slices.Contains(f.Properties(), "Linearizability") })
 	require.NotEqual(t, -1, i, output)
 	history, err := linear.Read(strings.NewReader(saved[i].History), "history")

@@ -63,6 +63,7 @@ var classes = map[string]Class{
 	"checker/linear/figure":       Tool,
 	"checker/linear/internal/...": Tool,
 	"checker/internal/...":        Tool,
+	"fuzz/line":                   Tool,
 	"fuzz/search/...":             Tool,
 	"fuzz/triage/...":             Tool,
 	"fuzz/savedrun/...":           Tool,

@@ -116,6 +116,12 @@ func (p *player) end() End {
 	return End{Event: p.View.Events(), Acts: p.Acts, Slots: p.slotStates(), Unpromised: p.leadsUnpromised()}
 }
 
+// EndOf returns the state of a run that another Scheduler steers. Its Acts are 0.
+func EndOf(v sim.View) End {
+	observer := player{View: v, Nodes: v.Members()}
+	return observer.end()
+}
+
 // playEpisode plays one episode of an ordinary plan.
 func (p *player) playEpisode() {
 	p.RestartAll()

@@ -1,0 +1,93 @@
+package line
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"multipaxos/checker/refine"
+	"multipaxos/fuzz/episode"
+	"multipaxos/fuzz/episode/fuzzinput"
+	"multipaxos/fuzz/episode/steer"
+	"multipaxos/fuzz/runs"
+	"multipaxos/fuzz/runs/faultyroles"
+	"multipaxos/fuzz/shrink"
+	"multipaxos/impl/paxos"
+)
+
+func runTyped(t *testing.T, text string, roles paxos.Constructors) *runs.Outcome {
+	moves, err := fuzzinput.ParseSchedule([]byte(text))
+	require.NoError(t, err)
+	moves.Roles = roles
+	o, err := moves.AsRun().Do(nil)
+	require.NoError(t, err)
+	return o
+}
+
+func searchFor(t *testing.T, found *runs.Outcome) *Search {
+	s := NewSearch(found, true)
+	require.NoError(t, s.Continue(t.Context(), shrink.Options{Budget: 3_000_000}))
+	return s
+}
+
+func TestLineShowsAWrongResponse(t *testing.T) {
+	roles := faultyroles.Plants["forgetful"]
+	found := runTyped(t, "MOVES3b00 b", roles)
+	s := searchFor(t, found)
+	require.NotNil(t, s.Best)
+	assert.LessOrEqual(t, len(s.Best.Moves), 10, s.Best.Line)
+
+	typed := runTyped(t, s.Best.String(), roles)
+	assert.Equal(t, found.WrongStep().Action, typed.WrongStep().Action)
+	assert.NotNil(t, typed.WrongResponse())
+	assert.Empty(t, runTyped(t, s.Best.String(), paxos.Constructors{}).Failure())
+
+	harm, err := s.Harm.Do(nil)
+	require.NoError(t, err)
+	assert.NotNil(t, harm.WrongResponse())
+}
+
+// With two bugs, most lines show the one that was not found.
+func TestNoLineForAnotherFailure(t *testing.T) {
+	found := runTyped(t, "MOVES3b00 b $", faultyroles.Plants["forgetful"])
+	found.WrongStep().Field = "replica.reading"
+	s := searchFor(t, found)
+	assert.Nil(t, s.Best)
+	assert.Less(t, s.Spent, 2*patience, "a search without a line ends early")
+}
+
+func TestFailsAlike(t *testing.T) {
+	step := func(action, field string) *runs.Outcome {
+		return &runs.Outcome{Failures: []runs.Failure{runs.StepFailure(&refine.Verdict{Action: action, Field: field})}}
+	}
+	violation := func(property string) *runs.Outcome {
+		return &runs.Outcome{Failures: []runs.Failure{{Property: property}}}
+	}
+	found := step("ReceivePrepare", "sent[0].votes[7].ballot_num")
+	assert.True(t, failsAlike(found, step("ReceivePrepare", "sent[1].votes[2]")))
+	assert.False(t, failsAlike(found, step("ReceivePrepare", "sent[0].slot")))
+	assert.False(t, failsAlike(found, step("ReceiveAccept", "sent[0].votes[7].ballot_num")))
+	assert.False(t, failsAlike(found, violation("Agreement")))
+	assert.True(t, failsAlike(violation("Liveness"), violation("Liveness")))
+	assert.False(t, failsAlike(violation("Liveness"), violation("Agreement")))
+	assert.False(t, failsAlike(violation("Liveness"), &runs.Outcome{}))
+}
+
+func TestTrialKnowsWhereItFails(t *testing.T) {
+	s := NewSearch(runTyped(t, "MOVES3b00 b $", faultyroles.Plants["forgetful"]), true)
+	s.ctx = t.Context()
+	assert.True(t, s.run(Line{Cluster: "3b00"}).FailsInRecovery())
+	assert.False(t, s.run(Line{"3b00", []string{"1b"}}).FailsInRecovery())
+	assert.False(t, s.run(Line{"3b00", []string{"1b", "2w", "3w"}}).isUsable(), "the second wipe is refused")
+}
+
+// The search would silently skip the lines of a mistyped phrase.
+func TestPhrasesAreMoves(t *testing.T) {
+	for seed := range uint64(2000) {
+		for _, move := range drawMoves(steer.NewDice(seed), 3, 10) {
+			require.NoError(t, episode.Moves{List: move}.Validate())
+			require.Regexp(t, `^[1-3]*\D$`, move)
+		}
+	}
+}

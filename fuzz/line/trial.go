@@ -1,0 +1,104 @@
+package line
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"multipaxos/checker/refine"
+	"multipaxos/fuzz/episode"
+	"multipaxos/fuzz/runs"
+)
+
+// A Trial is a line, and what its run has shown.
+type Trial struct {
+	Line
+	Outcome *runs.Outcome
+
+	played  []episode.Played // one for each move, and one for the final $
+	matches bool             // the run's first failure is like the one that was found
+}
+
+// A level says how much a run shows.
+type level int
+
+const (
+	nothing       level = iota
+	anyFailure          // a wrong step, or a stuck call
+	brokenSafety        // a violated invariant, such as Agreement
+	wrongResponse       // a response that no order of the operations explains
+)
+
+func levelOf(o *runs.Outcome) level {
+	switch {
+	case o.WrongResponse() != nil:
+		return wrongResponse
+	case breaksSafety(o):
+		return brokenSafety
+	case o.Cause() != "":
+		return anyFailure
+	}
+	return nothing
+}
+
+func breaksSafety(o *runs.Outcome) bool {
+	v := o.Violation()
+	return v != nil && o.Probed == nil && runs.CheckOf(v.Property) != "Liveness" && v.Property != "Budget"
+}
+
+// failsAlike reports whether two runs have the same first failure: a wrong step with the same
+// action and field, or else the same property. Otherwise a line might show a second bug.
+func failsAlike(a, b *runs.Outcome) bool {
+	x, y := a.WrongStep(), b.WrongStep()
+	if x == nil || y == nil {
+		return a.Cause() == b.Cause()
+	}
+	return x.Action == y.Action && x.Conjunct == y.Conjunct && fieldOf(x) == fieldOf(y)
+}
+
+// fieldOf returns the wrong field of a role or a message, without slots, nodes and inner parts: for
+// scout.votes[7].ballot_num, that is scout.votes.
+func fieldOf(step *refine.Verdict) string {
+	parts := strings.Split(keys.ReplaceAllString(step.Field, ""), ".")
+	return strings.Join(parts[:min(2, len(parts))], ".")
+}
+
+var keys = regexp.MustCompile(`\[[^]]*]|\d+`)
+
+// FailsInRecovery reports whether nothing is wrong until the moves have ended. Such a line repeats
+// the failure, but its moves need not explain it.
+func (t *Trial) FailsInRecovery() bool {
+	first := t.Outcome.Failures[0]
+	isOfHeader := first.Step != nil && first.Event == 0
+	return !isOfHeader && (first.Event == 0 || first.Event > t.played[len(t.Moves)].After)
+}
+
+// isUsable reports whether FuzzSchedule would accept the line as a starting input.
+func (t *Trial) isUsable() bool {
+	isRefused := func(p episode.Played) bool { return p.Result.Effect == episode.Refused }
+	return len(t.String()) <= episode.MaxMoves && !slices.ContainsFunc(t.played, isRefused)
+}
+
+// mayBeRefused reports whether the line takes a disk or a member away after its wrong step. The
+// fixed code is in another state by then, in which the fault model might refuse that move.
+func (t *Trial) mayBeRefused() bool {
+	wrong := t.Outcome.WrongStep()
+	return wrong != nil && slices.ContainsFunc(t.played, func(p episode.Played) bool {
+		return p.After >= wrong.Seq && strings.IndexByte("wvrj", p.Move) >= 0
+	})
+}
+
+// weight estimates how much there is to read, and to doubt.
+func (t *Trial) weight() int {
+	weight := len(t.String()) + 2*t.nodes()
+	if t.Cluster[1:] != "b00" {
+		weight += 8
+	}
+	if t.FailsInRecovery() {
+		weight += 12
+	}
+	if t.mayBeRefused() {
+		weight += 20
+	}
+	return weight
+}
