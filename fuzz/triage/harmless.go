@@ -13,9 +13,7 @@ import (
 	"multipaxos/internal/text/abbrev"
 )
 
-// This file reports on a search of a changed protocol, as by make try, that has found no harm. Harm
-// is a failure that clients can suffer. A rule is an invariant that today's design relies on, but
-// that another design may give up.
+// This file reports on a search of a changed protocol, as by make try, that has found no harm.
 //
 // "No harm" alone would say too little. So the report also says what was searched, what a command
 // now costs, whether the code differs from the specification, which rules are broken, and what to
@@ -94,9 +92,13 @@ func WithoutHarm(ctx context.Context, o search.Options, r search.Result) (report
 
 // compare repeats the first runs of a search with trace validation, up to the first wrong step.
 func compare(ctx context.Context, o search.Options, r search.Result) (search.Result, error) {
-	o.ValidateSteps, o.CheckArgument, o.Properties = true, false, []string{runs.Refinement}
+	o.ValidateSteps = true
+	o.CheckArgument = false
+	o.Properties = []string{runs.Refinement}
 	o.Dropped = slices.Concat(o.Dropped, r.RuleNames()) // the validator has some of the simulator's rules too
-	o.Runs, o.Limit, o.Progress = max(1, min(r.Runs, comparedRuns)), 0, nil
+	o.Runs = max(1, min(r.Runs, comparedRuns))
+	o.Limit = 0
+	o.Progress = nil
 	return search.Search(ctx, o)
 }
 

@@ -15,9 +15,9 @@ import (
 // RegressionDir, and go test ./fuzz then replays it and demands that it passes.
 //
 // A pass alone proves little, because a later change of the protocol may lead the same schedule
-// past the bug. So the test also demands evidence that the run still comes to its wrong step, the
-// first step that the specification forbade. Where the saved trace cannot give that evidence, the
-// user gives it, in a small file called a confirmation.
+// past the bug. So the test also demands evidence that the run still comes to its wrong step. Where
+// the saved trace cannot give that evidence, the user gives it, in a small file called a
+// confirmation.
 
 const (
 	// RegressionDir holds the runs that go test ./fuzz replays.

@@ -20,7 +20,7 @@ import (
 // later events. The run may then pass only because it no longer reaches the bug.
 //
 // A saved run also has the trace of the failure. Its replay counts as a pass only if it repeats
-// that trace up to the wrong step, the first one that the specification forbade.
+// that trace up to the wrong step.
 
 // Replay runs a saved run or a schedule on the protocol of this program, and reports whether it
 // fails. It returns an error if the run passes for a reason that says nothing about the bug.
@@ -71,8 +71,8 @@ func describeFailure(f *savedrun.File) string {
 	return f.Verdicts + Code(f) + summarize(f)
 }
 
-// checkProbeHasMajority returns an error if the run's probe, which tests that a call completes
-// under faults, could not fail. A call need not be answered at a node that cannot reach a majority.
+// checkProbeHasMajority returns an error if the run's probe could not fail. A call need
+// not be answered at a node that cannot reach a majority.
 func checkProbeHasMajority(o *runs.Outcome) error {
 	if o.Probe != nil && (o.Probed == nil || o.Probed.Majority == 0) {
 		return errors.New("the probe's caller has no connected majority")

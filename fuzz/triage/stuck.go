@@ -40,7 +40,8 @@ func (f Failure) findStuckProbe() *runs.Outcome {
 	}
 	s := f.Outcome.Run
 	unchecked := func(s runs.Run) runs.Run {
-		s.SkipValidation, s.SkipLinearizability = true, true
+		s.SkipValidation = true
+		s.SkipLinearizability = true
 		s.DroppedRules = f.Outcome.DroppedRules
 		return s
 	}
@@ -48,7 +49,8 @@ func (f Failure) findStuckProbe() *runs.Outcome {
 		walk := episode.Walk{Seed: seed, Machine: s.Machine, Roles: s.Roles, Watchdog: s.Watchdog, Adapt: unchecked}
 		walk.Probes = episode.LastingFaults
 		if o, err := walk.AsRun().Do(nil); err == nil && runs.CheckOf(o.Property()) == sim.Progress {
-			o.SkipValidation, o.SkipLinearizability = s.SkipValidation, false
+			o.SkipValidation = s.SkipValidation
+			o.SkipLinearizability = false
 			return o
 		}
 	}
@@ -72,7 +74,9 @@ func (f Failure) investigateProbe(s runs.Run, property string) (*savedrun.File, 
 	}
 	if property == sim.CallsKeepBound { // the call was too slow; wait longer to see if it ever ends
 		patient := small.Run
-		patient.HarmOnly, patient.SkipValidation = true, true // go on past the time limit
+		// Go on past the time limit.
+		patient.HarmOnly = true
+		patient.SkipValidation = true
 		o, err := patient.Do(nil)
 		if err != nil {
 			return nil, err
