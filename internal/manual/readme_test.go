@@ -92,9 +92,9 @@ func readExercise(t *testing.T) exercise {
 	return exercise{statement: match[1], function: match[2], file: match[3]}
 }
 
-// Without the README's line, the fuzzer's corpus fails, and the report names the handler and both
-// pages. Like go test -fuzz, the test stops at the first input that fails. It leaves out the
-// instrumentation and the mutated inputs, so it is cheaper and deterministic.
+// Without the README's line, the fuzzer's corpus fails, and the report names the handler, a
+// schedule and both pages. Like go test -fuzz, the test stops at the first input that fails. It
+// leaves out the instrumentation and the mutated inputs, so it is cheaper and deterministic.
 func TestLongReadmeExerciseGivesItsReport(t *testing.T) {
 	testenv.Need(t, testenv.CI)
 	e := readExercise(t)
@@ -124,6 +124,7 @@ func TestLongReadmeExerciseGivesItsReport(t *testing.T) {
 	require.NotContains(t, report, "\nFAILED ", "one failure has one report")
 	require.Equal(t, 1, strings.Count(string(output), "Porcupine page: "), "%s", output)
 	require.Regexp(t, `\nopen: +.+\.history\.html\n$`, report)
+	require.Regexp(t, `\n  f\.Add\(\[\]byte\("MOVES.+ \$"\)\)\n`, report)
 	require.Regexp(t, `(?s)\nthen PromisesNeverFall: .*\nthen Agreement: .*\nthen Linearizability: `, report)
 	// The program check takes minutes to compile, so only the optional scenario may need it.
 	scenario := regexp.MustCompile(`\nscenario: .* replay --out .*`)
