@@ -10,13 +10,15 @@
 (* chose the value. Only the witness's report causes drops, and only until *)
 (* the node has caught up. Further drops are lost messages.                *)
 (*                                                                         *)
-(* The rule has seven parts, and each is needed:                           *)
+(* The rule has eight parts, and each is needed:                           *)
 (*   "votes"    The node handles the reported vote as a late Accept.       *)
 (*   "named"    It waits for a vote that a summary names, if it lacks it.  *)
 (*   "silence"  It sends no Accepted for that vote.                        *)
 (*   "Accept"   It drops an Accept below a reporter's promise.             *)
 (*   "Prepare"  It drops a Prepare if a reporter has executed the slot.    *)
-(*   "Ask"      It drops a read's Ask likewise.                            *)
+(*   "ballot"   It excepts that Prepare only if it has a vote in the       *)
+(*              reporter's promised ballot, or in a higher one.            *)
+(*   "Ask"      It drops a read's Ask if a reporter has executed the slot. *)
 (*   "Promise"  It drops a Promise for a ballot that it may have used.     *)
 (*                                                                         *)
 (* A request and its response are one step, but an Accept or a Promise     *)
@@ -75,8 +77,12 @@ OldCopyInit ==
 Waits(n) == n = old /\ stage = "waits"
 Guards(n, part) == n = old /\ report # None /\ Has(part)
 
+\* The witness has promised at least the ballot that chose the value, and each vote from that ballot
+\* on is for that value. Only a model with three ballots can show that a lower vote is not enough.
+KnowsOutcome(n) == disk[n].vote # NoVote /\ (Has("ballot") => disk[n].vote.ballot >= report.promised)
+
 DropsAccept(n, b) == Waits(n) \/ (Guards(n, "Accept") /\ b < report.promised)
-DropsPrepare(n) == Waits(n) \/ (Guards(n, "Prepare") /\ report.executed)
+DropsPrepare(n) == Waits(n) \/ (Guards(n, "Prepare") /\ report.executed /\ ~KnowsOutcome(n))
 DropsPromise(b) == Waits(b) \/ (Guards(b, "Promise") /\ b <= report.promised)
 DropsAsk(n) == Waits(n) \/ (Guards(n, "Ask") /\ report.executed)
 
