@@ -57,6 +57,16 @@ func TestOnlyAbandonedPartialFilesAreRemoved(t *testing.T) {
 	require.Equal(t, others, names)
 }
 
+// Writing many files to one directory would take quadratic time.
+func TestReplaceDoesNotSearchTheDirectory(t *testing.T) {
+	t.Chdir(t.TempDir())
+	require.NoError(t, os.WriteFile("file.1.partial", nil, 0o600))
+	for range 2 {
+		require.NoError(t, Replace("file", 0o600, func(io.Writer) error { return nil }))
+		require.FileExists(t, "file.1.partial")
+	}
+}
+
 func TestConcurrentWritersAllSucceed(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "file")
 	var writers sync.WaitGroup
