@@ -338,6 +338,22 @@ func TestClientTakesOnlyAMembersResponse(t *testing.T) {
 	})
 }
 
+// A member redirects a path that begins with two slashes, and the client follows no redirect.
+func TestEndpointMayEndInASlash(t *testing.T) {
+	withEnv(t, func(t *testing.T, e *env) {
+		url := e.serveAfter(0, nodeOf("production")) + "/"
+		for name, call := range clientCalls {
+			for _, cluster := range []string{"production", ""} {
+				output, err := call(e.within(time.Minute), e.clientOf(cluster, url))
+				assert.NoError(t, err, name)
+				assert.Equal(t, "production", output, name)
+			}
+		}
+		isMember, _ := e.clientOf("production", url).probe(t.Context(), url, time.Second)
+		assert.True(t, isMember)
+	})
+}
+
 func TestResponsesMustNotBeCached(t *testing.T) {
 	withEnv(t, func(t *testing.T, e *env) {
 		url := e.serve(newBank())

@@ -153,7 +153,7 @@ var errStatusDenied = errors.New("the server denies its status")
 
 // askName returns the name of a server's cluster, which is empty if its member has none.
 func askName(ctx context.Context, client *http.Client, server string) (string, error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, server+"/status", nil)
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, routeURL(server, "/status"), nil)
 	if err != nil {
 		return "", err
 	}
