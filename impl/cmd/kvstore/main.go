@@ -195,7 +195,7 @@ func main() {
 }
 
 // runNode runs one node until ctx is done or its member fails.
-func runNode(ctx context.Context, self paxos.NodeID, peers []string, httpAddress string) error {
+func runNode(ctx context.Context, self paxos.NodeID, peers []string, httpAddress string) (err error) {
 	listener, err := net.Listen("tcp", httpAddress)
 	if err != nil {
 		return err
@@ -217,7 +217,7 @@ func runNode(ctx context.Context, self paxos.NodeID, peers []string, httpAddress
 	if err != nil {
 		return err
 	}
-	defer m.Close()
+	defer func() { err = errors.Join(err, m.Close()) }() // Close reports a damaged data directory.
 	if *initFlag {
 		go bootstrap(ctx, m)
 	}

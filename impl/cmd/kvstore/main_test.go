@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"sync"
 	"syscall"
@@ -132,6 +133,26 @@ func TestServiceSurvivesTheDeathOfItsLeader(t *testing.T) {
 	nodes[i].expectValue(t, "after", "the kill")
 	nodes[i].expectValue(t, "empty", "")
 	nodes[i].expect(t, "GET", "large", "", http.StatusNotFound)
+}
+
+func TestStopReportsADamagedDirectory(t *testing.T) {
+	ports, err := freeport.Take(2)
+	require.NoError(t, err)
+	dir, address := t.TempDir(), "127.0.0.1:"+ports[1]
+	cmd := exec.CommandContext(await.Context(t), os.Args[0], "-node=1", "-init", "-dir", dir,
+		"-peers", "127.0.0.1:"+ports[0], "-http", address)
+	cmd.Env, cmd.Stderr = append(os.Environ(), "KVSTORE_MAIN=1"), t.Output()
+	require.NoError(t, cmd.Start())
+	node{url: "http://" + address}.expect(t, "PUT", "color", "blue", http.StatusNoContent)
+
+	logs, _ := filepath.Glob(dir + "/N1/log-*")
+	for _, log := range logs {
+		_ = os.Truncate(log, 1) // A checkpoint may have removed it, and then there is no rescue.
+	}
+	require.NoError(t, cmd.Process.Signal(syscall.SIGTERM))
+	exit := cmd.Wait()
+	rescues, _ := filepath.Glob(dir + "/N1/rescue-*.backup")
+	require.Equal(t, len(rescues) > 0, exit != nil, "exit: %v", exit)
 }
 
 func TestRestoreReplacesTheState(t *testing.T) {

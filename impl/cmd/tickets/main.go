@@ -10,9 +10,12 @@ import (
 	"fmt"
 	"log"
 	"net/http"
+	"os"
+	"os/signal"
 	"strconv"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"multipaxos/impl/fence"
@@ -61,7 +64,8 @@ func main() {
 	listen := flag.String("http", "127.0.0.1:8001", "host:port for clients")
 	create := flag.Bool("init", false, "create the cluster, and exit")
 	flag.Parse()
-	ctx := context.Background()
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
 
 	node, err := named.Start(ctx, member.Options{
 		Cluster:   "tickets",
@@ -92,8 +96,14 @@ func main() {
 	})
 	go func() { log.Fatal(http.ListenAndServe(*listen, nil)) }()
 
-	// Every node calls Lead, which returns when the member has stopped.
-	log.Fatal(fence.Lead(ctx, node.Member, func(_ context.Context, e *fence.Epoch) { s.epoch.Store(e) }))
+	// Every node calls Lead, which returns after a signal, or when the member has stopped.
+	err = fence.Lead(ctx, node.Member, func(_ context.Context, e *fence.Epoch) { s.epoch.Store(e) })
+	if ctx.Err() != nil {
+		err = nil
+	}
+	if err := errors.Join(err, node.Close()); err != nil { // Close saves the state of a damaged directory.
+		log.Fatal(err)
+	}
 }
 
 func respond(w http.ResponseWriter, text string, err error) {
