@@ -9,8 +9,6 @@ import (
 )
 
 // This file has the episodes of an adversarial plan, which tries to make a bug visible to clients.
-// A plan determines a simulated run, and an episode is one scene of it, such as an election. The
-// player p performs the episodes (see player.go).
 //
 // A bug that could overturn a decision rarely does, because the nodes soon learn the decision. The
 // adversary keeps a slot contested instead: leaders take turns, most of them are interrupted, and
@@ -66,7 +64,8 @@ func (p *player) chooseAdversary() {
 			a.changes = append(a.changes, change)
 		}
 	}
-	p.adversary, p.style = a, style{late: oneOf(p, 0, 30, 60, 90), fault: oneOf(p, 30, 60, 100)}
+	p.adversary = a
+	p.style = style{late: oneOf(p, 0, 30, 60, 90), fault: oneOf(p, 30, 60, 100)}
 	if p.OneIn(2) {
 		// This fault spoils nothing that the episodes have built up, so it can be frequent.
 		p.style.faults = []func(){p.restartIdle, p.restartIdle, p.restartIdle}
@@ -85,7 +84,9 @@ func (p *player) playAdversary() {
 	if p.OneIn(3) {
 		a.victim = oneOf(p, 0, paxos.AddressesOf(p.leader), paxos.AddressesOf(oneOf(p, p.Nodes...)))
 	}
-	a.ignorant, p.untilFault = a.victim, 0 // no fault is set to strike within the episode
+	// No fault is set to strike within the episode.
+	a.ignorant = a.victim
+	p.untilFault = 0
 	switch {
 	case len(a.changes) > 0 && p.OneIn(2+3*a.changesMade):
 		a.changesMade++
@@ -122,7 +123,8 @@ func (p *player) beginExchange(group paxos.Addresses) {
 	p.markPendingLate()
 	p.links = links{group: group, reorder: p.OneIn(2), stepsLeft: 100}
 	if p.Chance(p.style.late) {
-		p.lateKinds, p.lateFirst = uint16(p.Random.Uint32()|p.Random.Uint32()), oneOf(p, 0.3, 1, 1)
+		p.lateKinds = uint16(p.Random.Uint32() | p.Random.Uint32())
+		p.lateFirst = oneOf(p, 0.3, 1, 1)
 	}
 }
 
@@ -138,12 +140,15 @@ func (p *player) attempt() {
 	p.beginExchange(p.chooseQuorum())
 	if !p.OneIn(4) {
 		// The leader learns no decision but its own.
-		p.blocked[steer.Decision], p.blocked[steer.Welcome] = steer.Everyone, steer.Everyone
+		p.blocked[steer.Decision] = steer.Everyone
+		p.blocked[steer.Welcome] = steer.Everyone
 		p.lateKinds &^= 1<<steer.Decision | 1<<steer.Welcome
 	}
 	if p.OneIn(8) {
 		// The leader's own Acceptor takes no part.
-		p.group, p.blocked[steer.Prepare], p.blocked[steer.Accept] = steer.Everyone, self, self
+		p.group = steer.Everyone
+		p.blocked[steer.Prepare] = self
+		p.blocked[steer.Accept] = self
 	}
 	if p.OneIn(8) {
 		p.blocked[steer.Promise] = steer.Everyone
@@ -162,7 +167,8 @@ func (p *player) attempt() {
 	case 2, 3: // only the leader votes
 		p.blocked[steer.Accept] = ^self
 	case 4: // only the others vote, and the leader does not hear of it
-		p.blocked[steer.Accept], p.blocked[steer.Accepted] = self, steer.Everyone
+		p.blocked[steer.Accept] = self
+		p.blocked[steer.Accepted] = steer.Everyone
 	case 5: // nobody votes
 		p.blocked[steer.Accept] = steer.Everyone
 	case 6: // the group votes, and the leader does not hear of it
@@ -226,7 +232,8 @@ func (p *player) catchUpOthers() { p.settle(steer.Everyone) }
 // sendSnapshot lets p.leader get so far ahead that it trims its log. It then informs one of the
 // nodes that have voted.
 func (p *player) sendSnapshot() {
-	p.links, p.adversary.ignorant = links{group: p.chooseQuorum(), stepsLeft: 100}, steer.AllBut(p.leader)
+	p.links = links{group: p.chooseQuorum(), stepsLeft: 100}
+	p.adversary.ignorant = steer.AllBut(p.leader)
 	p.campaign()
 	for range 1 + min(2, p.plan.Cluster.Window) {
 		p.propose()

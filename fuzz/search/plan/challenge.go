@@ -8,11 +8,10 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// This file has the last episode of an adversarial plan: a simulated run whose episodes, such as
-// elections, try to make a bug visible to clients. The last one is called the challenge. The
-// earlier ones have decided a slot, and have hidden the decision from some nodes, which are called
-// uninformed. The challenge gives those nodes every chance to show a bug: to return a stale read,
-// or to get a second value decided in the slot.
+// This file has the challenge, which is the last episode of an adversarial plan. The earlier ones
+// have decided a slot, and have hidden the decision from some nodes, which are called uninformed.
+// The challenge gives those nodes every chance to show a bug: to return a stale read, or to get a
+// second value decided in the slot.
 //
 // Each uninformed node asks all nodes, and hears first from those that cannot correct it, so no
 // quorum has to be guessed. With the correct protocol, none of them succeeds.
@@ -26,7 +25,9 @@ import (
 func (p *player) challenge() {
 	a := p.adversary
 	p.RestartAll()
-	p.untilFault, a.removals = 0, 0           // no fault between deliveries, and no member is removed
+	// No fault between deliveries, and no member is removed.
+	p.untilFault = 0
+	a.removals = 0
 	onlyCalls := a.decidedTwice || p.OneIn(8) // states can differ even if no slot is decided twice
 	switch {
 	case onlyCalls: // no challenge, only the calls below
@@ -53,7 +54,8 @@ func (p *player) challengeReads() {
 		p.maybeFault()
 	}
 	a.ignorant = steer.Everyone
-	for _, p.leader = range p.uninformed() {
+	for _, leader := range p.uninformed() {
+		p.leader = leader
 		p.beginExchange(steer.Everyone)
 		if n := p.View.Node(p.leader); n != nil && n.Replica != nil && n.Replica.Reading != 0 {
 			p.restart(p.leader) // ends the read in flight, which began too early to be stale
@@ -80,7 +82,8 @@ func (p *player) challengeDecisions() {
 			return p.LeaderRole(byBallot[i]).BallotNum.Less(p.LeaderRole(byBallot[j]).BallotNum)
 		})
 	}
-	for _, p.leader = range byBallot {
+	for _, leader := range byBallot {
+		p.leader = leader
 		if l := p.LeaderRole(p.leader); l != nil && (l.Active || l.Scout != nil) && !a.decidedTwice {
 			p.continueBallot(l.Scout != nil)
 			if p.OneIn(3) {
@@ -88,7 +91,8 @@ func (p *player) challengeDecisions() {
 			}
 		}
 	}
-	for _, p.leader = range nodes[:min(3, len(nodes))] {
+	for _, leader := range nodes[:min(3, len(nodes))] {
+		p.leader = leader
 		if slices.Contains(p.uninformed(), p.leader) && !a.decidedTwice {
 			p.startBallot()
 		}
@@ -115,7 +119,9 @@ func (p *player) continueBallot(isScouting bool) {
 		// Its Promises may arrive before or after the rejections.
 		p.blocked[steer.Promise] = oneOf(p, 0, steer.Everyone)
 		p.retransmit()
-		p.blocked[steer.Promise], p.lateKinds, p.lateFirst = 0, p.lateKinds|1<<steer.Promise, 1
+		p.blocked[steer.Promise] = 0
+		p.lateKinds = p.lateKinds | 1<<steer.Promise
+		p.lateFirst = 1
 		p.deliverAll()
 	}
 	p.propose()
@@ -139,13 +145,17 @@ func (p *player) startBallot() {
 // callAtEachNode lets a client call at each node, and at the first one again. A deposit returns the
 // balance, so the responses contradict each other if the nodes have executed different commands.
 func (p *player) callAtEachNode() {
-	p.adversary.ignorant, p.adversary.laggard, p.untilFault = 0, 0, 0 // all nodes may learn decisions again
+	// All nodes may learn decisions again.
+	p.adversary.ignorant = 0
+	p.adversary.laggard = 0
+	p.untilFault = 0
 	// The withheld Decisions now arrive. In the order of sending, each leader learns its own
 	// Decision before that of a rival.
 	p.links = links{group: steer.Everyone, stepsLeft: 100, lateKinds: 1<<steer.Decision | 1<<steer.Propose, lateFirst: 1}
 	p.deliverAll()
 	nodes := p.shuffled(p.Nodes)
-	for _, p.leader = range append(nodes, nodes[0]) {
+	for _, leader := range append(nodes, nodes[0]) {
+		p.leader = leader
 		responses := p.View.Responses()
 		p.stepsLeft = 100
 		p.propose()

@@ -6,9 +6,8 @@ import (
 	"multipaxos/impl/paxos"
 )
 
-// This file chooses the nodes that take part in an episode, which is one scene of a simulated run,
-// such as an election. It chooses p.leader, the node that the episode is about, and the group of
-// nodes that can receive messages.
+// This file chooses the nodes that take part in an episode: p.leader, the node that the episode is
+// about, and the group of nodes that can receive messages.
 //
 // A uniform choice would seldom be dangerous. So the choices look at the nodes' states, and often
 // prefer a deposed leader, a reader that is behind, or a bare majority that cannot correct its

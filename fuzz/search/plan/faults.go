@@ -5,15 +5,11 @@ import (
 	"multipaxos/impl/sim"
 )
 
-// This file has the faults that a plan, a generated run, injects into its episodes, such as its
-// elections: restarts, crashes within a step, checkpoints, retries, lost and returning disks, and
-// removals of members. Each run draws its own subset of them, so that some runs have much of one
-// fault and none of another.
+// This file has the faults that a plan injects into its episodes. Each run draws its own subset of
+// them, so that some runs have much of one fault and none of another.
 //
-// A fault is a few acts for the simulator. An act is one choice, such as a crash. It selects its
-// target by a number, Which, that counts from 0 among the suitable nodes or events. How is a second
-// argument, such as the node that gets a retry. A crashed node restarts at once: an episode keeps a
-// node silent by leaving it out of p.group, the nodes that receive messages.
+// A crashed node restarts at once. An episode keeps a node silent by leaving it out of p.group, the
+// nodes that receive messages.
 
 // chooseFaults returns a random subset of the faults.
 func (p *player) chooseFaults() (faults []func()) {

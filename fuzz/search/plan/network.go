@@ -6,17 +6,14 @@ import (
 	"multipaxos/impl/sim"
 )
 
-// This file delivers the messages of a plan: a simulated run that consists of episodes, such as
-// elections. An episode does not pick single messages. It sets the links, which say who receives
-// which kinds of messages, and then calls deliverAll.
+// This file delivers the messages of a plan. An episode does not pick single messages. It sets the
+// links, which say who receives which kinds of messages, and then calls deliverAll.
 //
 // A message that cannot arrive usually stays in flight. In the next episode it is late: it arrives
 // only if the links admit late messages of its kind. That is how a Promise or an Accept outlives
 // its ballot. The other messages are fresh, and a message between two different nodes is remote.
 //
-// The player p steers the simulator with acts. An act names a pending event by its rank, which is
-// its position by due time, from 0. p.leader is the node that the episode is about. Some plans have
-// an adversary, which also looks at the content of each message (see treatment.go).
+// An adversary also looks at the content of each message; see treatment.go.
 
 // maxPending is the number of pending events beyond which blocked messages are lost. Each step
 // scans all of them.
@@ -62,7 +59,8 @@ func (p *player) connect(group paxos.Addresses) {
 		p.blocked[steer.Decision] = steer.AllBut(p.leader)
 	}
 	if p.Chance(p.style.noCatchUp) {
-		p.blocked[steer.Decision], p.blocked[steer.Welcome] = p.blocked[steer.Decision].With(p.leader), steer.Everyone
+		p.blocked[steer.Decision] = p.blocked[steer.Decision].With(p.leader)
+		p.blocked[steer.Welcome] = steer.Everyone
 	}
 	if p.Chance(p.style.partial) {
 		// This leaves votes that nobody has counted, and late messages for later episodes.
@@ -78,7 +76,8 @@ func (p *player) connect(group paxos.Addresses) {
 		p.blocked[k] = oneOf(p, steer.Everyone, paxos.Addresses(p.Random.Uint32()))
 	}
 	if p.Chance(p.style.late) {
-		p.lateKinds, p.lateFirst = uint16(p.Random.Uint32()), oneOf(p, 0, 0.1, 0.3, 1)
+		p.lateKinds = uint16(p.Random.Uint32())
+		p.lateFirst = oneOf(p, 0, 0.1, 0.3, 1)
 		if !p.OneIn(4) {
 			p.lateKinds &^= 1 << steer.Decision // a late Decision tends to end the disagreement that episodes built up
 		}

@@ -8,17 +8,15 @@ import (
 	"multipaxos/impl/sim"
 )
 
-// This file plays a plan, which determines a simulated run as a list of episodes. An episode is one
-// scene, such as an election, and is given by a random seed. The player turns each seed into acts
-// for the simulator. An act is one choice, such as "deliver this message" or "crash that node".
+// This file plays a plan: it turns the seed of each episode into acts for the simulator.
 //
 // An ordinary episode picks a node, p.leader, and a group of nodes that can receive messages. It
 // may inject a fault, and then lets p.leader campaign, serve clients or read. The messages that
 // cannot arrive stay in flight, and may arrive late, in another episode. Start reading at play and
 // playEpisode.
 
-// A player is the sim.Scheduler that plays a plan. Its methods run as a coroutine, so an episode is
-// written as a sequence of calls, and each call sees the effects of those before it.
+// A player is the sim.Scheduler that plays a plan. Its methods are the script of its Pilot, so an
+// episode is a sequence of calls, and each call sees the effects of those before it.
 type player struct {
 	steer.Pilot
 	steer.Dice // reseeded for each episode
@@ -227,7 +225,8 @@ func (p *player) serve() {
 		at := p.leader
 		if p.OneIn(5) {
 			at = oneOf(p, p.Nodes...)
-			p.group, p.blocked[steer.Decision] = p.group.With(at), p.blocked[steer.Decision]&steer.AllBut(at)
+			p.group = p.group.With(at)
+			p.blocked[steer.Decision] = p.blocked[steer.Decision] & steer.AllBut(at)
 		}
 		p.call(at, p.OneIn(8))
 		if p.OneIn(2) {
@@ -271,7 +270,9 @@ func (p *player) catchUp() {
 func (p *player) settle(group paxos.Addresses) {
 	p.links = links{group: group, stepsLeft: oneOf(p, 250, 250, 250, 40)}
 	if p.View.Slots() == 0 { // the cluster has yet to form, so late messages arrive too
-		p.stepsLeft, p.lateKinds, p.lateFirst = 250, steer.AllKinds, 1
+		p.stepsLeft = 250
+		p.lateKinds = steer.AllKinds
+		p.lateFirst = 1
 	}
 	for timers := 0; timers < 24 && p.stepsLeft > 0; timers++ {
 		if l := p.LeaderRole(p.leader); l != nil && !l.Leads() && l.Scout == nil && timers%4 == 0 {

@@ -79,7 +79,9 @@ func (p *player) contest(hidesVotes bool) {
 		order, voteCount = withLast(order, ^promisers), 1
 	}
 	voters := paxos.AddressesOf(withLast(order, ^members)[:voteCount]...)
-	p.group, p.blocked[steer.Prepare], p.blocked[steer.Accept] = steer.Everyone, steer.Everyone, ^voters
+	p.group = steer.Everyone
+	p.blocked[steer.Prepare] = steer.Everyone
+	p.blocked[steer.Accept] = ^voters
 	p.deliverAll()
 	if l := p.LeaderRole(p.leader); l != nil && l.Active && !p.Lagging(p.leader).Has(p.leader) {
 		p.propose()
@@ -165,7 +167,8 @@ func (p *player) interrupt() {
 
 	p.restart(p.leader)
 	p.beginExchange(steer.Everyone)
-	p.lateKinds, p.lateFirst = 1<<response, 1
+	p.lateKinds = 1 << response
+	p.lateFirst = 1
 	ask()
 }
 
@@ -184,7 +187,8 @@ func (p *player) deliverLate() {
 func (p *player) changeMembers() {
 	a := p.adversary
 	p.leader = p.chooseInformed()
-	a.ignorant, a.laggard = 0, oneOf(p, p.Nodes...)
+	a.ignorant = 0
+	a.laggard = oneOf(p, p.Nodes...)
 	a.lagsFrom = paxos.Slot(p.View.Slots() + 1 + p.Random.IntN(3+p.plan.Cluster.Alpha))
 	p.beginExchange(steer.Everyone)
 	p.stepsLeft = 400

@@ -9,8 +9,7 @@ import (
 
 // This file measures how close a run has come to deciding a slot twice. After each episode of the
 // run, such as an election, it reduces what the nodes hold for their next slots to a few booleans.
-// The guided search of package search continues the runs that reach a new or a dangerous
-// combination.
+// Packages search and line continue the runs that reach a new or a dangerous combination.
 //
 // Nothing here fails a run. The voters of a slot depend on the membership, on which nodes may
 // disagree, so each state is computed from the view of one node, the observer.
@@ -142,8 +141,10 @@ func (p *player) slotState(observer *paxos.Node, slot paxos.Slot) (s SlotState) 
 	}
 
 	decided, executed := p.decision(slot)
-	s.executed, s.voted = executed, highest.BallotNum != paxos.NullBallot
-	s.proposing, s.twoLeaders = len(proposals) > 0, len(leaders) > 1
+	s.executed = executed
+	s.voted = highest.BallotNum != paxos.NullBallot
+	s.proposing = len(proposals) > 0
+	s.twoLeaders = len(leaders) > 1
 	s.overtaken = executed && s.voted && highest.Proposal != decided
 	s.exposed = executed && isQuorum(func(v voter) bool { return v.vote.BallotNum == paxos.NullBallot })
 	for _, v := range voters {

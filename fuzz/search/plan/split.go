@@ -10,8 +10,7 @@ import (
 	"multipaxos/impl/sim"
 )
 
-// This file has the episodes of a split plan. A plan determines a simulated run as a list of
-// episodes, and here each episode is one partition of the network.
+// This file has the episodes of a split plan, each of which is one partition of the network.
 //
 // In other plans, the nodes that are cut off do nothing. In a split plan, both sides of a partition
 // go on working, each under a leader of its own, and single kinds of messages leak across. A node
@@ -27,7 +26,8 @@ import (
 func NewSplit(seed uint64, partitions int) Plan {
 	r := rand.New(rand.NewPCG(seed, 3))
 	p := New(r.Uint32()).Extend(r, 0, partitions)
-	p.Split, p.SkipEnds = true, true
+	p.Split = true
+	p.SkipEnds = true
 
 	sizes := []int{2, 3, 3, 4, 4, 5, 5, 5, 5, 5} // mostly enough for a follower on each side
 	p.Cluster = episode.Resize(p.Cluster, sizes[r.IntN(len(sizes))])
@@ -85,7 +85,8 @@ func (p *player) chooseSides() [2]side {
 
 // workOn lets one side elect its leader and serve its clients. Late messages do not arrive.
 func (p *player) workOn(s side) {
-	p.leader, p.links = s.leader, links{group: s.nodes, stepsLeft: 100}
+	p.leader = s.leader
+	p.links = links{group: s.nodes, stepsLeft: 100}
 	if p.OneIn(4) {
 		p.connect(s.nodes) // random links, which may lose or block messages within the side
 		p.lateKinds = 0

@@ -166,7 +166,8 @@ func (p *player) noteDecision(m paxos.Decision) {
 	if first, ok := p.decision(m.Slot); !ok {
 		a.decided[m.Slot] = m.Proposal
 	} else if first != m.Proposal && !a.decidedTwice {
-		a.decidedTwice, p.stepsLeft = true, 0
+		a.decidedTwice = true
+		p.stepsLeft = 0
 	}
 }
 

@@ -24,7 +24,8 @@ import (
 func (p *player) playTurnover() {
 	p.RestartAll()
 	a := p.adversary
-	a.victim, a.laggard = 0, 0
+	a.victim = 0
+	a.laggard = 0
 	var involved []paxos.Address   // the nodes that some unfinished work depends on
 	restartsAt := p.Random.IntN(4) // a node restarts before, during or after the leaders' work
 	if p.OneIn(2) {
@@ -66,7 +67,8 @@ func (p *player) strandCandidate() []paxos.Address {
 	order := withLast(p.shuffled(members.List()), paxos.AddressesOf(p.chooseIncumbent())|oneOf(p, 0, self))
 	promisers := paxos.AddressesOf(order[:members.Len()/2]...)
 	p.beginExchange(promisers | self)
-	p.blocked[steer.Prepare], p.lateKinds = ^promisers, 0
+	p.blocked[steer.Prepare] = ^promisers
+	p.lateKinds = 0
 	p.campaign()
 	return (promisers &^ self).List()
 }
@@ -93,7 +95,8 @@ func (p *player) beginUnopposed() {
 	p.lateKinds &^= 1<<steer.Prepare | 1<<steer.Preempted
 	for _, a := range p.Nodes {
 		if n := p.View.Node(a); n != nil && n.Acceptor != nil && l.BallotNum.Less(n.Acceptor.BallotNum) {
-			p.blocked[steer.Prepare], p.blocked[steer.Accept] = p.blocked[steer.Prepare].With(a), p.blocked[steer.Accept].With(a)
+			p.blocked[steer.Prepare] = p.blocked[steer.Prepare].With(a)
+			p.blocked[steer.Accept] = p.blocked[steer.Accept].With(a)
 		}
 	}
 }
