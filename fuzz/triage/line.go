@@ -74,7 +74,7 @@ func (f Failure) orShorterPlan(ctx context.Context, file *savedrun.File) (*saved
 	return file, nil
 }
 
-// harmBudget returns the budget that the searches for harm share.
+// harmBudget returns the budget of the search for harm.
 func (f Failure) harmBudget() int {
 	if f.HarmBudget == 0 && isAboutTime(f.Outcome.Property()) {
 		return search.HarmBudget / 8 // a bug that stalls the cluster rarely gives a wrong response as well
