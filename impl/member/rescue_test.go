@@ -26,7 +26,8 @@ func (d *diary) Apply(input string) string {
 	return ""
 }
 
-// startDiary starts a cluster of one in a real directory, and has it acknowledge the command "last".
+// startDiary starts a cluster of one in a real directory, and has it acknowledge the command
+// "last".
 func startDiary(t *testing.T, size int) (m *Member, dir string) {
 	dir = t.TempDir()
 	m = newCluster(t, 1, func(o *Options) {

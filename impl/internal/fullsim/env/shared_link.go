@@ -12,8 +12,9 @@ import (
 // see Options.SharedLinks and Options.Uplink. Each connection that has frames waiting gets an equal
 // part of the rate, as with TCP.
 //
-// The link has a clock of its own, which runs k times slower than the world's while k connections send.
-// By that clock every lane has the full rate, so a frame's time of departure is known when it is sent.
+// The link has a clock of its own, which runs k times slower than the world's while k connections
+// send. By that clock every lane has the full rate, so a frame's time of departure is known when it
+// is sent.
 type sharedLink struct {
 	slowness int // slows the clock by a further factor, unless it is 0
 

@@ -53,7 +53,8 @@ func (o *Restarts) Begin(nodes []*env.Node, undecided int) {
 	o.crossing = o.world.TimeOnLink(undecided * len(nodes) * max(1, o.world.Uplink.Slowness))
 }
 
-// AwaitsWrite reports whether no write has succeeded at those nodes yet, and no other fault has begun.
+// AwaitsWrite reports whether no write has succeeded at those nodes yet, and no other fault has
+// begun.
 func (o *Restarts) AwaitsWrite() bool { return o.nodes != nil }
 
 func (o *Restarts) slowNodeLeads() bool { return o.highest.Leader == o.world.Uplink.Node }

@@ -21,9 +21,9 @@ func CopyOnSlowLinks(c sim.Chooser, seed uint64) Options {
 	return o
 }
 
-// RestartBesideSlowLink draws a run in which all nodes but the leader restart on intact directories.
-// They share the leader's uplink, over which its large votes must reach them. That has 10 or 2 Mbit/s,
-// or just too little for the nodes to wait for those votes.
+// RestartBesideSlowLink draws a run in which all nodes but the leader restart on intact
+// directories. They share the leader's uplink, over which its large votes must reach them. That has
+// 10 or 2 Mbit/s, or just too little for the nodes to wait for those votes.
 func RestartBesideSlowLink(c sim.Chooser, seed uint64) Options {
 	d := dice{c}
 	o := Options{
