@@ -8,9 +8,11 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/disk"
+	"multipaxos/impl/internal/member/membertest"
 	"multipaxos/impl/paxos"
 	"multipaxos/internal/testutil/await"
 )
@@ -110,4 +112,31 @@ func TestCloseSavesNoStateOfAHaltedMachine(t *testing.T) {
 		require.ErrorContains(t, m.Close(), "could not be saved")
 		require.Empty(t, filesIn(t, dir, "rescue-*"))
 	})
+}
+
+// A store's open transaction has acknowledged commands, which only the log could repeat.
+func TestCloseCommitsTheStoreOfADamagedDirectory(t *testing.T) {
+	for name, damage := range map[string]func(path string) error{"flipped": flipByte, "deleted": os.Remove} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				dir := t.TempDir()
+				open := func(dir string) (Store, error) { return membertest.OpenFileStore(dir, new(diary)) }
+				m := newCluster(t, 1, func(o *Options) {
+					o.Dir, o.files, o.Machine, o.Store = dir, disk.Dir(dir), nil, open
+				}).start(1)
+				_, err := m.Invoke(await.Context(t), "last")
+				require.NoError(t, err)
+				synctest.Wait()
+				for _, path := range filesIn(t, dir, "log-*") {
+					require.NoError(t, damage(path))
+				}
+				assert.ErrorIs(t, m.Close(), ErrDisk)
+
+				var state strings.Builder
+				_, err = SalvageStores([]string{dir}, SalvageOptions{Store: open, State: &state, TempDir: t.TempDir()})
+				require.NoError(t, err)
+				require.Equal(t, "last", state.String())
+			})
+		})
+	}
 }
