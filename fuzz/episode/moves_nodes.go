@@ -7,12 +7,15 @@ import (
 	"multipaxos/impl/sim"
 )
 
-// This file has the moves that concern nodes, clients, disks and members.
+// This file has the moves that concern nodes, clients, disks and members. A move acts on m.node,
+// which the last digit has selected; m.other is the node that was selected before. In the text of a
+// Result, NODE and OTHER stand for those two.
 //
 // The simulator answers an impossible act with its earliest event, which may be a message on a cut
 // link. So each move first makes sure that its act is possible.
 
-// actOnNode applies an act to the selected node.
+// actOnNode applies an act to the selected node. Acts number the nodes from 0, and the kind of the
+// act says what how means.
 func (m *mover) actOnNode(k sim.ActKind, how uint8) Result {
 	m.Do(sim.Act{Kind: k, Which: uint8(m.node - 1), How: how})
 	return done
@@ -59,7 +62,7 @@ func (m *mover) clientTurn(bySecond bool) Result {
 	return doneIf(found, "NODE has no such client")
 }
 
-// actOnCall applies Abandon or Retry to a call that waits at a node.
+// actOnCall applies Abandon or Retry to a call that waits at a node. A retry goes to m.node.
 func (m *mover) actOnCall(k sim.ActKind, at paxos.Address) Result {
 	for which, client := range m.View.Waiting() {
 		isTurn := func(e sim.Pending) bool { return e.Kind == sim.ClientTurn && e.Client == client && e.Node == at }
@@ -103,6 +106,7 @@ func (m *mover) previousDisk() Result {
 	return m.actOnNode(sim.Return, 0)
 }
 
+// proposeRemoval lets m.other propose to remove m.node: in "13r", N1 proposes to remove N3.
 func (m *mover) proposeRemoval() Result {
 	switch {
 	case m.walker.mayProposeRemoval(m.other) && m.View.MayRemove(m.node, m.other):
@@ -117,6 +121,7 @@ func (m *mover) proposeRemoval() Result {
 	return refused("too few voters might remain")
 }
 
+// askToJoin lets the node ask for a vote. A removed node needs an empty disk for that.
 func (m *mover) askToJoin() Result {
 	isRemoved := m.walker.isRemoved(m.node)
 	switch {

@@ -8,8 +8,19 @@ import (
 	"multipaxos/fuzz/runs"
 )
 
-// This file draws the lines that a search tries. Single random moves seldom add up to anything, so
-// a line consists of phrases: usual sequences of moves, in which A, B and C are different nodes.
+// This file draws the lines that a search tries. A line is a short schedule, such as
+// "MOVES3b00 b 1p 2e . $". Single random moves seldom add up to anything, so a line consists of
+// phrases: usual sequences of moves, in which A, B and C are different nodes. For example,
+// "h Ap Be . Bc ." heals all links, partitions A, elects B, and lets a client write at B.
+//
+// These are the moves that the phrases use; docs/verify/fuzzing.md describes each:
+//
+//	nodes     b lead, e campaign, s take a snapshot, t and i fire a timer, k, u and x crash
+//	clients   c write, q read, a abandon the call, y retry at another node
+//	messages  "." deliver until quiet, "," deliver one hop, m lose all;
+//	          the node's next message: n deliver, l lose, d duplicate, z hold back
+//	links     p partition the node, o cut one link, h heal all and release held messages
+//	members   w wipe the disk, v bring back a previous disk, r remove, j join
 
 // basics are the phrases of every line: calls, elections and partitions.
 var basics = []string{
@@ -64,6 +75,7 @@ var meanwhile = []string{
 // randomLine returns a new line, mostly on a plain cluster of three.
 func randomLine(d steer.Dice, found *runs.Outcome) Line {
 	oneOf := func(list string) string { return string(steer.OneOf(d, []byte(list)...)) }
+	// A character that occurs more often is drawn more often.
 	size, variant, settings := oneOf("333333333245"), oneOf("bbbbbbbbbbbbl"), "00"
 	if found.Probed != nil {
 		variant = oneOf("ppe")

@@ -17,6 +17,10 @@ import (
 // few candidates still fail, even if the part is small. Delta debugging tries only a few large
 // parts, and then spends its budget on small ones. So this file keeps drawing large parts at
 // random, and removes from each part some events that belong together.
+//
+// A script is the list of the events of a run. m.script is the shortest script that has failed so
+// far, and m.cluster is its cluster. m.try runs a candidate. If the candidate fails in the same
+// way, and its sort key is below m.size, it replaces both. Start reading at removeLargeParts.
 
 const (
 	longScript = 80 // the number of events up to which delta debugging alone is quick
@@ -38,7 +42,7 @@ func (m *minimizer) hasLargeParts(script []event) bool {
 // removeLargeParts removes large parts of the script. Its candidates end with their script, because
 // a recovery would cost as much again. The result depends only on the script and the budget.
 func (m *scriptMinimizer) removeLargeParts() {
-	m.atEnd = sim.View.Stop // only here; other stages need the recovery
+	m.atEnd = sim.View.Stop // skips the recovery, which the other stages need
 	defer func() {
 		m.atEnd = nil
 		m.replay.matching = bySenderOrLatest
@@ -48,8 +52,8 @@ func (m *scriptMinimizer) removeLargeParts() {
 		before := len(m.script)
 		m.removeHalves()
 		for i := 0; i < drawsPerRound && m.isStillLong(); i++ {
-			// A user's property often fails in a smaller cluster, too. But trying all clusters at
-			// once, as simplify does, would use up the budget before the first removal.
+			// A user's property (ExtraCheck) often fails in a smaller cluster, too. But trying all
+			// simpler clusters at once would use up the budget before the first removal.
 			if m.cluster.ExtraCheck != nil && i%drawsPerCluster == 0 {
 				m.tryLowerSetting(random, i/drawsPerCluster)
 			}
@@ -77,7 +81,7 @@ func (m *scriptMinimizer) tryLowerSetting(random *rand.Rand, turn int) {
 		return
 	}
 	*setting = 1 + random.IntN(cmp.Or(*setting, inPlaceOfDefault)-1)
-	m.size = nil // The sort key prefers 0, so the key must not decide.
+	m.size = nil // Adopt any run that fails, because the sort key would prefer a setting of 0.
 	if !m.try(lower, m.script) {
 		m.size = size
 	}
@@ -104,7 +108,8 @@ func (m *scriptMinimizer) removeHalves() {
 // help most often have two numbers each.
 const removalMethods = 8
 
-// tryWithoutPart tries the script without some events of a random part.
+// tryWithoutPart tries the script without some events of a random part. method selects the events,
+// and each of the halvings makes the part half as long.
 func (m *scriptMinimizer) tryWithoutPart(random *rand.Rand, method, halvings int) bool {
 	from, to := drawPart(random, len(m.script), halvings)
 	example := m.script[from+random.IntN(to-from)]

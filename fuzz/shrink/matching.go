@@ -9,12 +9,14 @@ import (
 	"multipaxos/impl/trace"
 )
 
-// This file finds the pending event of the simulator that an event of a script stands for (see
-// script.go). A script may say "deliver an Accept from N1 to N2" while several are in flight. Once
-// the shrinker has removed earlier events, none of them need be equal to the recorded one.
+// A script is the list of the events of a failing run (see script.go). To repeat the run, the
+// shrinker must find, for each event of the script, the pending event of the simulator that it
+// stands for. The script may say "deliver an Accept from N1 to N2" while several are in flight.
+// Once the shrinker has removed earlier events, none of them need be equal to the recorded one.
 //
 // So each pending message gets a score, from its content and from its sender. The sender of a
-// message is here the event of the script whose step has sent it, and not a node.
+// message is here the event of the script whose step has sent it, and not a node. The best message
+// is then named by its rank, which is its position in the order of due times.
 
 // A matching says how a script tells apart the pending messages of one type on one link.
 type matching int
@@ -43,7 +45,7 @@ const (
 type replay struct {
 	matching     matching
 	keepsSenders bool // record the sender of each message, even if the matching needs none
-	mayPromote   bool // an event whose rank is too high for an act is moved to the front, and not skipped
+	mayPromote   bool // an act reaches only 256 ranks; move a later event to the front, and do not skip it
 }
 
 func (r replay) tracksSenders() bool { return r.keepsSenders || r.matching != byContent }
@@ -103,8 +105,9 @@ func (m *matcher) update(v sim.View) {
 	}
 }
 
-// find returns the pending event that matches ev best, as two ranks. overall counts all pending
-// events, and rank only those that an act of this kind can select.
+// find returns the pending event that matches ev best. overall is its rank among all pending
+// events. rank is its rank among those that an act of this kind can select, such as the timers for
+// Fire.
 func (m *matcher) find(v sim.View, ev *event) (overall, rank int, ok bool) {
 	best, isMessage := 0, ev.isMessage()
 	for i, p := range m.pending {

@@ -6,9 +6,9 @@ import "time"
 //
 // Such a run fails only after sim.HealBound, which the nodes fill with thousands of heartbeats and
 // retries. Each candidate that still fails costs as much, however short its script is, so the
-// budget would last for only a few hundred improvements. The shrinker therefore first takes a much
-// shorter wait for a failure. That may lead it to a run that is only slow, so it keeps the result
-// only if that also fails after the full wait.
+// budget would last for only a few hundred improvements. So the shrinker first counts a candidate
+// as stuck after a few seconds. That may lead it to a run that is only slow, so it keeps the result
+// only if that run also fails after the full wait.
 
 // shortWaits are the times after which a candidate counts as stuck, in the order of the attempts.
 var shortWaits = []time.Duration{5 * time.Second, 15 * time.Second}
@@ -17,26 +17,27 @@ var shortWaits = []time.Duration{5 * time.Second, 15 * time.Second}
 // not either. Each attempt spends at most two thirds of what is left of the budget.
 func (m *minimizer) minimizeImpatiently() {
 	for _, wait := range shortWaits {
-		s := m.Run
-		s.HealWithin = wait
-		o := Options{Budget: max(1, (m.Budget-m.Spent)*2/3), Property: m.property}
+		impatient := m.Run // the smallest failing run so far
+		impatient.HealWithin = wait
+		options := Options{Budget: max(1, (m.Budget-m.Spent)*2/3), Property: m.property}
 		if m.progress != nil {
-			o.Progress = func(r Result) {
+			options.Progress = func(r Result) {
 				r.Spent = m.Spent + r.Spent
 				r.Budget = m.Budget
 				m.progress(r)
 			}
 		}
-		small, err := Run(s, o)
+		small, err := Run(impatient, options) // shrinks it
 		if err != nil {
 			continue // with this wait, the run fails in another way
 		}
-		m.Runs = m.Runs + small.Runs
-		m.Spent = m.Spent + small.Spent
+		m.Runs += small.Runs
+		m.Spent += small.Spent
 
-		s = small.Run
-		s.HealWithin = 0
-		if outcome, err := s.Do(nil); err == nil && m.offer(outcome, s, nil) {
+		// offer adopts the result as m.Run if it still fails with the full wait.
+		patient := small.Run
+		patient.HealWithin = 0
+		if outcome, err := patient.Do(nil); err == nil && m.offer(outcome, patient, nil) {
 			return
 		}
 	}

@@ -15,6 +15,11 @@ import (
 // A function is a lead if it lies between the step's handler and an assignment of the field, if it
 // decides whether a timer acts, or if it may have done the damage in an earlier step. The numbers
 // here are estimates, and affect only the ranking.
+//
+// The analysis a has the field or message that differs (a.target), all functions of the protocol
+// (a.functions), and those that the step can call (a.reached). A call counts if the code makes it,
+// or if the specification says that the code should (calleesInSpec), since the bug may have deleted
+// the call.
 
 // leads returns the leads of a step that begins with these handlers.
 func (a *analysis) leads(step suspect.Step, handlers []*function) (leads []lead) {
@@ -52,7 +57,7 @@ func (a *analysis) leads(step suspect.Step, handlers []*function) (leads []lead)
 // guardsOfTimer returns the functions that decide whether a timer runs its handler.
 func (a *analysis) guardsOfTimer(step suspect.Step, handlers []*function) (leads []lead) {
 	for _, fire := range a.fireMethodOf(step, handlers) {
-		for _, f := range closure(fire, (*function).callees) {
+		for _, f := range closure(fire, (*function).callees) { // Fire, and all that it calls
 			for _, c := range f.calls {
 				if slices.Contains(handlers, c.callee) {
 					leads = append(leads, lead{f, []int{c.line}, 0.85})
@@ -79,7 +84,7 @@ func (a *analysis) chanceToRun(handlers []*function) map[*function]float64 {
 			}
 		}
 	}
-	visit(append(a.named(finishStep), handlers...), 1)
+	visit(append(a.named(finishStep), handlers...), 1) // finishStep runs after the handlers of each step
 	return chances
 }
 

@@ -47,8 +47,9 @@ var invariantTargets = map[string]target{
 	"ProposalsSafe":      {role: "leader", field: "proposals"},
 }
 
-// targetOf returns the target of a step. Step.Conjunct names the part of the validator's check that
-// has failed.
+// targetOf returns the target of a step. Step.Conjunct names what the validator has found wrong,
+// such as an invariant, the sent messages ("msgs"), the responses ("answers"), the disk ("disk"),
+// or a role. For the last two, Step.Field is a path such as acceptor.ballot_num.
 func targetOf(step suspect.Step) (t target) {
 	if t, ok := invariantTargets[step.Conjunct]; ok {
 		return t
@@ -68,11 +69,15 @@ func targetOf(step suspect.Step) (t target) {
 		t.role, t.field = m[1], fold(m[2])
 	}
 	// The validator reports a missing role as its first field.
-	isFirst := slices.Contains([]string{"ballotnum", "slot", "peer"}, t.field)
-	t.mayBeAbsent = isFirst && (step.Expected == "none" || step.Found == "none")
+	isFirstField := slices.Contains([]string{"ballotnum", "slot", "peer"}, t.field)
+	t.mayBeAbsent = isFirstField && (step.Expected == "none" || step.Found == "none")
 	t.isUnset = slices.Contains([]string{"none", "(-)", "0", "false"}, step.Found)
-	if t.isOnDisk = step.Conjunct == "disk"; t.isOnDisk && t.role != "acceptor" {
-		t.role, t.field = "disk", t.role
+	t.isOnDisk = step.Conjunct == "disk"
+	if t.isOnDisk && t.role != "acceptor" {
+		// A path such as state.sessions begins with a field of the disk itself, and not with a
+		// role.
+		t.field = t.role
+		t.role = "disk"
 	}
 	return t
 }

@@ -15,10 +15,18 @@ import (
 // the others do not hear what they decide (see treatment.go). The plan ends with a challenge, in
 // which those nodes try to overturn the decision (see challenge.go).
 //
-// A node is ignorant while the adversary keeps all decisions from it. An exchange is a period in
-// which only the nodes of p.group receive messages, and p.blocked[k] lists those that get none of
-// kind k. A message is late if an earlier exchange has left it in flight. p.leader is the node that
-// the episode is about, and need not lead.
+// An exchange is a period in which only some nodes receive messages. A message is late if an
+// earlier exchange has left it in flight. An episode steers an exchange by setting these fields,
+// which deliverAll, campaign and propose then obey:
+//
+//	p.leader      the node that the episode is about; it need not lead
+//	p.group       the nodes that receive messages
+//	p.blocked     for each kind of message, the nodes that receive no fresh one
+//	p.lateKinds   the kinds of late messages that arrive, one bit each
+//	p.untilFault  the number of deliveries until a fault strikes; 0 means never
+//	a.ignorant    the nodes from which the adversary keeps all decisions
+//
+// Sets of nodes are bit masks, so ^self means all other nodes. Start reading at playAdversary.
 
 // adversary is the state of an adversarial plan.
 type adversary struct {

@@ -16,9 +16,15 @@ import (
 // Each uninformed node asks all nodes, and hears first from those that cannot correct it, so no
 // quorum has to be guessed. With the correct protocol, none of them succeeds.
 //
-// p.leader is the node whose turn it is, and need not lead. The nodes in the set ignorant receive
-// no decisions. beginExchange makes the messages in flight late: they then arrive only if their
-// kind is in p.lateKinds. p.stepsLeft limits the deliveries and timers of an exchange.
+// The methods here steer the run by setting fields of the player, which deliverAll, campaign and
+// propose then obey:
+//
+//	p.leader     the node whose turn it is; it need not lead
+//	a.ignorant   the nodes that receive no decisions, and so stay uninformed
+//	p.blocked    for each kind of message, the nodes that receive none
+//	p.lateKinds  the kinds of late messages that arrive; beginExchange makes those in flight late
+//	p.lateFirst  the probability that a late message goes before a fresh one
+//	p.stepsLeft  the number of deliveries and timers until the exchange of messages ends
 
 // challenge plays the last episode. If a slot has then been decided twice, clients call at each
 // node, so that the history shows the damage.
