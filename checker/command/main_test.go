@@ -142,7 +142,7 @@ func TestInvalidFlagsPrintOneLine(t *testing.T) {
 		"proof S1":                  "run this in the project's root directory",
 		"spec --list":               "run this in the project's root directory",
 		"soak --tlc 1":              "run this in the project's root directory",
-		"dev explore --equal all":   "run this in the project's root directory",
+		"dev explore":               "run this in the project's root directory",
 		"run --bogus":               "flag provided but not defined: -bogus",
 		"run --nodes 0":             "nodes must be between 1 and 63, not 0",
 		"run --nodes many":          `invalid value "many"`,
@@ -184,13 +184,7 @@ func TestInvalidFlagsPrintOneLine(t *testing.T) {
 		"dev hunt replay --walks no-such-dir":      "no schedules match",
 		"run --out main_test.go/run --ops 10":      "main_test.go",
 		"soak --workers 99999999":                  "must be at most 1024",
-		"dev explore --workers 99999999 x":         "must be at most 1024",
-		"dev explore --workers 0 single":           "must be at least 1",
-		"dev explore --limit -1 single":            "must be at least 0",
-		"dev explore --frontier -1 single":         "must be at least 0",
-		"dev explore --dir spec single":            "--dir has no effect without",
-		"dev explore --equal --symmetry found":     "--symmetry has no effect with --equal",
-		"dev explore --equal --checkpoint f x":     "--checkpoint has no effect with --equal",
+		"dev explore --limit -1 learn":             "must be at least 0",
 		"trace --tlc --workers 0 f":                "must be at least 1",
 		"dev coverage --walks -1":                  "must be at least 1",
 		"ladder --from 3s --to 1s f":               "--from 3s --to 1s is not a time range",
@@ -239,10 +233,10 @@ func TestUnknownCommandNamesTheRightOne(t *testing.T) {
 
 // An incomplete exploration does not pass, although it found no violation.
 func TestIncompleteExplorationHasNoVerdict(t *testing.T) {
-	code, stdout, stderr := check(t, "dev", "explore", "--limit", "100", "single")
+	code, stdout, stderr := check(t, "dev", "explore", "--dir", testenv.Path("spec"), "--limit", "100", "learnfull")
 	assert.Equal(t, 2, code)
-	assert.Contains(t, stdout, "not complete")
-	assert.Contains(t, stderr, "model single: no verdict: stopped after")
+	assert.Contains(t, stdout, "not compared")
+	assert.Contains(t, stderr, "model learnfull: no verdict: more than 100 states")
 }
 
 func TestSoakCountPrintsJSON(t *testing.T) {

@@ -30,7 +30,6 @@ type stepComparer struct {
 	config  *model.Config
 	graph   *stategraph.Graph
 	sets    *intern.Sets      // interns sets of the graph's messages
-	asks    map[uint32]int    // the read number of each Ask, by the graph's message number
 	done    map[input][]step  // the steps that are already compared
 	locals  map[ofNode]uint32 // the graph's numbers of local states
 	sends   map[ofNode]sent   // the translation of each of the code's message sets
@@ -53,8 +52,6 @@ type step struct {
 	taken  space.Numbered // the code's step
 	action int            // an index into the model's Next
 	node   uint32         // the graph's number of the node after the step
-	crash  bool
-	reads  int // the number of a read that begins, or 0
 }
 
 func newStepComparer(d *Driver) *stepComparer {
@@ -65,7 +62,7 @@ func newStepComparer(d *Driver) *stepComparer {
 		return c.MaxCrashes == 0 && model.Crashes(name)
 	})
 	return &stepComparer{Driver: d, config: &kept, graph: stategraph.NewGraph(&kept), sets: intern.NewSets(),
-		asks: map[uint32]int{}, done: map[input][]step{}, locals: map[ofNode]uint32{}, sends: map[ofNode]sent{}}
+		done: map[input][]step{}, locals: map[ofNode]uint32{}, sends: map[ofNode]sent{}}
 }
 
 // start is the name of the initial states in errors.
@@ -145,7 +142,7 @@ func (s *stepComparer) compareSteps(n int, local, message uint32) (list []step, 
 // translateStep translates a step of the code.
 func (s *stepComparer) translateStep(n int, t space.Numbered) (x step, err error) {
 	name, _, _ := strings.Cut(t.Action, " ")
-	x = step{taken: t, action: slices.Index(s.config.Next, name), crash: model.Crashes(name)}
+	x = step{taken: t, action: slices.Index(s.config.Next, name)}
 	if t.Err != nil {
 		return x, fmt.Errorf("the code: %w", t.Err)
 	}
@@ -157,9 +154,6 @@ func (s *stepComparer) translateStep(n int, t space.Numbered) (x step, err error
 	}
 	if x.sent, err = s.translateSent(n, t.Sent); err != nil {
 		return x, err
-	}
-	if name == "Read" {
-		x.reads = s.known[n][t.Local].Replica.Reading
 	}
 	x.Transition = s.graph.Transition(name, x.node, s.sets.Members[x.messages], x.answers)
 	return x, nil
@@ -201,9 +195,6 @@ func (s *stepComparer) translateSent(n int, set uint32) (x sent, err error) {
 		// translated.number caches the graph's number plus 1, so that 0 can mean unknown.
 		if translated.number == 0 {
 			translated.number = s.graph.Message(translated.message) + 1
-			if translated.message.Type == model.Ask {
-				s.asks[translated.number-1] = translated.message.Number
-			}
 		}
 		messages = append(messages, translated.number-1)
 	}

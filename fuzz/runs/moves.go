@@ -8,8 +8,8 @@ import (
 	"multipaxos/impl/trace"
 )
 
-// Moves returns the length of the run in the unit of the exhaustive search in checker/explore, so
-// that a shrunk run can be compared with the shortest possible one.
+// Moves returns the length of the run in steps of the specification, so that a shrunk run can be
+// compared with the shortest possible one.
 //
 // A move here is a step that changes a node's state or the set of sent messages. Retransmissions
 // and the first start of a node do not count, and a crash and the following restart are one move.

@@ -18,10 +18,8 @@
 //
 // # Why it does not use package space
 //
-// Package space is the project's other search of states. The explorer, which searches the
-// protocol's code, runs on it, and "check dev explore --equal" verifies its count of states with
-// [Search]. If both had one search, a state that it loses would be missing from both counts. The
-// two also search different graphs. In space a step changes one node and what that node has sent,
-// whereas here a step may also remove useless messages from the cells of other nodes, and rename
-// the clients in all of them. And space keeps only a hash of a state that exceeds 63 bits.
+// Package space is the project's other search of states, which serves other protocols. In space a
+// step changes one node and what that node has sent, whereas here a step may also remove useless
+// messages from the cells of other nodes, and rename the clients in all of them. And space keeps
+// only a hash of a state that exceeds 63 bits.
 package stategraph

@@ -75,9 +75,6 @@ func (g *Graph) Answers(list []model.Answer) uint32 {
 	return locked(g.w.in, func() uint32 { return g.w.in.answerSet(slices.Compact(list)) })
 }
 
-// Union returns the number of the union of two sets of answers.
-func (g *Graph) Union(a, b uint32) uint32 { return g.w.union(a, b) }
-
 // Step is a step of a cell, in interned form.
 type Step struct{ move }
 

@@ -9,8 +9,8 @@
 // a [Mismatch]. The variable abstractions lists the differences that are allowed.
 //
 // Random walks reach states that no exhaustively checked model does. On small models, "check dev
-// model" compares package model with TLC, and "check dev explore --equal" compares the code with
-// package model.
+// model" compares package model with TLC, and "check dev explore" compares the code with package
+// model.
 //
 // The command is "check replay".
 package replay

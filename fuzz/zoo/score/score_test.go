@@ -252,7 +252,7 @@ func TestKillTableRoundTrip(t *testing.T) {
 		[]Finding{{Checker: "input", Found: "NoPanic", Seconds: 2}, {Checker: Tests, Found: "1 fail", Seconds: 9}})
 	again.Enter("C", []string{Tests, "input"}, []Finding{{Checker: Tests, Found: "1 fail"}})
 	totals := again.Totals([]string{"A", "B", "C"})
-	require.Contains(t, totals, "| bugs found | 2 | 0 | 0 | 1 | 0 | 0 | 0 | 0 | 2 | 0 | 0 | 0 |\n")
+	require.Contains(t, totals, "| bugs found | 2 | 0 | 0 | 1 | 0 | 0 | 0 | 2 | 0 | 0 | 0 |\n")
 	require.Contains(t, totals, "the tests not counted: 2 of 3 bugs; the last, B, after 2.00 s of CPU.\n")
 	again.Enter("D", []string{Tests, "input"}, nil)
 	require.Equal(t, []string{"D", "unmeasured"}, again.Survivors([]string{"A", "B", "C", "D", "unmeasured"}))

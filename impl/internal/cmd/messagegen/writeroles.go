@@ -216,8 +216,7 @@ func writeRoleComparisons(p *printer, roles []role) {
 	}
 }
 
-// writeRoleKeys leaves out the released fields, because the explorer's checkpoints depend on their
-// handwritten encoding.
+// writeRoleKeys leaves out the released fields, which have a handwritten encoding.
 func writeRoleKeys(p *printer, roles []role) {
 	p.header("explore", "multipaxos/impl/paxos")
 	p.line("// newFields encodes the fields of a role that encode.go does not.")
