@@ -1,8 +1,8 @@
 // Package replay replays behaviors of the specification against the role code.
 //
-// TLC generates the behaviors: random walks ([Simulate]), every edge of a state graph, or the error
-// trace of a flawed model that has a matching mutant of the code. Real nodes take each step, and
-// then the whole states are compared, including all messages.
+// TLC generates the behaviors: random walks ([Simulate]), or the error trace of a flawed model that
+// has a matching mutant of the code. Real nodes take each step, and then the whole states are
+// compared, including all messages.
 //
 // TLC does not say which message a step delivered. The action and the two states leave few
 // candidates. Each is tried, and one must lead to the specification's next state. Otherwise that is

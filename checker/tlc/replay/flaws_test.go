@@ -153,13 +153,14 @@ func TestLongCounterexampleOfRefinementReplays(t *testing.T) {
 	require.Contains(t, report, "ReceivePromise: code and spec differ")
 }
 
-// The code has one of the two kinds of restart. A graph leaves out the other, and a counterexample
-// that needs it says so.
+// The code has one of the two kinds of restart. Random walks leave out the other, and a
+// counterexample that needs it says so.
 func TestLongOtherKindOfRestart(t *testing.T) {
 	testenv.Need(t, testenv.Release)
 	testenv.NeedTLC(t)
 	e := modelEntry(t, "restarts")
-	_, err := replayGraph(t.Context(), specDir, e)
+	e.Cover = []string{"CrashRestart"}
+	_, err := Simulate(t.Context(), specDir, e, tlc.Simulation{Traces: 20, Depth: 40, Seed: 1}, nil)
 	require.NoError(t, err)
 
 	dir := t.TempDir()

@@ -158,7 +158,7 @@ func TestAbstractionsMatchSpecComment(t *testing.T) {
 }
 
 func TestEveryActionHasGoMethods(t *testing.T) {
-	p, err := prepare(specDir, Everything, true)
+	p, err := prepare(specDir, Everything)
 	require.NoError(t, err)
 	defer p.remove()
 	require.ElementsMatch(t, explore.Actions, p.actions)

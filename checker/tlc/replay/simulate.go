@@ -101,7 +101,7 @@ func printCoverage(w io.Writer, all []*Coverage) {
 // not nil, it is called with each behavior, whose events then have all parameters.
 func Simulate(ctx context.Context, specDir string, entry tlc.Entry, walks tlc.Simulation,
 	keep func(Header, *Behaviour) error) (*Coverage, error) {
-	p, err := prepare(specDir, entry, true) // a temporary copy, which records each step's action
+	p, err := prepare(specDir, entry) // a temporary copy, which records each step's action
 	if err != nil {
 		return nil, err
 	}

@@ -16,7 +16,7 @@ import (
 
 // This file prepares a TLC model for generating behaviors, which are then replayed against the
 // protocol's code. It copies the specification to a temporary directory, and removes the checks
-// from the configuration. For random walks, it adds a module that records the action of each step.
+// from the configuration. It adds a module that records the action of each step.
 
 // droppedKeywords begin the settings that the copy of a configuration leaves out. Properties are
 // not needed to generate behaviors, and symmetry would rename the clients between two steps.
@@ -30,9 +30,9 @@ type prepared struct {
 	run     tlc.Model
 }
 
-// prepare copies the modules of a model, and its configuration without the checks. With forWalks,
-// it adds a variable that names the action of each step, which TLC's walk files omit.
-func prepare(specDir string, e tlc.Entry, forWalks bool) (*prepared, error) {
+// prepare copies the modules of a model, and its configuration without the checks. It adds a
+// variable that names the action of each step, which TLC's walk files omit.
+func prepare(specDir string, e tlc.Entry) (*prepared, error) {
 	path := filepath.Join(specDir, e.Cfg)
 	c, m, err := readModel(specDir, e)
 	if err != nil {
@@ -43,7 +43,7 @@ func prepare(specDir string, e tlc.Entry, forWalks bool) (*prepared, error) {
 		return nil, err
 	}
 	if err = p.copyModules(specDir); err == nil {
-		err = p.configure(e, path, c, forWalks)
+		err = p.configure(e, path, c)
 	}
 	if err != nil {
 		p.remove()
@@ -64,8 +64,8 @@ func (p *prepared) copyModules(specDir string) error {
 	return err
 }
 
-// configure writes the configuration and, with forWalks, a module Walk that extends the model's.
-func (p *prepared) configure(e tlc.Entry, path string, c *model.Config, forWalks bool) error {
+// configure writes the configuration, and a module Walk that extends the model's.
+func (p *prepared) configure(e tlc.Entry, path string, c *model.Config) error {
 	settings, err := tlc.ReadConfig(path)
 	if err != nil {
 		return err
@@ -74,7 +74,7 @@ func (p *prepared) configure(e tlc.Entry, path string, c *model.Config, forWalks
 		Workers: 1, HeapMB: max(e.HeapMB, 1024)}
 	var cfg strings.Builder
 	for _, s := range settings {
-		isReplaced := forWalks && (s.Keyword == "INIT" || s.Keyword == "NEXT")
+		isReplaced := s.Keyword == "INIT" || s.Keyword == "NEXT"
 		if !isReplaced && !slices.Contains(droppedKeywords, s.Keyword) {
 			fmt.Fprintln(&cfg, s.Keyword, s.Text)
 		}
@@ -82,13 +82,11 @@ func (p *prepared) configure(e tlc.Entry, path string, c *model.Config, forWalks
 	if c.EitherRestart && definesAlwaysResigns(p.run.Module) { // the code has only one kind of restart
 		cfg.WriteString("CONSTANT " + alwaysResigns + "\n")
 	}
-	if forWalks {
-		cfg.WriteString("INIT WalkInit\nNEXT WalkNext\n")
-		p.run.Module = filepath.Join(p.dir, "Walk.tla")
-		extends := strings.TrimSuffix(e.Module, ".tla")
-		if err := os.WriteFile(p.run.Module, []byte(walkModule(extends, c.Start, p.actions)), 0o600); err != nil {
-			return err
-		}
+	cfg.WriteString("INIT WalkInit\nNEXT WalkNext\n")
+	p.run.Module = filepath.Join(p.dir, "Walk.tla")
+	extends := strings.TrimSuffix(e.Module, ".tla")
+	if err := os.WriteFile(p.run.Module, []byte(walkModule(extends, c.Start, p.actions)), 0o600); err != nil {
+		return err
 	}
 	return os.WriteFile(p.run.Config, []byte(cfg.String()), 0o600)
 }
