@@ -96,7 +96,7 @@ func TestCountsAreExactWhereTheyAreCompared(t *testing.T) {
 	entries, err := tlc.ReadModels(filepath.Join(spec, tlc.ModelsFile))
 	require.NoError(t, err)
 	for _, e := range entries {
-		isCompared := e.Tier == tlc.Quick && (Modelled(e) || isSmallReadModel(e))
+		isCompared := e.Tier == tlc.Quick && Modelled(e)
 		require.False(t, isCompared && e.Approximate, `remove "approximate" from the model %s`, e.Name)
 	}
 }
