@@ -1,7 +1,6 @@
 // Package coverage measures which actions of the specification and which branches of the role code
 // the checks reach.
 //
-// It maps actions to handlers and back, and counts how often simulated runs, the fuzz corpus, the
-// explorer and TLC's behaviors execute each branch. A branch is a basic block as Go's coverage
-// instrumentation counts it.
+// It counts how often simulated runs, the fuzz corpus, the explorer and TLC's behaviors execute
+// each branch. A branch is a basic block as Go's coverage instrumentation counts it.
 package coverage

@@ -13,10 +13,11 @@ import (
 
 // fullCoverage returns profiles in which every source executed every reachable branch once.
 func fullCoverage(t *testing.T) map[string]Profile {
-	scenarios, err := Scenarios(t.Context(), root)
+	c := collector{Options: Options{Root: root, Progress: t.Output()}, dir: t.TempDir()}
+	blocks, err := c.profileTests(t.Context(), "blocks", []string{"-run", "^$", "./impl/paxos"})
 	require.NoError(t, err)
 	once := Profile{}
-	for b := range scenarios[0].Profile {
+	for b := range blocks {
 		once[b] = 1
 	}
 	listed, err := parseUnreachable(unreachableText)
