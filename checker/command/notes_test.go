@@ -89,7 +89,7 @@ func observe(t *testing.T, args ...string) (code int, effect, stderr string) {
 // With each kind of input, each flag either changes what a command does, or gets a note.
 func TestNoFlagIsSilentlyIgnored(t *testing.T) {
 	inputs := writeInputs(t)
-	for _, name := range []string{"verify", "replay", "dev schedule", "history", "trace", "ladder", "page"} {
+	for _, name := range []string{"verify", "replay", "history", "trace", "ladder", "page"} {
 		words, command := strings.Fields(name), rootCommand()
 		for _, word := range words {
 			command = command.Command(word)

@@ -91,7 +91,7 @@ func TestOutdatedSavedRunHasNoVerdict(t *testing.T) {
 	for _, file := range []string{path, released} {
 		for _, args := range [][]string{
 			{}, {"verify"}, {"replay"}, {"replay", "--here"}, {"replay", "--out", out}, {"replay", "--page", out},
-			{"page", "-o", out}, {"dev", "schedule"},
+			{"page", "-o", out},
 		} {
 			code, _, stderr := check(t, append(args, file)...)
 			assert.Equal(t, 2, code, args)
@@ -138,7 +138,7 @@ func TestSavedRunOfEarlierVersionReplaysIfUnchanged(t *testing.T) {
 		for lastEvent, want := range map[string]int{"": 0, "{}\n": 2} {
 			f.TraceSHA256 = fmt.Sprintf("%x", sha256.Sum256([]byte(older.Replace(whole.String())+lastEvent)))
 			require.NoError(t, os.WriteFile(path, []byte(f.String()), 0o644))
-			for _, args := range [][]string{{"replay"}, {"page", "-o", path + ".html"}, {"dev", "schedule"}} {
+			for _, args := range [][]string{{"replay"}, {"page", "-o", path + ".html"}} {
 				code, _, stderr := check(t, append(args, path)...)
 				assert.Equal(t, want, code, "%v: %s", args, stderr)
 			}

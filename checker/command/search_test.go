@@ -32,20 +32,20 @@ func TestSearchCommand(t *testing.T) {
 	}
 }
 
-func TestScheduleCommand(t *testing.T) {
+func TestReplayOfSchedule(t *testing.T) {
 	s := runs.Run{Machine: "kv", Nodes: 3, Clients: 1, Operations: 4, Acts: []sim.Act{{}, {Kind: sim.Drop}}}
 	path := filepath.Join(t.TempDir(), "s.txt")
 	require.NoError(t, os.WriteFile(path, []byte(s.String()), 0o644))
-	code, stdout, _ := check(t, "dev", "schedule", "--explain", path)
+	code, stdout, _ := check(t, "replay", "--explain", path)
 	assert.Equal(t, 0, code)
 	assert.Contains(t, stdout, "2 drop 0 ")
 	assert.Contains(t, stdout, "ok      linearizable")
 	t.Chdir(filepath.Dir(path))
-	code, _, stderr := check(t, "dev", "schedule", "--shrink", path)
+	code, _, stderr := check(t, "replay", "--shrink", path)
 	assert.Equal(t, 0, code, stderr)
 	assert.NoDirExists(t, console.OutDir, "a run that passes is not saved")
 	require.NoError(t, os.WriteFile(path, []byte(s.String()+"x"), 0o644))
-	code, _, stderr = check(t, "dev", "schedule", path)
+	code, _, stderr = check(t, "replay", path)
 	assert.Equal(t, 2, code)
 	assert.Contains(t, stderr, "unexpected \"x\" after the end")
 }
@@ -71,12 +71,11 @@ func TestMutationNeedsModuleRoot(t *testing.T) {
 	}
 }
 
-// An endless input is rejected once it exceeds the size limit.
-func TestScheduleSizeLimit(t *testing.T) {
-	code, _, stderr := check(t, "dev", "schedule", "/dev/zero")
+func TestReplayRefusesEndlessAndEmptyInput(t *testing.T) {
+	code, _, stderr := check(t, "replay", "/dev/zero")
 	assert.Equal(t, 2, code)
-	assert.Contains(t, stderr, "/dev/zero:1: file is larger than 16777216 bytes")
-	code, _, stderr = check(t, "dev", "schedule", os.DevNull)
+	assert.Contains(t, stderr, "/dev/zero is a file of an unknown kind")
+	code, _, stderr = check(t, "replay", os.DevNull)
 	assert.Equal(t, 2, code)
-	assert.Contains(t, stderr, os.DevNull+":1: schedule is empty")
+	assert.Contains(t, stderr, os.DevNull+":1: saved run is empty")
 }

@@ -26,10 +26,7 @@ const ReplayPrefix = "go run ./checker/cmd/check replay "
 // must fill in the name of its file. 'check run' has no flags for Checks, nor for Joiners,
 // Learners, Alpha, CheckpointBytes, CatchupWindow and Roles.
 func (r Run) Command() string {
-	switch r.Source {
-	case FromActs:
-		return "go run ./checker/cmd/check dev schedule FILE"
-	case FromChoices:
+	if r.Source == FromActs || r.Source == FromChoices {
 		return ReplayCommand
 	}
 
