@@ -67,6 +67,10 @@ func open(path string, use func(r io.Reader, isPacked bool)) error {
 		return err
 	}
 	defer file.Close()
+	return decode(file, use)
+}
+
+func decode(file io.Reader, use func(r io.Reader, isPacked bool)) error {
 	r := bufio.NewReader(file)
 	if magic, _ := r.Peek(2); string(magic) != "\x1f\x8b" {
 		use(textfile.NewReader(r), false)
@@ -190,10 +194,10 @@ func (k *classifier) classify(path string) Entry {
 	switch {
 	case c.hasMark && slices.ContainsFunc(runs, func(in Input) bool { return k.isCopy(path, in) }):
 		return Entry{Path: path, Class: Copy}
-	case isSealed && !c.hasMark && (k.hasOriginal(original) || isOfTool && strings.Contains(name, ".log")):
-		return Entry{Path: path, Class: Unopened}
-	case isSealed, c.isPacked && (c.hasMark || isDamaged):
-		return Entry{path, Opaque, "is an archive that is not checked: unpack it"}
+	case isSealed:
+		return classifyArchive(path, c, k.hasOriginal(original) || isOfTool && strings.Contains(name, ".log"))
+	case c.isPacked && (c.hasMark || isDamaged):
+		return uncheckedArchive(path)
 	case c.err != nil && filepath.Ext(name) == ".key": // Only its node may read a key.
 		return Entry{Path: path, Class: Unopened}
 	case c.err != nil:
@@ -218,24 +222,11 @@ func (k *classifier) runsAround(path string) (runs []Input) {
 	return append(runs, k.runs[k.Path]...)
 }
 
-// hasOriginal reports whether an archive has its original beside it, given its path without the
-// suffix. Windows packs client-2.json as client-2.zip.
-func (k *classifier) hasOriginal(path string) bool {
-	for extension := range k.extensions {
-		if exists(path + extension) {
-			return true
-		}
-	}
-	return exists(path)
-}
-
 // isCopy reports whether a file repeats a file of an input, or its beginning. A history in one file
 // may also be repeated in another format.
 func (k *classifier) isCopy(path string, in Input) bool {
-	var text []byte
-	var readErr error
-	err := open(path, func(r io.Reader, _ bool) { text, readErr = io.ReadAll(io.LimitReader(r, maxCopy)) })
-	if err != nil || readErr != nil || len(text) == maxCopy {
+	text, isWhole := []byte(nil), false
+	if err := open(path, func(r io.Reader, _ bool) { text, isWhole = readCopy(r) }); err != nil || !isWhole {
 		return false
 	}
 	if slices.ContainsFunc(in.Files, func(original string) bool { return begins(original, text) }) {
@@ -248,6 +239,11 @@ func (k *classifier) isCopy(path string, in Input) bool {
 		k.matched, k.matchesText = in.Files[0], k.matcher(in.Files[0])
 	}
 	return k.matchesText(text)
+}
+
+func readCopy(r io.Reader) (text []byte, isWhole bool) {
+	text, err := io.ReadAll(io.LimitReader(r, maxCopy))
+	return text, err == nil && len(text) < maxCopy
 }
 
 // begins reports whether the content of a file begins with a text.

@@ -23,10 +23,10 @@ type Class string
 // The classes that allow a pass. The verdict names the entries of the last two.
 const (
 	Read     Class = "read"     // a file of an Input
-	Copy     Class = "copy"     // a file whose operations are all in one file that is read
+	Copy     Class = "copy"     // a file that repeats other entries, or their beginnings
 	Output   Class = "output"   // what a tool has derived from a run, such as a plot
 	Harmless Class = "harmless" // a file that was opened, and has no operations
-	Unopened Class = "unopened" // such as a tested database's file, or an archive beside its original
+	Unopened Class = "unopened" // such as a tested database's file, or a .zst beside its original
 )
 
 // The classes that prevent a pass.

@@ -1,6 +1,8 @@
 package inputs
 
 import (
+	"archive/tar"
+	"archive/zip"
 	"bytes"
 	"compress/gzip"
 	"errors"
@@ -8,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/fstest"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -29,6 +32,21 @@ func packed(text string) string {
 	w := gzip.NewWriter(&b)
 	_, _ = w.Write([]byte(text)) // A buffer accepts everything.
 	_ = w.Close()
+	return b.String()
+}
+
+// zipped and tarred return archives of one file.
+func zipped(name, text string) string {
+	var b bytes.Buffer
+	w := zip.NewWriter(&b)
+	_ = errors.Join(w.AddFS(fstest.MapFS{name: {Data: []byte(text)}}), w.Close())
+	return b.String()
+}
+
+func tarred(name, text string) string {
+	var b bytes.Buffer
+	w := tar.NewWriter(&b)
+	_ = errors.Join(w.AddFS(fstest.MapFS{name: {Data: []byte(text)}}), w.Close())
 	return b.String()
 }
 
@@ -66,6 +84,15 @@ func TestEachEntryHasOneClass(t *testing.T) {
 			{"client-1.json.gz", packed(write), Copy}, {"client-2.json.gz", packed(read), Opaque},
 			{"backup", packed(read), Opaque}, {"host-b.tar.gz", packed(binary), Opaque},
 			{"old/client-3.json", `{"f": "re`, Opaque}, {"host-c", "->gone", Opaque},
+		},
+		"archives": {
+			{"a.json", write + read, Read}, {"a.zip", zipped("a.json", write), Copy},
+			{"a.json.zip", zipped("a.json", write+read+read), Opaque}, {"a.tar", tarred("b.json", read), Opaque},
+			{"a.tgz", packed(tarred("a.json.gz", packed(read))), Opaque},
+			{"a.tar.gz", packed(tarred("notes", "up\n")), Copy}, {"a.json.zst", binary, Unopened},
+			{"backup.tgz", packed(tarred("home/in/a.json", write+read)), Copy},
+			{"host-b.zip", zipped("b.json", `{"f": "re`), Opaque},
+			{"cut.tar", tarred("a.json", write)[:520], Opaque},
 		},
 		"hidden files": {
 			{"a.json", write + read, Read}, {".a.json.Xk3p9Q", write + read[:9], Copy},

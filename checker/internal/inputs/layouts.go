@@ -27,7 +27,7 @@ var (
 )
 
 // A Matcher reads a history of Jepsen's events. It returns a function that reports whether a text
-// has only events of that history, in any format.
+// repeats that history or its beginning, in any format.
 type Matcher func(history string) (isCopy func(text []byte) bool)
 
 // A sorter removes the entries from its directories as it sorts them.
