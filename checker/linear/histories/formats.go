@@ -9,7 +9,8 @@ import (
 )
 
 // Jepsen writes a history in several formats, and once more for each key. This file shows that such
-// a text has only events of the history that is checked, so that the text needs no check of its own.
+// a text is the beginning of the history that is checked, so that the text needs no check of its own.
+// No event may be missing in between: a long history contains almost any short one in that way.
 
 // A clientEvent is what all formats say about an invocation or a completion.
 type clientEvent struct{ process, kind, verb, value string }
@@ -21,45 +22,86 @@ func eventOf(c record, v value) clientEvent {
 	return clientEvent{c.process, c.kind, c.verb, v.word()}
 }
 
-// matchCopies is an [inputs.Matcher]. A history that cannot be read has no copies.
-func matchCopies(history string) func(text []byte) bool {
-	positions, count := map[clientEvent][]int{}, 0
-	err := eachClientEvent(func() string { return readSource(history).content }, func(c record) {
-		count++
-		values := []value{c.value}
-		if isPair(c.value) { // The history of one key has the values without their key.
-			values = append(values, c.value.items[1])
-		}
-		for _, v := range values {
-			e := eventOf(c, v)
-			positions[e] = append(positions[e], count)
-		}
-	})
-	return func(text []byte) bool { return err == nil && repeatsEvents(string(text), positions) }
+// An original is a history, with the projections that Jepsen writes of it.
+type original struct {
+	all       []clientEvent
+	byProcess map[string][]clientEvent
+
+	// The history of one key has that key's events without the key, and the events that have no key.
+	// These fields have indices of inKey.
+	byKey   map[string][]int
+	keyless []int
+	inKey   []clientEvent
 }
 
-// repeatsEvents reports whether a text has events, and all of them occur in the same order in a
-// history, whose positions are given. A log may end within a line, and has only each process's own
-// events in order.
-func repeatsEvents(text string, positions map[clientEvent][]int) bool {
+// matchCopies is an [inputs.Matcher]. A history that cannot be read has no copies.
+func matchCopies(history string) func(text []byte) bool {
+	o := original{byProcess: map[string][]clientEvent{}, byKey: map[string][]int{}}
+	invoked := map[string]value{} // by process; an error may replace the value of a completion
+	err := eachClientEvent(func() string { return readSource(history).content }, func(c record) {
+		e, i := eventOf(c, c.value), len(o.all)
+		o.all, o.byProcess[c.process] = append(o.all, e), append(o.byProcess[c.process], e)
+		if c.kind == "invoke" || c.kind == "ok" {
+			invoked[c.process] = c.value
+		}
+		if v := invoked[c.process]; isPair(v) {
+			key := v.items[0].word()
+			o.byKey[key], e = append(o.byKey[key], i), eventOf(c, v.items[1])
+		} else {
+			o.keyless = append(o.keyless, i)
+		}
+		o.inKey = append(o.inKey, e)
+	})
+	return func(text []byte) bool { return err == nil && o.beginsWith(string(text)) }
+}
+
+// beginsWith reports whether a text has events, and they are the first ones of the history or of
+// one key. A log may end within a line, and has only each process's own events in order.
+func (o *original) beginsWith(text string) bool {
 	isLog := historyformat.Detect(text) == historyformat.Log
 	if isLog {
 		text = text[:strings.LastIndexByte(text, '\n')+1]
 	}
-	last, allOccur := map[string]int{}, true // by process in a log, and otherwise under ""
-	err := eachClientEvent(func() string { return text }, func(c record) {
-		sequence := ""
-		if isLog {
-			sequence = c.process
+	var events []clientEvent
+	err := eachClientEvent(func() string { return text }, func(c record) { events = append(events, eventOf(c, c.value)) })
+	switch {
+	case err != nil || len(events) == 0:
+		return false
+	case isLog:
+		return o.processesBeginWith(events)
+	}
+	for _, indices := range o.byKey {
+		if o.keyBeginsWith(indices, events) {
+			return true
 		}
-		candidates := positions[eventOf(c, c.value)]
-		if i, _ := slices.BinarySearch(candidates, last[sequence]+1); i < len(candidates) {
-			last[sequence] = candidates[i]
-		} else {
-			allOccur = false
+	}
+	return slices.Equal(events, o.all[:min(len(events), len(o.all))])
+}
+
+func (o *original) processesBeginWith(events []clientEvent) bool {
+	next := map[string]int{}
+	for _, e := range events {
+		if own := o.byProcess[e.process][next[e.process]:]; len(own) == 0 || own[0] != e {
+			return false
 		}
-	})
-	return err == nil && allOccur && len(last) > 0
+		next[e.process]++
+	}
+	return true
+}
+
+func (o *original) keyBeginsWith(keyed []int, events []clientEvent) bool {
+	keyless := o.keyless
+	for _, e := range events {
+		next := &keyed
+		if len(keyed) == 0 || len(keyless) > 0 && keyless[0] < keyed[0] {
+			next = &keyless
+		}
+		if len(*next) == 0 || o.inKey[(*next)[0]] != e {
+			return false
+		}
+		*next = (*next)[1:]
+	}
+	return true
 }
 
 // eachClientEvent parses the text that read returns. read may fail as package rescue does.

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestCopyHasOnlyEventsOfTheHistory(t *testing.T) {
+func TestCopyIsTheBeginningOfTheHistory(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "history.edn")
 	require.NoError(t, os.WriteFile(path, []byte(`
 		{:process 0 :type :invoke :f :write :value [:x 1]}
@@ -29,12 +29,16 @@ func TestCopyHasOnlyEventsOfTheHistory(t *testing.T) {
 		"{:process 0 :type :invoke :f :write :value 1}":                     true, // the history of one key
 		log + write + log + read + log + wrote + log + "1\t:in":             true,
 
-		write + read + wrote:               false,
-		write + wrote + write:              false,
-		log + wrote + log + write:          false,
-		write + "0\t:ok\t:write\t[:x 2]\n": false,
-		write + "0\t:ok\t:write\t[:x":      false,
-		"the type :invoke":                 false,
+		write + read: false, // Leaving out events can turn a long history into any short one.
+		read + lost:  false,
+		log + wrote:  false,
+		"0\t:invoke\t:write\t1\n1\t:invoke\t:read\tnil\n": false,
+		write + read + wrote:                              false,
+		write + wrote + write:                             false,
+		log + wrote + log + write:                         false,
+		write + "0\t:ok\t:write\t[:x 2]\n":                false,
+		write + "0\t:ok\t:write\t[:x":                     false,
+		"the type :invoke":                                false,
 	} {
 		assert.Equal(t, want, isCopy([]byte(text)), text)
 	}
