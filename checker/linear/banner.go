@@ -111,6 +111,9 @@ func (b banner) Omissions() (notes []string) {
 	if b.Report.nearViolation != nil && b.Report.ownOrder == nil {
 		notes = append(notes, "No order is drawn, because the response is wrong in every order.")
 	}
+	if b.Report.Verdict == Violation && b.Report.Counterexample == nil && b.Boxes < b.Report.Operations {
+		notes = append(notes, "The wrong response was not found, so the drawing may not show the violation.")
+	}
 	if b.gaveUp {
 		notes = append(notes, "The search for the drawn order ran out of time. A longer order may exist, "+
 			"so a red line proves nothing. The verdict does not depend on the drawing.")
@@ -148,7 +151,7 @@ func (b banner) Origin() string {
 	switch {
 	case b.Report.Smallest != nil:
 		return "This part is checked by itself, " + b.Report.Smallest.origin()
-	case b.Excerpt.first != 0:
+	case b.Excerpt.first != 0 && b.Report.Slots != 0:
 		return fmt.Sprintf("State before slot %d", b.Excerpt.first)
 	}
 	return "Initial state"

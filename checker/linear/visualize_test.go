@@ -233,6 +233,22 @@ func TestPageSaysThatItsSearchGaveUp(t *testing.T) {
 	require.Contains(t, page.Banner, "ran out of time")
 }
 
+func TestPageSaysThatItLacksTheWrongResponse(t *testing.T) {
+	var lines strings.Builder
+	for seq := 1; seq <= 2*drawnSlots; seq++ {
+		fmt.Fprintf(&lines, "call 1 %d put a 1\nreturn 1 %[1]d 0 ok 1\n", seq)
+	}
+	h := script(t, "kv 1", lines.String()+"call 2 1 get a\nreturn 2 1 0 ok 0")
+	report := check(t, h, Options{})
+	require.Equal(t, Violation, report.Verdict)
+	report.Counterexample, report.Smallest = nil, nil // as if the search for them had given up
+	path := filepath.Join(t.TempDir(), "history.html")
+	require.NoError(t, Visualize(h, report, path))
+	banner := porcupinepage.Read(t, path).Banner
+	require.Contains(t, banner, "may not show the violation")
+	require.NotContains(t, banner, "slot")
+}
+
 // Callers cancel a check as soon as it has returned, and draw its report afterwards.
 func TestCancelingTheCheckLeavesTheDrawing(t *testing.T) {
 	h := script(t, "kv 1", "call 1 1 put a 1\nreturn 1 1 0 ok 1")
