@@ -36,6 +36,7 @@ func TestRouteAfterDetour(t *testing.T) {
 		{"command", 3, "deliver Decision N1->N3", Reordered},
 		{"command", 3, "deliver Decision N1->N3; deliver Decision N1->N2", OnPath},
 		{"crash", 0, "crash N3; crash N1", OnPath},
+		{"collision", 6, "deliver Accept N1->N2; deliver Accepted; deliver Decision N1->N2 slot=1; settle", OnPath},
 
 		// The lesson says that either node will do.
 		{"command", 1, "deliver Accept N1->N3", OnPath},

@@ -12,8 +12,8 @@ import (
 // run's moves alone, so they survive an undo and a link.
 //
 // A script's texts describe its own run, and almost any other move makes some sentence false. So
-// they are shown only if the reader has made exactly the script's first moves, in any order that
-// gives the same state.
+// they are shown only if the reader has made the script's first moves, in any order that gives the
+// same state. Another order may cause further messages, which the reader must have delivered too.
 
 // A Route says how a run relates to a script.
 type Route string
@@ -133,16 +133,20 @@ func (s *Script) locate(moves []string) place {
 func (p path) locate(setup, moves []string) place {
 	isMade := make([]bool, len(p))
 	reached := 0 // the length of the path up to the last of its moves that the reader has made
+	hasFurtherMessages := false
 	for _, move := range moves {
 		i := 0
 		for i < len(p) && (isMade[i] || withoutOrdinal(p[i].move) != withoutOrdinal(move)) {
 			i++
 		}
-		if i == len(p) {
+		switch {
+		case i < len(p):
+			isMade[i], reached = true, max(reached, i+1)
+		case verbOf(move) == "deliver":
+			hasFurtherMessages = true
+		default:
 			return place{route: Left}
 		}
-		isMade[i] = true
-		reached = max(reached, i+1)
 	}
 
 	var skipped path
@@ -152,7 +156,8 @@ func (p path) locate(setup, moves []string) place {
 		}
 	}
 	switch {
-	case !reachSameState(setup, slices.Concat(moves, skipped.moves()), p[:reached].moves(), p[reached:].moves()):
+	case hasFurtherMessages && len(skipped) > 0,
+		!reachSameState(setup, slices.Concat(moves, skipped.moves()), p[:reached].moves(), p[reached:].moves()):
 		return place{route: Left}
 	case len(skipped) > 0:
 		return place{route: Reordered, ahead: slices.Concat(skipped, p[reached:])}
@@ -168,18 +173,18 @@ func (p path) moves() (moves []string) {
 	return moves
 }
 
-// reachSameState reports whether two orders of the same moves are possible after the setup, and
-// have the same result. The state omits timers and other details that no text mentions, so the rest
-// of the path must have the same result too.
+// reachSameState reports whether two lists of moves are possible after the setup, and have the same
+// result. The state omits timers and other details that no text mentions, so the rest of the path
+// must have the same result too.
 func reachSameState(setup, a, b, rest []string) bool {
 	if slices.Equal(a, b) {
 		return true
 	}
-	first, second := newDraft(), newDraft()
+	first, second, further := newDraft(), newDraft(), len(a)-len(b)
 	agreeAfter := func(a, b []string) bool {
 		first.redo(a)
 		second.redo(b)
-		return len(first.moves) == len(second.moves) && first.state() == second.state()
+		return len(first.moves) == len(second.moves)+further && first.state() == second.state()
 	}
 	return agreeAfter(slices.Concat(setup, a), slices.Concat(setup, b)) && agreeAfter(rest, rest)
 }
