@@ -47,6 +47,9 @@ var readers = []struct {
 	{regexp.MustCompile(`^spec/`), "checker/command checker/internal/cmd/suite checker/internal/flawdocs " +
 		"checker/internal/rules checker/refine/journalmerge checker/tlc"},
 	{regexp.MustCompile(`^checker/playground/(lessons|challenges)/`), "checker/playground/session impl/scenario"},
+	{regexp.MustCompile(`^checker/tlc/replay/testdata/`), "checker/command/internal/filekind"},
+	{regexp.MustCompile(`^checker/tracetlc/`), "checker/tlc"},
+	{regexp.MustCompile(`^impl/examples/`), "checker/command/internal/realcluster"},
 	{regexp.MustCompile(`^fuzz/testdata/`), "checker/command fuzz/zoo"},
 	{regexp.MustCompile(`^impl/(cmd/cluster|command)/`), "checker/command impl/command"},
 }

@@ -245,8 +245,9 @@ func TestChangesOfThisProjectSelectTheirTests(t *testing.T) {
 		assert.Subset(t, chosen(m, file), strings.Fields(want), file)
 	}
 
-	// The table readers must keep up with the tests that read the manual or the gallery.
-	reading := regexp.MustCompile(`testenv\.Path\("(docs|histories|spec/service)\b`)
+	// The table readers must keep up with the tests that read the files of other packages.
+	reading := regexp.MustCompile(`testenv\.Path\("([^"]+)"`)
+	choices := map[string][]string{} // by file
 	for dir := range m {
 		tests, err := filepath.Glob(dir + "/[^.]*_test.go")
 		require.NoError(t, err)
@@ -254,7 +255,17 @@ func TestChangesOfThisProjectSelectTheirTests(t *testing.T) {
 			source, err := os.ReadFile(test)
 			require.NoError(t, err)
 			for _, match := range reading.FindAllStringSubmatch(string(source), -1) {
-				isChosen := slices.Contains(chosen(m, match[1]+"/a"), dir)
+				file := strings.ReplaceAll(match[1], "[^.]*", "a")
+				if filepath.Ext(file) == "" {
+					file = filepath.Join(file, "a")
+				}
+				if file == "spec/a" || protocolFile.MatchString(file) || m.owner(file) == dir {
+					continue
+				}
+				if choices[file] == nil {
+					choices[file] = chosen(m, file)
+				}
+				isChosen := slices.Contains(choices[file], dir)
 				assert.True(t, isChosen || isLeftToCI(dir), "%s reads %s: add its package to readers", test, match[1])
 			}
 		}
