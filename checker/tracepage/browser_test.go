@@ -228,7 +228,14 @@ func TestSearchFindsWhatThePageNames(t *testing.T) {
 	want('another client', hits('c1'), []);
 	want('an event', [hits('event 36'), hits('36').includes(36), hits('event 3')], [[36], true, [3]]);
 	want('a finding', hits('OneLeaderPerBallot'), [42]);
+	want('parts of words', [hits('lead').length > 0, hits('eads'), hits('PerBallot').includes(42)], [true, [], true]);
 	want('a ballot', hits('(3,N1)').includes(32), true);`, nil)
+}
+
+// A page begins again after a reload, and when the reader goes back to it.
+func TestPageKeepsItsAxis(t *testing.T) {
+	runInPage(t, staleScoutRun(t), `
+	press('o'); begin(); want('axis', [view.axis, $('#axis').value], ['time', 'time']);`, nil)
 }
 
 func TestStepLeavesAHiddenEventForItsNeighbours(t *testing.T) {

@@ -14,6 +14,7 @@ const { view, position, scale, x, y, axisAt, overviewAt, callEnd, readColours, l
 function switchAxis(axis) {
   $('#axis').value = axis;
   setAxis(axis);
+  remember();
 }
 
 // simplestCommand returns the client's command with the fewest events from the leader's request for
@@ -143,7 +144,7 @@ function begin() {
   markConflict(verdict.conflict || []);
   const { asked, property } = askedFor();
   readColours(); drawVerdict(); drawBeyond(asked);
-  view.axis = $('#axis').value = findings.length || run.lines.length <= 400 ? 'order' : 'time';
+  view.axis = $('#axis').value = history.state?.axis ?? (findings.length || run.lines.length <= 400 ? 'order' : 'time');
   layOut();
   selected = Math.max(0, Math.min(last(), asked ? asked - run.first : findings.length ? findings[0].at : 0));
   if (run.lines.length <= 400 && run.first === 1 && !allFindings.length && chapters().length > 0) introduce();

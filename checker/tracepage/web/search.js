@@ -6,11 +6,15 @@ const search = { hits: [] };
 // and typed quotes match those of the sentences.
 const normalized = text => text.toLowerCase().replace(/[“”]/g, '"').replace(/(\d),(?=\d{3})/g, '$1').replace(/\b(slot|event)[ =](?=\d)/g, '$1=');
 
-// matcherOf returns a test of whether an event has a word. Numbers match only as a whole, so that c1
-// does not find c10.
+// withEndings adds the endings of the compound names in a text, such as the Timeout of FollowTimeout.
+const withEndings = text => [text, ...Array.from(text.matchAll(/[a-z](?=([A-Z][A-Za-z]*))/g), match => match[1])].join(' ');
+
+// matcherOf returns a test of whether an event has a word. Letters match only at the start of a word,
+// so that read does not find already. Numbers match only as a whole, so that c1 does not find c10.
 function matcherOf(word) {
   const number = +word.match(/^(?:event=)?(\d+)$/)?.[1], literal = word.replace(/[^\w]/g, '\\$&');
-  const pattern = new RegExp((/^\d/.test(word) ? '(?<!\\w)' : '') + literal + (/\d$/.test(word) ? '(?!\\d)' : ''));
+  const start = /^\d/.test(word) ? '(?<!\\w)' : /^[a-z]/.test(word) ? '(?<![a-z])' : '';
+  const pattern = new RegExp(start + literal + (/\d$/.test(word) ? '(?!\\d)' : ''));
   return (text, at) => at + run.first === number || pattern.test(text);
 }
 
@@ -26,8 +30,8 @@ function wholeTexts(at) {
   return [...inTrace, ...run.readTexts[at] ?? []].filter(isCut).map(text => `“${text}”`).join(' ');
 }
 
-// remember keeps the search and the filter for a reload. A link has neither.
-const remember = address => history.replaceState({ query: $('#query').value, changes: $('#changes').checked }, '', address);
+// remember keeps the search, the filter and the axis for a reload. A link has none of them.
+const remember = address => history.replaceState({ query: $('#query').value, changes: $('#changes').checked, axis: view.axis }, '', address);
 
 // find searches for events that have all the words.
 function find(query) {
@@ -37,7 +41,7 @@ function find(query) {
   search.hits = [];
   if (matchers.length) {
     run.lines.forEach((_, at) => {
-      const text = normalized(`${run.words[at]} ${wholeTexts(at)} ${run.action[at]} ${run.requests[at]} ${labels[at] ?? ''}`);
+      const text = normalized(withEndings(`${run.words[at]} ${wholeTexts(at)} ${run.action[at]} ${run.requests[at]} ${labels[at] ?? ''}`));
       if (matchers.every(matches => matches(text, at))) search.hits.push(at);
     });
   }
