@@ -13,14 +13,16 @@ import (
 )
 
 // This file sorts archives. An archive that is named like a checked file may still have more
-// operations than that file, so the files in a zip or tar archive are compared with those beside it.
+// operations than that file. So the files in a zip or tar archive are compared with those beside
+// the archive.
 
 func uncheckedArchive(path string) Entry {
 	return Entry{path, Opaque, "is an archive that is not checked: unpack it"}
 }
 
-// classifyArchive returns the entry of an archive. An archive is expected if it is named like a file
-// beside it, or like a log. It may then have further files without operations, or an unknown format.
+// classifyArchive returns the entry of an archive. An archive is expected if it is named like a
+// file beside it, or like a log. It may then have further files without operations, or be in a
+// format that cannot be opened.
 func classifyArchive(path string, c content, isExpected bool) Entry {
 	files, isCopy := 0, true
 	err := eachPackedFile(path, func(name string, file io.Reader) bool {

@@ -9,7 +9,7 @@ import (
 )
 
 // Jepsen writes a history in several formats, and once more for each key. This file shows that such
-// a text is the beginning of the history that is checked, so that the text needs no check of its own.
+// a text is the beginning of the history that is checked, so that it needs no check of its own.
 // No event may be missing in between: a long history contains almost any short one in that way.
 
 // A clientEvent is what all formats say about an invocation or a completion.
