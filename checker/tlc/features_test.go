@@ -52,7 +52,7 @@ func TestEveryPairOfFeaturesMeets(t *testing.T) {
 		cells := make([]string, len(features)-1)
 		for j, b := range features[:i+1] {
 			both := slices.IndexFunc(models[a], func(name string) bool { return slices.Contains(models[b], name) })
-			require.NotEqual(t, -1, both, "%s and %s meet in no model that CI runs", a, b)
+			require.NotEqual(t, -1, both, "%s and %s meet in no model of the quick tier", a, b)
 			cells[j] = strings.TrimPrefix(models[a][both], "pair-")
 		}
 		table += markdown.Row(a, cells)

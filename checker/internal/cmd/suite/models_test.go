@@ -27,16 +27,57 @@ const shippedProperties = `
 	SessionsAreDistinct SilenceEnds StableResponse StagesAdvance StateFollowsLog StepRefinement TypeOK VoteIsDecision
 	VotesWithAdmittedDisk WaitingIsProposed`
 
-// If no model of CI violated a property, CI would still pass with the property weakened to TRUE.
-func TestCISeesItsPropertiesViolated(t *testing.T) {
-	selected, err := selectParts(parts, []string{"models"})
+// modelDirs are the directories that have a list of models.
+var modelDirs = []string{testenv.Path("spec"), testenv.Path("spec/service")}
+
+func readModels(t *testing.T, dir string) []tlc.Entry {
+	entries, err := tlc.ReadModels(filepath.Join(dir, tlc.ModelsFile))
 	require.NoError(t, err)
+	return entries
+}
+
+// partNames reports whether the script of a part names a model.
+func partNames(t *testing.T, part string, model tlc.Entry) bool {
+	selected, err := selectParts(parts, []string{part})
+	require.NoError(t, err)
+	return slices.Contains(strings.Fields(strings.ReplaceAll(selected[0].script, ";", " ")), model.Name)
+}
+
+// CI runs only some models of the quick tier. The others may try further bounds and faults, but
+// must not be the only check of a module or a property.
+func TestCIChecksEachPropertyOfQuickTier(t *testing.T) {
+	for _, dir := range modelDirs {
+		inCI, neededBy := map[string]bool{}, map[string]string{}
+		for _, e := range readModels(t, dir) {
+			if e.Tier != tlc.Quick || e.Expect != tlc.ExpectPass {
+				continue
+			}
+			settings, err := tlc.ReadConfig(filepath.Join(dir, e.Cfg))
+			require.NoError(t, err)
+			checked := []string{e.Module}
+			for _, s := range settings {
+				if strings.HasPrefix(s.Keyword, "INVARIANT") || strings.HasPrefix(s.Keyword, "PROPERT") {
+					checked = append(checked, strings.Fields(s.Text)...)
+				}
+			}
+			for _, name := range checked {
+				neededBy[name] = e.Name
+				inCI[name] = inCI[name] || !e.Deep || partNames(t, "models", e)
+			}
+		}
+		require.NotEmpty(t, neededBy)
+		for name, model := range neededBy {
+			assert.True(t, inCI[name], "no model of CI checks %s: add %s to the part models", name, model)
+		}
+	}
+}
+
+// If no model violated a property, all checks would still pass with the property weakened to TRUE.
+func TestReleaseSeesEachPropertyViolated(t *testing.T) {
 	var violated []string
-	for _, dir := range []string{testenv.Path("spec"), testenv.Path("spec/service")} {
-		entries, err := tlc.ReadModels(filepath.Join(dir, tlc.ModelsFile))
-		require.NoError(t, err)
-		for _, e := range entries {
-			if e.Tier != tlc.Quick && !slices.Contains(strings.Fields(selected[0].script), e.Name) {
+	for _, dir := range modelDirs {
+		for _, e := range readModels(t, dir) {
+			if e.Tier == tlc.Full && !partNames(t, "all-models", e) {
 				continue
 			}
 			violated = append(violated, e.Property)
@@ -48,6 +89,6 @@ func TestCISeesItsPropertiesViolated(t *testing.T) {
 		}
 	}
 	for name := range strings.FieldsSeq(shippedProperties) {
-		assert.True(t, slices.Contains(violated, name), "no model of CI violates %s: add one to the part models", name)
+		assert.True(t, slices.Contains(violated, name), "no model violates %s: add one to the part all-models", name)
 	}
 }
