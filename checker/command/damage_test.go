@@ -167,7 +167,7 @@ func TestEachKindOfInputHasAFailingOne(t *testing.T) {
 
 func TestDamagedFailingInputDoesNotPass(t *testing.T) {
 	tries := 2
-	if testenv.AtLeast(testenv.CI) {
+	if testenv.AtLeast(testenv.Release) {
 		tries = 16
 	}
 	for _, in := range failingInputs(t) {

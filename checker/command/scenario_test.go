@@ -203,7 +203,7 @@ func randomScenario(seed uint64) string {
 
 func TestRandomScenariosPassEveryCheck(t *testing.T) {
 	count := 3
-	if testenv.AtLeast(testenv.CI) {
+	if testenv.AtLeast(testenv.Release) {
 		count = 25
 	}
 	for seed := range uint64(count) {

@@ -57,7 +57,7 @@ var endings = []string{
 func TestCommandsAgreeOnGeneratedScenarios(t *testing.T) {
 	verdicts := map[int]int{}
 	count := len(endings)
-	if testenv.AtLeast(testenv.CI) {
+	if testenv.AtLeast(testenv.Release) {
 		count = 8
 	}
 	for seed := range uint64(count) {
@@ -69,7 +69,7 @@ func TestCommandsAgreeOnGeneratedScenarios(t *testing.T) {
 }
 
 func TestMutantsCommandsAgreeOnGeneratedScenarios(t *testing.T) {
-	testenv.Need(t, testenv.CI)
+	testenv.Need(t, testenv.Release)
 	t.Chdir(testenv.Root())
 	players := map[string]mutants.Player{}
 	for _, id := range []string{"promise-skips-slot", "promise-unwritten"} {

@@ -23,7 +23,7 @@ var (
 
 // protocolCount returns the number of protocols to generate.
 func protocolCount() int {
-	if !testenv.AtLeast(testenv.CI) {
+	if !testenv.AtLeast(testenv.Release) {
 		return cmp.Or(*protocols, 100)
 	}
 	return cmp.Or(*protocols, 1000)

@@ -469,7 +469,7 @@ func compareWithReference(t *testing.T, seed uint64, dir string) string {
 func TestDifferentialAgainstReferenceSearch(t *testing.T) {
 	kinds, dir := map[string]int{}, t.TempDir()
 	seed, count := *firstSeed, cmp.Or(*protocols, 600)
-	if !testenv.AtLeast(testenv.CI) {
+	if !testenv.AtLeast(testenv.Release) {
 		count = cmp.Or(*protocols, 150)
 	}
 	defer func() {

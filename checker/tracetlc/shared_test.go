@@ -31,7 +31,7 @@ func sharedMutants(t *testing.T) []mutant.Mutant {
 
 // Each invariant of the argument finds a shared mutant, in Go and with TLC.
 func TestMutantsSharedWithSpecificationsAreFound(t *testing.T) {
-	testenv.Need(t, testenv.CI)
+	testenv.Need(t, testenv.Release)
 	needsTLC(t)
 	mutants := sharedMutants(t)
 	isTLA := func(h mutant.Hunk) bool { return path.Ext(h.File) == ".tla" }

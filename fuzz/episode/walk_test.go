@@ -23,7 +23,7 @@ func runWalk(t *testing.T, w Walk) *runs.Outcome {
 
 func TestWalksPassAndUseEachFault(t *testing.T) {
 	walks := uint64(200)
-	if !testenv.AtLeast(testenv.CI) {
+	if !testenv.AtLeast(testenv.Release) {
 		walks = 20
 	}
 	totals := map[string]int{}

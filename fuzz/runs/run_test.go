@@ -22,7 +22,7 @@ import (
 // All runs pass, and together they cover disk loss, torn steps, no-ops and snapshot transfers.
 func TestSoakPasses(t *testing.T) {
 	seeds := 60
-	if !testenv.AtLeast(testenv.CI) {
+	if !testenv.AtLeast(testenv.Release) {
 		seeds = 10 // a run takes fourteen times as long under the race detector
 	}
 	result, err := Soak(context.Background(),
@@ -32,7 +32,7 @@ func TestSoakPasses(t *testing.T) {
 		require.Fail(t, result.Failure.Failure(), result.Failure.Command())
 	}
 	assert.Equal(t, seeds, result.Runs)
-	if !testenv.AtLeast(testenv.CI) {
+	if !testenv.AtLeast(testenv.Release) {
 		return
 	}
 	total := result.Total

@@ -54,7 +54,7 @@ func strengthSimulation(faults sim.Faults, seed uint64) Run {
 // TestLongFaultStrength pins the statistics of runs under each class of faults. Without it, a fault
 // could lose its effect unnoticed, because all runs would still pass.
 func TestLongFaultStrength(t *testing.T) {
-	testenv.Need(t, testenv.CI)
+	testenv.Need(t, testenv.Release)
 	var b strings.Builder
 	b.WriteString(
 		"fault      |answers elections messages   lost doubled crashes undone wiped removed lasting welcomes silence  time\n")

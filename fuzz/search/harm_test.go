@@ -49,7 +49,7 @@ func TestHarmFindsLostWrite(t *testing.T) {
 // Every run of the search is also a test of the protocol, under schedules that no other test draws.
 func TestHarmFindsNothingInCorrectProtocol(t *testing.T) {
 	budget := 600_000
-	if !testenv.AtLeast(testenv.CI) {
+	if !testenv.AtLeast(testenv.Release) {
 		budget = 100_000
 	}
 	for _, reads := range []bool{false, true} {

@@ -32,7 +32,7 @@ var searchRuns = flag.Int("runs", 40, "number of runs for each method in TestSea
 // With each method the protocol passes, and the runs inject faults and still decide slots.
 func TestSearchFindsNothingInCorrectProtocol(t *testing.T) {
 	count := *searchRuns
-	if !testenv.AtLeast(testenv.CI) {
+	if !testenv.AtLeast(testenv.Release) {
 		count = 20
 	}
 	for _, method := range Methods {

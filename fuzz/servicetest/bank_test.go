@@ -17,7 +17,7 @@ import (
 
 func TestBank(t *testing.T) {
 	s := bankService(t)
-	if !testenv.AtLeast(testenv.CI) {
+	if !testenv.AtLeast(testenv.Release) {
 		s.Seeds = 1
 	}
 	servicetest.Test(t, s)

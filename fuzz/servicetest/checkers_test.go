@@ -68,7 +68,7 @@ func TestSimulatedRunsOfAnyMachine(t *testing.T) {
 		return r
 	})
 	count := 2
-	if testenv.AtLeast(testenv.CI) {
+	if testenv.AtLeast(testenv.Release) {
 		count = 8
 	}
 	for seed := range uint64(count) {

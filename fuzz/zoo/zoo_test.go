@@ -18,7 +18,7 @@ var moduleRoot = testenv.Root()
 // Each mutant that has a scenario must fail it, with the message that its header names.
 // README.md lists the checkers that find the other mutants.
 func TestMutantsFailTheirScenarios(t *testing.T) {
-	testenv.Need(t, testenv.CI)
+	testenv.Need(t, testenv.Release)
 	test, err := BuildTestTogether(t.Context(), moduleRoot, t.TempDir(), "./impl/paxos")
 	require.NoError(t, err)
 	require.GreaterOrEqual(t, len(test.binary.Merged), 70, "most bugs should share one build")

@@ -79,7 +79,7 @@ const storyOf = "PLAY_STORY_OF"
 // The story of every bug that has a scenario shows where the bug strikes, ends in a violation, and
 // has no complaint about a command that does not apply.
 func TestMutantsStoriesEndInViolation(t *testing.T) {
-	testenv.Need(t, testenv.CI)
+	testenv.Need(t, testenv.Release)
 	if id := os.Getenv(storyOf); id != "" {
 		printStory(t, id)
 		return

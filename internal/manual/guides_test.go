@@ -140,22 +140,19 @@ func TestLongExtenderGuide(t *testing.T) {
 	assert.Empty(t, r.mustRun("git status --porcelain"))
 }
 
-// This applies, tries and proves Flexible Paxos, and before a release the commit index.
+// This applies, tries and proves Flexible Paxos and the commit index.
 func TestLongProtocolChangesAreTriedAndProved(t *testing.T) {
-	testenv.Need(t, testenv.CI)
+	testenv.Need(t, testenv.Release)
 	testenv.NeedZ3(t)
 	r := newReaderOfCopy(t)
 	r.mustRun("export SEED=1 LIMIT=0 RUNS=4000") // so that the search does not depend on the machine's speed
 	examples, _ := cutAt(t, guide(t, "verify/changing-the-protocol.md"), "## Merge")
-	if !testenv.AtLeast(testenv.Release) {
-		examples, _ = cutAt(t, examples, "## Exercise: a commit index")
-	}
 	r.follow(examples)
 	assert.Empty(t, r.mustRun("git status --porcelain"))
 }
 
-// An edit of the protocol compiles much of the module again, so CI follows only the example of
-// Flexible Paxos. The edits of every guide must at least apply, and their packages must compile.
+// An edit of the protocol compiles much of the module again, so CI follows no guide that has one.
+// The edits of every guide must at least apply, and their packages must compile.
 func TestLongEditsOfGuidesApply(t *testing.T) {
 	testenv.Need(t, testenv.CI)
 	r := newReaderOfCopy(t)

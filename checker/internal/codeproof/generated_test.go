@@ -38,9 +38,8 @@ import (
 // All programs terminate, and none involves the protocol. So other tests check how the prover
 // proves termination, and how it relates code to the core.
 //
-// make check tries 300 programs, CI tries 1,000 more, and make check-release another 3,000. These
-// commands try other programs. A failure prints the program, and a command that repeats the
-// failure.
+// make check tries 300 programs, and make check-release another 4,000. These commands try other
+// programs. A failure prints the program, and a command that repeats the failure.
 //
 //	go test ./checker/internal/codeproof -v -timeout 0 -run GeneratedPrograms -args -first 1000000 -programs 100000
 //	go test ./checker/internal/codeproof -run '^$' -fuzz Programs
@@ -68,12 +67,8 @@ const (
 func TestGeneratedPrograms(t *testing.T) { judgeSeeds(t, *firstSeed, *programs) }
 
 func TestLongSampleOfPrograms(t *testing.T) {
-	testenv.Need(t, testenv.CI)
-	count := 1000
-	if testenv.AtLeast(testenv.Release) {
-		count = 4000
-	}
-	judgeSeeds(t, 1000, count)
+	testenv.Need(t, testenv.Release)
+	judgeSeeds(t, 1000, 4000)
 }
 
 func judgeSeeds(t *testing.T, first uint64, n int) {

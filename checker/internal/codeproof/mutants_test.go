@@ -102,12 +102,8 @@ func sampleOf(t *testing.T, list []mutant.Mutant, ids ...string) []mutant.Mutant
 
 // These bugs take effect only at sizes that no run reaches. Each must have a counterexample.
 func TestMutantsAtLargeSizes(t *testing.T) {
-	testenv.Need(t, testenv.CI)
-	list := loadMutants(t, "checker/internal/codeproof/testdata/mutants")
-	if !testenv.AtLeast(testenv.Release) { // one for each kind of size
-		list = sampleOf(t, list, "far-change-ignored", "half-of-forty", "input-of-2-mb", "seq-32-bits", "slot-million")
-	}
-	for _, m := range list {
+	testenv.Need(t, testenv.Release)
+	for _, m := range loadMutants(t, "checker/internal/codeproof/testdata/mutants") {
 		t.Run(m.ID, func(t *testing.T) {
 			v := judge(t, m)
 			require.NoError(t, v.refused)
@@ -123,7 +119,7 @@ func TestMutantsAtLargeSizes(t *testing.T) {
 // These bugs panic, hide behind an assumption, or are in the server. The header "message" has a
 // part of the rule that must fail.
 func TestMutantsThatAreUnsafe(t *testing.T) {
-	testenv.Need(t, testenv.CI)
+	testenv.Need(t, testenv.Release)
 	for _, m := range loadMutants(t, "checker/internal/codeproof/testdata/unsafe") {
 		t.Run(m.ID, func(t *testing.T) {
 			v := judge(t, m)
@@ -162,7 +158,7 @@ var provedSafe = map[string]string{
 }
 
 func TestMutantsOfZoo(t *testing.T) {
-	testenv.Need(t, testenv.CI)
+	testenv.Need(t, testenv.Release)
 	list := slices.DeleteFunc(loadMutants(t, "fuzz/zoo/bugs"), func(m mutant.Mutant) bool {
 		return !slices.ContainsFunc([]string{"safety", "freshness", "exactly-once", "durability", "responses"},
 			func(kind string) bool { return strings.HasPrefix(m.Header["breaks"], kind) })
@@ -219,7 +215,7 @@ func requireStalls(t *testing.T, m mutant.Mutant, rule string) {
 // If these changes are made alike in the specification, the Go model and the code, then only the
 // proof detects the wrong rule.
 func TestMutantsOfSharedRules(t *testing.T) {
-	testenv.Need(t, testenv.CI)
+	testenv.Need(t, testenv.Release)
 	for _, m := range loadMutants(t, "checker/internal/codeproof/testdata/shared") {
 		t.Run(m.ID, func(t *testing.T) { requireRejected(t, m) })
 	}

@@ -14,7 +14,6 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/checker/internal/coreproof"
 	"multipaxos/internal/mutant"
 	"multipaxos/internal/testutil/testenv"
 )
@@ -66,25 +65,16 @@ func TestEachRuleOfProgressHasMutant(t *testing.T) {
 	}
 }
 
-// z3 can seldom refute a rule of progress, so a mutant uses up whatever limit it gets. In CI, the
-// test finds a limit under which z3 proves the rule of the real code, and gives the mutant twice as
-// much. Before a release, a mutant gets all the attempts of the real proof.
+// z3 can seldom refute a rule of progress, so a mutant uses up all the attempts of the real proof.
 func TestMutantsThatStall(t *testing.T) {
-	testenv.Need(t, testenv.CI)
+	testenv.Need(t, testenv.Release)
 	z3 := newChecker(t, nil).z3
 	for _, m := range loadMutants(t, stallsDir) {
 		t.Run(m.ID, func(t *testing.T) {
-			original, mutated := executeCase(t, m)
-			rule := m.Header["message"]
-			list := obligationsOf(mutated, rule)
+			mutated := executeCase(t, m)
+			list := obligationsOf(mutated, m.Header["message"])
 			require.NotEmpty(t, list, "the rule demands nothing in %s", mutated.name())
 
-			for limit := resourceLimit / 32; limit < resourceLimit && !testenv.AtLeast(testenv.Release); limit *= 2 {
-				if provesRule(t, z3, original, rule, limit) {
-					require.False(t, provesRule(t, z3, mutated, rule, 2*limit), "the mutant keeps the rule")
-					return
-				}
-			}
 			failed, err := z3.firstUnproved(t.Context(), mutated, list, mutated.script(list, resourceLimit))
 			require.NoError(t, err)
 			require.NotNil(t, failed, "the mutant keeps the rule")
@@ -92,8 +82,9 @@ func TestMutantsThatStall(t *testing.T) {
 	}
 }
 
-// executeCase executes the case that a mutant names, on the real code and on the mutant.
-func executeCase(t *testing.T, m mutant.Mutant) (original, mutated *run) {
+// executeCase executes the case that a mutant names, on the mutant's code.
+func executeCase(t *testing.T, m mutant.Mutant) *run {
+	var original *run
 	var names []string
 	for _, r := range realRuns(t, Protocol) {
 		if names = append(names, r.name()); r.name() == m.Header["case"] {
@@ -107,22 +98,11 @@ func executeCase(t *testing.T, m mutant.Mutant) (original, mutated *run) {
 	p, err := readProject(root, Protocol, edited)
 	require.NoError(t, err)
 	theorem := p.theorems[slices.Index(realProgram(t, Protocol).theorems, original.theorem)]
-	mutated, err = p.execute(theorem, original.choices)
+	mutated, err := p.execute(theorem, original.choices)
 	require.NoError(t, err)
-	return original, mutated
+	return mutated
 }
 
 func obligationsOf(r *run, rule string) []*obligation {
 	return slices.DeleteFunc(r.part(progress), func(o *obligation) bool { return !strings.Contains(o.rule, rule) })
-}
-
-// provesRule reports whether z3 proves all obligations of a rule at its first attempt.
-func provesRule(t *testing.T, z3 *solver, r *run, rule string, limit int) bool {
-	list := obligationsOf(r, rule)
-	if len(list) == 0 {
-		return true
-	}
-	answers, err := z3.answers(t.Context(), r.script(list, limit), len(list), coreproof.Unsat)
-	require.NoError(t, err)
-	return answers[len(answers)-1] == coreproof.Unsat
 }

@@ -26,7 +26,7 @@ func TestProof(t *testing.T) {
 
 // Omitting any conjunct, axiom or guard, or injecting any listed bug, must give a counterexample.
 func TestMutantsOfProof(t *testing.T) {
-	testenv.Need(t, testenv.CI)
+	testenv.Need(t, testenv.Release)
 	checkRealProof(t, kindDrop, kindVariant)
 }
 

@@ -11,7 +11,7 @@ import (
 
 // A reduced model has fewer states than the full one, but the same states apart from messages.
 func TestLongReductionPreservesNodeStates(t *testing.T) {
-	testenv.Need(t, testenv.CI)
+	testenv.Need(t, testenv.Release)
 	for _, test := range []struct{ full, reduced string }{{"LearnFull", "LearnReduced"}, {"JoinedFull", "Joined"}} {
 		in := newInterner()
 		full, states := rolesOf(t, in, test.full)

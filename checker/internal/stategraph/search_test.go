@@ -90,8 +90,8 @@ func TestEqualRejectsUnknownModel(t *testing.T) {
 	require.Contains(t, out.String(), `no model "nope"`)
 }
 
-// Exact counts must be renewed after each change of the protocol. That pays only where CI runs the
-// model, and compares the Go specification with them. Any other model may be approximate.
+// Exact counts must be renewed after each change of the protocol. That pays only where a test
+// compares the Go specification with them. Any other model may be approximate.
 func TestCountsAreExactWhereTheyAreCompared(t *testing.T) {
 	entries, err := tlc.ReadModels(filepath.Join(spec, tlc.ModelsFile))
 	require.NoError(t, err)
@@ -104,7 +104,7 @@ func TestCountsAreExactWhereTheyAreCompared(t *testing.T) {
 // Every configuration of the specification can be read, and the small ones have the state counts
 // and verdicts that TLC found. A model without exact counts has only a verdict.
 func TestLongSearchMatchesPinnedResults(t *testing.T) {
-	testenv.Need(t, testenv.CI)
+	testenv.Need(t, testenv.Release)
 	entries, err := tlc.ReadModels(filepath.Join(spec, tlc.ModelsFile))
 	require.NoError(t, err)
 	pinned, small := 0, int64(20_000)

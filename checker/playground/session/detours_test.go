@@ -60,7 +60,7 @@ func TestRouteAfterDetour(t *testing.T) {
 // Whenever the lesson speaks, the panels must show what they show on the lesson's own path.
 func TestLessonSpeaksOnlyOnItsPath(t *testing.T) {
 	seeds := 10
-	if testenv.AtLeast(testenv.CI) {
+	if testenv.AtLeast(testenv.Release) {
 		seeds = 30
 	}
 	for _, path := range lessonsOnCorrectCode(t) {

@@ -122,7 +122,7 @@ func randomSession(t testing.TB, seed uint64, moves int) (*Session, *View) {
 // loading lead to the same views.
 func TestRandomMoves(t *testing.T) {
 	seeds := uint64(20)
-	if !testenv.AtLeast(testenv.CI) {
+	if !testenv.AtLeast(testenv.Release) {
 		seeds = 2
 	}
 	for seed := range seeds {
@@ -156,7 +156,7 @@ const withBug = "SESSION_WITH_BUG"
 
 // With any bug, the session survives random moves, and the validator notices many of them.
 func TestMutantsDoNotCrashSession(t *testing.T) {
-	testenv.Need(t, testenv.CI)
+	testenv.Need(t, testenv.Release)
 	if os.Getenv(withBug) != "" {
 		s, random := new(Session), rand.New(rand.NewPCG(1, 0))
 		v := mustHandle(t, s, Request{Op: "open", Run: sandbox}).View
@@ -169,13 +169,7 @@ func TestMutantsDoNotCrashSession(t *testing.T) {
 
 	tests, err := zoo.BuildTestTogether(t.Context(), testenv.Root(), t.TempDir(), "./checker/playground/session")
 	require.NoError(t, err)
-	var bugs []zoo.Bug
-	for i, b := range zoo.Bugs() {
-		if testenv.AtLeast(testenv.Release) || i%5 == 0 {
-			bugs = append(bugs, b)
-		}
-	}
-	noticed := 0
+	bugs, noticed := zoo.Bugs(), 0
 	for _, b := range bugs {
 		if slices.Contains([]string{"noop-loop", "accepted-twice", "promised-twice", "late-write"}, b.ID) {
 			continue // the first never returns, and the page lacks the others, which change types

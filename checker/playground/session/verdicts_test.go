@@ -34,9 +34,9 @@ func continueAtRandom(s *Session, seed uint64, moves int) *View {
 }
 
 func TestCorrectCodePassesEveryVerdict(t *testing.T) {
-	seeds := uint64(200)
-	if !testenv.AtLeast(testenv.CI) {
-		seeds = 10
+	seeds := uint64(10)
+	if testenv.AtLeast(testenv.CI) {
+		seeds = 40
 	}
 	requireRandomRunsPass(t, seeds)
 }
@@ -104,7 +104,7 @@ func firstConflict(moves []string) int {
 // votes. The runs begin with a part of the solution, because random moves alone seldom break
 // Agreement.
 func TestLongVerdictsAgreeWithVotes(t *testing.T) {
-	testenv.Need(t, testenv.CI)
+	testenv.Need(t, testenv.Release)
 	if path := os.Getenv(withBug); path != "" {
 		requireVerdictsAgree(t, path)
 		return

@@ -31,7 +31,7 @@ func cutEnd(t *testing.T, path string, lost int) {
 
 func TestJournalsThatLostTheirEndsAreNoViolation(t *testing.T) {
 	seeds, byDisk, byMessage := 20, 0, 0
-	if testenv.AtLeast(testenv.CI) {
+	if testenv.AtLeast(testenv.Release) {
 		seeds = 100
 	}
 	for seed := range uint64(seeds) {

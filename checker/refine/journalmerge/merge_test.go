@@ -45,7 +45,7 @@ func requireNoViolation(t *testing.T, merged Result, validated refine.Result, ab
 
 func TestMergedRunsPassTraceValidation(t *testing.T) {
 	total, copies, seeds := Result{}, 0, 40
-	if !testenv.AtLeast(testenv.CI) {
+	if !testenv.AtLeast(testenv.Release) {
 		seeds = 10
 	}
 	for seed := range uint64(seeds) {

@@ -35,7 +35,7 @@ var formatName = regexp.MustCompile(`multipaxos replay \d+`)
 // TLC must find the stored counterexamples again. -update rewrites those that differ in more than
 // the version of their format.
 func TestLongCounterexamplesAreCurrent(t *testing.T) {
-	testenv.Need(t, testenv.CI)
+	testenv.Need(t, testenv.Release)
 	testenv.NeedTLC(t)
 	if !*full && !*update {
 		t.Skip("takes minutes: make check-long runs it")

@@ -26,7 +26,7 @@ func adversarialPlan(seed uint64) Plan {
 
 func TestAdversaryCannotHarmCorrectProtocol(t *testing.T) {
 	plans := 800
-	if !testenv.AtLeast(testenv.CI) {
+	if !testenv.AtLeast(testenv.Release) {
 		plans = 200
 	}
 	for seed := range uint64(plans) {
@@ -64,7 +64,7 @@ func TestAdversaryShowsLostWritesToClients(t *testing.T) {
 // The correct protocol passes these plans without seeming unsafe, and they use each fault.
 func TestPlansPass(t *testing.T) {
 	plans := 600
-	if !testenv.AtLeast(testenv.CI) {
+	if !testenv.AtLeast(testenv.Release) {
 		plans = 100
 	}
 	used := map[sim.ActKind]bool{}

@@ -15,7 +15,7 @@ import (
 // they would test little.
 func TestSequelsDisputeSlotsAndPass(t *testing.T) {
 	count := 60
-	if testenv.AtLeast(testenv.CI) {
+	if testenv.AtLeast(testenv.Release) {
 		count = 600
 	}
 	disputed := 0

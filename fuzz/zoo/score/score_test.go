@@ -90,7 +90,7 @@ func runHunt(t *testing.T, program *zoo.Together, id, name string, limit time.Du
 // Only bad input reveals these mutants: simulated nodes share one configuration, and no state
 // machine panics.
 func TestMutantsFoundByBadInput(t *testing.T) {
-	testenv.Need(t, testenv.CI)
+	testenv.Need(t, testenv.Release)
 	program := buildMutants(t)
 	for id, want := range map[string]string{
 		"L16": "Refused", "L18": "NoPanic", "L19": "Refused", "S6": "Refused", "ballot-overflow": "Refused",
@@ -105,7 +105,7 @@ func TestMutantsFoundByBadInput(t *testing.T) {
 
 // Each saved probe still shows its bug. TestHuntsFindNothingInCorrectProtocol runs them without.
 func TestMutantsFailTheirSavedProbes(t *testing.T) {
-	testenv.Need(t, testenv.CI)
+	testenv.Need(t, testenv.Release)
 	program := buildMutants(t)
 	files, err := savedProbes.ReadDir("probes")
 	require.NoError(t, err)
@@ -158,7 +158,7 @@ const canaryRuns = 400
 // TestMutantsAreFoundQuickly detects a search that has become much less effective. It counts
 // schedules, because seconds depend on the machine.
 func TestMutantsAreFoundQuickly(t *testing.T) {
-	testenv.Need(t, testenv.CI)
+	testenv.Need(t, testenv.Release)
 	program, total := buildMutants(t), 0
 	for _, id := range canaries {
 		cmd, err := program.Command(t.Context(), id, "search", "--method", "guided", "--refine=false", "--limit",

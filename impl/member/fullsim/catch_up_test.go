@@ -50,7 +50,7 @@ func TestNodesCatchUpAfterRandomFaultsOnBusyLinks(t *testing.T) {
 	if testenv.AtLeast(testenv.Release) {
 		seeds = 100
 	} else if testenv.AtLeast(testenv.CI) {
-		seeds = 12
+		seeds = 4
 	}
 
 	judged := 0

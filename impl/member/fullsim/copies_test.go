@@ -15,7 +15,7 @@ import (
 // Few seeds of the default workload have an old copy. These runs have one, and no other fault.
 func TestOldCopiesLoseNoWriteThatAPeerHas(t *testing.T) {
 	count := 8
-	if testenv.AtLeast(testenv.CI) {
+	if testenv.AtLeast(testenv.Release) {
 		count = 60
 	}
 	excused := 0

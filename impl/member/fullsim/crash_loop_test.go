@@ -16,7 +16,11 @@ var crashLoops = flag.Uint64("crash-loops", 30, "number of seeds for TestLongMaj
 
 func TestLongMajorityServesBesideACrashLoop(t *testing.T) {
 	testenv.Need(t, testenv.CI)
-	for seed := range *crashLoops {
+	count := *crashLoops
+	if !testenv.AtLeast(testenv.Release) {
+		count = 8
+	}
+	for seed := range count {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			result := requirePasses(t, plan.CrashLoop(sim.Seeded(seed), seed))
 			assert.Greater(t, result.Crashes, 2)

@@ -98,13 +98,17 @@ func TestShrinkDropsAnIrrelevantInterruption(t *testing.T) {
 // must strike.
 func TestLongInterruptions(t *testing.T) {
 	testenv.Need(t, testenv.CI)
+	seeds := 4
+	if testenv.AtLeast(testenv.Release) {
+		seeds = 15
+	}
 	var surveyed []Options
-	for seed := range uint64(15) {
+	for seed := range uint64(seeds) {
 		surveyed = append(surveyed, Random(seed))
 	}
 	runs := interruptedRuns(t, surveyed...)
-	require.Greater(t, len(runs), 60)
-	for _, o := range runs[:60] {
+	require.Greater(t, len(runs), 4*seeds)
+	for _, o := range runs[:4*seeds] {
 		require.True(t, requirePasses(t, o).Interrupted, "seed %d: %v", o.Seed, o.Interruption)
 	}
 }

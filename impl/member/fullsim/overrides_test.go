@@ -19,7 +19,7 @@ import (
 // applies here is either unchecked or dead. So each must apply in some run, unless a test of
 // impl/member/overrides_test.go names it.
 func TestEachOverrideApplies(t *testing.T) {
-	testenv.Need(t, testenv.CI)
+	testenv.Need(t, testenv.Release)
 	ownTests, err := os.ReadFile("../overrides_test.go")
 	require.NoError(t, err)
 	missing := slices.DeleteFunc(slices.Clone(simhook.Overrides), func(name string) bool {

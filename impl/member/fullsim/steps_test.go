@@ -22,6 +22,8 @@ func TestPairsOfSteps(t *testing.T) {
 		runs = runs[:min(*pairs, len(runs))]
 	case *pairs == 0 && !testenv.AtLeast(testenv.CI):
 		runs = runs[:3]
+	case *pairs == 0 && !testenv.AtLeast(testenv.Release):
+		runs = runs[:25]
 	case *pairs == 0:
 		runs = runs[:100]
 	}

@@ -46,7 +46,7 @@ func main() {
 
 // TestMutantsEqualTheirToggles compares each toggle with the mutant that is printed for it.
 func TestMutantsEqualTheirToggles(t *testing.T) {
-	testenv.Need(t, testenv.CI)
+	testenv.Need(t, testenv.Release)
 	root := newModule(t)
 	writeFile(t, root, "original/p.go", toggledProgram)
 
