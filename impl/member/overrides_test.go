@@ -37,15 +37,47 @@ func submatchesIn(t *testing.T, expression string, patterns ...string) (found []
 	return slices.Compact(slices.Sorted(slices.Values(found)))
 }
 
-// This also finds a name that two rows share, and a table that overrideNames omits.
-func TestEachOverrideHasAReasonAndAnEnd(t *testing.T) {
-	const row = `(?:\t// .*\n)+\t// End: .*\n(?:\t// .*\n)*\t\{?"([^"]*)",`
-	assert.ElementsMatch(t, overrideNames(), submatchesIn(t, row, "overrides.go"))
+func TestEachOverrideHasAnEnd(t *testing.T) {
+	for _, o := range allOverrides() {
+		assert.NotEmpty(t, o.until, o.name)
+	}
+}
+
+// This finds a name that two rows share, and a table that allOverrides omits.
+func TestEachOverrideIsListedOnce(t *testing.T) {
+	assert.ElementsMatch(t, overrideNames(), submatchesIn(t, `\t(?:name: +|\{)"([^"]*)",`, "overrides.go"))
+}
+
+func TestFilterRunsTheRowsOfAKindInOrder(t *testing.T) {
+	var calls []string
+	row := func(name string, withholds bool, on ...kind) override[paxos.Envelope] {
+		return override[paxos.Envelope]{
+			on:      on,
+			observe: func(*core, paxos.Envelope) { calls = append(calls, name+" observes") },
+			when:    func(*core, paxos.Envelope) bool { return withholds },
+			instead: func(*core, paxos.Envelope) { calls = append(calls, name+" acts") },
+		}
+	}
+	table := newFilterTable(kindOfEnvelope, []override[paxos.Envelope]{
+		row("a", false, kindAsk), row("b", false), row("c", true, kindJoin, kindAsk), row("d", false),
+	})
+	m := &core{env: &base.Env{}}
+
+	assert.True(t, table.withholds(m, paxos.Envelope{Message: paxos.Ask{}}))
+	assert.Equal(t, []string{"a observes", "b observes", "c observes", "c acts"}, calls)
+
+	calls = nil
+	assert.False(t, table.withholds(m, paxos.Envelope{Message: paxos.Accepted{}}))
+	assert.Equal(t, []string{"b observes", "d observes"}, calls)
 }
 
 func TestReportedOverridesAreThoseOfTheList(t *testing.T) {
 	reported := submatchesIn(t, `ReportOverride\("([^"]*)"\)`, "*.go", "../internal/member/*/*.go")
-	assert.ElementsMatch(t, otherOverrides, reported)
+	var listed []string
+	for _, o := range otherOverrides {
+		listed = append(listed, o.name)
+	}
+	assert.ElementsMatch(t, listed, reported)
 }
 
 // The simulator seldom or never meets these situations; see its TestEachOverrideApplies.

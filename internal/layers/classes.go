@@ -3,7 +3,7 @@
 //
 //	internal knows nothing of Paxos. impl stands on it, checker on impl, and fuzz on checker.
 //	Only the program check imports upward.
-//	The reference depends on no optional package.
+//	The reference depends on no optional package, except those in the test's neededByReference.
 package layers
 
 import "path"

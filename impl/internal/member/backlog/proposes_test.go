@@ -13,15 +13,20 @@ import (
 	"multipaxos/impl/paxos"
 )
 
+func drops(f *ProposeFilter, p paxos.Proposal) bool {
+	f.Observe(p)
+	return f.Withholds(p)
+}
+
 // Each copy fetches decisions again, but a proposal that never passed again could be lost for good.
 func TestEachProposalPassesOnceInAWhile(t *testing.T) {
 	env := membertest.Env()
 	f := NewProposeFilter(env)
 	for range 2 {
 		for _, passes := range []bool{true, false} {
-			require.Equal(t, passes, !f.Withholds(paxos.Proposal{Caller: 1, ClientID: 7, Seq: 2, Input: "anne"}))
-			require.Equal(t, passes, !f.Withholds(paxos.Proposal{Caller: 1, ClientID: 8, Seq: 2, Input: "bob"}))
-			require.True(t, f.Withholds(paxos.NoopProposal))
+			require.Equal(t, passes, !drops(f, paxos.Proposal{Caller: 1, ClientID: 7, Seq: 2, Input: "anne"}))
+			require.Equal(t, passes, !drops(f, paxos.Proposal{Caller: 1, ClientID: 8, Seq: 2, Input: "bob"}))
+			require.True(t, drops(f, paxos.NoopProposal))
 		}
 		env.Now = env.Now.Add(time.Minute)
 	}
@@ -32,7 +37,7 @@ func TestEachProposalPassesOnceInAWhile(t *testing.T) {
 func TestFilterDoesNotKeepBatches(t *testing.T) {
 	f, p := NewProposeFilter(membertest.Env()), membertest.AcceptOfSize(1, 1000).Proposal
 	input := weak.Make(unsafe.StringData(p.Input))
-	require.False(t, f.Withholds(p))
+	require.False(t, drops(f, p))
 	runtime.GC()
 	require.Nil(t, input.Value())
 	runtime.KeepAlive(f)

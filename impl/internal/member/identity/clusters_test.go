@@ -52,7 +52,13 @@ func voter(t *testing.T, seed uint64, disk paxos.DiskID) *node {
 }
 
 func (n *node) admits(from paxos.NodeID, peer *node) bool {
-	return !n.Withholds(&peermsg.Part{From: from, Stamp: peer.stamp, Paxos: paxos.Stalled{}}, n.replica)
+	in := &peermsg.Part{From: from, Stamp: peer.stamp, Paxos: paxos.Stalled{}}
+	n.ObservePart(in, n.replica)
+	if n.Withholds(in, n.replica) {
+		n.Reject(in, n.replica)
+		return false
+	}
+	return true
 }
 
 func (n *node) foreign() (nodes []paxos.NodeID) {

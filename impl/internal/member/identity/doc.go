@@ -7,8 +7,9 @@
 //   - An empty node commits itself to the first cluster that sends it state, until it restarts. It
 //     never holds decisions of one cluster and a snapshot of another.
 //
-// The caller must put the stamp in every frame, and must pass each message to [Guard.Withholds]
-// first. A check of connections would not do: a node joins a cluster while it is connected.
+// The caller must put the stamp in every frame, and must pass each message to [Guard.ObservePart]
+// and [Guard.Withholds] first. A check of connections would not do: a node joins a cluster while it
+// is connected.
 //
 // To the roles, a rejected frame is just a lost one.
 package identity

@@ -57,6 +57,7 @@ func (r *referralTest) ignoresAfter(d time.Duration) bool {
 			r.send(a)
 		}
 	}
+	r.referrer.Observe(r.node, laggard, r.request)
 	return r.referrer.Withholds(r.node, laggard, r.request)
 }
 

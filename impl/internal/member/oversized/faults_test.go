@@ -76,6 +76,7 @@ func TestFrameBlocksOthersOnlyWhileItMayArrive(t *testing.T) {
 	} {
 		f := newFaultTest(t)
 		test.history(f)
+		f.CheckTransfer(2)
 		for _, request := range []paxos.Message{paxos.Prepare{}, paxos.Join{}, paxos.Propose{}} {
 			require.Equal(t, test.intercepts, f.Withholds(nil, 2, request), name)
 		}

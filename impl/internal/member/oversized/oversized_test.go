@@ -61,6 +61,7 @@ func TestOversizedFrameIsInTransitUntilItsLastChunk(t *testing.T) {
 func TestOversizedFrameHoldsBackRequestsButNotProposals(t *testing.T) {
 	o, _, _ := newTestCarrier()
 	o.Send(2, []byte("frame"))
+	o.CheckTransfer(2)
 	r, removal := &paxos.Replica{First: 5}, paxos.Proposal{Caller: 3, Seq: 1}
 	require.True(t, o.Withholds(r, 2, paxos.Propose{Slot: 5}))
 	require.True(t, o.Withholds(r, 2, paxos.Propose{Slot: 4, Proposal: removal}))

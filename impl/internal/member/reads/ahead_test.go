@@ -38,9 +38,10 @@ func TestRoundAheadServesOnlyQueriesFromBeforeItsAsk(t *testing.T) {
 	require.False(t, asks, "rounds are spaced out")
 
 	told := paxos.Told{Number: 2, Slot: 5}
-	require.False(t, q.WithholdsResponse(2, paxos.Told{Number: 1}))
-	require.True(t, q.WithholdsResponse(2, told))
-	require.True(t, q.WithholdsResponse(2, paxos.Told{Number: 2, Slot: 9}))
+	require.False(t, q.WithholdsResponse(paxos.Told{Number: 1}))
+	require.True(t, q.WithholdsResponse(told))
+	q.KeepResponse(2, told)
+	q.KeepResponse(2, paxos.Told{Number: 2, Slot: 9})
 
 	q.CompleteQuorumRead(1)
 	require.Equal(t, "a", q.serve(9))
@@ -85,7 +86,7 @@ func TestLateRoundAheadIsKeptOnlyIfAMajorityHasResponded(t *testing.T) {
 		q := newDistantQueue(t)
 		require.True(t, q.askAhead("b"))
 		for i := range responses {
-			q.WithholdsResponse(1+i, paxos.Told{Number: 2})
+			q.KeepResponse(1+i, paxos.Told{Number: 2})
 		}
 		require.NoError(t, q.CompleteQuorumRead(1))
 		require.True(t, q.startAfter(time.Minute))

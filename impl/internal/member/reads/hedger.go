@@ -57,12 +57,12 @@ func (t *Hedger) Start(id uint64, slot paxos.Slot) {
 // Withholds reports whether a message to a peer is an Ask that must wait.
 func (t *Hedger) Withholds(to paxos.NodeID, message paxos.Message) bool {
 	askedAtOnce := t.preferred == 0 || t.preferred.Has(to)
-	if ask, ok := message.(paxos.Ask); !ok || ask.Number != t.id || askedAtOnce {
-		return false
-	}
-	t.withheld = t.withheld.With(to)
-	return true
+	ask, ok := message.(paxos.Ask)
+	return ok && ask.Number == t.id && !askedAtOnce
 }
+
+// AskLater makes Tick send a withheld Ask to a peer, if the other responses are late.
+func (t *Hedger) AskLater(to paxos.NodeID) { t.withheld = t.withheld.With(to) }
 
 // ObserveMessage must be called before the node is stepped with the message.
 func (t *Hedger) ObserveMessage(from paxos.NodeID, message paxos.Message) {

@@ -20,7 +20,9 @@ func TestThriftyReadsAskOnlyTheLastQuorum(t *testing.T) {
 	start := func(slot paxos.Slot) (asked []paxos.NodeID) {
 		r.Start(r.id+1, slot)
 		for _, peer := range []paxos.NodeID{2, 3} {
-			if !r.Withholds(peer, paxos.Ask{Number: r.id}) {
+			if r.Withholds(peer, paxos.Ask{Number: r.id}) {
+				r.AskLater(peer)
+			} else {
 				asked = append(asked, peer)
 			}
 		}
@@ -66,6 +68,7 @@ func TestHedgerDelaysOnlyTheCurrentRead(t *testing.T) {
 	h.Complete(7)
 	h.Start(8, 1)
 	require.True(t, h.Withholds(3, paxos.Ask{Number: 8}))
+	h.AskLater(3)
 	require.False(t, h.Withholds(3, paxos.Ask{Number: 9}), "a round ahead is sent only once")
 
 	h.Start(9, 1)

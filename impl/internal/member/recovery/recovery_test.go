@@ -93,8 +93,19 @@ func recovered(t *testing.T, m peermsg.VotesReport) *fixture {
 	return f
 }
 
-func (f *fixture) ignores(m paxos.Message) bool {
-	return f.WithholdsWhileWaiting(f.node, 3, m) || f.WithholdsRuledOut(f.node, 3, m)
+func (f *fixture) ignores(m paxos.Message) bool { return f.ignoresFrom(3, m) }
+
+func (f *fixture) ignoresFrom(from paxos.NodeID, m paxos.Message) bool {
+	switch {
+	case f.WithholdsWhileWaiting(f.node, m):
+		f.KeepPrepare(from, m)
+	case f.WithholdsRuledOut(f.node, from, m):
+		f.RecordDrop()
+	default:
+		f.ObserveMessage(f.node, m)
+		return false
+	}
+	return true
 }
 
 func (f *fixture) executeBelow(slot paxos.Slot) {
@@ -144,8 +155,8 @@ func TestWaitEndsWhenAllMembersHaveReported(t *testing.T) {
 
 func TestCandidateGetsItsPromiseWhenTheWaitEnds(t *testing.T) {
 	f := newFixture(t)
-	require.True(t, f.WithholdsWhileWaiting(f.node, 2, paxos.Prepare{BallotNum: high, Slot: 1}))
-	require.True(t, f.WithholdsWhileWaiting(f.node, 3, paxos.Prepare{BallotNum: low, Slot: 1}))
+	require.True(t, f.ignoresFrom(2, paxos.Prepare{BallotNum: high, Slot: 1}))
+	require.True(t, f.ignoresFrom(3, paxos.Prepare{BallotNum: low, Slot: 1}))
 	f.report(2, peermsg.VotesReport{Votes: votes(low, 1)})
 	assert.Zero(t, f.node.Acceptor.BallotNum)
 	f.report(3, peermsg.VotesReport{})

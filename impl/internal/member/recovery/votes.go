@@ -62,7 +62,7 @@ func (r *Recoverer) castVotes(node *base.Node) {
 		case !r.config.LacksRoom(node, v.accept): // The backlog has room.
 			r.config.Cast(v.accept)
 		case base.Filter(reporters, isAhead) != 0: // Catching up with a reporter will make room.
-			r.recordDrop()
+			r.RecordDrop()
 			return
 		case reporters != 0: // Nothing will make room, so exceed the limit.
 			r.config.Cast(v.accept)

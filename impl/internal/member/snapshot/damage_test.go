@@ -90,7 +90,7 @@ func (s *damageTest) askAgain(t *testing.T, last chunked.Want) {
 	s.HandleChunkRequest(2, last)
 	s.finishTasks(t)
 	s.env.Now = s.env.Now.Add(2 * paxos.LeaderTimeout)
-	s.Withholds(&paxos.Replica{First: 12}, 2, paxos.Join{})
+	s.RepeatOffer(2)
 	s.finishTasks(t)
 }
 

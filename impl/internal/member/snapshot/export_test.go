@@ -88,7 +88,10 @@ func newExportTest(t *testing.T, capacity uint64) *exportTest {
 }
 
 func (e *exportTest) handle(from paxos.NodeID, request paxos.Message) {
-	if !e.Withholds(&e.replica, from, request) {
+	e.ObserveRequest(from, request)
+	if e.Withholds(&e.replica, from, request) {
+		e.RepeatOffer(from)
+	} else {
 		e.Export(from, paxos.Welcome{Slot: e.replica.Slot})
 	}
 }

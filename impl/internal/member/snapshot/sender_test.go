@@ -115,7 +115,7 @@ func TestOfferIsRepeatedAtMostOncePerLeaderTimeout(t *testing.T) {
 	for _, want := range []int{0, 1, 0, 1} {
 		s.env.Now = s.env.Now.Add(s.env.Scaled(paxos.LeaderTimeout))
 		s.outbox.MarkDrained(2, s.env.Now)
-		s.Withholds(&paxos.Replica{First: 12}, 2, paxos.Join{})
+		s.RepeatOffer(2)
 		require.Len(t, s.finishTasks(t), want)
 	}
 }
@@ -129,6 +129,7 @@ func TestSnapshotOfferIsRepeatedAndExpires(t *testing.T) {
 	s.offers[2] = &outgoingSnapshot{slot: 12,
 		state: chunked.NewState(paxos.Welcome{Slot: 12, State: paxos.State{Machine: "x"}})}
 	require.True(t, s.Withholds(r, 2, paxos.Join{}))
+	s.RepeatOffer(2)
 	require.Len(t, s.sent(t), 1, "the offer is repeated")
 	require.True(t, s.Withholds(r, 2, paxos.Propose{Slot: 9}))
 	require.True(t, s.Withholds(r, 2, paxos.Prepare{Slot: 9}))

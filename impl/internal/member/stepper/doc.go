@@ -30,8 +30,9 @@
 //
 // # Why no vote leaves before it is synced
 //
-//  1. Only the Stepper can step the node, and append to the log. The others get a [base.Node] and
-//     a [base.WAL], which lack those methods.
+//  1. Only the Stepper steps the node, and appends to the log. The others get a [base.Node] and a
+//     [base.WAL], which lack those methods. They could still call the handlers of the node's roles,
+//     or convert the node back. That they do not is a convention, which nothing enforces.
 //  2. Each step ends in the method write, which appends the vote and closes the gate before the
 //     caller sees the step's messages.
 //  3. Only [Stepper.Sync] opens the gate, after a successful fsync. A failed fsync closes the gate
