@@ -141,7 +141,7 @@ func TestReadRejectsInvalidInput(t *testing.T) {
 			`f:3: return has no "slot" field`},
 		{"return of slot 0", goodHeader + "\n" + call + "\n" +
 			strings.Replace(answer, `"seq":1`, `"seq":1,"slot":0`, 1) + "\n", `f:3: return names slot 0`},
-		{"CR", goodHeader + "\r" + call + "\r", "f:1: lines end in a carriage return alone"},
+		{"CR", goodHeader + "\r" + call + "\r", "f:1: file is truncated: no newline"},
 		{"duplicate key in header", strings.Replace(goodHeader, `"seed":7`, `"seed":7,"seed":8`, 1) + "\n",
 			`duplicate field "seed"`},
 		{"duplicate key in run", strings.Replace(goodHeader, `"commit":"abc"`, `"commit":"abc","commit":"d"`, 1) +

@@ -97,8 +97,7 @@ func readLine(r *bufio.Reader) ([]byte, error) {
 	case err == bufio.ErrBufferFull:
 		return nil, fmt.Errorf("line is longer than %d bytes", MaxLine)
 	case err == io.EOF && len(line) > 0:
-		return nil, cmp.Or(textfile.CheckLineEnds(string(line)),
-			fmt.Errorf("file is truncated: no newline after %.60q", line))
+		return nil, fmt.Errorf("file is truncated: no newline after %.60q", line)
 	case err != nil:
 		return nil, err
 	case !utf8.Valid(line):

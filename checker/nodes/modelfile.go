@@ -107,9 +107,6 @@ func readModelFile(path string) (specs []*modelSpec, err error) {
 	}
 	// Package textfile would decode the file, but it needs another module. This package must import
 	// only the standard library, because its users' modules have no go.sum.
-	if bytes.HasPrefix(data, []byte("\xff\xfe")) || bytes.HasPrefix(data, []byte("\xfe\xff")) {
-		return nil, fmt.Errorf("%s:1: the file has the byte-order mark of UTF-16; save it as UTF-8", path)
-	}
 	data = bytes.TrimPrefix(data, []byte("\ufeff"))
 	if offset, err := strictjson.Check(data); err != nil {
 		return nil, fmt.Errorf("%s:%d: %w", path, strictjson.LineAt(data, offset), err)

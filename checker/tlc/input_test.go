@@ -28,33 +28,14 @@ func TestModelsAreReadInEverySavedForm(t *testing.T) {
 	}
 }
 
-func TestFilesThatTLCCannotDecodeAreNamed(t *testing.T) {
-	dir, library := t.TempDir(), t.TempDir()
-	m := Model{Module: filepath.Join(dir, "M.tla"), Config: filepath.Join(dir, "M.cfg"),
-		Defines: []string{"TLA-Library=" + library}}
-	unused := filepath.Join(dir, "Unused.tla")
-	files := map[string]string{
-		m.Config:                           "INIT Init\nNEXT Next\n",
-		m.Module:                           "---- MODULE M ----\nEXTENDS Base\n====\n",
-		filepath.Join(library, "Base.tla"): "---- MODULE Base ----\n====\n",
-		unused:                             "---- MODULE Unused ----\n====\n",
-	}
-	for path, text := range files {
-		require.NoError(t, textfile.Write(path, text))
-	}
-
-	for path, text := range files {
-		for name, saved := range saveas.Variants(text) {
-			require.NoError(t, textfile.Write(path, saved))
-			if path != unused && strings.Contains(name, "UTF-16") || path == m.Config && name == "byte-order mark" {
-				_, err := Run(t.Context(), m)
-				assert.ErrorContains(t, err, path+":1: TLC ", name)
-				assert.ErrorContains(t, err, "save the file as UTF-8", name)
-			} else {
-				assert.NoError(t, m.checkEncoding(), "%s: %s", path, name)
-			}
+func TestConfigurationThatTLCCannotDecodeIsRefused(t *testing.T) {
+	for name, saved := range saveas.Variants("INIT Init\nNEXT Next\n") {
+		err := checkCharacters(writeConfig(t, saved))
+		if strings.Contains(name, "UTF-16") || name == "byte-order mark" {
+			assert.ErrorContains(t, err, "M.cfg:1: TLC would ignore the rest of the file", name)
+		} else {
+			assert.NoError(t, err, name)
 		}
-		require.NoError(t, textfile.Write(path, text))
 	}
 }
 

@@ -109,7 +109,7 @@ func TestParseRejectsInvalidFiles(t *testing.T) {
 		"unknown act": {replace("\nend\n", "\n4000 jump 1\nend\n"), line("end") + " unknown act"},
 		"number of nodes": {replace("\nmachine kv\nnodes ", "\nmachine kv\nnodes x"),
 			line("nodes") + " nodes must be a non-negative number"},
-		"CR": {saveas.CR(good), "f:1: lines end in a carriage return alone"},
+		"CR": {saveas.CR(good), "f:1: line ends in a carriage return alone"},
 	} {
 		_, err := savedrun.Parse("f", c.text)
 		require.Error(t, err, name)

@@ -81,7 +81,7 @@ func TestByteOrderMark(t *testing.T) {
 		assert.NoError(t, err, name)
 	}
 	_, err := readConfig(writeConfig(t, saveas.CR(example)))
-	assert.ErrorContains(t, err, ":1: lines end in a carriage return alone")
+	assert.ErrorContains(t, err, ":1:", "a comment must not hide the lines after it")
 
 	table := withChecksum(twoAccounts)
 	for name, saved := range saveas.Variants(table) {

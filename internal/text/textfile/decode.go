@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"os"
+	"slices"
 	"strings"
 
 	"golang.org/x/text/encoding/unicode"
@@ -41,6 +42,19 @@ func Decode(data []byte) []byte {
 	return text
 }
 
+// DecodeParts is like Decode for a file to which people append. A part in another encoding, as
+// after PowerShell's ">>", becomes lines of nonsense, which a parser may skip. So DecodeParts fails
+// if the text has lost one of the words, which must be ASCII and occur in every part.
+func DecodeParts(data string, words ...string) (string, error) {
+	text, _, _ := transform.String(newDecoder(), data)
+	narrow := strings.ReplaceAll(data, "\x00", "") // It shows the words of UTF-8 and UTF-16 alike.
+	isLost := func(word string) bool { return strings.Count(text, word) < strings.Count(narrow, word) }
+	if text != narrow && slices.ContainsFunc(words, isLost) {
+		return text, errors.New("a part of the file is in another encoding than its beginning: save all of it as UTF-8")
+	}
+	return text, nil
+}
+
 // ReadLimited returns at most limit+1 bytes of the decoded text of a file, because a device may
 // never end. The caller recognizes a text that is too large by the last byte.
 func ReadLimited(path string, limit int64) ([]byte, error) {
@@ -52,8 +66,8 @@ func ReadLimited(path string, limit int64) ([]byte, error) {
 	return io.ReadAll(io.LimitReader(NewReader(file), limit+1))
 }
 
-// CheckLineEnds rejects a text whose lines end in a carriage return alone. A parser would see a
-// single line, which might be a comment.
+// CheckLineEnds rejects a text whose lines end in a carriage return alone. It is for parsers
+// that would take that text for a single line, and skip the rest of the line without an error.
 func CheckLineEnds(text string) error {
 	if text = strings.TrimSpace(text); !strings.Contains(text, "\n") && strings.Contains(text, "\r") {
 		return errors.New("lines end in a carriage return alone: save the file with LF or CRLF")

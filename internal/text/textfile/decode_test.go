@@ -76,7 +76,7 @@ func TestLimitHoldsInEveryForm(t *testing.T) {
 
 func TestCarriageReturnAloneIsRefused(t *testing.T) {
 	for _, text := range []string{"# a\rb", "# a\rb\r", "# a\rb\r\n"} {
-		assert.ErrorContains(t, Check("f", Plain(text), "text"), "f:1: lines end in a carriage return alone", text)
+		assert.ErrorContains(t, Check("f", Plain(text), "text"), "f:1: line ends in a carriage return alone", text)
 	}
 	for _, text := range []string{"a\r", "a\r\n", "10%\r100%\nb\n"} {
 		assert.NoError(t, CheckLineEnds(text), text)

@@ -40,9 +40,6 @@ func Check(name, text, what string) error {
 	case !utf8.ValidString(text):
 		return fmt.Errorf("%s:%d: invalid UTF-8", name, firstInvalid(text))
 	}
-	if err := CheckLineEnds(text); err != nil {
-		return fmt.Errorf("%s:1: %w", name, err)
-	}
 	if at := hiddenLine.FindStringIndex(text); at != nil {
 		return fmt.Errorf("%s:%d: line ends in a carriage return alone: save the file with LF or CRLF", name,
 			1+strings.Count(text[:at[0]], "\n"))

@@ -96,16 +96,15 @@ func read(path string) (name, text string, err error) {
 		}
 		defer file.Close()
 	}
-	blocks := textfile.NewTally("----") // A block in another encoding would count as old output.
-	input, err := io.ReadAll(io.LimitReader(textfile.NewReader(io.TeeReader(file, blocks)), textfile.MaxSize+1))
+	input, err := io.ReadAll(io.LimitReader(file, 2*(textfile.MaxSize+2))) // UTF-16 takes twice the bytes, and a mark.
 	if err != nil {
 		return name, "", err
 	}
-	if kind := filekind.Content(input); path != "-" && kind.HasCommand() && kind != filekind.Scenario {
+	text, err = textfile.DecodeParts(string(input), "----") // A block in another encoding would count as old output.
+	if kind := filekind.Content([]byte(text)); path != "-" && kind.HasCommand() && kind != filekind.Scenario {
 		return name, "", filekind.Input{Path: path, Kind: kind}.WrongKind()
 	}
-	text = string(input)
-	if err := blocks.Check(text); err != nil && len(text) <= textfile.MaxSize {
+	if err != nil && len(text) <= textfile.MaxSize {
 		return name, "", fmt.Errorf("%s: %w", name, err)
 	}
 	if text = textfile.Plain(text); text != "" && !strings.HasSuffix(text, "\n") {

@@ -1,13 +1,12 @@
 package textfile
 
 import (
-	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 )
 
-func TestTallyFindsWordsThatDecodingHasLost(t *testing.T) {
+func TestPartInAnotherEncodingIsRefused(t *testing.T) {
 	const mark, wide, narrow = "\xff\xfe", "a\x00:\x00o\x00k\x00\n\x00", "ab:ok\n"
 	for file, isWhole := range map[string]bool{
 		narrow + narrow: true, mark + wide + wide: true, narrow + "\x00\x00\xff" + narrow: true,
@@ -15,13 +14,9 @@ func TestTallyFindsWordsThatDecodingHasLost(t *testing.T) {
 		mark + wide + narrow: false, mark + narrow + wide: false,
 		"\ufeff" + narrow + "\x00" + narrow: true, "\ufeff" + narrow + wide + narrow: false,
 	} {
-		for size := 1; size <= len(file); size++ { // A word may span several writes.
-			tally := NewTally(":ok")
-			for part := range slices.Chunk([]byte(file), size) {
-				_, _ = tally.Write(part)
-			}
-			assert.Equal(t, isWhole, tally.Check(string(Decode([]byte(file)))) == nil, "%q in parts of %d", file, size)
-		}
+		text, err := DecodeParts(file, ":ok")
+		assert.Equal(t, isWhole, err == nil, "%q", file)
+		assert.Equal(t, string(Decode([]byte(file))), text)
 	}
 }
 
