@@ -7,6 +7,7 @@ import (
 
 	"multipaxos/checker/linear/linearize"
 	"multipaxos/impl/sim"
+	"multipaxos/internal/text/digits"
 )
 
 // A SoakResult sums up the runs of a soak, a long series of simulations with one seed each. Its
@@ -36,10 +37,11 @@ func (r SoakResult) Summary(took time.Duration) string {
 			"unavailable for at most %.1f s while a client's node could reach a majority;\n"+
 			"recovery after the faults ended: p50 %.1f s, p99 %.1f s, maximum %.1f s (virtual time);\n"+
 			"%.0f s of wall time\n%v\n",
-		Thousands(r.Runs), Thousands(t.Steps), Thousands(t.Calls), Thousands(t.Answered),
-		Thousands(t.Reads), Thousands(t.Slots), Thousands(t.Noops), Thousands(t.Elections), Thousands(t.Sent),
-		Thousands(t.Crashes), Thousands(t.TornSteps), Thousands(t.Wiped), Thousands(t.Removed), Thousands(t.Partitions),
-		Thousands(t.Welcomes), Thousands(t.Lasting), Thousands(t.Replaced), r.waits, t.Silence.Seconds(),
+		digits.Thousands(r.Runs), digits.Thousands(t.Steps), digits.Thousands(t.Calls), digits.Thousands(t.Answered),
+		digits.Thousands(t.Reads), digits.Thousands(t.Slots), digits.Thousands(t.Noops), digits.Thousands(t.Elections),
+		digits.Thousands(t.Sent), digits.Thousands(t.Crashes), digits.Thousands(t.TornSteps), digits.Thousands(t.Wiped),
+		digits.Thousands(t.Removed), digits.Thousands(t.Partitions), digits.Thousands(t.Welcomes),
+		digits.Thousands(t.Lasting), digits.Thousands(t.Replaced), r.waits, t.Silence.Seconds(),
 		r.recoveryPercentile(50), r.recoveryPercentile(99), t.Healing.Seconds(), took.Seconds(), r.judged)
 }
 

@@ -3,12 +3,12 @@ package runs
 import (
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"multipaxos/checker/tracepage"
 	"multipaxos/impl/sim"
+	"multipaxos/internal/text/digits"
 )
 
 // This file describes an [Outcome] as text, as 'check run' and 'make demo' print it: first the
@@ -23,17 +23,18 @@ func (o *Outcome) Summary() string {
 	}
 	fmt.Fprintf(&b, "%d nodes, %d clients, machine %s, seed %d, faults %v\n",
 		o.Nodes, o.Clients, o.Machine, o.Seed, o.faultsText())
-	line("operations", "%s called, %s answered, %d abandoned, %s retried", Thousands(s.Calls), Thousands(s.Answered),
-		s.Abandoned, Thousands(s.Retried))
+	line("operations", "%s called, %s answered, %d abandoned, %s retried", digits.Thousands(s.Calls),
+		digits.Thousands(s.Answered), s.Abandoned, digits.Thousands(s.Retried))
 	if s.Reads > 0 {
-		line("reads", "%s served by quorum reads, bypassing the log", Thousands(s.Reads))
+		line("reads", "%s served by quorum reads, bypassing the log", digits.Thousands(s.Reads))
 	}
 	line("log", "%s slots decided, %d of them no-ops; %d checkpoints, %d snapshots transferred",
-		Thousands(s.Slots), s.Noops, s.Checkpoints, s.Welcomes)
+		digits.Thousands(s.Slots), s.Noops, s.Checkpoints, s.Welcomes)
 	line("leaders", "%d elections", s.Elections)
 	line("messages",
 		"%s sent between nodes: %s lost, %s blocked by partitions, %s to a node that was down, %s duplicated",
-		Thousands(s.Sent), Thousands(s.Lost), Thousands(s.Cut), Thousands(s.Missed), Thousands(s.Duplicated))
+		digits.Thousands(s.Sent), digits.Thousands(s.Lost), digits.Thousands(s.Cut), digits.Thousands(s.Missed),
+		digits.Thousands(s.Duplicated))
 	line("faults", "%d crashes (%d within a step, %d with disk loss); %d partitions; %d long faults", s.Crashes,
 		s.TornSteps, s.Wiped, s.Partitions, s.Lasting)
 	waits := Waits{}
@@ -44,7 +45,7 @@ func (o *Outcome) Summary() string {
 	if s.Healing == 0 && !o.passed() { // the run has ended before that
 		recovery = ""
 	}
-	line("time", "%s steps in %.1f s of virtual time%s", Thousands(s.Steps), s.Virtual.Seconds(), recovery)
+	line("time", "%s steps in %.1f s of virtual time%s", digits.Thousands(s.Steps), s.Virtual.Seconds(), recovery)
 	return b.String()
 }
 
@@ -62,15 +63,6 @@ func (o *Outcome) faultsText() string {
 		return "scheduled"
 	}
 	return o.Faults.String()
-}
-
-// Thousands formats n with separators, as in 12,345.
-func Thousands(n int) string {
-	text := strconv.Itoa(n)
-	for i := len(text) - 3; i > 0; i -= 3 {
-		text = text[:i] + "," + text[i:]
-	}
-	return text
 }
 
 // Verdict returns the checkers' verdicts, one per line.
@@ -97,7 +89,7 @@ func (o *Outcome) Verdict() string {
 		b.WriteString(withCode.Report("trace.ndjson"))
 	} else if o.Violation() == nil {
 		line(true, "refinement",
-			fmt.Sprintf("the specification allows each of %s steps, and the state after it", Thousands(o.Steps)))
+			fmt.Sprintf("the specification allows each of %s steps, and the state after it", digits.Thousands(o.Steps)))
 	}
 	for x := o.Violation(); x != nil; x = x.Next {
 		line(false, x.Property, x.Detail)
@@ -113,7 +105,7 @@ func (o *Outcome) Verdict() string {
 		return b.String()
 	}
 	line(true, "agreement",
-		fmt.Sprintf("no two nodes executed different proposals in any of %s slots", Thousands(o.Slots)))
+		fmt.Sprintf("no two nodes executed different proposals in any of %s slots", digits.Thousands(o.Slots)))
 	line(true, "ballots",
 		"no ballot was used twice or had two proposals for a slot; no promise or ballot decreased")
 	line(true, "same state", fmt.Sprintf("%d nodes ended with equal state machines", o.Nodes))
@@ -124,8 +116,8 @@ func (o *Outcome) Verdict() string {
 	}
 	line(o.Report.Passed(), "linearizable", o.Report.Reason)
 	for _, j := range o.Report.Judgements {
-		fmt.Fprintf(&b, "          %-14s %s: %s operations, %v (%v): %s\n", j.Judge, j.Scope, Thousands(j.Operations),
-			j.Verdict, j.Took.Round(time.Millisecond), j.Comment)
+		fmt.Fprintf(&b, "          %-14s %s: %s operations, %v (%v): %s\n", j.Judge, j.Scope,
+			digits.Thousands(j.Operations), j.Verdict, j.Took.Round(time.Millisecond), j.Comment)
 	}
 	return strings.TrimRight(b.String(), "\n")
 }

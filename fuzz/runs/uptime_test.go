@@ -11,6 +11,7 @@ import (
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/sim"
 	"multipaxos/internal/testutil/testenv"
+	"multipaxos/internal/text/digits"
 )
 
 var commands = flag.Int("life", LongLifeCommands,
@@ -48,7 +49,7 @@ type crashWatcher struct {
 func (w *crashWatcher) Next(v sim.View) (sim.Act, bool) {
 	if v.Responses() >= w.logged+100_000 {
 		w.logged = v.Responses()
-		w.t.Logf("%s commands so far", Thousands(w.logged))
+		w.t.Logf("%s commands so far", digits.Thousands(w.logged))
 	}
 	act, more := w.Scheduler.Next(v)
 	if act.Kind == sim.Kill {

@@ -26,6 +26,7 @@ import (
 	"multipaxos/fuzz/runs"
 	"multipaxos/impl/trace"
 	"multipaxos/internal/text/abbrev"
+	"multipaxos/internal/text/digits"
 	"multipaxos/internal/text/txtar"
 )
 
@@ -220,7 +221,7 @@ func (f *File) setLadder(recorded []byte) error {
 	}
 	lines := strings.SplitAfter(strings.TrimSuffix(b.String(), "\n"), "\n")
 	if cut := len(lines) - ladderFirst - ladderLast; cut > 0 {
-		between := fmt.Sprintf("        … %s lines, which check replay --out DIR writes …\n", runs.Thousands(cut))
+		between := fmt.Sprintf("        … %s lines, which check replay --out DIR writes …\n", digits.Thousands(cut))
 		lines = append(append(lines[:ladderFirst:ladderFirst], between), lines[len(lines)-ladderLast:]...)
 	}
 	f.Ladder = strings.Join(lines, "") + "\n"

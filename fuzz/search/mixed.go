@@ -10,6 +10,7 @@ import (
 	"multipaxos/fuzz/episode"
 	"multipaxos/fuzz/runs"
 	"multipaxos/fuzz/search/plan"
+	"multipaxos/internal/text/digits"
 )
 
 // This file has the search method "mixed", which make try uses on a changed protocol. It looks for
@@ -95,7 +96,7 @@ func (m *mixed) runNext() (*runs.Outcome, error) {
 func (m *mixed) String() string {
 	var counts []string
 	for _, s := range m.strategies {
-		counts = append(counts, fmt.Sprintf("%s %s", runs.Thousands(s.runs), s.name))
+		counts = append(counts, fmt.Sprintf("%s %s", digits.Thousands(s.runs), s.name))
 	}
 	return strings.Join(counts, ", ")
 }

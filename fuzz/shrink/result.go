@@ -7,6 +7,7 @@ import (
 
 	"multipaxos/fuzz/runs"
 	"multipaxos/fuzz/savedrun"
+	"multipaxos/internal/text/digits"
 )
 
 // Result is the smallest failure so far, and the cost of the search.
@@ -27,8 +28,8 @@ type Result struct {
 func (s Result) String() string {
 	a, b := s.First, s.Outcome
 	return fmt.Sprintf("from %s steps and %s choices to %s steps and %s choices; %d nodes, %d operations; %s runs",
-		runs.Thousands(a.Steps), runs.Thousands(s.Before), runs.Thousands(b.Steps), runs.Thousands(s.Run.Size()),
-		b.Nodes, b.Operations, runs.Thousands(s.Runs))
+		digits.Thousands(a.Steps), digits.Thousands(s.Before), digits.Thousands(b.Steps),
+		digits.Thousands(s.Run.Size()), b.Nodes, b.Operations, digits.Thousands(s.Runs))
 }
 
 // File records the shrunk run. It returns an error unless the run fails again, in the same property

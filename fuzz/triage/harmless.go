@@ -11,6 +11,7 @@ import (
 	"multipaxos/fuzz/savedrun"
 	"multipaxos/fuzz/search"
 	"multipaxos/internal/text/abbrev"
+	"multipaxos/internal/text/digits"
 )
 
 // This file reports on a search of a changed protocol, as by make try, that has found no harm.
@@ -44,7 +45,7 @@ func WithoutHarm(ctx context.Context, o search.Options, r search.Result) (report
 
 	v := summary{
 		specification: fmt.Sprintf("the code agrees with it in the first %d runs", compared.Runs),
-		harm:          fmt.Sprintf("none found in %s steps", runs.Thousands(r.Steps)),
+		harm:          fmt.Sprintf("none found in %s steps", digits.Thousands(r.Steps)),
 		next:          "make proof; a search can miss harm, and only the proof can say that the code is safe",
 	}
 	report = describeSearch(o, r) + labeled("a command:", []string{cost.beside(unchangedCost)})
@@ -111,11 +112,11 @@ func describeSearch(o search.Options, r search.Result) string {
 	if r.Probes.Ended > 0 {
 		text += labeled("progress:", []string{r.Probes.String()})
 	}
-	text += labeled("no verdict:", []string{fmt.Sprintf("on %s of %s histories", runs.Thousands(r.Unjudged),
-		runs.Thousands(r.Runs))})
+	text += labeled("no verdict:", []string{fmt.Sprintf("on %s of %s histories", digits.Thousands(r.Unjudged),
+		digits.Thousands(r.Runs))})
 	if o.CheckArgument {
 		text += labeled("argument:", []string{fmt.Sprintf("checked on the code's own steps in %s runs",
-			runs.Thousands(r.Argued))})
+			digits.Thousands(r.Argued))})
 		text += labeled("not evaluated:", r.Argument.Gaps(o.Dropped))
 	}
 	var rules []string

@@ -12,6 +12,7 @@ import (
 	"multipaxos/fuzz/runs"
 	"multipaxos/fuzz/savedrun"
 	"multipaxos/internal/text/abbrev"
+	"multipaxos/internal/text/digits"
 	"multipaxos/internal/text/shell"
 )
 
@@ -167,9 +168,9 @@ func describeLength(f *savedrun.File) string {
 	}
 	if r := f.Repetition; r.Steps > 0 {
 		return fmt.Sprintf("%s %s steps; after event %d, the same kinds of step keep repeating", verb,
-			runs.Thousands(r.Steps), r.Event)
+			digits.Thousands(r.Steps), r.Event)
 	}
-	return fmt.Sprintf("%s %s steps", verb, runs.Thousands(f.Steps))
+	return fmt.Sprintf("%s %s steps", verb, digits.Thousands(f.Steps))
 }
 
 // Code returns the lines of a report that name the code at fault and its input, as far as known.

@@ -21,6 +21,7 @@ import (
 	"multipaxos/checker/tracetlc"
 	"multipaxos/fuzz/runs"
 	"multipaxos/internal/system/usage"
+	"multipaxos/internal/text/digits"
 	"multipaxos/internal/text/progress"
 	"multipaxos/internal/text/textfile"
 )
@@ -102,7 +103,7 @@ func hardlyEvaluatedLine(r property.Result) string {
 		return fmt.Sprintf("not evaluated: %s, because the search ended too early\n", r.Name)
 	}
 	return fmt.Sprintf("not evaluated: %s, because it is too slow; it holds at only %s of %s events\n", r.Name,
-		runs.Thousands(r.Events), runs.Thousands(r.Events+r.Skipped))
+		digits.Thousands(r.Events), digits.Thousands(r.Events+r.Skipped))
 }
 
 func holdsLine(r property.Result, recorded bool) string {
@@ -110,12 +111,12 @@ func holdsLine(r property.Result, recorded bool) string {
 	if recorded {
 		where = "this run"
 	}
-	line := fmt.Sprintf("holds in %s: %s, at %s events", where, r.Name, runs.Thousands(r.Events))
+	line := fmt.Sprintf("holds in %s: %s, at %s events", where, r.Name, digits.Thousands(r.Events))
 	if r.Gap != "" {
 		line += "; " + r.Gap
 	} else if r.Skipped > 0 {
 		line += fmt.Sprintf(", including the end of each run; it is too slow for the other %s",
-			runs.Thousands(r.Skipped))
+			digits.Thousands(r.Skipped))
 	}
 	return line + "\n"
 }
@@ -140,11 +141,11 @@ func searchRuns(ctx context.Context, o propertysearch.SearchOptions, out string,
 			f.Gap = "only the beginning of each run was checked"
 		case f.Abandoned > 0:
 			f.Gap = fmt.Sprintf("it is too slow for the other %s, including the end of %d of the runs",
-				runs.Thousands(f.Skipped), f.Abandoned)
+				digits.Thousands(f.Skipped), f.Abandoned)
 		}
 		results = append(results, f.Result)
 	}
-	summary = fmt.Sprintf("TLC checked %d runs, with %s events\n", report.Runs, runs.Thousands(report.Events))
+	summary = fmt.Sprintf("TLC checked %d runs, with %s events\n", report.Runs, digits.Thousands(report.Events))
 	return results, summary, err
 }
 

@@ -25,6 +25,7 @@ import (
 	"multipaxos/fuzz/runs"
 	"multipaxos/fuzz/search/plan"
 	"multipaxos/impl/sim/probe"
+	"multipaxos/internal/text/digits"
 	"multipaxos/internal/text/progress"
 )
 
@@ -69,7 +70,7 @@ func (o Series) Run(ctx context.Context) error {
 	console.Println(extra.summary())
 	if n := extra.withNewFaults.Load(); n > 0 {
 		console.Printf("also %s runs with new faults: %s\n",
-			runs.Thousands(int(n)), strings.Join(runs.NewFaultClasses, ", "))
+			digits.Thousands(int(n)), strings.Join(runs.NewFaultClasses, ", "))
 	}
 
 	walkFailed := result.Failure != nil && !result.Failure.IsRandom() // TLC checks only simulations
@@ -193,7 +194,8 @@ func splitPlan(s runs.Run) plan.Plan {
 
 func (e *extraRuns) summary() string {
 	return fmt.Sprintf("also %s walks, with %s steps, and %s split plans",
-		runs.Thousands(int(e.walks.Load())), runs.Thousands(int(e.steps.Load())), runs.Thousands(int(e.splits.Load())))
+		digits.Thousands(int(e.walks.Load())), digits.Thousands(int(e.steps.Load())),
+		digits.Thousands(int(e.splits.Load())))
 }
 
 // printCount prints the output of 'soak --count'.

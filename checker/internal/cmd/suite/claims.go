@@ -3,10 +3,10 @@ package main
 import (
 	"errors"
 	"fmt"
-	"strconv"
 	"strings"
 
 	"multipaxos/internal/evidence"
+	"multipaxos/internal/text/digits"
 )
 
 // This file writes the sentences that end make check, such as "Proved: ..." and "Simulated: ...".
@@ -162,12 +162,7 @@ func (c *claim) sentence(results []result) string {
 // A count prints with separators, as in 12,345.
 type count int
 
-func (n count) String() string {
-	if n < 1000 {
-		return strconv.Itoa(int(n))
-	}
-	return fmt.Sprintf("%v,%03d", n/1000, int(n%1000))
-}
+func (n count) String() string { return digits.Thousands(int(n)) }
 
 func (n count) of(noun string) string {
 	if n != 1 {
