@@ -85,8 +85,7 @@ func runStore(t *testing.T, dir string, during func()) {
 		})
 		_, err := cluster.Member(1).Invoke(t.Context(), kv.Put("x", "1"))
 		require.NoError(t, err)
-		time.Sleep(time.Second) // of virtual time, in which all nodes execute the command
-		synctest.Wait()
+		synctest.Sleep(time.Second) // of virtual time, in which all nodes execute the command
 		during()
 	})
 }

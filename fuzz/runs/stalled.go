@@ -32,7 +32,7 @@ func (s *Stalled) Unwrap() error { return s.Cause }
 
 // wrapStall wraps err in a *Stalled if it reports a step that does not return.
 func (s Run) wrapStall(err error, result sim.Result, before *Outcome) error {
-	if cause := (*stall.Error)(nil); errors.As(err, &cause) {
+	if cause, ok := errors.AsType[*stall.Error](err); ok {
 		return &Stalled{Run: fmt.Sprintf("seed %d", s.Seed), Command: s.Command(), Cause: cause,
 			before: before, skippedCalls: result.SkippedCalls}
 	}

@@ -56,8 +56,7 @@ func TestACrowdOfIdleClients(t *testing.T) {
 				sendGet(t, idle[i], "/healthz")
 				requireOK(t, idle[i])
 			}
-			time.Sleep(minIdleTime / 2)
-			synctest.Wait()
+			synctest.Sleep(minIdleTime / 2)
 			for j, c := range idle {
 				require.Equal(t, j <= i-3, isClosed(t, c), "connection %d of %d", j, i)
 			}

@@ -388,8 +388,7 @@ func (s *connTest) exceedLimit(c *observedConn) {
 
 // sleep lets time pass, and checks what has happened meanwhile.
 func (s *connTest) sleep(d time.Duration) {
-	time.Sleep(d)
-	synctest.Wait()
+	synctest.Sleep(d)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, c := range s.conns {

@@ -445,8 +445,7 @@ func (s *serverTest) abandon(p *scenario, request *http.Request) {
 
 // settle waits until the server has finished the request and has written its log.
 func (s *serverTest) settle() {
-	time.Sleep(time.Until(s.unblocked))
-	synctest.Wait()
+	synctest.Sleep(time.Until(s.unblocked))
 }
 
 func (s *serverTest) readBody(p *scenario, response *http.Response) (body string, complete bool) {

@@ -124,8 +124,7 @@ func TestCanceledAdministrativeRequestsAreReleased(t *testing.T) {
 			require.ErrorIs(t, request(ctx), context.DeadlineExceeded)
 			cancel()
 		}
-		time.Sleep(10 * time.Millisecond)
-		synctest.Wait()
+		synctest.Sleep(10 * time.Millisecond)
 		probe{m}.Backlog(func(name string, value int) {
 			if strings.HasSuffix(name, "requests") || name == "waiting reads" {
 				assert.Zero(t, value, name)

@@ -88,8 +88,7 @@ func TestFollowersRetainLittleForHealthyPeers(t *testing.T) {
 		most := 0
 		for range 500 {
 			c.invoke(1, command)
-			time.Sleep(5 * time.Millisecond)
-			synctest.Wait()
+			synctest.Sleep(5 * time.Millisecond)
 			most = max(most, retainedBytes(t, c.nodes[2]))
 		}
 		require.Positive(t, most)

@@ -158,8 +158,7 @@ func TestPeerThatStopsReadingIsDisconnected(t *testing.T) {
 			require.True(t, m.Send(2, make([]byte, 1<<20), false))
 			synctest.Wait()
 			require.True(t, m.Send(2, []byte("stale"), false))
-			time.Sleep(test.within)
-			synctest.Wait()
+			synctest.Sleep(test.within)
 			status := m.Status()[0]
 			require.False(t, status.Connected)
 			require.Equal(t, "i/o timeout", status.LastError)

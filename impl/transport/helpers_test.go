@@ -9,7 +9,6 @@ import (
 	"sync"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -33,8 +32,7 @@ func address(a paxos.NodeID) string { return host(a) + ":7000" }
 
 // settle lets every pending backoff and heartbeat happen.
 func settle() {
-	time.Sleep(2 * maxBackoff)
-	synctest.Wait()
+	synctest.Sleep(2 * maxBackoff)
 }
 
 // A node is a transport under test, with its received frames and its log.

@@ -267,8 +267,7 @@ func (m *tlsMember) objectionTo(c *certificate, of paxos.NodeID) string {
 func (s *tlsTest) verify() {
 	expiries := func() int { return strings.Count(s.members[0].log.String(), "current time") }
 	before := expiries()
-	time.Sleep(3 * time.Second)
-	synctest.Wait()
+	synctest.Sleep(3 * time.Second)
 	require.LessOrEqual(s.t, expiries()-before, 2, "an expired certificate is logged once for each direction")
 	for i, m := range s.members {
 		other := s.members[1-i]

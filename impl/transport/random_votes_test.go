@@ -149,8 +149,7 @@ func (h *harness) votesFile(a paxos.NodeID) string { return filepath.Join(h.dir,
 func (h *harness) obstructSaving(a, b paxos.NodeID) {
 	require.NoError(h.t, os.Mkdir(h.votesFile(a)+".tmp", 0o700))
 	h.vote(b)
-	time.Sleep(2 * time.Second)
-	synctest.Wait()
+	synctest.Sleep(2 * time.Second)
 	require.NoError(h.t, os.Remove(h.votesFile(a)+".tmp"))
 	time.Sleep(time.Second)
 }

@@ -64,8 +64,8 @@ func (r errorRule) matches(text string) bool {
 
 func parseErrorRules(asked string) (rules []errorRule) {
 	for part := range strings.FieldsFuncSeq(asked, isComma) {
-		at := strings.LastIndexByte(part, '=')
-		rule := errorRule{strings.ToLower(plainError(part[:max(at, 0)])), strings.TrimSpace(part[at+1:])}
+		phrase, meaning, _ := strings.CutLast(part, "=")
+		rule := errorRule{strings.ToLower(plainError(phrase)), strings.TrimSpace(meaning)}
 		isKnown := slices.Contains([]string{saysMissing, saysExists, saysRefused, saysNothing}, rule.meaning)
 		if rule.phrase == "" || !isKnown {
 			rescue.Fail(fmt.Errorf("invalid --errors %.60q: must be a part of an error's text, and then =missing, "+

@@ -73,7 +73,7 @@ func runLogged(o fullsim.Options, dir string) (result fullsim.Result, err error)
 	if err == nil {
 		err = judgeResponses(o, result, &judged)
 	}
-	if v := new(fullsim.Violation); errors.As(err, &v) {
+	if v, ok := errors.AsType[*fullsim.Violation](err); ok {
 		console.Printf("VIOLATION: %v\n", v)
 		drawWrongResponse(console.Stdout, v, result, dir)
 		return result, console.ErrViolated

@@ -174,7 +174,7 @@ func DrawSavedRun(ctx context.Context, path, out string) error {
 		return fmt.Errorf("%s: %w", path, err)
 	}
 	text, err := cmd.CombinedOutput()
-	if exit := new(exec.ExitError); errors.As(err, &exit) && exit.ExitCode() == 1 {
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.ExitCode() == 1 {
 		console.Printf(notReproduced, path)
 		return nil
 	} else if err != nil {

@@ -76,12 +76,12 @@ func (s *Accounts) Snapshot() string {
 func RestoreAccounts(snapshot string, allowsDebts bool) (semantics.State, error) {
 	s := &Accounts{AllowsDebts: allowsDebts}
 	for _, w := range optext.Split(snapshot) {
-		at := strings.LastIndexByte(w, '=')
-		amount, err := strconv.ParseInt(w[at+1:], 10, 64)
-		if at < 1 || err != nil {
+		name, balance, _ := strings.CutLast(w, "=")
+		amount, err := strconv.ParseInt(balance, 10, 64)
+		if name == "" || err != nil {
 			return nil, fmt.Errorf("invalid initial state %.60q: %.60q is not ACCOUNT=BALANCE", snapshot, w)
 		}
-		s.balances.put(w[:at], amount, amount == 0)
+		s.balances.put(name, amount, amount == 0)
 	}
 	return s, nil
 }

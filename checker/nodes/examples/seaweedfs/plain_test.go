@@ -88,8 +88,7 @@ func failOver(t *testing.T, arrives bool) {
 		time.Sleep(time.Second)
 
 		n.change(func() { n.cut["c"], n.delay = true, true })
-		time.Sleep(raft.DefaultHeartbeatInterval)
-		synctest.Wait()
+		synctest.Sleep(raft.DefaultHeartbeatInterval)
 		check(a.Do(&put{})) // The servers a and b have it.
 		index := a.CommitIndex()
 		n.change(func() { n.cut["a"], n.cut["c"] = true, false })
