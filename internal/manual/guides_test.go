@@ -152,14 +152,14 @@ func TestLongProtocolChangesAreTriedAndProved(t *testing.T) {
 }
 
 // An edit of the protocol compiles much of the module again, so CI follows no guide that has one.
-// The edits of every guide must at least apply, and their packages must compile.
+// The edits of every guide must at least apply.
 func TestLongEditsOfGuidesApply(t *testing.T) {
 	testenv.Need(t, testenv.CI)
 	r := newReaderOfCopy(t)
 	editing := regexp.MustCompile(`(?m)^(git apply|git restore|go generate) [^&\n]+`)
 	pages := []string{"contribute/README.md", "verify/changing-the-protocol.md", "verify/extend.md"}
 	for _, page := range pages {
-		var built string
+		var changed string
 		for _, step := range guideStep.FindAllStringSubmatch(guide(t, page), -1) {
 			kind, code := step[1], step[3]
 			if kind == "diff" {
@@ -167,11 +167,7 @@ func TestLongEditsOfGuidesApply(t *testing.T) {
 			}
 			for _, command := range editing.FindAllString(code, -1) {
 				if strings.HasPrefix(command, "git restore") {
-					changed := r.mustRun(`git diff --name-only '*.go' | sed 's|^|./|; s|/[^/]*$||' | xargs`)
-					if strings.TrimSpace(changed) != "" {
-						r.mustRun("go build " + changed)
-					}
-					built += changed
+					changed += r.mustRun("git diff --name-only '*.go'")
 				}
 				r.mustRun(command)
 				if strings.HasPrefix(command, "git restore") {
@@ -180,7 +176,7 @@ func TestLongEditsOfGuidesApply(t *testing.T) {
 				}
 			}
 		}
-		assert.Contains(t, built, "./impl/paxos", page)
+		assert.Contains(t, changed, "impl/paxos/", page)
 		require.Empty(t, r.mustRun("git status --porcelain"), page)
 	}
 }

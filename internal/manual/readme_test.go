@@ -96,11 +96,12 @@ func readExercise(t *testing.T) exercise {
 // schedule and both pages. Like go test -fuzz, the test stops at the first input that fails. It
 // leaves out the instrumentation and the mutated inputs, so it is cheaper and deterministic.
 func TestLongReadmeExerciseGivesItsReport(t *testing.T) {
-	testenv.Need(t, testenv.CI)
 	e := readExercise(t)
 	source := read(t, root+"/"+e.file)
 	function := regexp.MustCompile(`(?ms)^func [^\n]*\b` + e.function + `\(.*?^}`).FindString(source)
 	require.Contains(t, function, e.statement)
+
+	testenv.Need(t, testenv.Release) // In CI, TestMutantsFailTheFuzzer checks the fuzzer's reports.
 	edited := strings.Replace(source, function, strings.Replace(function, e.statement, "", 1), 1)
 	dir := t.TempDir()
 	files, err := overlay.Write(root, dir, "exercise", map[string]string{e.file: edited})

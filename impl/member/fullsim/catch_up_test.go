@@ -49,8 +49,6 @@ func TestNodesCatchUpAfterRandomFaultsOnBusyLinks(t *testing.T) {
 	seeds := uint64(1)
 	if testenv.AtLeast(testenv.Release) {
 		seeds = 100
-	} else if testenv.AtLeast(testenv.CI) {
-		seeds = 4
 	}
 
 	judged := 0

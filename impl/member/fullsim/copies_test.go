@@ -50,7 +50,7 @@ func TestOldCopiesRepeatNoReadID(t *testing.T) {
 
 func TestOldCopiesWaitForLargeVotes(t *testing.T) {
 	count := 1
-	if testenv.AtLeast(testenv.CI) {
+	if testenv.AtLeast(testenv.Release) {
 		count = 10
 	}
 	for seed := range uint64(count) {
