@@ -13,9 +13,11 @@ import (
 
 // The trace of a full-node run is validated, and errors name the wrong flag.
 func TestFullNodeSimulationCommands(t *testing.T) {
+	const withUsers = `{"commands":20,"users":{"at":0,"for":9,"groups":[{"workers":1,"deadline":0}]}}` // of release 19
 	out := t.TempDir()
-	code, stdout, stderr := check(t, "run", "--members", "--options", `{"commands":20}`, "--out", out)
+	code, stdout, stderr := check(t, "run", "--members", "--options", withUsers, "--out", out)
 	require.Equal(t, 0, code, stderr)
+	assert.Contains(t, stderr, `"users" of --options has no effect`)
 	assert.Contains(t, stdout, "events is a step of the specification")
 	assert.FileExists(t, filepath.Join(out, "members", "log.txt"))
 

@@ -5,4 +5,5 @@
 //	go test ./impl/internal/loadtest -short=false -v -run Workloads/slow-job
 //
 // The arrivals are seeded, but the order of goroutines is not, so the figures vary a little.
+// Each deliberate bug in testdata/mutants names a workload that finds it.
 package loadtest

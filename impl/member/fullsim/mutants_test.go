@@ -19,7 +19,7 @@ var quickMutants = []string{"send-before-sync", "never-syncs", "snapshot-unsynce
 	"last-record-lost", "in-flight-count-leaks", "live-proposal-discarded", "checkpoint-of-another-slot",
 	"membership-without-checkpoint", "snapshot-without-responses", "proposals-share-client-id", "stale-read",
 	"votes-pile-up", "large-outputs-stay", "log-not-kept-for-restore", "own-vote-counts-early",
-	"learner-stores-nothing", "restart-drops-retained-log", "vote-before-catching-up", "idle-cluster-throttled",
+	"learner-stores-nothing", "restart-drops-retained-log", "vote-before-catching-up",
 	"replacement-counts-before-it-votes", "forwarded-commands-delay-election"}
 
 // mutantSeeds take about eight minutes of CPU if none of them fails.

@@ -214,7 +214,7 @@ func (l *Load) invoke(n *env.Node, prefix string, size int, timeout time.Duratio
 	_ = l.attempt(c, l.newCommand(c, prefix, size), timeout)
 }
 
-// readOrInvoke makes one call of Options.Load or Options.Users. The prefix determines its cost.
+// readOrInvoke makes one call of Options.Load or Options.Steps. The prefix determines its cost.
 func (l *Load) readOrInvoke(n *env.Node, isRead bool, prefix string, size int, timeout time.Duration) error {
 	if isRead {
 		l.queries++

@@ -23,15 +23,6 @@ const (
 // A Demand counts calls of a Load, by node.
 type Demand [MaxNodes + 1]struct{ Commands, Reads float64 }
 
-// Add counts calls at a node.
-func (d *Demand) Add(id paxos.Address, isRead bool, calls float64) {
-	if isRead {
-		d[id].Reads += calls
-	} else {
-		d[id].Commands += calls
-	}
-}
-
 // MeanDemand returns the expected demand of so many calls of the load.
 func MeanDemand(o *Options, calls float64) *Demand {
 	var d Demand
