@@ -9,7 +9,6 @@ package toggle
 import (
 	"cmp"
 	"os"
-	"slices"
 	"sync"
 )
 
@@ -17,7 +16,7 @@ import (
 const Variable = "TOGGLED_MUTANT"
 
 // LogVariable is the environment variable that names an existing file, to which each mutant is
-// appended when it is first reached. It serves test binaries, which do not call [Reached].
+// appended when it is first reached.
 const LogVariable = "TOGGLED_MUTANTS_LOG"
 
 var (
@@ -66,15 +65,4 @@ func Compare[T cmp.Ordered](id string, tie int, a, b T) int {
 		return tie
 	}
 	return order
-}
-
-// Reached returns the mutants that would have made a difference so far, if none is active.
-func Reached() (ids []string) {
-	mu.Lock()
-	defer mu.Unlock()
-	for id := range reached {
-		ids = append(ids, id)
-	}
-	slices.Sort(ids)
-	return ids
 }
