@@ -45,7 +45,6 @@ func TestMembersSoakKeepsGoing(t *testing.T) {
 	}
 	code, stdout, _ := check(t, "soak", "--members", "--seeds", "4", "--keep-going")
 	assert.Equal(t, 1, code)
-	assert.Contains(t, stdout, "sampled calls were held to a bound")
 	assert.Contains(t, stdout, "2 of 4 seeds failed\n\nProgress: 1 3\n")
 	assert.Contains(t, stdout, "soak --members --first 1 --seeds 1\n")
 

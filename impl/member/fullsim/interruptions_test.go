@@ -56,7 +56,6 @@ func TestEachInterruptionHasItsEffect(t *testing.T) {
 			result := requirePasses(t, o)
 			require.True(t, result.Interrupted)
 			require.Equal(t, map[Kind]int{faults[kind]: 1}, result.Did)
-			require.Equal(t, 1, result.Overlaps[plan.Overlap{Kind: faults[kind], Stage: plan.Flushing, SameNode: true}])
 			require.Greater(t, result.Leaders, 1, "the leader has not changed")
 		})
 	}

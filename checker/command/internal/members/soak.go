@@ -90,7 +90,6 @@ type soakTally struct {
 	mu                        sync.Mutex
 	traced, abandoned, failed int
 	copied, excused           int                         // see Result.CopyExcused
-	judged, unjudged, exempt  int                         // see fullsim.Result
 	failures                  map[string]map[uint64]error // by clause and seed
 	porcupine                 linearize.Count
 }
@@ -109,9 +108,6 @@ func (t *soakTally) addPass(seed uint64, result fullsim.Result) {
 	} else if result.Abandoned {
 		t.abandoned++
 	}
-	t.judged += result.Judged
-	t.unjudged += result.Unjudged
-	t.exempt += result.Exempt
 }
 
 func (t *soakTally) addFailure(seed uint64, err error) {
@@ -144,11 +140,6 @@ func (t *soakTally) printCoverage() {
 	if t.copied > 0 {
 		console.Printf("%d started a node on an old copy; %d ended early, after harm that the guarantee allows\n",
 			t.copied, t.excused)
-	}
-	if owed := t.judged + t.unjudged; owed > 0 {
-		console.Printf("%d %% of %d sampled calls were held to a bound; the other callers would have given up first\n",
-			100*t.judged/owed, owed)
-		console.Printf("%d more would have lost their member or its majority\n", t.exempt)
 	}
 }
 

@@ -48,7 +48,6 @@ func (w *Workload) runFault(n *env.Node, f plan.Fault) {
 // strike runs a pending fault with inject, and tells the oracles when it begins and ends.
 func (w *Workload) strike(n *env.Node, f plan.Fault, inject func(*env.Node, plan.Fault)) {
 	w.world.Logf("%v", f)
-	w.countOverlaps(f.Kind, n)
 	if !plan.MayNotOccur.Of(f.Kind) {
 		w.world.Stats.Did[f.Kind]++
 	}

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"multipaxos/impl/internal/fullsim/env"
-	"multipaxos/impl/internal/fullsim/plan"
 )
 
 // stagePatience is how long a fault waits for its stage. Then it strikes anyway.
@@ -37,33 +36,4 @@ func (a actor) wakeWaiters(s *env.Server) {
 			waiter.process.Wake(0)
 		}
 	}
-}
-
-// eachStage visits the stages that are in progress at all nodes.
-func (w *Workload) eachStage(visit func(*env.Node, plan.Stage)) {
-	for _, n := range w.world.Nodes {
-		if n.Up() {
-			for stage := range n.Server.Stages.All {
-				visit(n, stage)
-			}
-		}
-	}
-}
-
-// countPairs counts the pairs that each new stage of a server makes.
-func (w *Workload) countPairs(s *env.Server) {
-	for begun := range s.Entered().All {
-		w.eachStage(func(n *env.Node, other plan.Stage) {
-			if n != s.Node || other != begun {
-				w.world.Stats.Pairs[plan.Pair{First: min(begun, other), Second: max(begun, other),
-					SameNode: n == s.Node}]++
-			}
-		})
-	}
-}
-
-func (w *Workload) countOverlaps(kind plan.Kind, at *env.Node) {
-	w.eachStage(func(n *env.Node, stage plan.Stage) {
-		w.world.Stats.Overlaps[plan.Overlap{Kind: kind, Stage: stage, SameNode: n == at}]++
-	})
 }

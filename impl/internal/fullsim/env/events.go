@@ -56,7 +56,6 @@ type Events struct {
 	StoreOpened  Event[*Store]
 	Committing   Event[Commit]    // before the commit has any effect
 	StoreRemoved Event[*StoreDir] // before the removal has any effect
-	PhaseStruck  Event[PhaseFault]
 }
 
 // An Event is a list of subscribers.

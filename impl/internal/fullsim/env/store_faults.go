@@ -36,7 +36,6 @@ func (d *Disk) takePhaseFault(phase Phase) *PhaseFault {
 	d.Node.PhaseFault = nil
 	w.Stats.Did[f.Kind]++
 	w.Logf("%s strikes the %s at %v", f.Kind, phase, d.Node)
-	w.On.PhaseStruck.emit(*f)
 	return f
 }
 

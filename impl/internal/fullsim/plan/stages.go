@@ -3,8 +3,7 @@ package plan
 import "slices"
 
 // Faults at independent times seldom hit a short stage of a long operation. A fault with Fault.When
-// therefore waits for its stage, and often for up to three more round trips. Result.Overlaps shows
-// which combinations a run has had.
+// therefore waits for its stage, and often for up to three more round trips.
 
 // A Stage is a part of a long operation at one member.
 type Stage string
@@ -41,16 +40,3 @@ var Stages = slices.Concat(commonStages, []Stage{Committing})
 var commonStages = []Stage{Fetching, Restoring, CatchingUp, Pinned, Checkpointing, RefusingVotes,
 	Campaigning, Reconfiguring, Comparing, Reading, Removing, Transferring, Upgrading, Flushing, Streaming, Leading,
 	Applying, Quarantined, Learning}
-
-// A Pair says that two stages were in progress at once, at one node or at two. First sorts first.
-type Pair struct {
-	First, Second Stage
-	SameNode      bool
-}
-
-// An Overlap says that a fault has begun while its node, or another one, was in a stage.
-type Overlap struct {
-	Kind     Kind
-	Stage    Stage
-	SameNode bool
-}
