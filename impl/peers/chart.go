@@ -81,7 +81,7 @@ func writePanel(b *bytes.Buffer, s summary, w workload, clients, left, top int) 
 
 func barColor(system string) string {
 	switch system {
-	case library, library + " with TLS", library + " over HTTP":
+	case library:
 		return "#2f7ed8"
 	case reference:
 		return "#d0d0d0"

@@ -29,7 +29,7 @@ func (o options) checkConditions() error {
 	case o.commit < 0:
 		return fmt.Errorf("-commit %d is negative", o.commit)
 	case o.TLS && !slices.ContainsFunc(o.systems, takesTLS):
-		return errors.New("-tls needs a system other than bare and tls")
+		return errors.New("-tls needs a system other than bare")
 	}
 	if _, err := exec.LookPath("strace"); err != nil && o.Fsync > 0 {
 		return errors.New("-fsync needs Linux and the program strace")
@@ -38,7 +38,7 @@ func (o options) checkConditions() error {
 }
 
 // takesTLS reports whether a system can run both with and without TLS.
-func takesTLS(system string) bool { return system != "bare" && system != "tls" }
+func takesTLS(system string) bool { return system != "bare" }
 
 // withSlowDisk returns a command line that delays each fsync of a command and of its children. The
 // kernel filters the system calls, so no other one stops for strace.

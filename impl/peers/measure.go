@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -72,22 +73,19 @@ func planTrials(o options) (trials []trial) {
 }
 
 func planWorkloads(o options) (workloads []workload) {
-	for _, over := range o.over {
-		for _, op := range o.ops {
-			switch op {
-			case "read":
-				workloads = append(workloads, workload{op: op, size: o.sizes[0], over: over})
-			case "overwrite":
-				workloads = append(workloads,
-					workload{op: op, size: overwriteSize, keys: o.keys, over: over, database: o.database})
-			case "overload":
-				for _, apply := range o.applies {
-					workloads = append(workloads, workload{op: op, size: o.sizes[0], over: over, apply: apply})
-				}
-			default:
-				for _, size := range o.sizes {
-					workloads = append(workloads, workload{op: op, size: size, over: over})
-				}
+	for _, op := range o.ops {
+		switch op {
+		case "read":
+			workloads = append(workloads, workload{op: op, size: o.sizes[0]})
+		case "overwrite":
+			workloads = append(workloads, workload{op: op, size: overwriteSize, keys: o.keys, database: o.database})
+		case "overload":
+			for _, apply := range o.applies {
+				workloads = append(workloads, workload{op: op, size: o.sizes[0], apply: apply})
+			}
+		default:
+			for _, size := range o.sizes {
+				workloads = append(workloads, workload{op: op, size: size})
 			}
 		}
 	}
@@ -143,8 +141,7 @@ func runTrials(ctx context.Context, o options, programs map[string]string, dir s
 		err = fmt.Errorf("%s has failed in round %d: %w; reproduce with: %s", t.system, t.round, err, t.command(o))
 		anyRound := trial{0, t.system, t.workload}
 		failedRounds[anyRound]++
-		isOurs := t.system == "tls" || t.system == "http" || strings.HasPrefix(t.system, library)
-		if isOurs || failedRounds[anyRound] == o.rounds {
+		if strings.HasPrefix(t.system, library) || failedRounds[anyRound] == o.rounds {
 			failures = errors.Join(failures, err)
 		} else {
 			results.tolerated = append(results.tolerated, err)
@@ -166,8 +163,7 @@ func (t trial) command(o options) string {
 		amount += fmt.Sprintf(" -apply %v -offer %s", t.apply, o.offers)
 	}
 	_, conditions := describeConditions(t.Conditions)
-	return fmt.Sprintf("go run . -rounds 1 -over %s -ops %s %s -clients %s %s",
-		t.over, t.op, amount+conditions, o.clients, t.system)
+	return fmt.Sprintf("go run . -rounds 1 -ops %s %s -clients %s %s", t.op, amount+conditions, o.clients, t.system)
 }
 
 // runTrial returns the measurements that succeeded, and leaves no processes, and no files in dir.
@@ -179,7 +175,7 @@ func runTrial(ctx context.Context, o options, t trial, program, dir string) ([]c
 			return nil, err
 		}
 	}
-	line := withSlowDisk(t.Fsync, program, "-dir", dir, "-over", t.over, "-ops", t.op, "-size", strconv.Itoa(t.size),
+	line := withSlowDisk(t.Fsync, program, "-dir", dir, "-ops", t.op, "-size", strconv.Itoa(t.size),
 		"-keys", strconv.Itoa(t.keys), "-clients", o.clients, "-for", o.window.String(), "-limit", o.limit.String(),
 		"-database", t.database, "-apply", t.apply.String(), "-offer", o.offers,
 		"-pause", t.Pause.String(), "-commit", strconv.Itoa(o.commit), fmt.Sprint("-tls=", t.TLS))
@@ -256,6 +252,9 @@ func openResults(name string) (r *results, err error) {
 	}
 	if r.rows, err = decodeRows(r.file); err != nil {
 		return nil, errors.Join(fmt.Errorf("%s: %w", name, err), r.close())
+	}
+	if slices.ContainsFunc(r.rows, func(row cluster.Row) bool { return cmp.Or(row.Over, "leader") != "leader" }) {
+		return nil, errors.Join(fmt.Errorf("%s: remove the rows whose clients did not run at the leader", name), r.close())
 	}
 	return r, nil
 }

@@ -15,13 +15,13 @@ import (
 // sampleRows has three rounds of one system's writes, and one round of everything else.
 func sampleRows() []cluster.Row {
 	write := func(system, version string, rate float64, compacted bool) cluster.Row {
-		return cluster.Row{System: system, Version: version, Over: "leader", Op: "write", Size: 4000, Clients: 64,
+		return cluster.Row{System: system, Version: version, Op: "write", Size: 4000, Clients: 64,
 			Rate: rate, Median: 1.25, P99: 20, CPU: 8, Disk: 1.125, Memory: 30, Compacted: compacted}
 	}
 	failing := write("<b>", "v4.0.0-20240618143154-6a1623140f27", 50, false)
 	failing.Errors = 2
 	return []cluster.Row{write("a", "", 1000, true), write("a", "", 9000, true), write("a", "", 2345, true), failing,
-		{System: "a", Over: "tcp", Op: "read", Clients: 1, Rate: 1234567, Median: 0.05, P99: 0.1, CPU: 3, Memory: 9}}
+		{System: "a", Op: "read", Clients: 1, Rate: 1234567, Median: 0.05, P99: 0.1, CPU: 3, Memory: 9}}
 }
 
 func TestTablesShowMedians(t *testing.T) {
@@ -29,7 +29,7 @@ func TestTablesShowMedians(t *testing.T) {
 	printTables(&b, summarize(sampleRows()))
 	const header = "\n\n| | clients | a | <b> v4.0.0-20240618 |\n|---|--:|--:|--:|\n"
 	require.Contains(t, b.String(), "every round."+header+
-		"| 4 kB writes | 64 | 2,340 | 50† (2 failed) |\n| reads over TCP | 1 | 1,230,000 |  |\n\n")
+		"| 4 kB writes | 64 | 2,340 | 50† (2 failed) |\n| reads | 1 | 1,230,000 |  |\n\n")
 	require.Contains(t, b.String(), "fastest round."+header+"| 4 kB writes | 64 | 1,000 to 9,000 |  |\n\n")
 	require.Contains(t, b.String(), "per byte of commands."+header+"| 4 kB writes | 64 | 1.12 | 1.12 |\n\n")
 }
@@ -38,7 +38,7 @@ func TestRatiosCompareEqualRounds(t *testing.T) {
 	var rows []cluster.Row
 	add := func(system string, rates ...float64) {
 		for _, rate := range rates {
-			rows = append(rows, cluster.Row{System: system, Over: "leader", Op: "read", Clients: 1, Rate: rate})
+			rows = append(rows, cluster.Row{System: system, Op: "read", Clients: 1, Rate: rate})
 		}
 	}
 	add(library, 100, 400, 200)
@@ -109,10 +109,23 @@ func TestRowsFileAccumulates(t *testing.T) {
 	require.NoError(t, r.close())
 }
 
+// Rows of other clients would otherwise count as further rounds at the leader.
+func TestOlderRowsMustHaveClientsAtTheLeader(t *testing.T) {
+	name := filepath.Join(t.TempDir(), "rows.jsonl")
+	require.NoError(t, os.WriteFile(name, []byte(`{"Over": "leader"}`), 0o600))
+	r, err := openResults(name)
+	require.NoError(t, err)
+	require.NoError(t, r.close())
+
+	require.NoError(t, os.WriteFile(name, []byte(`{"Over": "tcp"}`), 0o600))
+	_, err = openResults(name)
+	require.ErrorContains(t, err, "did not run at the leader")
+}
+
 func TestSystemsTakeTurns(t *testing.T) {
 	o, err := parseOptions(strings.Fields("-rounds 2 -sizes 100,200 -ops read etcd multipaxos@ec2802d"))
 	require.NoError(t, err)
-	a, b, w := "etcd", "multipaxos@ec2802d", workload{op: "read", size: 100, over: "leader"}
+	a, b, w := "etcd", "multipaxos@ec2802d", workload{op: "read", size: 100}
 	require.Equal(t, []trial{{1, a, w}, {1, b, w}, {2, b, w}, {2, a, w}}, planTrials(o))
 }
 
@@ -159,7 +172,7 @@ func runScripts(t *testing.T, args string, scripts map[string]string) (*results,
 func scriptWithRates(system, rates string) string {
 	return `echo >>"$0.runs"; rate=$(echo ` + rates + ` | cut -d ' ' -f $(wc -l <"$0.runs"))
 		[ $rate != 0 ] || kill -KILL $$
-		echo '{"System": "` + system + `", "Over": "leader", "Op": "read", "Clients": 1, "Rate": '$rate'}'`
+		echo '{"System": "` + system + `", "Op": "read", "Clients": 1, "Rate": '$rate'}'`
 }
 
 func TestOneCrashOfAnotherSystemCostsOnlyItsRound(t *testing.T) {
@@ -178,7 +191,7 @@ func TestOneCrashOfAnotherSystemCostsOnlyItsRound(t *testing.T) {
 
 func TestOthersGetTheConditionsAndTheCommitInterval(t *testing.T) {
 	r, err := runScripts(t, "-rounds 1 -ops overwrite -keys 9 -tls -pause 5ms multipaxos etcd", map[string]string{
-		"store": `echo '{"System": "multipaxos", "Over": "leader", "Op": "overwrite", "Size": 1000, "Keys": 9,
+		"store": `echo '{"System": "multipaxos", "Op": "overwrite", "Size": 1000, "Keys": 9,
 			"PerCommit": 1500}'`,
 		"etcd": `test -s "$2/ca.pem" && printf '{"System": "%s"}' "$*"`,
 	})
@@ -226,7 +239,6 @@ func TestInvalidOptions(t *testing.T) {
 		"-sizes 2000000":          "command size 2000000 is not between",
 		"-clients 1,0":            `number of clients "0"`,
 		"-ops scan":               `unknown operation "scan"`,
-		"-over udp":               `unknown value "udp"`,
 		"-for 0s":                 "-for 0s is not positive",
 		"-ops overwrite -keys 0":  "number of keys 0 is not between",
 		"-ops overwrite bare":     "can measure overwrites",
@@ -234,7 +246,6 @@ func TestInvalidOptions(t *testing.T) {
 		"-apply 1s":               `-apply "1s" is not a duration between`,
 		"-offer 1,NaN":            `offered load "NaN"`,
 		"-ops overload,read":      "pass only -ops overload",
-		"-ops overload -over tcp": "have no deadlines",
 		"-fsync 1s":               "-fsync 1s is not between",
 		"-pause -1s":              "-pause -1s is not between",
 		"-ops overload -pause 1s": "do not pause",
@@ -253,11 +264,11 @@ func TestMeasuresRealClusters(t *testing.T) {
 	}
 	dir := t.TempDir()
 	o, err := parseOptions(append([]string{"-dir", dir},
-		strings.Fields("-rounds 1 -for 100ms -sizes 512000 -clients 2 -over leader,tcp bare multipaxos tls")...))
+		strings.Fields("-rounds 1 -for 100ms -sizes 512000 -clients 2 bare multipaxos")...))
 	require.NoError(t, err)
 	var r results
 	require.NoError(t, measureAll(t.Context(), o, &r))
-	require.Len(t, r.rows, 12)
+	require.Len(t, r.rows, 4)
 	for _, row := range r.rows {
 		require.Positive(t, row.Rate, "%+v", row)
 		require.Zero(t, row.Errors, "%+v", row)
@@ -265,13 +276,13 @@ func TestMeasuresRealClusters(t *testing.T) {
 	}
 
 	o, err = parseOptions(append([]string{"-dir", dir},
-		strings.Fields("-rounds 1 -for 100ms -ops overwrite -keys 1000 -clients 64 multipaxos")...))
+		strings.Fields("-rounds 1 -for 100ms -tls -ops overwrite -keys 1000 -clients 64 multipaxos")...))
 	require.NoError(t, err)
 	require.NoError(t, measureAll(t.Context(), o, &r))
-	require.Len(t, r.rows, 13)
-	require.Positive(t, r.rows[12].Rate)
-	require.GreaterOrEqual(t, r.rows[12].Longest, r.rows[12].P99)
-	require.Zero(t, r.rows[12].Errors)
+	require.Len(t, r.rows, 5)
+	require.Positive(t, r.rows[4].Rate)
+	require.GreaterOrEqual(t, r.rows[4].Longest, r.rows[4].P99)
+	require.Zero(t, r.rows[4].Errors)
 
 	left, err := os.ReadDir(dir)
 	require.NoError(t, err)

@@ -16,7 +16,6 @@ type workload struct {
 	op   string
 	size int
 	keys int // the number of keys that overwrites choose from
-	over string
 
 	database string        // for overwrites: "pebble", or empty for bbolt
 	apply    time.Duration // for overload
@@ -24,13 +23,13 @@ type workload struct {
 }
 
 func workloadOf(r cluster.Row) workload {
-	return workload{r.Op, r.Size, r.Keys, r.Over, r.Database, r.Apply, r.Conditions}
+	return workload{r.Op, r.Size, r.Keys, r.Database, r.Apply, r.Conditions}
 }
 
 func (w workload) String() string {
 	conditions, _ := describeConditions(w.Conditions)
 	if w.op == "overload" {
-		return fmt.Sprintf("%v with an Apply of %v", workload{op: "write", size: w.size, over: w.over}, w.apply) + conditions
+		return fmt.Sprintf("%v with an Apply of %v", workload{op: "write", size: w.size}, w.apply) + conditions
 	}
 
 	text := "reads"
@@ -44,12 +43,6 @@ func (w workload) String() string {
 	}
 	if w.database != "" {
 		text += " in Pebble"
-	}
-	switch w.over {
-	case "tcp":
-		text += " over TCP"
-	case "follower":
-		text += " at a follower"
 	}
 	return text + conditions
 }

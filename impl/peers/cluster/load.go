@@ -65,10 +65,10 @@ type clientState struct {
 }
 
 // startGenerator starts the clients. Their latencies count once recording is set.
-func startGenerator(l Load, clients []Client) *generator {
-	g := &generator{clients: make([]clientState, len(clients))}
+func startGenerator(l Load, c Client) *generator {
+	g := &generator{clients: make([]clientState, l.Clients)}
 	var filled atomic.Int64
-	for i, c := range clients {
+	for i := range l.Clients {
 		request := c.Read
 		switch {
 		case l.Op == "write":

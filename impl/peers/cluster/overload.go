@@ -69,14 +69,14 @@ func ParseOffers(list string) (offers []float64, err error) {
 
 // measureOverload finds the capacity with patient clients. It then reports a row for each offered
 // load, and one for the recovery from the last.
-func (c *cluster) measureOverload(ctx context.Context, s System, over string, load Load, offers []float64,
+func (c *cluster) measureOverload(ctx context.Context, s System, load Load, offers []float64,
 	report func(Row) error) error {
 	// A tenth of the deadline's work is enough to keep the state machine busy.
 	patient := Load{Op: "write", Size: load.Size, For: load.For, Clients: fillClients}
 	if load.Apply > 0 && !s.FixedApply {
 		patient.Clients = min(max(int(Deadline/10/load.Apply), 4), fillClients)
 	}
-	capacity, err := c.measure(ctx, s, over, patient)
+	capacity, err := c.measure(ctx, patient)
 	if err != nil {
 		return fmt.Errorf("measuring the capacity: %w", err)
 	}
@@ -85,10 +85,7 @@ func (c *cluster) measureOverload(ctx context.Context, s System, over string, lo
 	if err != nil {
 		return err
 	}
-	m := measurement{c, leader, c.nodes[leader].call}
-	if over == "follower" {
-		m.clients = c.nodes[(leader+1)%clusterSize].call
-	}
+	m := measurement{c, leader}
 
 	always := func(_, _ sample) bool { return true }
 	for i, offer := range append(slices.Clone(offers), recoveryOffer) {
@@ -102,7 +99,7 @@ func (c *cluster) measureOverload(ctx context.Context, s System, over string, lo
 		}
 
 		seconds := last.at.Sub(first.at).Seconds()
-		row := Row{Over: over, Op: load.Op, Size: load.Size, Apply: load.Apply, Offer: offer, Recovery: i == len(offers),
+		row := Row{Op: load.Op, Size: load.Size, Apply: load.Apply, Offer: offer, Recovery: i == len(offers),
 			Capacity: capacity.Rate, Seconds: seconds, Rate: float64(last.completed-first.completed) / seconds}
 		if err := report(row); err != nil {
 			return err
