@@ -7,6 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/impl/batch"
+	"multipaxos/impl/paxos"
 	"multipaxos/internal/testutil/await"
 )
 
@@ -46,5 +48,25 @@ func TestQuarantinedLeaderIsSucceededWithoutATimeout(t *testing.T) {
 		start := time.Now()
 		require.NotEqualValues(t, 2, c.leader())
 		require.Less(t, time.Since(start), DefaultLeaderTimeout/2)
+	})
+}
+
+// A member that catches up syncs all the time, and cannot start a job meanwhile.
+func TestStateMachineStaysBusyDuringSlowFsyncs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const commands, cost, fsync = 200, 5 * time.Millisecond, 40 * time.Millisecond
+		s := newScript(t, withCallCost(cost))
+		command, _ := s.forward("anne")
+		s.disks[2].slow.Store(int64(fsync))
+		var decisions []any
+		for i := range uint64(commands) {
+			command.Command.Seq++
+			decisions = append(decisions, paxos.Decision{Slot: s.slot + paxos.Slot(i), Proposal: paxos.Proposal{
+				Caller: 1, ClientID: 7, Seq: 1 + i, Input: batch.Encode([]batch.Command{command.Command})}})
+		}
+		start := time.Now()
+		s.send(1, decisions...)
+		s.await(2, "the commands", func(status Status) bool { return status.Slot >= s.slot+commands })
+		require.Less(t, time.Since(start), commands*cost*5/2)
 	})
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"multipaxos/impl/httpapi"
+	"multipaxos/impl/member"
 	"multipaxos/impl/paxos"
 )
 
@@ -27,7 +28,7 @@ func (c *cluster) endpointsOf(class *class) (endpoints []endpoint) {
 		id := paxos.NodeID(digit - '0')
 		switch url := "http://" + addressOf(id); class.via {
 		case "member":
-			endpoints = append(endpoints, endpoint{c.member(id).Invoke, c.member(id).Read})
+			endpoints = append(endpoints, endpoint{c.member(id).Invoke, class.readAt(c.member(id))})
 		case "http":
 			endpoints = append(endpoints, endpoint{c.post(url + "/execute"), c.post(url + "/read")})
 		case "client":
@@ -36,6 +37,13 @@ func (c *cluster) endpointsOf(class *class) (endpoints []endpoint) {
 		}
 	}
 	return endpoints
+}
+
+func (c *class) readAt(m *member.Member) method {
+	if c.within == 0 {
+		return m.Read
+	}
+	return func(ctx context.Context, query string) (string, error) { return m.ReadWithin(ctx, query, c.within) }
 }
 
 // post sends plain requests, which state no deadline.
@@ -112,6 +120,9 @@ func (c *cluster) offer(ctx context.Context, index int, o *outcome) {
 			own := rand.New(rand.NewPCG(random.Uint64(), 0))
 			callers.Go(func() {
 				for ; c.elapsed() < class.to; time.Sleep(class.think) {
+					if class.pause > 0 {
+						time.Sleep(time.Duration(own.ExpFloat64() * float64(class.pause)))
+					}
 					c.call(ctx, class, choose(own), input, o)
 				}
 			})

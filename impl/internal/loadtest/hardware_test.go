@@ -1,6 +1,7 @@
 package loadtest
 
 import (
+	"math/rand/v2"
 	"slices"
 	"strconv"
 	"strings"
@@ -199,7 +200,8 @@ func (f *slowFile) Write(b []byte) (int, error) {
 }
 
 func (f *slowFile) Sync() error {
-	time.Sleep(f.workload.fsync + timeFor(f.unsynced, f.workload.diskRate*1e6))
+	latency := float64(f.workload.fsync) * (1 + f.workload.spread/100*(2*rand.Float64()-1))
+	time.Sleep(time.Duration(latency) + timeFor(f.unsynced, f.workload.diskRate*1e6))
 	f.unsynced = 0
 	return nil
 }

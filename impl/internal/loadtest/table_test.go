@@ -19,7 +19,7 @@ type workload struct {
 	name                         string
 	nodes, runs                  int
 	length, skip, timeout, fsync time.Duration
-	diskRate, uplink             float64
+	diskRate, uplink, spread     float64
 	control                      bool
 	roundTrips                   perLink[time.Duration]
 	rates                        perLink[float64]
@@ -37,7 +37,7 @@ type class struct {
 	workers, burst, size, output, tries     int
 	rate, reads                             float64
 	cost, deadline, hangUp, from, to, think time.Duration
-	hedge                                   time.Duration
+	hedge, pause, within                    time.Duration
 
 	minServed, maxServed, maxFailed float64
 	maxMedian, maxLatency           time.Duration
@@ -85,6 +85,7 @@ func parseWorkload(line string) (*workload, error) {
 	f.DurationVar(&w.skip, "skip", 0, "")
 	f.DurationVar(&w.timeout, "timeout", 0, "")
 	f.DurationVar(&w.fsync, "fsync", time.Millisecond, "")
+	f.Float64Var(&w.spread, "spread", 0, "")
 	f.Float64Var(&w.diskRate, "disk", math.Inf(1), "")
 	f.Float64Var(&w.uplink, "uplink", 0, "")
 	f.BoolVar(&w.control, "control", true, "")
@@ -119,6 +120,7 @@ func (w *workload) addClass(settings string) error {
 	f.IntVar(&c.burst, "burst", 0, "")
 	f.Float64Var(&c.rate, "rate", 0, "")
 	f.Float64Var(&c.reads, "reads", 0, "")
+	f.DurationVar(&c.within, "within", 0, "")
 	f.IntVar(&c.size, "size", 100, "")
 	f.IntVar(&c.output, "output", 2, "")
 	f.DurationVar(&c.cost, "cost", 0, "")
@@ -129,6 +131,7 @@ func (w *workload) addClass(settings string) error {
 	f.DurationVar(&c.from, "from", 0, "")
 	f.DurationVar(&c.to, "to", w.length, "")
 	f.DurationVar(&c.think, "think", 0, "")
+	f.DurationVar(&c.pause, "pause", 0, "")
 	f.Float64Var(&c.minServed, "served>", 0, "")
 	f.Float64Var(&c.maxServed, "served<", math.Inf(1), "")
 	f.Float64Var(&c.maxFailed, "failed<", 100, "")
