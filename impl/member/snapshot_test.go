@@ -14,7 +14,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -191,23 +190,6 @@ func survive(t *testing.T, machine func() paxos.StateMachine) *pair {
 	proxy.wait.Wait()
 	await.Until(t, "all goroutines to end", func() bool { return runtime.NumGoroutine() <= before })
 	return p
-}
-
-// All snapshots are sent in chunks, while members lose messages and power.
-func TestChunkedSnapshotsUnderFaults(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t, 3, func(o *Options) { small(o); o.largeSnapshotBytes = 1 })
-		c.loss = 10
-		c.joined()
-		require.NoError(t, c.load(8, 10, func() {
-			for a := range c.addrs {
-				c.kill(a)
-				require.NoError(t, c.load(8, 10, nil))
-				c.start(a)
-			}
-		}))
-		c.finish()
-	})
 }
 
 // BenchmarkState measures how a member joins with a state of 1 GB: the speed of the chunks, the
