@@ -86,7 +86,6 @@ const (
 	kindAsk
 	kindTold
 
-	kindRetransmit
 	kindFollowTimeout
 	kindCheckpointTimeout
 
@@ -125,8 +124,6 @@ func kindOfMessage(message paxos.Message) kind {
 
 func kindOfTimer(t paxos.Timer) kind {
 	switch t.Kind {
-	case paxos.Retransmit:
-		return kindRetransmit
 	case paxos.FollowTimeout:
 		return kindFollowTimeout
 	case paxos.CheckpointTimeout:

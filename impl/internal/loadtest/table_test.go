@@ -27,7 +27,7 @@ type workload struct {
 	classes                      []*class
 
 	maxElections, minUnready, maxUnready, leader int
-	maxTraffic                                   float64
+	maxTraffic, maxAllocated                     float64
 	minHeld, maxHeld                             time.Duration
 }
 
@@ -99,6 +99,7 @@ func parseWorkload(line string) (*workload, error) {
 	f.IntVar(&w.minUnready, "unready>", 0, "")
 	f.IntVar(&w.leader, "leader", 0, "")
 	f.Float64Var(&w.maxTraffic, "traffic<", math.Inf(1), "")
+	f.Float64Var(&w.maxAllocated, "allocated<", math.Inf(1), "")
 	f.DurationVar(&w.minHeld, "held>", 0, "")
 	f.DurationVar(&w.maxHeld, "held<", math.MaxInt64, "")
 	err := setAll(&f, settings)
