@@ -99,7 +99,9 @@ func TestLongShrinkOnSmallerClusters(t *testing.T) {
 	small, err := Shrink(t.Context(), r.Failure, o)
 	require.NoError(t, err)
 	assert.Equal(t, r.Schedule.Size(), small.Before)
-	random, err := fromSmaller(t.Context(), r.Schedule, o, o.Budget/2)
+	starts, spent, err := searchClusters(t.Context(), r.Schedule, smallClusters, o, o.Budget/2)
+	require.NoError(t, err)
+	random, err := shrinkEach(shrink.Result{Spent: spent}, starts, o, o.Budget)
 	require.NoError(t, err)
 	for _, small := range []shrink.Result{small, random} {
 		t.Log(small, small.Outcome.Failure())

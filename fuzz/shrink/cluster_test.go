@@ -48,7 +48,6 @@ func TestResultIsNeverLonger(t *testing.T) {
 	first, err := given.Do(nil)
 	require.NoError(t, err)
 	m := newMinimizer(first, Options{})
-	m.given = given
 	m.offer(first, longer, nil)
 	require.Equal(t, longer.String(), m.best.String())
 
@@ -56,4 +55,12 @@ func TestResultIsNeverLonger(t *testing.T) {
 	require.NoError(t, err)
 	assert.Equal(t, given.String(), result.Run.String())
 	assert.Equal(t, first.Steps, result.Outcome.Steps)
+}
+
+// The run of another cluster stands in for a failure only if it shrinks to at most as many steps.
+func TestNoResultBeyondMaxSteps(t *testing.T) {
+	small, err := Run(failingRemoval(4), Options{Budget: 10_000, MaxSteps: 5})
+	require.NoError(t, err)
+	assert.Nil(t, small.Outcome)
+	assert.Positive(t, small.Spent)
 }
