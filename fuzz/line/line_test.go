@@ -1,6 +1,7 @@
 package line
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -25,10 +26,10 @@ func runTyped(t *testing.T, text string, roles paxos.Constructors) *runs.Outcome
 	return o
 }
 
-func searchFor(t *testing.T, found *runs.Outcome) *Search {
-	s := NewSearch(found, true)
-	require.NoError(t, s.Continue(t.Context(), shrink.Options{Budget: 3_000_000}))
-	return s
+func searchFor(t *testing.T, found *runs.Outcome) Result {
+	result, err := Find(t.Context(), found, true, shrink.Options{Budget: 3_000_000})
+	require.NoError(t, err)
+	return result
 }
 
 func TestLineShowsAWrongResponse(t *testing.T) {
@@ -46,6 +47,14 @@ func TestLineShowsAWrongResponse(t *testing.T) {
 	harm, err := s.Harm.Do(nil)
 	require.NoError(t, err)
 	assert.NotNil(t, harm.WrongResponse())
+}
+
+// Deleting moves leads to the empty line, whose recovery bootstraps the cluster and so fails too.
+func TestShortenedLineFailsInItsMoves(t *testing.T) {
+	found := runTyped(t, "MOVES3b00 b $", faultyroles.Plants["forgetful"])
+	s := newSearch(t.Context(), found, false, shrink.Options{Budget: 100_000})
+	short := s.shorten(s.run(Line{"3b00", strings.Fields("1b 2c . 3e . 3c . 1k . 1c . 2k .")}))
+	assert.False(t, s.run(short).FailsInRecovery(), short)
 }
 
 // With two bugs, most lines show the one that was not found.
@@ -75,8 +84,7 @@ func TestFailsAlike(t *testing.T) {
 }
 
 func TestTrialKnowsWhereItFails(t *testing.T) {
-	s := NewSearch(runTyped(t, "MOVES3b00 b $", faultyroles.Plants["forgetful"]), true)
-	s.ctx = t.Context()
+	s := newSearch(t.Context(), runTyped(t, "MOVES3b00 b $", faultyroles.Plants["forgetful"]), true, shrink.Options{})
 	assert.True(t, s.run(Line{Cluster: "3b00"}).FailsInRecovery())
 	assert.False(t, s.run(Line{"3b00", []string{"1b"}}).FailsInRecovery())
 	assert.False(t, s.run(Line{"3b00", []string{"1b", "2w", "3w"}}).isUsable(), "the second wipe is refused")

@@ -29,6 +29,14 @@ var basics = []string{
 	"Ae Bn An m Ac Bn An", // a leader that hears only one node, and none of its news
 }
 
+// rounds are exchanges that only two nodes hear of, complete or cut short. Most bugs of promises and
+// votes need several in a row, and almost any other phrase would spread the news in between. So some
+// parts of a line have only these phrases.
+var rounds = []string{
+	"m Ae Bn An", "m Ae Bn An", "m Ac Bn An", "m Ac Bn An", "m Ae Bn An m Ac Bn An",
+	"m Ae Bn An m Ac", "m Ac Bn", "m Ac", "m Ae Bn", "m Aq Bn An", "Ak",
+}
+
 // topics are further phrases. A rare bug needs much of one thing and none of another, so each part
 // of a line uses only some topics.
 var topics = [][]string{
@@ -110,6 +118,10 @@ func drawMoves(d steer.Dice, size, n int) (moves []string) {
 		}
 	}
 	tellsStories := d.OneIn(3)
+	if d.OneIn(4) {
+		usable = rounds
+		tellsStories = false
+	}
 	nodes := []byte("1234567"[:size])
 	for i := range n {
 		if i == 0 || !d.OneIn(4) { // otherwise the same nodes go on

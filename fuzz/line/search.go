@@ -13,18 +13,23 @@ import (
 	"multipaxos/impl/sim"
 )
 
-// A Search looks for the line of one failure.
-type Search struct {
+// A Result is what [Find] has found.
+type Result struct {
 	// Best fails like the run that was found, or is nil. It has a wrong response if the search has
 	// found such a line, and is otherwise as short as possible.
 	Best *Trial
 
 	// Harm is a short run with a wrong response, or nil. Unlike Best, it may have another first
 	// failure, and need not be fit to type.
-	Harm     *runs.Run
-	harmSize int
+	Harm *runs.Run
 
-	Spent int // the cost so far, in the units of shrink.Cost
+	Spent int // the cost, in the units of shrink.Cost
+}
+
+// A search is the state of one call of Find.
+type search struct {
+	Result
+	harmSize int // estimates how much of Harm remains after shrinking
 
 	found  *runs.Outcome
 	goal   level // the search ends soon after Best shows this much
@@ -33,15 +38,13 @@ type Search struct {
 	failed []Line // shortened lines that fail
 
 	ctx      context.Context
-	options  shrink.Options // of the current call of Continue
-	finishAt int            // unless it is 0, the search ends when Spent reaches this
+	options  shrink.Options
+	finishAt int // unless it is 0, the search ends when Spent reaches this
 	err      error
 }
 
-// NewSearch returns a search for a line that fails like found. The lines run with the code and the
-// checks of found. With wantsHarm, the search goes on until a client gets a wrong response.
-func NewSearch(found *runs.Outcome, wantsHarm bool) *Search {
-	s := &Search{found: found, goal: anyFailure, dice: steer.NewDice(1)}
+func newSearch(ctx context.Context, found *runs.Outcome, wantsHarm bool, o shrink.Options) *search {
+	s := &search{found: found, goal: anyFailure, dice: steer.NewDice(1), ctx: ctx, options: o}
 	if !found.SkipValidation {
 		s.finishAt = patience
 	}
@@ -60,10 +63,12 @@ const (
 	polish = 300_000 // the cost of looking for a shorter line, once one shows enough
 )
 
-// Continue searches until Spent reaches o.Budget, or a line shows enough. It may be called again
-// with a larger budget. An error means that ctx is done, or that a step did not return.
-func (s *Search) Continue(ctx context.Context, o shrink.Options) error {
-	s.ctx, s.options = ctx, o
+// Find searches for a line that fails like found, within o.Budget. The lines run with the code and
+// the checks of found. With wantsHarm, the search goes on until a client gets a wrong response;
+// otherwise Result.Harm is nil. An error means that ctx is done, or that a step did not return, and
+// the Result then has what was found before.
+func Find(ctx context.Context, found *runs.Outcome, wantsHarm bool, o shrink.Options) (Result, error) {
+	s := newSearch(ctx, found, wantsHarm, o)
 	for s.hasBudget() {
 		before := s.rank(s.Best)
 		t := s.run(s.next())
@@ -75,10 +80,10 @@ func (s *Search) Continue(ctx context.Context, o shrink.Options) error {
 			s.failed = append(s.failed, s.shorten(t))
 		}
 	}
-	return s.err
+	return s.Result, s.err
 }
 
-func (s *Search) hasBudget() bool {
+func (s *search) hasBudget() bool {
 	if s.err == nil {
 		s.err = s.ctx.Err()
 	}
@@ -86,7 +91,7 @@ func (s *Search) hasBudget() bool {
 }
 
 // rank says how good a trial is as the line of the report. t may be nil.
-func (s *Search) rank(t *Trial) level {
+func (s *search) rank(t *Trial) level {
 	if t == nil || !t.matches {
 		return nothing
 	}
@@ -97,12 +102,12 @@ func (s *Search) rank(t *Trial) level {
 }
 
 // isWorthShortening reports whether to spend dozens of runs on a trial. That is so for the first
-// one of each rank, and ever more seldom for later ones.
-func (s *Search) isWorthShortening(t *Trial, bestBefore level) bool {
+// one of each rank and for a new Best, and ever more seldom for others.
+func (s *search) isWorthShortening(t *Trial, bestBefore level) bool {
 	switch rank := s.rank(t); {
 	case rank == nothing || rank < bestBefore:
 		return false
-	case rank > bestBefore:
+	case rank > bestBefore || t == s.Best:
 		return true
 	case rank == s.goal:
 		return s.dice.OneIn(4)
@@ -111,7 +116,7 @@ func (s *Search) isWorthShortening(t *Trial, bestBefore level) bool {
 }
 
 // next returns a new line, or a variation of one that has got somewhere.
-func (s *Search) next() Line {
+func (s *search) next() Line {
 	parents := s.states.pickOfEachPool(s.dice)
 	if len(s.failed) > 0 {
 		parents = append(parents, steer.OneOf(s.dice, s.failed...))
@@ -123,7 +128,7 @@ func (s *Search) next() Line {
 }
 
 // run runs a line, and keeps what it shows. It returns nil if the line cannot be run.
-func (s *Search) run(l Line) *Trial {
+func (s *search) run(l Line) *Trial {
 	t := &Trial{Line: l}
 	moves, err := fuzzinput.ParseSchedule([]byte(strings.ReplaceAll(l.String(), " ", "")))
 	if err != nil {
@@ -152,7 +157,7 @@ const shortWait = 5 * time.Second
 
 // withChecks gives a line's run the code and the checks of the failure, without the slow checks
 // that cannot matter.
-func (s *Search) withChecks(r runs.Run) runs.Run {
+func (s *search) withChecks(r runs.Run) runs.Run {
 	r.Roles = s.found.Roles
 	r.Checks = s.found.Checks
 	r.SkipExplanation = true
@@ -166,12 +171,12 @@ func (s *Search) withChecks(r runs.Run) runs.Run {
 }
 
 // offer keeps a trial if it is the best so far.
-func (s *Search) offer(t *Trial) {
+func (s *search) offer(t *Trial) {
 	o := t.Outcome
-	size := 50*o.Nodes + 20*o.Stats.Calls + o.Steps // estimates how much remains after shrinking
-	if o.WrongResponse() != nil && (s.Harm == nil || size < s.harmSize) {
-		if s.Best == nil {
-			s.finishAt = 0 // short lines do reach the bug
+	size := 50*o.Nodes + 20*o.Stats.Calls + o.Steps
+	if s.goal == wrongResponse && o.WrongResponse() != nil && (s.Harm == nil || size < s.harmSize) {
+		if s.Best == nil && s.Harm == nil {
+			s.finishAt = s.Spent + patience // short lines do reach the bug, so wait once more
 		}
 		s.Harm, s.harmSize = new(o.Run), size
 		s.Harm.Checks = s.found.Checks

@@ -3,7 +3,7 @@ package line
 import "multipaxos/internal/ddmin"
 
 // shorten simplifies the cluster and deletes moves, as long as the line shows as much.
-func (s *Search) shorten(best *Trial) Line {
+func (s *search) shorten(best *Trial) Line {
 	rank := s.rank(best)
 	try := func(l Line) bool {
 		if !s.hasBudget() || l.String() == best.String() {
@@ -25,6 +25,9 @@ func (s *Search) shorten(best *Trial) Line {
 		ddmin.ReduceBackward(best.Moves, s.hasBudget, func(moves []string) ([]string, bool) {
 			return moves, try(best.with(moves))
 		})
+		if best.FailsInRecovery() { // one more move may do the work of the recovery
+			_ = try(best.with(best.Moves, []string{"."})) || try(best.with(best.Moves, []string{"1b"}))
+		}
 		for i := 0; i+2 <= len(best.Moves); i++ { // two moves may undo each other, or do the work of one
 			head, tail := best.Moves[:i], best.Moves[i+2:]
 			_ = try(best.with(head, tail)) || try(best.with(head, []string{"."}, tail))

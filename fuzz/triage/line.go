@@ -15,39 +15,34 @@ import (
 // This file finds the report's line to type: a short schedule that fails like the run that was
 // found. The same search often finds a wrong response, which then saves the other stages.
 
-// The search for a line has two rounds. These are its total costs after each of them.
-const (
-	quickLineBudget = 3_000_000  // the first stage follows, so that the user has a page to look at
-	fullLineBudget  = 12_000_000 // the search with plans follows
-)
+// lineBudget limits the search for a line. If that finds no wrong response, the other stages begin
+// this much later.
+const lineBudget = 3_000_000
 
-// newLineSearch returns nil if the report has no line. FuzzSchedule has only this project's roles,
-// machines and checks. It also ends at a step that differs from the specification, so a line cannot
-// show that edited code breaks a rule.
-func (f Failure) newLineSearch() *line.Search {
+// canHaveLine reports whether FuzzSchedule could show the failure. That target has only this
+// project's roles, machines and checks. It also ends at a step that differs from the specification,
+// so a line cannot show that edited code breaks a rule.
+func (f Failure) canHaveLine() bool {
 	o := f.Outcome
 	isOwn := isBuiltIn(o.Run) && o.Roles.Acceptor == nil && o.ExtraCheck == nil
-	if !f.WantsLine || !isOwn || o.SkipValidation && !o.ShowsHarm() {
-		return nil
-	}
-	return line.NewSearch(o, !isAboutTime(o.Cause()))
+	return isOwn && (!o.SkipValidation || o.ShowsHarm())
 }
 
-// searchLines continues a search up to a total cost, or half of the budget for harm. If a client
-// has got a wrong response, it returns that run, shrunk. lines may be nil.
-func (f Failure) searchLines(ctx context.Context, lines *line.Search, total int) (*savedrun.File, error) {
-	if lines == nil {
-		return nil, nil
-	}
-	total = min(total, f.harmBudget()/2)
+// findLine searches for the line, within half of the budget for harm.
+func (f Failure) findLine(ctx context.Context) (line.Result, error) {
+	// A wrong response would take the place of a stuck call or of the user's predicate in the report.
+	wantsHarm := !isAboutTime(f.Outcome.Cause()) && !f.breaksPredicate()
+	budget := min(lineBudget, f.harmBudget()/2)
 	// An error means that a step of some line did not return. The other stages still have a report.
-	_, _ = withProgress(f, "searching for a short schedule", total, func(o shrink.Options) (any, error) {
-		return nil, lines.Continue(ctx, o)
+	result, _ := withProgress(f, "searching for a short schedule", budget, func(o shrink.Options) (line.Result, error) {
+		return line.Find(ctx, f.Outcome, wantsHarm, o)
 	})
-	if ctx.Err() != nil || lines.Harm == nil {
-		return nil, ctx.Err()
-	}
-	file, err := f.shrinkHarm(*lines.Harm, runs.Linearizability)
+	return result, ctx.Err()
+}
+
+// shrinkLine returns the run for the pages, given a line's run with a wrong response.
+func (f Failure) shrinkLine(ctx context.Context, r runs.Run) (*savedrun.File, error) {
+	file, err := f.shrinkHarm(r, runs.Linearizability)
 	if err != nil || file.Steps <= shortPage {
 		return file, err
 	}
@@ -60,7 +55,7 @@ const shortPage = 60
 // orShorterPlan returns the run of a line, or a shorter one from a brief search with plans. A plan
 // delivers only the messages that matter, so its run often shrinks further.
 func (f Failure) orShorterPlan(ctx context.Context, file *savedrun.File) (*savedrun.File, error) {
-	budget := min(quickLineBudget, f.harmBudget()/2)
+	budget := min(lineBudget, f.harmBudget()/2)
 	found, err := withProgress(f, "searching for a shorter run", budget, func(o shrink.Options) (search.Result, error) {
 		return search.Harm(ctx, f.Outcome.Run, o)
 	})
@@ -82,12 +77,8 @@ func (f Failure) harmBudget() int {
 	return cmp.Or(f.HarmBudget, search.HarmBudget)
 }
 
-// describeLine returns what a report says about the line. lines may be nil.
-func describeLine(lines *line.Search) string {
-	if lines == nil {
-		return ""
-	}
-	best := lines.Best
+// describeLine returns what a report says about the line. best may be nil.
+func describeLine(best *line.Trial) string {
 	if best == nil {
 		return "no short schedule was found that fails in the same way\n"
 	}

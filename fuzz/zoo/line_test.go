@@ -61,7 +61,7 @@ func (f fuzzer) checkLine(t *testing.T, bug, line string) {
 }
 
 func (f fuzzer) testLines(t *testing.T) {
-	for _, bug := range []string{"vote-unwritten", "read-again"} {
+	for _, bug := range []string{"vote-unwritten", "read-again", "B"} {
 		output, _ := finish(t, f.command(t, bug, "-test.run", "^FuzzSchedule$", "-test.failfast"))
 		line := lastMatch(linePattern, output)
 		require.NotNil(t, line, output)
