@@ -158,9 +158,8 @@ func (c *Cluster) newNode(httpAddress string) *Node {
 	return n
 }
 
-// Add appends the section of a joining node to the configuration. Running nodes do not reread it.
-func (c *Cluster) Add() (n *Node, section string, err error) { return c.add("joins") }
-
+// add appends the section of a new node to the configuration, with the key "joins" or "learner".
+// Running nodes do not reread it.
 func (c *Cluster) add(key string) (n *Node, section string, err error) {
 	ports, err := freeport.Take(2)
 	if err != nil {
