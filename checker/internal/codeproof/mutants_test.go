@@ -135,7 +135,7 @@ func TestMutantsThatAreHarmless(t *testing.T) {
 	testenv.Need(t, testenv.CI)
 	list := loadMutants(t, "checker/internal/codeproof/testdata/harmless")
 	if !testenv.AtLeast(testenv.Release) {
-		list = sampleOf(t, list, "extract-method", "make", "search-loop", "thrifty-accept")
+		list = sampleOf(t, list, "make", "search-loop") // one is accepted, and one gets advice
 	}
 	for _, m := range list {
 		t.Run(m.ID, func(t *testing.T) {
