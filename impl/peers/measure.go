@@ -254,7 +254,8 @@ func openResults(name string) (r *results, err error) {
 		return nil, errors.Join(fmt.Errorf("%s: %w", name, err), r.close())
 	}
 	if slices.ContainsFunc(r.rows, func(row cluster.Row) bool { return cmp.Or(row.Over, "leader") != "leader" }) {
-		return nil, errors.Join(fmt.Errorf("%s: remove the rows whose clients did not run at the leader", name), r.close())
+		err := fmt.Errorf("%s: remove the rows whose clients did not run at the leader", name)
+		return nil, errors.Join(err, r.close())
 	}
 	return r, nil
 }
