@@ -70,6 +70,18 @@ func (f fuzzer) testLines(t *testing.T) {
 	}
 }
 
+// The program of make try validates no step, so its line must have the same harm.
+func (f fuzzer) testLineOfTry(t *testing.T) {
+	const bug = "vote-unwritten"
+	try, err := BuildTogether(t.Context(), testenv.Root(), t.TempDir(), "./fuzz/internal/cmd/try")
+	require.NoError(t, err)
+	output, code := finish(t, fuzzer{try}.command(t, bug, "-limit=0", "-runs=2000"))
+	assert.Equal(t, 1, code, output)
+	line := lastMatch(linePattern, output)
+	require.NotNil(t, line, output)
+	f.checkLine(t, bug, line[2])
+}
+
 // A schedule without a walk must not pass if it skips the fault that it is meant to test.
 func (f fuzzer) testRefusedMove(t *testing.T) {
 	const refusal = "the disk of N3 is wiped (refused: "

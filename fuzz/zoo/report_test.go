@@ -38,6 +38,7 @@ func TestMutantsFailTheFuzzer(t *testing.T) {
 	t.Run("recovery", f.testRecovery)
 	t.Run("no mutants", f.testNoMutants)
 	t.Run("lines", f.testLines)
+	t.Run("line of make try", f.testLineOfTry)
 	t.Run("refused move", f.testRefusedMove)
 }
 
