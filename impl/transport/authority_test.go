@@ -24,6 +24,7 @@ func TestCertificatesAllowOnlyTheirPurpose(t *testing.T) {
 	assert.True(t, allows(node, "n1.test", x509.ExtKeyUsageClientAuth))
 	assert.True(t, allows(node, "127.0.0.1", x509.ExtKeyUsageServerAuth))
 	assert.False(t, allows(node, "", x509.ExtKeyUsageCodeSigning))
+	assert.Equal(t, []string{pki.AdminUnit}, node.Subject.OrganizationalUnit)
 	for _, role := range []Role{Application, Admin} {
 		client := leaf(t, ca.write(ca.IssueClient(day, "client", role)))
 		assert.True(t, allows(client, "", x509.ExtKeyUsageClientAuth))
@@ -52,6 +53,8 @@ func TestAuthorityRejectsInvalidInput(t *testing.T) {
 	assert.ErrorContains(t, err, "x509")
 	_, _, _, err = NewAuthority("\xff")
 	assert.ErrorContains(t, err, "UTF-8")
+	_, err = ca.Revoke(ca.cert)
+	assert.ErrorContains(t, err, "not issued by this authority", "an authority must not revoke itself")
 }
 
 func TestRevokeKeepsTheListsOfOtherAuthorities(t *testing.T) {

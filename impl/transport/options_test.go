@@ -18,6 +18,7 @@ import (
 
 // This test only validates options and opens no socket.
 func TestNonLoopbackAddressRequiresTLSOrOpen(t *testing.T) {
+	isWildcard := map[string]bool{":7001": true, "0.0.0.0:7001": true, "[::]:7001": true}
 	for address, local := range map[string]bool{
 		"127.0.0.1:7001": true, "127.8.9.1:0": true, "localhost:7001": true, "[::1]:7001": true,
 		"[::ffff:127.0.0.1]:7001": true,
@@ -33,7 +34,7 @@ func TestNonLoopbackAddressRequiresTLSOrOpen(t *testing.T) {
 					{Members: map[paxos.NodeID]string{1: "127.0.0.1:7000"}, Listen: address},
 				} {
 					o.Cluster, o.Self, o.TLS, o.Open = "test", 1, tls, open
-					if err := o.Validate(); len(o.Members) > 1 && (tls != nil || open) && !dialable(address) {
+					if err := o.Validate(); len(o.Members) > 1 && (tls != nil || open) && isWildcard[address] {
 						assert.ErrorContains(t, err, "N2: peers cannot dial the wildcard address", address)
 					} else if local || tls != nil || open {
 						assert.NoError(t, err, address)
@@ -60,6 +61,9 @@ func TestOptionsValidate(t *testing.T) {
 		},
 		"members: N64 is not between N1 and N63": func(o *Options) {
 			o.Members[64] = "127.0.0.1:1"
+		},
+		"is not between N1 and N63": func(o *Options) {
+			o.Members[0] = "127.0.0.1:1"
 		},
 		"members: N2: address 127.0.0.1:7001 is already used by N1": func(o *Options) {
 			o.Members[2] = o.Members[1]

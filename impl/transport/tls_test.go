@@ -173,6 +173,26 @@ func TestMissingAuthorityDelaysConnections(t *testing.T) {
 	})
 }
 
+func TestDialerNeedsTLS13AndACertificate(t *testing.T) {
+	for want, change := range map[string]func(*tls.Config){
+		"unsupported versions":         func(c *tls.Config) { c.MinVersion, c.MaxVersion = 0, tls.VersionTLS12 },
+		"didn't provide a certificate": func(c *tls.Config) { c.Certificates = nil },
+	} {
+		withNet(t, func(t *testing.T, n testNet) {
+			ca := newCA(t)
+			one := n.start(1, 2, ca.secure)
+			config, err := ca.write(ca.Issue("n2.test")).Client("n1.test")
+			require.NoError(t, err)
+			change(config)
+
+			_, err = tls.Client(n.dial(one), config).Read(make([]byte, 1))
+			require.Error(t, err)
+			settle()
+			require.Contains(t, one.log.String(), want)
+		})
+	}
+}
+
 func TestCertificateMustNameTheDialer(t *testing.T) {
 	withNet(t, func(t *testing.T, n testNet) {
 		ca := newCA(t)

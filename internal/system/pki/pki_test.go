@@ -189,3 +189,26 @@ func TestReadKeySaysWhatIsWrongWithAFile(t *testing.T) {
 	write(t, path, h.keyPEM())
 	require.Equal(t, h.key, must(read()))
 }
+
+func TestRoleDependsOnUnitAndIssuer(t *testing.T) {
+	const own, company = pki.AuthorityPrefix + "bank", "company"
+	for _, test := range []struct {
+		issuer           string
+		units            []string
+		isAdmin, hasRole bool
+	}{
+		{company, nil, false, false},
+		{company, []string{pki.ApplicationUnit}, false, true},
+		{company, []string{pki.AdminUnit}, true, true},
+		{company, []string{pki.AdminUnit, pki.ApplicationUnit}, false, true},
+		{own, nil, true, true},
+		{own, []string{pki.ApplicationUnit}, false, true},
+	} {
+		c := &x509.Certificate{
+			Issuer:  pkix.Name{CommonName: test.issuer},
+			Subject: pkix.Name{OrganizationalUnit: test.units},
+		}
+		require.Equal(t, test.isAdmin, pki.IsAdmin(c), "%+v", test)
+		require.Equal(t, test.hasRole, pki.HasRole(c), "%+v", test)
+	}
+}
