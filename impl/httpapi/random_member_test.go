@@ -99,6 +99,14 @@ type outcome struct {
 	effect effect
 }
 
+// An effect says whether a refused request may have taken effect.
+type effect int
+
+const (
+	noEffect effect = iota
+	unknownEffect
+)
+
 type memberError struct {
 	err error
 	outcome

@@ -6,6 +6,7 @@ import (
 	"context"
 	"crypto/tls"
 	"encoding/json"
+	"flag"
 	"fmt"
 	"io"
 	"log/slog"
@@ -30,10 +31,11 @@ import (
 	"multipaxos/internal/system/pki"
 )
 
+var firstSeed = flag.Uint64("first-seed", 0, "first seed of each random test")
+
 // TestRandomRequests sends valid and invalid requests from all kinds of callers to one server,
 // whose member is scripted. A model of docs/reference/http.md and docs/operate/security.md predicts
-// each call of the member, and each response, audit record and metric. TestRandomFaults has real
-// members, but cannot predict them, and reaches few of their states.
+// each call of the member, and each response, audit record and metric.
 func TestRandomRequests(t *testing.T) {
 	seeded.Test{First: *firstSeed, Seeds: 20, Short: 4, Situations: []string{
 		"200", "400", "403", "404", "405", "406", "409", "410", "413", "421", "422", "500", "501", "503", "504",
@@ -260,6 +262,18 @@ func (s *serverTest) changeCertificates() {
 	default:
 		c.client.CloseIdleConnections()
 	}
+}
+
+// accessOf repeats docs/reference/http.md, so that the model does not trust the table of routes.
+func accessOf(route string) accessLevel {
+	switch route {
+	case "GET /healthz", "GET /healthz/live", "GET /metrics":
+		return publicAccess
+	case "GET /snapshot", "DELETE /members/{member}", "PUT /leader/{member}", "POST /upgrade", "POST /init",
+		"POST /promote/{member}":
+		return adminAccess
+	}
+	return applicationAccess
 }
 
 // denies reports whether the server must respond with 403.
