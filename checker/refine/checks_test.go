@@ -108,6 +108,18 @@ func TestRejectsExecutionOfUndecidedSlot(t *testing.T) {
 	assert.Equal(t, "ExecutedAtOnce", failed.Conjunct)
 }
 
+func TestRejectsDamagedMachine(t *testing.T) {
+	v, n := validatorWithLeader(t)
+	same := v.newMachine()
+	require.NoError(t, same.Restore(n.machine.Snapshot()))
+	require.Nil(t, n.compareMachine(&paxos.Replica{Machine: same}))
+
+	apply(same, "transfer alice bob 1")
+	failed := n.compareMachine(&paxos.Replica{Machine: same})
+	require.NotNil(t, failed)
+	assert.Equal(t, "replica.machine", failed.Field)
+}
+
 func TestRejectsRetainedThatWasNotWritten(t *testing.T) {
 	h, events := recordTrace(t, 7, 10)
 	events[0].Durable.Retained = true
