@@ -34,6 +34,18 @@ var neverSampled = map[string]string{
 	"option Probe":           "it checks progress, which is no property of a state or step",
 	"option ProbeEvery":      "like Probe",
 	"option ProbeEndless":    "like Probe",
+	"option CompareMachines": "like CheckArgument",
+	"option SearchTimeout":   "it only limits the time of Porcupine's search",
+	"option maxSteps":        "it only ends a run",
+	"option Progress":        "it only observes a run",
+	"option Record":          "like Progress",
+	"option RecordEvents":    "like Progress",
+	"option NewScheduler":    "a finished run has the acts that its scheduler chose",
+	"option Source":          "only a random run has it, and this test counts lists of acts",
+	"option Faults":          "like Source",
+	"option Swarm":           "like Source",
+	"option WorstCase":       "like Source",
+	"option Choices":         "like Source",
 }
 
 // A census is a Watcher that notes the actions and the types of messages of one run.
