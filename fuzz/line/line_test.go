@@ -26,10 +26,10 @@ func runTyped(t *testing.T, text string, roles paxos.Constructors) *runs.Outcome
 	return o
 }
 
-func searchFor(t *testing.T, found *runs.Outcome) Result {
-	result, err := Find(t.Context(), found, true, shrink.Options{Budget: 3_000_000})
-	require.NoError(t, err)
-	return result
+func searchFor(t *testing.T, found *runs.Outcome) *Search {
+	s := NewSearch(t.Context(), found, true)
+	require.NoError(t, s.Begin(shrink.Options{Budget: 3_000_000}))
+	return s
 }
 
 func TestLineShowsAWrongResponse(t *testing.T) {
@@ -52,7 +52,8 @@ func TestLineShowsAWrongResponse(t *testing.T) {
 // Deleting moves leads to the empty line, whose recovery bootstraps the cluster and so fails too.
 func TestShortenedLineFailsInItsMoves(t *testing.T) {
 	found := runTyped(t, "MOVES3b00 b $", faultyroles.Plants["forgetful"])
-	s := newSearch(t.Context(), found, false, shrink.Options{Budget: 100_000})
+	s := NewSearch(t.Context(), found, false)
+	s.options.Budget = 100_000
 	short := s.shorten(s.run(Line{"3b00", strings.Fields("1b 2c . 3e . 3c . 1k . 1c . 2k .")}))
 	assert.False(t, s.run(short).FailsInRecovery(), short)
 }
@@ -84,7 +85,7 @@ func TestFailsAlike(t *testing.T) {
 }
 
 func TestTrialKnowsWhereItFails(t *testing.T) {
-	s := newSearch(t.Context(), runTyped(t, "MOVES3b00 b $", faultyroles.Plants["forgetful"]), true, shrink.Options{})
+	s := NewSearch(t.Context(), runTyped(t, "MOVES3b00 b $", faultyroles.Plants["forgetful"]), true)
 	assert.True(t, s.run(Line{Cluster: "3b00"}).FailsInRecovery())
 	assert.False(t, s.run(Line{"3b00", []string{"1b"}}).FailsInRecovery())
 	assert.False(t, s.run(Line{"3b00", []string{"1b", "2w", "3w"}}).isUsable(), "the second wipe is refused")

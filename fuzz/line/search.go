@@ -13,8 +13,15 @@ import (
 	"multipaxos/impl/sim"
 )
 
-// A Result is what [Find] has found.
-type Result struct {
+// This file has the loop of the search for a line, which is a short schedule that a user can type.
+// The loop draws a line, runs it, and shortens it if it fails like the run that was found.
+//
+// A report should not wait for the whole search, so the search has two parts. [Search.Begin] ends
+// soon after the first line that fails alike. [Search.Finish] goes on to look for a line in which a
+// client gets a wrong response. All costs are in the units of shrink.Cost.
+
+// A Search looks for a line that fails like a given run.
+type Search struct {
 	// Best fails like the run that was found, or is nil. It has a wrong response if the search has
 	// found such a line, and is otherwise as short as possible.
 	Best *Trial
@@ -23,28 +30,26 @@ type Result struct {
 	// failure, and need not be fit to type.
 	Harm *runs.Run
 
-	Spent int // the cost, in the units of shrink.Cost
-}
+	Spent int // the cost so far
 
-// A search is the state of one call of Find.
-type search struct {
-	Result
-	harmSize int // estimates how much of Harm remains after shrinking
-
-	found  *runs.Outcome
-	goal   level // the search ends soon after Best shows this much
-	dice   steer.Dice
-	states states
-	failed []Line // shortened lines that fail
+	found    *runs.Outcome
+	goal     level // the search ends soon after Best shows this much
+	harmSize int   // estimates how much of Harm remains after shrinking
+	dice     steer.Dice
+	states   states
+	failed   []Line // shortened lines that fail
 
 	ctx      context.Context
 	options  shrink.Options
+	pauseAt  int // once there is a Best, Begin returns when Spent reaches this
 	finishAt int // unless it is 0, the search ends when Spent reaches this
 	err      error
 }
 
-func newSearch(ctx context.Context, found *runs.Outcome, wantsHarm bool, o shrink.Options) *search {
-	s := &search{found: found, goal: anyFailure, dice: steer.NewDice(1), ctx: ctx, options: o}
+// NewSearch returns a search for a line that fails like found. The lines run with the code and the
+// checks of found. Without wantsHarm, the search ignores wrong responses, and Harm stays nil.
+func NewSearch(ctx context.Context, found *runs.Outcome, wantsHarm bool) *Search {
+	s := &Search{found: found, goal: anyFailure, dice: steer.NewDice(1), ctx: ctx}
 	if !found.SkipValidation {
 		s.finishAt = patience
 	}
@@ -60,30 +65,46 @@ const (
 	// which takes longer.
 	patience = 1_000_000
 
+	glance = 500_000 // the cost for which Begin looks for a wrong response, once it has a line
 	polish = 300_000 // the cost of looking for a shorter line, once one shows enough
 )
 
-// Find searches for a line that fails like found, within o.Budget. The lines run with the code and
-// the checks of found. With wantsHarm, the search goes on until a client gets a wrong response;
-// otherwise Result.Harm is nil. An error means that ctx is done, or that a step did not return, and
-// the Result then has what was found before.
-func Find(ctx context.Context, found *runs.Outcome, wantsHarm bool, o shrink.Options) (Result, error) {
-	s := newSearch(ctx, found, wantsHarm, o)
-	for s.hasBudget() {
-		before := s.rank(s.Best)
-		t := s.run(s.next())
-		if t != nil && t.Outcome.WrongResponse() != nil && !t.matches && s.Best != nil {
-			// The bug strikes in several places. Let it first strike where it was found.
-			t = s.run(t.with(s.Best.on(t.Cluster).Moves, []string{"m", "h"}, t.Moves))
-		}
-		if s.isWorthShortening(t, before) {
-			s.failed = append(s.failed, s.shorten(t))
-		}
+// Begin searches until shortly after the first line that fails alike, within o.Budget. An error
+// means that the context is done, or that a step did not return. The search then keeps what it has
+// found before.
+func (s *Search) Begin(o shrink.Options) error {
+	s.options = o
+	for s.hasBudget() && (s.Best == nil || s.Spent < s.pauseAt) {
+		s.tryNext()
 	}
-	return s.Result, s.err
+	return s.err
 }
 
-func (s *search) hasBudget() bool {
+// Finish continues the search until a client gets a wrong response. o.Budget includes the cost of
+// Begin, and the errors are the same.
+func (s *Search) Finish(o shrink.Options) error {
+	s.options = o
+	for s.hasBudget() {
+		s.tryNext()
+	}
+	return s.err
+}
+
+// tryNext runs one more line, and shortens it if that is worth the cost.
+func (s *Search) tryNext() {
+	before := s.rank(s.Best)
+	t := s.run(s.next())
+	if t != nil && t.Outcome.WrongResponse() != nil && !t.matches && s.Best != nil {
+		// The bug strikes in several places. Let it first strike where it was found, and then lose
+		// all messages (m) and heal all links (h).
+		t = s.run(t.with(s.Best.on(t.Cluster).Moves, []string{"m", "h"}, t.Moves))
+	}
+	if s.isWorthShortening(t, before) {
+		s.failed = append(s.failed, s.shorten(t))
+	}
+}
+
+func (s *Search) hasBudget() bool {
 	if s.err == nil {
 		s.err = s.ctx.Err()
 	}
@@ -91,7 +112,7 @@ func (s *search) hasBudget() bool {
 }
 
 // rank says how good a trial is as the line of the report. t may be nil.
-func (s *search) rank(t *Trial) level {
+func (s *Search) rank(t *Trial) level {
 	if t == nil || !t.matches {
 		return nothing
 	}
@@ -103,7 +124,7 @@ func (s *search) rank(t *Trial) level {
 
 // isWorthShortening reports whether to spend dozens of runs on a trial. That is so for the first
 // one of each rank and for a new Best, and ever more seldom for others.
-func (s *search) isWorthShortening(t *Trial, bestBefore level) bool {
+func (s *Search) isWorthShortening(t *Trial, bestBefore level) bool {
 	switch rank := s.rank(t); {
 	case rank == nothing || rank < bestBefore:
 		return false
@@ -116,7 +137,7 @@ func (s *search) isWorthShortening(t *Trial, bestBefore level) bool {
 }
 
 // next returns a new line, or a variation of one that has got somewhere.
-func (s *search) next() Line {
+func (s *Search) next() Line {
 	parents := s.states.pickOfEachPool(s.dice)
 	if len(s.failed) > 0 {
 		parents = append(parents, steer.OneOf(s.dice, s.failed...))
@@ -128,7 +149,7 @@ func (s *search) next() Line {
 }
 
 // run runs a line, and keeps what it shows. It returns nil if the line cannot be run.
-func (s *search) run(l Line) *Trial {
+func (s *Search) run(l Line) *Trial {
 	t := &Trial{Line: l}
 	moves, err := fuzzinput.ParseSchedule([]byte(strings.ReplaceAll(l.String(), " ", "")))
 	if err != nil {
@@ -142,7 +163,8 @@ func (s *search) run(l Line) *Trial {
 	}
 	t.matches = failsAlike(t.Outcome, s.found)
 	s.states.note(s.dice, t, reached)
-	s.offer(t)
+	s.keepIfSmallestHarm(t.Outcome)
+	s.keepIfBest(t)
 
 	o := t.Outcome
 	s.Spent += shrink.Cost(2, o.Steps+o.Probes.Steps+len(o.Acts), !o.SkipValidation)
@@ -157,7 +179,7 @@ const shortWait = 5 * time.Second
 
 // withChecks gives a line's run the code and the checks of the failure, without the slow checks
 // that cannot matter.
-func (s *search) withChecks(r runs.Run) runs.Run {
+func (s *Search) withChecks(r runs.Run) runs.Run {
 	r.Roles = s.found.Roles
 	r.Checks = s.found.Checks
 	r.SkipExplanation = true
@@ -170,26 +192,37 @@ func (s *search) withChecks(r runs.Run) runs.Run {
 	return r
 }
 
-// offer keeps a trial if it is the best so far.
-func (s *search) offer(t *Trial) {
-	o := t.Outcome
+// keepIfSmallestHarm makes a run the Harm if it has a wrong response, and promises to shrink best.
+func (s *Search) keepIfSmallestHarm(o *runs.Outcome) {
 	size := 50*o.Nodes + 20*o.Stats.Calls + o.Steps
-	if s.goal == wrongResponse && o.WrongResponse() != nil && (s.Harm == nil || size < s.harmSize) {
-		if s.Best == nil && s.Harm == nil {
+	if s.goal != wrongResponse || o.WrongResponse() == nil || s.Harm != nil && size >= s.harmSize {
+		return
+	}
+	if s.Harm == nil {
+		s.pauseAt = s.Spent + glance
+		if s.Best == nil {
 			s.finishAt = s.Spent + patience // short lines do reach the bug, so wait once more
 		}
-		s.Harm, s.harmSize = new(o.Run), size
-		s.Harm.Checks = s.found.Checks
-		s.Harm.HealWithin = 0
 	}
+	s.harmSize = size
+	s.Harm = new(o.Run)
+	s.Harm.Checks = s.found.Checks
+	s.Harm.HealWithin = 0
+}
+
+// keepIfBest makes a trial the Best if it shows more, or shows as much and is easier to read.
+func (s *Search) keepIfBest(t *Trial) {
 	rank, best := s.rank(t), s.rank(s.Best)
-	if rank > nothing && t.isUsable() && (rank > best || rank == best && t.weight() < s.Best.weight()) {
+	switch {
+	case rank == nothing || !t.isUsable():
+	case rank > best:
 		s.Best = t
-		if rank > best {
-			s.finishAt = 0
-		}
-		if rank > best && rank == s.goal {
+		s.pauseAt = s.Spent + glance
+		s.finishAt = 0
+		if rank == s.goal {
 			s.finishAt = s.Spent + polish
 		}
+	case rank == best && t.weight() < s.Best.weight():
+		s.Best = t
 	}
 }

@@ -3,7 +3,7 @@ package line
 import "multipaxos/internal/ddmin"
 
 // shorten simplifies the cluster and deletes moves, as long as the line shows as much.
-func (s *search) shorten(best *Trial) Line {
+func (s *Search) shorten(best *Trial) Line {
 	rank := s.rank(best)
 	try := func(l Line) bool {
 		if !s.hasBudget() || l.String() == best.String() {

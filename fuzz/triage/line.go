@@ -1,7 +1,6 @@
 package triage
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 
@@ -13,10 +12,10 @@ import (
 )
 
 // This file finds the report's line to type: a short schedule that fails like the run that was
-// found. The same search often finds a wrong response, which then saves the other stages.
+// found. The search has two parts. A short one comes before the first shrunk run, and a longer one
+// begins the search for harm. Either may meet a wrong response, whose run then becomes the report.
 
-// lineBudget limits the search for a line. If that finds no wrong response, the other stages begin
-// this much later.
+// lineBudget limits both parts of the search for a line together.
 const lineBudget = 3_000_000
 
 // canHaveLine reports whether FuzzSchedule could show the failure. That target has only this
@@ -28,33 +27,37 @@ func (f Failure) canHaveLine() bool {
 	return isOwn && (!o.SkipValidation || o.ShowsHarm())
 }
 
-// findLine searches for the line, within half of the budget for harm.
-func (f Failure) findLine(ctx context.Context) (line.Result, error) {
+// newLineSearch returns the search for the failure's line.
+func (f Failure) newLineSearch(ctx context.Context) *line.Search {
 	// A wrong response would take the place of a stuck call or of the user's predicate in the report.
 	wantsHarm := !isAboutTime(f.Outcome.Cause()) && !f.breaksPredicate()
-	budget := min(lineBudget, f.harmBudget()/2)
-	// An error means that a step of some line did not return. The other stages still have a report.
-	result, _ := withProgress(f, "searching for a short schedule", budget, func(o shrink.Options) (line.Result, error) {
-		return line.Find(ctx, f.Outcome, wantsHarm, o)
-	})
-	return result, ctx.Err()
+	return line.NewSearch(ctx, f.Outcome, wantsHarm)
 }
 
-// shrinkLine returns the run for the pages, given a line's run with a wrong response.
-func (f Failure) shrinkLine(ctx context.Context, r runs.Run) (*savedrun.File, error) {
-	file, err := f.shrinkHarm(r, runs.Linearizability)
-	if err != nil || file.Steps <= shortPage {
-		return file, err
+// searchLines runs a part of f.lines, if the report has a line. It returns the run with a wrong
+// response that the search has met, or nil.
+func (f Failure) searchLines(ctx context.Context, part func(*line.Search, shrink.Options) error) (*runs.Run, error) {
+	if f.lines == nil {
+		return nil, nil
 	}
-	return f.orShorterPlan(ctx, file)
+	budget := min(lineBudget, f.harmBudget()/2)
+	// An error means that a step of some line did not return. The other stages still have a report.
+	harm, _ := withProgress(f, "searching for a short schedule", budget, func(o shrink.Options) (*runs.Run, error) {
+		err := part(f.lines, o)
+		return f.lines.Harm, err
+	})
+	return harm, ctx.Err()
 }
 
 // shortPage is the number of steps up to which a line's shrunk run is good enough for the pages.
 const shortPage = 60
 
-// orShorterPlan returns the run of a line, or a shorter one from a brief search with plans. A plan
-// delivers only the messages that matter, so its run often shrinks further.
+// orShorterPlan returns the shrunk run of a line, or a shorter one from a brief search with plans. A
+// plan delivers only the messages that matter, so its run often shrinks further.
 func (f Failure) orShorterPlan(ctx context.Context, file *savedrun.File) (*savedrun.File, error) {
+	if file.Steps <= shortPage {
+		return file, nil
+	}
 	budget := min(lineBudget, f.harmBudget()/2)
 	found, err := withProgress(f, "searching for a shorter run", budget, func(o shrink.Options) (search.Result, error) {
 		return search.Harm(ctx, f.Outcome.Run, o)
@@ -69,16 +72,12 @@ func (f Failure) orShorterPlan(ctx context.Context, file *savedrun.File) (*saved
 	return file, nil
 }
 
-// harmBudget returns the budget of the search for harm.
-func (f Failure) harmBudget() int {
-	if f.HarmBudget == 0 && isAboutTime(f.Outcome.Property()) {
-		return search.HarmBudget / 8 // a bug that stalls the cluster rarely gives a wrong response as well
+// describeLine returns what a report says about the line so far.
+func (f Failure) describeLine() string {
+	if f.lines == nil {
+		return ""
 	}
-	return cmp.Or(f.HarmBudget, search.HarmBudget)
-}
-
-// describeLine returns what a report says about the line. best may be nil.
-func describeLine(best *line.Trial) string {
+	best := f.lines.Best
 	if best == nil {
 		return "no short schedule was found that fails in the same way\n"
 	}

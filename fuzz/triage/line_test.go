@@ -1,6 +1,8 @@
 package triage
 
 import (
+	"context"
+	"errors"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -9,6 +11,9 @@ import (
 	"multipaxos/checker/refine"
 	"multipaxos/fuzz/runs"
 	"multipaxos/fuzz/runs/faultyroles"
+	"multipaxos/fuzz/savedrun"
+	"multipaxos/fuzz/shrink"
+	"multipaxos/impl/sim"
 )
 
 // The search for a line meets the wrong responses of any bug in the code. Such a run becomes the
@@ -18,8 +23,52 @@ func TestWrongResponseDoesNotReplaceAPredicate(t *testing.T) {
 		var o runs.Outcome
 		o.Roles = faultyroles.Plants["forgetful"]
 		o.Failures = []runs.Failure{runs.StepFailure(&refine.Verdict{IsPredicate: isPredicate})}
-		found, err := Failure{Outcome: &o, HarmBudget: 400_000}.findLine(t.Context())
-		require.NoError(t, err)
-		assert.Equal(t, isPredicate, found.Harm == nil)
+		lines := Failure{Outcome: &o}.newLineSearch(t.Context())
+		require.NoError(t, lines.Begin(shrink.Options{Budget: 200_000}))
+		assert.Equal(t, isPredicate, lines.Harm == nil)
 	}
 }
+
+// No line gives this bug a wrong response, so the search for one uses up its budget.
+func TestLongSearchForALineFollowsTheFirstShrunkRun(t *testing.T) {
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
+	f := failing(t, runs.Run{Machine: "kv", Nodes: 3, Clients: 1, Operations: 1, Roles: waveringRoles(),
+		DroppedRules: sim.DroppedRules{HarmOnly: true}})
+	f.HarmBudget = 0
+	f.lines = f.newLineSearch(ctx) // WantsLine would refuse the test's roles
+
+	const shortSearch = 700_000
+	f.NewBar = func(string, int) Bar {
+		return barFunc(func() {
+			if f.lines.Spent > shortSearch {
+				interrupt()
+			}
+		})
+	}
+	var soFar *savedrun.File
+	_, err := f.investigate(ctx, func(file *savedrun.File) error {
+		soFar = file
+		return nil
+	})
+	require.NotNil(t, soFar, "no shrunk run after %d units", f.lines.Spent)
+	assert.Contains(t, soFar.Line, "f.Add")
+	assert.ErrorIs(t, err, context.Canceled)
+	assert.Greater(t, f.lines.Spent, shortSearch, "the search goes on afterwards")
+}
+
+func TestQuickWrongResponseOfALineIsTheOnlyReport(t *testing.T) {
+	f := wrongStep(t)
+	f.HarmBudget = 2_000_000
+	f.lines = f.newLineSearch(t.Context())
+	file, err := f.investigate(t.Context(), func(*savedrun.File) error { return errors.New("a long search follows") })
+	require.NoError(t, err)
+	assert.True(t, showsWrongResponse(file))
+	assert.Contains(t, file.Line, "wrong response")
+}
+
+// A barFunc is a Bar that is called at each progress.
+type barFunc func()
+
+func (b barFunc) Set(int) { b() }
+func (barFunc) End()      {}

@@ -51,7 +51,7 @@ func (out Output) printSoFar(shrunk *savedrun.File) error {
 		return err
 	}
 	goal := "the effect on clients"
-	if isLongWrongResponse(shrunk) {
+	if showsWrongResponse(shrunk) {
 		goal = "a shorter run"
 	}
 	fmt.Fprintf(out.Writer, "\n%s\nsearching for %s; Ctrl-C skips this, and keeps the files above\n",
