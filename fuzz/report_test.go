@@ -119,7 +119,7 @@ func TestFirstReportSavesTheRun(t *testing.T) {
 	}
 	wantText(t, report, runs.CommandToReplay(files[0])+"\n")
 
-	s, err := runs.ReadSchedule(files[0])
+	s, err := runs.ReadRun(files[0])
 	must(t, err)
 	s.Roles = o.Roles
 	again, err := s.Do(nil)

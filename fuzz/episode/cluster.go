@@ -8,12 +8,13 @@ import (
 	"multipaxos/fuzz/runs"
 )
 
-// This file draws the cluster of a run: its size, its settings and the calls of its clients.
+// This file draws the cluster of a run: its size, its settings and the calls of its clients. In a
+// list to draw from, a repeated value is more likely.
 
 // RandomCluster returns a bank with small limits in slots (Checkpoint, Window and Alpha), so that a
 // short run can trim the log and complete a membership change.
 func RandomCluster(d steer.Dice) runs.Run {
-	s := runs.Run{
+	cluster := runs.Run{
 		Machine:    "bank",
 		Nodes:      steer.OneOf(d, 3, 3, 3, 3, 3, 3, 3, 3, 3, 5, 5, 5, 4, 4, 2, 1),
 		Checkpoint: steer.OneOf(d, 1, 1, 1, 2),
@@ -23,27 +24,28 @@ func RandomCluster(d steer.Dice) runs.Run {
 		Reads:      d.OneIn(3),
 		Joiners:    steer.OneOf(d, 0, 0, 0, 0, 1, 2),
 	}
-	return Resize(s, s.Nodes)
+	return Resize(cluster, cluster.Nodes)
 }
 
 // Resize returns the cluster with this many nodes, and with two clients for each if the limit on
 // clients allows that. The clients make the calls of [Calls].
-func Resize(s runs.Run, nodes int) runs.Run {
-	s.Nodes = nodes
-	s.Joiners = min(s.Joiners, nodes-1)
-	s.Clients = min(runs.MaxClients, max(4, 2*nodes))
-	s.Calls = make([][]runs.Call, s.Clients)
-	for client := range s.Calls {
-		s.Calls[client] = Calls(s, client)
+func Resize(cluster runs.Run, nodes int) runs.Run {
+	cluster.Nodes = nodes
+	cluster.Joiners = min(cluster.Joiners, nodes-1)
+	cluster.Clients = min(runs.MaxClients, max(4, 2*nodes))
+	cluster.Calls = make([][]runs.Call, cluster.Clients)
+	for client := range cluster.Calls {
+		cluster.Calls[client] = Calls(cluster, client)
 	}
-	return s
+	return cluster
 }
 
 // Calls returns the calls that a client makes. A deposit returns the new balance, so it also
-// reveals the state. A read is worth testing only if it bypasses the log. If reads do (s.Reads),
-// the second client of each node gets an empty list, which means that it only reads.
-func Calls(s runs.Run, client int) []runs.Call {
-	if s.Reads && client >= s.Nodes {
+// reveals the state. A read is worth testing only if it bypasses the log. If reads do
+// (cluster.Reads), the second client of each node gets an empty list, which means that it only
+// reads.
+func Calls(cluster runs.Run, client int) []runs.Call {
+	if cluster.Reads && client >= cluster.Nodes {
 		return nil
 	}
 	return slices.Repeat([]runs.Call{runs.CallDeposit}, 8)
@@ -52,49 +54,49 @@ func Calls(s runs.Run, client int) []runs.Call {
 // cluster returns the cluster of the walk. The walk goes on drawing from d, so even a plain cluster
 // must make the draws whose results it overwrites.
 func (w Walk) cluster(d steer.Dice) runs.Run {
-	s := RandomCluster(steer.NewDice(uint64(d.Random.Uint32())))
-	s = Resize(s, cmp.Or(w.Nodes, max(s.Nodes, 3, w.minMembers())))
-	s.Operations = runs.MaxOperations
-	s.Reads = !d.OneIn(8)
-	s.Learners = d.OneIn(3)
-	s.Sessions = steer.OneOf(d, 0, 0, 1, 2)
+	r := RandomCluster(steer.NewDice(uint64(d.Random.Uint32())))
+	r = Resize(r, cmp.Or(w.Nodes, max(r.Nodes, 3, w.minMembers())))
+	r.Operations = runs.MaxOperations
+	r.Reads = !d.OneIn(8)
+	r.Learners = d.OneIn(3)
+	r.Sessions = steer.OneOf(d, 0, 0, 1, 2)
 
 	// Alpha limits the slots in flight. With many, nodes more often differ in their votes and
 	// decisions, and a membership change lasts long enough to be interrupted.
-	s.Alpha = steer.OneOf(d, 1, 2, 4, 8, 8, 8, 15, 15, 15, 15)
+	r.Alpha = steer.OneOf(d, 1, 2, 4, 8, 8, 8, 15, 15, 15, 15)
 
 	if w.Plain {
-		s.Joiners = 0
-		s.Learners = false
-		s.Sessions = 0
-		s.Reads = true
-		s.Alpha = 4
-		s.Checkpoint = 1
-		s.Window = 1
+		r.Joiners = 0
+		r.Learners = false
+		r.Sessions = 0
+		r.Reads = true
+		r.Alpha = 4
+		r.Checkpoint = 1
+		r.Window = 1
 	}
-	for client := range s.Calls {
-		s.Calls[client] = slices.Repeat(Calls(s, client), 8) // enough for a walk
+	for client := range r.Calls {
+		r.Calls[client] = slices.Repeat(Calls(r, client), 8) // enough for a walk
 	}
-	if w.Machine != "" && w.Machine != s.Machine { // its operations come from a seed
-		s.Machine = w.Machine
-		s.Calls = nil
-		s.Seed = runs.ShortSeed(w.Seed)
+	if w.Machine != "" && w.Machine != r.Machine { // its operations come from a seed
+		r.Machine = w.Machine
+		r.Calls = nil
+		r.Seed = runs.ShortSeed(w.Seed)
 	}
 	if w.ByteLimits {
 		limits := steer.NewDice(0)
 		limits.Reseed(w.Seed, 1)
-		s.CheckpointBytes = limits.Random.IntN(4) * 100
-		s.CatchupWindow = 1 + limits.Random.IntN(2000)
+		r.CheckpointBytes = limits.Random.IntN(4) * 100
+		r.CatchupWindow = 1 + limits.Random.IntN(2000)
 	}
 	if w.Probes != NoProbes {
-		w.addProbes(&s)
+		w.addProbes(&r)
 	}
-	s.Roles = w.Roles
-	s.Watchdog = w.Watchdog
+	r.Roles = w.Roles
+	r.Watchdog = w.Watchdog
 	if w.Adapt != nil {
-		s = w.Adapt(s)
+		r = w.Adapt(r)
 	}
-	return s
+	return r
 }
 
 // probeEvery is the number of acts between two probes. More frequent probes would see much the same
@@ -102,18 +104,18 @@ func (w Walk) cluster(d steer.Dice) runs.Run {
 const probeEvery = 25
 
 // addProbes makes the walk check progress from its states.
-func (w Walk) addProbes(s *runs.Run) {
-	s.ProbeEvery = probeEvery
-	s.AskAhead = true // as in a server, a node may begin a read while another is in flight
+func (w Walk) addProbes(cluster *runs.Run) {
+	cluster.ProbeEvery = probeEvery
+	cluster.AskAhead = true // as in a server, a node may begin a read while another is in flight
 	if w.Seed%4 == 0 {
-		s.Alpha = 0 // the large default, under which a leader that works on one slot at a time stands out
+		cluster.Alpha = 0 // the large default, under which a leader that works on one slot at a time stands out
 	}
 	if w.Probes == EndlessFaults {
-		s.ProbeEndless = true
-		s.ProbeEvery *= max(1, s.Nodes-3) // each probe of a larger cluster takes more steps
+		cluster.ProbeEndless = true
+		cluster.ProbeEvery *= max(1, cluster.Nodes-3) // each probe of a larger cluster takes more steps
 	}
 	if w.FewerProbes {
-		s.ProbeEvery *= 2
+		cluster.ProbeEvery *= 2
 	}
 }
 

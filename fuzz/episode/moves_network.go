@@ -9,6 +9,9 @@ import (
 
 // This file has the moves that concern messages and links. The simulator knows nothing of the cuts:
 // a message on a cut link stays in flight only because no move delivers it.
+//
+// A move acts on m.node, which the last digit of the list has selected; m.other is the node that
+// was selected before. In the text of a Result, NODE stands for m.node.
 
 // maxDeliveries bounds a move, because a bug can make the nodes exchange messages for ever.
 const maxDeliveries = 100

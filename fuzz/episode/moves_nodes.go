@@ -75,10 +75,7 @@ func (m *mover) actOnCall(k sim.ActKind, at paxos.Address) Result {
 }
 
 func (m *mover) snapshot(node paxos.Address) Result {
-	found := m.Trigger(func(e sim.Pending) bool {
-		return e.Kind == sim.Alarm && e.Node == node && e.Timer.Kind == paxos.CheckpointTimeout
-	})
-	return doneIf(found, "no snapshot is due")
+	return doneIf(m.Checkpoint(node), "no snapshot is due")
 }
 
 // fire fires the earliest timer of these nodes.

@@ -7,6 +7,9 @@ import (
 	"multipaxos/impl/paxos"
 )
 
+// This file records what each move of a schedule has done, such as "n": the next message arrives.
+// check replay --explain prints these records, so that a user sees why a move had no effect.
+
 // A Played says what became of one move in a run.
 type Played struct {
 	Move   byte   // the move's character, or 0 for the walk that follows the list
@@ -14,7 +17,7 @@ type Played struct {
 	Result Result
 
 	node, other paxos.Address // the nodes that were selected
-	words       string
+	words       string        // describes the move, with NODE and OTHER in place of those nodes
 }
 
 // A Result says whether a move had its effect, and if not, why.

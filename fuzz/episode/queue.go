@@ -10,9 +10,10 @@ import (
 	"multipaxos/impl/sim"
 )
 
-// This file keeps a walker's copy of the simulator's pending events: messages, timers, clients'
-// turns and restarts. A walker looks at them before each of its thousands of acts. An act changes
-// few events, so updating a copy costs far less than reading them all.
+// This file keeps a copy of the simulator's pending events: messages, timers, clients' turns and
+// restarts. The walker, which steers a long random run, looks at them before each of its thousands
+// of acts. An act changes few events, so updating a copy costs far less than reading them all. The
+// rank of an event is its position by due time.
 
 // A queue holds the pending events that an act can select.
 //
@@ -74,13 +75,15 @@ func (w *walker) scan() {
 }
 
 func (q *queue) insertUnread(rank int) {
-	q.events, q.classes = insert(q.events, rank, event{}), insert(q.classes, rank, unread)
+	q.events = insert(q.events, rank, event{})
+	q.classes = insert(q.classes, rank, unread)
 }
 
 // read copies the event of this rank from the simulator.
 func (w *walker) read(rank int) {
 	p := w.view.Pending(rank)
-	e, c := event{id: p.ID, traceID: p.Message, to: p.Node}, class(p.Kind)
+	e := event{id: p.ID, traceID: p.Message, to: p.Node}
+	c := class(p.Kind)
 	if m := p.Envelope.Message; m != nil {
 		e.kind = steer.KindOf(m)
 		e.isMessage = true
@@ -90,7 +93,8 @@ func (w *walker) read(rank int) {
 		c = withheld
 	}
 	w.count(&e, 1)
-	w.events[rank], w.classes[rank] = e, c
+	w.events[rank] = e
+	w.classes[rank] = c
 	w.classify(rank)
 }
 
@@ -119,7 +123,8 @@ func (q *queue) ranksOf(wanted sim.PendingKind) iter.Seq[int] {
 	return func(yield func(int) bool) {
 		for rank := 0; ; rank++ {
 			skipped := bytes.IndexByte(q.classes[rank:], class(wanted))
-			if rank += skipped; skipped < 0 || !yield(rank) {
+			rank += skipped
+			if skipped < 0 || !yield(rank) {
 				return
 			}
 		}

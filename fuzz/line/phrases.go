@@ -84,9 +84,11 @@ var meanwhile = []string{
 func randomLine(d steer.Dice, found *runs.Outcome) Line {
 	oneOf := func(list string) string { return string(steer.OneOf(d, []byte(list)...)) }
 	// A character that occurs more often is drawn more often.
-	size, variant, settings := oneOf("333333333245"), oneOf("bbbbbbbbbbbbl"), "00"
+	size := oneOf("333333333245")
+	variant := oneOf("bbbbbbbbbbbbl") // the bank, seldom with a server's limits
+	settings := "00"
 	if found.Probed != nil {
-		variant = oneOf("ppe")
+		variant = oneOf("ppe") // with probes, which are tests of progress
 	}
 	if d.OneIn(3) {
 		const digits = "0123456789abcdefghijklmnopqrstuvwxyz"
@@ -131,14 +133,19 @@ func drawMoves(d steer.Dice, size, n int) (moves []string) {
 		if tellsStories && (i == 0 || d.OneIn(4)) {
 			phrase = drawLateStory(d)
 		}
-		moves = slices.AppendSeq(moves, strings.FieldsSeq(strings.Map(func(c rune) rune {
-			if 'A' <= c && c <= 'C' {
-				return rune(nodes[int(c-'A')%size])
-			}
-			return c
-		}, phrase)))
+		moves = append(moves, movesOf(phrase, nodes)...)
 	}
 	return moves
+}
+
+// movesOf returns the moves of a phrase, with the first three nodes in place of A, B and C.
+func movesOf(phrase string, nodes []byte) []string {
+	return strings.Fields(strings.Map(func(c rune) rune {
+		if 'A' <= c && c <= 'C' {
+			return rune(nodes[int(c-'A')%len(nodes)])
+		}
+		return c
+	}, phrase))
 }
 
 // drawLateStory returns the phrases of one of the lateStories.

@@ -11,6 +11,7 @@ import (
 	"multipaxos/fuzz/runs"
 	"multipaxos/fuzz/shrink"
 	"multipaxos/impl/sim"
+	"multipaxos/internal/ddmin"
 )
 
 // This file has the loop of the search for a line, which is a short schedule that a user can type.
@@ -225,4 +226,45 @@ func (s *Search) keepIfBest(t *Trial) {
 	case rank == best && t.weight() < s.Best.weight():
 		s.Best = t
 	}
+}
+
+// shorten simplifies the cluster and deletes moves, as long as the line shows as much.
+func (s *Search) shorten(best *Trial) Line {
+	rank := s.rank(best)
+	// try makes l the best if it shows as much, and is easier to read.
+	try := func(l Line) bool {
+		if !s.hasBudget() || l.String() == best.String() {
+			return false
+		}
+		t := s.run(l)
+		isBetter := s.rank(t) >= rank && t.weight() < best.weight()
+		if isBetter {
+			best = t
+		}
+		return isBetter
+	}
+	deliverAll, bringUp := []string{"."}, []string{"1b"}
+	for before := (*Trial)(nil); best != before; { // until a round changes nothing
+		before = best
+		for _, cluster := range simplerClusters(best.Cluster) {
+			try(best.on(cluster))
+		}
+		ddmin.ReduceBackward(best.Moves, s.hasBudget, func(moves []string) ([]string, bool) {
+			return moves, try(best.with(moves))
+		})
+		if best.FailsInRecovery() { // one more move may do the work of the recovery
+			_ = try(best.with(best.Moves, deliverAll)) || try(best.with(best.Moves, bringUp))
+		}
+		for i := 0; i+2 <= len(best.Moves); i++ { // two moves may undo each other, or do the work of one
+			head, tail := best.Moves[:i], best.Moves[i+2:]
+			_ = try(best.with(head, tail)) || try(best.with(head, deliverAll, tail))
+		}
+	}
+	return best.Line
+}
+
+// simplerClusters returns clusters with fewer nodes or plainer settings, the simplest first.
+func simplerClusters(cluster string) []string {
+	size, variant, settings := cluster[:1], cluster[1:2], cluster[2:]
+	return []string{"2" + plainBank, "3" + plainBank, size + plainBank, size + variant + "00", "3" + variant + settings}
 }

@@ -7,9 +7,10 @@ import (
 	"multipaxos/impl/sim"
 )
 
-// A wrong response comes in stages: a wrong step, a slot at risk, a broken invariant. A random list
-// seldom gets through all of them. So the search remembers a short way to each state that a list
-// has reached, and continues those ways.
+// This file guides the search for a line, a short list of moves in which a bug shows. A wrong
+// response comes in stages: a wrong step, a slot at risk, a broken invariant. A random line seldom
+// gets through all of them. So the search remembers a way to each state that it has reached, which
+// is the shortest line that leads there, and continues those ways.
 
 // A state summarizes a cluster after a move. It names no node, ballot or value, so the same hazard
 // is the same state in every run.
@@ -17,7 +18,7 @@ type state struct {
 	slot       plan.SlotState
 	unpromised bool  // a node leads although a majority could still vote in a lower ballot
 	shown      level // what the run has shown so far
-	isOther    bool  // that was not the failure that was found
+	isOtherBug bool  // what it has shown is not the failure that was found
 }
 
 // statesOf returns a state for each slot that the nodes execute next.
@@ -35,7 +36,7 @@ type states struct {
 
 	// pools has the values of ways, by what they show and by whether their slot is at risk. Each
 	// pool gets the same share of the search, however few states it has.
-	pools [wrongResponse][2][]*Line
+	pools [wrongResponse]struct{ safe, atRisk []*Line }
 }
 
 // note adds the states that a trial has reached after each of its moves.
@@ -46,7 +47,8 @@ func (s *states) note(d steer.Dice, t *Trial, reached [][]state) {
 			continue
 		}
 		way = append(way, t.Moves[i])
-		shown, last := nothing, t.played[i+1].After
+		shown := nothing
+		last := t.played[i+1].After // the last event of this move
 		if o := t.Outcome; breaksSafety(o) && o.Violation().Event <= last {
 			shown = brokenSafety
 		} else if o.WrongStep() != nil && o.WrongStep().Seq <= last {
@@ -54,7 +56,7 @@ func (s *states) note(d steer.Dice, t *Trial, reached [][]state) {
 		}
 		for _, key := range list {
 			key.shown = shown
-			key.isOther = shown > nothing && !t.matches
+			key.isOtherBug = shown > nothing && !t.matches
 			s.add(d, key, Line{t.Cluster, way})
 		}
 	}
@@ -70,21 +72,21 @@ func (s *states) add(d steer.Dice, key state, way Line) {
 		}
 		known = new(Line)
 		s.ways[key] = known
-		pool := &s.pools[key.shown][0]
+		pool := &s.pools[key.shown].safe
 		if key.slot.Unsafe() || key.unpromised {
-			pool = &s.pools[key.shown][1]
+			pool = &s.pools[key.shown].atRisk
 		}
 		*pool = append(*pool, known)
 	} else if longer := len(way.Moves) - len(known.Moves); longer > 4 || longer > 0 && !d.OneIn(8) {
 		return
 	}
-	*known = way.with(way.Moves)
+	*known = way.with(way.Moves) // a copy
 }
 
 // pickOfEachPool returns a random way from each pool that has one.
 func (s *states) pickOfEachPool(d steer.Dice) (ways []Line) {
 	for _, pair := range s.pools {
-		for _, pool := range pair {
+		for _, pool := range [][]*Line{pair.safe, pair.atRisk} {
 			if len(pool) > 0 {
 				ways = append(ways, *steer.OneOf(d, pool...))
 			}

@@ -10,6 +10,9 @@ import (
 	"multipaxos/fuzz/runs"
 )
 
+// This file judges the run of one line, a short schedule that a user can type: whether it fails
+// like the run that was found, how much it shows, and how easy it is to read.
+
 // A Trial is a line, and what its run has shown.
 type Trial struct {
 	Line
@@ -69,8 +72,10 @@ var keys = regexp.MustCompile(`\[[^]]*]|\d+`)
 // the failure, but its moves need not explain it.
 func (t *Trial) FailsInRecovery() bool {
 	first := t.Outcome.Failures[0]
-	isOfHeader := first.Step != nil && first.Event == 0
-	return !isOfHeader && (first.Event == 0 || first.Event > t.played[len(t.Moves)].After)
+	if first.Event == 0 { // a wrong step precedes all events; other checks judge the finished run
+		return first.Step == nil
+	}
+	return first.Event > t.played[len(t.Moves)].After
 }
 
 // isUsable reports whether FuzzSchedule would accept the line as a starting input.
@@ -82,16 +87,17 @@ func (t *Trial) isUsable() bool {
 // mayBeRefused reports whether the line takes a disk or a member away after its wrong step. The
 // fixed code is in another state by then, in which the fault model might refuse that move.
 func (t *Trial) mayBeRefused() bool {
+	const refusable = "wvrj" // wipe, bring back a previous disk, remove, join
 	wrong := t.Outcome.WrongStep()
 	return wrong != nil && slices.ContainsFunc(t.played, func(p episode.Played) bool {
-		return p.After >= wrong.Seq && strings.IndexByte("wvrj", p.Move) >= 0
+		return p.After >= wrong.Seq && strings.IndexByte(refusable, p.Move) >= 0
 	})
 }
 
-// weight estimates how much there is to read, and to doubt.
+// weight estimates how much there is to read, and to doubt, in characters of the line.
 func (t *Trial) weight() int {
 	weight := len(t.String()) + 2*t.nodes()
-	if t.Cluster[1:] != "b00" {
+	if t.Cluster[1:] != plainBank {
 		weight += 8
 	}
 	if t.FailsInRecovery() {

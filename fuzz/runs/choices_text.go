@@ -108,7 +108,7 @@ func (p *scheduleParser) parseRun(worstCase bool) (r Run, err error) {
 		p.parseChoices(&r, worstCase)
 	} else {
 		p.parse()
-		r = p.s
+		r = p.run
 	}
 	return r, p.err
 }

@@ -164,7 +164,7 @@ func (r Run) execute(w workload.Workload, options sim.Options, chooser sim.Choos
 			return nil, err
 		}
 		if r.CheckArgument {
-			options.BrokenRules = checks.brokenRules
+			options.BrokenRules = checks.takeBrokenRules
 		}
 	}
 	if r.KeepGoing {

@@ -6,8 +6,13 @@ import (
 	"strings"
 
 	"multipaxos/checker/tracepage"
+	"multipaxos/checker/tracepage/suspect"
+	"multipaxos/impl/paxos"
+	"multipaxos/impl/sim"
+	"multipaxos/impl/sim/probe"
 	"multipaxos/impl/trace"
 	"multipaxos/impl/trace/ballots"
+	"multipaxos/internal/system/stall"
 )
 
 // This file turns the failures of an [Outcome] into findings, the form in which verdict.json and
@@ -76,9 +81,9 @@ func (o *Outcome) withHistory(v tracepage.Verdict, open func() (*trace.Reader, e
 
 // BreaksOnlyRules reports whether a verdict has a broken rule, and no harm.
 func BreaksOnlyRules(v tracepage.Verdict) bool {
-	has := func(class func(string) bool) bool {
+	has := func(isOfClass func(property string) bool) bool {
 		return slices.ContainsFunc(v.Findings, func(f tracepage.Finding) bool {
-			return class(cmp.Or(f.Invariant, f.Property))
+			return isOfClass(cmp.Or(f.Invariant, f.Property))
 		})
 	}
 	return has(IsRule) && !has(IsHarm)
@@ -119,4 +124,44 @@ func (o *Outcome) withConflict(findings []tracepage.Finding,
 		conflict.Property = OneValueChosen
 	}
 	return append(findings, conflict), nil
+}
+
+// findingOf describes a violation, with the suspects: the functions that are most likely at fault.
+// They come from the stack of a panic, or from the symptoms of a stuck cluster.
+func (o *Outcome) findingOf(x *sim.Violation) tracepage.Finding {
+	f := tracepage.Finding{Property: x.Property, Event: x.Event, Text: x.Detail}
+	if !o.KeepGoing {
+		f.Time = o.Virtual // the violation ended the run
+	}
+
+	frames := suspect.Frames(x.Stack)
+	isStuck := slices.Contains([]string{sim.Progress, "Liveness", "Budget"}, CheckOf(x.Property))
+	switch {
+	case len(frames) > 0:
+		for _, frame := range frames {
+			f.Stack = append(f.Stack, frame.String())
+		}
+		f.Suspects = suspect.FindPanic(frames)
+		f.Code = f.Stack[:1:1]
+	case x.Stack != "": // there is a stack, but none of its frames was recognized
+		f.Stack = []string{stall.Unreadable}
+	case isStuck && o.Stuck != nil && o.WrongStep() == nil: // a step that the spec forbids would be the cause
+		f.Suspects = suspect.FindStuck(symptomsOf(o.Stuck))
+		f.Code = suspect.Code(f.Suspects)
+	}
+	// The helpers are the functions on whose results the suspects rely.
+	f.Helpers = suspect.Helpers(f.Suspects)
+	return f
+}
+
+// symptomsOf returns the facts about a stuck cluster that point to code.
+func symptomsOf(r *probe.Report) (s suspect.Stuck) {
+	for _, t := range r.LostTimers {
+		s.LostTimers = append(s.LostTimers, suspect.Timer{Role: t.Role, Kind: t.Kind, Flag: t.Flag})
+	}
+	s.HasHeartbeats = slices.ContainsFunc(r.Repeats, func(x probe.Repeat) bool {
+		_, ok := x.Message.(paxos.Active) // Active is the leader's heartbeat
+		return ok
+	})
+	return s
 }

@@ -20,15 +20,15 @@ type historyRecorder struct {
 	afterResponse     func(calls int)    // lets a checker examine the history so far; may be nil
 }
 
-func newHistoryRecorder(s Run, w workload.Workload) *historyRecorder {
+func newHistoryRecorder(run Run, w workload.Workload) *historyRecorder {
 	header := linear.Header{
-		Machine: s.Machine, Initial: w.NewMachine().Snapshot(), Seed: s.Seed,
-		Run: map[string]string{"command": s.recordedCommand()},
+		Machine: run.Machine, Initial: w.NewMachine().Snapshot(), Seed: run.Seed,
+		Run: map[string]string{"command": run.recordedCommand()},
 	}
-	for i := range s.Nodes {
+	for i := range run.Nodes {
 		header.Nodes = append(header.Nodes, paxos.Address(i+1).String())
 	}
-	return &historyRecorder{recorder: linear.NewRecorder(header), operations: s.Operations, progress: s.Progress}
+	return &historyRecorder{recorder: linear.NewRecorder(header), operations: run.Operations, progress: run.Progress}
 }
 
 // progressEvery is the number of calls between two reports of progress.

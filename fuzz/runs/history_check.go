@@ -11,7 +11,8 @@ import (
 // This file checks the history at the end of a run. The check is fast because it follows the order
 // of the decided slots. But another design may answer correctly in another order, so a failure is
 // one of Linearizability only once a second check, of the calls and responses alone, has confirmed
-// it. Otherwise the run has only broken the rule SlotOrder.
+// it. Otherwise the run has only broken the rule SlotOrder. A run may drop that rule: it then lists
+// the breach in o.Rules, and does not fail.
 
 // checkHistory checks linearizability, even if the run ended in a violation.
 func (o *Outcome) checkHistory(options linear.Options) error {

@@ -18,7 +18,7 @@ type Waits map[string]map[int]int
 
 // add counts the responses of a history.
 func (w Waits) add(h *linear.History) {
-	for called, answered := range completedCalls(h) {
+	for called, answered := range CompletedCalls(h) {
 		if w[called.Node] == nil {
 			w[called.Node] = map[int]int{}
 		}
@@ -26,8 +26,8 @@ func (w Waits) add(h *linear.History) {
 	}
 }
 
-// completedCalls yields each call that has a response, with that response, in response order.
-func completedCalls(h *linear.History) iter.Seq2[*linear.Event, *linear.Event] {
+// CompletedCalls yields each call that has a response, with that response, in response order.
+func CompletedCalls(h *linear.History) iter.Seq2[*linear.Event, *linear.Event] {
 	type call struct{ client, seq uint64 }
 	return func(yield func(_, _ *linear.Event) bool) {
 		calls := map[call]*linear.Event{}

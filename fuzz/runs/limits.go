@@ -33,49 +33,49 @@ const (
 func ShortSeed[N uint32 | uint64](n N) uint64 { return uint64(n) & maxSeed }
 
 // Validate returns an error if a run from acts exceeds a limit or names something unknown.
-func (s Run) Validate() error {
-	for _, f := range append(s.fields(), s.optionalFields()...) {
+func (r Run) Validate() error {
+	for _, f := range append(r.fields(), r.optionalFields()...) {
 		if *f.value < f.least || *f.value > f.most {
 			return fmt.Errorf("%s must be between %d and %d, not %d", f.name, f.least, f.most, *f.value)
 		}
 	}
-	if s.Seed > maxSeed {
-		return fmt.Errorf("seed %d exceeds %d", s.Seed, maxSeed)
+	if r.Seed > maxSeed {
+		return fmt.Errorf("seed %d exceeds %d", r.Seed, maxSeed)
 	}
-	if s.Faults != (sim.Faults{}) || s.Swarm || s.Choices != nil {
+	if r.Faults != (sim.Faults{}) || r.Swarm || r.Choices != nil {
 		return errors.New("a run from acts has no random faults or choices; set its Source")
 	}
-	if err := workload.Known(s.Machine); err != nil {
+	if err := workload.Known(r.Machine); err != nil {
 		return err
 	}
-	if err := s.validateCalls(); err != nil {
+	if err := r.validateCalls(); err != nil {
 		return err
 	}
-	if err := ValidateDropped(s.Dropped); err != nil {
+	if err := ValidateDropped(r.Dropped); err != nil {
 		return err
 	}
-	if len(s.Acts) > MaxActs {
-		return fmt.Errorf("%d acts exceed the limit of %d", len(s.Acts), MaxActs)
+	if len(r.Acts) > MaxActs {
+		return fmt.Errorf("%d acts exceed the limit of %d", len(r.Acts), MaxActs)
 	}
-	for k, a := range s.Acts {
+	for k, a := range r.Acts {
 		if a.Kind >= sim.Kinds {
 			return fmt.Errorf("act %d has the unknown kind %v", k+1, a.Kind)
 		}
 	}
-	if s.Probe != nil {
-		return s.Probe.Validate(s.Nodes)
+	if r.Probe != nil {
+		return r.Probe.Validate(r.Nodes)
 	}
 	return nil
 }
 
-func (s Run) validateCalls() error {
-	if s.Calls != nil && s.Machine != "bank" {
-		return fmt.Errorf("calls are bank operations, but the machine is %s", s.Machine)
+func (r Run) validateCalls() error {
+	if r.Calls != nil && r.Machine != "bank" {
+		return fmt.Errorf("calls are bank operations, but the machine is %s", r.Machine)
 	}
-	if len(s.Calls) > MaxClients {
-		return fmt.Errorf("calls are listed for %d clients; the limit is %d", len(s.Calls), MaxClients)
+	if len(r.Calls) > MaxClients {
+		return fmt.Errorf("calls are listed for %d clients; the limit is %d", len(r.Calls), MaxClients)
 	}
-	for _, call := range slices.Concat(s.Calls...) {
+	for _, call := range slices.Concat(r.Calls...) {
 		if !slices.Contains(allCalls, call) {
 			return fmt.Errorf("unknown call %.40q; use one of %v", call, allCalls)
 		}
@@ -91,19 +91,19 @@ type field struct {
 }
 
 // fields lists the numbers that the text form always has, in its order.
-func (s *Run) fields() []field {
+func (r *Run) fields() []field {
 	return []field{
-		{"nodes", &s.Nodes, 1, MaxNodes}, {"clients", &s.Clients, 1, MaxClients},
-		{"operations", &s.Operations, 1, MaxOperations},
-		{"checkpoint", &s.Checkpoint, 0, maxSlots}, {"window", &s.Window, 0, maxSlots},
+		{"nodes", &r.Nodes, 1, MaxNodes}, {"clients", &r.Clients, 1, MaxClients},
+		{"operations", &r.Operations, 1, MaxOperations},
+		{"checkpoint", &r.Checkpoint, 0, maxSlots}, {"window", &r.Window, 0, maxSlots},
 	}
 }
 
 // optionalFields lists the numbers that the text omits if they are zero.
-func (s *Run) optionalFields() []field {
+func (r *Run) optionalFields() []field {
 	return []field{
-		{"alpha", &s.Alpha, 0, maxSlots}, {"joiners", &s.Joiners, 0, s.Nodes - 1},
-		{"sessions", &s.Sessions, 0, maxSessions},
-		{"checkpoint-bytes", &s.CheckpointBytes, 0, maxBytes}, {"catchup", &s.CatchupWindow, 0, maxBytes},
+		{"alpha", &r.Alpha, 0, maxSlots}, {"joiners", &r.Joiners, 0, r.Nodes - 1},
+		{"sessions", &r.Sessions, 0, maxSessions},
+		{"checkpoint-bytes", &r.CheckpointBytes, 0, maxBytes}, {"catchup", &r.CatchupWindow, 0, maxBytes},
 	}
 }

@@ -38,25 +38,25 @@ func newFields(faults reflect.Type) (names []string) {
 const NewFaultAloneEvery = 3
 
 // WithNewFault returns a simulation of the soak with the class switched on.
-func WithNewFault(s Run, class string) Run {
-	s = withBackgroundFaults(s)
-	switch field := reflect.ValueOf(&s.Faults).Elem().FieldByName(class); {
+func WithNewFault(run Run, class string) Run {
+	run = withBackgroundFaults(run)
+	switch field := reflect.ValueOf(&run.Faults).Elem().FieldByName(class); {
 	case !field.CanSet(): // VerifyNewFaults reports this
 	case field.CanFloat():
 		field.SetFloat(0.05) // the class is a probability
 	case field.Kind() == reflect.Bool:
 		field.SetBool(true)
 	}
-	return s
+	return run
 }
 
 // withBackgroundFaults returns the simulation with the faults that accompany a new class.
-func withBackgroundFaults(s Run) Run {
-	s.Swarm = false // Swarm would draw the faults from the seed, and ignore s.Faults
-	if s.Seed%NewFaultAloneEvery == 0 {
-		s.Faults = sim.Faults{}
+func withBackgroundFaults(run Run) Run {
+	run.Swarm = false // Swarm would draw the faults from the seed, and ignore run.Faults
+	if run.Seed%NewFaultAloneEvery == 0 {
+		run.Faults = sim.Faults{}
 	}
-	return s
+	return run
 }
 
 // VerifyNewFaults returns an error if a class is not connected to the simulator. Its runs would
@@ -86,11 +86,11 @@ func isNameOf(name string, faults sim.Faults) bool {
 // own runs then report that failure.
 func changesSomeRun(class string) bool {
 	for seed := range uint64(20) {
-		s := SoakSimulation(seed)
-		s.SkipLinearizability = true
-		s.SkipValidation = true
-		with, errWith := WithNewFault(s, class).Do(nil)
-		without, errWithout := withBackgroundFaults(s).Do(nil)
+		run := SoakSimulation(seed)
+		run.SkipLinearizability = true
+		run.SkipValidation = true
+		with, errWith := WithNewFault(run, class).Do(nil)
+		without, errWithout := withBackgroundFaults(run).Do(nil)
 		if errWith != nil || errWithout != nil || with.Failure() != "" || with.Stats != without.Stats {
 			return true
 		}

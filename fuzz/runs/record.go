@@ -69,14 +69,15 @@ type actRecorder struct {
 
 func (r *actRecorder) Next(v sim.View) (sim.Act, bool) {
 	a, ok := r.Scheduler.Next(v)
-	if ok = ok && len(r.acts) < MaxActs-1; ok {
-		r.acts = append(r.acts, a.Canonical())
-		r.decided.Add(1)
-		if events := v.Events(); events > 0 {
-			r.events = append(r.events, events)
-		}
+	if !ok || len(r.acts) >= MaxActs-1 { // Acts may add one more
+		return a, false
 	}
-	return a, ok
+	r.acts = append(r.acts, a.Canonical())
+	r.decided.Add(1)
+	if events := v.Events(); events > 0 {
+		r.events = append(r.events, events)
+	}
+	return a, true
 }
 
 // Acts returns the acts so far. It is called from another goroutine if a step does not return.

@@ -64,7 +64,7 @@ var Palettes = map[string]Palette{
 func (p Palette) Schedule(b []byte) Run {
 	header := [HeaderBytes]byte{}
 	b = b[copy(header[:], b):]
-	s := Run{
+	run := Run{
 		Nodes:      clusterSizes[int(header[0])%len(clusterSizes)],
 		Machine:    workload.Machines[int(header[1])%len(workload.Machines)],
 		Clients:    1 + int(header[2])%MaxClients,
@@ -72,29 +72,30 @@ func (p Palette) Schedule(b []byte) Run {
 		Checkpoint: int(header[4] >> 4), Window: int(header[4] & 15), Reads: header[1]&readsBit != 0,
 		Seed: uint64(header[5])<<8 | uint64(header[6]),
 	}
-	for ; len(b) >= ActBytes && len(s.Acts) < MaxActs; b = b[ActBytes:] {
-		s.Acts = append(s.Acts, sim.Act{Kind: p[int(b[0])%len(p)], Which: b[1], How: b[2]})
+	for ; len(b) >= ActBytes && len(run.Acts) < MaxActs; b = b[ActBytes:] {
+		run.Acts = append(run.Acts, sim.Act{Kind: p[int(b[0])%len(p)], Which: b[1], How: b[2]})
 	}
-	return s.Canonical()
+	return run.Canonical()
 }
 
 // Bytes encodes the schedule. It returns nil if the palette lacks an act, or the header cannot
 // describe the cluster.
-func (p Palette) Bytes(s Run) []byte {
+func (p Palette) Bytes(run Run) []byte {
 	isSet := func(f field) bool { return *f.value != 0 }
-	needsText := slices.ContainsFunc(s.optionalFields(), isSet) || s.Learners || s.AskAhead || s.Probe != nil
-	if s.Operations > fuzzedOperations || needsText {
+	needsText := slices.ContainsFunc(run.optionalFields(), isSet) || run.Learners || run.AskAhead || run.Probe != nil
+	if run.Operations > fuzzedOperations || needsText {
 		return nil
 	}
-	machine := slices.Index(workload.Machines, s.Machine)
-	if s.Reads {
+	machine := slices.Index(workload.Machines, run.Machine)
+	if run.Reads {
 		machine |= readsBit
 	}
 	b := []byte{
-		byte(slices.Index(clusterSizes, s.Nodes)), byte(machine),
-		byte(s.Clients - 1), byte(s.Operations - 1), byte(s.Checkpoint<<4 | s.Window), byte(s.Seed >> 8), byte(s.Seed),
+		byte(slices.Index(clusterSizes, run.Nodes)), byte(machine),
+		byte(run.Clients - 1), byte(run.Operations - 1),
+		byte(run.Checkpoint<<4 | run.Window), byte(run.Seed >> 8), byte(run.Seed),
 	}
-	for _, a := range s.Acts {
+	for _, a := range run.Acts {
 		kind := slices.Index(p, a.Kind)
 		if kind < 0 {
 			return nil
@@ -103,6 +104,3 @@ func (p Palette) Bytes(s Run) []byte {
 	}
 	return b
 }
-
-// Bytes encodes the schedule with the palette AllActs.
-func (s Run) Bytes() []byte { return AllActs.Bytes(s) }

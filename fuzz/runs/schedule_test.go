@@ -49,9 +49,9 @@ func TestScheduleRoundTrip(t *testing.T) {
 			require.NoError(t, s.Validate())
 			require.Equal(t, s, palette.Schedule(palette.Bytes(s)))
 			if slices.ContainsFunc(s.Acts, func(a sim.Act) bool { return a.Kind == sim.Return }) {
-				require.Nil(t, s.Bytes(), "AllActs cannot encode Return")
+				require.Nil(t, AllActs.Bytes(s), "AllActs cannot encode Return")
 			} else {
-				require.Equal(t, s, AllActs.Schedule(s.Bytes()))
+				require.Equal(t, s, AllActs.Schedule(AllActs.Bytes(s)))
 			}
 			again, err := ParseSchedule("text", s.String())
 			require.NoError(t, err)
@@ -293,7 +293,7 @@ func TestParseScheduleToleratesEditors(t *testing.T) {
 // The fuzzer found these schedules. Each begins with a comment that says why it is hard.
 func TestHardSchedulesPass(t *testing.T) {
 	for _, name := range []string{"fenced-campaign", "forgotten-admission", "lone-learner", "removed-behind"} {
-		s, err := ReadSchedule("testdata/" + name + ".txt")
+		s, err := ReadRun("testdata/" + name + ".txt")
 		require.NoError(t, err)
 		o, err := s.Do(nil)
 		require.NoError(t, err)
@@ -306,7 +306,7 @@ func TestOptionalNumbersSurviveText(t *testing.T) {
 	again, err := ParseSchedule("s", s.String())
 	require.NoError(t, err)
 	assert.Equal(t, s, again)
-	assert.Nil(t, s.Bytes())
+	assert.Nil(t, AllActs.Bytes(s))
 	_, err = ParseSchedule("s", strings.Replace(s.String(), "joiners 1", "joiners 3", 1))
 	assert.EqualError(t, err, "s: joiners must be between 0 and 2, not 3")
 

@@ -18,48 +18,41 @@ import (
 const scheduleVersion = "schedule 1"
 
 // actsText returns the text form, with comments by the index of the act.
-func (s Run) actsText(comments map[int]string) string {
-	s = s.Canonical()
+func (r Run) actsText(comments map[int]string) string {
+	r = r.Canonical()
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s\nmachine %s\n", scheduleVersion, s.Machine)
-	for _, f := range s.fields() {
+	fmt.Fprintf(&b, "%s\nmachine %s\n", scheduleVersion, r.Machine)
+	for _, f := range r.fields() {
 		fmt.Fprintf(&b, "%s %d\n", f.name, *f.value)
 	}
-	for _, f := range s.optionalFields() {
+	for _, f := range r.optionalFields() {
 		if *f.value != 0 {
 			fmt.Fprintf(&b, "%s %d\n", f.name, *f.value)
 		}
 	}
-	if s.Learners {
-		b.WriteString("learners\n")
+	writeIf := func(isSet bool, word string) {
+		if isSet {
+			b.WriteString(word + "\n")
+		}
 	}
-	if s.Reads {
-		b.WriteString("reads\n")
+	writeIf(r.Learners, "learners")
+	writeIf(r.Reads, "reads")
+	writeIf(r.AskAhead, "ask-ahead")
+	fmt.Fprintf(&b, "seed %d\n", r.Seed)
+	writeIf(r.KeepGoing, "keep-going")
+	writeIf(r.CheckArgument, "check-argument")
+	writeIf(r.HarmOnly, "harm-only")
+	if len(r.Dropped) > 0 {
+		fmt.Fprintf(&b, "drop-rules %s\n", strings.Join(r.Dropped, " "))
 	}
-	if s.AskAhead {
-		b.WriteString("ask-ahead\n")
-	}
-	fmt.Fprintf(&b, "seed %d\n", s.Seed)
-	if s.KeepGoing {
-		b.WriteString("keep-going\n")
-	}
-	if s.CheckArgument {
-		b.WriteString("check-argument\n")
-	}
-	if s.HarmOnly {
-		b.WriteString("harm-only\n")
-	}
-	if len(s.Dropped) > 0 {
-		fmt.Fprintf(&b, "drop-rules %s\n", strings.Join(s.Dropped, " "))
-	}
-	for _, calls := range s.Calls {
+	for _, calls := range r.Calls {
 		b.WriteString("calls")
 		for _, call := range calls {
 			b.WriteString(" " + string(call))
 		}
 		b.WriteString("\n")
 	}
-	for k, a := range s.Acts {
+	for k, a := range r.Acts {
 		switch {
 		case a == sim.Act{}:
 		case comments[k] == "":
@@ -68,8 +61,8 @@ func (s Run) actsText(comments map[int]string) string {
 			fmt.Fprintf(&b, "%-20s # %s\n", fmt.Sprintf("%d %v", k+1, a), comments[k])
 		}
 	}
-	if s.Probe != nil {
-		b.WriteString(s.Probe.String())
+	if r.Probe != nil {
+		b.WriteString(r.Probe.String())
 	}
 	b.WriteString("end\n")
 	return b.String()
@@ -112,16 +105,7 @@ func ParseSchedule(name, text string) (Run, error) {
 		return Run{}, err
 	}
 	p.parse()
-	return p.s, p.err
-}
-
-// ReadSchedule reads a file that holds the text form. Errors name the file and the line.
-func ReadSchedule(path string) (Run, error) {
-	text, err := textfile.Read(path)
-	if err != nil {
-		return Run{}, err
-	}
-	return ParseSchedule(path, text)
+	return p.run, p.err
 }
 
 func newScheduleParser(name, text string) (*scheduleParser, error) {
@@ -140,31 +124,31 @@ type scheduleParser struct {
 	name  string // the name of the file, for errors
 	lines []string
 	line  int   // the number of the line read last, from 1
-	s     Run   // what has been read so far
+	run   Run   // what has been read so far
 	err   error // the first error
 }
 
-// parse reads a whole schedule into p.s.
+// parse reads a whole schedule into p.run.
 func (p *scheduleParser) parse() {
 	if text := p.nextLine(); text != scheduleVersion {
 		p.fail("expected %q, got %q", scheduleVersion, text)
 	}
-	p.s.Machine = p.parseValue("machine")
-	for _, f := range p.s.fields() {
+	p.run.Machine = p.parseValue("machine")
+	for _, f := range p.run.fields() {
 		*f.value = p.parseNumber(f.name, p.parseValue(f.name))
 	}
-	for _, f := range p.s.optionalFields() {
+	for _, f := range p.run.optionalFields() {
 		*f.value = p.parseOptional(f.name)
 	}
-	p.s.Learners = p.accept("learners")
-	p.s.Reads = p.accept("reads")
-	p.s.AskAhead = p.accept("ask-ahead")
-	p.s.Seed = uint64(p.parseSeed(p.parseValue("seed")))
-	p.s.KeepGoing = p.accept("keep-going")
-	p.s.CheckArgument = p.accept("check-argument")
-	p.s.HarmOnly = p.accept("harm-only")
-	p.s.Dropped, _ = p.acceptList("drop-rules")
-	if err := ValidateDropped(p.s.Dropped); err != nil {
+	p.run.Learners = p.accept("learners")
+	p.run.Reads = p.accept("reads")
+	p.run.AskAhead = p.accept("ask-ahead")
+	p.run.Seed = uint64(p.parseSeed(p.parseValue("seed")))
+	p.run.KeepGoing = p.accept("keep-going")
+	p.run.CheckArgument = p.accept("check-argument")
+	p.run.HarmOnly = p.accept("harm-only")
+	p.run.Dropped, _ = p.acceptList("drop-rules")
+	if err := ValidateDropped(p.run.Dropped); err != nil {
 		p.fail("%v", err)
 	}
 	// Each of these loops reads one line at a time, until its section ends.
@@ -177,7 +161,7 @@ func (p *scheduleParser) parse() {
 	}
 	if text := p.scanLine(); text != "" {
 		p.fail("unexpected %q after the end", text)
-	} else if err := p.s.Validate(); err != nil {
+	} else if err := p.run.Validate(); err != nil {
 		p.err = fmt.Errorf("%s: %w", p.name, err)
 	}
 }
@@ -246,12 +230,8 @@ func (p *scheduleParser) parseCalls() bool {
 	if !ok {
 		return false
 	}
-	var calls []Call
-	for _, word := range words {
-		calls = append(calls, Call(word))
-	}
-	p.s.Calls = append(p.s.Calls, calls)
-	if err := p.s.validateCalls(); err != nil {
+	p.run.Calls = append(p.run.Calls, CallsOf(words))
+	if err := p.run.validateCalls(); err != nil {
 		p.fail("%v", err)
 	}
 	return true
@@ -292,13 +272,13 @@ func (p *scheduleParser) parseAct() bool {
 	case p.err != nil:
 	case err != nil:
 		p.fail("%v", err)
-	case k <= len(p.s.Acts) || k > MaxActs:
-		p.fail("position must be between %d and %d, not %d", len(p.s.Acts)+1, MaxActs, k)
+	case k <= len(p.run.Acts) || k > MaxActs:
+		p.fail("position must be between %d and %d, not %d", len(p.run.Acts)+1, MaxActs, k)
 	case a == sim.Act{}:
 		p.fail("%q is the default act; leave the line out", rest)
 	default:
-		p.s.Acts = append(p.s.Acts, make([]sim.Act, k-len(p.s.Acts))...)
-		p.s.Acts[k-1] = a
+		p.run.Acts = append(p.run.Acts, make([]sim.Act, k-len(p.run.Acts))...)
+		p.run.Acts[k-1] = a
 	}
 	return p.err == nil
 }
@@ -316,31 +296,31 @@ func (p *scheduleParser) parseSeed(text string) uint16 {
 func (p *scheduleParser) parseProbe(seed string) {
 	plan := &probe.Plan{Seed: p.parseSeed(seed)}
 	for p.err == nil && !p.accept("end") {
-		stage, err := probe.ParseStage(p.parseValue("stage"), p.s.Nodes)
+		stage, err := probe.ParseStage(p.parseValue("stage"), p.run.Nodes)
 		if err != nil {
 			p.fail("%v", err)
 		}
 		plan.Stages = append(plan.Stages, stage)
 	}
-	if err := plan.Validate(p.s.Nodes); err != nil {
+	if err := plan.Validate(p.run.Nodes); err != nil {
 		p.fail("%v", err)
 	}
-	p.s.Probe = plan
+	p.run.Probe = plan
 }
 
 // explainActs returns the text form, with the event that each act selects as a comment.
-func (s Run) explainActs() (string, error) {
-	s = s.Canonical()
-	if err := s.Validate(); err != nil {
+func (r Run) explainActs() (string, error) {
+	r = r.Canonical()
+	if err := r.Validate(); err != nil {
 		return "", err
 	}
-	e := &explainer{acts: s.Acts, comments: map[int]string{}}
-	s.SkipValidation = true
-	s.SkipLinearizability = true
-	if _, err := s.Trial(e, Budget).Do(nil); err != nil {
+	e := &explainer{acts: r.Acts, comments: map[int]string{}}
+	r.SkipValidation = true
+	r.SkipLinearizability = true
+	if _, err := r.Trial(e, Budget).Do(nil); err != nil {
 		return "", err
 	}
-	return s.actsText(e.comments), nil
+	return r.actsText(e.comments), nil
 }
 
 // An explainer is a Scheduler that follows a list of acts, and describes the event that each

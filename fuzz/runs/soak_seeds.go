@@ -38,52 +38,56 @@ var longFaults = []sim.Faults{
 // A seed must give the same simulation in every release, so none has the newer class of faults
 // Learners.
 func SoakSimulation(seed uint64) Run {
-	s := Run{
-		Source:  FromSeed,
-		Machine: workload.Machines[seed%2], Nodes: 3 + 2*int(seed/2%2), Clients: 6, Operations: 200,
-		Faults: sim.AllFaults(), Swarm: seed%4 != seed/4%4, Seed: seed,
-		Checkpoint: windows[seed/16%4], Window: windows[(seed/16+seed/64)%4],
+	run := Run{
+		Source: FromSeed, Seed: seed, Clients: 6, Operations: 200, Faults: sim.AllFaults(),
+
+		Machine:    workload.Machines[seed%2],
+		Nodes:      []int{3, 5}[seed/2%2],
+		Swarm:      seed%4 != seed/4%4,
+		Checkpoint: windows[seed/16%4],
+		Window:     windows[(seed/16+seed/64)%4],
 	}
 	if seed%10 == 0 {
-		s.Nodes = []int{1, 2, 4}[seed/10%3]
-		s.Machine = workload.Machines[seed/30%2]
+		run.Nodes = []int{1, 2, 4}[seed/10%3]
+		run.Machine = workload.Machines[seed/30%2]
 	}
+	isEvenRound := seed/20%2 == 0 // a round is twenty seeds
 	switch seed % 20 {
 	case 5:
-		s.Reads = true
-		s.Swarm = false
-		s.Faults.Members = true
+		run.Reads = true
+		run.Swarm = false
+		run.Faults.Members = true
 	case 1, 6:
-		s.Faults.Return = true
-		s.Swarm = false
+		run.Faults.Return = true
+		run.Swarm = false
 	case 15:
-		s.Reads = true
+		run.Reads = true
 	case 9, 14:
-		s.Faults.Members = true
-		s.Swarm = false
-		s.Faults.Return = seed%20 == 14
+		run.Faults.Members = true
+		run.Swarm = false
+		run.Faults.Return = seed%20 == 14
 	case 3:
-		s.Faults = longFaults[seed/20%uint64(len(longFaults))]
-		s.Swarm = false
+		run.Faults = longFaults[seed/20%uint64(len(longFaults))]
+		run.Swarm = false
 	case 13:
-		s.Faults = sim.AllFaults().WithLasting()
-		s.Swarm = false
-		s.Faults.OneWayLong = seed/20%2 == 0
+		run.Faults = sim.AllFaults().WithLasting()
+		run.Swarm = false
+		run.Faults.OneWayLong = isEvenRound
 	case 7:
-		s.Faults = sim.Faults{}
-		s.Swarm = false
+		run.Faults = sim.Faults{}
+		run.Swarm = false
 	case 11:
-		s.Sessions = 1 + int(seed/20%2)
+		run.Sessions = 1 + int(seed/20%2)
 	case 17:
-		s.Faults.Founding = true
-		s.Swarm = false
-		s.Nodes = 4 + int(seed/20%2)
+		run.Faults.Founding = true
+		run.Swarm = false
+		run.Nodes = 4 + int(seed/20%2)
 	case 19:
-		s.Faults.Members = true
-		s.Swarm = false
-		if seed/20%2 == 0 {
-			s.Faults = sim.Faults{Members: true, Crash: true}
+		run.Faults.Members = true
+		run.Swarm = false
+		if isEvenRound {
+			run.Faults = sim.Faults{Members: true, Crash: true}
 		}
 	}
-	return s
+	return run
 }

@@ -31,9 +31,9 @@ func (s *Stalled) Error() string {
 func (s *Stalled) Unwrap() error { return s.Cause }
 
 // wrapStall wraps err in a *Stalled if it reports a step that does not return.
-func (s Run) wrapStall(err error, result sim.Result, before *Outcome) error {
+func (r Run) wrapStall(err error, result sim.Result, before *Outcome) error {
 	if cause, ok := errors.AsType[*stall.Error](err); ok {
-		return &Stalled{Run: fmt.Sprintf("seed %d", s.Seed), Command: s.Command(), Cause: cause,
+		return &Stalled{Run: fmt.Sprintf("seed %d", r.Seed), Command: r.Command(), Cause: cause,
 			before: before, skippedCalls: result.SkippedCalls}
 	}
 	return err

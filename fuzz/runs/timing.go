@@ -50,13 +50,13 @@ const (
 
 // maxSilence returns the bound on the time without a response during faults, or 0 for none. There
 // is none under heavy loss, where each round of votes needs several retransmissions.
-func (s Run) maxSilence() time.Duration {
-	f := s.Faults
-	if s.Nodes > smallNodes || s.Clients > smallClients || f.Loss > 0.05 || f.Straggle > 0.2 {
+func (r Run) maxSilence() time.Duration {
+	f := r.Faults
+	if r.Nodes > smallNodes || r.Clients > smallClients || f.Loss > 0.05 || f.Straggle > 0.2 {
 		return 0
 	}
-	if s.WorstCase {
-		return s.worstSilence(f)
+	if r.WorstCase {
+		return r.worstSilence(f)
 	}
 	switch f {
 	case sim.Faults{Deaf: true}, sim.Faults{Mute: true}, sim.Faults{Flap: true}, sim.Faults{Far: true}:
@@ -67,9 +67,9 @@ func (s Run) maxSilence() time.Duration {
 
 // worstSilence returns the longest time that the timers allow for a call after several failed
 // elections, while the links outside the majority stay broken.
-func (s Run) worstSilence(f sim.Faults) time.Duration {
-	minority := (s.Nodes - 1) / 2
-	worst := probe.Situation{Delay: probe.BoundedDelay, Nodes: s.Nodes, Cut: true, Outside: minority, Rivals: minority,
+func (r Run) worstSilence(f sim.Faults) time.Duration {
+	minority := (r.Nodes - 1) / 2
+	worst := probe.Situation{Delay: probe.BoundedDelay, Nodes: r.Nodes, Cut: true, Outside: minority, Rivals: minority,
 		Trial: math.MaxInt64} // Limit reduces this to the longest time that a ballot can get.
 	if f.Members {
 		worst.Changes = 1
@@ -78,11 +78,11 @@ func (s Run) worstSilence(f sim.Faults) time.Duration {
 }
 
 // maxCall returns the bound on a call in a run without faults.
-func (s Run) maxCall() time.Duration {
-	if !s.WorstCase {
+func (r Run) maxCall() time.Duration {
+	if !r.WorstCase {
 		return fairnessBound
 	}
-	worst := probe.Situation{Delay: probe.BoundedDelay, Nodes: s.Nodes, Trial: paxos.LeaderTimeout, Rounds: s.Clients}
+	worst := probe.Situation{Delay: probe.BoundedDelay, Nodes: r.Nodes, Trial: paxos.LeaderTimeout, Rounds: r.Clients}
 	return worst.Limit()
 }
 

@@ -105,7 +105,7 @@ func TestLongSlowFirstElectionIsNoViolation(t *testing.T) {
 		require.NoError(t, err)
 		require.Empty(t, o.Failure(), s.Command())
 
-		for call, response := range completedCalls(o.History) {
+		for call, response := range CompletedCalls(o.History) {
 			followsResponse := call.Seq > 1
 			if o.Elections > 1 && followsResponse && response.Time-call.Time > fairnessBound {
 				return
@@ -127,7 +127,7 @@ func TestFairnessIgnoresTimeBeforeNodeJoins(t *testing.T) {
 			require.NoError(t, err)
 			assert.Empty(t, o.Failure(), s.Command())
 
-			for call, response := range completedCalls(o.History) {
+			for call, response := range CompletedCalls(o.History) {
 				if call.Client > 1 && response.Time-call.Time > fairnessBound {
 					slowCalls++
 				}

@@ -38,7 +38,8 @@ func (l *longLife) Next(v sim.View) (sim.Act, bool) {
 	if l.killed == len(v.Members()) {
 		return sim.Act{}, false
 	}
-	if l.acts++; l.acts%betweenKills != 1 {
+	l.acts++
+	if l.acts%betweenKills != 1 {
 		return sim.Act{}, true
 	}
 	l.killed++

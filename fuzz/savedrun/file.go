@@ -69,8 +69,7 @@ type File struct {
 	// harm.
 	SearchVerdicts string
 
-	// Line is the part of a report that has a schedule to type, or says that there is none. It is
-	// not saved.
+	// Line is the part of a report that has a schedule to type, or says that there is none.
 	Line string
 
 	recording *recording // nil if the file was read from disk
@@ -125,32 +124,9 @@ func New(title, bug, found string, r runs.Run) (*File, error) {
 		Format: Format, Version: Version, Title: oneLine(title), Bug: bug, Found: found,
 		Steps: o.Steps, TraceVersion: trace.Version, HistoryVersion: linear.Version,
 	}}
-	if len(o.Failures) > 0 {
-		f.Failure = oneLine(abbrev.Tokens(o.Failures[0].Error()))
+	if err := f.setFailures(o); err != nil {
+		return nil, err
 	}
-	if o.WrongStep() != nil && len(o.Failures) > 1 {
-		f.Then = oneLine(abbrev.Tokens(o.Failures[1].Error()))
-	}
-	if o.WrongResponse() != nil {
-		f.Harm = oneLine(o.WrongResponse().Error())
-	}
-	var failures []string
-	if f.Failure != "" {
-		v, err := o.Judged(f.openTrace) // a finding for each violated property, as the pages show it
-		if err != nil {
-			return nil, err
-		}
-		failures = f.allFailures(v.Findings)
-		f.setCode(v.Findings)
-		f.Repetition = f.findRepetition(o)
-	}
-	if o.WrongStep() != nil {
-		f.Received = o.WrongStep().Received
-		f.BrokenInvariants = o.BrokenInvariants()
-		f.WrongStep = Step{Event: int(o.WrongStep().Seq), Action: o.WrongStep().Action}
-	}
-	f.Verdicts = verdictsOf(o, failures)
-	f.Broken = propertiesOf(failures)
 	if f.Schedule, err = r.Text(); err != nil {
 		return nil, err
 	}
@@ -164,6 +140,37 @@ func New(title, bug, found string, r runs.Run) (*File, error) {
 	}
 	f.History = history.String()
 	return f, nil
+}
+
+// setFailures fills in the fields that say what has failed, and why.
+func (f *File) setFailures(o *runs.Outcome) error {
+	if len(o.Failures) > 0 {
+		f.Failure = oneLine(abbrev.Tokens(o.Failures[0].Error()))
+	}
+	if o.WrongStep() != nil && len(o.Failures) > 1 {
+		f.Then = oneLine(abbrev.Tokens(o.Failures[1].Error()))
+	}
+	if o.WrongResponse() != nil {
+		f.Harm = oneLine(o.WrongResponse().Error())
+	}
+	var failures []string
+	if f.Failure != "" {
+		v, err := o.Judged(f.openTrace) // a finding for each violated property, as the pages show it
+		if err != nil {
+			return err
+		}
+		failures = f.allFailures(v.Findings)
+		f.setCode(v.Findings)
+		f.Repetition = f.findRepetition(o)
+	}
+	if o.WrongStep() != nil {
+		f.Received = o.WrongStep().Received
+		f.BrokenInvariants = o.BrokenInvariants()
+		f.WrongStep = Step{Event: int(o.WrongStep().Seq), Action: o.WrongStep().Action}
+	}
+	f.Verdicts = verdictsOf(o, failures)
+	f.Broken = propertiesOf(failures)
+	return nil
 }
 
 // Outcome returns the outcome of the run that New has made, or nil if the file was read from disk.

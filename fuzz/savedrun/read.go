@@ -50,7 +50,7 @@ type fileParser struct {
 
 // section returns the next section, which must have one of the names.
 func (p *fileParser) section(names ...string) (txtar.File, error) {
-	line, found := 0, "the end of the file"
+	line, found := 1, "the end of the file"
 	if p.next < len(p.sections) {
 		s := p.sections[p.next]
 		p.next++
@@ -60,8 +60,6 @@ func (p *fileParser) section(names ...string) (txtar.File, error) {
 		line, found = s.Line-1, s.Name // Line is that of the text, after the section's header
 	} else if n := len(p.sections); n > 0 {
 		line = p.sections[n-1].Line + strings.Count(p.sections[n-1].Text, "\n") - 1
-	} else {
-		line = 1
 	}
 	return txtar.File{}, fmt.Errorf("%s:%d: expected section %s, got %s", p.name, line,
 		strings.Join(names, " or "), found)
@@ -132,8 +130,8 @@ func (m *Meta) read(name string, s txtar.File) error {
 	return nil
 }
 
-// wrongStepInFailure finds the wrong step in the text of
-// a failure. Older files lack the key "wrong_step", and record the step only there.
+// wrongStepInFailure finds the wrong step in the text of a failure. Older files lack the key
+// "wrong_step", and record the step only there.
 var wrongStepInFailure = regexp.MustCompile(`^Refinement: event (\d{1,9}), (\w+)`)
 
 // checkCanonical rejects keys that are repeated or differ in case, which encoding/json would accept

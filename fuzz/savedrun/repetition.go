@@ -31,25 +31,27 @@ type Repetition struct {
 // findRepetition returns the zero value unless the run is stuck, and ends by repeating itself. It
 // also returns the zero value if a bug has made the trace contradict itself, because an error would
 // lose the whole report.
-func (f *File) findRepetition(o *runs.Outcome) (lastNew Repetition) {
+func (f *File) findRepetition(o *runs.Outcome) Repetition {
 	since, ok := stuckSince(o)
 	if !ok {
-		return lastNew
+		return Repetition{}
 	}
 	r, err := f.openTrace()
 	if err != nil {
-		return lastNew
+		return Repetition{}
 	}
 	defer r.Close()
 
 	var kinds []*kindOfStep // those of the wait, in the order of their first steps
-	byName, steps, waiting := map[string]*kindOfStep{}, 0, 0
+	byName := map[string]*kindOfStep{}
+	var steps, stepsOfWait int
 	e, err := r.Next()
 	for ; err == nil && e.Action != trace.End; e, err = r.Next() {
 		if e.Action != trace.Crash && (!e.IsStep() || e.Action == trace.Cancel) {
 			continue // the report's count of steps leaves these events out, too
 		}
-		if steps++; e.Time <= since {
+		steps++
+		if e.Time <= since {
 			continue
 		}
 		name := kindOf(&e)
@@ -58,12 +60,13 @@ func (f *File) findRepetition(o *runs.Outcome) (lastNew Repetition) {
 			kinds = append(kinds, byName[name])
 		}
 		byName[name].count++
-		waiting++
+		stepsOfWait++
 	}
-	if lastNew = firstRound(kinds, waiting); err != nil || lastNew.Steps == steps {
+	round := firstRound(kinds, stepsOfWait)
+	if err != nil || round.Steps == steps {
 		return Repetition{}
 	}
-	return lastNew
+	return round
 }
 
 // A kindOfStep counts the steps of one kind during the wait.

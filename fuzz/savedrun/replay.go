@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"multipaxos/fuzz/runs"
 	"multipaxos/internal/text/abbrev"
 	"multipaxos/internal/text/txtar"
 )
@@ -23,7 +24,6 @@ type Replayed struct {
 // Reproduced reports whether the replay violates the same properties as the saved run. A version 1
 // file names only one.
 func (r Replayed) Reproduced() bool {
-	// withNamesOf gives a property the name that it had in the release that saved the run.
 	was, is := r.Saved.Properties(), r.Rerun.withNamesOf(r.Saved).Properties()
 	if r.Saved.Version == 1 && len(was) == 1 {
 		return slices.Contains(is, was[0])
@@ -99,13 +99,35 @@ func firstDifference(want, found string) (line int, wanted, other string) {
 		return 0, "", ""
 	}
 	a, b := strings.Split(want, "\n"), strings.Split(found, "\n")
-	for i := 0; ; i++ {
-		if i >= len(a) && i >= len(b) {
-			return 0, "", ""
-		}
-		if i >= len(a) || i >= len(b) || strings.TrimRight(a[i], " \t") != strings.TrimRight(b[i], " \t") {
-			return i + 1, strings.Join(a[min(i, len(a)):min(i+1, len(a))], ""),
-				strings.Join(b[min(i, len(b)):min(i+1, len(b))], "")
+	for i := range min(len(a), len(b)) {
+		if strings.TrimRight(a[i], " \t") != strings.TrimRight(b[i], " \t") {
+			return i + 1, a[i], b[i]
 		}
 	}
+	switch {
+	case len(a) > len(b):
+		return len(b) + 1, a[len(b)], ""
+	case len(b) > len(a):
+		return len(a) + 1, "", b[len(a)]
+	}
+	return 0, "", ""
+}
+
+// withNamesOf returns a copy of a new recording, in which a rule has the name that saved gives it.
+// Earlier releases named a broken rule after its check: SlotOrder was Linearizability.
+// Failure and Then are the first two violations of a run, each in the form "Property: detail".
+func (f *File) withNamesOf(saved *File) *File {
+	renamed := *f
+	renamed.Failure = withNameOf(saved.Failure, f.Failure)
+	renamed.Then = withNameOf(saved.Then, f.Then)
+	return &renamed
+}
+
+// withNameOf returns the failure under the name of its check, if the saved failure has that name.
+func withNameOf(saved, failure string) string {
+	property, detail, _ := strings.Cut(failure, ":")
+	if check := runs.CheckOf(property); strings.HasPrefix(saved, check+":") {
+		return check + ":" + detail
+	}
+	return failure
 }

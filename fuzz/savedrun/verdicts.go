@@ -18,7 +18,7 @@ import (
 // allFailures describes the first violation of each property, in the order and with the events
 // that the pages have.
 func (f *File) allFailures(findings []tracepage.Finding) (list []string) {
-	saved := f.failures()
+	saved := f.failures() // those of Meta that no finding has matched yet
 	for _, finding := range findings {
 		text := finding.Property + ": " + oneLine(abbrev.Tokens(finding.Text))
 		// For a wrong step and a wrong history, the texts of Meta say more than the finding.

@@ -12,7 +12,7 @@ import (
 // are lists of acts. Its coverage is the set of abstract states that the cluster has been in (see
 // state.go).
 //
-// The method keeps the schedules that reached new states in a corpus, and derives other runs from
+// The method keeps the runs that reached new states in a corpus, and derives other runs from
 // them: it mutates a few acts, and a random scheduler of sample.go continues from there. Three
 // quarters of the runs are entirely random, so the method is never much worse than those
 // schedulers.
@@ -20,7 +20,7 @@ import (
 // guided is the state of the method.
 type guided struct {
 	runCount  int // the number of runs so far
-	r         *rand.Rand
+	random    *rand.Rand
 	corpus    []entry
 	queue     []entry // the entries to mutate next; their energy counts down
 	seen      *stateSet
@@ -28,11 +28,11 @@ type guided struct {
 	newStates int        // the number of states that the current run was the first to reach
 }
 
-// An entry is a schedule of the corpus. Its energy is how often it gets mutated: once for each
+// An entry is a run of the corpus. Its energy is how often it gets mutated: once for each
 // state that it was the first to reach, up to maxEnergy.
 type entry struct {
-	schedule runs.Run
-	energy   int
+	run    runs.Run
+	energy int
 }
 
 const (
@@ -41,36 +41,37 @@ const (
 	plainRuns  = 16 // the first runs use the method uniform, because some failures show in any run
 )
 
-func newGuided(r *rand.Rand) *guided { return &guided{r: r, seen: newStateSet()} }
+func newGuided(r *rand.Rand) *guided { return &guided{random: r, seen: newStateSet()} }
 
 // begin returns the cluster and the scheduler of the next run.
 func (g *guided) begin() (runs.Run, sim.Scheduler) {
 	g.newStates = 0
-	if g.runCount++; g.runCount <= plainRuns {
-		return randomCluster(g.r), g.watch(newUniform(g.r, randomLength(g.r)))
+	g.runCount++
+	if g.runCount <= plainRuns {
+		return randomCluster(g.random), g.watch(newUniform(g.random, randomLength(g.random)))
 	}
-	samplers := []sampler{newPOS, newPOS, newPOS, newPCT} // two schedulers that give events random priorities
-	sample := samplers[g.r.IntN(len(samplers))]
+	sample := oneOf(g.random, newPOS, newPOS, newPOS, newPCT) // two schedulers that give events random priorities
 	if len(g.queue) == 0 && len(g.corpus) > 0 {
-		g.queue = append(g.queue, entry{g.corpus[g.r.IntN(len(g.corpus))].schedule, 1})
+		g.queue = append(g.queue, entry{oneOf(g.random, g.corpus...).run, 1})
 	}
-	if len(g.queue) == 0 || g.r.IntN(4) > 0 {
-		return randomCluster(g.r), g.watch(sample(g.r, randomLength(g.r)))
+	if len(g.queue) == 0 || g.random.IntN(4) > 0 {
+		return randomCluster(g.random), g.watch(sample(g.random, randomLength(g.random)))
 	}
 	last := &g.queue[len(g.queue)-1]
-	parent := last.schedule
-	if last.energy--; last.energy <= 0 {
+	parent := last.run
+	last.energy--
+	if last.energy <= 0 {
 		g.queue = g.queue[:len(g.queue)-1]
 	}
-	return parent, g.watch(&continued{g.mutate(parent.Acts), sample(g.r, randomLength(g.r))})
+	return parent, g.watch(&continued{runs.Follow(g.mutate(parent.Acts)), sample(g.random, randomLength(g.random))})
 }
 
-// end receives the schedule of the run, and keeps it if it has reached new states.
-func (g *guided) end(s runs.Run) {
+// end receives the run with its acts, and keeps it if it has reached new states.
+func (g *guided) end(run runs.Run) {
 	if g.newStates == 0 {
 		return
 	}
-	e := entry{s, min(g.newStates, maxEnergy)}
+	e := entry{run, min(g.newStates, maxEnergy)}
 	g.queue = append(g.queue, e)
 	if len(g.queue) > corpusSize {
 		g.queue = slices.Delete(g.queue, 0, corpusSize/2)
@@ -78,20 +79,15 @@ func (g *guided) end(s runs.Run) {
 	if len(g.corpus) < corpusSize {
 		g.corpus = append(g.corpus, e)
 	} else {
-		g.corpus[g.r.IntN(corpusSize)] = e
+		g.corpus[g.random.IntN(corpusSize)] = e
 	}
 }
 
 // continued is a Scheduler that follows a list of acts, and then delegates to another.
-type continued struct {
-	acts  []sim.Act
-	after sim.Scheduler
-}
+type continued struct{ first, after sim.Scheduler }
 
 func (c *continued) Next(v sim.View) (sim.Act, bool) {
-	if len(c.acts) > 0 {
-		a := c.acts[0]
-		c.acts = c.acts[1:]
+	if a, ok := c.first.Next(v); ok {
 		return a, true
 	}
 	return c.after.Next(v)
@@ -115,7 +111,7 @@ func (w watched) Next(v sim.View) (sim.Act, bool) {
 // mutate returns a copy of acts with one to four mutations.
 func (g *guided) mutate(acts []sim.Act) []sim.Act {
 	acts = slices.Clone(acts)
-	for range 1 + g.r.IntN(4) {
+	for range 1 + g.random.IntN(4) {
 		acts = g.mutateOnce(acts)
 	}
 	return acts
@@ -124,25 +120,25 @@ func (g *guided) mutate(acts []sim.Act) []sim.Act {
 // mutateOnce applies one random mutation to the list.
 func (g *guided) mutateOnce(acts []sim.Act) []sim.Act {
 	if len(acts) == 0 {
-		return []sim.Act{randomAct(g.r, faults[g.r.IntN(len(faults))])}
+		return []sim.Act{randomAct(g.random, oneOf(g.random, faults...))}
 	}
-	k := g.r.IntN(len(acts))
-	switch g.r.IntN(7) {
+	k := g.random.IntN(len(acts))
+	switch g.random.IntN(7) {
 	case 0: // replace an act
-		acts[k] = randomAct(g.r, runs.AllActs[g.r.IntN(len(runs.AllActs))])
+		acts[k] = randomAct(g.random, oneOf(g.random, runs.AllActs...))
 	case 1: // insert a fault
-		acts = slices.Insert(acts, k, randomAct(g.r, faults[g.r.IntN(len(faults))]))
+		acts = slices.Insert(acts, k, randomAct(g.random, oneOf(g.random, faults...)))
 	case 2: // delete an act
 		acts = slices.Delete(acts, k, k+1)
 	case 3: // swap two acts
-		j := min(len(acts)-1, k+1+g.r.IntN(4))
+		j := min(len(acts)-1, k+1+g.random.IntN(4))
 		acts[k], acts[j] = acts[j], acts[k]
 	case 4: // select a neighboring event: add 1 or -1
-		acts[k].Which += uint8(1 + 2*g.r.IntN(2) - 2)
+		acts[k].Which += uint8(1 + 2*g.random.IntN(2) - 2)
 	case 5: // truncate
 		acts = acts[:k]
-	case 6: // splice with another schedule of the corpus
-		other := g.corpus[g.r.IntN(len(g.corpus))].schedule.Acts
+	case 6: // splice with another run of the corpus
+		other := oneOf(g.random, g.corpus...).run.Acts
 		acts = append(acts[:k:k], other[min(k, len(other)):]...)
 	}
 	return acts

@@ -25,7 +25,7 @@ import (
 // population.go), and spends most runs on their mutations, as simulations of rare events do. A plan
 // is a sequence of episodes, such as elections and restarts; see package plan. An adversarial
 // plan tries to get a slot decided twice, and ends with an episode called the challenge. The origin
-// is the run that has shown the bug, and a prefix is a schedule that repeats its beginning.
+// is the run that has shown the bug, and a prefix is a run that repeats its beginning.
 
 // HarmBudget is the default budget of [Harm], in the units of [shrink.Cost].
 const HarmBudget = 2 * shrink.Budget
@@ -54,19 +54,20 @@ func Harm(ctx context.Context, from runs.Run, o shrink.Options) (Result, error) 
 	if err != nil {
 		return Result{}, err
 	}
-	h := &harmSearch{ctx: ctx, r: rand.New(rand.NewPCG(1, 0)), origin: origin, options: o}
+	h := &harmSearch{ctx: ctx, random: rand.New(rand.NewPCG(1, 0)), origin: origin, options: o}
 	h.options.Budget = cmp.Or(o.Budget, HarmBudget)
 	// First let the origin itself go on past broken invariants (KeepGoing): it may come to harm.
 	if !from.IsRandom() {
-		s := from.Canonical()
-		s.KeepGoing = true
-		s.SkipLinearizability = true
-		s.SkipValidation = true
-		o, err := s.By(runs.Follow(s.Acts)).Do(nil)
+		run := from.Canonical()
+		run.KeepGoing = true
+		run.SkipLinearizability = true
+		run.SkipValidation = true
+		o, err := run.By(runs.Follow(run.Acts)).Do(nil)
 		if err != nil {
 			return Result{}, err
 		}
-		if h.offer(o); o.WrongResponse() != nil && s.Calls != nil && o.Steps <= shortRun {
+		h.keepIfBest(o)
+		if o.WrongResponse() != nil && run.Calls != nil && o.Steps <= shortRun {
 			return h.result, nil // it already shows the harm, with operations that are easy to read
 		}
 	}
@@ -97,7 +98,7 @@ const (
 // A harmSearch is the state of one call of Harm.
 type harmSearch struct {
 	ctx         context.Context
-	r           *rand.Rand
+	random      *rand.Rand
 	origin      *runs.Outcome // the run that has shown the bug
 	options     shrink.Options
 	populations [stages]population
@@ -110,41 +111,42 @@ type harmSearch struct {
 // stage draws first, and each share applies to what the later stages have left.
 var mutationShare = [stages]int{wrongStep: 33, brokenInvariant: 33, unsafeState: 50, wrongResponse: 50}
 
-// nextPlan returns a mutation or a new plan. The plan is Brief: it skips the recovery.
+// nextPlan returns a mutation or a new plan. The plan skips the recovery.
 func (h *harmSearch) nextPlan(prefixes []runs.Run) (p plan.Plan) {
 	for stage := stages - 1; stage >= 0; stage-- {
-		if population := &h.populations[stage]; len(population.niches) > 0 && h.r.IntN(100) < mutationShare[stage] {
-			return population.pick(h.r).mutate(h.r)
+		population := &h.populations[stage]
+		if len(population.niches) > 0 && h.random.IntN(100) < mutationShare[stage] {
+			return population.pick(h.random).mutate(h.random)
 		}
 	}
-	if h.r.IntN(10) == 0 {
+	if h.random.IntN(10) == 0 {
 		p = h.ordinaryPlan(prefixes)
 	} else {
-		p = h.newPlan(prefixes).Extend(h.r, 0, 1+h.r.IntN(5))
-		p.Challenge = 1 | h.r.Uint32() // a seed other than 0 makes the plan adversarial
+		p = h.newPlan(prefixes).Extend(h.random, 0, 1+h.random.IntN(5))
+		p.Challenge = plan.DrawChallenge(h.random)
 	}
-	p.Brief = true
+	p.SkipRecovery = true
 	return p
 }
 
 // ordinaryPlan returns a plan with what adversarial ones lack: timeouts, torn writes, clients that
 // give up, and a recovery.
 func (h *harmSearch) ordinaryPlan(prefixes []runs.Run) plan.Plan {
-	return h.newPlan(prefixes).Extend(h.r, 0, 2+h.r.IntN(9))
+	return h.newPlan(prefixes).Extend(h.random, 0, 2+h.random.IntN(9))
 }
 
 // newPlan returns a plan without episodes: one of the prefixes, or a new cluster.
 func (h *harmSearch) newPlan(prefixes []runs.Run) plan.Plan {
-	if len(prefixes) > 0 && h.r.IntN(8) == 0 {
-		return plan.Plan{Cluster: prefixes[h.r.IntN(len(prefixes))], Style: h.r.Uint32()}
+	if len(prefixes) > 0 && h.random.IntN(8) == 0 {
+		return plan.Plan{Cluster: prefixes[h.random.IntN(len(prefixes))], Style: h.random.Uint32()}
 	}
-	p := plan.New(h.r.Uint32())
+	p := plan.New(h.random.Uint32())
 	if h.origin.Run.Reads && !p.Cluster.Reads {
-		p = plan.New(h.r.Uint32()) // prefer clusters that are like the origin
+		p = plan.New(h.random.Uint32()) // prefer clusters that are like the origin
 	}
-	if h.r.IntN(8) == 0 {
+	if h.random.IntN(8) == 0 {
 		// One or two nodes take few steps, and often suffice for a bug that needs no rival leader.
-		p.Cluster = episode.Resize(p.Cluster, 1+h.r.IntN(2))
+		p.Cluster = episode.Resize(p.Cluster, 1+h.random.IntN(2))
 	}
 	origin := h.origin.WithoutActs()
 	p.Cluster.Learners = origin.Learners
@@ -157,80 +159,20 @@ func (h *harmSearch) newPlan(prefixes []runs.Run) plan.Plan {
 
 // adapt returns the cluster with the origin's protocol code (Roles) and, unless that is a built-in
 // one, its state machine.
-func (h *harmSearch) adapt(s runs.Run) runs.Run {
-	s.Roles = h.origin.Roles
-	s.Watchdog = h.origin.Watchdog
-	s.KeepGoing = true
-	s.SkipLinearizability = true
-	s.SkipValidation = false
-	s.Watchdog.Hurry = h.ctx.Done()
-	s.Dropped = h.origin.Dropped
+func (h *harmSearch) adapt(run runs.Run) runs.Run {
+	run.Roles = h.origin.Roles
+	run.Watchdog = h.origin.Watchdog
+	run.KeepGoing = true
+	run.SkipLinearizability = true
+	run.SkipValidation = false
+	run.Watchdog.Hurry = h.ctx.Done()
+	run.Dropped = h.origin.Dropped
 	if !slices.Contains(workload.Machines, h.origin.Machine) {
-		s.Machine = h.origin.Machine
-		s.Calls = nil
-		s.Seed = runs.ShortSeed(h.r.Uint32())
+		run.Machine = h.origin.Machine
+		run.Calls = nil
+		run.Seed = runs.ShortSeed(h.random.Uint32())
 	}
-	return s
-}
-
-// prefixes returns schedules that repeat the origin up to its first wrong step, up to shortly
-// before its violation, and up to its last act. Some plans begin with one of them.
-func (h *harmSearch) prefixes(from runs.Run) (list []runs.Run, err error) {
-	o := h.origin
-	var events []uint64
-	if o.WrongStep() != nil {
-		events = append(events, o.WrongStep().Seq, o.WrongStep().Seq) // twice, to be chosen more often
-	}
-	if breaksInvariant(o) {
-		for _, back := range []uint64{1, 4, 12} {
-			events = append(events, o.Violation().Event-min(o.Violation().Event, back))
-		}
-	}
-	if !from.IsRandom() && o.WrongStep() != nil {
-		// Nearly every act is one event of the trace, and each node begins with one.
-		events = append(events, uint64(o.Nodes+len(from.Acts)))
-	}
-	for _, event := range events {
-		cluster := h.extendedCluster()
-		if event == 0 || event > maxPrefix || cluster.Validate() != nil {
-			continue
-		}
-		prefix, err := shrink.Prefix(from, event, cluster)
-		if err != nil {
-			return nil, err
-		}
-		list = append(list, prefix)
-	}
-	return list, nil
-}
-
-// extendedCluster returns a cluster on which the origin can be repeated, with clients to spare.
-func (h *harmSearch) extendedCluster() runs.Run {
-	o := h.origin
-	s := o.On(o.WithoutActs().Cluster)
-	s.Machine = "bank"
-	s.Clients = max(o.Clients, min(runs.MaxClients, 2*o.Nodes))
-	s = h.adapt(s)
-	w, err := workload.New(o.Machine)
-	if s.Machine != "bank" || err != nil {
-		s.Seed = runs.ShortSeed(o.Seed)
-		return s
-	}
-	// Each client repeats its reads and writes, which take different paths through the protocol.
-	s.Calls = make([][]runs.Call, s.Clients)
-	for _, e := range o.History.Events {
-		if client := int(e.Client) - 1; e.Kind == linear.Call && client < o.Clients {
-			call := runs.CallDeposit
-			if s.Reads && w.ReadOnly(e.Input) {
-				call = runs.CallRead
-			}
-			s.Calls[client] = append(s.Calls[client], call)
-		}
-	}
-	for client := range s.Calls {
-		s.Calls[client] = append(s.Calls[client], episode.Calls(s, client)...)
-	}
-	return s
+	return run
 }
 
 // runBatch runs the next plans concurrently.
@@ -254,7 +196,7 @@ func (h *harmSearch) runBatch(prefixes []runs.Run) error {
 		return err
 	}
 	for i, r := range results {
-		h.offer(r.Outcome)
+		h.keepIfBest(r.Outcome)
 		h.populate(plans[i], r)
 	}
 	return nil
@@ -262,7 +204,7 @@ func (h *harmSearch) runBatch(prefixes []runs.Run) error {
 
 // populate adds a plan to the populations of the stages that its run has reached.
 func (h *harmSearch) populate(p plan.Plan, r *plan.Run) {
-	if p.Challenge == 0 && r.Violation() == nil && r.WrongResponse() == nil {
+	if !p.IsAdversarial() && r.Violation() == nil && r.WrongResponse() == nil {
 		return // adversarial plans are far more likely to get beyond a wrong step
 	}
 	var events [stages]uint64 // the event with which the run reached each stage, or 0
@@ -282,8 +224,8 @@ func (h *harmSearch) populate(p plan.Plan, r *plan.Run) {
 		first := r.EpisodeOf(event)
 		// r.Ends has the state after each episode, but not after one that the failure has cut
 		// short, nor after a challenge.
-		if first == len(r.Ends) && (first < len(p.Episodes) || p.Challenge != 0) {
-			h.populations[stage].add(h.r, plan.SlotState{}, niche{plan: p, at: first, events: event})
+		if first == len(r.Ends) && (first < len(p.Episodes) || p.IsAdversarial()) {
+			h.populations[stage].add(h.random, plan.SlotState{}, niche{plan: p, at: first, events: event})
 		}
 		for at := first; at < min(len(r.Ends), harmEpisodes); at++ {
 			for _, state := range r.Ends[at].Slots {
@@ -291,7 +233,7 @@ func (h *harmSearch) populate(p plan.Plan, r *plan.Run) {
 				if state.Unsafe() {
 					reached = max(stage, unsafeState)
 				}
-				h.populations[reached].add(h.r, state, niche{plan: p, at: at, events: r.Ends[at].Event})
+				h.populations[reached].add(h.random, state, niche{plan: p, at: at, events: r.Ends[at].Event})
 			}
 		}
 	}
@@ -302,11 +244,12 @@ func breaksInvariant(o *runs.Outcome) bool {
 	return v != nil && runs.CheckOf(v.Property) != "Liveness" && v.Property != "Budget"
 }
 
-// offer charges a run to the budget, and keeps it if it is the best so far.
-func (h *harmSearch) offer(o *runs.Outcome) {
+// keepIfBest charges a run to the budget, and keeps it if it is the best so far.
+func (h *harmSearch) keepIfBest(o *runs.Outcome) {
 	h.spent += shrink.Cost(1, o.Steps+len(o.Acts), !o.SkipValidation)
 	if o.WrongResponse() != nil {
-		h.spent += 20 * o.Stats.Calls << (o.Stats.Calls - o.Answered) // Porcupine tries each set of open calls
+		openCalls := o.Stats.Calls - o.Answered
+		h.spent += 20 * o.Stats.Calls << openCalls // Porcupine tries each set of open calls
 	}
 	h.result.Runs++
 	h.result.Steps += o.Steps
@@ -343,4 +286,64 @@ func harmRank(o *runs.Outcome) []int {
 		return []int{2, o.Steps}
 	}
 	return []int{3, len(o.History.Events)}
+}
+
+// prefixes returns runs that repeat the origin up to its first wrong step, up to shortly
+// before its violation, and up to its last act.
+func (h *harmSearch) prefixes(from runs.Run) (list []runs.Run, err error) {
+	o := h.origin
+	var events []uint64
+	if o.WrongStep() != nil {
+		events = append(events, o.WrongStep().Seq, o.WrongStep().Seq) // twice, to be chosen more often
+	}
+	if breaksInvariant(o) {
+		for _, back := range []uint64{1, 4, 12} {
+			events = append(events, o.Violation().Event-min(o.Violation().Event, back))
+		}
+	}
+	if !from.IsRandom() && o.WrongStep() != nil {
+		// Nearly every act is one event of the trace, and each node begins with one.
+		events = append(events, uint64(o.Nodes+len(from.Acts)))
+	}
+	for _, event := range events {
+		cluster := h.extendedCluster()
+		if event == 0 || event > maxPrefix || cluster.Validate() != nil {
+			continue
+		}
+		prefix, err := shrink.Prefix(from, event, cluster)
+		if err != nil {
+			return nil, err
+		}
+		list = append(list, prefix)
+	}
+	return list, nil
+}
+
+// extendedCluster returns a cluster on which the origin can be repeated, with clients to spare.
+func (h *harmSearch) extendedCluster() runs.Run {
+	o := h.origin
+	run := o.On(o.WithoutActs().Cluster)
+	run.Machine = "bank"
+	run.Clients = max(o.Clients, min(runs.MaxClients, 2*o.Nodes))
+	run = h.adapt(run)
+	w, err := workload.New(o.Machine)
+	if run.Machine != "bank" || err != nil {
+		run.Seed = runs.ShortSeed(o.Seed)
+		return run
+	}
+	// Each client repeats its reads and writes, which take different paths through the protocol.
+	run.Calls = make([][]runs.Call, run.Clients)
+	for _, e := range o.History.Events {
+		if client := int(e.Client) - 1; e.Kind == linear.Call && client < o.Clients {
+			call := runs.CallDeposit
+			if run.Reads && w.ReadOnly(e.Input) {
+				call = runs.CallRead
+			}
+			run.Calls[client] = append(run.Calls[client], call)
+		}
+	}
+	for client := range run.Calls {
+		run.Calls[client] = append(run.Calls[client], episode.Calls(run, client)...)
+	}
+	return run
 }

@@ -13,13 +13,10 @@ import (
 	"multipaxos/internal/text/digits"
 )
 
-// This file has the search method "mixed", which make try uses on a changed protocol. It looks for
-// harm with several strategies in turn. Each strategy makes one kind of run, and gets a fixed share
-// of the simulated steps.
-//
-// Most strategies run walks or plans. An adversarial plan tries to get a slot decided twice, and a
-// split plan partitions the cluster. Sequels continue earlier runs (sequels.go), and turnovers
-// change the members (turnovers.go).
+// This file has the search method "mixed", which make try uses on a changed protocol. Each of its
+// strategies makes one kind of run, and gets a fixed share of the simulated steps. Most run walks
+// or plans. An adversarial plan tries to get a slot decided twice, and a split plan partitions the
+// cluster. Sequels continue earlier runs, and turnovers change the members.
 
 // Mixed is the method for a search without trace validation. A step that the specification forbids
 // then goes unnoticed, so a run must go on until clients suffer from it. No single kind of run gets
@@ -39,7 +36,7 @@ type strategy struct {
 // mixed is the state of the method Mixed.
 type mixed struct {
 	options    Options
-	r          *rand.Rand
+	random     *rand.Rand
 	strategies []*strategy
 	probed     uint64 // walks with probes so far
 	sequels    *sequels
@@ -53,9 +50,9 @@ type mixed struct {
 }
 
 func newMixed(o Options, r *rand.Rand) *mixed {
-	m := &mixed{options: o, r: r, checksArgument: o.CheckArgument}
-	m.sequels = &sequels{mixed: m, r: rand.New(rand.NewPCG(o.Seed, 1))}
-	changes := &turnovers{mixed: m, r: rand.New(rand.NewPCG(o.Seed, 2))}
+	m := &mixed{options: o, random: r, checksArgument: o.CheckArgument}
+	m.sequels = &sequels{mixed: m, random: rand.New(rand.NewPCG(o.Seed, 1))}
+	changes := &turnovers{mixed: m, random: rand.New(rand.NewPCG(o.Seed, 2))}
 	sampler := newMethod("pos", r)
 	m.strategies = []*strategy{
 		{name: "adversarial plans", share: 5, run: m.newAdversary},
@@ -72,13 +69,15 @@ func newMixed(o Options, r *rand.Rand) *mixed {
 	return m
 }
 
-// argueEvery says that one in so many runs of each strategy is checked against the argument for
-// safety. That makes a run a quarter slower, and a broken rule is far more common than its harm.
+// argueEvery says that one in so many runs of each strategy checks the invariants of the argument
+// for why Paxos is safe. That makes a run a quarter slower, and a broken invariant is far more
+// common than its harm.
 const argueEvery = 6
 
 // runNext runs the strategy that is furthest behind its share.
 func (m *mixed) runNext() (*runs.Outcome, error) {
-	s := slices.MinFunc(m.strategies, func(a, b *strategy) int { return cmp.Compare(a.steps*b.share, b.steps*a.share) })
+	byStepsPerShare := func(a, b *strategy) int { return cmp.Compare(a.steps*b.share, b.steps*a.share) }
+	s := slices.MinFunc(m.strategies, byStepsPerShare)
 	m.options.CheckArgument = m.checksArgument && s.runs%argueEvery == 0
 	o, err := s.run()
 	if err != nil {
@@ -102,7 +101,7 @@ func (m *mixed) String() string {
 }
 
 func (m *mixed) walk() (*runs.Outcome, error) {
-	return episode.Walk{Seed: uint64(m.r.Uint32()), Adapt: m.adapt}.AsRun().Do(nil)
+	return episode.Walk{Seed: uint64(m.random.Uint32()), Adapt: m.adapt}.AsRun().Do(nil)
 }
 
 // probesWait is the usual number of steps of a walk with probes. That strategy begins as if it had
@@ -122,14 +121,16 @@ func (m *mixed) probedWalk() (*runs.Outcome, error) {
 	return w.AsRun().Do(nil)
 }
 
-func (m *mixed) plan() (*runs.Outcome, error) { return m.newPlan(4 + m.r.IntN(12)).AsRun().Do(nil) }
+func (m *mixed) plan() (*runs.Outcome, error) {
+	return m.newPlan(4 + m.random.IntN(12)).AsRun().Do(nil)
+}
 
 func (m *mixed) splitPlan() (*runs.Outcome, error) {
-	return m.adaptPlan(plan.NewSplit(m.r.Uint64(), 1+m.r.IntN(3))).AsRun().Do(nil)
+	return m.adaptPlan(plan.NewSplit(m.random.Uint64(), 1+m.random.IntN(3))).AsRun().Do(nil)
 }
 
 func (m *mixed) newPlan(episodes int) plan.Plan {
-	return m.adaptPlan(plan.New(m.r.Uint32()).Extend(m.r, 0, episodes))
+	return m.adaptPlan(plan.New(m.random.Uint32()).Extend(m.random, 0, episodes))
 }
 
 func (m *mixed) adaptPlan(p plan.Plan) plan.Plan {
@@ -139,28 +140,27 @@ func (m *mixed) adaptPlan(p plan.Plan) plan.Plan {
 }
 
 func (m *mixed) newAdversary() (*runs.Outcome, error) {
-	p := m.newPlan(2 + m.r.IntN(7))
-	// The plan is adversarial, and has no recovery.
-	p.Challenge = 1 | m.r.Uint32()
-	p.Brief = true
+	p := m.newPlan(2 + m.random.IntN(7))
+	p.Challenge = plan.DrawChallenge(m.random)
+	p.SkipRecovery = true
 	return m.runAdversary(p)
 }
 
 // variedAdversary mutates an adversarial plan that has reached a rare state of a slot.
 func (m *mixed) variedAdversary() (*runs.Outcome, error) {
 	from := &m.reached
-	if len(m.unsafe.niches) > 0 && m.r.IntN(2) == 0 {
+	if len(m.unsafe.niches) > 0 && m.random.IntN(2) == 0 {
 		from = &m.unsafe
 	}
 	if len(from.niches) == 0 {
 		return m.newAdversary()
 	}
-	return m.runAdversary(from.pick(m.r).mutate(m.r))
+	return m.runAdversary(from.pick(m.random).mutate(m.random))
 }
 
 // runAdversary runs an adversarial plan, and records the states of slots that its episodes reach.
 func (m *mixed) runAdversary(p plan.Plan) (*runs.Outcome, error) {
-	r, err := m.runBrief(p)
+	r, err := m.runWithoutRecovery(p)
 	if err != nil {
 		return nil, err
 	}
@@ -170,14 +170,14 @@ func (m *mixed) runAdversary(p plan.Plan) (*runs.Outcome, error) {
 			if state.Unsafe() || end.Unpromised { // Unpromised: a node leads without a quorum's promises
 				into = &m.unsafe
 			}
-			into.add(m.r, state, niche{plan: p, at: at, events: uint64(1 + at)})
+			into.add(m.random, state, niche{plan: p, at: at, events: uint64(1 + at)})
 		}
 	}
 	return r.Outcome, nil
 }
 
-// runBrief runs a plan that ends without a recovery.
-func (m *mixed) runBrief(p plan.Plan) (*plan.Run, error) {
+// runWithoutRecovery runs a plan that ends without a recovery.
+func (m *mixed) runWithoutRecovery(p plan.Plan) (*plan.Run, error) {
 	p.Cluster.SkipLinearizability = true              // the run may have no response, and its history no verdict
 	p.Cluster.CheckArgument = m.options.CheckArgument // a plan of a population has an earlier run's
 	r, err := p.Run()
@@ -191,10 +191,11 @@ func (m *mixed) runBrief(p plan.Plan) (*plan.Run, error) {
 	// A replay adds the recovery, and may then fail in another way. It may also make the history
 	// too long for a verdict, unless it stops at the wrong response (KeepGoing). Report the first
 	// of these two replays that fails.
-	s := r.Run
-	s.SkipLinearizability = false
-	for _, s.KeepGoing = range []bool{false, true} {
-		replayed, err := s.Do(nil)
+	run := r.Run
+	run.SkipLinearizability = false
+	for _, keepGoing := range []bool{false, true} {
+		run.KeepGoing = keepGoing
+		replayed, err := run.Do(nil)
 		if err != nil || replayed.Failure() != "" {
 			r.Outcome = replayed
 			return r, err
@@ -205,14 +206,14 @@ func (m *mixed) runBrief(p plan.Plan) (*plan.Run, error) {
 
 // adapt applies the options to a cluster whose clients have fixed calls. Options.Small sets the
 // state machine and the size.
-func (m *mixed) adapt(s runs.Run) runs.Run {
+func (m *mixed) adapt(run runs.Run) runs.Run {
 	small := m.options.Small
 	if small.Nodes > 0 {
-		s = episode.Resize(s, small.Nodes)
+		run = episode.Resize(run, small.Nodes)
 	}
-	if small.Machine != "" && small.Machine != s.Machine {
-		s.Calls = nil
-		s.Seed = runs.ShortSeed(m.r.Uint32())
+	if small.Machine != "" && small.Machine != run.Machine {
+		run.Calls = nil
+		run.Seed = runs.ShortSeed(m.random.Uint32())
 	}
-	return m.options.apply(s)
+	return m.options.apply(run)
 }

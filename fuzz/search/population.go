@@ -74,10 +74,11 @@ func (n *niche) spent() uint64 { return uint64(n.visits) * n.events }
 // it. The latter matters because a bug does harm only if, say, a value was decided before it
 // struck.
 func (n *niche) mutate(r *rand.Rand) plan.Plan {
-	p, more := n.plan, 2+r.IntN(4) // more is the number of new episodes
-	p.Brief = true                 // the run ends with its last episode
-	if p.Challenge != 0 {          // an adversarial plan also gets a new seed, never 0, for its final episode
-		p.Challenge = 1 | r.Uint32()
+	p := n.plan
+	p.SkipRecovery = true
+	more := 2 + r.IntN(4) // new episodes
+	if p.IsAdversarial() {
+		p.Challenge = plan.DrawChallenge(r)
 		more = r.IntN(3)
 	}
 	if r.IntN(2) == 0 {

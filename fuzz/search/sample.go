@@ -24,12 +24,12 @@ type sampler func(r *rand.Rand, n int) sim.Scheduler
 // sampling is a method whose runs are independent of each other. begin draws the cluster and the
 // scheduler of a run, and end learns nothing from it.
 type sampling struct {
-	r       *rand.Rand
+	random  *rand.Rand
 	sampler sampler
 }
 
 func (s *sampling) begin() (runs.Run, sim.Scheduler) {
-	return randomCluster(s.r), s.sampler(s.r, randomLength(s.r))
+	return randomCluster(s.random), s.sampler(s.random, randomLength(s.random))
 }
 
 func (s *sampling) end(runs.Run) {}
@@ -41,7 +41,7 @@ func randomAct(r *rand.Rand, k sim.ActKind) sim.Act {
 
 // weighted is a Scheduler that draws acts by the weights of their kinds.
 type weighted struct {
-	r         *rand.Rand
+	random    *rand.Rand
 	left      int // the number of acts that remain
 	weights   [sim.Kinds]float64
 	sum       float64 // of the weights
@@ -57,13 +57,13 @@ func (w *weighted) Next(v sim.View) (sim.Act, bool) {
 }
 
 func (w *weighted) draw() sim.Act {
-	if w.r.Float64() < w.zeroShare {
+	if w.random.Float64() < w.zeroShare {
 		return sim.Act{}
 	}
-	x := w.r.Float64() * w.sum
+	x := w.random.Float64() * w.sum
 	for k, weight := range w.weights {
 		if x -= weight; x < 0 {
-			return randomAct(w.r, sim.ActKind(k))
+			return randomAct(w.random, sim.ActKind(k))
 		}
 	}
 	return sim.Act{}
@@ -71,7 +71,7 @@ func (w *weighted) draw() sim.Act {
 
 // newUniform draws acts with the same distribution as random fuzzer input.
 func newUniform(r *rand.Rand, n int) sim.Scheduler {
-	w := &weighted{r: r, left: n, sum: float64(len(runs.AllActs))}
+	w := &weighted{random: r, left: n, sum: float64(len(runs.AllActs))}
 	for _, k := range runs.AllActs {
 		w.weights[k]++
 	}
@@ -88,7 +88,7 @@ var faults = []sim.ActKind{
 // faults of some kinds. Runs without certain faults reach other states than runs with all (Groce et
 // al., Swarm Testing, ISSTA 2012).
 func newFaulty(r *rand.Rand, n int) *weighted {
-	w := &weighted{r: r, left: n, zeroShare: 1 - 1/float64(int(4)<<r.IntN(7))} // one fault in 4 to 256 acts
+	w := &weighted{random: r, left: n, zeroShare: 1 - 1/float64(int(4)<<r.IntN(7))} // one fault in 4 to 256 acts
 	for _, k := range faults {
 		if r.IntN(3) > 0 {
 			w.weights[k] = float64(int(1) << r.IntN(4))
@@ -137,32 +137,32 @@ func (p *pos) Next(v sim.View) (sim.Act, bool) {
 	if !ok || a != (sim.Act{}) {
 		return a, ok
 	}
-	which, first := highestPriority(v, func(pending sim.Pending) float64 {
+	rank, first := highestPriority(v, func(pending sim.Pending) float64 {
 		if _, known := p.priority[pending.ID]; !known {
 			p.priority[pending.ID] = p.draw(pending.Kind)
 		}
 		return p.priority[pending.ID]
 	})
 	p.redraw(v, first.Node)
-	return sim.Act{Kind: sim.Step, Which: uint8(which)}, true
+	return sim.Act{Kind: sim.Step, Which: uint8(rank)}, true
 }
 
 // highestPriority returns the pending event of the highest priority, and its rank. An act has one
 // byte for a rank, so only the first 256 events count.
-func highestPriority(v sim.View, priority func(sim.Pending) float64) (which int, first sim.Pending) {
+func highestPriority(v sim.View, priority func(sim.Pending) float64) (rank int, first sim.Pending) {
 	best := math.Inf(-1)
 	for i := range min(v.Len(), 256) {
 		pending := v.Pending(i)
 		if x := priority(pending); x > best {
-			best, which, first = x, i, pending
+			best, rank, first = x, i, pending
 		}
 	}
-	return which, first
+	return rank, first
 }
 
 // draw returns a random priority. Events other than messages get a lower one: see timerExponent.
 func (p *pos) draw(kind sim.PendingKind) float64 {
-	x := p.r.Float64()
+	x := p.random.Float64()
 	if kind == sim.Message {
 		return x
 	}
@@ -215,10 +215,10 @@ func (p *pct) Next(v sim.View) (sim.Act, bool) {
 	if !ok || a != (sim.Act{}) {
 		return a, ok
 	}
-	which, first := highestPriority(v, func(pending sim.Pending) float64 {
+	rank, first := highestPriority(v, func(pending sim.Pending) float64 {
 		c := chainOf(pending)
 		if _, known := p.priority[c]; !known {
-			p.priority[c] = p.r.Float64()
+			p.priority[c] = p.random.Float64()
 		}
 		return p.priority[c]
 	})
@@ -226,5 +226,5 @@ func (p *pct) Next(v sim.View) (sim.Act, bool) {
 		p.lowest--
 		p.priority[chainOf(first)] = p.lowest
 	}
-	return sim.Act{Kind: sim.Step, Which: uint8(which)}, true
+	return sim.Act{Kind: sim.Step, Which: uint8(rank)}, true
 }

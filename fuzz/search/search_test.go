@@ -113,7 +113,7 @@ func TestLongShrinkOnSmallerClusters(t *testing.T) {
 
 	reported := 0
 	goal := shrink.Options{Property: "Liveness", Progress: func(r shrink.Result) { reported = r.Spent }}
-	first, spent, err := searchClusters(t.Context(), r.Schedule, smallClusters, afterSpending(goal, 7), 10_000)
+	first, spent, err := searchClusters(t.Context(), r.Schedule, smallClusters, goal.AfterSpending(7), 10_000)
 	require.NoError(t, err)
 	assert.Empty(t, first)
 	assert.Greater(t, spent, 10_000)
@@ -158,7 +158,7 @@ func TestLongShrinkToTheShortest(t *testing.T) {
 		require.NotNil(t, r.Failure)
 		small, err := Shrink(t.Context(), r.Failure, shrink.Options{Property: runs.Refinement})
 		require.NoError(t, err)
-		moves, err := small.Run.Moves()
+		moves, err := small.Run.SpecSteps()
 		require.NoError(t, err)
 		t.Log(small, moves)
 		assert.LessOrEqual(t, moves, 7)
@@ -240,7 +240,7 @@ func hashesOf(t *testing.T, s runs.Run, scheduler sim.Scheduler) []uint64 {
 // Abstract states ignore time and the operations of the seed.
 func TestStatesAreAbstract(t *testing.T) {
 	s := runs.Run{Machine: "kv", Nodes: 3, Clients: 1, Operations: 20, Checkpoint: 2, Window: 2}
-	calm := func() sim.Scheduler { return &weighted{r: rand.New(rand.NewPCG(1, 0)), left: 400, zeroShare: 1} }
+	calm := func() sim.Scheduler { return &weighted{random: rand.New(rand.NewPCG(1, 0)), left: 400, zeroShare: 1} }
 	first := hashesOf(t, s, calm())
 	s.Seed = 99
 	assert.Equal(t, first, hashesOf(t, s, calm()))
@@ -275,7 +275,7 @@ func TestMutatedSchedulesAreValid(t *testing.T) {
 		if len(before.Acts) != len(s.Canonical().Acts) {
 			changed++
 		}
-		if g.r.IntN(20) == 0 {
+		if g.random.IntN(20) == 0 {
 			g.corpus = append(g.corpus, entry{s, 1})
 		}
 		s.Acts = s.Acts[:min(len(s.Acts), 50)]

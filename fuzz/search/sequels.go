@@ -22,7 +22,7 @@ import (
 // change the other runs of a search.
 type sequels struct {
 	*mixed
-	r *rand.Rand
+	random *rand.Rand
 
 	// These hold the points to go on from: hints, and states of a slot, from the ordinary to the
 	// most dangerous. A population has one niche for each point, with a plan whose acts lead there
@@ -35,7 +35,7 @@ type sequels struct {
 // noteBreaches keeps one of the steps at which a run has broken a rule.
 func (s *sequels) noteBreaches(o *runs.Outcome) {
 	if len(o.BrokenAt) > 0 {
-		b := o.BrokenAt[s.r.IntN(len(o.BrokenAt))]
+		b := o.BrokenAt[s.random.IntN(len(o.BrokenAt))]
 		s.noteHint(b.Rule, o, b.Acts)
 	}
 }
@@ -44,7 +44,7 @@ func (s *sequels) noteBreaches(o *runs.Outcome) {
 // the sequels begin in many different states.
 func (s *sequels) noteHint(name string, o *runs.Outcome, acts int) {
 	if p, ok := s.planAfter(o, acts); ok {
-		s.hints.add(s.r, plan.SlotState{}, niche{plan: p, hint: name, events: 1})
+		s.hints.add(s.random, plan.SlotState{}, niche{plan: p, hint: name, events: 1})
 	}
 }
 
@@ -63,20 +63,20 @@ func (s *sequels) planAfter(o *runs.Outcome, acts int) (plan.Plan, bool) {
 
 // run runs the next sequel.
 func (s *sequels) run() (*runs.Outcome, error) {
-	if !s.options.ValidateSteps && s.r.IntN(32) == 0 {
+	if !s.options.ValidateSteps && s.random.IntN(32) == 0 {
 		if err := s.findHint(); err != nil {
 			return nil, err
 		}
 	}
 	// Two sequels in six begin with a new cluster.
 	var p plan.Plan
-	from := [...]*population{nil, nil, &s.hints, &s.reached, &s.disputed, &s.unsafe}[s.r.IntN(6)]
+	from := oneOf(s.random, nil, nil, &s.hints, &s.reached, &s.disputed, &s.unsafe)
 	if from != nil && len(from.niches) > 0 {
-		p = s.withEpisodes(from.pick(s.r).plan, s.r.IntN(4))
+		p = s.withEpisodes(from.pick(s.random).plan, s.random.IntN(4))
 	} else {
-		p = s.withEpisodes(s.newCluster(), 2+s.r.IntN(4))
+		p = s.withEpisodes(s.newCluster(), 2+s.random.IntN(4))
 	}
-	r, err := s.runBrief(p)
+	r, err := s.runWithoutRecovery(p)
 	if err != nil {
 		return nil, err
 	}
@@ -94,7 +94,7 @@ func (s *sequels) run() (*runs.Outcome, error) {
 			}
 			// Runs of about the same length replace each other, since the state does not tell
 			// everything.
-			into.add(s.r, state, niche{plan: after, events: uint64(1 + end.Acts/100)})
+			into.add(s.random, state, niche{plan: after, events: uint64(1 + end.Acts/100)})
 		}
 	}
 	return r.Outcome, nil
@@ -103,29 +103,28 @@ func (s *sequels) run() (*runs.Outcome, error) {
 // newCluster returns a plan without acts. Most of its clusters are large enough for quorums that
 // barely overlap, and for two nodes to join.
 func (s *sequels) newCluster() plan.Plan {
-	p := plan.New(s.r.Uint32())
-	p.Cluster.Reads = s.r.IntN(2) == 0
-	p.Cluster.Joiners = [...]int{0, 0, 0, 1, 2, 2}[s.r.IntN(6)]
-	p.Cluster = episode.Resize(p.Cluster, [...]int{3, 3, 4, 5, 5, 5}[s.r.IntN(6)])
+	p := plan.New(s.random.Uint32())
+	p.Cluster.Reads = s.random.IntN(2) == 0
+	p.Cluster.Joiners = oneOf(s.random, 0, 0, 0, 1, 2, 2)
+	p.Cluster = episode.Resize(p.Cluster, oneOf(s.random, 3, 3, 4, 5, 5, 5))
 	return s.adaptPlan(p)
 }
 
-// withEpisodes makes the plan a sequel with this many random episodes. The run ends with them
-// (Brief), and a Challenge other than 0 makes it adversarial.
+// withEpisodes makes the plan an adversarial sequel with this many random episodes.
 func (s *sequels) withEpisodes(p plan.Plan, count int) plan.Plan {
 	p.Sequel = true
-	p.Brief = true
-	p.Style = s.r.Uint32()
-	p.Challenge = 1 | s.r.Uint32()
-	return p.Extend(s.r, 0, count)
+	p.SkipRecovery = true
+	p.Style = s.random.Uint32()
+	p.Challenge = plan.DrawChallenge(s.random)
+	return p.Extend(s.random, 0, count)
 }
 
 // findHint compares a new run with the specification, and keeps its first wrong step as a hint. It
 // ignores the run's other failures, because this search is meant to judge without the
 // specification.
 func (s *sequels) findHint() error {
-	p := s.withEpisodes(s.newCluster(), 2+s.r.IntN(8))
-	if s.r.IntN(2) == 0 {
+	p := s.withEpisodes(s.newCluster(), 2+s.random.IntN(8))
+	if s.random.IntN(2) == 0 {
 		// Ordinary episodes reach more of the code.
 		p.Sequel = false
 		p.Challenge = 0

@@ -17,7 +17,7 @@ import (
 func runUpTo(t *testing.T, hint *niche, acts int) *runs.Outcome {
 	s := hint.plan.Cluster
 	s.Acts, s.SkipValidation, s.SkipLinearizability = s.Acts[:acts], false, true
-	r, err := plan.Plan{Cluster: s, Brief: true}.Run()
+	r, err := plan.Plan{Cluster: s, SkipRecovery: true}.Run()
 	require.NoError(t, err)
 	return r.Outcome
 }

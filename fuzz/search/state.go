@@ -24,8 +24,11 @@ type projection struct {
 	base        paxos.Slot       // the lowest slot that some node has not executed
 }
 
-// ballot adds a ballot as its position among all ballots, and its owner.
-func (p *projection) ballot(b paxos.Ballot) {
+// These numbers separate the lists of a state. No slot has such a number.
+const beforeDecisions, beforeCommanders, beforeTold = 1 << 32, 1 << 33, 1 << 34
+
+// addBallot adds a ballot as its position among all ballots, and its owner.
+func (p *projection) addBallot(b paxos.Ballot) {
 	i, _ := slices.BinarySearchFunc(p.ballots, b, compareBallots)
 	p.Add(uint64(i), uint64(b.Leader))
 }
@@ -40,10 +43,10 @@ func compareBallots(a, b paxos.Ballot) int {
 	return 0
 }
 
-func (p *projection) slot(s paxos.Slot) { p.Add(uint64(s - p.base)) }
+func (p *projection) addSlot(s paxos.Slot) { p.Add(uint64(s - p.base)) }
 
-// value adds a proposal as its index, in order of first appearance.
-func (p *projection) value(v paxos.Proposal) {
+// addValue adds a proposal as its index, in order of first appearance.
+func (p *projection) addValue(v paxos.Proposal) {
 	i := slices.Index(p.values, v)
 	if i < 0 {
 		i = len(p.values)
@@ -64,13 +67,13 @@ func (p *projection) project(v sim.View) uint64 {
 			continue
 		}
 		if n.Acceptor != nil {
-			p.acceptor(n.Acceptor)
+			p.addAcceptor(n.Acceptor)
 		}
 		if n.Replica != nil {
-			p.replica(n.Replica)
+			p.addReplica(n.Replica)
 		}
 		if n.Leader != nil {
-			p.leader(n.Leader)
+			p.addLeader(n.Leader)
 		}
 	}
 	return uint64(p.Digest)
@@ -101,49 +104,49 @@ func (p *projection) collectBallots(v sim.View) {
 	p.ballots = slices.Compact(p.ballots)
 }
 
-func (p *projection) acceptor(a *paxos.Acceptor) {
-	p.ballot(a.BallotNum)
+func (p *projection) addAcceptor(a *paxos.Acceptor) {
+	p.addBallot(a.BallotNum)
 	for slot, vote := range a.Accepted.All() {
 		if slot >= p.base {
-			p.slot(slot)
-			p.ballot(vote.BallotNum)
-			p.value(vote.Proposal)
+			p.addSlot(slot)
+			p.addBallot(vote.BallotNum)
+			p.addValue(vote.Proposal)
 		}
 	}
 }
 
-func (p *projection) replica(r *paxos.Replica) {
+func (p *projection) addReplica(r *paxos.Replica) {
 	p.Add(uint64(r.Leader))
-	p.slot(r.Slot)
-	p.slot(r.NextSlot)
+	p.addSlot(r.Slot)
+	p.addSlot(r.NextSlot)
 	for slot := range r.Proposals.All() {
-		p.slot(slot)
+		p.addSlot(slot)
 	}
-	p.Add(1 << 32) // a separator between lists; no slot has such a number
+	p.Add(beforeDecisions)
 	for slot := range r.Decisions.All() {
 		if slot >= p.base {
-			p.slot(slot)
+			p.addSlot(slot)
 		}
 	}
 	if r.Reading != 0 { // a read is in flight, and Told has the responses so far
-		p.Add(1 << 34)
+		p.Add(beforeTold)
 		for _, t := range r.Told {
 			p.Add(uint64(t.From))
-			p.slot(t.Slot)
+			p.addSlot(t.Slot)
 		}
 	}
 }
 
-func (p *projection) leader(l *paxos.Leader) {
+func (p *projection) addLeader(l *paxos.Leader) {
 	p.AddFlags(l.Active, l.Scout != nil)
-	p.ballot(l.BallotNum)
+	p.addBallot(l.BallotNum)
 	for slot, proposal := range l.Proposals.All() {
-		p.slot(slot)
-		p.value(proposal)
+		p.addSlot(slot)
+		p.addValue(proposal)
 	}
-	p.Add(1 << 33)
+	p.Add(beforeCommanders)
 	for slot := range l.Commanders.All() {
-		p.slot(slot)
+		p.addSlot(slot)
 	}
 }
 

@@ -15,7 +15,7 @@ import (
 // turnovers has its own random numbers, so that it does not change the other runs of a search.
 type turnovers struct {
 	*mixed
-	r *rand.Rand
+	random *rand.Rand
 
 	promising population // the turnovers that have broken a rule, or have put a decision at risk
 }
@@ -25,15 +25,15 @@ type turnovers struct {
 const turnoverProbeEvery = 60
 
 // run tries to get a slot decided twice, or a stale read. Once some turnover has come close, every
-// other one is a variation of such a plan. Turnovers are few, so each is checked against the
-// argument if the search does that at all.
+// other one is a variation of such a plan. Turnovers are few, so each checks the argument for
+// why Paxos is safe, if the search does that at all.
 func (t *turnovers) run() (*runs.Outcome, error) {
 	p := t.newPlan()
-	if len(t.promising.niches) > 0 && t.r.IntN(2) == 0 {
-		p = t.promising.pick(t.r).mutate(t.r)
+	if len(t.promising.niches) > 0 && t.random.IntN(2) == 0 {
+		p = t.promising.pick(t.random).mutate(t.random)
 	}
 	t.options.CheckArgument = t.checksArgument
-	r, err := t.runBrief(p)
+	r, err := t.runWithoutRecovery(p)
 	if err != nil {
 		return nil, err
 	}
@@ -44,7 +44,7 @@ func (t *turnovers) run() (*runs.Outcome, error) {
 		}
 		for _, state := range end.Slots {
 			if hint != "" || state.Unsafe() || end.Unpromised {
-				t.promising.add(t.r, state, niche{plan: p, at: at, hint: hint, events: uint64(1 + at)})
+				t.promising.add(t.random, state, niche{plan: p, at: at, hint: hint, events: uint64(1 + at)})
 			}
 		}
 	}
@@ -55,9 +55,9 @@ func (t *turnovers) run() (*runs.Outcome, error) {
 func (t *turnovers) runWithProbes() (*runs.Outcome, error) {
 	p := t.newPlan()
 	p.Cluster.ProbeEvery = turnoverProbeEvery
-	p.Cluster.ProbeEndless = t.r.IntN(4) == 0
+	p.Cluster.ProbeEndless = t.random.IntN(4) == 0
 	p.SkipEnds = true
-	r, err := t.runBrief(p)
+	r, err := t.runWithoutRecovery(p)
 	if err != nil {
 		return nil, err
 	}
@@ -66,10 +66,10 @@ func (t *turnovers) runWithProbes() (*runs.Outcome, error) {
 
 // newPlan returns a turnover of a cluster that has a member to spare.
 func (t *turnovers) newPlan() plan.Plan {
-	p := plan.New(t.r.Uint32())
-	p.Cluster = episode.Resize(p.Cluster, [...]int{3, 3, 4, 4, 5, 5}[t.r.IntN(6)])
+	p := plan.New(t.random.Uint32())
+	p.Cluster = episode.Resize(p.Cluster, oneOf(t.random, 3, 3, 4, 4, 5, 5))
 	p.Turnover = true
-	p.Brief = true
-	p.Challenge = 1 | t.r.Uint32()
-	return t.adaptPlan(p).Extend(t.r, 0, [...]int{1, 1, 2, 3}[t.r.IntN(4)])
+	p.SkipRecovery = true
+	p.Challenge = plan.DrawChallenge(t.random)
+	return t.adaptPlan(p).Extend(t.random, 0, oneOf(t.random, 1, 1, 2, 3))
 }

@@ -13,7 +13,7 @@ import (
 // A probe that counted a removal before it is decided would blame the correct protocol here.
 func TestTurnoversChangeTheMembersWithoutFalseAlarms(t *testing.T) {
 	o := Options{CheckArgument: true}
-	changes := &turnovers{mixed: newMixed(o, nil), r: rand.New(rand.NewPCG(1, 0))}
+	changes := &turnovers{mixed: newMixed(o, nil), random: rand.New(rand.NewPCG(1, 0))}
 	var removed, wiped int
 	var probes probe.Tally
 	const count = 100

@@ -10,6 +10,9 @@ import (
 	"multipaxos/impl/machinecheck"
 )
 
+// This file checks a state machine's outputs against the user's Service.Model, a porcupine.Model.
+// The steps are the commands and queries that ran on one machine, one after another.
+
 // runModel returns the index of the first call that the model rejects, or -1. It passes the model's
 // state after each accepted one to visit. The calls do not overlap, so there is no order to search
 // for.
@@ -28,14 +31,18 @@ func (t *tester) runModel(steps []machinecheck.Step, visit func(step int, state 
 	wrong = -1
 	for _, part := range parts {
 		slices.SortFunc(part, func(a, b porcupine.Operation) int { return cmp.Compare(a.Call, b.Call) })
-		state, ok := t.model.Init(), true
-		for i := 0; i < len(part) && ok; i++ {
-			step := int(part[i].Call)
-			if ok, state = t.stepModel(state, &part[i]); ok {
-				visit(step, state)
-			} else if wrong < 0 || step < wrong {
-				wrong = step
+		state := t.model.Init()
+		for _, operation := range part {
+			step := int(operation.Call)
+			ok, next := t.stepModel(state, &operation)
+			if !ok {
+				if wrong < 0 || step < wrong {
+					wrong = step
+				}
+				break
 			}
+			state = next
+			visit(step, state)
 		}
 	}
 	return wrong

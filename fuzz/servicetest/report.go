@@ -14,6 +14,9 @@ import (
 	"multipaxos/internal/text/shell"
 )
 
+// This file reports a failed test of a user's state machine: the seed, the command that repeats the
+// failure, and for a wrong response a page on which Porcupine draws the calls.
+
 // A serverFailure is a failed run of the servers that no broken rule explains.
 type serverFailure struct {
 	violation error // nil if only Porcupine objects
@@ -83,10 +86,13 @@ func (t *tester) drawViolation(v *machinecheck.Violation, story linear.Story) (p
 			continue
 		}
 		order = append(order, linear.Placement{Call: int64(recorder.Len()), State: abbrev.Truncate(step.State, shownState)})
-		recorder.Call(0, 1, uint64(len(order)), "", step.Input)
-		recorder.Return(0, 1, uint64(len(order)), "", step.Output, 0)
+		const client = 1
+		seq := uint64(len(order))
+		recorder.Call(0, client, seq, "", step.Input)
+		recorder.Return(0, client, seq, "", step.Output, 0)
 	}
 
+	// The verdict is known, so give linear.Check that in place of a search.
 	h := recorder.History()
 	wrong := &h.Operations()[len(order)-1]
 	h.Search = func(int) linear.SearchResult {

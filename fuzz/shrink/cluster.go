@@ -10,50 +10,50 @@ import (
 // operations, lower settings, and simpler calls. The shrinker tries the same events on each of
 // these clusters, and keeps a cluster on which the run still fails.
 
-// simplerClusters returns copies of s that are simpler in one respect. o is the outcome of its run.
-func simplerClusters(s runs.Run, o *runs.Outcome) []runs.Run {
-	list := withLowerValues(s,
-		func(s *runs.Run) *int { return &s.Nodes },
-		func(s *runs.Run) *int { return &s.Clients },
-		func(s *runs.Run) *int { return &s.Operations },
-		func(s *runs.Run) *int { return &s.Checkpoint },
-		func(s *runs.Run) *int { return &s.Window },
-		func(s *runs.Run) *int { return &s.Joiners },
-		func(s *runs.Run) *int { return &s.Sessions },
-		func(s *runs.Run) *int { return &s.Alpha },
-		func(s *runs.Run) *int { return &s.CheckpointBytes },
-		func(s *runs.Run) *int { return &s.CatchupWindow })
+// simplerClusters returns copies of a run that are simpler in one respect. o is its outcome.
+func simplerClusters(run runs.Run, o *runs.Outcome) []runs.Run {
+	list := withLowerValues(run,
+		func(run *runs.Run) *int { return &run.Nodes },
+		func(run *runs.Run) *int { return &run.Clients },
+		func(run *runs.Run) *int { return &run.Operations },
+		func(run *runs.Run) *int { return &run.Checkpoint },
+		func(run *runs.Run) *int { return &run.Window },
+		func(run *runs.Run) *int { return &run.Joiners },
+		func(run *runs.Run) *int { return &run.Sessions },
+		func(run *runs.Run) *int { return &run.Alpha },
+		func(run *runs.Run) *int { return &run.CheckpointBytes },
+		func(run *runs.Run) *int { return &run.CatchupWindow })
 	// An Alpha of 0 means 64, and each change of the members fills that many slots with no-ops.
-	if changesMembers := o.Removed+o.Wiped+s.Joiners > 0; changesMembers && s.Alpha != 0 {
+	if changesMembers := o.Removed+o.Wiped+run.Joiners > 0; changesMembers && run.Alpha != 0 {
 		list = slices.DeleteFunc(list, func(t runs.Run) bool { return t.Alpha == 0 })
 	}
 	// If the run ends with a probe, simpler probes come first.
-	for _, simplerProbe := range slices.Backward(s.Probe.Simpler()) {
-		t := s
+	for _, simplerProbe := range slices.Backward(run.Probe.Simpler()) {
+		t := run
 		t.Probe = simplerProbe
 		list = slices.Insert(list, 0, t)
 	}
-	if s.Seed != 0 {
-		t := s
+	if run.Seed != 0 {
+		t := run
 		t.Seed = 0
 		list = append(list, t)
 	}
-	if s.Learners {
-		t := s
+	if run.Learners {
+		t := run
 		t.Learners = false
 		list = append(list, t)
 	}
-	for client, calls := range s.Calls {
+	for client, calls := range run.Calls {
 		for _, fewer := range simplerCalls(calls) {
-			t := s
-			t.Calls = slices.Clone(s.Calls)
+			t := run
+			t.Calls = slices.Clone(run.Calls)
 			t.Calls[client] = fewer
 			list = append(list, t)
 		}
 	}
-	if len(s.Calls) > s.Clients {
-		t := s
-		t.Calls = s.Calls[:s.Clients]
+	if len(run.Calls) > run.Clients {
+		t := run
+		t.Calls = run.Calls[:run.Clients]
 		list = append(list, t)
 	}
 	return list

@@ -48,7 +48,7 @@ func TestResultIsNeverLonger(t *testing.T) {
 	first, err := given.Do(nil)
 	require.NoError(t, err)
 	m := newMinimizer(first, Options{})
-	m.offer(first, longer, nil)
+	m.adoptIfSmaller(first, longer, nil)
 	require.Equal(t, longer.String(), m.best.String())
 
 	result, err := m.finalResult()

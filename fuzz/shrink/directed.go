@@ -1,6 +1,7 @@
 package shrink
 
 import (
+	"errors"
 	"fmt"
 	"regexp"
 	"strconv"
@@ -33,52 +34,46 @@ import (
 //
 // Impossible events are skipped. Faults end with the script.
 func DirectedSchedule(name, text string) (runs.Run, error) {
-	var s runs.Run
+	var run runs.Run
 	var script []event
 	for i, line := range strings.Split(strings.TrimSuffix(text, "\n"), "\n") {
 		if line == "" || strings.HasPrefix(line, "#") {
 			continue
 		}
 		var err error
-		if s.Nodes == 0 {
-			err = readCluster(&s, line)
+		if run.Nodes == 0 {
+			err = readCluster(&run, line)
 		} else if words := strings.Fields(line); len(words) > 0 && words[0] == "calls" {
-			s.Calls = append(s.Calls, callsOf(words[1:]))
+			run.Calls = append(run.Calls, runs.CallsOf(words[1:]))
 		} else if len(words) > 0 {
 			script, err = appendLine(script, words)
 		}
 		if err != nil {
-			return s, fmt.Errorf("%s:%d: %w, got %q", name, i+1, err, line)
+			return run, fmt.Errorf("%s:%d: %w, got %q", name, i+1, err, line)
 		}
 	}
-	if err := s.Validate(); err != nil {
-		return s, fmt.Errorf("%s: %w", name, err)
+	if err := run.Validate(); err != nil {
+		return run, fmt.Errorf("%s: %w", name, err)
 	}
 	scheduler := &scripted{script: script}
-	if _, err := s.Trial(scheduler, runs.Budget).Do(nil); err != nil {
-		return s, err
+	if _, err := run.Trial(scheduler, runs.Budget).Do(nil); err != nil {
+		return run, err
 	}
-	return scheduler.schedule(s), nil
+	return scheduler.takenRun(run), nil
 }
 
-func callsOf(words []string) (calls []runs.Call) {
-	for _, word := range words {
-		calls = append(calls, runs.Call(word))
-	}
-	return calls
-}
-
-// readCluster parses the first line of a script into s.
-func readCluster(s *runs.Run, line string) error {
+// readCluster parses the first line of a script.
+func readCluster(run *runs.Run, line string) error {
 	line, reads, found := strings.Cut(line, " reads ")
-	if s.Reads = found; found {
-		if _, err := fmt.Sscanf(reads+"\n", "%d seed\n", &s.Seed); err != nil {
+	run.Reads = found
+	if found {
+		if _, err := fmt.Sscanf(reads+"\n", "%d seed\n", &run.Seed); err != nil {
 			return fmt.Errorf("expected reads n seed")
 		}
 	}
 	_, err := fmt.Sscanf(line+"\n", "cluster %s %d nodes %d clients %d operations %d checkpoint %d window\n",
-		&s.Machine, &s.Nodes, &s.Clients, &s.Operations, &s.Checkpoint, &s.Window)
-	if err != nil || s.Nodes == 0 {
+		&run.Machine, &run.Nodes, &run.Clients, &run.Operations, &run.Checkpoint, &run.Window)
+	if err != nil || run.Nodes == 0 {
 		return fmt.Errorf("expected cluster MACHINE n nodes n clients n operations n checkpoint n window")
 	}
 	return nil
@@ -88,6 +83,14 @@ func readCluster(s *runs.Run, line string) error {
 var messageTypes = trace.Messages()
 
 var linkPattern = regexp.MustCompile(`^N([1-7])->N([1-7])$`)
+
+var kindsByWord = map[string]sim.ActKind{
+	"deliver": sim.Deliver, "drop": sim.Drop, "duplicate": sim.Duplicate, "fire": sim.Fire, "turn": sim.Turn,
+	"kill": sim.Kill, "wipe": sim.Wipe, "restart": sim.Restart, "run": sim.Step,
+}
+
+var errUnknownLine = errors.New(
+	"expected deliver, drop, duplicate, fire, turn, kill, wipe, restart, cut or run, with its arguments")
 
 // appendLine appends the events of one line of a handwritten script.
 func appendLine(script []event, words []string) ([]event, error) {
@@ -101,21 +104,20 @@ func appendLine(script []event, words []string) ([]event, error) {
 		ev.SentBeforeCrash = int(sent)
 		words = words[2:]
 	}
-	kinds := map[string]sim.ActKind{
-		"deliver": sim.Deliver, "drop": sim.Drop, "duplicate": sim.Duplicate, "fire": sim.Fire, "turn": sim.Turn,
-		"kill": sim.Kill, "wipe": sim.Wipe, "restart": sim.Restart, "run": sim.Step,
-	}
-	kind, ok := kinds[words[0]]
+	kind, ok := kindsByWord[words[0]]
 	ev.Kind = kind
+	isOfNode := kind == sim.Kill || kind == sim.Wipe || kind == sim.Restart
 	switch {
-	case ok && ev.isMessage() && len(words) == 3 && messageTypes[words[1]] != nil && linkPattern.MatchString(words[2]):
+	case !ok:
+		return nil, errUnknownLine
+	case ev.isMessage() && len(words) == 3 && messageTypes[words[1]] != nil && linkPattern.MatchString(words[2]):
 		ends := linkPattern.FindStringSubmatch(words[2])
 		from, to := parseAddress(ends[1]), parseAddress(ends[2])
 		ev.Envelope = paxos.Envelope{From: from, To: to, Message: messageTypes[words[1]]}
-	case ok && kind == sim.Fire && len(words) == 3 && strings.HasPrefix(words[1], "N"):
+	case kind == sim.Fire && len(words) == 3 && strings.HasPrefix(words[1], "N"):
 		ev.Node = parseAddress(words[1][1:])
 		ev.Action = words[2]
-	case ok && (kind == sim.Turn || kind == sim.Step) && len(words) == 2:
+	case (kind == sim.Turn || kind == sim.Step) && len(words) == 2:
 		n, err := strconv.ParseUint(words[1], 10, 10)
 		if err != nil {
 			return nil, fmt.Errorf("expected a number")
@@ -127,12 +129,10 @@ func appendLine(script []event, words []string) ([]event, error) {
 				script = append(script, ev)
 			}
 		}
-	case ok && (kind == sim.Kill || kind == sim.Wipe || kind == sim.Restart) && len(words) == 2 &&
-		strings.HasPrefix(words[1], "N"):
+	case isOfNode && len(words) == 2 && strings.HasPrefix(words[1], "N"):
 		ev.Node = parseAddress(words[1][1:])
 	default:
-		return nil, fmt.Errorf("expected deliver, drop, duplicate, fire, turn, kill, wipe, restart, cut or run, " +
-			"with its arguments")
+		return nil, errUnknownLine
 	}
 	return append(script, ev), nil
 }

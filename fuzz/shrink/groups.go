@@ -18,7 +18,8 @@ func (m *scriptMinimizer) removeGroups() {
 		all, byEvent := groupEvents(m.script)
 		for _, group := range all {
 			for part := wholeGroup; part <= firstHalf && m.hasBudget(); part++ {
-				if left := withoutGroup(m.script, byEvent, group, part); left != nil && m.try(m.cluster, left) {
+				left := withoutGroup(m.script, byEvent, group, part)
+				if left != nil && m.tryScript(m.cluster, left) { // left is now m.script
 					_, byEvent = groupEvents(m.script)
 					break
 				}

@@ -19,8 +19,8 @@ import (
 // random, and removes from each part some events that belong together.
 //
 // A script is the list of the events of a run. m.script is the shortest script that has failed so
-// far, and m.cluster is its cluster. m.try runs a candidate. If the candidate fails in the same
-// way, and its sort key is below m.size, it replaces both. Start reading at removeLargeParts.
+// far, and m.cluster is its cluster. Each method whose name begins with "try" replaces both if its
+// candidate fails in the same way, and is smaller. Start reading at removeLargeParts.
 
 const (
 	longScript = 80 // the number of events up to which delta debugging alone is quick
@@ -30,7 +30,8 @@ const (
 	drawsPerCluster = 3 // the number of parts that are drawn for each smaller cluster
 
 	// The stage ends once drawsPerRound draws have removed less than 1/minGain of the script.
-	drawsPerRound, minGain = 400, 20
+	drawsPerRound = 400
+	minGain       = 20
 )
 
 // hasLargeParts reports whether the script is long, and its failure shows by its last event. A
@@ -58,8 +59,9 @@ func (m *scriptMinimizer) removeLargeParts() {
 				m.tryLowerSetting(random, i/drawsPerCluster)
 			}
 			// What has helped once is likely to help in another part, too.
-			method, halvings := random.IntN(removalMethods), random.IntN(partSizes)
-			for m.isStillLong() && m.tryWithoutPart(random, method, halvings) {
+			what := removals[random.IntN(len(removals))]
+			halvings := random.IntN(partSizes)
+			for m.isStillLong() && m.tryWithoutPart(random, what, halvings) {
 			}
 		}
 		helped = before-len(m.script) > before/minGain
@@ -74,16 +76,16 @@ func (m *scriptMinimizer) removeLargeParts() {
 // A failure after a checkpoint would then need all those slots, and none could be removed.
 func (m *scriptMinimizer) tryLowerSetting(random *rand.Rand, turn int) {
 	const inPlaceOfDefault = 3
-	lower, size := m.cluster, m.size
+	lower, key := m.cluster, m.sortKey
 	settings := [...]*int{&lower.Checkpoint, &lower.Window, &lower.Alpha, &lower.Nodes, &lower.Clients}
 	setting := settings[turn%len(settings)]
 	if *setting == 1 {
 		return
 	}
 	*setting = 1 + random.IntN(cmp.Or(*setting, inPlaceOfDefault)-1)
-	m.size = nil // Adopt any run that fails, because the sort key would prefer a setting of 0.
-	if !m.try(lower, m.script) {
-		m.size = size
+	m.sortKey = nil // Adopt any run that fails, because the sort key would prefer a setting of 0.
+	if !m.tryScript(lower, m.script) {
+		m.sortKey = key
 	}
 }
 
@@ -97,36 +99,51 @@ func (m *scriptMinimizer) removeHalves() {
 	ddmin.ReduceBackward(m.script, func() bool { return misses < maxMisses && m.hasBudget() },
 		func(script []event) ([]event, bool) {
 			ok := m.tryShorter(script)
-			if misses++; ok {
+			misses++
+			if ok {
 				misses = 0
 			}
 			return m.script, ok
 		})
 }
 
-// removalMethods is the number of ways in which tryWithoutPart selects events. The two ways that
-// help most often have two numbers each.
-const removalMethods = 8
+// A removal says which events of a part are removed.
+type removal int
 
-// tryWithoutPart tries the script without some events of a random part. method selects the events,
-// and each of the halvings makes the part half as long.
-func (m *scriptMinimizer) tryWithoutPart(random *rand.Rand, method, halvings int) bool {
+const (
+	allEvents removal = iota
+	clientEvents
+	timeouts
+	stepsOfOneNode
+	eventsOfOneKind // of message, timer or fault
+	eventsWithoutEffect
+)
+
+// removals is the list to draw from. The two that help most often occur twice.
+var removals = []removal{
+	allEvents, clientEvents, timeouts, stepsOfOneNode,
+	eventsOfOneKind, eventsOfOneKind, eventsWithoutEffect, eventsWithoutEffect,
+}
+
+// tryWithoutPart tries the script without some events of a random part. Each of the halvings makes
+// the part half as long.
+func (m *scriptMinimizer) tryWithoutPart(random *rand.Rand, what removal, halvings int) bool {
 	from, to := drawPart(random, len(m.script), halvings)
 	example := m.script[from+random.IntN(to-from)]
 	var isRemoved func(event) bool
 	m.replay.matching = bySenderOrLatest
-	switch method {
-	case 0: // the whole part
+	switch what {
+	case allEvents:
 		isRemoved = func(event) bool { return true }
-	case 1: // the operations
+	case clientEvents:
 		isRemoved = event.isOfClient
-	case 2: // the timeouts
+	case timeouts:
 		isRemoved = func(ev event) bool { return ev.Kind == sim.Fire }
-	case 3: // the steps of one node
+	case stepsOfOneNode:
 		isRemoved = func(ev event) bool { return ev.Node == example.Node }
-	case 4, 5: // one kind of message, timer or fault
+	case eventsOfOneKind:
 		isRemoved = example.isOfSameKind
-	default: // the steps without consequences
+	case eventsWithoutEffect:
 		isRemoved = withoutEffectIn(m.script)
 		m.replay.matching = onlyBySender
 	}
@@ -134,15 +151,15 @@ func (m *scriptMinimizer) tryWithoutPart(random *rand.Rand, method, halvings int
 	return len(left) < to-from && m.tryShorter(slices.Concat(m.script[:from], left, m.script[to:]))
 }
 
-// tryShorter is like try. It also removes the operations that the script no longer calls, and the
-// events after the wrong step, which may now come earlier.
+// tryShorter is like tryScript. It also removes the operations that the script no longer calls, and
+// the events after the wrong step, which may now come earlier.
 func (m *scriptMinimizer) tryShorter(script []event) bool {
-	if !m.try(withoutSpareCalls(m.cluster, script), script) {
+	if !m.tryScript(withoutSpareCalls(m.cluster, script), script) {
 		return false
 	}
 	isLater := func(ev event) bool { return m.property == runs.Refinement && ev.After >= m.Outcome.WrongStep().Seq }
 	if end := slices.IndexFunc(m.script, isLater); end > 0 {
-		m.try(m.cluster, m.script[:end])
+		m.tryScript(m.cluster, m.script[:end])
 	}
 	return true
 }

@@ -25,21 +25,21 @@ type Result struct {
 }
 
 // String summarizes the result in one line.
-func (s Result) String() string {
-	a, b := s.First, s.Outcome
+func (r Result) String() string {
+	from, to := r.First, r.Outcome
 	return fmt.Sprintf("from %s steps and %s choices to %s steps and %s choices; %d nodes, %d operations; %s runs",
-		digits.Thousands(a.Steps), digits.Thousands(s.Before), digits.Thousands(b.Steps),
-		digits.Thousands(s.Run.Size()), b.Nodes, b.Operations, digits.Thousands(s.Runs))
+		digits.Thousands(from.Steps), digits.Thousands(r.Before), digits.Thousands(to.Steps),
+		digits.Thousands(r.Run.Size()), to.Nodes, to.Operations, digits.Thousands(r.Runs))
 }
 
 // File records the shrunk run. It returns an error unless the run fails again, in the same property
 // or at a step that the specification forbids.
-func (s Result) File(bug, title string) (*savedrun.File, error) {
-	r := s.Run
-	r.SkipValidation = false // as a replay will run it
-	f, err := savedrun.New(title, bug, s.First.Command(), r)
-	if err == nil && !slices.Contains(f.Properties(), s.Outcome.Property()) && f.Property() != runs.Refinement {
-		err = fmt.Errorf("the shrunk run violated %s, but not when it was run again: %s", s.Outcome.Property(),
+func (r Result) File(bug, title string) (*savedrun.File, error) {
+	run := r.Run
+	run.SkipValidation = false // as a replay will run it
+	f, err := savedrun.New(title, bug, r.First.Command(), run)
+	if err == nil && !slices.Contains(f.Properties(), r.Outcome.Property()) && f.Property() != runs.Refinement {
+		err = fmt.Errorf("the shrunk run violated %s, but not when it was run again: %s", r.Outcome.Property(),
 			cmp.Or(f.Failure, "it passed"))
 	}
 	return f, err
@@ -47,8 +47,8 @@ func (s Result) File(bug, title string) (*savedrun.File, error) {
 
 // Title describes the shrunk failure in one line, starting with its first wrong step. original is
 // the run before shrinking, and howFound says how that was found.
-func (s Result) Title(original *runs.Outcome, howFound string) string {
-	o := s.Outcome
+func (r Result) Title(original *runs.Outcome, howFound string) string {
+	o := r.Outcome
 	if o.WrongStep() == nil {
 		return o.Property() + " broken, " + howFound
 	}

@@ -8,9 +8,9 @@ import (
 	"multipaxos/impl/sim"
 )
 
-// This file is the main stage of shrinking. It converts the smallest failing run to a script, and
-// removes events while the run still fails in the same way.
-// Whenever no more events can go, it tries a simpler cluster, such as one with fewer nodes.
+// This file is the main stage of shrinking. It converts the smallest failing run to a script, the
+// list of its events, and removes events while the run still fails in the same way. Whenever no
+// more events can go, it tries a simpler cluster, such as one with fewer nodes.
 //
 // No single measure of size leads to a readable run, so the stage runs once for each of three
 // orders. Start reading at minimizeScript.
@@ -35,9 +35,9 @@ const (
 )
 
 // minimizeScript converts the smallest run to a script and shrinks it once for each order. It
-// reports whether a script reproduces the failure and fits the limits of a schedule.
+// reports whether a script reproduces the failure and fits the limits of a saved run.
 func (m *minimizer) minimizeScript() bool {
-	before, size, outcome := m.Run, m.size, m.Outcome // restored if no script fails
+	before := m.smallest()
 	for by := byUse; by <= byActs; by++ {
 		if by == byUse && m.endsAtWrongResponse {
 			continue // the script already ends with the failure
@@ -54,9 +54,7 @@ func (m *minimizer) minimizeScript() bool {
 		m.minimizeActs()
 		return true
 	}
-	m.Run = before
-	m.size = size
-	m.Outcome = outcome
+	m.restore(before)
 	return false
 }
 
@@ -68,11 +66,11 @@ func (m *minimizer) minimizeBy(by order) {
 		return
 	}
 	// Sort keys of different orders cannot be compared. With none, any failing run is adopted.
-	size := m.size
-	m.size = nil
+	size := m.sortKey
+	m.sortKey = nil
 	s := m.firstFailing(script, by)
 	if s == nil {
-		m.size = size
+		m.sortKey = size
 		return
 	}
 	s.replay = replay{matching: byContent, mayPromote: s.replay.mayPromote}
@@ -85,14 +83,14 @@ func (m *minimizer) minimizeBy(by order) {
 // firstFailing returns a minimizer whose script has failed like the smallest run, or nil if the
 // script fails on no cluster. It tries the rough ways of following the script first, and the exact
 // one last. A rough repetition that still fails is often much shorter. The exact one may also have
-// to promote events, that is, move them to the front of the queue, and such a schedule cannot be
+// to promote events, that is, move them to the front of the queue, and such a run cannot be
 // saved.
 func (m *minimizer) firstFailing(script []event, by order) *scriptMinimizer {
 	for _, how := range []replay{{matching: byContent}, {matching: bySender}, {matching: bySender, mayPromote: true}} {
 		for _, cluster := range m.candidateClusters(script) {
 			how.keepsSenders = m.hasLargeParts(script)
 			s := &scriptMinimizer{minimizer: m, cluster: cluster, by: by, replay: how}
-			if s.try(cluster, script) {
+			if s.tryScript(cluster, script) {
 				return s
 			}
 		}
@@ -114,7 +112,7 @@ func (m *minimizer) currentScript() ([]event, error) {
 		last = o.ScheduleEnd // the simulator adds the long wait that follows by itself
 	}
 	if o.Probed != nil {
-		last = min(last, o.Probed.Event) // the schedule itself describes the test of progress that follows
+		last = min(last, o.Probed.Event) // the run's Probe describes the test of progress that follows
 	}
 	return upTo(script, last), nil
 }
@@ -122,29 +120,31 @@ func (m *minimizer) currentScript() ([]event, error) {
 // candidateClusters returns the clusters on which to try the script: the simpler state machine
 // first, and several seeds if the operations matter.
 func (m *minimizer) candidateClusters(script []event) (list []runs.Run) {
-	s := m.Run.WithoutActs()
+	run := m.Run.WithoutActs()
 	calls := 0
 	for _, ev := range script {
 		if ev.Kind == sim.Turn {
 			calls++
-			s.Clients = max(s.Clients, ev.Client+1)
+			run.Clients = max(run.Clients, ev.Client+1)
 		}
 	}
-	s.Operations = max(calls, s.Operations)
+	run.Operations = max(calls, run.Operations)
 	if !m.Run.IsRandom() {
-		return []runs.Run{s}
+		return []runs.Run{run}
 	}
 	seeds := uint64(1)
 	if m.check() == runs.Linearizability {
 		seeds = 16
 	}
-	for _, s.Machine = range []string{"kv", "bank"} {
-		for s.Seed = range seeds {
-			list = append(list, s)
+	for _, machine := range []string{"kv", "bank"} {
+		for seed := range seeds {
+			run.Machine = machine
+			run.Seed = seed
+			list = append(list, run)
 		}
 	}
-	if s.Reads {
-		list = append(list, withReadsOf(script, s))
+	if run.Reads {
+		list = append(list, withReadsOf(script, run))
 	}
 	return list
 }
@@ -178,14 +178,15 @@ func (m *scriptMinimizer) minimize() {
 			simpler = func(event) []event { return nil } // replacing events makes no run shorter
 		}
 		shrinkList(m.script, simpler, func(script []event) ([]event, bool) {
-			ok := m.try(m.cluster, script)
+			ok := m.tryScript(m.cluster, script)
 			return m.script, ok
 		}, m.hasBudget)
 	}
 }
 
-// try runs a candidate, and adopts it if it violates the same property and is smaller.
-func (m *scriptMinimizer) try(cluster runs.Run, script []event) bool {
+// tryScript runs a script on a cluster. If that run violates the same property and is smaller, they
+// replace m.script and m.cluster, and tryScript reports true.
+func (m *scriptMinimizer) tryScript(cluster runs.Run, script []event) bool {
 	if !m.hasBudget() {
 		return false
 	}
@@ -193,20 +194,13 @@ func (m *scriptMinimizer) try(cluster runs.Run, script []event) bool {
 		script: script, used: make([]event, 0, len(script)), acts: make([]sim.Act, 0, len(script)), atEnd: m.atEnd,
 		messages: matcher{replay: m.replay},
 	}
-	o, err := m.attempt(cluster, scheduler)
+	o, err := m.runCandidate(cluster, scheduler)
 	m.Spent += scheduler.extraScans / typicalPending
 	if err != nil {
 		return false // the cluster is invalid
 	}
-	s := scheduler.schedule(cluster)
-	steps, used := m.steps(o), len(scheduler.used)
-	length := [...]int{byUse: used, bySteps: steps, byActs: m.weight(o, s)}[m.by]
-	size := []int{s.Nodes, s.Operations, s.Clients, s.Checkpoint, s.Window, length, steps, used, s.Size()}
-	size = append(size, settingsSize(s.Cluster)...)
-	if m.by == byActs {
-		size = append([]int{length}, size...)
-	}
-	if !m.offer(o, s, size) {
+	run := scheduler.takenRun(cluster)
+	if !m.adoptIfSmaller(o, run, m.sortKeyOf(o, run, len(scheduler.used))) {
 		return false
 	}
 	m.cluster = cluster
@@ -214,9 +208,20 @@ func (m *scriptMinimizer) try(cluster runs.Run, script []event) bool {
 	return true
 }
 
+// sortKeyOf measures a run in which this many events of the script were used.
+func (m *scriptMinimizer) sortKeyOf(o *runs.Outcome, r runs.Run, used int) []int {
+	steps := m.steps(o)
+	length := [...]int{byUse: used, bySteps: steps, byActs: m.weight(o, r)}[m.by]
+	key := []int{r.Nodes, r.Operations, r.Clients, r.Checkpoint, r.Window, length, steps, used, r.Size()}
+	if m.by == byActs {
+		key = slices.Insert(key, 0, length)
+	}
+	return append(key, settingsSize(r.Cluster)...)
+}
+
 // simplify tries simpler clusters with the same script, and reports whether one helped.
 func (m *scriptMinimizer) simplify() (helped bool) {
-	try := func(s runs.Run) bool { return m.try(s, m.script) }
+	try := func(run runs.Run) bool { return m.tryScript(run, m.script) }
 	for slices.ContainsFunc(simplerClusters(m.cluster, m.Outcome), try) {
 		helped = true
 	}

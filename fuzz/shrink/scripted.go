@@ -9,8 +9,10 @@ import (
 	"multipaxos/impl/sim"
 )
 
-// This file runs a script. Each event becomes an act, and an event that can no longer happen is
-// skipped. The acts that were taken repeat that run without the script.
+// This file runs a script, which names events by their content, as in "deliver the Accept from N1
+// to N2". The simulator takes acts, which name a pending event by its rank: its position by due
+// time. So each event becomes an act, and an event that can no longer happen is skipped. The acts
+// that were taken repeat that run without the script. Acts number the nodes from 0.
 
 // scripted is a Scheduler that executes the events of a script in order, and skips those that are
 // not enabled. It records the events and acts that it used.
@@ -58,9 +60,9 @@ func (s *scripted) Next(v sim.View) (sim.Act, bool) {
 	return sim.Act{}, false
 }
 
-// schedule returns the acts that were taken. Canonical removes zero acts from the end, so the last
-// act is written in its explicit form.
-func (s *scripted) schedule(cluster runs.Run) runs.Run {
+// takenRun returns the cluster with the acts that were taken. Canonical removes zero acts from the
+// end, so the last act is written in its explicit form.
+func (s *scripted) takenRun(cluster runs.Run) runs.Run {
 	cluster.Acts = slices.Clone(s.acts)
 	if n := len(cluster.Acts); n > 0 {
 		cluster.Acts[n-1] = s.last
@@ -73,7 +75,7 @@ func (s *scripted) schedule(cluster runs.Run) runs.Run {
 const maxRank = math.MaxUint8
 
 // promote is the kind of act that package sim keeps for this package. It moves the pending event of
-// any rank to the front. A schedule with such an act can be run and shrunk, but not saved.
+// any rank to the front. A run with such an act can be done and shrunk, but not saved.
 const promote = sim.Kinds
 
 // promotion returns the act that moves ev to the front if its rank exceeds maxRank, or false if ev
@@ -158,4 +160,23 @@ func (ev event) crashAct(v sim.View) (sim.Act, bool) {
 		which++
 	}
 	return sim.Act{}, false
+}
+
+// Prefix returns a run of the given cluster that repeats r up to and including an event of its
+// trace. Package search uses it to continue a run in other ways from its wrong step.
+//
+// The cluster may have other clients and operations than r, so r's own acts would select the wrong
+// events. Prefix therefore follows the script of r.
+func Prefix(r runs.Run, event uint64, cluster runs.Run) (runs.Run, error) {
+	script, _, err := scriptOf(r)
+	if err != nil {
+		return cluster, err
+	}
+	script = upTo(script, event)
+	scheduler, unchecked := &scripted{script: script}, cluster
+	unchecked.SkipLinearizability = true
+	unchecked.SkipValidation = true
+	// Each event takes an act and at most a few steps. The rest of the run is not needed.
+	_, err = unchecked.Trial(scheduler, cluster.Nodes+4*len(script)).Do(nil)
+	return scheduler.takenRun(cluster), err
 }

@@ -7,8 +7,8 @@ import (
 	"multipaxos/impl/sim"
 )
 
-// This file measures runs. A size is a list of numbers, and sizes are compared like words in a
-// dictionary: the first number that differs decides.
+// This file measures failing runs, so that the shrinker can tell which of two is smaller. A sort
+// key is a list of numbers, and the first number that differs decides.
 
 // rareAfter is the number of events after which a failure counts as rare.
 const rareAfter = 1000
@@ -40,16 +40,22 @@ const maxReadableActs = 40
 // weight estimates how much a reader has to read: steps and acts. A list of random choices is
 // hardly readable.
 func (m *minimizer) weight(o *runs.Outcome, r runs.Run) int {
-	unreadable := toInt(m.property != runs.Refinement) * max(0, r.Size()-maxReadableActs)
+	const perStep, perCall, perUnreadableAct, ifRandom = 8, 200, 100, 10_000_000 // an act weighs 1
+	weight := 1 + perStep*m.steps(o) + r.Size()
 	if m.endsAtWrongResponse {
-		// The reader looks at the history first, so an operation counts as much as many steps.
-		return 1 + 200*o.Stats.Calls + 8*m.steps(o) + r.Size()
+		return weight + perCall*o.Stats.Calls // the reader looks at the history first
 	}
-	return 1 + 8*m.steps(o) + r.Size() + 100*unreadable + 10_000_000*toInt(r.IsRandom())
+	if m.property != runs.Refinement {
+		weight += perUnreadableAct * max(0, r.Size()-maxReadableActs)
+	}
+	if r.IsRandom() {
+		weight += ifRandom
+	}
+	return weight
 }
 
-// overallSize returns the sort key that compares runs across stages.
-func (m *minimizer) overallSize(o *runs.Outcome, r runs.Run) []int {
+// overallSortKey returns the sort key that compares runs across stages.
+func (m *minimizer) overallSortKey(o *runs.Outcome, r runs.Run) []int {
 	size := []int{m.weight(o, r), o.Nodes, o.Operations, o.Clients}
 	if r.IsRandom() {
 		return size

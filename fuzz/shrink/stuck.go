@@ -22,7 +22,7 @@ func (m *minimizer) minimizeImpatiently() {
 		options := Options{Budget: max(1, (m.Budget-m.Spent)*2/3), Property: m.property}
 		if m.progress != nil {
 			options.Progress = func(r Result) {
-				r.Spent = m.Spent + r.Spent
+				r.Spent += m.Spent
 				r.Budget = m.Budget
 				m.progress(r)
 			}
@@ -34,10 +34,10 @@ func (m *minimizer) minimizeImpatiently() {
 		m.Runs += small.Runs
 		m.Spent += small.Spent
 
-		// offer adopts the result as m.Run if it still fails with the full wait.
+		// Keep the result only if it still fails with the full wait.
 		patient := small.Run
 		patient.HealWithin = 0
-		if outcome, err := patient.Do(nil); err == nil && m.offer(outcome, patient, nil) {
+		if outcome, err := patient.Do(nil); err == nil && m.adoptIfSmaller(outcome, patient, nil) {
 			return
 		}
 	}

@@ -37,17 +37,25 @@ const (
 // measureCost returns the cost of a command, and the last run that it has made. The cost is valid
 // only if that run has passed.
 func measureCost(o search.Options) (c cost, last *runs.Outcome, err error) {
-	for _, run := range []struct{ commands, sign int }{{warmUpCommands, -1}, {warmUpCommands + measuredCommands, 1}} {
-		s := runs.Run{Machine: "kv", Nodes: calmNodes, Clients: calmNodes, Operations: run.commands,
-			Roles: o.Roles, SkipValidation: true, HarmOnly: true, Dropped: o.Dropped}
-		if last, err = s.By(warmUp{}).Do(nil); err != nil || last.Failure() != "" {
-			return cost{}, last, err
-		}
-		c.messages += float64(run.sign * last.Sent)
-		c.syncs += float64(run.sign * last.Syncs)
-		c.latency += time.Duration(run.sign) * totalLatency(last.History)
+	short, err := runCalmCluster(o, warmUpCommands)
+	if err != nil || short.Failure() != "" {
+		return cost{}, short, err
 	}
-	return cost{c.messages / measuredCommands, c.syncs / measuredCommands, c.latency / measuredCommands}, last, nil
+	long, err := runCalmCluster(o, warmUpCommands+measuredCommands)
+	if err != nil || long.Failure() != "" {
+		return cost{}, long, err
+	}
+	return cost{
+		messages: float64(long.Sent-short.Sent) / measuredCommands,
+		syncs:    float64(long.Syncs-short.Syncs) / measuredCommands,
+		latency:  (totalLatency(long.History) - totalLatency(short.History)) / measuredCommands,
+	}, long, nil
+}
+
+func runCalmCluster(o search.Options, commands int) (*runs.Outcome, error) {
+	r := runs.Run{Machine: "kv", Nodes: calmNodes, Clients: calmNodes, Operations: commands,
+		Roles: o.Roles, SkipValidation: true, HarmOnly: true, Dropped: o.Dropped}
+	return r.By(warmUp{}).Do(nil)
 }
 
 // warmUp is a Scheduler that holds the clients back for three seconds of virtual time, by when all
@@ -65,14 +73,8 @@ func (warmUp) Next(v sim.View) (sim.Act, bool) {
 
 // totalLatency adds up the times from each call to its response.
 func totalLatency(h *linear.History) (total time.Duration) {
-	calledAt := map[uint64]time.Duration{} // by client, which has one call at a time
-	for _, e := range h.Events {
-		switch e.Kind {
-		case linear.Call:
-			calledAt[e.Client] = e.Time
-		case linear.Return:
-			total += e.Time - calledAt[e.Client]
-		}
+	for call, response := range runs.CompletedCalls(h) {
+		total += response.Time - call.Time
 	}
 	return total
 }

@@ -100,7 +100,7 @@ func (f Failure) shrinkHarm(r runs.Run, property string) (*savedrun.File, error)
 // isGoodStart reports whether a search or shrinking can start from the original run as it is.
 func (f Failure) isGoodStart() bool {
 	if f.Outcome.IsRandom() {
-		return false // only a schedule can be continued
+		return false // only a list of acts can be continued
 	}
 	return f.Scripted || len(f.Outcome.Acts) <= shortSchedule
 }

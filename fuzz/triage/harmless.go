@@ -18,7 +18,7 @@ import (
 //
 // "No harm" alone would say too little. So the report also says what was searched, what a command
 // now costs, whether the code differs from the specification, which rules are broken, and what to
-// do next.
+// do next. A rule is an invariant of today's design, which another design may drop.
 
 // comparedRuns is the number of runs that WithoutHarm validates. A difference from the
 // specification shows within a few.
@@ -43,7 +43,7 @@ func WithoutHarm(ctx context.Context, o search.Options, r search.Result) (report
 		return "", &Failure{Outcome: calm, Origin: "found in a calm cluster"}, nil
 	}
 
-	v := summary{
+	closing := summary{
 		specification: fmt.Sprintf("the code agrees with it in the first %d runs", compared.Runs),
 		harm:          fmt.Sprintf("none found in %s steps", digits.Thousands(r.Steps)),
 		next:          "make proof; a search can miss harm, and only the proof can say that the code is safe",
@@ -54,15 +54,16 @@ func WithoutHarm(ctx context.Context, o search.Options, r search.Result) (report
 	if wrong := compared.Failure; wrong != nil {
 		reason := abbrev.Tokens(wrong.WrongStep().Error())
 		if broken := wrong.BrokenInvariants(); len(broken) == 0 {
-			v.specification = "the code differs from it: " + reason
+			closing.specification = "the code differs from it: " + reason
 			if len(rules) == 0 { // otherwise the report on the first rule names the code
 				step := tracepage.WrongStep(wrong.WrongStep())
 				report += Code(&savedrun.File{Code: step.Code, Helpers: step.Helpers})
 			}
 		} else {
-			v.specification = "the code agrees with it"
+			closing.specification = "the code agrees with it"
 			report += labeled("broken by both:", []string{reason})
-			f, rules = new(Searched(o, compared)), append(rules, broken...)
+			f = new(Searched(o, compared))
+			rules = append(rules, broken...)
 			if slices.ContainsFunc(broken, runs.IsHarm) {
 				return report, f, nil
 			}
@@ -70,24 +71,26 @@ func WithoutHarm(ctx context.Context, o search.Options, r search.Result) (report
 	}
 	if len(rules) == 0 {
 		if len(o.Dropped) > 0 { // the rules that the user has given up on purpose
-			v.invariants = "dropped: " + strings.Join(o.Dropped, ", ")
-			v.next = "search longer, with another SEED, because the dropped rules no longer warn you; then " + v.next
+			closing.invariants = "dropped: " + strings.Join(o.Dropped, ", ")
+			closing.next = "search longer, with another SEED, because the dropped rules no longer warn you; then " +
+				closing.next
 		}
 		if o.CheckArgument && len(r.Argument.Gaps(o.Dropped)) > 0 {
-			v.invariants = strings.TrimPrefix(v.invariants+"; some were not evaluated, as listed above", "; ")
+			const gaps = "; some were not evaluated, as listed above"
+			closing.invariants = strings.TrimPrefix(closing.invariants+gaps, "; ")
 		}
-		return report + v.String(), nil, nil
+		return report + closing.String(), nil, nil
 	}
 
-	v.invariants = "broken: " + strings.Join(rules, ", ")
-	v.next = "if that is a mistake, read the trace page; if your design gives that up on purpose: make try DROP=" +
-		strings.Join(slices.Concat(o.Dropped, rules), ",")
+	closing.invariants = "broken: " + strings.Join(rules, ", ")
+	closing.next = "if that is a mistake, read the trace page; if your design gives that up on purpose: " +
+		"make try DROP=" + strings.Join(slices.Concat(o.Dropped, rules), ",")
 	if len(r.Rules) > 0 {
 		if f, err = failureOf(o, r.Rules[0]); err != nil {
-			return report + v.String(), nil, err
+			return report + closing.String(), nil, err
 		}
 	}
-	f.searchVerdicts = v.String()
+	f.searchVerdicts = closing.String()
 	return report, f, nil
 }
 
@@ -128,13 +131,13 @@ func describeSearch(o search.Options, r search.Result) string {
 
 // failureOf repeats the run that broke a rule, this time as a failure.
 func failureOf(o search.Options, rule search.BrokenRule) (*Failure, error) {
-	s := rule.Strict()
-	outcome, err := s.Do(nil)
+	run := rule.Strict()
+	outcome, err := run.Do(nil)
 	if err != nil {
 		return nil, err
 	}
 	if outcome.Failure() == "" {
 		return nil, fmt.Errorf("run %d broke %s, but not when it was run again", rule.Run, rule.Property)
 	}
-	return new(Searched(o, search.Result{Schedule: s, Failure: outcome})), nil
+	return new(Searched(o, search.Result{Schedule: run, Failure: outcome})), nil
 }

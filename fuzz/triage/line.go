@@ -52,8 +52,8 @@ func (f Failure) searchLines(ctx context.Context, part func(*line.Search, shrink
 // shortPage is the number of steps up to which a line's shrunk run is good enough for the pages.
 const shortPage = 60
 
-// orShorterPlan returns the shrunk run of a line, or a shorter one from a brief search with plans. A
-// plan delivers only the messages that matter, so its run often shrinks further.
+// orShorterPlan returns the shrunk run of a line, or a shorter one from a brief search with plans.
+// A plan delivers only the messages that matter, so its run often shrinks further.
 func (f Failure) orShorterPlan(ctx context.Context, file *savedrun.File) (*savedrun.File, error) {
 	if file.Steps <= shortPage {
 		return file, nil

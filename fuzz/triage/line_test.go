@@ -13,7 +13,7 @@ import (
 	"multipaxos/fuzz/runs/faultyroles"
 	"multipaxos/fuzz/savedrun"
 	"multipaxos/fuzz/shrink"
-	"multipaxos/impl/sim"
+	"multipaxos/impl/paxos"
 )
 
 // The search for a line meets the wrong responses of any bug in the code. Such a run becomes the
@@ -33,8 +33,11 @@ func TestWrongResponseDoesNotReplaceAPredicate(t *testing.T) {
 func TestLongSearchForALineFollowsTheFirstShrunkRun(t *testing.T) {
 	ctx, interrupt := context.WithCancel(t.Context())
 	defer interrupt()
-	f := failing(t, runs.Run{Machine: "kv", Nodes: 3, Clients: 1, Operations: 1, Roles: waveringRoles(),
-		DroppedRules: sim.DroppedRules{HarmOnly: true}})
+	roles := withRequester(func(q *paxos.Requester, out *paxos.Out) {
+		q.Fire(out, paxos.Retransmit)
+		q.SendInvoke(out) // a second Propose does no harm
+	})
+	f := failing(t, runs.Run{Machine: "kv", Nodes: 1, Clients: 1, Operations: 1, Roles: roles})
 	f.HarmBudget = 0
 	f.lines = f.newLineSearch(ctx) // WantsLine would refuse the test's roles
 

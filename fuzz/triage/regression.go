@@ -1,6 +1,8 @@
 package triage
 
 import (
+	"crypto/sha256"
+	"encoding/hex"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -8,6 +10,7 @@ import (
 	"strings"
 
 	"multipaxos/fuzz/savedrun"
+	"multipaxos/impl/trace"
 	"multipaxos/internal/text/shell"
 )
 
@@ -38,9 +41,9 @@ func RegressionAdvice(path string) string {
 //
 // The saved events show that the run tests its bug if the replay repeats them up to the wrong step.
 // But a stuck call has no wrong step, a long run lacks its later events, and a fix may itself
-// change earlier events. The saved events then prove nothing. So the user
-// puts the bug back once, sees the run fail, and stores the digest of the passing run as a
-// confirmation, which holds until the run changes.
+// change earlier events. The saved events then prove nothing. So the user puts the bug back once,
+// sees the run fail, and stores the digest of the passing run as a confirmation, which holds until
+// the run changes.
 func CheckRegression(path string) error {
 	saved, rerun, err := readAndRerun(path)
 	if err != nil {
@@ -49,13 +52,18 @@ func CheckRegression(path string) error {
 	if rerun.Failure != "" {
 		return fmt.Errorf("%s fails:\n%s%s", path, rerun.Verdicts, Code(rerun))
 	}
-	doubt := doubtAboutReplay(saved, rerun)
+	var whole strings.Builder // rerun.Trace may be truncated
+	if _, err := rerun.Run.Do(&whole); err != nil {
+		return err
+	}
+	doubt := doubtAboutReplay(saved, whole.String())
 	if doubt == "" {
 		return nil
 	}
 	digest := rerun.TraceSHA256[:digestLength]
 	if text, err := os.ReadFile(path + ConfirmedSuffix); err == nil {
-		if confirmed := strings.TrimSpace(string(text)); confirmed == digest || isEarlierDigest(confirmed, rerun) {
+		confirmed := strings.TrimSpace(string(text))
+		if confirmed == digest || isEarlierDigest(confirmed, whole.String()) {
 			return nil
 		}
 		doubt = "the run has changed since it was confirmed"
@@ -68,18 +76,14 @@ func CheckRegression(path string) error {
 
 // doubtAboutReplay returns "" if the replay has come to the saved wrong step, in the same state and
 // with the same input, and has acted differently there. Otherwise it returns the reason for doubt.
-func doubtAboutReplay(saved, rerun *savedrun.File) string {
+func doubtAboutReplay(saved *savedrun.File, newTrace string) string {
 	wrong := saved.WrongStep.Event // also its line in the trace, whose line 0 is the header
 	savedEvents := strings.Split(strings.TrimSpace(saved.Trace), "\n")
 	if wrong == 0 || wrong >= len(savedEvents) {
 		return "the file does not record a wrong step"
 	}
-	var whole strings.Builder // rerun.Trace may be truncated
-	if _, err := rerun.Run.Do(&whole); err != nil {
-		return err.Error()
-	}
-	newEvents := strings.Split(strings.TrimSpace(whole.String()), "\n")
-	differs := min(firstDifferentEvent(saved.Trace, whole.String()), len(newEvents))
+	newEvents := strings.Split(strings.TrimSpace(newTrace), "\n")
+	differs := min(firstDifferentEvent(saved.Trace, newTrace), len(newEvents))
 	if differs < wrong || wrong >= len(newEvents) || !haveSameCause(savedEvents[wrong], newEvents[wrong]) {
 		return fmt.Sprintf("event %d differs from the saved one, and the wrong step was event %d", differs, wrong)
 	}
@@ -93,4 +97,25 @@ func doubtAboutReplay(saved, rerun *savedrun.File) string {
 func haveSameCause(a, b string) bool {
 	var x, y struct{ Node, Action, Message, Timer, Command, Member, Read any }
 	return json.Unmarshal([]byte(a), &x) == nil && json.Unmarshal([]byte(b), &y) == nil && reflect.DeepEqual(x, y)
+}
+
+// firstConfirmedVersion is the oldest version of the trace for which a confirmation can exist.
+const firstConfirmedVersion = 14
+
+// isEarlierDigest reports whether confirmed is the digest that a trace would have had under an
+// earlier version of the format. The digest covers the header, which has that version.
+func isEarlierDigest(confirmed, newTrace string) bool {
+	for version := firstConfirmedVersion; version < trace.Version; version++ {
+		if digestAs(version, newTrace) == confirmed {
+			return true
+		}
+	}
+	return false
+}
+
+// digestAs returns the digest that a current trace would have with another version in its header.
+func digestAs(version int, text string) string {
+	field := func(version int) string { return fmt.Sprintf(`"version":%d,`, version) }
+	sum := sha256.Sum256([]byte(strings.Replace(text, field(trace.Version), field(version), 1)))
+	return hex.EncodeToString(sum[:])[:digestLength]
 }

@@ -15,7 +15,7 @@ import (
 // This file replays a failing run on an edited protocol, for make try REPLAY=FILE.
 //
 // Someone who has edited the protocol replays a failing run to learn whether the edit fixes it. If
-// the run still fails, the answer is no. A pass is harder to trust. A schedule selects each event
+// the run still fails, the answer is no. A pass is harder to trust. A saved act selects its event
 // by its position among the pending ones, so an edit that adds or removes one message changes all
 // later events. The run may then pass only because it no longer reaches the bug.
 //
@@ -64,11 +64,11 @@ func readAndRerun(path string) (saved, rerun *savedrun.File, err error) {
 
 // describeFailure returns the report on a failing run. The checkers trust the state machine, so if
 // that is wrong, the report names it instead of blaming the protocol.
-func describeFailure(f *savedrun.File) string {
-	if err := CheckMachine(f.Outcome()); err != nil {
+func describeFailure(file *savedrun.File) string {
+	if err := CheckMachine(file.Outcome()); err != nil {
 		return err.Error() + "\n"
 	}
-	return f.Verdicts + Code(f) + summarize(f)
+	return file.Verdicts + Code(file) + summarize(file)
 }
 
 // checkProbeHasMajority returns an error if the run's probe could not fail. A call need

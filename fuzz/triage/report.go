@@ -59,51 +59,52 @@ func (out Output) printSoFar(shrunk *savedrun.File) error {
 	return nil
 }
 
-func (out Output) save(f *savedrun.File) (path string, err error) {
-	f.Title = cmp.Or(out.Title, f.Title)
-	return f.SaveFound(out.Dir)
+func (out Output) save(file *savedrun.File) (path string, err error) {
+	file.Title = cmp.Or(out.Title, file.Title)
+	return file.SaveFound(out.Dir)
 }
 
 // printReport saves a run, and prints its report.
-func (out Output) printReport(f *savedrun.File) error {
-	path, err := out.save(f)
+func (out Output) printReport(file *savedrun.File) error {
+	path, err := out.save(file)
 	if err != nil {
 		return err
 	}
 	page, history := savedrun.Pages(path)
-	if isInHistory(f) {
+	if isInHistory(file) {
 		page = history
 	}
 	// A page of a linearizable history would suggest a violation that it does not show. It is named
 	// only beside the note that the search has found none.
 	fmt.Fprintf(out.Writer, "\n%s%sopen:           %s\n",
-		describe(f, path, out.Program, isInHistory(f) || f.Note != ""), verdicts(f), page)
+		describe(file, path, out.Program, isInHistory(file) || file.Note != ""), verdicts(file), page)
 	return nil
 }
 
 // isInHistory reports whether the Porcupine page shows the failure: a wrong response, a call that
 // is stuck, or the code of a panic.
-func isInHistory(f *savedrun.File) bool {
-	return showsWrongResponse(f) || slices.ContainsFunc(f.Broken, isAboutTime) || slices.Contains(f.Broken, "NoPanic")
+func isInHistory(file *savedrun.File) bool {
+	return showsWrongResponse(file) || slices.ContainsFunc(file.Broken, isAboutTime) ||
+		slices.Contains(file.Broken, "NoPanic")
 }
 
 // describeBriefly returns what a user needs of a run if the search for a better one is interrupted.
-func describeBriefly(f *savedrun.File, path, program string) string {
+func describeBriefly(file *savedrun.File, path, program string) string {
 	trace, history := savedrun.Pages(path)
-	text := describeLength(f) + "\n" + labeled("so far:", []string{f.Failure}) + Code(f) +
+	text := describeLength(file) + "\n" + labeled("so far:", []string{file.Failure}) + Code(file) +
 		labeled("trace page:", []string{trace})
-	if showsWrongResponse(f) {
+	if showsWrongResponse(file) {
 		text += labeled("Porcupine page:", []string{history})
 	}
-	return text + describeReplay(f, path, program) + f.Line
+	return text + describeReplay(file, path, program) + file.Line
 }
 
 // describeReplay says how to repeat a saved run, if a command can.
-func describeReplay(f *savedrun.File, path, program string) string {
+func describeReplay(file *savedrun.File, path, program string) string {
 	switch {
 	case program != WithoutCheck:
 		return fmt.Sprintf("reproduce it with\n  %s replay %s\n", program, shell.Quote(path))
-	case isBuiltIn(f.Run):
+	case isBuiltIn(file.Run):
 		return fmt.Sprintf("reproduce it with\n  %s\n", runs.CommandToReplay(path))
 	}
 	return ""
@@ -114,71 +115,70 @@ const WithoutCheck = ""
 
 // Report describes a saved run, and names the code at fault, the pages, and the command that
 // reproduces it. path is where the run was saved, and program is how to call the check command.
-func Report(f *savedrun.File, path, program string) string {
-	return describe(f, path, program, true) + verdicts(f)
+func Report(file *savedrun.File, path, program string) string {
+	return describe(file, path, program, true) + verdicts(file)
 }
 
-// verdicts returns the end of a report, or "" for a bug that was injected on purpose (f.Bug), which
-// needs no advice.
-func verdicts(f *savedrun.File) string {
-	if f.Bug != "" && isBuiltIn(f.Run) {
+// verdicts returns the end of a report. A bug that was injected on purpose needs no advice.
+func verdicts(file *savedrun.File) string {
+	if file.Bug != "" && isBuiltIn(file.Run) {
 		return ""
 	}
-	return summarize(f)
+	return summarize(file)
 }
 
 // describe returns a report without its verdicts.
-func describe(f *savedrun.File, path, program string, withPorcupine bool) string {
+func describe(file *savedrun.File, path, program string, withPorcupine bool) string {
 	var b strings.Builder
-	b.WriteString(f.Verdicts)
-	if f.Note != "" {
-		fmt.Fprintln(&b, f.Note)
+	b.WriteString(file.Verdicts)
+	if file.Note != "" {
+		fmt.Fprintln(&b, file.Note)
 	}
 	trace, history := savedrun.Pages(path)
-	fmt.Fprintf(&b, "\n%s\n", describeLength(f))
-	b.WriteString(Code(f))
+	fmt.Fprintf(&b, "\n%s\n", describeLength(file))
+	b.WriteString(Code(file))
 	fmt.Fprintf(&b, "trace page:     %s\n", trace)
 	if withPorcupine {
 		fmt.Fprintf(&b, "Porcupine page: %s\n", history)
 	}
 
-	if !isBuiltIn(f.Run) { // this project's commands cannot run an application's state machine
-		return b.String() + describeReplay(f, path, program)
+	if !isBuiltIn(file.Run) { // this project's commands cannot run an application's state machine
+		return b.String() + describeReplay(file, path, program)
 	}
 	play, check := runs.CommandToWritePlayground(path), "go run ./checker/cmd/check"
 	if program != WithoutCheck {
 		play, check = program+" playground "+shell.Quote(path), program
 	}
 	fmt.Fprintf(&b, "scenario:       %s\n", runs.CommandToWriteScenario(check, path))
-	if _, err := f.PlaygroundLink(path); err == nil {
+	if _, err := file.PlaygroundLink(path); err == nil {
 		fmt.Fprintf(&b, "playground:     %s\n", play)
 	}
-	b.WriteString(describeReplay(f, path, program))
-	if f.Bug == "" { // an injected bug needs no advice
+	b.WriteString(describeReplay(file, path, program))
+	if file.Bug == "" { // an injected bug needs no advice
 		b.WriteString(RegressionAdvice(path))
 	}
-	return b.String() + f.Line
+	return b.String() + file.Line
 }
 
 // describeLength counts the steps that there are to read.
-func describeLength(f *savedrun.File) string {
+func describeLength(file *savedrun.File) string {
 	verb := "the run has"
-	if f.IsShrunk {
+	if file.IsShrunk {
 		verb = "shrunk to"
 	}
-	if r := f.Repetition; r.Steps > 0 {
+	if r := file.Repetition; r.Steps > 0 {
 		return fmt.Sprintf("%s %s steps; after event %d, the same kinds of step keep repeating", verb,
 			digits.Thousands(r.Steps), r.Event)
 	}
-	return fmt.Sprintf("%s %s steps", verb, digits.Thousands(f.Steps))
+	return fmt.Sprintf("%s %s steps", verb, digits.Thousands(file.Steps))
 }
 
 // Code returns the lines of a report that name the code at fault and its input, as far as known.
-func Code(f *savedrun.File) (text string) {
-	if f.Received != "" {
-		text = labeled("received:", []string{abbrev.Tokens(f.Received)})
+func Code(file *savedrun.File) (text string) {
+	if file.Received != "" {
+		text = labeled("received:", []string{abbrev.Tokens(file.Received)})
 	}
-	return text + labeled("code:", f.Code) + labeled("helpers:", f.Helpers) + labeled("stack:", f.Stack)
+	return text + labeled("code:", file.Code) + labeled("helpers:", file.Helpers) + labeled("stack:", file.Stack)
 }
 
 // labeled returns a line for each name, with a label on the first.

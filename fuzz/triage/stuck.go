@@ -19,10 +19,9 @@ import (
 // vain. So a failed recovery is replaced by a failed probe, if a few walks, which are long random
 // runs, find one.
 
-// needsProbe reports whether the failure is a schedule that does not recover, and that a probe
-// would show better. A long schedule hardly shrinks, because each attempt waits for the whole
-// recovery. One without an open call does not show what a client suffers. isGoodStart holds for a
-// short or handwritten schedule.
+// needsProbe reports whether the failure is a run from acts that does not recover, and that a probe
+// would show better. A run without an open call does not show what a client suffers. A long run,
+// which is no good start, hardly shrinks, because each attempt waits for the whole recovery.
 func (f Failure) needsProbe() bool {
 	if f.Outcome.IsRandom() || runs.CheckOf(f.Outcome.Cause()) != "Liveness" {
 		return false
@@ -38,18 +37,18 @@ func (f Failure) findStuckProbe() *runs.Outcome {
 	if !f.needsProbe() {
 		return nil
 	}
-	s := f.Outcome.Run
-	unchecked := func(s runs.Run) runs.Run {
-		s.SkipValidation = true
-		s.SkipLinearizability = true
-		s.DroppedRules = f.Outcome.DroppedRules
-		return s
+	found := f.Outcome.Run
+	unchecked := func(run runs.Run) runs.Run {
+		run.SkipValidation = true
+		run.SkipLinearizability = true
+		run.DroppedRules = f.Outcome.DroppedRules
+		return run
 	}
 	for seed := range uint64(walks) {
-		walk := episode.Walk{Seed: seed, Machine: s.Machine, Roles: s.Roles, Watchdog: s.Watchdog, Adapt: unchecked}
-		walk.Probes = episode.LastingFaults
+		walk := episode.Walk{Seed: seed, Machine: found.Machine, Roles: found.Roles, Watchdog: found.Watchdog,
+			Probes: episode.LastingFaults, Adapt: unchecked}
 		if o, err := walk.AsRun().Do(nil); err == nil && runs.CheckOf(o.Property()) == sim.Progress {
-			o.SkipValidation = s.SkipValidation
+			o.SkipValidation = found.SkipValidation
 			o.SkipLinearizability = false
 			return o
 		}
@@ -57,13 +56,13 @@ func (f Failure) findStuckProbe() *runs.Outcome {
 	return nil
 }
 
-// investigateProbe shrinks a schedule whose probe fails. A stuck call already shows what clients
+// investigateProbe shrinks a run whose probe fails. A stuck call already shows what clients
 // suffer, so the usual search for such harm is left out, and its budget goes to shrinking too.
-func (f Failure) investigateProbe(s runs.Run, property string) (*savedrun.File, error) {
+func (f Failure) investigateProbe(run runs.Run, property string) (*savedrun.File, error) {
 	budget := min(shrink.Budget, cmp.Or(f.ShrinkBudget, shrink.Budget)+cmp.Or(f.HarmBudget, search.HarmBudget))
 	small, err := withProgress(f, "shrinking", budget, func(o shrink.Options) (shrink.Result, error) {
 		o.Property = property
-		return shrink.Run(s, o)
+		return shrink.Run(run, o)
 	})
 	if err != nil {
 		return nil, err
@@ -74,8 +73,7 @@ func (f Failure) investigateProbe(s runs.Run, property string) (*savedrun.File, 
 	}
 	if property == sim.CallsKeepBound { // the call was too slow; wait longer to see if it ever ends
 		patient := small.Run
-		// Go on past the time limit.
-		patient.HarmOnly = true
+		patient.HarmOnly = true // the time limit is only a rule
 		patient.SkipValidation = true
 		o, err := patient.Do(nil)
 		if err != nil {

@@ -9,14 +9,16 @@ import (
 	"multipaxos/fuzz/runs"
 )
 
-// This file generates most starting inputs of FuzzSchedule. Go mutates all inputs about equally
-// often, so their numbers here divide the fuzzer's time.
+// This file generates most starting inputs of FuzzSchedule: schedules such as "MOVES3b00 b 1p 2e
+// .", and seeds with a tag such as SOAK. Go mutates all inputs about equally often, so their
+// numbers here divide the fuzzer's time.
 
 const (
 	randomSchedules = 120
 	randomMoves     = 24 // the moves in each; longer lists leave less of the time to the walks
 
-	// Each schedule draws from these lists, in which a repeated item is more likely.
+	// Each schedule draws from these lists, in which a repeated item is more likely. schedule.go
+	// explains the variants, and episode/alphabet.go the moves.
 	usualSizes    = "3333333333344555"
 	usualVariants = "bbbpbbblbbbbpbkbbleb"
 	usualMoves    = "eeeecccqqayssttifg......,,,,nnlddzzppoohhhkuxwwvrrjjb"

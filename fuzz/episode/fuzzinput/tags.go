@@ -37,9 +37,7 @@ var kinds = []kind{
 	{"PLAN", "a plan", func(b []byte) generator { return plan.Decode(b) }},
 	{"SOAK", "a seed of check soak", func(b []byte) generator { return soakSeed{runs.SoakSimulation(seedOf(b))} }},
 	{"RANDOM", "a random plan", func(b []byte) generator { return randomPlan(seedOf(b)) }},
-	{"LEARNERS", "a random plan with learners", func(b []byte) generator {
-		return learnersPlan(seedOf(b))
-	}},
+	{"LEARNERS", "a random plan with learners", func(b []byte) generator { return learnersPlan(seedOf(b)) }},
 	{"WALK", "a walk", func(b []byte) generator { return decodeWalk(b) }},
 	{batchTag, "a batch", nil}, // it stands for another input: see unbatch
 	{"SPLIT", "a split plan", func(b []byte) generator { return plan.NewSplit(seedOf(b), partitions) }},
@@ -125,9 +123,8 @@ func randomPlan(seed uint64) plan.Plan {
 // learnersPlan returns a random plan in which nodes join as learners before they get a vote.
 func learnersPlan(seed uint64) plan.Plan {
 	p := randomPlan(seed)
-	s := &p.Cluster
-	s.Learners = true
-	s.Joiners = min(max(s.Joiners, 1), s.Nodes-1)
+	p.Cluster.Learners = true
+	p.Cluster.Joiners = min(max(p.Cluster.Joiners, 1), p.Cluster.Nodes-1)
 	return p
 }
 

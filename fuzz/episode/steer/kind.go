@@ -3,7 +3,7 @@ package steer
 import "multipaxos/impl/paxos"
 
 // A Kind is the type of a Paxos message, as a small number. The generators block, delay and
-// duplicate messages by kind, so a Kind is an index in arrays, and a bit in sets of kinds.
+// duplicate messages by kind, so a Kind is an index in arrays.
 type Kind uint8
 
 // The kinds of messages.
@@ -22,9 +22,24 @@ const (
 	Ask
 	Told
 	NumKinds
-
-	AllKinds = 1<<NumKinds - 1 // the set of all kinds
 )
+
+// Kinds is a set of kinds, with one bit for each.
+type Kinds uint16
+
+// AllKinds is the set of all kinds.
+const AllKinds Kinds = 1<<NumKinds - 1
+
+// KindsOf returns the set of these kinds.
+func KindsOf(kinds ...Kind) (set Kinds) {
+	for _, k := range kinds {
+		set |= 1 << k
+	}
+	return set
+}
+
+// Has reports whether k is in the set.
+func (set Kinds) Has(k Kind) bool { return set&(1<<k) != 0 }
 
 // KindOf returns the kind of a message.
 func KindOf(m paxos.Message) Kind {

@@ -29,9 +29,9 @@ import (
 const maxSuspects = 6
 
 func init() {
-	suspect.Find = func(step suspect.Step) []suspect.Suspect { return compiled().suspectsOfStep(step) }
-	suspect.FindPanic = func(stack []suspect.Frame) []suspect.Suspect { return compiled().suspectsOfPanic(stack) }
-	suspect.FindStuck = func(stuck suspect.Stuck) []suspect.Suspect { return compiled().suspectsOfStuck(stuck) }
+	suspect.Find = func(step suspect.Step) []suspect.Suspect { return ownSource().suspectsOfStep(step) }
+	suspect.FindPanic = func(stack []suspect.Frame) []suspect.Suspect { return ownSource().suspectsOfPanic(stack) }
+	suspect.FindStuck = func(stuck suspect.Stuck) []suspect.Suspect { return ownSource().suspectsOfStuck(stuck) }
 }
 
 // suspectsOfStep returns the suspects of a step, the likeliest first. It returns nil if s is nil,
@@ -42,16 +42,17 @@ func (s *Source) suspectsOfStep(step suspect.Step) (suspects []suspect.Suspect) 
 	}
 	a := analysis{Source: s, target: targetOf(step), caller: map[*function]*function{}}
 	handlers := s.handlers(step)
-	a.visit(handlers)
+	a.addReached(handlers)
 	// The node calls finishStep after the handlers, and it acts only if they have executed a slot.
 	if slices.ContainsFunc(a.reached, s.executesSlots) {
-		a.visit(s.named(finishStep))
+		a.addReached(s.named(finishStep))
 	}
 
 	// The leads are the weighted functions from which the search for helpers starts.
 	leads := a.leads(step, handlers)
 	for _, f := range s.sourcesOf(step, a.target) {
-		suspects, leads = append(suspects, a.describe(f, nil)), append(leads, lead{function: f, weight: 1})
+		suspects = append(suspects, a.describe(f, nil))
+		leads = append(leads, lead{function: f, weight: 1})
 	}
 	chosen := a.choose()
 	for _, f := range chosen {
@@ -83,17 +84,19 @@ type analysis struct {
 	caller  map[*function]*function // on a shortest path from a handler; nil for a handler
 }
 
-// visit adds the functions that roots can reach in the code or in the specification.
-func (a *analysis) visit(roots []*function) {
+// addReached adds the functions that roots can reach in the code or in the specification.
+func (a *analysis) addReached(roots []*function) {
 	add := func(caller *function, callees []*function) {
 		for _, f := range callees {
 			if _, seen := a.caller[f]; !seen {
-				a.caller[f], a.reached = caller, append(a.reached, f)
+				a.caller[f] = caller
+				a.reached = append(a.reached, f)
 			}
 		}
 	}
 	next := len(a.reached)
-	for add(nil, roots); next < len(a.reached); next++ {
+	add(nil, roots)
+	for ; next < len(a.reached); next++ {
 		f := a.reached[next]
 		add(f, f.callees())
 		add(f, a.calleesInSpec(f))
@@ -112,12 +115,11 @@ func (a *analysis) choose() (chosen []*function) {
 	}
 	var assigners []*function
 	for _, f := range a.reached {
-		switch {
-		case a.lacksAssignment(f):
+		if a.lacksAssignment(f) {
 			add(f)
 			add(a.helpersOfRole(f)...)
-			fallthrough
-		case len(a.assignments(f)) > 0 || a.assignsInSpec(f):
+		}
+		if len(a.assignments(f)) > 0 || a.assignsInSpec(f) {
 			assigners = append(assigners, f)
 		}
 	}
@@ -148,7 +150,7 @@ func (a *analysis) assignsInSpec(f *function) bool {
 func (a *analysis) lacksAssignment(f *function) bool {
 	t := a.target
 	t.isUnset = true // so that a literal that omits the field counts as an assignment
-	return a.assignsInSpec(f) && !slices.ContainsFunc(closure(f, (*function).callees), func(g *function) bool {
+	return a.assignsInSpec(f) && !slices.ContainsFunc(reachable(f, (*function).callees), func(g *function) bool {
 		return len(a.assignmentsIn(g, t)) > 0
 	})
 }
@@ -217,8 +219,8 @@ func marked(e suspect.Excerpt, assigning, leading []int) suspect.Excerpt {
 	return e
 }
 
-// closure returns first and all that next leads to from there, in breadth-first order.
-func closure[T comparable](first T, next func(T) []T) []T {
+// reachable returns first and all that next leads to from there, in breadth-first order.
+func reachable[T comparable](first T, next func(T) []T) []T {
 	all := []T{first}
 	for i := 0; i < len(all); i++ {
 		for _, x := range next(all[i]) {

@@ -31,7 +31,7 @@ type call struct {
 // look like "Leader.stepDown". Tests use it to judge the suspects.
 func (s *Source) Callees(name string) (names []string) {
 	for _, f := range s.named(name) {
-		for _, g := range closure(f, (*function).callees)[1:] {
+		for _, g := range reachable(f, (*function).callees)[1:] {
 			names = append(names, g.name)
 		}
 	}
@@ -130,7 +130,8 @@ func (s *Source) callsIn(syntax ast.Node) (calls []call) {
 func (s *Source) calleesOf(c *ast.CallExpr) []*function {
 	name, _ := c.Fun.(*ast.Ident)
 	if selector, ok := c.Fun.(*ast.SelectorExpr); ok {
-		if name = selector.Sel; s.typeName(selector.X) == "Constructors" {
+		name = selector.Sel
+		if s.typeName(selector.X) == "Constructors" { // its fields have the names of the roles
 			return s.startOf(name.Name)
 		}
 	}

@@ -53,12 +53,15 @@ func bareCode(syntax *ast.FuncDecl) string {
 // committedFiles returns the texts that the last commit has for these paths below root.
 func committedFiles(root string, paths []string) (texts [][]byte) {
 	git := exec.Command("git", "cat-file", "--batch=%(objectsize)")
-	git.Dir, git.Stdin = root, strings.NewReader("HEAD:./"+strings.Join(paths, "\nHEAD:./")+"\n")
+	git.Dir = root
+	git.Stdin = strings.NewReader("HEAD:./" + strings.Join(paths, "\nHEAD:./") + "\n")
 	output, err := git.Output()
 	if err != nil {
 		return nil
 	}
-	for r := bufio.NewReader(bytes.NewReader(output)); ; {
+	// For each path, git prints a line with the size, and then the text and a newline.
+	r := bufio.NewReader(bytes.NewReader(output))
+	for {
 		header, err := r.ReadString('\n')
 		if err != nil {
 			return texts

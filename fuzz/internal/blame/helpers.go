@@ -79,8 +79,7 @@ func (l lead) reliesOn(c call) float64 {
 	f := c.callee
 	switch onLeadLine := slices.Contains(l.lines, c.line); {
 	case strings.HasPrefix(f.name, "Out."), strings.Contains(f.name, ".Handle"), f.name == "panicf":
-		// No result is used.
-		return 0
+		return 0 // no result is used
 	case len(l.lines) > 0 && c.line > slices.Max(l.lines):
 		return 0.3 // it runs afterwards, except in a loop
 	case onLeadLine && strings.HasPrefix(f.name, "Sessions."):
@@ -88,9 +87,9 @@ func (l lead) reliesOn(c call) float64 {
 	case f.syntax.Type.Results == nil && !f.isOfContainer(), strings.HasPrefix(f.name, "New"):
 		return 0.5 // it computes no value for the caller
 	case onLeadLine, len(l.calls) == 1:
-		return 0.99
+		return 0.99 // the lead's result comes straight from it
 	}
-	return 0.92
+	return 0.92 // any other call whose result is used
 }
 
 // isOfContainer reports whether f belongs to a generic container, such as Slots. Every step uses

@@ -13,13 +13,21 @@ import (
 // weights along the calls, and ranks the functions.
 //
 // A function is a lead if it lies between the step's handler and an assignment of the field, if it
-// decides whether a timer acts, or if it may have done the damage in an earlier step. The numbers
-// here are estimates, and affect only the ranking.
+// decides whether a timer acts, or if it may have done the damage in an earlier step.
 //
 // The analysis a has the field or message that differs (a.target), all functions of the protocol
 // (a.functions), and those that the step can call (a.reached). A call counts if the code makes it,
 // or if the specification says that the code should (calleesInSpec), since the bug may have deleted
 // the call.
+
+// These weights are estimates, and affect only the ranking.
+const (
+	timerGuardWeight = 0.85 // the function decides whether a timer acts
+	sameRoleWeight   = 0.78 // it assigns other fields of the role
+	anyCalleeWeight  = 0.7  // nothing assigns the field, so any function that ran may be at fault
+	joinChance       = 0.6  // the chance that the step has run code for a joining disk
+	callChance       = 0.97 // the chance that a function has made one of its calls
+)
 
 // leads returns the leads of a step that begins with these handlers.
 func (a *analysis) leads(step suspect.Step, handlers []*function) (leads []lead) {
@@ -43,9 +51,9 @@ func (a *analysis) leads(step suspect.Step, handlers []*function) (leads []lead)
 		case len(a.assignmentsIn(f, target{role: a.target.role, field: anyField})) > 0:
 			// f assigns other fields of the role, and may lack this assignment. The lead is on its
 			// first line, so that its calls get little weight.
-			leads = append(leads, lead{f, []int{f.Line}, 0.78 * runChance[f]})
-		case best == 0: // nothing assigns the field, so any function that ran may be at fault
-			leads = append(leads, lead{function: f, weight: 0.7 * runChance[f]})
+			leads = append(leads, lead{f, []int{f.Line}, sameRoleWeight * runChance[f]})
+		case best == 0:
+			leads = append(leads, lead{function: f, weight: anyCalleeWeight * runChance[f]})
 		}
 	}
 	for _, f := range a.functions {
@@ -57,10 +65,10 @@ func (a *analysis) leads(step suspect.Step, handlers []*function) (leads []lead)
 // guardsOfTimer returns the functions that decide whether a timer runs its handler.
 func (a *analysis) guardsOfTimer(step suspect.Step, handlers []*function) (leads []lead) {
 	for _, fire := range a.fireMethodOf(step, handlers) {
-		for _, f := range closure(fire, (*function).callees) { // Fire, and all that it calls
+		for _, f := range reachable(fire, (*function).callees) {
 			for _, c := range f.calls {
 				if slices.Contains(handlers, c.callee) {
-					leads = append(leads, lead{f, []int{c.line}, 0.85})
+					leads = append(leads, lead{f, []int{c.line}, timerGuardWeight})
 				}
 			}
 		}
@@ -76,11 +84,11 @@ func (a *analysis) chanceToRun(handlers []*function) map[*function]float64 {
 		for _, f := range list {
 			c := chance
 			if f.runsOnlyAtJoin() && !a.target.mayBeAbsent {
-				c = min(c, 0.6)
+				c = min(c, joinChance)
 			}
 			if c > chances[f] {
 				chances[f] = c
-				visit(append(f.callees(), a.calleesInSpec(f)...), 0.97*c) // each call makes it a little less likely
+				visit(append(f.callees(), a.calleesInSpec(f)...), callChance*c)
 			}
 		}
 	}
@@ -108,7 +116,7 @@ func (a *analysis) chanceToMatter(runChance map[*function]float64) map[*function
 		if chance = min(chance, runChance[f]); chance > chances[f] {
 			chances[f] = chance
 			for _, g := range callers[f] {
-				visit(g, 0.97*chance)
+				visit(g, callChance*chance)
 			}
 		}
 	}
@@ -121,8 +129,7 @@ func (a *analysis) chanceToMatter(runChance map[*function]float64) map[*function
 }
 
 // chanceOfEarlierDamage estimates how likely f has damaged what the step relies on, and what no
-// trace records: the result of a write, the roles that run, or the owner of a timer. a.target is
-// the field or message that differs.
+// trace records: the result of a write, the roles that run, or the owner of a timer.
 func (a *analysis) chanceOfEarlierDamage(step suspect.Step, f *function) float64 {
 	stores := func(field string) bool { return len(a.assignmentsIn(f, target{role: "durable", field: field})) > 0 }
 	isApply := strings.HasSuffix(f.name, ".apply") // such a method applies a write to the disk's state

@@ -27,12 +27,15 @@ func (s *Source) suspectsOfPanic(stack []suspect.Frame) (suspects []suspect.Susp
 			if len(leads) == maxFrames || slices.ContainsFunc(leads, func(l lead) bool { return l.function == f }) {
 				continue
 			}
-			l := lead{function: f, lines: []int{frame.Line}} // without a weight, it gets no helpers
-			e := marked(f.Excerpt, nil, l.lines)
-			if len(leads) == 0 { // the innermost line is marked as the fault, the others as calls
-				e, l.weight = marked(f.Excerpt, l.lines, nil), 1
+			running := []int{frame.Line}
+			l := lead{function: f, lines: running}
+			excerpt := marked(f.Excerpt, nil, running) // as a call
+			if isInnermost := len(leads) == 0; isInnermost {
+				l.weight = 1                              // only this function gets helpers
+				excerpt = marked(f.Excerpt, running, nil) // as the fault
 			}
-			leads, suspects = append(leads, l), append(suspects, suspect.Suspect{Go: []suspect.Excerpt{e}})
+			leads = append(leads, l)
+			suspects = append(suspects, suspect.Suspect{Go: []suspect.Excerpt{excerpt}})
 		}
 	}
 	return s.withHelpers(suspects, leads)

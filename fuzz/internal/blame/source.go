@@ -54,9 +54,9 @@ type function struct {
 	calls    []call
 }
 
-// compiled returns the source from which this program was built, with the known bug that it runs
+// ownSource returns the source from which this program was built, with the known bug that it runs
 // with. It returns nil if that source cannot be found or read.
-func compiled() *Source {
+func ownSource() *Source {
 	bug := os.Getenv(overlay.Switch) // the ID of the known bug, or ""
 	read, _ := sources.LoadOrStore(bug, sync.OnceValue(func() (s *Source) {
 		if root := findRoot(); root != "" {
@@ -158,7 +158,8 @@ func (s *Source) parse(name, text string) (*ast.File, error) {
 		}
 		f := &function{syntax: syntax}
 		f.name, f.Name = namesOf(syntax)
-		f.File, f.Line = name, s.line(syntax.Pos())
+		f.File = name
+		f.Line = s.line(syntax.Pos())
 		f.Lines = numbered(lines, f.Line, s.line(syntax.End()))
 		if m := specComment.FindStringSubmatch(syntax.Doc.Text()); m != nil && s.operators[m[1]] != nil {
 			f.operator = m[1]

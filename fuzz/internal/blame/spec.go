@@ -62,7 +62,7 @@ func (s *Source) operatorsOf(f *function) []*operator {
 	if f.operator == "" {
 		return nil
 	}
-	return closure(s.operators[f.operator], func(o *operator) []*operator {
+	return reachable(s.operators[f.operator], func(o *operator) []*operator {
 		return slices.DeleteFunc(s.uses(o), func(used *operator) bool { return used.implementations != nil })
 	})
 }

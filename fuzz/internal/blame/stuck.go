@@ -65,7 +65,8 @@ func (s *Source) settersOf(timers []suspect.Timer) (suspects []suspect.Suspect) 
 		isFire := false
 		for _, t := range timers {
 			if strings.HasPrefix(f.name, t.Role+".") {
-				lines, isFire = append(lines, s.linesThatSet(f, t)...), f.name == t.Role+".Fire"
+				lines = append(lines, s.linesThatSet(f, t)...)
+				isFire = f.name == t.Role+".Fire"
 			}
 		}
 		switch {

@@ -66,9 +66,10 @@ func targetOf(step suspect.Step) (t target) {
 		return target{effects: []string{"Answer", "Invoked"}}
 	}
 	if m := fieldPath.FindStringSubmatch(step.Field); m != nil {
-		t.role, t.field = m[1], fold(m[2])
+		t.role = m[1]
+		t.field = normalize(m[2])
 	}
-	// The validator reports a missing role as its first field.
+	// The validator reports a missing role as "none" in its first field, which is one of these.
 	isFirstField := slices.Contains([]string{"ballotnum", "slot", "peer"}, t.field)
 	t.mayBeAbsent = isFirstField && (step.Expected == "none" || step.Found == "none")
 	t.isUnset = slices.Contains([]string{"none", "(-)", "0", "false"}, step.Found)
@@ -82,22 +83,22 @@ func targetOf(step suspect.Step) (t target) {
 	return t
 }
 
-// fold makes the spellings of a name in a trace, in Go and in TLA+ equal.
-func fold(name string) string { return strings.ToLower(strings.ReplaceAll(name, "_", "")) }
+// normalize makes the spellings of a name in a trace, in Go and in TLA+ equal.
+func normalize(name string) string { return strings.ToLower(strings.ReplaceAll(name, "_", "")) }
 
 // isField reports whether a field of a struct holds the target.
 func (t target) isField(structure, field string) bool {
-	holdsRole := fold(field) == t.role && (structure == "Node" || structure == "Leader")
+	holdsRole := normalize(field) == t.role && (structure == "Node" || structure == "Leader")
 	switch {
 	case t.isOnDisk:
 		return false
 	case t.field == "":
-		isOfElement := fold(structure)+"s" == t.role && ast.IsExported(field) // as in Commander.Slot
+		isOfElement := normalize(structure)+"s" == t.role && ast.IsExported(field) // as in Commander.Slot
 		return holdsRole || isOfElement
 	case holdsRole && t.mayBeAbsent:
 		return true
 	}
-	return fold(structure) == t.role && (fold(field) == t.field || t.field == anyField)
+	return normalize(structure) == t.role && (normalize(field) == t.field || t.field == anyField)
 }
 
 // assignmentsIn returns the lines of f that assign t.
@@ -109,7 +110,8 @@ func (s *Source) assignmentsIn(f *function, t target) (lines []int) {
 		call, isCall := n.(*ast.CallExpr)
 		writes := isCall && t.isOnDisk && slices.Equal(s.calleesOf(call), s.named("Out.Write"))
 		converts := isCall && s.info.Types[call.Fun].IsType() && slices.Contains(t.effects, s.typeName(call))
-		if writes || converts || slices.ContainsFunc(modifiedBy(n), func(x ast.Expr) bool { return s.isPartOf(x, t) }) {
+		modifies := slices.ContainsFunc(modifiedBy(n), func(x ast.Expr) bool { return s.isPartOf(x, t) })
+		if writes || converts || modifies {
 			lines = append(lines, s.line(n.Pos()))
 		}
 	}
@@ -167,7 +169,7 @@ func (s *Source) initializations(literal *ast.CompositeLit, t target) []int {
 			return []int{s.line(pair.Pos())}
 		}
 	}
-	omitsField := t.isUnset && t.field != "" && fold(structure) == t.role && !t.isOnDisk
+	omitsField := t.isUnset && t.field != "" && normalize(structure) == t.role && !t.isOnDisk
 	if omitsField || slices.Contains(t.effects, structure) {
 		return []int{s.line(literal.Pos())}
 	}
@@ -182,7 +184,7 @@ func (t target) linesOf(o *operator) (lines []int) {
 		has := func(text string) bool { return strings.Contains(code, text) }
 		sends := func(effect string) bool {
 			responds := effect == "Answer" && has("!.answers =")
-			return responds || has(`type |-> "`+fold(effect)+`"`)
+			return responds || has(`type |-> "`+normalize(effect)+`"`)
 		}
 
 		// In TLA+, [x EXCEPT !.role.field = v] assigns a field, and [field |-> v] builds a record.

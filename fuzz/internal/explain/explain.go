@@ -127,7 +127,7 @@ func (r Run) Story() (linear.Story, error) {
 	// The timeline places the leaders and decisions on the drawing's axis. It begins before event
 	// 0.
 	t := timeline{history: r.History.Events, moment: -figure.Scale}
-	if err := c.follow(&t); err != nil {
+	if err := c.readTrace(&t); err != nil {
 		return story, err
 	}
 
@@ -135,8 +135,9 @@ func (r Run) Story() (linear.Story, error) {
 		story.At = max(story.At, s.Time)
 	}
 	// The banner replaces the plain text of the cause.
-	story.Cause, story.Event, story.Figure = "", 0, &figure.Figure{Leaders: t.leaders, Decisions: t.decisions()}
-	story.Figure.Stuck = r.stuckCall()
+	story.Cause = ""
+	story.Event = 0
+	story.Figure = &figure.Figure{Leaders: t.leaders, Decisions: t.decisions(), Stuck: r.stuckCall()}
 	for name, part := range map[string]*template.HTML{
 		"banner": &story.Explanation, "beside": &story.Figure.Beside, "below": &story.Figure.Below,
 	} {
@@ -174,20 +175,25 @@ func (c *content) addStage(f tracepage.Finding) {
 	})
 	switch f.Property {
 	case tracepage.Refinement:
-		s.Title, s.Place = "First wrong step", "cause"
+		s.Title = "First wrong step"
+		s.Place = "cause"
 		s.Text = narrate.Difference(f.Field, f.Expected, f.Found)
 		s.Received = abbrev.Truncate(abbrev.Tokens(f.Received), maxReceived)
 	case "Linearizability":
 		s.Place = "response"
 	}
 	if f.Predicate != "" {
-		s.Title, s.Text = f.Predicate+" is broken", f.Found
+		s.Title = f.Predicate + " is broken"
+		s.Text = f.Found
 	}
 	if f.Invariant != "" {
-		s.Title, s.Text = f.Invariant+" is broken", narrate.Violation(f.Field, f.Expected, f.Found)
+		s.Title = f.Invariant + " is broken"
+		s.Text = narrate.Violation(f.Field, f.Expected, f.Found)
 	}
 	if len(f.Stack) > 0 {
-		s.Title, s.Text, c.Stack = "Then a panic", "In "+f.Stack[0]+": "+s.Text, f.Stack
+		s.Title = "Then a panic"
+		s.Text = "In " + f.Stack[0] + ": " + s.Text
+		c.Stack = f.Stack
 	}
 	c.Stages = append(c.Stages, s)
 	if len(f.Suspects) > 0 {
@@ -203,11 +209,13 @@ func (c *content) listingOf(f tracepage.Finding) (l listing) {
 			", in Go and in TLA+; the mistake may lie in an earlier step"
 	case f.Property == tracepage.Refinement:
 		l.Heading = "A guess at the Go code of the first wrong step, and what TLA+ specifies"
-		l.Marked, l.IsWrongStep = describeMarks(f.Field), true
+		l.Marked = describeMarks(f.Field)
+		l.IsWrongStep = true
 	case len(f.Stack) > 0:
 		l.Heading = "The line that panicked, and its callers"
 	case c.Stuck != nil && len(c.Stuck.LostTimers) > 0:
-		l.Heading, l.Marked = "The code that should set the timer", "set the timer or its flag"
+		l.Heading = "The code that should set the timer"
+		l.Marked = "set the timer or its flag"
 	default:
 		l.Heading = "Code that decides when timers act, which the specification leaves open"
 	}
@@ -245,8 +253,9 @@ func (l listing) HasMarks() bool {
 	})
 }
 
-// follow reads the trace into t. It describes the events of the findings, and all of a short run.
-func (c *content) follow(t *timeline) error {
+// readTrace passes the trace to t, and fills in c.Slot, the sentences of c.Stages, and for a short
+// run c.Events.
+func (c *content) readTrace(t *timeline) error {
 	r, err := c.Trace()
 	if err != nil {
 		return err
@@ -270,14 +279,16 @@ func (c *content) follow(t *timeline) error {
 		listed := event{Text: narrator.Describe(&e)}
 		for i := range c.Stages {
 			if s := &c.Stages[i]; s.Event == e.Seq {
-				s.Sentence, listed.IsMarked = listed.Text, true
+				s.Sentence = listed.Text
+				listed.IsMarked = true
 				s.Time = e.Time // A finding has no time if the run went on after it.
 			}
 		}
 		if c.RepeatsAfter != 0 && e.Seq > c.RepeatsAfter {
 			continue
 		}
-		if c.Events = append(c.Events, listed); e.Seq > maxListed {
+		c.Events = append(c.Events, listed)
+		if e.Seq > maxListed {
 			c.Events = nil
 		}
 	}

@@ -61,11 +61,12 @@ func describeLoss(h *linear.History, wrong *linear.Operation) string {
 
 	for i, op := range slices.Backward(acknowledged) {
 		lost := narrate.Quote(op.Input)
-		if !explains(acknowledged[:i], acknowledged[i+1:]) {
-			if !explains(acknowledged[:i]) {
-				continue
-			}
+		switch earlier, later := acknowledged[:i], acknowledged[i+1:]; {
+		case explains(earlier, later): // only op is lost
+		case explains(earlier):
 			lost += " and all after it"
+		default:
+			continue
 		}
 		return fmt.Sprintf("It is as if %s had never happened, although client %d had already got %s for it.",
 			lost, op.Client, narrate.Quote(op.Output))

@@ -60,8 +60,9 @@ func tableOf(run *ballots.Run, nodes []paxos.Address) *slotTable {
 		row := round{Round: r, Value: rivals.Label(r.Value)}
 		for _, a := range nodes {
 			c := cell{Voted: r.Voted.Has(a), Refused: r.Refused.Has(a), Uncounted: r.Voted.Has(a) && !r.Counted.Has(a)}
-			var vote paxos.Vote
-			if vote, c.Promised = r.Reports[a]; vote.BallotNum != paxos.NullBallot {
+			vote, hasPromised := r.Reports[a]
+			c.Promised = hasPromised
+			if vote.BallotNum != paxos.NullBallot {
 				c.Reported = fmt.Sprintf("%s from %v", rivals.Value(vote.Proposal), vote.BallotNum)
 			}
 			row.Cells = append(row.Cells, c)

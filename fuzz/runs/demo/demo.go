@@ -34,11 +34,11 @@ func Simulation(seed uint64) runs.Run {
 
 // Run runs a simulation with a progress bar, saves its files in dir, and prints its summary and
 // verdicts.
-func Run(out io.Writer, s runs.Run, dir string) (*runs.Outcome, runs.Files, error) {
+func Run(out io.Writer, run runs.Run, dir string) (*runs.Outcome, runs.Files, error) {
 	bar := progress.New("simulating", 1000)
 	start := time.Now()
-	s.Progress = func(done float64) { bar.Set(int(done * 1000)) }
-	outcome, files, err := s.Save(dir, "")
+	run.Progress = func(done float64) { bar.Set(int(done * 1000)) }
+	outcome, files, err := run.Save(dir, "")
 	bar.End()
 	if err != nil {
 		return nil, files, err

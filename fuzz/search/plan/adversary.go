@@ -1,8 +1,6 @@
 package plan
 
 import (
-	"slices"
-
 	"multipaxos/fuzz/episode/steer"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/sim"
@@ -15,34 +13,26 @@ import (
 // the others do not hear what they decide (see treatment.go). The plan ends with a challenge, in
 // which those nodes try to overturn the decision (see challenge.go).
 //
-// An exchange is a period in which only some nodes receive messages. A message is late if an
-// earlier exchange has left it in flight. An episode steers an exchange by setting these fields,
-// which deliverAll, campaign and propose then obey:
-//
-//	p.leader      the node that the episode is about; it need not lead
-//	p.group       the nodes that receive messages
-//	p.blocked     for each kind of message, the nodes that receive no fresh one
-//	p.lateKinds   the kinds of late messages that arrive, one bit each
-//	p.untilFault  the number of deliveries until a fault strikes; 0 means never
-//	a.ignorant    the nodes from which the adversary keeps all decisions
-//
-// Sets of nodes are bit masks, so ^self means all other nodes. Start reading at playAdversary.
+// Each episode chooses the node that acts (p.actor), and begins an exchange: a period in which only
+// some nodes receive messages. It blocks some kinds of messages, and then lets the actor campaign
+// and propose. Messages that an earlier exchange has left in flight are late. Start reading at
+// playAdversary.
 
 // adversary is the state of an adversarial plan.
 type adversary struct {
 	// These are drawn once for each run. The first three are probabilities, in percent.
-	hidesResult int      // not even the leader learns the result of its attempt
-	pipelined   int      // a proposal does not wait for the previous one
-	removals    int      // a proposal removes a member
-	kept        uint16   // the kinds of messages, one bit each, that are kept for later episodes
-	changes     []func() // episodes that move the cluster on to later slots
+	hidesResult int         // not even the leader learns the result of its attempt
+	pipelined   int         // a proposal does not wait for the previous one
+	removals    int         // a proposal removes a member
+	kept        steer.Kinds // the kinds of messages that are kept for later episodes
+	changes     []func()    // episodes that move the cluster on to later slots
 
-	ignorant paxos.Addresses // the nodes that receive no Decision and no Welcome
-	victim   paxos.Addresses // at most one node, which stays ignorant for several episodes
+	hiddenFrom paxos.Addresses // the nodes that receive no Decision and no Welcome
+	victim     paxos.Addresses // at most one node, which learns no decision for several episodes
 
 	// Only the episodes of sequel.go set these three.
 	deliversOvertaken bool          // a late Accept arrives even if a higher ballot has overtaken it
-	laggard           paxos.Address // this node is ignorant once it has reached lagsFrom
+	laggard           paxos.Address // this node learns no decision once it has reached lagsFrom
 	lagsFrom          paxos.Slot
 
 	decided      map[paxos.Slot]paxos.Proposal // the first Decision that was sent for each slot
@@ -64,7 +54,7 @@ func (p *player) chooseAdversary() {
 	for _, k := range []steer.Kind{steer.Propose, steer.Prepare, steer.Promise, steer.Accept,
 		steer.Accepted, steer.Preempted, steer.Welcome, steer.Told} {
 		if p.OneIn(3) {
-			a.kept |= 1 << k
+			a.kept |= steer.KindsOf(k)
 		}
 	}
 	for _, change := range []func(){p.catchUpOthers, p.sendSnapshot, p.replaceDisk, p.removeMember} {
@@ -90,32 +80,34 @@ func (p *player) playAdversary() {
 	a := p.adversary
 	p.RestartAll()
 	if p.OneIn(3) {
-		a.victim = oneOf(p, 0, paxos.AddressesOf(p.leader), paxos.AddressesOf(oneOf(p, p.Nodes...)))
+		a.victim = oneOf(p, steer.Nobody, paxos.AddressesOf(p.actor), paxos.AddressesOf(oneOf(p, p.Nodes...)))
 	}
-	// No fault is set to strike within the episode.
-	a.ignorant = a.victim
-	p.untilFault = 0
+	p.hideDecisionsFrom(a.victim)
+	p.deliveriesToFault = never
 	switch {
 	case len(a.changes) > 0 && p.OneIn(2+3*a.changesMade):
 		a.changesMade++
-		p.leader = p.chooseInformed()
+		p.actor = p.chooseInformed()
 		oneOf(p, a.changes...)()
 	case p.plan.Cluster.Reads && p.OneIn(4):
-		p.leader = p.chooseReader()
+		p.actor = p.chooseReader()
 		p.beginExchange(p.chooseQuorum())
 		p.read()
 	case p.nonvoter() != 0 && p.OneIn(3):
 		p.requestVote(p.nonvoter())
 	case p.OneIn(16):
-		p.leader = p.chooseInformed()
+		p.actor = p.chooseInformed()
 		p.inform(p.chooseVictim())
 	default:
 		rival := p.chooseRival()
-		p.leader = oneOf(p, rival, rival, rival, p.chooseLeader(), oneOf(p, p.Nodes...))
+		p.actor = oneOf(p, rival, rival, rival, p.chooseLeader(), oneOf(p, p.Nodes...))
 		p.attempt()
 	}
 	p.maybeFault()
 }
+
+// hideDecisionsFrom keeps all decisions from exactly these nodes, until its next call.
+func (p *player) hideDecisionsFrom(nodes paxos.Addresses) { p.adversary.hiddenFrom = nodes }
 
 // maybeFault may inject a fault, unless the adversary has already reached its aim.
 func (p *player) maybeFault() {
@@ -131,38 +123,39 @@ func (p *player) beginExchange(group paxos.Addresses) {
 	p.markPendingLate()
 	p.links = links{group: group, reorder: p.OneIn(2), stepsLeft: 100}
 	if p.Chance(p.style.late) {
-		p.lateKinds = uint16(p.Random.Uint32() | p.Random.Uint32())
-		p.lateFirst = oneOf(p, 0.3, 1, 1)
+		p.lateKinds = steer.Kinds(p.Random.Uint32() | p.Random.Uint32()) // three kinds in four
+		p.lateFirstChance = oneOf(p, 0.3, 1, 1)
 	}
 }
 
-// attempt lets p.leader try to get a command decided. It is most often interrupted.
+// attempt lets p.actor try to get a command decided. It is most often interrupted.
 func (p *player) attempt() {
-	a, self := p.adversary, paxos.AddressesOf(p.leader)
-	if a.ignorant = a.victim | ^self; p.Chance(a.hidesResult) {
-		a.ignorant = steer.Everyone
+	self, others := paxos.AddressesOf(p.actor), steer.AllBut(p.actor)
+	p.hideDecisionsFrom(p.adversary.victim | others)
+	if p.Chance(p.adversary.hidesResult) {
+		p.hideDecisionsFrom(steer.Everyone)
 	}
 	if p.OneIn(12) {
-		p.untilFault = 1 + p.Random.IntN(12) // a fault strikes after this many deliveries
+		p.deliveriesToFault = 1 + p.Random.IntN(12)
 	}
 	p.beginExchange(p.chooseQuorum())
 	if !p.OneIn(4) {
 		// The leader learns no decision but its own.
-		p.blocked[steer.Decision] = steer.Everyone
-		p.blocked[steer.Welcome] = steer.Everyone
-		p.lateKinds &^= 1<<steer.Decision | 1<<steer.Welcome
+		p.block(steer.Decision, steer.Everyone)
+		p.block(steer.Welcome, steer.Everyone)
+		p.lateKinds &^= steer.KindsOf(steer.Decision, steer.Welcome)
 	}
 	if p.OneIn(8) {
 		// The leader's own Acceptor takes no part.
 		p.group = steer.Everyone
-		p.blocked[steer.Prepare] = self
-		p.blocked[steer.Accept] = self
+		p.block(steer.Prepare, self)
+		p.block(steer.Accept, self)
 	}
 	if p.OneIn(8) {
-		p.blocked[steer.Promise] = steer.Everyone
+		p.block(steer.Promise, steer.Everyone)
 	}
-	if l := p.LeaderRole(p.leader); l != nil && l.Leads() && p.OneIn(3) {
-		p.restart(p.leader) // so that it takes a new ballot
+	if l := p.LeaderRole(p.actor); l != nil && l.Leads() && p.OneIn(3) {
+		p.restart(p.actor) // so that it takes a new ballot
 	}
 	p.campaign()
 
@@ -173,21 +166,21 @@ func (p *player) attempt() {
 	case 0, 1: // phase 2 does not begin
 		return
 	case 2, 3: // only the leader votes
-		p.blocked[steer.Accept] = ^self
+		p.block(steer.Accept, others)
 	case 4: // only the others vote, and the leader does not hear of it
-		p.blocked[steer.Accept] = self
-		p.blocked[steer.Accepted] = steer.Everyone
+		p.block(steer.Accept, self)
+		p.block(steer.Accepted, steer.Everyone)
 	case 5: // nobody votes
-		p.blocked[steer.Accept] = steer.Everyone
+		p.block(steer.Accept, steer.Everyone)
 	case 6: // the group votes, and the leader does not hear of it
-		p.blocked[steer.Accepted] = steer.Everyone
+		p.block(steer.Accepted, steer.Everyone)
 	}
 	p.propose()
 }
 
-// propose lets p.leader work on its first unexecuted slot, if possible with a client's command.
+// propose lets p.actor work on its first unexecuted slot, if possible with a client's command.
 func (p *player) propose() {
-	n := p.View.Node(p.leader)
+	n := p.View.Node(p.actor)
 	if n == nil || n.Replica == nil {
 		return
 	}
@@ -199,14 +192,14 @@ func (p *player) propose() {
 	isFree := !isTaken() && !n.Replica.Proposals.Has(slot)
 	if isFree || p.Chance(p.adversary.pipelined) {
 		if p.Chance(p.adversary.removals) {
-			p.Do(sim.Act{Kind: sim.Remove, Which: uint8(oneOf(p, p.Nodes...) - 1), How: uint8(p.leader - 1)})
+			p.proposeRemoval(oneOf(p, p.Nodes...))
 		} else {
-			p.call(p.leader, false) // a write
+			p.callWrite(p.actor)
 		}
 		p.deliverAll()
 	}
 	if !isTaken() && n.Replica.Slot == slot {
-		p.fire(p.leader, paxos.CatchupTimeout) // the Replica proposes for the slot that blocks it
+		p.fire(p.actor, paxos.CatchupTimeout) // the Replica proposes for the slot that blocks it
 	}
 }
 
@@ -216,11 +209,11 @@ func (p *player) fire(node paxos.Address, timer paxos.TimerKind) {
 	p.deliverAll()
 }
 
-// inform lets a node ask p.leader for what it has missed.
+// inform lets a node ask p.actor for what it has missed.
 func (p *player) inform(node paxos.Address) {
-	p.links = links{group: paxos.AddressesOf(p.leader, node), stepsLeft: 40}
-	p.adversary.ignorant &= steer.AllBut(node)
-	p.fire(p.leader, paxos.Heartbeat)
+	p.links = links{group: paxos.AddressesOf(p.actor, node), stepsLeft: 40}
+	p.hideDecisionsFrom(p.adversary.hiddenFrom & steer.AllBut(node))
+	p.fire(p.actor, paxos.Heartbeat)
 	p.fire(node, paxos.CatchupTimeout)
 }
 
@@ -228,8 +221,8 @@ func (p *player) inform(node paxos.Address) {
 // blocked, so that the request stays undecided and competes with later commands.
 func (p *player) requestVote(node paxos.Address) {
 	p.links = links{group: steer.Everyone, stepsLeft: 60}
-	p.blocked[steer.Accept] = oneOf(p, 0, steer.Everyone)
-	p.adversary.ignorant = (p.adversary.victim | oneOf(p, 0, steer.AllBut(p.leader))) & steer.AllBut(node)
+	p.block(steer.Accept, oneOf(p, steer.Nobody, steer.Everyone))
+	p.hideDecisionsFrom((p.adversary.victim | oneOf(p, steer.Nobody, steer.AllBut(p.actor))) & steer.AllBut(node))
 	p.fire(node, paxos.Retransmit)
 	p.fire(node, paxos.CatchupTimeout)
 }
@@ -237,18 +230,18 @@ func (p *player) requestVote(node paxos.Address) {
 // catchUpOthers brings all nodes but the victim up to date, and admits new disks.
 func (p *player) catchUpOthers() { p.settle(steer.Everyone) }
 
-// sendSnapshot lets p.leader get so far ahead that it trims its log. It then informs one of the
+// sendSnapshot lets p.actor get so far ahead that it trims its log. It then informs one of the
 // nodes that have voted.
 func (p *player) sendSnapshot() {
 	p.links = links{group: p.chooseQuorum(), stepsLeft: 100}
-	p.adversary.ignorant = steer.AllBut(p.leader)
+	p.hideDecisionsFrom(steer.AllBut(p.actor))
 	p.campaign()
 	for range 1 + min(2, p.plan.Cluster.Window) {
 		p.propose()
 	}
-	p.fire(p.leader, paxos.CheckpointTimeout)
-	p.fire(p.leader, paxos.CheckpointTimeout) // the first may have written an earlier state
-	if others := (p.group & steer.AllBut(p.leader)).List(); len(others) > 0 {
+	p.fire(p.actor, paxos.CheckpointTimeout)
+	p.fire(p.actor, paxos.CheckpointTimeout) // the first may have written an earlier state
+	if others := (p.group & steer.AllBut(p.actor)).List(); len(others) > 0 {
 		p.inform(oneOf(p, others...))
 	}
 }
@@ -256,7 +249,7 @@ func (p *player) sendSnapshot() {
 // replaceDisk gives a node a new disk, and most often lets the cluster make that disk a voter. The
 // old disk may return later.
 func (p *player) replaceDisk() {
-	node := oneOf(p, p.chooseRival(), p.chooseRival(), p.leader)
+	node := oneOf(p, p.chooseRival(), p.chooseRival(), p.actor)
 	if p.HasLostDisk() && p.OneIn(2) {
 		return
 	}
@@ -265,8 +258,9 @@ func (p *player) replaceDisk() {
 	}
 	a := p.adversary
 	a.victim &= steer.AllBut(node)
-	if a.ignorant = a.victim; !p.OneIn(5) {
-		p.leader = p.chooseInformed()
+	p.hideDecisionsFrom(a.victim)
+	if !p.OneIn(5) {
+		p.actor = p.chooseInformed()
 		p.catchUpOthers()
 	}
 	if !p.OneIn(3) {
@@ -286,62 +280,4 @@ func (p *player) restartIdle() {
 			p.restart(a)
 		}
 	}
-}
-
-// nonvoter returns a node whose disk has never been a voter, or 0.
-func (p *player) nonvoter() paxos.Address {
-	for _, a := range p.Nodes {
-		if p.LeaderRole(a) == nil {
-			return a
-		}
-	}
-	return 0
-}
-
-// chooseRival returns a node other than p.leader, if there is one.
-func (p *player) chooseRival() paxos.Address {
-	return p.Nodes[(int(p.leader)+p.Random.IntN(max(1, len(p.Nodes)-1)))%len(p.Nodes)]
-}
-
-// chooseInformed returns a node that is not the victim and has executed the most slots. Among
-// several, it prefers a leader.
-func (p *player) chooseInformed() paxos.Address {
-	best, highest := p.leader, paxos.Slot(0)
-	for _, a := range p.shuffled(p.Nodes) {
-		l := p.LeaderRole(a)
-		if l == nil || p.adversary.victim.Has(a) {
-			continue
-		}
-		score := 2 * p.View.Node(a).Replica.Slot
-		if l.Leads() {
-			score++
-		}
-		if score > highest {
-			best, highest = a, score
-		}
-	}
-	return best
-}
-
-// chooseQuorum returns p.leader and a bare majority of the members that it knows. It often avoids
-// other leaders, which then do not notice that they are deposed.
-func (p *player) chooseQuorum() paxos.Addresses {
-	members := p.MembersAt(p.leader)
-	order := p.shuffled(members.List())
-	if p.OneIn(2) {
-		reasonsToAvoid := func(a paxos.Address) int {
-			if l := p.LeaderRole(a); l != nil && l.Active {
-				return 1 + p.knowsBetter(a)
-			}
-			return p.knowsBetter(a)
-		}
-		slices.SortStableFunc(order, func(a, b paxos.Address) int { return reasonsToAvoid(a) - reasonsToAvoid(b) })
-	}
-	group := paxos.AddressesOf(p.leader)
-	for _, a := range order {
-		if 2*(group&members).Len() <= members.Len() {
-			group = group.With(a)
-		}
-	}
-	return group
 }

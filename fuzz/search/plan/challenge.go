@@ -16,24 +16,17 @@ import (
 // Each uninformed node asks all nodes, and hears first from those that cannot correct it, so no
 // quorum has to be guessed. With the correct protocol, none of them succeeds.
 //
-// The methods here steer the run by setting fields of the player, which deliverAll, campaign and
-// propose then obey:
-//
-//	p.leader     the node whose turn it is; it need not lead
-//	a.ignorant   the nodes that receive no decisions, and so stay uninformed
-//	p.blocked    for each kind of message, the nodes that receive none
-//	p.lateKinds  the kinds of late messages that arrive; beginExchange makes those in flight late
-//	p.lateFirst  the probability that a late message goes before a fresh one
-//	p.stepsLeft  the number of deliveries and timers until the exchange of messages ends
+// The nodes take turns as p.actor. Each turn begins a new exchange of messages, in which the
+// messages of earlier turns are late, and arrive only if their kind is in p.lateKinds.
 
 // challenge plays the last episode. If a slot has then been decided twice, clients call at each
 // node, so that the history shows the damage.
 func (p *player) challenge() {
 	a := p.adversary
 	p.RestartAll()
-	// No fault between deliveries, and no member is removed.
-	p.untilFault = 0
-	a.removals = 0
+	p.deliveriesToFault = never
+	a.removals = 0 // a removal would take the place of a client's command
+
 	onlyCalls := a.decidedTwice || p.OneIn(8) // states can differ even if no slot is decided twice
 	switch {
 	case onlyCalls: // no challenge, only the calls below
@@ -49,24 +42,23 @@ func (p *player) challenge() {
 
 // challengeReads lets a client read at each node that has missed a write.
 func (p *player) challengeReads() {
-	a := p.adversary
 	// First get a write decided that only one node learns of, unless there may be one already.
 	if p.View.Responses() == 0 || len(p.uninformed()) == 0 || p.OneIn(2) {
-		p.leader = oneOf(p, p.chooseLeader(), p.chooseInformed(), oneOf(p, p.Nodes...))
-		a.ignorant = steer.AllBut(p.leader)
+		p.actor = oneOf(p, p.chooseLeader(), p.chooseInformed(), oneOf(p, p.Nodes...))
+		p.hideDecisionsFrom(steer.AllBut(p.actor))
 		p.beginExchange(p.chooseQuorum())
 		p.campaign()
 		p.propose()
 		p.maybeFault()
 	}
-	a.ignorant = steer.Everyone
-	for _, leader := range p.uninformed() {
-		p.leader = leader
+	p.hideDecisionsFrom(steer.Everyone)
+	for _, node := range p.uninformed() {
+		p.actor = node
 		p.beginExchange(steer.Everyone)
-		if n := p.View.Node(p.leader); n != nil && n.Replica != nil && n.Replica.Reading != 0 {
-			p.restart(p.leader) // ends the read in flight, which began too early to be stale
+		if n := p.View.Node(p.actor); n != nil && n.Replica != nil && n.Replica.Reading != 0 {
+			p.restart(p.actor) // ends the read in flight, which began too early to be stale
 		}
-		p.call(p.leader, true) // a read
+		p.callRead(p.actor)
 		p.deliverAll()
 	}
 }
@@ -74,7 +66,7 @@ func (p *player) challengeReads() {
 // challengeDecisions lets the nodes propose one after another, and hides every decision.
 func (p *player) challengeDecisions() {
 	a := p.adversary
-	a.ignorant = steer.Everyone
+	p.hideDecisionsFrom(steer.Everyone)
 	nodes := slices.DeleteFunc(p.shuffled(p.Nodes), func(node paxos.Address) bool { return p.LeaderRole(node) == nil })
 	if uninformed := p.uninformed(); len(uninformed) > 0 && !p.OneIn(4) {
 		// The nodes that are ahead of this one would only get in its way.
@@ -88,18 +80,18 @@ func (p *player) challengeDecisions() {
 			return p.LeaderRole(byBallot[i]).BallotNum.Less(p.LeaderRole(byBallot[j]).BallotNum)
 		})
 	}
-	for _, leader := range byBallot {
-		p.leader = leader
-		if l := p.LeaderRole(p.leader); l != nil && (l.Active || l.Scout != nil) && !a.decidedTwice {
+	for _, node := range byBallot {
+		p.actor = node
+		if l := p.LeaderRole(p.actor); l != nil && (l.Active || l.Scout != nil) && !a.decidedTwice {
 			p.continueBallot(l.Scout != nil)
 			if p.OneIn(3) {
 				p.maybeFault()
 			}
 		}
 	}
-	for _, leader := range nodes[:min(3, len(nodes))] {
-		p.leader = leader
-		if slices.Contains(p.uninformed(), p.leader) && !a.decidedTwice {
+	for _, node := range nodes[:min(3, len(nodes))] {
+		p.actor = node
+		if slices.Contains(p.uninformed(), p.actor) && !a.decidedTwice {
 			p.startBallot()
 		}
 	}
@@ -117,33 +109,33 @@ func (p *player) uninformed() (nodes []paxos.Address) {
 	return nodes
 }
 
-// continueBallot lets p.leader propose in the ballot that it has. If it is scouting, that is, still
+// continueBallot lets p.actor propose in the ballot that it has. If it is scouting, that is, still
 // in phase 1, it first completes that phase.
 func (p *player) continueBallot(isScouting bool) {
 	p.beginExchange(steer.Everyone)
 	if isScouting {
 		// Its Promises may arrive before or after the rejections.
-		p.blocked[steer.Promise] = oneOf(p, 0, steer.Everyone)
+		p.block(steer.Promise, oneOf(p, steer.Nobody, steer.Everyone))
 		p.retransmit()
-		p.blocked[steer.Promise] = 0
-		p.lateKinds = p.lateKinds | 1<<steer.Promise
-		p.lateFirst = 1
+		p.block(steer.Promise, steer.Nobody)
+		p.lateKinds |= steer.KindsOf(steer.Promise)
+		p.lateFirstChance = 1
 		p.deliverAll()
 	}
 	p.propose()
 }
 
-// startBallot lets p.leader run both phases.
+// startBallot lets p.actor run both phases.
 func (p *player) startBallot() {
 	p.beginExchange(steer.Everyone)
-	if l := p.LeaderRole(p.leader); l != nil && l.Leads() {
+	if l := p.LeaderRole(p.actor); l != nil && l.Leads() {
 		if p.OneIn(2) {
 			return
 		}
-		p.restart(p.leader)
+		p.restart(p.actor)
 	}
 	p.campaign()
-	if l := p.LeaderRole(p.leader); l != nil && l.Active {
+	if l := p.LeaderRole(p.actor); l != nil && l.Active {
 		p.propose()
 	}
 }
@@ -151,17 +143,17 @@ func (p *player) startBallot() {
 // callAtEachNode lets a client call at each node, and at the first one again. A deposit returns the
 // balance, so the responses contradict each other if the nodes have executed different commands.
 func (p *player) callAtEachNode() {
-	// All nodes may learn decisions again.
-	p.adversary.ignorant = 0
+	p.hideDecisionsFrom(steer.Nobody)
 	p.adversary.laggard = 0
-	p.untilFault = 0
+	p.deliveriesToFault = never
 	// The withheld Decisions now arrive. In the order of sending, each leader learns its own
 	// Decision before that of a rival.
-	p.links = links{group: steer.Everyone, stepsLeft: 100, lateKinds: 1<<steer.Decision | 1<<steer.Propose, lateFirst: 1}
+	withheld := steer.KindsOf(steer.Decision, steer.Propose)
+	p.links = links{group: steer.Everyone, stepsLeft: 100, lateKinds: withheld, lateFirstChance: 1}
 	p.deliverAll()
 	nodes := p.shuffled(p.Nodes)
-	for _, leader := range append(nodes, nodes[0]) {
-		p.leader = leader
+	for _, node := range append(nodes, nodes[0]) {
+		p.actor = node
 		responses := p.View.Responses()
 		p.stepsLeft = 100
 		p.propose()

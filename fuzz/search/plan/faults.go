@@ -88,9 +88,7 @@ func (p *player) checkpoint() {
 		}
 		// The timer may fire twice, because the first checkpoint may be of an earlier state.
 		for range oneOf(p, 1, 2) {
-			p.Trigger(func(e sim.Pending) bool {
-				return e.Kind == sim.Alarm && e.Node == a && e.Timer.Kind == paxos.CheckpointTimeout
-			})
+			p.Checkpoint(a)
 		}
 	}
 }
@@ -132,9 +130,14 @@ func (p *player) returnDisk() {
 // remove proposes the removal of a member. If a node has already been removed, remove sometimes
 // wipes a disk instead, because a former member can join again only with a new disk.
 func (p *player) remove() {
-	if p.MembersAt(p.leader).Len() < len(p.Nodes) && p.OneIn(3) {
+	if p.MembersAt(p.actor).Len() < len(p.Nodes) && p.OneIn(3) {
 		p.wipe()
 		return
 	}
-	p.Do(sim.Act{Kind: sim.Remove, Which: uint8(p.chooseVictim() - 1), How: uint8(p.leader - 1)})
+	p.proposeRemoval(p.chooseVictim())
+}
+
+// proposeRemoval lets p.actor propose to remove a member. Acts number the nodes from 0.
+func (p *player) proposeRemoval(member paxos.Address) {
+	p.Do(sim.Act{Kind: sim.Remove, Which: uint8(member - 1), How: uint8(p.actor - 1)})
 }

@@ -31,22 +31,28 @@ func (p *player) isCrowded() bool {
 // network is the state of the network between the acts of a run.
 type network struct {
 	links
-	lastLateID uint64          // pending events up to this ID are late
-	copies     map[uint64]bool // the messages that were duplicated; their copies are late, too
-	untilFault int             // the number of deliveries until a fault strikes; 0 or less: never
+	lastLateID        uint64          // pending events up to this ID are late
+	copies            map[uint64]bool // the messages that were duplicated; their copies are late, too
+	deliveriesToFault int             // counts down with each delivery; a fault strikes when it reaches 0
 }
+
+// never is the deliveriesToFault of an episode in which no fault strikes between deliveries.
+const never = 0
 
 // links says which messages arrive. The others stay in flight, or are lost.
 type links struct {
-	group     paxos.Addresses                 // only these nodes receive messages
-	blocked   [steer.NumKinds]paxos.Addresses // the nodes that do not receive fresh messages of a kind
-	lossy     bool                            // fresh messages that cannot arrive are lost
-	lateKinds uint16                          // the set of kinds of which late messages arrive
-	lateFirst float64                         // the probability that a late message goes before a fresh one
-	reorder   bool                            // fresh messages arrive in random order
-	duplicate bool                            // some messages arrive again later
-	stepsLeft int                             // deliveries and timers until the episode is cut short
+	group           paxos.Addresses                 // only these nodes receive messages
+	blocked         [steer.NumKinds]paxos.Addresses // the nodes that do not receive fresh messages of a kind
+	lossy           bool                            // fresh messages that cannot arrive are lost
+	lateKinds       steer.Kinds                     // the kinds of which late messages arrive
+	lateFirstChance float64                         // the probability that a late message goes before a fresh one
+	reorder         bool                            // fresh messages arrive in random order
+	duplicate       bool                            // some messages arrive again later
+	stepsLeft       int                             // deliveries and timers until the episode is cut short
 }
+
+// block keeps the fresh messages of a kind from exactly these nodes.
+func (l *links) block(kind steer.Kind, nodes paxos.Addresses) { l.blocked[kind] = nodes }
 
 // connect draws new links for a group. p.style has the percentages that the run has drawn.
 func (p *player) connect(group paxos.Addresses) {
@@ -56,30 +62,31 @@ func (p *player) connect(group paxos.Addresses) {
 	}
 	// Unless followers are informed, the next leader has only the votes to tell what was decided.
 	if !p.Chance(p.style.informed) {
-		p.blocked[steer.Decision] = steer.AllBut(p.leader)
+		p.block(steer.Decision, steer.AllBut(p.actor))
 	}
 	if p.Chance(p.style.noCatchUp) {
-		p.blocked[steer.Decision] = p.blocked[steer.Decision].With(p.leader)
-		p.blocked[steer.Welcome] = steer.Everyone
+		p.block(steer.Decision, p.blocked[steer.Decision].With(p.actor))
+		p.block(steer.Welcome, steer.Everyone)
 	}
 	if p.Chance(p.style.partial) {
 		// This leaves votes that nobody has counted, and late messages for later episodes.
-		p.blocked[steer.Accept] = oneOf(p, steer.AllBut(p.leader), steer.AllBut(p.leader),
-			paxos.AddressesOf(p.leader), steer.Everyone, 0)
-		if p.blocked[steer.Accept] == 0 || p.OneIn(2) {
-			p.blocked[steer.Accepted] = steer.Everyone
+		self, others := paxos.AddressesOf(p.actor), steer.AllBut(p.actor)
+		p.block(steer.Accept, oneOf(p, others, others, self, steer.Everyone, steer.Nobody))
+		if p.blocked[steer.Accept] == steer.Nobody || p.OneIn(2) {
+			p.block(steer.Accepted, steer.Everyone)
 		}
 	}
 	if p.Chance(p.style.blocked) {
 		k := oneOf(p, steer.Prepare, steer.Promise, steer.Promise, steer.Promise, steer.Accept,
 			steer.Preempted, steer.Propose, steer.Active, steer.Ask, steer.Told, steer.Told)
-		p.blocked[k] = oneOf(p, steer.Everyone, paxos.Addresses(p.Random.Uint32()))
+		p.block(k, oneOf(p, steer.Everyone, paxos.Addresses(p.Random.Uint32())))
 	}
 	if p.Chance(p.style.late) {
-		p.lateKinds = uint16(p.Random.Uint32())
-		p.lateFirst = oneOf(p, 0, 0.1, 0.3, 1)
+		p.lateKinds = steer.Kinds(p.Random.Uint32())
+		p.lateFirstChance = oneOf(p, 0, 0.1, 0.3, 1)
 		if !p.OneIn(4) {
-			p.lateKinds &^= 1 << steer.Decision // a late Decision tends to end the disagreement that episodes built up
+			// A late Decision tends to end the disagreement that episodes have built up.
+			p.lateKinds &^= steer.KindsOf(steer.Decision)
 		}
 	}
 }
@@ -100,21 +107,22 @@ func (p *player) deliverAll() {
 		}
 		if !found {
 			// A Scout that has caught up prepares again at once, in a step of its own.
-			if l := p.LeaderRole(p.leader); l == nil || l.Scout == nil || !p.fireTimer(p.isScoutTimer) {
+			if l := p.LeaderRole(p.actor); l == nil || l.Scout == nil || !p.fireTimer(p.isScoutTimer) {
 				return
 			}
 			continue
 		}
 		p.deliver(rank)
-		if p.untilFault--; p.untilFault == 0 {
+		p.deliveriesToFault--
+		if p.deliveriesToFault == 0 {
 			p.injectFault()
 		}
 	}
 }
 
-// isScoutTimer reports whether t makes the Scout of p.leader send its Prepare again early.
+// isScoutTimer reports whether t makes the Scout of p.actor send its Prepare again early.
 func (p *player) isScoutTimer(t sim.Pending) bool {
-	return t.Node == p.leader && t.Timer.Kind == paxos.EarlyRetransmit &&
+	return t.Node == p.actor && t.Timer.Kind == paxos.EarlyRetransmit &&
 		t.Timer.Role == p.LeaderRole(t.Node).Scout.ID()
 }
 
@@ -122,25 +130,20 @@ func (p *player) isScoutTimer(t sim.Pending) bool {
 // lost.
 func (p *player) nextMessage() (rank int, found bool) {
 	// A postponed message is one that the adversary lets arrive only if no other can.
-	fresh, late, postponed := steer.Choice{IsRandom: p.reorder}, steer.Choice{IsRandom: true}, steer.Choice{IsRandom: true}
+	postponed := steer.Choice{IsRandom: true}
+	late := steer.Choice{IsRandom: true}
+	fresh := steer.Choice{IsRandom: p.reorder}
 	droppable := 0 // the rank among the messages that Drop can select
 	for i, end := 0, p.Ranks(); i < end; i++ {
 		if !p.View.Counts(sim.Deliver, i) {
 			continue
 		}
 		e := p.View.Pending(i)
-		k, remote := steer.KindOf(e.Envelope.Message), e.Envelope.From != e.Node
+		k := steer.KindOf(e.Envelope.Message)
+		remote := e.Envelope.From != e.Node
 		isLate := e.ID <= p.lastLateID || p.copies[e.Message]
-		arrives := p.group.Has(e.Node)
-		switch {
-		case !remote && !p.mayDelayToSelf(k): // only the group matters
-		case isLate:
-			arrives = arrives && p.lateKinds&(1<<k) != 0
-		default:
-			arrives = arrives && !p.blocked[k].Has(e.Node)
-		}
 		treated := p.treat(e, isLate)
-		arrives = arrives && (treated == pass || treated == postpone)
+		arrives := p.linksAdmit(e.Node, k, remote, isLate) && (treated == pass || treated == postpone)
 		switch {
 		case arrives && isLate && !p.awaits(e.Node, k): // the message stays in flight
 		case arrives && treated == postpone:
@@ -158,13 +161,26 @@ func (p *player) nextMessage() (rank int, found bool) {
 			droppable++
 		}
 	}
-	if late.Offers > 0 && (fresh.Offers == 0 || p.Random.Float64() < p.lateFirst) {
+	if late.Offers > 0 && (fresh.Offers == 0 || p.Random.Float64() < p.lateFirstChance) {
 		return late.Rank, true
 	}
 	if fresh.Offers == 0 {
 		return postponed.Rank, postponed.Offers > 0
 	}
 	return fresh.Rank, true
+}
+
+// linksAdmit reports whether the links let a message of kind k reach a node.
+func (p *player) linksAdmit(to paxos.Address, k steer.Kind, remote, isLate bool) bool {
+	switch {
+	case !p.group.Has(to):
+		return false
+	case !remote && !p.mayDelayToSelf(k):
+		return true
+	case isLate:
+		return p.lateKinds.Has(k)
+	}
+	return !p.blocked[k].Has(to)
 }
 
 // mayDelayToSelf reports whether the links apply to a message that a node sends to itself. Only a

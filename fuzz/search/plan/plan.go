@@ -34,11 +34,11 @@ import (
 // A Plan determines a run: a cluster, and the episodes that it goes through. Playing a plan yields
 // acts, which are the simulator's single choices, such as the delivery of one message.
 type Plan struct {
-	Cluster  runs.Run // its acts, if any, come before the episodes
-	Style    uint32   // selects the kinds of faults, and how the cluster bootstraps
-	Episodes []uint32 // the seed of each episode
-	Brief    bool     // the run skips its recovery, the final period without faults
-	Split    bool     // each episode is a partition: see NewSplit
+	Cluster      runs.Run // its acts, if any, come before the episodes
+	Style        uint32   // selects the kinds of faults, and how the cluster bootstraps
+	Episodes     []uint32 // the seed of each episode
+	SkipRecovery bool     // the run skips its recovery, the final period without faults
+	Split        bool     // each episode is a partition: see NewSplit
 
 	MaxOperations int // limits the clients' calls, unless it is 0
 
@@ -56,12 +56,18 @@ type Plan struct {
 	Turnover bool
 }
 
+// IsAdversarial reports whether the plan tries to get a slot decided twice.
+func (p Plan) IsAdversarial() bool { return p.Challenge != 0 }
+
+// DrawChallenge returns a Challenge that makes a plan adversarial.
+func DrawChallenge(r *rand.Rand) uint32 { return 1 | r.Uint32() }
+
 // maxEpisodes is the length of the longest plan.
 const maxEpisodes = 48
 
-// spareCalls is the number of extra operations of a brief plan, so that its last episodes do not
-// run out of calls. Other plans get none, because clients would make the remaining calls during the
-// recovery.
+// spareCalls is the number of extra operations of a plan without a recovery, so that its last
+// episodes do not run out of calls. Other plans get none, because clients would make the remaining
+// calls during the recovery.
 const spareCalls = 64
 
 // New returns a plan without episodes, for a bank cluster that the seed determines.
@@ -113,7 +119,7 @@ func (p Plan) Mutate(r *rand.Rand, i int) Plan {
 	return p
 }
 
-// A Run is the result of a plan. Its Schedule repeats it without the plan.
+// A Run is the result of a plan. Its Outcome.Run repeats it without the plan.
 type Run struct {
 	*runs.Outcome
 	Ends []End // one for each episode that was completed
@@ -137,18 +143,18 @@ func (r *Run) EpisodeOf(event uint64) int {
 
 // AsRun returns the plan as a run. It adds operations for the episodes to those of the cluster.
 func (p Plan) AsRun() runs.Run {
-	s := p.Cluster
-	s.Operations = min(runs.MaxOperations, s.Operations+1+len(p.Episodes)*5/4)
-	if p.Brief {
-		s.Operations = min(runs.MaxOperations, s.Operations+spareCalls)
+	run := p.Cluster
+	run.Operations = min(runs.MaxOperations, run.Operations+1+len(p.Episodes)*5/4)
+	if p.SkipRecovery {
+		run.Operations = min(runs.MaxOperations, run.Operations+spareCalls)
 	}
 	if p.MaxOperations != 0 {
-		s.Operations = min(s.Operations, p.MaxOperations)
+		run.Operations = min(run.Operations, p.MaxOperations)
 	}
 	p.SkipEnds = true // only Run returns them
-	s.Record = true
-	s.NewScheduler = func() sim.Scheduler { return p.newPlayer() }
-	return s
+	run.Record = true
+	run.NewScheduler = func() sim.Scheduler { return p.newPlayer() }
+	return run
 }
 
 func (p Plan) newPlayer() *player {

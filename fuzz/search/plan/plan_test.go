@@ -20,7 +20,7 @@ func randomPlan(seed uint64) Plan { return Decode(faultyroles.RandomBytes(seed, 
 // search for harm do.
 func adversarialPlan(seed uint64) Plan {
 	p := Decode(faultyroles.RandomBytes(seed, 4*(2+int(seed%5))))
-	p.Challenge, p.Brief, p.Cluster.KeepGoing = uint32(1+seed), true, true
+	p.Challenge, p.SkipRecovery, p.Cluster.KeepGoing = uint32(1+seed), true, true
 	return p
 }
 
@@ -31,8 +31,8 @@ func TestAdversaryCannotHarmCorrectProtocol(t *testing.T) {
 	}
 	for seed := range uint64(plans) {
 		p := adversarialPlan(seed)
-		p.Brief = seed%8 != 0
-		p.Cluster.SkipLinearizability = p.Brief
+		p.SkipRecovery = seed%8 != 0
+		p.Cluster.SkipLinearizability = p.SkipRecovery
 		r, err := p.Run()
 		require.NoError(t, err)
 		require.Empty(t, r.Failure(), "%v", r.Run)

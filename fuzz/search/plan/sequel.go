@@ -5,7 +5,6 @@ import (
 
 	"multipaxos/fuzz/episode/steer"
 	"multipaxos/impl/paxos"
-	"multipaxos/impl/sim"
 )
 
 // This file has the episodes of a sequel. An episode is one scene of a simulated run, such as an
@@ -18,17 +17,18 @@ import (
 // must survive: quorums that barely overlap, messages that outlive a ballot or a restart, and a
 // node that misses part of a membership change.
 //
-// An episode sets which nodes are ignorant, that is, learn no decisions, and which nodes each kind
-// of message cannot reach. It then lets the node p.leader act. A victim stays ignorant for several
-// episodes. beginExchange limits the receivers to a group, and makes the messages in flight late:
-// they arrive only if their kind is in p.lateKinds.
+// Each episode hides decisions from some nodes, blocks some kinds of messages, and then lets the
+// node p.actor act. beginExchange limits the receivers to a group, and makes the messages in flight
+// late: they arrive only if their kind is in p.lateKinds.
 
 // chooseSequel returns the function that plays each episode. A run has only a few kinds of
 // episodes, because most harm needs one kind several times in a row.
 func (p *player) chooseSequel() func() {
 	a := p.adversary
 	// Late messages arrive only when an episode asks for them, but then even from old ballots.
-	a.deliversOvertaken, p.style.late, p.leader = true, 0, p.chooseLeader()
+	p.style.late = 0
+	a.deliversOvertaken = true
+	p.actor = p.chooseLeader()
 	hidesVotes := !p.OneIn(4)
 	contest := func() { p.contest(hidesVotes) }
 	episodes := []func(){contest, contest}
@@ -56,21 +56,26 @@ func (p *player) contest(hidesVotes bool) {
 	if hidesVotes {
 		order = withLast(withLast(order, p.lowestPromiser()), latest|p.furthestAhead())
 	}
-	p.leader = order[0]
-	if l := p.LeaderRole(p.leader); l != nil && l.Leads() && !p.OneIn(4) {
-		p.restart(p.leader) // so that it takes a new ballot
+	p.actor = order[0]
+	if l := p.LeaderRole(p.actor); l != nil && l.Leads() && !p.OneIn(4) {
+		p.restart(p.actor) // so that it takes a new ballot
 	}
-	members := p.MembersAt(p.leader)
-	majority := members.Len()/2 + 1
-	promisers := paxos.AddressesOf(withLast(order, ^members)[:majority]...).With(p.leader)
 
-	a, others := p.adversary, steer.AllBut(p.leader)
-	a.ignorant = a.victim | oneOf(p, steer.Everyone, steer.Everyone, others, others&paxos.Addresses(p.Random.Uint32()))
+	// Phase 1. The complement ^members is the set of the nodes that are no members.
+	members := p.MembersAt(p.actor)
+	majority := members.Len()/2 + 1
+	promisers := paxos.AddressesOf(withLast(order, ^members)[:majority]...).With(p.actor)
+
+	others := steer.AllBut(p.actor)
+	someOthers := others & paxos.Addresses(p.Random.Uint32())
+	p.hideDecisionsFrom(p.adversary.victim | oneOf(p, steer.Everyone, steer.Everyone, others, someOthers))
 	p.beginExchange(promisers)
-	p.blocked[steer.Accept] = steer.Everyone
+	p.block(steer.Accept, steer.Everyone)
 	p.campaign()
 
-	order, voteCount := p.shuffled(p.Nodes), oneOf(p, 1, majority-1, majority, majority)
+	// Phase 2.
+	order = p.shuffled(p.Nodes)
+	voteCount := oneOf(p, 1, majority-1, majority, majority)
 	switch {
 	case !hidesVotes: // the random order and count stay
 	case hasTwoValues != p.OneIn(4): // mostly if there are two values, and sometimes if there are not
@@ -80,10 +85,10 @@ func (p *player) contest(hidesVotes bool) {
 	}
 	voters := paxos.AddressesOf(withLast(order, ^members)[:voteCount]...)
 	p.group = steer.Everyone
-	p.blocked[steer.Prepare] = steer.Everyone
-	p.blocked[steer.Accept] = ^voters
+	p.block(steer.Prepare, steer.Everyone)
+	p.block(steer.Accept, ^voters)
 	p.deliverAll()
-	if l := p.LeaderRole(p.leader); l != nil && l.Active && !p.Lagging(p.leader).Has(p.leader) {
+	if l := p.LeaderRole(p.actor); l != nil && l.Active && !p.Lagging(p.actor).Has(p.actor) {
 		p.propose()
 	}
 }
@@ -133,7 +138,7 @@ func (p *player) lowestPromiser() (node paxos.Addresses) {
 
 // furthestAhead returns the nodes that have executed every slot that any node has.
 func (p *player) furthestAhead() paxos.Addresses {
-	ahead := paxos.AddressesOf(p.Nodes...) &^ p.Lagging(p.leader)
+	ahead := paxos.AddressesOf(p.Nodes...) &^ p.Lagging(p.actor)
 	if ahead.Len() == len(p.Nodes) {
 		return 0 // none is ahead of another
 	}
@@ -149,35 +154,36 @@ func (p *player) interrupt() {
 	}
 	ask := func() {
 		if response == steer.Told {
-			p.call(p.leader, true) // a read
+			p.callRead(p.actor)
 			p.deliverAll()
 			return
 		}
 		p.campaign()
-		if l := p.LeaderRole(p.leader); l != nil && l.Active {
+		if l := p.LeaderRole(p.actor); l != nil && l.Active {
 			p.propose()
 		}
 	}
 	// A node that is ahead has the most to forget.
-	p.leader = withLast(p.shuffled(p.Nodes), oneOf(p, 0, p.Lagging(p.leader)))[0]
-	p.adversary.ignorant = steer.Everyone
+	p.actor = withLast(p.shuffled(p.Nodes), oneOf(p, steer.Nobody, p.Lagging(p.actor)))[0]
+	p.hideDecisionsFrom(steer.Everyone)
 	p.beginExchange(steer.Everyone)
-	p.blocked[response] = steer.Everyone
+	p.block(response, steer.Everyone)
 	ask()
 
-	p.restart(p.leader)
+	p.restart(p.actor)
 	p.beginExchange(steer.Everyone)
-	p.lateKinds = 1 << response
-	p.lateFirst = 1
+	p.lateKinds = steer.KindsOf(response)
+	p.lateFirstChance = 1
 	ask()
 }
 
 // deliverLate delivers the late messages of one kind, to one node or to all.
 func (p *player) deliverLate() {
-	p.adversary.ignorant = steer.Everyone
+	p.hideDecisionsFrom(steer.Everyone)
 	p.beginExchange(oneOf(p, steer.Everyone, steer.Everyone, paxos.AddressesOf(oneOf(p, p.Nodes...))))
-	p.lateKinds, p.lateFirst = 1<<oneOf(p, steer.Accept, steer.Accept, steer.Accept, steer.Accept,
-		steer.Prepare, steer.Propose, steer.Accepted), 1
+	p.lateKinds = steer.KindsOf(oneOf(p, steer.Accept, steer.Accept, steer.Accept, steer.Accept,
+		steer.Prepare, steer.Propose, steer.Accepted))
+	p.lateFirstChance = 1
 	p.deliverAll()
 }
 
@@ -186,26 +192,26 @@ func (p *player) deliverLate() {
 // the quorums of earlier members. A change takes effect Alpha slots after it is decided.
 func (p *player) changeMembers() {
 	a := p.adversary
-	p.leader = p.chooseInformed()
-	a.ignorant = 0
+	p.actor = p.chooseInformed()
+	p.hideDecisionsFrom(steer.Nobody)
 	a.laggard = oneOf(p, p.Nodes...)
 	a.lagsFrom = paxos.Slot(p.View.Slots() + 1 + p.Random.IntN(3+p.plan.Cluster.Alpha))
 	p.beginExchange(steer.Everyone)
 	p.stepsLeft = 400
 	p.campaign()
 
-	p.blocked[steer.Accept] = steer.Everyone
+	p.block(steer.Accept, steer.Everyone)
 	joiners := slices.DeleteFunc(p.shuffled(p.Nodes), func(a paxos.Address) bool { return p.LeaderRole(a) != nil })
 	for i := range oneOf(p, 1, 2, 2, 3) {
 		if i < len(joiners) {
 			p.fire(joiners[i], paxos.Retransmit)
 			p.fire(joiners[i], paxos.CatchupTimeout)
 		} else if len(joiners) == 0 || p.OneIn(4) {
-			p.Do(sim.Act{Kind: sim.Remove, Which: uint8(oneOf(p, p.Nodes...) - 1), How: uint8(p.leader - 1)})
+			p.proposeRemoval(oneOf(p, p.Nodes...))
 			p.deliverAll()
 		}
 	}
-	p.blocked[steer.Accept] = 0
+	p.block(steer.Accept, steer.Nobody)
 	p.deliverAll()
 	for _, node := range joiners {
 		p.fire(node, paxos.CatchupTimeout)
@@ -213,8 +219,8 @@ func (p *player) changeMembers() {
 
 	// The new members get a command decided, if possible without the node that lags.
 	a.victim = paxos.AddressesOf(a.laggard)
-	p.leader = p.chooseInformed()
-	a.ignorant = a.victim
+	p.actor = p.chooseInformed()
+	p.hideDecisionsFrom(a.victim)
 	p.beginExchange(p.chooseQuorum())
 	p.campaign()
 	p.propose()

@@ -22,7 +22,7 @@ func TestSequelsDisputeSlotsAndPass(t *testing.T) {
 	for seed := range count {
 		r := rand.New(rand.NewPCG(uint64(seed), 0))
 		p := New(r.Uint32()).Extend(r, 0, 4)
-		p.Sequel, p.Brief, p.Challenge, p.Cluster.SkipLinearizability = true, true, 1|r.Uint32(), true
+		p.Sequel, p.SkipRecovery, p.Challenge, p.Cluster.SkipLinearizability = true, true, 1|r.Uint32(), true
 		run, err := p.Run()
 		require.NoError(t, err)
 		require.NoError(t, run.CheckSkippedHistory())

@@ -44,11 +44,12 @@ type side struct {
 // playSplit plays one partition, from a cluster that has settled to its healing.
 func (p *player) playSplit() {
 	p.RestartAll()
-	p.leader = p.chooseLeader()
+	p.actor = p.chooseLeader()
 	p.settle(steer.Everyone)
 
 	p.markPendingLate()
-	sides, beganAtID := p.chooseSides(), p.lastLateID
+	beganAtID := p.lastLateID
+	sides := p.chooseSides()
 	for _, s := range sides {
 		if !p.OneIn(6) {
 			p.markPendingLate()
@@ -65,27 +66,27 @@ func (p *player) playSplit() {
 	if p.OneIn(3) {
 		p.restartFollowers() // a wrong record does harm only once it is read back
 	}
-	p.links = links{group: steer.Everyone, stepsLeft: 200, lateKinds: steer.AllKinds, lateFirst: 0.3}
+	p.links = links{group: steer.Everyone, stepsLeft: 200, lateKinds: steer.AllKinds, lateFirstChance: 0.3}
 	p.deliverAll()
 	for _, a := range p.Nodes {
 		p.fire(a, paxos.CatchupTimeout) // a gap in the log would block the next partition
 	}
 }
 
-// chooseSides separates p.leader and some followers, the first side, from the other nodes.
+// chooseSides separates p.actor and some followers, the first side, from the other nodes.
 func (p *player) chooseSides() [2]side {
-	others := p.shuffled((paxos.AddressesOf(p.Nodes...) & steer.AllBut(p.leader)).List())
+	others := p.shuffled((paxos.AddressesOf(p.Nodes...) & steer.AllBut(p.actor)).List())
 	if len(others) == 0 {
-		return [2]side{{steer.Everyone, p.leader}, {steer.Everyone, p.leader}}
+		return [2]side{{steer.Everyone, p.actor}, {steer.Everyone, p.actor}}
 	}
 	followers := oneOf(p, (len(others)-1)/2, p.Random.IntN(len(others))) // often about half of the nodes
-	old := paxos.AddressesOf(others[:followers]...).With(p.leader)
-	return [2]side{{old, p.leader}, {^old, others[followers]}}
+	old := paxos.AddressesOf(others[:followers]...).With(p.actor)
+	return [2]side{{old, p.actor}, {^old, others[followers]}}
 }
 
 // workOn lets one side elect its leader and serve its clients. Late messages do not arrive.
 func (p *player) workOn(s side) {
-	p.leader = s.leader
+	p.actor = s.leader
 	p.links = links{group: s.nodes, stepsLeft: 100}
 	if p.OneIn(4) {
 		p.connect(s.nodes) // random links, which may lose or block messages within the side
@@ -101,11 +102,11 @@ func (p *player) workOn(s side) {
 		p.retransmit()
 	}
 	for range oneOf(p, 1, 1, 2) {
-		p.call(oneOf(p, p.leader, p.leader, p.nodeOf(s)), false) // a write
+		p.callWrite(oneOf(p, p.actor, p.actor, p.nodeOf(s)))
 		p.deliverAll()
 	}
 	if p.plan.Cluster.Reads {
-		p.call(p.nodeOf(s), true) // a read
+		p.callRead(p.nodeOf(s))
 		p.deliverAll()
 	}
 	if p.OneIn(3) {
@@ -131,7 +132,7 @@ func (p *player) leakTo(s side, beganAtID uint64) {
 		}
 	}
 	if len(waiting) > 0 {
-		p.links = links{group: paxos.AddressesOf(to), lateKinds: 1 << oneOf(p, waiting...), stepsLeft: 20}
+		p.links = links{group: paxos.AddressesOf(to), lateKinds: steer.KindsOf(oneOf(p, waiting...)), stepsLeft: 20}
 		p.deliverAll()
 	}
 }

@@ -15,8 +15,7 @@ import (
 //   - A late message waits until it could be mistaken for a current one.
 //
 // The run consists of episodes, such as elections. A message is late if an earlier episode, or an
-// earlier part of this one, has left it in flight. A node is ignorant while the adversary keeps all
-// decisions from it. p.leader is the node that the episode is about.
+// earlier part of this one, has left it in flight. p.actor is the node that acts in the episode.
 
 // A treatment is the adversary's choice for one message. It applies on top of the episode's links,
 // which say who receives which kinds of messages.
@@ -45,17 +44,16 @@ func (p *player) treat(e sim.Pending, isLate bool) treatment {
 	if n == nil || n.Replica == nil {
 		return pass
 	}
-	// The laggard is a node that is ignorant from a given slot on.
 	lags := e.Node == a.laggard && n.Replica.Slot >= a.lagsFrom
-	ignorant := lags || a.ignorant.Has(e.Node)
+	ignorant := lags || a.hiddenFrom.Has(e.Node) // the node is to learn no decision
 	wouldDepose := ignorant && n.Leader != nil && n.Leader.Active
 	switch m := e.Envelope.Message.(type) {
 	case paxos.Prepare:
-		if isLate && !a.keeps(steer.Prepare) {
+		if isLate && !a.kept.Has(steer.Prepare) {
 			return discard
 		}
 	case paxos.Promise:
-		if isLate && e.Node != p.leader {
+		if isLate && e.Node != p.actor {
 			return withhold
 		}
 		for slot, vote := range m.AcceptedProposals.All() {
@@ -70,16 +68,16 @@ func (p *player) treat(e sim.Pending, isLate bool) treatment {
 			break
 		}
 		lacksCommander := n.Leader != nil && !n.Leader.Commanders.Has(m.Slot)
-		if e.Node != p.leader || lacksCommander {
+		if e.Node != p.actor || lacksCommander {
 			return withhold
 		}
 	case paxos.Preempted:
 		switch {
 		case !isLate && !wouldDepose:
 			return postpone
-		case !a.keeps(steer.Preempted):
+		case !a.kept.Has(steer.Preempted):
 			return discard
-		case e.Node != p.leader || n.Leader == nil || n.Leader.Scout == nil:
+		case e.Node != p.actor || n.Leader == nil || n.Leader.Scout == nil:
 			return withhold
 		}
 	case paxos.Active, paxos.Stalled:
@@ -119,15 +117,15 @@ func (p *player) treatAccept(from paxos.Address, to *paxos.Node, m paxos.Accept,
 		if isDecided || m.Slot < to.Replica.Slot {
 			return discard
 		}
-		if l := p.LeaderRole(p.leader); l == nil || l.Commanders.Len() == 0 {
-			return withhold // until p.leader is in phase 2, so that it competes with those Accepts
+		if l := p.LeaderRole(p.actor); l == nil || l.Commanders.Len() == 0 {
+			return withhold // until p.actor is in phase 2, so that it competes with those Accepts
 		}
 		return pass
 	}
 	if l := p.LeaderRole(from); l == nil || !l.Commanders.Has(m.Slot) {
 		return withhold // the sender no longer counts votes
 	}
-	if isDecided && p.adversary.ignorant.Has(from) {
+	if isDecided && p.adversary.hiddenFrom.Has(from) {
 		return withhold // more votes would tell the sender the decision
 	}
 	return postpone // the votes so far may be enough
@@ -143,18 +141,15 @@ func isOvertaken(m paxos.Accept, n *paxos.Node) bool {
 	return m.BallotNum.Less(n.Acceptor.BallotNum) || m.BallotNum.Less(vote.BallotNum)
 }
 
-// keeps reports whether messages of this kind are kept for later episodes.
-func (a *adversary) keeps(k steer.Kind) bool { return a.kept&(1<<k) != 0 }
-
 // duplicates reports whether a message leaves a copy in flight when it arrives. A response does so
 // even if it is late, because it is not known which later request the response could be mistaken
 // for.
 func (a *adversary) duplicates(k steer.Kind, isLate bool) bool {
 	switch k {
 	case steer.Promise, steer.Accepted, steer.Told:
-		return a.keeps(k)
+		return a.kept.Has(k)
 	case steer.Propose, steer.Accept, steer.Welcome:
-		return a.keeps(k) && !isLate
+		return a.kept.Has(k) && !isLate
 	}
 	return false
 }

@@ -47,9 +47,11 @@ var Samplers = []Sampler{
 func sampleWalk(random *rand.Rand, watcher predicate.NewWatcher) (*runs.Outcome, error) {
 	w := episode.Walk{Seed: random.Uint64()}
 	likeServer := random.IntN(2) == 0
-	w.Adapt = func(s runs.Run) runs.Run {
-		s.ExtraCheck, s.SkipLinearizability, s.AskAhead = watcher, true, likeServer
-		return s
+	w.Adapt = func(run runs.Run) runs.Run {
+		run.ExtraCheck = watcher
+		run.SkipLinearizability = true
+		run.AskAhead = likeServer
+		return run
 	}
 	w.ByteLimits = likeServer
 	return w.AsRun().Do(nil)
@@ -57,33 +59,44 @@ func sampleWalk(random *rand.Rand, watcher predicate.NewWatcher) (*runs.Outcome,
 
 // SampleSoak is the Sampler of long runs with random faults.
 func SampleSoak(random *rand.Rand, watcher predicate.NewWatcher) (*runs.Outcome, error) {
-	s := runs.SoakSimulation(uint64(random.Uint32()))
-	s.ExtraCheck, s.SkipLinearizability, s.WorstCase = watcher, true, true
-	return s.Do(nil)
+	run := runs.SoakSimulation(uint64(random.Uint32()))
+	run.ExtraCheck = watcher
+	run.SkipLinearizability = true
+	run.WorstCase = true
+	return run.Do(nil)
 }
 
-// SampleShort draws a short run of the cluster s. In most runs, leaders compete for a slot, across
-// a partition (Split) or under an adversary that hides decisions (Challenge). Random faults almost
-// never get conflicting votes so early.
-func SampleShort(s runs.Run, random *rand.Rand, watcher predicate.NewWatcher) (*runs.Outcome, error) {
-	s.Source = runs.FromSeed
-	s.Machine = "bank"
-	s.Operations = 12
-	if s.Nodes > 2 && random.IntN(4) > 0 { // two nodes have only one quorum
-		p, episodes := plan.Plan{Cluster: episode.Resize(s.WithoutActs(), s.Nodes), Style: random.Uint32()}, 12
-		if p.Split = random.IntN(2) == 0; p.Split {
+// SampleShort draws a short run of a small cluster. In most runs, leaders compete for a slot,
+// across a partition (Split) or under an adversary that hides decisions (Challenge). Random faults
+// almost never get conflicting votes so early.
+func SampleShort(run runs.Run, random *rand.Rand, watcher predicate.NewWatcher) (*runs.Outcome, error) {
+	run.Source = runs.FromSeed
+	run.Machine = "bank"
+	run.Operations = 12
+	if run.Nodes > 2 && random.IntN(4) > 0 { // two nodes have only one quorum
+		p := plan.Plan{Cluster: episode.Resize(run.WithoutActs(), run.Nodes), Style: random.Uint32()}
+		p.Split = random.IntN(2) == 0
+		episodes := 12
+		if p.Split {
 			episodes = 3
 		} else {
-			p.Challenge = random.Uint32() | 1 // never 0, which would mean no adversary
+			p.Challenge = plan.DrawChallenge(random)
 		}
 		return samplePlan(p.Extend(random, 0, episodes), watcher)
 	}
 	faults := sim.AllFaults()
-	faults.Members, faults.Learners, faults.Return = s.Faults.Members, s.Faults.Learners, random.IntN(2) == 0
-	s.Clients, s.Operations, s.Reads = 2+random.IntN(4), 2+random.IntN(24), random.IntN(2) == 0
-	s.Faults, s.Seed = faults, random.Uint64()
-	s.ExtraCheck, s.SkipLinearizability, s.WorstCase = watcher, true, true
-	return s.Do(nil)
+	faults.Members = run.Faults.Members
+	faults.Learners = run.Faults.Learners
+	faults.Return = random.IntN(2) == 0
+	run.Clients = 2 + random.IntN(4)
+	run.Operations = 2 + random.IntN(24)
+	run.Reads = random.IntN(2) == 0
+	run.Faults = faults
+	run.Seed = random.Uint64()
+	run.ExtraCheck = watcher
+	run.SkipLinearizability = true
+	run.WorstCase = true
+	return run.Do(nil)
 }
 
 // samplePlan runs a plan as a Sampler does.

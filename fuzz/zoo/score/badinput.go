@@ -97,7 +97,7 @@ func (p *invalidSender) invalidMessage(from, to paxos.Address) paxos.Envelope {
 	foreignCommand.Caller = stranger
 	e := paxos.Envelope{Config: 1, From: from, To: to,
 		Message: paxos.Accept{Slot: 1, BallotNum: ballot(9, from), Proposal: command}}
-	switch bad := []paxos.Message{
+	invalid := []paxos.Message{ // each lacks a slot or another field, or has an impossible value
 		paxos.Accept{BallotNum: ballot(9, from), Proposal: command},
 		paxos.Accept{Slot: 1, BallotNum: ballot(math.MaxUint64, from), Proposal: command},
 		paxos.Accept{Slot: 1, BallotNum: ballot(9, stranger), Proposal: command},
@@ -116,15 +116,17 @@ func (p *invalidSender) invalidMessage(from, to paxos.Address) paxos.Envelope {
 		paxos.Join{},
 		paxos.Welcome{Slot: 1, State: paxos.State{Machine: "no number"}},
 		paxos.Decided{Slot: 1},
-	}; p.r.IntN(4) {
+	}
+	switch p.r.IntN(4) {
 	case 0: // of another configuration
 		e.Config++
 	case 1: // from an impossible address
-		e.From, e.Message = stranger, paxos.Join{Disk: 9}
+		e.From = stranger
+		e.Message = paxos.Join{Disk: 9}
 	case 2: // for another of the three nodes
 		e.To = to%3 + 1
 	default:
-		e.Message = bad[p.r.IntN(len(bad))]
+		e.Message = invalid[p.r.IntN(len(invalid))]
 	}
 	return e
 }

@@ -22,12 +22,11 @@ import (
 
 // This file fills the gallery in histories/, which has one short saved run for each mutant of
 // package zoo. Finding such a run can take minutes, so a saved run is kept for as long as it still
-// shows its bug. Otherwise a new one comes from a handwritten script, from the old schedule, or
+// shows its bug. Otherwise a new one comes from a handwritten script, from the old run's acts, or
 // from a random search, and is shrunk by package triage.
 //
-// To file a bug is to save its run there. A schedule is the list of a run's scheduling choices, and
-// a script is a handwritten schedule. A run first shows a wrong step, one that the specification
-// forbids, and then perhaps harm: a failure that a client suffers.
+// To file a bug is to save its run there. A run first shows a wrong step, one that the
+// specification forbids, and then perhaps harm: a failure that a client suffers.
 
 // harmless says why a mutant cannot violate an invariant or stall a simulated cluster. Its saved
 // run shows only the wrong step.
@@ -53,7 +52,8 @@ func fileEach(ctx context.Context, program *zoo.Together, bugs []zoo.Bug, limit 
 	for _, bug := range bugs {
 		cmd, bugErr := program.Command(ctx, bug.ID, "dev", "gallery", "--here", bug.ID, "--limit", limit.String())
 		if bugErr == nil {
-			cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
+			cmd.Stdout = os.Stdout
+			cmd.Stderr = os.Stderr
 			bugErr = cmd.Run()
 		}
 		if ctx.Err() != nil {
@@ -67,7 +67,7 @@ func fileEach(ctx context.Context, program *zoo.Together, bugs []zoo.Bug, limit 
 }
 
 // FileBug saves in dir a run that shows the bug that this program was built with. It keeps the
-// schedule of an existing run that still shows the same failures. limit bounds the CPU time of each
+// acts of an existing run that still shows the same failures. limit bounds the CPU time of each
 // search for a first failure.
 func FileBug(ctx context.Context, w io.Writer, dir string, bug zoo.Bug, limit time.Duration) error {
 	file, stale, err := replaySaved(filepath.Join(dir, bug.ID+".txtar"))
@@ -103,7 +103,7 @@ func isAboutQuorums(bug zoo.Bug) bool {
 }
 
 // replaySaved replays the run at path. It returns the new recording if that has the saved result.
-// Otherwise it returns the schedule, if there is one, as a start for a search.
+// Otherwise it returns the run, if that has acts, as a start for a search.
 func replaySaved(path string) (current *savedrun.File, stale *runs.Run, err error) {
 	f, err := savedrun.Read(path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -125,7 +125,7 @@ func replaySaved(path string) (current *savedrun.File, stale *runs.Run, err erro
 	return nil, &f.Run, nil
 }
 
-// findRun investigates the first failure that it gets: from the bug's script, the stale schedule,
+// findRun investigates the first failure that it gets: from the bug's script, the stale run,
 // or a random search. It returns nil if none of them fails.
 func findRun(ctx context.Context, bug zoo.Bug, stale *runs.Run, limit time.Duration) (*savedrun.File, error) {
 	script, err := readScript(bug.ID)
@@ -169,9 +169,9 @@ const galleryCommand = "go run ./checker/cmd/check dev gallery "
 
 // investigate shrinks a failing run, and searches for a wrong response that follows from it. It
 // spends less on that search for a bug that is not expected to cause one.
-func investigate(ctx context.Context, bug zoo.Bug, s runs.Run, o *runs.Outcome) (*savedrun.File, error) {
+func investigate(ctx context.Context, bug zoo.Bug, run runs.Run, o *runs.Outcome) (*savedrun.File, error) {
 	o.RepeatCommand = galleryCommand + bug.ID
-	failure := triage.NewFailure(s, o, "")
+	failure := triage.NewFailure(run, o, "")
 	failure.Bug = bug.ID
 	failure.Scripted = true
 	failure.ShrinkBudget = shrink.Budget / 16
@@ -185,7 +185,7 @@ func investigate(ctx context.Context, bug zoo.Bug, s runs.Run, o *runs.Outcome) 
 
 func scriptPath(id string) string { return filepath.Join("fuzz", "testdata", "scripts", id+".txt") }
 
-// readScript returns the handwritten schedule for a bug, or nil if there is none.
+// readScript returns the run of the handwritten script for a bug, or nil if there is none.
 func readScript(id string) (*runs.Run, error) {
 	path := scriptPath(id)
 	text, err := os.ReadFile(path)

@@ -24,9 +24,11 @@ var savedProbes embed.FS
 // checkProgress runs all saved probes, whatever the limit of CPU time, and then probes random runs
 // (episode.Walk).
 func checkProgress(ctx context.Context, _ Options, f *findings) error {
-	onlyProgress := func(s runs.Run) runs.Run {
-		s.SkipValidation, s.SkipLinearizability, s.Watchdog.Hurry = true, true, ctx.Done()
-		return s
+	onlyProgress := func(run runs.Run) runs.Run {
+		run.SkipValidation = true
+		run.SkipLinearizability = true
+		run.Watchdog.Hurry = ctx.Done()
+		return run
 	}
 	names, _ := fs.Glob(savedProbes, "probes/*") // the pattern is valid
 	for _, name := range names {
@@ -34,11 +36,11 @@ func checkProgress(ctx context.Context, _ Options, f *findings) error {
 		if err != nil {
 			return err
 		}
-		s, err := runs.ParseSchedule(name, string(text))
+		run, err := runs.ParseSchedule(name, string(text))
 		if err != nil {
 			return err
 		}
-		o, err := onlyProgress(s).Do(nil)
+		o, err := onlyProgress(run).Do(nil)
 		if err != nil {
 			return err
 		}

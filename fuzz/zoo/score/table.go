@@ -155,7 +155,8 @@ func (t Table) Totals(bugs []string) string {
 
 // summary returns one line: how many of the mutants were found, and which took longest.
 func (t Table) summary(bugs []string) string {
-	found, slowest, longest := 0, "", 0.0
+	found := 0
+	slowest, longest := "", 0.0 // a bug, and its time in seconds
 	for _, bug := range bugs {
 		soonest := math.Inf(1)
 		for _, c := range t.Killed(bug) {
@@ -167,7 +168,8 @@ func (t Table) summary(bugs []string) string {
 		if math.IsInf(soonest, 1) {
 			continue
 		}
-		if found++; slowest == "" || soonest > longest {
+		found++
+		if slowest == "" || soonest > longest {
 			slowest, longest = bug, soonest
 		}
 	}

@@ -8,13 +8,13 @@ import (
 	"multipaxos/impl/trace"
 )
 
-// Moves returns the length of the run in steps of the specification, so that a shrunk run can be
-// compared with the shortest possible one.
+// SpecSteps returns the length of the run in steps of the specification, so that a shrunk run can
+// be compared with the shortest possible one.
 //
-// A move here is a step that changes a node's state or the set of sent messages. Retransmissions
-// and the first start of a node do not count, and a crash and the following restart are one move.
+// Such a step changes a node's state or the set of sent messages. Retransmissions and the first
+// start of a node do not count, and a crash and the following restart are one step.
 // The count ends at the first step that the specification forbids, if there is one.
-func (r Run) Moves() (moves int, err error) {
+func (r Run) SpecSteps() (count int, err error) {
 	var recorded bytes.Buffer
 	o, err := r.Do(&recorded)
 	if err != nil {
@@ -32,15 +32,15 @@ func (r Run) Moves() (moves int, err error) {
 	for {
 		e, err := reader.Next()
 		if err == io.EOF {
-			return moves, nil
+			return count, nil
 		} else if err != nil {
 			return 0, err
 		}
-		if tracker.changes(&e) {
-			moves++
+		if tracker.add(&e) {
+			count++
 		}
 		if wrong != nil && e.Seq == wrong.Seq {
-			return moves, nil
+			return count, nil
 		}
 	}
 }
@@ -51,8 +51,8 @@ type changeTracker struct {
 	sent   map[Digest]bool          // the messages that have been sent
 }
 
-// changes reports whether the event changes a node's state or sends a new message.
-func (m *changeTracker) changes(e *trace.Event) bool {
+// add records an event, and reports whether it changes a node's state or sends a new message.
+func (m *changeTracker) add(e *trace.Event) bool {
 	switch e.Action {
 	case trace.Lose, trace.Duplicate, trace.Fault, trace.End, trace.Wipe:
 		return false

@@ -14,7 +14,7 @@ func TestMovesCountsStateChanges(t *testing.T) {
 	s := Run{Machine: "kv", Nodes: 1, Clients: 1, Operations: 1}
 	o, err := s.Do(nil)
 	require.NoError(t, err)
-	moves, err := s.Moves()
+	moves, err := s.SpecSteps()
 	require.NoError(t, err)
 	assert.Greater(t, moves, o.Steps/2)
 	assert.Less(t, moves, o.Steps, "the first start of a node does not count")
@@ -23,7 +23,7 @@ func TestMovesCountsStateChanges(t *testing.T) {
 	crashed, err := s.Do(nil)
 	require.NoError(t, err)
 	require.Equal(t, 1, crashed.Crashes)
-	again, err := s.Moves()
+	again, err := s.SpecSteps()
 	require.NoError(t, err)
 	assert.Greater(t, again, moves, "a crash counts")
 }
