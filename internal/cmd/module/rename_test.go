@@ -46,7 +46,7 @@ const projectName = "multipaxos"
 
 // keptNames are the names, with NAME for projectName, that a copy keeps in any file: those of file
 // formats, metrics, a media type, a key's derivation and a field of certificates.
-const keptNames = `NAME[-_]|vnd\.NAME\.|NAME (accounts|application|backup|journal|replay|teller)\b`
+const keptNames = `NAME[-_]|vnd\.NAME\.|NAME (accounts|administrator|application|backup|journal|replay|teller)\b`
 
 // keptIn lists the files and directories that have further uses of projectName, with their meaning.
 var keptIn = []struct{ prefix, pattern, meaning string }{
