@@ -46,4 +46,7 @@ func Write(files disk.Files, name string, write func(io.Writer) error) error {
 // unpadded avoids the method Write of a file in a disk.Dir, which would append zeros.
 type unpadded struct{ file disk.File }
 
-func (u unpadded) Write(b []byte) (int, error) { return io.WriteString(u.file, string(b)) }
+func (u unpadded) Write(b []byte) (int, error) {
+	//lint:ignore SA6006 Only the file's method WriteString writes without padding.
+	return io.WriteString(u.file, string(b))
+}
