@@ -86,6 +86,7 @@ const (
 	kindAsk
 	kindTold
 
+	kindRetransmit
 	kindFollowTimeout
 	kindCheckpointTimeout
 
@@ -124,6 +125,8 @@ func kindOfMessage(message paxos.Message) kind {
 
 func kindOfTimer(t paxos.Timer) kind {
 	switch t.Kind {
+	case paxos.Retransmit:
+		return kindRetransmit
 	case paxos.FollowTimeout:
 		return kindFollowTimeout
 	case paxos.CheckpointTimeout:
