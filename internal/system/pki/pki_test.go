@@ -105,7 +105,7 @@ func TestDamagedFileLiftsNoRevocation(t *testing.T) {
 		"":                      "no PEM certificate",
 		intact[:len(intact)-10]: "invalid revocation list",
 		encode(ca) + block("X509 CRL", []byte("x")): "invalid revocation list",
-		strings.ReplaceAll(intact, "\n", "\r"):      "damaged PEM block",
+		strings.ReplaceAll(intact, "\n", "\r"):      "carriage return",
 	} {
 		write(t, path, text)
 		_, err := pki.Read(path)

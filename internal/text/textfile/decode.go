@@ -66,8 +66,8 @@ func ReadLimited(path string, limit int64) ([]byte, error) {
 	return io.ReadAll(io.LimitReader(NewReader(file), limit+1))
 }
 
-// CheckLineEnds rejects a text whose lines end in a carriage return alone. It is for parsers
-// that would take that text for a single line, and skip the rest of the line without an error.
+// CheckLineEnds rejects a text whose lines end in a carriage return alone. A parser would see a
+// single line, and skip the rest of that line or report another cause.
 func CheckLineEnds(text string) error {
 	if text = strings.TrimSpace(text); !strings.Contains(text, "\n") && strings.Contains(text, "\r") {
 		return errors.New("lines end in a carriage return alone: save the file with LF or CRLF")

@@ -42,6 +42,7 @@ const (
 	Page         Kind = "a page for a browser"
 	Empty        Kind = "empty"
 	Binary       Kind = "not a text file"
+	OddLineEnds  Kind = "a file whose lines end in a carriage return alone"
 	JepsenTest   Kind = "a Jepsen test in binary format"
 	Unknown      Kind = "a file of an unknown kind"
 )
@@ -110,6 +111,8 @@ func Content(start []byte) Kind {
 		return Journal
 	case foreign == historyformat.Binary:
 		return Binary
+	case textfile.CheckLineEnds(decoded) != nil:
+		return OddLineEnds
 	case schedule.Match(text):
 		return Schedule
 	case IsTypedSchedule(string(text)):

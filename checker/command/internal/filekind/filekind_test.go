@@ -37,8 +37,8 @@ func TestKindIsDetectedFromContent(t *testing.T) {
 		},
 		Journal: {"multipaxos journal 1\n\x00\x01"}, Page: {"<!doctype html>\n<title>", "<!DOCTYPE html>"},
 		Verdict: {`{"format":"` + tracepage.VerdictFormat + `"}`},
-		Empty:   {"", " \n\n", "\ufeff"},
-		Binary:  {"\x1f\x8b\x08\x00", "PK\x03\x04\x14\x00", "{\x00\"\x00"}, JepsenTest: {"JEPSEN\x00\x01"},
+		Empty:   {"", " \n\n", "\ufeff"}, OddLineEnds: {"a title\r-- meta.json --\r{"},
+		Binary: {"\x1f\x8b\x08\x00", "PK\x03\x04\x14\x00", "{\x00\"\x00"}, JepsenTest: {"JEPSEN\x00\x01"},
 		Unknown: {"hello\n", "# A page\n", "# A page\n\ncluster computing\n", `{"name": "x"}`,
 			"[nodes.N1]\n", "\x00\x01\x02"},
 	} {

@@ -90,6 +90,7 @@ var advice = map[Kind]string{
 	Verdict:       "read it, or verify the trace beside it",
 	Page:          "open it in a browser",
 	Binary:        "unpack it, or save it as UTF-8 (UTF-16 needs a byte-order mark)",
+	OddLineEnds:   "save it with LF or CRLF",
 	JepsenTest:    "give the history.edn or history.txt beside it",
 	SavedRuns:     "name one of the .txtar files in it",
 	UnknownFolder: "name one that 'check run' or 'cluster serve --trace' wrote",
