@@ -48,14 +48,14 @@
 // # Coverage
 //
 // Coverage shows only what the simulator cannot reach, because a wrong line may run unnoticed.
-// These commands measure it, together with the random tests of packages httpapi and chunked:
+// These commands measure it, together with the random test of package chunked:
 //
 //	packages=./impl/member,./impl/internal/member/...
 //	packages=$packages,./impl/batch,./impl/transport/chunked,./impl/disk
 //	go build -cover -coverpkg ./checker/cmd/check,$packages -o .bin/covered ./checker/cmd/check
 //	mkdir .bin/coverage
 //	GOCOVERDIR=.bin/coverage .bin/covered soak --members --first 0 --seeds 10000
-//	go test ./impl/httpapi ./impl/transport/chunked -run 'RandomFaults|UnderFaults' \
+//	go test ./impl/transport/chunked -run UnderFaults \
 //		-coverpkg $packages -args -test.gocoverdir=$PWD/.bin/coverage
 //	go tool covdata percent -i .bin/coverage
 package fullsim
