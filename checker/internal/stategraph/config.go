@@ -5,8 +5,8 @@ package stategraph
 // constant by name, and reads only plain values, such as numbers and sets of numbers.
 //
 // ReadConfig rejects all that it does not know, because the Go specification would otherwise check
-// another model. ReadFlaw and ReadExtension are lenient: they serve the replay of TLC's behaviors
-// (sequences of states), which needs little more than the constants.
+// another model. ReadExtension is lenient: it serves the replay of TLC's behaviors (sequences of
+// states), which needs little more than the constants.
 
 import (
 	"errors"
@@ -37,17 +37,9 @@ func ReadConfig(module, cfg string) (*model.Config, error) {
 	return r.read(cfg, filepath.Join(filepath.Dir(module), "MultiPaxos.tla"), module)
 }
 
-// ReadFlaw reads a configuration for MC.tla, or for Flaws.tla, which adds known bugs. Both modules
-// are in dir. others holds the constants that this package does not know, and the overridden
-// operators.
-func ReadFlaw(dir, cfg string) (c *model.Config, others map[string]string, err error) {
-	r := configReader{others: map[string]string{}}
-	c, err = r.read(cfg, filepath.Join(dir, "MultiPaxos.tla"), filepath.Join(dir, "MC.tla"),
-		filepath.Join(dir, "Flaws.tla"))
-	return c, r.others, err
-}
-
-// ReadExtension is like ReadFlaw, for a configuration of any module that extends MultiPaxos.tla.
+// ReadExtension reads a configuration for any module that extends MultiPaxos.tla, such as
+// Flaws.tla, which adds known bugs. others holds the constants that this package does not know, and
+// the overridden operators.
 func ReadExtension(module, cfg string) (c *model.Config, others map[string]string, err error) {
 	r := configReader{others: map[string]string{}}
 	c, err = r.read(cfg, module)

@@ -88,28 +88,14 @@ func readHeader(t *testing.T, path string) Header {
 	return h
 }
 
-// A counterexample can be saved only if its model's constants can be read.
-func TestReadsEveryFlawConfig(t *testing.T) {
-	entries, err := tlc.ReadModels(filepath.Join(specDir, tlc.ModelsFile))
-	require.NoError(t, err)
-	read := 0
-	for _, e := range entries {
-		if e.Module == "Flaws.tla" {
-			_, err := readFlawModel(filepath.Join(specDir, e.Cfg))
-			assert.NoError(t, err, e.Name)
-			read++
-		}
-	}
-	require.GreaterOrEqual(t, read, len(flaws))
-}
-
-// The same holds for the other models of the protocol, whose modules define further constants.
+// A counterexample can be saved only if its model's constants can be read. A model of Flaws.tla
+// that passes has a counterexample once somebody removes its rule.
 func TestReadsConfigOfEveryCounterexample(t *testing.T) {
 	entries, err := tlc.ReadModels(filepath.Join(specDir, tlc.ModelsFile))
 	require.NoError(t, err)
 	read := map[string]bool{}
 	for _, e := range entries {
-		if e.Expect != tlc.ExpectViolates {
+		if e.Expect != tlc.ExpectViolates && e.Module != "Flaws.tla" {
 			continue
 		}
 		modules, err := tlamodule.Read(filepath.Join(specDir, e.Module))
@@ -121,7 +107,7 @@ func TestReadsConfigOfEveryCounterexample(t *testing.T) {
 			read[e.Module] = true
 		}
 	}
-	require.Contains(t, read, "MCReads.tla")
+	require.True(t, read["Flaws.tla"] && read["MCReads.tla"], read)
 }
 
 // A replay of such a counterexample would blame the code.

@@ -65,15 +65,6 @@ type Model struct {
 	hasEarlierRoles         bool // the protocol has changed since the schedule was written
 }
 
-// readFlawModel reads the constants of a TLC configuration in a subdirectory of the specification.
-func readFlawModel(path string) (Model, error) {
-	c, others, err := stategraph.ReadFlaw(filepath.Dir(filepath.Dir(path)), path)
-	if err != nil {
-		return Model{}, err
-	}
-	return newModel(path, c, others)
-}
-
 // readModel reads the constants of a model in specDir.
 func readModel(specDir string, e tlc.Entry) (*model.Config, Model, error) {
 	path := filepath.Join(specDir, e.Cfg)

@@ -23,7 +23,7 @@ type Coverage struct {
 	Actions []string // the actions of the model's Next
 	Steps   map[string]int
 	Changes map[string]int // the steps that changed the state
-	Walks   int            // the number of behaviors, or 1 for a graph
+	Walks   int            // the number of behaviors
 }
 
 func newCoverage(model string, actions []string) *Coverage {
@@ -45,14 +45,6 @@ func (c *Coverage) Total() (steps int) {
 	return steps
 }
 
-// NeverReplayed returns the actions in must that no step took. An empty must means all actions.
-func (c *Coverage) NeverReplayed(must []string) []string {
-	if len(must) == 0 {
-		must = c.Actions
-	}
-	return slices.DeleteFunc(slices.Clone(must), func(a string) bool { return c.Steps[a] != 0 })
-}
-
 // CoverageError lists required actions that were never replayed, and so were not tested.
 type CoverageError struct {
 	Model   string
@@ -60,8 +52,13 @@ type CoverageError struct {
 }
 
 // checkCovers returns a *CoverageError if an action that the model requires was never replayed.
+// An empty Cover requires all actions.
 func (c *Coverage) checkCovers(e tlc.Entry) error {
-	if never := c.NeverReplayed(e.Cover); len(never) > 0 {
+	must := e.Cover
+	if len(must) == 0 {
+		must = c.Actions
+	}
+	if never := slices.DeleteFunc(slices.Clone(must), func(a string) bool { return c.Steps[a] != 0 }); len(never) > 0 {
 		return &CoverageError{e.Name, never}
 	}
 	return nil

@@ -192,12 +192,7 @@ func (w *world) deliveries(c *cluster, e, want Event, m *model.Message) (list []
 		}
 		received := *m
 		received.To = n + 1
-		t, ok := c.code.Deliver(n, local, &received)
-		if !ok {
-			continue
-		}
-		list = append(list, w.outcomeOf(c, e, &t))
-		if m.To == n+1 && c.config.CopyReaches(m, n+1) { // TLC's graph has an edge for each way
+		if t, ok := c.code.Deliver(n, local, &received); ok {
 			list = append(list, w.outcomeOf(c, e, &t))
 		}
 	}
