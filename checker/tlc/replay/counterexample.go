@@ -1,59 +1,16 @@
 package replay
 
 import (
-	"context"
-	"errors"
 	"fmt"
-	"path/filepath"
 	"strconv"
 	"strings"
 
-	"multipaxos/checker/tlc"
 	"multipaxos/checker/tlc/tlavalue"
 )
 
 // This file turns an error trace of TLC into a behavior that can be replayed against the protocol's
 // code. A flaw is a deliberate bug in the specification, kept in Flaws.tla. Its error trace shows
 // that a rule is needed, and the replay shows that the code has that rule.
-
-// findCounterexample has TLC find the error trace of a flaw in Flaws.tla. The Header describes the
-// behavior for a file. bug names the mutant (a planted bug) of fuzz/zoo that removes the same rule
-// from the code. The unmodified code must diverge at the step that the rule forbids, or must make
-// progress in the state in which the flawed model is stuck.
-func findCounterexample(ctx context.Context, specDir string, e tlc.Entry, bug string) (Header, *Behaviour, error) {
-	cfg := filepath.Join(specDir, e.Cfg)
-	_, m, err := readModel(specDir, e)
-	if err != nil {
-		return Header{}, nil, err
-	}
-	result, err := tlc.Run(ctx, tlc.Model{Module: filepath.Join(specDir, e.Module), Config: cfg,
-		Workers: 1, HeapMB: max(e.HeapMB, 1024), Deadlock: e.Deadlock, Short: true})
-	if err != nil {
-		return Header{}, nil, err
-	}
-	if result.Property != e.Property {
-		return Header{}, nil, fmt.Errorf("%s: TLC did not find the violation of %s; its verdict is: %s %s",
-			cfg, e.Property, result.Verdict, result.Property)
-	}
-	b, err := fromTrace(result.Trace, &m)
-	if err != nil {
-		return Header{}, nil, fmt.Errorf("%s: %w", cfg, err)
-	}
-	b.Name = "model " + e.Name
-	h := Header{Model: m, Property: e.Property, Plant: bug, Steps: len(b.Steps)}
-	violated, err := b.findViolation(&m, h.Property)
-	var mismatch *Mismatch
-	switch {
-	case errors.As(err, &mismatch):
-		h.Refuses = mismatch.Step // the code has the rule, and so rejects this step
-	case err != nil:
-		return h, b, err
-	case violated != "":
-		return h, b, fmt.Errorf("%s: the unmodified code reproduces the flaw, and violates %s: %s",
-			cfg, h.Property, violated)
-	}
-	return h, b, nil
-}
 
 // fromTrace converts an error trace.
 func fromTrace(trace []tlavalue.State, m *Model) (*Behaviour, error) {

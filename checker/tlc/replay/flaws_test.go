@@ -2,6 +2,7 @@ package replay
 
 import (
 	"bytes"
+	"errors"
 	"flag"
 	"os"
 	"path/filepath"
@@ -44,8 +45,7 @@ func TestLongCounterexamplesAreCurrent(t *testing.T) {
 		if *onlyFlaws != "" && !slices.Contains(strings.Split(*onlyFlaws, ","), id) {
 			continue
 		}
-		h, b, err := findCounterexample(t.Context(), specDir, modelEntry(t, "flaw-"+strings.ToLower(id)), id)
-		require.NoError(t, err)
+		h, b := findCounterexample(t, id)
 		var text bytes.Buffer
 		require.NoError(t, WriteSchedule(&text, h, b))
 		stored, _ := os.ReadFile(flawFile(id)) // a missing file is out of date
@@ -57,6 +57,33 @@ func TestLongCounterexamplesAreCurrent(t *testing.T) {
 		}
 		require.Equal(t, want, found, "%s is out of date: run go test with -update", flawFile(id))
 	}
+}
+
+// findCounterexample has TLC find the error trace of a flaw in Flaws.tla. bug names the mutant of
+// fuzz/zoo that removes the same rule from the code. The unmodified code must diverge at the step
+// that the rule forbids, or must make progress in the state in which the flawed model is stuck.
+func findCounterexample(t *testing.T, bug string) (Header, *Behaviour) {
+	e := modelEntry(t, "flaw-"+strings.ToLower(bug))
+	_, m, err := readModel(specDir, e)
+	require.NoError(t, err)
+	result, err := tlc.Run(t.Context(), tlc.Model{Module: filepath.Join(specDir, e.Module),
+		Config: filepath.Join(specDir, e.Cfg), Workers: 1, HeapMB: max(e.HeapMB, 1024), Deadlock: e.Deadlock,
+		Short: true})
+	require.NoError(t, err)
+	require.Equal(t, e.Property, result.Property, "%s: TLC's verdict is %s", e.Name, result.Verdict)
+	b, err := fromTrace(result.Trace, &m)
+	require.NoError(t, err, e.Name)
+	b.Name = "model " + e.Name
+
+	h := Header{Model: m, Property: e.Property, Plant: bug, Steps: len(b.Steps)}
+	violated, err := b.findViolation(&m, h.Property)
+	if mismatch, ok := errors.AsType[*Mismatch](err); ok {
+		h.Refuses = mismatch.Step // the code has the rule, and so rejects this step
+		return h, b
+	}
+	require.NoError(t, err)
+	require.Empty(t, violated, "%s: the unmodified code reproduces the flaw, and violates %s", e.Name, h.Property)
+	return h, b
 }
 
 // Each counterexample is replayed twice. The mutant that lacks the rule must reach the same

@@ -3,7 +3,6 @@ package replay
 import (
 	"context"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -15,7 +14,18 @@ import (
 
 // This file replays random walks against the protocol's code. A random walk is a behavior in which
 // TLC picks each step at random. A walk tests only the actions that it happens to take, so the file
-// also counts the replayed steps of each action.
+// also counts the replayed steps of each action. An action is a kind of step in the specification,
+// and a model's Cover lists the actions that its walks must take.
+
+// These models are only for random walks: nothing in them is bounded or disabled.
+var (
+	// Everything enables every action of MultiPaxos, except membership changes and returning disks.
+	Everything = tlc.Entry{Name: "everything", Module: "MC.tla", Cfg: "../checker/tlc/replay/walks/Everything.cfg"}
+	// Pair has only two nodes, so that its walks reach checkpoints, Welcomes, and Prepares for
+	// discarded slots.
+	Pair = tlc.Entry{Name: "pair", Module: "MC.tla", Cfg: "../checker/tlc/replay/walks/Pair.cfg",
+		Cover: []string{"CrashRestart", "FireReplicaWriteCheckpoint", "ReceiveDecision", "ReceivePropose"}}
+)
 
 // Coverage counts the replayed steps of each action.
 type Coverage struct {
@@ -35,14 +45,6 @@ func (c *Coverage) count(action string, changed bool) {
 	if changed {
 		c.Changes[action]++
 	}
-}
-
-// Total is the number of all steps.
-func (c *Coverage) Total() (steps int) {
-	for _, n := range c.Steps {
-		steps += n
-	}
-	return steps
 }
 
 // CoverageError lists required actions that were never replayed, and so were not tested.
@@ -66,31 +68,6 @@ func (c *Coverage) checkCovers(e tlc.Entry) error {
 
 func (e *CoverageError) Error() string {
 	return fmt.Sprintf("%s: never replayed: %s", e.Model, strings.Join(e.Actions, ", "))
-}
-
-// printCoverage writes a table with a row per action and a column per model. A cell shows the
-// steps, and in parentheses those that changed the state. A dot means that the model lacks the
-// action.
-func printCoverage(w io.Writer, all []*Coverage) {
-	var actions []string
-	fmt.Fprintf(w, "%-28s", "action")
-	for _, c := range all {
-		fmt.Fprintf(w, " %18s", c.Model)
-		actions = append(actions, c.Actions...)
-	}
-	fmt.Fprintln(w)
-	slices.Sort(actions)
-	for _, a := range slices.Compact(actions) {
-		fmt.Fprintf(w, "%-28s", a)
-		for _, c := range all {
-			cell := "."
-			if slices.Contains(c.Actions, a) {
-				cell = fmt.Sprintf("%d (%d)", c.Steps[a], c.Changes[a])
-			}
-			fmt.Fprintf(w, " %18s", cell)
-		}
-		fmt.Fprintln(w)
-	}
 }
 
 // Simulate has TLC generate random walks through a model, and replays them. The error is a
