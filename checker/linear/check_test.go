@@ -137,17 +137,6 @@ run.ndjson: kv, 0 nodes, seed 7
  brute force whole history 2 operations TIME violation tried every order`, text)
 }
 
-func TestValidResponsesInWrongSlots(t *testing.T) {
-	h := script(t, "kv 1", `
-call 1 1 put a 1
-call 2 1 get a
-return 1 1 2 ok 1
-return 2 1 1 ok 1`)
-	report := check(t, h, Options{})
-	require.Equal(t, Violation, report.Verdict)
-	require.Equal(t, "the responses are linearizable, but not in the order of the slots that were decided", report.Reason)
-}
-
 func TestNoResponsesIsUnknown(t *testing.T) {
 	report := check(t, script(t, "kv 1", "call 1 1 get a\nnoop 1"), Options{})
 	require.Equal(t, Unknown, report.Verdict)

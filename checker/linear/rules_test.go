@@ -158,7 +158,10 @@ func TestOnlyAnUndisputedOrderPasses(t *testing.T) {
 func TestCertificateLeavesNoViolationToASearch(t *testing.T) {
 	const wrongSlots = "call 1 1 put a 1\ncall 2 1 get a\nreturn 1 1 2 ok 1\nreturn 2 1 1 ok 1"
 	for _, text := range []string{wrongSlots, "call 3 1 get a\n" + wrongSlots, wrongSlots + "\ncall 3 1 put a 1"} {
-		require.Equal(t, Violation, check(t, script(t, "kv 1", text), Options{}).Verdict, text)
+		report := check(t, script(t, "kv 1", text), Options{})
+		require.Equal(t, Violation, report.Verdict, text)
+		require.Equal(t, "the responses are linearizable, but not in the order of the slots that were decided",
+			report.Reason, text)
 	}
 }
 
@@ -185,11 +188,6 @@ func TestCertificateNeedsSlotsAndAModel(t *testing.T) {
 		require.Equal(t, Unknown, verdict)
 		require.Nil(t, bad)
 	}
-}
-
-func TestCheckRejectsReturnWithoutCall(t *testing.T) {
-	_, err := Check(script(t, "kv 1", "call 1 1 put a 1\nreturn 1 2 1 ok 1"), Options{})
-	require.ErrorContains(t, err, "has no call")
 }
 
 func TestValidateRejectsOperationThatTheModelLacks(t *testing.T) {

@@ -1,7 +1,6 @@
 package model
 
 import (
-	"go/build"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -20,17 +19,6 @@ var (
 	spec = testenv.Path("spec")
 	word = regexp.MustCompile(`\w+`)
 )
-
-// The Go specification is written from the TLA+ specification alone, so it shares no code with the
-// implementation or with the checkers.
-func TestNoImportOfImpl(t *testing.T) {
-	pkg, err := build.ImportDir(".", 0)
-	require.NoError(t, err)
-	require.NotEmpty(t, pkg.Imports)
-	for _, path := range pkg.Imports {
-		require.NotContains(t, path, "multipaxos/")
-	}
-}
 
 // notFunctions maps the operators that are not Go functions to their counterparts.
 var notFunctions = map[string]string{

@@ -36,18 +36,3 @@ func TestRejectsCampaignOfIneligibleNode(t *testing.T) {
 		})
 	}
 }
-
-func TestRejectsCheckpointWithWrongState(t *testing.T) {
-	h, events := recordTrace(t, 1, 20)
-	i := slices.IndexFunc(events, func(e trace.Event) bool {
-		return e.Action == "ReplicaWriteCheckpoint" && len(e.Writes) > 0
-	})
-	require.NotEqual(t, -1, i, "the run has no checkpoint")
-	checkpoint := events[i].Writes[0].(paxos.Checkpointed)
-	checkpoint.State.Machine += "x"
-	events[i].Writes = []paxos.Write{checkpoint}
-	verdict := validate(t, h, events)
-	require.NotNil(t, verdict)
-	require.Equal(t, events[i].Seq, verdict.Seq)
-	require.Equal(t, "disk.state.machine", verdict.Path())
-}

@@ -120,14 +120,6 @@ func TestRejectsDamagedMachine(t *testing.T) {
 	assert.Equal(t, "replica.machine", failed.Field)
 }
 
-func TestRejectsRetainedThatWasNotWritten(t *testing.T) {
-	h, events := recordTrace(t, 7, 10)
-	events[0].Durable.Retained = true
-	verdict := validate(t, h, events)
-	require.NotNil(t, verdict)
-	assert.Equal(t, "retained", verdict.Field)
-}
-
 func TestRejectsEachWrongFieldOfDisk(t *testing.T) {
 	h, events := recordTrace(t, 7, 10)
 	i := slices.IndexFunc(events, func(e trace.Event) bool { return len(e.Writes) > 0 })

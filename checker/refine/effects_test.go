@@ -157,6 +157,11 @@ func TestEveryEffectOfAStepIsCompared(t *testing.T) {
 		}
 	}
 	require.Greater(t, len(tried), 200)
+	for _, path := range []string{
+		"State.Requesters shorter", "Durable.Retained", "Writes[].Checkpointed.State.Machine",
+	} {
+		assert.Contains(t, tried, path, "no other test makes this change")
+	}
 }
 
 // kindsOfEffects describes each effect of a step without its values, by the name of its field.
@@ -196,6 +201,7 @@ func TestEveryPartOfADeliveredMessageIsCompared(t *testing.T) {
 		}
 		require.Nil(t, deliver(sent))
 		require.NotNil(t, deliver(paxos.Envelope{Message: paxos.Stalled{}}))
+		require.False(t, sameEnvelope(sent, paxos.Envelope{}) || sameEnvelope(paxos.Envelope{}, sent))
 		vary("", reflect.ValueOf(sent), func(path string, changed func() reflect.Value) {
 			verdict := deliver(changed().Interface().(paxos.Envelope))
 			require.NotNil(t, verdict, path)

@@ -11,7 +11,7 @@ import (
 	"multipaxos/internal/testutil/onefield"
 )
 
-// Unlike TestEveryFieldOfAStateIsCompared, this needs no run that reaches the field.
+// Unlike TestEveryEffectOfAStepIsCompared, this needs no run that reaches the field.
 func TestVerdictNamesEveryFieldOfARole(t *testing.T) {
 	for _, p := range onefield.Pairs[trace.State]() {
 		s := p.Zero

@@ -44,12 +44,21 @@ func TestProtocolImportsNothingOfOurs(t *testing.T) {
 	assert.Empty(t, importGraph(t).dependencies(t, "impl/paxos"))
 }
 
-// These would otherwise be compiled again after each edit of the protocol.
+// The Go specification is written from the TLA+ specification alone, and the sequential models
+// judge the state machines. So they share no code with the implementation or with the checkers.
+func TestModelsImportNothingOfOurs(t *testing.T) {
+	graph := importGraph(t)
+	assert.Empty(t, graph.dependencies(t, "checker/model"))
+	assert.Empty(t, graph.dependencies(t, "checker/internal/sequential"))
+}
+
+// These would otherwise be compiled again after each edit of the protocol. And the explorer judges
+// the protocol's code by package stategraph, so the two must share no code.
 func TestSpecificationAndProverDoNotImportProtocol(t *testing.T) {
 	graph := importGraph(t)
 	for _, pkg := range []string{
-		"checker/model", "checker/tlc", "checker/internal/cmd/prove", "checker/internal/cmd/modelcheck",
-		"checker/internal/cmd/suite",
+		"checker/tlc", "checker/internal/cmd/prove", "checker/internal/cmd/modelcheck",
+		"checker/internal/cmd/suite", "checker/internal/stategraph",
 	} {
 		assert.NotContains(t, graph.dependencies(t, pkg), "impl/paxos", pkg)
 	}

@@ -4,7 +4,6 @@ import (
 	"crypto/ed25519"
 	"flag"
 	"fmt"
-	"go/build"
 	"maps"
 	"math/rand/v2"
 	"os"
@@ -202,14 +201,6 @@ func TestOnlyKeepsOneKey(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, "kv 1 b=2", s.(*KV).Only("b").Snapshot())
 	require.Equal(t, "kv 1", s.(*KV).Only("c").Snapshot())
-}
-
-func TestModelsImportNothingOfTheModule(t *testing.T) {
-	pkg, err := build.ImportDir(".", 0)
-	require.NoError(t, err)
-	for _, path := range pkg.Imports {
-		require.NotContains(t, path, "multipaxos/")
-	}
 }
 
 func TestTableIsAMapWithOneShape(t *testing.T) {

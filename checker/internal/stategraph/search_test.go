@@ -4,9 +4,7 @@ import (
 	"bytes"
 	"log"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"strings"
 	"sync"
 	"testing"
 
@@ -199,13 +197,4 @@ func TestCounterexampleFormat(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, "NobodyWelcomed", r.Violated)
 	checkGolden(t, "testdata/counterexample.golden", formatTrace(c, r.Trace))
-}
-
-// The explorer judges the protocol's code by this package, so the two must share no code.
-func TestSearchIsIndependentOfProtocol(t *testing.T) {
-	imports, err := exec.CommandContext(t.Context(), "go", "list", "-deps", ".").Output()
-	require.NoError(t, err)
-	packages := strings.Fields(string(imports))
-	require.Contains(t, packages, "multipaxos/checker/model")
-	require.NotContains(t, packages, "multipaxos/impl/paxos")
 }
