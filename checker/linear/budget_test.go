@@ -23,9 +23,7 @@ func TestExhaustedBudgetChangesNoVerdict(t *testing.T) {
 	for _, all := range []map[string]sample{samples, unique} {
 		for _, machine := range slices.Sorted(maps.Keys(all)) {
 			for range shortened(*generated / 40) {
-				h := generateSample(random, machine, all[machine], 7, 3, 2)
-				h.Events = slices.DeleteFunc(h.Events, func(e Event) bool { return e.Kind == Decided })
-				forgetSlots(h)
+				h := responsesOnly(generateSample(random, machine, all[machine], 7, 3, 2))
 				if a, b := pick(random, h, Return), pick(random, h, Return); a >= 0 {
 					h.Events[a].Output = h.Events[b].Output
 				}

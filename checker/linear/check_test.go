@@ -102,9 +102,7 @@ read 2 1 `+read)
 
 func TestCrossCheckSaysWhatPorcupineLeftOut(t *testing.T) {
 	for calls, want := range map[int]string{300: "^no order exists$", 12_000: `^gave up, and left out 8\d{3} of`} {
-		h := generate(rand.New(rand.NewPCG(1, 1)), "bank", calls, 3, 5, false)
-		h.Events = slices.DeleteFunc(h.Events, func(e Event) bool { return e.Kind == Decided })
-		forgetSlots(h)
+		h := responsesOnly(generate(rand.New(rand.NewPCG(1, 1)), "bank", calls, 3, 5, false))
 		require.Equal(t, Linearizable, check(t, h, Options{CrossCheck: true}).Porcupine().Verdict)
 
 		report := check(t, corruptRead(h), Options{CrossCheck: true})
@@ -216,9 +214,7 @@ func BenchmarkResponses(b *testing.B) {
 		calls, clients int
 	}{{"kv", 100_000, 10}, {"bank", 100_000, 3}, {"bank", 10_000, 10}} {
 		b.Run(fmt.Sprintf("%s/%d clients/%d", size.machine, size.clients, size.calls), func(b *testing.B) {
-			h := generate(rand.New(rand.NewPCG(1, 1)), size.machine, size.calls, size.clients, 100, false)
-			h.Events = slices.DeleteFunc(h.Events, func(e Event) bool { return e.Kind == Decided })
-			forgetSlots(h)
+			h := responsesOnly(generate(rand.New(rand.NewPCG(1, 1)), size.machine, size.calls, size.clients, 100, false))
 			b.ReportAllocs()
 			for b.Loop() {
 				if report, err := Check(h, Options{Timeout: time.Minute}); err != nil ||

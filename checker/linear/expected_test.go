@@ -6,7 +6,6 @@ import (
 	"maps"
 	"math/rand/v2"
 	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -23,8 +22,7 @@ import (
 
 // drawnOperations returns the page of a report, and the operations in its drawing.
 func drawnOperations(t *testing.T, h *History, report *Report) (page string, operations []Operation) {
-	path := filepath.Join(t.TempDir(), "history.html")
-	require.NoError(t, Visualize(h, report, path))
+	path := writeTempPage(t, h, report)
 	text, err := os.ReadFile(path)
 	require.NoError(t, err)
 	boxes := map[string]bool{}
@@ -75,12 +73,7 @@ func TestHeadlineFollowsFromTheDrawing(t *testing.T) {
 // another one. It returns nil if there is no response.
 func damagedHistory(random *rand.Rand, machine string, s sample) *History {
 	calls, clients, keys := 3+random.IntN(MaxBruteForce-2), 1+random.IntN(3), 1+random.IntN(2)
-	var h *History
-	if s.operations == nil {
-		h = responsesOnly(generate(random, machine, calls, clients, keys, true))
-	} else {
-		h = responsesOnly(generateSample(random, machine, s, calls, clients, keys))
-	}
+	h := responsesOnly(generateSample(random, machine, s, calls, clients, keys))
 	answered := slices.DeleteFunc(h.Operations(), func(o Operation) bool { return o.Pending() })
 	if len(answered) == 0 {
 		return nil
@@ -167,8 +160,7 @@ func TestStaleReadIsDrawnWithTheLastWriteThatItMissed(t *testing.T) {
 			require.LessOrEqual(t, len(report.Smallest.Operations), 3, "%v", report)
 			require.Equal(t, uint64(c.writes), report.Smallest.Operations[0].Client, "%v", report)
 
-			path := filepath.Join(t.TempDir(), "history.html")
-			require.NoError(t, Visualize(h, report, path))
+			path := writeTempPage(t, h, report)
 			require.Equal(t, operations[c.writes-1], porcupinepage.RequireViolation(t, path).Order[0])
 		}
 	}
@@ -176,13 +168,12 @@ func TestStaleReadIsDrawnWithTheLastWriteThatItMissed(t *testing.T) {
 
 // A rule refutes these reads, so the checker has no order of its own.
 func TestPageOfACounterWithResults(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "history.html")
 	h := inSequence("register", "0", "add 1 returning new -> 1", "add 1 returning new -> 2", "read -> 1")
-	require.NoError(t, Visualize(h, check(t, h, Options{}), path))
+	path := writeTempPage(t, h, check(t, h, Options{}))
 	require.Equal(t, []string{"add 1 returning new -> 2"}, porcupinepage.RequireViolation(t, path).Order)
 
 	h = inSequence("register", "0", "add 1 returning new -> 1", "read -> 5")
-	require.NoError(t, Visualize(h, check(t, h, Options{}), path))
+	path = writeTempPage(t, h, check(t, h, Options{}))
 	require.Contains(t, porcupinepage.Read(t, path).Banner, "No order is drawn")
 }
 

@@ -8,7 +8,6 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -16,6 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"multipaxos/internal/system/usage"
 	"multipaxos/internal/testutil/saveas"
 )
 
@@ -294,14 +294,12 @@ func (e *endless) Read(p []byte) (int, error) {
 }
 
 func TestReadOfAnEndlessLineIsBounded(t *testing.T) {
-	var before, after runtime.MemStats
-	runtime.ReadMemStats(&before)
+	var err error
 	source := &endless{}
-	_, err := Read(source, "f")
-	runtime.ReadMemStats(&after)
+	allocated := usage.AllocatedBy(func() { _, err = Read(source, "f") })
 	require.ErrorContains(t, err, "f:1: line is longer than")
 	require.Less(t, source.read, 4*MaxLine)
-	require.Less(t, after.TotalAlloc-before.TotalAlloc, uint64(8*MaxLine))
+	require.Less(t, allocated, 8*MaxLine)
 }
 
 func TestReadFileNamesTheFile(t *testing.T) {

@@ -120,7 +120,12 @@ func TestCheckersAgreeOnEachMachine(t *testing.T) {
 	}
 }
 
+// generateSample returns a history of the sample's operations. The empty sample stands for those of
+// the bank or the key-value store.
 func generateSample(random *rand.Rand, machine string, s sample, calls, clients, keys int) *History {
+	if s.operations == nil {
+		return generate(random, machine, calls, clients, keys, true)
+	}
 	g := newGenerator(random, Header{Machine: machine, Initial: s.initial}, clients, keys, true)
 	g.sample = &s
 	for g.step(calls) {
@@ -174,9 +179,7 @@ func TestStaleReadIsInferred(t *testing.T) {
 // A search gives up after the same number of steps on a busy machine, so reports differ only in
 // their times.
 func TestReportsDoNotDependOnTheClock(t *testing.T) {
-	hard := generateSample(rand.New(rand.NewPCG(1, 1)), "register", samples["register"], 500, 30, 1)
-	hard.Events = slices.DeleteFunc(hard.Events, func(e Event) bool { return e.Kind == Decided })
-	forgetSlots(hard)
+	hard := responsesOnly(generateSample(rand.New(rand.NewPCG(1, 1)), "register", samples["register"], 500, 30, 1))
 	r := NewRecorder(Header{Machine: "cas-register", Initial: "0"})
 	for c := range uint64(30) {
 		r.Call(0, c+1, 1, "", fmt.Sprintf("cas %d %d", c%7, c%5))

@@ -90,12 +90,7 @@ func TestExpectedListsExactlyTheValidResponses(t *testing.T) {
 // response of another, and one may have lost its response.
 func overlappingHistory(random *rand.Rand, machine string, s sample) *History {
 	calls, clients, keys := 4+random.IntN(4), 2+random.IntN(3), 1+random.IntN(3)
-	var h *History
-	if s.operations == nil {
-		h = responsesOnly(generate(random, machine, calls, clients, keys, true))
-	} else {
-		h = responsesOnly(generateSample(random, machine, s, calls, clients, keys))
-	}
+	h := responsesOnly(generateSample(random, machine, s, calls, clients, keys))
 	lose := mutations[slices.IndexFunc(mutations, func(m mutation) bool { return m.name == "lost answer" })]
 	if random.IntN(2) == 0 {
 		lose.apply(random, h)

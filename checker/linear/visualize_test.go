@@ -36,10 +36,17 @@ func drawingData(t *testing.T, html string) (drawing struct {
 	return drawing
 }
 
-func draw(t *testing.T, h *History) string {
+// writeTempPage returns the path of a report's page.
+func writeTempPage(t *testing.T, h *History, report *Report) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "history.html")
-	require.NoError(t, Visualize(h, check(t, h, Options{Timeout: 100 * time.Millisecond}), path))
+	require.NoError(t, Visualize(h, report, path))
+	return path
+}
+
+func draw(t *testing.T, h *History) string {
+	t.Helper()
+	path := writeTempPage(t, h, check(t, h, Options{Timeout: 100 * time.Millisecond}))
 	html, err := os.ReadFile(path)
 	require.NoError(t, err)
 	require.True(t, bytes.HasPrefix(html, []byte("<!doctype html>")))
@@ -226,8 +233,7 @@ func TestPageSaysThatItsSearchGaveUp(t *testing.T) {
 		fmt.Fprintf(&returns, "decided %d %[1]d 1 put a %[1]d\nreturn %[1]d 1 %[1]d ok %[1]d\n", client)
 	}
 	h := script(t, "kv 1", calls.String()+returns.String()+"call 16 1 get a\nread 16 1 16 ok 0")
-	path := filepath.Join(t.TempDir(), "history.html")
-	require.NoError(t, Visualize(h, check(t, h, Options{Limit: 1}), path))
+	path := writeTempPage(t, h, check(t, h, Options{Limit: 1}))
 	page := porcupinepage.Read(t, path)
 	require.Len(t, page.Operations, writers+1)
 	require.Contains(t, page.Banner, "ran out of time")
@@ -242,8 +248,7 @@ func TestPageSaysThatItLacksTheWrongResponse(t *testing.T) {
 	report := check(t, h, Options{})
 	require.Equal(t, Violation, report.Verdict)
 	report.Counterexample, report.Smallest = nil, nil // as if the search for them had given up
-	path := filepath.Join(t.TempDir(), "history.html")
-	require.NoError(t, Visualize(h, report, path))
+	path := writeTempPage(t, h, report)
 	banner := porcupinepage.Read(t, path).Banner
 	require.Contains(t, banner, "may not show the violation")
 	require.NotContains(t, banner, "slot")
@@ -255,7 +260,6 @@ func TestCancelingTheCheckLeavesTheDrawing(t *testing.T) {
 	cancel := make(chan struct{})
 	report := check(t, h, Options{Cancel: cancel})
 	close(cancel)
-	path := filepath.Join(t.TempDir(), "history.html")
-	require.NoError(t, Visualize(h, report, path))
+	path := writeTempPage(t, h, report)
 	porcupinepage.RequirePass(t, path)
 }

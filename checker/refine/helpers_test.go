@@ -38,11 +38,15 @@ func recordTrace(t testing.TB, seed uint64, operations int) (trace.Header, []tra
 func recordTraceWith(t testing.TB, seed uint64, operations int,
 	change func(o *sim.Options)) (trace.Header, []trace.Event) {
 	text, _ := recordedText(t, seed, operations, change)
-	var events []trace.Event
-	path := writeFile(t, text)
+	return readTrace(t, writeFile(t, text))
+}
+
+// readTrace returns the header and the events of a trace file.
+func readTrace(t testing.TB, path string) (h trace.Header, events []trace.Event) {
 	require.NoError(t, eachEvent(path, func(e trace.Event) { events = append(events, e) }))
-	r, err := trace.Read(bytes.NewReader(text), path)
+	r, err := trace.Open(path)
 	require.NoError(t, err)
+	defer r.Close()
 	return r.Header(), events
 }
 

@@ -2,7 +2,6 @@ package refine
 
 import (
 	"bytes"
-	"io"
 	"reflect"
 	"slices"
 	"strings"
@@ -416,17 +415,10 @@ func (j *journal) Restore(s string) error { j.text = s; return nil }
 
 // The trace comes from another simulator, and has a custom state machine.
 func TestAcceptsTraceOfCustomStateMachine(t *testing.T) {
-	r, err := trace.Open(testenv.Path("impl/trace/testdata/tiny.ndjson"))
+	h, events := readTrace(t, testenv.Path("impl/trace/testdata/tiny.ndjson"))
+	v, err := NewWith(h, func() paxos.Machine { return new(journal) })
 	require.NoError(t, err)
-	defer r.Close()
-	v, err := NewWith(r.Header(), func() paxos.Machine { return new(journal) })
-	require.NoError(t, err)
-	for {
-		e, err := r.Next()
-		if err == io.EOF {
-			break
-		}
-		require.NoError(t, err)
+	for _, e := range events {
 		require.Nil(t, v.Step(&e))
 	}
 	require.Nil(t, v.End())

@@ -40,29 +40,27 @@ type sampler struct {
 	isEDN bool
 }
 
-func oneOf[T any](s sampler, choices ...T) T { return choices[s.IntN(len(choices))] }
-
 func (s sampler) generate(depth int) sample {
 	if depth == 0 || s.IntN(3) == 0 {
-		return oneOf(s, sampleAtoms...)
+		return pick(s.Rand, sampleAtoms...)
 	}
 	items, fields := []sample{}, map[string]sample{}
 	for range s.IntN(3) {
-		items, fields[oneOf(s, "a", "b", "c")] = append(items, s.generate(depth-1)), s.generate(depth-1)
+		items, fields[pick(s.Rand, "a", "b", "c")] = append(items, s.generate(depth-1)), s.generate(depth-1)
 	}
-	return oneOf[sample](s, items, fields)
+	return pick[sample](s.Rand, items, fields)
 }
 
 // change returns a value near v. Values that are far apart would differ under any comparison.
 func (s sampler) change(v sample) sample {
-	near := []sample{[]sample{v}, s.spell(v), oneOf(s, sampleAtoms...)}
+	near := []sample{[]sample{v}, s.spell(v), pick(s.Rand, sampleAtoms...)}
 	if s.isEDN {
-		near = append(near, sampleTagged{oneOf(s, "my.Old", "my.New"), v})
+		near = append(near, sampleTagged{pick(s.Rand, "my.Old", "my.New"), v})
 	}
 	switch v := v.(type) {
 	case string:
 		if s.isEDN && (v == "a" || v == "b") {
-			return oneOf[sample](s, sampleKeyword(v), sampleSymbol(v))
+			return pick[sample](s.Rand, sampleKeyword(v), sampleSymbol(v))
 		}
 	case []sample:
 		reversed, inner, indexed, members := slices.Clone(v), slices.Clone(v), map[string]sample{}, sampleSet{}
@@ -88,7 +86,7 @@ func (s sampler) change(v sample) sample {
 		}
 		near = append(near, pairs, pairs, flat, inner, inner)
 	}
-	return oneOf(s, near...)
+	return pick(s.Rand, near...)
 }
 
 // spell writes a value in one of its equal forms.
@@ -105,10 +103,10 @@ func (s sampler) spell(v sample) string {
 	case nil:
 		return inSyntax("null", "nil")
 	case int:
-		return fmt.Sprintf(oneOf(s, "%d", "%d.0", "%de0"), v)
+		return fmt.Sprintf(pick(s.Rand, "%d", "%d.0", "%de0"), v)
 	case string:
-		escape := inSyntax(`\u001b`, oneOf(s, `\u001b`, "\x1b")) // Clojure prints this character as it is.
-		return strings.NewReplacer(`\x1b`, escape, "a", oneOf(s, "a", `\u0061`)).Replace(strconv.Quote(v))
+		escape := inSyntax(`\u001b`, pick(s.Rand, `\u001b`, "\x1b")) // Clojure prints this character as it is.
+		return strings.NewReplacer(`\x1b`, escape, "a", pick(s.Rand, "a", `\u0061`)).Replace(strconv.Quote(v))
 	case sampleKeyword:
 		return ":" + string(v)
 	case sampleTagged:
@@ -122,7 +120,7 @@ func (s sampler) spell(v sample) string {
 		for _, item := range v {
 			items = append(items, s.spell(item))
 		}
-		return join(inSyntax("[%s]", oneOf(s, "[%s]", "(%s)")), true)
+		return join(inSyntax("[%s]", pick(s.Rand, "[%s]", "(%s)")), true)
 	case map[string]sample:
 		for _, key := range slices.Sorted(maps.Keys(v)) {
 			items = append(items, s.spell(key)+inSyntax(": ", " ")+s.spell(v[key]))
@@ -146,7 +144,7 @@ func TestStaleReadPassesExactlyIfTheValuesAreEqual(t *testing.T) {
 	for seed := range uint64(2000) {
 		s := sampler{rand.New(rand.NewPCG(seed, 0)), seed%2 == 0}
 		a := s.generate(2)
-		b := oneOf(s, a, s.change(a), s.change(a), s.change(a))
+		b := pick(s.Rand, a, s.change(a), s.change(a), s.change(a))
 		if s.isEDN && s.IntN(4) == 0 { // Both values have a type that JSON lacks.
 			a = s.change(a)
 		}

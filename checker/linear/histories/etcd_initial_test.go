@@ -121,10 +121,7 @@ func TestEtcdGivesUpOnTooManyInitialStates(t *testing.T) {
 	}
 	s.do(etcdInput{Type: "leaseRevoke", LeaseRevoke: &struct{ LeaseID int }{7}})
 	s.do(etcdRead(etcdRange{Start: "a"})).Output.Range.Count = 1
-	file, err := Parse("f", []byte(jsonLines(t, s.calls...)), Options{Initial: "{" + initial + "}"})
-	require.NoError(t, err)
-	report, err := file.Judge(linear.Options{Limit: 1})
-	require.NoError(t, err)
+	_, report := judgeText(t, jsonLines(t, s.calls...), Options{Initial: "{" + initial + "}"}, linear.Options{Limit: 1})
 	require.Equal(t, linear.Unknown, report.Verdict, report)
 	require.Contains(t, report.Reason, "the search gave up")
 }

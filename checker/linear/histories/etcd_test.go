@@ -327,18 +327,12 @@ func TestEtcdCounterexamples(t *testing.T) {
 		s := etcdScript{state: emptyEtcd}
 		s.do(etcdTransaction(etcdPutStep("a", "1", 0)))
 		corrupt(&s)
-		file, err := Parse("f", []byte(jsonLines(t, s.calls...)), Options{})
-		require.NoError(t, err)
-		report, err := file.Judge(linear.Options{})
-		require.NoError(t, err)
+		file, report := judgeText(t, jsonLines(t, s.calls...), Options{}, linear.Options{})
 		require.Equal(t, want, fmt.Sprint(report.Counterexample))
 
-		page := filepath.Join(t.TempDir(), "history.html")
-		require.NoError(t, linear.Visualize(file.History, report, page))
-		content, err := os.ReadFile(page)
-		require.NoError(t, err)
-		require.Contains(t, string(content), report.Counterexample.Operation.Input[:4])
-		require.Contains(t, string(content), "not linearizable")
+		page := drawPage(t, file, report)
+		require.Contains(t, page, report.Counterexample.Operation.Input[:4])
+		require.Contains(t, page, "not linearizable")
 	}
 }
 
@@ -405,11 +399,7 @@ func TestEtcdUnknownFields(t *testing.T) {
 	check := func(at int, field string, o Options) *linear.Report {
 		operations, watches, _ := strings.Cut(text[:at]+field+text[at:], separator)
 		writeEtcdReport(t, dir, operations, watches)
-		file, err := Read(dir, o)
-		require.NoError(t, err)
-		report, err := file.Judge(linear.Options{})
-		require.NoError(t, err)
-		return report
+		return checkPathWith(t, dir, o)
 	}
 	for at := range len(text) {
 		if text[at] != '{' {
@@ -453,10 +443,7 @@ func TestEtcdNeedsLinearWork(t *testing.T) {
 			etcdOutput{Txn: &etcdResults{Results: []etcdResult{{Deleted: 1}}}, Revision: revision + 1})
 	}
 	for _, want := range []linear.Verdict{linear.Linearizable, linear.Violation} {
-		file, err := Parse("f", []byte(jsonLines(t, calls...)), Options{})
-		require.NoError(t, err)
-		report, err := file.Judge(linear.Options{Timeout: 1})
-		require.NoError(t, err)
+		_, report := judgeText(t, jsonLines(t, calls...), Options{}, linear.Options{Timeout: 1})
 		require.Equal(t, want, report.Verdict, report)
 		calls[len(calls)-2].Output.Range.Count++
 	}
@@ -469,10 +456,7 @@ func TestEtcdSearchGivesUp(t *testing.T) {
 		s.do(etcdTransaction(etcdPutStep(fmt.Sprint("k", i), "1", 0))).Output = etcdOutput{Error: "timeout"}
 	}
 	s.do(etcdRead(etcdRange{Start: "k", End: "l", Limit: 1})).Output.Range.Count++ // No single key shows this.
-	file, err := Parse("f", []byte(jsonLines(t, s.calls...)), Options{})
-	require.NoError(t, err)
-	report, err := file.Judge(linear.Options{Limit: 1})
-	require.NoError(t, err)
+	_, report := judgeText(t, jsonLines(t, s.calls...), Options{}, linear.Options{Limit: 1})
 	require.Equal(t, linear.Unknown, report.Verdict)
 	require.Contains(t, report.Reason, "30 writes have no response. More time may help (--timeout)")
 }

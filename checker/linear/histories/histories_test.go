@@ -103,10 +103,7 @@ func TestSampleHistories(t *testing.T) {
 			if strings.HasSuffix(path, "debts.edn") {
 				options = Options{Model: "bank-with-debts"}
 			}
-			file, err := Read(path, options)
-			require.NoError(t, err)
-			report, err := file.Judge(linear.Options{})
-			require.NoError(t, err)
+			report := checkPathWith(t, path, options)
 			require.Equal(t, verdict, report.Verdict, "%s: %v", path, report)
 		}
 	}
@@ -168,11 +165,18 @@ func TestOperationSpellings(t *testing.T) {
 
 func checkText(t *testing.T, text string, o Options) *linear.Report {
 	t.Helper()
+	_, report := judgeText(t, text, o, linear.Options{})
+	return report
+}
+
+// judgeText reads a valid history, and judges it within the given limits.
+func judgeText(t *testing.T, text string, o Options, limits linear.Options) (*File, *linear.Report) {
+	t.Helper()
 	file, err := Parse("f", []byte(text), o)
 	require.NoError(t, err, text)
-	report, err := file.Judge(linear.Options{})
+	report, err := file.Judge(limits)
 	require.NoError(t, err)
-	return report
+	return file, report
 }
 
 // Each interpretation rule has a linearizable history that would be a violation without the rule.

@@ -102,7 +102,7 @@ type versionedLoad struct {
 }
 
 // history returns a correct history, unless the versions fall after rollBack operations.
-func (l versionedLoad) history(random *rand.Rand, operations, rollBack int) []byte {
+func (l versionedLoad) history(random *rand.Rand, operations, rollBack int) string {
 	type client struct{ f, value, result string }
 	var s script
 	clients, state, version := make([]client, l.clients), "nil", 0
@@ -130,17 +130,15 @@ func (l versionedLoad) history(random *rand.Rand, operations, rollBack int) []by
 			state, c.result = c.value, fmt.Sprint(version)
 		}
 	}
-	return []byte(s.String())
+	return s.String()
 }
 
 func TestVersionsNeedLinearEffort(t *testing.T) {
 	random := rand.New(rand.NewPCG(*seed, 9))
 	for _, load := range []versionedLoad{{50, 1e6, 0}, {50, 1e6, 0.2}, {400, 1e6, 0.1}, {50, 5, 0}} {
 		for i, want := range []linear.Verdict{linear.Linearizable, linear.Violation} {
-			file, err := Parse("f", load.history(random, 1000, 700*i), Options{Returns: "version"})
-			require.NoError(t, err)
-			report, err := file.Judge(linear.Options{Timeout: 1, Limit: 1e8})
-			require.NoError(t, err)
+			_, report := judgeText(t, load.history(random, 1000, 700*i), Options{Returns: "version"},
+				linear.Options{Timeout: 1, Limit: 1e8})
 			assert.Equal(t, want, report.Verdict, "%v: %v", load, report)
 			assert.Empty(t, report.Disagreement)
 		}
@@ -153,10 +151,7 @@ func TestResultsDoNotHideViolation(t *testing.T) {
 	for i := range 300 {
 		operations += fmt.Sprintf("; write %d -> info", i+1)
 	}
-	file, err := Parse("f", []byte(sequential(operations+"; write -2; read -> -1")), Options{})
-	require.NoError(t, err)
-	report, err := file.Judge(linearOnly)
-	require.NoError(t, err)
+	file, report := judgeText(t, sequential(operations+"; write -2; read -> -1"), Options{}, linearOnly)
 	require.Equal(t, linear.Violation, report.Verdict, report)
 	require.Contains(t, drawPage(t, file, report), "read")
 }
@@ -180,9 +175,6 @@ func TestRefusalsOfManyClients(t *testing.T) {
 		fmt.Fprintf(&text, "{%s :call %d :return %d}\n", fields, now-random.IntN(25), now+random.IntN(25))
 	}
 
-	file, err := Parse("f", []byte(text.String()), Options{Initial: "0"})
-	require.NoError(t, err)
-	report, err := file.Judge(linear.Options{})
-	require.NoError(t, err)
+	report := checkText(t, text.String(), Options{Initial: "0"})
 	require.True(t, report.Passed(), report)
 }

@@ -145,10 +145,7 @@ func TestImpossibleResponsesNeedNoSearch(t *testing.T) {
 		if strings.Contains(test.lost, "transfer") {
 			options.Model = "bank"
 		}
-		file, err := Parse("f", []byte(sequential(operations+"; "+test.last)), options)
-		require.NoError(t, err)
-		report, err := file.Judge(linearOnly)
-		require.NoError(t, err)
+		file, report := judgeText(t, sequential(operations+"; "+test.last), options, linearOnly)
 		require.Equal(t, linear.Violation, report.Verdict, report)
 		require.Empty(t, report.Disagreement)
 		require.Equal(t, test.want, report.Counterexample.Want)
@@ -166,7 +163,7 @@ type counterLoad struct {
 
 // history returns the history of a correct counter. If rollBack is positive, the counter loses its
 // latest increment after that many operations.
-func (l counterLoad) history(random *rand.Rand, operations, rollBack int) []byte {
+func (l counterLoad) history(random *rand.Rand, operations, rollBack int) string {
 	type client struct {
 		f, outcome     string
 		amount, result int
@@ -202,7 +199,7 @@ func (l counterLoad) history(random *rand.Rand, operations, rollBack int) []byte
 			}
 		}
 	}
-	return []byte(s.String())
+	return s.String()
 }
 
 var counterLoads = []counterLoad{{1, 0, 0}, {1, 0.1, 0.5}, {5, 0.1, 0.5}, {5, 0.1, 1}, {100, 0.02, 0.5}}
@@ -211,10 +208,7 @@ func TestCounterOfFiftyClientsNeedsLinearEffort(t *testing.T) {
 	random := rand.New(rand.NewPCG(*seed, 4))
 	for _, load := range counterLoads {
 		for i, want := range []linear.Verdict{linear.Linearizable, linear.Violation} {
-			file, err := Parse("f", load.history(random, 3000, 1000*i), Options{Returns: "new"})
-			require.NoError(t, err)
-			report, err := file.Judge(linearOnly)
-			require.NoError(t, err)
+			_, report := judgeText(t, load.history(random, 3000, 1000*i), Options{Returns: "new"}, linearOnly)
 			require.Equal(t, want, report.Verdict, "%v: %v", load, report)
 			require.Empty(t, report.Disagreement)
 		}
@@ -225,7 +219,7 @@ func BenchmarkCounterOfFiftyClients(b *testing.B) {
 	for _, load := range counterLoads {
 		for _, operations := range []int{20_000, 200_000} {
 			b.Run(fmt.Sprintf("%+v/%d", load, operations), func(b *testing.B) {
-				text := load.history(rand.New(rand.NewPCG(*seed, 5)), operations, 0)
+				text := []byte(load.history(rand.New(rand.NewPCG(*seed, 5)), operations, 0))
 				for b.Loop() {
 					file, err := Parse("f", text, Options{})
 					require.NoError(b, err)

@@ -29,10 +29,7 @@ func (s *script) do(process int, f, value, kind, result string) {
 // length of the history.
 func TestEasyHistoriesNeedLittleSearch(t *testing.T) {
 	verdict := func(s *script, o Options) linear.Verdict {
-		file, err := Parse("f", []byte(s.String()), o)
-		require.NoError(t, err)
-		report, err := file.Judge(linear.Options{Timeout: 1})
-		require.NoError(t, err)
+		_, report := judgeText(t, s.String(), o, linear.Options{Timeout: 1})
 		return report.Verdict
 	}
 	t.Run("concurrent writes that nobody reads", func(t *testing.T) {

@@ -213,10 +213,7 @@ func TestPageShowsFaultsAndNodes(t *testing.T) {
 		`{"f":"dequeue","call":4,"return":5,"node":"n2"} {"f":"enqueue","value":1,"call":2,"return":3,"node":"n1"}
 		 {"process":"nemesis","f":"pause","value":"<b>all","call":1}`,
 	} {
-		file, err := Parse("f", []byte(text), Options{})
-		require.NoError(t, err)
-		report, err := file.Judge(linear.Options{})
-		require.NoError(t, err)
+		file, report := judgeText(t, text, Options{}, linear.Options{})
 		require.Equal(t, linear.Violation, report.Verdict)
 
 		page := drawPage(t, file, report)
