@@ -76,10 +76,3 @@ func (s *Sets) merge(a, b uint32, isUnion bool) uint32 {
 	s.merged[pair] = u
 	return u
 }
-
-// Without returns the multiset a with one copy of m removed. a must contain m.
-func (s *Sets) Without(a, m uint32) uint32 {
-	list := s.Members[a]
-	i, _ := slices.BinarySearch(list, m)
-	return s.ID(slices.Concat(list[:i], list[i+1:]))
-}

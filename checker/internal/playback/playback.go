@@ -30,9 +30,8 @@ type Result struct {
 
 // A Problem is a [scenario.Problem] in words.
 type Problem struct {
-	Line    int
-	Text    string
-	Misread bool // the scenario has a syntax error, or is for another release
+	Line int
+	Text string
 }
 
 // Play carries out a request with the protocol that this program was built with.
@@ -48,7 +47,7 @@ func Play(q Request) (r Result) {
 		r.Output, problems, r.Recording = record(q.Scenario)
 	}
 	for _, p := range problems {
-		r.Problems = append(r.Problems, Problem{p.Line, p.Text(), p.Misread()})
+		r.Problems = append(r.Problems, Problem{p.Line, p.Text()})
 	}
 	return r
 }

@@ -89,7 +89,6 @@ func (g *visitedSet) add(s code, parent uint32) (reference uint32, isNew bool) {
 
 // A search is a breadth-first search in progress.
 type search struct {
-	c       *model.Config
 	in      *interner // numbers the parts of states
 	visited *visitedSet
 	workers []*worker
@@ -104,8 +103,6 @@ type search struct {
 type violation struct {
 	name   string
 	parent uint32
-	node   int
-	move   *move
 }
 
 // Search visits every state of c breadth first, until one violates a property. If workers is 0, it
@@ -123,7 +120,7 @@ func newSearch(c *model.Config, workers int) *search {
 	if workers == 0 {
 		workers = runtime.GOMAXPROCS(0)
 	}
-	s := &search{c: c, in: newInterner(), visited: newVisitedSet(len(c.Nodes) + 1), counts: make([]int64, workers)}
+	s := &search{in: newInterner(), visited: newVisitedSet(len(c.Nodes) + 1), counts: make([]int64, workers)}
 	for range workers {
 		s.workers = append(s.workers, newWorker(c, s.in))
 	}
@@ -188,7 +185,7 @@ func (s *search) checkViolation() error {
 // its scratch space.
 func (s *search) expand(i int, w *worker, reference uint32, state *model.State, found []uint32) []uint32 {
 	from, _ := s.visited.get(reference)
-	w.successors(from, func(n int, m *move, to code) {
+	w.successors(from, func(_ int, m *move, to code) {
 		s.counts[i]++
 		name := ""
 		if m.violated != 0 {
@@ -207,7 +204,7 @@ func (s *search) expand(i int, w *worker, reference uint32, state *model.State, 
 			name = w.violatedInvariant(to, state)
 		}
 		if name != "" {
-			s.recordViolation(violation{name, reference, n, m})
+			s.recordViolation(violation{name, reference})
 		}
 	})
 	return found

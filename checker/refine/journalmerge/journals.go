@@ -81,7 +81,6 @@ type journals struct {
 	header    journal.Header // the first header read, without the fields that describe one node
 	lifetimes [paxos.MaxAddress + 1][]lifetime
 	files     int
-	bytes     int64
 
 	ignored    []string // a sentence for each file that is left out
 	unfinished string   // a journal that is still being recorded, or ""
@@ -140,7 +139,6 @@ func findJournals(dir string) (*journals, error) {
 			return nil, err
 		}
 		all.files++
-		all.bytes += info.Size()
 		if start.Durable == nil {
 			all.ignored = append(all.ignored,
 				fmt.Sprintf("%s: ignored all %d bytes: the file ends before the node's start", path, info.Size()))

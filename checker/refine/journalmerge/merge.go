@@ -35,7 +35,6 @@ type Options struct {
 // Result describes the merged run.
 type Result struct {
 	Header  trace.Header
-	Files   int // the number of journals
 	Crashes int
 	Undone  int // the number of steps that a crash lost before they were durable
 	Steps   int
@@ -173,7 +172,7 @@ func newMerger(all *journals, w io.Writer, o Options) (*merger, error) {
 	if err := m.config.Validate(); err != nil {
 		return nil, err
 	}
-	m.result = Result{Files: all.files, Ignored: all.ignored, Header: trace.Header{Nodes: all.nodes(),
+	m.result = Result{Ignored: all.ignored, Header: trace.Header{Nodes: all.nodes(),
 		Quorum: m.config.Quorum(), Machine: h.Machine, Config: h.Config,
 		CheckpointEvery: cmp.Or(h.CheckpointEvery, paxos.DefaultWindow),
 		Window:          cmp.Or(h.Window, paxos.DefaultWindow), Alpha: h.Alpha, CatchupWindow: h.CatchupWindow,
