@@ -5,10 +5,9 @@ package stategraph
 // struct, whose fields match by name or by their tla tag, and a function becomes a model.Table.
 //
 // Decoding is strict, because a field that it skipped would escape the comparison with TLC. On an
-// error it panics with a syntaxError, which the Parse functions and parseState recover.
+// error it aborts with rescue.Fail, and the Parse functions and parseState return that error.
 
 import (
-	"errors"
 	"fmt"
 	"reflect"
 	"slices"
@@ -17,6 +16,7 @@ import (
 	"strings"
 	"unicode"
 
+	"multipaxos/checker/internal/rescue"
 	"multipaxos/checker/model"
 	"multipaxos/checker/tlc/tlavalue"
 )
@@ -27,16 +27,16 @@ func parseState(c *model.Config, text string) (s model.State, err error) {
 	if err != nil {
 		return model.State{}, err
 	}
-	defer recoverSyntaxError(&err)
+	defer rescue.Caught(&err)
 	if want := len(nodeVariables) + 3; len(variables) != want { // with msgs, answers and crashes
-		panic(syntaxError(fmt.Sprintf("state has %d variables, but must have exactly %v, msgs, answers and crashes",
-			len(variables), nodeVariables)))
+		rescue.Fail(fmt.Errorf("state has %d variables, but must have exactly %v, msgs, answers and crashes",
+			len(variables), nodeVariables))
 	}
 	for _, a := range c.Nodes {
 		s.Cells = append(s.Cells, &model.Cell{Node: decodeNode(c, a, func(name string) value {
 			items := itemsOf(variables[name], tlavalue.Sequence)
 			if len(items) != len(c.Nodes) {
-				panic(syntaxError(name + " does not have one value per node"))
+				rescue.Fail(fmt.Errorf("%s does not have one value per node", name))
 			}
 			return items[a-1]
 		})})
@@ -56,7 +56,7 @@ var nodeVariables = []string{"acceptor", "replica", "leader", "scout", "commande
 
 // ParseNode reads a node: the values of its variables, by name. shelved is optional.
 func ParseNode(c *model.Config, a model.Address, variables map[string]tlavalue.Value) (x *model.Node, err error) {
-	defer recoverSyntaxError(&err)
+	defer rescue.Caught(&err)
 	return decodeNode(c, a, func(name string) value {
 		if _, ok := variables[name]; !ok && name == "shelved" {
 			return value{Kind: tlavalue.Sequence}
@@ -67,13 +67,13 @@ func ParseNode(c *model.Config, a model.Address, variables map[string]tlavalue.V
 
 // ParseMessage reads a message.
 func ParseMessage(c *model.Config, v tlavalue.Value) (m model.Message, err error) {
-	defer recoverSyntaxError(&err)
+	defer rescue.Caught(&err)
 	return decodeMessage(c, v), nil
 }
 
 // ParseAnswer reads an answer to a client.
 func ParseAnswer(c *model.Config, v tlavalue.Value) (a model.Answer, err error) {
-	defer recoverSyntaxError(&err)
+	defer rescue.Caught(&err)
 	decodeValue(c, v, reflect.ValueOf(&a).Elem())
 	return a, nil
 }
@@ -91,23 +91,10 @@ func decodeNode(c *model.Config, a model.Address, valueOf func(name string) valu
 
 type value = tlavalue.Value
 
-type syntaxError string
-
-// recoverSyntaxError recovers a syntaxError into err. It must be deferred.
-func recoverSyntaxError(err *error) {
-	switch e := recover().(type) {
-	case nil:
-	case syntaxError:
-		*err = errors.New(string(e))
-	default:
-		panic(e)
-	}
-}
-
 func numberOf(v value) int {
 	n, err := strconv.Atoi(v.Atom)
 	if v.Kind != tlavalue.Atom || err != nil {
-		panic(syntaxError(fmt.Sprintf("%v is not a number", v)))
+		rescue.Fail(fmt.Errorf("%v is not a number", v))
 	}
 	return n
 }
@@ -117,7 +104,7 @@ func numberOf(v value) int {
 func itemsOf(v value, k tlavalue.Kind) []value {
 	if v.Kind != k {
 		name := map[tlavalue.Kind]string{tlavalue.Set: "set", tlavalue.Sequence: "sequence"}[k]
-		panic(syntaxError(fmt.Sprintf("%v is not a %s", v, name)))
+		rescue.Fail(fmt.Errorf("%v is not a %s", v, name))
 	}
 	return v.Items
 }
@@ -140,7 +127,7 @@ func decodeClient(c *model.Config, v value) int {
 	}
 	at := slices.Index(c.Clients, v.Atom)
 	if at < 0 {
-		panic(syntaxError(fmt.Sprintf("unknown client %v", v)))
+		rescue.Fail(fmt.Errorf("unknown client %v", v))
 	}
 	return at + 1
 }
@@ -152,7 +139,7 @@ func decodeValue(c *model.Config, v value, x reflect.Value) {
 		x.SetInt(int64(numberOf(v)))
 	case reflect.Bool:
 		if v.Atom != "TRUE" && v.Atom != "FALSE" {
-			panic(syntaxError(fmt.Sprintf("%v is not a Boolean", v)))
+			rescue.Fail(fmt.Errorf("%v is not a Boolean", v))
 		}
 		x.SetBool(v.Atom == "TRUE")
 	case reflect.Uint64: // model.Nodes
@@ -174,7 +161,7 @@ func decodeList(c *model.Config, v value, x reflect.Value) {
 	entry := x.Type().Elem()
 	_, isTable := entry.FieldByName("Value")
 	if !isTable || v.Kind != tlavalue.Function {
-		itemsOf(v, tlavalue.Sequence) // panics unless v is a sequence
+		itemsOf(v, tlavalue.Sequence) // aborts unless v is a sequence
 	}
 	for i, item := range v.Items {
 		e := reflect.New(entry).Elem()
@@ -213,7 +200,7 @@ func decodeRecord(c *model.Config, v value, x reflect.Value) {
 		for _, f := range fields {
 			names = append(names, f.Name)
 		}
-		panic(syntaxError(fmt.Sprintf("%v is not a record with the fields %v", v, names)))
+		rescue.Fail(fmt.Errorf("%v is not a record with the fields %v", v, names))
 	}
 	for _, f := range fields {
 		item, field := fieldOf(v, f.Name), x.FieldByIndex(f.Index)
@@ -226,12 +213,11 @@ func decodeRecord(c *model.Config, v value, x reflect.Value) {
 }
 
 func fieldOf(v value, name string) value {
-	for i := range v.Keys {
-		if v.Keys[i].Atom == name {
-			return v.Items[i]
-		}
+	at := slices.IndexFunc(v.Keys, func(key value) bool { return key.Atom == name })
+	if at < 0 {
+		rescue.Fail(fmt.Errorf("field %s is missing from a record with %v", name, v.Keys))
 	}
-	panic(syntaxError(fmt.Sprintf("field %s is missing from a record with %v", name, v.Keys)))
+	return v.Items[at]
 }
 
 // fieldNamed returns the field of x for a name of the specification.
@@ -244,17 +230,17 @@ func decodeMessage(c *model.Config, v value) model.Message {
 	m := model.Message{Type: model.MessageTypeNamed(strings.Trim(name.Atom, `"`))}
 	fields := model.MessageFields[m.Type]
 	if fields == nil || !strings.HasPrefix(name.Atom, `"`) {
-		panic(syntaxError(fmt.Sprintf("unknown message type %v", name)))
+		rescue.Fail(fmt.Errorf("unknown message type %v", name))
 	}
 	if v.Kind != tlavalue.Record || len(v.Items) != 3+len(fields) {
-		panic(syntaxError(fmt.Sprintf("%v is not a record with the fields type, from, to and %v", v, fields)))
+		rescue.Fail(fmt.Errorf("%v is not a record with the fields type, from, to and %v", v, fields))
 	}
 	m.From, m.To = numberOf(fieldOf(v, "from")), numberOf(fieldOf(v, "to"))
 	for _, f := range fields {
 		decodeValue(c, fieldOf(v, f.Name), fieldNamed(&m, f.GoName))
 	}
 	if !c.IsNode(m.To) {
-		panic(syntaxError(fmt.Sprintf("message is addressed to unknown node %d", m.To)))
+		rescue.Fail(fmt.Errorf("message is addressed to unknown node %d", m.To))
 	}
 	return m
 }

@@ -5,12 +5,16 @@ package subprocess
 import (
 	"os/exec"
 	"syscall"
+
+	"multipaxos/internal/system/childproc"
 )
 
-// isolate makes the child the leader of a new process group.
+// isolate makes the child the leader of a new process group. If this process is killed, Linux ends
+// the child too. On other systems, the child only sees its input end.
 func isolate(cmd *exec.Cmd) {
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	endWithParent(cmd.SysProcAttr)
+	cmd.SysProcAttr = new(syscall.SysProcAttr)
+	childproc.EndWithParent(cmd)
+	cmd.SysProcAttr.Setpgid = true
 }
 
 // kill kills the process group of the child.
