@@ -19,6 +19,7 @@ import (
 
 	"multipaxos/impl/disk"
 	"multipaxos/impl/internal/member/base"
+	"multipaxos/impl/internal/member/call"
 	"multipaxos/impl/internal/member/divergence"
 	"multipaxos/impl/internal/member/membertest"
 	"multipaxos/impl/internal/member/peermsg"
@@ -143,14 +144,15 @@ func TestMemberContinuesWithoutItsJournal(t *testing.T) {
 	var log shared
 	o, file, now := newCluster(t, 1, nil).optionsOf(1), &journalFile{}, time.Unix(1e9, 0)
 	o.Journal, o.MachineName, o.Log = "journals", "ledger", slog.New(slog.NewTextHandler(&log, nil))
-	core, err := Open(o, World{Files: &disk.Memory{}, Disk: 7, Network: silentNetwork{},
-		Clock:  func() time.Time { return now },
-		Record: func(h journal.Header) (*journal.Recorder, error) { return journal.New(file, h, 0) }})
+	o.files, o.diskID = new(disk.Memory), 7
+	m, err := openCore(o, driver{clock: func() time.Time { return now }, deliver: func() {},
+		createJournal: func(h journal.Header) (*journal.Recorder, error) { return journal.New(file, h, 0) }})
 	require.NoError(t, err)
+	m.connect(silentNetwork{}, func(*call.Call, call.Response) {})
 	file.full = true
-	core.Start(now)
-	require.NoError(t, core.Turn(now, nil))
-	require.True(t, core.Report().Unrecorded)
+	m.start(now)
+	require.NoError(t, runTurn(m, now, nil))
+	require.True(t, m.status().Unrecorded)
 	require.Equal(t, 1, file.closes)
 	require.Contains(t, log.String(), "nothing more is recorded")
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/internal/member/base"
+	"multipaxos/impl/internal/member/call"
 	"multipaxos/impl/internal/member/divergence"
 	"multipaxos/impl/internal/member/membertest"
 	"multipaxos/impl/internal/member/peermsg"
@@ -39,14 +40,14 @@ func TestNothingOfAWrongStateLeavesOnceTheVerdictIsApplied(t *testing.T) {
 	s.serve(s.query(2, 0), s.command(1, "anne"))
 
 	var servedAt paxos.Slot
-	for i := 0; i < 1000 && !s.cores[2].Report().Quarantined; i++ {
+	for i := 0; i < 1000 && !s.cores[2].status().Quarantined; i++ {
 		c := s.query(2, time.Hour)
 		s.now = s.now.Add(turnClusterTick)
 		if s.round(); s.results[c] == nil {
-			servedAt = s.cores[2].Report().Slot
+			servedAt = s.cores[2].status().Slot
 		}
 	}
-	require.Less(t, servedAt, s.cores[2].Report().Slot)
+	require.Less(t, servedAt, s.cores[2].status().Slot)
 
 	s.post(3, 2, peermsg.ChunkRequest{Want: chunked.Want{Name: offers[0].Offer.Name()}},
 		peermsg.Ping{Number: peermsg.UrgentPing})
@@ -58,17 +59,17 @@ func TestNothingOfAWrongStateLeavesOnceTheVerdictIsApplied(t *testing.T) {
 func TestQuarantinedLeaderDropsItsResponsesAndBatches(t *testing.T) {
 	s := newTurnCluster(t, withDivergentN2)
 	var servedAt paxos.Slot
-	for i := 0; i < 1000 && !s.cores[2].Report().Quarantined; i++ {
+	for i := 0; i < 1000 && !s.cores[2].status().Quarantined; i++ {
 		s.command(2, "anne "+strings.Repeat("x", base.DefaultLimits.FullBatchBytes()))
 		s.now = s.now.Add(5 * turnClusterTick)
-		for _, c := range allOfType[*Call](s.round().all) {
+		for _, c := range allOfType[*call.Call](s.round().all) {
 			if s.results[c] == nil {
-				servedAt = s.cores[2].Report().Slot
+				servedAt = s.cores[2].status().Slot
 			}
 		}
 	}
-	require.True(t, s.cores[2].Report().Quarantined)
-	require.Less(t, servedAt, s.cores[2].Report().Slot)
+	require.True(t, s.cores[2].status().Quarantined)
+	require.Less(t, servedAt, s.cores[2].status().Slot)
 	require.False(t, s.repeatsABatch(2))
 }
 
@@ -76,12 +77,12 @@ func TestLogOfAQuarantinedMemberIsBounded(t *testing.T) {
 	s := newTurnCluster(t, func(o *Options) { withDivergentN2(o); withLowLimits(o); small(o) })
 	s.elect(1)
 	s.serve(s.command(1, "anne"))
-	s.runUntil("the quarantine", func() bool { return s.cores[2].Report().Quarantined })
+	s.runUntil("the quarantine", func() bool { return s.cores[2].status().Quarantined })
 	for range 20 {
 		s.serve(s.command(1, "anne "+strings.Repeat("x", lowLimits.PinnedLogBytes/8)))
 		s.runFor(DefaultLeaderTimeout)
 	}
-	require.Less(t, s.cores[2].Report().LogBytes, 2*lowLimits.PinnedLogBytes)
+	require.Less(t, s.cores[2].status().LogBytes, 2*lowLimits.PinnedLogBytes)
 }
 
 // Each comparison reads the whole state of every member.
@@ -92,9 +93,9 @@ func TestClusterRestsAfterAComparisonThatCoversAllCommands(t *testing.T) {
 	s.turn(2)
 	s.serve(s.command(2, "anne")) // This one shares its batch with the request for a comparison.
 	s.runFor(time.Second / 2)
-	before := s.cores[2].Report().Slot
+	before := s.cores[2].status().Slot
 	s.runFor(20 * time.Second)
-	require.Equal(t, before, s.cores[2].Report().Slot)
+	require.Equal(t, before, s.cores[2].status().Slot)
 }
 
 func TestCloseDoesNotWaitForALongChecksum(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/impl/batch"
+	"multipaxos/impl/internal/member/call"
 	"multipaxos/impl/paxos"
 	"multipaxos/internal/system/usage"
 )
@@ -33,7 +34,7 @@ func newRepeaters(t *testing.T, copies int) *turnCluster {
 // serveBatch gives the leader some commands in one turn, and returns their outputs.
 func (s *turnCluster) serveBatch(inputs ...string) (outputs []string) {
 	s.onAnswer = func(output string) { outputs = append(outputs, output) }
-	var calls []*Call
+	var calls []*call.Call
 	for _, input := range inputs {
 		calls = append(calls, s.command(2, input))
 	}
@@ -74,7 +75,7 @@ func TestLargeOutputsCostNoMoreInOneBatchThanAlone(t *testing.T) {
 func TestLargeOutputsAreDeliveredWhileTheStateMachineIsBusy(t *testing.T) {
 	const size = 20_000
 	s := newRepeaters(t, size)
-	gap := s.cores[2].Node().Replica.Slot
+	gap := s.cores[2].node.Replica.Slot
 	s.post(1, 2, paxos.Propose{Slot: gap, Proposal: paxos.NoopProposal})
 	s.runAlone(2, turnClusterTick)
 	var want, got []string
@@ -85,7 +86,7 @@ func TestLargeOutputsAreDeliveredWhileTheStateMachineIsBusy(t *testing.T) {
 	s.turn(2, 1, 3, 2)
 
 	// The others fill the gap while N2 is cut off.
-	r := s.cores[1].Node().Replica
+	r := s.cores[1].node.Replica
 	for rounds := 0; r.Slot <= gap+1; rounds++ {
 		require.Less(t, rounds, 10_000)
 		s.now = s.now.Add(turnClusterTick)
@@ -98,7 +99,7 @@ func TestLargeOutputsAreDeliveredWhileTheStateMachineIsBusy(t *testing.T) {
 
 	// The job for the next slot begins, and does not end.
 	s.post(1, 2, paxos.Decision{Slot: r.Slot, Proposal: paxos.NoopProposal})
-	m := s.cores[2].core
+	m := s.cores[2]
 	m.beginTurn(s.now, s.inboxes[2])
 	require.NotNil(t, m.nextJob())
 	require.NoError(t, m.endTurn())

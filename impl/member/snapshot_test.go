@@ -221,8 +221,7 @@ func BenchmarkState(b *testing.B) {
 			longest, first := time.Duration(0), <-began
 			for len(ended) == 0 {
 				asked, looked := time.Now(), make(chan bool)
-				nobody := Leave(paxos.MaxAddress, func(error) { close(looked) }).event
-				_ = p.first.inbox.post(nobody)
+				_ = p.first.inbox.post(action(func(*core) { close(looked) }))
 				<-looked
 				longest = max(longest, time.Since(asked))
 				time.Sleep(100 * time.Microsecond)

@@ -9,6 +9,8 @@ import (
 
 	"multipaxos/impl/batch"
 	"multipaxos/impl/disk"
+	"multipaxos/impl/internal/member/call"
+	"multipaxos/impl/internal/member/leadership"
 	"multipaxos/impl/internal/member/membertest"
 	"multipaxos/impl/internal/member/peermsg"
 	"multipaxos/impl/journal"
@@ -21,11 +23,11 @@ import (
 type turnCluster struct {
 	t         *testing.T
 	now       time.Time
-	cores     [4]*Core
+	cores     [4]*core
 	journals  [4]*journal.Recorder
-	inboxes   [4][]Input
+	inboxes   [4][]input
 	stamp     peermsg.Stamp // of the latest frame
-	results   map[*Call]error
+	results   map[*call.Call]error
 	fsyncTime time.Duration // how long an fsync takes at N2; the others sync meanwhile
 
 	output   turnOutput // what the current turn has produced
@@ -33,7 +35,7 @@ type turnCluster struct {
 	onAnswer func(output string)
 }
 
-// turnOutput is what a member has done in a turn. A *Call stands for its response.
+// turnOutput is what a member has done in a turn. A *call.Call stands for its response.
 type turnOutput struct {
 	all    []any
 	early  []any   // the part of all that has waited for no fsync
@@ -66,13 +68,8 @@ type turnClusterLink struct {
 func (l turnClusterLink) Send(to paxos.NodeID, frame []byte, _ bool) bool {
 	s := l.s
 	s.onOutput()
-	inputs, err := ReadFrame(l.self, frame)
-	require.NoError(s.t, err)
-	s.inboxes[to] = append(s.inboxes[to], inputs...)
-
 	var messages []any
-	parts, _ := peermsg.Decode(l.self, frame)
-	for _, part := range parts {
+	for _, part := range s.deliver(l.self, to, frame) {
 		s.stamp = part.Stamp
 		messages = append(messages, cmp.Or[any](part.Message, part.Paxos))
 	}
@@ -82,14 +79,29 @@ func (l turnClusterLink) Send(to paxos.NodeID, frame []byte, _ bool) bool {
 	return true
 }
 
+// deliver puts the parts of a frame in a member's inbox, and returns them.
+func (s *turnCluster) deliver(from, to paxos.NodeID, frame []byte) []peermsg.Part {
+	parts, err := peermsg.Decode(from, frame)
+	require.NoError(s.t, err)
+	for _, part := range parts {
+		s.inboxes[to] = append(s.inboxes[to], input{part: part})
+	}
+	return parts
+}
+
+// enqueue puts an event in a member's inbox.
+func (s *turnCluster) enqueue(a paxos.NodeID, e event) {
+	s.inboxes[a] = append(s.inboxes[a], input{event: e})
+}
+
 // newTurnCluster returns an idle cluster that N2 leads.
 func newTurnCluster(t *testing.T, options func(*Options)) *turnCluster {
-	s := &turnCluster{t: t, now: time.Unix(1e9, 0), results: map[*Call]error{}, onOutput: func() {},
+	s := &turnCluster{t: t, now: time.Unix(1e9, 0), results: map[*call.Call]error{}, onOutput: func() {},
 		onAnswer: func(string) {}}
 	for a := paxos.NodeID(1); a <= 3; a++ {
 		s.open(newCluster(t, 3, options).optionsOf(a))
 	}
-	s.runUntil("all votes", func() bool { return s.cores[2].Report().Votes && s.cores[3].Report().Votes })
+	s.runUntil("all votes", func() bool { return s.cores[2].status().Votes && s.cores[3].status().Votes })
 	s.elect(2)
 	s.runFor(10 * DefaultLeaderTimeout)
 	return s
@@ -97,11 +109,12 @@ func newTurnCluster(t *testing.T, options func(*Options)) *turnCluster {
 
 // open starts a member on an empty data directory, which replaces its first one if it has run.
 func (s *turnCluster) open(o Options) {
-	a, diskID := o.Self, paxos.DiskID(o.Self)
+	a := o.Self
+	o.diskID = paxos.DiskID(a)
 	if s.cores[a] != nil {
-		diskID += 10
+		o.diskID += 10
 	}
-	files := membertest.HookFiles(new(disk.Memory), func(operation, _ string) error {
+	o.files = membertest.HookFiles(new(disk.Memory), func(operation, _ string) error {
 		if operation == "sync" {
 			s.onOutput()
 			s.output.synced = true
@@ -111,31 +124,34 @@ func (s *turnCluster) open(o Options) {
 		}
 		return nil
 	})
-	core, err := Open(o, World{
-		Files: files, Disk: diskID, Network: turnClusterLink{s: s, self: a},
-		Clock:  func() time.Time { return s.now },
-		Beside: func(task func() Input) { s.inboxes[a] = append(s.inboxes[a], task()) },
-		Answer: func(c *Call, output string, err error) {
-			s.results[c] = err
-			s.output.add(c)
-			s.onAnswer(output)
-		},
-		Record: func(h journal.Header) (_ *journal.Recorder, err error) {
+	runTask := func(task func() (finish func())) { s.enqueue(a, taskFinished(task())) }
+	m, err := openCore(o, driver{
+		clock:      func() time.Time { return s.now },
+		background: runTask,
+		chunkIO:    runTask,
+		deliver:    func() {}, // respond holds nothing back
+		createJournal: func(h journal.Header) (_ *journal.Recorder, err error) {
 			s.journals[a], err = journal.Create(o.Journal, h, 0)
 			s.t.Cleanup(func() { _ = s.journals[a].Close() })
 			return s.journals[a], err
 		},
 	})
 	require.NoError(s.t, err)
-	core.Start(s.now)
-	s.cores[a] = core
+	m.connect(turnClusterLink{s: s, self: a}, s.respond)
+	m.start(s.now)
+	s.cores[a] = m
+}
+
+func (s *turnCluster) respond(c *call.Call, r call.Response) {
+	output, err := r.Result()
+	s.results[c] = err
+	s.output.add(c)
+	s.onAnswer(output)
 }
 
 // post puts messages in a member's inbox.
 func (s *turnCluster) post(from, to paxos.NodeID, messages ...any) {
-	inputs, err := ReadFrame(from, s.stamp.Append(unstampedFrame(messages...)))
-	require.NoError(s.t, err)
-	s.inboxes[to] = append(s.inboxes[to], inputs...)
+	s.deliver(from, to, s.stamp.Append(unstampedFrame(messages...)))
 }
 
 func unstampedFrame(messages ...any) []byte {
@@ -150,22 +166,32 @@ func unstampedFrame(messages ...any) []byte {
 	return frame
 }
 
-func (s *turnCluster) command(a paxos.NodeID, text string) *Call {
-	c, in := NewCall(batch.Command{Input: text}, true)
-	s.inboxes[a] = append(s.inboxes[a], in)
+func (s *turnCluster) command(a paxos.NodeID, text string) *call.Call {
+	c := &call.Call{Command: batch.Command{Input: text}, MemberSession: true}
+	s.enqueue(a, callRequest{c})
 	return c
 }
 
-func (s *turnCluster) query(a paxos.NodeID, staleness time.Duration) *Call {
-	c, in := NewQuery("anne", staleness)
-	s.inboxes[a] = append(s.inboxes[a], in)
+func (s *turnCluster) query(a paxos.NodeID, staleness time.Duration) *call.Call {
+	c := &call.Call{Command: batch.Command{Input: "anne"}, Query: true, MaxStaleness: staleness}
+	s.enqueue(a, callRequest{c})
 	return c
 }
 
 func (s *turnCluster) tryTurn(a paxos.NodeID) error {
 	inputs := s.inboxes[a]
 	s.inboxes[a], s.output, s.now = nil, turnOutput{}, s.now.Add(time.Microsecond)
-	return s.cores[a].Turn(s.now, inputs)
+	return runTurn(s.cores[a], s.now, inputs)
+}
+
+// runTurn handles some inputs and the expired timers, and runs the state machine's jobs at once.
+func runTurn(m *core, now time.Time, inputs []input) error {
+	m.beginTurn(now, inputs)
+	for j := m.nextJob(); j != nil; j = m.nextJob() {
+		j.Run(m.driver.clock)
+		m.finishJob(j)
+	}
+	return m.endTurn()
 }
 
 // turn gives each of some members a turn, and returns the output of the last.
@@ -212,14 +238,18 @@ func (s *turnCluster) runAlone(a paxos.NodeID, d time.Duration) (all []any) {
 }
 
 // serve runs the cluster until some calls have succeeded.
-func (s *turnCluster) serve(calls ...*Call) {
+func (s *turnCluster) serve(calls ...*call.Call) {
 	for _, c := range calls {
 		s.runUntil("a response", func() bool { _, ok := s.results[c]; return ok })
 		require.NoError(s.t, s.results[c])
 	}
 }
 
-func (s *turnCluster) elect(a paxos.NodeID) {
-	s.inboxes[a] = append(s.inboxes[a], Lead(a, func(error) {}))
-	s.runUntil("the election", func() bool { return s.cores[a].Report().Leads })
+// elect transfers the leadership to a member. It reports whether the transfer has returned by the
+// turn in which the member leads.
+func (s *turnCluster) elect(a paxos.NodeID) (hasReturned bool) {
+	request := &leadership.Request{Target: a, Done: func(err error) { hasReturned = err == nil }}
+	s.enqueue(a, action(func(m *core) { m.transfers.Add(request) }))
+	s.runUntil("the election", func() bool { return s.cores[a].status().Leads })
+	return hasReturned
 }
