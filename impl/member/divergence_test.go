@@ -21,11 +21,13 @@ import (
 
 // upperLedger and upperTape belong to a binary that applies commands differently.
 type (
-	upperLedger struct{ paxos.StateMachine }
+	upperLedger struct{ ledger }
 	upperTape   struct{ tape }
 )
 
-func (l *upperLedger) Apply(input string) string { return l.StateMachine.Apply(strings.ToUpper(input)) }
+func newUpperLedger() paxos.StateMachine { return new(upperLedger) }
+
+func (l *upperLedger) Apply(input string) string { return l.ledger.Apply(strings.ToUpper(input)) }
 func (u *upperTape) Apply(input string) string   { return u.tape.Apply(strings.ToUpper(input)) }
 
 func (c *cluster) invoke(a paxos.NodeID, input string) string {
@@ -46,7 +48,7 @@ func (c *cluster) awaitDiffer(want ...paxos.NodeID) {
 
 func TestAllMembersReportTheDivergentOne(t *testing.T) {
 	for name, machines := range map[string][2]func() paxos.StateMachine{
-		"snapshot": {newLedger, func() paxos.StateMachine { return &upperLedger{newLedger()} }},
+		"snapshot": {newLedger, newUpperLedger},
 		"fork":     {newTape, func() paxos.StateMachine { return &upperTape{} }},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -118,8 +120,7 @@ func TestDivergentMemberIsQuarantined(t *testing.T) {
 
 		// Only N2 could give N3 a snapshot. Then N1 needs the vote of N2 to admit the new N3.
 		c.kill(1)
-		c.kill(3)
-		delete(c.disks, 3)
+		c.wipe(3)
 		c.start(3)
 		time.Sleep(10 * time.Second)
 		require.False(t, c.nodes[3].Status().Joined)
@@ -128,8 +129,7 @@ func TestDivergentMemberIsQuarantined(t *testing.T) {
 		repair() // a snapshot of N1 may have lifted the quarantine, and N2 may lead again
 		require.Equal(t, "2", c.invoke(3, "flaky"))
 
-		c.kill(2)
-		delete(c.disks, 2)
+		c.wipe(2)
 		c.joined()
 		c.awaitDiffer()
 		c.finish()
@@ -161,7 +161,7 @@ func TestRestartedMemberIsComparedInAnIdleCluster(t *testing.T) {
 		c.invoke(1, "anne")
 		time.Sleep(DefaultCompareEvery + time.Second)
 		c.kill(3)
-		c.options = func(o *Options) { o.Machine = func() paxos.StateMachine { return &upperLedger{newLedger()} } }
+		c.options = func(o *Options) { o.Machine = newUpperLedger }
 		c.start(3)
 		c.awaitDiffer(3)
 	})

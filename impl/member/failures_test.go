@@ -216,19 +216,16 @@ func TestJournalIsAheadOfTheNetwork(t *testing.T) {
 		var checked atomic.Int64
 		dir, command := t.TempDir(), "recognizable "+strings.Repeat("x", base.LargeMessage)
 		c := ledBy(t, 1, func(o *Options) {
-			if connect := o.Connect; o.Self == 1 {
+			if o.Self == 1 {
 				o.Journal, o.MachineName = dir, "ledger"
-				o.Connect = func(receive func(paxos.NodeID, []byte)) (Network, error) {
-					n, err := connect(receive)
-					return watchedNetwork{n.(*link), func(frame []byte) {
-						if bytes.Contains(frame, []byte(command)) {
-							files, _ := filepath.Glob(filepath.Join(dir, "*"+journal.Suffix))
-							recorded, _ := os.ReadFile(files[0])
-							assert.True(t, bytes.Contains(recorded, []byte("recognizable")))
-							checked.Add(1)
-						}
-					}}, err
-				}
+				tapFrames(o, func(frame []byte) {
+					if bytes.Contains(frame, []byte(command)) {
+						files, _ := filepath.Glob(filepath.Join(dir, "*"+journal.Suffix))
+						recorded, _ := os.ReadFile(files[0])
+						assert.True(t, bytes.Contains(recorded, []byte("recognizable")))
+						checked.Add(1)
+					}
+				})
 			}
 		})
 		c.invoke(1, command)

@@ -11,7 +11,6 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"testing"
 	"time"
 
@@ -20,6 +19,7 @@ import (
 	"multipaxos/impl/disk"
 	"multipaxos/impl/internal/member/membertest"
 	"multipaxos/impl/paxos"
+	"multipaxos/internal/system/usage"
 	"multipaxos/internal/testutil/await"
 )
 
@@ -56,7 +56,7 @@ func newLife(b testing.TB) *life {
 func (l *life) start(all ...paxos.NodeID) {
 	for _, a := range all {
 		o := Options{Cluster: "life", Self: a, Members: l.addresses, Dir: l.dirs[a], Bootstrap: a == 1, Join: a != 1,
-			Machine: newSized, CheckpointBytes: longLog, minCheckpointBytes: longLog, Log: logger()}
+			Machine: newStateless, CheckpointBytes: longLog, minCheckpointBytes: longLog, Log: logger()}
 		if a == 1 {
 			o.files = membertest.HookFiles(disk.Dir(o.Dir), l.delaySync)
 		}
@@ -183,21 +183,15 @@ func BenchmarkLifeRestart(b *testing.B) {
 				l.stop(1, 2, 3)
 				debug.FreeOSMemory()
 				most := watchHeap()
-				before := cpu(b)
+				before := usage.Self().CPU
 				l.start(1, 2, 3)
 				_, err := l.members[1].Invoke(await.Context(b), "first")
 				require.NoError(b, err)
-				b.ReportMetric((cpu(b)-before).Seconds()/3, "s-CPU/node")
+				b.ReportMetric((usage.Self().CPU-before).Seconds()/3, "s-CPU/node")
 				b.ReportMetric(most()/3, "MB/node")
 			}
 		})
 	}
-}
-
-func cpu(t testing.TB) time.Duration {
-	var u syscall.Rusage
-	require.NoError(t, syscall.Getrusage(syscall.RUSAGE_SELF, &u))
-	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
 // watchHeap returns a function that reports the peak heap size since the call, in MB, including
@@ -233,12 +227,12 @@ func BenchmarkLifeReturn(b *testing.B) {
 		slot := l.members[1].Status().Slot
 		var took, used time.Duration
 		_, longest := l.ask(1, func() {
-			began, before := time.Now(), cpu(b)
+			began, before := time.Now(), usage.Self().CPU
 			l.start(3)
 			for l.members[3].Status().Slot < slot {
 				time.Sleep(time.Millisecond)
 			}
-			took, used = time.Since(began), cpu(b)-before
+			took, used = time.Since(began), usage.Self().CPU-before
 		})
 		b.ReportMetric(missed/1e6/took.Seconds(), "MB/s")
 		b.ReportMetric(missed/1e6/used.Seconds(), "MB/s-CPU")

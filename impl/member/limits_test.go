@@ -27,8 +27,7 @@ import (
 func isolated(t *testing.T, options func(*Options)) (*cluster, *Member) {
 	c := newCluster(t, 3, options)
 	c.joined()
-	_, err := c.nodes[3].Invoke(await.Context(t), "anne")
-	require.NoError(t, err)
+	c.invoke(3, "anne")
 	c.set(c.cut, 3, true)
 	return c, c.nodes[3]
 }

@@ -26,14 +26,6 @@ func (s *sink) Create(name string) (disk.File, error) {
 	return nothing{}, err
 }
 
-// sized counts commands, and does not store them.
-type sized struct{ paxos.StateMachine }
-
-func (sized) Apply(string) string  { return "" }
-func (sized) Snapshot() string     { return "" }
-func (sized) Restore(string) error { return nil }
-func newSized() paxos.StateMachine { return sized{} }
-
 // BenchmarkMemory reports a member's peak live heap for each command size.
 func BenchmarkMemory(b *testing.B) {
 	for _, size := range []int{100, 10_000, 300_000, 1_000_000} {
@@ -48,7 +40,7 @@ func BenchmarkMemory(b *testing.B) {
 // holds executes commands, and returns the peak live heap in MB.
 func holds(t testing.TB, size, commands int) (most float64) {
 	m, err := Start(Options{Cluster: "memory", Self: 1, Members: map[paxos.NodeID]string{1: "127.0.0.1:0"},
-		Dir: "none", Bootstrap: true, Machine: newSized, Log: logger(), files: &sink{}})
+		Dir: "none", Bootstrap: true, Machine: newStateless, Log: logger(), files: &sink{}})
 	require.NoError(t, err)
 	var s runtime.MemStats
 	for i := range commands {

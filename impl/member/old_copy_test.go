@@ -183,8 +183,7 @@ func TestOldCopyLosesNoWriteThatAPeerHas(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := ledBy(t, 1, nil)
 				if !hadVote {
-					c.kill(2)
-					c.disks[2] = nil
+					c.wipe(2)
 					c.set(c.cut, 2, true)
 					c.start(2)
 				}
@@ -230,13 +229,7 @@ func TestOldCopyWaitsForALargeWriteOnASlowLink(t *testing.T) {
 
 		c.disks[2] = copied
 		c.slowDown(1, time.Millisecond, rate)
-		c.options = func(o *Options) {
-			connect := o.Connect
-			o.Connect = func(receive func(paxos.NodeID, []byte)) (Network, error) {
-				n, err := connect(receive)
-				return busyLinks{n.(*link), time.Now(), rate}, err
-			}
-		}
+		c.options = withBusyLinks(rate)
 		c.startAll()
 		output, err := c.nodes[3].Read(withinTimeouts(t, 200), "anne")
 		require.NoError(t, err)

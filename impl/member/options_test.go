@@ -69,8 +69,7 @@ func TestNodeThatListsOnlyItselfAsksTheInitialMembers(t *testing.T) {
 func TestEmptyNodeJoinsThroughAMemberThatItDoesNotList(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := ledBy(t, 1, nil)
-		c.kill(3)
-		delete(c.disks, 3)
+		c.wipe(3)
 		c.options = func(o *Options) { o.Members = map[paxos.NodeID]string{3: "in memory", 9: "gone"} }
 		c.joined()
 	})

@@ -23,13 +23,9 @@ import (
 // withDivergentN2 makes N2 go wrong at the first command in lower case.
 func withDivergentN2(o *Options) {
 	if o.CompareEvery = time.Second; o.Self == 2 {
-		o.Machine = func() paxos.StateMachine { return shoutingLedger{new(ledger)} }
+		o.Machine = newUpperLedger
 	}
 }
-
-type shoutingLedger struct{ *ledger }
-
-func (l shoutingLedger) Apply(input string) string { return l.ledger.Apply(strings.ToUpper(input)) }
 
 func TestNothingOfAWrongStateLeavesOnceTheVerdictIsApplied(t *testing.T) {
 	s := newTurnCluster(t, func(o *Options) { withDivergentN2(o); o.largeSnapshotBytes = 1 })

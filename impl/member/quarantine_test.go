@@ -57,10 +57,8 @@ func TestNodeJoinsThroughAQuarantinedContact(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, hosts := hostedCluster{t, memnet.New(), t.TempDir()}, map[paxos.NodeID]int{1: 1, 2: 2, 3: 3}
 		options := func(o *Options) {
-			o.files, o.CompareEvery = new(disk.Memory), time.Second
-			if o.Self == 2 {
-				o.Machine = func() paxos.StateMachine { return &upperLedger{newLedger()} }
-			}
+			withDivergentN2(o)
+			o.files = new(disk.Memory)
 		}
 		n1, n2, n3 := c.start(1, hosts, options), c.start(2, hosts, options), c.start(3, hosts, options)
 		require.NoError(t, n1.Bootstrap(await.Context(t)))

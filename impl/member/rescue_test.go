@@ -41,7 +41,7 @@ func startDiary(t *testing.T, size int) (m *Member, dir string) {
 	return m, dir
 }
 
-func filesIn(t *testing.T, dir, pattern string) []string {
+func filesIn(t testing.TB, dir, pattern string) []string {
 	paths, err := filepath.Glob(filepath.Join(dir, pattern))
 	require.NoError(t, err)
 	return paths

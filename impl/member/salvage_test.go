@@ -89,10 +89,7 @@ func TestSalvageFromMinority(t *testing.T) {
 // is in a record of its own.
 func disks(t *testing.T, writes map[paxos.NodeID][]paxos.Write) (all []disk.Files) {
 	t.Helper()
-	state := paxos.State{Machine: batch.New(newTape()).Snapshot()}
-	for a := range paxos.NodeID(5) {
-		state.Voters = append(state.Voters, paxos.Voter{Address: a + 1, Disk: paxos.DiskID(a + 11)})
-	}
+	state := paxos.State{Machine: batch.New(newTape()).Snapshot(), Voters: fiveVoters()}
 	for a := range paxos.NodeID(5) {
 		files := &disk.Memory{}
 		log, err := disk.Create(files, disk.Identity{Cluster: "test", Config: 1, Address: a + 1,
@@ -166,10 +163,7 @@ func TestSalvageFromPromotedLearner(t *testing.T) {
 // Below a checkpoint without Retained, a vote need not be the decision.
 func TestSalvageUsesOnlyRetainedDecisions(t *testing.T) {
 	for retained, want := range map[bool]string{true: "a", false: ""} {
-		unusable := paxos.Checkpointed{Slot: 2, First: 1, Retained: retained}
-		for a := range paxos.NodeID(5) {
-			unusable.State.Voters.Put(a+1, paxos.DiskID(a+11))
-		}
+		unusable := paxos.Checkpointed{Slot: 2, First: 1, Retained: retained, State: paxos.State{Voters: fiveVoters()}}
 		all := disks(t, map[paxos.NodeID][]paxos.Write{1: {voted(1, 1, "a", 1), unusable}})
 		s, err := salvage(all[:2], newTape, base.DefaultLimits)
 		require.NoError(t, err)
@@ -242,9 +236,7 @@ func TestSalvageSkipsSnapshotOfQuarantinedMember(t *testing.T) {
 	inner := newTape()
 	require.NoError(t, inner.Restore("diverged"))
 	wrong := paxos.Checkpointed{Slot: 2, First: 1, State: paxos.State{Machine: batch.New(inner).Snapshot()}}
-	for a := range paxos.NodeID(5) {
-		wrong.State.Voters.Put(a+1, paxos.DiskID(a+11))
-	}
+	wrong.State.Voters = fiveVoters()
 	all := disks(t, map[paxos.NodeID][]paxos.Write{
 		1: {voted(1, 1, "a", 1), wrong, voted(2, 1, "b", 3)}, 2: {voted(1, 1, "a", 2)}})
 	f, err := all[0].Create(divergence.QuarantineStateFile)

@@ -14,7 +14,6 @@ import (
 	"multipaxos/impl/internal/server/simhook"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/transport/chunked"
-	"multipaxos/impl/wire"
 )
 
 // A script plays N1, the leader, and N3 to a real N2. It builds situations that real members pass
@@ -66,19 +65,8 @@ func newScript(t *testing.T, options func(*Options)) *script {
 
 // send gives N2 one frame, and lets it do all that takes no time.
 func (s *script) send(from paxos.NodeID, messages ...any) {
-	frame := frameOf(nil)
-	for _, message := range messages {
-		if m, ok := message.(peermsg.Message); ok {
-			frame = m.Append(frame)
-		} else {
-			frame = wire.AppendMessage(frame, message.(paxos.Message))
-		}
-	}
 	synctest.Wait()
-	s.mu.Lock()
-	frame = s.stamp.Append(frame)
-	s.mu.Unlock()
-	s.receive[2](from, frame)
+	s.receive[2](from, s.currentStamp().Append(unstampedFrame(messages...)))
 	synctest.Wait()
 }
 

@@ -67,14 +67,9 @@ func TestKeyBelongsToOneClusterAndOneInput(t *testing.T) {
 	})
 }
 
-// mirror returns its input.
-type mirror struct{ ledger }
-
-func (*mirror) Apply(input string) string { return input }
-
 func TestOutputIsNotMistakenForPanic(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t, 3, func(o *Options) { o.Machine = func() paxos.StateMachine { return &mirror{} } })
+		c := newCluster(t, 3, func(o *Options) { o.Machine = func() paxos.StateMachine { return parrot{} } })
 		c.joined()
 		for _, m := range c.nodes {
 			output, err := m.Invoke(await.Context(t), paxos.MachineFailed)

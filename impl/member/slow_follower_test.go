@@ -161,8 +161,7 @@ func TestSlowReplacementGetsItsVote(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const interval = DefaultLeaderTimeout / 4
 		c := ledBy(t, 1, withSlowMembers(2*interval, 3))
-		c.kill(3)
-		delete(c.disks, 3)
+		c.wipe(3)
 
 		leader, ctx := c.nodes[1], withinTimeouts(t, 500)
 		write := func() {
@@ -249,8 +248,7 @@ func TestLaggingNodeIsAddedAlthoughItCannotReachAHealthyMember(t *testing.T) {
 func TestRemovalWaitsUntilAReplacementCanVote(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := ledBy(t, 1, withSlowMembers(10*DefaultLeaderTimeout, 3))
-		c.kill(3)
-		delete(c.disks, 3)
+		c.wipe(3)
 		leader, replacement := c.nodes[1], c.start(3)
 
 		// A slow command gets ahead of N3's request for its vote.

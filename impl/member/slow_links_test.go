@@ -32,11 +32,8 @@ func (l slowLink) timeFor(bytes int) time.Duration {
 
 // options hides the optional interfaces of the network, if it is bare.
 func (l slowLink) options(o *Options) {
-	if connect := o.Connect; l.bare {
-		o.Connect = func(receive func(paxos.NodeID, []byte)) (Network, error) {
-			n, err := connect(receive)
-			return struct{ Network }{n}, err
-		}
+	if l.bare {
+		wrapLink(o, func(n *link) Network { return struct{ Network }{n} })
 	}
 }
 
@@ -126,6 +123,10 @@ type busyLinks struct {
 	rate  int
 }
 
+func withBusyLinks(rate int) func(*Options) {
+	return func(o *Options) { wrapLink(o, func(l *link) Network { return busyLinks{l, time.Now(), rate} }) }
+}
+
 func (busyLinks) Connected(paxos.NodeID) bool { return true }
 func (n busyLinks) Received(paxos.NodeID) uint64 {
 	return uint64(time.Since(n.start).Seconds() * float64(n.rate))
@@ -135,13 +136,7 @@ func (n busyLinks) Received(paxos.NodeID) uint64 {
 // need the reports of both.
 func TestMemberReportsAStallAlthoughCommandsArrive(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newScript(t, func(o *Options) {
-			connect := o.Connect
-			o.Connect = func(receive func(paxos.NodeID, []byte)) (Network, error) {
-				n, err := connect(receive)
-				return busyLinks{n.(*link), time.Now(), 200_000}, err
-			}
-		})
+		s := newScript(t, withBusyLinks(200_000))
 		s.repeat(4, 1)
 		require.Zero(t, countOf[paxos.Stalled](s), "the bytes may be those of a decision")
 		s.repeat(3, 1, &peermsg.Command{ID: 1})
@@ -155,11 +150,7 @@ func TestOversizedFrameMovesAtTheSpeedOfTheLink(t *testing.T) {
 		slow := slowLink{rate: 100_000, roundTrip: 20 * time.Millisecond}
 		c := newCluster(t, 2, func(o *Options) {
 			o.Machine, o.Transport.MaxFrame = ballast{}.newMachine, size/2
-			connect, rate := o.Connect, map[paxos.NodeID]int{2: slow.rate}[o.Self]
-			o.Connect = func(receive func(paxos.NodeID, []byte)) (Network, error) {
-				n, err := connect(receive)
-				return busyLinks{n.(*link), time.Now(), rate}, err
-			}
+			withBusyLinks(map[paxos.NodeID]int{2: slow.rate}[o.Self])(o)
 		})
 		sent := slow.attach(c, 2)
 		c.joined()

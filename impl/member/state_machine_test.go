@@ -196,8 +196,7 @@ func TestHaltStopsOnlyThisMember(t *testing.T) {
 			return nil
 		}))
 		c.joined()
-		_, err := c.nodes[1].Invoke(await.Context(t), "anne")
-		require.NoError(t, err)
+		c.invoke(1, "anne")
 		<-c.nodes[2].Done()
 		require.ErrorIs(t, c.nodes[2].Err(), io.ErrShortWrite)
 		c.kill(2)

@@ -49,11 +49,7 @@ func TestMemberThatLeavesServiceFailsPendingAndLaterCalls(t *testing.T) {
 		ErrDisk:    func(c *cluster) { c.disks[2].crash(); c.invoke(1, "ANNE") },
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			c := ledBy(t, 1, func(o *Options) {
-				if o.CompareEvery = time.Second; o.Self == 2 {
-					o.Machine = func() paxos.StateMachine { return &upperLedger{newLedger()} }
-				}
-			})
+			c := ledBy(t, 1, withDivergentN2)
 			c.setFilter(func(_, to paxos.NodeID, frame []byte) bool {
 				_, isTold := messageIn[paxos.Told](frame)
 				return isTold && to == 2

@@ -95,8 +95,7 @@ func TestMemberStopsAtUnsupportedVersion(t *testing.T) {
 			o.Machine = func() paxos.StateMachine { return &growing{ledger{}, 0, highest} }
 		})
 		c.joined()
-		_, err := c.nodes[1].Invoke(await.Context(t), "anne") // elects a leader
-		require.NoError(t, err)
+		c.invoke(1, "anne") // elects a leader
 		// A forwarded entry bypasses the poll of the members, as if N3 were rolled back after it.
 		for _, m := range c.nodes {
 			require.NoError(t, m.inbox.post(action(func(m *core) {
@@ -104,8 +103,7 @@ func TestMemberStopsAtUnsupportedVersion(t *testing.T) {
 			})))
 		}
 		for range 20 {
-			_, err := c.nodes[1].Invoke(await.Context(t), "anne")
-			require.NoError(t, err)
+			c.invoke(1, "anne")
 		}
 		await.Receive(t, "N3 to end", c.nodes[3].Done())
 		assert.Contains(t, c.nodes[3].Status().Error,
@@ -136,8 +134,7 @@ func TestUpgradeForcesCheckpoint(t *testing.T) {
 		time.Sleep(time.Second)
 		c.kill(2)
 		c.start(2)
-		c.kill(3)
-		delete(c.disks, 3)
+		c.wipe(3)
 		c.start(3)
 		c.await(3, "a vote for the new data directory", func(s Status) bool { return s.Votes })
 	})
