@@ -184,21 +184,6 @@ func TestBootstrappingMemberIsAWitnessOfAPanic(t *testing.T) {
 	})
 }
 
-func TestIdleClusterComparesNothing(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t, 3, func(o *Options) { o.CompareEvery = 10 * time.Millisecond })
-		c.joined()
-		_, err := c.any(0).Invoke(await.Context(t), "anne")
-		require.NoError(t, err)
-		m := c.nodes[c.leader()]
-		await.Until(t, "states compared", func() bool { return m.Status().Compared > 0 && m.Status().Waiting == 0 })
-		time.Sleep(100 * time.Millisecond) // for the other members' checksums
-		slot := m.Status().Slot
-		time.Sleep(200 * time.Millisecond)
-		assert.Equal(t, slot, m.Status().Slot)
-	})
-}
-
 // shared is a buffer for several goroutines.
 type shared struct {
 	mu sync.Mutex

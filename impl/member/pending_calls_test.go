@@ -2,6 +2,7 @@ package member
 
 import (
 	"context"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 
@@ -10,6 +11,7 @@ import (
 	"multipaxos/impl/batch"
 	"multipaxos/impl/internal/member/call"
 	"multipaxos/impl/internal/member/peermsg"
+	"multipaxos/impl/paxos"
 	"multipaxos/internal/testutil/await"
 )
 
@@ -36,20 +38,28 @@ func TestCommandWaitsForANewSessionAfterEviction(t *testing.T) {
 }
 
 // The client has no deadline, so only the member can end its wait.
-func TestFailedFsyncFailsPendingCalls(t *testing.T) {
+func TestCommandWhoseFsyncFailsIsNeitherAppliedNorReported(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t, 1, nil)
+		var applied atomic.Int64
+		c := newCluster(t, 1, withHook(func(_ paxos.NodeID, method, _ string) error {
+			if method == "Apply" {
+				applied.Add(1)
+			}
+			return nil
+		}))
 		m := c.start(1)
-		_, err := m.Invoke(await.Context(t), "anne")
-		require.NoError(t, err)
+		c.invoke(1, "anne")
+		synctest.Wait()
+		votes := m.durableVotes()
+
 		c.disks[1].set(func() { c.disks[1].full = true })
-		ended := make(chan error, 1)
-		go func() {
-			_, err := m.Invoke(context.Background(), "anne")
-			ended <- err
-		}()
-		err = await.Receive(t, "the call to return", ended)
+		ended := inBackground(func() error { return errorOf(m.Invoke(context.Background(), "anne")) })
+		err := await.Receive(t, "the call to return", ended)
 		require.ErrorIs(t, err, ErrDisk)
 		require.ErrorIs(t, err, ErrUnknown)
+		require.ErrorIs(t, m.Err(), ErrDisk)
+		require.EqualValues(t, 1, applied.Load())
+		require.Equal(t, votes, m.durableVotes())
+		require.False(t, m.Status().Leads)
 	})
 }

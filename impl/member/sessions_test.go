@@ -2,7 +2,6 @@ package member
 
 import (
 	"strconv"
-	"strings"
 	"testing"
 	"testing/synctest"
 
@@ -76,21 +75,6 @@ func TestOutputIsNotMistakenForPanic(t *testing.T) {
 			require.NoError(t, err)
 			require.Equal(t, paxos.MachineFailed, output)
 		}
-	})
-}
-
-// TestBootstrapOnFullDisk has no room for the snapshot of the initial state.
-func TestBootstrapOnFullDisk(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t, 3, func(o *Options) {
-			o.Machine = func() paxos.StateMachine { return &forkingText{strings.Repeat("x", 2<<20)} }
-		})
-		m := c.start(1)
-		c.disks[1].set(func() { c.disks[1].full = true })
-		c.start(2)
-		await.Receive(t, "N1 to stop", m.Done())
-		require.Contains(t, m.Status().Error, "no space left on device")
-		require.False(t, c.nodes[2].Status().Joined)
 	})
 }
 

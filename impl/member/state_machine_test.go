@@ -167,25 +167,6 @@ func TestMemberVotesWhileItsStateMachineIsBlocked(t *testing.T) {
 	}
 }
 
-func TestSoleMemberAppliesOnlyDurableCommands(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var applied atomic.Int64
-		c := newCluster(t, 1, withHook(func(_ paxos.NodeID, method, _ string) error {
-			if method == "Apply" {
-				applied.Add(1)
-			}
-			return nil
-		}))
-		m := c.start(1)
-		_, err := m.Invoke(await.Context(t), "anne")
-		require.NoError(t, err)
-		c.disks[1].set(func() { c.disks[1].full = true })
-		_, err = m.Invoke(await.Context(t), "anne")
-		require.ErrorIs(t, err, ErrDisk)
-		require.EqualValues(t, 1, applied.Load())
-	})
-}
-
 func TestHaltStopsOnlyThisMember(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var failed atomic.Bool

@@ -60,24 +60,6 @@ func TestStallTracker(t *testing.T) {
 	}
 }
 
-func TestFailedFsyncReportsNoNewVote(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t, 1, nil)
-		m := c.start(1)
-		_, err := m.Invoke(await.Context(t), "anne")
-		require.NoError(t, err)
-		synctest.Wait()
-		require.NoError(t, m.Err())
-		before := m.durableVotes()
-		c.disks[1].set(func() { c.disks[1].full = true })
-		_, err = m.Invoke(await.Context(t), "anne")
-		require.ErrorIs(t, err, ErrDisk)
-		require.ErrorIs(t, m.Err(), ErrDisk)
-		require.Equal(t, before, m.durableVotes())
-		require.False(t, m.Status().Leads)
-	})
-}
-
 func TestStatusCoversDeliveredResponses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newCluster(t, 1, nil).start(1)
