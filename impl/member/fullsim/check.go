@@ -81,8 +81,7 @@ type brokenRule struct {
 func (b brokenRule) Unwrap() error { return b.effect }
 
 // serverBounds are the properties that limit the server's resources and delays.
-var serverBounds = []string{"Bounded", "CatchUp", "Files", "Frames", "Load", "Memory", "Progress", "Quiescence",
-	"Quiet"}
+var serverBounds = []string{"Bounded", "CatchUp", "Files", "Frames", "Memory", "Progress", "Quiescence", "Quiet"}
 
 // checkRules checks the rules on one sequence of operations for each seed.
 func checkRules(w *workload.Workload, rules machinecheck.Checker, seeds int) error {

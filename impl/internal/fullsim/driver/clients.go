@@ -229,7 +229,6 @@ func (l *Load) readOrInvoke(n *env.Node, isRead bool, prefix string, size int, t
 func (l *Load) backOff(c *env.Client, err error) {
 	c.LastErr = err
 	if !env.TimedOut(err) {
-		l.world.Stats.Refused++
 		l.world.Wait(l.world.Patience / 8)
 	}
 	if !c.Invokes && l.world.ClientsAt == 0 {

@@ -44,7 +44,6 @@ func (s *Server) InLoop() bool { return s.w.Running == s.loop }
 func (s *Server) beforeTurn() {
 	w := s.w
 	s.BetweenTurns = false
-	w.Stats.Inputs += s.inputs
 	if s.inputs == 0 {
 		s.IdleTurns++
 	}

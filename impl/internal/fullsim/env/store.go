@@ -109,7 +109,6 @@ func (s *Store) Commit(mark string) error {
 	dir.Current, dir.Durable = next, next
 	s.Commands, s.Bytes = 0, 0
 	s.Commits++
-	w.Stats.Commits++
 	return nil
 }
 

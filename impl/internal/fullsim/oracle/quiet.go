@@ -91,7 +91,4 @@ func (o quiet) checkLeader() {
 				s.Leads)
 		}
 	}
-	if o.health.IsQuiet() {
-		o.world.Stats.Quiet += env.TickEvery
-	}
 }

@@ -110,7 +110,6 @@ func (o *Reads) Returned(q *Query, output string, err error) {
 		return
 	}
 
-	o.world.Stats.Reads++
 	o.history.recorder.queryReturned(q, output)
 	o.reflects(c, "Reads", func(s member.Status) bool { return s.Reads > q.reads })
 	property := propertyStaleness
