@@ -2,7 +2,6 @@ package batch
 
 import (
 	"fmt"
-	"runtime"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -120,10 +119,7 @@ func (s *service) settle(t testing.TB) (answer string) {
 
 // cost returns the live heap and the size of the last checkpoint.
 func (s *service) cost() (memory, checkpoint int) {
-	runtime.GC()
-	var m runtime.MemStats
-	runtime.ReadMemStats(&m)
-	return int(m.HeapAlloc), len(wire.AppendState(nil, &s.checkpoint))
+	return usage.LiveBytes(), len(wire.AppendState(nil, &s.checkpoint))
 }
 
 func TestOutputIsCachedUntilItIsAcknowledged(t *testing.T) {

@@ -2,7 +2,6 @@ package member
 
 import (
 	"fmt"
-	"runtime"
 	"strings"
 	"testing"
 
@@ -10,6 +9,7 @@ import (
 
 	"multipaxos/impl/disk"
 	"multipaxos/impl/paxos"
+	"multipaxos/internal/system/usage"
 )
 
 // sink is a disk that keeps no bytes.
@@ -42,14 +42,11 @@ func holds(t testing.TB, size, commands int) (most float64) {
 	m, err := Start(Options{Cluster: "memory", Self: 1, Members: map[paxos.NodeID]string{1: "127.0.0.1:0"},
 		Dir: "none", Bootstrap: true, Machine: newStateless, Log: logger(), files: &sink{}})
 	require.NoError(t, err)
-	var s runtime.MemStats
 	for i := range commands {
 		_, err := m.Invoke(t.Context(), strings.Repeat("x", size))
 		require.NoError(t, err)
 		if i%100 == 99 {
-			runtime.GC()
-			runtime.ReadMemStats(&s)
-			most = max(most, float64(s.HeapAlloc)/1e6)
+			most = max(most, float64(usage.LiveBytes())/1e6)
 		}
 	}
 	require.NoError(t, m.Close())

@@ -22,6 +22,7 @@ import (
 	"multipaxos/impl/kv"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/transport/chunked"
+	"multipaxos/internal/system/usage"
 	"multipaxos/internal/testutil/await"
 )
 
@@ -197,14 +198,9 @@ func survive(t *testing.T, machine func() paxos.StateMachine) *pair {
 func BenchmarkState(b *testing.B) {
 	// a little more, as the state has sessions too
 	const size, whole = 1_000_000_000, 1_000_000_000 / chunked.PieceSize
-	memory := func() float64 {
-		var s runtime.MemStats
-		runtime.ReadMemStats(&s)
-		return float64(s.HeapAlloc) / 1e6
-	}
+	memory := func() float64 { return float64(usage.LiveBytes()) / 1e6 }
 	for range b.N {
 		p := newPair(b, size, func() paxos.StateMachine { return &forkedBlob{} })
-		runtime.GC()
 		before, live, began, ended := memory(), make(chan float64, 1), make(chan time.Time, 1), make(chan time.Time, 1)
 		p.arrives = func() {
 			switch p.chunks.Load() {
@@ -212,7 +208,6 @@ func BenchmarkState(b *testing.B) {
 				began <- time.Now()
 			case whole:
 				ended <- time.Now()
-				runtime.GC()
 				live <- memory()
 			}
 		}

@@ -2,29 +2,21 @@ package sim
 
 import (
 	"fmt"
-	"syscall"
 	"testing"
 	"time"
+
+	"multipaxos/internal/system/usage"
 )
 
-// cpu returns the processor time that this process has used, since wall time says little on
-// a shared machine.
-func cpu() time.Duration {
-	var usage syscall.Rusage
-	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &usage); err != nil {
-		panic(err)
-	}
-	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
-}
-
+// benchmark reports processor time, since wall time says little on a shared machine.
 func benchmark(b *testing.B, o Options) {
 	b.ReportAllocs()
 	var total Stats
-	start := cpu()
+	start := usage.Self().CPU
 	for i := range b.N {
 		add(&total, mustRun(b, o, Seeded(uint64(i))))
 	}
-	took := (cpu() - start).Seconds()
+	took := (usage.Self().CPU - start).Seconds()
 	b.ReportMetric(float64(total.Steps)/took, "steps/cpu-s")
 	b.ReportMetric(float64(total.Slots)/took, "slots/cpu-s")
 	b.ReportMetric(took/float64(total.Slots)*1e6, "µs/slot")

@@ -8,13 +8,12 @@ import (
 	"os"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
-	"time"
-
-	"multipaxos/impl/paxos"
 
 	"github.com/stretchr/testify/require"
+
+	"multipaxos/impl/paxos"
+	"multipaxos/internal/system/usage"
 )
 
 // TestRunsAreValid records runs with every fault and validates them.
@@ -129,24 +128,15 @@ func measure(b *testing.B, name, text string, f func()) {
 	b.Run(name, func(b *testing.B) {
 		events := strings.Count(text, "\n") - 1
 		b.ReportAllocs()
-		start := cpu()
+		start := usage.Self().CPU
 		for b.Loop() {
 			f()
 		}
-		used := (cpu() - start).Seconds()
+		used := (usage.Self().CPU - start).Seconds()
 		b.ReportMetric(float64(events)*float64(b.N)/used, "events/cpu-s")
 		b.ReportMetric(float64(len(text))*float64(b.N)/used/1e6, "MB/cpu-s")
 		b.ReportMetric(float64(len(text))/float64(events), "bytes/event")
 	})
-}
-
-// cpu returns the processor time that this process has used.
-func cpu() time.Duration {
-	var u syscall.Rusage
-	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
-		panic(err)
-	}
-	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
 // The Reader accepts traces of older versions, and adds the fields that they lack.

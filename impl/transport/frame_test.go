@@ -3,12 +3,13 @@ package transport
 import (
 	"bytes"
 	"io"
-	"runtime"
 	"testing"
 	"testing/quick"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"multipaxos/internal/system/usage"
 )
 
 func TestFrameRoundTrip(t *testing.T) {
@@ -46,10 +47,8 @@ func TestTruncatedAndCorruptFramesAreDetected(t *testing.T) {
 
 func TestBogusLengthAllocatesLittle(t *testing.T) {
 	head := appendFrame(nil, make([]byte, 64<<20))[:100<<10]
-	var before, after runtime.MemStats
-	runtime.ReadMemStats(&before)
-	_, err := readFrame(bytes.NewReader(head), nil, DefaultMaxFrame)
-	runtime.ReadMemStats(&after)
+	var err error
+	allocated := usage.AllocatedBy(func() { _, err = readFrame(bytes.NewReader(head), nil, DefaultMaxFrame) })
 	require.ErrorContains(t, err, "frame truncated after 102400")
-	assert.Less(t, after.TotalAlloc-before.TotalAlloc, uint64(1<<20))
+	assert.Less(t, allocated, 1<<20)
 }

@@ -18,6 +18,7 @@ import (
 	"multipaxos/impl/internal/member/peermsg"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/transport/chunked"
+	"multipaxos/internal/system/usage"
 )
 
 // A senderTest has the snapshot sender of N1, whose background tasks wait for finishTasks.
@@ -217,23 +218,17 @@ func TestOfferEndsOnceItsOwnPeerHasFetchedAndStoredIt(t *testing.T) {
 // The state may be larger than the memory.
 func TestSenderDoesNotKeepTheChunksThatItHasSent(t *testing.T) {
 	const size, length = 4 << 20, 32 << 10
-	liveBytes := func() int {
-		var stats runtime.MemStats
-		runtime.GC()
-		runtime.ReadMemStats(&stats)
-		return int(stats.HeapAlloc)
-	}
 	s := newSenderTest()
 	s.Offer(2, paxos.Welcome{Slot: 12, State: paxos.State{Machine: strings.Repeat("x", size)}})
 	offer := s.finishTasks(t)[0].Message.(peermsg.SnapshotOffer).Offer
 
-	before := liveBytes()
+	before := usage.LiveBytes()
 	for offset := uint64(0); offset < size; offset += length {
 		s.HandleChunkRequest(2, chunked.Want{Name: offer.Name(), Offset: offset, Length: length})
 		require.IsType(t, peermsg.Chunk{}, s.finishTasks(t)[0].Message)
 		s.outbox.MarkDrained(2, s.env.Now)
 	}
-	require.Less(t, liveBytes()-before, size/2)
+	require.Less(t, usage.LiveBytes()-before, size/2)
 	runtime.KeepAlive(s)
 }
 
