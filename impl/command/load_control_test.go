@@ -1,7 +1,6 @@
 package command
 
 import (
-	"os"
 	"testing"
 	"testing/synctest"
 
@@ -9,10 +8,7 @@ import (
 )
 
 func TestConfigurationTurnsTheLoadControlOff(t *testing.T) {
-	path := configureInMemory(t, "")
-	text, err := os.ReadFile(path)
-	require.NoError(t, err)
-	require.NoError(t, os.WriteFile(path, append([]byte("no_load_control = true\n"), text...), 0o600))
+	path := configureInMemory(t, 3, "no_load_control = true\n", "")
 
 	synctest.Test(t, func(t *testing.T) {
 		startInMemory(t, path, 0)

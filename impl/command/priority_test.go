@@ -9,19 +9,19 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// configureInMemory configures three nodes for startInMemory. The last has further settings.
-func configureInMemory(t *testing.T, settingsOfN3 string) (path string) {
-	text := "cluster = 'test'\n" + twoAccounts
-	for i := 1; i <= 3; i++ {
+// configureInMemory configures some nodes for startInMemory. The last has further settings.
+func configureInMemory(t *testing.T, nodes int, settings, settingsOfLast string) (path string) {
+	text := "cluster = 'test'\n" + settings + twoAccounts
+	for i := 1; i <= nodes; i++ {
 		text += fmt.Sprintf("[nodes.N%d]\naddress = '127.0.0.%[1]d:7000'\nhttp = '127.0.0.%[1]d:8000'\n", i)
 	}
-	path = writeConfig(t, text+settingsOfN3)
+	path = writeConfig(t, text+settingsOfLast)
 	succeed(t, path, "keys")
 	return path
 }
 
 func TestNewClusterToleratesAFailureWhenInitReturns(t *testing.T) {
-	path := configureInMemory(t, "")
+	path := configureInMemory(t, 3, "", "")
 	synctest.Test(t, func(t *testing.T) {
 		startInMemory(t, path, 0)
 		succeed(t, path, "init")
@@ -30,7 +30,7 @@ func TestNewClusterToleratesAFailureWhenInitReturns(t *testing.T) {
 }
 
 func TestStatusAnnouncesThePreferredLeader(t *testing.T) {
-	path := configureInMemory(t, "priority = 7\n")
+	path := configureInMemory(t, 3, "", "priority = 7\n")
 	synctest.Test(t, func(t *testing.T) {
 		startInMemory(t, path, 0)
 		succeed(t, path, "init")

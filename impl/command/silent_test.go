@@ -3,11 +3,9 @@ package command
 import (
 	"context"
 	"encoding/json"
-	"fmt"
 	"io"
 	"log/slog"
 	"net/http"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -67,14 +65,7 @@ func TestEveryClientCommandMeetsASilentNode(t *testing.T) {
 
 // configureWithLearner configures the nodes of silentNodeSteps for startInMemory.
 func configureWithLearner(t *testing.T) (path string) {
-	text := "cluster = 'test'\nleader_timeout = '1s'\n" + twoAccounts
-	for i := 1; i <= 4; i++ {
-		text += fmt.Sprintf("[nodes.N%d]\naddress = '127.0.0.%[1]d:7000'\nhttp = '127.0.0.%[1]d:8000'\n", i)
-	}
-	path = filepath.Join(t.TempDir(), "cluster.toml")
-	writeFile(t, path, text+"learner = true\n")
-	succeed(t, path, "keys")
-	return path
+	return configureInMemory(t, 4, "leader_timeout = '1s'\n", "learner = true\n")
 }
 
 // The commands run with their default timeouts, on an in-memory network and a virtual clock. The

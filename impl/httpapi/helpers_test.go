@@ -3,7 +3,6 @@ package httpapi
 import (
 	"bytes"
 	"context"
-	"crypto/ed25519"
 	"fmt"
 	"io"
 	"log/slog"
@@ -48,10 +47,7 @@ func newFake(machine paxos.Machine) *fakeMember {
 		Disk: disk, Voters: paxos.Voters{{Address: 1, Disk: disk, From: 3}}}}
 }
 
-func newBank() *fakeMember {
-	return newFake(bank.New(teller.Public().(ed25519.PublicKey),
-		bank.WithAccount("alice", 100), bank.WithAccount("bob", 100)))
-}
+func newBank() *fakeMember { return newFake(bankMachine()) }
 
 func (f *fakeMember) update(change func()) {
 	f.mu.Lock()

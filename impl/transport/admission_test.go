@@ -12,7 +12,7 @@ import (
 
 // Two processes that both spoke for N2 could vote differently in one slot.
 func TestOnlyOneProcessSpeaksForAPeer(t *testing.T) {
-	const superseded, voting, learning, copied = 7, 8, 9, 10
+	const superseded, voting, learning = 7, 8, 9
 	voters := paxos.Voters{{Address: 2, Disk: superseded}, {Address: 2, Disk: voting, From: 5}}
 	on := func(disk paxos.DiskID, process uint64) claim { return claim{process, Votes{Disk: disk}} }
 	for name, test := range map[string]struct {

@@ -106,16 +106,3 @@ func TestRejectedNodeStopsOnlyOnProof(t *testing.T) {
 		})
 	}
 }
-
-func TestRejectionHasTheRememberedReport(t *testing.T) {
-	withNet(t, func(t *testing.T, n testNet) {
-		one, _ := n.start(1, 2), n.start(2, 2, reporting(Votes{7, 150}))
-		settle()
-		h, c := helloFromN2, n.dial(one)
-		h.claim = claim{2, Votes{7, 149}}
-		require.NoError(t, writeMessage(c, h))
-		response, err := readReply(c)
-		require.ErrorContains(t, err, oldCopyError)
-		require.Equal(t, Votes{7, 150}, response.Remembered)
-	})
-}

@@ -10,7 +10,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/impl/paxos"
 	"multipaxos/internal/testutil/await"
 )
 
@@ -21,12 +20,7 @@ func TestDialerLimitsUnacknowledgedData(t *testing.T) {
 
 func testUnacknowledgedLimit(t *testing.T, top layer) {
 	const silence = time.Minute
-	members, listeners := map[paxos.NodeID]string{}, map[paxos.NodeID]net.Listener{}
-	for _, a := range []paxos.NodeID{1, 2} {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		require.NoError(t, err)
-		members[a], listeners[a] = l.Addr().String(), l
-	}
+	listeners, members := tcpListeners(t, 2)
 	var dialed sync.Map
 	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
 		c, err := new(net.Dialer).DialContext(ctx, network, address)

@@ -119,7 +119,9 @@ func TestLateHelloIsNotLoggedAsAnOldCopy(t *testing.T) {
 		late, c := helloFromN2, n.dial(one)
 		late.claim = claim{2, Votes{7, 149}}
 		require.NoError(t, writeMessage(c, late))
-		require.ErrorContains(t, replyError(c), oldCopyError)
+		response, err := readReply(c)
+		require.ErrorContains(t, err, oldCopyError)
+		require.Equal(t, Votes{7, 150}, response.Remembered)
 		require.NotContains(t, one.log.String(), "old copy")
 		requireDelivery(t, two, one, "undisturbed", false)
 	})

@@ -9,6 +9,7 @@ import (
 
 	"multipaxos/impl/internal/fullsim/env"
 	"multipaxos/impl/internal/fullsim/plan"
+	"multipaxos/impl/paxos"
 	"multipaxos/internal/testutil/testenv"
 )
 
@@ -32,6 +33,14 @@ func (w simulation) leader() *env.Node {
 	return nil
 }
 
+// callTransfer calls TransferLeadership at a node, without a deadline.
+func callTransfer(via *env.Node, to paxos.NodeID) error {
+	return via.Call("TransferLeadership", env.Never, func(c *env.Call) error {
+		c.Target = to
+		return c.Member.TransferLeadership(c.Context, to)
+	})
+}
+
 // TestLeadershipTransferKeepsServing makes each node the leader in turn. Some client must get a
 // response within any three round trips and a few fsyncs: half a round trip for the request, one for
 // each phase, and half for the response to a follower. That also holds while clients read, although
@@ -49,12 +58,7 @@ func TestLeadershipTransferKeepsServing(t *testing.T) {
 				var results []error
 				to := w.Nodes[(i+1)%3]
 				via := w.Nodes[i/3%3] // the leader, or another node
-				w.Go(func() {
-					results = append(results, via.Call("TransferLeadership", env.Never, func(c *env.Call) error {
-						c.Target = to.ID
-						return c.Member.TransferLeadership(c.Context, to.ID)
-					}))
-				})
+				w.Go(func() { results = append(results, callTransfer(via, to.ID)) })
 				w.runUntil(w.Now + 20*delay + time.Duration(i)*time.Millisecond)
 				require.Nil(t, w.Violation)
 				require.Equal(t, to.ID, w.leader().ID)

@@ -45,12 +45,7 @@ func (w simulation) keepsLeader(t *testing.T, timeouts time.Duration) {
 func (w simulation) transfer(t *testing.T, via, to paxos.NodeID) {
 	t.Helper()
 	var results []error
-	w.Go(func() {
-		results = append(results, w.Node(via).Call("TransferLeadership", env.Never, func(c *env.Call) error {
-			c.Target = to
-			return c.Member.TransferLeadership(c.Context, to)
-		}))
-	})
+	w.Go(func() { results = append(results, callTransfer(w.Node(via), to)) })
 	w.runUntil(w.Now + w.Timeout())
 	require.Equal(t, []error{nil}, results)
 }

@@ -21,12 +21,7 @@ func TestLeadershipMovesWhileTheLinksAreFull(t *testing.T) {
 		if !atLeader {
 			via = to
 		}
-		w.Go(func() {
-			_ = via.Call("TransferLeadership", env.Never, func(c *env.Call) error {
-				c.Target = to.ID
-				return c.Member.TransferLeadership(c.Context, to.ID)
-			})
-		})
+		w.Go(func() { _ = callTransfer(via, to.ID) })
 		t.Logf("%v leads after %d leader timeouts", to, w.awaitLeader(t, to.ID, 12))
 		w.keepsLeader(t, 10)
 	}
