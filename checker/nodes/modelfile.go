@@ -107,6 +107,9 @@ func readModelFile(path string) (specs []*modelSpec, err error) {
 	}
 	// Package textfile would decode the file, but it needs another module. This package must import
 	// only the standard library, because its users' modules have no go.sum.
+	if bytes.Contains(data, []byte{0}) {
+		return nil, fmt.Errorf("%s:1: the file has zero bytes, as in UTF-16: save it as UTF-8", path)
+	}
 	data = bytes.TrimPrefix(data, []byte("\ufeff"))
 	if offset, err := strictjson.Check(data); err != nil {
 		return nil, fmt.Errorf("%s:%d: %w", path, strictjson.LineAt(data, offset), err)

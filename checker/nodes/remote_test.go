@@ -246,7 +246,7 @@ func TestInvalidModelFiles(t *testing.T) {
 		`[{"name": "a", "size": 1}]`:           `models.json:1: the model has no "command"`,
 		`[{"name": "a", "command": ["true"]}]`: "models.json:1: model a: size is 0",
 		"\ufeff[]":                             "models.json:1: the file must hold an array of models",
-		"\xff\xfe[\x00":                        "models.json:1: invalid character",
+		"\xff\xfe[\x00":                        "models.json:1: the file has zero bytes, as in UTF-16",
 		"[\n{\"name\": \"\xe9\"}]":             "models.json:2: a string is not valid UTF-8",
 		`[{"size": 1, "size": 2}]`:             `models.json:1: duplicate field "size"`,
 		`[{"name": "\u001b[2J", "size": 1, "command": ["true"]}]`: `model "\x1b[2J" has a control character`,

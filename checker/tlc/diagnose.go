@@ -94,6 +94,10 @@ func (p *parser) inputError() error {
 	switch {
 	case p.problem.code == codeParseFailed:
 		return p.sanyError()
+	case strings.Contains(text, "Module-Table lookup failure") && p.sany.last != "":
+		// SANY has crashed on its last file, and TLC blames the root module.
+		return &InputError{File: p.path(p.sany.last), Line: 1, Parse: true,
+			Msg: "TLC finds no module here: save the file as UTF-8, with the line ---- MODULE " + p.sany.last + " ----"}
 	case isConfig(p.problem.code):
 		line := 0
 		if _, after, ok := strings.Cut(text, "at line "); ok {

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/internal/testutil/saveas"
+	"multipaxos/internal/testutil/testenv"
 	"multipaxos/internal/text/textfile"
 )
 
@@ -28,11 +29,23 @@ func TestModelsAreReadInEverySavedForm(t *testing.T) {
 	}
 }
 
+func TestLongModuleThatTLCCannotDecodeIsNamed(t *testing.T) {
+	testenv.Need(t, testenv.CI)
+	testenv.NeedTLC(t)
+	m, dir := spec("Counter", "Spec"), t.TempDir()
+	m.Module = filepath.Join(dir, "M.tla")
+	base := filepath.Join(dir, "Base.tla")
+	require.NoError(t, textfile.Write(m.Module, "---- MODULE M ----\nEXTENDS Base\n====\n"))
+	require.NoError(t, textfile.Write(base, saveas.Variants("---- MODULE Base ----\n====\n")["UTF-16LE"]))
+	_, err := Run(t.Context(), m)
+	assert.ErrorContains(t, err, base+":1: TLC finds no module here: save the file as UTF-8")
+}
+
 func TestConfigurationThatTLCCannotDecodeIsRefused(t *testing.T) {
 	for name, saved := range saveas.Variants("INIT Init\nNEXT Next\n") {
 		err := checkCharacters(writeConfig(t, saved))
 		if strings.Contains(name, "UTF-16") || name == "byte-order mark" {
-			assert.ErrorContains(t, err, "M.cfg:1: TLC would ignore the rest of the file", name)
+			assert.Regexp(t, "M.cfg:1: TLC would ignore .*save the file as UTF-8", err, name)
 		} else {
 			assert.NoError(t, err, name)
 		}
