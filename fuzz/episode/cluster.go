@@ -51,11 +51,12 @@ func Calls(cluster runs.Run, client int) []runs.Call {
 	return slices.Repeat([]runs.Call{runs.CallDeposit}, 8)
 }
 
-// cluster returns the cluster of the walk. The walk goes on drawing from d, so even a plain cluster
-// must make the draws whose results it overwrites.
-func (w Walk) cluster(d steer.Dice) runs.Run {
-	r := RandomCluster(steer.NewDice(uint64(d.Random.Uint32())))
-	r = Resize(r, cmp.Or(w.Nodes, max(r.Nodes, 3, w.minMembers())))
+// cluster returns the cluster of the walk, and the number of members at which removals stop. That
+// number is drawn last, so even a plain cluster must make the draws whose results it overwrites.
+func (w Walk) cluster() (r runs.Run, minMembers int) {
+	d := steer.NewDice(w.Seed)
+	r = RandomCluster(steer.NewDice(uint64(d.Random.Uint32())))
+	r = Resize(r, cmp.Or(w.Nodes, max(r.Nodes, 3, w.membersForProbes())))
 	r.Operations = runs.MaxOperations
 	r.Reads = !d.OneIn(8)
 	r.Learners = d.OneIn(3)
@@ -96,7 +97,13 @@ func (w Walk) cluster(d steer.Dice) runs.Run {
 	if w.Adapt != nil {
 		r = w.Adapt(r)
 	}
-	return r
+
+	// A single member has no competitor, and its cluster seldom grows again.
+	minMembers = 2
+	if d.OneIn(8) {
+		minMembers = 1
+	}
+	return r, max(minMembers, w.membersForProbes())
 }
 
 // probeEvery is the number of acts between two probes. More frequent probes would see much the same
@@ -119,9 +126,9 @@ func (w Walk) addProbes(cluster *runs.Run) {
 	}
 }
 
-// minMembers returns the number of members that the probes need, at which removals stop. A faulty
-// minority of one node needs three members, and one of two nodes needs five.
-func (w Walk) minMembers() (members int) {
+// membersForProbes returns the number of members that the probes need. A faulty minority of one
+// node needs three members, and one of two nodes needs five.
+func (w Walk) membersForProbes() (members int) {
 	switch w.Probes {
 	case LastingFaults:
 		members = [...]int{0, 0, 3, 3, 5}[w.Seed%5]

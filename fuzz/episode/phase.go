@@ -112,7 +112,7 @@ func (w *walker) timer(only ...paxos.TimerKind) interruption {
 func (w *walker) clientTurn(byReader bool) interruption {
 	return func(node paxos.Address) {
 		w.triggerAny(sim.ClientTurn, func(rank int) bool {
-			e := w.view.Pending(rank) // A client may have moved to another node since its turn was scanned.
+			e := w.view.Pending(rank) // A client may have moved to another node since its turn was copied.
 			isReader := e.Client >= len(w.nodes)
 			return e.Node == node && isReader == byReader
 		})

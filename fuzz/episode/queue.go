@@ -11,18 +11,22 @@ import (
 )
 
 // This file keeps a copy of the simulator's pending events: messages, timers, clients' turns and
-// restarts. The walker, which steers a long random run, looks at them before each of its thousands
-// of acts. An act changes few events, so updating a copy costs far less than reading them all. The
-// rank of an event is its position by due time.
+// restarts. A long random walk looks at them before each of its thousands of acts. An act changes
+// few events, so updating a copy costs far less than reading them all. The rank of an event is its
+// position by due time.
 
-// A queue holds the pending events that an act can select.
+// A queue holds the pending events that an act can select, and finds those of one kind quickly.
 //
-// Under go test -fuzz, each comparison in Go is a call into the fuzzer. So each event's class is a
-// byte in a slice of its own, which bytes.IndexByte searches in assembly.
+// Under go test -fuzz, each comparison in Go is a call into the fuzzer. So each event has a class,
+// which is a byte in a slice of its own, and bytes.IndexByte searches that slice in assembly.
 type queue struct {
 	// These parallel slices are indexed by the rank of an event.
 	events  []event
 	classes []class
+
+	// isWithheld reports whether ranksOf is to leave out a message between two nodes. When its
+	// result changes for a message, call classify.
+	isWithheld func(*event) bool
 
 	messages   int                                    // how many events are messages
 	remote     int                                    // how many messages are between two nodes
@@ -40,37 +44,34 @@ type event struct {
 	isRemote  bool // it is a message between two nodes
 }
 
-// A class is what a walker searches events by. It is an event's sim.PendingKind (message, timer,
-// turn or restart), or one of the two constants below.
+// A class is an event's sim.PendingKind (message, timer, turn or restart), or one of two constants.
 type class = byte
 
-// withheld is the class of a message between two nodes that is late or blocked, and of the
-// simulator's own events.
-const withheld class = 255
+const (
+	skipped class = 255 // a withheld message, or one of the simulator's own events
+	unread  class = 254 // a new event, while update runs
+)
 
-// unread is the class of a new event while scan runs.
-const unread class = 254
-
-// scan brings the queue up to date. It reads new events last, when their ranks are final.
-func (w *walker) scan() {
-	for _, c := range w.view.Changes() {
+// update brings the queue up to date. It reads new events last, when their ranks are final.
+func (q *queue) update(v sim.View) {
+	for _, c := range v.Changes() {
 		switch {
-		case c.Rank >= len(w.events): // the change lies beyond the copy
+		case c.Rank >= len(q.events): // the change lies beyond the copy
 		case c.IsNew:
-			w.insertUnread(c.Rank)
+			q.insertUnread(c.Rank)
 		default:
-			w.delete(c.Rank)
+			q.delete(c.Rank)
 		}
 	}
-	ranks := min(w.view.Len(), steer.MaxRanks) // how many events an act can select
-	for len(w.events) > ranks {
-		w.delete(ranks)
+	ranks := min(v.Len(), steer.MaxRanks) // how many events an act can select
+	for len(q.events) > ranks {
+		q.delete(ranks)
 	}
-	for len(w.events) < ranks {
-		w.insertUnread(len(w.events))
+	for len(q.events) < ranks {
+		q.insertUnread(len(q.events))
 	}
-	for rank := bytes.IndexByte(w.classes, unread); rank >= 0; rank = bytes.IndexByte(w.classes, unread) {
-		w.read(rank)
+	for rank := bytes.IndexByte(q.classes, unread); rank >= 0; rank = bytes.IndexByte(q.classes, unread) {
+		q.set(rank, v.Pending(rank))
 	}
 }
 
@@ -79,23 +80,22 @@ func (q *queue) insertUnread(rank int) {
 	q.classes = insert(q.classes, rank, unread)
 }
 
-// read copies the event of this rank from the simulator.
-func (w *walker) read(rank int) {
-	p := w.view.Pending(rank)
+// set fills in the unread event of this rank.
+func (q *queue) set(rank int, p sim.Pending) {
 	e := event{id: p.ID, traceID: p.Message, to: p.Node}
 	c := class(p.Kind)
 	if m := p.Envelope.Message; m != nil {
 		e.kind = steer.KindOf(m)
 		e.isMessage = true
 		e.isRemote = p.Envelope.From != p.Node
-		w.lastID = max(w.lastID, p.ID)
+		q.lastID = max(q.lastID, p.ID)
 	} else if p.Kind == sim.Message { // The simulator's own events have that Kind too.
-		c = withheld
+		c = skipped
 	}
-	w.count(&e, 1)
-	w.events[rank] = e
-	w.classes[rank] = c
-	w.classify(rank)
+	q.count(&e, 1)
+	q.events[rank] = e
+	q.classes[rank] = c
+	q.classify(rank)
 }
 
 // insert is slices.Insert without the comparisons that it needs for several values.
@@ -106,25 +106,24 @@ func insert[T any](list []T, i int, value T) []T {
 	return list
 }
 
-// classify notes whether a message between two nodes is withheld: it is late, blocked or a copy.
-// When one of these changes, classify must be called for each event that the change affects.
-func (w *walker) classify(rank int) {
-	switch e := &w.events[rank]; {
+// classify sets the class of the event of this rank, if that is a message between two nodes.
+func (q *queue) classify(rank int) {
+	switch e := &q.events[rank]; {
 	case !e.isRemote:
-	case e.id <= w.phase.lastLateID || w.phase.blocked[e.kind].Has(e.to) || w.copies[e.traceID]:
-		w.classes[rank] = withheld
+	case q.isWithheld(e):
+		q.classes[rank] = skipped
 	default:
-		w.classes[rank] = class(sim.Message)
+		q.classes[rank] = class(sim.Message)
 	}
 }
 
-// ranksOf yields the ranks of the events of one class. That leaves out withheld messages.
+// ranksOf yields the ranks of the events of one kind, except for withheld messages.
 func (q *queue) ranksOf(wanted sim.PendingKind) iter.Seq[int] {
 	return func(yield func(int) bool) {
 		for rank := 0; ; rank++ {
-			skipped := bytes.IndexByte(q.classes[rank:], class(wanted))
-			rank += skipped
-			if skipped < 0 || !yield(rank) {
+			gap := bytes.IndexByte(q.classes[rank:], class(wanted))
+			rank += gap
+			if gap < 0 || !yield(rank) {
 				return
 			}
 		}
@@ -135,6 +134,12 @@ func (q *queue) delete(rank int) {
 	q.count(&q.events[rank], -1)
 	q.events = append(q.events[:rank], q.events[rank+1:]...)
 	q.classes = append(q.classes[:rank], q.classes[rank+1:]...)
+}
+
+// forget makes the queue ignore a message that an act is about to drop.
+func (q *queue) forget(rank int) {
+	q.count(&q.events[rank], -1)
+	q.events[rank] = event{} // so that update does not subtract it again
 }
 
 // count adds n, which is 1 or -1, to the counters that include the event.

@@ -19,7 +19,7 @@ type queueAuditor struct {
 
 func (a *queueAuditor) Next(v sim.View) (sim.Act, bool) {
 	act, ok := a.walker.Next(v)
-	if ok && act.Kind == sim.Step && a.last.Kind != sim.Duplicate { // The next scan adds the copy.
+	if ok && act.Kind == sim.Step && a.last.Kind != sim.Duplicate { // The next update adds the copy.
 		a.audits++
 		if !a.matches(v) {
 			a.wrong++
@@ -36,7 +36,7 @@ func (a *queueAuditor) matches(v sim.View) bool {
 		if v.Counts(sim.Drop, rank) &&
 			(p.ID <= a.phase.lastLateID || a.copies[p.Message] ||
 				a.phase.blocked[steer.KindOf(p.Envelope.Message)].Has(p.Node)) {
-			want = withheld
+			want = skipped
 		}
 		if a.events[rank].id != p.ID || a.classes[rank] != want || a.events[rank].traceID != p.Message {
 			return false
@@ -48,8 +48,8 @@ func (a *queueAuditor) matches(v sim.View) bool {
 // With a stale entry, a walk would still pass, but a saved input would give another run.
 func TestQueueOfWalkerMirrorsPendingEvents(t *testing.T) {
 	for seed := range uint64(5) {
-		w, cluster := Walk{Seed: seed}.newWalker()
-		auditor := &queueAuditor{walker: w}
+		cluster := Walk{Seed: seed}.AsRun()
+		auditor := &queueAuditor{walker: cluster.NewScheduler().(*walker)}
 		_, err := cluster.By(auditor).Do(nil)
 		require.NoError(t, err)
 		assert.Greater(t, auditor.audits, 1000, "seed %d", seed)
@@ -65,8 +65,7 @@ type flooder struct {
 
 func (f *flooder) Next(v sim.View) (sim.Act, bool) {
 	const copies = 400
-	f.view = v
-	f.scan()
+	f.update(v)
 	if f.audits++; !f.matches(v) {
 		f.wrong++
 	}
@@ -81,8 +80,8 @@ func (f *flooder) Next(v sim.View) (sim.Act, bool) {
 
 // An act can select only the first 256 events, so others leave the queue and enter it again.
 func TestQueueOfWalkerKeepsTheFirstOfManyEvents(t *testing.T) {
-	w, cluster := Walk{}.newWalker()
-	f := &flooder{walker: w}
+	cluster := Walk{}.AsRun()
+	f := &flooder{walker: cluster.NewScheduler().(*walker)}
 	_, err := cluster.By(f).Do(nil)
 	require.NoError(t, err)
 	assert.Greater(t, f.longest, 300)

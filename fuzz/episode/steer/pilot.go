@@ -105,6 +105,17 @@ const Nobody = paxos.Addresses(0)
 // AllBut returns the set of all nodes except one.
 func AllBut(a paxos.Address) paxos.Addresses { return ^paxos.AddressesOf(a) }
 
+// CompareBallots orders ballots for the functions of package slices.
+func CompareBallots(a, b paxos.Ballot) int {
+	switch {
+	case a.Less(b):
+		return -1
+	case b.Less(a):
+		return 1
+	}
+	return 0
+}
+
 // LeaderRole returns the Leader of a node, or nil if the node is down or not yet a voter.
 func (p *Pilot) LeaderRole(a paxos.Address) *paxos.Leader {
 	if n := p.View.Node(a); n != nil {
