@@ -9,34 +9,27 @@ import (
 )
 
 // This file has the actions of which the episodes of a plan consist: an election, clients' calls,
-// and time passing. Most happen at the node p.actor. deliverAll then delivers the messages that the
-// episode lets through, until the episode has used up p.stepsLeft.
+// and time passing. Most are methods of an exchange, a period in which one node acts (x.actor), and
+// only a group of nodes receives messages. Each action delivers the messages that follow from it,
+// as far as the exchange admits them and has steps left.
 
-// elect lets p.actor campaign.
-func (p *player) elect() {
-	if p.OneIn(4) {
-		p.callWrite(p.actor) // it competes with the votes that the election reports
-	}
-	p.campaign()
-}
-
-// campaign runs phase 1 at p.actor. It tries again if it learns of a higher ballot.
-func (p *player) campaign() {
-	if l := p.LeaderRole(p.actor); l != nil && l.Scout != nil {
-		p.retransmit()
+// campaign runs phase 1 at the actor. It tries again if it learns of a higher ballot.
+func (x *exchange) campaign() {
+	if l := x.LeaderRole(x.actor); l != nil && l.Scout != nil {
+		x.retransmit()
 	}
 	for range 3 {
-		if l := p.LeaderRole(p.actor); l == nil || l.Leads() || l.Scout != nil || p.stepsLeft <= 0 {
+		if l := x.LeaderRole(x.actor); l == nil || l.Leads() || l.Scout != nil || x.stepsLeft <= 0 {
 			return
 		}
-		p.Do(sim.Act{Kind: sim.Campaign, Which: uint8(p.actor - 1)})
-		p.deliverAll()
+		x.Do(sim.Act{Kind: sim.Campaign, Which: uint8(x.actor - 1)})
+		x.deliverAll()
 	}
 }
 
-// retransmit lets the Scout or the Commanders of p.actor send again.
-func (p *player) retransmit() {
-	l := p.LeaderRole(p.actor)
+// retransmit lets the Scout or the Commanders of the actor send again.
+func (x *exchange) retransmit() {
+	l := x.LeaderRole(x.actor)
 	if l == nil {
 		return
 	}
@@ -48,72 +41,62 @@ func (p *player) retransmit() {
 		roles = append(roles, c.ID())
 	}
 	for _, role := range roles {
-		p.fireTimer(func(t sim.Pending) bool { return t.Node == p.actor && t.Timer.Role == role })
+		x.fireTimer(func(t sim.Pending) bool { return t.Node == x.actor && t.Timer.Role == role })
 	}
-	p.deliverAll()
+	x.deliverAll()
 }
 
-// serve lets clients call, most of them at p.actor.
-func (p *player) serve() {
-	for range oneOf(p, 1, 1, 1, 1, 2, 2, 3) {
-		at := p.actor
-		if p.OneIn(5) {
-			at = oneOf(p, p.Nodes...)
-			p.group = p.group.With(at)
-			p.block(steer.Decision, p.blocked[steer.Decision]&steer.AllBut(at))
-		}
-		p.call(at, p.OneIn(8))
-		if p.OneIn(2) {
-			p.deliverAll()
-		}
-	}
-}
-
-// read lets a client read at p.actor. The responses may be left for a later read.
-func (p *player) read() {
-	if p.OneIn(4) {
+// read lets a client read at the actor. The responses may be left for a later read.
+func (x *exchange) read() {
+	if x.OneIn(4) {
 		// Told is the response of another node to a read.
-		p.block(steer.Told, steer.Everyone)
+		x.block(steer.Told, steer.Everyone)
 	}
-	p.callRead(p.actor)
-	p.deliverAll()
-	if p.OneIn(4) {
-		p.idle()
+	x.callRead(x.actor)
+	x.deliverAll()
+	if x.OneIn(4) {
+		x.idle()
 	}
 }
 
 // idle lets a few timers of the group fire: retransmissions, heartbeats and failure detection.
-func (p *player) idle() {
-	for range oneOf(p, 1, 2, 4, 12) {
-		p.fireTimer(func(t sim.Pending) bool { return p.group.Has(t.Node) && !p.OneIn(4) })
-		p.deliverAll()
+func (x *exchange) idle() {
+	for range x.oneOf(1, 2, 4, 12) {
+		x.fireTimer(func(t sim.Pending) bool { return x.group.Has(t.Node) && !x.OneIn(4) })
+		x.deliverAll()
 	}
+}
+
+// fire fires a timer of a node, and delivers the messages that follow.
+func (x *exchange) fire(node paxos.Address, timer paxos.TimerKind) {
+	x.fireTimer(func(t sim.Pending) bool { return t.Node == node && t.Timer.Kind == timer })
+	x.deliverAll()
 }
 
 // catchUp gives a group the time to bring its nodes up to date, and to admit new disks.
-func (p *player) catchUp() {
+func (p *player) catchUp(leader paxos.Address) {
 	group := steer.Everyone
 	if p.OneIn(3) {
-		group = p.chooseGroup()
+		group = p.chooseGroup(leader)
 	}
-	p.settle(group)
+	p.settle(leader, group)
 }
 
-// settle delivers all new messages within a group, and fires timers, until none of its nodes lags
-// or it seems stuck.
-func (p *player) settle(group paxos.Addresses) {
-	p.links = links{group: group, stepsLeft: oneOf(p, 250, 250, 250, 40)}
+// settle elects a leader, delivers all new messages within a group, and fires timers, until none of
+// the group's nodes lags or it seems stuck.
+func (p *player) settle(leader paxos.Address, group paxos.Addresses) {
+	x := p.begin(exchange{actor: leader, group: group, stepsLeft: p.oneOf(250, 250, 250, 40)})
 	if p.View.Slots() == 0 { // the cluster has yet to form, so late messages arrive too
-		p.stepsLeft = 250
-		p.lateKinds = steer.AllKinds
-		p.lateFirstChance = 1
+		x.stepsLeft = 250
+		x.lateKinds = steer.AllKinds
+		x.lateFirstChance = 1
 	}
-	for timers := 0; timers < 24 && p.stepsLeft > 0; timers++ {
-		if l := p.LeaderRole(p.actor); l != nil && !l.Leads() && l.Scout == nil && timers%4 == 0 {
-			p.Do(sim.Act{Kind: sim.Campaign, Which: uint8(p.actor - 1)})
+	for timers := 0; timers < 24 && x.stepsLeft > 0; timers++ {
+		if l := p.LeaderRole(leader); l != nil && !l.Leads() && l.Scout == nil && timers%4 == 0 {
+			p.Do(sim.Act{Kind: sim.Campaign, Which: uint8(leader - 1)})
 		}
-		p.deliverAll()
-		lagging := p.Lagging(p.actor) & group
+		x.deliverAll()
+		lagging := p.Lagging(leader) & group
 		if p.adversary != nil {
 			lagging &^= p.adversary.hiddenFrom
 		}
@@ -123,7 +106,7 @@ func (p *player) settle(group paxos.Addresses) {
 		if timers%3 == 2 {
 			lagging = group // the leader may have to retransmit, or to tell others that they lag
 		}
-		p.fireTimer(func(t sim.Pending) bool {
+		x.fireTimer(func(t sim.Pending) bool {
 			return lagging.Has(t.Node) && t.Timer.Kind != paxos.CheckpointTimeout && t.Timer.Kind != paxos.FollowTimeout
 		})
 	}

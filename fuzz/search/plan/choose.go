@@ -15,10 +15,10 @@ import (
 
 // chooseReader returns a node, most often one that lags.
 func (p *player) chooseReader() paxos.Address {
-	if lagging := p.Lagging(p.actor).List(); len(lagging) > 0 && !p.OneIn(3) {
-		return oneOf(p, lagging...)
+	if lagging := p.Lagging(p.last.actor).List(); len(lagging) > 0 && !p.OneIn(3) {
+		return p.oneOf(lagging...)
 	}
-	return oneOf(p, p.Nodes...)
+	return p.oneOf(p.Nodes...)
 }
 
 // chooseLeader returns a node that is active (in phase 2) or scouting (in phase 1), or else a
@@ -33,7 +33,7 @@ func (p *player) chooseLeader() paxos.Address {
 	if len(leaders) == 0 {
 		return p.chooseCandidate()
 	}
-	return oneOf(p, leaders...)
+	return p.oneOf(leaders...)
 }
 
 // chooseCandidate returns a node that could lead but does not, or else any node.
@@ -48,17 +48,19 @@ func (p *player) chooseCandidate() paxos.Address {
 	return p.Nodes[first]
 }
 
-// chooseGroup returns a set of nodes that includes p.actor: most often a bare majority of the
+// chooseGroup returns a set of nodes that includes the actor: most often a bare majority of the
 // members that it knows, and otherwise one member less, the leader alone, or all.
-func (p *player) chooseGroup() paxos.Addresses {
-	members := p.MembersAt(p.actor)
+func (p *player) chooseGroup(actor paxos.Address) paxos.Addresses {
+	members := p.MembersAt(actor)
 	majority := members.Len()/2 + 1
-	size := oneOf(p, majority, majority, majority, majority, majority, majority-1, 1, len(p.Nodes))
-	group := paxos.AddressesOf(p.actor)
+	size := p.oneOf(majority, majority, majority, majority, majority, majority-1, 1, len(p.Nodes))
+	group := paxos.AddressesOf(actor)
 	order := p.shuffled(p.Nodes)
 	if p.OneIn(2) {
 		// An adversary prefers the nodes that cannot correct the leader.
-		slices.SortStableFunc(order, func(a, b paxos.Address) int { return p.knowsBetter(a) - p.knowsBetter(b) })
+		slices.SortStableFunc(order, func(a, b paxos.Address) int {
+			return p.knowsBetter(a, actor) - p.knowsBetter(b, actor)
+		})
 	}
 	for _, a := range order {
 		joins := (group & members).Len() < size
@@ -72,10 +74,10 @@ func (p *player) chooseGroup() paxos.Addresses {
 	return group
 }
 
-// knowsBetter counts what a node could tell p.actor: a later decision, and a higher ballot. If one
-// of the two nodes is down or not yet a voter, the count is the highest, 2.
-func (p *player) knowsBetter(a paxos.Address) (reasons int) {
-	n, leader := p.View.Node(a), p.View.Node(p.actor)
+// knowsBetter counts what a node could tell the actor: a later decision, and a higher ballot. If
+// one of the two nodes is down or not yet a voter, the count is the highest, 2.
+func (p *player) knowsBetter(a, actor paxos.Address) (reasons int) {
+	n, leader := p.View.Node(a), p.View.Node(actor)
 	if n == nil || leader == nil || n.Leader == nil || leader.Leader == nil {
 		return 2
 	}
@@ -98,46 +100,46 @@ func (p *player) nonvoter() paxos.Address {
 	return 0
 }
 
-// chooseRival returns a node other than p.actor, if there is one.
-func (p *player) chooseRival() paxos.Address {
-	return p.Nodes[(int(p.actor)+p.Random.IntN(max(1, len(p.Nodes)-1)))%len(p.Nodes)]
+// chooseRival returns a node other than the actor, if there is one.
+func (p *player) chooseRival(actor paxos.Address) paxos.Address {
+	return p.Nodes[(int(actor)+p.Random.IntN(max(1, len(p.Nodes)-1)))%len(p.Nodes)]
 }
 
-// chooseInformed returns a node that is not the victim and has executed the most slots. Among
-// several, it prefers a leader.
-func (p *player) chooseInformed() paxos.Address {
-	best, highest := p.actor, paxos.Slot(0)
-	for _, a := range p.shuffled(p.Nodes) {
-		l := p.LeaderRole(a)
-		if l == nil || p.adversary.victim.Has(a) {
+// chooseInformed returns a node that has executed the most slots, and among several a leader. It
+// leaves out the adversary's victim, the node that is to learn no decision.
+func (a *adversary) chooseInformed() paxos.Address {
+	best, highest := a.last.actor, paxos.Slot(0)
+	for _, node := range a.shuffled(a.Nodes) {
+		l := a.LeaderRole(node)
+		if l == nil || a.victim.Has(node) {
 			continue
 		}
-		score := 2 * p.View.Node(a).Replica.Slot
+		score := 2 * a.View.Node(node).Replica.Slot
 		if l.Leads() {
 			score++
 		}
 		if score > highest {
-			best, highest = a, score
+			best, highest = node, score
 		}
 	}
 	return best
 }
 
-// chooseQuorum returns p.actor and a bare majority of the members that it knows. It often avoids
+// chooseQuorum returns the actor and a bare majority of the members that it knows. It often avoids
 // other leaders, which then do not notice that they are deposed.
-func (p *player) chooseQuorum() paxos.Addresses {
-	members := p.MembersAt(p.actor)
+func (p *player) chooseQuorum(actor paxos.Address) paxos.Addresses {
+	members := p.MembersAt(actor)
 	order := p.shuffled(members.List())
 	if p.OneIn(2) {
 		reasonsToAvoid := func(a paxos.Address) int {
 			if l := p.LeaderRole(a); l != nil && l.Active {
-				return 1 + p.knowsBetter(a)
+				return 1 + p.knowsBetter(a, actor)
 			}
-			return p.knowsBetter(a)
+			return p.knowsBetter(a, actor)
 		}
 		slices.SortStableFunc(order, func(a, b paxos.Address) int { return reasonsToAvoid(a) - reasonsToAvoid(b) })
 	}
-	group := paxos.AddressesOf(p.actor)
+	group := paxos.AddressesOf(actor)
 	for _, a := range order {
 		if 2*(group&members).Len() <= members.Len() {
 			group = group.With(a)

@@ -8,8 +8,9 @@ import (
 // This file has the faults that a plan injects into its episodes. Each run draws its own subset of
 // them, so that some runs have much of one fault and none of another.
 //
-// A crashed node restarts at once. An episode keeps a node silent by leaving it out of p.group, the
-// nodes that receive messages.
+// A crashed node restarts at once; an episode keeps a node silent by giving it no messages. A fault
+// strikes during or after p.last, the latest exchange of messages, in which one node has acted (its
+// actor) and a group of nodes has received messages.
 
 // chooseFaults returns a random subset of the faults.
 func (p *player) chooseFaults() (faults []func()) {
@@ -29,15 +30,15 @@ func (p *player) chooseFaults() (faults []func()) {
 
 func (p *player) injectFault() {
 	if len(p.style.faults) > 0 {
-		oneOf(p, p.style.faults...)()
+		p.oneOf(p.style.faults...)()
 	}
 }
 
 // chooseVictim prefers the nodes that have just worked, because they have something to forget.
 func (p *player) chooseVictim() paxos.Address {
-	victim := oneOf(p, p.Nodes...)
-	if !p.group.Has(victim) {
-		victim = oneOf(p, p.Nodes...)
+	victim := p.oneOf(p.Nodes...)
+	if !p.last.group.Has(victim) {
+		victim = p.oneOf(p.Nodes...)
 	}
 	return victim
 }
@@ -72,8 +73,8 @@ func (p *player) restartEveryone() {
 // crashWithinStep crashes the receiver of the next message: before its writes, or after it has sent
 // some of its messages.
 func (p *player) crashWithinStep() {
-	if rank, found := p.nextMessage(); found {
-		kind := oneOf(p, sim.CrashBeforeWrites, sim.CrashAfterWrites, sim.CrashAfterWrites)
+	if rank, found := p.last.nextMessage(); found {
+		kind := p.oneOf(sim.CrashBeforeWrites, sim.CrashAfterWrites, sim.CrashAfterWrites)
 		p.Do(sim.Act{Kind: kind, Which: uint8(rank), How: uint8(p.Random.IntN(4))})
 		p.RestartAll()
 	}
@@ -87,7 +88,7 @@ func (p *player) checkpoint() {
 			continue
 		}
 		// The timer may fire twice, because the first checkpoint may be of an earlier state.
-		for range oneOf(p, 1, 2) {
+		for range p.oneOf(1, 2) {
 			p.Checkpoint(a)
 		}
 	}
@@ -104,10 +105,9 @@ func (p *player) retry() {
 // cluster gets to bring it up to date.
 func (p *player) wipe() {
 	if p.EraseDisk(p.chooseVictim()) && p.OneIn(2) {
-		// catchUp sets its own links, which say who receives what. The episode needs its own back.
-		interrupted := p.links
-		p.catchUp()
-		p.links = interrupted
+		interrupted := p.last // catchUp begins an exchange of its own
+		p.catchUp(interrupted.actor)
+		p.last = interrupted
 	}
 }
 
@@ -130,14 +130,14 @@ func (p *player) returnDisk() {
 // remove proposes the removal of a member. If a node has already been removed, remove sometimes
 // wipes a disk instead, because a former member can join again only with a new disk.
 func (p *player) remove() {
-	if p.MembersAt(p.actor).Len() < len(p.Nodes) && p.OneIn(3) {
+	if p.MembersAt(p.last.actor).Len() < len(p.Nodes) && p.OneIn(3) {
 		p.wipe()
 		return
 	}
-	p.proposeRemoval(p.chooseVictim())
+	p.last.proposeRemoval(p.chooseVictim())
 }
 
-// proposeRemoval lets p.actor propose to remove a member. Acts number the nodes from 0.
-func (p *player) proposeRemoval(member paxos.Address) {
-	p.Do(sim.Act{Kind: sim.Remove, Which: uint8(member - 1), How: uint8(p.actor - 1)})
+// proposeRemoval lets the actor propose to remove a member. Acts number the nodes from 0.
+func (x *exchange) proposeRemoval(member paxos.Address) {
+	x.Do(sim.Act{Kind: sim.Remove, Which: uint8(member - 1), How: uint8(x.actor - 1)})
 }

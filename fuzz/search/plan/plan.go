@@ -125,16 +125,6 @@ type Run struct {
 	Ends []End // one for each episode that was completed
 }
 
-// An End is the state of a run after an episode.
-type End struct {
-	Event uint64      // the last event of the trace
-	Acts  int         // the number of acts so far
-	Slots []SlotState // the different states of the slots that the nodes execute next
-
-	// Unpromised says that a node leads although a majority could still vote in a lower ballot.
-	Unpromised bool
-}
-
 // EpisodeOf returns the index of the episode in which an event of the trace happened. After the end
 // of the faults, that is the number of episodes.
 func (r *Run) EpisodeOf(event uint64) int {
@@ -158,7 +148,7 @@ func (p Plan) AsRun() runs.Run {
 }
 
 func (p Plan) newPlayer() *player {
-	player := &player{plan: p, Dice: steer.NewDice(0)}
+	player := &player{plan: p, Dice: steer.NewDice(0), copies: map[uint64]bool{}}
 	player.Follow(player.play)
 	return player
 }

@@ -5,15 +5,10 @@ import (
 
 	"multipaxos/fuzz/episode/steer"
 	"multipaxos/impl/paxos"
-	"multipaxos/impl/sim"
 )
 
-// This file plays a plan: it turns the seed of each episode into acts for the simulator.
-//
-// An ordinary episode picks a node, p.actor, and a group of nodes that can receive messages. It
-// may inject a fault, and then lets p.actor campaign, serve clients or read. The messages that
-// cannot arrive stay in flight, and may arrive late, in another episode. Start reading at play and
-// playEpisode.
+// This file plays a plan: it turns the seed of each episode into acts for the simulator. Start
+// reading at play.
 
 // A player is the sim.Scheduler that plays a plan. Its methods are the script of its Pilot, so an
 // episode is a sequence of calls, and each call sees the effects of those before it.
@@ -22,13 +17,21 @@ type player struct {
 	steer.Dice // reseeded for each episode
 
 	plan      Plan
-	style     style
-	actor     paxos.Address // the node that campaigns, proposes or reads in this episode
-	network                 // says which messages arrive
-	adversary *adversary    // nil unless the plan is adversarial
+	style     style      // how often things happen in this run
+	adversary *adversary // nil unless the plan is adversarial
+	ends      []End      // the state after each episode so far
 
-	ends []End // the state after each episode so far
+	// last is the latest period in which messages were delivered. Faults and the next episode
+	// choose their nodes by those that were active in it.
+	last *exchange
+
+	lastLateID        uint64          // pending events up to this ID are late: from an earlier exchange
+	copies            map[uint64]bool // the messages that were duplicated; their copies are late, too
+	deliveriesToFault int             // counts down with each delivery; a fault strikes when it reaches 0
 }
+
+// never is the deliveriesToFault of an episode in which no fault strikes between deliveries.
+const never = 0
 
 // The parts of a plan draw from different streams of the dice, in case their seeds are equal.
 const styleStream, episodeStream, challengeStream = 0, 1, 2
@@ -40,23 +43,11 @@ func (p *player) play() {
 	}
 	p.Reseed(uint64(p.plan.Style), styleStream)
 	p.chooseStyle()
-	p.actor = p.Nodes[0]
+	p.begin(exchange{actor: p.Nodes[0]})
 	if len(p.plan.Cluster.Acts) == 0 && !p.OneIn(8) {
 		p.bootstrap()
 	}
-	playEpisode := p.playEpisode
-	if p.plan.Split {
-		playEpisode = p.playSplit // each episode is a partition
-	}
-	if p.plan.IsAdversarial() {
-		p.chooseAdversary() // the episodes try to get a slot decided twice
-		playEpisode = p.playAdversary
-		if p.plan.Sequel {
-			playEpisode = p.chooseSequel() // the same, with fewer assumptions about the protocol
-		} else if p.plan.Turnover {
-			playEpisode = p.playTurnover // the same, while the members change
-		}
-	}
+	playEpisode := p.chooseEpisodes()
 	for i, seed := range p.plan.Episodes {
 		if p.adversary != nil && p.adversary.decidedTwice {
 			break
@@ -68,106 +59,46 @@ func (p *player) play() {
 		}
 		playEpisode()
 		if !p.plan.SkipEnds {
-			p.ends = append(p.ends, p.end())
+			end := inspector{p.View, p.decision}.end()
+			end.Acts = p.Acts
+			p.ends = append(p.ends, end)
 		}
 	}
 	if p.adversary != nil {
 		p.Reseed(uint64(p.plan.Challenge), challengeStream)
 		p.markPendingLate()
-		p.challenge() // the adversary's last episode
+		p.adversary.challenge() // the adversary's last episode
 	}
 	if p.plan.SkipRecovery {
 		p.View.Stop() // skips the recovery, in which the cluster runs without faults
 	}
 }
 
-func oneOf[T any](p *player, list ...T) T { return steer.OneOf(p.Dice, list...) }
+// chooseEpisodes returns the function that plays each episode of the plan.
+func (p *player) chooseEpisodes() func() {
+	if p.plan.IsAdversarial() {
+		p.adversary = p.newAdversary()
+	}
+	switch {
+	case p.adversary == nil && p.plan.Split:
+		return p.playSplit // each episode is a partition
+	case p.adversary == nil:
+		return p.playOrdinary
+	case p.plan.Sequel:
+		return p.adversary.chooseSequel() // with few assumptions about the protocol
+	case p.plan.Turnover:
+		return p.adversary.playTurnover // while the members change
+	}
+	return p.adversary.playEpisode
+}
+
+// oneOf returns a random element of a list. Repeat an element to make it more likely.
+func (p *player) oneOf[T any](list ...T) T { return steer.OneOf(p.Dice, list...) }
 
 func (p *player) shuffled(nodes []paxos.Address) []paxos.Address {
 	nodes = slices.Clone(nodes)
 	p.Random.Shuffle(len(nodes), func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] })
 	return nodes
-}
-
-// A style says how often things happen in a run, in percent. A rare bug needs much of one thing and
-// none of another, so each run draws its own (Groce et al., Swarm Testing, ISSTA 2012).
-type style struct {
-	election  int // an episode begins with an election
-	fault     int // an episode begins with a fault
-	partial   int // phase 2 does not complete
-	blocked   int // one random kind of message does not arrive
-	late      int // messages of earlier episodes arrive
-	informed  int // followers learn what is decided
-	noCatchUp int // a node that lags is not brought up to date
-
-	faults []func() // the faults that the run may inject
-}
-
-func (p *player) chooseStyle() {
-	p.style = style{
-		election: oneOf(p, 30, 50, 75), fault: oneOf(p, 15, 50, 80), partial: oneOf(p, 0, 20, 40, 65),
-		blocked: oneOf(p, 0, 15, 40), late: oneOf(p, 0, 30, 50, 80), informed: oneOf(p, 5, 25, 70),
-		noCatchUp: oneOf(p, 0, 30, 70), faults: p.chooseFaults(),
-	}
-}
-
-// end returns the state of the run after an episode.
-func (p *player) end() End {
-	return End{Event: p.View.Events(), Acts: p.Acts, Slots: p.slotStates(), Unpromised: p.leadsUnpromised()}
-}
-
-// EndOf returns the state of a run that another Scheduler steers. Its Acts are 0.
-func EndOf(v sim.View) End {
-	observer := player{View: v, Nodes: v.Members()}
-	return observer.end()
-}
-
-// playEpisode plays one episode of an ordinary plan.
-func (p *player) playEpisode() {
-	p.RestartAll()
-	read := p.plan.Cluster.Reads && p.OneIn(3)
-	election := !read && p.Chance(p.style.election)
-	switch {
-	case read:
-		p.actor = p.chooseReader()
-	case p.OneIn(6):
-		p.actor = oneOf(p, p.Nodes...)
-	case election:
-		p.actor = p.chooseCandidate()
-	default:
-		p.actor = p.chooseLeader()
-	}
-	p.deliveriesToFault = never
-	if p.Chance(p.style.fault) {
-		p.injectFault()
-	}
-	if p.Chance(p.style.fault / 2) {
-		p.deliveriesToFault = 1 + p.Random.IntN(16)
-	}
-	if !read && !election && p.OneIn(6) {
-		p.catchUp()
-		return
-	}
-	p.connect(p.chooseGroup())
-	if read {
-		p.read()
-		return
-	}
-	if election {
-		p.elect()
-		if p.OneIn(4) {
-			p.connect(p.chooseGroup())
-		}
-	} else if p.OneIn(2) {
-		p.retransmit()
-	}
-	if !p.OneIn(8) && !(election && p.OneIn(4)) {
-		p.serve()
-	}
-	p.deliverAll()
-	if p.OneIn(8) {
-		p.idle()
-	}
 }
 
 // bootstrap forms the cluster without faults. The joiners, which are the nodes that are not members
@@ -177,5 +108,5 @@ func (p *player) bootstrap() {
 	if p.OneIn(2) {
 		members = members[:len(members)-p.plan.Cluster.Joiners]
 	}
-	p.settle(paxos.AddressesOf(members...))
+	p.settle(p.Nodes[0], paxos.AddressesOf(members...))
 }

@@ -17,30 +17,29 @@ import (
 // must survive: quorums that barely overlap, messages that outlive a ballot or a restart, and a
 // node that misses part of a membership change.
 //
-// Each episode hides decisions from some nodes, blocks some kinds of messages, and then lets the
-// node p.actor act. beginExchange limits the receivers to a group, and makes the messages in flight
-// late: they arrive only if their kind is in p.lateKinds.
+// Each episode hides decisions from some nodes, and begins an exchange: a period in which one node
+// acts, and only a group of nodes receives messages. The messages that earlier exchanges have left
+// in flight are late: they arrive only if their kind is among the exchange's lateKinds.
 
 // chooseSequel returns the function that plays each episode. A run has only a few kinds of
 // episodes, because most harm needs one kind several times in a row.
-func (p *player) chooseSequel() func() {
-	a := p.adversary
+func (a *adversary) chooseSequel() func() {
 	// Late messages arrive only when an episode asks for them, but then even from old ballots.
-	p.style.late = 0
+	a.style.late = 0
 	a.deliversOvertaken = true
-	p.actor = p.chooseLeader()
-	hidesVotes := !p.OneIn(4)
-	contest := func() { p.contest(hidesVotes) }
+	a.last.actor = a.chooseLeader()
+	hidesVotes := !a.OneIn(4)
+	contest := func() { a.contest(hidesVotes) }
 	episodes := []func(){contest, contest}
-	for range p.Random.IntN(4) {
-		episodes = append(episodes, oneOf(p, p.interrupt, p.interrupt, p.changeMembers, p.changeMembers,
-			p.deliverLate, p.restartFollowers, p.checkpoint, p.playAdversary))
+	for range a.Random.IntN(4) {
+		episodes = append(episodes, a.oneOf(a.interrupt, a.interrupt, a.changeMembers, a.changeMembers,
+			a.deliverLate, a.restartFollowers, a.checkpoint, a.playEpisode))
 	}
 	return func() {
-		p.RestartAll()
-		oneOf(p, episodes...)()
-		if !a.decidedTwice && len(p.uninformed()) > 0 && !p.OneIn(4) {
-			p.deliverLate() // a decision is at stake
+		a.RestartAll()
+		a.oneOf(episodes...)()
+		if !a.decidedTwice && len(a.uninformed()) > 0 && !a.OneIn(4) {
+			a.deliverLate() // a decision is at stake
 		}
 	}
 }
@@ -50,46 +49,48 @@ func (p *player) chooseSequel() func() {
 // If hidesVotes is set, phase 1 avoids the nodes that hold the latest vote, and the node that has
 // missed most elections. A leader then mostly gets a single vote, until the slot has votes for two
 // values. The votes that finally decide the slot overlap the promises as little as possible.
-func (p *player) contest(hidesVotes bool) {
-	latest, hasTwoValues := p.latestVoters()
-	order := p.shuffled(p.Nodes)
+func (a *adversary) contest(hidesVotes bool) {
+	latest, hasTwoValues := a.latestVoters()
+	order := a.shuffled(a.Nodes)
 	if hidesVotes {
-		order = withLast(withLast(order, p.lowestPromiser()), latest|p.furthestAhead())
+		order = withLast(withLast(order, a.lowestPromiser()), latest|a.furthestAhead())
 	}
-	p.actor = order[0]
-	if l := p.LeaderRole(p.actor); l != nil && l.Leads() && !p.OneIn(4) {
-		p.restart(p.actor) // so that it takes a new ballot
+	actor := order[0]
+	if l := a.LeaderRole(actor); l != nil && l.Leads() && !a.OneIn(4) {
+		a.restart(actor) // so that it takes a new ballot
 	}
 
 	// Phase 1. The complement ^members is the set of the nodes that are no members.
-	members := p.MembersAt(p.actor)
+	members := a.MembersAt(actor)
 	majority := members.Len()/2 + 1
-	promisers := paxos.AddressesOf(withLast(order, ^members)[:majority]...).With(p.actor)
+	promisers := paxos.AddressesOf(withLast(order, ^members)[:majority]...).With(actor)
 
-	others := steer.AllBut(p.actor)
-	someOthers := others & paxos.Addresses(p.Random.Uint32())
-	p.hideDecisionsFrom(p.adversary.victim | oneOf(p, steer.Everyone, steer.Everyone, others, someOthers))
-	p.beginExchange(promisers)
-	p.block(steer.Accept, steer.Everyone)
-	p.campaign()
+	others := steer.AllBut(actor)
+	someOthers := others & paxos.Addresses(a.Random.Uint32())
+	a.hideDecisionsFrom(a.victim | a.oneOf(steer.Everyone, steer.Everyone, others, someOthers))
+	x := a.beginExchange(actor, promisers)
+	x.block(steer.Accept, steer.Everyone)
+	x.campaign()
 
 	// Phase 2.
-	order = p.shuffled(p.Nodes)
-	voteCount := oneOf(p, 1, majority-1, majority, majority)
+	order = a.shuffled(a.Nodes)
+	voteCount := a.oneOf(1, majority-1, majority, majority)
 	switch {
 	case !hidesVotes: // the random order and count stay
-	case hasTwoValues != p.OneIn(4): // mostly if there are two values, and sometimes if there are not
-		order, voteCount = withLast(withLast(order, promisers), latest), majority
+	case hasTwoValues != a.OneIn(4): // mostly if there are two values, and sometimes if there are not
+		order = withLast(withLast(order, promisers), latest)
+		voteCount = majority
 	default:
-		order, voteCount = withLast(order, ^promisers), 1
+		order = withLast(order, ^promisers)
+		voteCount = 1
 	}
 	voters := paxos.AddressesOf(withLast(order, ^members)[:voteCount]...)
-	p.group = steer.Everyone
-	p.block(steer.Prepare, steer.Everyone)
-	p.block(steer.Accept, ^voters)
-	p.deliverAll()
-	if l := p.LeaderRole(p.actor); l != nil && l.Active && !p.Lagging(p.actor).Has(p.actor) {
-		p.propose()
+	x.group = steer.Everyone
+	x.block(steer.Prepare, steer.Everyone)
+	x.block(steer.Accept, ^voters)
+	x.deliverAll()
+	if l := a.LeaderRole(actor); l != nil && l.Active && !a.Lagging(actor).Has(actor) {
+		a.propose(x)
 	}
 }
 
@@ -138,7 +139,7 @@ func (p *player) lowestPromiser() (node paxos.Addresses) {
 
 // furthestAhead returns the nodes that have executed every slot that any node has.
 func (p *player) furthestAhead() paxos.Addresses {
-	ahead := paxos.AddressesOf(p.Nodes...) &^ p.Lagging(p.actor)
+	ahead := paxos.AddressesOf(p.Nodes...) &^ p.Lagging(p.last.actor)
 	if ahead.Len() == len(p.Nodes) {
 		return 0 // none is ahead of another
 	}
@@ -147,81 +148,81 @@ func (p *player) furthestAhead() paxos.Addresses {
 
 // interrupt restarts a node that waits for responses. The node then asks again, and first gets the
 // responses to the requests that it sent before the restart.
-func (p *player) interrupt() {
-	response := oneOf(p, steer.Promise, steer.Promise, steer.Accepted)
-	if p.plan.Cluster.Reads && p.OneIn(3) {
+func (a *adversary) interrupt() {
+	response := a.oneOf(steer.Promise, steer.Promise, steer.Accepted)
+	if a.plan.Cluster.Reads && a.OneIn(3) {
 		response = steer.Told
 	}
-	ask := func() {
+	// A node that is ahead has the most to forget.
+	actor := withLast(a.shuffled(a.Nodes), a.oneOf(steer.Nobody, a.Lagging(a.last.actor)))[0]
+	ask := func(x *exchange) {
 		if response == steer.Told {
-			p.callRead(p.actor)
-			p.deliverAll()
+			x.callRead(actor)
+			x.deliverAll()
 			return
 		}
-		p.campaign()
-		if l := p.LeaderRole(p.actor); l != nil && l.Active {
-			p.propose()
+		x.campaign()
+		if l := a.LeaderRole(actor); l != nil && l.Active {
+			a.propose(x)
 		}
 	}
-	// A node that is ahead has the most to forget.
-	p.actor = withLast(p.shuffled(p.Nodes), oneOf(p, steer.Nobody, p.Lagging(p.actor)))[0]
-	p.hideDecisionsFrom(steer.Everyone)
-	p.beginExchange(steer.Everyone)
-	p.block(response, steer.Everyone)
-	ask()
+	a.hideDecisionsFrom(steer.Everyone)
+	before := a.beginExchange(actor, steer.Everyone)
+	before.block(response, steer.Everyone)
+	ask(before)
 
-	p.restart(p.actor)
-	p.beginExchange(steer.Everyone)
-	p.lateKinds = steer.KindsOf(response)
-	p.lateFirstChance = 1
-	ask()
+	a.restart(actor)
+	after := a.beginExchange(actor, steer.Everyone)
+	after.lateKinds = steer.KindsOf(response)
+	after.lateFirstChance = 1
+	ask(after)
 }
 
 // deliverLate delivers the late messages of one kind, to one node or to all.
-func (p *player) deliverLate() {
-	p.hideDecisionsFrom(steer.Everyone)
-	p.beginExchange(oneOf(p, steer.Everyone, steer.Everyone, paxos.AddressesOf(oneOf(p, p.Nodes...))))
-	p.lateKinds = steer.KindsOf(oneOf(p, steer.Accept, steer.Accept, steer.Accept, steer.Accept,
+func (a *adversary) deliverLate() {
+	a.hideDecisionsFrom(steer.Everyone)
+	receivers := a.oneOf(steer.Everyone, steer.Everyone, paxos.AddressesOf(a.oneOf(a.Nodes...)))
+	x := a.beginExchange(a.last.actor, receivers)
+	x.lateKinds = steer.KindsOf(a.oneOf(steer.Accept, steer.Accept, steer.Accept, steer.Accept,
 		steer.Prepare, steer.Propose, steer.Accepted))
-	p.lateFirstChance = 1
-	p.deliverAll()
+	x.lateFirstChance = 1
+	x.deliverAll()
 }
 
 // changeMembers makes up to three changes of the members at once. One node, the laggard, stops
 // learning decisions at the slot lagsFrom, before they have all taken effect, and so keeps counting
 // the quorums of earlier members. A change takes effect Alpha slots after it is decided.
-func (p *player) changeMembers() {
-	a := p.adversary
-	p.actor = p.chooseInformed()
-	p.hideDecisionsFrom(steer.Nobody)
-	a.laggard = oneOf(p, p.Nodes...)
-	a.lagsFrom = paxos.Slot(p.View.Slots() + 1 + p.Random.IntN(3+p.plan.Cluster.Alpha))
-	p.beginExchange(steer.Everyone)
-	p.stepsLeft = 400
-	p.campaign()
+func (a *adversary) changeMembers() {
+	leader := a.chooseInformed()
+	a.hideDecisionsFrom(steer.Nobody)
+	a.laggard = a.oneOf(a.Nodes...)
+	a.lagsFrom = paxos.Slot(a.View.Slots() + 1 + a.Random.IntN(3+a.plan.Cluster.Alpha))
+	x := a.beginExchange(leader, steer.Everyone)
+	x.stepsLeft = 400
+	x.campaign()
 
-	p.block(steer.Accept, steer.Everyone)
-	joiners := slices.DeleteFunc(p.shuffled(p.Nodes), func(a paxos.Address) bool { return p.LeaderRole(a) != nil })
-	for i := range oneOf(p, 1, 2, 2, 3) {
+	x.block(steer.Accept, steer.Everyone)
+	joiners := slices.DeleteFunc(a.shuffled(a.Nodes), func(n paxos.Address) bool { return a.LeaderRole(n) != nil })
+	for i := range a.oneOf(1, 2, 2, 3) {
 		if i < len(joiners) {
-			p.fire(joiners[i], paxos.Retransmit)
-			p.fire(joiners[i], paxos.CatchupTimeout)
-		} else if len(joiners) == 0 || p.OneIn(4) {
-			p.proposeRemoval(oneOf(p, p.Nodes...))
-			p.deliverAll()
+			x.fire(joiners[i], paxos.Retransmit)
+			x.fire(joiners[i], paxos.CatchupTimeout)
+		} else if len(joiners) == 0 || a.OneIn(4) {
+			x.proposeRemoval(a.oneOf(a.Nodes...))
+			x.deliverAll()
 		}
 	}
-	p.block(steer.Accept, steer.Nobody)
-	p.deliverAll()
+	x.block(steer.Accept, steer.Nobody)
+	x.deliverAll()
 	for _, node := range joiners {
-		p.fire(node, paxos.CatchupTimeout)
+		x.fire(node, paxos.CatchupTimeout)
 	}
 
 	// The new members get a command decided, if possible without the node that lags.
 	a.victim = paxos.AddressesOf(a.laggard)
-	p.actor = p.chooseInformed()
-	p.hideDecisionsFrom(a.victim)
-	p.beginExchange(p.chooseQuorum())
-	p.campaign()
-	p.propose()
+	leader = a.chooseInformed()
+	a.hideDecisionsFrom(a.victim)
+	x = a.beginExchange(leader, a.chooseQuorum(leader))
+	x.campaign()
+	a.propose(x)
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"multipaxos/impl/paxos"
+	"multipaxos/impl/sim"
 )
 
 // This file measures how close a run has come to deciding a slot twice. After each episode of the
@@ -13,6 +14,29 @@ import (
 //
 // Nothing here fails a run. The voters of a slot depend on the membership, on which nodes may
 // disagree, so each state is computed from the view of one node, the observer.
+
+// An End is the state of a run after an episode.
+type End struct {
+	Event uint64      // the last event of the trace
+	Acts  int         // the number of acts so far
+	Slots []SlotState // the different states of the slots that the nodes execute next
+
+	// Unpromised says that a node leads although a majority could still vote in a lower ballot.
+	Unpromised bool
+}
+
+// EndOf returns the state of a run that another Scheduler steers. Its Acts are 0.
+func EndOf(v sim.View) End { return inspector{v, v.Decision}.end() }
+
+// An inspector reads the state of a run, and changes nothing.
+type inspector struct {
+	sim.View
+	decision func(paxos.Slot) (paxos.Proposal, bool) // returns the first value that was decided in a slot
+}
+
+func (in inspector) end() End {
+	return End{Event: in.Events(), Slots: in.slotStates(), Unpromised: in.leadsUnpromised()}
+}
 
 // A SlotState summarizes what the nodes hold for a slot that one of them has yet to execute. It
 // names no node, ballot or value, so the same hazard has the same state in every run.
@@ -47,15 +71,15 @@ func (s SlotState) Disputed() bool { return s.twoValues }
 
 // slotStates returns the states of each node's next two slots, as far as it knows their voters. A
 // node knows the voters of its next Alpha slots.
-func (p *player) slotStates() (states []SlotState) {
-	for _, a := range p.Nodes {
-		n := p.View.Node(a)
+func (in inspector) slotStates() (states []SlotState) {
+	for _, a := range in.Members() {
+		n := in.Node(a)
 		if n == nil || n.Leader == nil {
 			continue
 		}
 		end := n.Replica.Slot + min(2, cmp.Or(n.Config.Alpha, paxos.DefaultWindow))
 		for slot := n.Replica.Slot; slot < end; slot++ {
-			if s := p.slotState(n, slot); !slices.Contains(states, s) {
+			if s := in.slotState(n, slot); !slices.Contains(states, s) {
 				states = append(states, s)
 			}
 		}
@@ -65,16 +89,16 @@ func (p *player) slotStates() (states []SlotState) {
 
 // leadsUnpromised reports whether a node leads although a quorum has not promised its ballot. It
 // looks at the first and the last slot that the leader may use.
-func (p *player) leadsUnpromised() bool {
-	return slices.ContainsFunc(p.Nodes, func(leader paxos.Address) bool {
-		n := p.View.Node(leader)
+func (in inspector) leadsUnpromised() bool {
+	return slices.ContainsFunc(in.Members(), func(leader paxos.Address) bool {
+		n := in.Node(leader)
 		if n == nil || n.Leader == nil || !n.Leader.Active {
 			return false
 		}
 
 		var below paxos.Addresses // the nodes that have not promised the leader's ballot
-		for _, a := range p.Nodes {
-			other := p.View.Node(a)
+		for _, a := range in.Members() {
+			other := in.Node(a)
 			isKnown := other != nil && other.Disk == n.Replica.Voters.DiskOf(a)
 			if isKnown && (other.Acceptor == nil || other.Acceptor.BallotNum.Less(n.Leader.BallotNum)) {
 				below = below.With(a)
@@ -93,7 +117,7 @@ type voter struct {
 }
 
 // slotState returns the state of a slot, with the voters that the observer knows.
-func (p *player) slotState(observer *paxos.Node, slot paxos.Slot) (s SlotState) {
+func (in inspector) slotState(observer *paxos.Node, slot paxos.Slot) (s SlotState) {
 	var (
 		membership = observer.Replica.Voters
 		voters     []voter
@@ -101,8 +125,8 @@ func (p *player) slotState(observer *paxos.Node, slot paxos.Slot) (s SlotState) 
 		highest    paxos.Vote
 		leaders    []*paxos.Node
 	)
-	for _, a := range p.Nodes {
-		n := p.View.Node(a)
+	for _, a := range in.Members() {
+		n := in.Node(a)
 		if n == nil {
 			continue
 		}
@@ -140,7 +164,7 @@ func (p *player) slotState(observer *paxos.Node, slot paxos.Slot) (s SlotState) 
 		return membership.IsQuorum(set, slot)
 	}
 
-	decided, executed := p.decision(slot)
+	decided, executed := in.decision(slot)
 	s.executed = executed
 	s.voted = highest.BallotNum != paxos.NullBallot
 	s.proposing = len(proposals) > 0

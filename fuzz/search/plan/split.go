@@ -19,8 +19,9 @@ import (
 // harm, even if the specification has the same rule. The sides may have any size, so the plan
 // assumes nothing about quorums.
 //
-// p.links says which nodes receive messages, and for how many steps. markPendingLate makes the
-// messages in flight late: they then arrive only if their kind is in the links' lateKinds.
+// Each side works in an exchange: a period in which only its nodes receive messages.
+// markPendingLate makes the messages in flight late. They then arrive only in an exchange that
+// lists their kind in its lateKinds.
 
 // NewSplit returns a split plan with this many partitions, one after another.
 func NewSplit(seed uint64, partitions int) Plan {
@@ -44,12 +45,12 @@ type side struct {
 // playSplit plays one partition, from a cluster that has settled to its healing.
 func (p *player) playSplit() {
 	p.RestartAll()
-	p.actor = p.chooseLeader()
-	p.settle(steer.Everyone)
+	leader := p.chooseLeader()
+	p.settle(leader, steer.Everyone)
 
 	p.markPendingLate()
 	beganAtID := p.lastLateID
-	sides := p.chooseSides()
+	sides := p.chooseSides(leader)
 	for _, s := range sides {
 		if !p.OneIn(6) {
 			p.markPendingLate()
@@ -58,7 +59,7 @@ func (p *player) playSplit() {
 	}
 	for range 1 + p.Random.IntN(3) {
 		p.markPendingLate()
-		s := oneOf(p, sides[0], sides[0], sides[1]) // the old leader's side has more to learn
+		s := p.oneOf(sides[0], sides[0], sides[1]) // the old leader's side has more to learn
 		p.leakTo(s, beganAtID)
 		p.workOn(s)
 	}
@@ -66,63 +67,64 @@ func (p *player) playSplit() {
 	if p.OneIn(3) {
 		p.restartFollowers() // a wrong record does harm only once it is read back
 	}
-	p.links = links{group: steer.Everyone, stepsLeft: 200, lateKinds: steer.AllKinds, lateFirstChance: 0.3}
-	p.deliverAll()
+	healed := p.begin(exchange{
+		actor: p.last.actor, group: steer.Everyone, stepsLeft: 200, lateKinds: steer.AllKinds, lateFirstChance: 0.3,
+	})
+	healed.deliverAll()
 	for _, a := range p.Nodes {
-		p.fire(a, paxos.CatchupTimeout) // a gap in the log would block the next partition
+		healed.fire(a, paxos.CatchupTimeout) // a gap in the log would block the next partition
 	}
 }
 
-// chooseSides separates p.actor and some followers, the first side, from the other nodes.
-func (p *player) chooseSides() [2]side {
-	others := p.shuffled((paxos.AddressesOf(p.Nodes...) & steer.AllBut(p.actor)).List())
+// chooseSides separates a leader and some followers, the first side, from the other nodes.
+func (p *player) chooseSides(leader paxos.Address) [2]side {
+	others := p.shuffled((paxos.AddressesOf(p.Nodes...) & steer.AllBut(leader)).List())
 	if len(others) == 0 {
-		return [2]side{{steer.Everyone, p.actor}, {steer.Everyone, p.actor}}
+		return [2]side{{steer.Everyone, leader}, {steer.Everyone, leader}}
 	}
-	followers := oneOf(p, (len(others)-1)/2, p.Random.IntN(len(others))) // often about half of the nodes
-	old := paxos.AddressesOf(others[:followers]...).With(p.actor)
-	return [2]side{{old, p.actor}, {^old, others[followers]}}
+	followers := p.oneOf((len(others)-1)/2, p.Random.IntN(len(others))) // often about half of the nodes
+	old := paxos.AddressesOf(others[:followers]...).With(leader)
+	return [2]side{{old, leader}, {^old, others[followers]}}
 }
 
 // workOn lets one side elect its leader and serve its clients. Late messages do not arrive.
 func (p *player) workOn(s side) {
-	p.actor = s.leader
-	p.links = links{group: s.nodes, stepsLeft: 100}
+	x := p.begin(exchange{actor: s.leader, group: s.nodes, stepsLeft: 100})
 	if p.OneIn(4) {
-		p.connect(s.nodes) // random links, which may lose or block messages within the side
-		p.lateKinds = 0
+		x = p.connect(s.leader, s.nodes) // it may lose or block messages within the side
+		x.lateKinds = 0
 	}
-	p.deliverAll()
+	x.deliverAll()
 	if p.Chance(p.style.fault / 4) {
 		p.injectFault()
 	}
 
-	p.campaign()
+	x.campaign()
 	if p.OneIn(3) {
-		p.retransmit()
+		x.retransmit()
 	}
-	for range oneOf(p, 1, 1, 2) {
-		p.callWrite(oneOf(p, p.actor, p.actor, p.nodeOf(s)))
-		p.deliverAll()
+	for range p.oneOf(1, 1, 2) {
+		p.callWrite(p.oneOf(s.leader, s.leader, p.nodeOf(s)))
+		x.deliverAll()
 	}
 	if p.plan.Cluster.Reads {
 		p.callRead(p.nodeOf(s))
-		p.deliverAll()
+		x.deliverAll()
 	}
 	if p.OneIn(3) {
-		p.idle()
+		x.idle()
 	}
 }
 
 func (p *player) nodeOf(s side) paxos.Address {
-	return oneOf(p, (s.nodes & paxos.AddressesOf(p.Nodes...)).List()...)
+	return p.oneOf((s.nodes & paxos.AddressesOf(p.Nodes...)).List()...)
 }
 
 // leakTo picks one node of a side, and delivers its withheld messages of one kind. It draws the
 // kind from those that the other side has sent to the node since the partition began, that is, with
 // an ID above beganAtID. All kinds are equally likely, however many messages each has.
 func (p *player) leakTo(s side, beganAtID uint64) {
-	to := oneOf(p, s.leader, p.nodeOf(s))
+	to := p.oneOf(s.leader, p.nodeOf(s))
 	var waiting []steer.Kind
 	for rank := range p.Ranks() {
 		e := p.View.Pending(rank)
@@ -132,7 +134,8 @@ func (p *player) leakTo(s side, beganAtID uint64) {
 		}
 	}
 	if len(waiting) > 0 {
-		p.links = links{group: paxos.AddressesOf(to), lateKinds: steer.KindsOf(oneOf(p, waiting...)), stepsLeft: 20}
-		p.deliverAll()
+		leaked := steer.KindsOf(p.oneOf(waiting...))
+		x := p.begin(exchange{actor: p.last.actor, group: paxos.AddressesOf(to), lateKinds: leaked, stepsLeft: 20})
+		x.deliverAll()
 	}
 }

@@ -14,33 +14,29 @@ import (
 //   - No more Acceptors vote for a value than it takes to decide it.
 //   - A late message waits until it could be mistaken for a current one.
 //
-// The run consists of episodes, such as elections. A message is late if an earlier episode, or an
-// earlier part of this one, has left it in flight. p.actor is the node that acts in the episode.
+// The run consists of exchanges: periods in which one node, the actor, campaigns, proposes or
+// reads. A message is late if an earlier exchange has left it in flight.
 
-// A treatment is the adversary's choice for one message. It applies on top of the episode's links,
-// which say who receives which kinds of messages.
+// A treatment is the adversary's choice for one message. It applies on top of the exchange, which
+// says who receives which kinds of messages.
 type treatment int
 
 const (
-	pass     treatment = iota // it arrives if the links allow that
+	pass     treatment = iota // it arrives if the exchange admits it
 	postpone                  // the same, but only when no other message can arrive
 	withhold                  // it stays in flight
 	discard                   // it is lost; a node's message to itself is withheld instead
 )
 
 // treat returns the treatment of a pending message.
-func (p *player) treat(e sim.Pending, isLate bool) treatment {
-	a := p.adversary
-	if a == nil {
-		return pass
-	}
+func (a *adversary) treat(e sim.Pending, isLate bool, actor paxos.Address) treatment {
 	if m, ok := e.Envelope.Message.(paxos.Decision); ok {
-		p.noteDecision(m)
+		a.noteDecision(m)
 	}
-	if p.copies[e.Message] && e.ID > p.lastLateID {
+	if a.copies[e.Message] && e.ID > a.lastLateID {
 		return withhold // a duplicate that is not yet late is for a later episode
 	}
-	n := p.View.Node(e.Node)
+	n := a.View.Node(e.Node)
 	if n == nil || n.Replica == nil {
 		return pass
 	}
@@ -53,22 +49,22 @@ func (p *player) treat(e sim.Pending, isLate bool) treatment {
 			return discard
 		}
 	case paxos.Promise:
-		if isLate && e.Node != p.actor {
+		if isLate && e.Node != actor {
 			return withhold
 		}
 		for slot, vote := range m.AcceptedProposals.All() {
-			if p.isDecided(slot, vote.Proposal) {
+			if a.isDecided(slot, vote.Proposal) {
 				return postpone
 			}
 		}
 	case paxos.Accept:
-		return p.treatAccept(e.Envelope.From, n, m, isLate)
+		return a.treatAccept(m, e.Envelope.From, n, isLate, actor)
 	case paxos.Accepted:
 		if !isLate {
 			break
 		}
 		lacksCommander := n.Leader != nil && !n.Leader.Commanders.Has(m.Slot)
-		if e.Node != p.actor || lacksCommander {
+		if e.Node != actor || lacksCommander {
 			return withhold
 		}
 	case paxos.Preempted:
@@ -77,7 +73,7 @@ func (p *player) treat(e sim.Pending, isLate bool) treatment {
 			return postpone
 		case !a.kept.Has(steer.Preempted):
 			return discard
-		case e.Node != p.actor || n.Leader == nil || n.Leader.Scout == nil:
+		case e.Node != actor || n.Leader == nil || n.Leader.Scout == nil:
 			return withhold
 		}
 	case paxos.Active, paxos.Stalled:
@@ -108,24 +104,25 @@ func (p *player) treat(e sim.Pending, isLate bool) treatment {
 }
 
 // treatAccept is treat for an Accept.
-func (p *player) treatAccept(from paxos.Address, to *paxos.Node, m paxos.Accept, isLate bool) treatment {
-	isDecided := p.isDecided(m.Slot, m.Proposal)
-	if isLate && p.adversary.deliversOvertaken && isOvertaken(m, to) {
+func (a *adversary) treatAccept(m paxos.Accept, from paxos.Address, to *paxos.Node, isLate bool,
+	actor paxos.Address) treatment {
+	isDecided := a.isDecided(m.Slot, m.Proposal)
+	if isLate && a.deliversOvertaken && isOvertaken(m, to) {
 		return pass
 	}
 	if isLate {
 		if isDecided || m.Slot < to.Replica.Slot {
 			return discard
 		}
-		if l := p.LeaderRole(p.actor); l == nil || l.Commanders.Len() == 0 {
-			return withhold // until p.actor is in phase 2, so that it competes with those Accepts
+		if l := a.LeaderRole(actor); l == nil || l.Commanders.Len() == 0 {
+			return withhold // until the actor is in phase 2, so that it competes with those Accepts
 		}
 		return pass
 	}
-	if l := p.LeaderRole(from); l == nil || !l.Commanders.Has(m.Slot) {
+	if l := a.LeaderRole(from); l == nil || !l.Commanders.Has(m.Slot) {
 		return withhold // the sender no longer counts votes
 	}
-	if isDecided && p.adversary.hiddenFrom.Has(from) {
+	if isDecided && a.hiddenFrom.Has(from) {
 		return withhold // more votes would tell the sender the decision
 	}
 	return postpone // the votes so far may be enough
@@ -155,14 +152,13 @@ func (a *adversary) duplicates(k steer.Kind, isLate bool) bool {
 }
 
 // noteDecision records a Decision that is in flight. The first one that contradicts another cuts
-// the episode short.
-func (p *player) noteDecision(m paxos.Decision) {
-	a := p.adversary
-	if first, ok := p.decision(m.Slot); !ok {
+// the exchange short.
+func (a *adversary) noteDecision(m paxos.Decision) {
+	if first, ok := a.decision(m.Slot); !ok {
 		a.decided[m.Slot] = m.Proposal
 	} else if first != m.Proposal && !a.decidedTwice {
 		a.decidedTwice = true
-		p.stepsLeft = 0
+		a.last.stepsLeft = 0
 	}
 }
 
@@ -177,7 +173,7 @@ func (p *player) decision(slot paxos.Slot) (paxos.Proposal, bool) {
 	return p.View.Decision(slot)
 }
 
-func (p *player) isDecided(slot paxos.Slot, proposal paxos.Proposal) bool {
-	first, ok := p.decision(slot)
+func (a *adversary) isDecided(slot paxos.Slot, proposal paxos.Proposal) bool {
+	first, ok := a.decision(slot)
 	return ok && first == proposal
 }

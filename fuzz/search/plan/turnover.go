@@ -16,128 +16,129 @@ import (
 // slots of both memberships. So each episode here begins an election, disturbs the cluster, and
 // then lets leaders go on while some node has not yet seen the change take effect.
 //
-// p.actor is the node that acts. The adversary's laggard is a node that learns no decision from the
-// slot lagsFrom on. beginExchange sets the nodes that receive messages.
+// An exchange is a period in which one node acts, and only a group of nodes receives messages. The
+// adversary's laggard is a node that learns no decision from the slot lagsFrom on.
 
 // playTurnover plays one episode.
-func (p *player) playTurnover() {
-	p.RestartAll()
-	a := p.adversary
+func (a *adversary) playTurnover() {
+	a.RestartAll()
 	a.victim = steer.Nobody
 	a.laggard = 0
 	var involved []paxos.Address   // the nodes that some unfinished work depends on
-	restartsAt := p.Random.IntN(4) // a node restarts before, during or after the leaders' work
-	if p.OneIn(2) {
-		involved = p.strandCandidate()
+	restartsAt := a.Random.IntN(4) // a node restarts before, during or after the leaders' work
+	if a.OneIn(2) {
+		involved = a.strandCandidate()
 		restartsAt = -1 // the candidate's restarts take its place
 	}
 
-	p.actor = p.chooseIncumbent()
-	if len(involved) == 0 || p.OneIn(4) {
-		involved = []paxos.Address{p.actor, oneOf(p, p.Nodes...)}
+	leader := a.chooseIncumbent()
+	if len(involved) == 0 || a.OneIn(4) {
+		involved = []paxos.Address{leader, a.oneOf(a.Nodes...)}
 	}
-	p.changeSeat(oneOf(p, involved...))
+	a.changeSeat(leader, a.oneOf(involved...))
 	for i := range 3 {
 		if i == restartsAt {
-			p.restartOne()
+			a.restartOne()
 		}
-		if i == 0 || p.OneIn(2) {
-			oneOf(p, p.proposeAhead, p.proposeAhead, p.proposeAhead, p.proposeAhead, p.playAdversary)()
+		if i == 0 || a.OneIn(2) {
+			a.oneOf(a.proposeAhead, a.proposeAhead, a.proposeAhead, a.proposeAhead, a.playEpisode)()
 		}
 	}
 	if restartsAt == 3 {
-		p.restartOne()
+		a.restartOne()
 	}
 }
 
 // strandCandidate lets a node that does not lead begin phase 1 with too few nodes, and returns the
 // others that have promised. The node first fails a few times, as one that is cut off does, so its
 // ballot stays above the next ones of the leader.
-func (p *player) strandCandidate() []paxos.Address {
-	p.actor = p.chooseCandidate()
-	self := paxos.AddressesOf(p.actor)
-	p.hideDecisionsFrom(steer.Nobody)
-	for range p.Random.IntN(5) {
-		p.beginExchange(steer.Nobody)
-		p.campaign()
-		p.restart(p.actor)
+func (a *adversary) strandCandidate() []paxos.Address {
+	candidate := a.chooseCandidate()
+	a.last.actor = candidate // chooseIncumbent returns it if no node has a vote yet
+	self := paxos.AddressesOf(candidate)
+	a.hideDecisionsFrom(steer.Nobody)
+	for range a.Random.IntN(5) {
+		a.beginExchange(candidate, steer.Nobody).campaign()
+		a.restart(candidate)
 	}
 
-	members := p.MembersAt(p.actor)
-	order := withLast(p.shuffled(members.List()), paxos.AddressesOf(p.chooseIncumbent())|oneOf(p, steer.Nobody, self))
+	members := a.MembersAt(candidate)
+	order := withLast(a.shuffled(members.List()), paxos.AddressesOf(a.chooseIncumbent())|a.oneOf(steer.Nobody, self))
 	promisers := paxos.AddressesOf(order[:members.Len()/2]...)
-	p.beginExchange(promisers | self)
-	p.block(steer.Prepare, ^promisers)
-	p.lateKinds = 0
-	p.campaign()
+	x := a.beginExchange(candidate, promisers|self)
+	x.block(steer.Prepare, ^promisers)
+	x.lateKinds = 0
+	x.campaign()
 	return (promisers &^ self).List()
 }
 
 // chooseIncumbent returns a node that leads, or else one that has executed most.
-func (p *player) chooseIncumbent() paxos.Address {
-	for _, a := range p.shuffled(p.Nodes) {
-		if l := p.LeaderRole(a); l != nil && l.Leads() {
-			return a
+func (a *adversary) chooseIncumbent() paxos.Address {
+	for _, node := range a.shuffled(a.Nodes) {
+		if l := a.LeaderRole(node); l != nil && l.Leads() {
+			return node
 		}
 	}
-	return p.chooseInformed()
+	return a.chooseInformed()
 }
 
-// beginUnopposed begins an exchange among all nodes, in which p.actor asks none that has promised
+// beginUnopposed begins an exchange among all nodes, in which the actor asks none that has promised
 // a higher ballot. Now and then it does, so that an election follows.
-func (p *player) beginUnopposed() {
-	p.beginExchange(steer.Everyone)
-	p.stepsLeft = 200
-	l := p.LeaderRole(p.actor)
-	if l == nil || p.OneIn(8) {
-		return
+func (a *adversary) beginUnopposed(actor paxos.Address) *exchange {
+	x := a.beginExchange(actor, steer.Everyone)
+	x.stepsLeft = 200
+	l := a.LeaderRole(actor)
+	if l == nil || a.OneIn(8) {
+		return x
 	}
-	p.lateKinds &^= steer.KindsOf(steer.Prepare, steer.Preempted)
-	for _, a := range p.Nodes {
-		if n := p.View.Node(a); n != nil && n.Acceptor != nil && l.BallotNum.Less(n.Acceptor.BallotNum) {
-			p.block(steer.Prepare, p.blocked[steer.Prepare].With(a))
-			p.block(steer.Accept, p.blocked[steer.Accept].With(a))
+	x.lateKinds &^= steer.KindsOf(steer.Prepare, steer.Preempted)
+	var opponents paxos.Addresses
+	for _, node := range a.Nodes {
+		if n := a.View.Node(node); n != nil && n.Acceptor != nil && l.BallotNum.Less(n.Acceptor.BallotNum) {
+			opponents = opponents.With(node)
 		}
 	}
+	x.block(steer.Prepare, opponents)
+	x.block(steer.Accept, opponents)
+	return x
 }
 
-// changeSeat has p.actor remove a member, or admit a new disk. That is the node's own, after it
-// has lost the old one, or that of a node that waits to join. In half of the changes, one node stops
-// learning before the change takes effect.
-func (p *player) changeSeat(node paxos.Address) {
-	a := p.adversary
-	joiner := p.nonvoter()
-	switch isMember := p.MembersAt(p.actor).Has(node); {
-	case joiner != 0 && !p.OneIn(4): // admit the node that waits
-	case isMember && p.OneIn(2), !p.loseDisk(node):
+// changeSeat has the leader remove a member, or admit a new disk. That is the node's own, after it
+// has lost the old one, or that of a node that waits to join. In half of the changes, one node
+// stops learning before the change takes effect.
+func (a *adversary) changeSeat(leader, node paxos.Address) {
+	joiner := a.nonvoter()
+	switch isMember := a.MembersAt(leader).Has(node); {
+	case joiner != 0 && !a.OneIn(4): // admit the node that waits
+	case isMember && a.OneIn(2), !a.loseDisk(node):
 		joiner = 0 // remove node
 	default: // admit the new disk of node
 		joiner = node
-		p.actor = p.chooseIncumbent()
+		leader = a.chooseIncumbent()
 	}
 
-	p.hideDecisionsFrom(steer.Nobody)
-	p.beginUnopposed()
-	p.campaign()
-	if p.OneIn(2) {
-		a.laggard = oneOf(p, p.actor, oneOf(p, p.Nodes...))
-		a.lagsFrom = paxos.Slot(p.View.Slots() + 2 + p.Random.IntN(max(1, p.plan.Cluster.Alpha-1)))
+	a.hideDecisionsFrom(steer.Nobody)
+	a.beginUnopposed(leader).campaign()
+	if a.OneIn(2) {
+		a.laggard = a.oneOf(leader, a.oneOf(a.Nodes...))
+		a.lagsFrom = paxos.Slot(a.View.Slots() + 2 + a.Random.IntN(max(1, a.plan.Cluster.Alpha-1)))
 	}
-	p.beginUnopposed()
+	x := a.beginUnopposed(leader)
 	if joiner == 0 {
-		p.proposeRemoval(node)
-		p.deliverAll()
+		x.proposeRemoval(node)
+		x.deliverAll()
 		return
 	}
-	for i := 0; i < 4 && p.LeaderRole(joiner) == nil; i++ {
-		p.fire(joiner, paxos.Retransmit) // it asks to join
-		p.fire(p.actor, paxos.Heartbeat)
-		p.fire(joiner, paxos.CatchupTimeout) // it asks for what it has missed, and for its vote
+	for i := 0; i < 4 && a.LeaderRole(joiner) == nil; i++ {
+		x.fire(joiner, paxos.Retransmit) // it asks to join
+		x.fire(leader, paxos.Heartbeat)
+		x.fire(joiner, paxos.CatchupTimeout) // it asks for what it has missed, and for its vote
 	}
 }
 
 // loseDisk is EraseDisk, but tries harder. The simulator spares a disk only if the other nodes'
-// checkpoints show that they are a quorum, and in a short run most checkpoints are too old for that.
+// checkpoints show that they are a quorum, and in a short run most checkpoints are too old for
+// that.
 func (p *player) loseDisk(node paxos.Address) bool {
 	for _, a := range slices.Repeat(p.Nodes, 2) { // a node's first checkpoint may be of an earlier state
 		if p.View.Spared(node) {
@@ -150,21 +151,22 @@ func (p *player) loseDisk(node paxos.Address) bool {
 
 // proposeAhead lets a client call at a leader, even if that still waits for earlier slots, and
 // hides the decision. The adversary grants no more votes than the leader takes for enough.
-func (p *player) proposeAhead() {
-	if l := p.LeaderRole(p.actor); l == nil || !l.Active || p.OneIn(4) {
-		p.actor = p.chooseIncumbent()
+func (a *adversary) proposeAhead() {
+	leader := a.last.actor
+	if l := a.LeaderRole(leader); l == nil || !l.Active || a.OneIn(4) {
+		leader = a.chooseIncumbent()
 	}
-	p.hideDecisionsFrom(steer.Nobody)
-	p.beginUnopposed()
-	p.campaign()
-	p.retransmit() // the slots whose members it has only just learned
+	a.hideDecisionsFrom(steer.Nobody)
+	x := a.beginUnopposed(leader)
+	x.campaign()
+	x.retransmit() // the slots whose members it has only just learned
 
-	p.hideDecisionsFrom(oneOf(p, steer.Everyone, steer.Everyone, steer.AllBut(p.actor)))
-	p.beginUnopposed()
-	p.reorder = true
-	if p.plan.Cluster.Reads && p.OneIn(4) {
-		p.callRead(oneOf(p, slices.Concat(p.Nodes, p.Lagging(p.actor).List())...))
+	a.hideDecisionsFrom(a.oneOf(steer.Everyone, steer.Everyone, steer.AllBut(leader)))
+	x = a.beginUnopposed(leader)
+	x.reorder = true
+	if a.plan.Cluster.Reads && a.OneIn(4) {
+		a.callRead(a.oneOf(slices.Concat(a.Nodes, a.Lagging(leader).List())...))
 	}
-	p.callWrite(p.actor)
-	p.deliverAll()
+	a.callWrite(leader)
+	x.deliverAll()
 }
