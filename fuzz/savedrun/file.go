@@ -11,22 +11,13 @@
 package savedrun
 
 import (
-	"bytes"
 	"cmp"
-	"crypto/sha256"
-	"encoding/hex"
 	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
 
-	"multipaxos/checker/linear"
-	"multipaxos/checker/tracepage"
-	_ "multipaxos/fuzz/internal/blame" // finds the code of a wrong step
 	"multipaxos/fuzz/runs"
-	"multipaxos/impl/trace"
-	"multipaxos/internal/text/abbrev"
-	"multipaxos/internal/text/digits"
 	"multipaxos/internal/text/txtar"
 )
 
@@ -36,8 +27,9 @@ const (
 	Version = 2
 )
 
-// File is a saved run. On disk it is a txtar archive. Its Run determines the trace and the history
-// byte for byte, so a replay records the run again and compares.
+// File is a saved run. On disk it is a txtar archive, with a section for Meta and for each text.
+// Its Run determines the trace and the history byte for byte, so a replay records the run again and
+// compares.
 type File struct {
 	Meta
 	Run      runs.Run
@@ -47,35 +39,14 @@ type File struct {
 	History  string // history.ndjson: what clients saw, see package linear
 	Trace    string // trace.ndjson: every step; trace.head.ndjson if it is truncated
 
-	// The other fields serve the report on a new failure. They are not saved.
-
-	// Code names the functions that may have caused the failure, with file and line. Helpers names
-	// functions that those rely on, and Stack the calls of a panic.
-	Code, Helpers, Stack []string
-
-	Received         string   // the message that the wrong step handled
-	BrokenInvariants []string // the invariants and predicates that the wrong step violates
-
-	// Broken names every property that the run violates, from cause to consequence, whereas Meta
-	// has room for one invariant.
-	Broken []string
-
-	Unshrunk   string     // the property that the run violated last before it was shrunk, or ""
-	IsShrunk   bool       // the run is shorter than the one that was found
-	Repetition Repetition // zero unless the run is stuck
-	Eventual   string     // the harm that follows if the run goes on past its broken rule, or ""
-
-	// SearchVerdicts, if set, are the verdicts of a search that has found broken rules, but no
-	// harm.
-	SearchVerdicts string
-
-	// Line is the part of a report that has a schedule to type, or says that there is none.
-	Line string
-
-	recording *recording // nil if the file was read from disk
+	// These are not saved, so a File that was read from disk lacks them.
+	Diagnosis
+	recording *recording
 }
 
-// Meta is the section meta.json of a saved run.
+// Meta is the section meta.json of a saved run. One bug often fails three checks in turn: a node
+// takes a step that the specification forbids (Failure), a slot is decided twice (Then), and a
+// client gets a wrong response (Harm). Each has the form "Property: detail".
 type Meta struct {
 	Format  string `json:"format"`
 	Version int    `json:"version"`
@@ -83,7 +54,7 @@ type Meta struct {
 	Bug     string `json:"bug,omitempty"`   // ID of the mutant from package zoo, if any
 	Failure string `json:"failure"`         // the first violation; empty if the run passes
 	Then    string `json:"then,omitempty"`  // the violation after a wrong step; in version 1 it is the Failure
-	Harm    string `json:"harm,omitempty"`  // the response that is not linearizable; see runs.Outcome.WrongResponse
+	Harm    string `json:"harm,omitempty"`  // the first response that is not linearizable, if any
 	Note    string `json:"note,omitempty"`  // why the run shows no such response
 	Found   string `json:"found,omitempty"` // the command that found it, before shrinking
 
@@ -100,139 +71,6 @@ type Meta struct {
 type Step struct {
 	Event  int    `json:"event"` // 0 if the run is wrong from the start
 	Action string `json:"action"`
-}
-
-// maxTrace is the number of bytes up to which a trace is saved in full. Of longer traces, only
-// the first headLines lines are saved.
-const (
-	maxTrace  = 64 << 10
-	headLines = 60
-)
-
-// New runs r and returns its complete record. title, bug and found go to the fields of Meta that
-// have these names.
-func New(title, bug, found string, r runs.Run) (*File, error) {
-	var recorded bytes.Buffer
-	o, err := r.Do(&recorded)
-	if err != nil {
-		return nil, err
-	}
-	if o, err = o.FindDamagedMachine(); err != nil {
-		return nil, err
-	}
-	f := &File{Run: r, recording: &recording{o, recorded.Bytes()}, Meta: Meta{
-		Format: Format, Version: Version, Title: oneLine(title), Bug: bug, Found: found,
-		Steps: o.Steps, TraceVersion: trace.Version, HistoryVersion: linear.Version,
-	}}
-	if err := f.setFailures(o); err != nil {
-		return nil, err
-	}
-	if f.Schedule, err = r.Text(); err != nil {
-		return nil, err
-	}
-	f.setTrace(recorded.Bytes())
-	if err := f.setLadder(recorded.Bytes()); err != nil {
-		return nil, err
-	}
-	var history strings.Builder
-	if err := linear.Write(&history, o.History); err != nil {
-		return nil, err
-	}
-	f.History = history.String()
-	return f, nil
-}
-
-// setFailures fills in the fields that say what has failed, and why.
-func (f *File) setFailures(o *runs.Outcome) error {
-	if len(o.Failures) > 0 {
-		f.Failure = oneLine(abbrev.Tokens(o.Failures[0].Error()))
-	}
-	if o.WrongStep() != nil && len(o.Failures) > 1 {
-		f.Then = oneLine(abbrev.Tokens(o.Failures[1].Error()))
-	}
-	if o.WrongResponse() != nil {
-		f.Harm = oneLine(o.WrongResponse().Error())
-	}
-	var failures []string
-	if f.Failure != "" {
-		v, err := o.Judged(f.openTrace) // a finding for each violated property, as the pages show it
-		if err != nil {
-			return err
-		}
-		failures = f.allFailures(v.Findings)
-		f.setCode(v.Findings)
-		f.Repetition = f.findRepetition(o)
-	}
-	if o.WrongStep() != nil {
-		f.Received = o.WrongStep().Received
-		f.BrokenInvariants = o.BrokenInvariants()
-		f.WrongStep = Step{Event: int(o.WrongStep().Seq), Action: o.WrongStep().Action}
-	}
-	f.Verdicts = verdictsOf(o, failures)
-	f.Broken = propertiesOf(failures)
-	return nil
-}
-
-// Outcome returns the outcome of the run that New has made, or nil if the file was read from disk.
-func (f *File) Outcome() *runs.Outcome {
-	if f.recording == nil {
-		return nil
-	}
-	return f.recording.outcome
-}
-
-// setCode names the code of the first finding that has any, and the stack of a panic.
-func (f *File) setCode(findings []tracepage.Finding) {
-	for _, finding := range findings {
-		if len(f.Code)+len(f.Helpers) == 0 {
-			f.Code = finding.Code
-			f.Helpers = finding.Helpers
-		}
-		f.Stack = append(f.Stack, finding.Stack...)
-	}
-}
-
-// oneLine collapses white space and escapes control characters.
-func oneLine(text string) string {
-	quoted := fmt.Sprintf("%q", strings.Join(strings.Fields(text), " "))
-	return strings.ReplaceAll(quoted[1:len(quoted)-1], `\"`, `"`)
-}
-
-// setTrace stores the trace, or only its beginning if it is long, and the digest of all of it.
-func (f *File) setTrace(recorded []byte) {
-	sum := sha256.Sum256(recorded)
-	f.TraceLines = bytes.Count(recorded, []byte("\n"))
-	f.TraceSHA256 = hex.EncodeToString(sum[:])
-	f.Trace = string(recorded)
-	if len(recorded) > maxTrace {
-		lines := strings.SplitAfterN(f.Trace, "\n", headLines+1)
-		f.Trace = strings.Join(lines[:headLines], "")
-	}
-}
-
-// A long sequence diagram keeps this many lines at its beginning and at its end.
-const (
-	ladderFirst = 160
-	ladderLast  = 60
-)
-
-// setLadder draws the trace as a sequence diagram, which is also called a ladder.
-func (f *File) setLadder(recorded []byte) error {
-	reader, err := trace.Read(bytes.NewReader(recorded), "trace.ndjson")
-	if err != nil {
-		return err
-	}
-	var b strings.Builder
-	if err := trace.Ladder(&b, reader, trace.Options{}); err != nil {
-		return err
-	}
-	lines := strings.SplitAfter(strings.TrimSuffix(b.String(), "\n"), "\n")
-	if cut := len(lines) - ladderFirst - ladderLast; cut > 0 {
-		between := fmt.Sprintf("        … %s lines, which check replay --out DIR writes …\n", digits.Thousands(cut))
-		lines = append(append(lines[:ladderFirst:ladderFirst], between), lines[len(lines)-ladderLast:]...)
-	}
-	f.Ladder = strings.Join(lines, "") + "\n"
-	return nil
 }
 
 // failures lists what went wrong, from cause to consequence.

@@ -28,12 +28,6 @@ import (
 // with an explanation of the failure. A link opens the run in the playground, where a reader can
 // step through it. Other packages draw the pages; this file gathers their input.
 
-// A recording holds what the pages need and the archive lacks: the outcome and the complete trace.
-type recording struct {
-	outcome *runs.Outcome
-	trace   []byte
-}
-
 // Save writes the file to dir/name.txtar, and its pages beside it: see Draw.
 func (f *File) Save(dir, name string) (path string, err error) {
 	return f.save(dir, name, filepath.Join(dir, name+".html"))
