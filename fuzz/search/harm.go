@@ -8,12 +8,9 @@ import (
 	"slices"
 	"sync"
 
-	"multipaxos/checker/linear"
-	"multipaxos/fuzz/episode"
 	"multipaxos/fuzz/runs"
 	"multipaxos/fuzz/search/plan"
 	"multipaxos/fuzz/shrink"
-	"multipaxos/impl/workload"
 )
 
 // This file searches for the harm of a known bug. A check often catches a bug early, as a wrong
@@ -25,13 +22,12 @@ import (
 // population.go), and spends most runs on their mutations, as simulations of rare events do. A plan
 // is a sequence of episodes, such as elections and restarts; see package plan. An adversarial
 // plan tries to get a slot decided twice, and ends with an episode called the challenge. The origin
-// is the run that has shown the bug, and a prefix is a run that repeats its beginning.
+// is the run that has shown the bug.
 
 // HarmBudget is the default budget of [Harm], in the units of [shrink.Cost].
 const HarmBudget = 2 * shrink.Budget
 
 const (
-	maxPrefix    = 1500      // a run that fails after more events than this is too long to start from
 	harmEpisodes = 12        // the number of episodes of the longest plan that is mutated
 	harmBatch    = 16        // plans that run at once; a constant, so that all machines run the same
 	firstRestart = 1_000_000 // the shrink.Cost after which the populations are first cleared
@@ -54,7 +50,7 @@ func Harm(ctx context.Context, from runs.Run, o shrink.Options) (Result, error) 
 	if err != nil {
 		return Result{}, err
 	}
-	h := &harmSearch{ctx: ctx, random: rand.New(rand.NewPCG(1, 0)), origin: origin, options: o}
+	h := &harmSearch{random: rand.New(rand.NewPCG(1, 0)), origin: origin, options: o}
 	h.options.Budget = cmp.Or(o.Budget, HarmBudget)
 	// First let the origin itself go on past broken invariants (KeepGoing): it may come to harm.
 	if !from.IsRandom() {
@@ -71,17 +67,15 @@ func Harm(ctx context.Context, from runs.Run, o shrink.Options) (Result, error) 
 			return h.result, nil // it already shows the harm, with operations that are easy to read
 		}
 	}
-	var prefixes []runs.Run
-	if origin.Probed == nil { // a prefix cannot repeat the steps of a probe, the final test of progress
-		prefixes, err = h.prefixes(from)
-	}
+	h.fresh = freshPlans{origin: origin, random: h.random, hurry: ctx.Done()}
+	err = h.fresh.findPrefixes(from)
 	for err == nil && h.spent < h.options.Budget && ctx.Err() == nil {
 		// A population can get stuck on plans that lead nowhere, so it starts over now and then.
 		if h.spent >= h.restartAt && len(h.populations[wrongResponse].niches) == 0 {
 			h.populations = [stages]population{}
 			h.restartAt = h.spent + max(firstRestart, h.spent/2)
 		}
-		err = h.runBatch(prefixes)
+		err = h.runBatch()
 	}
 	return h.result, cmp.Or(err, ctx.Err())
 }
@@ -97,13 +91,13 @@ const (
 
 // A harmSearch is the state of one call of Harm.
 type harmSearch struct {
-	ctx         context.Context
 	random      *rand.Rand
 	origin      *runs.Outcome // the run that has shown the bug
 	options     shrink.Options
-	populations [stages]population
-	spent       int // the shrink.Cost so far
-	restartAt   int // the value of spent at which the populations are next cleared
+	fresh       freshPlans         // draws new plans
+	populations [stages]population // for each stage, the plans that have reached it
+	spent       int                // the shrink.Cost so far
+	restartAt   int                // the value of spent at which the populations are next cleared
 	result      Result
 }
 
@@ -112,7 +106,7 @@ type harmSearch struct {
 var mutationShare = [stages]int{wrongStep: 33, brokenInvariant: 33, unsafeState: 50, wrongResponse: 50}
 
 // nextPlan returns a mutation or a new plan. The plan skips the recovery.
-func (h *harmSearch) nextPlan(prefixes []runs.Run) (p plan.Plan) {
+func (h *harmSearch) nextPlan() (p plan.Plan) {
 	for stage := stages - 1; stage >= 0; stage-- {
 		population := &h.populations[stage]
 		if len(population.niches) > 0 && h.random.IntN(100) < mutationShare[stage] {
@@ -120,63 +114,16 @@ func (h *harmSearch) nextPlan(prefixes []runs.Run) (p plan.Plan) {
 		}
 	}
 	if h.random.IntN(10) == 0 {
-		p = h.ordinaryPlan(prefixes)
+		p = h.fresh.ordinary()
 	} else {
-		p = h.newPlan(prefixes).Extend(h.random, 0, 1+h.random.IntN(5))
-		p.Challenge = plan.DrawChallenge(h.random)
+		p = h.fresh.adversarial()
 	}
 	p.SkipRecovery = true
 	return p
 }
 
-// ordinaryPlan returns a plan with what adversarial ones lack: timeouts, torn writes, clients that
-// give up, and a recovery.
-func (h *harmSearch) ordinaryPlan(prefixes []runs.Run) plan.Plan {
-	return h.newPlan(prefixes).Extend(h.random, 0, 2+h.random.IntN(9))
-}
-
-// newPlan returns a plan without episodes: one of the prefixes, or a new cluster.
-func (h *harmSearch) newPlan(prefixes []runs.Run) plan.Plan {
-	if len(prefixes) > 0 && h.random.IntN(8) == 0 {
-		return plan.Plan{Cluster: prefixes[h.random.IntN(len(prefixes))], Style: h.random.Uint32()}
-	}
-	p := plan.New(h.random.Uint32())
-	if h.origin.Run.Reads && !p.Cluster.Reads {
-		p = plan.New(h.random.Uint32()) // prefer clusters that are like the origin
-	}
-	if h.random.IntN(8) == 0 {
-		// One or two nodes take few steps, and often suffice for a bug that needs no rival leader.
-		p.Cluster = episode.Resize(p.Cluster, 1+h.random.IntN(2))
-	}
-	origin := h.origin.WithoutActs()
-	p.Cluster.Learners = origin.Learners
-	p.Cluster.AskAhead = origin.AskAhead
-	p.Cluster.CheckpointBytes = origin.CheckpointBytes
-	p.Cluster.CatchupWindow = origin.CatchupWindow
-	p.Cluster = h.adapt(p.Cluster)
-	return p
-}
-
-// adapt returns the cluster with the origin's protocol code (Roles) and, unless that is a built-in
-// one, its state machine.
-func (h *harmSearch) adapt(run runs.Run) runs.Run {
-	run.Roles = h.origin.Roles
-	run.Watchdog = h.origin.Watchdog
-	run.KeepGoing = true
-	run.SkipLinearizability = true
-	run.SkipValidation = false
-	run.Watchdog.Hurry = h.ctx.Done()
-	run.Dropped = h.origin.Dropped
-	if !slices.Contains(workload.Machines, h.origin.Machine) {
-		run.Machine = h.origin.Machine
-		run.Calls = nil
-		run.Seed = runs.ShortSeed(h.random.Uint32())
-	}
-	return run
-}
-
 // runBatch runs the next plans concurrently.
-func (h *harmSearch) runBatch(prefixes []runs.Run) error {
+func (h *harmSearch) runBatch() error {
 	var (
 		plans   [harmBatch]plan.Plan
 		results [harmBatch]*plan.Run
@@ -185,9 +132,9 @@ func (h *harmSearch) runBatch(prefixes []runs.Run) error {
 	)
 	for i := range plans {
 		if i == 0 {
-			plans[i] = h.ordinaryPlan(prefixes) // only its recovery can show a stall
+			plans[i] = h.fresh.ordinary() // only its recovery can show a stall
 		} else {
-			plans[i] = h.nextPlan(prefixes)
+			plans[i] = h.nextPlan()
 		}
 		running.Go(func() { results[i], errs[i] = plans[i].Run() })
 	}
@@ -286,64 +233,4 @@ func harmRank(o *runs.Outcome) []int {
 		return []int{2, o.Steps}
 	}
 	return []int{3, len(o.History.Events)}
-}
-
-// prefixes returns runs that repeat the origin up to its first wrong step, up to shortly
-// before its violation, and up to its last act.
-func (h *harmSearch) prefixes(from runs.Run) (list []runs.Run, err error) {
-	o := h.origin
-	var events []uint64
-	if o.WrongStep() != nil {
-		events = append(events, o.WrongStep().Seq, o.WrongStep().Seq) // twice, to be chosen more often
-	}
-	if breaksInvariant(o) {
-		for _, back := range []uint64{1, 4, 12} {
-			events = append(events, o.Violation().Event-min(o.Violation().Event, back))
-		}
-	}
-	if !from.IsRandom() && o.WrongStep() != nil {
-		// Nearly every act is one event of the trace, and each node begins with one.
-		events = append(events, uint64(o.Nodes+len(from.Acts)))
-	}
-	for _, event := range events {
-		cluster := h.extendedCluster()
-		if event == 0 || event > maxPrefix || cluster.Validate() != nil {
-			continue
-		}
-		prefix, err := shrink.Prefix(from, event, cluster)
-		if err != nil {
-			return nil, err
-		}
-		list = append(list, prefix)
-	}
-	return list, nil
-}
-
-// extendedCluster returns a cluster on which the origin can be repeated, with clients to spare.
-func (h *harmSearch) extendedCluster() runs.Run {
-	o := h.origin
-	run := o.On(o.WithoutActs().Cluster)
-	run.Machine = "bank"
-	run.Clients = max(o.Clients, min(runs.MaxClients, 2*o.Nodes))
-	run = h.adapt(run)
-	w, err := workload.New(o.Machine)
-	if run.Machine != "bank" || err != nil {
-		run.Seed = runs.ShortSeed(o.Seed)
-		return run
-	}
-	// Each client repeats its reads and writes, which take different paths through the protocol.
-	run.Calls = make([][]runs.Call, run.Clients)
-	for _, e := range o.History.Events {
-		if client := int(e.Client) - 1; e.Kind == linear.Call && client < o.Clients {
-			call := runs.CallDeposit
-			if run.Reads && w.ReadOnly(e.Input) {
-				call = runs.CallRead
-			}
-			run.Calls[client] = append(run.Calls[client], call)
-		}
-	}
-	for client := range run.Calls {
-		run.Calls[client] = append(run.Calls[client], episode.Calls(run, client)...)
-	}
-	return run
 }

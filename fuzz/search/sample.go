@@ -4,9 +4,11 @@ import (
 	"math"
 	"math/rand/v2"
 
+	"multipaxos/fuzz/episode/steer"
 	"multipaxos/fuzz/runs"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/sim"
+	"multipaxos/impl/workload"
 )
 
 // This file has the search methods whose runs are independent of each other: uniform, pos (partial
@@ -33,6 +35,28 @@ func (s *sampling) begin() (runs.Run, sim.Scheduler) {
 }
 
 func (s *sampling) end(runs.Run) {}
+
+// randomCluster draws a cluster: most often three nodes, few operations, and checkpoints after few
+// slots.
+func randomCluster(r *rand.Rand) runs.Run {
+	run := runs.Run{
+		Machine:    oneOf(r, workload.Machines...),
+		Nodes:      oneOf(r, 3, 3, 3, 3, 3, 5, 5, 4, 2, 1),
+		Clients:    oneOf(r, 1, 2, 3, 4, 6, 8),
+		Operations: oneOf(r, 3, 8, 20, 60, 120, 200),
+		Checkpoint: oneOf(r, 0, 0, 1, 2, 4),
+		Window:     oneOf(r, 0, 0, 1, 2, 4),
+		Seed:       runs.ShortSeed(r.Uint32()),
+	}
+	run.Reads = run.Seed%4 == 0
+	return run
+}
+
+// oneOf returns a random element of a list. Repeat an element to make it more likely.
+func oneOf[T any](r *rand.Rand, list ...T) T { return list[r.IntN(len(list))] }
+
+// randomLength draws the maximum number of acts of a run.
+func randomLength(r *rand.Rand) int { return 50 << r.IntN(8) }
 
 // randomAct returns an act of the given kind with random fields.
 func randomAct(r *rand.Rand, k sim.ActKind) sim.Act {
@@ -151,7 +175,7 @@ func (p *pos) Next(v sim.View) (sim.Act, bool) {
 // byte for a rank, so only the first 256 events count.
 func highestPriority(v sim.View, priority func(sim.Pending) float64) (rank int, first sim.Pending) {
 	best := math.Inf(-1)
-	for i := range min(v.Len(), 256) {
+	for i := range min(v.Len(), steer.MaxRanks) {
 		pending := v.Pending(i)
 		if x := priority(pending); x > best {
 			best, rank, first = x, i, pending
@@ -174,7 +198,7 @@ func (p *pos) draw(kind sim.PendingKind) float64 {
 
 // redraw gives a new priority to each pending event of a node.
 func (p *pos) redraw(v sim.View, node paxos.Address) {
-	for i := range min(v.Len(), 256) {
+	for i := range min(v.Len(), steer.MaxRanks) {
 		if pending := v.Pending(i); pending.Node == node {
 			p.priority[pending.ID] = p.draw(pending.Kind)
 		}

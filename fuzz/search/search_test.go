@@ -99,10 +99,13 @@ func TestLongShrinkOnSmallerClusters(t *testing.T) {
 	small, err := Shrink(t.Context(), r.Failure, o)
 	require.NoError(t, err)
 	assert.Equal(t, r.Schedule.Size(), small.Before)
-	starts, spent, err := searchClusters(t.Context(), r.Schedule, smallClusters, o, o.Budget/2)
+	bySearch := &shrinker{options: o}
+	substitutes, err := bySearch.search(t.Context(), r.Schedule, smallClusters, o.Budget/2)
 	require.NoError(t, err)
-	random, err := shrinkEach(shrink.Result{Spent: spent}, starts, o, o.Budget)
-	require.NoError(t, err)
+	for _, run := range substitutes {
+		require.NoError(t, bySearch.shrink(run, o.Budget))
+	}
+	random := bySearch.best
 	for _, small := range []shrink.Result{small, random} {
 		t.Log(small, small.Outcome.Failure())
 		assert.LessOrEqual(t, small.Outcome.Nodes, 3)
@@ -113,32 +116,17 @@ func TestLongShrinkOnSmallerClusters(t *testing.T) {
 
 	reported := 0
 	goal := shrink.Options{Property: "Liveness", Progress: func(r shrink.Result) { reported = r.Spent }}
-	first, spent, err := searchClusters(t.Context(), r.Schedule, smallClusters, goal.AfterSpending(7), 10_000)
+	inVain := &shrinker{options: goal, spent: 7}
+	substitutes, err = inVain.search(t.Context(), r.Schedule, smallClusters, 10_000)
 	require.NoError(t, err)
-	assert.Empty(t, first)
-	assert.Greater(t, spent, 10_000)
-	assert.Equal(t, 7+spent, reported, "a search without success shows progress, too")
-}
-
-// pliant is an Acceptor that forgets its promise when it receives a Prepare of a lower ballot.
-type pliant struct{ *paxos.Acceptor }
-
-func (p pliant) Deliver(out *paxos.Out, from paxos.Address, m paxos.Message) {
-	if prepare, ok := m.(paxos.Prepare); ok && prepare.BallotNum.Less(p.BallotNum) {
-		p.BallotNum = prepare.BallotNum
-	}
-	p.Acceptor.Deliver(out, from, m)
-}
-
-func pliantRoles() paxos.Constructors {
-	roles := paxos.DefaultRoles()
-	roles.Acceptor = func(n *paxos.Node, d *paxos.Durable) paxos.Role { return pliant{paxos.NewAcceptor(n, d)} }
-	return roles
+	assert.Empty(t, substitutes)
+	assert.Greater(t, inVain.spent, 10_007)
+	assert.Equal(t, inVain.spent, reported, "a search without success shows progress, too")
 }
 
 // A run that violates an invariant still counts as a failure of refinement if it has a wrong step.
 func TestSearchReportsWrongStep(t *testing.T) {
-	r := mustSearch(t, Options{Method: "pos", Seed: 11, Runs: 500, Roles: pliantRoles(), ValidateSteps: true,
+	r := mustSearch(t, Options{Method: "pos", Seed: 11, Runs: 500, Roles: faultyroles.Plants["pliant"], ValidateSteps: true,
 		Properties: []string{"PromisesNeverFall"}})
 	require.NotNil(t, r.Failure)
 	assert.Equal(t, "PromisesNeverFall", r.Failure.Property())
@@ -148,20 +136,16 @@ func TestSearchReportsWrongStep(t *testing.T) {
 	assert.NotNil(t, again.Failure)
 }
 
-// From any random failure, shrinking comes within one move of the shortest run to a decreasing
-// promise. That run has six moves, according to a breadth-first search.
+// From any random failure, shrinking comes to the shortest run to a decreasing promise.
 func TestLongShrinkToTheShortest(t *testing.T) {
 	testenv.Need(t, testenv.CI)
 	for seed := uint64(1); seed <= 3; seed++ {
-		r := mustSearch(t, Options{Method: "pos", Seed: seed, Runs: 5000, Roles: pliantRoles(), ValidateSteps: true,
+		r := mustSearch(t, Options{Method: "pos", Seed: seed, Runs: 5000, Roles: faultyroles.Plants["pliant"], ValidateSteps: true,
 			Small: runs.Cluster{Nodes: 3}})
 		require.NotNil(t, r.Failure)
 		small, err := Shrink(t.Context(), r.Failure, shrink.Options{Property: runs.Refinement})
 		require.NoError(t, err)
-		moves, err := small.Run.SpecSteps()
-		require.NoError(t, err)
-		t.Log(small, moves)
-		assert.LessOrEqual(t, moves, 7)
+		assert.LessOrEqual(t, small.Outcome.WrongStep().Seq, uint64(9), small)
 		assert.Less(t, small.Spent, shrink.Budget/4)
 	}
 }

@@ -3,6 +3,7 @@ package search
 import (
 	"slices"
 
+	"multipaxos/fuzz/episode/steer"
 	"multipaxos/fuzz/runs"
 	"multipaxos/impl/paxos"
 	"multipaxos/impl/sim"
@@ -29,18 +30,8 @@ const beforeDecisions, beforeCommanders, beforeTold = 1 << 32, 1 << 33, 1 << 34
 
 // addBallot adds a ballot as its position among all ballots, and its owner.
 func (p *projection) addBallot(b paxos.Ballot) {
-	i, _ := slices.BinarySearchFunc(p.ballots, b, compareBallots)
+	i, _ := slices.BinarySearchFunc(p.ballots, b, steer.CompareBallots)
 	p.Add(uint64(i), uint64(b.Leader))
-}
-
-func compareBallots(a, b paxos.Ballot) int {
-	switch {
-	case a.Less(b):
-		return -1
-	case b.Less(a):
-		return 1
-	}
-	return 0
 }
 
 func (p *projection) addSlot(s paxos.Slot) { p.Add(uint64(s - p.base)) }
@@ -100,7 +91,7 @@ func (p *projection) collectBallots(v sim.View) {
 			p.base = n.Replica.Slot
 		}
 	}
-	slices.SortFunc(p.ballots, compareBallots)
+	slices.SortFunc(p.ballots, steer.CompareBallots)
 	p.ballots = slices.Compact(p.ballots)
 }
 

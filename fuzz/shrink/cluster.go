@@ -12,17 +12,18 @@ import (
 
 // simplerClusters returns copies of a run that are simpler in one respect. o is its outcome.
 func simplerClusters(run runs.Run, o *runs.Outcome) []runs.Run {
-	list := withLowerValues(run,
-		func(run *runs.Run) *int { return &run.Nodes },
-		func(run *runs.Run) *int { return &run.Clients },
-		func(run *runs.Run) *int { return &run.Operations },
-		func(run *runs.Run) *int { return &run.Checkpoint },
-		func(run *runs.Run) *int { return &run.Window },
-		func(run *runs.Run) *int { return &run.Joiners },
-		func(run *runs.Run) *int { return &run.Sessions },
-		func(run *runs.Run) *int { return &run.Alpha },
-		func(run *runs.Run) *int { return &run.CheckpointBytes },
-		func(run *runs.Run) *int { return &run.CatchupWindow })
+	var list []runs.Run
+	t := run
+	for _, setting := range []*int{
+		&t.Nodes, &t.Clients, &t.Operations, &t.Checkpoint, &t.Window, &t.Joiners, &t.Sessions, &t.Alpha,
+		&t.CheckpointBytes, &t.CatchupWindow,
+	} {
+		for _, lower := range smallerInts(*setting) {
+			*setting = lower
+			list = append(list, t)
+		}
+		t = run
+	}
 	// An Alpha of 0 means 64, and each change of the members fills that many slots with no-ops.
 	if changesMembers := o.Removed+o.Wiped+run.Joiners > 0; changesMembers && run.Alpha != 0 {
 		list = slices.DeleteFunc(list, func(t runs.Run) bool { return t.Alpha == 0 })
@@ -78,16 +79,4 @@ func callsSize(calls [][]runs.Call) int {
 		size += 1 + toInt(call != runs.CallRead)
 	}
 	return size
-}
-
-// withLowerValues returns copies of s, in each of which one of the given numbers is lower.
-func withLowerValues[T any](s T, numbers ...func(*T) *int) (list []T) {
-	for _, number := range numbers {
-		for _, n := range smallerInts(*number(&s)) {
-			t := s
-			*number(&t) = n
-			list = append(list, t)
-		}
-	}
-	return list
 }

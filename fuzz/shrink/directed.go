@@ -3,7 +3,7 @@ package shrink
 import (
 	"errors"
 	"fmt"
-	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -13,9 +13,8 @@ import (
 	"multipaxos/impl/trace"
 )
 
-// This file reads scripts that a person has written, for failures that a search rarely finds. It
-// shrinks nothing. It is in this package because it uses the shrinker's scripts (see script.go),
-// which name an event by its content, as in "deliver Accept N1->N2".
+// This file reads scripts that a person has written, for failures that a search rarely finds. Each
+// line becomes a sim.Event, and the events run like those of a failure that is being shrunk.
 
 // DirectedSchedule parses a handwritten script, runs it on the protocol of this program, and
 // returns the run with the acts that it took. Errors name the line. Each line is one of
@@ -37,16 +36,17 @@ func DirectedSchedule(name, text string) (runs.Run, error) {
 	var run runs.Run
 	var script []event
 	for i, line := range strings.Split(strings.TrimSuffix(text, "\n"), "\n") {
-		if line == "" || strings.HasPrefix(line, "#") {
-			continue
-		}
+		var events []event
 		var err error
-		if run.Nodes == 0 {
-			err = readCluster(&run, line)
-		} else if words := strings.Fields(line); len(words) > 0 && words[0] == "calls" {
+		switch words := strings.Fields(line); {
+		case len(words) == 0 || strings.HasPrefix(line, "#"):
+		case run.Nodes == 0:
+			run.Cluster, err = parseCluster(line)
+		case words[0] == "calls":
 			run.Calls = append(run.Calls, runs.CallsOf(words[1:]))
-		} else if len(words) > 0 {
-			script, err = appendLine(script, words)
+		default:
+			events, err = parseEvents(words[0], words[1:])
+			script = append(script, events...)
 		}
 		if err != nil {
 			return run, fmt.Errorf("%s:%d: %w, got %q", name, i+1, err, line)
@@ -55,90 +55,86 @@ func DirectedSchedule(name, text string) (runs.Run, error) {
 	if err := run.Validate(); err != nil {
 		return run, fmt.Errorf("%s: %w", name, err)
 	}
-	scheduler := &scripted{script: script}
-	if _, err := run.Trial(scheduler, runs.Budget).Do(nil); err != nil {
-		return run, err
-	}
-	return scheduler.takenRun(run), nil
+	scheduler := newScripted(script, replay{})
+	_, err := run.Trial(scheduler, runs.Budget).Do(nil)
+	return scheduler.takenRun(run), err
 }
 
-// readCluster parses the first line of a script.
-func readCluster(run *runs.Run, line string) error {
-	line, reads, found := strings.Cut(line, " reads ")
-	run.Reads = found
-	if found {
-		if _, err := fmt.Sscanf(reads+"\n", "%d seed\n", &run.Seed); err != nil {
-			return fmt.Errorf("expected reads n seed")
-		}
+// parseCluster parses the first line of a script.
+func parseCluster(line string) (c runs.Cluster, err error) {
+	line, reads, hasReads := strings.Cut(line, " reads ")
+	c.Reads = hasReads
+	if _, err := fmt.Sscanf(reads+"\n", "%d seed\n", &c.Seed); err != nil && hasReads {
+		return c, errors.New("expected reads n seed")
 	}
-	_, err := fmt.Sscanf(line+"\n", "cluster %s %d nodes %d clients %d operations %d checkpoint %d window\n",
-		&run.Machine, &run.Nodes, &run.Clients, &run.Operations, &run.Checkpoint, &run.Window)
-	if err != nil || run.Nodes == 0 {
-		return fmt.Errorf("expected cluster MACHINE n nodes n clients n operations n checkpoint n window")
+	_, err = fmt.Sscanf(line+"\n", "cluster %s %d nodes %d clients %d operations %d checkpoint %d window\n",
+		&c.Machine, &c.Nodes, &c.Clients, &c.Operations, &c.Checkpoint, &c.Window)
+	if err != nil || c.Nodes == 0 {
+		return c, errors.New("expected cluster MACHINE n nodes n clients n operations n checkpoint n window")
 	}
-	return nil
+	return c, nil
 }
 
-// messageTypes are the types of messages between nodes, by name.
-var messageTypes = trace.Messages()
-
-var linkPattern = regexp.MustCompile(`^N([1-7])->N([1-7])$`)
-
-var kindsByWord = map[string]sim.ActKind{
+var kindsByVerb = map[string]sim.ActKind{
 	"deliver": sim.Deliver, "drop": sim.Drop, "duplicate": sim.Duplicate, "fire": sim.Fire, "turn": sim.Turn,
-	"kill": sim.Kill, "wipe": sim.Wipe, "restart": sim.Restart, "run": sim.Step,
+	"kill": sim.Kill, "wipe": sim.Wipe, "restart": sim.Restart,
 }
 
 var errUnknownLine = errors.New(
 	"expected deliver, drop, duplicate, fire, turn, kill, wipe, restart, cut or run, with its arguments")
 
-// appendLine appends the events of one line of a handwritten script.
-func appendLine(script []event, words []string) ([]event, error) {
-	var ev event
-	if words[0] == "cut" && len(words) > 2 { // "cut N" is a prefix of another line
-		ev.Crash = sim.CrashAfterWrites
-		sent, err := strconv.ParseUint(words[1], 10, 8)
-		if err != nil {
-			return nil, fmt.Errorf("expected cut and a number of messages")
-		}
-		ev.SentBeforeCrash = int(sent)
-		words = words[2:]
-	}
-	kind, ok := kindsByWord[words[0]]
-	ev.Kind = kind
-	isOfNode := kind == sim.Kill || kind == sim.Wipe || kind == sim.Restart
+// parseEvents returns the events of a line, given its first word and its other words.
+func parseEvents(verb string, args []string) ([]event, error) {
 	switch {
-	case !ok:
-		return nil, errUnknownLine
-	case ev.isMessage() && len(words) == 3 && messageTypes[words[1]] != nil && linkPattern.MatchString(words[2]):
-		ends := linkPattern.FindStringSubmatch(words[2])
-		from, to := parseAddress(ends[1]), parseAddress(ends[2])
-		ev.Envelope = paxos.Envelope{From: from, To: to, Message: messageTypes[words[1]]}
-	case kind == sim.Fire && len(words) == 3 && strings.HasPrefix(words[1], "N"):
-		ev.Node = parseAddress(words[1][1:])
-		ev.Action = words[2]
-	case (kind == sim.Turn || kind == sim.Step) && len(words) == 2:
-		n, err := strconv.ParseUint(words[1], 10, 10)
+	case verb == "cut" && len(args) > 1:
+		sent, err := strconv.ParseUint(args[0], 10, 8)
 		if err != nil {
-			return nil, fmt.Errorf("expected a number")
+			return nil, errors.New("expected cut and a number of messages")
 		}
-		ev.Client = int(n)
-		// "run n" stands for n events, the last of which is appended below.
-		for range int(n) - 1 {
-			if kind == sim.Step {
-				script = append(script, ev)
-			}
-		}
-	case isOfNode && len(words) == 2 && strings.HasPrefix(words[1], "N"):
-		ev.Node = parseAddress(words[1][1:])
-	default:
-		return nil, errUnknownLine
+		ev, err := parseEvent(args[1], args[2:])
+		ev.Crash = sim.CrashAfterWrites
+		ev.SentBeforeCrash = int(sent)
+		return []event{ev}, err
+	case verb == "run" && len(args) == 1:
+		count, err := parseNumber(args[0])
+		return slices.Repeat([]event{{Kind: sim.Step}}, count), err
 	}
-	return append(script, ev), nil
+	ev, err := parseEvent(verb, args)
+	return []event{ev}, err
 }
 
-// parseAddress parses a node ID. It returns 0, which is no node, for invalid input.
-func parseAddress(digits string) paxos.Address {
-	n, _ := strconv.ParseUint(digits, 10, 6)
-	return paxos.Address(n)
+// parseEvent parses a line that names one event.
+func parseEvent(verb string, args []string) (ev event, err error) {
+	ev.Kind = kindsByVerb[verb]
+	isValid := false
+	switch {
+	case ev.isMessage() && len(args) == 2: // deliver Accept N1->N2
+		from, to, _ := strings.Cut(args[1], "->")
+		ev.Envelope = paxos.Envelope{From: nodesByName[from], To: nodesByName[to], Message: trace.Messages()[args[0]]}
+		isValid = ev.Envelope.From != 0 && ev.Envelope.To != 0 && ev.Envelope.Message != nil
+	case ev.Kind == sim.Fire && len(args) == 2: // fire N3 ReplicaFollowNext
+		ev.Node = nodesByName[args[0]]
+		ev.Action = args[1]
+		isValid = ev.Node != 0
+	case ev.Kind == sim.Turn && len(args) == 1: // turn 0
+		ev.Client, err = parseNumber(args[0])
+		return ev, err
+	case slices.Contains([]sim.ActKind{sim.Kill, sim.Wipe, sim.Restart}, ev.Kind) && len(args) == 1: // kill N1
+		ev.Node = nodesByName[args[0]]
+		isValid = ev.Node != 0
+	}
+	if !isValid {
+		return ev, errUnknownLine
+	}
+	return ev, nil
+}
+
+var nodesByName = map[string]paxos.Address{"N1": 1, "N2": 2, "N3": 3, "N4": 4, "N5": 5, "N6": 6, "N7": 7}
+
+func parseNumber(word string) (int, error) {
+	n, err := strconv.ParseUint(word, 10, 10)
+	if err != nil {
+		return 0, errors.New("expected a number")
+	}
+	return int(n), nil
 }

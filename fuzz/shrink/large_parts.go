@@ -43,11 +43,8 @@ func (m *minimizer) hasLargeParts(script []event) bool {
 // removeLargeParts removes large parts of the script. Its candidates end with their script, because
 // a recovery would cost as much again. The result depends only on the script and the budget.
 func (m *scriptMinimizer) removeLargeParts() {
-	m.atEnd = sim.View.Stop // skips the recovery, which the other stages need
-	defer func() {
-		m.atEnd = nil
-		m.replay.matching = bySenderOrLatest
-	}()
+	m.replay.atEnd = sim.View.Stop
+	defer func() { m.replay.atEnd = nil }() // the other stages need the recovery
 	random := rand.New(rand.NewPCG(1, 1))
 	for helped := true; helped; {
 		before := len(m.script)
@@ -94,11 +91,10 @@ func (m *scriptMinimizer) isStillLong() bool { return len(m.script) > longScript
 // removeHalves uses delta debugging for as long as that keeps helping. It is the quickest method
 // for a failure that depends on little of its run.
 func (m *scriptMinimizer) removeHalves() {
-	m.replay.matching = bySenderOrLatest
 	misses := 0
 	ddmin.ReduceBackward(m.script, func() bool { return misses < maxMisses && m.hasBudget() },
 		func(script []event) ([]event, bool) {
-			ok := m.tryShorter(script)
+			ok := m.tryShorter(script, m.replay)
 			misses++
 			if ok {
 				misses = 0
@@ -131,7 +127,7 @@ func (m *scriptMinimizer) tryWithoutPart(random *rand.Rand, what removal, halvin
 	from, to := drawPart(random, len(m.script), halvings)
 	example := m.script[from+random.IntN(to-from)]
 	var isRemoved func(event) bool
-	m.replay.matching = bySenderOrLatest
+	how := m.replay
 	switch what {
 	case allEvents:
 		isRemoved = func(event) bool { return true }
@@ -145,21 +141,21 @@ func (m *scriptMinimizer) tryWithoutPart(random *rand.Rand, what removal, halvin
 		isRemoved = example.isOfSameKind
 	case eventsWithoutEffect:
 		isRemoved = withoutEffectIn(m.script)
-		m.replay.matching = onlyBySender
+		how.matching = onlyBySender
 	}
 	left := slices.DeleteFunc(slices.Clone(m.script[from:to]), isRemoved)
-	return len(left) < to-from && m.tryShorter(slices.Concat(m.script[:from], left, m.script[to:]))
+	return len(left) < to-from && m.tryShorter(slices.Concat(m.script[:from], left, m.script[to:]), how)
 }
 
-// tryShorter is like tryScript. It also removes the operations that the script no longer calls, and
+// tryShorter is like tryReplay. It also removes the operations that the script no longer calls, and
 // the events after the wrong step, which may now come earlier.
-func (m *scriptMinimizer) tryShorter(script []event) bool {
-	if !m.tryScript(withoutSpareCalls(m.cluster, script), script) {
+func (m *scriptMinimizer) tryShorter(script []event, how replay) bool {
+	if !m.tryReplay(withoutSpareCalls(m.cluster, script), script, how) {
 		return false
 	}
 	isLater := func(ev event) bool { return m.property == runs.Refinement && ev.After >= m.Outcome.WrongStep().Seq }
 	if end := slices.IndexFunc(m.script, isLater); end > 0 {
-		m.tryScript(m.cluster, m.script[:end])
+		m.tryReplay(m.cluster, m.script[:end], how)
 	}
 	return true
 }

@@ -1,7 +1,6 @@
 package shrink
 
 import (
-	"cmp"
 	"slices"
 	"testing"
 
@@ -82,45 +81,32 @@ func TestCutRemovesTheCallsThatNoEventMakes(t *testing.T) {
 	assert.Len(t, s.Calls[0], 40)
 }
 
-// A checkpointWatcher fails a run when a node restarts from a checkpoint that it has written.
-type checkpointWatcher struct {
-	hasWritten paxos.Addresses
-	restart    uint64
+// failAtRestartFromCheckpoint fails a run when a node restarts from a checkpoint that it has
+// written.
+func failAtRestartFromCheckpoint(trace.Header) predicate.Watcher {
+	var hasWritten paxos.Addresses
+	return &firstWatcher{condition: func(e *trace.Event, _ *model.Node) bool {
+		if e.Action == "ReplicaWriteCheckpoint" && len(e.Writes) > 0 {
+			hasWritten = hasWritten.With(e.Node)
+		}
+		return e.Action == trace.Start && hasWritten.Has(e.Node)
+	}}
 }
-
-func (w *checkpointWatcher) Step(e *trace.Event, _ *model.Node, _ predicate.Log) {
-	if e.Action == "ReplicaWriteCheckpoint" && len(e.Writes) > 0 {
-		w.hasWritten = w.hasWritten.With(e.Node)
-	} else if e.Action == trace.Start && w.hasWritten.Has(e.Node) {
-		w.restart = cmp.Or(w.restart, e.Seq)
-	}
-}
-
-func (w *checkpointWatcher) End(uint64) (string, uint64) { return "NoRestartFromCheckpoint", w.restart }
 
 // By default, a node writes its first checkpoint after 64 slots, which take hundreds of events.
 func TestLongCutLowersADefaultThatKeepsARunLong(t *testing.T) {
 	testenv.Need(t, testenv.CI)
 	s := runs.Run{Source: runs.FromSeed, Machine: "kv", Nodes: 3, Clients: 2, Operations: 200, Seed: 1,
 		Faults: sim.Faults{Crash: true}, SkipLinearizability: true,
-		ExtraCheck: func(trace.Header) predicate.Watcher { return new(checkpointWatcher) }}
+		ExtraCheck: failAtRestartFromCheckpoint}
 	small, err := Run(s, Options{Budget: 1_000_000})
 	require.NoError(t, err)
 	require.True(t, IsLate(small.First, runs.Refinement))
 	assert.Less(t, small.Outcome.WrongStep().Seq, uint64(longScript))
 }
 
-// A slotWatcher fails a run when a node reaches slot 30. Each slot needs the earlier ones, so delta
-// debugging can remove no half of that run.
-type slotWatcher struct{ reached uint64 }
-
-func (w *slotWatcher) Step(e *trace.Event, n *model.Node, _ predicate.Log) {
-	if n.Replica.Slot >= 30 {
-		w.reached = cmp.Or(w.reached, e.Seq)
-	}
-}
-
-func (w *slotWatcher) End(uint64) (string, uint64) { return "FewSlots", w.reached }
+// Each slot needs the earlier ones, so delta debugging can remove no half of a run that fails so.
+var failAtSlot30 = failWhen(func(_ *trace.Event, n *model.Node) bool { return n.Replica.Slot >= 30 })
 
 // A Watcher in TLC has time for only a few hundred long runs. The simpler clusters could take them
 // all, so the cuts must not wait for those clusters.
@@ -130,7 +116,7 @@ func TestLongCutBeginsBeforeAllSimplerClustersAreTried(t *testing.T) {
 	var before, after uint64
 	for seed := range uint64(3) {
 		o, err := episode.Walk{Seed: seed, Adapt: func(s runs.Run) runs.Run {
-			s.ExtraCheck = func(trace.Header) predicate.Watcher { return new(slotWatcher) }
+			s.ExtraCheck = failAtSlot30
 			s.SkipLinearizability = true
 			return s
 		}}.AsRun().Do(nil)
@@ -148,7 +134,7 @@ func TestLongCutBeginsBeforeAllSimplerClustersAreTried(t *testing.T) {
 func TestLongCutEndsWithoutNeedlessSettings(t *testing.T) {
 	testenv.Need(t, testenv.CI)
 	s := runs.Run{Machine: "kv", Nodes: 3, Clients: 1, Operations: 40, Sessions: 2, SkipLinearizability: true,
-		ExtraCheck: func(trace.Header) predicate.Watcher { return new(slotWatcher) }}
+		ExtraCheck: failAtSlot30}
 	s.Acts = make([]sim.Act, 1000)
 	o, err := s.Do(nil)
 	require.NoError(t, err)
@@ -156,7 +142,7 @@ func TestLongCutEndsWithoutNeedlessSettings(t *testing.T) {
 
 	m := newMinimizer(o, Options{})
 	m.Run = s
-	script, err := m.currentScript()
+	script, err := m.scriptToFailure(m.Run)
 	require.NoError(t, err)
 	require.True(t, m.hasLargeParts(script))
 	cutter := m.firstFailing(script, bySteps)

@@ -46,6 +46,9 @@ type replay struct {
 	matching     matching
 	keepsSenders bool // record the sender of each message, even if the matching needs none
 	mayPromote   bool // an act reaches only 256 ranks; move a later event to the front, and do not skip it
+
+	atEnd    func(sim.View) // is called when the script is over; may be nil
+	maxSteps int            // replaces the usual limit on a candidate's steps, unless it is 0
 }
 
 func (r replay) tracksSenders() bool { return r.keepsSenders || r.matching != byContent }

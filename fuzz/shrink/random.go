@@ -22,7 +22,7 @@ func (m *minimizer) shrinkRandom() {
 	isSample := m.Outcome != original
 	if !m.minimizeScript() && isSample {
 		// No script repeats the sample, but one may repeat the original run.
-		m.restore(smallestRun{original.Run, original, randomSize(original)})
+		m.restore(measuredRun{original.Run, original, randomSize(original)})
 		m.minimizeScript()
 	}
 }

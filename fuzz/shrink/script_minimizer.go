@@ -1,11 +1,9 @@
 package shrink
 
 import (
-	"math"
 	"slices"
 
 	"multipaxos/fuzz/runs"
-	"multipaxos/impl/sim"
 )
 
 // This file is the main stage of shrinking. It converts the smallest failing run to a script, the
@@ -21,8 +19,7 @@ type scriptMinimizer struct {
 	cluster runs.Run // without acts
 	script  []event  // the smallest that has failed
 	by      order
-	atEnd   func(sim.View) // called at the end of a candidate's script; may be nil
-	replay  replay         // how the script's messages are found again
+	replay  replay // how candidates usually follow their scripts
 }
 
 // An order defines which of two scripts is smaller.
@@ -44,13 +41,13 @@ func (m *minimizer) minimizeScript() bool {
 		}
 		if by == byActs && m.hasBestActs() {
 			// Continue from whichever earlier stage did better.
-			m.Run = m.best
-			m.Outcome = m.bestOutcome
+			m.Run = m.best.run
+			m.Outcome = m.best.outcome
 		}
 		m.minimizeBy(by)
 	}
 	if m.hasBestActs() {
-		m.Run = m.best
+		m.Run = m.best.run
 		m.minimizeActs()
 		return true
 	}
@@ -61,7 +58,7 @@ func (m *minimizer) minimizeScript() bool {
 // minimizeBy converts the smallest run to a script, and shrinks that by one order.
 func (m *minimizer) minimizeBy(by order) {
 	m.stepsFirst = by != byUse
-	script, err := m.currentScript()
+	script, err := m.scriptToFailure(m.Run)
 	if err != nil {
 		return
 	}
@@ -75,6 +72,7 @@ func (m *minimizer) minimizeBy(by order) {
 	}
 	s.replay = replay{matching: byContent, mayPromote: s.replay.mayPromote}
 	if m.hasLargeParts(script) {
+		s.replay.matching = bySenderOrLatest // the removals shift slots and ballots
 		s.removeLargeParts()
 	}
 	s.minimize()
@@ -87,7 +85,7 @@ func (m *minimizer) minimizeBy(by order) {
 // saved.
 func (m *minimizer) firstFailing(script []event, by order) *scriptMinimizer {
 	for _, how := range []replay{{matching: byContent}, {matching: bySender}, {matching: bySender, mayPromote: true}} {
-		for _, cluster := range m.candidateClusters(script) {
+		for _, cluster := range m.clustersFor(m.Run, script) {
 			how.keepsSenders = m.hasLargeParts(script)
 			s := &scriptMinimizer{minimizer: m, cluster: cluster, by: by, replay: how}
 			if s.tryScript(cluster, script) {
@@ -96,76 +94,6 @@ func (m *minimizer) firstFailing(script []event, by order) *scriptMinimizer {
 		}
 	}
 	return nil
-}
-
-// currentScript returns the events of the smallest run.
-func (m *minimizer) currentScript() ([]event, error) {
-	script, o, err := scriptOf(m.Run)
-	if err != nil {
-		return nil, err
-	}
-	last := uint64(math.MaxUint64)
-	if m.property == runs.Refinement && o.WrongStep() != nil {
-		last = o.WrongStep().Seq // what follows a step that the specification forbids does not matter
-	}
-	if m.check() == "Liveness" && o.ScheduleEnd != 0 {
-		last = o.ScheduleEnd // the simulator adds the long wait that follows by itself
-	}
-	if o.Probed != nil {
-		last = min(last, o.Probed.Event) // the run's Probe describes the test of progress that follows
-	}
-	return upTo(script, last), nil
-}
-
-// candidateClusters returns the clusters on which to try the script: the simpler state machine
-// first, and several seeds if the operations matter.
-func (m *minimizer) candidateClusters(script []event) (list []runs.Run) {
-	run := m.Run.WithoutActs()
-	calls := 0
-	for _, ev := range script {
-		if ev.Kind == sim.Turn {
-			calls++
-			run.Clients = max(run.Clients, ev.Client+1)
-		}
-	}
-	run.Operations = max(calls, run.Operations)
-	if !m.Run.IsRandom() {
-		return []runs.Run{run}
-	}
-	seeds := uint64(1)
-	if m.check() == runs.Linearizability {
-		seeds = 16
-	}
-	for _, machine := range []string{"kv", "bank"} {
-		for seed := range seeds {
-			run.Machine = machine
-			run.Seed = seed
-			list = append(list, run)
-		}
-	}
-	if run.Reads {
-		list = append(list, withReadsOf(script, run))
-	}
-	return list
-}
-
-// withReadsOf returns a cluster whose clients read at the same calls as in the script. A quorum
-// read bypasses the log, so a write in its place changes the course of the run.
-func withReadsOf(script []event, cluster runs.Run) runs.Run {
-	cluster.Machine = "bank"
-	cluster.Seed = 0
-	cluster.Calls = make([][]runs.Call, min(cluster.Clients, runs.MaxClients))
-	for _, ev := range script {
-		if ev.Kind != sim.Turn || ev.Client >= len(cluster.Calls) {
-			continue
-		}
-		call := runs.CallDeposit
-		if ev.IsRead {
-			call = runs.CallRead
-		}
-		cluster.Calls[ev.Client] = append(cluster.Calls[ev.Client], call)
-	}
-	return cluster
 }
 
 // minimize shrinks until nothing helps, or the budget is spent.
@@ -184,17 +112,22 @@ func (m *scriptMinimizer) minimize() {
 	}
 }
 
-// tryScript runs a script on a cluster. If that run violates the same property and is smaller, they
-// replace m.script and m.cluster, and tryScript reports true.
+// tryScript is tryReplay in the usual way.
 func (m *scriptMinimizer) tryScript(cluster runs.Run, script []event) bool {
+	return m.tryReplay(cluster, script, m.replay)
+}
+
+// tryReplay runs a script on a cluster. If that run violates the same property and is smaller, they
+// replace m.script and m.cluster, and tryReplay reports true.
+func (m *scriptMinimizer) tryReplay(cluster runs.Run, script []event, how replay) bool {
 	if !m.hasBudget() {
 		return false
 	}
-	scheduler := &scripted{
-		script: script, used: make([]event, 0, len(script)), acts: make([]sim.Act, 0, len(script)), atEnd: m.atEnd,
-		messages: matcher{replay: m.replay},
+	scheduler := newScripted(script, how)
+	if how.maxSteps == 0 {
+		how.maxSteps = m.stepLimit()
 	}
-	o, err := m.runCandidate(cluster, scheduler)
+	o, err := m.runCandidate(cluster, scheduler, how.maxSteps)
 	m.Spent += scheduler.extraScans / typicalPending
 	if err != nil {
 		return false // the cluster is invalid

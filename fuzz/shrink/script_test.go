@@ -70,9 +70,7 @@ func requireScriptRepeats(t *testing.T, s runs.Run) *scripted {
 	require.NoError(t, err)
 	script = upTo(script, last)
 
-	m := newMinimizer(o, Options{})
-	m.Run = o.Run
-	clusters := m.candidateClusters(script)
+	clusters := goal{}.clustersFor(o.Run, script)
 	cluster := clusters[0]
 	if s.Reads {
 		cluster = clusters[len(clusters)-1]
@@ -84,8 +82,7 @@ func requireScriptRepeats(t *testing.T, s runs.Run) *scripted {
 func requireCourse(t *testing.T, want []string, cluster runs.Run, script []event) *scripted {
 	var repeated bytes.Buffer
 	cluster.SkipLinearizability = true
-	exact := replay{matching: bySender, mayPromote: true}
-	again := &scripted{script: script, atEnd: sim.View.Stop, messages: matcher{replay: exact}}
+	again := newScripted(script, replay{matching: bySender, mayPromote: true, atEnd: sim.View.Stop})
 	_, err := cluster.Trial(again, runs.Budget).Do(&repeated)
 	require.NoError(t, err)
 	got, _ := courseOf(t, repeated.Bytes(), func(*trace.Event) bool { return false })

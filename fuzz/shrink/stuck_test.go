@@ -51,9 +51,7 @@ func TestStuckRunShrinksWithinTheCostOfFewWaits(t *testing.T) {
 
 func TestScriptOfStuckRunOmitsTheWait(t *testing.T) {
 	stuck := stuckRun(t)
-	m := newMinimizer(stuck, Options{})
-	m.Run = stuck.Run
-	script, err := m.currentScript()
+	script, err := goal{property: "Liveness"}.scriptToFailure(stuck.Run)
 	require.NoError(t, err)
 	assert.InDelta(t, len(stuck.Acts), len(script), float64(len(stuck.Acts))/4)
 }
