@@ -54,8 +54,7 @@ func (r Run) String() string {
 
 func (r Run) choicesText() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s\nmachine %s\nnodes %d\nclients %d\noperations %d\ncheckpoint %d\nwindow %d\n",
-		choicesVersion, r.Machine, r.Nodes, r.Clients, r.Operations, r.Checkpoint, r.Window)
+	b.WriteString(r.headerText(choicesVersion))
 	if r.Sessions > 0 {
 		fmt.Fprintf(&b, "sessions %d\n", r.Sessions)
 	}
@@ -100,32 +99,26 @@ func ParseRun(name, text string, line int) (Run, error) {
 }
 
 // parseRun reads a schedule or choices. worstCase is the default of Checks.WorstCase.
-func (p *scheduleParser) parseRun(worstCase bool) (r Run, err error) {
+func (p *scheduleParser) parseRun(worstCase bool) (Run, error) {
 	start := p.line // peek at the first line
 	version := p.scanLine()
 	p.line = start
 	if version == choicesVersion {
-		p.parseChoices(&r, worstCase)
+		p.parseChoices(worstCase)
 	} else {
 		p.parse()
-		r = p.run
 	}
-	return r, p.err
+	return p.run, p.err
 }
 
 // maxChoices exceeds what any run needs, and keeps a malformed file from exhausting memory.
 const maxChoices = 1 << 20
 
 // parseChoices reads the choices of a random run.
-func (p *scheduleParser) parseChoices(r *Run, worstCase bool) {
-	p.nextLine() // the version
+func (p *scheduleParser) parseChoices(worstCase bool) {
+	p.parseHeader(choicesVersion)
+	r := &p.run
 	r.Source = FromChoices
-	r.Machine = p.parseValue("machine")
-	r.Nodes = p.parseNumber("nodes", p.parseValue("nodes"))
-	r.Clients = p.parseNumber("clients", p.parseValue("clients"))
-	r.Operations = p.parseNumber("operations", p.parseValue("operations"))
-	r.Checkpoint = p.parseNumber("checkpoint", p.parseValue("checkpoint"))
-	r.Window = p.parseNumber("window", p.parseValue("window"))
 	r.Sessions = p.parseOptional("sessions")
 	r.Reads = p.accept("reads")
 	switch {

@@ -155,7 +155,7 @@ func TestStuckCallIsDescribed(t *testing.T) {
 	require.NoError(t, err)
 	assert.Equal(t, sim.Progress, o.Property(), "the call never ends")
 	assert.Equal(t, o.Probed.Patience(), o.Probed.Took)
-	assert.True(t, HasBreach(o.Breaches(), sim.CallsKeepBound))
+	assert.True(t, hasBreach(o.Breaches(), sim.CallsKeepBound))
 }
 
 func TestSecondReadAsksAhead(t *testing.T) {

@@ -94,5 +94,5 @@ func TestHistoryWithoutVerdictIsNoHarmAndNoPass(t *testing.T) {
 	require.NoError(t, o.checkHistory(linear.Options{}))
 	assert.Empty(t, o.Failure())
 	assert.True(t, o.Unjudged)
-	assert.True(t, HasBreach(o.Breaches(), HistoryJudged))
+	assert.True(t, hasBreach(o.Breaches(), HistoryJudged))
 }

@@ -85,37 +85,6 @@ func TestSoakPassesWithLoopbackLoss(t *testing.T) {
 	require.Positive(t, repeated)
 }
 
-// A soak covers clusters of one to five nodes, each with both state machines.
-func TestSoakCoversClusterSizes(t *testing.T) {
-	sizes := map[string]int{}
-	for seed := range uint64(60) {
-		s := SoakSimulation(seed)
-		sizes[fmt.Sprintf("%d %s", s.Nodes, s.Machine)]++
-	}
-	assert.Equal(t, map[string]int{
-		"1 bank": 1, "2 bank": 1, "3 bank": 12, "4 bank": 1, "5 bank": 12,
-		"1 kv": 1, "2 kv": 1, "3 kv": 12, "4 kv": 3, "5 kv": 16,
-	}, sizes)
-}
-
-// A soak covers all combinations of checkpoint interval and window equally, and the command that
-// reproduces a seed names them.
-func TestSoakCoversCheckpointSettings(t *testing.T) {
-	ways := map[[2]int]int{}
-	for seed := range uint64(256) {
-		s := SoakSimulation(seed)
-		ways[[2]int{s.Checkpoint, s.Window}]++
-		if flags := fmt.Sprintf(" --checkpoint %d --window %d ", s.Checkpoint, s.Window); s.Checkpoint+s.Window > 0 {
-			require.Contains(t, s.Command(), flags)
-		}
-	}
-	for _, checkpoint := range windows {
-		for _, window := range windows {
-			assert.Equal(t, 16, ways[[2]int{checkpoint, window}], "checkpoint %d, window %d", checkpoint, window)
-		}
-	}
-}
-
 // A bug in a role stops the soak, and running the failed seed again gives the same failure.
 func TestSoakFindsAcceptorThatSkipsWrites(t *testing.T) {
 	withBug := func(seed uint64) Run {

@@ -5,6 +5,7 @@ import (
 	"flag"
 	"fmt"
 	"maps"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"sync"
@@ -15,7 +16,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"multipaxos/fuzz/runs/faultyroles"
-	"multipaxos/impl/paxos"
 	"multipaxos/impl/sim"
 	"multipaxos/internal/system/usage"
 	"multipaxos/internal/testutil/saveas"
@@ -124,25 +124,26 @@ func TestSchedulesAreDeterministic(t *testing.T) {
 	}
 }
 
-// Concurrent runs of the same schedules do not influence each other.
+// The pools and caches that runs share leak no state from one run into a later or a concurrent one.
 func TestWorkersRunTheSameSchedules(t *testing.T) {
-	var digests [4][20]string
+	const seeds = 20
+	var traces [4][seeds]string
 	var group sync.WaitGroup
-	for worker := range digests {
+	for worker := range traces {
 		group.Go(func() {
-			for seed := range digests[worker] {
-				o, err := AllActs.Schedule(faultyroles.RandomBytes(uint64(seed), 400)).Do(nil)
-				if assert.NoError(t, err) {
-					digests[worker][seed] = fmt.Sprintf("%+v", o.Stats)
-				}
+			for _, seed := range rand.New(rand.NewPCG(uint64(worker), 0)).Perm(seeds) {
+				var traced strings.Builder
+				_, err := AllActs.Schedule(faultyroles.RandomBytes(uint64(seed), 300)).Do(&traced)
+				assert.NoError(t, err)
+				traces[worker][seed] = traced.String()
 			}
 		})
 	}
 	group.Wait()
-	for _, others := range digests[1:] {
-		require.Equal(t, digests[0], others)
+	for _, others := range traces[1:] {
+		require.True(t, traces[0] == others) // Equal would print all traces
 	}
-	require.NotEqual(t, digests[0][0], digests[0][1])
+	require.NotEqual(t, traces[0][0], traces[0][1])
 }
 
 // The requests of a client do not depend on the other clients.
@@ -224,32 +225,6 @@ func BenchmarkSchedule(b *testing.B) {
 	}
 }
 
-// The pools and caches that runs share do not leak state from one run into another.
-func TestRunsShareNoState(t *testing.T) {
-	run := func(seed uint64) string {
-		var traced bytes.Buffer
-		_, err := AllActs.Schedule(faultyroles.RandomBytes(seed, 300)).Do(&traced)
-		require.NoError(t, err)
-		return traced.String()
-	}
-	var first []string
-	for seed := range uint64(12) {
-		first = append(first, run(seed))
-	}
-	for seed := range uint64(100) {
-		mustPass(t, AllActs.Schedule(faultyroles.RandomBytes(1000+seed, 300)))
-	}
-	for seed := uint64(12); seed > 0; seed-- {
-		require.Equal(t, first[seed-1], run(seed-1), "seed %d", seed-1)
-	}
-	require.NotEqual(t, first[0], first[1])
-}
-
-// deafAcceptor ignores all messages.
-type deafAcceptor struct{ *paxos.Acceptor }
-
-func (deafAcceptor) Deliver(*paxos.Out, paxos.Address, paxos.Message) {}
-
 // A run that exceeds its budget of steps or of virtual time ends with a violation that says so.
 func TestBudgetsAreReported(t *testing.T) {
 	s := AllActs.Schedule(faultyroles.RandomBytes(1, 400))
@@ -258,8 +233,7 @@ func TestBudgetsAreReported(t *testing.T) {
 	require.Equal(t, "Budget", o.Property())
 	require.LessOrEqual(t, o.Steps, 51)
 
-	s.Acts, s.Roles = nil, paxos.DefaultRoles()
-	s.Roles.Acceptor = func(n *paxos.Node, d *paxos.Durable) paxos.Role { return deafAcceptor{paxos.NewAcceptor(n, d)} }
+	s.Acts, s.Roles, s.SkipValidation = nil, votingBelow(1), true
 	o, err = s.Do(nil)
 	require.NoError(t, err)
 	require.Equal(t, "Liveness", o.Property())

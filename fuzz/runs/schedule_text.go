@@ -17,14 +17,20 @@ import (
 
 const scheduleVersion = "schedule 1"
 
+// headerText returns the lines with which a schedule and a list of choices both begin.
+func (r Run) headerText(version string) string {
+	text := fmt.Sprintf("%s\nmachine %s\n", version, r.Machine)
+	for _, f := range r.fields() {
+		text += fmt.Sprintf("%s %d\n", f.name, *f.value)
+	}
+	return text
+}
+
 // actsText returns the text form, with comments by the index of the act.
 func (r Run) actsText(comments map[int]string) string {
 	r = r.Canonical()
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s\nmachine %s\n", scheduleVersion, r.Machine)
-	for _, f := range r.fields() {
-		fmt.Fprintf(&b, "%s %d\n", f.name, *f.value)
-	}
+	b.WriteString(r.headerText(scheduleVersion))
 	for _, f := range r.optionalFields() {
 		if *f.value != 0 {
 			fmt.Fprintf(&b, "%s %d\n", f.name, *f.value)
@@ -130,13 +136,7 @@ type scheduleParser struct {
 
 // parse reads a whole schedule into p.run.
 func (p *scheduleParser) parse() {
-	if text := p.nextLine(); text != scheduleVersion {
-		p.fail("expected %q, got %q", scheduleVersion, text)
-	}
-	p.run.Machine = p.parseValue("machine")
-	for _, f := range p.run.fields() {
-		*f.value = p.parseNumber(f.name, p.parseValue(f.name))
-	}
+	p.parseHeader(scheduleVersion)
 	for _, f := range p.run.optionalFields() {
 		*f.value = p.parseOptional(f.name)
 	}
@@ -163,6 +163,17 @@ func (p *scheduleParser) parse() {
 		p.fail("unexpected %q after the end", text)
 	} else if err := p.run.Validate(); err != nil {
 		p.err = fmt.Errorf("%s: %w", p.name, err)
+	}
+}
+
+// parseHeader reads the lines of headerText.
+func (p *scheduleParser) parseHeader(version string) {
+	if text := p.nextLine(); text != version {
+		p.fail("expected %q, got %q", version, text)
+	}
+	p.run.Machine = p.parseValue("machine")
+	for _, f := range p.run.fields() {
+		*f.value = p.parseNumber(f.name, p.parseValue(f.name))
 	}
 }
 
@@ -206,11 +217,9 @@ func (p *scheduleParser) accept(word string) bool {
 
 // parseOptional consumes the next line if it is "name number", and returns the number or else 0.
 func (p *scheduleParser) parseOptional(name string) int {
-	start := p.line
-	if value, ok := strings.CutPrefix(p.scanLine(), name+" "); ok {
-		return p.parseNumber(name, value)
+	if words, ok := p.acceptList(name); ok {
+		return p.parseNumber(name, strings.Join(words, " "))
 	}
-	p.line = start
 	return 0
 }
 

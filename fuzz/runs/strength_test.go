@@ -10,7 +10,6 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"multipaxos/impl/paxos"
 	"multipaxos/impl/sim"
 	"multipaxos/internal/testutil/testenv"
 )
@@ -89,11 +88,9 @@ func TestLongFaultStrength(t *testing.T) {
 
 // If no node votes from some slot on, the Progress check fails under every class of faults.
 func TestProgressCheckDetectsStalls(t *testing.T) {
-	roles := paxos.DefaultRoles()
-	roles.Acceptor = func(n *paxos.Node, d *paxos.Durable) paxos.Role { return stallingAcceptor{paxos.NewAcceptor(n, d)} }
 	for _, f := range faultClasses {
 		s := strengthSimulation(f.faults, 1)
-		s.Roles = roles
+		s.Roles = votingBelow(60)
 		o, err := s.Do(nil)
 		require.NoError(t, err)
 		assert.Equal(t, sim.Progress, o.Property(), f.name)
@@ -102,13 +99,5 @@ func TestProgressCheckDetectsStalls(t *testing.T) {
 		o, err = s.Do(nil)
 		require.NoError(t, err)
 		assert.Contains(t, []string{sim.Progress, "Liveness"}, o.Property(), f.name)
-	}
-}
-
-type stallingAcceptor struct{ *paxos.Acceptor }
-
-func (a stallingAcceptor) Deliver(out *paxos.Out, from paxos.Address, m paxos.Message) {
-	if accept, ok := m.(paxos.Accept); !ok || accept.Slot < 60 {
-		a.Acceptor.Deliver(out, from, m)
 	}
 }

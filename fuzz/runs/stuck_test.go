@@ -11,18 +11,28 @@ import (
 	"multipaxos/impl/sim"
 )
 
-// A tiredAcceptor votes only in the first slot.
-type tiredAcceptor struct{ *paxos.Acceptor }
+// votingBelow returns roles whose Acceptor ignores the Accepts from a slot on.
+func votingBelow(end paxos.Slot) paxos.Constructors {
+	roles := paxos.DefaultRoles()
+	roles.Acceptor = func(n *paxos.Node, d *paxos.Durable) paxos.Role {
+		return tiredAcceptor{paxos.NewAcceptor(n, d), end}
+	}
+	return roles
+}
+
+type tiredAcceptor struct {
+	*paxos.Acceptor
+	end paxos.Slot
+}
 
 func (a tiredAcceptor) Deliver(out *paxos.Out, from paxos.Address, m paxos.Message) {
-	if accept, ok := m.(paxos.Accept); !ok || accept.Slot == 1 {
+	if accept, ok := m.(paxos.Accept); !ok || accept.Slot < a.end {
 		a.Acceptor.Deliver(out, from, m)
 	}
 }
 
 func TestEveryCheckDescribesAStuckCall(t *testing.T) {
-	roles := paxos.DefaultRoles()
-	roles.Acceptor = func(n *paxos.Node, d *paxos.Durable) paxos.Role { return tiredAcceptor{paxos.NewAcceptor(n, d)} }
+	roles := votingBelow(2)
 	probed := withStages(t, "delay=50ms write=N1")
 	probed.Roles, probed.SkipValidation = roles, true
 	plain := Run{Machine: "kv", Nodes: 3, Clients: 1, Operations: 2, Roles: roles, SkipValidation: true}
@@ -31,15 +41,15 @@ func TestEveryCheckDescribesAStuckCall(t *testing.T) {
 
 	for _, c := range []struct {
 		name, property string
-		run            func() (*Outcome, error)
+		run            Run
 	}{
-		{"probe", sim.CallsKeepBound, func() (*Outcome, error) { return probed.Do(nil) }},
-		{"silence", sim.Progress, func() (*Outcome, error) { return timed.Do(nil) }},
-		{"recovery", "Liveness", func() (*Outcome, error) { return plain.Do(nil) }},
-		{"budget", "Budget", func() (*Outcome, error) { return plain.Trial(Follow(nil), 2000).Do(nil) }},
+		{"probe", sim.CallsKeepBound, probed},
+		{"silence", sim.Progress, timed},
+		{"recovery", "Liveness", plain},
+		{"budget", "Budget", plain.Trial(Follow(nil), 2000)},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			o, err := c.run()
+			o, err := c.run.Do(nil)
 			require.NoError(t, err)
 			require.Equal(t, c.property, o.Property())
 			require.NotNil(t, o.Stuck)
