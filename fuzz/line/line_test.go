@@ -28,7 +28,7 @@ func runTyped(t *testing.T, text string, roles paxos.Constructors) *runs.Outcome
 
 func searchFor(t *testing.T, found *runs.Outcome) *Search {
 	s := NewSearch(t.Context(), found, true)
-	require.NoError(t, s.Begin(shrink.Options{Budget: 3_000_000}))
+	require.NoError(t, s.Continue(shrink.Options{Budget: 500_000}))
 	return s
 }
 
@@ -44,7 +44,7 @@ func TestLineShowsAWrongResponse(t *testing.T) {
 	assert.NotNil(t, typed.WrongResponse())
 	assert.Empty(t, runTyped(t, s.Best.String(), paxos.Constructors{}).Failure())
 
-	harm, err := s.Harm.Do(nil)
+	harm, err := s.Harm.Outcome.Do(nil)
 	require.NoError(t, err)
 	assert.NotNil(t, harm.WrongResponse())
 }
@@ -55,7 +55,7 @@ func TestShortenedLineFailsInItsMoves(t *testing.T) {
 	s := NewSearch(t.Context(), found, false)
 	s.options.Budget = 100_000
 	short := s.shorten(s.run(Line{"3b00", strings.Fields("1b 2c . 3e . 3c . 1k . 1c . 2k .")}))
-	assert.False(t, s.run(short).FailsInRecovery(), short)
+	assert.False(t, short.FailsInRecovery(), short.Line)
 }
 
 // With two bugs, most lines show the one that was not found.
@@ -64,7 +64,7 @@ func TestNoLineForAnotherFailure(t *testing.T) {
 	found.WrongStep().Field = "replica.reading"
 	s := searchFor(t, found)
 	assert.Nil(t, s.Best)
-	assert.Less(t, s.Spent, 2*patience, "a search without a line ends early")
+	assert.NotNil(t, s.Harm)
 }
 
 func TestFailsAlike(t *testing.T) {
@@ -94,7 +94,9 @@ func TestTrialKnowsWhereItFails(t *testing.T) {
 // The search would silently skip the lines of a mistyped phrase.
 func TestPhrasesAreMoves(t *testing.T) {
 	for seed := range uint64(2000) {
-		for _, move := range drawMoves(steer.NewDice(seed), 3, 10) {
+		a := author{Dice: steer.NewDice(seed)}
+		a.learn(Line{"7b00", []string{"1b", "47r", "."}})
+		for _, move := range a.moves(3, 10) {
 			require.NoError(t, episode.Moves{List: move}.Validate())
 			require.Regexp(t, `^[1-3]*\D$`, move)
 		}

@@ -2,6 +2,7 @@ package line
 
 import (
 	"context"
+	"math"
 	"strings"
 	"time"
 
@@ -15,11 +16,8 @@ import (
 )
 
 // This file has the loop of the search for a line, which is a short schedule that a user can type.
-// The loop draws a line, runs it, and shortens it if it fails like the run that was found.
-//
-// A report should not wait for the whole search, so the search has two parts. [Search.Begin] ends
-// soon after the first line that fails alike. [Search.Finish] goes on to look for a line in which a
-// client gets a wrong response. All costs are in the units of shrink.Cost.
+// The loop draws a line, runs it, and shortens it if it fails like the run that was found. All
+// costs are in the units of shrink.Cost.
 
 // A Search looks for a line that fails like a given run.
 type Search struct {
@@ -27,148 +25,108 @@ type Search struct {
 	// found such a line, and is otherwise as short as possible.
 	Best *Trial
 
-	// Harm is a short run with a wrong response, or nil. Unlike Best, it may have another first
+	// Harm has a short run with a wrong response, or is nil. Unlike Best, it may have another first
 	// failure, and need not be fit to type.
-	Harm *runs.Run
+	Harm *Trial
 
 	Spent int // the cost so far
 
-	found    *runs.Outcome
-	goal     level // the search ends soon after Best shows this much
-	harmSize int   // estimates how much of Harm remains after shrinking
-	dice     steer.Dice
-	states   states
-	failed   []Line // shortened lines that fail
+	found     *runs.Outcome
+	goal      rank // the search ends soon after Best has this rank
+	endAt     int  // the cost at which it then ends
+	author    author
+	states    states
+	shortened [alikeAndHarmful + 1][]Line // by their rank
 
-	ctx      context.Context
-	options  shrink.Options
-	pauseAt  int // once there is a Best, Begin returns when Spent reaches this
-	finishAt int // unless it is 0, the search ends when Spent reaches this
-	err      error
+	ctx     context.Context
+	options shrink.Options
+	err     error
 }
 
 // NewSearch returns a search for a line that fails like found. The lines run with the code and the
 // checks of found. Without wantsHarm, the search ignores wrong responses, and Harm stays nil.
 func NewSearch(ctx context.Context, found *runs.Outcome, wantsHarm bool) *Search {
-	s := &Search{found: found, goal: anyFailure, dice: steer.NewDice(1), ctx: ctx}
-	if !found.SkipValidation {
-		s.finishAt = patience
-	}
+	s := &Search{found: found, goal: alike, endAt: math.MaxInt, ctx: ctx}
+	s.author = author{Dice: steer.NewDice(1), found: found}
+	s.states = states{ways: map[state]*Line{}, pools: map[stage][]*Line{}}
 	if wantsHarm {
-		s.goal = wrongResponse
+		s.goal = alikeAndHarmful
 	}
 	return s
 }
 
-const (
-	// patience is the cost after which a search ends if no line has failed alike. A wrong step shows
-	// at once, or needs a state that only a walk reaches. Without trace validation, only harm shows,
-	// which takes longer.
-	patience = 1_000_000
+// polish is the cost of looking for a shorter line, once one has reached the goal.
+const polish = 250_000
 
-	glance = 500_000 // the cost for which Begin looks for a wrong response, once it has a line
-	polish = 300_000 // the cost of looking for a shorter line, once one shows enough
-)
-
-// Begin searches until shortly after the first line that fails alike, within o.Budget. An error
-// means that the context is done, or that a step did not return. The search then keeps what it has
-// found before.
-func (s *Search) Begin(o shrink.Options) error {
+// Continue searches until Spent reaches o.Budget, or a line shows all that is wanted. A later call
+// with a higher budget goes on from there. An error means that the context is done, or that a step
+// did not return. The search then keeps what it has found before.
+func (s *Search) Continue(o shrink.Options) error {
 	s.options = o
-	for s.hasBudget() && (s.Best == nil || s.Spent < s.pauseAt) {
-		s.tryNext()
+	for s.mayRun(min(o.Budget, s.endAt)) {
+		if t := s.run(s.next()); s.isWorthShortening(t) {
+			t = s.shorten(t)
+			s.shortened[t.rank] = append(s.shortened[t.rank], t.Line)
+			s.author.learn(t.Line)
+		}
 	}
 	return s.err
 }
 
-// Finish continues the search until a client gets a wrong response. o.Budget includes the cost of
-// Begin, and the errors are the same.
-func (s *Search) Finish(o shrink.Options) error {
-	s.options = o
-	for s.hasBudget() {
-		s.tryNext()
-	}
-	return s.err
-}
-
-// tryNext runs one more line, and shortens it if that is worth the cost.
-func (s *Search) tryNext() {
-	before := s.rank(s.Best)
-	t := s.run(s.next())
-	if t != nil && t.Outcome.WrongResponse() != nil && !t.matches && s.Best != nil {
-		// The bug strikes in several places. Let it first strike where it was found, and then lose
-		// all messages (m) and heal all links (h).
-		t = s.run(t.with(s.Best.on(t.Cluster).Moves, []string{"m", "h"}, t.Moves))
-	}
-	if s.isWorthShortening(t, before) {
-		s.failed = append(s.failed, s.shorten(t))
-	}
-}
-
-func (s *Search) hasBudget() bool {
+// mayRun reports whether the search has met no error, and has spent less than limit.
+func (s *Search) mayRun(limit int) bool {
 	if s.err == nil {
 		s.err = s.ctx.Err()
 	}
-	return s.err == nil && s.Spent < s.options.Budget && (s.finishAt == 0 || s.Spent < s.finishAt)
-}
-
-// rank says how good a trial is as the line of the report. t may be nil.
-func (s *Search) rank(t *Trial) level {
-	if t == nil || !t.matches {
-		return nothing
-	}
-	if shown := levelOf(t.Outcome); shown >= s.goal {
-		return s.goal
-	}
-	return anyFailure
-}
-
-// isWorthShortening reports whether to spend dozens of runs on a trial. That is so for the first
-// one of each rank and for a new Best, and ever more seldom for others.
-func (s *Search) isWorthShortening(t *Trial, bestBefore level) bool {
-	switch rank := s.rank(t); {
-	case rank == nothing || rank < bestBefore:
-		return false
-	case rank > bestBefore || t == s.Best:
-		return true
-	case rank == s.goal:
-		return s.dice.OneIn(4)
-	}
-	return s.dice.OneIn(1 + 8*len(s.failed)*len(s.failed))
+	return s.err == nil && s.Spent < limit
 }
 
 // next returns a new line, or a variation of one that has got somewhere.
 func (s *Search) next() Line {
-	parents := s.states.pickOfEachPool(s.dice)
-	if len(s.failed) > 0 {
-		parents = append(parents, steer.OneOf(s.dice, s.failed...))
+	d := s.author.Dice
+	if first, then := s.shortened[alike], s.shortened[harmful]; len(first) > 0 && len(then) > 0 && d.OneIn(3) {
+		// The bug strikes in several places. Let it first strike where it was found.
+		return s.author.join(steer.OneOf(d, first...), steer.OneOf(d, then...))
 	}
-	if s.dice.OneIn(len(parents) + 1) {
-		return randomLine(s.dice, s.found)
+	parents := s.states.pickOfEachStage(d, s.goal.has(harmful) && s.Harm == nil)
+	for _, lines := range s.shortened {
+		if len(lines) > 0 {
+			parents = append(parents, steer.OneOf(d, lines...))
+		}
 	}
-	return vary(s.dice, steer.OneOf(s.dice, parents...))
+	if d.OneIn(min(5, len(parents)+1)) {
+		return s.author.newLine()
+	}
+	return s.author.vary(steer.OneOf(d, parents...))
 }
 
-// run runs a line, and keeps what it shows. It returns nil if the line cannot be run.
+// run runs a line, and keeps what it shows. A line that cannot be run is useless.
 func (s *Search) run(l Line) *Trial {
 	t := &Trial{Line: l}
 	moves, err := fuzzinput.ParseSchedule([]byte(strings.ReplaceAll(l.String(), " ", "")))
 	if err != nil {
-		return nil // it is too long
+		return t // it is too long
 	}
 	var reached [][]state // after each move
 	moves.Narrate = func(p episode.Played) { t.played = append(t.played, p) }
 	moves.AfterMove = func(v sim.View) { reached = append(reached, statesOf(v)) }
-	if t.Outcome, s.err = s.withChecks(moves.AsRun()).Do(nil); s.err != nil {
-		return nil
+	o, err := s.withChecks(moves.AsRun()).Do(nil)
+	if s.err = err; err != nil {
+		return t
 	}
-	t.matches = failsAlike(t.Outcome, s.found)
-	s.states.note(s.dice, t, reached)
-	s.keepIfSmallestHarm(t.Outcome)
-	s.keepIfBest(t)
+	s.Spent += shrink.Cost(2, o.Steps+len(o.Acts), !o.SkipValidation) + o.Probes.Steps
+	o.Checks = s.found.Checks // for whoever repeats the run
+	o.HealWithin = 0
 
-	o := t.Outcome
-	s.Spent += shrink.Cost(2, o.Steps+o.Probes.Steps+len(o.Acts), !o.SkipValidation)
+	t.Outcome = o
+	if failsAlike(o, s.found) {
+		t.rank |= alike
+	}
+	if s.goal.has(harmful) && o.WrongResponse() != nil {
+		t.rank |= harmful
+	}
+	s.states.note(s.author.Dice, t, reached)
+	s.keep(t)
 	if s.options.Progress != nil {
 		s.options.Progress(shrink.Result{Spent: s.Spent, Budget: s.options.Budget})
 	}
@@ -193,63 +151,54 @@ func (s *Search) withChecks(r runs.Run) runs.Run {
 	return r
 }
 
-// keepIfSmallestHarm makes a run the Harm if it has a wrong response, and promises to shrink best.
-func (s *Search) keepIfSmallestHarm(o *runs.Outcome) {
-	size := 50*o.Nodes + 20*o.Stats.Calls + o.Steps
-	if s.goal != wrongResponse || o.WrongResponse() == nil || s.Harm != nil && size >= s.harmSize {
-		return
+// keep makes a trial the Harm or the Best, if it is better than the one so far.
+func (s *Search) keep(t *Trial) {
+	if t.rank.has(harmful) && (s.Harm == nil || t.runSize() < s.Harm.runSize()) {
+		s.Harm = t
 	}
-	if s.Harm == nil {
-		s.pauseAt = s.Spent + glance
-		if s.Best == nil {
-			s.finishAt = s.Spent + patience // short lines do reach the bug, so wait once more
-		}
-	}
-	s.harmSize = size
-	s.Harm = new(o.Run)
-	s.Harm.Checks = s.found.Checks
-	s.Harm.HealWithin = 0
-}
-
-// keepIfBest makes a trial the Best if it shows more, or shows as much and is easier to read.
-func (s *Search) keepIfBest(t *Trial) {
-	rank, best := s.rank(t), s.rank(s.Best)
-	switch {
-	case rank == nothing || !t.isUsable():
-	case rank > best:
+	if t.rank.has(alike) && t.isUsable() && (s.Best == nil || t.isBetterThan(s.Best)) {
 		s.Best = t
-		s.pauseAt = s.Spent + glance
-		s.finishAt = 0
-		if rank == s.goal {
-			s.finishAt = s.Spent + polish
+		if t.rank == s.goal {
+			s.endAt = min(s.endAt, s.Spent+polish)
 		}
-	case rank == best && t.weight() < s.Best.weight():
-		s.Best = t
 	}
 }
 
-// shorten simplifies the cluster and deletes moves, as long as the line shows as much.
-func (s *Search) shorten(best *Trial) Line {
-	rank := s.rank(best)
-	// try makes l the best if it shows as much, and is easier to read.
+// isWorthShortening reports whether to spend dozens of runs on a trial. That is so for the first
+// one of each rank and for a new Best, and ever more seldom for others.
+func (s *Search) isWorthShortening(t *Trial) bool {
+	n := len(s.shortened[t.rank])
+	if t.rank != s.goal {
+		n = 8 * n * n * n
+	}
+	return t.rank != useless && (t == s.Best || s.author.OneIn(1+n))
+}
+
+// shorten simplifies the cluster and deletes moves, while the line shows as much. It may exceed the
+// budget by half, because a line that is found at the last moment must be readable too.
+func (s *Search) shorten(best *Trial) *Trial {
+	limit := s.Spent + s.options.Budget/2
+	hasBudget := func() bool { return s.mayRun(limit) }
 	try := func(l Line) bool {
-		if !s.hasBudget() || l.String() == best.String() {
+		if !hasBudget() || l.String() == best.String() {
 			return false
 		}
 		t := s.run(l)
-		isBetter := s.rank(t) >= rank && t.weight() < best.weight()
+		isBetter := t.isBetterThan(best)
 		if isBetter {
 			best = t
 		}
 		return isBetter
 	}
-	deliverAll, bringUp := []string{"."}, []string{"1b"}
+	deliverAll, bringUp := []string{"."}, []string{bootstrap}
 	for before := (*Trial)(nil); best != before; { // until a round changes nothing
 		before = best
-		for _, cluster := range simplerClusters(best.Cluster) {
+		try(best.withoutIdleMoves())
+		size, variant, settings := best.Cluster[:1], best.Cluster[1:2], best.Cluster[2:]
+		for _, cluster := range []string{"2b00", "3b00", size + "b00", size + variant + "00", "3" + variant + settings} {
 			try(best.on(cluster))
 		}
-		ddmin.ReduceBackward(best.Moves, s.hasBudget, func(moves []string) ([]string, bool) {
+		ddmin.ReduceBackward(best.Moves, hasBudget, func(moves []string) ([]string, bool) {
 			return moves, try(best.with(moves))
 		})
 		if best.FailsInRecovery() { // one more move may do the work of the recovery
@@ -260,11 +209,5 @@ func (s *Search) shorten(best *Trial) Line {
 			_ = try(best.with(head, tail)) || try(best.with(head, deliverAll, tail))
 		}
 	}
-	return best.Line
-}
-
-// simplerClusters returns clusters with fewer nodes or plainer settings, the simplest first.
-func simplerClusters(cluster string) []string {
-	size, variant, settings := cluster[:1], cluster[1:2], cluster[2:]
-	return []string{"2" + plainBank, "3" + plainBank, size + plainBank, size + variant + "00", "3" + variant + settings}
+	return best
 }

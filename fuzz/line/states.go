@@ -3,6 +3,7 @@ package line
 import (
 	"multipaxos/fuzz/episode"
 	"multipaxos/fuzz/episode/steer"
+	"multipaxos/fuzz/runs"
 	"multipaxos/fuzz/search/plan"
 	"multipaxos/impl/sim"
 )
@@ -15,49 +16,48 @@ import (
 // A state summarizes a cluster after a move. It names no node, ballot or value, so the same hazard
 // is the same state in every run.
 type state struct {
-	slot       plan.SlotState
-	unpromised bool  // a node leads although a majority could still vote in a lower ballot
-	shown      level // what the run has shown so far
-	isOtherBug bool  // what it has shown is not the failure that was found
+	stage
+	slot plan.SlotState
+}
+
+// A stage says how far a run has come on its way to a wrong response.
+type stage struct {
+	hasWrongStep, isAtRisk, hasViolation bool
+	isUnlike                             bool // the run has failed, but not like the one that was found
 }
 
 // statesOf returns a state for each slot that the nodes execute next.
 func statesOf(v sim.View) (list []state) {
 	end := plan.EndOf(v)
 	for _, slot := range end.Slots {
-		list = append(list, state{slot: slot, unpromised: end.Unpromised})
+		list = append(list, state{stage{isAtRisk: slot.Unsafe() || end.Unpromised}, slot})
 	}
 	return list
 }
 
 // states has a short way to each state that a line has reached.
 type states struct {
-	ways map[state]*Line
-
-	// pools has the values of ways, by what they show and by whether their slot is at risk. Each
-	// pool gets the same share of the search, however few states it has.
-	pools [wrongResponse]struct{ safe, atRisk []*Line }
+	ways   map[state]*Line
+	pools  map[stage][]*Line // the values of ways
+	stages []stage           // the keys of pools, in a repeatable order
 }
 
 // note adds the states that a trial has reached after each of its moves.
 func (s *states) note(d steer.Dice, t *Trial, reached [][]state) {
-	var way []string // the moves so far that had an effect
+	wrong, v := t.Outcome.WrongStep(), t.Outcome.Violation()
+	isUnsafe := v != nil && t.Outcome.Probed == nil && runs.CheckOf(v.Property) != "Liveness" && v.Property != "Budget"
+	var moves []string // the moves so far that had an effect
 	for i, list := range reached[:min(len(reached), len(t.Moves))] {
 		if t.played[i].Result.Effect != episode.Done {
 			continue
 		}
-		way = append(way, t.Moves[i])
-		shown := nothing
+		moves = append(moves, t.Moves[i])
 		last := t.played[i+1].After // the last event of this move
-		if o := t.Outcome; breaksSafety(o) && o.Violation().Event <= last {
-			shown = brokenSafety
-		} else if o.WrongStep() != nil && o.WrongStep().Seq <= last {
-			shown = anyFailure
-		}
 		for _, key := range list {
-			key.shown = shown
-			key.isOtherBug = shown > nothing && !t.matches
-			s.add(d, key, Line{t.Cluster, way})
+			key.hasViolation = isUnsafe && v.Event <= last
+			key.hasWrongStep = key.hasViolation || wrong != nil && wrong.Seq <= last
+			key.isUnlike = key.hasWrongStep && !t.rank.has(alike)
+			s.add(d, key, Line{t.Cluster, moves})
 		}
 	}
 }
@@ -67,29 +67,24 @@ func (s *states) note(d steer.Dice, t *Trial, reached [][]state) {
 func (s *states) add(d steer.Dice, key state, way Line) {
 	known := s.ways[key]
 	if known == nil {
-		if s.ways == nil {
-			s.ways = map[state]*Line{}
-		}
 		known = new(Line)
 		s.ways[key] = known
-		pool := &s.pools[key.shown].safe
-		if key.slot.Unsafe() || key.unpromised {
-			pool = &s.pools[key.shown].atRisk
+		if s.pools[key.stage] == nil {
+			s.stages = append(s.stages, key.stage)
 		}
-		*pool = append(*pool, known)
+		s.pools[key.stage] = append(s.pools[key.stage], known)
 	} else if longer := len(way.Moves) - len(known.Moves); longer > 4 || longer > 0 && !d.OneIn(8) {
 		return
 	}
-	*known = way.with(way.Moves) // a copy
+	*known = way
 }
 
-// pickOfEachPool returns a random way from each pool that has one.
-func (s *states) pickOfEachPool(d steer.Dice) (ways []Line) {
-	for _, pair := range s.pools {
-		for _, pool := range [][]*Line{pair.safe, pair.atRisk} {
-			if len(pool) > 0 {
-				ways = append(ways, *steer.OneOf(d, pool...))
-			}
+// pickOfEachStage returns a random way to each stage, so that each gets the same share of the
+// search, however few states it has. An unlike stage is of use only until there is a Search.Harm.
+func (s *states) pickOfEachStage(d steer.Dice, withUnlike bool) (ways []Line) {
+	for _, stage := range s.stages {
+		if withUnlike || !stage.isUnlike {
+			ways = append(ways, *steer.OneOf(d, s.pools[stage]...))
 		}
 	}
 	return ways

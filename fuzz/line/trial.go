@@ -18,36 +18,21 @@ type Trial struct {
 	Line
 	Outcome *runs.Outcome
 
-	played  []episode.Played // one for each move, and one for the final $
-	matches bool             // the run's first failure is like the one that was found
+	played []episode.Played // one for each move, and one for the final $
+	rank   rank
 }
 
-// A level says how much a run shows.
-type level int
+// A rank says what a run shows. A higher rank is better.
+type rank int
 
 const (
-	nothing       level = iota
-	anyFailure          // a wrong step, or a stuck call
-	brokenSafety        // a violated invariant, such as Agreement
-	wrongResponse       // a response that no order of the operations explains
+	useless         rank = 0
+	alike           rank = 1 // its first failure is like the one that was found
+	harmful         rank = 2 // a client gets a wrong response
+	alikeAndHarmful      = alike | harmful
 )
 
-func levelOf(o *runs.Outcome) level {
-	switch {
-	case o.WrongResponse() != nil:
-		return wrongResponse
-	case breaksSafety(o):
-		return brokenSafety
-	case o.Cause() != "":
-		return anyFailure
-	}
-	return nothing
-}
-
-func breaksSafety(o *runs.Outcome) bool {
-	v := o.Violation()
-	return v != nil && o.Probed == nil && runs.CheckOf(v.Property) != "Liveness" && v.Property != "Budget"
-}
+func (r rank) has(part rank) bool { return r&part != 0 }
 
 // failsAlike reports whether two runs have the same first failure: a wrong step with the same
 // action and field, or else the same property. Otherwise a line might show a second bug.
@@ -94,10 +79,29 @@ func (t *Trial) mayBeRefused() bool {
 	})
 }
 
+// withoutIdleMoves returns the line without the moves that had no effect.
+func (t *Trial) withoutIdleMoves() Line {
+	l := t.with()
+	for i, p := range t.played[:min(len(t.played), len(t.Moves))] {
+		if p.Result.Effect == episode.Done {
+			l.Moves = append(l.Moves, t.Moves[i])
+		}
+	}
+	return l
+}
+
+// isBetterThan reports whether t shows more than other, or shows as much and is easier to read.
+func (t *Trial) isBetterThan(other *Trial) bool {
+	return t.rank > other.rank || t.rank == other.rank && t.weight() < other.weight()
+}
+
+// runSize estimates how much of the trial's run remains after shrinking.
+func (t *Trial) runSize() int { return 50*t.nodes() + 20*t.Outcome.Stats.Calls + t.Outcome.Steps }
+
 // weight estimates how much there is to read, and to doubt, in characters of the line.
 func (t *Trial) weight() int {
 	weight := len(t.String()) + 2*t.nodes()
-	if t.Cluster[1:] != plainBank {
+	if t.Cluster[1:] != "b00" { // not the plain bank
 		weight += 8
 	}
 	if t.FailsInRecovery() {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"strings"
 
-	"multipaxos/fuzz/line"
 	"multipaxos/fuzz/runs"
 	"multipaxos/fuzz/savedrun"
 	"multipaxos/fuzz/search"
@@ -15,27 +14,32 @@ import (
 )
 
 // This file has the later stages of an investigation. The user has a shrunk run by then, which
-// often shows only a wrong step. These stages search for a run in which the same bug harms a
-// client, first among short schedules and then with plans, and shrink that run.
+// often shows only a wrong step. These stages look for a short run in which the same bug harms a
+// client. Such a run comes from the search for a line to type (line.go), or else from search.Harm,
+// which tries plans: generated runs in which an adversary orders the messages.
 
-// searchForHarm is the second and the third stage. If it finds no better run, it returns shrunk
-// with a note on the search.
-func (f Failure) searchForHarm(ctx context.Context, shrunk *savedrun.File) (*savedrun.File, error) {
-	if f.lines != nil && f.lines.Harm != nil { // shrunk is that run already
-		return f.orShorterPlan(ctx, shrunk)
+const (
+	shortPage   = 60        // the steps up to which a line's shrunk run is good enough for the pages
+	briefSearch = 3_000_000 // the cost of looking for a shorter run than that of a line
+)
+
+// searchForHarm returns a better run than best, or else best with a note on the search.
+func (f Failure) searchForHarm(ctx context.Context, best *savedrun.File) (_ *savedrun.File, err error) {
+	if !f.hasHarmfulLine() {
+		start := best.Run
+		if f.isGoodStart() {
+			start = f.Outcome.Run
+		}
+		return f.searchPlans(ctx, start, f.harmBudget(), best)
 	}
-	harm, err := f.searchLines(ctx, (*line.Search).Finish)
-	if err != nil {
-		return nil, err
+	if !showsWrongResponse(best) || isLongWrongResponse(best) { // otherwise best is as good as the line's run
+		best, err = f.shrinkHarm(f.lines.Harm.Outcome.Run, runs.Linearizability)
 	}
-	if harm == nil {
-		return f.searchPlans(ctx, shrunk)
+	if err != nil || best.Steps <= shortPage {
+		return best, err
 	}
-	file, err := f.shrinkHarm(*harm, runs.Linearizability)
-	if err != nil {
-		return nil, err
-	}
-	return f.orShorterPlan(ctx, file)
+	// A plan delivers only the messages that matter, so its run often shrinks further.
+	return f.searchPlans(ctx, f.Outcome.Run, min(briefSearch, f.harmBudget()/2), best)
 }
 
 // harmBudget returns the budget of the search for harm.
@@ -46,13 +50,10 @@ func (f Failure) harmBudget() int {
 	return cmp.Or(f.HarmBudget, search.HarmBudget)
 }
 
-// searchPlans is searchForHarm with plans, which are generated runs; see search.Harm.
-func (f Failure) searchPlans(ctx context.Context, shrunk *savedrun.File) (*savedrun.File, error) {
-	start := shrunk.Run
-	if f.isGoodStart() {
-		start = f.Outcome.Run
-	}
-	budget := f.harmBudget()
+// searchPlans searches for the harm of the bug that start shows. It returns the shrunk run that it
+// has found, if that is better than best. A note says why the result has no wrong response.
+func (f Failure) searchPlans(ctx context.Context, start runs.Run, budget int,
+	best *savedrun.File) (*savedrun.File, error) {
 	found, searchErr := withProgress(f, "searching for harm", budget, func(o shrink.Options) (search.Result, error) {
 		return search.Harm(ctx, start, o)
 	})
@@ -61,30 +62,30 @@ func (f Failure) searchPlans(ctx context.Context, shrunk *savedrun.File) (*saved
 	}
 	found = f.orOriginal(found)
 
-	file := shrunk
-	showsMore := severity(found.Failure) > severity(shrunk.Outcome())
-	endsAtWrongResponse := found.Failure != nil && found.Failure.WrongResponse() != nil
-	if showsMore || endsAtWrongResponse { // the latter shrinks well, and may get shorter than shrunk
-		var err error
-		if file, err = f.shrinkHarm(found.Schedule, found.Failure.Property()); err != nil {
+	showsMore := severity(found.Failure) > severity(best.Outcome())
+	if showsMore || found.Failure != nil && found.Failure.WrongResponse() != nil {
+		file, err := f.shrinkHarm(found.Schedule, found.Failure.Property())
+		if err != nil {
 			return nil, err
 		}
-		if isLongWrongResponse(shrunk) && file.Steps >= shrunk.Steps && f.Goal != WrongResponse {
-			return shrunk, nil
+		// The goal WrongResponse prefers a run that ends at that response, however long it is.
+		if showsWrongResponse(best) && best.Steps <= file.Steps && f.Goal != WrongResponse {
+			return best, nil
 		}
+		best = file
 	}
 	switch {
-	case file.Harm != "": // the run shows a wrong response, and needs no note
+	case best.Harm != "": // the run shows a wrong response, and needs no note
 	case searchErr != nil:
 		cause, _, _ := strings.Cut(searchErr.Error(), "\n")
-		file.Note = "The search for a non-linearizable history failed: " + cause
-	case !showsWrongResponse(file):
-		file.Note = fmt.Sprintf("No non-linearizable history was found in %s more runs.", digits.Thousands(found.Runs))
+		best.Note = "The search for a non-linearizable history failed: " + cause
+	case !showsWrongResponse(best):
+		best.Note = fmt.Sprintf("No non-linearizable history was found in %s more runs.", digits.Thousands(found.Runs))
 	}
-	return file, nil
+	return best, nil
 }
 
-// shrinkHarm is the third stage, for a run that violates the property.
+// shrinkHarm shrinks a run that a search has found, so that it still violates the property.
 func (f Failure) shrinkHarm(r runs.Run, property string) (*savedrun.File, error) {
 	budget := max(1, min(f.harmBudget()/4, maxThirdStage))
 	small, err := withProgress(f, "shrinking", budget, func(o shrink.Options) (shrink.Result, error) {

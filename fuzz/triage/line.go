@@ -7,16 +7,18 @@ import (
 	"multipaxos/fuzz/line"
 	"multipaxos/fuzz/runs"
 	"multipaxos/fuzz/savedrun"
-	"multipaxos/fuzz/search"
 	"multipaxos/fuzz/shrink"
 )
 
 // This file finds the report's line to type: a short schedule that fails like the run that was
-// found. The search has two parts. A short one comes before the first shrunk run, and a longer one
-// begins the search for harm. Either may meet a wrong response, whose run then becomes the report.
+// found. A quick search comes before the first shrunk run, and a longer one may follow that run.
+// Either may meet a wrong response, whose run then becomes the report.
 
-// lineBudget limits both parts of the search for a line together.
-const lineBudget = 3_000_000
+// The limits on the cost of the search for a line, in the units of shrink.Cost.
+const (
+	quickLineBudget = 1_000_000 // until the first shrunk run
+	lineBudget      = 5_000_000 // in all
+)
 
 // canHaveLine reports whether FuzzSchedule could show the failure. That target has only this
 // project's roles, machines and checks. It also ends at a step that differs from the specification,
@@ -34,42 +36,32 @@ func (f Failure) newLineSearch(ctx context.Context) *line.Search {
 	return line.NewSearch(ctx, f.Outcome, wantsHarm)
 }
 
-// searchLines runs a part of f.lines, if the report has a line. It returns the run with a wrong
-// response that the search has met, or nil.
-func (f Failure) searchLines(ctx context.Context, part func(*line.Search, shrink.Options) error) (*runs.Run, error) {
-	if f.lines == nil {
-		return nil, nil
+// searchLines continues f.lines up to this cost, if the report has a line.
+func (f Failure) searchLines(ctx context.Context, budget int) error {
+	if f.lines != nil {
+		// An error means that a step of some line did not return. The other stages still have a report.
+		_, _ = withProgress(f, "searching for a short schedule", min(budget, f.harmBudget()/2),
+			func(o shrink.Options) (any, error) { return nil, f.lines.Continue(o) })
 	}
-	budget := min(lineBudget, f.harmBudget()/2)
-	// An error means that a step of some line did not return. The other stages still have a report.
-	harm, _ := withProgress(f, "searching for a short schedule", budget, func(o shrink.Options) (*runs.Run, error) {
-		err := part(f.lines, o)
-		return f.lines.Harm, err
-	})
-	return harm, ctx.Err()
+	return ctx.Err()
 }
 
-// shortPage is the number of steps up to which a line's shrunk run is good enough for the pages.
-const shortPage = 60
+// hasHarmfulLine reports whether the search for a line has met a wrong response.
+func (f Failure) hasHarmfulLine() bool { return f.lines != nil && f.lines.Harm != nil }
 
-// orShorterPlan returns the shrunk run of a line, or a shorter one from a brief search with plans.
-// A plan delivers only the messages that matter, so its run often shrinks further.
-func (f Failure) orShorterPlan(ctx context.Context, file *savedrun.File) (*savedrun.File, error) {
-	if file.Steps <= shortPage {
-		return file, nil
+// bestLine returns the outcome of the report's line so far, or nil.
+func (f Failure) bestLine() *runs.Outcome {
+	if f.lines == nil || f.lines.Best == nil {
+		return nil
 	}
-	budget := min(lineBudget, f.harmBudget()/2)
-	found, err := withProgress(f, "searching for a shorter run", budget, func(o shrink.Options) (search.Result, error) {
-		return search.Harm(ctx, f.Outcome.Run, o)
-	})
-	if err != nil || found.Failure == nil || found.Failure.WrongResponse() == nil {
-		return file, ctx.Err()
-	}
-	other, err := f.shrinkHarm(found.Schedule, runs.Linearizability)
-	if err != nil || other.Steps < file.Steps {
-		return other, err
-	}
-	return file, nil
+	return f.lines.Best.Outcome
+}
+
+// needsBetterLine reports whether the report lacks its line, or the line lacks the wrong response
+// that the shrunk run has.
+func (f Failure) needsBetterLine(shrunk *savedrun.File) bool {
+	best := f.bestLine()
+	return f.lines != nil && (best == nil || showsWrongResponse(shrunk) && best.WrongResponse() == nil)
 }
 
 // describeLine returns what a report says about the line so far.

@@ -24,7 +24,7 @@ func TestWrongResponseDoesNotReplaceAPredicate(t *testing.T) {
 		o.Roles = faultyroles.Plants["forgetful"]
 		o.Failures = []runs.Failure{runs.StepFailure(&refine.Verdict{IsPredicate: isPredicate})}
 		lines := Failure{Outcome: &o}.newLineSearch(t.Context())
-		require.NoError(t, lines.Begin(shrink.Options{Budget: 200_000}))
+		require.NoError(t, lines.Continue(shrink.Options{Budget: 200_000}))
 		assert.Equal(t, isPredicate, lines.Harm == nil)
 	}
 }
@@ -41,7 +41,7 @@ func TestLongSearchForALineFollowsTheFirstShrunkRun(t *testing.T) {
 	f.HarmBudget = 0
 	f.lines = f.newLineSearch(ctx) // WantsLine would refuse the test's roles
 
-	const shortSearch = 700_000
+	const shortSearch = quickLineBudget + 100_000
 	f.NewBar = func(string, int) Bar {
 		return barFunc(func() {
 			if f.lines.Spent > shortSearch {
@@ -50,7 +50,7 @@ func TestLongSearchForALineFollowsTheFirstShrunkRun(t *testing.T) {
 		})
 	}
 	var soFar *savedrun.File
-	_, err := f.investigate(ctx, func(file *savedrun.File) error {
+	_, err := f.investigate(ctx, func(file *savedrun.File, _ string) error {
 		soFar = file
 		return nil
 	})
@@ -64,10 +64,20 @@ func TestQuickWrongResponseOfALineIsTheOnlyReport(t *testing.T) {
 	f := wrongStep(t)
 	f.HarmBudget = 2_000_000
 	f.lines = f.newLineSearch(t.Context())
-	file, err := f.investigate(t.Context(), func(*savedrun.File) error { return errors.New("a long search follows") })
+	file, err := f.investigate(t.Context(), func(_ *savedrun.File, wanted string) error { return errors.New(wanted) })
 	require.NoError(t, err)
 	assert.True(t, showsWrongResponse(file))
 	assert.Contains(t, file.Line, "wrong response")
+}
+
+// The first stage has a short run with a wrong response, so only the line is still wanted.
+func TestSearchGoesOnForAMissingLine(t *testing.T) {
+	f := wrongStep(t)
+	f.Outcome.WrongStep().Field = "replica.reading" // no line fails there
+	f.HarmBudget = 600_000
+	f.lines = f.newLineSearch(t.Context())
+	_, err := f.investigate(t.Context(), func(_ *savedrun.File, wanted string) error { return errors.New(wanted) })
+	assert.EqualError(t, err, "a short schedule")
 }
 
 // A barFunc is a Bar that is called at each progress.

@@ -45,17 +45,13 @@ func (f Failure) Print(ctx context.Context, out Output) error {
 }
 
 // printSoFar saves the shrunk run before a long search, and prints a few lines about it.
-func (out Output) printSoFar(shrunk *savedrun.File) error {
+func (out Output) printSoFar(shrunk *savedrun.File, wanted string) error {
 	path, err := out.save(shrunk)
 	if err != nil {
 		return err
 	}
-	goal := "the effect on clients"
-	if showsWrongResponse(shrunk) {
-		goal = "a shorter run"
-	}
 	fmt.Fprintf(out.Writer, "\n%s\nsearching for %s; Ctrl-C skips this, and keeps the files above\n",
-		describeBriefly(shrunk, path, out.Program), goal)
+		describeBriefly(shrunk, path, out.Program), wanted)
 	return nil
 }
 

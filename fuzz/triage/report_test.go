@@ -41,14 +41,9 @@ func searchHook(begins func()) func(string, int) Bar {
 		if strings.HasPrefix(name, "searching") {
 			begins()
 		}
-		return noBar{}
+		return barFunc(func() {})
 	}
 }
-
-type noBar struct{}
-
-func (noBar) Set(int) {}
-func (noBar) End()    {}
 
 // pageOf returns the text of the first Porcupine page that a report names.
 func pageOf(t *testing.T, report string) string {
