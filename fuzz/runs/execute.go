@@ -17,6 +17,9 @@ import (
 //
 //   - The trace has every step of every node. Trace validation compares it with the specification.
 //   - The history has the clients' calls and responses. It must be linearizable.
+//
+// Do picks the driver, doActs or doRandom sets its options, execute adds the checks, and simulate
+// calls sim.Run.
 
 // Do runs r with its checks, and writes the trace to traceTo unless that is nil. The Outcome
 // reports a failed check. An error means that there is no verdict: r is invalid, or a step has not
@@ -70,7 +73,7 @@ func (r Run) doRandom(traceTo io.Writer) (*Outcome, error) {
 		return nil, stalled.save("a run by choices", r)
 	}
 	if o != nil && r.Record {
-		o.Driver = Driver{Source: FromChoices, Faults: r.Faults, Choices: recording.Choices}
+		o.Driver = Driver{Source: FromChoices, Faults: r.Faults, Choices: recording.Choices} // of o.Run
 	}
 	return o, err
 }
@@ -115,7 +118,8 @@ func (r Run) doActs(scheduler sim.Scheduler, traceTo io.Writer) (*Outcome, error
 	r.Record = false
 	r.maxSteps = 0
 
-	o, err := r.execute(w, options, &sim.Recorded{}, traceTo)
+	alwaysZero := &sim.Recorded{} // the acts decide, so nothing is left to chance
+	o, err := r.execute(w, options, alwaysZero, traceTo)
 	if stalled, ok := errors.AsType[*Stalled](err); ok {
 		return nil, stalled.saveActs(r, scheduler)
 	}
@@ -167,6 +171,7 @@ func (r Run) execute(w workload.Workload, options sim.Options, chooser sim.Choos
 			options.BrokenRules = checks.takeBrokenRules
 		}
 	}
+	// A run has one condition to end by: StopAfterEvent overrides KeepGoing, which overrides Until.
 	if r.KeepGoing {
 		checks.checkEachResponse(history, options.Trace, r.Sessions)
 		options.Until = checks.responses.hasFailed
@@ -186,7 +191,7 @@ func (r Run) execute(w workload.Workload, options sim.Options, chooser sim.Choos
 // yet.
 func (r Run) simulate(options sim.Options, chooser sim.Chooser, history *historyRecorder) (*Outcome, error) {
 	result, err := sim.Run(options, chooser)
-	if err != nil && result.Violation == nil {
+	if err != nil && result.Violation == nil { // there is no run so far to keep
 		return nil, r.wrapStall(err, result, nil)
 	}
 

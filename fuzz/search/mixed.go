@@ -43,9 +43,9 @@ type mixed struct {
 
 	checksArgument bool // the search's Options.CheckArgument; options has that of the current run
 
-	// These keep an adversarial plan for each state of a slot that was reached: unsafe for the
-	// states that seem to put a decision at risk, and reached for the others. That guess assumes
-	// majorities, but only guides the search, and fails no run.
+	// A population has a niche for each state of a slot that was reached, with one adversarial plan
+	// that leads there. unsafe has the states that seem to put a decision at risk, and reached the
+	// others. That guess assumes majorities, but only guides the search, and fails no run.
 	reached, unsafe population
 }
 
@@ -78,7 +78,7 @@ const argueEvery = 6
 func (m *mixed) runNext() (*runs.Outcome, error) {
 	byStepsPerShare := func(a, b *strategy) int { return cmp.Compare(a.steps*b.share, b.steps*a.share) }
 	s := slices.MinFunc(m.strategies, byStepsPerShare)
-	m.options.CheckArgument = m.checksArgument && s.runs%argueEvery == 0
+	m.options.CheckArgument = m.checksArgument && s.runs%argueEvery == 0 // s.run reads m.options
 	o, err := s.run()
 	if err != nil {
 		return nil, err
@@ -159,6 +159,7 @@ func (m *mixed) variedAdversary() (*runs.Outcome, error) {
 }
 
 // runAdversary runs an adversarial plan, and records the states of slots that its episodes reach.
+// Only the first harmEpisodes count, because no longer plan is mutated.
 func (m *mixed) runAdversary(p plan.Plan) (*runs.Outcome, error) {
 	r, err := m.runWithoutRecovery(p)
 	if err != nil {
@@ -180,28 +181,28 @@ func (m *mixed) runAdversary(p plan.Plan) (*runs.Outcome, error) {
 func (m *mixed) runWithoutRecovery(p plan.Plan) (*plan.Run, error) {
 	p.Cluster.SkipLinearizability = true              // the run may have no response, and its history no verdict
 	p.Cluster.CheckArgument = m.options.CheckArgument // a plan of a population has an earlier run's
-	r, err := p.Run()
-	if err != nil || r.Failure() != "" || m.options.skipsHistory() {
-		return r, err
+	played, err := p.Run()
+	if err != nil || played.Failure() != "" || m.options.skipsHistory() {
+		return played, err
 	}
-	if err := r.CheckSkippedHistory(); err != nil || r.Failure() == "" {
-		return r, err
+	if err := played.CheckSkippedHistory(); err != nil || played.Failure() == "" {
+		return played, err
 	}
 
 	// A replay adds the recovery, and may then fail in another way. It may also make the history
 	// too long for a verdict, unless it stops at the wrong response (KeepGoing). Report the first
 	// of these two replays that fails.
-	run := r.Run
-	run.SkipLinearizability = false
+	replay := played.Run
+	replay.SkipLinearizability = false
 	for _, keepGoing := range []bool{false, true} {
-		run.KeepGoing = keepGoing
-		replayed, err := run.Do(nil)
+		replay.KeepGoing = keepGoing
+		replayed, err := replay.Do(nil)
 		if err != nil || replayed.Failure() != "" {
-			r.Outcome = replayed
-			return r, err
+			played.Outcome = replayed
+			return played, err
 		}
 	}
-	return r, nil
+	return played, nil
 }
 
 // adapt applies the options to a cluster whose clients have fixed calls. Options.Small sets the

@@ -16,7 +16,8 @@ type goal struct {
 	endsAtWrongResponse bool   // the runs end at their first non-linearizable response
 }
 
-// check returns the name of the check that reports the property.
+// check returns the name of the check that reports the property. A check may have several
+// properties: the check Linearizability also reports SlotOrder.
 func (g goal) check() string { return runs.CheckOf(g.property) }
 
 // failsAtStep reports whether the property fails at a step, rather than at the end of the run.
@@ -30,8 +31,9 @@ func (g goal) skipsHistory() bool {
 	return g.endsAtWrongResponse || g.check() != runs.Linearizability
 }
 
-// skipsValidation reports whether candidates can skip trace validation.
-func (g goal) skipsValidation(asked bool) bool { return asked || g.property != runs.Refinement }
+// skipsValidation reports whether candidates can skip trace validation: the run skips it already,
+// or the goal is not a wrong step.
+func (g goal) skipsValidation(byRun bool) bool { return byRun || g.property != runs.Refinement }
 
 // LosesUserCheck reports whether the original run fails a user's predicate or ExtraCheck, and the
 // candidate has another wrong step instead. Both violate the property Refinement, but the candidate
@@ -75,8 +77,8 @@ func (g goal) steps(o *runs.Outcome) int {
 // The run to a wrong step is always measured in steps.
 const maxReadableActs = 40
 
-// weight estimates how much a reader has to read: steps and acts. A list of random choices is
-// hardly readable.
+// weight estimates how much a reader has to read, in acts. For a wrong response, the calls count
+// most. Other failures get penalties: for acts beyond maxReadableActs, and for random choices.
 func (g goal) weight(o *runs.Outcome, r runs.Run) int {
 	const perStep, perCall, perUnreadableAct, ifRandom = 8, 200, 100, 10_000_000 // an act weighs 1
 	weight := 1 + perStep*g.steps(o) + r.Size()
@@ -92,7 +94,7 @@ func (g goal) weight(o *runs.Outcome, r runs.Run) int {
 	return weight
 }
 
-// overallSortKey returns the sort key that compares runs across stages.
+// overallSortKey returns the sort key that compares the results of the shrinker's stages.
 func (g goal) overallSortKey(o *runs.Outcome, r runs.Run) []int {
 	size := []int{g.weight(o, r), o.Nodes, o.Operations, o.Clients}
 	if r.IsRandom() {

@@ -31,7 +31,7 @@ type call struct {
 // look like "Leader.stepDown". Tests use it to judge the suspects.
 func (s *Source) Callees(name string) (names []string) {
 	for _, f := range s.named(name) {
-		for _, g := range reachable(f, (*function).callees)[1:] {
+		for _, g := range reachable(f, (*function).callees)[1:] { // the first is f itself
 			names = append(names, g.name)
 		}
 	}
@@ -64,7 +64,8 @@ func (s *Source) handlersOf(message string) []*function {
 const takeSnapshot, writeSnapshot = "Node.Snapshot", "Node.Compact"
 
 // handlers returns the functions with which a step begins. The specification names most of its
-// actions after them.
+// actions after them: ReceivePrepare stands for each HandlePrepare of a role that the node has, and
+// FireScoutSendPrepare for Scout.SendPrepare.
 func (s *Source) handlers(step suspect.Step) []*function {
 	if step.IsBackground {
 		return s.named(writeSnapshot)
@@ -86,10 +87,10 @@ func (s *Source) handlers(step suspect.Step) []*function {
 	return s.named("Node." + step.Action)
 }
 
-// sourcesOf returns the function that has computed a wrong value before the step; t names the field
-// with that value. Only a checkpoint that is written in the background has such a function.
-func (s *Source) sourcesOf(step suspect.Step, t target) []*function {
-	if !step.IsBackground || !t.isOnDisk || t.field != "state" {
+// sourcesOf returns the function that has computed a wrong value before the step; wrong names the
+// field with that value. Only a checkpoint that is written in the background has such a function.
+func (s *Source) sourcesOf(step suspect.Step, wrong target) []*function {
+	if !step.IsBackground || !wrong.isOnDisk || wrong.field != "state" {
 		return nil
 	}
 	return s.named(takeSnapshot)
@@ -110,6 +111,7 @@ func (s *Source) fireMethodOf(step suspect.Step, handlers []*function) []*functi
 	return s.named(handlers[0].receiver() + ".Fire")
 }
 
+// executesSlots reports whether f assigns the Replica's field slot.
 func (s *Source) executesSlots(f *function) bool {
 	return len(s.assignmentsIn(f, target{role: "replica", field: "slot"})) > 0
 }
@@ -165,7 +167,7 @@ func (s *Source) startOf(role string) []*function {
 }
 
 // inputs returns the functions that compute the values on these lines of f, and the conditions
-// around them. It leaves out the functions that have no counterpart in TLA+, which are mostly
+// around them. It leaves out the functions that implement no TLA+ operator, which are mostly
 // methods of containers.
 func (s *Source) inputs(f *function, lines []int) (list []*function) {
 	calls := slices.DeleteFunc(slices.Clone(f.calls), func(c call) bool { return !slices.Contains(lines, c.line) })

@@ -22,7 +22,7 @@ import (
 // An exchange is a period in which one node acts, and only some messages arrive. The others stay in
 // flight, or are lost.
 type exchange struct {
-	*player
+	*player // has what outlasts an exchange: which messages are late, and when a fault strikes
 
 	actor           paxos.Address                   // the node that campaigns, proposes or reads
 	group           paxos.Addresses                 // only these nodes receive messages
@@ -70,7 +70,7 @@ func (x *exchange) deliverAll() {
 	for x.stepsLeft > 0 {
 		rank, found := x.nextMessage()
 		if x.stepsLeft <= 0 {
-			return // the adversary has seen a slot decided twice
+			return // within nextMessage, the adversary has seen a slot decided twice
 		}
 		if !found {
 			// A Scout that has caught up prepares again at once, in a step of its own.
@@ -94,13 +94,16 @@ func (x *exchange) isScoutTimer(t sim.Pending) bool {
 }
 
 // nextMessage returns the rank of the message that arrives next. It first drops those that are
-// lost.
+// lost. A rank is a position among the pending events, by due time.
+//
+// Each message that can arrive is offered to one of three choices: late, fresh or postponed. An
+// adversary may also treat a message: pass it, postpone it, withhold it in flight, or discard it.
 func (x *exchange) nextMessage() (rank int, found bool) {
 	// A postponed message is one that the adversary lets arrive only if no other can.
 	postponed := steer.Choice{IsRandom: true}
 	late := steer.Choice{IsRandom: true}
 	fresh := steer.Choice{IsRandom: x.reorder}
-	droppable := 0 // the rank among the messages that Drop can select
+	droppable := 0 // Drop selects by the position among the remote messages, not by the rank
 	for i, end := 0, x.Ranks(); i < end; i++ {
 		if !x.View.Counts(sim.Deliver, i) {
 			continue
@@ -108,7 +111,7 @@ func (x *exchange) nextMessage() (rank int, found bool) {
 		e := x.View.Pending(i)
 		k := steer.KindOf(e.Envelope.Message)
 		remote := e.Envelope.From != e.Node
-		isLate := e.ID <= x.lastLateID || x.copies[e.Message]
+		isLate := e.ID <= x.lastLateID || x.copies[e.Message] // a duplicate's copy is late too
 		treated := pass
 		if x.adversary != nil { // it also looks at the content of each message
 			treated = x.adversary.treat(e, isLate, x.actor)

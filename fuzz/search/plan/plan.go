@@ -34,7 +34,7 @@ import (
 // A Plan determines a run: a cluster, and the episodes that it goes through. Playing a plan yields
 // acts, which are the simulator's single choices, such as the delivery of one message.
 type Plan struct {
-	Cluster      runs.Run // its acts, if any, come before the episodes
+	Cluster      runs.Run // the cluster and its checks; its acts, if any, come before the episodes
 	Style        uint32   // selects the kinds of faults, and how the cluster bootstraps
 	Episodes     []uint32 // the seed of each episode
 	SkipRecovery bool     // the run skips its recovery, the final period without faults
@@ -119,7 +119,8 @@ func (p Plan) Mutate(r *rand.Rand, i int) Plan {
 	return p
 }
 
-// A Run is the result of a plan. Its Outcome.Run repeats it without the plan.
+// A Run is the result of [Plan.Run], and so an outcome, unlike a runs.Run, which describes what to
+// do. Its Outcome.Run is the list of acts that repeats it without the plan.
 type Run struct {
 	*runs.Outcome
 	Ends []End // one for each episode that was completed
@@ -141,7 +142,7 @@ func (p Plan) AsRun() runs.Run {
 	if p.MaxOperations != 0 {
 		run.Operations = min(run.Operations, p.MaxOperations)
 	}
-	p.SkipEnds = true // only Run returns them
+	p.SkipEnds = true // the caller cannot reach this player, and so cannot read its Ends
 	run.Record = true
 	run.NewScheduler = func() sim.Scheduler { return p.newPlayer() }
 	return run
@@ -153,7 +154,8 @@ func (p Plan) newPlayer() *player {
 	return player
 }
 
-// Run does the plan's run, and also returns the state after each episode.
+// Run does the plan's run, and also returns the state after each episode. The player collects
+// those states, so Run replaces the player of AsRun by one that it can read afterwards.
 func (p Plan) Run() (*Run, error) {
 	player := p.newPlayer()
 	o, err := p.AsRun().By(player).Do(nil)
