@@ -117,7 +117,6 @@ func (s *Search) run(l Line) *Trial {
 	s.Spent += shrink.Cost(2, o.Steps+len(o.Acts), !o.SkipValidation) + o.Probes.Steps
 	o.Checks = s.found.Checks // for whoever repeats the run
 	o.HealWithin = 0
-
 	t.Outcome = o
 	if failsAlike(o, s.found) {
 		t.rank |= alike

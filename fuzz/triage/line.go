@@ -14,10 +14,9 @@ import (
 // found. A quick search comes before the first shrunk run, and a longer one may follow that run.
 // Either may meet a wrong response, whose run then becomes the report.
 
-// The limits on the cost of the search for a line, in the units of shrink.Cost.
 const (
-	quickLineBudget = 1_000_000 // until the first shrunk run
-	lineBudget      = 5_000_000 // in all
+	quickLineBudget = 1_000_000 // limits the shrink.Cost of the search until the first shrunk run
+	lineBudget      = 5_000_000 // limits the whole search
 )
 
 // canHaveLine reports whether FuzzSchedule could show the failure. That target has only this
