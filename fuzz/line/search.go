@@ -16,8 +16,9 @@ import (
 )
 
 // This file has the loop of the search for a line, which is a short schedule that a user can type.
-// The loop draws a line, runs it, and shortens it if it fails like the run that was found. All
-// costs are in the units of shrink.Cost.
+// The loop draws a line, runs it, and shortens it if it shows something. A line's rank has two bits
+// for that: alike if it fails like the run that was found, and harmful if a client gets a wrong
+// response. All costs are in the units of shrink.Cost.
 
 // A Search looks for a line that fails like a given run.
 type Search struct {
@@ -32,11 +33,11 @@ type Search struct {
 	Spent int // the cost so far
 
 	found     *runs.Outcome
-	goal      rank // the search ends soon after Best has this rank
-	endAt     int  // the cost at which it then ends
-	author    author
-	states    states
-	shortened [alikeAndHarmful + 1][]Line // by their rank
+	goal      rank                        // the search ends soon after Best has this rank
+	endAt     int                         // the cost at which it then ends
+	author    author                      // draws and varies the lines
+	states    states                      // a short line for each state that was reached
+	shortened [alikeAndHarmful + 1][]Line // the lines that were shortened, by their rank
 
 	ctx     context.Context
 	options shrink.Options
@@ -84,9 +85,10 @@ func (s *Search) mayRun(limit int) bool {
 // next returns a new line, or a variation of one that has got somewhere.
 func (s *Search) next() Line {
 	d := s.author.Dice
-	if first, then := s.shortened[alike], s.shortened[harmful]; len(first) > 0 && len(then) > 0 && d.OneIn(3) {
+	onlyAlike, onlyHarmful := s.shortened[alike], s.shortened[harmful]
+	if len(onlyAlike) > 0 && len(onlyHarmful) > 0 && d.OneIn(3) {
 		// The bug strikes in several places. Let it first strike where it was found.
-		return s.author.join(steer.OneOf(d, first...), steer.OneOf(d, then...))
+		return s.author.join(steer.OneOf(d, onlyAlike...), steer.OneOf(d, onlyHarmful...))
 	}
 	parents := s.states.pickOfEachStage(d, s.goal.has(harmful) && s.Harm == nil)
 	for _, lines := range s.shortened {
@@ -168,7 +170,7 @@ func (s *Search) keep(t *Trial) {
 func (s *Search) isWorthShortening(t *Trial) bool {
 	n := len(s.shortened[t.rank])
 	if t.rank != s.goal {
-		n = 8 * n * n * n
+		n = 8 * n * n * n // lines below the goal are only parents, and a few of them are enough
 	}
 	return t.rank != useless && (t == s.Best || s.author.OneIn(1+n))
 }
