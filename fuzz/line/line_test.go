@@ -58,6 +58,17 @@ func TestShortenedLineFailsInItsMoves(t *testing.T) {
 	assert.False(t, short.FailsInRecovery(), short.Line)
 }
 
+// Such a run ends before the simulator asks for the first move.
+func TestPanicAtTheStartNeedsNoMoves(t *testing.T) {
+	roles := paxos.DefaultRoles()
+	roles.Bootstrap = func(*paxos.Node, *paxos.Durable) paxos.Role { panic("a bug") }
+	s := NewSearch(t.Context(), runTyped(t, "MOVES3b00 b", roles), true)
+	require.NoError(t, s.Continue(shrink.Options{Budget: 10_000}))
+	require.NotNil(t, s.Best)
+	assert.Empty(t, s.Best.Moves)
+	assert.False(t, s.Best.FailsInRecovery())
+}
+
 // With two bugs, most lines show the one that was not found.
 func TestNoLineForAnotherFailure(t *testing.T) {
 	found := runTyped(t, "MOVES3b00 b $", faultyroles.Plants["forgetful"])

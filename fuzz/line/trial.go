@@ -18,7 +18,7 @@ type Trial struct {
 	Line
 	Outcome *runs.Outcome
 
-	played []episode.Played // one for each move, and one for the final $
+	played []episode.Played // one for each move and for the final $; none if a node fails as it starts
 	rank   rank
 }
 
@@ -60,7 +60,7 @@ func (t *Trial) FailsInRecovery() bool {
 	if first.Event == 0 { // a wrong step precedes all events; other checks judge the finished run
 		return first.Step == nil
 	}
-	return first.Event > t.played[len(t.Moves)].After
+	return len(t.played) > 0 && first.Event > t.played[len(t.Moves)].After
 }
 
 // isUsable reports whether FuzzSchedule would accept the line as a starting input.
