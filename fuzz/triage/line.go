@@ -72,7 +72,7 @@ func (f Failure) describeLine() string {
 	if best == nil {
 		return "no short schedule was found that fails in the same way\n"
 	}
-	shows := "has the same first failure"
+	shows := "has the failure that was found first"
 	if best.Outcome.WrongResponse() != nil {
 		shows += ", and then a wrong response"
 	}
