@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"multipaxos/checker/tracepage"
 	"multipaxos/impl/sim"
@@ -115,9 +114,9 @@ func (o *Outcome) Verdict() string {
 		line(true, "progress", o.Probed.Summary())
 	}
 	line(o.Report.Passed(), "linearizable", o.Report.Reason)
-	for _, j := range o.Report.Judgements {
-		fmt.Fprintf(&b, "          %-14s %s: %s operations, %v (%v): %s\n", j.Judge, j.Scope,
-			digits.Thousands(j.Operations), j.Verdict, j.Took.Round(time.Millisecond), j.Comment)
+	for _, j := range o.Report.Judgements { // without wall times, so that a run always has the same text
+		fmt.Fprintf(&b, "          %-14s %s: %s operations, %v: %s\n", j.Judge, j.Scope,
+			digits.Thousands(j.Operations), j.Verdict, j.Comment)
 	}
 	return strings.TrimRight(b.String(), "\n")
 }
