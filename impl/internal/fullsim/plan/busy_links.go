@@ -13,6 +13,8 @@ import (
 // because a node seldom has both much to fetch and little room for it.
 //
 // All calls have deadlines, because load control may pass over the others, which is a known defect.
+// The load begins when the cluster has formed. A node that meets both the load and a fault while it
+// joins can stay behind, which is a known defect too (docs/reference/defects.md).
 func BusyLinks(c sim.Chooser, seed uint64) Options {
 	d := dice{c}
 	size := oneOf(d, 64_000, 32_000, 16_000)
@@ -22,6 +24,7 @@ func BusyLinks(c sim.Chooser, seed uint64) Options {
 		State: oneOf(d, 0, 0, 2_100_000), CheckpointBytes: oneOf(d, 0, 0, 1_000_000),
 	}
 	o.Load = &Load{
+		At:  5 * time.Second,
 		For: 80 * time.Second, PerSecond: PromisedRate * oneOf(d, 0.6, 0.7, 0.8) / float64(size), Size: size,
 		Nodes: slices.Compact([]paxos.Address{d.node(&o), d.node(&o)}),
 		Reads: oneOf(d, 0, 0, 10), Deadline: 2 * time.Second,
