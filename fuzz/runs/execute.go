@@ -73,7 +73,8 @@ func (r Run) doRandom(traceTo io.Writer) (*Outcome, error) {
 		return nil, stalled.save("a run by choices", r)
 	}
 	if o != nil && r.Record {
-		o.Driver = Driver{Source: FromChoices, Faults: r.Faults, Choices: recording.Choices} // of o.Run
+		// The outcome's run then repeats the recorded choices.
+		o.Driver = Driver{Source: FromChoices, Faults: r.Faults, Choices: recording.Choices}
 	}
 	return o, err
 }

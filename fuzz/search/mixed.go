@@ -44,8 +44,9 @@ type mixed struct {
 	checksArgument bool // the search's Options.CheckArgument; options has that of the current run
 
 	// A population has a niche for each state of a slot that was reached, with one adversarial plan
-	// that leads there. unsafe has the states that seem to put a decision at risk, and reached the
-	// others. That guess assumes majorities, but only guides the search, and fails no run.
+	// that leads there. The population unsafe has the states that seem to put a decision at risk,
+	// and the population reached has all other states. The estimate of the risk assumes majorities,
+	// but it only guides the search, and fails no run.
 	reached, unsafe population
 }
 

@@ -115,8 +115,8 @@ func readHeader(t *testing.T, path string) Header {
 	return h
 }
 
-// A counterexample can be saved only if its model's constants can be read. A model of Flaws.tla
-// that passes has a counterexample once somebody removes its rule.
+// A counterexample can be saved only if its model's constants can be read. This test also reads
+// the passing models of Flaws.tla, because each of them fails if a user removes its rule.
 func TestReadsConfigOfEveryCounterexample(t *testing.T) {
 	entries, err := tlc.ReadModels(filepath.Join(specDir, tlc.ModelsFile))
 	require.NoError(t, err)

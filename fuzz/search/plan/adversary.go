@@ -13,9 +13,9 @@ import (
 // which those nodes try to overturn the decision (see challenge.go).
 //
 // Each episode chooses the node that acts, and begins an exchange: a period in which only a group
-// of nodes receives messages. It blocks some kinds of messages, and then lets the actor campaign
-// and propose. Messages that an earlier exchange has left in flight are late. Start reading at
-// playEpisode.
+// of nodes receives messages. The episode blocks some kinds of messages, and then lets the actor
+// campaign and propose. Messages that an earlier exchange has left in flight are late. Start
+// reading at playEpisode.
 
 // An adversary plays the episodes of an adversarial plan.
 type adversary struct {
